@@ -1710,15 +1710,87 @@ certs.renew:
         why: >-
           换新密钥要改两个文件。如果组件在两次修改之间读取，就无法启动。
 
-certs.restart:
+certs.nodes:
   expected_seconds: 20
   en:
-    title: Restart what uses old certificates
+    title: Restart kubelets, wait for nodes
     what: >-
-      Restarts the kubelets, controller-managers and schedulers that are older than their certificates. Before the last
-      two, waits until the API answers and all nodes are Ready.
+      Restarts the kubelets that are older than their certificates: one at a time, or in parallel while the API is down.
+      Restarts an apiserver only if it cannot read the new files by itself. Then waits until the API answers and each
+      node reports again.
     why: >-
-      These components read their certificates only at their start. Pods keep running while a kubelet restarts. The
+      A kubelet reads its certificate only at its start, and ends if it has expired. Without a kubelet, no static pod
+      starts. Pods keep running while it restarts.
+    runbook: >-
+      The runbook renews nothing. `kubeadm certs renew` leaves out the kubelets.
+    undo:
+      until: any time
+      cost: the undo of the renewal restarts them again
+  zh:
+    title: 重启 kubelet 并等待节点
+    what: >-
+      重启比证书更早启动的 kubelet：逐个重启，API 不可用时则并行重启。只有 apiserver 无法自行读取新文件时才重启它。然后等待 API 响应、各节点重新上报。
+    why: >-
+      kubelet 只在启动时读取证书，证书过期则退出。没有 kubelet，静态 Pod 就无法启动。重启期间 Pod 继续运行。
+    runbook: >-
+      手册没有更新证书的步骤。`kubeadm certs renew` 不处理 kubelet。
+    undo:
+      until: 随时可以
+      cost: 回滚证书更新时会再次重启它们
+  questions:
+    renew-kubelet:
+      answer: fixed
+      en:
+        ask: What happens to the pods of a node while its kubelet restarts?
+        choices:
+          - They keep running
+          - They restart, too
+          - They move to other nodes
+        why: >-
+          The container runtime runs them. After `systemctl restart kubelet`, `crictl ps` shows the same containers.
+      zh:
+        ask: kubelet 重启时，该节点上的 Pod 会怎样？
+        choices:
+          - 继续运行
+          - 也会重启
+          - 迁移到其他节点
+        why: >-
+          它们由容器运行时运行。执行 `systemctl restart kubelet` 后，`crictl ps` 显示的仍是相同的容器。
+
+certs.verify:
+  expected_seconds: 2
+  en:
+    title: Check that nothing is left out
+    what: >-
+      Reads all certificates again, and compares the hosts with the nodes of the API. Changes nothing.
+    why: >-
+      A host that was off, or a certificate without its CA key, fails later. So the run names them, and ends with exit code 4.
+    runbook: >-
+      The runbook renews nothing. `kubeadm certs renew` reports success even if it has skipped certificates.
+    undo:
+      until: nothing to undo
+      cost: none
+  zh:
+    title: 检查是否有遗漏
+    what: >-
+      重新读取所有证书，并把主机与 API 中的节点对比。不作改动。
+    why: >-
+      关机的主机或缺少 CA 私钥的证书，以后会出故障。所以任务会列出它们，并以退出码 4 结束。
+    runbook: >-
+      手册没有更新证书的步骤。`kubeadm certs renew` 即使跳过了证书也报告成功。
+    undo:
+      until: 无需回滚
+      cost: 无
+
+certs.restart:
+  expected_seconds: 45
+  en:
+    title: Restart controllers, check ports
+    what: >-
+      Restarts the controller-managers and schedulers that are older than their certificates, one at a time, and apiservers
+      that have run for 11 months. Then checks which certificate each port of etcd and the API serves.
+    why: >-
+      These components read their certificates only at their start. The
       controller-managers come last, because they would evict the pods of nodes that are not Ready.
     runbook: >-
       The runbook renews nothing. Often, the files are new but the processes are old, and the failure comes weeks later.
@@ -1726,11 +1798,11 @@ certs.restart:
       until: any time
       cost: nothing to undo
   zh:
-    title: 重启仍在使用旧证书的组件
+    title: 重启控制器并检查端口
     what: >-
-      重启比证书更早启动的 kubelet、controller-manager 和 scheduler。重启后两者之前，先等待 API 响应并且所有节点 Ready。
+      逐个重启比证书更早启动的 controller-manager 和 scheduler，以及已运行 11 个月的 apiserver。然后检查 etcd 和 API 的每个端口提供的证书。
     why: >-
-      这些组件只在启动时读取证书。kubelet 重启期间，Pod 继续运行。controller-manager 放在最后，否则它会驱逐未 Ready 节点上的 Pod。
+      这些组件只在启动时读取证书。controller-manager 放在最后，否则它会驱逐未 Ready 节点上的 Pod。
     runbook: >-
       手册没有更新证书的步骤。常见的情况是文件已更新，进程却还是旧的，几周后才出现故障。
     undo:

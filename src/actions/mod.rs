@@ -209,6 +209,12 @@ pub enum UndoAction {
         /// When the old certificate expires, in seconds since the epoch.
         until: i64,
     },
+    /// Restarts a component, so that it reads the restored files.
+    Restart {
+        restart: Box<restart::Restart>,
+        /// ID and start time of the process from before the change, which needs no restart.
+        unless: (u32, u64),
+    },
     /// Restores the configuration of a proxy, and restarts its container if that still sees another file.
     RestoreProxy {
         host: String,

@@ -1,24 +1,28 @@
 //! Renews certificates in place: new dates; the key, subject, names and usages stay the same.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+};
 
 use async_trait::async_trait;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use futures::future::try_join_all;
 
 use super::{
-    Act, ActionContext, ActionError, Shown,
+    Act, ActionContext, ActionError, Shown, fail,
     issue::{Ca, Signer},
     run::{run_op, side_by_side},
 };
 use crate::{
     cluster::HostName,
-    inspect::{Client, client_in},
+    inspect::{Client, FileState, client_in},
     pki::{CertInfo, Reissue, reissue},
-    remote::{Content, Put, SecretBytes, op::Owner},
+    remote::{Content, Look, Put, SecretBytes, op::sha256_hex},
 };
 
-/// Number of certificates to renew at the same time, on all hosts.
-const AT_ONCE: usize = 16;
+/// Number of hosts to change at the same time.
+pub(super) const AT_ONCE: usize = 16;
 
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";
@@ -27,57 +31,66 @@ const END: &str = "-----END CERTIFICATE-----";
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RenewCert {
     pub host: HostName,
-    pub path: PathBuf,
-    pub mode: u32,
-    pub owner: Owner,
+    pub file: FileState,
     pub ca: Ca,
     /// Backup path for the old file.
     pub backup: PathBuf,
+    /// `None` keeps the lifetime.
+    pub lifetime_days: Option<u32>,
 }
 
 /// Renews certificates on all hosts in parallel: old and new ones accept each other, and after they have expired, the API
 /// is down until most of them are renewed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RenewCerts {
-    pub certs: Vec<RenewCert>,
-    /// `None` keeps the lifetime of each certificate.
-    pub lifetime_days: Option<u32>,
-}
+pub struct RenewCerts(pub Vec<RenewCert>);
 
 #[async_trait]
 impl Act for RenewCerts {
     fn shown(&self) -> Shown {
         let line = |c: &RenewCert| {
-            let (path, key) = (c.path.display(), c.ca.key.display());
+            let (path, key) = (c.file.path.display(), c.ca.key.display());
             tr!("#   {host}:{path}, signed with {ca}:{key}", host = c.host, path, ca = c.ca.host, key)
         };
         Shown {
             host: None,
-            title: tr!("renew {n} certificate in place" | "renew {n} certificates in place" % self.certs.len()),
+            title: tr!("renew {n} certificate in place" | "renew {n} certificates in place" % self.0.len()),
             commands: tr!(
                 "# banister does this in memory, then replaces each file (backup in {backup}):\n{list}",
-                backup = self.certs.first().map(|c| c.backup.display().to_string()).unwrap_or_default(),
-                list = self.certs.iter().map(line).collect::<Vec<_>>().join("\n")
+                backup = self.0.first().map(|c| c.backup.display().to_string()).unwrap_or_default(),
+                list = self.0.iter().map(line).collect::<Vec<_>>().join("\n")
             ),
         }
     }
 
     async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let mut signers = BTreeMap::new();
-        for cert in &self.certs {
-            if !signers.contains_key(&cert.ca) {
-                signers.insert(&cert.ca, cert.ca.read(&cx.looking()).await?);
-            }
+        let (remote, cas) = (&cx.looking(), self.0.iter().map(|cert| &cert.ca).collect::<BTreeSet<_>>());
+        let signers = try_join_all(cas.iter().map(|ca| ca.read(remote))).await?;
+        let signers: &BTreeMap<_, _> = &cas.into_iter().zip(signers).collect();
+        // A host runs one change at a time, and refuses those that wait too long.
+        let mut hosts = Vec::new();
+        for certs in self.0.chunk_by(|a, b| a.host == b.host) {
+            hosts.push(async move {
+                let (host, remote) = (&certs[0].host, remote.once());
+                let looks = certs.iter().map(|cert| Look::ReadSecret { path: cert.file.path.clone() }).collect();
+                remote.prepare(host, looks).await;
+                for cert in certs {
+                    let old = remote.read_secret(host, &cert.file.path).await?;
+                    cert.renew(cx, &old, &signers[&cert.ca]).await?;
+                }
+                Ok(host.to_string())
+            });
         }
-        let renewed = self.certs.iter().map(|cert| cert.renew(cx, &signers[&cert.ca], self.lifetime_days));
-        side_by_side(cx, AT_ONCE, renewed.collect()).await
+        side_by_side(cx, AT_ONCE, hosts).await
     }
 }
 
 impl RenewCert {
-    async fn renew(&self, cx: &ActionContext, ca: &Signer, lifetime_days: Option<u32>) -> Result<String, ActionError> {
-        let name = format!("{}:{}", self.host, self.path.display());
-        let old = cx.looking().read_secret(&self.host, &self.path).await?;
+    async fn renew(&self, cx: &ActionContext, old: &SecretBytes, ca: &Signer) -> Result<(), ActionError> {
+        let name = format!("{}:{}", self.host, self.file.path.display());
+        if self.file.sha256 != Some(sha256_hex(old.expose())) {
+            return fail(tr!("{name} has changed since this step was planned; run again", name));
+        }
+        let lifetime_days = self.lifetime_days;
         let sign = |cert: &[u8]| {
             let sans = CertInfo::from_pem(cert).map_err(|e| e.to_string())?.sans;
             let now = jiff::Timestamp::now().as_second();
@@ -85,21 +98,20 @@ impl RenewCert {
                 Reissue { cert, ca: &ca.cert, ca_key: &ca.key, sans: &sans, new_key: None, lifetime_days, now };
             reissue(&wanted).map(|issued| issued.pem).map_err(|e| e.to_string())
         };
-        let new = renewed(&old, sign).map_err(|why| ActionError::Pki { what: name.clone(), why })?;
+        let new = renewed(old, sign).map_err(|why| ActionError::Pki { what: name, why })?;
         let write = Put::WriteFile {
-            path: self.path.clone(),
+            path: self.file.path.clone(),
             content: Content::Secret(new),
-            mode: self.mode,
-            owner: self.owner.clone(),
+            mode: self.file.mode,
+            owner: self.file.owner(),
             backup: Some(self.backup.clone()),
         };
-        run_op(cx, &self.host, &write.into()).await?;
-        Ok(name)
+        run_op(cx, &self.host, &write.into()).await
     }
 }
 
 /// The file with the certificate that `sign` returns for the current one. Everything else stays.
-fn renewed(file: &SecretBytes, sign: impl Fn(&[u8]) -> Result<String, String>) -> Result<SecretBytes, String> {
+pub fn renewed(file: &SecretBytes, sign: impl Fn(&[u8]) -> Result<String, String>) -> Result<SecretBytes, String> {
     let text = std::str::from_utf8(file.expose()).map_err(|e| e.to_string())?;
     let is_kubeconfig = !text.contains(BEGIN);
     let inside = if is_kubeconfig { client_in(file.expose())? } else { None };

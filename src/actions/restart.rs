@@ -3,17 +3,23 @@
 use std::{net::IpAddr, path::PathBuf, time::Duration};
 
 use async_trait::async_trait;
-use futures::future::join_all;
+use futures::{TryFutureExt as _, future::join_all};
+use serde::{Deserialize, Serialize};
 
-use super::{Act, ActionContext, ActionError, Shown, run::run_op, wait::Wait};
+use super::{
+    Act, ActionContext, ActionError, Shown,
+    renew::AT_ONCE,
+    run::{run_op, side_by_side},
+    wait::Wait,
+};
 use crate::{
     cluster::HostName,
     inspect::{Ready, read_nodes},
     pki::CertInfo,
     remote::{
         Do, Door, Look, Looking, Target,
-        kube::{KubeLook, read_kubeconfig},
-        processes::{Program, parse_processes},
+        kube::{ApiAt, KubeError, KubeLook},
+        processes::{Process, Program, parse_processes},
         tls::{Roots, TlsClient},
     },
 };
@@ -27,38 +33,67 @@ const NEW_PROCESS: Duration = Duration::from_mins(2);
 /// Time limit for the whole cluster. An apiserver reads a new certificate within a minute.
 const WORKS: Duration = Duration::from_mins(5);
 
-/// Restarts a component, and waits for its new process.
-#[derive(Debug, Clone)]
+/// Restarts a component, and waits until its new process listens.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Restart {
-    pub host: HostName,
+    pub host: String,
     pub program: Program,
     pub op: Do,
-    /// Process ID and start time of the old process, if there is one.
-    pub old: Option<(u32, u64)>,
+    /// An apiserver must also be healthy before the next one stops.
+    pub api: Option<ApiAt>,
+}
+
+impl Restart {
+    pub(super) async fn processes(&self, cx: &ActionContext) -> Result<Vec<Process>, ActionError> {
+        let look = Look::Components { programs: vec![self.program] };
+        Ok(parse_processes(&cx.looking().ok(&HostName::new(&self.host), &look).await?.text()))
+    }
 }
 
 #[async_trait]
 impl Act for Restart {
     fn shown(&self) -> Shown {
         Shown {
-            host: Some(self.host.clone()),
+            host: Some(HostName::new(&self.host)),
             title: tr!("{action}, then wait for the new process", action = self.op.summary()),
             commands: self.op.script(),
         }
     }
 
     async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        run_op(cx, &self.host, &self.op.clone().into()).await?;
+        let (host, name) = (HostName::new(&self.host), self.program.name());
+        let old = self.processes(cx).await?;
+        let is_new = |new: &Process| old.iter().all(|old| (old.pid, old.start) != (new.pid, new.start));
+        run_op(cx, &host, &self.op.clone().into()).await?;
         let wait = Wait::new(NEW_PROCESS, LOOK_EVERY);
-        loop {
-            let look = Look::Components { programs: vec![self.program] };
-            let processes = parse_processes(&cx.looking().ok(&self.host, &look).await?.text());
-            if processes.iter().any(|p| Some((p.pid, p.start)) != self.old) {
-                return Ok(());
-            }
-            let name = self.program.name();
-            wait.next(cx, &tr!("{host}: {name} has not started yet", host = self.host, name)).await?;
+        while !self.processes(cx).await?.iter().any(|process| is_new(process) && !process.ports.is_empty()) {
+            wait.next(cx, &tr!("{host}: {name} has not started yet", host, name)).await?;
         }
+        while let Some(api) = &self.api
+            && let Err(why) = check_health(&cx.looking(), api).await
+        {
+            wait.next(cx, &why.to_string()).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Restarts components that serve no client now, in parallel.
+#[derive(Debug, Clone)]
+pub struct RestartTogether(pub Vec<Restart>);
+
+#[async_trait]
+impl Act for RestartTogether {
+    fn shown(&self) -> Shown {
+        let commands: Vec<_> = self.0.iter().map(|r| format!("{}  # {}", r.op.script(), r.host)).collect();
+        let title = tr!("restart kubelet on {n} hosts in parallel, because the API is down", n = self.0.len());
+        Shown { host: None, title, commands: commands.join("\n") }
+    }
+
+    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let restarts = self.0.iter().map(|restart| restart.act(cx).map_ok(|()| restart.host.clone()));
+        let restarts = restarts.collect();
+        side_by_side(cx, AT_ONCE, restarts).await
     }
 }
 
@@ -75,12 +110,12 @@ impl ServedFrom {
     async fn check(&self, remote: &Looking) -> Option<String> {
         let (host, port) = (&self.host, self.port.port);
         let served = async {
-            let file = remote.ok(host, &Look::ReadFile { path: self.file.clone() }).await.map_err(|e| e.to_string())?;
+            let file = remote.read_secret(host, &self.file).await.map_err(|e| e.to_string())?;
             let stream = remote.dial(host, self.port).await.map_err(|e| e.to_string())?;
             // Only compared: whether the certificate is trusted does not matter here.
-            let client = TlsClient::new(Roots::from_pem(&file.stdout).map_err(|e| e.to_string())?);
+            let client = TlsClient::new(Roots::from_pem(file.expose()).map_err(|e| e.to_string())?);
             let seen = client.probe(stream, self.port.address).await.map_err(|e| e.to_string())?;
-            Ok(CertInfo::from_pem(&file.stdout).is_ok_and(|cert| cert.fingerprint == seen.cert.fingerprint))
+            Ok(CertInfo::from_pem(file.expose()).is_ok_and(|cert| cert.fingerprint == seen.cert.fingerprint))
         };
         match served.await {
             Ok(true) => None,
@@ -90,82 +125,117 @@ impl ServedFrom {
     }
 }
 
-/// What must hold after certificates were renewed.
-#[derive(Debug, Clone, Default)]
-pub struct Works {
-    pub ports: Vec<ServedFrom>,
-    /// Addresses of nodes that must be Ready. Then all apiservers must be healthy, too.
-    pub nodes: Vec<IpAddr>,
-    pub apiservers: Vec<Door>,
-    pub kubeconfig: PathBuf,
-}
-
-impl Works {
-    async fn health(&self, remote: &Looking, door: &Door) -> Result<(), String> {
-        let (tls, bearer) =
-            read_kubeconfig(remote, &door.via, &self.kubeconfig).await.map_err(|error| error.to_string())?;
-        let api = KubeLook::new(remote.clone(), door.clone(), tls, bearer);
-        api.healthz().await.map_err(|error| error.to_string())
-    }
-
-    /// Everything that does not hold yet.
-    pub async fn missing(&self, remote: &Looking) -> Vec<String> {
-        let ports = join_all(self.ports.iter().map(|port| port.check(remote)));
-        let nodes = async {
-            if self.nodes.is_empty() {
-                return Vec::new();
-            }
-            let health = join_all(self.apiservers.iter().map(|door| self.health(remote, door))).await;
-            let mut missing: Vec<_> = health.into_iter().filter_map(Result::err).collect();
-            match read_nodes(remote, &self.apiservers, &self.kubeconfig, &mut None).await {
-                Ok(seen) => {
-                    let own = |address: Option<IpAddr>| address.is_some_and(|at| self.nodes.contains(&at));
-                    let late = seen.nodes.into_iter().filter(|node| own(node.address) && node.ready != Ready::Yes);
-                    missing.extend(late.map(|node| tr!("node {name} is not Ready", name = node.name)));
-                }
-                Err(tried) => missing.extend(tried.into_iter().map(|(_, why)| why).take(1)),
-            }
-            missing
-        };
-        let (ports, nodes): (_, Vec<String>) = tokio::join!(ports, nodes);
-        ports.into_iter().flatten().chain(nodes).collect()
-    }
-}
-
-/// Waits until [`Works`] holds.
+/// A state of the cluster. As an action, waits for it.
 #[derive(Debug, Clone)]
-pub struct WaitWorks(pub Works);
+pub enum Condition {
+    /// The apiservers are healthy, and the nodes with these addresses are Ready.
+    Ready {
+        apiservers: Vec<ApiAt>,
+        nodes: Vec<IpAddr>,
+    },
+    /// The holders renew these Leases, so the API accepts their certificates. Old versions of Kubernetes have none.
+    Leases {
+        api: ApiAt,
+        namespace: &'static str,
+        names: Vec<String>,
+    },
+    Served(Vec<ServedFrom>),
+}
+
+async fn check_health(remote: &Looking, api: &ApiAt) -> Result<(), KubeError> {
+    KubeLook::open(remote, api).await?.healthz().await
+}
+
+async fn not_ready(remote: &Looking, apiservers: &[ApiAt], nodes: &[IpAddr]) -> Vec<String> {
+    let health = join_all(apiservers.iter().map(|api| check_health(remote, api))).await;
+    let down: Vec<_> = health.into_iter().filter_map(Result::err).map(|why| why.to_string()).collect();
+    let Some(api) = apiservers.first().filter(|_| down.is_empty()) else { return down };
+    let door = Door::master(&HostName::new(&api.host), api.address, api.port);
+    match read_nodes(remote, &[door], &api.kubeconfig, &mut None).await {
+        Ok(seen) => {
+            let own = seen.nodes.into_iter().filter(|node| node.address.is_some_and(|at| nodes.contains(&at)));
+            own.filter(|node| node.ready != Ready::Yes)
+                .map(|n| tr!("node {name} is not Ready", name = n.name))
+                .collect()
+        }
+        Err(tried) => tried.into_iter().map(|(_, why)| why).collect(),
+    }
+}
+
+/// Those of the Leases in a list that were not renewed after `since`.
+fn not_renewed(list: &serde_json::Value, names: &[String], since: i64) -> Vec<String> {
+    let late = |lease: &serde_json::Value| {
+        let name = names.iter().find(|name| lease["metadata"]["name"] == **name)?;
+        let renewed: jiff::Timestamp = lease["spec"]["renewTime"].as_str()?.parse().ok()?;
+        (renewed.as_second() < since).then(|| tr!("{name} has not renewed its Lease yet", name))
+    };
+    list["items"].as_array().into_iter().flatten().filter_map(late).collect()
+}
+
+impl Condition {
+    /// Everything that does not hold yet. `since` is the start of the wait, in seconds since the epoch.
+    pub async fn missing(&self, remote: &Looking, since: i64) -> Vec<String> {
+        match self {
+            Self::Ready { apiservers, nodes } => not_ready(remote, apiservers, nodes).await,
+            Self::Leases { api, namespace, names } => {
+                let path = format!("/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases");
+                match async { KubeLook::open(remote, api).await?.find(&path).await }.await {
+                    Ok(list) => not_renewed(&list.unwrap_or_default(), names, since),
+                    Err(why) => vec![why.to_string()],
+                }
+            }
+            Self::Served(ports) => {
+                join_all(ports.iter().map(|p| p.check(remote))).await.into_iter().flatten().collect()
+            }
+        }
+    }
+}
 
 #[async_trait]
-impl Act for WaitWorks {
+impl Act for Condition {
     fn shown(&self) -> Shown {
-        let port = |p: &ServedFrom| format!("#   {}:{} {}", p.host, p.port.port, p.file.display());
-        let (ports, nodes, seconds) = (&self.0.ports, self.0.nodes.len(), WORKS.as_secs());
-        let (title, commands) = if ports.is_empty() {
-            (
-                tr!("wait until {nodes} nodes are Ready (at most {seconds} s)", nodes, seconds),
-                tr!("# repeat until the API answers and reports {nodes} nodes as Ready", nodes),
-            )
-        } else {
-            let list = ports.iter().map(port).collect::<Vec<_>>().join("\n");
-            (
-                tr!(
-                    "wait until {n} ports serve their new certificates (at most {seconds} s)",
-                    n = ports.len(),
-                    seconds
-                ),
-                tr!("# repeat until these ports serve the certificates in these files:\n{list}", list),
-            )
+        let seconds = WORKS.as_secs();
+        let (title, commands) = match self {
+            Self::Ready { nodes, .. } => (
+                tr!("wait until {nodes} nodes are Ready (at most {seconds} s)", nodes = nodes.len(), seconds),
+                tr!("# repeat until the API answers and reports {nodes} nodes as Ready", nodes = nodes.len()),
+            ),
+            Self::Leases { namespace, names, .. } => (
+                tr!("wait until the new processes renew their Leases (at most {seconds} s)", seconds),
+                format!("kubectl -n {namespace} get lease -o yaml {}", names.join(" ")),
+            ),
+            Self::Served(ports) => {
+                let port = |p: &ServedFrom| format!("#   {}:{} {}", p.host, p.port.port, p.file.display());
+                let (n, list) = (ports.len(), ports.iter().map(port).collect::<Vec<_>>().join("\n"));
+                (
+                    tr!("wait until {n} ports serve their new certificates (at most {seconds} s)", n, seconds),
+                    tr!("# repeat until these ports serve the certificates in these files:\n{list}", list),
+                )
+            }
         };
         Shown { host: None, title, commands }
     }
 
     async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let wait = Wait::new(WORKS, LOOK_EVERY);
-        loop {
-            let missing = self.0.missing(&cx.looking()).await;
-            let Some(first) = missing.first() else { return Ok(()) };
+        let (wait, since) = (Wait::new(WORKS, LOOK_EVERY), jiff::Timestamp::now().as_second());
+        while let Some(first) = self.missing(&cx.looking(), since).await.first() {
             wait.next(cx, first).await?;
         }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_a_lease_from_after_the_restart_counts() {
+        let lease = |name, time| json!({ "metadata": { "name": name }, "spec": { "renewTime": time } });
+        let (old, new) = ("1970-01-01T00:00:09.500000Z", "1970-01-01T00:00:11.000000Z");
+        let list = json!({ "items": [lease("a", old), lease("b", new), lease("other", old)] });
+        assert_eq!(not_renewed(&list, &["a".into(), "b".into()], 10), ["a has not renewed its Lease yet"]);
     }
 }

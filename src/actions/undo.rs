@@ -28,6 +28,7 @@ impl UndoAction {
     pub fn host(&self) -> HostName {
         match self {
             Self::Kube(undo) => undo.host(),
+            Self::Restart { restart, .. } => HostName::new(&restart.host),
             Self::Run { host, .. }
             | Self::MemberRemove { host, .. }
             | Self::RestoreManifest { host, .. }
@@ -66,6 +67,7 @@ impl Act for UndoAction {
     fn shown(&self) -> Shown {
         let (ops, then) = match self {
             Self::Kube(undo) => return undo.shown(),
+            Self::Restart { restart, .. } => (vec![restart.op.clone()], trs!(" if needed")),
             Self::MemberRemove { name, peer_url, .. } => {
                 return RemoveMember { name: name.clone(), peer_url: peer_url.clone() }.shown();
             }
@@ -95,6 +97,10 @@ impl Act for UndoAction {
         wait_until_idle(cx, &host).await?;
         match self {
             Self::Kube(undo) => undo.undo(cx).await,
+            Self::Restart { restart, unless } => {
+                let is_same = restart.processes(cx).await?.iter().any(|p| (p.pid, p.start) == *unless);
+                if is_same { Ok(()) } else { restart.act(cx).await }
+            }
             Self::MemberRemove { peer_url, name, .. } => remove_member(cx, peer_url, name).await,
             Self::RestoreCert { path, until, .. } if has_expired(*until) => {
                 cx.say(keeps_new(path));

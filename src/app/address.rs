@@ -73,14 +73,13 @@ pub(super) async fn find(argument: &Path) -> Result<Option<Arc<Cluster>>, u8> {
                 }
                 return Ok(Some(Arc::new(found.cluster)));
             }
+            Err(NotDiscovered::Worker { host, masters, .. }) if !seen_worker && !masters.is_empty() => {
+                eprintln!("{}", tr!("[check] {host} is a worker; its API leads to a master", host));
+                seen_worker = true;
+                hosts.extend(masters.into_iter().map(|address| node(&address.to_string())));
+            }
             Err(why) => {
                 eprintln!("banister: {why}");
-                if let NotDiscovered::Worker { masters, .. } = why
-                    && !seen_worker
-                {
-                    seen_worker = true;
-                    hosts.extend(masters.into_iter().map(|address| node(&address.to_string())));
-                }
             }
         }
     }

@@ -251,7 +251,7 @@ pub(super) struct RenewArgs {
     /// Cluster file, saved cluster, or address of one of its masters
     pub file: PathBuf,
     /// Renew certificates that expire within this number of days
-    #[arg(long, value_name = "DAYS", default_value_t = 30)]
+    #[arg(long, value_name = "DAYS", default_value = "30d", value_parser = days)]
     pub within: u16,
     /// Renew all certificates
     #[arg(long, conflicts_with = "within")]
@@ -287,6 +287,10 @@ pub(super) struct ReplayArgs {
     /// Longest pause, in seconds
     #[arg(long, value_name = "SECONDS", value_parser = positive)]
     pub idle_time_limit: Option<f64>,
+}
+
+fn days(text: &str) -> Result<u16, String> {
+    text.strip_suffix('d').unwrap_or(text).parse().map_err(|_| "write a number of days, such as 90d".into())
 }
 
 fn positive(text: &str) -> Result<f64, String> {

@@ -44,8 +44,9 @@ const PROGRESS_HOSTS: usize = 20;
 /// Runs the steps and prints plain lines to standard output.
 pub(super) async fn run(hosts: &Hosts, task: Task, flags: Flags) -> Outcome {
     let (session, checked) = check(hosts).await;
+    let checked = Session::for_task(checked, task);
     print_lines(plain::preflight(&checked.observed));
-    let blocking = Session::blocking(&checked, task).len();
+    let blocking = checked.observed.blocking().len();
     if blocking > 0 || checked.etcd.is_none() {
         let count = tr!("{n} finding" | "{n} findings" % blocking);
         print_lines([tr!("[run] blocked by {count}; nothing was changed", count)]);

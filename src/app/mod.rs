@@ -117,7 +117,6 @@ async fn dispatch(cli: Cli) -> Code {
         (Command::Check { .. } | Command::Renew(_) | Command::Undo(_), None) => address::find(file).await?,
         _ => None,
     };
-    let is_found = found.is_some();
     let cluster = match found {
         Some(cluster) => {
             if let Command::Check { save: Some(path), .. } = &command {
@@ -147,17 +146,7 @@ async fn dispatch(cli: Cli) -> Code {
         }
         Command::Renew(args) => {
             let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
-            let code = run_steps(&hosts, args.task(), flags, args.run.extras(theme)).await;
-            if code != Ok(0) || !is_found || !cluster.workers.is_empty() {
-                return code;
-            }
-            // While the API was down, its workers were unknown.
-            match address::find(&args.file).await? {
-                Some(now) if now.hosts().count() > cluster.hosts().count() => {
-                    run_steps(&Hosts::Real(now), args.task(), flags, args.run.extras(theme)).await
-                }
-                _ => code,
-            }
+            run_steps(&hosts, args.task(), flags, args.run.extras(theme)).await
         }
         Command::Undo(args) => {
             let flags = args.no_tui.flags(OnFailure::Stop, args.take_over_lock);

@@ -45,6 +45,7 @@ pub(super) async fn preflight_json(hosts: &Hosts, fail_on: Severity) -> Outcome 
 /// Prints each step with its current operations, diffs and undo.
 pub(super) async fn plan(hosts: &Hosts, through: Phase) -> Outcome {
     let (session, checked) = check(hosts).await;
+    let checked = Session::for_task(checked, Task::Apply { through });
     print_lines(plain::preflight(&checked.observed));
     if checked.etcd.is_none() {
         return Outcome::Refused;

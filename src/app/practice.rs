@@ -50,6 +50,9 @@ pub(super) async fn run(args: &PracticeArgs, theme: Theme) -> Code {
     let cluster = practice.cluster.clone();
     let hosts = Hosts::Practice(practice.clone());
     let mut task = Task::apply(args.run.stop_after);
+    if drill.is_none() && Scenario::find(&args.scenario).is_ok_and(|scenario| scenario.certificates_last.is_some()) {
+        task = Task::Renew { within: None, through: task.through() };
+    }
     if args.undo {
         print_lines([trs!("[practice] adding the new masters first, so that you can undo it")]);
         add_masters(&practice, &hosts, task, speed).await.map_err(|why| {
@@ -61,7 +64,7 @@ pub(super) async fn run(args: &PracticeArgs, theme: Theme) -> Code {
     let flags = args.run.no_tui.flags(args.run.on_failure, false);
     let extras = Extras { quiz: args.quiz, drill: drill.map(Arc::new), ..args.run.extras(theme) };
     let code = run_steps(&hosts, task, flags, extras).await;
-    tell_report(&cluster, &args.scenario, code == Ok(0) && task != Task::Undo);
+    tell_report(&cluster, &args.scenario, code == Ok(0) && matches!(task, Task::Apply { .. }));
     code
 }
 
@@ -161,7 +164,7 @@ async fn add_masters(practice: &Practice, hosts: &Hosts, task: Task, speed: u32)
     practice.with(|w| w.clock.set_speed(OUT_OF_SIGHT));
     let session = Session::new(hosts, Arc::new(Nobody), None);
     let checked = session.check().await;
-    if let Some(finding) = Session::blocking(&checked, task).first() {
+    if let Some(finding) = Session::for_task(checked.clone(), task).observed.blocking().first() {
         return Err(format!("{}. {}", finding.what, finding.remedy));
     }
     let flags = Flags { approve: Risk::Quorum, on_failure: OnFailure::Stop, take_over: false };

@@ -18,7 +18,7 @@ use crate::{
         step::SharedStep,
         undo,
     },
-    inspect::{Checked, Code, Finding, Observed, Severity, check_with},
+    inspect::{Checked, Finding, Observed, Severity, check_with},
     practice::Practice,
     procedures::{ADD, RENEW},
     remote::{
@@ -164,17 +164,18 @@ impl Session {
         check_with(&self.cluster, &self.looking(), progress).await
     }
 
-    /// Findings that block the task. They never block an undo, because an undo can fix the cluster.
-    pub fn blocking(checked: &Checked, task: Task) -> Vec<Finding> {
-        match task {
-            Task::Apply { .. } => checked.observed.blocking(),
-            // Everything else can be the result of expired certificates, or has nothing to do with them.
-            Task::Renew { .. } => {
-                let clock = |f: &Finding| matches!(f.code, Code::HostClock | Code::OwnClock);
-                checked.observed.blocking().into_iter().filter(clock).collect()
-            }
-            Task::Undo => Vec::new(),
+    /// Gives each finding the severity that it has for the task. None blocks an undo, because that can fix the cluster.
+    pub fn for_task(mut checked: Checked, task: Task) -> Checked {
+        let findings = &mut Arc::make_mut(&mut checked.observed).findings;
+        for finding in &mut *findings {
+            finding.severity = match task {
+                Task::Apply { .. } => (ADD.severity)(finding),
+                Task::Renew { .. } => (RENEW.severity)(finding),
+                Task::Undo => finding.severity.min(Severity::Warn),
+            };
         }
+        findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
+        checked
     }
 
     /// Creates the steps of the task from the results of the preflight check.
@@ -190,7 +191,8 @@ impl Session {
             Task::Undo => history::latest(&paths::run_logs(cluster))?,
             // Each practice cluster is new, so there is nothing to continue.
             _ if self.ssh.is_none() => None,
-            _ => history::unfinished(procedure, cluster)?,
+            // The backups of a renewal from long ago have other certificates than those to replace now.
+            _ => history::unfinished(procedure, cluster)?.filter(|run| !renews || stamp::is_recent(&run.stamp)),
         };
         let stamp = match &begun {
             Some(scale_out) => scale_out.stamp.clone(),

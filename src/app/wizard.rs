@@ -40,7 +40,7 @@ use crate::{
         event::{Event, Outcome, StepState},
         texts::{self, StepText},
     },
-    inspect::{Checked, Observed, Severity},
+    inspect::Checked,
     remote::ssh,
     steps::KINDS,
     ui::{Ask, ConnectState, Effect, Model, Msg, Now, Pace, Secret, Setup, update, view},
@@ -239,10 +239,8 @@ impl Wizard {
                 }
                 return self.tell(msg);
             }
-            Inner::Checked(mut checked) => {
-                if Session::blocking(&checked, self.task).is_empty() {
-                    checked.observed = Arc::new(unblocked(&checked.observed));
-                }
+            Inner::Checked(checked) => {
+                let checked = Session::for_task(checked, self.task);
                 self.checked = Some(checked.clone());
                 let mut leave = self.tell(Msg::Cluster(checked.cluster.clone()));
                 if self.logs.is_none()
@@ -355,15 +353,6 @@ fn connect_msg((host, state): (HostName, ssh::ConnectState)) -> Msg {
         ssh::ConnectState::Failed(e) => ConnectState::Failed(e.to_string()),
     };
     Msg::Connect(host, state)
-}
-
-/// Turns blockers into warnings, because they do not block an undo.
-fn unblocked(observed: &Observed) -> Observed {
-    let mut observed = observed.clone();
-    for finding in &mut observed.findings {
-        finding.severity = finding.severity.min(Severity::Warn);
-    }
-    observed
 }
 
 /// Current time, for a screen that started at `began`.

@@ -102,6 +102,8 @@ pub struct CertChange {
     pub host: HostName,
     pub path: PathBuf,
     pub sans: SanDiff,
+    /// Name, old value and new value of other fields.
+    pub compared: Vec<[String; 3]>,
     /// Remarks about subject, key type and lifetime, one per line.
     pub notes: Vec<String>,
 }

@@ -91,7 +91,7 @@ impl Attempt {
 impl Engine {
     /// Runs the steps in order, up to and including phase `through`.
     pub async fn run(&mut self, steps: &[SharedStep], through: Phase) -> (Outcome, String) {
-        let steps: Vec<_> = steps.iter().filter(|s| s.about().phase <= through).cloned().collect();
+        let steps: Vec<_> = steps.iter().take_while(|s| s.about().phase <= through).cloned().collect();
         self.send(Event::Steps(steps.iter().map(|s| info(&**s)).collect()));
         let (outcome, why) = match self.run_steps(&steps).await {
             Ok(end) | Err(end) => end,

@@ -15,7 +15,7 @@ use super::{
     kubelet::{host_in, server_in},
 };
 use crate::{
-    cluster::{Cluster, HostName},
+    cluster::{Cluster, HostName, Node},
     formats::yaml,
     pki::CertInfo,
     remote::{Look, Looking, RemoteError, SecretBytes},
@@ -84,22 +84,32 @@ fn beside(config: &Path, file: &Path) -> PathBuf {
     config.parent().unwrap_or(config).join(file)
 }
 
-/// Directories with certificates that no component names: those of administrators, and the one that kubelet serves.
-pub(super) fn dirs(cluster: &Cluster) -> BTreeSet<PathBuf> {
+/// Directories with certificates that no component names: those of administrators and Calico, and the one that kubelet serves.
+/// Of the home directories, only those of root and of the user who logs in count: other users could swap their files, and
+/// get a new certificate for an old key.
+pub(super) fn dirs(cluster: &Cluster, node: &Node) -> BTreeSet<PathBuf> {
     let (kube, etcd) = (&cluster.kube, &cluster.etcd);
-    let others = ["/var/lib/kubelet/pki", "/root/.kube"].map(PathBuf::from);
-    [kube.dir.clone(), kube.pki.clone(), etcd.pki.clone()].into_iter().chain(others).collect()
+    let others =
+        ["/var/lib/kubelet/pki", "/root/.kube", "/etc/cni/net.d/calico-tls", "/etc/calico/ssl"].map(PathBuf::from);
+    let user = cluster.ssh_for(node).user.filter(|user| user != "root");
+    let home = user.map(|user| PathBuf::from(format!("/home/{user}/.kube")));
+    [kube.dir.clone(), kube.pki.clone(), etcd.pki.clone()].into_iter().chain(others).chain(home).collect()
+}
+
+/// Whether kubelet renews this file by itself.
+pub fn is_rotated(path: &Path) -> bool {
+    path.ends_with("kubelet-client-current.pem") || path.ends_with("kubelet-server-current.pem")
 }
 
 /// Files in [`dirs`] that can be certificates or kubeconfigs, and those that can be keys of CAs.
 pub(super) async fn candidates(
     remote: &Looking,
-    host: &HostName,
+    node: &Node,
     cluster: &Cluster,
 ) -> Result<(Vec<PathBuf>, Vec<PathBuf>), RemoteError> {
     let (mut found, mut ca_keys) = (Vec::new(), Vec::new());
-    for dir in dirs(cluster) {
-        let names = remote.find(host, &Look::ListDir { dir: dir.clone() }).await?;
+    for dir in dirs(cluster, node) {
+        let names = remote.find(&node.name, &Look::ListDir { dir: dir.clone() }).await?;
         let names = names.map(|out| out.text().into_owned()).unwrap_or_default();
         let of = |is_one: fn(&str) -> bool| names.lines().filter(move |name| is_one(name)).map(|name| dir.join(name));
         found.extend(of(can_be_certificate));
@@ -111,12 +121,12 @@ pub(super) async fn candidates(
 fn can_be_certificate(name: &str) -> bool {
     // kubelet keeps its earlier ones, with the date in their names.
     let is_old = ["kubelet-client-", "kubelet-server-"].iter().any(|start| name.starts_with(start));
-    let is_certificate = has_extension(name, ["crt", "pem"]) && !name.contains("key");
-    !is_old && (is_certificate || is_kubeconfig(name))
+    let is_certificate = name == "etcd-cert" || (has_extension(name, ["crt", "pem"]) && !name.contains("key"));
+    (!is_old || is_rotated(name.as_ref())) && (is_certificate || is_kubeconfig(name))
 }
 
 fn is_kubeconfig(name: &str) -> bool {
-    name == "config" || has_extension(name, ["conf", "kubeconfig"])
+    name.ends_with("config") || has_extension(name, ["conf", "kubeconfig"])
 }
 
 fn has_extension(name: &str, known: [&str; 2]) -> bool {
@@ -138,9 +148,9 @@ pub(super) async fn read_others(
         } else {
             Some(read_file(remote, host, path).await?)
         };
-        found.extend(
-            read.filter(|on_disk| on_disk.cert.is_ok() && known.iter().all(|other| other.path != on_disk.path)),
-        );
+        let is_new = |on_disk: &CertOnDisk| known.iter().chain(&found).all(|other| other.path != on_disk.path);
+        let new = read.filter(|on_disk| on_disk.cert.is_ok() && is_new(on_disk));
+        found.extend(new);
     }
     Ok(found)
 }
@@ -201,7 +211,10 @@ mod tests {
         let names = "apiserver.crt ca.pem admin.conf config kubelet.kubeconfig kubelet.crt \
             apiserver.key ca-key.pem sa.pub kubelet-client-2026-01-02-03-04-05.pem kubelet-client-current.pem openssl.cnf";
         let found: Vec<_> = names.split_whitespace().filter(|name| can_be_certificate(name)).collect();
-        assert_eq!(found.join(" "), "apiserver.crt ca.pem admin.conf config kubelet.kubeconfig kubelet.crt");
+        assert_eq!(
+            found.join(" "),
+            "apiserver.crt ca.pem admin.conf config kubelet.kubeconfig kubelet.crt kubelet-client-current.pem"
+        );
     }
 
     #[test]

@@ -88,7 +88,7 @@ async fn members(file: &Cluster, remote: &Looking) -> (Option<EtcdAccess>, Resul
     let masters: Vec<&Node> = file.masters.all().collect();
     let members: Vec<&Node> = file.members().collect();
     let clients: Vec<_> =
-        masters.iter().map(async |m| (m, client_of(file, remote, m, EtcdPair::Client).await)).collect();
+        masters.iter().map(|m| async move { (m, client_of(file, remote, m, EtcdPair::Client).await) }).collect();
     let mut clients = stream::iter(clients).buffered(masters.len().max(1));
     let (mut first, mut reasons) = (None, Vec::new());
     let mut best: Option<(usize, EtcdAccess, Membership)> = None;

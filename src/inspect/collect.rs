@@ -92,7 +92,7 @@ pub(super) fn usual_looks(cluster: &Cluster, node: &Node) -> Vec<Look> {
         secret(KUBELET_CLIENT.into()),
     ];
     looks.extend(kubeconfigs.map(secret));
-    looks.extend(certificates::dirs(cluster).into_iter().map(|dir| Look::ListDir { dir }));
+    looks.extend(certificates::dirs(cluster, node).into_iter().map(|dir| Look::ListDir { dir }));
     if node.role == Role::Worker {
         looks.push(Look::Stat { paths: vec![kube.nginx_conf.clone()] });
         return looks;
@@ -179,7 +179,7 @@ impl HostReader<'_> {
                 Err(error @ RemoteError::Failed { .. }) => seen.unread = Some(error),
                 components => seen.components = components?,
             }
-            let (others, more_keys) = certificates::candidates(self.remote, name, self.cluster).await?;
+            let (others, more_keys) = certificates::candidates(self.remote, self.node, self.cluster).await?;
             let mut keys = ca_keys(self.cluster, &seen.components);
             keys.extend(more_keys);
             keys.sort_unstable();

@@ -9,11 +9,12 @@ use std::{
 use serde_json::Value;
 
 use super::{
+    Facts,
     collect::ask,
     kube::{Manifests, StaticPod, on_host, read_manifests},
 };
 use crate::{
-    cluster::HostName,
+    cluster::{HostName, KubeLayout},
     formats::{etcd_conf, flags::flags, yaml},
     remote::{
         Look, Looking, RemoteError,
@@ -120,6 +121,22 @@ impl Component {
         on_host(self.flags.get(flag).filter(|_| !is_inside)?, &self.mounts)
     }
 
+    /// Whether a file is mounted without its directory. Then the container still has the old one after it is replaced.
+    pub fn mounts_alone(&self, path: &Path) -> bool {
+        self.mounts.values().any(|mounted| mounted == path)
+    }
+
+    /// Start time in seconds since the epoch. Linux has 100 ticks in a second on all platforms of Kubernetes.
+    pub fn started(&self, host: &Facts) -> i64 {
+        host.boot.saturating_add_unsigned(self.start / 100)
+    }
+
+    /// Days left for the certificate that an apiserver creates in memory at its start. In many versions, it lasts a year.
+    pub fn loopback_days(&self, host: &Facts, now: i64) -> Option<i64> {
+        let days = now.saturating_sub(self.started(host)) / 86_400;
+        (self.program == Program::Apiserver && host.boot > 0).then_some(364 - days)
+    }
+
     /// Whether it can be in a static pod.
     fn can_be_static(&self) -> bool {
         match &self.runs {
@@ -156,6 +173,8 @@ pub async fn read_components(remote: &Looking, host: &HostName) -> Result<Vec<Co
             component.find_manifest(&dir, &manifests);
         }
     }
+    // That of a DaemonSet has a token, and no files on the host.
+    components.retain(|c| c.program != Program::Proxy || matches!(c.runs, Runs::Unit(_) | Runs::StaticPod(_)));
     Ok(components)
 }
 
@@ -166,7 +185,10 @@ pub(super) async fn manifests_dir(
     components: &[Component],
 ) -> Result<Option<PathBuf>, RemoteError> {
     let mut units = components.iter().filter(|c| matches!(c.runs, Runs::Unit(_)));
-    let Some(kubelet) = units.find(|c| c.program == Program::Kubelet) else { return Ok(None) };
+    let Some(kubelet) = units.find(|c| c.program == Program::Kubelet) else {
+        // Its pods continue when a kubelet ends, for example because its certificate has expired. This is the best guess.
+        return Ok(Some(KubeLayout::default().manifests));
+    };
     if let Some(dir) = kubelet.file("pod-manifest-path") {
         return Ok(Some(dir));
     }

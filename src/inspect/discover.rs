@@ -1,9 +1,13 @@
 //! Finds a whole cluster from one of its masters. How the components run there gives the paths; etcd and the API give
 //! the other hosts. No layout is assumed.
 
-use std::{collections::BTreeMap, net::IpAddr, time::SystemTime};
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, SocketAddr},
+    time::SystemTime,
+};
 
-use super::{Code, Facts, Finding, Severity, facts, kubelet::api_in, nodes::read_nodes_as_kubectl};
+use super::{Code, Facts, Finding, Severity, facts, kubelet::api_in, nodes::get_as_kubectl};
 use crate::{
     cluster::{Change, Cluster, HostName, Node, Role, SshSettings},
     remote::{Look, Looking, RemoteError, clean},
@@ -12,6 +16,7 @@ use crate::{
 mod hosts;
 mod layout;
 mod parts;
+mod stored;
 
 use hosts::{Names, common_domain};
 use layout::LayoutReader;
@@ -83,17 +88,23 @@ pub async fn discover(start: &Cluster, remote: &Looking) -> Result<Discovered, N
             hosts::configured_members(&parts)
         }
     };
-    let nodes = hosts::read_nodes(remote, host, &parts, &kube, own, &masters).await.unwrap_or_else(|why| {
-        if let Some(why) = &etcd_is_silent {
-            warn(tr!("etcd does not answer, so the list of masters may be incomplete: {why}", why));
-            warn(
-                trs!("the master that was added last knows the most others; a cluster file with all of them is better")
-                    .into(),
-            );
+    let nodes = match hosts::read_nodes(remote, host, &parts, &kube, own, &masters).await {
+        Ok(nodes) => nodes,
+        Err(why) => {
+            let stored = stored::read(remote, host, &etcd.data).await;
+            match &etcd_is_silent {
+                Some(_) if stored.members.contains_key(&own) => masters = stored.members,
+                Some(why) => warn(tr!("etcd does not answer, so the list of masters may be incomplete: {why}", why)),
+                None => {}
+            }
+            warn(if stored.nodes.is_empty() {
+                tr!("the API does not answer, so the workers are unknown: {why}", why)
+            } else {
+                tr!("the API does not answer, so the hosts come from etcd's files, which can include removed ones")
+            });
+            stored.nodes
         }
-        warn(tr!("the API does not answer, so the workers are unknown: {why}", why));
-        Vec::new()
-    });
+    };
     let control_plane: Vec<_> = nodes.iter().filter(|n| n.is_control_plane()).filter_map(|n| n.address).collect();
     // etcd can run on hosts of its own.
     let mut etcd_hosts = BTreeMap::new();
@@ -190,8 +201,9 @@ async fn not_a_master(remote: &Looking, host: &HostName, kubelet: Option<&Part>)
     let nowhere = NotDiscovered::NoKubernetes { host: host.clone() };
     let Some(path) = kubelet.and_then(|kubelet| kubelet.file("kubeconfig")) else { return Ok(nowhere) };
     let Some(api) = api_in(remote, host, path).await? else { return Ok(nowhere) };
-    // Since Kubernetes 1.34, a kubelet may only read its own node.
-    let nodes = read_nodes_as_kubectl(remote, host, path).await.unwrap_or_default();
-    let masters = nodes.iter().filter(|n| n.is_control_plane()).filter_map(|n| n.address).collect();
+    // Since Kubernetes 1.34, a kubelet may only read its own node. But each apiserver tells its own address.
+    let answer = get_as_kubectl(remote, host, path, "/api").await.unwrap_or_default();
+    let address = answer["serverAddressByClientCIDRs"][0]["serverAddress"].as_str().unwrap_or_default();
+    let masters = address.parse::<SocketAddr>().iter().map(SocketAddr::ip).collect();
     Ok(NotDiscovered::Worker { host: host.clone(), api: api.url, masters })
 }

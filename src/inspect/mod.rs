@@ -24,7 +24,7 @@ pub mod nodes;
 pub mod parse;
 pub mod show;
 
-pub(crate) use certificates::{Client, certificates_of, client_in};
+pub(crate) use certificates::{Client, certificates_of, client_in, is_rotated};
 pub use check::{Checked, check, check_with};
 pub use collect::{inspect_host, inspect_hosts, preflight};
 pub use components::{Component, Runs, read_components};
@@ -34,6 +34,9 @@ pub use kube::{KubeOnHost, Shared, StaticPod, fingerprint, inspect_kube};
 pub use kubelet::ApiOfNode;
 pub use nodes::{NodeSeen, NodesLook, NodesSeen, Ready, apiservers, read_nodes};
 pub use show::show;
+
+/// A certificate with fewer days left causes a warning, and is due for renewal.
+pub const SOON_DAYS: i64 = 30;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
@@ -256,6 +259,13 @@ pub struct HostSeen {
     /// Whether a proxy for the API is on this host: kubelet connects to a local address, or nginx's file is there. Only
     /// read on workers. `None` if unknown.
     pub proxy: Option<bool>,
+}
+
+impl HostSeen {
+    pub fn readable_certificates(&self) -> impl Iterator<Item = (&PathBuf, &CertInfo)> {
+        let all = self.certificates.iter().chain(&self.other_certificates);
+        all.filter_map(|on_disk| Some((&on_disk.path, on_disk.cert.as_ref().ok()?)))
+    }
 }
 
 /// Result of the preflight check.

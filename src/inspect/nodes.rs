@@ -113,11 +113,7 @@ pub async fn read_nodes(
 }
 
 /// Asks the API as kubectl does on this host: at the URL in the kubeconfig, which can be that of a load balancer.
-pub async fn read_nodes_as_kubectl(
-    remote: &Looking,
-    host: &HostName,
-    kubeconfig: &Path,
-) -> Result<Vec<NodeSeen>, String> {
+pub async fn get_as_kubectl(remote: &Looking, host: &HostName, kubeconfig: &Path, path: &str) -> Result<Value, String> {
     let api = api_in(remote, host, kubeconfig).await.map_err(|e| e.to_string())?;
     let api = api.ok_or_else(|| tr!("{path} has no URL of the API", path = kubeconfig.display()))?;
     let (tls, bearer) = read_kubeconfig(remote, host, kubeconfig).await.map_err(|e| e.to_string())?;
@@ -125,13 +121,17 @@ pub async fn read_nodes_as_kubectl(
     let mut reasons = Vec::new();
     for address in &api.addresses {
         let door = Door::master(host, *address, api.port());
-        let client = KubeLook::new(remote.clone(), door.clone(), tls.clone(), bearer.clone());
-        match ask(remote, &door, kubeconfig, Some(&client)).await {
-            (_, Ok((_, nodes))) => return Ok(nodes),
-            (_, Err(why)) => reasons.push(why),
+        match KubeLook::new(remote.clone(), door, tls.clone(), bearer.clone()).get(path).await {
+            Ok(answer) => return Ok(answer),
+            Err(why) => reasons.push(why.to_string()),
         }
     }
     Err(format!("{}: {}", api.url, reasons.join("; ")))
+}
+
+pub async fn read_nodes_as_kubectl(remote: &Looking, host: &HostName, config: &Path) -> Result<Vec<NodeSeen>, String> {
+    let list = get_as_kubectl(remote, host, config, "/api/v1/nodes").await?;
+    Ok(list["items"].as_array().into_iter().flatten().filter_map(node).collect())
 }
 
 async fn ask<'d>(

@@ -318,13 +318,30 @@ fn wrapped(text: &str, first: &str, rest: &str, width: usize) -> String {
 
 /// Adds a title and a table; nothing if the table has only its head.
 fn add_table(lines: &mut Vec<String>, title: &str, rows: &Rows, width: usize) {
-    if rows.len() < 2 {
-        return;
+    let table = table_lines(rows, width);
+    if !table.is_empty() {
+        lines.extend(once(title.to_owned()).chain(table).chain([String::new()]));
     }
-    lines.push(title.to_owned());
+}
+
+fn table_lines(rows: &Rows, width: usize) -> Vec<String> {
+    if rows.len() < 2 {
+        return Vec::new();
+    }
     let widths = column_widths(rows, width.saturating_sub(2));
-    lines.extend(rows.iter().flat_map(|row| row_lines(row, &widths)).map(|line| format!("  {line}")));
-    lines.push(String::new());
+    rows.iter().flat_map(|row| row_lines(row, &widths)).map(|line| format!("  {line}")).collect()
+}
+
+/// Lines of a table with the old and the new value of each field.
+pub fn old_and_new(fields: &[[String; 3]], width: usize) -> Vec<String> {
+    let mut rows = table(["", trs!("OLD"), trs!("NEW")]);
+    rows.extend(fields.iter().map(|field| field.iter().map(|text| clean::line(text)).collect()));
+    table_lines(&rows, width)
+}
+
+/// Lines of the table with the days left for each certificate.
+pub fn days_left(cluster: &Cluster, observed: &Observed, now: i64, width: usize) -> Vec<String> {
+    table_lines(&certificates(cluster, observed, now), width)
 }
 
 /// Width of each column. The widest one shrinks until all fit.

@@ -23,7 +23,7 @@ use super::{
 };
 
 /// Seconds. A new certificate is valid from one hour ago, because clocks differ.
-const BACKDATED: i64 = 3600;
+pub const BACKDATED: i64 = 3600;
 const DAY: i64 = 86_400;
 /// Longest lifetime in days that common clients accept without a warning (CA/Browser Forum ballot 193, Apple since
 /// 2019).
@@ -176,7 +176,8 @@ fn dates(request: &Reissue<'_>, old: &CertInfo, ca: &Validity, notes: &mut Vec<S
     Ok((not_before, not_after))
 }
 
-fn day(seconds: i64) -> String {
+/// Date of a time in seconds since the epoch.
+pub fn day(seconds: i64) -> String {
     OffsetDateTime::from_unix_timestamp(seconds).map_or_else(|_| seconds.to_string(), |t| t.date().to_string())
 }
 

@@ -13,7 +13,7 @@ pub(crate) mod testing;
 mod tests;
 
 pub use error::PkiError;
-pub use issue::{Issued, Reissue, reissue, with_added};
+pub use issue::{BACKDATED, Issued, Reissue, day, reissue, with_added};
 pub use key::PrivateKey;
 pub use read::{hex, is_signed_by, pem_to_der, public_key_der, sha256_hex};
 

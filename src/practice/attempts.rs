@@ -10,18 +10,20 @@ use serde::Deserialize;
 
 use super::{
     Fault, Practice,
-    clock::Clock,
+    clock::{Clock, epoch_ms},
     etcd::{
         model,
         rules::{Asked, add, remove},
     },
-    files::{Errno, Files, Kind},
+    files::{Entry, Errno, Files, Kind},
     kube::{docker, process},
     units,
     world::World,
 };
 use crate::{
+    actions::renew::renewed,
     cluster::{Cluster, HostName, url},
+    pki::{CertInfo, PrivateKey, Reissue, reissue},
     remote::op::{Owner, UnitVerb},
 };
 
@@ -52,6 +54,8 @@ pub enum Attempt {
     MemberAdd { address: IpAddr },
     /// `etcdctl member remove` for the member with this address in its peer URL.
     MemberRemove { address: IpAddr },
+    /// Renews the expired certificates below a directory on all hosts, with the CAs of the first master.
+    Renew { below: PathBuf },
     /// Replaces text in a file, and keeps its owner and mode.
     Replace { host: String, path: PathBuf, from: String, to: String },
     /// Removes a file or a directory tree.
@@ -149,6 +153,7 @@ impl Attempt {
                 let asked = ask_leader(etcd, &world.etcd.processes, now)?;
                 remove(etcd, id, asked).map_err(|status| status.message().to_owned())?;
             }
+            Self::Renew { below } => renew(world, cluster, below).ok_or("no master")?,
             Self::Replace { host, path, from, to } => {
                 let files = files(world, host)?;
                 let text = files.text(path).filter(|text| text.contains(from));
@@ -167,6 +172,33 @@ impl Attempt {
         }
         Ok(())
     }
+}
+
+fn renew(world: &mut World, cluster: &Cluster, below: &Path) -> Option<()> {
+    let files = &world.hosts.get(&cluster.masters.keep.first()?.name)?.files;
+    let with_key = |path: &PathBuf| {
+        Some((files.read(path).ok()?, PrivateKey::from_pem(&files.read(&path.with_extension("key")).ok()?).ok()?))
+    };
+    let paths = files.below(&cluster.kube.pki).map(|(path, _)| path);
+    let cas: Vec<_> = paths.filter(|path| path.to_string_lossy().ends_with("ca.crt")).filter_map(with_key).collect();
+    let now = epoch_ms() / 1000;
+    let sign = |cert: &[u8]| {
+        let sans = &CertInfo::from_pem(cert).ok().filter(|old| !old.valid_at(now))?.sans;
+        cas.iter().find_map(|(ca, ca_key)| {
+            reissue(&Reissue { cert, ca, ca_key, sans, new_key: None, lifetime_days: None, now }).ok()
+        })
+    };
+    for host in world.hosts.values_mut() {
+        let all: Vec<_> = host.files.below(below).map(|(path, entry)| (path.clone(), entry.clone())).collect();
+        for (path, entry) in all {
+            let Kind::File(old) = &entry.kind else { continue };
+            let new = renewed(&old.clone().into(), |cert| sign(cert).map(|new| new.pem).ok_or_else(String::new));
+            if let Ok(new) = new {
+                host.files.lay(&path, Entry { kind: Kind::File(new.expose().to_vec().into()), mtime: now, ..entry });
+            }
+        }
+    }
+    Some(())
 }
 
 fn systemctl(world: &mut World, host: &str, verb: UnitVerb, unit: &str) -> Result<(), String> {

@@ -230,7 +230,7 @@ impl<'a> Maker<'a> {
         };
         let owner = Owner::both(spec.owner.as_deref().unwrap_or("root"));
         let path = PathBuf::from(spec.path.to_string_lossy().replace("{name}", node.name.as_str()));
-        host.files.lay(&path, Entry { kind, mode: spec.mode(), owner, mtime: host.files.now });
+        host.files.lay(&path, Entry { kind, mode: spec.mode(), owner, mtime: host.files.now - kube::layout::MADE });
     }
 
     fn fill(&self, text: &str, node: &Node, machine_id: &str) -> String {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::{
     cluster::Node,
     engine::step::SharedStep,
+    inspect::{Code, Finding, Severity},
     steps::{
         Ctx, apiserver, backup, etcd, kubeadm, kubernetes, remove, start,
         task::{on_cluster, on_host},
@@ -98,4 +99,9 @@ fn with_kubeadm(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
     }
     steps.push(on_cluster(cx, workers::verify::Verify));
     steps
+}
+
+/// A dead master blocks a renewal, so certificates that are still valid must not block its replacement.
+pub fn severity(finding: &Finding) -> Severity {
+    if finding.code == Code::CertExpiresSoon { Severity::Warn } else { finding.severity }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::{
     cluster::stamp,
     engine::step::SharedStep,
+    inspect::{Finding, Severity},
     steps::{Ctx, start, workers},
 };
 
@@ -19,8 +20,12 @@ pub struct Procedure {
     pub last: &'static str,
     /// The steps for this cluster. Finished ones are included: each step recognizes that itself.
     pub steps: fn(&Arc<Ctx>) -> Vec<SharedStep>,
+    /// How severe a finding of the preflight check is for this procedure.
+    pub severity: fn(&Finding) -> Severity,
 }
 
-pub const ADD: Procedure = Procedure { id: stamp::ADD, last: workers::verify::ABOUT.kind, steps: add::steps };
+pub const ADD: Procedure =
+    Procedure { id: stamp::ADD, last: workers::verify::ABOUT.kind, steps: add::steps, severity: add::severity };
 
-pub const RENEW: Procedure = Procedure { id: "renew", last: start::pods::ABOUT.kind, steps: renew::steps };
+pub const RENEW: Procedure =
+    Procedure { id: "renew", last: start::pods::ABOUT.kind, steps: renew::steps, severity: renew::severity };

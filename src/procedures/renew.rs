@@ -5,15 +5,35 @@ use std::sync::Arc;
 
 use crate::{
     engine::step::SharedStep,
+    inspect::{Code, Finding, Severity},
     steps::{Ctx, backup, renew, start, task::on_cluster},
 };
 
 pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
-    vec![
-        on_cluster(cx, backup::Files),
-        on_cluster(cx, renew::certs::Renew),
-        on_cluster(cx, renew::restart::RestartOld),
-        on_cluster(cx, start::calico::UpdateSecret),
-        on_cluster(cx, start::pods::RestartPods),
-    ]
+    let is_due = cx.has_due();
+    // An etcd on hosts of its own has its own backups.
+    let snapshot = || (is_due && cx.cluster.etcd_hosts.is_empty()).then(|| on_cluster(cx, backup::Snapshot));
+    let all_answer = cx.answering().count() == cx.cluster.masters.keep.len();
+    let steps = [
+        is_due.then(|| on_cluster(cx, backup::Files)),
+        // Its safety check blocks while etcd cannot lose a member. With expired certificates, the repair comes first.
+        snapshot().filter(|_| !cx.has_expired()),
+        Some(on_cluster(cx, renew::certs::Renew)),
+        Some(on_cluster(cx, renew::restart::RestartNodes)),
+        Some(on_cluster(cx, renew::restart::RestartRest)),
+        Some(on_cluster(cx, start::calico::UpdateSecret)),
+        Some(on_cluster(cx, start::pods::RestartPods)),
+        snapshot().filter(|_| cx.has_expired() && all_answer),
+        Some(on_cluster(cx, renew::verify::Verify)),
+    ];
+    steps.into_iter().flatten().collect()
+}
+
+/// New certificates get their dates from this machine's clock, and each host checks them with its own. Other findings can
+/// be the result of expired certificates, or have nothing to do with them.
+pub fn severity(finding: &Finding) -> Severity {
+    match finding.code {
+        Code::OwnClock | Code::HostClock => Severity::Block,
+        _ => finding.severity.min(Severity::Warn),
+    }
 }

@@ -16,18 +16,20 @@ pub enum Program {
     ControllerManager,
     Scheduler,
     Kubelet,
+    Proxy,
     Containerd,
     Dockerd,
     Crio,
 }
 
 impl Program {
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Etcd,
         Self::Apiserver,
         Self::ControllerManager,
         Self::Scheduler,
         Self::Kubelet,
+        Self::Proxy,
         Self::Containerd,
         Self::Dockerd,
         Self::Crio,
@@ -41,6 +43,7 @@ impl Program {
             Self::ControllerManager => "kube-controller-manager",
             Self::Scheduler => "kube-scheduler",
             Self::Kubelet => "kubelet",
+            Self::Proxy => "kube-proxy",
             Self::Containerd => "containerd",
             Self::Dockerd => "dockerd",
             Self::Crio => "crio",

@@ -98,6 +98,12 @@ impl Look {
             Self::ContainerEnv { container, variable } => container::env(container, variable),
             Self::ContainerLog { container, lines } => format!("docker logs --tail {lines} {} 2>&1", q(container)),
             Self::FollowPods { components, lines } => container::follow(components, *lines),
+            Self::StoredHosts { database } => format!(
+                "[ -e {p} ] || exit {NOT_THERE}\n\
+                 tr '\\n\\0' '\\1\\n' < {p} | grep -aoE {pattern} | sort -u | head -n 20000",
+                p = qp(database),
+                pattern = q(r#"\{"id":[0-9]+,"peerURLs":[^}]*\}|InternalIP[[:cntrl:]].{0,200}"#)
+            ),
             // One line per address and type of socket.
             Self::Resolve { name } => format!("getent ahosts {} | sed -n 's/ *STREAM.*//p'", q(name)),
             Self::Several { looks, mark } => looks.iter().map(|look| marked(look, mark)).collect(),

@@ -7,6 +7,7 @@ use crate::{
         snapshot::VerifySnapshot,
     },
     cluster::EtcdPair,
+    inspect::{Component, Runs, read_components},
     remote::{
         etcd::Membership,
         op::{EtcdctlAccess, sha256_of},
@@ -137,13 +138,15 @@ fn choose_member<'a>(cx: &'a Ctx, seen: &Membership) -> Result<(&'a Node, i64)> 
 }
 
 /// Directory of etcd's tools on a host. If etcd is in a container, they are in its image.
-fn tools(cx: &Ctx, host: &HostName) -> PathBuf {
-    let bin = &cx.cluster.etcd.bin;
-    let components = cx.observed.host(host).map(|seen| seen.components.as_slice()).unwrap_or_default();
-    match components.iter().find(|c| c.program == Program::Etcd) {
-        Some(etcd) if cx.cluster.etcd.manifest.is_some() => format!("/proc/{}/root{}", etcd.pid, bin.display()).into(),
-        _ => bin.clone(),
+async fn tools(cx: &Ctx, host: &HostName) -> Result<PathBuf> {
+    let etcd = &cx.cluster.etcd;
+    if etcd.manifest.is_none() {
+        return Ok(etcd.bin.clone());
     }
+    // Any user can start a program with etcd's name, but not in a static pod.
+    let is_etcd = |c: &Component| c.program == Program::Etcd && matches!(c.runs, Runs::StaticPod(_));
+    let found = read_components(&cx.remote, host).await?.into_iter().find(is_etcd);
+    Ok(found.map_or_else(|| etcd.bin.clone(), |c| format!("/proc/{}/root{}", c.pid, etcd.bin.display()).into()))
 }
 
 #[async_trait]
@@ -176,9 +179,9 @@ impl ClusterStep for Snapshot {
 
     async fn preview(&self, cx: &Ctx, seen: Self::Seen, plan: &mut Plan) -> Result<()> {
         let (node, at_least) = choose_member(cx, &seen.0)?;
-        let (etcd, host) = (&cx.cluster.etcd, &node.name);
+        let (etcd, host) = (cx.etcd_on(&node.name), &node.name);
         let path = snapshot_in(&cx.cluster.backup_dir, cx, host);
-        let bin = tools(cx, host);
+        let bin = tools(cx, host).await?;
         let access = EtcdctlAccess {
             bin: bin.clone(),
             endpoint: cx.cluster.client_url(node),

@@ -8,7 +8,7 @@ use crate::{
         issue::{Ca, ForKey, IssueCert},
         run::{self, CopyFile},
     },
-    cluster::{Cluster, Stamp},
+    cluster::{Cluster, EtcdLayout, Stamp},
     engine::{
         run_log::Line,
         undo::{self, Begun},
@@ -58,7 +58,7 @@ pub struct Ctx {
 }
 
 /// All kinds of steps. Old run logs can name any of them.
-pub const KINDS: [&About; 33] = [
+pub const KINDS: [&About; 35] = [
     &backup::FILES,
     &backup::SNAPSHOT,
     &etcd::host::ABOUT,
@@ -86,7 +86,9 @@ pub const KINDS: [&About; 33] = [
     &workers::nginx::ABOUT,
     &workers::verify::ABOUT,
     &renew::certs::ABOUT,
-    &renew::restart::ABOUT,
+    &renew::restart::NODES,
+    &renew::restart::REST,
+    &renew::verify::ABOUT,
     &kubeadm::files::ABOUT,
     &kubeadm::kubelet::ABOUT,
     &kubeadm::member::ABOUT,
@@ -269,6 +271,12 @@ impl Ctx {
                 ),
             }),
         }
+    }
+
+    /// etcd's paths on a host, which can have its name in them.
+    fn etcd_on(&self, host: &HostName) -> &EtcdLayout {
+        let seen = self.observed.host(host).and_then(|seen| seen.etcd.as_ref());
+        seen.map_or(&self.cluster.etcd, |etcd| &etcd.layout)
     }
 
     /// The existing masters that answered the preflight check. It reports the others.

@@ -8,7 +8,7 @@ use crate::{
         etcd::{Member, Membership},
         kube::ApiAt,
     },
-    steps::prelude::*,
+    steps::{kubeadm::files::Files, prelude::*},
 };
 
 pub const ABOUT: About = About::new("master.remove", Phase::Etcd, Risk::Quorum);
@@ -69,8 +69,21 @@ impl HostStep for Remove {
         Ok(())
     }
 
-    async fn verify(&self, _: &Ctx, _: &Node, seen: Seen, found: String) -> Result<Vec<String>> {
-        let unhealthy: Vec<_> = seen.members.members.iter().filter(|m| !Member::healthy(m)).map(|m| &m.name).collect();
+    /// The removal has no undo, so the reasons against its successors count now.
+    async fn gate(&self, cx: &Ctx, _: &Node) -> Result<Vec<Finding>> {
+        let mut findings = Vec::new();
+        for new in &cx.cluster.masters.add {
+            if let Probe::Blocked(reasons) = Files.probe(cx, new, &Files.read(cx, new).await?) {
+                findings.extend(reasons);
+            }
+        }
+        Ok(findings)
+    }
+
+    async fn verify(&self, cx: &Ctx, _: &Node, seen: Seen, found: String) -> Result<Vec<String>> {
+        let leaving: Vec<_> = cx.cluster.masters.remove.iter().map(|node| cx.cluster.peer_url(node)).collect();
+        let staying = seen.members.members.iter().filter(|m| !m.peer_urls.iter().any(|url| leaving.contains(url)));
+        let unhealthy: Vec<_> = staying.filter(|m| !Member::healthy(m)).map(|m| &m.name).collect();
         if !unhealthy.is_empty() {
             return fail(tr!("not healthy: {unhealthy}; check their journals", unhealthy = join(unhealthy)));
         }

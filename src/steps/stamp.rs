@@ -26,6 +26,10 @@ pub async fn choose(procedure: &str, cluster: &Cluster, remote: &Looking, now: j
     new.to_string()
 }
 
+pub fn is_recent(stamp: &str) -> bool {
+    Stamp::parse(stamp).is_some_and(|stamp| jiff::Timestamp::now().duration_since(stamp.at).unsigned_abs() < REUSE)
+}
+
 fn fresh(procedure: &str, cluster: &Cluster, now: jiff::Timestamp) -> Stamp {
     let hosts = cluster.masters.add.iter().map(|n| n.name.clone()).collect();
     Stamp { at: now, procedure: procedure.into(), hosts }

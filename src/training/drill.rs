@@ -26,6 +26,7 @@ drills! {
     "read-only" "san-missing" "expired" "foreign-ca" "no-space" "typo-2378" "key-owner" "stranger"
     "stray-manifest" "nodename-newline" "proxy-not-restarted"
     "second-member" "unit-fails" "stuck-learner" "stale-etcd-servers" "service-account-keys" "fresh-ca"
+    "monday-morning"
 }
 
 /// Simulated time between the fault and the start of the drill, so that the symptoms are visible.
@@ -192,8 +193,9 @@ mod tests {
             let drill = Drill::find(name).unwrap_or_else(|e| panic!("{e}")).unwrap();
             assert!((1..=3).contains(&drill.level) && drill.level >= level, "{name}: the easy ones come first");
             level = drill.level;
-            Scenario::find(&drill.scenario).unwrap();
-            assert!(!drill.faults.is_empty() || !drill.attempts.is_empty(), "{name}");
+            let scenario = Scenario::find(&drill.scenario).unwrap();
+            let is_broken = scenario.certificates_last.is_some() || !scenario.faults.is_empty();
+            assert!(is_broken || !drill.faults.is_empty() || !drill.attempts.is_empty(), "{name}");
             let seen_by_the_check = matches!(drill.sign, Sign::Finding { .. });
             assert!(seen_by_the_check || !drill.cured.is_empty(), "{name}: nothing would show that it is cured");
             assert!((3..=5).contains(&drill.causes.len()), "{name}");

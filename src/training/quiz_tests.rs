@@ -61,7 +61,7 @@ fn there_are_enough_questions_and_both_languages_ask_the_same() {
         assert!(!digits(&q.en.ask) || q.answer == Ask::Fixed, "{id}: {}", q.en.ask);
     }
     // These steps only read, so there are no questions about them.
-    let silent = ["kube.token", "verify.final"];
+    let silent = ["kube.token", "verify.final", "certs.verify"];
     for kind in crate::steps::KINDS.map(|a| a.kind).iter().filter(|k| !silent.contains(k)) {
         assert!(!steps[*kind].questions.is_empty(), "no question at {kind}");
     }
@@ -87,7 +87,8 @@ fn acts_restarts_and_names_come_from_the_plan() {
     let actions = vec![act("write", "cat > /x"), act("start", "systemctl restart etcd.service"), act("wait", "")];
     let san = |n| San::Ip([10, 0, 0, n].into());
     let sans = SanDiff::between(&[san(1), san(2)], &[san(1), san(2), san(4)]);
-    let cert = CertChange { host: HostName::new("m1"), path: "/p".into(), sans, notes: Vec::new() };
+    let cert =
+        CertChange { host: HostName::new("m1"), path: "/p".into(), sans, compared: Vec::new(), notes: Vec::new() };
     let plan = PlanView { actions, certs: vec![cert], risk: Risk::Disruptive, ..PlanView::default() };
     assert_eq!(found(Ask::FirstAct, &plan).unwrap().0, "write");
     assert_eq!(found(Ask::NextAct, &plan).unwrap().0, "start");

@@ -24,7 +24,7 @@ use crate::{
         event::{Outcome, StepState},
         plan::{CertChange, PlanView, QuorumChange},
     },
-    inspect::{Finding, Observed, Severity},
+    inspect::{Finding, Observed, Severity, show},
     remote::clean,
     steps,
 };
@@ -288,6 +288,7 @@ fn diff(diff: &Diff) -> Vec<String> {
 fn certificate(cert: &CertChange) -> Vec<String> {
     let name = tr!("--- certificate {host}:{path}", host = cert.host, path = cert.path.display());
     let mut lines = vec![clean::line(&name)];
+    lines.extend(show::old_and_new(&cert.compared, show::DEFAULT_WIDTH));
     let sans = &cert.sans;
     let groups = [
         (trs!("added"), &sans.added),

@@ -24,6 +24,8 @@ const DEADLINE: Duration = Duration::from_mins(8);
 /// A machine of the operator's own: journals and fetched backups go here and nowhere else.
 pub struct Desk {
     dir: tempfile::TempDir,
+    /// Further variables of each run.
+    pub variables: Vec<(&'static str, PathBuf)>,
 }
 
 /// How a run ended.
@@ -58,7 +60,7 @@ impl Ran {
 
 impl Desk {
     pub fn new() -> Self {
-        Self { dir: tempfile::tempdir().expect("a scratch directory") }
+        Self { dir: tempfile::tempdir().expect("a scratch directory"), variables: Vec::new() }
     }
 
     pub fn path(&self) -> &Path {
@@ -73,7 +75,7 @@ impl Desk {
     fn command(&self, arguments: &[&str], file: &Path) -> Command {
         let mut command = Command::new(BINARY);
         let (verb, flags) = arguments.split_first().expect("a command");
-        command.arg(verb).arg(file).args(flags).envs(self.environment());
+        command.arg(verb).arg(file).args(flags).envs(self.environment()).envs(self.variables.clone());
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command
     }

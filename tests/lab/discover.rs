@@ -20,7 +20,6 @@ use serde_json::Value;
 use super::{
     banister::{BINARY, Desk},
     hosts::{Lab, say, text, wait_for},
-    reader::Reader,
     renew,
     terminal::Terminal,
     writer::Writer,
@@ -67,18 +66,19 @@ done
 
 /// An operator with the lab's SSH key, who has accepted the hosts' keys before.
 pub struct Operator {
-    desk: Desk,
+    pub desk: Desk,
     home: PathBuf,
 }
 
 impl Operator {
     pub fn of(lab: &Lab) -> Self {
-        let desk = Desk::new();
+        let mut desk = Desk::new();
         let home = desk.path().join("home");
         for (file, dir) in [("id_ed25519", home.join(".ssh")), ("known_hosts", desk.path().join("state/banister"))] {
             std::fs::create_dir_all(&dir).expect("a directory");
             std::fs::copy(lab.state().join(file), dir.join(file)).expect(file);
         }
+        desk.variables = vec![("HOME", home.clone()), ("XDG_CONFIG_HOME", desk.path().join("config"))];
         Self { desk, home }
     }
 
@@ -97,8 +97,7 @@ impl Operator {
 
     fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(BINARY);
-        command.args(arguments).env("HOME", &self.home).envs(self.desk.environment());
-        command.env("XDG_CONFIG_HOME", self.desk.path().join("config"));
+        command.args(arguments).envs(self.desk.environment()).envs(self.desk.variables.clone());
         command
     }
 
@@ -120,8 +119,8 @@ fn a_cluster_of_kubeadm() {
     let lab = Lab::kubeadm();
     let operator = Operator::of(&lab);
     let healthy = (Some(0), Vec::new());
-    for master in &lab.masters {
-        assert_eq!(operator.check(&format!("ops@{}:2222", master.address), &[]), healthy, "from {}", master.name);
+    for host in lab.nodes() {
+        assert_eq!(operator.check(&format!("ops@{}:2222", host.address), &[]), healthy, "from {}", host.name);
     }
     let first = format!("ops@{}:2222", lab.masters[0].address);
     assert_eq!(operator.check(&first, &["--save", "prod"]), healthy);
@@ -148,8 +147,6 @@ fn a_cluster_of_kubeadm() {
         let found = operator.check(&second, &[]);
         if found == healthy { Ok(()) } else { Err(format!("{found:#?}")) }
     });
-
-    renew::after_everything_has_expired(&lab, &operator);
 
     lab.lab(["kill", "master03"]);
     let dead = |host: &str| format!("blocker host.no-answer {host}");
@@ -179,7 +176,7 @@ fn replace_dead_master(lab: &Lab, operator: &Operator) {
     let writer = Writer::start(lab);
     let said = operator.run(&[&apply[..], &["--powered-off", "master03"]].concat());
     assert!(said.contains("master.remove@master03: done") && said.contains("exit code 0"), "{said}");
-    writer.end();
+    writer.end().assert_on_each(lab, &[&lab.masters[0], new]);
     let kubeadm =
         "kubeadm certs check-expiration >/dev/null && kubeadm upgrade node --dry-run --ignore-preflight-errors all";
     lab.on(&new.name, kubeadm);
@@ -287,7 +284,7 @@ fn a_single_master_and_then_etcd_elsewhere() {
     let lab = Lab::single_master();
     let operator = Operator::of(&lab);
     let address = format!("ops@{}:2222", lab.masters[0].address);
-    let expected = (Some(0), vec!["warning cert.expires-soon master01".to_owned()]);
+    let expected = (Some(4), vec!["blocker cert.expires-soon master01".to_owned()]);
     assert_eq!(operator.check(&address, &[]), expected);
 
     // All nodes use the address of this master, so kubeadm accepts no other one.
@@ -328,13 +325,5 @@ fn settings_in_variables_and_files_named_after_the_host() {
     let [real, practice] = discovered(&lab, "kubespray");
     assert_eq!(real.etcd, practice.etcd, "etcd's files have the same places as in the scenario");
 
-    let (writer, reader) = (Writer::start(&lab), Reader::start(&lab, &lab.workers[0].name));
-    let said = operator.run(&["renew", &address, "--all", "--no-tui", "--auto-approve", "disruptive"]);
-    assert!(said.contains("[phase 5] calico.pods: done") && said.contains("exit code 0"), "{said}");
-    reader.end();
-    assert_eq!(writer.end().failed, 0, "writes that etcd did not acknowledge");
-    assert_eq!(operator.check(&address, &[]).0, Some(0));
-    let said = operator.run(&["undo", &address, "--no-tui", "--auto-approve", "disruptive"]);
-    assert!(said.contains("Undo: Renew certificates in place") && said.contains("exit code 0"), "{said}");
-    assert_eq!(operator.check(&address, &[]).0, Some(0));
+    renew::while_clients_work(&lab, &operator, &address);
 }

@@ -1,4 +1,4 @@
-//! A client on a worker that reads the API through the worker's own proxy, a new connection each time, as curl makes it.
+//! A client on a worker that reads the API through its proxy or the load balancer, a new connection each time, as curl makes it.
 //! A request that fails is tried once more a second later, as any client of the API does; nothing else is forgiven.
 
 use std::time::Duration;
@@ -11,9 +11,15 @@ const DIR: &str = "/run/reader";
 const SCRIPT: &str = r#"
 cd /run/reader
 pki=/etc/kubernetes/pki
+server=127.0.0.1 ca=$pki/ca.pem cert=$pki/admin.pem key=$pki/admin-key.pem
+object=namespaces/kube-system/configmaps/calico-config
+if [ -e $pki/ca.crt ]; then # kubeadm
+  server=api.example.com ca=$pki/ca.crt cert=/var/lib/kubelet/pki/kubelet-client-current.pem
+  key=$cert object=nodes/$(hostname)
+fi
 api() {
-  curl --silent --show-error --fail --max-time 5 --cacert $pki/ca.pem --cert $pki/admin.pem --key $pki/admin-key.pem \
-    --output /dev/null https://127.0.0.1:6443/api/v1/namespaces/kube-system/configmaps/calico-config
+  curl --silent --show-error --fail --max-time 5 --cacert $ca --cert $cert --key $key \
+    --output /dev/null https://$server:6443/api/v1/$object
 }
 while [ ! -e stop ]; do
   if ! api 2>error; then
@@ -55,8 +61,8 @@ impl<'a> Reader<'a> {
         });
     }
 
-    /// Some more requests, then the end: none may have failed twice.
-    pub fn end(self) {
+    /// Some more requests, then the end: none may have failed twice. Returns those that failed once.
+    pub fn end(self) -> Vec<String> {
         self.goes_on(5);
         self.lab.on(&self.host, &format!("touch {DIR}/stop"));
         wait_for("the reader's end", Duration::from_secs(15), || {
@@ -66,5 +72,6 @@ impl<'a> Reader<'a> {
         let (all, retried, failed) = (self.lines("requests").len(), self.lines("retried"), self.lines("failed"));
         say(format!("the API through {}'s proxy: {all} requests, {} repeated: {retried:?}", self.host, retried.len()));
         assert!(failed.is_empty(), "{}: requests that failed twice: {failed:?}\nonce: {retried:?}", self.host);
+        retried
     }
 }

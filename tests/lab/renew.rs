@@ -1,78 +1,218 @@
-//! Renewing certificates on a real cluster of kubeadm.
+//! Renewing certificates on real clusters.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::{
+    banister::Ran,
     discover::Operator,
-    hosts::{Lab, say, wait_for},
+    hosts::{Lab, say, text, wait_for},
+    reader::Reader,
+    writer::Writer,
 };
 
-/// Signs all certificates of a host again, for the same keys, so that they expire at once. `/root/pki` has the CAs.
+/// Signs all certificates of a host again, for the same keys, so that they expire at once. `/root/ca` has the CAs.
 const EXPIRE: &str = r#"set -eu
-cd /etc/kubernetes
-expired() { # CA KEY: signs the certificate on standard input again
-  openssl x509 -x509toreq -copy_extensions copyall -signkey "$2" |
-    openssl x509 -req -copy_extensions copyall -CA "/root/pki/$1.crt" -CAkey "/root/pki/$1.key" -set_serial 7 -days 0 2>/dev/null
+shopt -s nullglob
+cd /root/ca
+expired() { # of the certificate in the file `old`
+  for ca in *.crt; do
+    openssl verify -CAfile "$ca" old >/dev/null 2>&1 || continue
+    openssl x509 -in old -CA "$ca" -CAkey "${ca%.crt}.key" -set_serial 7 -days 0 2>/dev/null
+    return
+  done
+  cat old
 }
-file() {
-  [ -e "$2" ] || return 0
-  { expired "$1" "${3:-${2%.crt}.key}" <"$2"; sed -n '/BEGIN.*KEY/,/END.*KEY/p' "$2"; } >/root/new
-  cat /root/new >"$2"
-}
-for name in apiserver apiserver-kubelet-client; do file ca "pki/$name.crt"; done
-for name in server peer healthcheck-client; do file etcd/ca "pki/etcd/$name.crt"; done
-file etcd/ca pki/apiserver-etcd-client.crt
-file front-proxy-ca pki/front-proxy-client.crt
-kubelet=/var/lib/kubelet/pki/kubelet-client-current.pem
-file ca "$kubelet" "$kubelet"
-for config in *.conf; do
-  old=$(sed -n 's/.*client-certificate-data: //p' "$config")
-  [ -n "$old" ] || continue
-  sed -n 's/.*client-key-data: //p' "$config" | base64 -d >/root/key
-  sed -i "s|$old|$(echo "$old" | base64 -d | expired ca /root/key | base64 -w 0)|" "$config"
+for file in /etc/{kubernetes/pki{,/etcd},etcd/ssl}/*.{crt,pem} /var/lib/kubelet/pki/*-current.pem /etc/cni/net.d/*/etcd-cert; do
+  case $file in *ca.* | *key.pem) continue ;; esac
+  cp "$file" old
+  { expired; sed -n '/BEGIN.*KEY/,/END.*KEY/p' old; } >new
+  cat new >"$file"
 done
-rm -rf /root/pki /root/new /root/key
+for config in /etc/kubernetes/*.conf /home/*/.kube/config; do
+  data=$(sed -n 's/.*client-certificate-data: //p' "$config")
+  [ -n "$data" ] || continue
+  echo "$data" | base64 -d >old
+  sed -i "s|$data|$(expired | base64 -w 0)|" "$config"
+done
 "#;
 
-/// All certificates expire, and then the power fails: no kubelet starts any more, and so nothing else does.
-pub fn after_everything_has_expired(lab: &Lab, operator: &Operator) {
-    let (first, rest) = (&lab.masters[0], &lab.nodes()[1..]);
-    lab.on(&first.name, "cp -r /etc/kubernetes/pki /root");
-    for host in rest {
-        lab.copy("/root/pki", &first.name, &host.name);
+const COLLECT_CAS: &str = r"mkdir -p /root/ca; n=0
+for ca in /etc/kubernetes/pki/{,front-proxy-,etcd/}ca /etc/etcd/ssl/ca; do
+  n=$((n + 1))
+  [ ! -e $ca.key ] || { cp $ca.crt /root/ca/$n.crt; cp $ca.key /root/ca/$n.key; }
+  [ ! -e $ca-key.pem ] || { cp $ca.pem /root/ca/$n.crt; cp $ca-key.pem /root/ca/$n.key; }
+done";
+
+/// Takes the place of Calico's CNI plugin. Like that, it gives an address only if etcd accepts its certificate.
+const PLUGIN: &str = r#"cat >/opt/cni/bin/calico <<'END'
+#!/bin/sh -e
+case $CNI_COMMAND in
+VERSION) echo '{"cniVersion":"0.3.1","supportedVersions":["0.3.1"]}' ;;
+ADD)
+  cd /etc/cni/net.d/calico-tls
+  curl -sSf --cacert etcd-ca --cert etcd-cert --key etcd-key "$(grep -o 'https://[0-9.:]*' | head -n 1)/version" >&2
+  address=192.168.0.$(($$ % 250 + 2))/32
+  nsenter --net="$CNI_NETNS" sh -c "ip link add eth0 type veth && ip address add $address dev eth0"
+  echo '{"cniVersion":"0.3.1","ips":[{"version":"4","address":"'$address'"}]}' ;;
+esac
+END"#;
+
+const KUBECTL: &str = "kubectl --kubeconfig /etc/kubernetes/admin.conf --request-timeout 5s";
+
+fn expire(lab: &Lab) {
+    lab.on("master01", COLLECT_CAS);
+    for host in &lab.nodes()[1..] {
+        lab.copy("/root/ca", "master01", &host.name);
     }
     for host in lab.nodes() {
         lab.on(&host.name, EXPIRE);
     }
-    for host in lab.nodes() {
-        lab.lab(["reboot", &host.name]);
-    }
-    // This cluster was saved while the API still answered.
-    let (code, found) = operator.check("prod", &[]);
-    assert_eq!((code, found.first().map(String::as_str)), (Some(4), Some("blocker cert.expired ")), "{found:#?}");
+}
 
-    // Without this, the new certificates would be as short-lived as the old ones.
-    operator.edit("prod", |text| text + "certificates: { lifetime_days: 365 }\n");
-    let said = operator.run(&["renew", "prod", "--no-tui", "--auto-approve", "disruptive"]);
-    assert!(said.contains("exit code 0"), "{said}");
-    wait_for("a healthy cluster", Duration::from_mins(2), || {
-        let found = operator.check("prod", &[]);
-        if found == (Some(0), Vec::new()) { Ok(()) } else { Err(format!("{found:#?}")) }
-    });
-    let days = lab.on(&first.name, "kubeadm certs check-expiration | grep --count 364d");
-    assert_eq!(days.trim(), "11", "kubeadm sees the same certificates");
+/// Runs `banister renew`, and kills it at a line with the text `kill_at`.
+fn renew(operator: &Operator, address: &str, due: &str, kill_at: Option<&str>) -> Ran {
+    let arguments = ["renew", due, "--no-tui", "--auto-approve", "disruptive"];
+    let ran = operator.desk.until(&arguments, address.as_ref(), |line| kill_at.is_some_and(|at| line.contains(at)));
+    assert_eq!(ran.code, kill_at.is_none().then_some(0), "{}", ran.last());
+    ran
+}
+
+/// Repeats a command on the first master until it succeeds, and returns its output.
+fn succeeds(lab: &Lab, command: &str) -> String {
+    wait_for(command, Duration::from_mins(3), || {
+        let out = lab.try_on("master01", command);
+        if out.status.success() { Ok(text(&out.stdout)) } else { Err(text(&out.stderr)) }
+    })
+}
+
+/// Starts a pod, and waits until it has an address. That needs a controller-manager, a scheduler and a kubelet.
+fn start_pod(lab: &Lab, name: &str) {
+    let image =
+        "$(grep -ho '[a-z0-9.]*/pause:[0-9.]*' /etc/kubernetes/kubelet /etc/containerd/config.toml | head -n 1)";
+    lab.on("master01", &format!("{KUBECTL} create deployment {name} --image {image}"));
+    succeeds(lab, &format!("{KUBECTL} get pods -l app={name} -o jsonpath='{{.items[0].status.podIP}}' | grep ."));
+}
+
+fn first_pod(lab: &Lab) -> String {
+    succeeds(lab, &format!("{KUBECTL} get pods -l app=first -o jsonpath='{{..uid}} {{..deletionTimestamp}}'"))
+}
+
+fn assert_everything_runs(lab: &Lab, operator: &Operator, address: &str, agent: &str) {
+    let (code, found) = operator.check(address, &[]);
+    assert!(code == Some(0) && !found.iter().any(|f| f.contains(" cert.") || f.contains(" node.")), "{found:#?}");
+    start_pod(lab, "second");
     // The apiserver shows its own new certificate to each kubelet.
-    for host in lab.nodes() {
-        let pod = format!(
-            "kubectl get pods -n kube-system -o name --field-selector spec.nodeName={} | grep proxy",
-            host.name
-        );
-        let logs =
-            format!("export KUBECONFIG=/etc/kubernetes/admin.conf; kubectl logs -n kube-system $({pod}) --tail 1");
-        wait_for("a pod's log", Duration::from_mins(1), || {
-            let out = lab.try_on(&first.name, &logs);
-            if out.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&out.stderr).into_owned()) }
-        });
+    let pods = succeeds(lab, &format!("{KUBECTL} get pods -n kube-system -o name | grep {agent}"));
+    assert_eq!(pods.lines().count(), lab.nodes().len());
+    for pod in pods.lines() {
+        succeeds(lab, &format!("{KUBECTL} logs -n kube-system {pod} --tail 1"));
     }
-    say("everything runs again");
+}
+
+/// Renews valid certificates, with a crash in the middle, and undoes that. No client notices it.
+pub fn while_clients_work(lab: &Lab, operator: &Operator, address: &str) {
+    let files = || {
+        let sums = "find /etc/kubernetes /etc/ssl/etcd -type f -exec sha256sum {} + | sort";
+        lab.nodes().iter().map(|host| lab.on(&host.name, sums)).collect::<Vec<_>>()
+    };
+    let scheduler = || lab.on("master02", "pidof kube-scheduler");
+    let (before, first) = (files(), scheduler());
+    let (writer, reader) = (Writer::start(lab), Reader::start(lab, "node01"));
+    renew(operator, address, "--all", Some("1 of 4: "));
+    renew(operator, address, "--all", None);
+    assert_eq!(reader.end(), Vec::<String>::new(), "requests that failed");
+    assert_eq!(writer.end().failed, 0, "writes that etcd did not acknowledge");
+    let second = scheduler();
+    assert!(files() != before && second != first);
+    renew(operator, address, "--within=90d", None).saying("nothing to do: all");
+
+    operator.desk.run(&["undo", "--no-tui", "--auto-approve", "disruptive"], address.as_ref()).with_code(0);
+    assert_eq!(files(), before);
+    assert_ne!(scheduler(), second, "it reads the restored files");
+    assert_eq!(operator.check(address, &[]).0, Some(0));
+}
+
+#[test]
+fn kubeadm_while_valid_and_after_expiry_and_a_reboot() {
+    let lab = Lab::kubeadm();
+    // No flag of the first master names another host.
+    let (operator, address) = (Operator::of(&lab), format!("ops@{}:2222", lab.masters[0].address));
+    lab.on("master01", "install -D -o ops -m 600 /etc/kubernetes/admin.conf /home/ops/.kube/config");
+    start_pod(&lab, "first");
+    let pod = first_pod(&lab);
+    while_clients_work(&lab, &operator, &address);
+
+    expire(&lab);
+    // No kubelet starts any more, and so nothing else does.
+    for host in lab.nodes() {
+        lab.lab(["kill", &host.name]);
+    }
+    for host in lab.nodes() {
+        lab.lab(["start", &host.name]);
+    }
+    for host in lab.nodes() {
+        succeeds(&lab, &format!(": </dev/tcp/{}/2222", host.address));
+    }
+    let (code, found) = operator.check(&address, &[]);
+    assert_eq!((code, found.first().map(String::as_str)), (Some(4), Some("blocker cert.expired ")), "{found:#?}");
+    renew(&operator, &address, "--within=30", None);
+    assert_everything_runs(&lab, &operator, &address, "kube-proxy");
+    assert_eq!(first_pod(&lab), pod, "it was not evicted");
+    let days = lab.on("master01", "kubeadm certs check-expiration | grep --count 364d");
+    assert_eq!(days.trim(), "11", "kubeadm sees the same certificates");
+    succeeds(&lab, "runuser -u ops -- kubectl --kubeconfig /home/ops/.kube/config get nodes");
+}
+
+#[test]
+fn hand_built_after_expiry_and_a_crash_of_banister() {
+    let lab = Lab::kubernetes(3, 0, 1);
+    let (operator, address) = (Operator::of(&lab), format!("root@{}", lab.masters[0].address));
+    lab.on("node01", PLUGIN);
+    start_pod(&lab, "first");
+    let pod = first_pod(&lab);
+    expire(&lab);
+    // Members that restart cannot connect to each other again.
+    for master in &lab.masters {
+        lab.on(&master.name, "systemctl stop etcd; systemctl start --no-block etcd; pkill -9 -x kube-apiserver");
+    }
+    assert!(!lab.try_on("master01", &format!("{KUBECTL} get nodes")).status.success());
+    renew(&operator, &address, "--within=30", Some("certs.renew: done"));
+    renew(&operator, &address, "--within=30", None).saying("calico.pods: done");
+    assert_everything_runs(&lab, &operator, &address, "calico-node");
+    assert_eq!(first_pod(&lab), pod, "it was not evicted");
+}
+
+/// On each host in parallel, as an expert would do it: without backups and checks.
+const BY_HAND: &str = r"set -eu
+[ ! -e /etc/kubernetes/admin.conf ] || kubeadm certs renew all
+cd /var/lib/kubelet/pki
+{ openssl x509 -CA /root/ca/1.crt -CAkey /root/ca/1.key -set_serial 8 -days 365 -in kubelet-client-current.pem
+  openssl pkey -in kubelet-client-current.pem; } >new
+cat new >kubelet-client-current.pem
+systemctl restart kubelet";
+
+#[test]
+#[ignore = "prints times; tests/lab/run --all-faults runs it"]
+fn time_until_the_api_answers_again() {
+    let lab = Lab::kubeadm();
+    let (operator, address) = (Operator::of(&lab), format!("ops@{}:2222", lab.masters[0].address));
+    let is_back = || succeeds(&lab, &format!("[ $({KUBECTL} get nodes | grep -cw Ready) = 4 ]"));
+    expire(&lab);
+    let began = Instant::now();
+    let arguments = ["renew", "--no-tui", "--auto-approve", "disruptive"];
+    let ran = operator.desk.until(&arguments, address.as_ref(), |line| {
+        say(format!("{:5.1} s {line}", began.elapsed().as_secs_f64()));
+        false
+    });
+    ran.with_code(0);
+
+    expire(&lab);
+    let began = Instant::now();
+    std::thread::scope(|scope| {
+        for host in lab.nodes() {
+            scope.spawn(|| lab.on(&host.name, BY_HAND));
+        }
+    });
+    is_back();
+    say(format!("by hand: {:.1} s", began.elapsed().as_secs_f64()));
 }

@@ -263,6 +263,7 @@ each! {
     stale_etcd_servers "stale-etcd-servers"
     service_account_keys "service-account-keys"
     fresh_ca "fresh-ca"
+    monday_morning "monday-morning"
 }
 
 #[tokio::test(flavor = "multi_thread")]

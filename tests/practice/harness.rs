@@ -213,17 +213,21 @@ impl Desk {
 
     /// Renews the certificates with fewer days left, or all.
     pub async fn renew(&self, within: Option<u16>) -> Ran {
+        self.renew_through(within, "banister-20261222T100000Z-renew", Phase::LAST).await
+    }
+
+    pub async fn renew_through(&self, within: Option<u16>, stamp: &str, through: Phase) -> Ran {
         let checked = self.look().await;
         let cx = Arc::new(Ctx {
             cluster: Arc::new(checked.cluster.as_it_is()),
             remote: self.looking(),
             etcd: checked.etcd.unwrap(),
             observed: checked.observed,
-            stamp: "banister-20261222T100000Z-renew".into(),
+            stamp: stamp.into(),
             local_dir: self.home.path().join("backups"),
             renew_within: within,
         });
-        self.run_through(&cx.etcd, &(RENEW.steps)(&cx), &cx.stamp, Choice::Stop, Phase::LAST).await
+        self.run_through(&cx.etcd, &(RENEW.steps)(&cx), &cx.stamp, Choice::Stop, through).await
     }
 
     /// A run of those steps with a journal of its own.

@@ -3,10 +3,13 @@
 use banister::{
     cluster::HostName,
     engine::{Phase, event::Outcome},
-    practice::{files::Kind, host::Power},
+    practice::{Fault, Scenario, files::Kind, host::Power},
 };
 
-use super::{harness::Desk, matrix::in_still_time};
+use super::{
+    harness::{Desk, SPEED},
+    matrix::in_still_time,
+};
 
 #[test]
 fn a_new_master_joins_and_leaves_again() {
@@ -54,5 +57,46 @@ fn a_master_that_answers_is_not_removed() {
         desk.practice.with(|world| world.power(&HostName::new("master03"), Power::Up));
         let blocking = desk.blocking().await;
         assert!(blocking.iter().any(|f| f.what == "it answers, so it is not dead"), "{blocking:#?}");
+    });
+}
+
+#[test]
+fn two_dead_masters_of_five_leave() {
+    in_still_time(async {
+        let mut scenario = Scenario::find("dead-master").unwrap();
+        scenario.new.clear();
+        let fifth = serde_yaml::from_str("{ name: master05, address: 10.10.33.41, remove: true }").unwrap();
+        scenario.cluster["masters"].as_sequence_mut().unwrap().push(fifth);
+        scenario.faults.push(Fault::HostDown { host: "master05".into() });
+        let desk = Desk::of(&scenario, SPEED);
+        let ran = desk.add_through(Phase::LAST).await;
+        assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+        assert_eq!(desk.members().await.voters().sentence(), "3 voters, quorum 2, can lose 1");
+    });
+}
+
+#[test]
+fn a_key_that_only_the_dead_master_had_blocks_before_it_is_removed() {
+    in_still_time(async {
+        let desk = Desk::new("dead-master");
+        let remove = |key: &str| {
+            for host in ["master01", "master02"] {
+                desk.practice.remove_file(&format!("{host}:/etc/kubernetes/pki/{key}")).unwrap();
+            }
+        };
+        remove("front-proxy-ca.key");
+        assert_eq!(desk.add_through(Phase::LAST).await.outcome, Outcome::Refused);
+        assert_eq!(desk.members().await.voters().total, 3);
+        remove("ca.key");
+        assert!(desk.blocking().await.iter().any(|f| f.what.contains("the only copy may be on master03")));
+    });
+}
+
+#[test]
+fn an_endpoint_that_leads_only_to_the_dead_master_blocks() {
+    in_still_time(async {
+        let desk = Desk::new("dead-master");
+        desk.practice.write_text("node01:/etc/hosts", "10.10.33.39 api.example.com\n").unwrap();
+        assert!(desk.blocking().await.iter().any(|f| f.what.contains("only through master03: node01")));
     });
 }

@@ -4,12 +4,17 @@ use std::{collections::BTreeMap, path::Path};
 
 use banister::{
     actions::UndoAction,
-    engine::{event::Outcome, run_log::Record},
-    inspect::{Severity, inspect_hosts},
+    engine::{Event, Phase, event::Outcome, run_log::Record},
+    inspect::{Code, Severity, inspect_hosts},
     pki::CertInfo,
+    practice::{Fault, attempts::Attempt},
+    procedures::RENEW,
 };
 
-use super::{harness::Desk, matrix::in_still_time};
+use super::{
+    harness::{Desk, Ran},
+    matrix::in_still_time,
+};
 
 /// The certificates of all hosts but the CAs, by host and path.
 async fn certificates(desk: &Desk) -> BTreeMap<String, CertInfo> {
@@ -69,7 +74,9 @@ fn a_cluster_whose_certificates_have_all_expired_works_again() {
         let findings = &desk.look().await.observed.findings;
         assert!(findings.iter().all(|f| f.severity == Severity::Info), "{findings:#?}");
         // An expired certificate is no help.
-        assert_eq!(desk.undo_step().await.done(), Vec::<String>::new());
+        let renewed = certificates(&desk).await;
+        desk.undo_step().await;
+        assert_eq!(certificates(&desk).await, renewed);
     });
 }
 
@@ -128,5 +135,130 @@ fn an_undo_after_the_old_certificates_have_expired_keeps_the_new_ones() {
         assert_eq!(desk.undo_step().await.outcome, Outcome::Done);
         let serials = |all: &BTreeMap<String, CertInfo>| all.values().map(|c| c.serial.clone()).collect::<Vec<_>>();
         assert_eq!(serials(&renewed), serials(&certificates(&desk).await));
+    });
+}
+
+/// Titles of the actions that a run has planned.
+fn planned(ran: &Ran) -> String {
+    let plans = ran.events.iter().filter_map(|e| if let Event::Preview(_, plan) = e { Some(plan) } else { None });
+    plans.flat_map(|plan| &plan.actions).map(|action| action.line() + "\n").collect()
+}
+
+fn remove_on_masters(desk: &Desk, path: &str) {
+    for master in &desk.cluster().masters.keep {
+        desk.practice.remove_file(&format!("{}:{path}", master.name)).unwrap();
+    }
+}
+
+#[test]
+fn without_a_certificate_that_is_due_nothing_changes() {
+    in_still_time(async {
+        let ran = Desk::new("kubeadm").renew(Some(30)).await;
+        assert_eq!((ran.outcome, planned(&ran)), (Outcome::Done, String::new()), "{}", ran.why);
+    });
+}
+
+#[test]
+fn old_processes_restart_also_if_another_run_has_renewed_the_files() {
+    in_still_time(async {
+        let desk = Desk::new("all-expired");
+        desk.renew_through(Some(30), "banister-20261221T100000Z-renew", Phase::Certificate).await;
+        let ran = desk.renew(Some(30)).await;
+        assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+        let restarts = |program| planned(&ran).lines().filter(|line| line.contains(program)).count();
+        assert_eq!(["kube-scheduler", "kube-apiserver"].map(restarts), [3, 0], "{}", planned(&ran));
+    });
+}
+
+#[test]
+fn an_apiserver_restarts_if_its_version_may_not_read_new_files() {
+    in_still_time(async {
+        let desk = Desk::new("all-expired");
+        let program = desk.host("master02", |h| h.files.read("/usr/bin/kubelet".as_ref()).unwrap());
+        let older = String::from_utf8_lossy(&program).replace("v1.36.3", "v1.16.3");
+        desk.practice.write_text("master02:/usr/bin/kubelet", &older).unwrap();
+        let ran = desk.renew(Some(30)).await;
+        assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+        let planned = planned(&ran);
+        let restarts: Vec<_> = planned.lines().filter(|line| line.contains("kube-apiserver")).collect();
+        assert!(matches!(restarts[..], [only] if only.starts_with("master02")), "{planned}");
+    });
+}
+
+#[test]
+fn a_limit_above_the_lifetime_renews_once() {
+    in_still_time(async {
+        let ran = Desk::new("all-expired").renew(Some(400)).await;
+        assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+    });
+}
+
+#[test]
+fn a_ca_key_on_a_single_host_is_enough() {
+    in_still_time(async {
+        let desk = Desk::new("etcd-3.4");
+        for host in ["master02", "master03"] {
+            desk.practice.remove_file(&format!("{host}:/etc/etcd/ssl/ca.key")).unwrap();
+        }
+        // It is still in the directory where the runbook signs.
+        remove_on_masters(&desk, "/etc/kubernetes/pki/ca-key.pem");
+        let before = certificates(&desk).await;
+        assert_eq!(desk.renew(None).await.outcome, Outcome::Done);
+        let after = certificates(&desk).await;
+        for place in ["master03:/etc/kubernetes/pki/apiserver.pem", "master03:/etc/etcd/ssl/peer.crt"] {
+            assert_ne!(before[place].serial, after[place].serial, "{place}");
+        }
+    });
+}
+
+#[test]
+fn a_run_that_leaves_something_out_repairs_the_rest_and_does_not_report_success() {
+    in_still_time(async {
+        let desk = Desk::new("all-expired");
+        remove_on_masters(&desk, "/etc/kubernetes/pki/front-proxy-ca.key");
+        desk.practice.attempt(&Attempt::Strike { of: Fault::HostDown { host: "node02".into() } }).unwrap();
+        let foreign = include_str!("../fixtures/pki/expired.crt");
+        desk.practice.write_text("master02:/etc/kubernetes/pki/apiserver-kubelet-client.crt", foreign).unwrap();
+        let ran = desk.renew(Some(30)).await;
+        assert_eq!(ran.outcome, Outcome::Refused, "{}", ran.why);
+        for reason in ["key of the CA CN=kubernetes-front-proxy-ca", "is an external CA", "do not answer: node02"] {
+            assert!(ran.why.contains(reason), "{reason}: {}", ran.why);
+        }
+        assert!(desk.look().await.observed.nodes.is_ok());
+    });
+}
+
+#[test]
+fn with_an_expired_ca_no_certificate_changes() {
+    in_still_time(async {
+        let desk = Desk::new("all-expired");
+        let key = desk.practice.read_text("master01:/etc/kubernetes/pki/ca.key").unwrap();
+        let mut ca = rcgen::CertificateParams::default();
+        ca.distinguished_name.push(rcgen::DnType::CommonName, "kubernetes-ca");
+        ca.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+        ca.not_after = rcgen::date_time_ymd(2020, 1, 1);
+        let expired = ca.self_signed(&rcgen::KeyPair::from_pem(&key).unwrap()).unwrap().pem();
+        for host in desk.cluster().hosts() {
+            desk.practice.write_text(&format!("{}:/etc/kubernetes/pki/ca.crt", host.name), &expired).unwrap();
+        }
+        let before = certificates(&desk).await;
+        let ran = desk.renew(Some(30)).await;
+        assert!(ran.why.contains("the CA CN=kubernetes-ca has expired"), "{}", ran.why);
+        assert_eq!(certificates(&desk).await, before);
+    });
+}
+
+#[test]
+fn a_wrong_clock_blocks_on_a_worker_and_on_this_machine() {
+    in_still_time(async {
+        for (hosts, expected) in [("node01", Code::HostClock), ("", Code::OwnClock)] {
+            let desk = Desk::new("all-expired");
+            for node in desk.cluster().hosts().filter(|node| node.name.as_str().starts_with(hosts)) {
+                desk.host(node.name.as_str(), |host| host.clock_ms = 86_400_000);
+            }
+            let observed = desk.look().await.observed;
+            let blockers = observed.findings.iter().filter(|f| (RENEW.severity)(f) == Severity::Block);
+            assert_eq!(blockers.map(|f| f.code).collect::<Vec<_>>(), [expected]);
+        }
     });
 }

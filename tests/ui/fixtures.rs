@@ -287,6 +287,7 @@ fn cert_change() -> CertChange {
             dropped: vec![],
             deduplicated: vec![San::Ip([127, 0, 0, 1].into())],
         },
+        compared: Vec::new(),
         notes: vec!["subject CN=Etcd-peer and key RSA 2048 kept; valid as long as the one in use, 3650 days".into()],
     }
 }

@@ -167,3 +167,7 @@
 "{so_far} of {all}: {name}": "{so_far}/{all}：{name}"
 "keep the new {path}: the old certificate has expired": "保留新的 {path}：旧证书已过期"
 "run `kubeadm join phase` for {phases}": "执行 `kubeadm join phase`：{phases}"
+"{name} has changed since this step was planned; run again": "{name} 在生成计划后已被改动；重新运行"
+"restart kubelet on {n} hosts in parallel, because the API is down": "API 不可用，因此并行重启 {n} 台主机上的 kubelet"
+"{name} has not renewed its Lease yet": "{name} 尚未续约 Lease"
+"wait until the new processes renew their Leases (at most {seconds} s)": "等待新进程续约 Lease（最多 {seconds} 秒）"

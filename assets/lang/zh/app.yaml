@@ -67,3 +67,4 @@
 "Give the address of one master instead.": "改用一台 master 的地址。"
 "[check] {read} of {all} hosts read": "[check] 已读取 {read}/{all} 台主机"
 "{host} may still run, even if it does not answer: power it off, then add --powered-off {host}": "即使没有响应，{host} 也可能仍在运行：请先关机，然后加上 --powered-off {host}"
+"[check] {host} is a worker; its API leads to a master": "[check] {host} 是 worker；通过它的 API 找到了 master"

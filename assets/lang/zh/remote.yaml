@@ -270,3 +270,4 @@
 "wait until the learner has caught up": "等 learner 追上后再试"
 "resolve {name}": "解析 {name}"
 "restart {program}: rename {manifest} until it has stopped": "重启 {program}：将 {manifest} 改名，直到它停止"
+"search {path} for members and nodes": "在 {path} 中查找成员和节点"

@@ -7,7 +7,7 @@ use std::{
 };
 
 use crate::{
-    cluster::{HostName, KubeLayout},
+    cluster::HostName,
     inspect::{
         Component, Runs, StaticPod,
         components::{manifests_dir, read_components},
@@ -61,10 +61,7 @@ pub(super) struct Parts {
 impl Parts {
     pub async fn read(remote: &Looking, host: &HostName) -> Result<Self, RemoteError> {
         let components = read_components(remote, host).await?;
-        // Without a kubelet, for example because its certificate has expired, its most common directory is the best guess.
-        let is_stopped = components.iter().all(|c| c.program != Program::Kubelet);
-        let usual = || is_stopped.then(|| KubeLayout::default().manifests);
-        let dir = manifests_dir(remote, host, &components).await?.or_else(usual).unwrap_or_default();
+        let dir = manifests_dir(remote, host, &components).await?.unwrap_or_default();
         let manifests = if dir.is_absolute() { read_manifests(remote, host, &dir).await? } else { Manifests::new() };
         let find = |program: Program| {
             // Applications have their own etcd, in a pod without a manifest.

@@ -8,12 +8,22 @@ use std::{
 use super::{Code, View, names};
 use crate::{
     cluster::{EtcdPair, Node, Role},
-    inspect::{CertOnDisk, EtcdOnHost, FileKind, HostSeen, Severity},
+    inspect::{CertOnDisk, EtcdOnHost, FileKind, HostSeen, SOON_DAYS, Severity, is_rotated},
     pki::CertInfo,
 };
 
-/// A certificate with fewer days left causes a warning.
-const SOON_DAYS: i64 = 30;
+/// Seconds before its expiry from which a certificate is a warning, and from which it is a blocker.
+fn limits(path: &Path, cert: &CertInfo) -> (i64, i64) {
+    const DAY: i64 = 86_400;
+    if cert.is_ca {
+        (365 * DAY, 90 * DAY)
+    } else if is_rotated(path) {
+        // kubelet renews it after 70 to 90 % of its lifetime.
+        ((cert.not_after - cert.not_before) / 10, 0)
+    } else {
+        (SOON_DAYS * DAY, 7 * DAY)
+    }
+}
 
 pub(super) fn check(view: &View<'_>) {
     for (node, seen) in view.masters() {
@@ -38,6 +48,7 @@ pub(super) fn check(view: &View<'_>) {
     }
     check_others(view);
     report_due(view);
+    check_loopback(view);
     compare_cas(view);
     check_ca_keys(view);
     check_lost_keys(view);
@@ -131,7 +142,10 @@ fn check_dates<'a>(
             trs!("New TLS connections with it fail."),
             trs!("Check the clocks of this host and of the machine that issued it. Then wait, or re-issue it."),
         );
-    } else if cert.days_left(view.now) < SOON_DAYS {
+    }
+    let ((warning, blocker), left) = (limits(&on_disk.path, cert), cert.not_after - view.now);
+    if left < warning {
+        let severity = if left < blocker { severity } else { Severity::Warn };
         view.due.borrow_mut().push(Due { node, path: &on_disk.path, cert, severity });
     }
     Some(cert)
@@ -149,9 +163,10 @@ pub(super) struct Due<'a> {
 /// are often issued together.
 fn report_due(view: &View<'_>) {
     let mut all = view.due.take();
-    all.sort_by_key(|due| due.cert.not_after);
-    let (expired, soon): (Vec<_>, Vec<_>) = all.into_iter().partition(|due| due.cert.not_after < view.now);
-    for due in [expired, soon] {
+    // A CA needs another fix than the certificates that it has signed.
+    let kind = |due: &Due<'_>| (due.cert.not_after >= view.now, !due.cert.is_ca);
+    all.sort_by_key(|due| (kind(due), due.cert.not_after));
+    for due in all.chunk_by(|a, b| kind(a) == kind(b)) {
         let Some(first) = due.first() else { continue };
         let is_expired = first.cert.not_after < view.now;
         let time = lasting(view.now.abs_diff(first.cert.not_after));
@@ -168,25 +183,40 @@ fn report_due(view: &View<'_>) {
         };
         let is_same = due.iter().all(|other| other.node.name == first.node.name);
         let place = view.on(is_same.then_some(first.node));
-        let renew = if due.iter().any(|due| due.cert.is_ca) {
+        let renew = if first.cert.is_ca {
             trs!(
-                "Renew the CA before you add masters. This needs a bundle of the old and the new CA certificate, and two rolling restarts."
-            )
-        } else if due.iter().all(|due| view.etcd_uses(due.node, due.path)) {
-            trs!(
-                "Re-issue it with the same CA and subject, and copy it to this host. etcd uses it from the next TLS handshake on."
+                "Replace the CA; `banister renew` cannot do that. This needs a bundle of the old and the new CA certificate, and two rolling restarts."
             )
         } else {
             trs!("Run `banister renew` with the address of a master. It also works while nothing answers.")
         };
+        let severity = due.iter().map(|due| due.severity).max().unwrap_or(first.severity);
         if is_expired {
-            let severity = due.iter().map(|due| due.severity).max().unwrap_or(first.severity);
             let why = trs!(
                 "Existing connections can continue, but new ones fail. After a restart, a component cannot reconnect."
             );
             place.add(Code::CertExpired, severity, what, why, renew);
         } else {
-            place.warn(Code::CertExpiresSoon, what, trs!("After that, new TLS connections with it fail."), renew);
+            place.add(
+                Code::CertExpiresSoon,
+                severity,
+                what,
+                trs!("After that, new TLS connections with it fail."),
+                renew,
+            );
+        }
+    }
+}
+
+fn check_loopback(view: &View<'_>) {
+    for (node, seen) in view.current() {
+        if seen.components.iter().any(|c| c.loopback_days(&seen.facts, view.now).is_some_and(|days| days < SOON_DAYS)) {
+            view.on(node).warn(
+                Code::CertLoopback,
+                trs!("its apiserver has run for more than 11 months"),
+                trs!("It has an internal certificate from its start, which many versions create for one year."),
+                trs!("Run `banister renew`: it restarts the apiservers one at a time."),
+            );
         }
     }
 }
@@ -320,7 +350,8 @@ fn check_ca_keys(view: &View<'_>) {
 fn check_lost_keys(view: &View<'_>) {
     let reached: Vec<(&Node, &HostSeen)> = view.current().collect();
     let is_silent = |node: &&Node| !reached.iter().any(|(n, _)| n.name == node.name);
-    let silent = names(view.cluster.masters.keep.iter().filter(is_silent).map(|node| &node.name));
+    let masters = &view.cluster.masters;
+    let silent = names(masters.keep.iter().chain(&masters.remove).filter(is_silent).map(|node| &node.name));
     if silent.is_empty() || reached.is_empty() {
         return;
     }

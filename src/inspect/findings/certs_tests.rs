@@ -56,11 +56,15 @@ fn dates_are_judged_to_the_day() {
             (info.not_before, info.not_after) = (NOW + not_before, NOW + not_after);
         })
     };
-    at(-DAY, -3 * DAY).assert_found(Block, "server.crt expired 3 days ago", "Re-issue");
+    at(-DAY, -3 * DAY).assert_found(Block, "server.crt expired 3 days ago", "banister renew");
     at(90, DAY).assert_found(Block, "not valid yet: it starts in 90 s", "clocks");
     at(-DAY, 29 * DAY).only(Warn, "server.crt expires in 29 days");
     at(-DAY, 30 * DAY).assert_quiet();
-    at(-DAY, 5 * 3600).only(Warn, "server.crt expires in 5 hours");
+    at(-DAY, 5 * 3600).only(Block, "server.crt expires in 5 hours");
+    at(-DAY, 7 * DAY).only(Warn, "server.crt expires in 7 days");
+    for (days, severity) in [(364, Warn), (89, Block)] {
+        Base::with(|b| ca_of(b, "master01").not_after = NOW + days * DAY).only(severity, "ca.crt expires in");
+    }
     let several = Base::with(|b| {
         for (host, days) in [("master01", 3), ("master02", 2)] {
             info_of(b, host).not_after = NOW - days * DAY;

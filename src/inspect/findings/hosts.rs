@@ -214,10 +214,11 @@ fn check_clock(view: &View<'_>, node: &Node, facts: &Facts) {
     if apart <= CLOCK_WARN_MS {
         return;
     }
-    let severity = if apart > CLOCK_BLOCK_MS { unless_worker(node) } else { Severity::Warn };
+    let (code, severity) =
+        if apart > CLOCK_BLOCK_MS { (Code::HostClock, unless_worker(node)) } else { (Code::HostDrift, Severity::Warn) };
     let way = if facts.clock_offset_ms > median { trs!("ahead of") } else { trs!("behind") };
     view.on(node).add(
-        Code::HostClock,
+        code,
         severity,
         tr!("clock {apart} s {way} the median of all hosts", apart = apart / 1000, way),
         trs!("The host can reject valid certificates and tokens as expired or not yet valid."),

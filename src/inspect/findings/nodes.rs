@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Code, View, names};
 use crate::{
     cluster::{HostName, Node, Role},
-    inspect::{ApiOfNode, NodeSeen, NodesSeen, Ready},
+    inspect::{ApiOfNode, NodeSeen, NodesSeen, Ready, Severity},
 };
 
 pub(super) fn check(view: &View<'_>) {
@@ -59,20 +59,24 @@ fn check_nodes(view: &View<'_>, seen: &NodesSeen) {
 
 /// Reports nodes that use the API of one master, although there are others.
 fn check_single_master(view: &View<'_>) {
-    if view.cluster.masters.keep.len() < 2 {
+    let current: Vec<_> = view.cluster.masters.keep.iter().chain(&view.cluster.masters.remove).collect();
+    if current.len() < 2 {
         return;
     }
     let mut users: BTreeMap<(&ApiOfNode, &HostName), Vec<&HostName>> = BTreeMap::new();
     for (node, seen) in view.seen.iter().filter(|(node, _)| node.role != Role::New) {
         let Some(api) = seen.api.as_ref().filter(|api| !api.is_on(node.address)) else { continue };
-        let mut masters = view.cluster.masters.keep.iter().filter(|m| api.addresses.contains(&m.address));
+        let mut masters = current.iter().filter(|m| api.addresses.contains(&m.address));
         if let (Some(master), None, 1) = (masters.next(), masters.next(), api.addresses.len()) {
             users.entry((api, &master.name)).or_default().push(&node.name);
         }
     }
     for ((api, master), nodes) in users {
-        view.on(None).warn(
+        // A new master would try to join through the one that is gone.
+        let is_removed = view.cluster.node(master).is_some_and(|node| node.role == Role::Removed);
+        view.on(None).add(
             Code::ApiOneMaster,
+            if is_removed { Severity::Block } else { Severity::Warn },
             tr!("nodes that use the API only through {master}: {nodes}", master, nodes = names(nodes)),
             tr!("Their kubelets connect to {url}. If {master} fails, they lose the API although other masters run.", url = api.url, master),
             trs!("Put a load balancer or a virtual IP address in front of all masters, and let this name or address lead to it."),

@@ -39,11 +39,11 @@ const CALICO: &str = "/etc/kubernetes/addon/calico.yaml";
 /// Size of a simulated program in bytes: large enough for a progress bar, small enough to copy quickly.
 const PROGRAM: usize = 8 << 10;
 
-/// Clock ticks between the boot of a host and the start of its units.
-const STARTED: u64 = 4000;
+/// Clock ticks since the start of the processes: an hour.
+pub(super) const RUNS_FOR: u64 = 360_000;
 
 /// Age of the cluster, and time since the last restart of its agents, in seconds.
-const MADE: i64 = 400 * 86_400;
+pub const MADE: i64 = 400 * 86_400;
 const ROLLED: i64 = 30 * 86_400;
 
 #[derive(Debug, Deserialize)]
@@ -232,7 +232,7 @@ impl<'a> Builder<'a> {
                 units::systemctl(world, &node.name, UnitVerb::Enable, unit);
                 units::start(world, &node.name, unit, true);
                 if let Some(unit) = world.hosts.get_mut(&node.name).and_then(|host| host.units.get_mut(unit)) {
-                    unit.start = STARTED;
+                    unit.start = unit.start.saturating_sub(RUNS_FOR);
                 }
             }
         }

@@ -278,7 +278,7 @@ pub fn settle_now(world: &mut World) {
         let process = &mut world.kube.processes[at];
         if let Phase::Running(_) = process.phase {
             process.listens = Some(Duration::ZERO);
-            process.start = 4000 + at as u64 * 100;
+            process.start = process.start.saturating_sub(super::layout::RUNS_FOR);
         }
         if let Some(api) = &mut process.api {
             (api.up, api.reads) = (true, now + READS_AGAIN);

@@ -47,7 +47,8 @@ impl EtcdApi {
             return Err(EtcdError::NobodyAnswered { tried });
         };
         // Ask the members while the other lists arrive, so that a slow master causes no extra delay.
-        let others = asking.take_until(tokio::time::sleep(self.answer_within)).filter_map(async |l| l.ok());
+        let others =
+            asking.take_until(tokio::time::sleep(self.answer_within)).filter_map(|l| std::future::ready(l.ok()));
         let (seen, others) = tokio::join!(self.members(first), others.collect::<Vec<_>>());
         let seen = seen?;
         lists.extend(others);

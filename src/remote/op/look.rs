@@ -74,6 +74,9 @@ pub enum Look {
     /// log file, then log lines in the format of the runtime (docker's JSON or the CRI's), with `==> PATH <==` before
     /// lines of another file, as `tail` does. Exits with status 44 if none of the containers runs.
     FollowPods { components: Vec<String>, lines: u32 },
+    /// Prints the parts of etcd's database file that have the addresses of members and nodes, one per line. A newline in
+    /// the file becomes the byte 1. Exits with status 44 if the file does not exist.
+    StoredHosts { database: PathBuf },
     /// Prints the addresses of a host name, one per line; prints nothing if it has none.
     Resolve { name: String },
     /// Runs several operations that need no time; [`split`](crate::remote::shell::split) finds their answers. The mark is
@@ -89,7 +92,7 @@ impl Look {
         match self {
             Self::ContainerState { .. } => 30,
             Self::FindPrograms { .. } | Self::Several { .. } | Self::Idle => 60,
-            Self::FindMentions { .. } => 120,
+            Self::FindMentions { .. } | Self::StoredHosts { .. } => 120,
             Self::ListEntries { .. } => 300,
             Self::PackTree { .. } => 1800,
             Self::FollowLog { .. } | Self::FollowPods { .. } => 24 * 3600,
@@ -138,6 +141,7 @@ impl Look {
             Self::FollowPods { components, .. } => {
                 tr!("follow the logs of {components}", components = components.join(", "))
             }
+            Self::StoredHosts { database } => tr!("search {path} for members and nodes", path = database.display()),
             Self::Resolve { name } => tr!("resolve {name}", name),
             Self::Several { looks, .. } => looks.iter().map(Self::summary).collect::<Vec<_>>().join("; "),
             Self::Idle => trs!("wait for earlier commands to end").into(),

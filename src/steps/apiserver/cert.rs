@@ -62,6 +62,7 @@ impl ClusterStep for Sign {
             host: host.clone(),
             path: state.path.clone(),
             sans: SanDiff::between(&seen.in_use.sans, &sans),
+            compared: Vec::new(),
             notes: vec![key_note(&seen.in_use), cx.lifetime(&seen.in_use), signer],
         });
         plan.act(IssueCert {

@@ -85,7 +85,13 @@ async fn replace_cert(cx: &Ctx, node: &Node, certs: &Certs, plan: &mut Plan) -> 
     };
     plan.undo_run(host, cx.restore(&ABOUT, path));
     let sans = SanDiff::between(&certs.in_use.sans, &sans);
-    plan.view.certs.push(CertChange { host: host.clone(), path: path.clone(), sans, notes: vec![note] });
+    plan.view.certs.push(CertChange {
+        host: host.clone(),
+        path: path.clone(),
+        sans,
+        compared: Vec::new(),
+        notes: vec![note],
+    });
     Ok(())
 }
 

@@ -3,28 +3,62 @@
 use super::prelude::*;
 use crate::{
     cluster::Role,
-    inspect::{HostSeen, inspect_hosts},
+    inspect::{Code, HostSeen, inspect_hosts},
     remote::Looking,
 };
 
 pub mod certs;
+mod due;
+mod readers;
 pub mod restart;
+pub mod verify;
 
-/// All hosts that answer, as they are now.
-async fn read_hosts<'c>(cx: &'c Ctx, remote: &Looking) -> Vec<(&'c Node, HostSeen)> {
-    let found = inspect_hosts(&cx.cluster, remote, &|_| ()).await.into_iter().filter(|host| host.role != Role::New);
-    found.filter_map(|host| Some((cx.cluster.node(&host.name)?, host.seen.ok()?))).collect()
+/// The hosts that answered the preflight check, as they are now.
+async fn read_hosts<'c>(cx: &'c Ctx, remote: &Looking) -> Result<Vec<(&'c Node, HostSeen)>> {
+    let mut hosts = Vec::new();
+    for host in inspect_hosts(&cx.cluster, remote, &|_| ()).await {
+        let node = cx.cluster.node(&host.name).filter(|node| node.role != Role::New);
+        if let (Some(node), Some(_)) = (node, cx.observed.host(&host.name)) {
+            hosts.push((node, host.seen?));
+        }
+    }
+    Ok(hosts)
+}
+
+fn now() -> i64 {
+    jiff::Timestamp::now().as_second()
 }
 
 impl Ctx {
-    /// The files that this procedure has renewed: their backups exist.
-    async fn renewed(&self, host: &HostName, paths: Vec<PathBuf>) -> Result<Vec<FileState>> {
+    /// Whether the preflight check has found a certificate to renew.
+    pub fn has_due(&self) -> bool {
+        let hosts = self.cluster.hosts().filter_map(|node| self.observed.host(&node.name));
+        let mut certs = hosts.flat_map(HostSeen::readable_certificates);
+        certs.any(|(_, cert)| !cert.is_ca && self.renew_within.is_none_or(|days| cert.days_left(now()) < days.into()))
+    }
+
+    /// Whether the preflight check has found an expired certificate.
+    pub fn has_expired(&self) -> bool {
+        self.observed.findings.iter().flat_map(Finding::with_causes).any(|f| f.code == Code::CertExpired)
+    }
+
+    /// Whether the API was down at the start of this run. Then a restart interrupts nothing.
+    fn is_outage(&self) -> bool {
+        self.observed.nodes.is_err()
+    }
+
+    /// States of the files, each with whether this procedure has renewed it: then it differs from its backup.
+    async fn stat_renewed(&self, host: &HostName, paths: Vec<PathBuf>) -> Result<Vec<(FileState, bool)>> {
         if paths.is_empty() {
             return Ok(Vec::new());
         }
-        let backups = paths.iter().map(|path| self.kept(certs::ABOUT.kind, path)).collect();
-        let (files, backups) = tokio::try_join!(self.stat(host, paths), self.stat(host, backups))?;
-        let pairs = files.into_iter().zip(backups);
-        Ok(pairs.filter(|(_, backup)| backup.kind == FileKind::File).map(|(file, _)| file).collect())
+        let backups = paths.iter().map(|path| self.kept(certs::ABOUT.kind, path));
+        let mut files = self.stat(host, paths.iter().cloned().chain(backups).collect()).await?;
+        let backups = files.split_off(paths.len().min(files.len()));
+        let with_flag = |(file, backup): (FileState, FileState)| {
+            let is_renewed = backup.kind == FileKind::File && backup.sha256 != file.sha256;
+            (file, is_renewed)
+        };
+        Ok(files.into_iter().zip(backups).map(with_flag).collect())
     }
 }

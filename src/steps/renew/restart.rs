@@ -1,170 +1,229 @@
-//! Restarts the components that read certificates only at their start, and waits until everything uses the new ones. etcd
-//! and the apiserver read them again by themselves.
+//! Restarts the components that still use old certificates: first those that the API and the nodes need, then the others.
+//! Without Ready nodes, a controller-manager would evict pods.
 
 use futures::future::try_join_all;
 
-use super::{certs::is_own_of_kubelet, read_hosts};
+use super::{
+    now, read_hosts,
+    readers::{is_older, is_stale, own_certificate, restart_of},
+};
 use crate::{
-    actions::restart::{Restart, ServedFrom, WaitWorks, Works},
-    inspect::{Component, HostSeen, Runs, apiservers, certificates_of},
-    remote::{Door, Looking, Target, op::UnitVerb, processes::Program},
+    actions::restart::{Condition, Restart, RestartTogether, ServedFrom},
+    inspect::{Component, HostSeen, Ready, SOON_DAYS},
+    remote::{Looking, Target, op::UnitVerb, processes::Program},
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("certs.restart", Phase::Start, Risk::Disruptive);
+pub const NODES: About = About::new("certs.nodes", Phase::Start, Risk::Disruptive);
+pub const REST: About = About::new("certs.restart", Phase::Start, Risk::Disruptive);
 
-/// Time for a static pod to end.
-const POD_ENDS: u64 = 60;
+/// Restarts kubelets, and apiservers that cannot continue.
+pub struct RestartNodes;
 
-/// Clock ticks in a second, on every platform that Kubernetes supports.
-const TICKS: u64 = 100;
-
-pub struct RestartOld;
+/// Restarts all other components, and checks the certificate of each port.
+pub struct RestartRest;
 
 pub struct Seen {
-    /// Each with the files that it must make again.
-    kubelets: Vec<(Restart, Vec<PathBuf>)>,
-    /// They come last: without Ready nodes, the controller-manager would evict pods.
-    others: Vec<Restart>,
-    works: Works,
+    /// Each with the operations that come before it.
+    restarts: Vec<(Vec<Do>, Restart)>,
+    goal: Condition,
     missing: Vec<String>,
 }
 
-/// How to restart a component. `None` if it runs in a way that only its administrator knows.
-fn restart_op(component: &Component) -> Option<Do> {
-    let program = component.program;
-    match &component.runs {
-        Runs::Unit(unit) => Some(Do::Systemctl { verb: UnitVerb::Restart, unit: unit.clone() }),
-        Runs::StaticPod(manifest) => Some(Do::RestartPod { manifest: manifest.clone(), program, seconds: POD_ENDS }),
-        _ => None,
+impl Seen {
+    async fn new(cx: &Ctx, restarts: Vec<(Vec<Do>, Restart)>, goal: Condition) -> Self {
+        let missing = if restarts.is_empty() { goal.missing(&cx.remote, 0).await } else { Vec::new() };
+        Self { restarts, goal, missing }
+    }
+
+    fn probe(&self, done: &str) -> Probe {
+        let old = join(self.restarts.iter().map(|(_, r)| format!("{} ({})", r.program.name(), r.host)));
+        if !old.is_empty() {
+            Probe::Todo(tr!("these run with old certificates: {old}", old))
+        } else if self.missing.is_empty() {
+            Probe::Done(done.into())
+        } else {
+            Probe::Todo(self.missing.join("; "))
+        }
+    }
+
+    fn unavailable(&self, cx: &Ctx) -> Option<String> {
+        let has = |program| self.restarts.iter().any(|(_, restart)| restart.program == program);
+        let api = match cx.answering().count() {
+            1 => trs!("the whole API, for about 30 s"),
+            _ => trs!("one apiserver at a time, for about 30 s"),
+        };
+        let has_controllers = has(Program::ControllerManager) || has(Program::Scheduler);
+        let parts = [
+            has(Program::Apiserver).then_some(api),
+            has(Program::Kubelet).then_some(trs!("`kubectl logs` and `exec` on each node, for some seconds")),
+            has_controllers.then_some(trs!("the scheduler and the controllers, for about 20 s")),
+        ];
+        let parts = parts.into_iter().flatten().collect::<Vec<_>>().join("; ");
+        (!parts.is_empty()).then(|| tr!("{parts}. Pods keep running", parts))
     }
 }
 
-/// Ports of a master, and the flags that name the certificates which they serve.
-fn served(cx: &Ctx, component: &Component) -> Vec<(u16, PathBuf)> {
+async fn kubelet_restart(
+    cx: &Ctx,
+    remote: &Looking,
+    node: &Node,
+    seen: &HostSeen,
+) -> Result<Option<(Vec<Do>, Restart)>> {
+    let (before, mark) = own_certificate(cx, node, seen).await?;
+    if let Some(kubelet) = seen.components.iter().find(|c| c.program == Program::Kubelet) {
+        let is_old =
+            !before.is_empty() || is_older(seen, kubelet, &mark) || is_stale(cx, remote, node, seen, kubelet).await?;
+        return Ok(restart_of(cx, node, kubelet).filter(|_| is_old).map(|restart| (before, restart)));
+    }
+    // A kubelet whose certificate has expired ends at its start. In a cluster that works, a stopped one stays stopped.
+    let unit = cx.cluster.kube.kubelet_unit();
+    let state = cx.unit(&node.name, &unit).await?;
+    let op = Do::Systemctl { verb: UnitVerb::Restart, unit };
+    let restart = Restart { host: node.name.to_string(), program: Program::Kubelet, op, api: None };
+    Ok((state.boots() && (cx.is_outage() || state.active != "inactive")).then_some((before, restart)))
+}
+
+/// Restarts of these programs. An apiserver is included if its loopback certificate has fewer `days` left.
+async fn find_stale(
+    cx: &Ctx,
+    remote: &Looking,
+    hosts: &[(&Node, HostSeen)],
+    programs: &[Program],
+    days: i64,
+) -> Result<Vec<(Vec<Do>, Restart)>> {
+    let mut checks = Vec::new();
+    for program in programs {
+        for (node, seen) in hosts {
+            for component in seen.components.iter().filter(|c| c.program == *program) {
+                checks.push(async move {
+                    let is_old = component.loopback_days(&seen.facts, now()).is_some_and(|left| left < days)
+                        || is_stale(cx, remote, node, seen, component).await?;
+                    Result::<_>::Ok(restart_of(cx, node, component).filter(|_| is_old))
+                });
+            }
+        }
+    }
+    Ok(try_join_all(checks).await?.into_iter().flatten().map(|restart| (Vec::new(), restart)).collect())
+}
+
+/// Whether a node must be Ready afterwards. It may have had another problem before.
+fn must_be_ready(cx: &Ctx, node: &Node) -> bool {
+    let mut before = cx.observed.nodes.iter().flat_map(|seen| &seen.nodes);
+    !before.any(|n| n.address == Some(node.address) && matches!(n.ready, Ready::No(_)))
+}
+
+#[async_trait]
+impl ClusterStep for RestartNodes {
+    const ABOUT: &'static About = &NODES;
+    type Seen = Seen;
+
+    async fn read(&self, cx: &Ctx) -> Result<Seen> {
+        let remote = &cx.remote.once();
+        let hosts = read_hosts(cx, remote).await?;
+        let kubelets = try_join_all(hosts.iter().map(|(node, seen)| kubelet_restart(cx, remote, node, seen)));
+        let apiservers = find_stale(cx, remote, &hosts, &[Program::Apiserver], 0);
+        let (kubelets, apiservers) = tokio::try_join!(kubelets, apiservers)?;
+        let mut nodes = Vec::new();
+        for ((node, seen), restart) in hosts.iter().zip(&kubelets) {
+            let runs = seen.components.iter().any(|c| c.program == Program::Kubelet);
+            if (runs || restart.is_some()) && must_be_ready(cx, node) {
+                nodes.push(node.address);
+            }
+        }
+        let goal = Condition::Ready { apiservers: cx.answering().map(|master| cx.api_at(master)).collect(), nodes };
+        let restarts = kubelets.into_iter().flatten().chain(apiservers).collect();
+        Ok(Seen::new(cx, restarts, goal).await)
+    }
+
+    fn probe(&self, _: &Ctx, seen: &Seen) -> Probe {
+        seen.probe(trs!("the API answers, and the nodes are Ready"))
+    }
+
+    async fn preview(&self, cx: &Ctx, seen: Seen, plan: &mut Plan) -> Result<()> {
+        plan.view.unavailable = seen.unavailable(cx).filter(|_| !cx.is_outage());
+        if seen.restarts.iter().any(|(before, _)| !before.is_empty()) {
+            plan.note(trs!("a kubelet with a self-signed serving certificate makes a new one, with a new key"));
+        }
+        let (mut together, mut in_turn, mut names) = (Vec::new(), Vec::new(), Vec::new());
+        for (before, restart) in seen.restarts {
+            let (host, is_kubelet) = (HostName::new(&restart.host), restart.program == Program::Kubelet);
+            for op in before {
+                plan.run(&host, op);
+            }
+            names.extend(cx.cluster.node(&host).filter(|_| is_kubelet).map(|node| cx.cluster.node_name(node)));
+            if is_kubelet && cx.is_outage() { together.push(restart) } else { in_turn.push(restart) }
+        }
+        if !together.is_empty() {
+            plan.act(RestartTogether(together));
+        }
+        for restart in in_turn {
+            plan.act(restart);
+        }
+        plan.act(seen.goal);
+        // Without a controller-manager, a silent node stays Ready.
+        if !names.is_empty() {
+            plan.act(Condition::Leases { api: cx.api_at(cx.source()), namespace: "kube-node-lease", names });
+        }
+        Ok(())
+    }
+
+    fn needs_etcd(&self, _: &Ctx) -> bool {
+        false
+    }
+}
+
+/// Ports of a component, each with the file of its certificate.
+fn served(cx: &Ctx, node: &Node, component: &Component) -> Vec<ServedFrom> {
     let etcd = &cx.cluster.etcd;
     let ports: &[(u16, &str)] = match component.program {
         Program::Apiserver => &[(cx.cluster.kube.api_port, "tls-cert-file")],
         Program::Etcd => &[(etcd.client_port, "cert-file"), (etcd.peer_port, "peer-cert-file")],
         _ => &[],
     };
-    ports.iter().filter_map(|(port, flag)| Some((*port, component.file(flag)?))).collect()
-}
-
-/// The certificate that a kubelet made for itself, if it has expired or soon will. Without the files, it makes a new one.
-fn own_certificate(cx: &Ctx, host: &HostSeen) -> Vec<PathBuf> {
-    let now = jiff::Timestamp::now().as_second();
-    let is_due = |days: i64| cx.renew_within.is_some_and(|within| days < i64::from(within));
-    let all = host.other_certificates.iter().filter_map(|c| Some((&c.path, c.cert.as_ref().ok()?)));
-    let due = all.filter(|(_, cert)| is_own_of_kubelet(cert) && is_due(cert.days_left(now)));
-    due.flat_map(|(path, _)| [path.clone(), path.with_extension("key")]).collect()
-}
-
-/// What one host has to do.
-#[derive(Default)]
-struct OfHost {
-    kubelet: Option<Restart>,
-    own: Vec<PathBuf>,
-    others: Vec<Restart>,
-    ports: Vec<ServedFrom>,
-}
-
-async fn read_host(cx: &Ctx, remote: &Looking, node: &Node, host: &HostSeen) -> Result<OfHost> {
-    let name = &node.name;
-    let reads_at_start =
-        |c: &&Component| matches!(c.program, Program::Kubelet | Program::ControllerManager | Program::Scheduler);
-    let mut used = Vec::new();
-    for component in host.components.iter().filter(reads_at_start) {
-        used.push((component, certificates_of(remote, name, component).await?));
-    }
-    let ports: Vec<_> = host.components.iter().flat_map(|component| served(cx, component)).collect();
-    let files = ports.iter().map(|(_, file)| file).chain(used.iter().flat_map(|(_, files)| files));
-    let renewed = cx.renewed(name, files.cloned().collect()).await?;
-    let is_new = |file: &PathBuf| renewed.iter().any(|new| new.path == *file);
-    let port = |(port, file)| ServedFrom { host: name.clone(), port: Target { address: node.address, port }, file };
-    let ports = ports.into_iter().filter(|(_, file)| is_new(file)).map(port).collect();
-    let mut found = OfHost { ports, own: own_certificate(cx, host), ..OfHost::default() };
-
-    for (component, files) in &used {
-        let began = host.facts.boot + i64::try_from(component.start / TICKS).unwrap_or(i64::MAX);
-        let is_kubelet = component.program == Program::Kubelet;
-        let is_old = renewed.iter().any(|file| files.contains(&file.path) && began < file.changed);
-        let (true, Some(op)) = (is_old || (is_kubelet && !found.own.is_empty()), restart_op(component)) else {
-            continue;
-        };
-        let old = Some((component.pid, component.start));
-        let restart = Restart { host: name.clone(), program: component.program, op, old };
-        if is_kubelet { found.kubelet = Some(restart) } else { found.others.push(restart) }
-    }
-    // A kubelet whose certificate has expired ends at its start.
-    if !used.iter().any(|(component, _)| component.program == Program::Kubelet) {
-        let unit = cx.cluster.kube.kubelet_unit();
-        if cx.unit(name, &unit).await?.enabled == "enabled" {
-            let op = Do::Systemctl { verb: UnitVerb::Restart, unit };
-            found.kubelet = Some(Restart { host: name.clone(), program: Program::Kubelet, op, old: None });
-        }
-    }
-    Ok(found)
+    let with_file = |(port, flag): &(u16, &str)| {
+        let port = Target { address: node.address, port: *port };
+        Some(ServedFrom { host: node.name.clone(), port, file: component.file(flag)? })
+    };
+    // A second etcd, for events, has other ports.
+    ports.iter().filter(|(port, _)| component.ports.contains(port)).filter_map(with_file).collect()
 }
 
 #[async_trait]
-impl ClusterStep for RestartOld {
-    const ABOUT: &'static About = &ABOUT;
+impl ClusterStep for RestartRest {
+    const ABOUT: &'static About = &REST;
     type Seen = Seen;
 
     async fn read(&self, cx: &Ctx) -> Result<Seen> {
-        let works = Works { kubeconfig: cx.cluster.kube.admin_conf.clone(), ..Works::default() };
-        let mut seen = Seen { kubelets: Vec::new(), others: Vec::new(), works, missing: Vec::new() };
-        let remote = cx.remote.once();
-        let hosts = read_hosts(cx, &remote).await;
-        let is_seen = |door: &Door| hosts.iter().any(|(node, _)| node.name == door.via);
-        seen.works.apiservers = apiservers(&cx.cluster).into_iter().filter(is_seen).collect();
-        let found = try_join_all(hosts.iter().map(|(node, host)| read_host(cx, &remote, node, host))).await?;
-        for ((node, _), OfHost { kubelet, own, others, ports }) in hosts.iter().zip(found) {
-            seen.works.ports.extend(ports);
-            seen.others.extend(others);
-            if let Some(kubelet) = kubelet {
-                seen.kubelets.push((kubelet, own));
-                seen.works.nodes.push(node.address);
-            }
+        let remote = &cx.remote.once();
+        let hosts = read_hosts(cx, remote).await?;
+        let programs = [Program::ControllerManager, Program::Scheduler, Program::Proxy, Program::Apiserver];
+        let restarts = find_stale(cx, remote, &hosts, &programs, SOON_DAYS).await?;
+        let mut ports = Vec::new();
+        for (node, seen) in &hosts {
+            ports.extend(seen.components.iter().flat_map(|component| served(cx, node, component)));
         }
-        seen.missing = seen.works.missing(&cx.remote).await;
-        Ok(seen)
+        Ok(Seen::new(cx, restarts, Condition::Served(ports)).await)
     }
 
     fn probe(&self, _: &Ctx, seen: &Seen) -> Probe {
-        let restarts = seen.kubelets.iter().map(|(restart, _)| restart).chain(&seen.others);
-        let old: Vec<_> = restarts.map(|r| format!("{} ({})", r.program.name(), r.host)).collect();
-        if !old.is_empty() {
-            return Probe::Todo(tr!("these run with old certificates: {old}", old = join(old)));
-        }
-        if !seen.missing.is_empty() {
-            return Probe::Todo(seen.missing.join("; "));
-        }
-        let ports = seen.works.ports.len();
-        Probe::Done(tr!("all components use the current certificates; {ports} ports serve the renewed ones", ports))
+        seen.probe(trs!("no restart is left to do, and each port of etcd and the API serves its current certificate"))
     }
 
-    async fn preview(&self, _: &Ctx, seen: Seen, plan: &mut Plan) -> Result<()> {
-        for (restart, own) in seen.kubelets {
-            if !own.is_empty() {
-                let host = &restart.host;
-                plan.run(host, Do::RemoveFiles { paths: own });
-                plan.note(tr!("the kubelet on {host} makes a new serving certificate for itself", host));
+    async fn preview(&self, cx: &Ctx, seen: Seen, plan: &mut Plan) -> Result<()> {
+        plan.view.unavailable = seen.unavailable(cx);
+        let mut names = Vec::new();
+        for (_, restart) in seen.restarts {
+            if matches!(restart.program, Program::ControllerManager | Program::Scheduler) {
+                names.push(restart.program.name().to_owned());
             }
             plan.act(restart);
         }
-        let Works { ports, nodes, apiservers, kubeconfig } = seen.works;
-        plan.act(WaitWorks(Works { nodes, apiservers, kubeconfig, ..Works::default() }));
-        for restart in seen.others {
-            plan.act(restart);
+        names.dedup();
+        if !names.is_empty() {
+            plan.act(Condition::Leases { api: cx.api_at(cx.source()), namespace: "kube-system", names });
         }
-        if !ports.is_empty() {
-            // An apiserver can take a minute to read its new certificate.
-            plan.act(WaitWorks(Works { ports, ..Works::default() }));
-        }
-        plan.view.unavailable =
-            Some(trs!("the scheduler and the controllers, for some seconds. Pods keep running").into());
+        plan.act(seen.goal);
         Ok(())
     }
 

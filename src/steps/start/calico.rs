@@ -51,10 +51,8 @@ pub struct Compared {
     in_use: Vec<SecretBytes>,
 }
 
-/// Files on the source master, which can have its name in theirs.
 fn files_in_use(cx: &Ctx) -> [PathBuf; 3] {
-    let on_source = cx.observed.host(&cx.source().name).and_then(|seen| seen.etcd.as_ref());
-    let etcd = on_source.map_or(&cx.cluster.etcd, |etcd| &etcd.layout);
+    let etcd = cx.etcd_on(&cx.source().name);
     [etcd.ca(), etcd.cert(EtcdPair::Client), etcd.key(EtcdPair::Client)]
 }
 
@@ -90,6 +88,7 @@ fn describe_change(cx: &Ctx, compared: &Compared) -> CertChange {
         host: cx.source().name.clone(),
         path: tr!("Secret {secret}: {names}", secret = cx.calico().secret, names = KEYS[1]).into(),
         sans: SanDiff::between(&held, &in_use),
+        compared: Vec::new(),
         notes,
     }
 }

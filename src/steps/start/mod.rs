@@ -19,17 +19,17 @@ pub mod token;
 pub(super) mod units;
 
 impl Ctx {
+    pub(super) fn api_at(&self, master: &Node) -> ApiAt {
+        let (port, kubeconfig) = (self.cluster.kube.api_port, self.cluster.kube.admin_conf.clone());
+        ApiAt { host: master.name.to_string(), address: master.address, port, kubeconfig }
+    }
+
     /// Connects to the first existing master with a healthy apiserver.
     pub(super) async fn kube(&self) -> Result<(ApiAt, KubeLook)> {
         let mut errors = Vec::new();
         // With the source master again at the end, the list is never empty.
         for master in self.answering().chain([self.source()]) {
-            let at = ApiAt {
-                host: master.name.to_string(),
-                address: master.address,
-                port: self.cluster.kube.api_port,
-                kubeconfig: self.cluster.kube.admin_conf.clone(),
-            };
+            let at = self.api_at(master);
             let answer = match KubeLook::open(&self.remote, &at).await {
                 Ok(api) => api.healthz().await.map(|()| api),
                 Err(e) => Err(e),

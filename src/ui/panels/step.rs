@@ -10,6 +10,7 @@ use crate::{
         event::StepState,
         plan::{CertChange, PlanView, QuorumChange},
     },
+    inspect::show,
     remote::clean,
     ui::{
         draw::{Lines, Tone, paint, span, titled},
@@ -234,6 +235,9 @@ fn add_diff(diff: &Diff, unfolded: bool, lines: &mut Lines) {
 fn add_certificate(cert: &CertChange, lines: &mut Lines) {
     let name = clean::line(&format!("{}:{}", cert.host, cert.path.display()));
     lines.line(text::fit(&name, lines.width), Tone::Strong);
+    for row in show::old_and_new(&cert.compared, lines.width) {
+        lines.line(row, Tone::Plain);
+    }
     let sans = &cert.sans;
     let groups = [
         (trs!("+ added"), &sans.added, Tone::Good),

@@ -2,7 +2,7 @@
 
 use super::role_word;
 use crate::{
-    inspect::{Finding, HostObserved, Observed, Severity},
+    inspect::{Finding, HostObserved, Observed, Severity, show},
     remote::clean,
     ui::{
         draw::{Lines, Tone, span},
@@ -30,6 +30,13 @@ pub fn lines(model: &Model, lines: &mut Lines) {
     }
     if let Err(why) = &observed.etcd {
         lines.labelled("etcd", 8, &clean::line(why), Tone::Bad);
+    }
+    let certificates = show::days_left(&model.cluster, observed, model.now.epoch, lines.width);
+    if !certificates.is_empty() && !model.holds_back() {
+        lines.heading(trs!("Certificates"));
+        for row in certificates {
+            lines.line(row, Tone::Plain);
+        }
     }
 }
 

@@ -85,6 +85,7 @@ async fn read_and_listed(twin: &mut Twin) {
     for name in ["10.213.33.99", "no-such-host.invalid"] {
         twin.op("a name", HOST, Look::Resolve { name: name.into() }).await;
     }
+    twin.op("no database", HOST, Look::StoredHosts { database: "/var/lib/none/db".into() }).await;
     let looks = vec![read(at("new")), read(at("none")), Look::ListDir { dir: DIR.into() }];
     twin.op("several at once", HOST, Look::Several { looks, mark: "mark".into() }).await;
     let link = "/etc/systemd/system/multi-user.target.wants/etcd.service";

@@ -119,6 +119,7 @@ operations! {
     Op::Do(Do::RenewLock { .. }) => "renew the lock",
     Op::Do(Do::ReleaseLock { .. }) => "release the lock",
     Op::Look(Look::Idle) => "idle",
+    Op::Look(Look::StoredHosts { .. }) => "stored-hosts",
     Op::Look(Look::Resolve { .. }) => "resolve",
     Op::Look(Look::Several { .. }) => "several",
     Op::Do(Do::SnapshotSave { .. }) => "snapshot save",

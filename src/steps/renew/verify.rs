@@ -1,0 +1,79 @@
+//! Names everything that a renewal has left out, so that it does not end as if all were done.
+
+use super::{due::sort_out, read_hosts};
+use crate::{
+    inspect::{NodeSeen, Runs, apiservers, read_nodes},
+    remote::{clean, processes::Program},
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("certs.verify", Phase::Start, Risk::ReadOnly);
+
+pub struct Verify;
+
+pub(super) fn silent_hosts(cx: &Ctx) -> Option<Finding> {
+    let hosts = join(cx.cluster.hosts().map(|node| &node.name).filter(|name| cx.observed.host(name).is_none()));
+    let what = tr!("left out, because they do not answer: {hosts}", hosts);
+    let remedy = trs!("make them reachable over SSH, then run again");
+    (!hosts.is_empty()).then(|| Finding::block(None, what, trs!("their certificates can expire, too"), remedy))
+}
+
+async fn unknown_nodes(cx: &Ctx) -> Option<Finding> {
+    let cluster = &cx.cluster;
+    let seen = read_nodes(&cx.remote, &apiservers(cluster), &cluster.kube.admin_conf, &mut None).await.ok()?;
+    let is_known =
+        |n: &NodeSeen| cluster.hosts().any(|h| Some(h.address) == n.address || cluster.node_name(h) == n.name);
+    let nodes = join(seen.nodes.iter().filter(|node| !is_known(node)).map(|node| &node.name));
+    let what = tr!("nodes that are not in the cluster file: {nodes}", nodes);
+    let remedy = trs!("run `banister renew` with the address of a master now: it finds all nodes");
+    (!nodes.is_empty()).then(|| Finding::block(None, what, trs!("their certificates can expire, too"), remedy))
+}
+
+/// Names of the API services, such as that of the metrics, that do not answer.
+async fn unavailable_services(cx: &Ctx) -> Result<String> {
+    let (_, api) = cx.kube().await?;
+    let list = api.find("/apis/apiregistration.k8s.io/v1/apiservices").await?.unwrap_or_default();
+    let all = list["items"].as_array().into_iter().flatten();
+    let down = all.filter(|service| service["status"]["conditions"][0]["status"] == "False");
+    Ok(join(down.filter_map(|service| service["metadata"]["name"].as_str()).map(clean::line)))
+}
+
+#[async_trait]
+impl ClusterStep for Verify {
+    const ABOUT: &'static About = &ABOUT;
+    /// Blockers, and remarks.
+    type Seen = (Vec<Finding>, Vec<String>);
+
+    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+        let hosts = read_hosts(cx, &cx.remote.once()).await?;
+        let (certs, services) = tokio::try_join!(sort_out(cx, &hosts), unavailable_services(cx))?;
+        let unknown = unknown_nodes(cx).await;
+        let mut remarks = vec![tr!("certificates checked on {n} hosts", n = hosts.len())];
+        if !certs.skipped.is_empty() {
+            remarks.push(tr!("not renewed, because no host has their CA key: {files}", files = join(&certs.skipped)));
+        }
+        if !services.is_empty() {
+            remarks.push(tr!("APIServices that are not available: {services}", services));
+        }
+        for (node, seen) in &hosts {
+            let unknown = seen.components.iter().filter(|c| matches!(c.runs, Runs::Container(_) | Runs::Other(_)));
+            let readers = [Program::Kubelet, Program::ControllerManager, Program::Scheduler];
+            for name in unknown.filter(|c| readers.contains(&c.program)).map(|c| c.program.name()) {
+                remarks.push(tr!(
+                    "restart {name} on {host} yourself: it is no unit or static pod",
+                    name,
+                    host = node.name
+                ));
+            }
+        }
+        Ok((certs.left.into_iter().chain(silent_hosts(cx)).chain(unknown).collect(), remarks))
+    }
+
+    fn probe(&self, _: &Ctx, (blockers, remarks): &Self::Seen) -> Probe {
+        if blockers.is_empty() { Probe::Done(remarks.join("; ")) } else { Probe::Blocked(blockers.clone()) }
+    }
+
+    async fn preview(&self, _: &Ctx, _: Self::Seen, _: &mut Plan) -> Result<()> {
+        Ok(())
+    }
+}
