@@ -114,7 +114,9 @@ async fn dispatch(cli: Cli) -> Code {
     }
     let saved = address::saved(file);
     let found = match (&command, &saved) {
-        (Command::Check { .. } | Command::Renew(_) | Command::Undo(_), None) => address::find(file).await?,
+        (Command::Check { .. } | Command::Renew(_) | Command::Undo(_) | Command::Report(_), None) => {
+            address::find(file).await?
+        }
         _ => None,
     };
     let cluster = match found {

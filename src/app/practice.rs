@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     cluster::Cluster,
-    engine::{Risk, event::Outcome},
+    engine::{Phase, Risk, event::Outcome},
     practice::{self, Options, Practice, Scenario, ScenarioError},
     remote::Nobody,
     training::drill::Drill,
@@ -49,10 +49,7 @@ pub(super) async fn run(args: &PracticeArgs, theme: Theme) -> Code {
     }
     let cluster = practice.cluster.clone();
     let hosts = Hosts::Practice(practice.clone());
-    let mut task = Task::apply(args.run.stop_after);
-    if drill.is_none() && Scenario::find(&args.scenario).is_ok_and(|scenario| scenario.certificates_last.is_some()) {
-        task = Task::Renew { within: None, through: task.through() };
-    }
+    let mut task = task_of(&args.scenario, args.run.stop_after.unwrap_or(Phase::LAST));
     if args.undo {
         print_lines([trs!("[practice] adding the new masters first, so that you can undo it")]);
         add_masters(&practice, &hosts, task, speed).await.map_err(|why| {
@@ -66,6 +63,14 @@ pub(super) async fn run(args: &PracticeArgs, theme: Theme) -> Code {
     let code = run_steps(&hosts, task, flags, extras).await;
     tell_report(&cluster, &args.scenario, code == Ok(0) && matches!(task, Task::Apply { .. }));
     code
+}
+
+/// A scenario that sets the lifetime of its certificates is about renewing them.
+fn task_of(scenario: &str, through: Phase) -> Task {
+    match Scenario::find(scenario) {
+        Ok(Scenario { certificates_last: Some(_), .. }) => Task::Renew { within: None, through },
+        _ => Task::Apply { through },
+    }
 }
 
 /// Renews the certificates of a simulated cluster.
@@ -85,8 +90,9 @@ pub(super) async fn at_screen(name: &str, taken: Taken) -> Code {
         }
     };
     let cluster = practice.cluster.clone();
-    let code = wizard::run(&Hosts::Practice(practice), Task::ALL, taken).await;
-    tell_report(&cluster, name, code == 0);
+    let task = task_of(name, Phase::LAST);
+    let code = wizard::run(&Hosts::Practice(practice), task, taken).await;
+    tell_report(&cluster, name, code == 0 && task == Task::ALL);
     Ok(code)
 }
 

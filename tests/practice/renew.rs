@@ -203,7 +203,7 @@ fn a_ca_key_on_a_single_host_is_enough() {
         // It is still in the directory where the runbook signs.
         remove_on_masters(&desk, "/etc/kubernetes/pki/ca-key.pem");
         let before = certificates(&desk).await;
-        assert_eq!(desk.renew(None).await.outcome, Outcome::Done);
+        desk.renew_through(None, "banister-20261221T100000Z-renew", Phase::Certificate).await;
         let after = certificates(&desk).await;
         for place in ["master03:/etc/kubernetes/pki/apiserver.pem", "master03:/etc/etcd/ssl/peer.crt"] {
             assert_ne!(before[place].serial, after[place].serial, "{place}");

@@ -413,3 +413,6 @@
 "Run `banister renew`: it restarts the apiservers one at a time.": "运行 `banister renew`：它会逐个重启 apiserver。"
 "OLD": "旧"
 "NEW": "新"
+"etcd {lowest} stores the promotion of a learner incompletely": "etcd {lowest} 没有完整保存 learner 的提升结果"
+"After an upgrade to 3.6, new masters are learners again, and etcd may not start.": "升级到 3.6 后，新 master 会变回 learner，etcd 可能无法启动。"
+"No action needed now. Upgrade all members to 3.5.32 or later before you upgrade to 3.6.": "现在无需处理。升级到 3.6 之前，先把所有成员升级到 3.5.32 或更高版本。"

@@ -61,6 +61,7 @@ codes! {
     EtcdAlarm = "etcd.alarm",
     EtcdListsDiffer = "etcd.lists-differ",
     EtcdVersionsDiffer = "etcd.versions-differ",
+    EtcdForgetsPromotion = "etcd.forgets-promotion",
     EtcdNoLearners = "etcd.no-learners",
     EtcdCertsReadAtStart = "etcd.certs-read-at-start",
     EtcdVoterCount = "etcd.voter-count",

@@ -303,6 +303,14 @@ fn check_learner_support(view: &View<'_>, etcd: &Membership) {
     if view.cluster.masters.add.iter().all(|node| view.serves(node)) {
         return;
     }
+    if let Some(lowest) = etcd.lowest_version().filter(|v| (Version(3, 5, 1)..=Version(3, 5, 19)).contains(v)) {
+        view.on(None).warn(
+            Code::EtcdForgetsPromotion,
+            tr!("etcd {lowest} stores the promotion of a learner incompletely", lowest),
+            trs!("After an upgrade to 3.6, new masters are learners again, and etcd may not start."),
+            trs!("No action needed now. Upgrade all members to 3.5.32 or later before you upgrade to 3.6."),
+        );
+    }
     let Some(lowest) = etcd.lowest_version().filter(|v| !v.has_learners()) else { return };
     let voters = etcd.voters();
     let meanwhile = Voters { total: voters.total + 1, healthy: voters.healthy, learners: 0 };

@@ -153,6 +153,13 @@ fn versions_that_differ_warn_by_patch_and_block_by_minor() {
 }
 
 #[test]
+fn versions_that_forget_a_promotion_are_named() {
+    let with = |version| Base::with(|b| set_version(b, &["master01", "master02", "master03"], version));
+    with("3.5.19").assert_found(Warn, "promotion of a learner", "3.5.32");
+    with("3.5.20").assert_quiet();
+}
+
+#[test]
 fn without_learners_the_voter_path_is_said_aloud() {
     let existing = ["master01", "master02", "master03"];
     let mut base = Base::with(|b| set_version(b, &existing, "3.3.25"));

@@ -252,7 +252,10 @@ pub fn reached_by(world: &mut World, name: &HostName) -> Option<u64> {
         let proxy = world.kube.containers.get_mut(name).filter(|_| address.is_loopback());
         match proxy.and_then(|container| container.servers(port, now)) {
             Some((behind, _)) => servers.extend(behind),
-            None if address.is_loopback() => servers.push(SocketAddr::new(host.address, port)),
+            None if address.is_loopback() => match behind_unit(host, port) {
+                Some(behind) => servers.extend(behind),
+                None => servers.push(SocketAddr::new(host.address, port)),
+            },
             None => servers.push(SocketAddr::new(address, port)),
         }
     }
@@ -268,6 +271,15 @@ pub fn reached_by(world: &mut World, name: &HostName) -> Option<u64> {
         let named = |ip| wrong_name(api.served(), ip, false).is_none();
         let trusted = is_signed_by(api.served(), &ca) && name_or_address.parse().map_or(true, named);
         if trusted { api.etcd(world, &there.name) } else { None }
+    })
+}
+
+/// Servers behind an nginx that runs as a unit and listens on this port.
+fn behind_unit(host: &Host, port: u16) -> Option<Vec<SocketAddr>> {
+    host.units.values().filter(|unit| unit.is_active()).find_map(|unit| {
+        let path = unit.loaded.as_deref()?.split_whitespace().skip_while(|word| *word != "-c").nth(1)?;
+        let conf = super::nginx::read(&host.files.text(path)?).ok()?;
+        conf.ports.contains(&port).then_some(conf.servers)
     })
 }
 

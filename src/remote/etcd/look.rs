@@ -121,7 +121,7 @@ impl EtcdApi {
         if let Some(host) = host_at(client_urls) {
             return Some(host);
         }
-        let asking = self.access.addresses.keys().map(async |host| {
+        let asking = self.access.addresses.keys().map(|host| async move {
             let door = self.door(host).ok()?;
             let status = self.ask(&door, "status", self.answer_within, |mut c| async move { c.status().await }).await;
             (status.ok()?.header()?.member_id() == id).then(|| host.clone())
