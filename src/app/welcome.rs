@@ -19,6 +19,7 @@ use crate::{
         run_log::{Line, Record},
     },
     practice::Scenario,
+    procedures::RENEW,
     remote::clean,
     steps,
     ui::{
@@ -65,6 +66,8 @@ pub(super) async fn run(theme: Theme, has_lang: bool) -> Code {
             Some(Chosen::Undo(path)) => (path, Task::Undo),
         };
         if let Ok(cluster) = load(&path, has_lang) {
+            let renewal = history::unfinished(&RENEW, &cluster).ok().flatten().filter(|_| task == Task::ALL);
+            let task = renewal.map_or(task, |_| Task::Renew { within: Some(30), through: task.through() });
             return Ok(wizard::run(&Hosts::Real(cluster), task, taken).await);
         }
         search(&mut welcome).await;

@@ -357,6 +357,8 @@ pub struct RollPods {
     pub hosts: Vec<(String, HostName)>,
     /// Pod names, for display only. The action checks again which pods are stale.
     pub pods: Vec<String>,
+    /// Whether old pods that are not Ready are replaced, too: their certificate can have expired.
+    pub repairs: bool,
     /// Maximum time per pod.
     pub deadline: Duration,
 }
@@ -402,7 +404,8 @@ impl RollPods {
         let mut before: BTreeMap<String, u64> = BTreeMap::new();
         loop {
             let Some(pods) = stale_pods(&cx.looking(), api, &self.calico, &self.hosts).await? else { return Ok(None) };
-            let Some(late) = pods.stale.iter().chain(&pods.fresh).find(|p| !p.ready) else { return Ok(Some(pods)) };
+            let stale = pods.stale.iter().filter(|_| !self.repairs);
+            let Some(late) = stale.chain(&pods.fresh).find(|p| !p.ready) else { return Ok(Some(pods)) };
             // Count only new restarts: the causes of earlier ones may be fixed.
             let before = *before.entry(late.uid.clone()).or_insert(late.restarts);
             if crashes(late, before) {

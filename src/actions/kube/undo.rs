@@ -119,7 +119,7 @@ impl KubeUndo {
             Self::RollPods { at, calico, hosts } => {
                 let hosts = hosts.iter().map(|(node, host)| (node.clone(), HostName::new(host))).collect();
                 let (at, calico) = (at.clone(), calico.clone());
-                RollPods { at, calico, hosts, pods: Vec::new(), deadline: POD }.act(cx).await
+                RollPods { at, calico, hosts, pods: Vec::new(), repairs: false, deadline: POD }.act(cx).await
             }
         }
     }

@@ -13,6 +13,11 @@ const POD: Duration = Duration::from_mins(3);
 
 pub struct RestartPods;
 
+/// Without new masters, the pods restart for a renewed certificate. The old one can be why they are not Ready.
+fn repairs(cx: &Ctx) -> bool {
+    cx.cluster.masters.add.is_empty()
+}
+
 /// Note about pods that could not be checked on their hosts.
 fn describe_unseen(pods: &Pods) -> Option<String> {
     (!pods.unseen.is_empty()).then(|| {
@@ -57,7 +62,14 @@ impl ClusterStep for RestartPods {
         );
         plan.view.notes.extend(describe_unseen(&pods));
         let names = pods.stale.into_iter().map(|p| p.name).collect();
-        plan.act(RollPods { at, calico: cx.calico(), hosts: cx.node_hosts(), pods: names, deadline: POD });
+        plan.act(RollPods {
+            at,
+            calico: cx.calico(),
+            hosts: cx.node_hosts(),
+            pods: names,
+            repairs: repairs(cx),
+            deadline: POD,
+        });
         Ok(())
     }
 
@@ -71,7 +83,8 @@ impl ClusterStep for RestartPods {
         let now = jiff::Timestamp::now().as_second();
         let patience = i64::try_from(POD.as_secs()).unwrap_or(i64::MAX);
         let coming = |p: &Pod| p.ending || now.saturating_sub(p.created) < patience;
-        let broken = pods.stale.iter().chain(&pods.fresh).filter(|p| !p.ready && !new.contains(&p.node) && !coming(p));
+        let stale = pods.stale.iter().filter(|_| !repairs(cx));
+        let broken = stale.chain(&pods.fresh).filter(|p| !p.ready && !new.contains(&p.node) && !coming(p));
         let finding = |pod: &Pod| {
             Finding::block(
                 None,
