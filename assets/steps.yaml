@@ -2051,3 +2051,139 @@ master.remove:
           - etcd 会删除最早成员的数据
         why: >-
           三个 voter 中有一个失效时，如果第四个没有启动，就只剩四个中的两个，不到半数以上。
+
+balancer.update:
+  expected_seconds: 60
+  en:
+    title: Your load balancer and {host}
+    what: >-
+      You change the load balancer, because banister cannot. banister connects through it, and continues when the right
+      masters answer.
+    why: >-
+      Clients know only the endpoint of the API. A new master gets no requests until it is listed there, and an old one
+      gets requests until it is taken out.
+    runbook: >-
+      The runbook has a proxy on each worker instead.
+    undo:
+      until: any time, by hand
+      cost: change the load balancer again
+  zh:
+    title: 负载均衡器与 {host}
+    what: >-
+      banister 无法修改负载均衡器，需要你来修改。banister 经由它建立连接，确认响应的 master 正确后继续。
+    why: >-
+      客户端只知道 API 入口。新 master 列入之前收不到请求，旧 master 摘除之前仍会收到请求。
+    runbook: >-
+      手册改用每台 worker 上的代理。
+    undo:
+      until: 随时可以，需手动操作
+      cost: 再次修改负载均衡器
+  questions:
+    balancer-which:
+      answer: fixed
+      en:
+        ask: How does banister know which master answers behind the endpoint?
+        choices:
+          - Each master serves a certificate with its own address
+          - It logs in to the load balancer
+          - etcd lists the load balancer's servers
+        why: >-
+          `openssl s_client -connect ENDPOINT` shows the certificate of the master that got the connection.
+      zh:
+        ask: banister 如何知道入口后面是哪台 master 在响应？
+        choices:
+          - 每台 master 的证书含有它自己的地址
+          - 它会登录负载均衡器
+          - etcd 记录了负载均衡器的后端
+        why: >-
+          `openssl s_client -connect ENDPOINT` 会显示接到该连接的 master 的证书。
+
+master.drain:
+  expected_seconds: 30
+  en:
+    title: Drain {host}
+    what: >-
+      Cordons the node and evicts its pods, within their disruption budgets. Static pods and those of DaemonSets stay.
+    why: >-
+      The kubelet of a master uses the apiserver and etcd on its own host. After they have stopped, no eviction can end.
+    runbook: >-
+      The runbook removes no master.
+    undo:
+      until: until the master is removed
+      cost: the node gets pods again; evicted ones do not return
+  zh:
+    title: 腾空 {host}
+    what: >-
+      禁止调度到该节点，并在干扰预算允许的范围内驱逐其上的 Pod。静态 Pod 和 DaemonSet 的 Pod 保留。
+    why: >-
+      master 的 kubelet 使用本机的 apiserver 和 etcd。它们停止后，驱逐就无法完成。
+    runbook: >-
+      手册没有移除 master 的步骤。
+    undo:
+      until: 在该 master 被移除之前
+      cost: 节点重新接受 Pod；已驱逐的不会迁回
+  questions:
+    drain-stays:
+      answer: fixed
+      en:
+        ask: Which pods stay on a drained node?
+        choices:
+          - Static pods and those of DaemonSets
+          - All pods in kube-system
+          - None
+        why: >-
+          They belong to this node. `kubectl drain --ignore-daemonsets` leaves them, too.
+      zh:
+        ask: 腾空后，哪些 Pod 仍留在节点上？
+        choices:
+          - 静态 Pod 和 DaemonSet 的 Pod
+          - kube-system 中的所有 Pod
+          - 没有
+        why: >-
+          它们属于该节点。`kubectl drain --ignore-daemonsets` 同样会保留它们。
+
+master.retire:
+  expected_seconds: 45
+  en:
+    title: Stop and remove {host}
+    what: >-
+      Stops the control plane of this master, moves etcd's leader away and removes the member. Then stops kubelet,
+      deletes the CA keys, moves the other files to the backup directory and deletes the node.
+    why: >-
+      An apiserver without etcd accepts requests and fails them, so it stops first. The member leaves while it still
+      runs, because etcd can need its vote for that.
+    runbook: >-
+      The runbook removes no master. `kubeadm reset` deletes the data even if the member could not be removed.
+    undo:
+      until: not possible, because the member's identity is gone
+      cost: add the host again as a new master
+  zh:
+    title: 停止并移除 {host}
+    what: >-
+      停止该 master 的控制平面，转移 etcd 的 leader 并移除成员。然后停止 kubelet，删除 CA 私钥，把其他文件移到备份目录并删除节点。
+    why: >-
+      失去 etcd 的 apiserver 会接受请求然后报错，所以先停止它。成员要在运行时移除，因为 etcd 可能需要它的投票。
+    runbook: >-
+      手册没有移除 master 的步骤。`kubeadm reset` 即使移除成员失败也会删除数据。
+    undo:
+      until: 无法回滚，因为该成员的身份已不存在
+      cost: 把该主机重新作为新 master 加入
+  questions:
+    retire-running:
+      answer: fixed
+      en:
+        ask: Why is the member removed while it still runs?
+        choices:
+          - etcd can need its vote for this change
+          - It must copy its data to the others
+          - Only the member can remove itself
+        why: >-
+          With two voters, quorum is two. If one stops first, `etcdctl member remove` fails.
+      zh:
+        ask: 为什么要在成员仍在运行时移除它？
+        choices:
+          - etcd 完成这次变更可能需要它的投票
+          - 它必须把数据复制给其他成员
+          - 成员只能自己移除自己
+        why: >-
+          两个 voter 的 quorum 是二。先停掉一个，`etcdctl member remove` 就会失败。

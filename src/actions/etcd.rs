@@ -230,7 +230,9 @@ impl Act for MoveLeaderAway {
 
     async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let seen = read_members(cx).await?;
-        let Some(mine) = seen.on(&self.host).filter(|m| seen.leader() == Some(m.id)) else {
+        // A member that is removed has no host among the masters.
+        let mine = seen.on(&self.host).or_else(|| seen.members.iter().find(|m| m.name == self.host.as_str()));
+        let Some(mine) = mine.filter(|m| seen.leader() == Some(m.id)) else {
             cx.say(tr!("{host} is not the leader", host = self.host));
             return Ok(());
         };
@@ -247,7 +249,6 @@ impl Act for MoveLeaderAway {
     }
 }
 
-/// Removes a member whose host is gone.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RemoveMember {
     pub name: String,

@@ -2,6 +2,7 @@
 //! run.
 
 pub mod apiserver;
+pub mod balancer;
 pub mod etcd;
 pub mod handshake;
 pub mod issue;

@@ -1,4 +1,4 @@
-//! Restarts components, and waits until the cluster works with renewed certificates.
+//! Restarts components, and waits for the effects.
 
 use std::{net::IpAddr, path::PathBuf, time::Duration};
 
@@ -140,6 +140,8 @@ pub enum Condition {
         names: Vec<String>,
     },
     Served(Vec<ServedFrom>),
+    /// The apiserver on this host has answered its last request.
+    ApiserverEnded(HostName),
 }
 
 async fn check_health(remote: &Looking, api: &ApiAt) -> Result<(), KubeError> {
@@ -177,6 +179,12 @@ impl Condition {
     pub async fn missing(&self, remote: &Looking, since: i64) -> Vec<String> {
         match self {
             Self::Ready { apiservers, nodes } => not_ready(remote, apiservers, nodes).await,
+            Self::ApiserverEnded(host) => match super::apiserver::processes(remote, host).await {
+                Ok(all) => {
+                    all.iter().map(|p| tr!("the old apiserver process {pid} is still running", pid = p.pid)).collect()
+                }
+                Err(why) => vec![why.to_string()],
+            },
             Self::Leases { api, namespace, names } => {
                 let path = format!("/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases");
                 match async { KubeLook::open(remote, api).await?.find(&path).await }.await {
@@ -199,6 +207,10 @@ impl Act for Condition {
             Self::Ready { nodes, .. } => (
                 tr!("wait until {nodes} nodes are Ready (at most {seconds} s)", nodes = nodes.len(), seconds),
                 tr!("# repeat until the API answers and reports {nodes} nodes as Ready", nodes = nodes.len()),
+            ),
+            Self::ApiserverEnded(host) => (
+                tr!("wait until the apiserver on {host} has ended (at most {seconds} s)", host, seconds),
+                String::new(),
             ),
             Self::Leases { namespace, names, .. } => (
                 tr!("wait until the new processes renew their Leases (at most {seconds} s)", seconds),

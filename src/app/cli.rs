@@ -6,7 +6,6 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use super::{Extras, Task};
 use crate::{
-    cluster::{Cluster, HostName},
     engine::{Phase, Risk},
     inspect::Severity,
     lang::{self, Lang},
@@ -236,14 +235,6 @@ pub(super) struct ApplyArgs {
     /// Take over an expired cluster lock without asking (with --no-tui)
     #[arg(long, requires = "no_tui")]
     pub take_over_lock: bool,
-}
-
-impl ApplyArgs {
-    /// The first master to remove that can still run. On the screen, the approval of the step confirms it.
-    pub(super) fn can_still_run<'c>(&self, cluster: &'c Cluster) -> Option<&'c HostName> {
-        let mut removed = cluster.masters.remove.iter().map(|node| &node.name).filter(|_| self.run.no_tui.no_tui);
-        removed.find(|name| !self.powered_off.iter().any(|off| off == name.as_str()))
-    }
 }
 
 #[derive(Debug, Args)]

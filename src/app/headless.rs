@@ -42,7 +42,7 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 const PROGRESS_HOSTS: usize = 20;
 
 /// Runs the steps and prints plain lines to standard output.
-pub(super) async fn run(hosts: &Hosts, task: Task, flags: Flags) -> Outcome {
+pub(super) async fn run(hosts: &Hosts, task: Task, flags: Flags, powered_off: &[String]) -> Outcome {
     let (session, checked) = check(hosts).await;
     let checked = Session::for_task(checked, task);
     print_lines(plain::preflight(&checked.observed));
@@ -50,6 +50,14 @@ pub(super) async fn run(hosts: &Hosts, task: Task, flags: Flags) -> Outcome {
     if blocking > 0 || checked.etcd.is_none() {
         let count = tr!("{n} finding" | "{n} findings" % blocking);
         print_lines([tr!("[run] blocked by {count}; nothing was changed", count)]);
+        return Outcome::Refused;
+    }
+    let removes = matches!(task, Task::Apply { .. }) && !hosts.practice();
+    if let Some(host) = can_still_run(&checked, powered_off).filter(|_| removes) {
+        print_lines([tr!(
+            "{host} may still run, even if it does not answer: power it off, then add --powered-off {host}",
+            host
+        )]);
         return Outcome::Refused;
     }
     let (events, arriving) = mpsc::unbounded_channel();
@@ -69,6 +77,14 @@ pub(super) async fn run(hosts: &Hosts, task: Task, flags: Flags) -> Outcome {
     signals.abort();
     let _ = printer.await;
     outcome
+}
+
+/// The first member to remove whose host does not answer and is not known to be off.
+fn can_still_run<'c>(Checked { cluster, observed, .. }: &'c Checked, powered_off: &[String]) -> Option<&'c HostName> {
+    let members = cluster.masters.remove.iter().filter(|node| observed.member(cluster, node).is_some());
+    members
+        .map(|node| &node.name)
+        .find(|name| observed.host(name).is_none() && !powered_off.contains(&name.to_string()))
 }
 
 /// Connects to the hosts, runs the preflight check and prints the progress.

@@ -137,14 +137,9 @@ async fn dispatch(cli: Cli) -> Code {
     let hosts = Hosts::Real(cluster.clone());
     match command {
         Command::Apply(args) => {
-            if let Some(host) = args.can_still_run(&cluster) {
-                return Err(bad_input(tr!(
-                    "{host} may still run, even if it does not answer: power it off, then add --powered-off {host}",
-                    host
-                )));
-            }
+            let extras = Extras { powered_off: args.powered_off, ..args.run.extras(theme) };
             let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
-            run_steps(&hosts, Task::apply(args.run.stop_after), flags, args.run.extras(theme)).await
+            run_steps(&hosts, Task::apply(args.run.stop_after), flags, extras).await
         }
         Command::Renew(args) => {
             let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
@@ -215,7 +210,7 @@ impl NoTui {
     }
 }
 
-/// Options of a session on the screen.
+/// Options of a session.
 #[derive(Debug, Default)]
 struct Extras {
     /// File for the recording.
@@ -226,12 +221,14 @@ struct Extras {
     /// Whether to ask a question before each step.
     quiz: bool,
     drill: Option<Arc<Drill>>,
+    /// Hosts that are off. On the screen, the approval of their removal confirms that.
+    powered_off: Vec<String>,
 }
 
 /// Runs the steps: with plain output if there are flags, otherwise in the wizard.
 async fn run_steps(hosts: &Hosts, task: Task, flags: Option<Flags>, extras: Extras) -> Code {
     if let Some(flags) = flags {
-        return Ok(headless::run(hosts, task, flags).await.code());
+        return Ok(headless::run(hosts, task, flags, &extras.powered_off).await.code());
     }
     let otherwise =
         trs!("the wizard needs a terminal; run it in one, or add --no-tui --auto-approve reversible|disruptive|all");

@@ -57,7 +57,7 @@ pub(super) async fn plan(hosts: &Hosts, through: Phase) -> Outcome {
             return Outcome::Failed;
         }
     };
-    let steps: Vec<_> = steps.into_iter().filter(|s| s.about().phase <= through).collect();
+    let steps: Vec<_> = steps.into_iter().take_while(|s| s.about().phase <= through).collect();
     let (mut todo, mut failed) = (0, false);
     for step in &steps {
         let (id, title) = (step.id(), step.title());

@@ -30,7 +30,9 @@ use crate::{
 pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding> {
     let Observed { hosts, etcd, nodes, .. } = observed;
     let reached: HashMap<_, _> = hosts.iter().filter_map(|h| Some((&h.name, h.seen.as_ref().ok()?))).collect();
-    let seen = cluster.hosts().filter_map(|node| Some((node, *reached.get(&node.name)?))).collect();
+    // A problem of a master that leaves is no reason to keep it.
+    let staying = cluster.hosts().filter(|node| node.role != Role::Removed);
+    let seen = staying.filter_map(|node| Some((node, *reached.get(&node.name)?))).collect();
     let mut view = View {
         cluster,
         hosts,

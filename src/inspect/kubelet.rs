@@ -110,11 +110,7 @@ pub(super) async fn read_api(
 }
 
 /// How the users of a kubeconfig reach the API. `None` if there is no such file or no URL in it.
-pub(super) async fn api_in(
-    remote: &Looking,
-    host: &HostName,
-    kubeconfig: &Path,
-) -> Result<Option<ApiOfNode>, RemoteError> {
+pub async fn api_in(remote: &Looking, host: &HostName, kubeconfig: &Path) -> Result<Option<ApiOfNode>, RemoteError> {
     let Some(url) = remote.find_secret(host, kubeconfig).await?.and_then(|text| server_in(text.expose())) else {
         return Ok(None);
     };

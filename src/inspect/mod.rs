@@ -5,9 +5,13 @@
 use std::{collections::BTreeMap, iter, net::IpAddr, path::PathBuf};
 
 use crate::{
-    cluster::{EtcdLayout, HostName, Role},
+    cluster::{Cluster, EtcdLayout, HostName, Node, Role},
     pki::CertInfo,
-    remote::{RemoteError, etcd::Membership, op::Owner},
+    remote::{
+        RemoteError,
+        etcd::{Member, Membership},
+        op::Owner,
+    },
 };
 
 mod certificates;
@@ -31,7 +35,7 @@ pub use components::{Component, Runs, read_components};
 pub use discover::{Discovered, NotDiscovered, discover, provisional};
 pub use findings::{Code, differing_lists, findings};
 pub use kube::{KubeOnHost, Shared, StaticPod, fingerprint, inspect_kube};
-pub use kubelet::ApiOfNode;
+pub use kubelet::{ApiOfNode, api_in};
 pub use nodes::{NodeSeen, NodesLook, NodesSeen, Ready, apiservers, read_nodes};
 pub use show::show;
 
@@ -285,6 +289,10 @@ impl Observed {
     /// State of a host; `None` if it could not be reached.
     pub fn host(&self, name: &HostName) -> Option<&HostSeen> {
         self.hosts.iter().find(|h| &h.name == name).and_then(|h| h.seen.as_ref().ok())
+    }
+
+    pub fn member(&self, cluster: &Cluster, node: &Node) -> Option<&Member> {
+        self.etcd.as_ref().ok()?.by_peer_url(&cluster.peer_url(node))
     }
 
     /// Whether a worker needs a proxy for the API. `true` if that is unknown.

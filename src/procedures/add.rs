@@ -1,5 +1,5 @@
-//! Removes dead masters, then adds those that the cluster file lists and the cluster does not have yet: etcd first, one member at a time, then
-//! Kubernetes. Workers use a new master last, when it serves.
+//! Makes the masters as the cluster file lists them. Dead ones leave first. New ones join etcd one at a time, and get clients
+//! when they serve. Healthy ones leave last.
 
 use std::sync::Arc;
 
@@ -7,6 +7,7 @@ use crate::{
     cluster::Node,
     engine::step::SharedStep,
     inspect::{Code, Finding, Severity},
+    remote::etcd::Member,
     steps::{
         Ctx, apiserver, backup, etcd, kubeadm, kubernetes, remove, start,
         task::{on_cluster, on_host},
@@ -16,19 +17,24 @@ use crate::{
 
 /// The steps for this cluster, in the order in which they run.
 pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
-    let (new, dead) = (&cx.cluster.masters.add, &cx.cluster.masters.remove);
-    if new.is_empty() && dead.is_empty() {
+    let (new, old) = (&cx.cluster.masters.add, &cx.cluster.masters.remove);
+    if new.is_empty() && old.is_empty() {
         // A worker can be back that was down, or not in the file, when the last masters were added.
         let workers = !cx.cluster.workers.is_empty();
         return if workers { vec![on_cluster(cx, workers::nginx::Proxies)] } else { Vec::new() };
     }
-    let mut steps = vec![on_cluster(cx, backup::Files), on_cluster(cx, backup::Snapshot)];
-    // First: a voter that is down counts for quorum, so a new one could end it.
-    for node in dead {
-        steps.push(on_host(cx, node, remove::Remove));
+    let mut steps = Vec::new();
+    if !new.is_empty() || old.iter().any(|node| cx.observed.member(&cx.cluster, node).is_some()) {
+        steps.extend([on_cluster(cx, backup::Files), on_cluster(cx, backup::Snapshot)]);
     }
+    // First: a voter that is down counts for quorum, so a new one could end it.
+    let (reached, dead): (Vec<_>, Vec<_>) = old.iter().partition(|node| cx.observed.host(&node.name).is_some());
+    let member = |node| cx.observed.member(&cx.cluster, node);
+    let (healthy, broken): (Vec<_>, Vec<_>) = reached.into_iter().partition(|n| member(*n).is_none_or(Member::healthy));
+    steps.extend(dead.into_iter().map(|node| on_host(cx, node, remove::Remove)));
+    steps.extend(broken.into_iter().map(|node| on_host(cx, node, kubeadm::retire::Retire)));
     if cx.cluster.etcd.manifest.is_some() {
-        steps.extend(with_kubeadm(cx, new));
+        steps.extend(with_kubeadm(cx, new, &healthy));
         return steps;
     }
 
@@ -83,7 +89,7 @@ pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
 
 /// Everything is in static pods, which kubeadm creates. Each apiserver uses only the etcd on its own host, so the existing
 /// masters do not change.
-fn with_kubeadm(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
+fn with_kubeadm(cx: &Arc<Ctx>, new: &[Node], leaving: &[&Node]) -> Vec<SharedStep> {
     let mut steps = Vec::new();
     for node in new {
         steps.push(on_host(cx, node, etcd::host::PrepareHost));
@@ -96,6 +102,12 @@ fn with_kubeadm(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
         steps.push(on_host(cx, node, kubeadm::member::JoinEtcd));
         steps.push(on_host(cx, node, kubeadm::ready::Ready));
         steps.push(on_host(cx, node, start::node::Mark));
+    }
+    steps.extend(new.iter().map(|node| on_host(cx, node, kubeadm::balancer::Balancer)));
+    for node in leaving {
+        steps.push(on_host(cx, node, kubeadm::balancer::Balancer));
+        steps.push(on_host(cx, node, kubeadm::drain::Drain));
+        steps.push(on_host(cx, node, kubeadm::retire::Retire));
     }
     steps.push(on_cluster(cx, workers::verify::Verify));
     steps

@@ -58,7 +58,7 @@ pub struct Ctx {
 }
 
 /// All kinds of steps. Old run logs can name any of them.
-pub const KINDS: [&About; 35] = [
+pub const KINDS: [&About; 38] = [
     &backup::FILES,
     &backup::SNAPSHOT,
     &etcd::host::ABOUT,
@@ -93,6 +93,9 @@ pub const KINDS: [&About; 35] = [
     &kubeadm::kubelet::ABOUT,
     &kubeadm::member::ABOUT,
     &kubeadm::ready::ABOUT,
+    &kubeadm::balancer::ABOUT,
+    &kubeadm::drain::ABOUT,
+    &kubeadm::retire::ABOUT,
     &remove::ABOUT,
 ];
 

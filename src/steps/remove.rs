@@ -2,7 +2,6 @@
 
 use crate::{
     actions::{etcd::RemoveMember, kube::DeleteNode},
-    cluster::Voters,
     engine::plan::QuorumChange,
     remote::{
         etcd::{Member, Membership},
@@ -15,10 +14,57 @@ pub const ABOUT: About = About::new("master.remove", Phase::Etcd, Risk::Quorum);
 
 pub struct Remove;
 
+/// The parts of a master that the cluster still has.
 pub struct Seen {
     members: Membership,
+    peer_url: String,
     at: ApiAt,
-    has_node: bool,
+    node: Option<String>,
+}
+
+impl Seen {
+    pub(super) async fn read(cx: &Ctx, node: &Node) -> Result<Self> {
+        let (members, (at, api)) = tokio::try_join!(cx.membership(), cx.kube())?;
+        let found = api.node(&cx.cluster.node_name(node)).await?.map(|node| node.name);
+        Ok(Self { members, peer_url: cx.cluster.peer_url(node), at, node: found })
+    }
+
+    pub(super) fn member(&self) -> Option<&Member> {
+        self.members.by_peer_url(&self.peer_url)
+    }
+
+    pub(super) fn probe(&self) -> Probe {
+        match (self.member(), &self.node) {
+            (Some(_), _) => Probe::Todo(trs!("still a member of etcd").into()),
+            (None, Some(_)) => Probe::Todo(trs!("no member of etcd any more, but its node exists").into()),
+            (None, None) => Probe::Done(trs!("neither a member of etcd nor a node").into()),
+        }
+    }
+
+    pub(super) fn remove_member(&self, plan: &mut Plan) {
+        let Some(member) = self.member() else { return };
+        let mut rest = self.members.clone();
+        rest.members.retain(|other| other.id != member.id);
+        plan.view.quorum =
+            Some(QuorumChange { before: self.members.voters(), during: rest.voters(), after: rest.voters() });
+        plan.act(RemoveMember { name: member.name.clone(), peer_url: self.peer_url.clone() });
+    }
+
+    pub(super) fn delete_node(self, plan: &mut Plan) {
+        if let Some(node) = self.node {
+            plan.act(DeleteNode { at: self.at, node });
+        }
+    }
+
+    pub(super) fn verify(&self, cx: &Ctx, found: String) -> Result<Vec<String>> {
+        let leaving: Vec<_> = cx.cluster.masters.remove.iter().map(|node| cx.cluster.peer_url(node)).collect();
+        let staying = self.members.members.iter().filter(|m| !m.peer_urls.iter().any(|url| leaving.contains(url)));
+        let unhealthy = join(staying.filter(|m| !m.healthy()).map(|m| &m.name));
+        if !unhealthy.is_empty() {
+            return fail(tr!("not healthy: {unhealthy}; check their journals", unhealthy));
+        }
+        Ok(vec![found, self.members.voters().sentence()])
+    }
 }
 
 #[async_trait]
@@ -27,37 +73,24 @@ impl HostStep for Remove {
     type Seen = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
-        let (members, (at, api)) = tokio::try_join!(cx.membership(), cx.kube())?;
-        let has_node = api.node(&cx.cluster.node_name(node)).await?.is_some();
-        Ok(Seen { members, at, has_node })
+        Seen::read(cx, node).await
     }
 
-    fn probe(&self, cx: &Ctx, node: &Node, seen: &Seen) -> Probe {
-        match seen.members.by_peer_url(&cx.cluster.peer_url(node)) {
-            Some(member) if member.healthy() => Probe::Blocked(vec![Finding::block(
-                Some(&node.name),
-                trs!("its etcd answers, so it is not dead"),
-                trs!("its apiserver can still serve clients, and would fail without etcd"),
-                trs!("power the host off, then run again"),
-            )]),
-            Some(_) => Probe::Todo(trs!("still a member of etcd").into()),
-            None if seen.has_node => Probe::Todo(trs!("no member of etcd any more, but its node exists").into()),
-            None => Probe::Done(trs!("neither a member of etcd nor a node").into()),
+    fn probe(&self, _: &Ctx, node: &Node, seen: &Seen) -> Probe {
+        if !seen.member().is_some_and(Member::healthy) {
+            return seen.probe();
         }
+        Probe::Blocked(vec![Finding::block(
+            Some(&node.name),
+            trs!("its etcd answers, so it is not dead"),
+            trs!("its apiserver can still serve clients, and would fail without etcd"),
+            trs!("power the host off, then run again"),
+        )])
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
-        let peer_url = cx.cluster.peer_url(node);
-        if let Some(member) = seen.members.by_peer_url(&peer_url) {
-            let before = seen.members.voters();
-            let learner = usize::from(member.learner);
-            let after = Voters { total: before.total + learner - 1, learners: before.learners - learner, ..before };
-            plan.view.quorum = Some(QuorumChange { before, during: after, after });
-            plan.act(RemoveMember { name: member.name.clone(), peer_url });
-        }
-        if seen.has_node {
-            plan.act(DeleteNode { at: seen.at, node: cx.cluster.node_name(node) });
-        }
+    async fn preview(&self, _: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+        seen.remove_member(plan);
+        seen.delete_node(plan);
         plan.note(tr!(
             "approve this only if {host} is powered off: a host that does not answer can still run",
             host = node.name
@@ -81,12 +114,6 @@ impl HostStep for Remove {
     }
 
     async fn verify(&self, cx: &Ctx, _: &Node, seen: Seen, found: String) -> Result<Vec<String>> {
-        let leaving: Vec<_> = cx.cluster.masters.remove.iter().map(|node| cx.cluster.peer_url(node)).collect();
-        let staying = seen.members.members.iter().filter(|m| !m.peer_urls.iter().any(|url| leaving.contains(url)));
-        let unhealthy: Vec<_> = staying.filter(|m| !Member::healthy(m)).map(|m| &m.name).collect();
-        if !unhealthy.is_empty() {
-            return fail(tr!("not healthy: {unhealthy}; check their journals", unhealthy = join(unhealthy)));
-        }
-        Ok(vec![found, seen.members.voters().sentence()])
+        seen.verify(cx, found)
     }
 }

@@ -13,6 +13,9 @@ use crate::engine::{Step, step::SharedStep};
 pub trait HostStep: Send + Sync + 'static {
     const ABOUT: &'static About;
 
+    /// Whether the operator may continue without it after it has failed.
+    const SKIPPABLE: bool = false;
+
     /// Current state, as far as the step needs it.
     type Seen: Send + 'static;
 
@@ -91,6 +94,10 @@ impl<S: HostStep> Step for OnHost<S> {
 
     fn host(&self) -> Option<&HostName> {
         Some(&self.node.name)
+    }
+
+    fn skippable(&self) -> bool {
+        S::SKIPPABLE
     }
 
     fn risk(&self) -> Risk {

@@ -1,9 +1,8 @@
 //! Adding and replacing masters of a kubeadm cluster.
 
 use banister::{
-    cluster::HostName,
     engine::{Phase, event::Outcome},
-    practice::{Fault, Scenario, files::Kind, host::Power},
+    practice::{Fault, Scenario, files::Kind},
 };
 
 use super::{
@@ -50,13 +49,46 @@ fn a_new_master_replaces_a_dead_one() {
     });
 }
 
+/// master04 replaces master03, which works.
+fn with_living_master() -> Desk {
+    let desk = Desk::of(&Scenario { faults: Vec::new(), ..Scenario::find("dead-master").unwrap() }, SPEED);
+    for host in ["master01", "master02", "master04"] {
+        let file = format!("{host}:/etc/hosts");
+        let text = desk.practice.read_text(&file).unwrap().replace("10.10.33.39 api.example.com", "");
+        desk.practice.write_text(&file, &text).unwrap();
+    }
+    desk
+}
+
 #[test]
-fn a_master_that_answers_is_not_removed() {
+fn a_living_master_leaves_last_and_only_when_it_has_no_clients() {
     in_still_time(async {
-        let desk = Desk::new("dead-master");
-        desk.practice.with(|world| world.power(&HostName::new("master03"), Power::Up));
-        let blocking = desk.blocking().await;
-        assert!(blocking.iter().any(|f| f.what == "it answers, so it is not dead"), "{blocking:#?}");
+        let desk = with_living_master();
+        assert_eq!(desk.blocking().await, []);
+        let endpoint =
+            |address| desk.practice.write_text("master01:/etc/hosts", &format!("{address} api.example.com\n"));
+        endpoint("10.10.33.39").unwrap();
+        let ran = desk.add_through(Phase::LAST).await;
+        assert!(ran.why.contains("take 10.10.33.39:6443 out of the load balancer"), "{}", ran.why);
+        assert_eq!(desk.members().await.voters().sentence(), "4 voters, quorum 3, can lose 1");
+
+        endpoint("10.10.33.40").unwrap();
+        let ran = desk.add_through(Phase::LAST).await;
+        assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+        assert_eq!(desk.members().await.voters().sentence(), "3 voters, quorum 2, can lose 1");
+        assert!(desk.practice.read_text("master03:/etc/kubernetes/pki/ca.key").is_err());
+        assert_eq!(desk.add_through(Phase::LAST).await.done(), Vec::<String>::new());
+    });
+}
+
+#[test]
+fn a_master_with_the_only_copy_of_a_key_stays() {
+    in_still_time(async {
+        let desk = with_living_master();
+        desk.practice.write_text("master03:/etc/kubernetes/pki/front-proxy-ca.key", "another key").unwrap();
+        let ran = desk.add_through(Phase::LAST).await;
+        assert!(ran.why.contains("no master that stays has the same"), "{}", ran.why);
+        assert_eq!(desk.members().await.voters().total, 4);
     });
 }
 

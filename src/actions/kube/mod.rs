@@ -1,12 +1,14 @@
 //! Actions that use the Kubernetes API. Each one is shown as the equivalent `kubectl` command.
 
 mod calico;
+mod drain;
 mod masters;
 mod node;
 mod tokens;
 mod undo;
 
 pub use calico::{Calico, ENTRY, Pods, RollPods, SaveObject, SetEndpoints, SetSecret, stale_pods};
+pub use drain::{DrainNode, Evictable};
 pub use masters::{Chains, Starting, WaitMasters};
 pub use node::{DeleteNode, MarkNode, Marks};
 pub use tokens::{AskTokens, Refusal, Tokens, ask_tokens};

@@ -48,16 +48,8 @@ fn check_supported(view: &View<'_>) {
     }
 }
 
-/// So far, only dead masters can be removed, and only where no other master names them in its files.
+/// So far, masters can only be removed where no other master names them in its files.
 fn check_removed(view: &View<'_>) {
-    for (node, _) in view.of(Role::Removed) {
-        view.on(node).block(
-            Code::ClusterLayout,
-            trs!("it answers, so it is not dead"),
-            trs!("banister removes only masters that are powered off. This one still serves clients."),
-            trs!("Drain it and power it off, or delete `remove: true` in the cluster file."),
-        );
-    }
     if !view.cluster.masters.remove.is_empty() && view.cluster.etcd.manifest.is_none() {
         view.on(None).block(
             Code::ClusterLayout,

@@ -278,7 +278,8 @@ pub fn reached_by(world: &mut World, name: &HostName) -> Option<u64> {
 fn behind_unit(host: &Host, port: u16) -> Option<Vec<SocketAddr>> {
     host.units.values().filter(|unit| unit.is_active()).find_map(|unit| {
         let path = unit.loaded.as_deref()?.split_whitespace().skip_while(|word| *word != "-c").nth(1)?;
-        let conf = super::nginx::read(&host.files.text(path)?).ok()?;
+        // Such a build includes the module.
+        let conf = super::nginx::read(&format!("load_module stream;{}", host.files.text(path)?)).ok()?;
         conf.ports.contains(&port).then_some(conf.servers)
     })
 }

@@ -207,7 +207,8 @@ impl<'a> Builder<'a> {
             .replace("{port}", &port.to_string())
             .replace("{servers}", &servers.join("\n                "))
             .replace("{addresses}", &addresses.join("\n"));
-        let api: Vec<_> = masters.iter().map(|m| format!("{} api.example.com", m.address)).collect();
+        // As if the operator had already entered the new masters.
+        let api: Vec<_> = self.cluster.masters.target().map(|m| format!("{} api.example.com", m.address)).collect();
         out = out.replace("{api_hosts}", &api.join("\n"));
         for (mark, is_base64) in [("{b64 ", true), ("{pem ", false)] {
             while let Some((before, rest)) = out.split_once(mark) {

@@ -225,11 +225,12 @@ impl EtcdApi {
         if leader == to {
             return Ok(());
         }
-        let host = leader_in(&seen).and_then(|m| m.host.as_ref());
-        let host = host.ok_or_else(|| EtcdError::NoLeader {
+        let asked = self.door(&seen.asked)?;
+        let door = leader_in(&seen).and_then(|m| self.door_to(m.host.as_ref(), &m.client_urls, &asked).ok());
+        let door = door.ok_or_else(|| EtcdError::NoLeader {
             why: tr!("the leader {leader} is not on a host in the cluster file", leader = format_args!("{leader:x}")),
         })?;
-        let (door, wait) = (self.door(host)?, self.change_within);
+        let wait = self.change_within;
         self.ask(&door, "move-leader", wait, |mut c| async move { c.move_leader(to).await }).await.map(drop)
     }
 

@@ -130,7 +130,12 @@ impl EtcdApi {
     }
 
     /// Connects from the member's own host if it is a known one, else from the host that gave the list.
-    fn door_to(&self, host: Option<&HostName>, client_urls: &[String], asked: &Door) -> Result<Door, String> {
+    pub(super) fn door_to(
+        &self,
+        host: Option<&HostName>,
+        client_urls: &[String],
+        asked: &Door,
+    ) -> Result<Door, String> {
         if let Some(host) = host {
             return self.door(host).map_err(|e| e.to_string());
         }

@@ -53,13 +53,6 @@ impl HostStep for Ready {
         }
     }
 
-    async fn verify(&self, cx: &Ctx, node: &Node, _: Seen, found: String) -> Result<Vec<String>> {
-        let endpoint = cx.kubeadm_settings().await?.and_then(|settings| settings.endpoint).unwrap_or_default();
-        let target = std::net::SocketAddr::new(node.address, cx.cluster.kube.api_port);
-        let then = tr!("if {endpoint} leads to a load balancer, add {target} there", endpoint, target);
-        Ok(vec![found, then])
-    }
-
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
         cx.kubeadm_join(node, &[JoinPhase::WaitForKubelet, JoinPhase::MarkNode], plan).await?;
         let starting = Starting {

@@ -1,0 +1,68 @@
+//! Moves the pods away from a master that is removed. Its kubelet needs the apiserver and etcd on the same host for that.
+
+use crate::{
+    actions::kube::{DrainNode, Evictable, KubeUndo},
+    remote::kube::ApiAt,
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("master.drain", Phase::Workers, Risk::Disruptive);
+
+pub struct Drain;
+
+pub struct Seen {
+    at: ApiAt,
+    gets_pods: bool,
+    pods: Vec<Evictable>,
+}
+
+fn names<'a>(pods: impl Iterator<Item = &'a Evictable>) -> String {
+    join(pods.map(|pod| format!("{}/{}", pod.namespace, pod.name)))
+}
+
+#[async_trait]
+impl HostStep for Drain {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = Seen;
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+        let ((at, api), name) = (cx.kube().await?, cx.cluster.node_name(node));
+        // Without a kubelet, no eviction ends. Then the pods go together with the node.
+        Ok(match api.node(&name).await?.filter(|node| node.ready.is_ok()) {
+            Some(node) => Seen { at, gets_pods: !node.unschedulable, pods: Evictable::on(&api, &name).await? },
+            None => Seen { at, gets_pods: false, pods: Vec::new() },
+        })
+    }
+
+    fn probe(&self, _: &Ctx, node: &Node, seen: &Seen) -> Probe {
+        let pods = names(seen.pods.iter().filter(|pod| !pod.has_owner));
+        if !pods.is_empty() {
+            Probe::Blocked(vec![Finding::block(
+                Some(&node.name),
+                tr!("pods without a controller: {pods}", pods),
+                trs!("they would not start again on another node"),
+                trs!("create them elsewhere, delete them with `kubectl delete pod`, then run again"),
+            )])
+        } else if seen.gets_pods || !seen.pods.is_empty() {
+            Probe::Todo(trs!("its node is not drained yet").into())
+        } else {
+            Probe::Done(trs!("no pod has to move").into())
+        }
+    }
+
+    async fn gate(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        super::retire::Retire.gate(cx, node).await
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+        let (at, node, pods) = (seen.at, cx.cluster.node_name(node), names(seen.pods.iter()));
+        if !pods.is_empty() {
+            plan.view.unavailable =
+                Some(tr!("these pods, until they run elsewhere; emptyDir data is lost: {pods}", pods));
+        }
+        plan.act(DrainNode { at: at.clone(), node: node.clone() });
+        let (labels, taints, cordon) = (Vec::new(), Vec::new(), Some(!seen.gets_pods));
+        plan.undo(UndoAction::Kube(KubeUndo::Unmark { at, node, labels, taints, cordon }));
+        Ok(())
+    }
+}
