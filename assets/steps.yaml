@@ -2187,3 +2187,50 @@ master.retire:
           - 成员只能自己移除自己
         why: >-
           两个 voter 的 quorum 是二。先停掉一个，`etcdctl member remove` 就会失败。
+
+kubeadm.endpoint:
+  expected_seconds: 30
+  en:
+    title: Set controlPlaneEndpoint
+    what: >-
+      Adds the endpoint to the certificate of each apiserver. Then enters it in the kubeconfigs, in cluster-info,
+      kube-proxy and kubeadm-config, and restarts the workers' kubelets and kube-proxy.
+    why: >-
+      Without an endpoint, all nodes use the address of the first master, and kubeadm refuses further ones. The
+      certificates come first, or clients would reject the new name.
+    runbook: >-
+      The runbook has a proxy on each worker instead. kubeadm has no command for this.
+    undo:
+      until: while the old address leads to a master
+      cost: kubelets restart; the SAN stays, and kube-proxy keeps the endpoint until it restarts
+  zh:
+    title: 设置 controlPlaneEndpoint
+    what: >-
+      把入口地址加入每个 apiserver 的证书。然后写入 kubeconfig、cluster-info、kube-proxy 和 kubeadm-config，并重启 worker 的 kubelet 和
+      kube-proxy。
+    why: >-
+      没有入口地址时，所有节点都使用第一台 master 的地址，kubeadm 也拒绝加入更多 master。必须先改证书，否则客户端会拒绝新名称。
+    runbook: >-
+      手册改用每台 worker 上的代理。kubeadm 没有对应的命令。
+    undo:
+      until: 只要旧地址仍通向 master
+      cost: kubelet 会重启；SAN 保留，kube-proxy 在重启前仍使用该入口
+  questions:
+    endpoint-first:
+      answer: fixed
+      en:
+        ask: Where must the new name be entered first?
+        choices:
+          - In the certificate of each apiserver
+          - In the kubeconfigs of the workers
+          - In the member list of etcd
+        why: >-
+          A client rejects a certificate without the name that it has connected to.
+      zh:
+        ask: 新名称必须最先写在哪里？
+        choices:
+          - 每个 apiserver 的证书
+          - worker 的 kubeconfig
+          - etcd 的成员列表
+        why: >-
+          证书中没有客户端所连接的名称时，客户端会拒绝它。

@@ -142,6 +142,8 @@ pub struct Cluster {
     pub name: String,
     /// DNS domain. The Kubernetes name of a node is `NAME.DOMAIN`.
     pub domain: Option<String>,
+    /// Host and port that kubeadm's `controlPlaneEndpoint` must have. `None` keeps it as it is.
+    pub endpoint: Option<(String, u16)>,
     /// Settings for all hosts.
     pub ssh: SshSettings,
     /// Masters of the file. All of them count as existing until [`Cluster::adding`] is called.

@@ -29,6 +29,8 @@ pub enum Check {
     CatchesUp,
     /// Every member in etcd's member list has started at least once.
     AllStarted,
+    /// etcd has no member with this name.
+    NoMember { host: String },
     /// Every pod has exactly one manifest on the master, and runs with its current content.
     ManifestsInForce { host: String },
     /// The Calico agent is Ready, and `/var/lib/calico/nodename` contains exactly the node name.
@@ -61,6 +63,9 @@ impl Check {
             }
             Self::UnitStarts { host } => world.hosts.get(&HostName::new(host))?.broken.is_none(),
             Self::CatchesUp => world.etcd.clusters.values().all(|c| c.catch_up.is_some()),
+            Self::NoMember { host } => {
+                world.etcd.clusters.values().flat_map(|c| c.members.values()).all(|m| m.name != *host)
+            }
             Self::AllStarted => {
                 world.etcd.clusters.values().flat_map(|c| c.members.values()).all(|m| !m.name.is_empty())
             }

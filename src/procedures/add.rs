@@ -9,7 +9,9 @@ use crate::{
     inspect::{Code, Finding, Severity},
     remote::etcd::Member,
     steps::{
-        Ctx, apiserver, backup, etcd, kubeadm, kubernetes, remove, start,
+        Ctx, apiserver, backup, etcd,
+        kubeadm::{self, endpoint::SetEndpoint},
+        kubernetes, remove, start,
         task::{on_cluster, on_host},
         workers,
     },
@@ -18,15 +20,17 @@ use crate::{
 /// The steps for this cluster, in the order in which they run.
 pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     let (new, old) = (&cx.cluster.masters.add, &cx.cluster.masters.remove);
+    let endpoint = cx.cluster.endpoint.clone().map(|(host, port)| on_cluster(cx, SetEndpoint { host, port }));
     if new.is_empty() && old.is_empty() {
         // A worker can be back that was down, or not in the file, when the last masters were added.
         let workers = !cx.cluster.workers.is_empty();
-        return if workers { vec![on_cluster(cx, workers::nginx::Proxies)] } else { Vec::new() };
+        return endpoint.into_iter().chain(workers.then(|| on_cluster(cx, workers::nginx::Proxies))).collect();
     }
     let mut steps = Vec::new();
     if !new.is_empty() || old.iter().any(|node| cx.observed.member(&cx.cluster, node).is_some()) {
         steps.extend([on_cluster(cx, backup::Files), on_cluster(cx, backup::Snapshot)]);
     }
+    steps.extend(endpoint);
     // First: a voter that is down counts for quorum, so a new one could end it.
     let (reached, dead): (Vec<_>, Vec<_>) = old.iter().partition(|node| cx.observed.host(&node.name).is_some());
     let member = |node| cx.observed.member(&cx.cluster, node);

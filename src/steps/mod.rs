@@ -58,7 +58,7 @@ pub struct Ctx {
 }
 
 /// All kinds of steps. Old run logs can name any of them.
-pub const KINDS: [&About; 38] = [
+pub const KINDS: [&About; 39] = [
     &backup::FILES,
     &backup::SNAPSHOT,
     &etcd::host::ABOUT,
@@ -96,6 +96,7 @@ pub const KINDS: [&About; 38] = [
     &kubeadm::balancer::ABOUT,
     &kubeadm::drain::ABOUT,
     &kubeadm::retire::ABOUT,
+    &kubeadm::endpoint::ABOUT,
     &remove::ABOUT,
 ];
 

@@ -26,7 +26,7 @@ drills! {
     "read-only" "san-missing" "expired" "foreign-ca" "no-space" "typo-2378" "key-owner" "stranger"
     "stray-manifest" "nodename-newline" "proxy-not-restarted"
     "second-member" "unit-fails" "stuck-learner" "stale-etcd-servers" "service-account-keys" "fresh-ca"
-    "monday-morning"
+    "monday-morning" "lost-master"
 }
 
 /// Simulated time between the fault and the start of the drill, so that the symptoms are visible.
@@ -109,6 +109,8 @@ pub enum Sign {
         /// Part of a line.
         says: String,
     },
+    /// The etcd member with the name of this host does not answer.
+    Member { host: String },
     /// The API lists the node of this host as not ready.
     Node { host: String },
 }

@@ -131,6 +131,9 @@ impl Desk {
             let left = DEADLINE.saturating_sub(began.elapsed());
             match lines.recv_timeout(left) {
                 Ok(line) => {
+                    if std::env::var_os("BANISTER_LAB_VERBOSE").is_some() {
+                        say(&line);
+                    }
                     said.push_str(&line);
                     said.push('\n');
                     if kill(&line, child.id()) {

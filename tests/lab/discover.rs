@@ -22,7 +22,6 @@ use super::{
     hosts::{Lab, say, text, wait_for},
     renew,
     terminal::Terminal,
-    writer::Writer,
 };
 
 /// Moves etcd's settings to variables in `/etc/etcd.env`, and its certificates to other names, which have the host in them.
@@ -89,12 +88,6 @@ impl Operator {
         std::fs::write(path, change(text)).expect("a file");
     }
 
-    /// Standard output of `banister` with these arguments.
-    pub fn run(&self, arguments: &[&str]) -> String {
-        let mut command = self.command(arguments);
-        text(&command.output().expect(BINARY).stdout)
-    }
-
     fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(BINARY);
         command.args(arguments).envs(self.desk.environment()).envs(self.desk.variables.clone());
@@ -151,38 +144,10 @@ fn a_cluster_of_kubeadm() {
     lab.lab(["kill", "master03"]);
     let dead = |host: &str| format!("blocker host.no-answer {host}");
     assert_eq!(operator.check(&first, &[]), (Some(4), vec![dead("master03")]));
-    replace_dead_master(&lab, &operator);
-    assert_eq!(operator.check("prod", &[]), healthy);
     // Without quorum, etcd still names its members.
     lab.lab(["kill", "master02"]);
-    lab.lab(["kill", "master04"]);
     let (code, found) = operator.check(&first, &[]);
-    assert_eq!((code, &found[..2]), (Some(4), &[dead("master02"), dead("master04")][..]), "{found:#?}");
-}
-
-/// A new master takes the place of master03, which is off, while a client writes to etcd.
-fn replace_dead_master(lab: &Lab, operator: &Operator) {
-    let new = &lab.new_masters[0];
-    let apply = ["apply", "prod", "--no-tui", "--auto-approve", "all"];
-    operator.edit("prod", |text| {
-        let lines = text.lines().map(|line| match line {
-            line if line.contains("master03") => line.replace(" }", ", remove: true }"),
-            "workers:" => format!("  - {{ name: {}, address: {} }}\nworkers:", new.name, new.address),
-            line => line.to_owned(),
-        });
-        lines.collect::<Vec<_>>().join("\n") + "\n"
-    });
-    assert_eq!(operator.run(&apply), "", "it may still run");
-    let writer = Writer::start(lab);
-    let said = operator.run(&[&apply[..], &["--powered-off", "master03"]].concat());
-    assert!(said.contains("master.remove@master03: done") && said.contains("exit code 0"), "{said}");
-    writer.end().assert_on_each(lab, &[&lab.masters[0], new]);
-    let kubeadm =
-        "kubeadm certs check-expiration >/dev/null && kubeadm upgrade node --dry-run --ignore-preflight-errors all";
-    lab.on(&new.name, kubeadm);
-    operator.edit("prod", |text| text.split_inclusive('\n').filter(|line| !line.contains("remove: true")).collect());
-    let said = operator.run(&apply);
-    assert!(said.contains("exit code 0") && !said.contains(": running"), "nothing is left to do: {said}");
+    assert_eq!((code, &found[..2]), (Some(4), &[dead("master02"), dead("master03")][..]), "{found:#?}");
 }
 
 /// What the second master of the lab leads to, and that of a simulated cluster with the same names and addresses.
@@ -287,14 +252,7 @@ fn a_single_master_and_then_etcd_elsewhere() {
     let expected = (Some(4), vec!["blocker cert.expires-soon master01".to_owned()]);
     assert_eq!(operator.check(&address, &[]), expected);
 
-    // All nodes use the address of this master, so kubeadm accepts no other one.
-    let new = &lab.new_masters[0];
-    operator.check(&address, &["--save", "one"]);
-    operator.edit("one", |text| format!("{text}  - {{ name: {}, address: {} }}\n", new.name, new.address));
-    let said = operator.run(&["apply", "one", "--no-tui", "--auto-approve", "all"]);
-    assert!(said.contains("this cluster has no controlPlaneEndpoint") && said.contains("exit code 4"), "{said}");
-
-    let there = new.address.to_string();
+    let there = lab.new_masters[0].address.to_string();
     lab.on("master01", &format!("set -- {there}\n{ETCD_ELSEWHERE}"));
     lab.copy("/root/etcd", "master01", "master02");
     lab.on("master02", &format!("set -- {there}\n{ETCD_HERE}"));

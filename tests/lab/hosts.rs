@@ -61,7 +61,7 @@ impl Lab {
         Self::fresh(&["--kubeadm", "--no-endpoint", "--certificates", "2h", "--bare", "1", "--workers", "0"])
     }
 
-    fn fresh(arguments: &[&str]) -> Self {
+    pub fn fresh(arguments: &[&str]) -> Self {
         let one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
         say(format!("lab up {}", arguments.join(" ")));
         must(lab_command(["up"]).args(arguments));

@@ -10,6 +10,7 @@ mod discover;
 mod etcd;
 mod hosts;
 mod kubernetes;
+mod masters;
 mod matrix;
 mod reader;
 mod renew;

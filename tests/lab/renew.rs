@@ -57,7 +57,7 @@ ADD)
 esac
 END"#;
 
-const KUBECTL: &str = "kubectl --kubeconfig /etc/kubernetes/admin.conf --request-timeout 5s";
+pub const KUBECTL: &str = "kubectl --kubeconfig /etc/kubernetes/admin.conf --request-timeout 5s";
 
 fn expire(lab: &Lab) {
     lab.on("master01", COLLECT_CAS);
@@ -78,7 +78,7 @@ fn renew(operator: &Operator, address: &str, due: &str, kill_at: Option<&str>) -
 }
 
 /// Repeats a command on the first master until it succeeds, and returns its output.
-fn succeeds(lab: &Lab, command: &str) -> String {
+pub fn succeeds(lab: &Lab, command: &str) -> String {
     wait_for(command, Duration::from_mins(3), || {
         let out = lab.try_on("master01", command);
         if out.status.success() { Ok(text(&out.stdout)) } else { Err(text(&out.stderr)) }

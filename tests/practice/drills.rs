@@ -97,6 +97,10 @@ async fn not_shown(sign: &Sign, desk: &Desk) -> Option<String> {
             following.abort();
             (!said).then(|| all.join("\n"))
         }
+        Sign::Member { host } => {
+            let members = desk.members().await.members;
+            (!members.iter().any(|m| m.name == *host && !m.healthy())).then(|| format!("{members:#?}"))
+        }
         Sign::Node { host } => {
             let node = desk.cluster().node_name(desk.cluster().node(&HostName::new(host)).unwrap());
             let (to, mut arriving) = mpsc::unbounded_channel();
@@ -157,7 +161,8 @@ async fn not_shown(sign: &Sign, desk: &Desk) -> Option<String> {
 
 /// The last phase that matters for a drill.
 fn through(drill: &Drill) -> Phase {
-    let kubernetes = matches!(drill.sign, Sign::Compared { .. } | Sign::Log { .. } | Sign::Node { .. });
+    let kubernetes =
+        matches!(drill.sign, Sign::Compared { .. } | Sign::Log { .. } | Sign::Node { .. } | Sign::Member { .. });
     if kubernetes { Phase::Workers } else { Phase::Etcd }
 }
 
@@ -189,7 +194,7 @@ async fn drilled(name: &str) {
         }
     }
     match drill.sign {
-        Sign::Finding { .. } | Sign::Compared { .. } | Sign::Log { .. } | Sign::Node { .. } => {}
+        Sign::Finding { .. } | Sign::Compared { .. } | Sign::Log { .. } | Sign::Node { .. } | Sign::Member { .. } => {}
         Sign::Step { .. } => assert_eq!(hidden(&drill, &desk).await, None, "{name}: a wrong repair cures it"),
         // A full wait takes minutes, so only check that the learner was not promoted.
         Sign::Waits { .. } => assert_eq!(desk.members().await.voters().learners, 1, "{name}"),
@@ -263,6 +268,7 @@ each! {
     stale_etcd_servers "stale-etcd-servers"
     service_account_keys "service-account-keys"
     fresh_ca "fresh-ca"
+    lost_master "lost-master"
     monday_morning "monday-morning"
 }
 

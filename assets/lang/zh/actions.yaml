@@ -177,3 +177,4 @@
 "cordon node {node} and evict its pods": "禁止调度到节点 {node} 并驱逐其上的 Pod"
 "pod {name} still runs": "Pod {name} 仍在运行"
 "wait until the apiserver on {host} has ended (at most {seconds} s)": "等待 {host} 上的 apiserver 退出（最多 {seconds} 秒）"
+"update {what}": "更新 {what}"

@@ -195,3 +195,5 @@
 "list all masters, each as `- { name: …, address: … }`": "列出所有 master，每台写成 `- { name: …, address: … }`"
 "all masters have `remove: true`": "所有 master 都设置了 `remove: true`"
 "keep one of them: banister does not remove a whole cluster": "至少保留一台：banister 不会移除整个集群"
+"which is not a DNS name or IPv4 address with a port": "它不是带端口的 DNS 名称或 IPv4 地址"
+"write it as in `api.example.com:6443`": "写成 `api.example.com:6443` 的形式"

@@ -362,7 +362,7 @@
 "Add them to `workers` in the cluster file, or delete the nodes if their hosts no longer exist.": "把它们加入集群文件的 `workers`；如果主机已不存在，就删除这些节点。"
 "nodes that use the API only through {master}: {nodes}": "只通过 {master} 使用 API 的节点：{nodes}"
 "Their kubelets connect to {url}. If {master} fails, they lose the API although other masters run.": "它们的 kubelet 连接到 {url}。如果 {master} 发生故障，即使其他 master 在运行，它们也无法使用 API。"
-"Put a load balancer or a virtual IP address in front of all masters, and let this name or address lead to it.": "在所有 master 前面放置负载均衡器或虚拟 IP 地址，并让这个名称或地址指向它。"
+"Put a load balancer or a virtual IP address in front of all masters, and let this name lead to it. With kubeadm, `endpoint` in the cluster file sets another name.": "在所有 master 前面放置负载均衡器或虚拟 IP 地址，并让这个名称或地址指向它。在 kubeadm 集群中，可用集群文件的 `endpoint` 改用其他名称。"
 "Kubernetes API": "Kubernetes API"
 "Components": "组件"
 "CA keys": "CA 密钥"

@@ -4,6 +4,7 @@ mod calico;
 mod drain;
 mod masters;
 mod node;
+mod patch;
 mod tokens;
 mod undo;
 
@@ -11,6 +12,7 @@ pub use calico::{Calico, ENTRY, Pods, RollPods, SaveObject, SetEndpoints, SetSec
 pub use drain::{DrainNode, Evictable};
 pub use masters::{Chains, Starting, WaitMasters};
 pub use node::{DeleteNode, MarkNode, Marks};
+pub use patch::PatchObject;
 pub use tokens::{AskTokens, Refusal, Tokens, ask_tokens};
 pub use undo::KubeUndo;
 

@@ -12,7 +12,7 @@ use super::{
 use crate::cluster::{Change, Cluster, Node, Role};
 
 pub(super) const TOP: &str = "cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, \
-    packages, worker_batch, certificates, lang, two_person_approval";
+    packages, worker_batch, certificates, lang, two_person_approval, endpoint";
 
 /// Reads the whole file. `None` if a required part is missing or invalid. A `Some` is valid only if no problem was
 /// reported.
@@ -43,6 +43,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
     let packages = fields.checked("packages", check::packages);
     let worker_batch = fields.checked("worker_batch", check::worker_batch);
     let lifetime = fields.mapping("certificates", "lifetime_days").spot("lifetime_days", check::lifetime_days);
+    let endpoint = fields.checked("endpoint", check::endpoint);
     let lang = fields.checked("lang", check::lang);
     let two_person_approval = fields.checked("two_person_approval", check::boolean);
 
@@ -67,6 +68,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         path: path.to_owned(),
         name: name?.value,
         domain: domain.map(|spot| spot.value),
+        endpoint,
         ssh,
         masters: Change { keep, add: Vec::new(), remove },
         etcd_hosts: nodes(etcd_hosts)?,

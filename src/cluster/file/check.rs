@@ -74,6 +74,17 @@ pub(super) fn domain(text: &str) -> Checked<String> {
     accept(text, is_subdomain(text), trs!("which is not a domain"), remedy)
 }
 
+/// DNS name or IPv4 address, with a port.
+pub(super) fn endpoint(text: &str) -> Checked<(String, u16)> {
+    match text.split_once(':').map(|(host, port)| (host, port.parse())) {
+        Some((host, Ok(port @ 1..))) if is_subdomain(host) => Ok((host.to_owned(), port)),
+        _ => wrong(
+            trs!("which is not a DNS name or IPv4 address with a port"),
+            trs!("write it as in `api.example.com:6443`"),
+        ),
+    }
+}
+
 fn is_subdomain(text: &str) -> bool {
     text.len() <= 253 && text.split('.').all(is_label)
 }

@@ -74,12 +74,14 @@ fn check_single_master(view: &View<'_>) {
     for ((api, master), nodes) in users {
         // A new master would try to join through the one that is gone.
         let is_removed = view.cluster.node(master).is_some_and(|node| node.role == Role::Removed);
+        let changes =
+            view.cluster.endpoint.as_ref().is_some_and(|(host, port)| api.url != format!("https://{host}:{port}"));
         view.on(None).add(
             Code::ApiOneMaster,
-            if is_removed { Severity::Block } else { Severity::Warn },
+            if is_removed && !changes { Severity::Block } else { Severity::Warn },
             tr!("nodes that use the API only through {master}: {nodes}", master, nodes = names(nodes)),
             tr!("Their kubelets connect to {url}. If {master} fails, they lose the API although other masters run.", url = api.url, master),
-            trs!("Put a load balancer or a virtual IP address in front of all masters, and let this name or address lead to it."),
+            trs!("Put a load balancer or a virtual IP address in front of all masters, and let this name lead to it. With kubeadm, `endpoint` in the cluster file sets another name."),
         );
     }
 }

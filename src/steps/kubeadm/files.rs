@@ -95,7 +95,7 @@ fn check_settings(settings: Option<&Settings>) -> Option<Finding> {
             trs!("this cluster has no controlPlaneEndpoint"),
             trs!("all nodes use the address of the first master, so kubeadm refuses another one"),
             trs!(
-                "set `controlPlaneEndpoint` in ConfigMap kubeadm-config to a name that leads to all masters, and use it in all kubeconfigs and certificates; then run again"
+                "add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual IP that leads to the masters; the next run sets it everywhere"
             ),
         ),
         Some(_) => return None,

@@ -16,6 +16,7 @@ use crate::{
 
 pub mod balancer;
 pub mod drain;
+pub mod endpoint;
 pub mod files;
 pub mod kubelet;
 pub mod member;

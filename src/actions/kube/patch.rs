@@ -1,0 +1,38 @@
+//! Changes some fields of an object.
+
+use async_trait::async_trait;
+use serde_json::Value;
+
+use super::shown;
+use crate::{
+    actions::{Act, ActionContext, ActionError, Shown},
+    remote::{
+        kube::{ApiAt, KubeApi, bytes},
+        shell::q,
+    },
+};
+
+#[derive(Debug, Clone)]
+pub struct PatchObject {
+    pub at: ApiAt,
+    /// Path in the API.
+    pub object: String,
+    /// `configmap NAME`, for display only.
+    pub what: String,
+    pub namespace: String,
+    pub patch: Value,
+}
+
+#[async_trait]
+impl Act for PatchObject {
+    fn shown(&self) -> Shown {
+        let Self { at, what, namespace, patch, .. } = self;
+        let command = format!("-n {namespace} patch {what} --type merge -p {}", q(&patch.to_string()));
+        shown(at, tr!("update {what}", what), [command])
+    }
+
+    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        KubeApi::open(&cx.remote, &self.at).await?.merge(&self.object, &bytes(&self.patch)).await?;
+        Ok(())
+    }
+}

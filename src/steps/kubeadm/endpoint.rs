@@ -1,0 +1,209 @@
+//! Sets `controlPlaneEndpoint`: first in the apiservers' certificates, then in everything that names the API. kubeadm's own
+//! settings come last, so they show that all is done.
+
+use std::net::IpAddr;
+
+use futures::future::try_join_all;
+use serde_json::json;
+
+use super::Settings;
+use crate::{
+    actions::{
+        apiserver::own,
+        issue::Ca,
+        kube::{KubeUndo, PatchObject, SaveObject},
+        restart::{Condition, Restart, ServedFrom},
+    },
+    inspect::api_in,
+    pki::{San, SanDiff, with_added},
+    remote::{
+        SecretBytes, Target,
+        kube::{ApiAt, KubeLook},
+        op::UnitVerb,
+        processes::Program,
+    },
+    steps::{apiserver::cert_path, key_note, not_text, prelude::*},
+};
+
+pub const ABOUT: About = About::new("kubeadm.endpoint", Phase::Etcd, Risk::Disruptive);
+
+const PROXY: &str = "/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy";
+
+pub struct SetEndpoint {
+    pub host: String,
+    pub port: u16,
+}
+
+/// The text with another value for a key of YAML that has a line of its own. If it is missing, it is added at the end.
+fn with_value(text: &str, key: &str, value: &str) -> String {
+    let key = format!("{key}:");
+    let edit = |line: &str| match line.split_once(&key) {
+        Some((indent, _)) if indent.trim().is_empty() => format!("{indent}{key} {value}\n"),
+        _ => format!("{line}\n"),
+    };
+    let missing = (!text.lines().any(|line| line.trim_start().starts_with(&key))).then_some(key.as_str());
+    text.lines().chain(missing).map(edit).collect()
+}
+
+impl SetEndpoint {
+    fn address(&self) -> String {
+        format!("{}:{}", self.host, self.port)
+    }
+
+    /// Blocks unless the endpoint leads from this host to an apiserver of the cluster.
+    async fn check_from(&self, cx: &Ctx, node: &Node) -> Result<Option<Finding>> {
+        let (host, client) = (&node.name, cx.client().await?);
+        let ca = cx.cert(&cx.source().name, &cx.cluster.kube.ca()).await?;
+        let found = cx.remote.ok(host, &Look::Resolve { name: self.host.clone() }).await?;
+        let addresses: Vec<IpAddr> = found.text().lines().filter_map(|line| line.parse().ok()).collect();
+        for address in addresses {
+            if let Ok(stream) = cx.remote.dial(host, Target { address, port: self.port }).await
+                && client.probe(stream, address).await.is_ok_and(|served| served.cert.is_from(&ca))
+            {
+                return Ok(None);
+            }
+        }
+        Ok(Some(Finding::block(
+            Some(host),
+            tr!("from {host}, {endpoint} leads to no apiserver of this cluster", host, endpoint = self.address()),
+            trs!("this node would lose the API"),
+            trs!("set up the DNS name, virtual IP or load balancer first, then run again"),
+        )))
+    }
+
+    /// An undo keeps the additional SAN: clients may use it by then.
+    async fn plan_certificates(&self, cx: &Ctx, plan: &mut Plan) -> Result<()> {
+        let san = [self.host.parse().map_or_else(|_| San::Dns(self.host.clone()), San::Ip)];
+        let (kube, mut ports) = (&cx.cluster.kube, Vec::new());
+        for master in cx.answering() {
+            let (host, path) = (&master.name, cert_path(cx, &master.name).await?);
+            let cert = cx.cert(host, &path).await?;
+            ports.push(ServedFrom { host: host.clone(), port: own(&cx.cluster, master), file: path.clone() });
+            let wanted = with_added(&cert.sans, &san);
+            let sans = SanDiff::between(&cert.sans, &wanted);
+            if !sans.is_same() {
+                let ca = Ca { host: host.clone(), cert: kube.ca(), key: kube.pki.join("ca.key") };
+                plan.act(cx.reissue(&ABOUT, ca, host, &cx.stat_one(host, &path).await?, wanted));
+                let (host, notes) = (host.clone(), vec![key_note(&cert)]);
+                plan.view.certs.push(CertChange { host, path, sans, compared: Vec::new(), notes });
+            }
+        }
+        plan.act(Condition::Served(ports));
+        Ok(())
+    }
+
+    /// Returns whether its kubelet restarts. That of a master keeps the apiserver on its own host.
+    async fn plan_kubeconfigs(&self, cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<bool> {
+        let (host, url, mut restarts) = (&node.name, format!("https://{}", self.address()), false);
+        for name in ["admin.conf", "super-admin.conf", "kubelet.conf"] {
+            let (path, is_kubelet) = (cx.cluster.kube.dir.join(name), name == "kubelet.conf");
+            let api = api_in(&cx.remote, host, &path).await?;
+            let Some(api) = api.filter(|api| !(is_kubelet && api.is_on(node.address))) else { continue };
+            restarts = is_kubelet;
+            if api.url == url {
+                continue;
+            }
+            let old = cx.remote.read_secret(host, &path).await?;
+            let new = std::str::from_utf8(old.expose()).map_err(|_| not_text(host, &path))?.replacen(&api.url, &url, 1);
+            let (file, content) = (cx.stat_one(host, &path).await?, Content::Secret(SecretBytes::new(new.into())));
+            plan.write_file(host, &file, content, cx.kept(ABOUT.kind, &path));
+            // The other lines have keys.
+            let (before, after) = (Some(format!("server: {}\n", api.url)), format!("server: {url}\n"));
+            plan.view.diffs.push(FileDiff { host: host.clone(), path, before, after, whole: None });
+        }
+        if restarts {
+            let op = Do::Systemctl { verb: UnitVerb::Restart, unit: cx.cluster.kube.kubelet_unit() };
+            plan.undo_run(host, op.clone());
+            plan.act(Restart { host: host.to_string(), program: Program::Kubelet, op, api: None });
+        }
+        Ok(restarts)
+    }
+}
+
+/// Sets a key in the YAML text of a config map's entry, if there is such an entry.
+async fn plan_config_map(
+    cx: &Ctx,
+    (at, api): &(ApiAt, KubeLook),
+    [namespace, name, entry, key]: [&str; 4],
+    value: &str,
+    plan: &mut Plan,
+) -> Result<()> {
+    let (object, what) = (format!("/api/v1/namespaces/{namespace}/configmaps/{name}"), format!("configmap {name}"));
+    let found = api.find(&object).await?.unwrap_or_default();
+    let Some(text) = found["data"][entry].as_str() else { return Ok(()) };
+    let (namespace, file) = (namespace.to_owned(), cx.kept(ABOUT.kind, format!("{name}.json").as_ref()));
+    let save = SaveObject { at: at.clone(), object, what, namespace, file };
+    plan.act(save.clone());
+    let SaveObject { at, object, what, namespace, file: backup } = save;
+    let patch = json!({ "data": { entry: with_value(text, key, value) } });
+    plan.act(PatchObject { at: at.clone(), object: object.clone(), what: what.clone(), namespace, patch });
+    plan.undo(UndoAction::Kube(KubeUndo::RestoreObject { at, object, what, backup }));
+    Ok(())
+}
+
+#[async_trait]
+impl ClusterStep for SetEndpoint {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = Option<Settings>;
+
+    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+        cx.kubeadm_settings().await
+    }
+
+    fn probe(&self, _: &Ctx, seen: &Self::Seen) -> Probe {
+        let Some(Settings { endpoint, .. }) = seen else {
+            let (what, why) =
+                (trs!("this cluster has no ConfigMap kubeadm-config"), trs!("only kubeadm has this setting"));
+            return Probe::Blocked(vec![Finding::block(
+                None,
+                what,
+                why,
+                trs!("remove `endpoint` from the cluster file"),
+            )]);
+        };
+        let now = format!("controlPlaneEndpoint: {}", endpoint.as_deref().unwrap_or("-"));
+        if *endpoint == Some(self.address()) { Probe::Done(now) } else { Probe::Todo(now) }
+    }
+
+    async fn gate(&self, cx: &Ctx) -> Result<Vec<Finding>> {
+        let checks: Vec<_> = cx.with_new().chain(&cx.cluster.workers).map(|node| self.check_from(cx, node)).collect();
+        Ok(try_join_all(checks).await?.into_iter().flatten().collect())
+    }
+
+    async fn preview(&self, cx: &Ctx, _: Self::Seen, plan: &mut Plan) -> Result<()> {
+        let (api, address, mut names) = (cx.kube().await?, self.address(), Vec::new());
+        self.plan_certificates(cx, plan).await?;
+        for node in cx.cluster.masters.keep.iter().chain(&cx.cluster.workers) {
+            if self.plan_kubeconfigs(cx, node, plan).await? {
+                names.push(cx.cluster.node_name(node));
+            }
+        }
+        plan.act(Condition::Leases { api: api.0.clone(), namespace: "kube-node-lease", names });
+        let url = format!("https://{address}");
+        plan_config_map(cx, &api, ["kube-public", "cluster-info", "kubeconfig", "server"], &url, plan).await?;
+        plan_config_map(cx, &api, ["kube-system", "kube-proxy", "kubeconfig.conf", "server"], &url, plan).await?;
+        if api.1.find(PROXY).await?.is_some() {
+            // As `kubectl rollout restart` does it.
+            let annotations = json!({ "kubectl.kubernetes.io/restartedAt": jiff::Timestamp::now().to_string() });
+            let patch = json!({ "spec": { "template": { "metadata": { "annotations": annotations } } } });
+            let (what, namespace) = ("daemonset kube-proxy".into(), "kube-system".into());
+            plan.act(PatchObject { at: api.0.clone(), object: PROXY.into(), what, namespace, patch });
+        }
+        let settings = ["kube-system", "kubeadm-config", "ClusterConfiguration", "controlPlaneEndpoint"];
+        plan_config_map(cx, &api, settings, &address, plan).await?;
+        plan.view.unavailable = Some(trs!("`kubectl logs` and `exec` on each node, for some seconds").into());
+        plan.note(trs!("copies of admin.conf, and network plugins with their own setting, keep the old address"));
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_is_replaced_or_added() {
+        assert_eq!(with_value("a:\n  server: x\n  tls-server: y", "server", "z"), "a:\n  server: z\n  tls-server: y\n");
+        assert_eq!(with_value("kind: K\n", "endpoint", "z"), "kind: K\nendpoint: z\n");
+    }
+}
