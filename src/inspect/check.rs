@@ -57,7 +57,10 @@ pub async fn check_with(file: &Cluster, remote: &Looking, progress: &(dyn Fn(&Ho
     let cluster = Arc::new(file.clone().adding(|node| !existing.contains(&node.name)));
     let etcd = identity.map(|tls| {
         let existing = cluster.members().map(|m| m.name.clone()).collect();
-        EtcdLook::new(remote, EtcdAccess { existing, ..tls })
+        let leaving =
+            cluster.masters.remove.iter().filter_map(|m| members.as_ref().ok()?.by_peer_url(&cluster.peer_url(m)));
+        let dead = leaving.filter(|member| member.status.is_err()).map(|member| member.id).collect();
+        EtcdLook::new(remote, EtcdAccess { existing, dead, ..tls })
     });
     let members = async {
         match (&etcd, members) {
@@ -100,6 +103,7 @@ async fn members(file: &Cluster, remote: &Looking) -> (Option<EtcdAccess>, Resul
             existing: members.iter().map(|m| m.name.clone()).collect(),
             addresses: members.iter().map(|m| (m.name.clone(), m.address)).collect(),
             from: (!file.etcd_hosts.is_empty()).then(|| master.name.clone()),
+            dead: Vec::new(),
         };
         match EtcdLook::new(remote, access.clone()).look().await {
             Ok(seen) => {

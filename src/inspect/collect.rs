@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// Maximum number of hosts that are read at the same time.
-const SIDE_BY_SIDE: usize = 16;
+pub const SIDE_BY_SIDE: usize = 16;
 
 /// Reads all hosts, etcd and the nodes in parallel and derives the findings. Calls `progress` for each host that was read.
 pub async fn preflight(

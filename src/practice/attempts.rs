@@ -44,7 +44,7 @@ pub enum Attempt {
     Unit { host: String, unit: String },
     /// `kubectl delete pod` for the Calico agent on a host. Its DaemonSet creates a new one.
     Agent { host: String },
-    /// `docker restart` for the control plane containers on a master, so that they read their files again.
+    /// `docker restart` for the control plane containers on a master, so that they read their files again. Not etcd.
     StaticPods { host: String },
     /// `docker exec nginx-proxy nginx -s reload`: reads the mounted file again, which may still be the old one.
     ProxyReload { host: String },
@@ -135,7 +135,7 @@ impl Attempt {
                     store.end_agents(now, |agent| agent.host.as_str() == host);
                 }
             }
-            Self::StaticPods { host } => process::restart(world, &HostName::new(host), |_| true),
+            Self::StaticPods { host } => process::restart(world, &HostName::new(host), |p| p.program() != "etcd"),
             Self::ProxyReload { host } => docker::reload(world, &HostName::new(host)),
             Self::Proxy { host } => docker::restart(world, &HostName::new(host)),
             Self::MemberAdd { address } => {

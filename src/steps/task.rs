@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use tokio::sync::Mutex;
+
 use super::{
     prelude::*,
     safety::{Change, quorum},
@@ -76,14 +78,33 @@ fn need_done(probe: Probe) -> Result<String> {
     }
 }
 
-struct OnHost<S> {
+/// The state that a probe has read. The preview follows at once, so it need not read it again.
+struct Probed<T>(Mutex<Option<T>>);
+
+impl<T> Probed<T> {
+    async fn keep(&self, probe: Probe, seen: T) -> Probe {
+        *self.0.lock().await = matches!(probe, Probe::Todo(_)).then_some(seen);
+        probe
+    }
+
+    async fn take_or(&self, read: impl Future<Output = Result<T>>) -> Result<T> {
+        let seen = self.0.lock().await.take();
+        match seen {
+            Some(seen) => Ok(seen),
+            None => read.await,
+        }
+    }
+}
+
+struct OnHost<S: HostStep> {
     cx: Arc<Ctx>,
     node: Node,
     step: S,
+    probed: Probed<S::Seen>,
 }
 
 pub fn on_host(cx: &Arc<Ctx>, node: &Node, step: impl HostStep) -> SharedStep {
-    Arc::new(OnHost { cx: cx.clone(), node: node.clone(), step })
+    Arc::new(OnHost { cx: cx.clone(), node: node.clone(), step, probed: Probed(Mutex::default()) })
 }
 
 #[async_trait]
@@ -106,12 +127,12 @@ impl<S: HostStep> Step for OnHost<S> {
 
     async fn probe(&self) -> Result<Probe> {
         let seen = self.step.read(&self.cx, &self.node).await?;
-        Ok(self.step.probe(&self.cx, &self.node, &seen))
+        Ok(self.probed.keep(self.step.probe(&self.cx, &self.node, &seen), seen).await)
     }
 
     async fn preview(&self) -> Result<Plan> {
         let mut plan = Plan::of(S::ABOUT);
-        let seen = self.step.read(&self.cx, &self.node).await?;
+        let seen = self.probed.take_or(self.step.read(&self.cx, &self.node)).await?;
         self.step.preview(&self.cx, &self.node, seen, &mut plan).await?;
         Ok(plan)
     }
@@ -132,13 +153,14 @@ impl<S: HostStep> Step for OnHost<S> {
     }
 }
 
-struct OnCluster<S> {
+struct OnCluster<S: ClusterStep> {
     cx: Arc<Ctx>,
     step: S,
+    probed: Probed<S::Seen>,
 }
 
 pub fn on_cluster(cx: &Arc<Ctx>, step: impl ClusterStep) -> SharedStep {
-    Arc::new(OnCluster { cx: cx.clone(), step })
+    Arc::new(OnCluster { cx: cx.clone(), step, probed: Probed(Mutex::default()) })
 }
 
 #[async_trait]
@@ -149,12 +171,12 @@ impl<S: ClusterStep> Step for OnCluster<S> {
 
     async fn probe(&self) -> Result<Probe> {
         let seen = self.step.read(&self.cx).await?;
-        Ok(self.step.probe(&self.cx, &seen))
+        Ok(self.probed.keep(self.step.probe(&self.cx, &seen), seen).await)
     }
 
     async fn preview(&self) -> Result<Plan> {
         let mut plan = Plan::of(S::ABOUT);
-        let seen = self.step.read(&self.cx).await?;
+        let seen = self.probed.take_or(self.step.read(&self.cx)).await?;
         self.step.preview(&self.cx, seen, &mut plan).await?;
         Ok(plan)
     }

@@ -20,7 +20,6 @@ use serde_json::Value;
 use super::{
     banister::{BINARY, Desk},
     hosts::{Lab, say, text, wait_for},
-    renew,
     terminal::Terminal,
 };
 
@@ -283,5 +282,7 @@ fn settings_in_variables_and_files_named_after_the_host() {
     let [real, practice] = discovered(&lab, "kubespray");
     assert_eq!(real.etcd, practice.etcd, "etcd's files have the same places as in the scenario");
 
-    renew::while_clients_work(&lab, &operator, &address);
+    let renew = ["renew", "--all", "--stop-after", "certificate", "--no-tui", "--auto-approve", "reversible"];
+    operator.desk.run(&renew, address.as_ref()).with_code(0).saying("certs.renew: done");
+    assert_eq!(operator.check(&address, &[]).0, Some(0));
 }

@@ -5,7 +5,7 @@ use super::{
     discover::Operator,
     hosts::{Host, Lab},
     reader::Reader,
-    renew::{KUBECTL, succeeds},
+    renew::{KUBECTL, PAUSE, succeeds},
     writer::Writer,
 };
 
@@ -13,6 +13,17 @@ const APPLY: [&str; 4] = ["apply", "--no-tui", "--auto-approve", "all"];
 
 const KUBEADM_AGREES: &str =
     "kubeadm certs check-expiration && kubeadm upgrade node --dry-run --ignore-preflight-errors all";
+
+/// Gives master02 a pod, and makes it the leader of etcd.
+const MAKE_BUSY: &str = r#"set -e
+$k taint node master02 node-role.kubernetes.io/control-plane-
+$k cordon node01
+$k create deployment moved --image "$image"
+$k wait --for=condition=Available deployment/moved --timeout 3m --request-timeout 0
+$k uncordon node01
+cd /etc/kubernetes/pki/etcd
+etcdctl="/proc/$(pidof etcd)/root/usr/local/bin/etcdctl --cacert ca.crt --cert server.crt --key server.key"
+$etcdctl --endpoints "127.0.0.1:2379,$endpoints" move-leader "$($etcdctl member list | grep master02 | cut -d , -f 1)""#;
 
 /// An operator who has saved the cluster as `prod`.
 fn operator(lab: &Lab) -> Operator {
@@ -27,8 +38,8 @@ fn add(operator: &Operator, Host { name, address }: &Host) {
     });
 }
 
-fn remove(operator: &Operator, Host { address, .. }: &Host) {
-    operator.edit("prod", |text| text.replace(&format!("{address} }}"), &format!("{address}, remove: true }}")));
+fn remove(operator: &Operator, Host { name, .. }: &Host) {
+    operator.edit("prod", |text| text.replace(&format!("{name},"), &format!("{name}, remove: true,")));
 }
 
 /// Edits the file in place, because the container has mounted it.
@@ -71,9 +82,13 @@ fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
 
     operator.edit("prod", |text| text.split_inclusive('\n').filter(|line| !line.contains("remove: true")).collect());
     remove(&operator, living);
+    lab.on(
+        &living.name,
+        &format!("k='{KUBECTL}' image={PAUSE} endpoints={}:2379,{}:2379\n{MAKE_BUSY}", staying.address, new.address),
+    );
     let reader = Reader::start(&lab, "node01");
     let removed = apply_and_edit(format!("server {}:6443;", living.address), String::new()).with_code(0);
-    removed.saying("balancer.update@master02: done").saying("master.retire@master02: done");
+    removed.saying("balancer.update@master02: done").saying("default/moved-").saying("master.retire@master02: done");
     assert_eq!(reader.end(), Vec::<String>::new(), "requests that failed");
     assert_done(&lab, &operator, &["master03", "master04"]);
     assert_eq!(lab.on(&living.name, "ls -A /etc/kubernetes; pidof etcd kubelet kube-apiserver; true"), "");

@@ -17,7 +17,11 @@ cd /root/ca
 expired() { # of the certificate in the file `old`
   for ca in *.crt; do
     openssl verify -CAfile "$ca" old >/dev/null 2>&1 || continue
-    openssl x509 -in old -CA "$ca" -CAkey "${ca%.crt}.key" -set_serial 7 -days 0 2>/dev/null
+    # openssl accepts only a request that is signed with its own key.
+    key=${ca%.crt}.key
+    openssl x509 -in old -signkey "$key" | openssl x509 -x509toreq -copy_extensions copyall -signkey "$key" |
+      openssl x509 -req -copy_extensions copyall -force_pubkey <(openssl x509 -in old -noout -pubkey) \
+        -CA "$ca" -CAkey "$key" -set_serial 7 -days 0
     return
   done
   cat old
@@ -59,6 +63,10 @@ END"#;
 
 pub const KUBECTL: &str = "kubectl --kubeconfig /etc/kubernetes/admin.conf --request-timeout 5s";
 
+/// The only image without a special purpose.
+pub const PAUSE: &str =
+    "$(grep -ho '[a-z0-9.]*/pause:[0-9.]*' /etc/kubernetes/kubelet /etc/containerd/config.toml | head -n 1)";
+
 fn expire(lab: &Lab) {
     lab.on("master01", COLLECT_CAS);
     for host in &lab.nodes()[1..] {
@@ -87,14 +95,12 @@ pub fn succeeds(lab: &Lab, command: &str) -> String {
 
 /// Starts a pod, and waits until it has an address. That needs a controller-manager, a scheduler and a kubelet.
 fn start_pod(lab: &Lab, name: &str) {
-    let image =
-        "$(grep -ho '[a-z0-9.]*/pause:[0-9.]*' /etc/kubernetes/kubelet /etc/containerd/config.toml | head -n 1)";
-    lab.on("master01", &format!("{KUBECTL} create deployment {name} --image {image}"));
+    lab.on("master01", &format!("{KUBECTL} create deployment {name} --image {PAUSE}"));
     succeeds(lab, &format!("{KUBECTL} get pods -l app={name} -o jsonpath='{{.items[0].status.podIP}}' | grep ."));
 }
 
 fn first_pod(lab: &Lab) -> String {
-    succeeds(lab, &format!("{KUBECTL} get pods -l app=first -o jsonpath='{{..uid}} {{..deletionTimestamp}}'"))
+    succeeds(lab, &format!("{KUBECTL} get pods -l app=first -o jsonpath='{{..metadata.uid}} {{..deletionTimestamp}}'"))
 }
 
 fn assert_everything_runs(lab: &Lab, operator: &Operator, address: &str, agent: &str) {
@@ -110,9 +116,9 @@ fn assert_everything_runs(lab: &Lab, operator: &Operator, address: &str, agent: 
 }
 
 /// Renews valid certificates, with a crash in the middle, and undoes that. No client notices it.
-pub fn while_clients_work(lab: &Lab, operator: &Operator, address: &str) {
+fn while_clients_work(lab: &Lab, operator: &Operator, address: &str) {
     let files = || {
-        let sums = "find /etc/kubernetes /etc/ssl/etcd -type f -exec sha256sum {} + | sort";
+        let sums = "find /etc/kubernetes /etc/etcd -type f -exec sha256sum {} + | sort";
         lab.nodes().iter().map(|host| lab.on(&host.name, sums)).collect::<Vec<_>>()
     };
     let scheduler = || lab.on("master02", "pidof kube-scheduler");
@@ -182,11 +188,19 @@ fn hand_built_after_expiry_and_a_crash_of_banister() {
     assert_eq!(first_pod(&lab), pod, "it was not evicted");
 }
 
+#[test]
+#[ignore = "repeats a test on the other cluster; tests/lab/run --all-faults runs it"]
+fn hand_built_while_valid() {
+    let lab = Lab::kubernetes(3, 0, 1);
+    while_clients_work(&lab, &Operator::of(&lab), &format!("root@{}", lab.masters[0].address));
+}
+
 /// On each host in parallel, as an expert would do it: without backups and checks.
 const BY_HAND: &str = r"set -eu
 [ ! -e /etc/kubernetes/admin.conf ] || kubeadm certs renew all
 cd /var/lib/kubelet/pki
-{ openssl x509 -CA /root/ca/1.crt -CAkey /root/ca/1.key -set_serial 8 -days 365 -in kubelet-client-current.pem
+{ openssl req -new -key kubelet-client-current.pem -subj /O=system:nodes/CN=system:node:$(hostname) |
+    openssl x509 -req -CA /root/ca/1.crt -CAkey /root/ca/1.key -set_serial 8 -days 365
   openssl pkey -in kubelet-client-current.pem; } >new
 cat new >kubelet-client-current.pem
 systemctl restart kubelet";
@@ -201,7 +215,10 @@ fn time_until_the_api_answers_again() {
     let began = Instant::now();
     let arguments = ["renew", "--no-tui", "--auto-approve", "disruptive"];
     let ran = operator.desk.until(&arguments, address.as_ref(), |line| {
-        say(format!("{:5.1} s {line}", began.elapsed().as_secs_f64()));
+        // This wait begins when the API answers and all nodes are Ready.
+        if line.contains("certs.nodes") && line.contains("renew their Leases") {
+            say(format!("banister {:.1} s", began.elapsed().as_secs_f64()));
+        }
         false
     });
     ran.with_code(0);

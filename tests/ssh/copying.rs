@@ -191,6 +191,7 @@ pub(crate) fn acting(remote: SshRemote) -> ActionContext {
     let remote: SharedRemote = Arc::new(remote);
     let access = EtcdAccess {
         from: None,
+        dead: Vec::new(),
         tls: TlsClient::new(Roots::from_pem(include_bytes!("../fixtures/pki/ca.crt")).unwrap()),
         client_port: 2379,
         existing: Vec::new(),

@@ -84,6 +84,7 @@ impl Desk {
                 path: "cluster.yaml".into(),
                 name: "test".into(),
                 domain: None,
+                endpoint: None,
                 ssh: SshSettings {
                     user: Some("root".into()),
                     identity: Some(home.path().join("key")),

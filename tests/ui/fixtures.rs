@@ -145,6 +145,7 @@ fn node(name: &str, last: u8, role: Role, comment: Option<&str>) -> Node {
 /// The cluster file.
 pub fn cluster() -> Cluster {
     Cluster {
+        endpoint: None,
         path: "/home/ops/prod.yaml".into(),
         name: "prod".into(),
         domain: Some("example.com".into()),

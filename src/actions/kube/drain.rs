@@ -30,8 +30,9 @@ impl Evictable {
     fn read(pod: &Value) -> Option<Self> {
         let meta = &pod["metadata"];
         let owner = meta["ownerReferences"][0]["kind"].as_str();
-        // Static pods belong to their node.
-        let stays = matches!(owner, Some("DaemonSet" | "Node"))
+        let is_static = meta["annotations"]["kubernetes.io/config.source"] == "file";
+        let stays = is_static
+            || owner == Some("DaemonSet")
             || matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"));
         let (namespace, name) = (clean::line(meta["namespace"].as_str()?), clean::line(meta["name"].as_str()?));
         (!stays).then_some(Self { namespace, name, has_owner: owner.is_some() })

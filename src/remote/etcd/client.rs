@@ -61,6 +61,8 @@ pub struct EtcdAccess {
     pub addresses: BTreeMap<HostName, IpAddr>,
     /// Master that all connections come from. `None` means each member's own host.
     pub from: Option<HostName>,
+    /// IDs of members to remove that did not answer the preflight check. They get little time after that.
+    pub dead: Vec<u64>,
 }
 
 impl EtcdAccess {

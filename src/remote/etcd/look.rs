@@ -22,6 +22,8 @@ const HEALTH_KEY: &str = "health";
 /// Pause before different member lists are read again: a change may have happened between the first reads.
 const AGAIN: Duration = Duration::from_millis(500);
 
+const STILL_DEAD: Duration = Duration::from_millis(300);
+
 impl EtcdApi {
     /// Reads the member list from every existing master, and the status from each member. If the lists differ, reads
     /// them once more and returns the list that most masters agree on.
@@ -102,6 +104,10 @@ impl EtcdApi {
             Err(trs!("has never started").to_owned())
         } else {
             match self.door_to(host.as_ref(), &client_urls, asked) {
+                Ok(door) if self.access.dead.contains(&member.id()) => {
+                    let status = tokio::time::timeout(STILL_DEAD, self.status(&door, no_quorum)).await;
+                    status.ok().and_then(Result::ok).ok_or_else(|| trs!("no answer").to_owned())
+                }
                 Ok(door) => self.status(&door, no_quorum).await.map_err(|e| e.to_string()),
                 Err(why) => Err(why),
             }

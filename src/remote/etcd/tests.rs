@@ -26,6 +26,7 @@ const SHORT: Duration = Duration::from_millis(700);
 fn api_as(fake: &Arc<Fake>, tls: TlsClient) -> EtcdApi {
     let access = EtcdAccess {
         from: None,
+        dead: Vec::new(),
         tls,
         client_port: 2379,
         existing: (1..=3).map(host).collect(),

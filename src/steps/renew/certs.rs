@@ -9,6 +9,7 @@ use crate::{
     actions::renew::{RenewCert, RenewCerts},
     inspect::{HostSeen, SOON_DAYS},
     pki::{BACKDATED, CertInfo, SanDiff, day},
+    remote::processes::Program,
     steps::prelude::*,
 };
 
@@ -61,7 +62,10 @@ async fn add_undo_restarts(cx: &Ctx, node: &Node, seen: &HostSeen, due: &[Due], 
         return Ok(());
     }
     let remote = cx.remote.once();
-    for component in &seen.components {
+    // kubelet comes last: right after its start, it takes minutes to stop a pod.
+    let mut components: Vec<_> = seen.components.iter().collect();
+    components.sort_by_key(|component| component.program == Program::Kubelet);
+    for component in components {
         let files = startup_files(&remote, node, seen, component).await?;
         if restored.iter().any(|due| files.contains(&due.file.path))
             && let Some(restart) = restart_of(cx, node, component)

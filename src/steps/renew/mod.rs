@@ -1,9 +1,11 @@
 //! Renews certificates on all hosts, also while nothing answers because they have expired.
 
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+
 use super::prelude::*;
 use crate::{
     cluster::Role,
-    inspect::{Code, HostSeen, inspect_hosts},
+    inspect::{Code, HostSeen, collect::SIDE_BY_SIDE, inspect_host},
     remote::Looking,
 };
 
@@ -15,14 +17,15 @@ pub mod verify;
 
 /// The hosts that answered the preflight check, as they are now.
 async fn read_hosts<'c>(cx: &'c Ctx, remote: &Looking) -> Result<Vec<(&'c Node, HostSeen)>> {
-    let mut hosts = Vec::new();
-    for host in inspect_hosts(&cx.cluster, remote, &|_| ()).await {
-        let node = cx.cluster.node(&host.name).filter(|node| node.role != Role::New);
-        if let (Some(node), Some(_)) = (node, cx.observed.host(&host.name)) {
-            hosts.push((node, host.seen?));
-        }
+    let mut reads = Vec::new();
+    for node in cx.cluster.hosts().filter(|node| cx.observed.host(&node.name).is_some()) {
+        reads.push(async move {
+            // Of a worker, only components and certificates are read. That is enough here, and takes half the time.
+            let host = inspect_host(&cx.cluster, &Node { role: Role::Worker, ..node.clone() }, remote).await;
+            Ok((node, host.seen?))
+        });
     }
-    Ok(hosts)
+    stream::iter(reads).buffered(SIDE_BY_SIDE).try_collect().await
 }
 
 fn now() -> i64 {

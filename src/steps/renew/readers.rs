@@ -9,8 +9,8 @@ use crate::{
     steps::prelude::*,
 };
 
-/// Time for a static pod to end. An apiserver gives its open requests a minute.
-const POD_ENDS: u64 = 120;
+/// Time for a static pod to end. A kubelet that has just started can wait 2 min for the pod's volumes first.
+const POD_ENDS: u64 = 180;
 
 /// Minor version of Kubernetes since which an apiserver reads all its certificates again by itself.
 const RELOADS_SINCE: u32 = 20;

@@ -136,6 +136,7 @@ impl Side {
             .expect("etcd's client pair");
         let access = EtcdAccess {
             from: None,
+            dead: Vec::new(),
             tls,
             client_port: cluster.etcd.client_port,
             existing: cluster.masters.keep.iter().map(|m| m.name.clone()).collect(),
