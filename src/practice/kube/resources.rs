@@ -109,6 +109,7 @@ impl Request<'_> {
             let mut value = p.manifest.clone();
             value["metadata"]["uid"] = uid(&[&name, &p.start.to_string()]).into();
             value["metadata"]["name"] = name.into();
+            value["metadata"]["annotations"]["kubernetes.io/config.source"] = "file".into();
             value["spec"]["nodeName"] = node.clone().into();
             value["status"] = json!({ "phase": "Running", "conditions": [{ "type": "Ready", "status": ready }] });
             Some(value)

@@ -174,7 +174,13 @@ remove_lab() {
     # shellcheck disable=SC2086  # a list of ids
     in_docker rm --force --volumes $old >/dev/null
   fi
-  ! in_docker network inspect "$LAB_NETWORK" >/dev/null 2>&1 || in_docker network rm "$LAB_NETWORK" >/dev/null
+  if in_docker network inspect "$LAB_NETWORK" >/dev/null 2>&1 && ! in_docker network rm "$LAB_NETWORK" >/dev/null; then
+    # dockerd can miscount the endpoints when many hosts go at once, and it stores that number.
+    stop_dockerd
+    rm -rf "$LAB_CACHE/docker/network"
+    PATH=$PATH:/usr/sbin:/sbin ip link delete "$LAB_BRIDGE" || true
+    start_dockerd
+  fi
   rm -rf "$LAB_CACHE/volumes"
   state=$(cat "$LAB_CACHE/state-directory" 2>/dev/null || true)
   [[ -z $state ]] || clean_state "$state"
