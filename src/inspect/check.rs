@@ -119,6 +119,7 @@ async fn members(file: &Cluster, remote: &Looking) -> (Option<EtcdAccess>, Resul
         }
         first = first.or(Some(access));
     }
+    reasons.dedup();
     match best {
         Some((_, access, seen)) => (Some(access), Ok(seen)),
         None => (first, Err(reasons.join("; "))),

@@ -52,7 +52,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
             Code::EtcdNoAnswer,
             trs!("etcd does not answer"),
             tr!("It is unknown whether the cluster has quorum: {why}", why),
-            trs!("On the existing masters, check `systemctl status etcd` and `journalctl -u etcd`. In the cluster file, check the addresses, ports and certificate paths."),
+            view.etcd_advice(trs!("On the existing masters, check `systemctl status etcd` and `journalctl -u etcd`. In the cluster file, check the addresses, ports and certificate paths.")),
         );
     }
     hosts::check(&view);
@@ -143,6 +143,16 @@ impl<'a> View<'a> {
     /// Whether etcd on this host is in use: on an existing master, or on a new one that has started as a member.
     fn serves(&self, node: &Node) -> bool {
         matches!(node.role, Role::Existing | Role::Etcd) || self.member(node).is_some_and(Member::started)
+    }
+
+    /// How to find out why etcd fails. A static pod has no journal.
+    fn etcd_advice(&self, for_a_unit: &'static str) -> &'static str {
+        match self.cluster.etcd.manifest {
+            Some(_) => {
+                trs!("On the master, check `crictl ps -a --name etcd`, `crictl logs ID`, the disk and the network.")
+            }
+            None => for_a_unit,
+        }
     }
 
     /// Whether a certificate belongs to etcd on a host.

@@ -413,3 +413,5 @@
 "etcd {lowest} stores the promotion of a learner incompletely": "etcd {lowest} 没有完整保存 learner 的提升结果"
 "After an upgrade to 3.6, new masters are learners again, and etcd may not start.": "升级到 3.6 后，新 master 会变回 learner，etcd 可能无法启动。"
 "No action needed now. Upgrade all members to 3.5.32 or later before you upgrade to 3.6.": "现在无需处理。升级到 3.6 之前，先把所有成员升级到 3.5.32 或更高版本。"
+"On the master, check `crictl ps -a --name etcd`, `crictl logs ID`, the disk and the network.": "在该 master 上检查 `crictl ps -a --name etcd`、`crictl logs ID`、磁盘和网络。"
+"etcd lists it as a member that has not finished joining. If the host is gone, use `etcdctl member remove`.": "etcd 把它列为尚未完成加入的成员。如果主机已不存在，使用 `etcdctl member remove`。"

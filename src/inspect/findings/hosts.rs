@@ -55,6 +55,9 @@ fn check_connections(view: &View<'_>) {
             Role::Existing | Role::Etcd => {
                 trs!("banister cannot check its certificates and its etcd member, so adding masters may be unsafe.")
             }
+            Role::New if view.member(node).is_some() => trs!(
+                "etcd lists it as a member that has not finished joining. If the host is gone, use `etcdctl member remove`."
+            ),
             Role::New => trs!("banister cannot prepare this host or add it to the cluster."),
             Role::Worker | Role::Removed => {
                 trs!("Phase 6 cannot add the new masters to its proxy. The phases before it do not need this host.")

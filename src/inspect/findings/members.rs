@@ -215,9 +215,9 @@ fn check_health(view: &View<'_>, node: &Node, member: &Member) {
         code,
         tr!("its etcd member is not healthy: {why}", why = clean::line(&why)),
         trs!("Adding a master while a member is down can leave etcd one failure away from losing quorum."),
-        trs!(
+        view.etcd_advice(trs!(
             "Fix it first: on this host, check `systemctl status etcd`, `journalctl -u etcd`, the disk and the network."
-        ),
+        )),
     );
 }
 

@@ -4,6 +4,7 @@
 use futures::future::try_join_all;
 
 use super::{
+    due::is_own_of_kubelet,
     now, read_hosts,
     readers::{is_older, is_stale, own_certificate, restart_of},
 };
@@ -189,6 +190,16 @@ fn served(cx: &Ctx, node: &Node, component: &Component) -> Vec<ServedFrom> {
     ports.iter().filter(|(port, _)| component.ports.contains(port)).filter_map(with_file).collect()
 }
 
+/// kubelet's port, if its process has made the certificate. An older file can be a leftover.
+fn served_by_kubelet(node: &Node, seen: &HostSeen) -> Option<ServedFrom> {
+    let port = Target { address: node.address, port: 10250 };
+    let kubelet = seen.components.iter().find(|c| c.program == Program::Kubelet && c.ports.contains(&port.port))?;
+    let (file, cert) = seen.readable_certificates().find(|(_, cert)| is_own_of_kubelet(cert))?;
+    // It is valid from an hour before it was made.
+    let is_current = cert.not_before + 3600 >= kubelet.started(&seen.facts);
+    is_current.then(|| ServedFrom { host: node.name.clone(), port, file: file.clone() })
+}
+
 #[async_trait]
 impl ClusterStep for RestartRest {
     const ABOUT: &'static About = &REST;
@@ -202,6 +213,7 @@ impl ClusterStep for RestartRest {
         let mut ports = Vec::new();
         for (node, seen) in &hosts {
             ports.extend(seen.components.iter().flat_map(|component| served(cx, node, component)));
+            ports.extend(served_by_kubelet(node, seen));
         }
         Ok(Seen::new(cx, restarts, Condition::Served(ports)).await)
     }

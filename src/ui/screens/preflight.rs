@@ -95,6 +95,7 @@ fn add_host(host: &HostObserved, lines: &mut Lines) {
         }
     };
     let etcd = seen.etcd.as_ref().map(|e| match (e.version.as_deref(), e.unit.active.as_str()) {
+        (version, _) if e.layout.manifest.is_some() => version.unwrap_or_default().to_owned(),
         (None, "absent") => trs!("not installed").to_owned(),
         (None, active) => tr!("no binary, {active}", active),
         (Some(version), "absent") => tr!("{version} no unit", version),
