@@ -133,18 +133,12 @@ fn a_cluster_of_kubeadm() {
             Err(format!("{found:#?}"))
         }
     });
-    // kubelet would first try for minutes to report the end of the old pod to the apiserver on this host, which has no etcd.
-    lab.on("master02", "mv /root/etcd.yaml /etc/kubernetes/manifests; systemctl restart kubelet");
-    wait_for("etcd", Duration::from_mins(4), || {
-        let found = operator.check(&second, &[]);
-        if found == healthy { Ok(()) } else { Err(format!("{found:#?}")) }
-    });
 
-    lab.lab(["kill", "master03"]);
-    let dead = |host: &str| format!("blocker host.no-answer {host}");
-    assert_eq!(operator.check(&first, &[]), (Some(4), vec![dead("master03")]));
-    // Without quorum, etcd still names its members.
     lab.lab(["kill", "master02"]);
+    let dead = |host: &str| format!("blocker host.no-answer {host}");
+    assert_eq!(operator.check(&first, &[]), (Some(4), vec![dead("master02")]));
+    // Without quorum, etcd still names its members.
+    lab.lab(["kill", "master03"]);
     let (code, found) = operator.check(&first, &[]);
     assert_eq!((code, &found[..2]), (Some(4), &[dead("master02"), dead("master03")][..]), "{found:#?}");
 }

@@ -58,6 +58,7 @@ fn assert_done(lab: &Lab, operator: &Operator, masters: &[&str]) {
 }
 
 #[test]
+#[ignore = "too long for CI on a bare machine; tests/lab/run --all-faults runs it"]
 fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
     let lab = Lab::kubeadm();
     let ([dead, living, staying], [new]) = (&lab.masters[..], &lab.new_masters[..]) else { panic!("other hosts") };
@@ -96,6 +97,7 @@ fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
 }
 
 #[test]
+#[ignore = "too long for CI on a bare machine; tests/lab/run --all-faults runs it"]
 fn one_master_without_an_endpoint_becomes_three_despite_crashes_and_one_again() {
     let lab = Lab::fresh(&["--kubeadm", "--no-endpoint", "--bare", "2", "--workers", "1"]);
     let (operator, writer) = (operator(&lab), Writer::start(&lab));

@@ -170,6 +170,7 @@ fn kubeadm_while_valid_and_after_expiry_and_a_reboot() {
 }
 
 #[test]
+#[ignore = "too long for CI on a bare machine; tests/lab/run --all-faults runs it"]
 fn hand_built_after_expiry_and_a_crash_of_banister() {
     let lab = Lab::kubernetes(3, 0, 1);
     let (operator, address) = (Operator::of(&lab), format!("root@{}", lab.masters[0].address));
