@@ -7,7 +7,8 @@ use super::hosts::{Lab, say, wait_for};
 
 const DIR: &str = "/run/reader";
 
-/// It reads data from etcd, because an apiserver without etcd members cannot answer that.
+/// It reads data from etcd, because an apiserver without etcd members cannot answer that. The time limit is the apiserver's own:
+/// one that starts accepts connections before it serves them, so a request waits as long as the start takes.
 const SCRIPT: &str = r#"
 cd /run/reader
 pki=/etc/kubernetes/pki
@@ -18,7 +19,7 @@ if [ -e $pki/ca.crt ]; then # kubeadm
   key=$cert object=nodes/$(hostname)
 fi
 api() {
-  curl --silent --show-error --fail --max-time 5 --cacert $ca --cert $cert --key $key \
+  curl --silent --show-error --fail --max-time 60 --cacert $ca --cert $cert --key $key \
     --output /dev/null https://$server:6443/api/v1/$object
 }
 while [ ! -e stop ]; do
@@ -55,7 +56,7 @@ impl<'a> Reader<'a> {
     /// Waits until that many more requests are over.
     pub fn goes_on(&self, more: usize) {
         let goal = self.lines("requests").len() + more;
-        wait_for("the reader", Duration::from_secs(30), || match self.lines("requests").len() {
+        wait_for("the reader", Duration::from_mins(2), || match self.lines("requests").len() {
             count if count >= goal => Ok(()),
             count => Err(format!("{count} of {goal} requests over; {:?}", self.lines("retried").last())),
         });
@@ -65,7 +66,7 @@ impl<'a> Reader<'a> {
     pub fn end(self) -> Vec<String> {
         self.goes_on(5);
         self.lab.on(&self.host, &format!("touch {DIR}/stop"));
-        wait_for("the reader's end", Duration::from_secs(15), || {
+        wait_for("the reader's end", Duration::from_mins(2), || {
             let ended = self.lab.try_on(&self.host, &format!("test -e {DIR}/ended")).status.success();
             if ended { Ok(()) } else { Err("it still reads".to_owned()) }
         });
