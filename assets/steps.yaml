@@ -295,6 +295,7 @@ etcd.install:
 etcd.certs:
   expected_seconds: 5
   en:
+    interrupts: one etcd member at a time
     title: Re-issue {host}'s certificates
     what: >-
       Re-issues this master's etcd certificates with the new masters' addresses. The CA, the keys and the other contents
@@ -313,6 +314,7 @@ etcd.certs:
       until: a new master joins etcd; the old certificates lack its address
       cost: none; restores the old files, and etcd uses them from the next TLS handshake on
   zh:
+    interrupts: 每次一个 etcd 成员
     title: 重新签发 {host} 的证书
     what: >-
       重新签发这台 master 的 etcd 证书，加入新 master 的地址。CA、密钥和其他内容不变，旧文件保留。然后测试两个端口，确认 etcd 已使用新证书。
@@ -1142,6 +1144,7 @@ apiserver.cert:
 apiserver.rollout:
   expected_seconds: 10
   en:
+    interrupts: one apiserver at a time
     title: Update apiserver on {host}
     what: >-
       Installs the new certificate and a manifest with all etcd members, then waits for the apiserver's restart. Both
@@ -1158,6 +1161,7 @@ apiserver.rollout:
       until: the workers' proxies list the new masters
       cost: restarts this apiserver once more
   zh:
+    interrupts: 每次一个 apiserver
     title: 更新 {host} 上的 apiserver
     what: >-
       安装新证书和包含全部 etcd 成员的 manifest，然后等待 apiserver 重启。两个文件一起更换，因此只重启一次。apiserver 以新参数运行、/healthz 正常、证书包含每台 master 的地址后，才处理下一台 master。
@@ -1283,6 +1287,7 @@ kube.pki:
 kube.start:
   expected_seconds: 30
   en:
+    interrupts: API on the new masters
     title: Start the new masters
     what: >-
       Enables and starts the container runtime and kubelet on all new masters in parallel. Cordons each node as soon as
@@ -1299,6 +1304,7 @@ kube.start:
       until: the workers' proxies list the new masters
       cost: stops kubelet and all pods on the new masters and removes their nodes; the other masters keep serving
   zh:
+    interrupts: 新 master 上的 API
     title: 启动新 master
     what: >-
       在所有新 master 上并行启用并启动容器运行时和 kubelet。节点一注册就设为不可调度（cordon）。然后等待每台的控制平面监听与现有 master 相同的端口、apiserver 健康、节点 Ready。
@@ -1417,6 +1423,7 @@ kube.token:
 calico.secret:
   expected_seconds: 2
   en:
+    interrupts: network of new pods
     title: Update Calico's etcd certificates
     what: >-
       Updates the CA, client certificate and key in Calico's Secret to the ones in use. First saves the Secret to a file
@@ -1433,6 +1440,7 @@ calico.secret:
       until: any time
       cost: restores the old Secret, and restarts pods whose etcd endpoints differ from the ConfigMap
   zh:
+    interrupts: 新 pod 的网络
     title: 更新 Calico 的 etcd 证书
     what: >-
       把 Calico 的 Secret 中的 CA、客户端证书和密钥更新为正在使用的版本。先把 Secret 保存到一台现有 master 上只有 root 能读取的文件。更新后比对结果，diff 中隐藏密钥。
@@ -1505,6 +1513,7 @@ calico.endpoints:
 calico.pods:
   expected_seconds: 20
   en:
+    interrupts: network of new pods
     title: Restart Calico's pods
     what: >-
       Restarts the Calico pods that still use the old list of etcd members or the old Secret. Deletes one pod first,
@@ -1520,6 +1529,7 @@ calico.pods:
       until: any time
       cost: none by itself; the pods restart once more when you undo the changes of the Secret and the ConfigMap
   zh:
+    interrupts: 新 pod 的网络
     title: 重启 Calico 的 Pod
     what: >-
       重启仍在使用旧 etcd 成员列表或旧 Secret 的 Calico Pod。先删除一个，之后每次最多删除全部的十分之一，并等新 Pod Ready 后再继续。出现第一个失败就停止。
@@ -1554,6 +1564,7 @@ calico.pods:
 workers.nginx:
   expected_seconds: 30
   en:
+    interrupts: API from some workers
     title: Add masters to workers' proxies
     what: >-
       Adds the new masters to the proxy's nginx.conf on every worker. nginx tests the file before the proxy's container
@@ -1570,6 +1581,7 @@ workers.nginx:
       until: any time
       cost: restarts the proxies once more, a few at a time
   zh:
+    interrupts: 部分 worker 对 API 的访问
     title: 向 worker 代理添加新 master
     what: >-
       在每台 worker 上，把新 master 添加到代理的 nginx.conf。先由 nginx 检查文件，再重启代理的容器。每批处理几台 worker，API 经每个代理都有响应后才继续。出现第一个失败时，恢复那台 worker 并停止。
@@ -1713,6 +1725,7 @@ certs.renew:
 certs.nodes:
   expected_seconds: 20
   en:
+    interrupts: kubectl logs and exec
     title: Restart kubelets, wait for nodes
     what: >-
       Restarts the kubelets that are older than their certificates: one at a time, or in parallel while the API is down.
@@ -1727,6 +1740,7 @@ certs.nodes:
       until: any time
       cost: the undo of the renewal restarts them again
   zh:
+    interrupts: kubectl logs 和 exec
     title: 重启 kubelet 并等待节点
     what: >-
       重启比证书更早启动的 kubelet：逐个重启，API 不可用时则并行重启。只有 apiserver 无法自行读取新文件时才重启它。然后等待 API 响应、各节点重新上报。
@@ -1785,6 +1799,7 @@ certs.verify:
 certs.restart:
   expected_seconds: 45
   en:
+    interrupts: one control plane process at a time
     title: Restart controllers, check ports
     what: >-
       Restarts the controller-managers and schedulers that are older than their certificates, one at a time, and apiservers
@@ -1798,6 +1813,7 @@ certs.restart:
       until: any time
       cost: nothing to undo
   zh:
+    interrupts: 每次一个控制平面进程
     title: 重启控制器并检查端口
     what: >-
       逐个重启比证书更早启动的 controller-manager 和 scheduler，以及已运行 11 个月的 apiserver。然后检查 etcd 和 API 的每个端口提供的证书。
@@ -2101,6 +2117,7 @@ balancer.update:
 master.drain:
   expected_seconds: 30
   en:
+    interrupts: pods on this master
     title: Drain {host}
     what: >-
       Cordons the node and evicts its pods, within their disruption budgets. Static pods and those of DaemonSets stay.
@@ -2112,6 +2129,7 @@ master.drain:
       until: until the master is removed
       cost: the node gets pods again; evicted ones do not return
   zh:
+    interrupts: 这台 master 上的 pod
     title: 腾空 {host}
     what: >-
       禁止调度到该节点，并在干扰预算允许的范围内驱逐其上的 Pod。静态 Pod 和 DaemonSet 的 Pod 保留。
@@ -2145,6 +2163,7 @@ master.drain:
 master.retire:
   expected_seconds: 45
   en:
+    interrupts: its apiserver
     title: Stop and remove {host}
     what: >-
       Stops the control plane of this master, moves etcd's leader away and removes the member. Then stops kubelet,
@@ -2158,6 +2177,7 @@ master.retire:
       until: not possible, because the member's identity is gone
       cost: add the host again as a new master
   zh:
+    interrupts: 它的 apiserver
     title: 停止并移除 {host}
     what: >-
       停止该 master 的控制平面，转移 etcd 的 leader 并移除成员。然后停止 kubelet，删除 CA 私钥，把其他文件移到备份目录并删除节点。
@@ -2191,6 +2211,7 @@ master.retire:
 kubeadm.endpoint:
   expected_seconds: 30
   en:
+    interrupts: kubectl logs and exec
     title: Set controlPlaneEndpoint
     what: >-
       Adds the endpoint to the certificate of each apiserver. Then enters it in the kubeconfigs, in cluster-info,
@@ -2204,6 +2225,7 @@ kubeadm.endpoint:
       until: while the old address leads to a master
       cost: kubelets restart; the SAN stays, and kube-proxy keeps the endpoint until it restarts
   zh:
+    interrupts: kubectl logs 和 exec
     title: 设置 controlPlaneEndpoint
     what: >-
       把入口地址加入每个 apiserver 的证书。然后写入 kubeconfig、cluster-info、kube-proxy 和 kubeadm-config，并重启 worker 的 kubelet 和

@@ -71,7 +71,7 @@ async fn press(
         for i in 0..count {
             tick.tick().await;
             // Through the panels and back, and up and down in each.
-            let key = [KeyCode::Up, KeyCode::PageUp, KeyCode::Tab, KeyCode::Down, KeyCode::Char('h')][i % 5];
+            let key = [KeyCode::Up, KeyCode::PageUp, KeyCode::Tab, KeyCode::Down, KeyCode::End][i % 5];
             if to.send((key, Instant::now())).is_err() {
                 return;
             }
@@ -119,7 +119,7 @@ fn flood(c: &mut Criterion) {
     let Ok(mut terminal) = Terminal::with_options(CrosstermBackend::new(std::io::sink()), options) else {
         panic!("no terminal to draw into");
     };
-    let mut model = fixtures::scene("live-journal", SIZE, Theme::default());
+    let mut model = fixtures::scene("logs", SIZE, Theme::default());
     let (to, mut lines) = mpsc::channel(WAITING);
     let sent = Arc::new(Mutex::new(0));
     runtime.spawn(pour(to, sent.clone()));

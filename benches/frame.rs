@@ -34,15 +34,7 @@ fn model(scene: &str) -> Model {
 
 fn frames(c: &mut Criterion) {
     let mut group = c.benchmark_group("frame 200x60");
-    for scene in [
-        "wizard-running",
-        "wizard-diffs",
-        "live-journal",
-        "live-masters",
-        "live-certs-whole",
-        "confirm-irreversible",
-        "failed",
-    ] {
+    for scene in ["cluster", "plan", "running", "question-group", "steps", "logs", "masters", "certificates"] {
         let model = model(scene);
         let mut terminal = terminal();
         group.bench_with_input(BenchmarkId::from_parameter(scene), &model, |b, model| {

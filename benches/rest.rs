@@ -1,4 +1,4 @@
-//! CPU and memory of the idle program, and memory after an hour of logs. Limits: 1 % of a core, 60 MB.
+//! CPU and memory of the idle program, and memory after an hour of logs. Limits: 0.5 % of a core, 60 MB.
 //!
 //! The values are read from the system, because criterion measures functions, not running programs.
 
@@ -39,9 +39,7 @@ fn main() {
 /// The wizard with a practice cluster and all pollers, waiting at a question.
 fn idle() {
     let mut terminal = Terminal::start(&banister(), &["practice", "etcd-3.4"], (200, 60), &[]);
-    terminal.sees("Press Enter to continue");
-    terminal.press("\r");
-    terminal.sees("Run this step?");
+    terminal.start_run();
     let (pid, before) = (terminal.pid(), ticks(terminal.pid()));
     std::thread::sleep(WATCHED);
     let used = ticks(pid) - before;
@@ -66,7 +64,7 @@ fn resident(pid: u32) -> String {
 
 /// An hour of lines through the model: what is kept is bounded.
 fn memory() {
-    let mut model = fixtures::scene("live-journal", (200, 60), Theme::default());
+    let mut model = fixtures::scene("logs", (200, 60), Theme::default());
     let me = std::process::id();
     let before = resident(me);
     let batch = 100;

@@ -23,7 +23,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut args: Vec<String> = std::env::args().skip(1).collect();
     let theme = Theme::detect(|name| std::env::var(name).ok());
     if args.first().is_some_and(|a| a == "--walk") {
-        return walk(args.get(1).map_or("wizard-running", String::as_str), theme);
+        return walk(args.get(1).map_or("running", String::as_str), theme);
     }
     if args.first().is_some_and(|a| a == "--pictures") {
         for (path, svg) in pictures::pictures() {
@@ -111,10 +111,10 @@ fn walk(name: &str, theme: Theme) -> Result<(), Box<dyn Error>> {
             None
         };
         let at = Duration::from_mins(1) + start.elapsed();
-        update(
+        said.extend(update(
             &mut model,
             Msg::Tick(Now { at, clock: jiff::Zoned::now().datetime(), epoch: jiff::Timestamp::now().as_second() }),
-        );
+        ));
         let effects = msg.map(|m| update(&mut model, m)).unwrap_or_default();
         let over = effects.contains(&Effect::Quit);
         said.extend(effects);

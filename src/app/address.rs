@@ -13,15 +13,18 @@ use std::{
 use tokio::net::lookup_host;
 
 use super::{
-    BAD_INPUT,
+    bad_input,
     headless::asker,
     paths,
     session::{Hosts, Session},
+    welcome::yaml_files,
+    wizard::Visit,
 };
 use crate::{
     cluster::{Cluster, HostName, Node, Role, SshSettings, file},
-    inspect::{Code, Finding, NotDiscovered, Severity, discover, provisional},
-    ui::plain,
+    inspect::{Code, Discovered, Finding, NotDiscovered, Severity, discover, provisional},
+    remote::Asker,
+    ui::{Place, plain},
 };
 
 /// Any port: only the addresses count.
@@ -57,33 +60,83 @@ pub(super) fn save(cluster: &Cluster, to: &Path) -> Result<(), String> {
 /// to standard error.
 pub(super) async fn find(argument: &Path) -> Result<Option<Arc<Cluster>>, u8> {
     let Some((first, ssh)) = argument.to_str().filter(|_| !argument.exists()).and_then(parse) else { return Ok(None) };
+    let found = read(first, ssh, asker(), |line| eprintln!("{line}")).await.map_err(bad_input)?;
+    for line in found.findings.iter().flat_map(|finding| plain::finding("[check]", finding)) {
+        eprintln!("{line}");
+    }
+    Ok(Some(Arc::new(found.cluster)))
+}
+
+/// An argument is a file, the name of a saved cluster, or an address, in this order.
+pub(super) fn place(argument: PathBuf) -> Place {
+    match (saved(&argument), argument.to_str().filter(|text| !argument.exists() && parse(text).is_some())) {
+        (None, Some(address)) => Place::Address(address.into()),
+        (saved, _) => Place::File(saved.unwrap_or(argument), None),
+    }
+}
+
+/// Reads the cluster for its view. The first visit saves a cluster file, and later ones use it.
+pub(super) async fn visit(address: &str, asker: Arc<dyn Asker>) -> Result<Visit, String> {
+    let (first, ssh) =
+        parse(address).ok_or_else(|| tr!("{address} is not an address; write it like root@10.0.0.11", address))?;
+    let Discovered { cluster, findings, .. } = read(first, ssh, asker, drop).await?;
+    let mut notes: Vec<_> =
+        findings.iter().map(|finding| format!("{}. {}", finding.headline(), finding.remedy)).collect();
+    // Clusters behind different bastions can have the same names and addresses.
+    let is_it = |saved: &Cluster| {
+        saved.ssh == cluster.ssh
+            && cluster.hosts().all(|node| saved.node(&node.name).is_some_and(|own| own.address == node.address))
+    };
+    let known = yaml_files(&paths::config()).iter().filter_map(|path| file::load(path).ok()).find(is_it);
+    let saved = known.map_or_else(|| save_new(&cluster), Ok);
+    notes.push(
+        saved.as_ref().map_or_else(Clone::clone, |saved| tr!("Cluster file: {file}", file = saved.path.display())),
+    );
+    Ok(Visit { notes, ..Visit::of(Hosts::Real(Arc::new(saved.unwrap_or(cluster))), None) })
+}
+
+/// The file is not named like the address, so that `banister check ADDRESS` still reads the cluster from its hosts.
+fn save_new(cluster: &Cluster) -> Result<Cluster, String> {
+    let name = cluster.name.replace(':', "-");
+    let path = |end: &str| paths::config().join(format!("cluster-{name}{end}.yaml"));
+    let path =
+        if path("").exists() { path(&jiff::Timestamp::now().strftime("-%Y%m%d-%H%M%S").to_string()) } else { path("") };
+    let text = file::write(&Cluster { name: name.clone(), ..cluster.clone() });
+    let fail = |why: String| tr!("cannot save the cluster as {path}: {why}", path = path.display(), why);
+    let saved = file::parse(&text, &path, None).map_err(|e| fail(e.to_string()))?;
+    paths::write_private(&path, &text).map_err(|e| fail(e.to_string()))?;
+    Ok(saved)
+}
+
+/// Reads the cluster from this host, or from a master that it leads to.
+async fn read(
+    first: Node,
+    ssh: SshSettings,
+    asker: Arc<dyn Asker>,
+    progress: fn(String),
+) -> Result<Discovered, String> {
     let name = first.name.clone();
-    let (mut hosts, mut seen_worker) = (VecDeque::from([first]), false);
+    let (mut hosts, mut seen_worker, mut errors) = (VecDeque::from([first]), false, Vec::new());
     while let Some(host) = hosts.pop_front() {
-        eprintln!("{}", tr!("[check] reading the cluster from host {host}", host = host.name));
+        progress(tr!("[check] reading the cluster from host {host}", host = host.name));
         let start = Arc::new(provisional(name.as_str(), host, ssh.clone()));
-        let session = Session::new(&Hosts::Real(start.clone()), asker(), None);
+        let session = Session::new(&Hosts::Real(start.clone()), asker.clone(), None);
         match discover(&start, &session.looking()).await {
             Ok(mut found) => {
                 if start.masters.keep.iter().any(|given| given.ssh.host.is_some()) {
                     found.findings.extend(follow_alias(&session, &mut found.cluster, &start).await);
                 }
-                for line in found.findings.iter().flat_map(|finding| plain::finding("[check]", finding)) {
-                    eprintln!("{line}");
-                }
-                return Ok(Some(Arc::new(found.cluster)));
+                return Ok(found);
             }
             Err(NotDiscovered::Worker { host, masters, .. }) if !seen_worker && !masters.is_empty() => {
-                eprintln!("{}", tr!("[check] {host} is a worker; its API leads to a master", host));
+                progress(tr!("[check] {host} is a worker; its API leads to a master", host));
                 seen_worker = true;
                 hosts.extend(masters.into_iter().map(|address| node(&address.to_string())));
             }
-            Err(why) => {
-                eprintln!("banister: {why}");
-            }
+            Err(why) => errors.push(why.to_string()),
         }
     }
-    Err(BAD_INPUT)
+    Err(errors.join("\n"))
 }
 
 /// The other hosts are only known by their addresses, for which the user's SSH settings may have no rule. So they get those

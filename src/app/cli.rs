@@ -10,7 +10,7 @@ use crate::{
     inspect::Severity,
     lang::{self, Lang},
     ui::{
-        Theme,
+        Goal, Theme,
         theme::{Background, Colors, Signs},
     },
 };
@@ -22,6 +22,8 @@ pub(super) struct Cli {
     /// Without a command: a start screen with your cluster files, unfinished runs and practice
     #[command(subcommand)]
     pub command: Option<Command>,
+    /// Cluster file, saved cluster, or address of one of its masters
+    pub cluster: Option<PathBuf>,
     #[command(flatten)]
     pub looks: Looks,
     /// Language [default: cluster file, then locale]
@@ -257,7 +259,7 @@ pub(super) struct RenewArgs {
 impl RenewArgs {
     pub(super) fn task(&self) -> Task {
         let through = self.run.stop_after.unwrap_or(Phase::LAST);
-        Task::Renew { within: (!self.all).then_some(self.within), through }
+        Task { goal: Goal::Renew((!self.all).then_some(self.within)), through }
     }
 }
 

@@ -1,14 +1,33 @@
-//! Copies text to the operator's clipboard with OSC 52. This also works over SSH, if the terminal allows it.
+//! Copies text to the operator's clipboard. Many terminals ignore that, so it is also written to a file.
 
-use std::io::Write as _;
+use std::process::{Command, Stdio};
 
 use base64::Engine as _;
 
-pub(super) fn copy(text: &str) {
-    let sequence = sequence(text, |name| std::env::var(name).ok());
-    let mut out = std::io::stdout().lock();
-    // Ignore errors: the terminal may be closed.
-    let _ = out.write_all(sequence.as_bytes()).and_then(|()| out.flush());
+use super::{paths, screen};
+
+/// Returns the message for the operator.
+pub(super) fn copy(text: &str) -> String {
+    let file = paths::all_run_logs().join("copied.txt");
+    let written = paths::write_private(&file, text);
+    let tmux = |flags: &[&str]| {
+        let status = Command::new("tmux")
+            .arg("load-buffer")
+            .args(flags)
+            .arg(&file)
+            .stdin(Stdio::null())
+            .stderr(Stdio::null())
+            .status();
+        status.is_ok_and(|status| status.success())
+    };
+    // tmux has `-w` since 3.2.
+    if !(written.is_ok() && std::env::var_os("TMUX").is_some() && (tmux(&["-w"]) || tmux(&[]))) {
+        screen::signal(&sequence(text, |name| std::env::var(name).ok()));
+    }
+    match written {
+        Ok(()) => tr!("Copied, and saved in {file}", file = file.display()),
+        Err(why) => tr!("{path}: {why}; check free space and permissions", path = file.display(), why),
+    }
 }
 
 /// Builds the OSC 52 sequence. GNU screen drops it unless it is wrapped. tmux accepts it as it is.

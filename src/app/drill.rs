@@ -1,6 +1,8 @@
 //! Applies a trainee's fixes in a drill to the practice cluster.
 
 use std::{
+    fs, io,
+    process::Command,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -10,11 +12,13 @@ use std::{
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::{outside::Outside, session::Session, wizard::Inner};
+use super::wizard::Inner;
 use crate::{
+    inspect::check,
     practice::Practice,
+    remote::Looking,
     training::drill::Drill,
-    ui::{DrillMsg, DrillWish, Msg},
+    ui::{DrillMsg, Msg},
 };
 
 /// Number of checks after an action that should fix the fault. Members need time to reconnect, and an apiserver to
@@ -30,103 +34,64 @@ const BETWEEN: Duration = Duration::from_millis(700);
 /// A drill in progress and its practice cluster.
 #[derive(Clone)]
 pub(super) struct Trainee {
-    pub drill: Arc<Drill>,
-    pub practice: Practice,
-    pub session: Session,
-    pub to: UnboundedSender<Inner>,
+    drill: Arc<Drill>,
+    practice: Practice,
+    to: UnboundedSender<Inner>,
     /// Set after a manual file change. From then on, any action can complete the fix.
-    pub edited: Arc<AtomicBool>,
+    edited: Arc<AtomicBool>,
 }
 
 impl Trainee {
-    fn send(&self, msg: DrillMsg) {
-        let _ = self.to.send(Inner::Msg(Msg::Drill(msg)));
+    pub fn new(drill: Arc<Drill>, practice: Practice, to: UnboundedSender<Inner>) -> Self {
+        Self { drill, practice, to, edited: Arc::default() }
     }
 
-    /// Copies the drill's files to a local directory, so that the trainee can edit them in another terminal. Applies
-    /// each change to the practice hosts.
-    pub fn open_outside(&self) {
-        if self.drill.files.is_empty() {
-            return;
+    pub fn repair(&self, at: usize) {
+        let can_help =
+            self.drill.repairs.get(at).is_some_and(|repair| repair.right) || self.edited.load(Ordering::SeqCst);
+        let refused = self.drill.repair(at, &self.practice).err();
+        tokio::spawn(self.clone().judge(Some(at), refused, if can_help { CHECKS } else { FEW_CHECKS }));
+    }
+
+    /// Opens a copy of a file in the trainee's editor, and writes it to its host. A file that is left empty is removed.
+    pub fn edit(&self, at: usize) -> Result<(), String> {
+        let name = &self.drill.files[at];
+        let before = self.practice.read_text(name)?;
+        if before.contains("PRIVATE KEY") {
+            return Err(tr!("{file} contains a private key, which is never shown", file = name));
         }
-        let this = self.clone();
-        tokio::spawn(async move {
-            // If the files cannot be written, the drill continues: the trainee can edit them on the screen too.
-            let Ok(mut outside) = Outside::create(this.drill.files.clone(), &this.practice) else { return };
-            this.send(DrillMsg::Outside(outside.dir().display().to_string()));
-            while !this.to.is_closed() {
-                if let Some(result) = outside.sync(&this.practice) {
-                    for (at, name) in this.drill.files.iter().enumerate() {
-                        // Private keys are never shown on the screen.
-                        if let Ok(text) = this.read(name) {
-                            this.send(DrillMsg::Changed { at, text });
-                        }
-                    }
-                    this.file_changed(result).await;
-                }
-                tokio::time::sleep(BETWEEN).await;
-            }
-        });
-    }
-
-    /// Handles a request from the screen. After a change, checks if the fault is fixed.
-    pub fn wish(&self, wish: DrillWish) {
-        let this = self.clone();
-        tokio::spawn(async move {
-            let file = |at: usize| this.drill.files.get(at).cloned().unwrap_or_default();
-            match wish {
-                DrillWish::Open(at) => this.send(DrillMsg::File { at, text: this.read(&file(at)) }),
-                DrillWish::Save { file: at, text } => {
-                    let result = this.practice.write_text(&file(at), &text);
-                    this.file_changed(result).await;
-                }
-                DrillWish::Repair(at) => {
-                    let right = this.drill.repairs.get(at).is_some_and(|r| r.right);
-                    let refused = this.drill.repair(at, &this.practice).err();
-                    let checks = match &refused {
-                        Some(_) => 1,
-                        None if right || this.edited.load(Ordering::SeqCst) => CHECKS,
-                        None => FEW_CHECKS,
-                    };
-                    let cured = this.check(checks).await;
-                    this.send(DrillMsg::Done { repair: Some(at), refused, cured });
-                }
-            }
-        });
-    }
-
-    /// Checks if a changed file fixed the fault. `result` has the error message if the host rejected the change.
-    async fn file_changed(&self, result: Result<(), String>) {
-        self.edited.store(true, Ordering::SeqCst);
-        let cured = self.check(if result.is_ok() { FEW_CHECKS } else { 1 }).await;
-        self.send(DrillMsg::Done { repair: None, refused: result.err(), cured });
-    }
-
-    /// Text of a file. Fails if it contains a private key.
-    fn read(&self, name: &str) -> Result<String, String> {
-        let text = self.practice.read_text(name)?;
-        if text.contains("PRIVATE KEY") {
-            return Err(tr!(
-                "{file} contains a private key, which is not shown here; copy the file in another terminal",
-                file = name
-            ));
+        let edit = || -> io::Result<String> {
+            let copy = tempfile::NamedTempFile::with_suffix(format!("-{}", name.replace([':', '/'], "-")))?;
+            fs::write(&copy, &before)?;
+            let status =
+                Command::new("sh").args(["-c", r#"${VISUAL:-${EDITOR:-vi}} "$0""#]).arg(copy.path()).status()?;
+            if status.success() { fs::read_to_string(copy) } else { Err(io::Error::other(status.to_string())) }
+        };
+        let after = edit().map_err(|why| tr!("the editor failed ({why}); set EDITOR to one that is installed", why))?;
+        if after != before {
+            self.edited.store(true, Ordering::SeqCst);
+            let saved = if after.trim().is_empty() {
+                self.practice.remove_file(name)
+            } else {
+                self.practice.write_text(name, &after)
+            };
+            tokio::spawn(self.clone().judge(None, saved.err(), FEW_CHECKS));
         }
-        Ok(text)
+        Ok(())
     }
 
-    /// Checks until the fault is fixed, at most as often as given. Returns whether it is fixed.
-    async fn check(&self, checks: u32) -> bool {
-        for number in 0..checks {
-            if number > 0 {
-                tokio::time::sleep(BETWEEN).await;
-            }
-            let checked = self.session.check().await;
+    /// Checks until the fault is fixed, at most as often as given, and tells the screen.
+    async fn judge(self, repair: Option<usize>, refused: Option<String>, checks: u32) {
+        let hosts = Looking::new(Arc::new(self.practice.clone()));
+        for left in (0..checks).rev() {
+            let checked = check(&self.practice.cluster, &hosts).await;
             let cured = self.drill.cleared(&checked.observed, &self.practice);
-            let _ = self.to.send(Inner::Checked(checked));
-            if cured {
-                return true;
+            if cured || left == 0 || refused.is_some() {
+                let _ = self.to.send(Inner::Checked(checked));
+                let _ = self.to.send(Inner::Msg(Msg::Drill(DrillMsg { repair, refused, cured })));
+                return;
             }
+            tokio::time::sleep(BETWEEN).await;
         }
-        false
     }
 }

@@ -31,7 +31,7 @@ use crate::{
         event::Outcome,
     },
     inspect::Checked,
-    remote::{Asker, Nobody, clean, lock::Lock, ssh::ConnectState},
+    remote::{Asker, Nobody, RemoteError, clean, lock::Lock, ssh::ConnectState},
     ui::plain::{self, Plain},
 };
 
@@ -52,7 +52,7 @@ pub(super) async fn run(hosts: &Hosts, task: Task, flags: Flags, powered_off: &[
         print_lines([tr!("[run] blocked by {count}; nothing was changed", count)]);
         return Outcome::Refused;
     }
-    let removes = matches!(task, Task::Apply { .. }) && !hosts.practice();
+    let removes = task.goal == crate::ui::Goal::Apply && !hosts.practice();
     if let Some(host) = can_still_run(&checked, powered_off).filter(|_| removes) {
         print_lines([tr!(
             "{host} may still run, even if it does not answer: power it off, then add --powered-off {host}",
@@ -63,7 +63,11 @@ pub(super) async fn run(hosts: &Hosts, task: Task, flags: Flags, powered_off: &[
     let (events, arriving) = mpsc::unbounded_channel();
     let stop = Arc::new(AtomicBool::new(false));
     let operator = Arc::new(ByFlags { flags, two_person_approval: hosts.cluster().two_person_approval });
-    let run = match session.prepare(&checked, task, operator, events, stop.clone()).await {
+    let run = match session
+        .steps(&checked, task)
+        .await
+        .and_then(|steps| session.prepare(steps, task, operator, events, stop.clone()))
+    {
         Ok(run) => run,
         Err(e) => {
             print_lines([tr!("[run] failed: {e}", e)]);
@@ -120,11 +124,11 @@ fn connection_line(host: &HostName, state: &ConnectState) -> Option<String> {
         // Practice hosts need no login, and there are many of them.
         ConnectState::Up(up) if up.method == "practice" => None,
         ConnectState::Up(up) => Some(tr!("[ssh] {host}: logged in ({took} ms)", host, took = up.took.as_millis())),
+        // The question or the finding names the key.
+        ConnectState::Failed(RemoteError::UnknownHostKey { .. })
+        | ConnectState::HostKey { .. }
+        | ConnectState::Connecting => None,
         ConnectState::Failed(e) => Some(format!("[ssh] {e}")),
-        ConnectState::HostKey { fingerprint } => {
-            Some(tr!("[ssh] {host}: unknown host key {fingerprint}", host, fingerprint))
-        }
-        ConnectState::Connecting => None,
     }
 }
 

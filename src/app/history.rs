@@ -9,16 +9,18 @@ use super::{
     paths,
 };
 use crate::{
-    cluster::Cluster,
+    cluster::{Cluster, Stamp},
     engine::{
         RunLog,
         event::Outcome,
         report::{Report, report},
         run_log::{Line, Record},
-        undo::Begun,
+        undo::{Begun, undone},
     },
-    procedures::Procedure,
+    inspect::SOON_DAYS,
+    procedures::{Procedure, RENEW},
     steps,
+    ui::{Goal, History},
 };
 
 /// The run logs of one scale-out, oldest first.
@@ -76,6 +78,41 @@ pub(super) fn with_stamp(dir: &Path, stamp: &str) -> Result<Option<ScaleOut>, St
 pub(super) fn unfinished(procedure: &Procedure, cluster: &Cluster) -> Result<Option<ScaleOut>, String> {
     let latest = latest(&paths::run_logs(cluster))?;
     Ok(latest.filter(|g| steps::stamp::unfinished(procedure.id, procedure.last, cluster, &g.lines).is_some()))
+}
+
+/// Whether there is something to undo or to continue.
+pub(super) fn summary(cluster: &Cluster) -> History {
+    let all = scale_outs(&paths::run_logs(cluster)).unwrap_or_default();
+    let undoable = all.iter().rev().map(|run| run.begun().len()).find(|steps| *steps > 0).unwrap_or(0);
+    // A run without an approval has changed nothing, and a complete one ends all earlier ones.
+    let counts = |line: &Line| matches!(line.record, Record::Intent { .. } | Record::End { code: 0, .. });
+    let lines = all.iter().flat_map(|run| run.lines.iter().map(move |line| (run, line)));
+    let last = lines.filter(|(_, line)| counts(line)).max_by_key(|(_, line)| line.at.parse::<jiff::Timestamp>().ok());
+    let Some((run, Line { record: Record::Intent { step, confirmed_by, .. }, .. })) = last else {
+        return History { undoable, stopped: None };
+    };
+    // The undo of a failed step belongs to its run.
+    let is_undo = undone(step).is_some() && confirmed_by != "undo";
+    let goal = match Stamp::parse(&run.stamp) {
+        _ if is_undo => Goal::Undo,
+        Some(stamp) if stamp.procedure == RENEW.id => Goal::Renew(u16::try_from(SOON_DAYS).ok()),
+        _ => Goal::Apply,
+    };
+    let is_done = |line: &&Line| matches!(&line.record, Record::Outcome { step, error: None, .. } if undone(step).is_some() == is_undo);
+    History { undoable, stopped: Some((goal, run.lines.iter().filter(is_done).count())) }
+}
+
+/// Writes the report of the last run next to its run log. `None` if there is none.
+pub(super) fn write_report(cluster: &Cluster) -> Result<Option<PathBuf>, String> {
+    let dir = paths::run_logs(cluster);
+    let last = scale_outs(&dir)?
+        .into_iter()
+        .max_by_key(|run| run.lines.last().and_then(|line| line.at.parse::<jiff::Timestamp>().ok()));
+    let Some(run) = last else { return Ok(None) };
+    let path = dir.join("report.md");
+    paths::write_private(&path, &run.report(cluster).markdown())
+        .map_err(|why| tr!("{path}: {why}; check free space and permissions", path = path.display(), why))?;
+    Ok(Some(path))
 }
 
 /// Prints the report of the latest scale-out. Returns the exit code.

@@ -1,6 +1,11 @@
 //! Reads keys and terminal signals. A separate thread reads the keys, because crossterm can block.
 
-use std::{io, thread, time::Duration};
+use std::{
+    io,
+    sync::Mutex,
+    thread,
+    time::{Duration, Instant},
+};
 
 use crossterm::{
     event::{self, Event, KeyEventKind},
@@ -23,10 +28,15 @@ const PART: Duration = Duration::from_millis(10);
 /// Timeout for crossterm's poll. Not zero: then crossterm does not check at all.
 const LOOK: Duration = Duration::from_millis(1);
 
+/// Locked while another program reads the keys.
+pub(super) static LENT: Mutex<()> = Mutex::new(());
+
 /// Source of all terminal events. Created once, then passed from screen to screen.
 #[derive(Debug)]
 pub(super) struct Inputs {
-    events: UnboundedReceiver<Event>,
+    events: UnboundedReceiver<(Event, Instant)>,
+    /// When the last key was read. A slow frame must not make pasted text look typed.
+    pub read_at: Instant,
     events_open: bool,
     /// Whether the terminal is closed.
     pub gone: bool,
@@ -44,6 +54,7 @@ impl Inputs {
         thread::spawn(move || read(&to));
         Self {
             events,
+            read_at: Instant::now(),
             events_open: true,
             gone: false,
             panics,
@@ -70,8 +81,11 @@ impl Inputs {
                 }
                 Some(words) = self.panics.recv() => return Msg::Fatal(words),
                 event = self.events.recv(), if self.events_open => match event {
-                    Some(Event::Key(key)) if key.kind != KeyEventKind::Release => return Msg::Key(key),
-                    Some(Event::Paste(text)) => return Msg::Paste(text),
+                    Some((Event::Key(key), at)) if key.kind != KeyEventKind::Release => {
+                        self.read_at = at;
+                        return Msg::Key(key);
+                    }
+                    Some((Event::Paste(text), _)) => return Msg::Paste(text),
                     // SIGWINCH, handled above, arrives earlier than a resize event and with the current size.
                     Some(_) => {}
                     None => {
@@ -90,14 +104,15 @@ impl Inputs {
 /// system if there is input, and if the terminal is still open. It needs crossterm's level-triggered reader
 /// (`use-dev-tty`): if the terminal size changes together with a key, the other reader holds the key back until the
 /// next one.
-fn read(to: &UnboundedSender<Event>) {
+fn read(to: &UnboundedSender<(Event, Instant)>) {
     while readable() {
+        drop(LENT.lock());
         let mut any = false;
         // The timeout is short, because `poll` does not notice when the terminal closes.
         while event::poll(LOOK).unwrap_or(false) {
             let Ok(event) = event::read() else { break };
             any = true;
-            if to.send(event).is_err() {
+            if to.send((event, Instant::now())).is_err() {
                 return;
             }
         }

@@ -7,14 +7,15 @@ use std::{
 
 use tokio::{
     sync::mpsc::{self, UnboundedSender},
+    task::JoinSet,
     time::timeout,
 };
 
-use super::wizard::{Inner, forward};
+use super::wizard::Inner;
 use crate::{
     cluster::{Cluster, Node, Role},
-    inspect::{HostObserved, inspect_host, inspect_kube},
-    remote::{Looking, RemoteError, etcd::EtcdLook},
+    inspect::{Checked, HostObserved, inspect_host, inspect_kube},
+    remote::{Looking, RemoteError},
     ui::Msg,
     watch::{self, LogMsg, Nudge, Source},
 };
@@ -31,30 +32,77 @@ const WAITING: usize = 16;
 /// Components that run as static pods.
 const COMPONENTS: [&str; 3] = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"];
 
-/// Starts all pollers. Their results go to the wizard with the time since `began`. A nudge means that files or
-/// certificates have changed: the pollers that read them then check at once.
-///
-/// Returns the sources of the logs, and their lines. A [`LogMsg`] refers to a source by index.
-pub(super) fn start(
-    cluster: &Arc<Cluster>,
-    remote: &Looking,
-    etcd: EtcdLook,
-    nudge: &Nudge,
-    began: Instant,
+/// Returns a sender, and the task that passes its items to the screen as messages.
+pub(super) fn forward<T, F: Fn(T) -> Msg>(
     to: &UnboundedSender<Inner>,
-) -> (Vec<Source>, mpsc::Receiver<LogMsg>) {
-    tokio::spawn(watch::etcd(etcd, forward(to, move |result| Msg::Etcd(result, began.elapsed()))));
-    let masters = forward(to, move |host| Msg::Masters(vec![host], began.elapsed()));
-    for node in cluster.masters.target() {
-        tokio::spawn(poll_master(cluster.clone(), remote.clone(), node.clone(), nudge.clone(), masters.clone()));
+    msg: F,
+) -> (UnboundedSender<T>, impl Future<Output = ()> + use<T, F>) {
+    let ((sender, mut items), to) = (mpsc::unbounded_channel(), to.clone());
+    (sender, async move {
+        while let Some(item) = items.recv().await {
+            let _ = to.send(Inner::Msg(msg(item)));
+        }
+    })
+}
+
+/// The pollers. They end when it is dropped.
+#[derive(Default)]
+pub(super) struct Live {
+    pollers: JoinSet<()>,
+    nudge: tokio::sync::watch::Sender<u64>,
+    /// The logs that are followed, and the task that does it.
+    following: (Vec<Source>, JoinSet<()>),
+    pub logs: Option<mpsc::Receiver<LogMsg>>,
+}
+
+impl Live {
+    /// Makes the pollers of files and certificates check at once.
+    pub fn nudge(&self) {
+        self.nudge.send_modify(|count| *count += 1);
     }
-    tokio::spawn(watch::served(cluster.clone(), remote.clone(), nudge.clone(), forward(to, Msg::Served)));
-    let nodes = forward(to, move |result| Msg::Nodes(result, began.elapsed()));
-    tokio::spawn(watch::nodes(cluster.clone(), remote.clone(), nodes));
-    let sources = sources(cluster);
-    let (lines, logs) = mpsc::channel(WAITING);
-    tokio::spawn(watch::logs(remote.clone(), sources.clone(), lines));
-    (sources, logs)
+
+    /// Starts all pollers again, because hosts and client certificates can have changed. Their results have the time since
+    /// `began`. Returns the sources of the logs if they are new.
+    pub fn follow(
+        &mut self,
+        checked: &Checked,
+        remote: &Looking,
+        began: Instant,
+        to: &UnboundedSender<Inner>,
+    ) -> Option<Vec<Source>> {
+        let (cluster, nudge) = (&checked.cluster, self.nudge.subscribe());
+        self.pollers = JoinSet::new();
+        if let Some(etcd) = checked.etcd.clone() {
+            self.poll(to, move |result| Msg::Etcd(result, began.elapsed()), |out| watch::etcd(etcd, out));
+        }
+        for node in cluster.masters.target() {
+            let poller = |out| poll_master(cluster.clone(), remote.clone(), node.clone(), nudge.clone(), out);
+            self.poll(to, move |host| Msg::Masters(vec![host], began.elapsed()), poller);
+        }
+        self.poll(to, Msg::Served, |out| watch::served(cluster.clone(), remote.clone(), nudge, out));
+        self.poll(
+            to,
+            move |result| Msg::Nodes(result, began.elapsed()),
+            |out| watch::nodes(cluster.clone(), remote.clone(), out),
+        );
+
+        let sources = Some(sources(cluster)).filter(|sources| *sources != self.following.0)?;
+        let (lines, logs) = mpsc::channel(WAITING);
+        (self.following, self.logs) = ((sources.clone(), JoinSet::new()), Some(logs));
+        self.following.1.spawn(watch::logs(remote.clone(), sources.clone(), lines));
+        Some(sources)
+    }
+
+    fn poll<T: Send + 'static, P: Future<Output = ()> + Send + 'static>(
+        &mut self,
+        to: &UnboundedSender<Inner>,
+        msg: impl Fn(T) -> Msg + Send + 'static,
+        poller: impl FnOnce(UnboundedSender<T>) -> P,
+    ) {
+        let (out, task) = forward(to, msg);
+        self.pollers.spawn(task);
+        self.pollers.spawn(poller(out));
+    }
 }
 
 /// etcd, kubelet and the static pods on masters; kubelet on workers. Also includes units that do not exist yet: their
@@ -63,7 +111,10 @@ fn sources(cluster: &Cluster) -> Vec<Source> {
     let mut sources = Vec::new();
     for node in cluster.hosts() {
         if node.role != Role::Worker {
-            sources.push(Source::unit(&node.name, &cluster.etcd.unit));
+            sources.push(match cluster.etcd.manifest {
+                Some(_) => Source::pod(&node.name, "etcd"),
+                None => Source::unit(&node.name, &cluster.etcd.unit),
+            });
         }
         if node.role == Role::Etcd {
             continue;

@@ -15,12 +15,12 @@ mod cli;
 mod clipboard;
 mod debug;
 mod drill;
+mod edit;
 mod headless;
 mod help;
 mod history;
 mod input;
 mod live;
-mod outside;
 mod paths;
 mod plan;
 mod practice;
@@ -35,13 +35,13 @@ mod wizard;
 use cli::{ApplyArgs, Cli, Command, Format, NoTui, OnFailure, PracticeArgs, RenewArgs, ReportArgs, UndoArgs};
 use screen::Taken;
 use session::Hosts;
+use wizard::Visit;
 
 use crate::{
     cluster::{Cluster, file},
     engine::{Phase, Risk},
     lang,
-    training::drill::Drill,
-    ui::Theme,
+    ui::{Goal, Place, Theme},
 };
 
 /// Exit code for invalid input or usage.
@@ -87,7 +87,15 @@ pub fn main() -> ExitCode {
 
 async fn dispatch(cli: Cli) -> Code {
     let theme = cli.looks.theme();
-    let Some(command) = cli.command else { return welcome::run(theme, cli.lang.is_some()).await };
+    let command = match (cli.command, cli.cluster) {
+        (Some(command), None) => command,
+        (Some(_), Some(_)) => return Err(bad_input(trs!("write the command first, then the cluster"))),
+        (None, cluster) => {
+            let has_lang = cli.lang.is_some();
+            let visit = welcome::open(cluster.map_or(Place::Start, address::place), has_lang).map_err(bad_input)?;
+            return show(visit, Extras { theme, has_lang, ..Extras::default() }).await;
+        }
+    };
     let file = match &command {
         Command::Practice(args) => return practice::run(args, theme).await,
         Command::Replay(args) => return replay::run(args).await,
@@ -147,7 +155,7 @@ async fn dispatch(cli: Cli) -> Code {
         }
         Command::Undo(args) => {
             let flags = args.no_tui.flags(OnFailure::Stop, args.take_over_lock);
-            run_steps(&hosts, Task::Undo, flags, Extras { theme, ..Extras::default() }).await
+            run_steps(&hosts, Task::UNDO, flags, Extras { theme, ..Extras::default() }).await
         }
         Command::Report(args) => history::print(&cluster, &args),
         Command::Plan { stop_after, .. } => Ok(plan::plan(&hosts, stop_after.unwrap_or(Phase::LAST)).await.code()),
@@ -170,28 +178,18 @@ fn load(path: &Path, has_lang: bool) -> Result<Arc<Cluster>, file::FileErrors> {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Task {
-    /// Make the masters as the cluster file lists them, up to and including this phase.
-    Apply { through: Phase },
-    /// Renew the certificates with fewer days left, or all of them.
-    Renew { within: Option<u16>, through: Phase },
-    /// Undo the latest run that changed something.
-    Undo,
+struct Task {
+    goal: Goal,
+    /// Last phase to run.
+    through: Phase,
 }
 
 impl Task {
-    const ALL: Self = Self::Apply { through: Phase::LAST };
+    const ALL: Self = Self { goal: Goal::Apply, through: Phase::LAST };
+    const UNDO: Self = Self { goal: Goal::Undo, through: Phase::LAST };
 
     fn apply(stop_after: Option<Phase>) -> Self {
-        Self::Apply { through: stop_after.unwrap_or(Phase::LAST) }
-    }
-
-    /// Last phase to run.
-    fn through(self) -> Phase {
-        match self {
-            Self::Apply { through } | Self::Renew { through, .. } => through,
-            Self::Undo => Phase::LAST,
-        }
+        Self { goal: Goal::Apply, through: stop_after.unwrap_or(Phase::LAST) }
     }
 }
 
@@ -218,9 +216,8 @@ struct Extras {
     theme: Theme,
     /// Whether quorum changes need the approval of a second person.
     two_person_approval: bool,
-    /// Whether to ask a question before each step.
-    quiz: bool,
-    drill: Option<Arc<Drill>>,
+    /// Whether `--lang` was given. Otherwise, a cluster file can set the language.
+    has_lang: bool,
     /// Hosts that are off. On the screen, the approval of their removal confirms that.
     powered_off: Vec<String>,
 }
@@ -230,7 +227,15 @@ async fn run_steps(hosts: &Hosts, task: Task, flags: Option<Flags>, extras: Extr
     if let Some(flags) = flags {
         return Ok(headless::run(hosts, task, flags, &extras.powered_off).await.code());
     }
-    let otherwise =
-        trs!("the wizard needs a terminal; run it in one, or add --no-tui --auto-approve reversible|disruptive|all");
-    Ok(wizard::run(hosts, task, Taken::take(extras, &hosts.cluster().name, otherwise)?).await)
+    show(Visit::of(hosts.clone(), Some(task)), extras).await
+}
+
+async fn show(visit: Visit, extras: Extras) -> Code {
+    let otherwise = if visit.task.is_some() || visit.hosts.as_ref().is_some_and(Hosts::practice) {
+        trs!("the wizard needs a terminal; run it in one, or add --no-tui --auto-approve reversible|disruptive|all")
+    } else {
+        trs!("the start screen needs a terminal; run it in one, or see banister --help")
+    };
+    let taken = Taken::take(extras, visit.hosts.as_ref().map_or("", |hosts| &hosts.cluster().name), otherwise)?;
+    Ok(Box::pin(wizard::run(visit, taken)).await)
 }

@@ -19,6 +19,7 @@ use crate::{
 /// Runs the preflight check and prints the result.
 pub(super) async fn preflight(hosts: &Hosts, fail_on: Severity) -> Outcome {
     let (_, checked) = check(hosts).await;
+    super::welcome::keep_check(&checked);
     let now = jiff::Timestamp::now().as_second();
     let width = crossterm::terminal::size().map_or(show::DEFAULT_WIDTH, |(columns, _)| usize::from(columns));
     let text = show(&checked.cluster, &checked.observed, now, width.max(show::DEFAULT_WIDTH));
@@ -45,19 +46,18 @@ pub(super) async fn preflight_json(hosts: &Hosts, fail_on: Severity) -> Outcome 
 /// Prints each step with its current operations, diffs and undo.
 pub(super) async fn plan(hosts: &Hosts, through: Phase) -> Outcome {
     let (session, checked) = check(hosts).await;
-    let checked = Session::for_task(checked, Task::Apply { through });
+    let checked = Session::for_task(checked, Task::apply(Some(through)));
     print_lines(plain::preflight(&checked.observed));
     if checked.etcd.is_none() {
         return Outcome::Refused;
     }
-    let (_, steps) = match session.steps(&checked, Task::Apply { through }).await {
+    let (_, steps) = match session.steps(&checked, Task::apply(Some(through))).await {
         Ok(both) => both,
         Err(e) => {
             print_lines([tr!("[plan] failed: {e}", e)]);
             return Outcome::Failed;
         }
     };
-    let steps: Vec<_> = steps.into_iter().take_while(|s| s.about().phase <= through).collect();
     let (mut todo, mut failed) = (0, false);
     for step in &steps {
         let (id, title) = (step.id(), step.title());

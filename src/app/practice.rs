@@ -1,20 +1,16 @@
 //! `banister practice`: runs the same steps on a simulated cluster in memory.
 
-use std::{
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+use std::{path::Path, sync::Arc};
 
 use tokio::sync::mpsc;
 
 use super::{
-    Code, Extras, Flags, Task, bad_input,
+    Code, Flags, Task, bad_input,
     cli::{OnFailure, PracticeArgs, RenewArgs, ReportArgs},
     headless::{ByFlags, print_lines},
-    history, paths, run_steps,
-    screen::Taken,
+    history, run_steps,
     session::{Hosts, Session},
-    wizard,
+    wizard::Visit,
 };
 use crate::{
     cluster::Cluster,
@@ -22,7 +18,7 @@ use crate::{
     practice::{self, Options, Practice, Scenario, ScenarioError},
     remote::Nobody,
     training::drill::Drill,
-    ui::Theme,
+    ui::{Goal, Theme},
 };
 
 /// Speed of the simulated clock with `--fast`.
@@ -56,20 +52,23 @@ pub(super) async fn run(args: &PracticeArgs, theme: Theme) -> Code {
             eprintln!("banister: {}", tr!("cannot add masters to the practice cluster: {why}", why));
             Outcome::Failed.code()
         })?;
-        task = Task::Undo;
+        task = Task::UNDO;
     }
-    let flags = args.run.no_tui.flags(args.run.on_failure, false);
-    let extras = Extras { quiz: args.quiz, drill: drill.map(Arc::new), ..args.run.extras(theme) };
-    let code = run_steps(&hosts, task, flags, extras).await;
-    tell_report(&cluster, &args.scenario, code == Ok(0) && matches!(task, Task::Apply { .. }));
+    let Some(flags) = args.run.no_tui.flags(args.run.on_failure, false) else {
+        let visit = Visit::of(hosts, (args.undo || args.run.stop_after.is_some()).then_some(task));
+        let visit = Visit { walk: args.quiz.then(|| args.scenario.clone()), drill: drill.map(Arc::new), ..visit };
+        return super::show(visit, args.run.extras(theme)).await;
+    };
+    let code = run_steps(&hosts, task, Some(flags), args.run.extras(theme)).await;
+    tell_report(&cluster, &args.scenario, code == Ok(0) && task.goal == Goal::Apply);
     code
 }
 
 /// A scenario that sets the lifetime of its certificates is about renewing them.
 fn task_of(scenario: &str, through: Phase) -> Task {
     match Scenario::find(scenario) {
-        Ok(Scenario { certificates_last: Some(_), .. }) => Task::Renew { within: None, through },
-        _ => Task::Apply { through },
+        Ok(Scenario { certificates_last: Some(_), .. }) => Task { goal: Goal::Renew(None), through },
+        _ => Task { goal: Goal::Apply, through },
     }
 }
 
@@ -80,25 +79,19 @@ pub(super) async fn renew(scenario: &Scenario, args: &RenewArgs, theme: Theme) -
     run_steps(&Hosts::Practice(practice), args.task(), flags, args.run.extras(theme)).await
 }
 
-/// Runs a built-in scenario in the wizard. Returns the exit code.
-pub(super) async fn at_screen(name: &str, taken: Taken) -> Code {
-    let practice = match Scenario::find(name).and_then(|s| practice::build(&s, Options::default())) {
-        Ok(practice) => practice,
-        Err(e) => {
-            taken.give_back();
-            return Err(bad_input(e));
-        }
-    };
-    let cluster = practice.cluster.clone();
-    let task = task_of(name, Phase::LAST);
-    let code = wizard::run(&Hosts::Practice(practice), task, taken).await;
-    tell_report(&cluster, name, code == 0 && task == Task::ALL);
-    Ok(code)
+/// A guided walk or a drill of the first screen.
+pub(super) fn lesson(name: &str, is_walk: bool) -> Result<Visit, String> {
+    let (drill, practice) = build(name, Options::default()).map_err(|e| e.to_string())?;
+    Ok(Visit {
+        walk: is_walk.then(|| name.into()),
+        drill: drill.map(Arc::new),
+        ..Visit::of(Hosts::Practice(practice), None)
+    })
 }
 
 /// Writes the report and prints its path. If masters were `added`, also prints the command for the undo.
 fn tell_report(cluster: &Cluster, scenario: &str, added: bool) {
-    match write_report(cluster) {
+    match history::write_report(cluster) {
         Ok(Some(path)) => {
             print_lines([tr!("[practice] report: {path}", path = path.display())]);
             if added {
@@ -109,16 +102,6 @@ fn tell_report(cluster: &Cluster, scenario: &str, added: bool) {
         Ok(None) => {}
         Err(e) => eprintln!("banister: {}", tr!("cannot write the report: {why}", why = e)),
     }
-}
-
-/// Writes the report next to the run log. `None` if there is no run log.
-fn write_report(cluster: &Cluster) -> Result<Option<PathBuf>, String> {
-    let run_logs = paths::run_logs(cluster);
-    let Some(scale_out) = history::latest(&run_logs)? else { return Ok(None) };
-    let path = run_logs.join("report.md");
-    paths::write_private(&path, &scale_out.report(cluster).markdown())
-        .map_err(|e| tr!("{path}: {why}; check free space and permissions", path = path.display(), why = e))?;
-    Ok(Some(path))
 }
 
 /// Builds the cluster of a scenario or a drill.
@@ -138,7 +121,7 @@ fn build(name: &str, options: Options) -> Result<(Option<Drill>, Practice), Scen
 }
 
 /// Description of a built-in scenario.
-pub(super) fn about(scenario: &str) -> String {
+fn about(scenario: &str) -> String {
     Scenario::find(scenario).map(|s| s.about.get().to_owned()).unwrap_or_default()
 }
 
@@ -176,7 +159,7 @@ async fn add_masters(practice: &Practice, hosts: &Hosts, task: Task, speed: u32)
     let flags = Flags { approve: Risk::Quorum, on_failure: OnFailure::Stop, take_over: false };
     let operator = Arc::new(ByFlags { flags, two_person_approval: false });
     let (events, _unread) = mpsc::unbounded_channel();
-    let run = session.prepare(&checked, task, operator, events, Arc::default()).await?;
+    let run = session.prepare(session.steps(&checked, task).await?, task, operator, events, Arc::default())?;
     let (outcome, why) = run.go().await;
     practice.with(|w| w.clock.set_speed(speed));
     if outcome == Outcome::Done { Ok(()) } else { Err(why) }

@@ -5,12 +5,16 @@ use std::io::{IsTerminal as _, Write};
 use crossterm::terminal::size;
 use tokio::sync::mpsc;
 
-use super::{Extras, bad_input, input::Inputs};
+use super::{
+    Extras, bad_input,
+    input::{Inputs, LENT},
+};
 use crate::{
     cast::Recorder,
+    lang::{self, Lang},
     ui::{
-        terminal::{Guard, Screen},
-        theme::Colors,
+        terminal::{self, Guard, Screen},
+        theme::{Colors, Signs},
     },
 };
 
@@ -30,7 +34,7 @@ impl Taken {
     ///
     /// # Errors
     /// The exit code.
-    pub fn take(extras: Extras, called: &str, otherwise: &str) -> Result<Self, u8> {
+    pub fn take(mut extras: Extras, called: &str, otherwise: &str) -> Result<Self, u8> {
         if !(std::io::stdin().is_terminal() && std::io::stdout().is_terminal()) {
             return Err(bad_input(otherwise));
         }
@@ -46,12 +50,26 @@ impl Taken {
             eprintln!("{}", tr!("banister: cannot use the terminal: {e}", e));
             1
         })?;
+        if lang::current() == Lang::Chinese && terminal::has_wide_signs() {
+            extras.theme.signs = Signs::Letters;
+        }
         Ok(Self { screen, inputs: Inputs::start(panics), extras, recorder, guard })
     }
 
     /// Columns and rows.
     pub fn size(&self) -> (u16, u16) {
         self.screen.size().map_or((80, 24), |s| (s.width, s.height))
+    }
+
+    /// Gives the terminal to the shell or an editor until `other` returns.
+    pub fn lend<T>(&mut self, other: impl FnOnce() -> T) -> T {
+        let _keys = LENT.lock();
+        terminal::restore();
+        let result = other();
+        let (columns, rows) = self.size();
+        // The next frame must draw everything.
+        let _ = terminal::take().and_then(|()| self.screen.resize(ratatui::layout::Rect::new(0, 0, columns, rows)));
+        result
     }
 
     /// Restores the terminal and ends the recording.
@@ -61,4 +79,10 @@ impl Taken {
             eprintln!("banister: {why}");
         }
     }
+}
+
+/// Writes a control sequence. Ignores errors: the terminal may be closed.
+pub(super) fn signal(sequence: &str) {
+    let mut out = std::io::stdout().lock();
+    let _ = out.write_all(sequence.as_bytes()).and_then(|()| out.flush());
 }

@@ -27,6 +27,7 @@ use crate::{
         ssh::{ConnectState, Connected, Environment, SshRemote},
     },
     steps::{self, Ctx, stamp},
+    ui::Goal,
 };
 
 #[derive(Clone)]
@@ -53,7 +54,7 @@ impl Hosts {
 /// Access to the hosts of one cluster file.
 #[derive(Clone)]
 pub(super) struct Session {
-    cluster: Arc<Cluster>,
+    pub cluster: Arc<Cluster>,
     /// `None` for simulated hosts.
     ssh: Option<SshRemote>,
     progress: Option<Progress>,
@@ -62,6 +63,8 @@ pub(super) struct Session {
 
 /// Receives the state of each connection.
 type Progress = UnboundedSender<(HostName, ConnectState)>;
+
+pub(super) type Steps = (Arc<Ctx>, Vec<SharedStep>);
 
 /// A task that is ready to run.
 pub(super) struct Run {
@@ -80,15 +83,15 @@ impl Run {
     pub async fn go(mut self) -> (Outcome, String) {
         let remote = self.engine.remote.clone();
         let before = self.undo_actions();
-        let (outcome, why) = self.engine.run(&self.steps, self.task.through()).await;
-        let complete = match self.task {
-            Task::Undo => complete_after_undo(before, self.undo_actions()).filter(|_| changes_masters(&self.cx.stamp)),
+        let (outcome, why) = self.engine.run(&self.steps, self.task.through).await;
+        let complete = match self.task.goal {
+            Goal::Undo => complete_after_undo(before, self.undo_actions()).filter(|_| changes_masters(&self.cx.stamp)),
             // Only a scale-out that was unfinished gets the mark.
-            Task::Apply { .. } => {
+            Goal::Apply => {
                 let added = self.task == Task::ALL && !self.cx.cluster.masters.add.is_empty();
                 (added && outcome == Outcome::Done).then_some(true)
             }
-            Task::Renew { .. } => None,
+            Goal::Renew(_) => None,
         };
         if let Some(complete) = complete {
             stamp::mark(&remote, &self.cx, complete).await;
@@ -168,10 +171,10 @@ impl Session {
     pub fn for_task(mut checked: Checked, task: Task) -> Checked {
         let findings = &mut Arc::make_mut(&mut checked.observed).findings;
         for finding in &mut *findings {
-            finding.severity = match task {
-                Task::Apply { .. } => (ADD.severity)(finding),
-                Task::Renew { .. } => (RENEW.severity)(finding),
-                Task::Undo => finding.severity.min(Severity::Warn),
+            finding.severity = match task.goal {
+                Goal::Apply => (ADD.severity)(finding),
+                Goal::Renew(_) => (RENEW.severity)(finding),
+                Goal::Undo => finding.severity.min(Severity::Warn),
             };
         }
         findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
@@ -179,16 +182,16 @@ impl Session {
     }
 
     /// Creates the steps of the task from the results of the preflight check.
-    pub async fn steps(&self, checked: &Checked, task: Task) -> Result<(Arc<Ctx>, Vec<SharedStep>), String> {
-        let renews = matches!(task, Task::Renew { .. });
+    pub async fn steps(&self, checked: &Checked, task: Task) -> Result<Steps, String> {
+        let renews = matches!(task.goal, Goal::Renew(_));
         let cluster = if renews { &Arc::new(checked.cluster.as_it_is()) } else { &checked.cluster };
         let etcd = checked.etcd.clone().ok_or_else(|| checked.observed.etcd.clone().err().unwrap_or_default())?;
         if cluster.masters.keep.is_empty() {
             return Err(trs!("no master in the cluster file is part of this cluster").into());
         }
         let procedure = if renews { &RENEW } else { &ADD };
-        let begun = match task {
-            Task::Undo => history::latest(&paths::run_logs(cluster))?,
+        let begun = match task.goal {
+            Goal::Undo => history::latest(&paths::run_logs(cluster))?,
             // Each practice cluster is new, so there is nothing to continue.
             _ if self.ssh.is_none() => None,
             // The backups of a renewal from long ago have other certificates than those to replace now.
@@ -205,28 +208,27 @@ impl Session {
             observed: checked.observed.clone(),
             stamp,
             local_dir: paths::backups(cluster),
-            renew_within: if let Task::Renew { within, .. } = task { within } else { None },
+            renew_within: if let Goal::Renew(within) = task.goal { within } else { None },
         });
-        let steps = match task {
-            Task::Apply { .. } | Task::Renew { .. } => (procedure.steps)(&cx),
-            Task::Undo => {
+        let steps = match task.goal {
+            Goal::Apply | Goal::Renew(_) => (procedure.steps)(&cx),
+            Goal::Undo => {
                 let begun = begun.map(|scale_out| scale_out.begun()).unwrap_or_default();
                 undo::steps(&begun, &etcd, steps::about)
             }
         };
-        Ok((cx, steps))
+        Ok((cx, steps.into_iter().take_while(|step| step.about().phase <= task.through).collect()))
     }
 
-    /// Creates the steps and the engine, and starts the run log.
-    pub async fn prepare(
+    /// Creates the engine, and starts the run log.
+    pub fn prepare(
         &self,
-        checked: &Checked,
+        (cx, steps): Steps,
         task: Task,
         operator: Arc<dyn Operator>,
         events: UnboundedSender<Event>,
         stop: Arc<AtomicBool>,
     ) -> Result<Run, String> {
-        let (cx, steps) = self.steps(checked, task).await?;
         let run_logs = paths::run_logs(&cx.cluster);
         let earlier = history::with_stamp(&run_logs, &cx.stamp)?;
         let now = jiff::Timestamp::now();
@@ -241,10 +243,10 @@ impl Session {
             banister: env!("CARGO_PKG_VERSION").into(),
             stamp: cx.stamp.clone(),
         };
-        run_log.write(run).and_then(|()| run_log.write(preflight_record(&checked.observed))).map_err(in_words)?;
+        run_log.write(run).and_then(|()| run_log.write(preflight_record(&cx.observed))).map_err(in_words)?;
         let run = format!("{} {name}", cx.cluster.name);
         // An undo must work when the masters that it removes are down.
-        let removed = Stamp::parse(&cx.stamp).filter(|_| task == Task::Undo).map(|s| s.hosts).unwrap_or_default();
+        let removed = Stamp::parse(&cx.stamp).filter(|_| task.goal == Goal::Undo).map(|s| s.hosts).unwrap_or_default();
         let locked = cx.cluster.by_address().filter(|n| !removed.contains(&n.name));
         let claim = |n: &Node| Claim::new(self.remote.clone(), n.name.clone(), &operator_name(), &run);
         let engine = Engine {
@@ -271,10 +273,7 @@ fn preflight_record(observed: &Observed) -> Record {
         Severity::Warn => "warning",
         Severity::Info => "note",
     };
-    let finding = |f: &Finding| {
-        let host = f.host.as_ref().map(|h| format!("{h}: ")).unwrap_or_default();
-        clean::line(&format!("{}: {host}{}", word(f.severity), f.what))
-    };
+    let finding = |f: &Finding| format!("{}: {}", word(f.severity), f.headline());
     Record::Preflight { etcd: clean::line(&etcd), findings: observed.findings.iter().map(finding).collect() }
 }
 

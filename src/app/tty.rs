@@ -5,10 +5,7 @@ use secrecy::SecretString;
 use tokio::sync::Mutex;
 
 use super::paths;
-use crate::{
-    cluster::HostName,
-    remote::{Asker, clean},
-};
+use crate::remote::{Asker, UnknownKey, clean};
 
 /// Asks on the controlling terminal, one question at a time.
 #[derive(Debug, Default)]
@@ -18,14 +15,13 @@ pub(super) struct Tty {
 
 #[async_trait]
 impl Asker for Tty {
-    async fn accept_host_key(&self, host: &HostName, address: &str, key_type: &str, fingerprint: &str) -> bool {
+    async fn accept_host_keys(&self, keys: &[UnknownKey]) -> bool {
         let _one = self.one.lock().await;
+        let line =
+            |key: &UnknownKey| format!("  {} ({})\n    {} {}", key.host, key.address, key.key_type, key.fingerprint);
         let question = tr!(
-            "{host} ({address}) has an unknown {key_type} host key:\n  {fingerprint}\nCompare it with the fingerprint on the host itself.\nType yes to trust it and add it to {file}: ",
-            host,
-            address,
-            key_type,
-            fingerprint,
+            "Unknown host keys:\n{keys}\nCompare them with the fingerprints on the hosts.\nType yes to trust them and add them to {file}: ",
+            keys = keys.iter().map(line).collect::<Vec<_>>().join("\n"),
             file = paths::known_hosts().display()
         );
         let answer = tokio::task::spawn_blocking(move || {

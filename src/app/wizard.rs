@@ -1,99 +1,113 @@
-//! The wizard. Its loop turns keys, engine events, check results and signals into messages for the model, and runs the
-//! effects that the model returns.
+//! The loop of the screens. It turns keys, engine events, check results and signals into messages for the model, and runs
+//! the effects that the model returns.
 
 mod asked;
+mod work;
 
 use std::{
-    collections::{BTreeMap, HashMap},
-    io::Write,
+    collections::VecDeque,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
     },
-    time::{Duration, Instant},
+    time::Instant,
 };
 
+use rustix::process::{Signal, getpid, kill_process};
 use secrecy::SecretString;
 use tokio::{
     sync::{
-        mpsc::{self, UnboundedReceiver, UnboundedSender},
-        oneshot, watch,
+        mpsc::{self, UnboundedReceiver},
+        oneshot,
     },
+    task::JoinSet,
     time::sleep,
 };
 
 pub(super) use asked::AtScreen;
 
+use self::work::Ready;
 use super::{
     Task, clipboard,
     drill::Trainee,
-    live,
-    screen::Taken,
+    headless::print_lines,
+    live::{Live, forward},
+    screen::{self, Taken},
     session::{Hosts, Session},
     two_person_approval::TwoPersonApproval,
+    welcome,
 };
 use crate::{
     cluster::HostName,
     engine::{
-        Confirmed, Risk, StepId,
-        confirm::{Choice, ConfirmRequest},
+        Confirmed,
+        confirm::{Choice, ConfirmRequest, Failure},
         event::{Event, Outcome, StepState},
-        texts::{self, StepText},
+        questions::Style,
     },
     inspect::Checked,
     remote::ssh,
-    steps::KINDS,
-    ui::{Ask, ConnectState, Effect, Model, Msg, Now, Pace, Secret, Setup, update, view},
+    training::drill::Drill,
+    ui::{Ask, ConnectState, DrillWish, Effect, Model, Msg, Now, Pace, Secret, Setup, update, view},
     watch::LogMsg,
 };
 
-/// Interval of the spinner. If nothing is running, only the clock and the ages change, once a second.
-const TICK: Duration = Duration::from_millis(250);
+/// What the screens show. Without hosts or an address, that is the first screen.
+#[derive(Clone, Default)]
+pub(super) struct Visit {
+    pub hosts: Option<Hosts>,
+    /// Leads to the hosts.
+    pub address: Option<String>,
+    /// Its plan opens instead of the cluster view.
+    pub task: Option<Task>,
+    pub notes: Vec<String>,
+    /// Name of the guided walk.
+    pub walk: Option<String>,
+    pub drill: Option<Arc<Drill>>,
+}
 
-/// Runs the wizard, then restores the terminal. Returns the exit code.
-pub(super) async fn run(hosts: &Hosts, task: Task, mut taken: Taken) -> u8 {
-    let (to_self, inbox) = mpsc::unbounded_channel();
-    let wizard = Wizard::new(hosts, task, to_self, &taken);
-    let (code, farewell) = wizard.run(&mut taken, inbox).await;
-    taken.give_back();
-    if let Some(farewell) = farewell {
-        // Ignore errors: the terminal may be closed.
-        let _ = writeln!(std::io::stdout(), "{farewell}");
+impl Visit {
+    pub fn of(hosts: Hosts, task: Option<Task>) -> Self {
+        Self { hosts: Some(hosts), task, ..Self::default() }
     }
-    code
+}
+
+/// Shows the screens, then restores the terminal. Returns the exit code.
+pub(super) async fn run(mut visit: Visit, mut taken: Taken) -> u8 {
+    loop {
+        let (mut wizard, inbox) = Wizard::new(visit, &mut taken);
+        match wizard.run(inbox).await {
+            Leave::For(next) => visit = *next,
+            Leave::Quit => {
+                let (outcome, farewell) = (wizard.outcome, wizard.model.farewell());
+                drop(wizard);
+                taken.give_back();
+                print_lines(farewell);
+                return outcome.code();
+            }
+        }
+    }
+}
+
+enum Leave {
+    Quit,
+    For(Box<Visit>),
 }
 
 /// Messages from banister's own tasks. If a message has a sender, the answer goes there.
 pub(super) enum Inner {
     Msg(Msg),
-    /// Result of a preflight check.
+    /// An address has led to a cluster.
+    Found(Box<Visit>),
     Checked(Checked),
-    /// The engine asks for approval of a step.
+    Planned(Box<Ready>),
     Confirm(ConfirmRequest, oneshot::Sender<Option<Confirmed>>),
-    /// A step failed, and the engine asks how to continue.
-    Failed(oneshot::Sender<Choice>),
-    /// Asks to accept a host key, or to take over the cluster lock.
+    Failed(Failure, oneshot::Sender<Choice>),
+    /// Asks to accept host keys, or to take over the cluster lock.
     Accept(Ask, oneshot::Sender<bool>),
     /// Asks for hidden input, such as a password.
     Secret(Ask, oneshot::Sender<Option<SecretString>>),
-    Over(Outcome),
-}
-
-/// Returns a sender whose items go to the wizard as messages.
-pub(super) fn forward<T: Send + 'static>(
-    to: &UnboundedSender<Inner>,
-    msg: impl Fn(T) -> Msg + Send + 'static,
-) -> UnboundedSender<T> {
-    let (sender, mut items) = mpsc::unbounded_channel();
-    let to = to.clone();
-    tokio::spawn(async move {
-        while let Some(item) = items.recv().await {
-            if to.send(Inner::Msg(msg(item))).is_err() {
-                return;
-            }
-        }
-    });
-    sender
+    Over(Outcome, String),
 }
 
 /// Sends an answer, if its question is still open.
@@ -103,239 +117,230 @@ fn answer<T>(reply: Option<oneshot::Sender<T>>, value: T) {
     }
 }
 
-struct Wizard {
-    session: Session,
-    task: Task,
-    model: Model,
-    began: Instant,
-    to_self: UnboundedSender<Inner>,
-    stop: Arc<AtomicBool>,
-    checked: Option<Checked>,
+/// Where the answers to the open questions go.
+#[derive(Default)]
+struct Replies {
     confirm: Option<(ConfirmRequest, oneshot::Sender<Option<Confirmed>>)>,
     failed: Option<oneshot::Sender<Choice>>,
-    /// Open questions by id.
-    accepts: HashMap<u64, oneshot::Sender<bool>>,
-    secrets: HashMap<u64, oneshot::Sender<Option<SecretString>>>,
-    /// Whether the engine was started.
-    started: bool,
-    outcome: Option<Outcome>,
-    /// Batches of log lines. `None` until the live panels start.
-    logs: Option<mpsc::Receiver<LogMsg>>,
-    /// Makes the pollers of masters and ports check at once.
-    nudge: watch::Sender<u64>,
-    trainee: Option<Trainee>,
-    asker: Arc<AtScreen>,
-    /// Set if quorum changes need the approval of a second person.
-    approver: Option<TwoPersonApproval>,
+    accepts: VecDeque<oneshot::Sender<bool>>,
+    secrets: VecDeque<oneshot::Sender<Option<SecretString>>>,
 }
 
-impl Wizard {
-    fn new(hosts: &Hosts, task: Task, to_self: UnboundedSender<Inner>, taken: &Taken) -> Self {
-        let (began, extras) = (Instant::now(), &taken.extras);
-        let two_person_approval = extras.two_person_approval || hosts.cluster().two_person_approval;
-        let asker = Arc::new(AtScreen::new(to_self.clone(), two_person_approval));
-        let session = Session::new(hosts, asker.clone(), Some(forward(&to_self, connect_msg)));
-        let mut model = Model::new(Setup {
-            cluster: hosts.cluster().clone(),
-            texts: step_texts(task),
-            theme: extras.theme,
-            now: now(began),
-            size: taken.size(),
-            practice: hosts.practice(),
-        });
-        if extras.quiz {
-            model = model.guided();
+struct Wizard<'t> {
+    taken: &'t mut Taken,
+    visit: Visit,
+    session: Option<Session>,
+    model: Model,
+    began: Instant,
+    asker: Arc<AtScreen>,
+    replies: Replies,
+    /// The check or the planning that runs now. A new one ends it.
+    job: JoinSet<()>,
+    /// The last check, and when it ended.
+    checked: Option<(Checked, Instant)>,
+    /// The run of the plan page.
+    ready: Option<Box<Ready>>,
+    events: Option<UnboundedReceiver<Event>>,
+    stop: Arc<AtomicBool>,
+    live: Live,
+    trainee: Option<Trainee>,
+    /// Set if quorum changes need the approval of a second person.
+    approver: Option<TwoPersonApproval>,
+    /// For the exit code.
+    outcome: Outcome,
+    leave: Option<Leave>,
+}
+
+impl<'t> Wizard<'t> {
+    fn new(visit: Visit, taken: &'t mut Taken) -> (Self, UnboundedReceiver<Inner>) {
+        let ((to, inbox), began) = (mpsc::unbounded_channel(), Instant::now());
+        let (practice, notes) = (visit.hosts.as_ref().is_some_and(Hosts::practice), visit.notes.clone());
+        let mut model =
+            Model::new(Setup { theme: taken.extras.theme, now: now(began), size: taken.size(), practice, notes });
+        let mut style = Style::Groups;
+        if visit.walk.is_some() {
+            (model, style) = (model.guided(), Style::EachStep);
         }
         let mut trainee = None;
-        if let (Some(drill), Hosts::Practice(practice)) = (&extras.drill, hosts) {
+        if let (Some(drill), Some(Hosts::Practice(practice))) = (&visit.drill, &visit.hosts) {
             model = model.with_drill(drill.clone());
-            let (drill, practice) = (drill.clone(), practice.clone());
-            let (session, to) = (session.clone(), to_self.clone());
-            let new = Trainee { drill, practice, session, to, edited: Arc::default() };
-            new.open_outside();
-            trainee = Some(new);
+            trainee = Some(Trainee::new(drill.clone(), practice.clone(), to.clone()));
         }
-        Self {
-            session,
-            task,
-            model,
-            began,
-            to_self,
-            stop: Arc::default(),
-            checked: None,
-            confirm: None,
-            failed: None,
-            accepts: HashMap::new(),
-            secrets: HashMap::new(),
-            started: false,
-            outcome: None,
-            logs: None,
-            nudge: watch::Sender::new(0),
-            trainee,
-            approver: two_person_approval.then(|| TwoPersonApproval::pair(asker.clone())),
-            asker,
-        }
+        let outcome = if visit.task.is_some() { Outcome::Stopped } else { Outcome::Done };
+        let asker = Arc::new(AtScreen { to, style, two_person_approval: AtomicBool::default() });
+        let (session, replies, job, checked, ready, events, stop, live, approver, leave) = Default::default();
+        (
+            Self {
+                taken,
+                visit,
+                session,
+                model,
+                began,
+                asker,
+                replies,
+                job,
+                checked,
+                ready,
+                events,
+                stop,
+                live,
+                trainee,
+                approver,
+                outcome,
+                leave,
+            },
+            inbox,
+        )
     }
 
-    async fn run(mut self, taken: &mut Taken, mut inbox: UnboundedReceiver<Inner>) -> (u8, Option<String>) {
-        let mut tick = tokio::time::interval(TICK);
-        tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
+    async fn run(&mut self, mut inbox: UnboundedReceiver<Inner>) -> Leave {
         self.check();
-        self.draw(taken);
-        let mut pace = Pace::new(self.began.elapsed());
-        let mut second = -1;
+        self.draw();
+        let (mut pace, mut ticked) = (Pace::new(self.began.elapsed()), Instant::now());
         loop {
             let frame = pace.due().map(|at| at.saturating_sub(self.began.elapsed()));
-            // The order matters: many log lines must not delay keys or frames.
-            let (leave, at_once) = tokio::select! {
+            let (mut at_once, mut time) = (true, None);
+            // The order matters: log lines must not delay keys or frames, and a question comes after the events before it.
+            let next = tokio::select! {
                 biased;
-                // The confirm dialog ignores keys at first. It measures that time with the model's clock.
-                msg = taken.inputs.next() => (self.tell(Msg::Tick(now(self.began))) | self.tell(msg), true),
-                () = sleep(frame.unwrap_or_default()), if frame.is_some() => (false, true),
-                _ = tick.tick() => {
-                    let time = now(self.began);
-                    if !self.model.moves() && time.clock.second() == second {
-                        continue;
-                    }
-                    second = time.clock.second();
-                    (self.tell(Msg::Tick(time)), true)
+                msg = self.taken.inputs.next() => {
+                    time = matches!(msg, Msg::Key(_)).then_some(self.taken.inputs.read_at);
+                    ticked = Instant::now();
+                    Some(Inner::Msg(msg))
                 }
-                Some(inner) = inbox.recv() => (self.inner(inner), false),
-                Some(lines) = next_lines(&mut self.logs) => (self.tell(Msg::Journal(lines)), false),
+                () = tokio::time::sleep_until((ticked + self.model.next_tick()).into()) => {
+                    ticked = Instant::now();
+                    None
+                }
+                () = sleep(frame.unwrap_or_default()), if frame.is_some() => None,
+                Some(event) = async { self.events.as_mut()?.recv().await } => {
+                    at_once = false;
+                    Some(Inner::Msg(Msg::Engine(event)))
+                }
+                Some(inner) = inbox.recv() => {
+                    at_once = false;
+                    Some(inner)
+                }
+                Some(lines) = next_lines(&mut self.live.logs) => {
+                    at_once = false;
+                    Some(Inner::Msg(Msg::Journal(lines)))
+                }
             };
-            if leave {
-                break;
+            self.tell(Msg::Tick(Now { at: time.unwrap_or_else(Instant::now) - self.began, ..now(self.began) }));
+            if let Some(inner) = next {
+                self.inner(inner);
+            }
+            if let Some(leave) = self.leave.take() {
+                return leave;
             }
             if pace.changed(at_once, self.began.elapsed()) {
-                self.draw(taken);
+                self.draw();
                 pace.drew(self.began.elapsed());
             }
         }
-        let code = self.outcome.or(self.model.outcome()).map_or_else(
-            // The operator quit before a run ended: because of blockers, or by choice.
-            || if self.blocked() { Outcome::Refused.code() } else { Outcome::Stopped.code() },
-            Outcome::code,
-        );
-        (code, self.model.farewell())
     }
 
-    fn blocked(&self) -> bool {
-        self.checked.as_ref().is_some_and(|c| !c.observed.blocking().is_empty() || c.etcd.is_none())
-    }
-
-    fn draw(&self, taken: &mut Taken) {
-        if !taken.inputs.gone {
+    fn draw(&mut self) {
+        if !self.taken.inputs.gone {
             // Drawing fails if the terminal was closed just now.
-            let _ = taken.screen.draw(|frame| view(&self.model, frame));
+            let _ = self.taken.screen.draw(|frame| view(&self.model, frame));
         }
     }
 
-    fn inner(&mut self, inner: Inner) -> bool {
+    fn inner(&mut self, inner: Inner) {
         match inner {
+            // The model may answer these at once, so it gets them below, when the engine is ready for that.
+            Inner::Msg(Msg::Engine(Event::Asking(_) | Event::Failed(_) | Event::Finished(..))) => {}
             Inner::Msg(msg) => {
                 // The step may have changed files, certificates or units.
                 if matches!(msg, Msg::Engine(Event::State(_, StepState::Done(_) | StepState::Failed(_)))) {
-                    self.nudge.send_modify(|n| *n += 1);
+                    self.live.nudge();
                 }
-                return self.tell(msg);
+                self.tell(msg);
             }
-            Inner::Checked(checked) => {
-                let checked = Session::for_task(checked, self.task);
-                self.checked = Some(checked.clone());
-                let mut leave = self.tell(Msg::Cluster(checked.cluster.clone()));
-                if self.logs.is_none()
-                    && let Some(etcd) = checked.etcd
-                {
-                    let (remote, nudge) = (self.session.looking(), self.nudge.subscribe());
-                    let (sources, logs) =
-                        live::start(&checked.cluster, &remote, etcd, &nudge, self.began, &self.to_self);
-                    self.logs = Some(logs);
-                    leave |= self.tell(Msg::Sources(sources));
-                }
-                return leave | self.tell(Msg::Preflight(checked.observed));
+            Inner::Found(visit) => self.leave = Some(Leave::For(visit)),
+            Inner::Checked(checked) => self.show(checked),
+            Inner::Planned(ready) => self.planned(ready),
+            Inner::Confirm(request, reply) => {
+                self.replies.confirm = Some((request.clone(), reply));
+                self.tell(Msg::Engine(Event::Asking(request)));
             }
-            Inner::Confirm(request, reply) => self.confirm = Some((request, reply)),
-            Inner::Failed(reply) => self.failed = Some(reply),
+            Inner::Failed(failure, reply) => {
+                self.replies.failed = Some(reply);
+                self.find_cause();
+                self.tell(Msg::Engine(Event::Failed(failure)));
+            }
             Inner::Accept(ask, reply) => {
-                self.accepts.insert(ask.id(), reply);
-                return self.tell(Msg::Ask(ask));
+                self.replies.accepts.push_back(reply);
+                self.tell(Msg::Ask(ask));
             }
             Inner::Secret(ask, reply) => {
-                self.secrets.insert(ask.id(), reply);
-                return self.tell(Msg::Ask(ask));
+                self.replies.secrets.push_back(reply);
+                self.tell(Msg::Ask(ask));
             }
-            Inner::Over(outcome) => self.outcome = Some(outcome),
+            Inner::Over(outcome, summary) => self.finish(outcome, summary),
         }
-        false
     }
 
-    /// Sends a message to the model and runs the effects. `true` means quit.
-    fn tell(&mut self, msg: Msg) -> bool {
-        let effects = update(&mut self.model, msg);
-        effects.into_iter().fold(false, |leave, effect| self.effect(effect) | leave)
+    /// Sends a message to the model and runs the effects.
+    fn tell(&mut self, msg: Msg) {
+        for effect in update(&mut self.model, msg) {
+            self.effect(effect);
+        }
     }
 
-    fn effect(&mut self, effect: Effect) -> bool {
+    fn effect(&mut self, effect: Effect) {
         match effect {
-            Effect::Approve { step, typed } => self.approve(&step, &typed),
-            Effect::Decline => answer(self.confirm.take().map(|(_, reply)| reply), None),
-            Effect::Choose(choice) => answer(self.failed.take(), choice),
+            Effect::Approve { step, typed, further } => self.approve(&step, &typed, further),
+            Effect::Decline => answer(self.replies.confirm.take().map(|(_, reply)| reply), None),
+            Effect::Choose(choice) => answer(self.replies.failed.take(), choice),
+            Effect::Accept(yes) => answer(self.replies.accepts.pop_front(), yes),
+            Effect::Secret(secret) => answer(self.replies.secrets.pop_front(), secret.map(Secret::into_inner)),
+            Effect::Open(place) => match welcome::open(place, self.taken.extras.has_lang) {
+                Ok(visit) => self.leave = Some(Leave::For(Box::new(visit))),
+                Err(why) => self.tell(Msg::Problem(why)),
+            },
+            Effect::Check => self.check(),
+            Effect::Plan(intent) => self.plan(&intent).unwrap_or_else(|why| self.tell(Msg::Problem(why))),
             Effect::Start => self.start(),
-            Effect::LookAgain => self.check(),
             Effect::StopSoon => self.stop.store(true, Ordering::SeqCst),
-            Effect::Quit => return true,
-            Effect::Accept { id, yes } => answer(self.accepts.remove(&id), yes),
-            Effect::Secret { id, secret } => answer(self.secrets.remove(&id), secret.map(Secret::into_inner)),
-            Effect::Copy(text) => clipboard::copy(&text),
-            Effect::Drill(wish) => {
-                if let Some(trainee) = &self.trainee {
-                    trainee.wish(wish);
+            Effect::Quit => self.leave = Some(Leave::Quit),
+            Effect::Suspend => {
+                let _ = self.lend(|| kill_process(getpid(), Signal::TSTP));
+            }
+            Effect::Copy(text) => self.tell(Msg::Say(clipboard::copy(&text))),
+            Effect::Bell => screen::signal("\x07"),
+            Effect::Title(title) => screen::signal(&format!("\x1b]2;{title}\x07")),
+            Effect::Score(points) => {
+                let lesson = self.visit.drill.as_ref().map(|drill| &drill.name).or(self.visit.walk.as_ref());
+                if let Some(name) = lesson {
+                    welcome::keep_score(name, points);
+                }
+            }
+            Effect::Drill(DrillWish::Repair(at)) => self.trainee.iter().for_each(|trainee| trainee.repair(at)),
+            Effect::Drill(DrillWish::Edit(at)) => {
+                if let Some(Err(why)) = self.trainee.clone().map(|trainee| self.lend(|| trainee.edit(at))) {
+                    self.tell(Msg::Say(why));
                 }
             }
         }
-        false
     }
 
-    fn approve(&mut self, step: &StepId, typed: &str) {
-        let Some((request, reply)) = self.confirm.take() else { return };
-        let confirmed = Confirmed::by_operator(&request, typed).filter(|_| request.step == *step);
-        let approver = self.approver.clone().filter(|_| request.risk == Risk::Quorum);
-        // The engine waits for both people. The second person is asked in a separate dialog.
-        tokio::spawn(async move {
-            let confirmed = match (confirmed, approver) {
-                (Some(confirmed), Some(approver)) => {
-                    let second = approver.second(&request.step).await;
-                    second.map(|second| confirmed.with_second(&second))
-                }
-                (confirmed, _) => confirmed,
-            };
-            let _ = reply.send(confirmed);
-        });
+    fn lend<T>(&mut self, other: impl FnOnce() -> T) -> T {
+        let result = self.taken.lend(other);
+        let (columns, rows) = self.taken.size();
+        self.tell(Msg::Resize(columns, rows));
+        result
     }
 
-    /// Connects to the hosts and runs the preflight check.
-    fn check(&self) {
-        let (session, to) = (self.session.clone(), self.to_self.clone());
-        tokio::spawn(async move {
-            let _ = to.send(Inner::Checked(session.check().await));
-        });
-    }
-
-    fn start(&mut self) {
-        let Some(checked) = self.checked.clone().filter(|c| c.etcd.is_some() && !self.started) else { return };
-        self.started = true;
-        let (session, to, stop, task) = (self.session.clone(), self.to_self.clone(), self.stop.clone(), self.task);
-        let (operator, events) = (self.asker.clone(), forward(&to, Msg::Engine));
-        tokio::spawn(async move {
-            let outcome = match session.prepare(&checked, task, operator, events.clone(), stop).await {
-                Ok(run) => run.go().await.0,
-                Err(why) => {
-                    let _ = events.send(Event::Finished(Outcome::Failed, why));
-                    Outcome::Failed
-                }
-            };
-            let _ = to.send(Inner::Over(outcome));
-        });
+    /// The connections to these hosts: those that are open, if the cluster file is the same.
+    fn session_for(&self, hosts: &Hosts) -> Session {
+        let open = self.session.clone().filter(|session| session.cluster == *hosts.cluster());
+        open.unwrap_or_else(|| {
+            let (progress, task) = forward(&self.asker.to, connect_msg);
+            tokio::spawn(task);
+            Session::new(hosts, self.asker.clone(), Some(progress))
+        })
     }
 }
 
@@ -356,19 +361,7 @@ fn connect_msg((host, state): (HostName, ssh::ConnectState)) -> Msg {
 }
 
 /// Current time, for a screen that started at `began`.
-pub(super) fn now(began: Instant) -> Now {
+fn now(began: Instant) -> Now {
     let now = jiff::Zoned::now();
     Now { at: began.elapsed(), clock: now.datetime(), epoch: now.timestamp().as_second() }
-}
-
-fn step_texts(task: Task) -> BTreeMap<String, StepText> {
-    let text = |kind: &str| {
-        let text = texts::text(kind).clone();
-        match task {
-            Task::Apply { .. } | Task::Renew { .. } => text,
-            // The reason for the step and its runbook text do not apply to the undo.
-            Task::Undo => StepText { what: tr!("Undoes this step: {what}", what = text.what), ..StepText::default() },
-        }
-    };
-    KINDS.iter().map(|a| (a.kind.to_owned(), text(a.kind))).collect()
 }

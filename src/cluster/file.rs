@@ -18,6 +18,7 @@ use crate::lang::is_hidden;
 mod build;
 mod check;
 mod cross;
+mod edit;
 mod fields;
 mod hosts;
 mod layout;
@@ -26,6 +27,7 @@ mod tests;
 mod tree;
 mod write;
 
+pub use edit::Edit;
 pub use write::write;
 
 /// Maximum size of a cluster file in bytes. 1000 hosts need much less.

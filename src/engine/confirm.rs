@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use super::{
     approval::Second,
     plan::{PlanView, UndoCard},
+    questions::{Planned, Style},
     step::{Risk, StepId},
 };
 use crate::{inspect::Finding, remote::lock::Lock};
@@ -16,25 +17,48 @@ use crate::{inspect::Finding, remote::lock::Lock};
 #[derive(Debug)]
 pub struct Confirmed {
     step: StepId,
-    by: &'static str,
+    by: String,
     second: Option<String>,
+    /// Whether it also covers [`ConfirmRequest::further`].
+    further: bool,
 }
 
 impl Confirmed {
-    /// Approves a step if its risk is not higher than `approved`, the risk that `--auto-approve` covers.
-    pub fn by_flag(approved: Risk, step: &StepId, risk: Risk) -> Option<Self> {
-        (risk <= approved).then(|| Self { step: step.clone(), by: "--auto-approve", second: None })
+    fn new(step: &StepId, by: &str) -> Self {
+        Self { step: step.clone(), by: by.into(), second: None, further: false }
     }
 
-    /// Approves a step from the confirm dialog. For a quorum change, `typed` must match [`ConfirmRequest::type_this`].
+    /// Approves a step if its risk is not higher than `approved`, the risk that `--auto-approve` covers.
+    pub fn by_flag(approved: Risk, step: &StepId, risk: Risk) -> Option<Self> {
+        (risk <= approved).then(|| Self::new(step, "--auto-approve"))
+    }
+
+    /// Approves a step at the screen. For a quorum change, `typed` must match [`ConfirmRequest::type_this`].
     pub fn by_operator(request: &ConfirmRequest, typed: &str) -> Option<Self> {
         let right = request.type_this.as_ref().is_none_or(|word| typed == word);
-        right.then(|| Self { step: request.step.clone(), by: "operator", second: None })
+        right.then(|| Self::new(&request.step, "operator"))
     }
 
     /// Approves the undo of a failed step, which the operator chose after seeing its actions.
     pub(super) fn to_undo(step: &StepId) -> Self {
-        Self { step: step.clone(), by: "undo", second: None }
+        Self::new(step, "undo")
+    }
+
+    pub(super) fn read_only(step: &StepId, risk: Risk) -> Option<Self> {
+        (risk == Risk::ReadOnly).then(|| Self::new(step, "read-only"))
+    }
+
+    #[must_use]
+    pub fn with_further(self, further: bool) -> Self {
+        Self { further, ..self }
+    }
+
+    /// Approvals of the later steps that this answer covers, each with the plan that was shown. `number` is that of its step.
+    pub(super) fn of_later(&self, request: ConfirmRequest, number: usize) -> Vec<(Self, Arc<PlanView>)> {
+        let by =
+            tr!("{by} with {key} at step {number}", by = self.by, key = if self.further { 'Y' } else { 'y' }, number);
+        let later = request.with.into_iter().chain(request.further.into_iter().filter(|_| self.further));
+        later.map(|Planned { step, plan }| (Self::new(&step, &by), plan)).collect()
     }
 
     /// Adds the approval of a second person. Ignores an approval for another step.
@@ -55,7 +79,7 @@ impl Confirmed {
     pub fn by_all(&self) -> String {
         match &self.second {
             Some(second) => tr!("{by} and {second} (two-person approval)", by = self.by, second),
-            None => self.by.to_owned(),
+            None => self.by.clone(),
         }
     }
 
@@ -63,9 +87,9 @@ impl Confirmed {
         &self.step
     }
 
-    /// Source of the approval: `operator`, `--auto-approve` or `undo`.
-    pub fn by(&self) -> &'static str {
-        self.by
+    /// Source of the approval, such as `operator`, `--auto-approve` or `undo`.
+    pub fn by(&self) -> &str {
+        &self.by
     }
 }
 
@@ -78,6 +102,12 @@ pub struct ConfirmRequest {
     /// Word to type for a quorum change: the host name, or the kind of a step without a host.
     pub type_this: Option<String>,
     pub plan: Arc<PlanView>,
+    /// Later steps that each approval covers.
+    pub with: Vec<Planned>,
+    /// Steps after those, which the operator can approve too.
+    pub further: Vec<Planned>,
+    /// Whether the step was approved with another plan.
+    pub changed: bool,
 }
 
 /// Failed step, as shown to the operator.
@@ -118,6 +148,10 @@ pub enum Choice {
 pub trait Operator: Send + Sync {
     /// Asks if a step may run. `None` stops the run before this step.
     async fn confirm(&self, request: ConfirmRequest) -> Option<Confirmed>;
+
+    fn style(&self) -> Style {
+        Style::Flags
+    }
 
     /// Whether quorum changes need the approval of a second person.
     fn two_person_approval(&self) -> bool {

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use super::{
     confirm::{ConfirmRequest, Failure},
     plan::PlanView,
-    step::{Phase, Risk, StepId},
+    step::{Phase, Risk, Step, StepId},
 };
 use crate::{actions::ActionProgress, inspect::Finding};
 
@@ -17,6 +17,12 @@ pub struct StepInfo {
     pub title: String,
     /// Highest possible risk.
     pub risk: Risk,
+}
+
+impl StepInfo {
+    pub fn of(step: &dyn Step) -> Self {
+        Self { id: step.id(), phase: step.about().phase, title: step.title(), risk: step.risk() }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -67,7 +73,7 @@ pub enum Event {
     Preview(StepId, Arc<PlanView>),
     Asking(ConfirmRequest),
     /// The text is the source of the approval, see [`Confirmed::by`](super::Confirmed::by).
-    Confirmed(StepId, &'static str),
+    Confirmed(StepId, String),
     /// The number is an index into [`PlanView::actions`].
     ActStarted(StepId, usize),
     ActionProgress(StepId, usize, ActionProgress),

@@ -7,6 +7,7 @@ pub mod confirm;
 pub mod event;
 mod failure;
 pub mod plan;
+pub mod questions;
 pub mod report;
 pub mod run;
 pub mod run_log;

@@ -147,3 +147,16 @@ pub struct PlanView {
     /// Warnings and remarks, one per line.
     pub notes: Vec<String>,
 }
+
+impl PlanView {
+    /// Whether an approval of this plan also holds for `now`: the same changes and impact, and no new remark. The dates of a
+    /// new certificate depend on the time of planning, so they do not count.
+    pub fn covers(&self, now: &Self) -> bool {
+        let sans = |cert: &CertChange| (cert.host.clone(), cert.path.clone(), cert.sans.clone());
+        now.risk <= self.risk
+            && (&now.actions, &now.diffs, &now.undo) == (&self.actions, &self.diffs, &self.undo)
+            && (&now.unavailable, now.quorum) == (&self.unavailable, self.quorum)
+            && now.certs.iter().map(sans).eq(self.certs.iter().map(sans))
+            && now.notes.iter().all(|note| self.notes.contains(note))
+    }
+}

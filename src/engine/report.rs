@@ -137,7 +137,7 @@ impl Report {
     }
 
     pub fn markdown(&self) -> String {
-        let mut out = tr!("# Scale-out of {cluster}\n\n", cluster = self.cluster);
+        let mut out = tr!("# Changes to {cluster}\n\n", cluster = self.cluster);
         out += &tr!(
             "Backups on the hosts: `{stamp}` in the backup directory. On this machine: `{backups}`.",
             stamp = self.stamp,

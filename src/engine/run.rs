@@ -1,5 +1,7 @@
 //! Runs each step: probe, preview, safety check, confirmation, actions and verification.
 
+mod approve;
+
 use std::{
     collections::BTreeSet,
     sync::{
@@ -11,14 +13,16 @@ use std::{
 
 use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
 
+use self::approve::Progress;
 use super::{
     changes::changes,
-    confirm::{Choice, ConfirmRequest, Confirmed, Operator},
+    confirm::{Choice, Confirmed, Operator},
     event::{Event, Outcome, StepInfo, StepState},
     failure::{Stuck, failure, unsure},
     plan::Plan,
+    questions::Style,
     run_log::{Record, RunLog, RunLogError},
-    step::{Phase, Probe, Risk, SharedStep, StepId},
+    step::{Phase, Probe, SharedStep, StepId},
     undo::{self, Begun},
 };
 use crate::{
@@ -71,6 +75,8 @@ enum StepEnd {
     AlreadyDone,
     Done,
     Stopped,
+    /// It is the first one that was approved.
+    NeedsLock,
 }
 
 /// Data that an attempt to run a step collects.
@@ -92,7 +98,7 @@ impl Engine {
     /// Runs the steps in order, up to and including phase `through`.
     pub async fn run(&mut self, steps: &[SharedStep], through: Phase) -> (Outcome, String) {
         let steps: Vec<_> = steps.iter().take_while(|s| s.about().phase <= through).cloned().collect();
-        self.send(Event::Steps(steps.iter().map(|s| info(&**s)).collect()));
+        self.send(Event::Steps(steps.iter().map(|s| StepInfo::of(&**s)).collect()));
         let (outcome, why) = match self.run_steps(&steps).await {
             Ok(end) | Err(end) => end,
         };
@@ -107,15 +113,27 @@ impl Engine {
 
     /// Runs all steps. The error is the outcome of a run that ended early.
     async fn run_steps(&mut self, steps: &[SharedStep]) -> Result<End, End> {
-        self.take_lock().await?;
-        let hosts = steps.iter().filter_map(|s| s.id().host).collect();
-        self.wait_until_idle(hosts).await;
+        // At a screen, nothing is written before the first approval, not even the lock. Another run can change the cluster
+        // until then, so all steps are checked again with the lock.
+        let mut run = Progress::new(steps, self.operator.style() == Style::Flags);
         let mut changed = 0;
-        for step in steps {
+        while let Some(step) = steps.get(run.at) {
+            if run.at == 0 {
+                if run.locked {
+                    self.take_lock().await?;
+                }
+                self.wait_until_idle(steps.iter().filter_map(|s| s.id().host).collect()).await;
+            }
             if self.stop.load(Ordering::SeqCst) {
                 return Err((Outcome::Stopped, tr!("stopped before {id}; run again to continue", id = step.id())));
             }
-            changed += usize::from(self.run_step(step).await?);
+            match self.run_step(step, &mut run).await? {
+                StepEnd::NeedsLock => (run.at, run.locked) = (0, true),
+                end => {
+                    changed += usize::from(matches!(end, StepEnd::Done));
+                    run.at += 1;
+                }
+            }
         }
         let why = if steps.is_empty() {
             trs!("nothing to do").into()
@@ -123,7 +141,7 @@ impl Engine {
             tr!("nothing to do: the only step was done already"
                 | "nothing to do: all {n} steps were done already" % steps.len())
         } else {
-            tr!("done: {changed} of {steps} steps ran, the others were done already", changed, steps = steps.len())
+            tr!("{changed} of {steps} steps ran, the others were done already", changed, steps = steps.len())
         };
         Ok((Outcome::Done, why))
     }
@@ -146,23 +164,24 @@ impl Engine {
         Ok(())
     }
 
-    /// Runs one step, and repeats it as often as the operator chooses to retry. Returns `true` if it changed something.
-    async fn run_step(&mut self, step: &SharedStep) -> Result<bool, End> {
+    /// Runs one step, and repeats it as often as the operator chooses to retry.
+    async fn run_step(&mut self, step: &SharedStep, run: &mut Progress<'_>) -> Result<StepEnd, End> {
         let id = step.id();
         let mut attempt = Attempt::new(Vec::new());
         loop {
             self.state(&id, StepState::Probing);
-            let (doing, error, begun) = match self.attempt(step, &mut attempt).await {
-                Ok(StepEnd::AlreadyDone) => return Ok(false),
-                Ok(StepEnd::Done) => return Ok(true),
+            let (doing, error, begun) = match self.attempt(step, &mut attempt, run).await {
                 Ok(StepEnd::Stopped) => {
                     self.state(&id, StepState::Waiting);
                     return Err((Outcome::Stopped, tr!("stopped at {id}; run again to continue", id)));
                 }
+                Ok(end) => return Ok(end),
                 Err(StepError::RunLog(e)) => return Err((Outcome::Failed, e.to_string())),
                 Err(StepError::Failed { doing, error, begun }) => (doing, error, begun),
             };
             self.state(&id, StepState::Failed(error.to_string()));
+            // The operator did not approve the later steps for this case.
+            run.approved.clear();
             let Attempt { undo, output, .. } = attempt;
             let begun = begun || !undo.is_empty();
             let undo_step = undo::of_failed(step, undo.clone(), &EtcdLook::from(self.etcd.clone()));
@@ -181,7 +200,7 @@ impl Engine {
                 Choice::Skip if step.skippable() => {
                     self.state(&id, StepState::Skipped);
                     self.send(Event::Note(tr!("{id} was skipped; run again to do it later", id)));
-                    return Ok(false);
+                    return Ok(StepEnd::AlreadyDone);
                 }
                 Choice::Undo | Choice::Skip | Choice::Stop => {
                     let refused = matches!(error, ActionError::Gate(_));
@@ -196,7 +215,12 @@ impl Engine {
     }
 
     /// Runs a step once, from probe to verification.
-    async fn attempt(&mut self, step: &SharedStep, attempt: &mut Attempt) -> Result<StepEnd, StepError> {
+    async fn attempt(
+        &mut self,
+        step: &SharedStep,
+        attempt: &mut Attempt,
+        run: &mut Progress<'_>,
+    ) -> Result<StepEnd, StepError> {
         let id = step.id();
         match step.probe().await.map_err(|error| before(trs!("checking the cluster"), error))? {
             Probe::Done(seen) => {
@@ -210,26 +234,34 @@ impl Engine {
             Probe::Todo(_) => {}
         }
         let plan = step.preview().await.map_err(|error| before(trs!("planning the step"), error))?;
-        let (risk, view) = (plan.view.risk, Arc::new(plan.view.clone()));
+        let view = Arc::new(plan.view.clone());
         self.send(Event::Preview(id.clone(), view.clone()));
         self.gate(step).await.map_err(|error| before(trs!("safety check"), error))?;
 
-        let word = || id.host.as_ref().map_or_else(|| id.kind.to_owned(), ToString::to_string);
-        let type_this = (risk == Risk::Quorum).then(word);
-        let request = ConfirmRequest { step: id.clone(), title: step.title(), risk, type_this, plan: view };
-        self.state(&id, StepState::Asking);
-        self.send(Event::Asking(request.clone()));
-        let confirmed = self.operator.confirm(request).await.filter(|c| *c.step() == id);
-        let Some(confirmed) = confirmed else { return Ok(StepEnd::Stopped) };
-        if risk == Risk::Quorum && self.operator.two_person_approval() && confirmed.second().is_none() {
-            self.send(Event::Note(tr!(
-                "{step} needs a second person's approval: run it in the wizard with --two-person-approval",
-                step = id
-            )));
-            return Ok(StepEnd::Stopped);
+        let confirmed = match run.approval(&id, &view) {
+            Some(confirmed) => confirmed,
+            None => {
+                let is_first = !run.was_approved(&id);
+                let Some(confirmed) = self.ask(step, view.clone(), run).await else { return Ok(StepEnd::Stopped) };
+                if !run.locked {
+                    run.approved.push((confirmed, view));
+                    return Ok(StepEnd::NeedsLock);
+                }
+                // Minutes may pass between question and answer, so the step is planned again. Only once: a plan that
+                // keeps changing runs as it was shown.
+                if is_first && self.operator.style() != Style::Flags {
+                    run.approved.push((confirmed, view));
+                    attempt.began = Instant::now();
+                    self.state(&id, StepState::Probing);
+                    return Box::pin(self.attempt(step, attempt, run)).await;
+                }
+                self.gate(step).await.map_err(|error| before(trs!("safety check"), error))?;
+                confirmed
+            }
+        };
+        if !run.locked {
+            return Ok(StepEnd::NeedsLock);
         }
-        // Minutes may pass between question and answer.
-        self.gate(step).await.map_err(|error| before(trs!("safety check"), error))?;
         self.apply(step, &plan, confirmed, attempt).await?;
         Ok(StepEnd::Done)
     }
@@ -256,7 +288,7 @@ impl Engine {
         if let Some(at) = self.earlier.iter().position(|b| b.step == name && !b.done) {
             attempt.undo = undo::merged(&attempt.undo, &self.earlier.remove(at).undo);
         }
-        self.send(Event::Confirmed(id.clone(), confirmed.by()));
+        self.send(Event::Confirmed(id.clone(), confirmed.by().into()));
         if let Some(second) = confirmed.second() {
             self.send(Event::Note(tr!("{step}: approved by {name} (two-person approval)", step = id, name = second)));
         }
@@ -468,8 +500,4 @@ fn before(doing: &str, error: ActionError) -> StepError {
 
 fn millis(since: Instant) -> u64 {
     u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX)
-}
-
-fn info(step: &dyn super::Step) -> StepInfo {
-    StepInfo { id: step.id(), phase: step.about().phase, title: step.title(), risk: step.risk() }
 }

@@ -71,15 +71,14 @@ impl Phase {
         self as u8 + 1
     }
 
-    /// Name for `--stop-after` and, translated with [`crate::lang::words`], on the screen.
-    pub const fn word(self) -> &'static str {
+    pub fn title(self) -> &'static str {
         match self {
-            Self::Backup => mark!("backup"),
+            Self::Backup => trs!("Back up"),
             Self::Etcd => "etcd",
-            Self::Kubernetes => "kubernetes",
-            Self::Certificate => mark!("certificate"),
-            Self::Start => mark!("start"),
-            Self::Workers => "workers",
+            Self::Kubernetes => "Kubernetes",
+            Self::Certificate => trs!("Certificates"),
+            Self::Start => trs!("Start"),
+            Self::Workers => trs!("Clients"),
         }
     }
 }
@@ -156,6 +155,16 @@ pub trait Step: Send + Sync {
 
     /// Whether later steps also work without this one. If so, the operator can skip it after a failure.
     fn skippable(&self) -> bool {
+        false
+    }
+
+    /// Whether the commands of later steps depend on its result, so that no question can show them before it has run.
+    fn ends_question(&self) -> bool {
+        false
+    }
+
+    /// Whether earlier steps will give it work, even if the last probe found it done.
+    fn follows(&self) -> bool {
         false
     }
 

@@ -28,6 +28,8 @@ pub struct StepText {
     /// The matching instruction of the written runbook, and its mistakes.
     pub runbook: String,
     pub undo: UndoCard,
+    /// What is unavailable if it restarts something, in a few words for the plan page.
+    pub interrupts: Option<String>,
 }
 
 /// Part of the file for one kind of step. `training::quiz` reads its questions.

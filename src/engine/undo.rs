@@ -93,7 +93,7 @@ pub(super) fn merged(later: &[UndoAction], earlier: &[UndoAction]) -> Vec<UndoAc
 }
 
 /// Returns the name of the undone step if `name` is that of an undo step.
-pub(super) fn undone(name: &str) -> Option<&str> {
+pub fn undone(name: &str) -> Option<&str> {
     name.strip_prefix(PREFIX)
 }
 

@@ -12,16 +12,17 @@ use super::{
     discover::read_layout,
     facts,
     findings::findings,
-    kube::StaticPod,
+    kube::{StaticPod, inspect_kube},
     kubelet::{self, ApiOfNode, Named},
-    nodes::{apiservers, read_nodes},
+    nodes::{Ready, apiservers, read_nodes},
     parse,
 };
 use crate::{
     cluster::{Cluster, EtcdLayout, EtcdPair, HostName, Node, Role},
     pki::{self, CertInfo, PrivateKey},
     remote::{
-        Asked, Io, Look, Looking, RemoteError, SecretBytes, etcd::Membership, processes::Program, shell::NOT_THERE,
+        Asked, Io, Look, Looking, RemoteError, SecretBytes, container, etcd::Membership, processes::Program,
+        shell::NOT_THERE,
     },
 };
 
@@ -39,8 +40,31 @@ pub async fn preflight(
     let nodes = read_nodes(remote, &apiservers, &cluster.kube.admin_conf, &mut last);
     let (hosts, etcd, nodes) = tokio::join!(inspect_hosts(cluster, remote, progress), etcd, nodes);
     let mut observed = Observed { hosts, etcd, nodes, findings: Vec::new() };
+    read_proxies(cluster, remote, &mut observed).await;
     observed.findings = findings(cluster, &observed, jiff::Timestamp::now().as_second());
     observed
+}
+
+/// Compares the proxy with its file on the workers that are not Ready. Asking docker on all of them would take long.
+async fn read_proxies(cluster: &Cluster, remote: &Looking, observed: &mut Observed) {
+    let lost: Vec<_> =
+        observed.nodes.iter().flat_map(|seen| &seen.nodes).filter(|node| node.ready != Ready::Yes).collect();
+    let mut looks = Vec::new();
+    for (node, host) in cluster.hosts().zip(&mut observed.hosts) {
+        let is_lost = lost.iter().any(|lost| lost.name == cluster.node_name(node));
+        let Some(seen) = host.seen.as_mut().ok().filter(|seen| is_lost && seen.proxy == Some(true)) else { continue };
+        looks.push(async move {
+            let (reader, file) = (HostReader { cluster, node, remote }, cluster.kube.nginx_conf.clone());
+            let on_host = reader.file_states(Look::Stat { paths: vec![file.clone()] }).await.ok()?.pop()?.sha256?;
+            let state = reader
+                .text(Look::ContainerState { container: cluster.kube.nginx_container.clone(), file })
+                .await
+                .ok()??;
+            seen.proxy_is_stale = container::Seen::parse(&state).sha256? != on_host;
+            Some(())
+        });
+    }
+    stream::iter(looks).buffered(SIDE_BY_SIDE).count().await;
 }
 
 /// Reads all hosts in parallel, and calls `progress` for each one.
@@ -107,6 +131,7 @@ pub(super) fn usual_looks(cluster: &Cluster, node: &Node) -> Vec<Look> {
         Look::EtcdVersion { bin: etcd.bin.clone() },
         Look::ListTree { dir: etcd.dir.clone() },
         secret(etcd.ca_key()),
+        file(CALICO_NAME.into()),
     ]);
     looks
 }
@@ -129,6 +154,7 @@ pub fn needed_programs(cluster: &Cluster, role: Role) -> Vec<String> {
     names
 }
 
+const CALICO_NAME: &str = "/var/lib/calico/nodename";
 /// Where kubelet's files are most often. Its flags tell where they really are.
 const KUBELET_CONFIG: &str = "/var/lib/kubelet/config.yaml";
 const KUBELET_CLIENT: &str = "/var/lib/kubelet/pki/kubelet-client-current.pem";
@@ -203,6 +229,8 @@ impl HostReader<'_> {
         }
         if role == Role::Existing {
             seen.kubelet = self.kubelet(&seen.facts).await?;
+            seen.kube = inspect_kube(self.cluster, self.node, self.remote).await?;
+            seen.calico_name = self.text(Look::ReadFile { path: CALICO_NAME.into() }).await?;
         }
         Ok(seen)
     }

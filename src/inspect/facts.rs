@@ -44,6 +44,7 @@ pub fn parse(stdout: &str, asked_at: SystemTime, answered_at: SystemTime) -> Res
             "addr" | "addr6" => {
                 facts.addresses.extend(address(&value).filter(|a| !a.is_loopback() && addresses.insert(*a)));
             }
+            "readonly" => facts.read_only.push(value.into()),
             "free" => facts.free.extend(counted(&value).map(|(path, kib): (_, u64)| (path, kib.saturating_mul(1024)))),
             "entries" => facts.entries.extend(counted(&value)),
             "firewalld" => facts.firewalld = value,

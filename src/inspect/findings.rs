@@ -13,6 +13,7 @@ mod hosts;
 mod identity;
 mod layout;
 mod members;
+mod mistakes;
 mod nodes;
 
 pub use codes::Code;
@@ -60,6 +61,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     layout::check(&view);
     certs::check(&view);
     members::check(&view);
+    mistakes::check(&view);
     nodes::check(&view);
     let mut found = view.found.into_inner();
     let position = |f: &Finding| f.host.as_ref().map(|name| cluster.hosts().position(|n| &n.name == name));

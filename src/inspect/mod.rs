@@ -42,7 +42,7 @@ pub use show::show;
 /// A certificate with fewer days left causes a warning, and is due for renewal.
 pub const SOON_DAYS: i64 = 30;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub enum Severity {
     Info,
     /// Needs attention, but does not stop the run.
@@ -79,6 +79,12 @@ impl Finding {
         let (what, why, remedy) = (what.into(), why.into(), remedy.into());
         let (code, severity, causes) = (Code::StepUnsafe, Severity::Block, Vec::new());
         Self { code, severity, host: host.cloned(), what, why, remedy, causes }
+    }
+
+    /// Host and description, in one clean line.
+    pub fn headline(&self) -> String {
+        let host = self.host.as_ref().map(|host| format!("{host}: ")).unwrap_or_default();
+        crate::remote::clean::line(&format!("{host}{}", self.what))
     }
 
     /// This finding, then those that it explains.
@@ -192,6 +198,8 @@ pub struct Facts {
     pub addresses: Vec<IpAddr>,
     /// Free space in bytes, by requested directory.
     pub free: BTreeMap<PathBuf, u64>,
+    /// Requested directories that cannot be written.
+    pub read_only: Vec<PathBuf>,
     /// Number of entries, by requested directory that exists.
     pub entries: BTreeMap<PathBuf, usize>,
     /// `active`, `inactive` or `absent`.
@@ -258,11 +266,15 @@ pub struct HostSeen {
     pub api: Option<ApiOfNode>,
     /// Node name of the kubelet. Only read on existing masters.
     pub kubelet: Option<String>,
+    /// Content of Calico's file with the node name. Only read on existing masters.
+    pub calico_name: Option<String>,
     /// Keys of CAs that the components trust. Not read on new masters.
     pub ca_keys: Vec<PathBuf>,
     /// Whether a proxy for the API is on this host: kubelet connects to a local address, or nginx's file is there. Only
     /// read on workers. `None` if unknown.
     pub proxy: Option<bool>,
+    /// Whether it runs with another file than that on the host. Only read if the node is not Ready.
+    pub proxy_is_stale: bool,
 }
 
 impl HostSeen {

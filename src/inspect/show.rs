@@ -46,8 +46,7 @@ pub fn show(cluster: &Cluster, observed: &Observed, now: i64, width: usize) -> S
             Severity::Warn => trs!("WARN "),
             Severity::Info => trs!("info "),
         };
-        let place = finding.host.as_ref().map_or(String::new(), |host| format!("{host}: "));
-        let what = format!("{place}{}", clean::line(&finding.what));
+        let what = finding.headline();
         let details = |text: &str, label: &str| wrapped(&clean::line(text), label, "            ", width);
         lines.push(wrapped(&what, &format!("{word}  "), "       ", width));
         if !finding.causes.is_empty() {

@@ -14,6 +14,7 @@
 //! | `addr` | an address on an interface other than `lo` | `ip -o addr`, else `/proc/net/fib_trie` |
 //! | `addr6` | the same, 32 hex digits | `/proc/net/if_inet6`, if there is no `ip` |
 //! | `free` | free KiB, a space, the requested path | `df -Pk` of the nearest directory that exists |
+//! | `readonly` | a requested path that cannot be written | `test -w` of the same directory |
 //! | `entries` | number of entries, a space, the requested path | `ls -A`, if the path is a directory |
 //! | `firewalld`, `ufw` | `active`, `inactive`, `absent` | the unit; `ufw.conf` |
 //! | `selinux` | `Enforcing`, `Permissive`, `Disabled`, `absent` | selinuxfs, `getenforce`; like the firewalls, only with ports |
@@ -82,6 +83,7 @@ bn_space() {
   # Shorter at each turn, so that it ends whatever happens.
   while [ ! -d "${bn_d:-/}" ]; do case $bn_d in */*) bn_d=${bn_d%/*};; *) bn_d=;; esac; done
   bn_d=${bn_d:-/}
+  [ -w "$bn_d" ] || printf 'readonly=%s\n' "$1"
   bn_l=$(bn_soon df -Pk "$bn_d" 2>/dev/null | tail -n 1)
   # Available is the last word before the percentage; the device's name may hold blanks.
   bn_l=${bn_l%%%*}; bn_l=${bn_l% *}; bn_l=${bn_l% }

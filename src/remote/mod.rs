@@ -261,11 +261,21 @@ impl Looking {
     }
 }
 
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnknownKey {
+    pub host: HostName,
+    pub address: String,
+    /// For example `ssh-ed25519`.
+    pub key_type: String,
+    /// As `SHA256:…`.
+    pub fingerprint: String,
+}
+
 /// Questions to the user during a login.
 #[async_trait]
 pub trait Asker: Send + Sync + 'static {
-    /// Asks whether an unknown host key is correct. An accepted key is saved, so the question comes only once.
-    async fn accept_host_key(&self, host: &HostName, address: &str, key_type: &str, fingerprint: &str) -> bool;
+    /// Asks whether these host keys are correct. Accepted keys are saved, so the question comes only once.
+    async fn accept_host_keys(&self, keys: &[UnknownKey]) -> bool;
 
     /// Asks for a passphrase, a password or a one-time code. Returns `None` without an answer.
     async fn secret(&self, prompt: &str) -> Option<secrecy::SecretString>;
@@ -277,7 +287,7 @@ pub struct Nobody;
 
 #[async_trait]
 impl Asker for Nobody {
-    async fn accept_host_key(&self, _: &HostName, _: &str, _: &str, _: &str) -> bool {
+    async fn accept_host_keys(&self, _: &[UnknownKey]) -> bool {
         false
     }
 

@@ -1,6 +1,9 @@
 //! The two kinds of steps, and the [`Step`] that the engine gets for each.
 
-use std::sync::Arc;
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
+};
 
 use tokio::sync::Mutex;
 
@@ -37,6 +40,11 @@ pub trait HostStep: Send + Sync + 'static {
         Ok(Vec::new())
     }
 
+    /// See [`Step::ends_question`].
+    fn ends_question(&self, _: &Ctx, _: &Node) -> bool {
+        false
+    }
+
     fn risk(&self, _: &Ctx) -> Risk {
         Self::ABOUT.risk
     }
@@ -61,6 +69,15 @@ pub trait ClusterStep: Send + Sync + 'static {
 
     async fn gate(&self, _: &Ctx) -> Result<Vec<Finding>> {
         Ok(Vec::new())
+    }
+
+    fn ends_question(&self) -> bool {
+        false
+    }
+
+    /// See [`Step::follows`].
+    fn follows(&self, _: &Ctx, _: &Self::Seen) -> bool {
+        false
     }
 
     /// Whether etcd must be healthy. Otherwise, the step can repair it.
@@ -117,6 +134,10 @@ impl<S: HostStep> Step for OnHost<S> {
         Some(&self.node.name)
     }
 
+    fn ends_question(&self) -> bool {
+        self.step.ends_question(&self.cx, &self.node)
+    }
+
     fn skippable(&self) -> bool {
         S::SKIPPABLE
     }
@@ -154,13 +175,14 @@ impl<S: HostStep> Step for OnHost<S> {
 }
 
 struct OnCluster<S: ClusterStep> {
+    follows: AtomicBool,
     cx: Arc<Ctx>,
     step: S,
     probed: Probed<S::Seen>,
 }
 
 pub fn on_cluster(cx: &Arc<Ctx>, step: impl ClusterStep) -> SharedStep {
-    Arc::new(OnCluster { cx: cx.clone(), step, probed: Probed(Mutex::default()) })
+    Arc::new(OnCluster { follows: AtomicBool::default(), cx: cx.clone(), step, probed: Probed(Mutex::default()) })
 }
 
 #[async_trait]
@@ -169,8 +191,17 @@ impl<S: ClusterStep> Step for OnCluster<S> {
         S::ABOUT
     }
 
+    fn ends_question(&self) -> bool {
+        self.step.ends_question()
+    }
+
+    fn follows(&self) -> bool {
+        self.follows.load(Ordering::Relaxed)
+    }
+
     async fn probe(&self) -> Result<Probe> {
         let seen = self.step.read(&self.cx).await?;
+        self.follows.store(self.step.follows(&self.cx, &seen), Ordering::Relaxed);
         Ok(self.probed.keep(self.step.probe(&self.cx, &seen), seen).await)
     }
 

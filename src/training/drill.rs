@@ -68,6 +68,7 @@ pub struct Drill {
     /// Files that help to find the fault, as `HOST:PATH`.
     #[serde(default)]
     pub files: Vec<String>,
+    pub commands: Commands,
     /// From general to specific.
     pub hints: Vec<Words>,
     pub debrief: Debrief,
@@ -124,6 +125,15 @@ pub struct Repair {
     #[serde(default)]
     pub right: bool,
     pub attempts: Vec<Attempt>,
+}
+
+/// What to type on real hosts, in the order of the causes and of the fixes.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Commands {
+    /// They show whether it is the cause.
+    pub causes: Vec<String>,
+    pub repairs: Vec<String>,
 }
 
 /// Explanation at the end of a drill.
@@ -203,6 +213,9 @@ mod tests {
             assert!((3..=5).contains(&drill.causes.len()), "{name}");
             assert!((2..=5).contains(&drill.repairs.len()) && drill.files.len() <= 5, "{name}");
             assert_eq!(drill.repairs.iter().filter(|r| r.right).count(), 1, "{name}");
+            let Commands { causes, repairs } = &drill.commands;
+            assert_eq!((causes.len(), repairs.len()), (drill.causes.len(), drill.repairs.len()), "{name}");
+            assert!(causes.iter().chain(repairs).all(|commands| commands.contains("$ ")), "{name}");
             assert!((2..=4).contains(&drill.hints.len()), "{name}");
             let mut words =
                 vec![&drill.title, &drill.story, &drill.teaches, &drill.debrief.happened, &drill.debrief.prevents];

@@ -163,7 +163,8 @@ fn pose(id: &str, question: &Question, facts: &Facts<'_>, round: u64) -> Option<
     }
     let place = choices.iter().position(|c| *c == right)?;
     let mut values = facts.values();
-    values.push(("right", right));
+    // First, because the answer can have placeholders too.
+    values.insert(0, ("right", right));
     let fill = |text: &str| {
         let text = values.iter().fold(text.trim().to_owned(), |t, (k, v)| t.replace(&format!("{{{k}}}"), v));
         // A placeholder without a value is still there. Then this question cannot be asked now.
@@ -172,7 +173,7 @@ fn pose(id: &str, question: &Question, facts: &Facts<'_>, round: u64) -> Option<
     Some(Posed {
         id: id.to_owned(),
         ask: fill(&words.ask)?,
-        choices: choices.iter().map(|c| clean::line(c)).collect(),
+        choices: choices.iter().map(|choice| fill(choice)).collect::<Option<_>>()?,
         right: place,
         why: fill(&words.why)?,
     })

@@ -8,6 +8,7 @@ use ratatui::{
 };
 
 use super::text;
+use crate::remote::clean;
 
 /// Meaning of a piece of text. [`style`] defines how it looks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,7 +28,7 @@ pub enum Tone {
     Active,
     /// Must not be overlooked.
     Alarm,
-    /// Selected line, or title of the focused panel.
+    /// Cursor, or a match of the search.
     Selected,
     /// Key to press.
     Key,
@@ -58,7 +59,7 @@ pub fn line(content: impl Into<String>, tone: Tone) -> Line<'static> {
     Line::from(span(content, tone))
 }
 
-/// Lines of a panel, a screen or a part of a dialog. A style of a whole line fills its row.
+/// Lines of a page or of a part of it.
 #[derive(Debug, Clone, Default)]
 pub struct Lines {
     /// Columns for text.
@@ -93,6 +94,34 @@ impl Lines {
         }
     }
 
+    /// Adds a line with a second text at its right end. The first one is cut if both do not fit.
+    pub fn spread(&mut self, left: &str, tone: Tone, right: Span<'static>) {
+        let room = self.width.saturating_sub(right.width() + 1);
+        self.push(vec![span(text::pad(left, room) + " ", tone), right]);
+    }
+
+    /// Adds a labelled text of a page, which can come from a host.
+    pub fn fact(&mut self, label: &str, content: &str, tone: Tone) {
+        self.labelled(&format!("  {label}"), 15, &clean::text(content), tone);
+    }
+
+    /// Adds a table whose last column wraps.
+    pub fn table<const N: usize>(&mut self, head: [&str; N], rows: &[([String; N], Tone)]) {
+        let head = (head.map(str::to_owned), Tone::Dim);
+        let all = || std::iter::once(&head).chain(rows);
+        let widths: Vec<_> =
+            (0..N - 1).map(|at| all().map(|(row, _)| text::width(&row[at])).max().unwrap_or(0)).collect();
+        for (row, tone) in all() {
+            let start: String = row.iter().zip(&widths).map(|(cell, width)| text::pad(cell, width + 2)).collect();
+            let column = text::width(&start);
+            if row[N - 1].is_empty() || column + 8 > self.width {
+                self.line(start + &row[N - 1], *tone);
+            } else {
+                self.marked(span(start, *tone), column, &row[N - 1], *tone);
+            }
+        }
+    }
+
     pub fn heading(&mut self, content: &str) {
         self.separate();
         self.line(content, Tone::Heading);
@@ -100,15 +129,7 @@ impl Lines {
 
     /// Adds wrapped prose.
     pub fn prose(&mut self, content: &str, tone: Tone) {
-        self.indented(content, 0, tone);
-    }
-
-    /// Adds wrapped prose and indents each line.
-    pub fn indented(&mut self, content: &str, indent: usize, tone: Tone) {
-        let pad = " ".repeat(indent);
-        for l in text::wrap(content, self.width.saturating_sub(indent)) {
-            self.line(format!("{pad}{l}"), tone);
-        }
+        self.labelled("", 0, content, tone);
     }
 
     /// Adds wrapped commands or output, with `lead` before each line.
@@ -143,84 +164,23 @@ pub fn row(left: &Line<'_>, right: &Line<'_>, area: Rect, buf: &mut Buffer) {
     }
 }
 
-/// Fills an area with a sign, which makes a horizontal or vertical line.
-pub fn rule(sign: char, tone: Tone, area: Rect, buf: &mut Buffer) {
-    for position in area.positions() {
-        buf[position].set_char(sign).set_style(style(tone));
-    }
-}
-
-/// Minimum width of a cut title. A shorter one would be unreadable.
-const SHORTEST: usize = 8;
-
-/// Draws a panel's title on a horizontal line. If both texts don't fit, the title is cut. The title of the focused
-/// panel is reversed, so it stands out without color too.
-pub fn titled(title: &str, right: Vec<Span<'static>>, focused: bool, area: Rect, buf: &mut Buffer) {
-    if area.height == 0 {
-        return;
-    }
-    rule('─', if focused { Tone::Active } else { Tone::Dim }, Rect { height: 1, ..area }, buf);
-    let gap = || span(" ", Tone::Plain);
-    let mut right = Line::from(right);
-    if !right.spans.is_empty() {
-        right.spans.insert(0, gap());
-        right.push_span(gap());
-    }
-    let room = area.width.saturating_sub(2);
-    // 3 columns are for the spaces around the title and for a piece of the line. A focused title has two more spaces.
-    let spare = usize::from(room).saturating_sub(right.width() + 3);
-    let cut = right.width() > 0 && spare >= SHORTEST;
-    let title = text::fit(title, if cut { spare - 2 * usize::from(focused) } else { usize::MAX });
-    let title = if focused { span(format!(" {title} "), Tone::Selected) } else { span(title, Tone::Strong) };
-    let left = Line::from(vec![gap(), title, gap()]);
-    let left_width = u16::try_from(left.width()).unwrap_or(room).min(room);
-    buf.set_line(area.x + area.width.min(1), area.y, &left, left_width);
-    let right_width = u16::try_from(right.width()).unwrap_or(u16::MAX);
-    if right_width > 0 && left_width.saturating_add(right_width) < room {
-        buf.set_line(area.right() - 1 - right_width, area.y, &right, right_width);
-    }
-}
-
-/// Draws the lines from `scroll` on, and shows how many more are above and below. If `scroll` is too large, shows the
-/// last lines.
-pub fn paint(lines: &[Line<'_>], scroll: usize, area: Rect, buf: &mut Buffer) {
-    let height = usize::from(area.height);
-    let from = scroll.min(lines.len().saturating_sub(height));
-    for (row, l) in area.rows().zip(&lines[from..]) {
-        buf.set_line(row.x, row.y, l, row.width);
-        buf.set_style(row, l.style);
-    }
-    let below = lines.len().saturating_sub(from + height);
-    if below > 0 && area.height > 0 {
-        corner(&tr!(" ↓ {below} more ", below), area.bottom() - 1, area, buf);
-    }
-    if from > 0 && area.height > 1 {
-        corner(&tr!(" ↑ {from} more ", from), area.top(), area, buf);
-    }
-}
-
-/// Draws a word at the right end of a row, over the text there.
-fn corner(word: &str, y: u16, area: Rect, buf: &mut Buffer) {
-    let width = u16::try_from(text::width(word)).unwrap_or(u16::MAX);
-    if width < area.width {
-        let x = area.right() - width;
-        whole_left_of(x, y, buf);
-        // Show that the text below the word is cut.
-        let covers = (x..area.right()).any(|x| !buf[(x, y)].symbol().trim().is_empty());
-        if covers && x > area.left() {
-            whole_left_of(x - 1, y, buf);
-            buf[(x - 1, y)].set_char('…');
+/// Draws lines from the top, as many as fit, and marks the words of a search.
+pub fn paint<'a>(lines: impl IntoIterator<Item = &'a Line<'static>>, words: &[String], area: Rect, buf: &mut Buffer) {
+    for (row, line) in area.rows().zip(lines) {
+        buf.set_line(row.x, row.y, line, row.width);
+        for word in words {
+            let content = line.to_string().to_lowercase();
+            for (at, found) in content.match_indices(word) {
+                let (x, width) = (cells(text::width(&content[..at])), cells(text::width(found)));
+                buf.set_style(
+                    Rect { x: row.x.saturating_add(x), width, ..row }.intersection(row),
+                    style(Tone::Selected),
+                );
+            }
         }
-        buf.set_stringn(x, y, word, usize::from(width), style(Tone::Selected));
     }
 }
 
-/// Clears a wide character that would be cut in half by text drawn from column `x` on. Otherwise the terminal would
-/// shift the rest of the row.
-pub fn whole_left_of(x: u16, y: u16, buf: &mut Buffer) {
-    if let Some(cell) = x.checked_sub(1).and_then(|left| buf.cell_mut((left, y)))
-        && text::width(cell.symbol()) > 1
-    {
-        cell.set_symbol(" ");
-    }
+pub fn cells(count: usize) -> u16 {
+    u16::try_from(count).unwrap_or(u16::MAX)
 }

@@ -1,74 +1,10 @@
-//! Key table: the source for key handling, the help, the palette and the footer.
+//! The keys. Each has one meaning, on all pages.
 
-mod table;
+use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
-pub use table::TABLE;
+use super::model::{Model, Page, Stage};
 
-use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
-
-use super::{
-    model::{Ask, Model, Panel, Section, Stage},
-    training::Page,
-};
-
-/// Screen or dialog that receives the keys.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Context {
-    Welcome,
-    Connecting,
-    Preflight,
-    Wizard,
-    Failed,
-    Finished,
-    /// Confirm dialog that is answered with `y`.
-    Confirm,
-    /// Confirm dialog that needs a typed name.
-    ConfirmTyped,
-    /// Question before a failed step is undone.
-    Undo,
-    HostKey,
-    /// Question about an expired cluster lock of another run.
-    TakeOver,
-    Secret,
-    Quit,
-    /// Question before quitting while an action still runs. It needs a typed word.
-    QuitHard,
-    Help,
-    /// Input line for a search or a filter.
-    Prompt,
-    Palette,
-    /// Quiz question before a step.
-    Predict,
-    Drill,
-    /// File of a practice host.
-    File,
-    /// Line of that file, being edited.
-    Line,
-}
-
-impl Context {
-    /// Heading in the help.
-    pub fn title(self) -> &'static str {
-        match self {
-            Self::Welcome => trs!("Welcome"),
-            Self::Connecting => trs!("Connecting"),
-            Self::Preflight => trs!("Preflight check"),
-            Self::Wizard => trs!("Wizard"),
-            Self::Failed => trs!("Failed step"),
-            Self::Finished => trs!("Finished"),
-            Self::Confirm => trs!("Approve a step"),
-            Self::ConfirmTyped => trs!("Approve a quorum change"),
-            Self::Undo => trs!("Undo a step"),
-            Self::Predict => trs!("Quiz"),
-            Self::Drill => trs!("Drill"),
-            Self::File => trs!("Drill file"),
-            // The help never covers the other contexts.
-            _ => "",
-        }
-    }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Action {
     Up,
     Down,
@@ -76,246 +12,114 @@ pub enum Action {
     PageDown,
     Top,
     Bottom,
-    NextPanel,
-    PreviousPanel,
-    Focus(Panel),
-    NextSection,
-    PreviousSection,
-    Show(Section),
-    Zoom,
-    Fold,
-    Copy,
-    Along,
-    Answer,
-    Refuse,
-    Yes,
-    No,
-    Aside,
-    Submit,
-    Erase,
-    EraseAll,
-    Retry,
-    Undo,
-    Stop,
-    Look,
-    Skip,
-    Open,
-    Start,
-    LookAgain,
-    Find,
-    Filter,
-    Older,
-    Newer,
-    Pause,
-    Palette,
-    Help,
-    Quit,
-    Choose(usize),
-    GoOn,
-    Drill,
-    EditLine,
-    DropLine,
-    LineEnd,
     Left,
     Right,
+    Enter,
+    Back,
+    NextPage,
+    PreviousPage,
+    /// Index of a line of the menu.
+    Choose(usize),
+    Yes,
+    YesToMore,
+    Search,
+    NextMatch,
+    PreviousMatch,
+    Again,
+    Undo,
+    Skip,
+    Copy,
+    Help,
+    Quit,
+    Suspend,
 }
+
+/// Keys and their meanings in the help. Approvals are not in it, because Enter runs its lines.
+pub const HELP: [(Action, &str, &str); 16] = [
+    (Action::NextPage, "Tab", mark!("next page; a question stays open")),
+    (Action::PreviousPage, "Shift-Tab", mark!("previous page")),
+    (Action::Back, "Esc", mark!("go back; never stops a run")),
+    (Action::Again, "r", mark!("check again; after a failure, also continue")),
+    (Action::Undo, "u", mark!("undo the failed step; asks first")),
+    (Action::Skip, "s", mark!("skip the failed step; asks first")),
+    (Action::Search, "/", mark!("search titles, hosts, programs and logs")),
+    (Action::NextMatch, "n", mark!("next match")),
+    (Action::PreviousMatch, "N", mark!("previous match")),
+    (Action::Copy, "c", mark!("copy the commands on this page")),
+    (Action::PageDown, "PgDn", mark!("scroll down; one line: ↓ or j")),
+    (Action::PageUp, "PgUp", mark!("scroll up; one line: ↑ or k")),
+    (Action::Top, "Home g", mark!("to the beginning")),
+    (Action::Bottom, "End G", mark!("to the end")),
+    (Action::Suspend, "Ctrl-Z", mark!("suspend banister; fg continues")),
+    (Action::Quit, "q Ctrl-C", mark!("quit; in a run: stop after the current step")),
+];
 
 impl Action {
-    pub fn scrolls(self) -> bool {
-        matches!(self, Self::Up | Self::Down | Self::PageUp | Self::PageDown | Self::Top | Self::Bottom)
+    pub fn of(key: &KeyEvent) -> Option<Self> {
+        Some(match (key.code, typed(key).map(half_width)) {
+            (KeyCode::Up, _) | (_, Some('k')) => Self::Up,
+            (KeyCode::Down, _) | (_, Some('j')) => Self::Down,
+            (KeyCode::Home, _) | (_, Some('g')) => Self::Top,
+            (KeyCode::End, _) | (_, Some('G')) => Self::Bottom,
+            (KeyCode::PageUp, _) => Self::PageUp,
+            (KeyCode::PageDown, _) => Self::PageDown,
+            (KeyCode::Left, _) => Self::Left,
+            (KeyCode::Right, _) => Self::Right,
+            (KeyCode::Enter, _) => Self::Enter,
+            (KeyCode::Esc, _) => Self::Back,
+            (KeyCode::Tab, _) => Self::NextPage,
+            (KeyCode::BackTab, _) => Self::PreviousPage,
+            (KeyCode::Char('c'), None) | (_, Some('q')) => Self::Quit,
+            (KeyCode::Char('z'), None) => Self::Suspend,
+            (_, Some(digit @ '1'..='9')) => Self::Choose(digit as usize - '1' as usize),
+            (_, Some('y')) => Self::Yes,
+            (_, Some('Y')) => Self::YesToMore,
+            (_, Some('/')) => Self::Search,
+            (_, Some('n')) => Self::NextMatch,
+            (_, Some('N')) => Self::PreviousMatch,
+            (_, Some('r')) => Self::Again,
+            (_, Some('u')) => Self::Undo,
+            (_, Some('s')) => Self::Skip,
+            (_, Some('c')) => Self::Copy,
+            (_, Some('?')) => Self::Help,
+            _ => return None,
+        })
     }
 
-    /// New position after scrolling from `at`, with pages of `page` lines. `last` is the highest position.
-    pub fn scrolled(self, at: usize, page: usize, last: usize) -> usize {
-        let at = at.min(last);
-        let to = match self {
-            Self::Up => at.saturating_sub(1),
-            Self::Down => at + 1,
-            Self::PageUp => at.saturating_sub(page),
-            Self::PageDown => at + page,
-            Self::Top => 0,
-            Self::Bottom => last,
-            _ => at,
-        };
-        to.min(last)
-    }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Key {
-    pub code: KeyCode,
-    pub ctrl: bool,
-}
-
-const fn ch(c: char) -> Key {
-    Key { code: KeyCode::Char(c), ctrl: false }
-}
-
-const fn ctrl(c: char) -> Key {
-    Key { code: KeyCode::Char(c), ctrl: true }
-}
-
-const fn key(code: KeyCode) -> Key {
-    Key { code, ctrl: false }
-}
-
-impl Key {
-    /// Whether an event is this key. Shift is part of the character, so it is not compared.
-    pub fn matches(self, event: &KeyEvent) -> bool {
-        let other = KeyModifiers::ALT | KeyModifiers::SUPER | KeyModifiers::META | KeyModifiers::HYPER;
-        self.code == event.code
-            && self.ctrl == event.modifiers.contains(KeyModifiers::CONTROL)
-            && !event.modifiers.intersects(other)
-    }
-
-    /// Event of this key, for tests and scripts.
-    pub fn event(self) -> KeyEvent {
-        KeyEvent::new(self.code, if self.ctrl { KeyModifiers::CONTROL } else { KeyModifiers::NONE })
-    }
-
-    /// Name in the help.
-    pub fn name(self) -> String {
-        match self.code {
-            KeyCode::Char(' ') => trs!("Space").to_owned(),
-            KeyCode::Char(c) if self.ctrl => format!("Ctrl-{}", c.to_ascii_uppercase()),
-            KeyCode::Char(c) => c.to_string(),
-            KeyCode::Up => "↑".to_owned(),
-            KeyCode::Down => "↓".to_owned(),
-            KeyCode::Left => "←".to_owned(),
-            KeyCode::Right => "→".to_owned(),
-            KeyCode::PageUp => "PgUp".to_owned(),
-            KeyCode::PageDown => "PgDn".to_owned(),
-            KeyCode::BackTab => "Shift-Tab".to_owned(),
-            code => format!("{code}"),
+    /// Whether the help offers it now.
+    pub fn applies(self, model: &Model) -> bool {
+        let is_run = model.stage == Stage::Run;
+        match self {
+            Self::NextPage | Self::PreviousPage => model.pages().len() > 1,
+            Self::Undo | Self::Skip => model.run.choosing && model.page == Page::Main,
+            Self::Again => !is_run || model.run.choosing,
+            Self::NextMatch | Self::PreviousMatch => !model.search.0.is_empty(),
+            Self::Suspend => !is_run,
+            _ => true,
         }
     }
-}
 
-/// Row of the key table.
-#[derive(Debug)]
-pub struct Binding {
-    /// Each of these keys triggers the action.
-    pub keys: &'static [Key],
-    pub action: Action,
-    pub contexts: &'static [Context],
-    /// One or two words for the footer; empty if the key is not shown there.
-    pub short: &'static str,
-    /// Description for the help.
-    pub does: &'static str,
-}
-
-/// Context of the dialog on top, or else of the screen.
-pub fn context(model: &Model) -> Context {
-    if let Some(quit) = &model.quit {
-        return if quit.hard { Context::QuitHard } else { Context::Quit };
-    }
-    match model.asks.front() {
-        Some(Ask::HostKey { .. }) => return Context::HostKey,
-        Some(Ask::TakeOver { .. }) => return Context::TakeOver,
-        Some(Ask::Secret { .. }) => return Context::Secret,
-        None => {}
-    }
-    match (model.help, &model.palette, &model.prompt) {
-        (true, ..) => Context::Help,
-        (_, Some(_), _) => Context::Palette,
-        (_, _, Some(_)) => Context::Prompt,
-        _ => below_help(model),
+    /// Number of lines by which it scrolls, with pages of this height.
+    pub fn lines(self, height: usize) -> Option<isize> {
+        let page = height.saturating_sub(1).max(1).cast_signed();
+        Some(match self {
+            Self::Up => -1,
+            Self::Down => 1,
+            Self::PageUp => -page,
+            Self::PageDown => page,
+            Self::Top => isize::MIN,
+            Self::Bottom => isize::MAX,
+            _ => return None,
+        })
     }
 }
 
-/// Context below the help dialog.
-pub fn below_help(model: &Model) -> Context {
-    match model.drill_page() {
-        Some((run, Page::File)) if run.file.as_ref().is_some_and(|f| f.typing.is_some()) => return Context::Line,
-        Some((_, Page::File)) => return Context::File,
-        Some(_) => return Context::Drill,
-        None => {}
-    }
-    if model.predicting().is_some() {
-        return Context::Predict;
-    }
-    if model.undo_question {
-        return Context::Undo;
-    }
-    match (&model.asking, model.stage) {
-        (Some(asking), Stage::Wizard) if !asking.hidden => {
-            if asking.request.type_this.is_some() {
-                Context::ConfirmTyped
-            } else {
-                Context::Confirm
-            }
-        }
-        (_, Stage::Connecting) => Context::Connecting,
-        (_, Stage::Preflight) => Context::Preflight,
-        (_, Stage::Wizard) => Context::Wizard,
-        (_, Stage::Failed) => Context::Failed,
-        (_, Stage::Finished) => Context::Finished,
-    }
+/// The character of a key without Ctrl or Alt.
+pub fn typed(key: &KeyEvent) -> Option<char> {
+    key.code.as_char().filter(|_| (key.modifiers - KeyModifiers::SHIFT).is_empty())
 }
 
-/// Finds the row of the table for an event in a context.
-pub fn find(context: Context, event: &KeyEvent) -> Option<&'static Binding> {
-    if event.kind == KeyEventKind::Release {
-        return None;
-    }
-    TABLE.iter().find(|b| b.contexts.contains(&context) && b.keys.iter().any(|k| k.matches(event)))
-}
-
-/// Whether an action is possible now. If not, the footer hides it and its key does nothing.
-pub fn available(model: &Model, action: Action) -> bool {
-    match action {
-        Action::Drill => model.training.drill.is_some(),
-        Action::GoOn => model.predicting().is_some_and(|p| p.chosen.is_some()),
-        Action::Answer | Action::Refuse => model.asking.is_some(),
-        Action::Undo => model.failure.as_ref().is_some_and(|f| f.undo.is_some()),
-        Action::Start => !model.starting && model.observed.as_ref().is_none_or(|o| o.blocking().is_empty()),
-        Action::LookAgain => {
-            model.stage == Stage::Preflight && !model.starting
-                || model.stage == Stage::Connecting && settled_with_failures(model)
-        }
-        Action::Look => {
-            model.stage != Stage::Wizard || model.end.is_some() || model.failure.is_some() || model.before_run()
-        }
-        Action::Skip => model.failure.as_ref().is_some_and(|f| f.skippable) && model.end.is_none(),
-        Action::Older | Action::Newer => model.focus == Panel::Journal && !model.journal.needle.is_empty(),
-        Action::Retry | Action::Stop => model.failure.is_some() && model.end.is_none(),
-        _ => true,
-    }
-}
-
-/// Whether all connection attempts have ended and at least one has failed.
-fn settled_with_failures(model: &Model) -> bool {
-    use super::message::ConnectState as S;
-    let open = model.hosts.iter().any(|(_, s)| matches!(s, S::Connecting | S::Asking));
-    !open && model.hosts.iter().any(|(_, s)| matches!(s, S::Failed(_)))
-}
-
-/// Rows of the table whose actions are possible now in a context.
-pub fn bindings(model: &Model, context: Context) -> impl Iterator<Item = &'static Binding> {
-    TABLE.iter().filter(move |b| b.contexts.contains(&context) && available(model, b.action))
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::HashSet;
-
-    use super::{table::TYPED, *};
-
-    #[test]
-    fn each_context_has_clear_keys() {
-        let contexts: HashSet<Context> = TABLE.iter().flat_map(|b| b.contexts).copied().collect();
-        for context in contexts {
-            let rows = TABLE.iter().filter(|b| b.contexts.contains(&context));
-            let mut seen: Vec<Key> = Vec::new();
-            for key in rows.flat_map(|b| b.keys) {
-                assert!(!seen.contains(key), "{} twice in {context:?}", key.name());
-                let plain = matches!(key.code, KeyCode::Char(_)) && !key.ctrl;
-                assert!(!plain || !TYPED.contains(&context), "{} is text in {context:?}", key.name());
-                seen.push(*key);
-            }
-            assert!(find(context, &ctrl('c').event()).is_some(), "no Ctrl-C in {context:?}");
-            let enter = find(context, &key(KeyCode::Enter).event());
-            assert!(enter.is_none_or(|b| b.action != Action::Yes), "Enter approves in {context:?}");
-        }
-    }
+/// Chinese input methods can send `ｙ` for `y`.
+pub fn half_width(c: char) -> char {
+    if ('！'..='～').contains(&c) { char::from_u32(c as u32 - 0xfee0).unwrap_or(c) } else { c }
 }

@@ -3,17 +3,16 @@
 //! [`super::update`] applies a [`Msg`] to the model and returns a list of [`Effect`]s. `app/wizard.rs` carries them
 //! out.
 
-use std::{fmt, sync::Arc, time::Duration};
+use std::{fmt, path::PathBuf, sync::Arc, time::Duration};
 
 use crossterm::event::KeyEvent;
 use secrecy::{ExposeSecret, SecretString};
 
-use super::model::Ask;
 use crate::{
-    cluster::{Cluster, HostName},
-    engine::{Event, StepId, confirm::Choice},
-    inspect::{HostObserved, NodesLook, Observed},
-    remote::etcd::Membership,
+    cluster::{Cluster, HostName, file::Edit},
+    engine::{Event, StepId, confirm::Choice, plan::FileDiff, questions::Foreseen},
+    inspect::{Finding, HostObserved, NodesLook, Observed, Severity},
+    remote::{UnknownKey, etcd::Membership, lock::Lock},
     watch::{LogMsg, PortSeen, Source},
 };
 
@@ -50,10 +49,101 @@ pub enum ConnectState {
     Failed(String),
 }
 
-/// Input for [`super::update`].
-///
-/// Send a [`Msg::Tick`] right before every [`Msg::Key`]: confirm dialogs ignore `y` for a short time, and this makes
-/// that time exact. Apart from that, four ticks per second keep the clock, the ages and the spinner up to date.
+/// Content of the first screen.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Start {
+    pub clusters: Vec<Known>,
+    pub walks: Vec<Lesson>,
+    pub drills: Vec<Lesson>,
+}
+
+/// A cluster file on this machine.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Known {
+    pub path: PathBuf,
+    pub name: String,
+    /// Result of the last check, or the first problem of the file.
+    pub state: (Option<Severity>, String),
+    /// Time of the last check, in seconds since the epoch.
+    pub checked: Option<i64>,
+    pub history: History,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Lesson {
+    pub name: String,
+    pub title: String,
+    /// Best score so far.
+    pub points: Option<usize>,
+}
+
+/// What the run logs of a cluster tell.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct History {
+    /// Number of steps that an undo reverses.
+    pub undoable: usize,
+    /// The last run if it ended early, with the number of its finished steps.
+    pub stopped: Option<(Goal, usize)>,
+}
+
+/// Where the operator goes next.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Place {
+    Start,
+    /// With the run to continue, if any.
+    File(PathBuf, Option<Goal>),
+    Address(String),
+    Walk(String),
+    Drill(String),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Goal {
+    /// Make the masters as the cluster file lists them.
+    #[default]
+    Apply,
+    /// Renew the certificates with fewer days left, or all of them.
+    Renew(Option<u16>),
+    /// Undo the latest run that changed something.
+    Undo,
+}
+
+/// An action of the cluster view, with its change of the cluster file.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Intent {
+    pub goal: Goal,
+    pub edit: Edit,
+}
+
+impl From<Goal> for Intent {
+    fn from(goal: Goal) -> Self {
+        Self { goal, edit: Edit::default() }
+    }
+}
+
+/// Content of the plan page.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Outline {
+    pub cluster: Arc<Cluster>,
+    /// With the severity that they have for this action.
+    pub findings: Vec<Finding>,
+    pub steps: Vec<Foreseen>,
+    pub file: Option<FileDiff>,
+}
+
+/// Question of the login, or about the cluster lock.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Ask {
+    /// With the file that accepted keys are added to.
+    HostKeys(Vec<UnknownKey>, PathBuf),
+    /// Take over the expired cluster lock of another run?
+    TakeOver(Lock),
+    /// Passphrase, password or one-time code; or a code from the `second` person.
+    Secret { prompt: String, second: bool, typed: Secret },
+}
+
+/// Input for [`super::update`]. Right before each key, send a [`Msg::Tick`] with the time at which it was read: that tells
+/// typed text from pasted text.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Msg {
     Key(KeyEvent),
@@ -76,11 +166,25 @@ pub enum Msg {
     /// Journal lines, or the new state of a source.
     Journal(LogMsg),
     Connect(HostName, ConnectState),
-    /// Result of the preflight check.
-    Preflight(Arc<Observed>),
-    /// The cluster file, compared with the live cluster.
-    Cluster(Arc<Cluster>),
-    /// New question. [`Effect::Accept`] or [`Effect::Secret`] answers it with the same id.
+    Start(Start),
+    /// The hosts of this cluster file are being read.
+    Checking(Arc<Cluster>),
+    /// The cluster file as compared with the live cluster, and the result of the check.
+    Checked(Arc<Cluster>, Arc<Observed>, History),
+    /// Opens the plan page, as if the operator had chosen this action.
+    Intend(Intent),
+    /// Numbers of the planned steps and of all steps.
+    Planning(usize, usize),
+    Outline(Box<Outline>),
+    /// Why the cluster cannot be read or planned.
+    Problem(String),
+    /// A problem of a host that was found after a step had failed.
+    Cause(Finding),
+    /// The report of the run is in this file.
+    Report(PathBuf),
+    /// A short message for the operator.
+    Say(String),
+    /// [`Effect::Accept`] or [`Effect::Secret`] answers the oldest open one.
     Ask(Ask),
     /// Result of a [`DrillWish`].
     Drill(DrillMsg),
@@ -93,53 +197,54 @@ pub enum Msg {
 /// Task for `app/wizard.rs`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// Approves the step that waits for approval. The typed text is empty if none is needed.
-    Approve { step: StepId, typed: String },
+    /// Approves the open question, with or without its `further` steps. The typed text is empty if none is needed.
+    Approve {
+        step: StepId,
+        typed: String,
+        further: bool,
+    },
     /// Stops the run before the step that waits for approval.
     Decline,
     /// Tells the engine how to continue after a failed step.
     Choose(Choice),
-    /// Starts the engine, after the operator has read the preflight check.
+    Open(Place),
+    /// Reads the cluster file and all hosts again.
+    Check,
+    Plan(Intent),
+    /// Starts the run of the plan page.
     Start,
-    /// Connects to the missing hosts and repeats the preflight check.
-    LookAgain,
-    /// Finishes and records the current action, then stops. [`Effect::Quit`] follows when the engine has stopped.
+    /// Finishes and records the current step, then stops.
     StopSoon,
     /// Quits at once, even during an action.
     Quit,
-    /// Answers a question about a host key or the cluster lock.
-    Accept { id: u64, yes: bool },
-    /// Answers [`Ask::Secret`]; `None` if the operator gave no secret.
-    Secret { id: u64, secret: Option<Secret> },
-    /// Copies text to the clipboard (OSC 52).
+    Suspend,
+    /// Answers a question about host keys or the cluster lock.
+    Accept(bool),
+    Secret(Option<Secret>),
     Copy(String),
+    Bell,
+    Title(String),
+    /// Keeps the points of this drill or guided walk.
+    Score(usize),
     /// Does something in the drill. [`Msg::Drill`] reports the result.
     Drill(DrillWish),
 }
 
-/// Request of the trainee in a drill.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// Request of the trainee in a drill. The numbers are indexes into its lists.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DrillWish {
-    /// Runs a fix of the drill, by index.
     Repair(usize),
-    /// Opens a file of the drill, by index.
-    Open(usize),
-    /// Saves a file of the drill, by index. The text is its whole content.
-    Save { file: usize, text: String },
+    /// Opens a file in the trainee's editor.
+    Edit(usize),
 }
 
-/// Result of a [`DrillWish`], or a change made in another terminal.
+/// A fix has run, or a file was saved.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum DrillMsg {
-    /// Content of a file, or the reason why it cannot be read.
-    File { at: usize, text: Result<String, String> },
-    /// Directory of the drill's files, for editing them in another terminal.
-    Outside(String),
-    /// New content of a file that was changed in another terminal.
-    Changed { at: usize, text: String },
-    /// A fix has run, or a file was saved here or in another terminal (without `repair`, the index of the fix).
-    /// `refused` is the error message if it was rejected, and `cured` tells whether the fault is gone.
-    Done { repair: Option<usize>, refused: Option<String>, cured: bool },
+pub struct DrillMsg {
+    pub repair: Option<usize>,
+    /// Error message of the host.
+    pub refused: Option<String>,
+    pub cured: bool,
 }
 
 /// Typed secret: no `Display`, a redacted `Debug`, and wiped when dropped.

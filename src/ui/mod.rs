@@ -9,17 +9,19 @@
 //!
 //! [`plain`] prints events and plans as lines, for `--no-tui`, `banister plan` and the transcript.
 
-mod dialogs;
+mod bars;
+mod details;
 mod draw;
 mod journal;
-pub mod keys;
-mod log;
+mod keys;
+mod menu;
 mod message;
 mod model;
+mod offers;
 mod pace;
+mod pages;
 mod panels;
 pub mod plain;
-mod screens;
 mod steps;
 pub mod terminal;
 mod text;
@@ -27,11 +29,13 @@ pub mod theme;
 mod training;
 mod update;
 mod view;
-pub mod welcome;
 pub mod xray;
 
-pub use message::{ConnectState, DrillMsg, DrillWish, Effect, Msg, Now, Secret};
-pub use model::{Ask, Model, Panel, SMALLEST, Section, Setup};
+pub use message::{
+    Ask, ConnectState, DrillMsg, DrillWish, Effect, Goal, History, Intent, Known, Lesson, Msg, Now, Outline, Place,
+    Secret, Start,
+};
+pub use model::{Model, SMALLEST, Setup};
 pub use pace::Pace;
 pub use theme::Theme;
 pub use update::update;

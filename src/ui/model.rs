@@ -1,26 +1,21 @@
 //! State of the whole screen. Only [`super::update`] changes it.
 
-mod asked;
 mod live;
-mod parts;
 
-pub use asked::Ask;
-pub(super) use asked::{Asking, End, Palette, Prompt, PromptKind, Quit};
-pub(super) use live::{Answered, Beat, CertKind, Etcd, Held, Masters, Nodes};
-pub(super) use parts::Scroll;
-pub use parts::{Panel, Section, Stage};
+pub(super) use live::{Answered, Beat, CertKind, Etcd, Masters, Nodes};
 
 use std::{
     collections::{BTreeMap, VecDeque},
+    path::PathBuf,
     sync::Arc,
     time::Duration,
 };
 
 use super::{
     journal::Journal,
-    keys::{self, Context},
-    log::Log,
-    message::{ConnectState, Effect, Now},
+    keys::Action,
+    menu::List,
+    message::{Ask, ConnectState, Effect, History, Intent, Now, Outline, Start},
     steps::StepRow,
     theme::Theme,
     training::Training,
@@ -29,242 +24,286 @@ use crate::{
     cluster::{Cluster, HostName, Voters},
     engine::{
         StepId,
-        confirm::Failure,
-        event::{Outcome, StepState},
-        texts::StepText,
+        confirm::{Choice, ConfirmRequest, Failure},
+        event::Outcome,
     },
     inspect::{Finding, Observed},
     pki::San,
+    remote::clean,
 };
 
 /// Smallest usable terminal, in columns and rows.
 pub const SMALLEST: (u16, u16) = (80, 24);
-
-/// Time that a question must be on screen without a key press before `y` counts. This ignores keys that were typed
-/// ahead or held down.
-pub const GUARD: Duration = Duration::from_millis(300);
-
-/// Age at which etcd data is marked stale. A check waits up to 3 s for a frozen member while it asks the others in
-/// parallel, and the next check starts 2 s later.
+/// Time that a question must be on the screen before an answer counts.
+pub const GUARD: Duration = Duration::from_millis(500);
+/// Age at which etcd data is marked stale. A check waits up to 3 s for a frozen member, and the next one starts 2 s later.
 pub const STALE: Duration = Duration::from_secs(10);
-
-/// Age at which node data is marked stale. The nodes are polled every 5 s.
+/// The nodes are polled every 5 s.
 pub const NODES_STALE: Duration = Duration::from_secs(20);
-
-/// Age at which data about masters, certificates and ports is marked stale. They are polled once a minute.
+/// Masters, certificates and ports are polled once a minute.
 pub const SLOW_STALE: Duration = Duration::from_secs(150);
-
 /// Number of etcd checks in the history. They cover 2 minutes.
 pub(super) const BEATS: usize = 60;
+/// Time that a message stays on the screen.
+const SAID: Duration = Duration::from_secs(15);
 
-/// Time that a message stays in the status line.
-const SAID: Duration = Duration::from_secs(6);
-
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Setup {
-    pub cluster: Arc<Cluster>,
-    /// Keyed by the kind of step ([`StepId::kind`]).
-    pub texts: BTreeMap<String, StepText>,
     pub theme: Theme,
     pub now: Now,
-    /// Terminal size in columns and rows.
+    /// Columns and rows.
     pub size: (u16, u16),
     pub practice: bool,
+    /// Remarks for the cluster view.
+    pub notes: Vec<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Stage {
+    #[default]
+    Start,
+    Connecting,
+    Cluster,
+    Plan,
+    Run,
+    Result,
+}
+
+/// An entry of the third row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub enum Page {
+    /// That of the stage.
+    #[default]
+    Main,
+    Task,
+    Steps,
+    Etcd,
+    Nodes,
+    Certs,
+    Masters,
+    Logs,
+}
+
+/// What `y` answers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Question {
+    Stop,
+    /// With the number of earlier ones.
+    Ask(usize),
+    /// Undo or skip the failed step?
+    Choice(Choice),
+    Step(StepId),
+}
+
+/// What is being typed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Field {
+    Search,
+    Help,
+    Address,
+    /// With the master that they replace.
+    NewMasters(Option<HostName>),
+    /// The word that approves a quorum change.
+    Name(String),
+    /// The word that quits during an action.
+    Quit,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Stopping {
+    #[default]
+    No,
+    Asked,
+    Soon,
+    AndQuit,
+}
+
+/// A run, from its plan to its result.
+#[derive(Debug, Clone, Default)]
+pub struct Run {
+    pub intent: Intent,
+    pub planning: (usize, usize),
+    pub outline: Option<Box<Outline>>,
+    pub steps: Vec<StepRow>,
+    /// Index of the step that the engine is at.
+    pub current: usize,
+    pub began: Duration,
+    pub voters_before: Option<Voters>,
+    pub asking: Option<ConfirmRequest>,
+    /// It stays for the result page.
+    pub failure: Option<Failure>,
+    pub cause: Option<Finding>,
+    /// Whether the engine waits for a choice about the failure.
+    pub choosing: bool,
+    /// A choice that still needs its `y`.
+    pub chosen: Option<Choice>,
+    pub stopping: Stopping,
+    /// With the summary and the time.
+    pub end: Option<(Outcome, String, Duration)>,
+    pub report: Option<PathBuf>,
+}
+
+/// When keys came, to tell typed answers from pasted ones.
+#[derive(Debug, Clone, Default)]
+pub struct Timing {
+    /// Since when the question is visible without a rejected key.
+    pub quiet_since: Duration,
+    /// The last key and the one before it.
+    pub keys: [Option<Duration>; 2],
+    /// An answer that counts if no other key follows at once.
+    pub answer: Option<(Action, Duration)>,
 }
 
 #[derive(Debug, Clone, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a switch of its own; no two make a state together")]
 pub struct Model {
-    pub(super) cluster: Arc<Cluster>,
-    pub(super) texts: BTreeMap<String, StepText>,
     pub(super) theme: Theme,
     pub(super) practice: bool,
     pub(super) now: Now,
     pub(super) size: (u16, u16),
     pub(super) stage: Stage,
-    pub(super) hosts: Vec<(HostName, ConnectState)>,
-    pub(super) observed: Option<Arc<Observed>>,
-    pub(super) starting: bool,
-    pub(super) steps: Vec<StepRow>,
-    pub(super) selected: usize,
-    /// Whether the selection follows the running step.
-    pub(super) along: bool,
-    pub(super) focus: Panel,
-    /// Panel that is shown when there is room for only one besides the step list.
-    pub(super) main: Panel,
-    /// Panels above and below the etcd panel.
-    pub(super) upper: Panel,
-    pub(super) lower: Panel,
-    pub(super) zoom: bool,
-    pub(super) section: Section,
-    pub(super) unfolded: bool,
-    pub(super) scroll: Scroll,
+    pub(super) page: Page,
+    /// First visible line of each page.
+    pub(super) scroll: BTreeMap<Page, usize>,
+    /// First visible master in the master comparison.
+    pub(super) masters_from: usize,
+    pub(super) list: Option<List>,
+    /// `None` until the operator moves the selection of the menu.
+    pub(super) selected: Option<usize>,
+    pub(super) field: Option<(Field, String)>,
+    /// Words of the search in lower case, and the line of the current match.
+    pub(super) search: (Vec<String>, Option<usize>),
+
+    pub(super) start: Start,
+    pub(super) cluster: Arc<Cluster>,
+    pub(super) hosts: BTreeMap<HostName, ConnectState>,
+    pub(super) checking: bool,
+    pub(super) observed: Option<(Arc<Observed>, Duration)>,
+    pub(super) history: History,
+    pub(super) notes: Vec<String>,
+    pub(super) problem: Option<String>,
+    pub(super) run: Run,
+    pub(super) training: Training,
+
     pub(super) etcd: Etcd,
     pub(super) masters: Masters,
     pub(super) nodes: Nodes,
     /// SANs of each certificate when it was first read.
     pub(super) names_at_start: BTreeMap<(HostName, CertKind), Vec<San>>,
     pub(super) journal: Journal,
-    pub(super) held: Option<Box<Held>>,
-    pub(super) log: Log,
-    pub(super) asking: Option<Asking>,
+
     pub(super) asks: VecDeque<Ask>,
-    pub(super) quit: Option<Quit>,
-    pub(super) undo_question: bool,
-    pub(super) help: bool,
-    pub(super) prompt: Option<Prompt>,
-    pub(super) palette: Option<Palette>,
-    /// Failed step that waits for the operator's choice.
-    pub(super) failure: Option<Failure>,
-    /// Last failed step that the operator has decided about.
-    pub(super) last_failure: Option<Failure>,
-    pub(super) refused: Vec<Finding>,
-    pub(super) end: Option<End>,
-    /// Whether banister quits when the run ends.
-    pub(super) leaving: bool,
-    /// Whether the run stops after the current action.
-    pub(super) stopping: bool,
-    /// Start of the time without key presses while the question on top is shown; see [`GUARD`].
-    pub(super) quiet_since: Duration,
-    /// Message in the status line and its time.
+    pub(super) answered: usize,
+    pub(super) timing: Timing,
+    /// Title of the terminal, and the time of the second bell.
+    pub(super) attention: (String, Option<Duration>),
+    /// Message of a panic.
+    pub(super) fatal: Option<String>,
     pub(super) said: Option<(String, Duration)>,
-    pub(super) training: Training,
     /// Effects of the current message. [`super::update`] returns them.
     pub(super) effects: Vec<Effect>,
 }
 
 impl Model {
-    pub fn new(setup: Setup) -> Self {
-        let Setup { cluster, texts, theme, now, size, practice } = setup;
-        let hosts = cluster.hosts().map(|n| (n.name.clone(), ConnectState::Connecting)).collect();
-        Self {
-            cluster,
-            texts,
-            theme,
-            practice,
-            now,
-            size,
-            hosts,
-            along: true,
-            main: Panel::Step,
-            upper: Panel::Step,
-            lower: Panel::Log,
-            quiet_since: now.at,
-            ..Self::default()
-        }
-    }
-
-    /// Result of the run, once it has ended.
-    pub fn outcome(&self) -> Option<Outcome> {
-        match self.end {
-            Some(End::Outcome(outcome, _)) => Some(outcome),
-            _ => None,
-        }
+    pub fn new(Setup { theme, now, size, practice, notes }: Setup) -> Self {
+        Self { theme, practice, now, size, notes, ..Self::default() }
     }
 
     /// Lines for the shell after the terminal is restored: the result of the run or the training.
-    pub fn farewell(&self) -> Option<String> {
-        let lines = [super::training::farewell(self), super::screens::finished::farewell(self)];
-        let said: Vec<String> = lines.into_iter().flatten().collect();
-        (!said.is_empty()).then(|| said.join("\n"))
-    }
-
-    pub fn context(&self) -> Context {
-        keys::context(self)
+    pub fn farewell(&self) -> Vec<String> {
+        [super::training::farewell(self), super::pages::result::farewell(self)].into_iter().flatten().collect()
     }
 
     /// Whether the engine is working, so that quitting would interrupt it.
-    pub fn busy(&self) -> bool {
-        let started = self.starting || !self.steps.is_empty();
-        started && self.end.is_none() && self.asking.is_none() && self.failure.is_none()
+    pub(super) fn busy(&self) -> bool {
+        self.stage == Stage::Run && self.run.asking.is_none() && !self.run.choosing && self.asks.is_empty()
     }
 
-    /// Whether the screen changes more often than the clock: it shows the spinner, or a `y` that is still ignored.
-    pub fn moves(&self) -> bool {
-        self.busy() || !self.settled()
+    /// Time until the screen changes without a message.
+    pub fn next_tick(&self) -> Duration {
+        let is_soon = self.timing.answer.is_some() || (self.question().is_some() && !self.settled());
+        Duration::from_millis(if is_soon { 110 } else { 1000 })
     }
 
-    /// Whether the operator opened the panels from the preflight check, before any step was started.
-    pub(super) fn before_run(&self) -> bool {
-        self.stage == Stage::Wizard && self.steps.is_empty() && !self.starting && self.end.is_none()
-    }
-
-    /// Data for the panel: the paused copy, or live data.
-    pub(super) fn etcd_shown(&self) -> &Etcd {
-        self.held.as_ref().map_or(&self.etcd, |h| &h.etcd)
-    }
-
-    /// Data for the panels: the paused copy, or live data.
-    pub(super) fn masters_shown(&self) -> &Masters {
-        self.held.as_ref().map_or(&self.masters, |h| &h.masters)
-    }
-
-    /// Data for the panel: the paused copy, or live data.
-    pub(super) fn nodes_shown(&self) -> &Nodes {
-        self.held.as_ref().map_or(&self.nodes, |h| &h.nodes)
-    }
-
-    pub fn too_small(&self) -> bool {
+    pub(super) fn too_small(&self) -> bool {
         self.size.0 < SMALLEST.0 || self.size.1 < SMALLEST.1
     }
 
-    /// Voters at the last check, and the age of that check.
-    pub fn voters(&self) -> Option<(Voters, Duration)> {
-        let (membership, at) = self.etcd.last.as_ref()?;
-        Some((membership.voters(), self.now.at.saturating_sub(*at)))
-    }
-
-    /// Message for the status line, if it is recent.
-    pub(super) fn remark(&self) -> Option<&str> {
-        let (text, at) = self.said.as_ref()?;
-        (self.now.at.saturating_sub(*at) < SAID).then_some(text.as_str())
-    }
-
-    /// Shows a message in the status line.
-    pub(super) fn say(&mut self, text: impl Into<String>) {
-        self.said = Some((text.into(), self.now.at));
-    }
-
-    /// Whether `y` counts now; see [`GUARD`].
-    pub(super) fn settled(&self) -> bool {
-        self.now.at.saturating_sub(self.quiet_since) >= GUARD
-    }
-
-    pub(super) fn row(&self, id: &StepId) -> Option<&StepRow> {
-        self.steps.iter().find(|r| &r.info.id == id)
-    }
-
-    pub(super) fn row_mut(&mut self, id: &StepId) -> Option<&mut StepRow> {
-        self.steps.iter_mut().find(|r| &r.info.id == id)
-    }
-
-    /// Index of the active step, or else of the last failed one.
-    pub(super) fn current(&self) -> Option<usize> {
-        let active = |r: &StepRow| {
-            matches!(r.state, StepState::Probing | StepState::Asking | StepState::Running | StepState::Verifying)
-        };
-        self.steps.iter().position(active).or_else(|| {
-            let failed = &self.failure.as_ref().or(self.last_failure.as_ref())?.step;
-            self.steps.iter().position(|r| &r.info.id == failed)
-        })
-    }
-
-    /// Step in the step panel.
-    pub(super) fn shown(&self) -> Option<&StepRow> {
-        self.steps.get(self.selected)
-    }
-
-    /// Selects a step. The selection follows the run only while it is on the current step.
-    pub(super) fn select(&mut self, step: usize) {
-        if self.selected != step {
-            self.selected = step;
-            self.scroll.panels[Panel::Step as usize] = 0;
-            self.along = self.current() == Some(step);
+    pub(super) fn pages(&self) -> Vec<Page> {
+        let live = [Page::Etcd, Page::Nodes, Page::Certs, Page::Masters, Page::Logs];
+        let task = self.training.drill.as_ref().map(|_| Page::Task).into_iter();
+        match self.stage {
+            Stage::Start | Stage::Connecting => vec![Page::Main],
+            Stage::Plan => vec![Page::Main, Page::Steps],
+            Stage::Cluster => task.chain([Page::Main]).chain(live).collect(),
+            Stage::Run | Stage::Result => task.chain([Page::Main, Page::Steps]).chain(live).collect(),
         }
     }
 
-    /// Title of a step, or its id if the step is unknown.
-    pub(super) fn title(&self, id: &StepId) -> String {
-        self.row(id).map_or_else(|| id.to_string(), |r| r.info.title.clone())
+    /// The question that is visible now.
+    pub(super) fn question(&self) -> Option<Question> {
+        if self.run.stopping == Stopping::Asked {
+            return Some(Question::Stop);
+        }
+        if self.too_small() || self.is_typing(&Field::Help) {
+            return None;
+        }
+        if !self.asks.is_empty() {
+            return Some(Question::Ask(self.answered));
+        }
+        let step = self.run.asking.as_ref().map(|request| Question::Step(request.step.clone()));
+        self.run.chosen.map(Question::Choice).or(step).filter(|_| self.page == Page::Main && self.quiz().is_none())
+    }
+
+    pub(super) fn is_typing(&self, field: &Field) -> bool {
+        self.field.as_ref().is_some_and(|(open, _)| open == field)
+    }
+
+    pub(super) fn voters(&self) -> Option<Voters> {
+        self.etcd.last.as_ref().map(|(membership, _)| membership.voters())
+    }
+
+    pub(super) fn age(&self, since: Duration) -> Duration {
+        self.now.at.saturating_sub(since)
+    }
+
+    /// The last message, if it is recent.
+    pub(super) fn remark(&self) -> Option<&str> {
+        self.said.as_ref().filter(|(_, at)| self.age(*at) < SAID).map(|(text, _)| text.as_str())
+    }
+
+    pub(super) fn say(&mut self, text: &str) {
+        self.said = Some((clean::line(text), self.now.at));
+    }
+
+    /// Whether an answer counts now.
+    pub(super) fn settled(&self) -> bool {
+        self.age(self.timing.quiet_since) >= GUARD
+    }
+}
+
+impl Run {
+    pub fn index(&self, id: &StepId) -> Option<usize> {
+        self.steps.iter().position(|row| &row.info.id == id)
+    }
+
+    pub fn title(&self, id: &StepId) -> String {
+        self.index(id).map_or_else(|| id.to_string(), |at| self.steps[at].info.title.clone())
+    }
+
+    pub fn questions(&self) -> usize {
+        self.steps.iter().filter_map(|row| row.question).max().unwrap_or(0)
+    }
+
+    /// Indexes of the steps that `y` approves, and of those that only `Y` approves.
+    pub fn asked(&self) -> (Vec<usize>, Vec<usize>) {
+        let Some(request) = &self.asking else { return Default::default() };
+        let with = std::iter::once(&request.step).chain(request.with.iter().map(|later| &later.step));
+        let further = request.further.iter().filter_map(|later| self.index(&later.step));
+        (with.filter_map(|id| self.index(id)).collect(), further.collect())
+    }
+
+    /// The steps, split where the phase changes.
+    pub fn phases(&self) -> impl Iterator<Item = &[StepRow]> {
+        self.steps.chunk_by(|a, b| a.info.phase == b.info.phase)
     }
 }

@@ -278,7 +278,7 @@ fn diff(diff: &Diff) -> Vec<String> {
         added = diff.counts.0,
         removed = diff.counts.1
     )];
-    lines.extend(diff.folded(false).into_iter().map(|part| match part {
+    lines.extend(diff.folded().into_iter().map(|part| match part {
         Err(hidden) => format!("    @@ {} @@", tr!("{n} unchanged line" | "{n} unchanged lines" % hidden)),
         Ok(l) => format!("    {}{}", l.sign, l.text).trim_end().to_owned(),
     }));

@@ -2,6 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use ratatui::text::Line;
 use similar::{ChangeTag, TextDiff};
 
 use crate::{
@@ -9,6 +10,8 @@ use crate::{
     engine::{
         event::{StepInfo, StepState},
         plan::{FileDiff, PlanView},
+        questions::{Ahead, Foreseen},
+        texts,
     },
     remote::clean,
 };
@@ -16,57 +19,50 @@ use crate::{
 /// Number of unchanged lines around a change in a folded diff.
 const CONTEXT: usize = 3;
 
-/// Step with its state and plan.
 #[derive(Debug, Clone)]
 pub struct StepRow {
     pub info: StepInfo,
     pub state: StepState,
+    /// Number of its question on the plan page.
+    pub question: Option<usize>,
     /// Start of the current state, in the model's monotonic time.
     pub since: Duration,
     /// `None` until the step is planned.
     pub plan: Option<Arc<Prepared>>,
-    pub actions: Vec<ActionState>,
+    /// Its plan as lines. They are many, so they are not made again for each frame.
+    pub details: Vec<Line<'static>>,
+    /// Index and progress of the running action.
+    pub action: Option<(usize, Option<ActionProgress>)>,
+    /// Source of its approval.
+    pub approved: Option<String>,
     /// Results of the verification.
     pub results: Vec<String>,
 }
 
 impl StepRow {
-    pub fn new(info: StepInfo, now: Duration) -> Self {
-        Self { info, state: StepState::Waiting, since: now, plan: None, actions: Vec::new(), results: Vec::new() }
+    pub fn new(Foreseen { info, ahead, question }: Foreseen) -> Self {
+        let (state, plan) = match ahead {
+            Ahead::Done(seen) => (StepState::AlreadyDone(seen), None),
+            Ahead::Planned(plan) => (StepState::Waiting, Some(Arc::new(Prepared::new(&plan)))),
+            Ahead::Unknown => (StepState::Waiting, None),
+        };
+        let (details, results) = Default::default();
+        Self { info, state, question, since: Duration::ZERO, plan, details, action: None, approved: None, results }
     }
 
-    /// Sets a new plan and resets the progress of the actions.
-    pub fn prepare(&mut self, plan: &PlanView) {
-        self.actions = vec![ActionState::Waiting; plan.actions.len()];
-        self.results.clear();
-        self.plan = Some(Arc::new(Prepared::new(plan)));
+    pub fn view(&self) -> Option<&PlanView> {
+        self.plan.as_ref().map(|plan| &plan.view)
     }
 
-    /// Description of an action in the plan.
-    pub fn action(&self, index: usize) -> Option<&Shown> {
-        self.plan.as_ref()?.view.actions.get(index)
+    pub fn is_done(&self) -> bool {
+        matches!(self.state, StepState::Done(_) | StepState::AlreadyDone(_))
     }
 
-    /// Running action: its index, description, start time and progress.
-    pub fn running(&self) -> Option<(usize, Option<&Shown>, Duration, Option<&ActionProgress>)> {
-        self.actions.iter().enumerate().find_map(|(i, action)| match action {
-            ActionState::Running { since, progress } => Some((i, self.action(i), *since, progress.as_ref())),
-            _ => None,
-        })
+    /// Time that it still needs.
+    pub fn expected(&self) -> Duration {
+        let usual = || Duration::from_secs(texts::entry(self.info.id.kind).expected_seconds);
+        if self.is_done() { Duration::ZERO } else { self.view().map_or_else(usual, |plan| plan.expected) }
     }
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ActionState {
-    Waiting,
-    Running {
-        /// In the model's monotonic time.
-        since: Duration,
-        /// Latest progress, in bytes or waiting time.
-        progress: Option<ActionProgress>,
-    },
-    /// Holds the duration.
-    Done(Duration),
 }
 
 /// Plan that is ready to be drawn: cleaned, and with its diffs computed once.
@@ -90,7 +86,7 @@ impl Prepared {
 }
 
 /// Formats an action for a terminal: host and title as a comment, then the commands.
-fn as_text(act: &Shown) -> String {
+pub fn as_text(act: &Shown) -> String {
     let host = act.host.as_ref().map_or_else(|| trs!("this machine").to_owned(), ToString::to_string);
     let commands = if act.commands.is_empty() { trs!("# (no command)") } else { act.commands.trim_end() };
     format!("# {host}: {}\n{commands}\n", act.title)
@@ -157,7 +153,7 @@ impl Diff {
     }
 
     /// Lines to show. `Err` holds a number of hidden lines.
-    pub fn folded(&self, unfolded: bool) -> Vec<Result<&DiffLine, usize>> {
+    pub fn folded(&self) -> Vec<Result<&DiffLine, usize>> {
         let near_change = |i: usize| {
             let end = self.lines.len().min(i + CONTEXT + 1);
             self.lines[i.saturating_sub(CONTEXT)..end].iter().any(|l| l.sign != ' ')
@@ -165,7 +161,7 @@ impl Diff {
         let mut out: Vec<Result<&DiffLine, usize>> = Vec::new();
         for (i, line) in self.lines.iter().enumerate() {
             match out.last_mut() {
-                _ if unfolded || near_change(i) => out.push(Ok(line)),
+                _ if near_change(i) => out.push(Ok(line)),
                 Some(Err(hidden)) => *hidden += 1,
                 _ => out.push(Err(1)),
             }
@@ -187,13 +183,12 @@ mod tests {
             FileDiff { host: HostName::new("m1"), path: "/etc/x".into(), before: Some(before), after, whole: None };
         let diff = Diff::new(&file);
         assert_eq!(diff.counts, (1, 1));
-        let text = |unfolded| -> Vec<String> {
-            let lines = diff.folded(unfolded);
+        let text = || -> Vec<String> {
+            let lines = diff.folded();
             lines.iter().map(|l| l.map_or_else(|n| format!("({n})"), |l| format!("{}{}", l.sign, l.text))).collect()
         };
         let folded = "(7)| line 7| line 8| line 9|-line 10|+line ten| line 11| line 12| line 13|(6)";
-        assert_eq!(text(false).join("|"), folded);
-        assert_eq!(text(true).len(), 21);
+        assert_eq!(text().join("|"), folded);
     }
 
     #[test]

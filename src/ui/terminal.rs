@@ -16,6 +16,7 @@ use crossterm::{
     cursor::{Hide, Show},
     event::{DisableBracketedPaste, EnableBracketedPaste},
     execute,
+    style::Print,
     terminal::{EnterAlternateScreen, LeaveAlternateScreen, disable_raw_mode, enable_raw_mode},
 };
 use ratatui::{Terminal, backend::CrosstermBackend};
@@ -71,10 +72,8 @@ impl Guard {
         copy: Option<Box<dyn Write>>,
     ) -> io::Result<(Self, Screen)> {
         hook(thread::current().id(), on_task_panic);
-        ENTERED.store(true, Ordering::SeqCst);
         let guard = Self { _only_made_by_enter: () };
-        enable_raw_mode()?;
-        execute!(io::stdout(), EnterAlternateScreen, EnableBracketedPaste, Hide)?;
+        take()?;
         let screen = Terminal::new(CrosstermBackend::new(Out { stdout: io::stdout(), copy }))?;
         Ok((guard, ManuallyDrop::new(screen)))
     }
@@ -86,10 +85,25 @@ impl Drop for Guard {
     }
 }
 
+/// Sets up the terminal, also again after [`restore`]. The terminal keeps its title on a stack.
+pub fn take() -> io::Result<()> {
+    ENTERED.store(true, Ordering::SeqCst);
+    enable_raw_mode()?;
+    execute!(io::stdout(), EnterAlternateScreen, EnableBracketedPaste, Hide, Print("\x1b[22;0t"))
+}
+
+/// Whether the terminal draws `·` two columns wide. Call it before keys are read.
+pub fn has_wide_signs() -> bool {
+    let measured = execute!(io::stdout(), Print("\r·")).and_then(|()| crossterm::cursor::position());
+    let _ = execute!(io::stdout(), Print("\r  "));
+    measured.is_ok_and(|(column, _)| column > 1)
+}
+
 /// Restores the terminal if banister controls it. Errors are ignored, because the terminal may be gone.
 pub fn restore() {
     if ENTERED.swap(false, Ordering::SeqCst) {
-        let _ = execute!(io::stdout(), DisableBracketedPaste, LeaveAlternateScreen, Show);
+        let _ =
+            execute!(io::stdout(), Print("\x1b]2;\x07\x1b[23;0t"), DisableBracketedPaste, LeaveAlternateScreen, Show);
         let _ = disable_raw_mode();
     }
 }

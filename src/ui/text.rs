@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
-use crate::lang;
+use crate::{cluster::Node, lang};
 
 /// Width in columns.
 pub fn width(text: &str) -> usize {
@@ -59,6 +59,9 @@ fn take_words(text: &str, columns: usize) -> &str {
 /// Wraps prose at spaces and between Chinese characters. Newlines are kept, and an empty text has no lines.
 pub fn wrap(text: &str, columns: usize) -> Vec<String> {
     let columns = columns.max(1);
+    if width(text) <= columns && !text.contains('\n') && !text.trim_end().is_empty() {
+        return vec![text.trim_end().to_owned()];
+    }
     let options = lang::wrap_options(columns);
     text.trim_end().lines().flat_map(|line| textwrap::wrap(line, &options)).map(std::borrow::Cow::into_owned).collect()
 }
@@ -109,6 +112,20 @@ pub fn duration(d: Duration) -> String {
         60..3600 => tr!("{minutes} min {seconds} s", minutes = s / 60, seconds = format_args!("{:02}", s % 60)),
         _ => tr!("{hours} h {minutes} min", hours = s / 3600, minutes = format_args!("{:02}", s / 60 % 60)),
     }
+}
+
+/// Seconds in one unit, as in kubectl.
+pub fn age(seconds: u64) -> String {
+    match seconds {
+        0..120 => tr!("{n} s", n = seconds),
+        120..7_200 => tr!("{n} min", n = seconds / 60),
+        7_200..172_800 => tr!("{n} h", n = seconds / 3600),
+        _ => tr!("{n} d", n = seconds / 86_400),
+    }
+}
+
+pub fn names<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> String {
+    nodes.into_iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(", ")
 }
 
 /// Formats a short duration as `0.8 ms`, `12 ms` or `1.2 s`.

@@ -60,6 +60,8 @@ pub enum Signs {
     All,
     /// Signs of the Linux console. Its font has 256 or 512 glyphs, and all missing signs look the same, even ✓ and ✗.
     Console,
+    /// Some Chinese terminals draw signs such as `·` two columns wide.
+    Letters,
     Ascii,
 }
 
@@ -70,6 +72,7 @@ impl Signs {
             Self::All => None,
             // Keep letters: consoles with their own terminal emulator can show them.
             Self::Console => stand_in(sign).filter(|_| !CONSOLE.contains(sign)),
+            Self::Letters => stand_in(sign),
             Self::Ascii => Some(stand_in(sign).unwrap_or('?')),
         }
     }

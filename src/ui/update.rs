@@ -1,156 +1,160 @@
 //! The only code that changes the model: it applies a message and returns effects.
 
+mod answers;
 mod engine;
 mod keyboard;
 mod live;
-mod typing;
 
 pub use keyboard::LEAVE;
-pub(super) use typing::offers;
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use super::{
-    keys::{self, Context},
-    message::{ConnectState, Effect, Msg},
-    model::{Ask, End, Model, Stage},
-    training,
+    message::{ConnectState, Effect, Intent, Msg},
+    model::{Model, Page, Run, Stage, Stopping},
+    pages, training,
 };
 use crate::{
     cluster::{HostName, Role},
-    engine::confirm::Choice,
     inspect::Observed,
     remote::clean,
 };
 
+/// Time between the first and the second bell.
+const REMINDER: Duration = Duration::from_mins(1);
+
 /// Applies a message to the model and returns the effects to carry out.
 pub fn update(model: &mut Model, msg: Msg) -> Vec<Effect> {
-    let before = question(model);
+    let before = model.question();
     match msg {
         Msg::Key(event) => keyboard::key(model, &event),
         Msg::Paste(text) => keyboard::paste(model, &text),
-        Msg::Resize(columns, rows) => model.size = (columns, rows),
-        Msg::Tick(now) => model.now = now,
-        Msg::Engine(event) => engine::event(model, event),
-        Msg::Etcd(result, at) => live::etcd(&mut model.etcd, result, at),
-        Msg::Masters(hosts, at) => live::masters(model, hosts, at),
-        Msg::Served(port) => {
-            model.masters.served.insert((port.host.clone(), port.port), port);
+        Msg::Resize(columns, rows) => {
+            model.size = (columns, rows);
+            engine::describe_all(model);
         }
+        Msg::Tick(now) => {
+            model.now = now;
+            answers::tick(model);
+        }
+        Msg::Engine(event) => engine::event(model, event),
+        Msg::Etcd(result, at) => {
+            let voters = model.voters();
+            live::etcd(&mut model.etcd, result, at);
+            // The findings are out of date now.
+            if voters != model.voters() && model.stage == Stage::Cluster && !model.checking {
+                model.effects.push(Effect::Check);
+            }
+        }
+        Msg::Masters(hosts, at) => live::masters(model, hosts, at),
+        Msg::Served(port) => drop(model.masters.served.insert((port.host.clone(), port.port), port)),
         Msg::Nodes(result, at) => live::nodes(model, result, at),
         Msg::Sources(sources) => model.journal.set_sources(sources),
         Msg::Journal(msg) => model.journal.add(msg),
-        Msg::Connect(host, state) => connect(model, &host, state),
-        Msg::Cluster(cluster) => model.cluster = cluster,
-        Msg::Preflight(observed) => preflight(model, observed),
-        Msg::Ask(ask) => model.asks.push_back(ask.cleaned()),
+        Msg::Connect(host, state) => connect(model, host, state),
+        Msg::Start(start) => model.start = start,
+        Msg::Checking(cluster) => {
+            (model.checking, model.problem) = (true, None);
+            if model.observed.is_none() {
+                (model.cluster, model.stage) = (cluster, Stage::Connecting);
+            }
+        }
+        Msg::Checked(cluster, observed, history) => {
+            (model.cluster, model.history, model.checking) = (cluster, history, false);
+            checked(model, observed);
+        }
+        Msg::Intend(intent) => plan(model, intent),
+        Msg::Planning(done, all) => model.run.planning = (done, all),
+        Msg::Outline(outline) => engine::outline(model, outline),
+        Msg::Problem(why) => (model.problem, model.checking) = (Some(clean::text(&why)), false),
+        Msg::Cause(finding) => model.run.cause = Some(finding),
+        Msg::Report(path) => model.run.report = Some(path),
+        Msg::Say(text) => model.say(&text),
+        Msg::Ask(ask) => {
+            model.asks.push_back(ask);
+            model.field = None;
+            model.scroll.clear();
+        }
         Msg::Drill(msg) => training::apply(model, msg),
-        Msg::Terminate => terminate(model),
-        Msg::Fatal(what) => fatal(model, &what),
+        Msg::Terminate => answers::stop(model, Stopping::AndQuit),
+        Msg::Fatal(what) => {
+            answers::stop(model, Stopping::Soon);
+            (model.fatal, model.page) = (Some(clean::text(&what)), Page::Main);
+        }
     }
-    if question(model) != before {
-        model.quiet_since = model.now.at;
-        model.scroll.dialog = 0;
+    if model.question() != before {
+        (model.timing.quiet_since, model.timing.answer) = (model.now.at, None);
     }
+    call_operator(model);
     std::mem::take(&mut model.effects)
 }
 
-/// Identifies the question on top, so that a new question is recognized even in the same kind of dialog.
-fn question(model: &Model) -> (Context, Option<u64>, Option<String>) {
-    let step = model.asking.as_ref().map(|a| a.request.step.to_string());
-    (keys::context(model), model.asks.front().map(Ask::id), step)
-}
-
-/// Opens a screen, scrolled to the top.
-fn enter(model: &mut Model, stage: Stage) {
-    model.stage = stage;
-    model.scroll.screen = 0;
-}
-
-/// Closes all dialogs except questions of the login and about the cluster lock.
-fn close_dialogs(model: &mut Model) {
-    model.asking = None;
-    model.undo_question = false;
-    model.help = false;
-    model.quit = None;
-    model.prompt = None;
-    model.palette = None;
-}
-
-fn connect(model: &mut Model, host: &HostName, state: ConnectState) {
-    let state = match state {
-        ConnectState::Failed(why) => ConnectState::Failed(clean::line(&why)),
-        other => other,
+/// Sets the title of the terminal, and rings its bell when banister starts to wait.
+fn call_operator(model: &mut Model) {
+    let run = &model.run;
+    let waits = match (&run.asking, &run.failure, &run.end) {
+        _ if !model.asks.is_empty() => Some(tr!("needs input")),
+        (Some(request), ..) => Some(tr!("approve? {title}", title = request.title)),
+        (_, Some(failure), _) if run.choosing => Some(format!("{} {}", trs!("FAILED"), run.title(&failure.step))),
+        (.., Some((outcome, ..))) if model.stage == Stage::Result => Some(pages::result::describe(*outcome).1.into()),
+        _ => None,
     };
-    // During the run, report a connection that was lost or restored.
-    if model.stage == Stage::Wizard {
-        match &state {
-            ConnectState::Connecting => model.say(tr!("{host}: connection lost, reconnecting", host)),
-            ConnectState::Failed(why) => model.say(why.clone()),
-            ConnectState::Connected => model.say(tr!("{host}: reconnected", host)),
-            ConnectState::Asking => {}
+    let name = &model.cluster.name;
+    let title = waits.as_ref().map_or_else(|| format!("banister {name}"), |why| format!("{name}: {why}"));
+    if title != model.attention.0 {
+        model.effects.push(Effect::Title(clean::line(&title)));
+        model.effects.extend(waits.as_ref().map(|_| Effect::Bell));
+        model.attention = (title, waits.map(|_| model.now.at + REMINDER));
+    } else if model.attention.1.take_if(|at| *at <= model.now.at).is_some() {
+        model.effects.push(Effect::Bell);
+    }
+}
+
+/// Opens the first page of a stage, at its top.
+fn enter(model: &mut Model, stage: Stage) {
+    (model.stage, model.problem, model.field, model.said) = (stage, None, None, None);
+    model.scroll.clear();
+    turn(model, Page::Main);
+}
+
+fn turn(model: &mut Model, page: Page) {
+    (model.page, model.list, model.selected, model.search.1) = (page, None, None, None);
+    model.journal.scroll(isize::MAX);
+}
+
+fn plan(model: &mut Model, intent: Intent) {
+    model.effects.push(Effect::Plan(intent.clone()));
+    (model.run, model.checking) = (Run { intent, ..Run::default() }, false);
+    enter(model, Stage::Plan);
+}
+
+fn connect(model: &mut Model, host: HostName, state: ConnectState) {
+    match (model.hosts.get(&host), &state) {
+        _ if model.stage == Stage::Connecting => {}
+        (Some(ConnectState::Connected), ConnectState::Failed(_)) => {
+            model.say(&tr!("{host}: connection lost, reconnecting", host));
         }
+        (Some(ConnectState::Failed(_)), ConnectState::Connected) => model.say(&tr!("{host}: reconnected", host)),
+        // Only the result of an attempt is news.
+        (Some(_), ConnectState::Connecting) => return,
+        _ => {}
     }
-    if let Some((_, known)) = model.hosts.iter_mut().find(|(name, _)| name == host) {
-        *known = state;
-    }
+    model.hosts.insert(host, state);
 }
 
-fn preflight(model: &mut Model, observed: Arc<Observed>) {
+fn checked(model: &mut Model, observed: Arc<Observed>) {
     let now = model.now.at;
-    if let Ok(membership) = &observed.etcd {
-        live::etcd(&mut model.etcd, Ok(membership.clone()), now);
+    live::etcd(&mut model.etcd, observed.etcd.clone(), now);
+    live::nodes(model, observed.nodes.clone(), now);
+    model.masters.hosts.retain(|(host, _)| model.cluster.masters.target().any(|node| node.name == host.name));
+    live::masters(
+        model,
+        observed.hosts.iter().filter(|h| matches!(h.role, Role::Existing | Role::New)).cloned().collect(),
+        now,
+    );
+    model.observed = Some((observed, now));
+    if model.stage == Stage::Connecting {
+        enter(model, Stage::Cluster);
+        model.page = model.pages()[0];
     }
-    let masters = observed.hosts.iter().filter(|h| matches!(h.role, Role::Existing | Role::New)).cloned().collect();
-    live::masters(model, masters, now);
-    model.observed = Some(observed);
-    if matches!(model.stage, Stage::Connecting | Stage::Preflight) {
-        enter(model, Stage::Preflight);
-    }
-}
-
-/// Handles SIGHUP and SIGTERM: declines every open question, finishes the current action, then quits.
-fn terminate(model: &mut Model) {
-    model.effects.extend(model.asks.drain(..).map(|a| a.declined()));
-    leave(model);
-    model.say(trs!("stopping: received a signal"));
-}
-
-/// Handles a bug: stops the engine after the current action, and shows the error until the operator quits.
-fn fatal(model: &mut Model, what: &str) {
-    let was_leaving = model.leaving;
-    leave(model);
-    model.leaving = was_leaving;
-    // If nothing runs, there is nothing to stop, and the operator quits after reading.
-    model.effects.retain(|e| *e != Effect::Quit || was_leaving);
-    model.end = Some(End::Fatal(clean::text(what)));
-    close_dialogs(model);
-    enter(model, Stage::Finished);
-}
-
-/// Quits at once if nothing can be interrupted, or else after the engine has stopped.
-fn leave(model: &mut Model) {
-    model.quit = None;
-    if model.asking.take().is_some() {
-        model.effects.push(Effect::Decline);
-    } else if model.failure.is_some() {
-        choose(model, Choice::Stop);
-    } else if model.busy() {
-        enter(model, Stage::Wizard);
-        model.effects.push(Effect::StopSoon);
-    } else {
-        model.effects.push(Effect::Quit);
-        return;
-    }
-    model.leaving = true;
-    model.stopping = true;
-}
-
-/// Tells the engine how to continue after the failed step.
-fn choose(model: &mut Model, choice: Choice) {
-    let Some(failure) = model.failure.take() else { return };
-    model.last_failure = Some(failure);
-    model.undo_question = false;
-    enter(model, Stage::Wizard);
-    model.effects.push(Effect::Choose(choice));
 }

@@ -61,6 +61,10 @@ impl Terminal {
         said(&["capture-pane", "-p", "-t", self.session])
     }
 
+    pub fn title(&self) -> String {
+        said(&["display-message", "-p", "-t", self.session, "#{pane_title}"])
+    }
+
     /// Waits until the screen shows that; the screen.
     pub fn shows(&self, what: &str, deadline: Duration) -> String {
         wait_for(what, deadline, || {

@@ -391,3 +391,37 @@ fn every_file_of_a_drill_is_there() {
         }
     }
 }
+
+/// Not `unit-fails` and `stuck-learner`: their faults do not exist until a new member starts.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_check_lists_the_cause_of_a_drill_first() {
+    let causes = [
+        ("host-down", "host.no-answer"),
+        ("member-down", "etcd.unit-down"),
+        ("clocks-apart", "host.clock-wrong"),
+        ("old-data", "etcd.data-left"),
+        ("disk-full", "host.disk-space-low"),
+        ("read-only", "host.read-only"),
+        ("san-missing", "cert.address-missing"),
+        ("expired", "cert.expired"),
+        ("foreign-ca", "ca.differs"),
+        ("no-space", "etcd.alarm"),
+        ("typo-2378", "etcd.listen-port"),
+        ("key-owner", "etcd.key-owner"),
+        ("stranger", "etcd.member-unknown"),
+        ("stray-manifest", "manifest.duplicate"),
+        ("nodename-newline", "calico.name-newline"),
+        ("proxy-not-restarted", "proxy.old-config"),
+        ("second-member", "etcd.member-not-started"),
+        ("stale-etcd-servers", "apiserver.one-etcd"),
+        ("service-account-keys", "keys.differ"),
+        ("fresh-ca", "keys.differ"),
+        ("monday-morning", "cert.expired"),
+        ("lost-master", "etcd.dead-voter"),
+    ];
+    let mut found = Vec::new();
+    for name in Drill::names().filter(|name| !["unit-fails", "stuck-learner"].contains(name)) {
+        found.push((name, begun(&drill(name)).look().await.observed.findings[0].code.word()));
+    }
+    assert_eq!(found, causes);
+}

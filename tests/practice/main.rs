@@ -8,6 +8,7 @@ mod drills;
 mod faults;
 mod faults_kube;
 mod full_disk;
+mod groups;
 mod harness;
 mod kubeadm;
 mod kubernetes;

@@ -32,6 +32,7 @@ async fn every_step_that_asks_has_a_question_and_what_is_worked_out_is_right() {
         };
         let mut asked = BTreeMap::new();
         while let Some(posed) = pick(&facts, &asked).filter(|p| !asked.contains_key(&p.id)) {
+            assert!(!format!("{} {} {}", posed.ask, posed.choices.concat(), posed.why).contains('{'), "{posed:?}");
             kinds.insert(request.step.kind);
             answers.entry(posed.id.clone()).or_default().insert(posed.choices[posed.right].clone());
             asked.insert(posed.id, 1);

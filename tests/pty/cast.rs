@@ -18,19 +18,13 @@ fn recorded(dir: &Path) -> (std::path::PathBuf, String) {
     let file = dir.join("practice.cast");
     let args = ["practice", "--fast", "--record", file.to_str().unwrap()];
     let mut terminal = Terminal::start(&banister(), &args, (80, 24), &[]);
-    terminal.sees("Press Enter to continue");
+    terminal.sees("recommended");
     terminal.resize((100, 30));
     terminal.until("the new size", |s| s.rows(0, 100).next().is_some_and(|row| row.trim_end().chars().count() > 90));
-    terminal.press("\r");
-    let asked = terminal.sees("Run this step?");
-    terminal.press("?");
-    terminal.sees("Keys: ");
-    terminal.press("\u{3}");
-    terminal.sees("Quit?");
-    terminal.press("y");
+    terminal.start_run();
+    terminal.stop_run();
     assert_eq!(terminal.ends(), 3);
     terminal.assert_restored();
-    assert!(asked.contains("PRACTICE"));
     (file, terminal.contents())
 }
 

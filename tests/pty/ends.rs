@@ -51,7 +51,7 @@ fn a_signal_while_a_host_does_not_answer_waits_for_no_host() {
     let dir = tempfile::tempdir().unwrap();
     let file = cluster_file(dir.path(), silent.local_addr().unwrap().port());
     let mut terminal = Terminal::start(&banister(), &["apply", file.to_str().unwrap()], (80, 24), &[]);
-    terminal.sees("Connecting to 5 hosts");
+    terminal.sees("Reading the cluster");
     let began = std::time::Instant::now();
     terminal.signal("TERM");
     terminal.ends();
@@ -68,7 +68,7 @@ fn a_dropped_terminal_ends_it() {
 
 #[test]
 fn a_panic_while_drawing_is_told_on_the_terminal_as_it_was_before() {
-    let mut terminal = Terminal::start(&walker(), &["--walk", "wizard-running"], (80, 24), &[]);
+    let mut terminal = Terminal::start(&walker(), &["--walk", "running"], (80, 24), &[]);
     terminal.sees("Join master04");
     terminal.press("\u{1b}[24~");
     assert_eq!(terminal.ends(), 101);
@@ -79,7 +79,7 @@ fn a_panic_while_drawing_is_told_on_the_terminal_as_it_was_before() {
 
 #[test]
 fn a_panic_elsewhere_becomes_a_screen_that_stays_until_it_was_read() {
-    let mut terminal = Terminal::start(&walker(), &["--walk", "wizard-running"], (80, 24), &[]);
+    let mut terminal = Terminal::start(&walker(), &["--walk", "running"], (80, 24), &[]);
     terminal.sees("Join master04");
     terminal.press("\u{1b}[23~");
     let shown = terminal.sees("banister crashed");

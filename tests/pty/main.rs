@@ -5,7 +5,6 @@
 
 mod cast;
 mod ends;
-mod frame;
 mod practice;
 mod screens;
 mod terminal;

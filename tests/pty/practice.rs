@@ -15,31 +15,33 @@ fn without_arguments_it_begins_with_the_files_there_are_and_opens_one() {
         std::fs::rename(cluster_file(home, 1), home.join("config/banister/spare.yaml")).unwrap();
         cluster_file(home, closed_port());
     });
-    let shown = terminal.sees("Practice");
-    assert!(shown.contains("▶ prod.yaml") && shown.contains("config/banister/sp"), "{shown}");
+    let shown = terminal.sees("Guided walk");
+    assert!(shown.contains("▶ 1 prod") && shown.contains("2 spare"), "{shown}");
     terminal.press("\r");
-    let shown = terminal.sees("BLOCKED");
+    let shown = terminal.sees("Add masters");
     assert!(shown.lines().next().is_some_and(|l| l.contains("prod")), "{shown}");
+    terminal.press("\u{1b}");
+    assert!(terminal.sees("Guided walk").contains("✗ master01"), "the result of the check is kept");
     terminal.press("q");
-    assert_eq!(terminal.ends(), 4);
+    assert_eq!(terminal.ends(), 0);
     terminal.assert_restored();
 }
 
 #[test]
 fn the_first_screen_is_left_with_q_follows_the_size_and_ends_with_its_terminal() {
     let mut terminal = Terminal::start(&banister(), &[], (80, 24), &[]);
-    terminal.sees("None found");
+    terminal.sees("Connect to a cluster");
     // Practice is offered too.
-    terminal.sees("etcd-3.4");
+    terminal.sees("Drills");
     terminal.resize((50, 12));
     terminal.sees("50x12, needs 80x24");
     terminal.resize((100, 30));
-    terminal.sees("None found");
+    terminal.sees("Connect to a cluster");
     terminal.press("q");
     assert_eq!(terminal.ends(), 0);
     terminal.assert_restored();
     let mut terminal = Terminal::start(&banister(), &[], (80, 24), &[]);
-    terminal.sees("None found");
+    terminal.sees("Connect to a cluster");
     terminal.hang_up();
     assert_eq!(terminal.ends(), 0);
 }
@@ -55,10 +57,8 @@ fn slow(dir: &Path) {
 fn a_run_that_loses_its_terminal_finishes_its_action_writes_it_down_and_stops() {
     for signal in ["HUP", "TERM"] {
         let mut terminal = Terminal::start_in(&banister(), &["practice", "./slow.yaml"], (80, 24), &[], slow);
-        terminal.sees("Press Enter to continue");
-        terminal.press("\r");
-        terminal.sees("Run this step?");
-        yes(&mut terminal);
+        terminal.start_run();
+        terminal.answers("y");
         // In the middle of an action: it has an intent and no outcome.
         let records = terminal.waits_for("an action to begin", |home| {
             let records = journal(home);
@@ -78,26 +78,18 @@ fn a_run_that_loses_its_terminal_finishes_its_action_writes_it_down_and_stops() 
         assert_eq!(count("act-intent"), count("act-outcome"), "what was begun has an end: {records:#?}");
         let last = records.last().unwrap();
         assert!(last["record"] == "end" && last["code"] == STOPPED, "{signal}: {last}");
+        // The next start finds the run log through a cluster file with the same name.
+        let state = terminal.home().join("state");
+        let next = Terminal::start_in(&banister(), &[], (80, 24), &[], |home| {
+            std::os::unix::fs::symlink(&state, home.join("state")).unwrap();
+            let file = format!("cluster: {}\nmasters: [{{name: m1, address: 10.0.0.1}}]\n", records[0]["cluster"]);
+            std::fs::write(home.join("a.yaml"), file).unwrap();
+        });
+        next.sees("stopped run: Apply the cluster file");
         if signal == "TERM" {
             terminal.assert_restored();
         }
     }
-}
-
-/// Approves the step on the screen. banister rejects an approval that comes too early, so it is repeated.
-fn yes(terminal: &mut Terminal) {
-    for _ in 0..20 {
-        terminal.press("y");
-        let shown = terminal.until("an answer to y", |s| {
-            let shown = s.contents();
-            shown.contains("press y again") || !shown.contains("Run this step?")
-        });
-        if !shown.contains("Run this step?") {
-            return;
-        }
-        terminal.until("a question that can be answered", |s| !s.contents().contains("press y again"));
-    }
-    panic!("no yes is taken; the last screen:\n{}", terminal.contents());
 }
 
 /// The records of the one journal below a home directory; none before there is one.

@@ -1,6 +1,6 @@
 //! The screen between start and end.
 
-use crate::terminal::{Terminal, banister, closed_port, cluster_file, walker};
+use crate::terminal::{Terminal, banister, closed_port, cluster_file};
 
 /// The wizard with unreachable hosts, at the preflight check.
 pub fn at_preflight(size: (u16, u16), env: &[(&str, &str)]) -> (Terminal, tempfile::TempDir) {
@@ -16,8 +16,8 @@ fn it_starts_on_the_alternate_screen_and_says_why_it_can_go_no_further() {
     let (terminal, _dir) = at_preflight((80, 24), &[]);
     let screen = terminal.contents();
     let first = screen.lines().next().unwrap_or_default();
-    assert!(first.contains("banister") && first.contains("prod") && first.contains("preflight check"), "{screen}");
-    assert!(screen.contains("press r to check again, or q to quit"), "{screen}");
+    assert!(first.contains("prod") && first.contains("PLAN"), "{screen}");
+    assert!(screen.contains("then press r"), "{screen}");
     terminal.until("alternate screen, paste told apart, no cursor", |s| {
         s.alternate_screen() && s.bracketed_paste() && s.hide_cursor()
     });
@@ -34,7 +34,7 @@ fn a_resize_is_followed_at_once_down_to_where_nothing_fits_and_back() {
         }
         // The header ends in the last column, the footer is in the last row.
         let shown = terminal.until("header and footer at the new size", |s| {
-            let bar = s.cell(0, size.0 - 1).is_some_and(vt100::Cell::inverse);
+            let bar = s.cell(0, size.0 - 4).is_some_and(|cell| cell.contents() == ":");
             let last = s.rows(0, size.0).nth(usize::from(size.1) - 1).unwrap_or_default();
             bar && last.contains("? help")
         });
@@ -69,51 +69,45 @@ fn has(screen: &vt100::Screen, wanted: impl Fn(vt100::Color) -> bool) -> bool {
 }
 
 #[test]
-fn wide_glyphs_leave_every_border_in_its_column() {
-    let mut terminal = Terminal::start(&walker(), &["--walk", "connecting-host-key"], (80, 24), &[]);
-    terminal.sees("备用机房");
-    // Every row of the dialog ends in the same column, in a terminal's own counting.
-    terminal.until("one column of borders", |s| {
-        let right = |row: u16| (0..80).rev().find(|col| s.cell(row, *col).is_some_and(|c| c.contents() == "│"));
-        let columns: Vec<_> = (0..24).filter_map(right).collect();
-        columns.len() > 5 && columns.iter().all(|c| *c == columns[0])
-    });
-    terminal.press("n");
-    terminal.press("q");
-    terminal.ends();
+fn r_reads_the_cluster_file_again_and_names_its_mistakes() {
+    let (mut terminal, dir) = at_preflight((80, 60), &[]);
+    let file = dir.path().join("prod.yaml");
+    let text = std::fs::read_to_string(&file).unwrap();
+    terminal.press("\u{1b}");
+    terminal.sees("[Cluster]");
+    for (old, new) in [("address", "adress"), ("master05", "master77")] {
+        std::fs::write(&file, text.replacen(old, new, 1)).unwrap();
+        terminal.press("r");
+        terminal.sees(new);
+    }
 }
 
 #[test]
-fn what_is_copied_reaches_the_terminal() {
-    let mut terminal = Terminal::start(&walker(), &["--walk", "wizard-running"], (120, 40), &[]);
-    terminal.sees("Join master04");
-    terminal.press("c");
-    terminal.sees("commands copied");
-    leave(&mut terminal);
-    // Walking does nothing with wishes but say them in the end.
-    assert!(terminal.contents().contains("Copy("), "{}", terminal.contents());
+fn ctrl_z_and_fg_restore_the_page() {
+    let mut terminal = Terminal::start("/bin/sh".as_ref(), &["-i"], (80, 24), &[]);
+    terminal.press(&format!("{}\n", banister().display()));
+    terminal.sees("Guided walk");
+    terminal.press("\u{1a}");
+    terminal.until("the shell", |screen| !screen.alternate_screen() && screen.contents().contains("Stopped"));
+    terminal.press("fg\n");
+    terminal.sees("Guided walk");
+    terminal.press("3");
+    terminal.sees("*** hard");
 }
 
 #[test]
-fn pasted_text_confirms_nothing() {
-    let mut terminal = Terminal::start(&walker(), &["--walk", "confirm-irreversible"], (120, 40), &[]);
-    terminal.sees("Type master04 and press Enter");
-    terminal.press("\u{1b}[200~er04\r\u{1b}[201~");
-    terminal.sees("you cannot paste an answer");
-    leave(&mut terminal);
-    let said = terminal.contents();
-    assert!(said.contains("Decline") && !said.contains("Approve"), "{said}");
-}
-
-/// Leaves although something runs, or seems to: nothing is there to end it.
-fn leave(terminal: &mut Terminal) {
-    terminal.press("\u{3}");
-    terminal.sees("Quit?");
-    terminal.press("y");
-    terminal.sees("STOPPING");
-    terminal.press("q");
-    terminal.sees("Quit during an action?");
-    terminal.press("quit\r");
-    assert_eq!(terminal.ends(), 0);
-    terminal.assert_restored();
+fn a_question_can_be_copied_but_its_answer_cannot_be_pasted() {
+    let mut terminal = Terminal::start(&banister(), &["practice", "--fast"], (80, 24), &[]);
+    terminal.start_run();
+    for pasted in ["y\r", "\u{1b}[200~y\u{1b}[201~"] {
+        terminal.answers(pasted);
+        terminal.sees("Pasted text approves nothing");
+        terminal.answers("c");
+        assert!(terminal.sees("Copied").starts_with(" PRACTICE"));
+    }
+    let copied = std::fs::read_to_string(terminal.home().join("state/banister/copied.txt")).unwrap();
+    assert!(copied.starts_with("# master01") && copied.contains("tar ") && copied.contains("snapshot"), "{copied}");
+    terminal.stop_run();
+    assert_eq!(terminal.ends(), 3);
+    terminal.sees("stopped at backup.files");
 }

@@ -102,6 +102,30 @@ impl Terminal {
         writer.flush().unwrap();
     }
 
+    /// Presses a key after a pause, as a person does: banister takes faster keys for pasted text.
+    pub fn answers(&mut self, key: &str) {
+        std::thread::sleep(Duration::from_millis(600));
+        self.press(key);
+    }
+
+    /// From the cluster view to the first question of the recommended action.
+    pub fn start_run(&mut self) {
+        self.sees("recommended");
+        self.press("\r");
+        self.sees("Enter start");
+        self.press("\r");
+        self.sees("question 1 of");
+    }
+
+    /// Stops a run and quits.
+    pub fn stop_run(&mut self) {
+        self.press("\u{3}");
+        self.sees("Stop the run?");
+        self.answers("y");
+        self.sees("STOPPED");
+        self.press("q");
+    }
+
     /// Changes the terminal's size.
     pub fn resize(&mut self, size: (u16, u16)) {
         self.shown.0.lock().unwrap().parser.screen_mut().set_size(some(size.1), some(size.0));

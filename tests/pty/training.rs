@@ -11,46 +11,35 @@ fn choose(terminal: &mut Terminal, words: &str) {
 }
 
 #[test]
-fn a_drill_is_named_repaired_and_debriefed() {
-    let mut terminal = Terminal::start(&banister(), &["practice", "typo-2378", "--fast"], (80, 24), &[]);
-    terminal.sees("Drill: One voter fewer");
-    terminal.press("\u{1b}");
-    terminal.sees("findings are hidden");
-    terminal.press("D");
-    choose(&mut terminal, "name the fault");
+fn a_drill_is_fixed_in_an_editor_and_its_points_are_kept() {
+    let editor = [("EDITOR", "sed -i s/2378/2380/")];
+    let mut terminal = Terminal::start(&banister(), &["practice", "typo-2378", "--fast"], (80, 24), &editor);
     choose(&mut terminal, "listens for peers on port 2378");
-    terminal.sees("Right, that is the fault");
-    choose(&mut terminal, "read or edit a file");
+    terminal.sees("master02$ ss -ltnp");
+    terminal.sees("Set the port to 2380");
+    terminal.press("5");
     choose(&mut terminal, "master02:/etc/etcd/etcd.conf");
-    // The practice host's own file.
-    terminal.sees("--listen-peer-urls https://10.10.33.38:2378");
-    terminal.press("\u{1b}");
-    terminal.sees("Useful files");
-    terminal.press("\u{1b}");
-    choose(&mut terminal, "2  fix it");
-    choose(&mut terminal, "Set the port to 2380");
+    terminal.sees("Saved, but the fault is still there");
+    choose(&mut terminal, "without changing its files");
     terminal.sees("Fixed: 100 points");
+    terminal.press("\u{1b}");
+    terminal.sees("1 of 24 solved");
     terminal.press("q");
-    assert_eq!(terminal.ends(), 3);
+    assert_eq!(terminal.ends(), 0);
     terminal.assert_restored();
-    assert!(terminal.contents().contains("Drill typo-2378: fixed in"), "{}", terminal.contents());
 }
 
 #[test]
 fn a_guided_walk_asks_before_the_first_step() {
     let mut terminal = Terminal::start(&banister(), &["practice", "--quiz", "--fast"], (80, 24), &[]);
-    terminal.sees("Press Enter to continue");
-    terminal.press("\r");
-    terminal.sees(" Quiz ");
+    terminal.start_run();
     terminal.press("1");
-    terminal.until("a verdict", |s| s.contents().contains("Right.") || s.contents().contains("Wrong."));
+    terminal.sees("On a real host, type:");
     terminal.press("\r");
-    terminal.sees("Run this step?");
-    terminal.press("\u{3}");
-    terminal.sees("Quit?");
-    terminal.press("y");
+    terminal.sees("run step 1");
+    terminal.stop_run();
     assert_eq!(terminal.ends(), 3);
-    assert!(terminal.contents().contains("of 1 answers right"), "{}", terminal.contents());
+    terminal.sees("of 1 answers right");
 }
 
 #[test]
@@ -63,11 +52,11 @@ fn the_second_person_is_paired_by_the_line_of_their_own_terminal() {
     terminal.press("wang AAAA\r");
     terminal.sees("this is not the line from");
     terminal.press(&format!("{line}\r"));
-    let preflight = terminal.sees("Press Enter to continue");
+    let preflight = terminal.sees("recommended");
     let letters = line.split(' ').nth(1).unwrap();
     assert!(!preflight.contains(letters), "it is never shown here");
     terminal.press("q");
-    assert_eq!(terminal.ends(), 3);
+    assert_eq!(terminal.ends(), 0);
     approver.press("etcd.promote@master04 48213\r");
     approver.sees("Type yes to approve");
     approver.press("yes\r");

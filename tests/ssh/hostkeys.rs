@@ -154,7 +154,7 @@ async fn an_authority_line_is_refused_with_the_reason() {
 struct OneAtATime(tokio::sync::Mutex<usize>);
 #[async_trait::async_trait]
 impl banister::remote::Asker for OneAtATime {
-    async fn accept_host_key(&self, _: &banister::cluster::HostName, _: &str, _: &str, _: &str) -> bool {
+    async fn accept_host_keys(&self, _: &[banister::remote::UnknownKey]) -> bool {
         let mut count = self.0.try_lock().expect("two questions at once");
         *count += 1;
         tokio::task::yield_now().await;
@@ -166,7 +166,7 @@ impl banister::remote::Asker for OneAtATime {
 }
 
 #[tokio::test]
-async fn several_unknown_hosts_are_asked_about_one_at_a_time() {
+async fn several_unknown_hosts_come_in_one_question() {
     let mut desk = Desk::new();
     let mut hosts = Vec::new();
     for n in 0..3 {
@@ -177,5 +177,5 @@ async fn several_unknown_hosts_are_asked_about_one_at_a_time() {
     let asker = std::sync::Arc::new(OneAtATime(tokio::sync::Mutex::new(0)));
     let remote = SshRemote::new(&desk.cluster, asker.clone(), None, desk.env.clone());
     assert!(remote.connect_all().await.iter().all(|(_, r)| r.is_ok()));
-    assert_eq!(*asker.0.lock().await, 3);
+    assert_eq!(*asker.0.lock().await, 1);
 }

@@ -118,7 +118,7 @@ struct Slow {
 
 #[async_trait]
 impl Asker for Slow {
-    async fn accept_host_key(&self, _: &HostName, _: &str, _: &str, _: &str) -> bool {
+    async fn accept_host_keys(&self, _: &[banister::remote::UnknownKey]) -> bool {
         false
     }
 

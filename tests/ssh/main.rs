@@ -55,8 +55,8 @@ impl Person {
 
 #[async_trait]
 impl Asker for Person {
-    async fn accept_host_key(&self, host: &HostName, _: &str, key_type: &str, fingerprint: &str) -> bool {
-        self.asked.lock().unwrap().push(format!("{host} {key_type} {fingerprint}"));
+    async fn accept_host_keys(&self, keys: &[banister::remote::UnknownKey]) -> bool {
+        self.asked.lock().unwrap().extend(keys.iter().map(|k| format!("{} {} {}", k.host, k.key_type, k.fingerprint)));
         self.accepts
     }
 

@@ -3,7 +3,7 @@
 #[path = "live.rs"]
 pub mod live;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use banister::actions::Shown;
 use banister::{
@@ -13,85 +13,56 @@ use banister::{
         Role, SshSettings, Voters,
     },
     engine::{
-        Event, Phase, PlanView, Risk, StepId,
+        Event, PlanView, Risk, StepId,
         confirm::{ConfirmRequest, Failure},
         event::{Outcome, StepInfo, StepState},
         plan::{CertChange, FileDiff, QuorumChange, UndoCard},
-        texts::StepText,
+        questions::{Ahead, Foreseen, Planned},
     },
     inspect::{Code, EtcdOnHost, Facts, Finding, HostObserved, HostSeen, Observed, Severity, UnitState},
     pki::{San, SanDiff},
     remote::{
-        RemoteError,
+        RemoteError, UnknownKey,
         etcd::{Alarm, Member, MemberStatus, Membership},
     },
-    ui::{Ask, ConnectState, Model, Msg, Now, Secret, Setup, Theme, update},
+    training::drill::Drill,
+    ui::{
+        Ask, ConnectState, Effect, Goal, History, Known, Lesson, Model, Msg, Now, Outline, Secret, Setup, Start, Theme,
+        update,
+    },
 };
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 /// Names of all scenes.
 pub const SCENES: &[&str] = &[
+    "start",
     "connecting",
-    "connecting-host-key",
+    "host-keys",
+    "secret",
+    "cluster",
+    "cluster-blocked",
+    "plan",
+    "plan-blocked",
+    "question-group",
+    "question-restart",
+    "question-quorum",
+    "running",
+    "steps",
+    "stop",
+    "help",
     "take-over",
-    "connecting-secret",
-    "connecting-failed",
-    "preflight-blocked",
-    "preflight-warnings",
-    "preflight-clean",
-    "wizard-idle",
-    "wizard-running",
-    "wizard-waiting",
-    "wizard-commands",
-    "wizard-diffs",
-    "wizard-sans",
-    "wizard-undo",
-    "wizard-etcd-degraded",
-    "wizard-log",
-    "wizard-aside",
-    "wizard-zoom",
-    "wizard-failed",
-    "wizard-outcomes",
-    "wizard-quorum-lost",
-    "confirm-reversible",
-    "confirm-disruptive",
-    "confirm-irreversible",
-    "confirm-paste",
-    "confirm-commands",
-    "confirm-changes",
-    "confirm-undo",
-    "confirm-quit",
     "failed",
     "failed-undo",
-    "failed-refused",
-    "failed-quit",
-    "refused",
-    "finished",
-    "finished-stopped",
-    "fatal",
-    "failed-skippable",
-    "live-certs",
-    "live-certs-trouble",
-    "live-certs-whole",
-    "live-masters",
-    "live-masters-trouble",
-    "live-masters-whole",
-    "live-nodes",
-    "live-nodes-trouble",
-    "live-nodes-down",
-    "live-etcd-learner",
-    "live-etcd-whole",
-    "live-journal",
-    "live-journal-trouble",
-    "live-journal-whole",
-    "live-journal-filter",
-    "live-journal-find",
-    "live-find",
-    "live-palette",
-    "live-paused",
-    "help",
-    "quit-running",
-    "quit-stopping",
+    "result",
+    "result-stopped",
+    "crash",
+    "quiz",
+    "drill",
+    "etcd",
+    "nodes",
+    "certificates",
+    "masters",
+    "logs",
 ];
 
 /// A host's name.
@@ -172,31 +143,13 @@ pub fn cluster() -> Cluster {
         lifetime_days: None,
         lang: None,
         two_person_approval: false,
-        notices: vec![Notice {
-            line: Some(12),
-            text: "node01 is listed as a worker and will not be touched in chapters 1 and 2".into(),
-        }],
+        notices: vec![Notice { line: Some(12), text: "node01 has no comment".into() }],
     }
-}
-
-fn texts() -> BTreeMap<String, StepText> {
-    let join = StepText {
-        title: "Join as a learner".into(),
-        what: "Adds the host to etcd as a learner, starts etcd on it, waits until it has caught up, then promotes it to a voter.".into(),
-        why: "A learner does not count for quorum, so a wrong certificate or a closed port costs nothing: the cluster keeps its three voters until the new one is known to work.".into(),
-        runbook: "The runbook adds both members in one pass and as voters. Between the add and the start, four voters with three running tolerate no failure at all; with a second add, five with three. It also spells the new peer port 2378: the right one is 2380.".into(),
-        undo: UndoCard {
-            until: "until the promotion".into(),
-            cost: "nothing: a learner has no vote".into(),
-            ..UndoCard::default()
-        },
-    };
-    BTreeMap::from([("etcd.join".to_owned(), join)])
 }
 
 /// A fresh model of that size.
 pub fn fresh(size: (u16, u16), theme: Theme) -> Model {
-    Model::new(Setup { cluster: Arc::new(cluster()), texts: texts(), theme, now: now(0), size, practice: false })
+    Model::new(Setup { theme, now: now(0), size, ..Setup::default() })
 }
 
 /// Feeds messages, dropping what they ask for.
@@ -206,27 +159,21 @@ pub fn feed(model: &mut Model, msgs: impl IntoIterator<Item = Msg>) {
     }
 }
 
-fn step(kind: &'static str, on: Option<&str>, phase: Phase, title: &str, risk: Risk) -> StepInfo {
-    StepInfo { id: id(kind, on), phase, title: title.into(), risk }
-}
-
 /// The steps of the run.
 pub fn steps() -> Vec<StepInfo> {
-    use Phase::{Backup, Etcd};
-    use Risk::{Disruptive, Quorum, ReadOnly, Reversible};
-    vec![
-        step("backup.files", None, Backup, "Archive configuration and PKI", Reversible),
-        step("backup.snapshot", Some("master01"), Backup, "Take a snapshot from master01", Reversible),
-        step("backup.prove", Some("master01"), Backup, "Verify the snapshot by a restore", ReadOnly),
-        step("etcd.prepare", Some("master04"), Etcd, "Prepare master04", Reversible),
-        step("etcd.binaries", Some("master04"), Etcd, "Copy etcd 3.4.23 to master04", Reversible),
-        step("etcd.issue", None, Etcd, "Re-issue the etcd certificates", Reversible),
-        step("etcd.rollout", Some("master01"), Etcd, "Roll certificates out to master01", Disruptive),
-        step("etcd.test-tls", Some("master04"), Etcd, "Test TLS to and from master04", ReadOnly),
-        step("etcd.join", Some("master04"), Etcd, "Join master04", Quorum),
-        step("etcd.join", Some("master05"), Etcd, "Join master05", Quorum),
-        step("etcd.conf", None, Etcd, "Update --initial-cluster on all", Reversible),
-    ]
+    let all = "backup.files backup.snapshot etcd.host@master04 etcd.install@master04 etcd.certs@master01 etcd.test-tls@master04 \
+        etcd.join@master04 etcd.conf kube.packages@master04 apiserver.rollout@master01 verify.final";
+    let step = |name: &str| {
+        let about = banister::steps::about(name.split('@').next()?)?;
+        let id = id(about.kind, name.split('@').nth(1));
+        Some(StepInfo {
+            title: banister::engine::texts::title(id.kind, id.host.as_ref()),
+            id,
+            phase: about.phase,
+            risk: about.risk,
+        })
+    };
+    all.split(' ').filter_map(step).collect()
 }
 
 fn act(on: &str, title: &str, commands: &str) -> Shown {
@@ -301,6 +248,9 @@ pub fn question(risk: Risk) -> ConfirmRequest {
         risk,
         type_this: (risk == Risk::Quorum).then(|| "master04".to_owned()),
         plan: Arc::new(join_plan(risk)),
+        with: vec![],
+        further: vec![],
+        changed: false,
     }
 }
 
@@ -356,11 +306,17 @@ pub fn observed(blocked: bool) -> Observed {
         let unit =
             UnitState { active: if etcd.is_some() { "active" } else { "absent" }.into(), ..UnitState::default() };
         HostSeen {
-            facts: Facts { os: "Debian GNU/Linux 12".into(), clock_offset_ms: offset, ..Facts::default() },
+            facts: Facts {
+                os: "Debian GNU/Linux 12".into(),
+                clock_offset_ms: offset,
+                listeners: vec![(6443, "kube-apiserver".into())],
+                ..Facts::default()
+            },
             etcd: Some(match etcd {
                 Some(_) => live::etcd(last),
                 None => EtcdOnHost { unit, ..EtcdOnHost::default() },
             }),
+            certificates: live::etcd(last).certs.into_values().filter(|_| etcd.is_some()).collect(),
             ..HostSeen::default()
         }
     };
@@ -412,7 +368,7 @@ pub fn observed(blocked: bool) -> Observed {
             one("node01", Role::Worker, Ok(HostSeen::default())),
         ],
         etcd: Ok(healthy()),
-        nodes: Err(Vec::new()),
+        nodes: Ok(banister::inspect::NodesSeen { asked: host("master01"), nodes: live::nodes(false) }),
         findings,
     }
 }
@@ -435,361 +391,197 @@ pub fn failure() -> Failure {
     }
 }
 
-fn connect(name: &str, state: ConnectState) -> Msg {
-    Msg::Connect(host(name), state)
+/// An operator at a screen, with a clock.
+pub struct Seat {
+    pub model: Model,
+    pub millis: u64,
+    /// All effects so far.
+    pub effects: Vec<Effect>,
 }
 
-fn connecting(model: &mut Model) {
-    let lost = "master05: cannot be reached at 10.10.33.41:22: no route to host; check that the host is up and that sshd is running";
-    feed(
-        model,
-        [
-            Msg::Tick(now(3_000)),
-            connect("master01", ConnectState::Connected),
-            connect("master02", ConnectState::Connected),
-            connect("master03", ConnectState::Asking),
-            connect("master05", ConnectState::Failed(lost.into())),
-        ],
-    );
-}
-
-/// Brings the model to the steps: all hosts connected, preflight check done, earlier steps finished.
-pub fn started(model: &mut Model) {
-    for node in cluster().hosts() {
-        feed(model, [Msg::Connect(node.name.clone(), ConnectState::Connected)]);
+impl Seat {
+    pub fn send(&mut self, msg: Msg) -> &mut Self {
+        self.effects.extend(update(&mut self.model, msg));
+        self
     }
-    feed(
-        model,
-        [
-            Msg::Tick(now(8_000)),
-            Msg::Preflight(Arc::new(observed(false))),
-            key(KeyCode::Enter),
-            Msg::Engine(Event::Steps(steps())),
-            Msg::Etcd(Ok(healthy()), Duration::from_secs(38)),
-            Msg::Tick(now(40_000)),
-        ],
-    );
-    for (i, info) in steps().into_iter().take(8).enumerate() {
-        let state = if i < 3 {
-            StepState::AlreadyDone("an archive of today with the same checksums".into())
-        } else {
-            StepState::Done(Duration::from_millis(1300 * i as u64))
+
+    pub fn event(&mut self, event: Event) -> &mut Self {
+        self.send(Msg::Engine(event))
+    }
+
+    pub fn wait(&mut self, millis: u64) -> &mut Self {
+        self.millis += millis;
+        self.send(Msg::Tick(now(self.millis)))
+    }
+
+    /// Presses keys, with this time after each one.
+    pub fn keys(&mut self, keys: &str, pause: u64) -> &mut Self {
+        for c in keys.chars() {
+            let special = [('\r', KeyCode::Enter), ('\t', KeyCode::Tab), ('\x1b', KeyCode::Esc), ('→', KeyCode::Right)];
+            self.send(special.iter().find(|(sign, _)| *sign == c).map_or(ch(c), |(_, code)| key(*code))).wait(pause);
+        }
+        self
+    }
+
+    pub fn types(&mut self, keys: &str) -> &mut Self {
+        self.keys(keys, 200)
+    }
+
+    fn connecting(&mut self) -> &mut Self {
+        self.send(Msg::Checking(Arc::new(cluster())))
+            .send(Msg::Connect(host("master01"), ConnectState::Connected))
+            .send(Msg::Connect(host("master05"), ConnectState::Failed("no route to host".into())))
+    }
+
+    fn checked(&mut self, blocked: bool) -> &mut Self {
+        let mut observed = observed(blocked);
+        if let (Ok(etcd), true) = (&mut observed.etcd, blocked) {
+            etcd.members[2].status = Err("no route to host".into());
+        }
+        self.connecting().send(Msg::Checked(Arc::new(cluster()), Arc::new(observed), History::default()))
+    }
+
+    fn planned(&mut self, blocked: bool) -> &mut Self {
+        let step = |(info, question): (StepInfo, usize)| Foreseen {
+            info,
+            ahead: Ahead::Unknown,
+            question: Some(question).filter(|n| *n > 0),
         };
-        feed(model, [Msg::Engine(Event::State(info.id, state))]);
+        let steps = steps().into_iter().zip([1, 1, 2, 2, 2, 3, 4, 5, 6, 7, 0]).filter(|_| !blocked).map(step).collect();
+        let outline = Outline { cluster: Arc::new(cluster()), findings: observed(blocked).findings, steps, file: None };
+        self.checked(blocked).send(Msg::Intend(Goal::Apply.into())).send(Msg::Outline(Box::new(outline)))
+    }
+
+    fn done(&mut self, count: usize) -> &mut Self {
+        for step in steps().into_iter().take(count) {
+            self.event(Event::Verified(step.id.clone(), vec!["all 4 connections accepted".into()]));
+            self.event(Event::State(step.id, StepState::Done(Duration::from_millis(1300))));
+        }
+        self
+    }
+
+    pub fn asks(&mut self, request: ConfirmRequest) -> &mut Self {
+        self.event(Event::State(request.step.clone(), StepState::Asking)).event(Event::Asking(request))
+    }
+
+    fn asked(&mut self, request: ConfirmRequest) -> &mut Self {
+        live::all(&mut self.planned(false).types("\r").model, false);
+        self.done(6).asks(request).wait(600)
+    }
+
+    fn running(&mut self) -> &mut Self {
+        let waiting = ActionProgress::Waiting {
+            what: "the learner is at revision 60112 of 81234".into(),
+            seconds: 2,
+            deadline: 600,
+        };
+        self.asked(question(Risk::Reversible))
+            .types("y")
+            .event(Event::Confirmed(join(), "operator with Y at step 3".into()));
+        self.event(Event::State(join(), StepState::Running))
+            .event(Event::ActStarted(join(), 3))
+            .event(Event::ActionProgress(join(), 3, waiting))
+            .wait(2000)
+    }
+
+    fn troubled(&mut self, tabs: usize) -> &mut Self {
+        live::all(&mut self.running().model, true);
+        self.send(Msg::Etcd(Ok(degraded()), Duration::from_secs(44))).types(&"\t".repeat(tabs))
+    }
+
+    fn ended(&mut self, outcome: Outcome, summary: &str) -> &mut Self {
+        self.event(Event::Finished(outcome, summary.into()))
+            .send(Msg::Report("/home/ops/.local/state/banister/prod/report.md".into()))
     }
 }
 
-/// At a question.
-pub fn asked(model: &mut Model, risk: Risk) {
-    started(model);
-    feed(
-        model,
-        [
-            Msg::Engine(Event::State(join(), StepState::Probing)),
-            Msg::Engine(Event::Preview(join(), Arc::new(join_plan(risk)))),
-            Msg::Engine(Event::State(join(), StepState::Asking)),
-            Msg::Engine(Event::Asking(question(risk))),
-            Msg::Tick(now(41_000)),
+fn start() -> Start {
+    let known = |name: &str, worst, words: &str, stopped| Known {
+        path: format!("{name}.yaml").into(),
+        name: name.into(),
+        state: (worst, words.into()),
+        checked: Some(START - 300),
+        history: History { undoable: 9, stopped },
+    };
+    let lesson = |name: &str, points| Lesson { name: name.into(), title: name.into(), points };
+    Start {
+        clusters: vec![
+            known("prod", None, "3 voters, quorum 2, can lose 1", Some((Goal::Apply, 9))),
+            known("测试集群", Some(Severity::Block), "master03: no route to host", None),
         ],
-    );
-}
-
-/// With an act running.
-pub fn running(model: &mut Model) {
-    asked(model, Risk::Reversible);
-    feed(
-        model,
-        [
-            ch('y'),
-            Msg::Engine(Event::Confirmed(join(), "operator")),
-            Msg::Engine(Event::State(join(), StepState::Running)),
-            Msg::Engine(Event::ActStarted(join(), 0)),
-            Msg::Engine(Event::ActionProgress(
-                join(),
-                0,
-                ActionProgress::Line("member 8e9e05c52164694d added as a learner".into()),
-            )),
-            Msg::Engine(Event::ActDone(join(), 0, Duration::from_millis(120))),
-            Msg::Engine(Event::ActStarted(join(), 1)),
-            Msg::Tick(now(44_000)),
-            Msg::Engine(Event::ActionProgress(join(), 1, ActionProgress::Bytes { done: 12 << 20, total: 27 << 20 })),
-            Msg::Etcd(Ok(healthy()), Duration::from_millis(42_900)),
-        ],
-    );
-}
-
-fn waiting(model: &mut Model) {
-    running(model);
-    let seen = "the learner to catch up: at revision 60,112 of 81,234".to_owned();
-    feed(
-        model,
-        [
-            Msg::Engine(Event::ActDone(join(), 1, Duration::from_secs(3))),
-            Msg::Engine(Event::ActStarted(join(), 3)),
-            Msg::Tick(now(56_000)),
-            Msg::Etcd(Ok(healthy()), Duration::from_secs(55)),
-            Msg::Engine(Event::ActionProgress(
-                join(),
-                3,
-                ActionProgress::Waiting { what: seen, seconds: 12, deadline: 120 },
-            )),
-        ],
-    );
-}
-
-/// At a failed step.
-pub fn failed(model: &mut Model) {
-    running(model);
-    feed(
-        model,
-        [
-            Msg::Engine(Event::State(join(), StepState::Failed("start of etcd failed".into()))),
-            Msg::Engine(Event::Failed(failure())),
-            Msg::Tick(now(50_000)),
-        ],
-    );
-}
-
-fn finished(model: &mut Model) {
-    running(model);
-    for info in steps().into_iter().skip(8) {
-        feed(model, [Msg::Engine(Event::State(info.id, StepState::Done(Duration::from_secs(14))))]);
+        walks: vec![lesson("etcd-3.4", None)],
+        drills: vec![lesson("host-down", Some(85)), lesson("typo-2378", Some(100)), lesson("stranger", None)],
     }
-    let mut five = healthy();
-    five.members.extend([member(4, 81_240), member(5, 81_240)]);
-    feed(
-        model,
-        [
-            Msg::Etcd(Ok(five), Duration::from_secs(44)),
-            Msg::Engine(Event::Finished(
-                Outcome::Done,
-                "etcd has five healthy voters; 3 steps were done before, 8 now".into(),
-            )),
-        ],
-    );
 }
 
-/// The scene of that name.
 pub fn scene(name: &str, size: (u16, u16), theme: Theme) -> Model {
-    let mut model = fresh(size, theme);
-    let m = &mut model;
-    match name.split('-').next().unwrap_or_default() {
-        "connecting" => connecting_scene(name, m),
-        "preflight" => {
-            let mut observed = observed(name == "preflight-blocked");
-            if name == "preflight-clean" {
-                observed.findings.clear();
-            }
-            feed(m, [Msg::Tick(now(8_000)), Msg::Preflight(Arc::new(observed))]);
-        }
-        "wizard" => wizard_scene(name, m),
-        "confirm" => confirm_scene(name, m),
-        "live" => live::scene(name, m),
-        "failed" | "refused" | "fatal" | "finished" => end_scene(name, m),
-        "take" => {
-            started(m);
-            let printed = "run=r\nwho=li@jump02\npid=4711\nsince=2026-11-23T17:40:12Z\nends=100\nnow=187\n";
-            let lock = banister::remote::lock::parse(printed);
-            feed(m, [Msg::Ask(Ask::TakeOver { id: 3, lock }), Msg::Tick(now(52_000))]);
-        }
-        "help" => {
-            started(m);
-            feed(m, [ch('?')]);
-        }
-        _ => {
-            running(m);
-            feed(m, [ch('q')]);
-            if name == "quit-stopping" {
-                feed(m, [ch('y'), Msg::Tick(now(52_000)), ch('q'), ch('q'), ch('u')]);
-            }
-        }
-    }
-    model
+    seat(name, size, theme).model
 }
 
-fn connecting_scene(name: &str, m: &mut Model) {
-    connecting(m);
+pub fn seat(name: &str, size: (u16, u16), theme: Theme) -> Seat {
+    let model = match (name, Drill::find("typo-2378")) {
+        ("quiz", _) => fresh(size, theme).guided(),
+        ("drill", Ok(Some(drill))) => fresh(size, theme).with_drill(Arc::new(drill)),
+        _ => fresh(size, theme),
+    };
+    let mut seat = Seat { model, millis: 40_000, effects: Vec::new() };
+    let at = seat.wait(0);
+    let later = |at: usize| vec![Planned { step: steps()[at].id.clone(), plan: Arc::new(join_plan(Risk::Reversible)) }];
+    let unknown = |node: &Node| UnknownKey {
+        host: node.name.clone(),
+        address: format!("{}:22", node.address),
+        key_type: "ssh-ed25519".into(),
+        fingerprint: "SHA256:uNiVztksCsDhcc0u9e8BgrJXVGLTu2BMBlIsmfVj5vg".into(),
+    };
     match name {
-        "connecting-host-key" => feed(
-            m,
-            [
-                Msg::Ask(Ask::HostKey {
-                    id: 1,
-                    host: host("master03"),
-                    address: "10.10.33.39:22".into(),
-                    key_type: "ssh-ed25519".into(),
-                    fingerprint: "SHA256:uNiVztksCsDhcc0u9e8BgrJXVGLTu2BMBlIsmfVj5vg".into(),
-                    file: "/state/known_hosts".into(),
-                }),
-                Msg::Tick(now(3_600)),
-            ],
-        ),
-        "connecting-secret" => feed(
-            m,
-            [
-                Msg::Ask(Ask::Secret {
-                    id: 2,
-                    prompt: "Passphrase for /home/ops/.ssh/id_ed25519".into(),
-                    second: false,
-                    typed: Secret::default(),
-                }),
-                ch('s'),
-                ch('3'),
-                ch('c'),
-            ],
-        ),
-        "connecting-failed" => {
-            for name in ["master03", "master04", "node01"] {
-                feed(m, [connect(name, ConnectState::Connected)]);
-            }
+        "start" => at.send(Msg::Start(start())),
+        "connecting" => at.connecting(),
+        "host-keys" => at
+            .connecting()
+            .send(Msg::Ask(Ask::HostKeys(cluster().hosts().map(unknown).collect(), "/state/known_hosts".into()))),
+        "secret" => at
+            .connecting()
+            .send(Msg::Ask(Ask::Secret { prompt: "Passphrase:".into(), second: false, typed: Secret::default() }))
+            .types("s3c"),
+        "cluster" | "cluster-blocked" => at.checked(name != "cluster"),
+        "plan" | "plan-blocked" => at.planned(name != "plan"),
+        "question-group" => {
+            at.asked(ConfirmRequest { with: later(7), further: later(8), ..question(Risk::Reversible) })
         }
-        _ => {}
-    }
-}
-
-fn wizard_scene(name: &str, m: &mut Model) {
-    match name {
-        "wizard-idle" => {
-            started(m);
-            feed(m, [Msg::Engine(Event::State(join(), StepState::Probing))]);
-        }
-        "wizard-waiting" => waiting(m),
-        "wizard-running" => running(m),
-        "wizard-commands" => {
-            waiting(m);
-            feed(m, [ch('2')]);
-        }
-        "wizard-diffs" | "wizard-sans" => {
-            running(m);
-            feed(m, [ch('3')]);
-            if name == "wizard-diffs" {
-                feed(m, [key(KeyCode::End)]);
-            }
-        }
-        "wizard-undo" => {
-            running(m);
-            feed(m, [ch('4')]);
-        }
-        "wizard-etcd-degraded" => {
-            running(m);
-            feed(
-                m,
-                [
-                    Msg::Etcd(Ok(degraded()), Duration::from_secs(44)),
-                    Msg::Etcd(Err("master01: etcd did not answer within 5 s".into()), Duration::from_secs(53)),
-                    Msg::Tick(now(59_000)),
-                    ch('e'),
-                ],
+        "question-restart" => at.asked(question(Risk::Disruptive)),
+        "question-quorum" => at.asked(question(Risk::Quorum)),
+        "quiz" => at.asked(question(Risk::Quorum)).types("1"),
+        "drill" => at.checked(true).types("2"),
+        "running" => at.running(),
+        "stop" => at.running().types("q"),
+        "help" => at.running().types("?"),
+        "take-over" => {
+            let lock = banister::remote::lock::parse(
+                "run=r\nwho=li@jump02\npid=4711\nsince=2026-11-23T17:40:12Z\nends=100\nnow=187\n",
             );
+            at.running().send(Msg::Ask(Ask::TakeOver(lock)))
         }
-        "wizard-log" => {
-            waiting(m);
-            for i in 0..60 {
-                let line = format!(
-                    "etcd: 已经复制 {i} 个修订; a line long enough to be wrapped where the screen is narrow, as they are"
-                );
-                feed(m, [Msg::Engine(Event::ActionProgress(join(), 3, ActionProgress::Line(line)))]);
-            }
-            feed(m, [ch('l'), key(KeyCode::PageUp), key(KeyCode::Up)]);
+        "failed" => at.running().event(Event::Failed(failure())),
+        "failed-undo" => at.running().event(Event::Failed(failure())).types("u"),
+        "result" => {
+            let five = Membership { members: (1..=5).map(|number| member(number, 81_240)).collect(), ..healthy() };
+            at.running()
+                .done(11)
+                .send(Msg::Etcd(Ok(five), Duration::from_secs(43)))
+                .ended(Outcome::Done, "11 of 11 steps ran")
         }
-        "wizard-failed" => {
-            failed(m);
-            feed(m, [ch('v')]);
+        "result-stopped" => {
+            at.running().event(Event::Failed(failure())).types("qy").ended(Outcome::Failed, "stopped halfway")
         }
-        "wizard-outcomes" => {
-            running(m);
-            let states = [
-                (7, StepState::Undone),
-                (8, StepState::Skipped),
-                (9, StepState::Failed("master05: start of etcd failed with status 1".into())),
-                (10, StepState::Verifying),
-            ];
-            feed(m, states.map(|(at, state)| Msg::Engine(Event::State(steps()[at].id.clone(), state))));
-            feed(m, [ch('s'), ch('z')]);
-        }
-        "wizard-quorum-lost" => {
-            running(m);
-            let mut lost = degraded();
-            lost.members[1].status = Err("connection refused".into());
-            feed(m, [Msg::Etcd(Ok(lost), Duration::from_secs(44)), ch('e')]);
-        }
-        "wizard-aside" => {
-            asked(m, Risk::Quorum);
-            feed(m, [key(KeyCode::Esc)]);
-        }
-        _ => {
-            waiting(m);
-            feed(m, [ch('d'), ch('z')]);
-        }
+        "crash" => at.running().send(Msg::Fatal("index out of bounds".into())),
+        page => at.troubled(
+            1 + ["steps", "etcd", "nodes", "certificates", "masters"]
+                .iter()
+                .take_while(|other| **other != page)
+                .count(),
+        ),
     }
-}
-
-fn confirm_scene(name: &str, m: &mut Model) {
-    match name {
-        "confirm-reversible" => asked(m, Risk::Reversible),
-        "confirm-disruptive" => asked(m, Risk::Disruptive),
-        "confirm-commands" | "confirm-changes" | "confirm-undo" | "confirm-quit" => {
-            asked(m, Risk::Disruptive);
-            let pressed = match name {
-                "confirm-commands" => '2',
-                "confirm-changes" => '3',
-                "confirm-undo" => '4',
-                _ => 'q',
-            };
-            feed(m, [ch(pressed)]);
-        }
-        "confirm-irreversible" => {
-            asked(m, Risk::Quorum);
-            for c in "mast".chars() {
-                feed(m, [ch(c)]);
-            }
-        }
-        _ => {
-            asked(m, Risk::Quorum);
-            feed(m, [Msg::Paste("master04\n".into())]);
-        }
-    }
-}
-
-fn end_scene(name: &str, m: &mut Model) {
-    match name {
-        "failed" => failed(m),
-        "failed-skippable" => {
-            failed(m);
-            feed(m, [Msg::Engine(Event::Failed(Failure { skippable: true, ..failure() }))]);
-        }
-        "failed-undo" => {
-            failed(m);
-            feed(m, [ch('u'), Msg::Tick(now(51_000))]);
-        }
-        "failed-refused" => {
-            failed(m);
-            let refused = observed(true).findings.into_iter().take(1).collect();
-            feed(m, [Msg::Engine(Event::Failed(Failure { undo: None, output: vec![], refused, ..failure() }))]);
-        }
-        "failed-quit" => {
-            failed(m);
-            feed(m, [ch('q')]);
-        }
-        "refused" => {
-            started(m);
-            let findings = observed(true).findings;
-            feed(
-                m,
-                [
-                    Msg::Engine(Event::Refused(findings)),
-                    Msg::Engine(Event::Finished(Outcome::Refused, "two findings block the growth".into())),
-                ],
-            );
-        }
-        "finished" => finished(m),
-        "finished-stopped" => {
-            failed(m);
-            feed(m, [ch('s'), Msg::Engine(Event::Finished(Outcome::Failed, "stopped after a failed step".into()))]);
-        }
-        _ => {
-            running(m);
-            feed(m, [Msg::Fatal("index out of bounds: the len is 3 but the index is 3 (src/watch/etcd.rs:42)".into())]);
-        }
-    }
+    .wait(600);
+    seat.effects.clear();
+    seat
 }

@@ -12,7 +12,7 @@ use banister::{
     watch::{Follow, LogLine, LogMsg, Port, PortSeen, ServedCert, Source},
 };
 
-use super::{START, ch, feed, host, observed};
+use super::{START, feed, host, observed};
 
 fn ip(last: u8) -> San {
     San::Ip([10, 10, 33, last].into())
@@ -247,63 +247,5 @@ pub fn all(model: &mut Model, troubled: bool) {
     if troubled {
         let why = "master04: connection lost during follow the journal of etcd.service, so the result is unknown; run again, and banister checks the host first";
         feed(model, [Msg::Journal(LogMsg::State(6, Follow::Lost(why.into())))]);
-    }
-}
-
-/// A learner that catches up, the members' answers differing from look to look.
-fn learning(i: u64) -> banister::remote::etcd::Membership {
-    let mut look = super::healthy();
-    let mut learner = super::member(4, 0);
-    learner.learner = true;
-    look.members.push(learner);
-    for (n, member) in look.members.iter_mut().enumerate() {
-        if let Ok(status) = &mut member.status {
-            status.latency = Duration::from_micros(700 + 900 * ((i + n as u64 * 3) % 5));
-            status.raft_index = if n == 3 { 8_000 * i } else { 100_000 };
-            status.revision = if n == 3 { 6_500 * i.cast_signed() } else { 81_234 + 120 * i.cast_signed() };
-        }
-    }
-    look
-}
-
-/// The scenes of the live panels.
-pub fn scene(name: &str, m: &mut Model) {
-    super::running(m);
-    all(m, name.ends_with("trouble"));
-    let keys = match name {
-        "live-certs" | "live-certs-trouble" => "t",
-        "live-certs-whole" => "tzx",
-        "live-masters" | "live-masters-trouble" => "m",
-        "live-masters-whole" => "mz",
-        "live-nodes" | "live-nodes-trouble" | "live-nodes-down" => "o",
-        "live-etcd-learner" => "e",
-        "live-etcd-whole" => "ez",
-        "live-journal" | "live-journal-trouble" => "h",
-        "live-journal-whole" => "hz",
-        "live-journal-filter" => "Fhost:master02 unit:etcd too long",
-        "live-journal-find" => "h/BAD cert",
-        "live-find" => "/master05",
-        "live-palette" => ":panel",
-        "live-paused" => "ep",
-        _ => "",
-    };
-    feed(m, keys.chars().map(ch));
-    if name == "live-nodes-down" {
-        let refused = |name: &str, last: u8| {
-            (host(name), format!("{name}: no connection to 10.10.33.{last}:6443: connection refused"))
-        };
-        let tried = vec![refused("master01", 37), refused("master02", 38), refused("master03", 39)];
-        feed(m, [Msg::Nodes(Err(tried), Duration::from_secs(70)), Msg::Tick(super::now(70_000))]);
-    }
-    if matches!(name, "live-etcd-learner" | "live-etcd-whole") {
-        for i in 0..12 {
-            let look = if (4..6).contains(&i) { super::degraded() } else { learning(i) };
-            feed(m, [Msg::Etcd(Ok(look), Duration::from_secs(44 + 2 * i))]);
-        }
-        feed(m, [Msg::Tick(super::now(67_000))]);
-    }
-    if name == "live-paused" {
-        let later = |s: u64| Duration::from_secs(s);
-        feed(m, [Msg::Etcd(Ok(super::degraded()), later(50)), Msg::Tick(super::now(51_000))]);
     }
 }

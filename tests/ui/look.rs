@@ -1,6 +1,4 @@
-//! Text and styles of a screen, for the tests in each language.
-
-use std::fmt::Write as _;
+//! Text of a screen, for the tests in each language.
 
 use banister::ui::{Model, view};
 use ratatui::{Terminal, backend::TestBackend, buffer::Buffer};
@@ -29,43 +27,10 @@ pub fn text(buffer: &Buffer) -> String {
     out
 }
 
-/// The styles as runs: row, first and last column, what is not plain.
-pub fn styles(buffer: &Buffer) -> String {
-    let mut out = String::new();
-    for y in buffer.area.top()..buffer.area.bottom() {
-        let mut x = buffer.area.left();
-        while x < buffer.area.right() {
-            let style = |x| {
-                let cell = &buffer[(x, y)];
-                (cell.fg, cell.bg, cell.modifier)
-            };
-            let (start, first) = (x, style(x));
-            while x < buffer.area.right() && style(x) == first {
-                x += 1;
-            }
-            let (fg, bg, modifier) = first;
-            if (fg, bg) != (ratatui::style::Color::Reset, ratatui::style::Color::Reset) || !modifier.is_empty() {
-                let _ = writeln!(out, "{y}:{start}-{} fg {fg} bg {bg} {modifier:?}", x - 1);
-            }
-        }
-    }
-    out
-}
-
-/// Text and styles.
-pub fn styled(buffer: &Buffer) -> String {
-    format!("{}\n--- styles\n{}", text(buffer), styles(buffer))
-}
-
-/// Text and styles.
-pub fn shown(model: &Model, size: (u16, u16)) -> String {
-    styled(&draw(model, size))
-}
-
 /// Snapshots live at the top of the repository.
 pub fn settings() -> insta::Settings {
     let mut settings = insta::Settings::clone_current();
-    settings.set_snapshot_path(concat!(env!("CARGO_MANIFEST_DIR"), "/snapshots"));
+    settings.set_snapshot_path(format!("{}/snapshots/{}", env!("CARGO_MANIFEST_DIR"), crate::language()));
     settings.set_prepend_module_to_snapshot(false);
     settings.set_omit_expression(true);
     settings

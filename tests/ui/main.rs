@@ -1,12 +1,19 @@
 //! Drives the screen with messages and checks what it shows.
 
+#![cfg(test)]
+
 mod fixtures;
-mod keys;
+
+mod every;
+mod flow;
 mod look;
 mod panels;
 mod pictures;
 mod plain;
 mod questions;
 mod screens;
-mod training;
-mod welcome;
+
+/// The tests in `every` also run in Chinese. Returns the directory of the snapshots.
+fn language() -> &'static str {
+    ""
+}

@@ -19,13 +19,13 @@ use unicode_width::UnicodeWidthStr as _;
 
 use crate::fixtures::scene;
 
-/// Name, scene and size of each.
-const PICTURES: [(&str, &str, (u16, u16)); 3] = [
-    ("wizard", "wizard-waiting", (120, 36)),
-    ("question", "confirm-irreversible", (100, 30)),
-    ("masters", "live-masters-trouble", (120, 36)),
+/// Name, scenes and size of each. Several scenes make an animation.
+const PICTURES: [(&str, &[&str], (u16, u16)); 2] = [
+    ("tour", &["cluster", "plan", "question-group", "running", "question-quorum", "result"], (120, 30)),
+    ("drill", &["drill"], (80, 24)),
 ];
-
+/// Time of a scene in an animation.
+const SECONDS: usize = 4;
 /// Size of a cell.
 const CELL: (u16, u16) = (8, 17);
 
@@ -39,25 +39,43 @@ const INK: &str = "#d5d8da";
 pub fn pictures() -> Vec<(PathBuf, String)> {
     let dir = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/assets/pictures"));
     let theme = Theme { colors: Colors::True, background: Background::Dark, signs: Signs::All };
-    let picture = |(name, scene_name, size): (&str, &str, (u16, u16))| {
-        let model = scene(scene_name, size, theme);
-        let Ok(mut terminal) = Terminal::new(TestBackend::new(size.0, size.1));
-        let Ok(_) = terminal.draw(|frame| view(&model, frame));
-        (dir.join(format!("{name}.svg")), svg(terminal.backend().buffer()))
+    let picture = |(name, scenes, size): (&str, &[&str], (u16, u16))| {
+        let frame = |name: &&str| {
+            let Ok(mut terminal) = Terminal::new(TestBackend::new(size.0, size.1));
+            let Ok(_) = terminal.draw(|frame| view(&scene(name, size, theme), frame));
+            terminal.backend().buffer().clone()
+        };
+        (dir.join(format!("{name}.svg")), svg(&scenes.iter().map(frame).collect::<Vec<_>>()))
     };
     PICTURES.into_iter().map(picture).collect()
 }
 
 /// A screen as SVG: a rectangle for what has a background, a text for each run of one style, every one held to its columns
 /// whatever font there is.
-fn svg(buffer: &Buffer) -> String {
-    let area = buffer.area;
+fn svg(frames: &[Buffer]) -> String {
+    let area = frames[0].area;
     let (width, height) = (area.width * CELL.0 + 2 * MARGIN, area.height * CELL.1 + 2 * MARGIN);
     let mut out = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\">\n\
          <rect width=\"{width}\" height=\"{height}\" rx=\"8\" fill=\"{PAPER}\"/>\n\
          <g font-family=\"ui-monospace, Menlo, Consolas, 'DejaVu Sans Mono', 'Noto Sans Mono CJK SC', monospace\" font-size=\"13\" xml:space=\"preserve\">\n"
     );
+    for (at, frame) in frames.iter().enumerate() {
+        let values: Vec<_> = (0..frames.len()).map(|other| if other == at { "1" } else { "0" }).collect();
+        let _ = writeln!(
+            out,
+            r#"<g opacity="{}"><animate attributeName="opacity" values="{}" dur="{}s" calcMode="discrete" repeatCount="indefinite"/>"#,
+            values[0],
+            values.join(";"),
+            SECONDS * frames.len()
+        );
+        add_frame(&mut out, frame);
+    }
+    out + "</g>\n</svg>\n"
+}
+
+fn add_frame(out: &mut String, buffer: &Buffer) {
+    let area = buffer.area;
     for y in 0..area.height {
         let mut x = 0;
         while x < area.width {
@@ -69,11 +87,10 @@ fn svg(buffer: &Buffer) -> String {
                 text.push_str(symbol);
                 x += u16::try_from(symbol.width().max(1)).unwrap_or(1);
             }
-            run(&mut out, (start, y), x - start, &text, &first);
+            run(out, (start, y), x - start, &text, &first);
         }
     }
-    out.push_str("</g>\n</svg>\n");
-    out
+    out.push_str("</g>\n");
 }
 
 /// Ink, paper where it is not the screen's, and the rest.

@@ -13,7 +13,7 @@ use banister::{
 
 use crate::{
     fixtures::{failure, join, join_plan, observed, question, steps},
-    screens::settings,
+    look::settings,
 };
 
 fn events() -> Vec<Event> {
@@ -25,7 +25,7 @@ fn events() -> Vec<Event> {
         Event::Preview(join(), Arc::new(join_plan(Risk::Disruptive))),
         Event::State(join(), StepState::Asking),
         Event::Asking(question(Risk::Disruptive)),
-        Event::Confirmed(join(), "--auto-approve"),
+        Event::Confirmed(join(), "--auto-approve".into()),
         Event::State(join(), StepState::Running),
         Event::ActStarted(join(), 1),
         Event::ActionProgress(join(), 1, ActionProgress::Line("systemd: started\u{1b}[2J".into())),

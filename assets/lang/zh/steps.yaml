@@ -429,3 +429,4 @@
 "only kubeadm has this setting": "只有 kubeadm 有这项设置"
 "remove `endpoint` from the cluster file": "从集群文件中删除 `endpoint`"
 "copies of admin.conf, and network plugins with their own setting, keep the old address": "admin.conf 的副本和单独配置了地址的网络插件仍使用旧地址"
+"a client that connects to the new apiserver while it starts must wait, often for some seconds": "在新 apiserver 启动期间连接它的客户端需要等待，通常为几秒"

@@ -22,6 +22,17 @@ repairs:
   - text: { en: "Correct the clock of master05 and start its time service", zh: "校准 master05 的时钟，并启动时间同步服务" }
     right: true
     attempts: [{ do: fix, of: { fault: clock-off, host: master05, seconds: -95 } }]
+commands:
+  causes:
+    - "master05$ timedatectl"
+    - "master05$ openssl verify -CAfile /etc/etcd/ssl/ca.crt /etc/etcd/ssl/peer.crt"
+    - "master05$ openssl x509 -noout -ext subjectAltName -in /etc/etcd/ssl/peer.crt"
+    - "master05$ ls -l /etc/etcd/ssl"
+  repairs:
+    - "master02$ systemctl restart etcd"
+    - |-
+      master05$ systemctl enable --now chronyd
+      master05$ chronyc makestep
 hints:
   - { en: "On the preflight page, compare all columns of the host table.", zh: "在预检页面上，比较主机表的每一列。" }
   - { en: "A new certificate is valid from the time of its issue. Which clock does a host use to check this?", zh: "新证书从签发时起有效。主机用哪个时钟来判断？" }

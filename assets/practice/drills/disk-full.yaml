@@ -21,6 +21,16 @@ repairs:
   - text: { en: "Free up space on master01", zh: "在 master01 上释放空间" }
     right: true
     attempts: [{ do: fix, of: { fault: disk-full, host: master01 } }]
+commands:
+  causes:
+    - "master01$ df -h / /var/lib/etcd"
+    - "master01$ findmnt -O ro; dmesg | tail"
+    - "master01$ etcdctl alarm list"
+  repairs:
+    - "master01$ etcdctl alarm disarm"
+    - |-
+      master01$ du -xh -d2 /var | sort -h | tail
+      master01$ journalctl --vacuum-size=200M
 hints:
   - { en: "All etcd members answer. What else does the first step need?", zh: "所有 etcd 成员都有响应。第一步还需要什么？" }
   - { en: "On a real host, run `df -h` on each master.", zh: "在真实环境中，到每台 master 上运行 `df -h`。" }

@@ -20,9 +20,18 @@ repairs:
   - text: { en: "Re-issue the server certificate of master01 with the same CA", zh: "用同一个 CA 重新签发 master01 的 server 证书" }
     right: true
     attempts: [{ do: fix, of: { fault: expired-certificate, host: master01 } }]
+commands:
+  causes:
+    - "master01$ openssl x509 -noout -enddate -in /etc/etcd/ssl/server.crt"
+    - "master01$ openssl x509 -noout -enddate -in /etc/etcd/ssl/peer.crt"
+    - "master01$ timedatectl"
+    - "master01$ openssl x509 -noout -enddate -in /etc/etcd/ssl/ca.crt"
+  repairs:
+    - "master01$ systemctl restart etcd"
+    - "$ banister renew 10.10.33.37"
 hints:
   - { en: "Which port do backups use, and which port do the members use for each other?", zh: "备份使用哪个端口？成员之间使用哪个端口？" }
-  - { en: "The certificate panel (t) shows when each certificate expires.", zh: "证书面板（t）显示每张证书何时到期。" }
+  - { en: "The Certificates page shows when each certificate expires.", zh: "“证书”页显示每张证书何时到期。" }
 debrief:
   happened:
     en: "The server certificate of master01 has expired. Its peer certificate is newer, so the cluster kept its quorum."

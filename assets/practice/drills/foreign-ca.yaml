@@ -24,8 +24,21 @@ repairs:
     attempts:
       - { do: fix, of: { fault: foreign-ca, host: master03 } }
       - { do: etcd, host: master03, verb: restart }
+commands:
+  causes:
+    - |-
+      master01$ sha256sum /etc/etcd/ssl/ca.crt
+      master03$ sha256sum /etc/etcd/ssl/ca.crt
+    - "master03$ openssl x509 -noout -ext subjectAltName -in /etc/etcd/ssl/peer.crt"
+    - "master03$ ls -l /etc/etcd/ssl"
+    - "master03$ openssl x509 -noout -enddate -in /etc/etcd/ssl/peer.crt"
+  repairs:
+    - "master03$ systemctl restart etcd"
+    - |-
+      master01$ scp /etc/etcd/ssl/ca.crt 10.10.33.39:/etc/etcd/ssl/
+      master03$ systemctl restart etcd
 hints:
-  - { en: "The master comparison (m) shows the fingerprints of the CA files.", zh: "master 对比（m）显示 CA 文件的指纹。" }
+  - { en: "The master comparison (page Masters) shows the fingerprints of the CA files.", zh: "master 对比（“master”页）显示 CA 文件的指纹。" }
   - { en: "When does a running etcd read its CA file?", zh: "运行中的 etcd 何时读取 CA 文件？" }
 debrief:
   happened:

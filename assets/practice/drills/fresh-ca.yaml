@@ -37,9 +37,26 @@ files:
   - "master03:/etc/kubernetes/pki/ca-key.pem"
   - "master01:/etc/kubernetes/pki/ca.pem"
   - "master01:/etc/kubernetes/pki/ca-key.pem"
+commands:
+  causes:
+    - |-
+      master01$ sha256sum /etc/kubernetes/pki/ca.pem
+      master03$ sha256sum /etc/kubernetes/pki/ca.pem
+    - |-
+      master01$ sha256sum /etc/kubernetes/pki/sa.pub
+      master03$ sha256sum /etc/kubernetes/pki/sa.pub
+    - "master03$ openssl x509 -noout -ext subjectAltName -in /etc/kubernetes/pki/apiserver.pem"
+    - "master03$ grep etcd-servers /etc/kubernetes/manifests/kube-apiserver.json"
+  repairs:
+    - "master03$ docker restart $(docker ps -q -f 'name=k8s_kube-(api|controller|sched)')"
+    - "master03$ systemctl restart etcd"
+    - |-
+      master01$ scp /etc/kubernetes/pki/ca*.pem 10.10.33.39:/etc/kubernetes/pki/
+      master03$ docker restart $(docker ps -q -f 'name=k8s_kube-(api|controller|sched)')
+    - "master03$ systemctl restart kubelet"
 hints:
-  - { en: "Read the apiserver's log on master03 (h). Why does it reject requests?", zh: "查看 master03 上 apiserver 的日志（h）。它为什么拒绝请求？" }
-  - { en: "The master comparison (m) shows the fingerprints. Which row marks master03?", zh: "master 对比（m）显示指纹。哪一行标出了 master03？" }
+  - { en: "Read the apiserver's log on master03 (page Logs). Why does it reject requests?", zh: "查看 master03 上 apiserver 的日志（“日志”页）。它为什么拒绝请求？" }
+  - { en: "The master comparison (page Masters) shows the fingerprints. Which row marks master03?", zh: "master 对比（“master”页）显示指纹。哪一行标出了 master03？" }
 debrief:
   happened:
     en: >-

@@ -22,6 +22,15 @@ repairs:
   - text: { en: "Switch master04 on", zh: "给 master04 开机" }
     right: true
     attempts: [{ do: fix, of: { fault: host-down, host: master04 } }]
+commands:
+  causes:
+    - "master01$ ping -c 3 10.10.33.40"
+    - "$ ssh -v root@10.10.33.40 true"
+    - "master01$ nc -vz 10.10.33.40 2380"
+    - "$ ssh root@10.10.33.40 hostname"
+  repairs:
+    - "master01$ systemctl restart etcd"
+    - "$ ipmitool -I lanplus -H BMC -U USER chassis power on"
 hints:
   - { en: "The screen lists all hosts. Read the error of the one that is not connected.", zh: "画面上列出了所有主机。查看未连接的那台的错误信息。" }
   - { en: "\"no route to host\" comes from the network: at this point SSH has not even connected.", zh: "“no route to host” 来自网络：此时 SSH 还没有建立连接。" }

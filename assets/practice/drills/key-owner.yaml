@@ -29,8 +29,24 @@ repairs:
       - { do: etcd, host: master02, verb: restart }
   - text: { en: "Restart etcd on master01 so that it connects to master02 again", zh: "重启 master01 上的 etcd，让它重新连接 master02" }
     attempts: [{ do: etcd, host: master01, verb: restart }]
+commands:
+  causes:
+    - |-
+      master02$ ls -l /etc/etcd/ssl/peer.key
+      master02$ journalctl -u etcd -n 30
+    - |-
+      master02$ openssl x509 -noout -pubkey -in /etc/etcd/ssl/peer.crt | sha256sum
+      master02$ openssl pkey -pubout -in /etc/etcd/ssl/peer.key | sha256sum
+    - "master02$ openssl x509 -noout -enddate -in /etc/etcd/ssl/peer.crt"
+    - "master02$ ss -ltnp | grep 2380"
+  repairs:
+    - "master02$ systemctl restart etcd"
+    - |-
+      master02$ chown etcd: /etc/etcd/ssl/peer.key
+      master02$ systemctl restart etcd
+    - "master01$ systemctl restart etcd"
 hints:
-  - { en: "systemd restarts etcd again and again. Its journal (h) shows why it exits.", zh: "systemd 反复重启 etcd。它的 journal（h）显示退出的原因。" }
+  - { en: "systemd restarts etcd again and again. Its journal (page Logs) shows why it exits.", zh: "systemd 反复重启 etcd。它的 journal（“日志”页）显示退出的原因。" }
   - { en: "\"permission denied\": which user runs etcd? See `User=` in the unit file.", zh: "“permission denied”：哪个用户运行 etcd？查看 unit 文件中的 `User=`。" }
 debrief:
   happened:

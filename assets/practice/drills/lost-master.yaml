@@ -19,8 +19,16 @@ repairs:
   - text: { en: "Remove the member of master03 first", zh: "先移除 master03 的成员" }
     right: true
     attempts: [{ do: member-remove, address: 10.10.33.39 }]
+commands:
+  causes:
+    - "master01$ etcdctl member list -w table"
+    - "master01$ etcdctl endpoint status --cluster -w table"
+    - "master02$ crictl ps -a --name etcd"
+  repairs:
+    - "master01$ etcdctl member add NAME --peer-urls=https://10.10.33.40:2380"
+    - "master01$ etcdctl member remove $(etcdctl member list | grep -F //10.10.33.39: | cut -d, -f1)"
 hints:
-  - { en: "How many voters does the etcd panel (e) show, and how many answer?", zh: "etcd 面板（e）显示几个 voter？其中几个有响应？" }
+  - { en: "How many voters does the etcd page show, and how many answer?", zh: "etcd 页显示几个 voter？其中几个有响应？" }
   - { en: "With a fourth voter, quorum would be three.", zh: "加入第四个 voter 后，quorum 会变成三。" }
 debrief:
   happened:

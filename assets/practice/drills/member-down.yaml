@@ -23,9 +23,19 @@ repairs:
   - text: { en: "Add master03 again with `etcdctl member add`", zh: "用 `etcdctl member add` 重新添加 master03" }
     attempts: [{ do: member-add, address: 10.10.33.39 }]
 files: ["master03:/etc/etcd/etcd.conf"]
+commands:
+  causes:
+    - "master03$ systemctl status etcd"
+    - "master03$ openssl x509 -noout -enddate -in /etc/etcd/ssl/peer.crt"
+    - "master01$ ping -c 3 10.10.33.39"
+    - "master03$ df -h / /var/lib/etcd"
+  repairs:
+    - "master03$ systemctl start etcd"
+    - "master01$ systemctl restart etcd"
+    - "master01$ etcdctl member add NAME --peer-urls=https://10.10.33.39:2380"
 hints:
-  - { en: "Read the quorum line at the top, and the etcd panel (e).", zh: "查看顶部的 quorum 行和 etcd 面板（e）。" }
-  - { en: "The master comparison (m) shows the state of the etcd unit on each master.", zh: "master 对比（m）显示每台 master 上 etcd unit 的状态。" }
+  - { en: "Read the quorum line at the top, and the etcd page.", zh: "查看顶部的 quorum 行和 etcd 页。" }
+  - { en: "The master comparison (page Masters) shows the state of the etcd unit on each master.", zh: "master 对比（“master”页）显示每台 master 上 etcd unit 的状态。" }
 debrief:
   happened:
     en: >-

@@ -33,9 +33,21 @@ repairs:
       - { do: static-pods, host: master01 }
       - { do: static-pods, host: master02 }
       - { do: static-pods, host: master03 }
+commands:
+  causes:
+    - "master01$ kubeadm certs check-expiration"
+    - "master01$ openssl x509 -noout -enddate -in /etc/kubernetes/pki/ca.crt"
+    - "master01$ timedatectl"
+    - |-
+      master01$ grep server: /etc/kubernetes/admin.conf
+      master01$ curl -k https://127.0.0.1:6443/livez
+  repairs:
+    - "master01$ systemctl restart kubelet"
+    - "master01$ kubeadm certs renew etcd-server; kubeadm certs renew etcd-peer"
+    - "$ banister renew 10.10.33.37"
 hints:
   - { en: "Which parts of a cluster fail on all hosts on the same day?", zh: "集群的哪些部分会在同一天、在所有主机上失效？" }
-  - { en: "The certificate panel (t) shows when each certificate expires.", zh: "证书面板（t）显示每张证书何时到期。" }
+  - { en: "The Certificates page shows when each certificate expires.", zh: "“证书”页显示每张证书何时到期。" }
 debrief:
   happened:
     en: "kubeadm's certificates last one year. On a real host, `kubeadm certs check-expiration` shows them, and `banister renew ADDRESS` renews them, also those of the kubelets."

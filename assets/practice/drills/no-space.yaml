@@ -25,9 +25,24 @@ repairs:
   - text: { en: "Compact the database, defragment one member at a time, then disarm the alarm", zh: "压缩（compact）数据库，逐个成员整理碎片（defrag），然后解除告警（alarm disarm）" }
     right: true
     attempts: [{ do: fix, of: { fault: no-space } }]
+commands:
+  causes:
+    - "master01$ etcdctl alarm list"
+    - "master01$ df -h / /var/lib/etcd"
+    - "master01$ etcdctl endpoint status --cluster -w table"
+    - "master01$ findmnt -O ro; dmesg | tail"
+  repairs:
+    - |-
+      master01$ systemctl restart etcd
+      master02$ systemctl restart etcd
+      master03$ systemctl restart etcd
+    - |-
+      master01$ etcdctl compact REVISION
+      master01$ etcdctl defrag --cluster
+      master01$ etcdctl alarm disarm
 hints:
   - { en: "Only writes fail. Does etcd itself report a reason?", zh: "只有写入失败。etcd 自己报告了原因吗？" }
-  - { en: "`etcdctl alarm list` shows it, and so does the etcd panel (e).", zh: "`etcdctl alarm list` 会显示原因，etcd 面板（e）也会。" }
+  - { en: "`etcdctl alarm list` shows it, and so does the etcd page.", zh: "`etcdctl alarm list` 会显示原因，etcd 页也会。" }
 debrief:
   happened:
     en: "A faulty controller wrote events until the quota was used up. The alarm stays on after a restart."

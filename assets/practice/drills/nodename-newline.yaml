@@ -30,8 +30,20 @@ repairs:
   - text: { en: "Restart kubelet on master02", zh: "重启 master02 上的 kubelet" }
     attempts: [{ do: unit, host: master02, unit: kubelet }]
 files: ["master02:/var/lib/calico/nodename", "master01:/var/lib/calico/nodename"]
+commands:
+  causes:
+    - "master02$ od -c /var/lib/calico/nodename"
+    - "master01$ kubectl get nodes -o wide"
+    - "master02$ openssl x509 -noout -enddate -in /etc/etcd/ssl/client.crt"
+    - "master02$ ls -l /etc/cni/net.d"
+  repairs:
+    - "master01$ kubectl -n kube-system delete pod -l k8s-app=calico-node --field-selector spec.nodeName=master02.example.com"
+    - |-
+      master02$ printf %s master02.example.com > /var/lib/calico/nodename
+      master01$ kubectl -n kube-system delete pod -l k8s-app=calico-node --field-selector spec.nodeName=master02.example.com
+    - "master02$ systemctl restart kubelet"
 hints:
-  - { en: "kubelet's journal on master02 (h) shows which container keeps failing.", zh: "master02 的 kubelet journal（h）显示哪个容器反复失败。" }
+  - { en: "kubelet's journal on master02 (page Logs) shows which container keeps failing.", zh: "master02 的 kubelet journal（“日志”页）显示哪个容器反复失败。" }
   - { en: "Read that line to its end: it shows the name that Calico has read.", zh: "把那一行读到末尾：其中有 Calico 读到的名称。" }
   - { en: "Open the file on master02 and on master01. Compare the note below the text.", zh: "分别打开 master02 和 master01 上的文件，比较文本下方的说明。" }
 debrief:

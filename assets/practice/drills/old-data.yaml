@@ -22,8 +22,17 @@ repairs:
     attempts: [{ do: fix, of: { fault: old-data, host: master04 } }]
   - text: { en: "Restart etcd on master01", zh: "重启 master01 上的 etcd" }
     attempts: [{ do: etcd, host: master01, verb: restart }]
+commands:
+  causes:
+    - "master04$ ls -l /var/lib/etcd/member"
+    - "master01$ etcdctl member list -w table"
+    - "master04$ pgrep -a etcd"
+    - "master04$ findmnt -O ro; dmesg | tail"
+  repairs:
+    - "master04$ mv /var/lib/etcd/member /root/etcd-member.old"
+    - "master01$ systemctl restart etcd"
 hints:
-  - { en: "In the master comparison (m), find the row that must be empty on a new master.", zh: "在 master 对比（m）中，找出新 master 必须为空的一行。" }
+  - { en: "In the master comparison (page Masters), find the row that must be empty on a new master.", zh: "在 master 对比（“master”页）中，找出新 master 必须为空的一行。" }
   - { en: "What does etcd do if its WAL belongs to another cluster?", zh: "如果 WAL 属于另一个集群，etcd 会怎么做？" }
 debrief:
   happened:

@@ -38,8 +38,19 @@ repairs:
   - text: { en: "Write the three masters into nginx.conf on node01 again", zh: "把三台 master 重新写入 node01 的 nginx.conf" }
     attempts: [{ do: replace, host: node01, path: /opt/nginx/nginx.conf, from: "10.10.33.37", to: "10.10.33.37" }]
 files: ["node01:/opt/nginx/nginx.conf", "node02:/opt/nginx/nginx.conf"]
+commands:
+  causes:
+    - "node01$ docker exec nginx-proxy cat /etc/nginx/nginx.conf | diff - /opt/nginx/nginx.conf"
+    - "node01$ systemctl status kubelet"
+    - "node01$ nc -vz 10.10.33.38 6443"
+    - "node01$ grep server /opt/nginx/nginx.conf"
+  repairs:
+    - "node01$ systemctl restart kubelet"
+    - "node01$ docker exec nginx-proxy nginx -s reload"
+    - "node01$ docker restart nginx-proxy"
+    - "node01$ sed -i 's|10.10.33.37|10.10.33.37|' /opt/nginx/nginx.conf"
 hints:
-  - { en: "The node panel (o) shows which worker is not ready. What does its kubelet write to the journal (h)?", zh: "节点面板（o）显示哪台 worker 未就绪。它的 kubelet 在 journal（h）中写了什么？" }
+  - { en: "The Nodes page shows which worker is not ready. What does its kubelet write to the journal (page Logs)?", zh: "“节点”页显示哪台 worker 未就绪。它的 kubelet 在 journal（“日志”页）中写了什么？" }
   - { en: "kubelet connects to 127.0.0.1:6443, and the connection is closed. Which process listens there, and where does it forward to?", zh: "kubelet 连接 127.0.0.1:6443，但连接被关闭。哪个进程在那里监听？它转发到哪里？" }
   - { en: "The file on the host is correct. Which version does the container see?", zh: "主机上的文件是正确的。容器看到的是哪个版本？" }
 debrief:

@@ -24,6 +24,20 @@ repairs:
     attempts: [{ do: etcd, host: master01, verb: restart }]
   - text: { en: "Free up space on master02", zh: "在 master02 上释放空间" }
     attempts: [{ do: fix, of: { fault: disk-full, host: master02 } }]
+commands:
+  causes:
+    - "master02$ findmnt -O ro; dmesg | tail"
+    - "master02$ df -h / /var/lib/etcd"
+    - "master02$ ls -ld /root/backup"
+    - "$ ssh -v root@10.10.33.38 true"
+  repairs:
+    - |-
+      master02$ dmesg | tail
+      master02$ touch /forcefsck && reboot
+    - "master01$ systemctl restart etcd"
+    - |-
+      master02$ du -xh -d2 /var | sort -h | tail
+      master02$ journalctl --vacuum-size=200M
 hints:
   - { en: "Start to add masters: the fault appears only when a step writes.", zh: "开始添加 master：只有步骤写入时才会出现故障。" }
   - { en: "The failed step shows the last lines of its output.", zh: "失败的步骤会显示最后几行输出。" }

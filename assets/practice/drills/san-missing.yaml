@@ -24,8 +24,22 @@ repairs:
     attempts: [{ do: fix, of: { fault: san-missing, host: master02 } }]
   - text: { en: "Create a new CA and copy it to master02", zh: "新建一个 CA 并复制到 master02" }
     attempts: [{ do: strike, of: { fault: foreign-ca, host: master02 } }]
+commands:
+  causes:
+    - "master02$ openssl x509 -noout -ext subjectAltName -in /etc/etcd/ssl/peer.crt"
+    - "master02$ openssl x509 -noout -enddate -in /etc/etcd/ssl/peer.crt"
+    - "master02$ openssl verify -CAfile /etc/etcd/ssl/ca.crt /etc/etcd/ssl/peer.crt"
+    - |-
+      master02$ openssl x509 -noout -pubkey -in /etc/etcd/ssl/peer.crt | sha256sum
+      master02$ openssl pkey -pubout -in /etc/etcd/ssl/peer.key | sha256sum
+  repairs:
+    - "master02$ systemctl restart etcd"
+    - |-
+      master02$ openssl x509 -x509toreq -in /etc/etcd/ssl/peer.crt -signkey /etc/etcd/ssl/peer.key -out peer.csr
+      master01$ openssl x509 -req -in peer.csr -CA /etc/etcd/ssl/ca.crt -CAkey /etc/etcd/ssl/ca.key -CAcreateserial -days 365 -extfile FILE_WITH_ALL_SANS -out peer.crt
+    - "master02$ openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=etcd-ca -keyout new-ca.key -out /etc/etcd/ssl/ca.crt"
 hints:
-  - { en: "The certificate panel (t) shows the files on disk and the certificates in use.", zh: "证书面板（t）显示磁盘上的证书和正在使用的证书。" }
+  - { en: "The Certificates page shows the files on disk and the certificates in use.", zh: "“证书”页显示磁盘上的证书和正在使用的证书。" }
   - { en: "Compare the SANs in the certificates of two masters.", zh: "比较两台 master 的证书中的 SAN。" }
   - { en: "Old apiservers check every etcd member against the same name.", zh: "旧版 apiserver 用同一个名称校验所有 etcd 成员。" }
 debrief:

@@ -27,9 +27,21 @@ repairs:
       - { do: member-remove, address: 10.10.33.40 }
   - text: { en: "Remove the member on master03 to lower the quorum", zh: "移除 master03 上的成员，以降低 quorum" }
     attempts: [{ do: member-remove, address: 10.10.33.39 }]
+commands:
+  causes:
+    - "master01$ etcdctl member list -w table"
+    - "master01$ etcdctl endpoint status --cluster -w table"
+    - "master01$ etcdctl member list -w table"
+    - "master01$ etcd --version"
+  repairs:
+    - "master01$ systemctl restart etcd"
+    - |-
+      master01$ etcdctl member remove $(etcdctl member list | grep -F //10.10.33.41: | cut -d, -f1)
+      master01$ etcdctl member remove $(etcdctl member list | grep -F //10.10.33.40: | cut -d, -f1)
+    - "master01$ etcdctl member remove $(etcdctl member list | grep -F //10.10.33.39: | cut -d, -f1)"
 hints:
   - { en: "Read the quorum line: how many voters are there, how many are healthy, and how many can fail?", zh: "查看 quorum 行：有几个 voter？几个健康？可以有几个出故障？" }
-  - { en: "Before the first master is changed, a safety check counts the voters. See the etcd panel (e).", zh: "修改第一台 master 之前，安全检查会统计 voter。查看 etcd 面板（e）。" }
+  - { en: "Before the first master is changed, a safety check counts the voters. See the etcd page.", zh: "修改第一台 master 之前，安全检查会统计 voter。查看 etcd 页。" }
   - { en: "Neither of the two new members has ever run. What is the impact if you remove them?", zh: "两个新成员都从未运行过。移除它们有什么影响？" }
 debrief:
   happened:

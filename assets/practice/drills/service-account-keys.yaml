@@ -37,10 +37,27 @@ files:
   - "master02:/etc/kubernetes/pki/sa.key"
   - "master01:/etc/kubernetes/pki/sa.pub"
   - "master01:/etc/kubernetes/pki/sa.key"
+commands:
+  causes:
+    - |-
+      master01$ sha256sum /etc/kubernetes/pki/sa.pub
+      master02$ sha256sum /etc/kubernetes/pki/sa.pub
+    - |-
+      master01$ sha256sum /etc/kubernetes/pki/ca.pem
+      master02$ sha256sum /etc/kubernetes/pki/ca.pem
+    - "master02$ timedatectl"
+    - "master01$ kubectl -s https://10.10.33.38:6443 get --raw /healthz/etcd"
+  repairs:
+    - "master02$ docker restart $(docker ps -q -f 'name=k8s_kube-(api|controller|sched)')"
+    - |-
+      master01$ scp /etc/kubernetes/pki/sa.* 10.10.33.38:/etc/kubernetes/pki/
+      master02$ docker restart $(docker ps -q -f 'name=k8s_kube-(api|controller|sched)')
+    - "master02$ systemctl restart etcd"
+    - "master02$ systemctl restart kubelet"
 hints:
-  - { en: "Compare the logs of the apiservers (h). Which one answers with 401?", zh: "比较各个 apiserver 的日志（h）。哪个返回 401？" }
+  - { en: "Compare the logs of the apiservers (page Logs). Which one answers with 401?", zh: "比较各个 apiserver 的日志（“日志”页）。哪个返回 401？" }
   - { en: "The apiserver accepts certificates, but no tokens. How does it verify a token?", zh: "apiserver 接受证书，但不接受 token。它用什么校验 token？" }
-  - { en: "The master comparison (m) shows the fingerprints of files that must be the same.", zh: "master 对比（m）显示必须相同的文件的指纹。" }
+  - { en: "The master comparison (page Masters) shows the fingerprints of files that must be the same.", zh: "master 对比（“master”页）显示必须相同的文件的指纹。" }
 debrief:
   happened:
     en: >-

@@ -36,9 +36,22 @@ repairs:
 files:
   - "master02:/etc/kubernetes/manifests/kube-apiserver.json"
   - "master01:/etc/kubernetes/manifests/kube-apiserver.json"
+commands:
+  causes:
+    - "master02$ grep etcd-servers /etc/kubernetes/manifests/kube-apiserver.json"
+    - "master01$ etcdctl endpoint status --cluster -w table"
+    - "master02$ openssl x509 -noout -enddate -in /etc/etcd/ssl/client.crt"
+    - "master01$ etcdctl member list -w table"
+  repairs:
+    - "master01$ systemctl start etcd"
+    - "master02$ docker restart $(docker ps -q -f 'name=k8s_kube-(api|controller|sched)')"
+    - |-
+      master02$ vi /etc/kubernetes/manifests/kube-apiserver.json
+      master01$ systemctl start etcd
+    - "master02$ systemctl restart etcd"
 hints:
-  - { en: "Which of the three apiservers fails? Its log (h) shows the address that does not answer.", zh: "三个 apiserver 中哪个失败？它的日志（h）显示无应答的地址。" }
-  - { en: "The master comparison (m) shows every flag that differs.", zh: "master 对比（m）显示每个不同的参数。" }
+  - { en: "Which of the three apiservers fails? Its log (page Logs) shows the address that does not answer.", zh: "三个 apiserver 中哪个失败？它的日志（“日志”页）显示无应答的地址。" }
+  - { en: "The master comparison (page Masters) shows every flag that differs.", zh: "master 对比（“master”页）显示每个不同的参数。" }
   - { en: "If you start etcd on master01, the errors stop, but only until it is stopped again.", zh: "启动 master01 上的 etcd 后，错误会消失，但它再次停止时又会出现。" }
 debrief:
   happened:

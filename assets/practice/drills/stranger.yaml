@@ -25,8 +25,18 @@ repairs:
     attempts: [{ do: member-remove, address: 10.10.33.99 }]
   - text: { en: "Add 10.10.33.99 again", zh: "重新添加 10.10.33.99" }
     attempts: [{ do: member-add, address: 10.10.33.99 }]
+commands:
+  causes:
+    - "master01$ etcdctl member list -w table"
+    - "master01$ etcdctl endpoint health --cluster"
+    - "master01$ etcdctl endpoint status --cluster -w table"
+    - "master01$ etcdctl member list -w table"
+  repairs:
+    - "master01$ systemctl restart etcd"
+    - "master01$ etcdctl member remove $(etcdctl member list | grep -F //10.10.33.99: | cut -d, -f1)"
+    - "master01$ etcdctl member add NAME --peer-urls=https://10.10.33.99:2380"
 hints:
-  - { en: "Count the members in the etcd panel (e). How many of them run?", zh: "数一数 etcd 面板（e）中的成员。有几个在运行？" }
+  - { en: "Count the members in the etcd page. How many of them run?", zh: "数一数 etcd 页中的成员。有几个在运行？" }
   - { en: "How many of the running members can fail, and why not more?", zh: "正在运行的成员可以有几个出故障？为什么不能更多？" }
 debrief:
   happened:

@@ -38,8 +38,19 @@ files:
   - "master02:/etc/kubernetes/manifests/kube-apiserver.json"
   - "master02:/etc/kubernetes/manifests/kube-apiserver.json.bak"
   - "master01:/etc/kubernetes/manifests/kube-apiserver.json"
+commands:
+  causes:
+    - "master02$ ls -l /etc/kubernetes/manifests"
+    - "master02$ systemctl status kubelet"
+    - "master02$ grep image /etc/kubernetes/manifests/kube-apiserver.json"
+    - "master02$ journalctl -u kubelet | grep -i manifest"
+  repairs:
+    - "master02$ systemctl restart kubelet"
+    - "master02$ docker restart $(docker ps -q -f 'name=k8s_kube-(api|controller|sched)')"
+    - "master02$ mv /etc/kubernetes/manifests/kube-apiserver.json.bak /root/"
+    - "master02$ sed -i 's|--max-requests-inflight=800|--max-requests-inflight=800|' /etc/kubernetes/manifests/kube-apiserver.json"
 hints:
-  - { en: "In the master comparison (m), what does one master have that the others lack?", zh: "在 master 对比（m）中，哪台 master 有其他 master 没有的内容？" }
+  - { en: "In the master comparison (page Masters), what does one master have that the others lack?", zh: "在 master 对比（“master”页）中，哪台 master 有其他 master 没有的内容？" }
   - { en: "How many files does kubelet read on master02, and how many on the other masters?", zh: "kubelet 在 master02 上读取几个文件？在其他 master 上呢？" }
   - { en: "kubelet ignores a file only if its name starts with a dot. The end of the name does not matter.", zh: "只有名称以点开头的文件，kubelet 才会忽略。后缀不影响。" }
 debrief:

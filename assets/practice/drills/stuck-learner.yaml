@@ -23,9 +23,20 @@ repairs:
   - text: { en: "Remove the bandwidth limit on the link to the new master", zh: "取消到新 master 的链路带宽限制" }
     right: true
     attempts: [{ do: fix, of: { fault: learner-stuck } }]
+commands:
+  causes:
+    - |-
+      master01$ etcdctl endpoint status --cluster -w table
+      master04$ tc qdisc show
+    - "master04$ systemctl status etcd"
+    - "master01$ journalctl -u etcd | grep rejected"
+    - "master01$ etcdctl alarm list"
+  repairs:
+    - "master01$ systemctl restart etcd"
+    - "master04$ tc qdisc del dev eth0 root"
 hints:
   - { en: "Approve the steps until the join. What does it wait for?", zh: "批准各个步骤，直到加入 etcd。它在等待什么？" }
-  - { en: "The etcd panel (e) shows the revision of each member.", zh: "etcd 面板（e）显示每个成员的 revision。" }
+  - { en: "The etcd page shows the revision of each member.", zh: "etcd 页显示每个成员的 revision。" }
 debrief:
   happened:
     en: >-

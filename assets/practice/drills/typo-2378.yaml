@@ -36,9 +36,25 @@ repairs:
       - { do: etcd, host: master01, verb: restart }
       - { do: etcd, host: master03, verb: restart }
 files: ["master02:/etc/etcd/etcd.conf", "master01:/etc/etcd/etcd.conf", "master02:/etc/systemd/system/etcd.service"]
+commands:
+  causes:
+    - |-
+      master02$ ss -ltnp | grep etcd
+      master01$ journalctl -u etcd --since=-10min | grep 10.10.33.38
+    - "master02$ iptables -S INPUT"
+    - "master02$ openssl x509 -noout -ext subjectAltName -in /etc/etcd/ssl/peer.crt"
+    - "master02$ journalctl -u etcd | grep 'cluster ID mismatch'"
+  repairs:
+    - "master02$ systemctl restart etcd"
+    - |-
+      master02$ sed -i 's|:2378|:2380|' /etc/etcd/etcd.conf
+      master02$ systemctl restart etcd
+    - |-
+      master01$ systemctl restart etcd
+      master03$ systemctl restart etcd
 hints:
-  - { en: "Read the journals of the other members (h). Which host and port do not answer?", zh: "查看其他成员的 journal（h）。哪台主机的哪个端口无应答？" }
-  - { en: "The master comparison (m) shows every flag that differs.", zh: "master 对比（m）显示每个不同的参数。" }
+  - { en: "Read the journals of the other members (page Logs). Which host and port do not answer?", zh: "查看其他成员的 journal（“日志”页）。哪台主机的哪个端口无应答？" }
+  - { en: "The master comparison (page Masters) shows every flag that differs.", zh: "master 对比（“master”页）显示每个不同的参数。" }
   - { en: "Compare --listen-peer-urls with --initial-advertise-peer-urls on master02.", zh: "比较 master02 上的 --listen-peer-urls 与 --initial-advertise-peer-urls。" }
 debrief:
   happened:

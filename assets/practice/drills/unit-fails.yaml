@@ -21,6 +21,19 @@ repairs:
   - text: { en: "Fix the systemd drop-in that restricts etcd on master04", zh: "修复 master04 上限制 etcd 的 systemd drop-in" }
     right: true
     attempts: [{ do: fix, of: { fault: unit-fails, host: master04 } }]
+commands:
+  causes:
+    - |-
+      master04$ systemctl status etcd
+      master04$ systemctl cat etcd
+    - |-
+      master04$ grep initial-cluster /etc/etcd/etcd.conf
+      master01$ etcdctl member list -w table
+    - "master01$ nc -vz 10.10.33.40 2380"
+    - "master04$ etcd --version"
+  repairs:
+    - "master01$ systemctl restart etcd"
+    - "master04$ systemctl edit etcd"
 hints:
   - { en: "Approve the steps until the join. When it fails, it shows the last lines of the unit's journal.", zh: "批准各个步骤，直到加入 etcd。失败时会显示 unit 的 journal 最后几行。" }
   - { en: "Did etcd write these lines, or systemd?", zh: "这些行是 etcd 写的，还是 systemd 写的？" }

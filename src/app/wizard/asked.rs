@@ -1,6 +1,6 @@
 //! Questions that tasks ask on the screen: those of the engine, and those during login.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use async_trait::async_trait;
 use secrecy::SecretString;
@@ -8,33 +8,24 @@ use tokio::sync::{mpsc::UnboundedSender, oneshot};
 
 use super::{super::paths, Inner};
 use crate::{
-    cluster::HostName,
     engine::{
         Confirmed, Operator,
         confirm::{Choice, ConfirmRequest, Failure},
+        questions::Style,
     },
-    remote::{Asker, lock::Lock},
+    remote::{Asker, UnknownKey, lock::Lock},
     ui::{Ask, Secret},
 };
 
 /// Asks the operator at the screen: for the engine, during login, and for the second person's codes.
 pub(in crate::app) struct AtScreen {
-    to: UnboundedSender<Inner>,
-    /// Id of the next question.
-    next: AtomicU64,
+    pub to: UnboundedSender<Inner>,
+    pub style: Style,
     /// Whether quorum changes need the approval of a second person.
-    two_person_approval: bool,
+    pub two_person_approval: AtomicBool,
 }
 
 impl AtScreen {
-    pub fn new(to: UnboundedSender<Inner>, two_person_approval: bool) -> Self {
-        Self { to, next: AtomicU64::new(1), two_person_approval }
-    }
-
-    fn next_id(&self) -> u64 {
-        self.next.fetch_add(1, Ordering::Relaxed)
-    }
-
     /// Waits for the answer to a question. `None` if the screen is closed.
     async fn ask<T>(&self, question: impl FnOnce(oneshot::Sender<T>) -> Inner) -> Option<T> {
         let (reply, answer) = oneshot::channel();
@@ -44,7 +35,7 @@ impl AtScreen {
 
     /// Asks for hidden input: for a login, or from the `second` person.
     pub async fn ask_secret(&self, prompt: String, second: bool) -> Option<SecretString> {
-        let ask = Ask::Secret { id: self.next_id(), prompt, second, typed: Secret::default() };
+        let ask = Ask::Secret { prompt, second, typed: Secret::default() };
         self.ask(|reply| Inner::Secret(ask, reply)).await.flatten()
     }
 }
@@ -56,30 +47,27 @@ impl Operator for AtScreen {
     }
 
     fn two_person_approval(&self) -> bool {
-        self.two_person_approval
+        self.two_person_approval.load(Ordering::SeqCst)
     }
 
-    async fn failed(&self, _: Failure) -> Choice {
-        self.ask(Inner::Failed).await.unwrap_or(Choice::Stop)
+    fn style(&self) -> Style {
+        self.style
+    }
+
+    async fn failed(&self, failure: Failure) -> Choice {
+        self.ask(|reply| Inner::Failed(failure, reply)).await.unwrap_or(Choice::Stop)
     }
 
     async fn take_over(&self, lock: Lock) -> bool {
-        let ask = Ask::TakeOver { id: self.next_id(), lock };
+        let ask = Ask::TakeOver(lock);
         self.ask(|reply| Inner::Accept(ask, reply)).await.unwrap_or(false)
     }
 }
 
 #[async_trait]
 impl Asker for AtScreen {
-    async fn accept_host_key(&self, host: &HostName, address: &str, key_type: &str, fingerprint: &str) -> bool {
-        let ask = Ask::HostKey {
-            id: self.next_id(),
-            host: host.clone(),
-            address: address.into(),
-            key_type: key_type.into(),
-            fingerprint: fingerprint.into(),
-            file: paths::known_hosts(),
-        };
+    async fn accept_host_keys(&self, keys: &[UnknownKey]) -> bool {
+        let ask = Ask::HostKeys(keys.to_vec(), paths::known_hosts());
         self.ask(|reply| Inner::Accept(ask, reply)).await.unwrap_or(false)
     }
 

@@ -1,6 +1,6 @@
 //! Writes the cluster file of a discovered cluster: only what banister cannot discover again.
 
-use crate::cluster::{Cluster, Node, SshSettings};
+use crate::cluster::{Cluster, Node, Role, SshSettings};
 
 /// Text of the file. Paths are missing: how the components run on the hosts tells them.
 pub fn write(cluster: &Cluster) -> String {
@@ -23,7 +23,8 @@ pub fn write(cluster: &Cluster) -> String {
 
 fn host(node: &Node) -> String {
     let ssh = ssh(&node.ssh).map_or_else(String::new, |ssh| format!(", ssh: {ssh}"));
-    format!("  - {{ name: {}, address: \"{}\"{ssh} }}\n", node.name, node.address)
+    let remove = if node.role == Role::Removed { ", remove: true" } else { "" };
+    format!("  - {{ name: {}, address: \"{}\"{ssh}{remove} }}\n", node.name, node.address)
 }
 
 /// The settings that `banister check ADDRESS` can find. All others are in the user's SSH configuration.

@@ -259,7 +259,7 @@ fn check_initial_state(view: &View<'_>) {
 }
 
 /// etcd's flags from its configuration file and its unit. `None` if the configuration file cannot be read.
-fn flags(etcd: &EtcdOnHost) -> Option<BTreeMap<String, String>> {
+pub(super) fn flags(etcd: &EtcdOnHost) -> Option<BTreeMap<String, String>> {
     let text = format!("{}\n{}", etcd.config.as_deref()?, etcd.unit_text.as_deref().unwrap_or_default());
     Some(etcd_conf::flags(&clean::text(&text)))
 }

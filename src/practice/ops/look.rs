@@ -120,6 +120,9 @@ pub fn facts(world: &World, host: &Host, ports: &[u16], space: &[PathBuf], progr
     add("boot", &host.boot().to_string());
     add("addr", &host.address.to_string());
     for path in space {
+        if host.files.read_only {
+            add("readonly", &path.display().to_string());
+        }
         add("free", &format!("{} {}", host.files.free / 1024, path.display()));
         if host.files.is_dir(path) {
             add("entries", &format!("{} {}", host.files.children(path).len(), path.display()));

@@ -3,13 +3,18 @@
 use std::{collections::HashMap, fmt, sync::Arc, time::Duration};
 
 use secrecy::{ExposeSecret as _, SecretString};
-use tokio::{sync::Mutex, time::timeout};
+use tokio::{
+    sync::{Mutex, oneshot},
+    time::{sleep, timeout},
+};
 
 use super::keys::KeyFiles;
-use crate::remote::{Asker, clean};
+use crate::remote::{Asker, UnknownKey, clean};
 
 /// Time after which a question counts as not answered.
 pub(super) const PATIENCE: Duration = Duration::from_mins(10);
+/// The list of unknown host keys is complete if no other key arrives for this time.
+const GATHER: Duration = Duration::from_secs(1);
 
 /// Answers that the user has entered for one host, so that the others need no question.
 #[derive(Default)]
@@ -26,13 +31,45 @@ impl fmt::Debug for Entered {
     }
 }
 
-/// The [`Asker`], locked during each question, so that the prompts of several hosts do not mix.
-pub(super) struct Questions(pub Mutex<Arc<dyn Asker>>);
+pub(super) struct Questions {
+    /// Locked during each question, so that the prompts of several hosts do not mix.
+    pub asker: Mutex<Arc<dyn Asker>>,
+    /// Host keys for the next question, and where the answer goes.
+    unknown: Mutex<Vec<(UnknownKey, oneshot::Sender<bool>)>>,
+}
 
 impl Questions {
+    pub fn new(asker: Arc<dyn Asker>) -> Self {
+        Self { asker: Mutex::new(asker), unknown: Mutex::default() }
+    }
+
+    /// Asks about a host key, in one list with those that arrive at about the same time.
+    pub async fn host_key(&self, key: UnknownKey) -> bool {
+        let (reply, mut answer) = oneshot::channel();
+        self.unknown.lock().await.push((key, reply));
+        let asker = self.asker.lock().await;
+        match answer.try_recv() {
+            Err(oneshot::error::TryRecvError::Empty) => {}
+            answer => return answer.unwrap_or(false),
+        }
+        let mut count = 0;
+        while count < self.unknown.lock().await.len() {
+            count = self.unknown.lock().await.len();
+            sleep(GATHER).await;
+        }
+        let (mut keys, replies): (Vec<_>, Vec<_>) = self.unknown.lock().await.drain(..).unzip();
+        keys.sort_by(|a, b| a.host.cmp(&b.host));
+        keys.dedup_by(|a, b| (&a.address, &a.fingerprint) == (&b.address, &b.fingerprint));
+        let yes = timeout(PATIENCE, asker.accept_host_keys(&keys)).await.unwrap_or(false);
+        for reply in replies {
+            let _ = reply.send(yes);
+        }
+        yes
+    }
+
     /// Asks for a secret. Cleans the prompt, because it may come from a host.
     pub async fn secret(&self, prompt: &str) -> Option<SecretString> {
-        let asker = self.0.lock().await;
+        let asker = self.asker.lock().await;
         timeout(PATIENCE, asker.secret(clean::line(prompt).trim())).await.ok().flatten()
     }
 

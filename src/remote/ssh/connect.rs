@@ -16,11 +16,10 @@ use tokio::{
     time::timeout,
 };
 
-use crate::remote::{BoxStream, RemoteError, clean, locked};
+use crate::remote::{BoxStream, RemoteError, UnknownKey, clean, locked};
 
 use super::{
     ConnectState, Connected,
-    ask::PATIENCE,
     auth::{Login, Stop},
     endpoint::{Endpoint, Shared},
     handler::{Client, Noticed},
@@ -228,8 +227,7 @@ async fn ask(shared: &Shared, to: &Endpoint, settings: &Resolved, key: &PublicKe
     let name = hostkey::record_name(host, port);
     let file = &shared.env.accepted_keys;
     // Several hosts may share a name and a key (one bastion), so the first answer counts for all of them.
-    let settled = || shared.verdict(&name, key);
-    let yes = match (settled(), settings.unknown_keys) {
+    let yes = match (shared.verdict(&name, key), settings.unknown_keys) {
         (Some(answer), _) => answer,
         (None, UnknownKeys::Accept) => true,
         (None, UnknownKeys::Refuse) => {
@@ -242,22 +240,21 @@ async fn ask(shared: &Shared, to: &Endpoint, settings: &Resolved, key: &PublicKe
         }
         (None, UnknownKeys::Ask) => {
             shared.tell(&to.name, ConnectState::HostKey { fingerprint: shown.clone() });
-            let asker = shared.questions.0.lock().await;
-            match settled() {
-                Some(answer) => answer,
-                None => {
-                    let (address, kind) = (settings.address(), key.algorithm());
-                    let asked = asker.accept_host_key(&to.name, &address, kind.as_str(), &shown);
-                    timeout(PATIENCE, asked).await.unwrap_or(false)
-                }
-            }
+            let (address, key_type) = (settings.address(), key.algorithm().to_string());
+            let unknown = UnknownKey { host: to.name.clone(), address, key_type, fingerprint: shown.clone() };
+            // The hosts that wait for their turn belong in the same list.
+            shared.places.add_permits(1);
+            let yes = shared.questions.host_key(unknown).await;
+            shared.places.forget_permits(1);
+            yes
         }
     };
-    if settled().is_none() {
+    let mut verdicts = locked(&shared.verdicts);
+    if !verdicts.iter().any(|(known, its_key, _)| *known == name && its_key == key) {
         if yes {
             hostkey::learn(file, host, port, key).map_err(|why| to.unexpected(trs!("saving the host key"), why))?;
         }
-        locked(&shared.verdicts).push((name, key.clone(), yes));
+        verdicts.push((name, key.clone(), yes));
     }
     if yes {
         return Ok(());

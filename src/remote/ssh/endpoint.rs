@@ -45,6 +45,8 @@ pub(super) struct Shared {
     /// Settings of the cluster file for all hosts, also used for bastions.
     pub all: SshSettings,
     pub questions: Questions,
+    /// Limits the number of logins at a time.
+    pub places: Semaphore,
     /// Bastions, by the chain of hosts that leads to them.
     pub bastions: Mutex<HashMap<String, Arc<Endpoint>>>,
     /// The user's answers about unknown host keys in this run, by the name that the key is recorded under.

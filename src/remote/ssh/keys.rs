@@ -186,7 +186,7 @@ mod tests {
 
     #[async_trait::async_trait]
     impl Asker for Gives {
-        async fn accept_host_key(&self, _: &crate::cluster::HostName, _: &str, _: &str, _: &str) -> bool {
+        async fn accept_host_keys(&self, _: &[crate::remote::UnknownKey]) -> bool {
             false
         }
 
@@ -197,7 +197,7 @@ mod tests {
 
     fn questions(passphrases: &[&'static str]) -> (Questions, Arc<Gives>) {
         let gives = Arc::new(Gives(passphrases.to_vec(), AtomicUsize::new(0)));
-        (Questions(Mutex::new(gives.clone())), gives)
+        (Questions::new(gives.clone()), gives)
     }
 
     fn fixture(name: &str) -> PathBuf {

@@ -88,7 +88,8 @@ impl SshRemote {
         let shared = Shared {
             env,
             all: cluster.ssh.clone(),
-            questions: Questions(Mutex::new(asker)),
+            questions: Questions::new(asker),
+            places: Semaphore::new(AT_ONCE),
             bastions: Mutex::default(),
             verdicts: std::sync::Mutex::default(),
             progress,
@@ -106,7 +107,7 @@ impl SshRemote {
         self.shared.env.entered.keys.forget_refusals().await;
         self.hosts.iter().chain(self.shared.bastions.lock().await.values()).for_each(|host| host.forget_refusal());
         locked(&self.shared.verdicts).retain(|(_, _, yes)| *yes);
-        let places = &Semaphore::new(AT_ONCE);
+        let places = &self.shared.places;
         let connecting = self.hosts.iter().map(|host| async move {
             let _place = places.acquire().await;
             let result = self.connect(host).await;

@@ -210,6 +210,9 @@ impl HostStep for Rollout {
         plan.act(WaitApiserver { goal, deadline: NEW_PROCESS });
         plan.view.unavailable = Some(unavailable(cx, node));
         plan.note(trs!("kubelet starts the new apiserver; the old one finishes open requests but accepts no new ones"));
+        plan.note(trs!(
+            "a client that connects to the new apiserver while it starts must wait, often for some seconds"
+        ));
         let servers = &seen.flags[0];
         if servers.new == servers.old && !servers.old.contains(',') {
             plan.note(tr!(

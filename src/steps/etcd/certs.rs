@@ -94,6 +94,11 @@ impl HostStep for Reissue {
         Ok(lacking)
     }
 
+    /// The other masters can get copies of the first one's new certificates.
+    fn ends_question(&self, cx: &Ctx, node: &Node) -> bool {
+        node == cx.source()
+    }
+
     fn probe(&self, _: &Ctx, _: &Node, lacking: &Self::Seen) -> Probe {
         if lacking.is_empty() {
             return Probe::Done(trs!("its certificates have all masters' addresses").into());

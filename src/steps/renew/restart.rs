@@ -141,6 +141,10 @@ impl ClusterStep for RestartNodes {
         seen.probe(trs!("the API answers, and the nodes are Ready"))
     }
 
+    fn follows(&self, cx: &Ctx, _: &Self::Seen) -> bool {
+        cx.has_due()
+    }
+
     async fn preview(&self, cx: &Ctx, seen: Seen, plan: &mut Plan) -> Result<()> {
         plan.view.unavailable = seen.unavailable(cx).filter(|_| !cx.is_outage());
         if seen.restarts.iter().any(|(before, _)| !before.is_empty()) {
@@ -220,6 +224,10 @@ impl ClusterStep for RestartRest {
 
     fn probe(&self, _: &Ctx, seen: &Seen) -> Probe {
         seen.probe(trs!("no restart is left to do, and each port of etcd and the API serves its current certificate"))
+    }
+
+    fn follows(&self, cx: &Ctx, _: &Self::Seen) -> bool {
+        cx.has_due()
     }
 
     async fn preview(&self, cx: &Ctx, seen: Seen, plan: &mut Plan) -> Result<()> {

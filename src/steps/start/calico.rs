@@ -115,6 +115,10 @@ impl ClusterStep for UpdateSecret {
         Ok((at, Some(Compared { differ, held, in_use })))
     }
 
+    fn follows(&self, _: &Ctx, (_, compared): &Self::Seen) -> bool {
+        compared.is_some()
+    }
+
     fn probe(&self, cx: &Ctx, (_, compared): &Self::Seen) -> Probe {
         let Some(compared) = compared else { return Probe::Done(crate::lang::words(NONE).into()) };
         if !compared.differ.is_empty() {

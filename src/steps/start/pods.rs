@@ -37,6 +37,10 @@ impl ClusterStep for RestartPods {
         Ok((at, api, pods))
     }
 
+    fn follows(&self, _: &Ctx, (_, _, pods): &Self::Seen) -> bool {
+        pods.is_some()
+    }
+
     fn probe(&self, _: &Ctx, (_, _, pods): &Self::Seen) -> Probe {
         let Some(pods) = pods else { return Probe::Done(crate::lang::words(super::calico::NONE).into()) };
         let all = pods.stale.len() + pods.fresh.len();

@@ -10,7 +10,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kube.start", Phase::Start, Risk::Disruptive);
+pub const ABOUT: About = About::new("kube.start", Phase::Start, Risk::Reversible);
 
 /// Time limit for all new masters to serve the API and be Ready.
 const DEADLINE: Duration = Duration::from_mins(5);
@@ -94,6 +94,11 @@ impl ClusterStep for StartMasters {
         let missing = futures::future::try_join_all(looks).await?;
         let down = new.iter().zip(missing).filter_map(|(node, missing)| Some((node.clone(), missing?))).collect();
         Ok(Seen { at, api, runtime, listeners, down })
+    }
+
+    /// The labels that a node needs are known when it exists.
+    fn ends_question(&self) -> bool {
+        true
     }
 
     fn probe(&self, cx: &Ctx, seen: &Seen) -> Probe {

@@ -80,11 +80,3 @@ pub(in crate::ui) enum CertKind {
     Etcd(EtcdPair),
     Apiserver,
 }
-
-/// Copy of the live data while the panels are paused.
-#[derive(Debug, Clone)]
-pub(in crate::ui) struct Held {
-    pub etcd: Etcd,
-    pub masters: Masters,
-    pub nodes: Nodes,
-}

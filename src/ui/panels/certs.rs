@@ -9,14 +9,14 @@
 //!  ✗ apiserver  …
 //! ```
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ratatui::text::Line;
 
 use super::{add_sans, old};
 use crate::{
     cluster::{EtcdPair, HostName, Node},
-    inspect::CertOnDisk,
+    inspect::{CertOnDisk, HostSeen, show},
     pki::{CertInfo, San},
     remote::clean,
     ui::{
@@ -38,7 +38,7 @@ const SOON: i64 = 30;
 pub fn lines(model: &Model, lines: &mut Lines) {
     let mut judged = Vec::new();
     for node in model.cluster.masters.target() {
-        let Some((host, at)) = model.masters_shown().host(&node.name) else { continue };
+        let Some((host, at)) = model.masters.host(&node.name) else { continue };
         lines.separate();
         let mut head = Line::from(vec![span(" ", Tone::Plain), span(node.name.as_str(), Tone::Heading)]);
         head.extend(old(model, *at, SLOW_STALE));
@@ -46,10 +46,8 @@ pub fn lines(model: &Model, lines: &mut Lines) {
         match &host.seen {
             Err(why) => lines.labelled(" ✗", 3, &clean::line(&why.to_string()), Tone::Bad),
             Ok(seen) => {
-                let etcd = seen.etcd.iter().flat_map(|e| &e.certs).map(|(pair, disk)| (CertKind::Etcd(*pair), disk));
-                let apiserver = seen.kube.as_ref().and_then(|k| k.apiserver.as_ref());
                 let before = judged.len();
-                for (kind, disk) in etcd.chain(apiserver.map(|disk| (CertKind::Apiserver, disk))) {
+                for (kind, disk) in all_of(seen) {
                     judged.push((&node.name, describe(kind).0, add_certificate(model, node, kind, disk, lines)));
                 }
                 if judged.len() == before {
@@ -60,7 +58,44 @@ pub fn lines(model: &Model, lines: &mut Lines) {
     }
     let mut verdict = Lines::new(lines.width.saturating_sub(1));
     add_verdict(&judged, &mut verdict);
+    if let Some((observed, _)) = &model.observed {
+        for row in show::days_left(&model.cluster, observed, model.now.epoch, lines.width) {
+            verdict.line(row, Tone::Plain);
+        }
+        verdict.blank();
+    }
     lines.all.splice(0..0, verdict.all);
+}
+
+fn all_of(seen: &HostSeen) -> impl Iterator<Item = (CertKind, &CertOnDisk)> {
+    let etcd = seen.etcd.iter().flat_map(|e| &e.certs).map(|(pair, disk)| (CertKind::Etcd(*pair), disk));
+    etcd.chain(seen.kube.iter().flat_map(|kube| &kube.apiserver).map(|disk| (CertKind::Apiserver, disk)))
+}
+
+/// Adds only the SANs that have changed since the start, or still must change. Certificates with the same ones share a line.
+pub fn changes(model: &Model, lines: &mut Lines) {
+    let mut groups: BTreeMap<String, Vec<(&HostName, &str)>> = BTreeMap::new();
+    for (host, _) in &model.masters.hosts {
+        for (kind, disk) in host.seen.iter().flat_map(all_of) {
+            let Ok(cert) = &disk.cert else { continue };
+            let names = Names::new(model, &host.name, kind, &cert.sans);
+            let added = names.added.iter().chain(&names.unexpected).map(|san| format!("+{san}"));
+            let all: Vec<_> = added.chain(names.missing.iter().map(|san| format!("-{san}"))).collect();
+            if !all.is_empty() {
+                groups.entry(clean::line(&all.join(" "))).or_default().push((&host.name, describe(kind).0));
+            }
+        }
+    }
+    if groups.is_empty() && !model.masters.hosts.is_empty() {
+        lines.line(trs!(" no SAN has changed or is missing"), Tone::Dim);
+    }
+    for (sans, certs) in groups {
+        lines.labelled("", 1, &sans, if sans.starts_with('+') { Tone::Good } else { Tone::Warn });
+        for own in certs.chunk_by(|a, b| a.0 == b.0) {
+            let names: Vec<_> = own.iter().map(|(_, name)| *name).collect();
+            lines.labelled("", 3, &format!("{} {}", own[0].0, names.join(" ")), Tone::Plain);
+        }
+    }
 }
 
 /// Adds the number and names of the bad certificates. They come first, because the details may need scrolling.
@@ -116,7 +151,7 @@ fn add_certificate(model: &Model, node: &Node, kind: CertKind, disk: &CertOnDisk
             return Bad::Yes;
         }
     };
-    let port = port.and_then(|p| model.masters_shown().port(&node.name, p));
+    let port = port.and_then(|p| model.masters.port(&node.name, p));
     let names = Names::new(model, &node.name, kind, &info.sans);
     let mut facts = vec![expiry(model, info), signed(disk, info), key(disk)];
     facts.extend(port.map(|p| served(p, info)));
@@ -135,17 +170,6 @@ fn add_certificate(model: &Model, node: &Node, kind: CertKind, disk: &CertOnDisk
         (trs!("   ! unexpected"), &names.unexpected, Tone::Warn),
     ];
     add_sans(lines, LABEL, groups);
-    if model.unfolded {
-        for (label, words) in [
-            (trs!("     subject"), clean::line(&info.subject)),
-            (trs!("     issuer"), clean::line(&info.issuer)),
-            (trs!("     key"), format!("{} {}", info.key_type, info.usages.join(" "))),
-            (trs!("     file"), clean::line(&disk.path.to_string_lossy())),
-            ("     sha256", info.fingerprint.clone()),
-        ] {
-            lines.labelled(label, LABEL, &words, Tone::Plain);
-        }
-    }
     if let Some(port) = port {
         let (Ok(ServedCert { trouble: why, .. }) | Err(why)) = &port.served;
         lines.labelled(trs!("     port"), LABEL, &clean::line(why), Tone::Warn);
@@ -216,8 +240,9 @@ impl Names {
         let start = model.names_at_start.get(&(host.clone(), kind)).map_or(now, Vec::as_slice);
         let planned: Vec<San> = model.cluster.masters.target().map(|n| San::Ip(n.address)).collect();
         let mut names = Self::between(start, now, &planned);
-        if kind == CertKind::Etcd(EtcdPair::Client) {
-            // A client certificate needs no SANs. Only one that it had before can be missing.
+        let gets_all = model.cluster.etcd.manifest.is_none() && !model.cluster.masters.add.is_empty();
+        if kind == CertKind::Etcd(EtcdPair::Client) || !gets_all {
+            // It needs no SANs of other masters. Only one that it had before can be missing.
             names.missing.retain(|n| start.contains(n));
         }
         names

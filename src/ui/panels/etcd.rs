@@ -1,11 +1,4 @@
 //! Live data about the etcd members, with its age.
-//!
-//! ```text
-//! ─ etcd ────────────────────────────────────── from master01, 2 s old ─
-//!    member     role     health     version  revision    lag   db size  latency
-//!  ✓ master01   leader   healthy    3.4.23      81234      0  25.0 MiB   0.8 ms
-//!  ✗ master03   voter    no answer  -               -      -         -        -
-//! ```
 
 use std::time::Duration;
 
@@ -18,7 +11,7 @@ use crate::{
     },
     ui::{
         draw::{Lines, Tone, span},
-        model::{Beat, Etcd, Model, STALE},
+        model::{Beat, Etcd, Model, Page, STALE},
         text,
     },
 };
@@ -33,12 +26,12 @@ const PROMOTABLE: usize = 90;
 const ANSWERS: usize = 20;
 
 pub fn status(model: &Model) -> Vec<Span<'static>> {
-    let (asked, at) = model.etcd_shown().last.as_ref().map(|(m, at)| (&m.asked, *at)).unzip();
+    let (asked, at) = model.etcd.last.as_ref().map(|(m, at)| (&m.asked, *at)).unzip();
     super::status(model, asked, at, STALE)
 }
 
 pub fn lines(model: &Model, lines: &mut Lines) {
-    let etcd = model.etcd_shown();
+    let etcd = &model.etcd;
     if let Some(why) = &etcd.error {
         let label = trs!(" ! last check failed: ");
         lines.labelled(label, text::width(label), why, Tone::Bad);
@@ -54,6 +47,9 @@ pub fn lines(model: &Model, lines: &mut Lines) {
         add_learner(membership, m, lines);
     }
     add_problems(membership, lines);
+    if model.page != Page::Etcd {
+        return;
+    }
     add_history(etcd, lines);
     if columns.len() <= HISTORY {
         add_answers(etcd, membership, lines);
@@ -200,18 +196,18 @@ impl Column {
 /// Index of the history column.
 const HISTORY: usize = 8;
 
-/// Columns that fit. From the right, the history is left out first, then the latency, then the database size.
+/// Columns that fit. They are left out from the right.
 fn columns(width: usize) -> Vec<Column> {
     let column = |head, width, right| Column { head, width, right };
     let mut all = vec![
         column(trs!("member"), 10, false),
         column(trs!("role"), 7, false),
         column(trs!("health"), 11, false),
-        column(trs!("version"), 7, false),
-        column(trs!("revision"), 10, true),
         column(trs!("lag"), 6, true),
-        column(trs!("db size"), 9, true),
         column(trs!("latency"), 8, true),
+        column(trs!("version"), 7, true),
+        column(trs!("revision"), 10, true),
+        column(trs!("db size"), 9, true),
     ];
     let taken = |all: &[Column]| 2 + all.iter().map(|c| c.width + 1).sum::<usize>();
     while taken(&all) > width && all.len() > 3 {
@@ -221,7 +217,7 @@ fn columns(width: usize) -> Vec<Column> {
     if all.len() == HISTORY && room > 5 {
         all.push(column(trs!("history"), room.min(ANSWERS), false));
     }
-    all[0].width += width.saturating_sub(taken(&all)).min(14);
+    all[0].width += width.saturating_sub(taken(&all) + 1).min(14);
     all
 }
 
@@ -241,11 +237,11 @@ fn member_row(etcd: &Etcd, membership: &Membership, member: &Member, columns: &[
         (name(member), Tone::Plain),
         (role.to_owned(), role_tone),
         (health.to_owned(), health_tone),
+        (or_dash(lag.map(|lag| lag.to_string())), lag_tone),
+        (or_dash(status.map(|s| text::latency(s.latency))), Tone::Plain),
         (or_dash(status.map(|s| clean::line(&s.version))), Tone::Plain),
         (or_dash(status.map(|s| s.revision.to_string())), Tone::Plain),
-        (or_dash(lag.map(|lag| lag.to_string())), lag_tone),
         (or_dash(status.map(|s| text::bytes(u64::try_from(s.db_size).unwrap_or(0)))), Tone::Plain),
-        (or_dash(status.map(|s| text::latency(s.latency))), Tone::Plain),
         (answers(etcd, member.id, columns.get(HISTORY).map_or(0, |c| c.width)), Tone::Active),
     ];
     let mut line = Line::from(span(format!(" {sign}"), health_tone));

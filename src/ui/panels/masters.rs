@@ -36,10 +36,10 @@ struct Places {
 impl Places {
     /// As many masters as fit, from the scroll position on. At the right end, the last ones are shown.
     fn new(model: &Model, width: usize) -> Self {
-        let hosts = model.masters_shown().matrix.hosts.len().max(1);
+        let hosts = model.masters.matrix.hosts.len().max(1);
         let room = width.saturating_sub(LABEL + 1);
         let count = (room / NARROWEST).clamp(1, hosts);
-        Self { from: model.scroll.masters_from.min(hosts - count), count, column: (room / count).min(26) }
+        Self { from: model.masters_from.min(hosts - count), count, column: (room / count).min(26) }
     }
 
     /// Columns for the text of a cell.
@@ -50,11 +50,11 @@ impl Places {
 
 /// Highest scroll position to the right, as the index of the first visible master.
 pub fn furthest(model: &Model, width: usize) -> usize {
-    model.masters_shown().matrix.hosts.len().saturating_sub(Places::new(model, width).count)
+    model.masters.matrix.hosts.len().saturating_sub(Places::new(model, width).count)
 }
 
 pub fn lines(model: &Model, lines: &mut Lines) {
-    let masters = model.masters_shown();
+    let masters = &model.masters;
     let matrix = &masters.matrix;
     if matrix.hosts.is_empty() {
         return;

@@ -1,7 +1,6 @@
 //! Nodes of the cluster as Kubernetes reports them, with the age of the data.
 //!
 //! ```text
-//! ─ Nodes ───────────────────────────────────── from master01, 2 s old ─
 //!    node                    status     roles    version    age    
 //!  ✓ master01.example.com    Ready      master   v1.20.2    412 d
 //!  ! node01.example.com      Ready      -        v1.20.2    3 h    cordoned
@@ -12,10 +11,11 @@
 use ratatui::text::{Line, Span};
 
 use crate::{
+    cluster::Node,
     inspect::{NodeSeen, Ready},
     ui::{
         draw::{Lines, Tone, span},
-        model::{Model, NODES_STALE},
+        model::{Model, NODES_STALE, Page},
         text,
     },
 };
@@ -27,12 +27,12 @@ const COLUMN: usize = 10;
 const AGE: usize = 8;
 
 pub fn status(model: &Model) -> Vec<Span<'static>> {
-    let (asked, at) = model.nodes_shown().last.as_ref().map(|(seen, at)| (&seen.asked, *at)).unzip();
+    let (asked, at) = model.nodes.last.as_ref().map(|(seen, at)| (&seen.asked, *at)).unzip();
     super::status(model, asked, at, NODES_STALE)
 }
 
 pub fn lines(model: &Model, lines: &mut Lines) {
-    let shown = model.nodes_shown();
+    let shown = &model.nodes;
     for (host, why) in &shown.tried {
         // Most errors start with the host name already.
         let label = tr!(" ✗ {host}: ", host);
@@ -51,9 +51,16 @@ pub fn lines(model: &Model, lines: &mut Lines) {
         (trs!("version"), COLUMN),
         (trs!("age"), AGE),
     ];
-    let head: String = head.into_iter().map(|(word, columns)| text::pad(word, columns) + " ").collect();
+    let is_open = model.page == Page::Nodes;
+    let head: String = head
+        .into_iter()
+        .take(if is_open { 5 } else { 2 })
+        .map(|(word, columns)| text::pad(word, columns) + " ")
+        .collect();
     lines.line(format!("   {head}"), Tone::Dim);
-    for node in &seen.nodes {
+    // Beside another page, only the first ones are visible.
+    let (well, others): (Vec<_>, Vec<_>) = seen.nodes.iter().partition(|node| node.ready == Ready::Yes);
+    for node in others.into_iter().chain(well).take(if is_open { usize::MAX } else { lines.height }) {
         add_node(model, node, name, lines);
     }
     // Masters in the cluster file that are not Kubernetes nodes yet.
@@ -69,7 +76,7 @@ pub fn lines(model: &Model, lines: &mut Lines) {
 fn name_width<'a>(model: &Model, names: impl Iterator<Item = &'a str>, width: usize) -> usize {
     let masters = model.cluster.masters.target().map(|n| text::width(&model.cluster.node_name(n)));
     let needed = names.map(text::width).chain(masters).max().unwrap_or(0);
-    let room = width.saturating_sub(3 * COLUMN + AGE + 8);
+    let room = width.saturating_sub(if model.page == Page::Nodes { 3 * COLUMN + AGE + 8 } else { 2 * COLUMN });
     needed.clamp(8, room.max(8))
 }
 
@@ -87,8 +94,14 @@ fn add_node(model: &Model, node: &NodeSeen, name: usize, lines: &mut Lines) {
         span(format!("{} ", text::pad(status, COLUMN)), tone),
         span(format!("{} ", text::pad(&roles, COLUMN)), Tone::Plain),
         span(format!("{} ", text::pad(&node.version, COLUMN)), Tone::Plain),
-        span(text::pad(&age(node.created, model.now.epoch), AGE), Tone::Plain),
+        span(
+            text::pad(&node.created.map(|at| text::age(model.now.epoch.abs_diff(at))).unwrap_or_default(), AGE),
+            Tone::Plain,
+        ),
     ]);
+    if model.page != Page::Nodes {
+        row.spans.truncate(3);
+    }
     if node.unschedulable {
         row.push_span(span(format!(" {}", trs!("cordoned")), Tone::Warn));
     }
@@ -97,30 +110,27 @@ fn add_node(model: &Model, node: &NodeSeen, name: usize, lines: &mut Lines) {
     for (kind, why) in &node.troubles {
         lines.labelled("", 5, &format!("{kind}: {why}"), Tone::Warn);
     }
-    if model.unfolded {
+    if model.page == Page::Nodes {
         lines.labelled(trs!("     taints"), 13, &node.taints.join("  "), Tone::Dim);
     }
 }
 
-/// Age in one unit, as in kubectl.
-fn age(created: Option<i64>, now: i64) -> String {
-    let Some(seconds) = created.map(|at| now.saturating_sub(at).max(0)) else { return "-".to_owned() };
-    match seconds {
-        0..120 => tr!("{n} s", n = seconds),
-        120..7_200 => tr!("{n} min", n = seconds / 60),
-        7_200..172_800 => tr!("{n} h", n = seconds / 3600),
-        _ => tr!("{n} d", n = seconds / 86_400),
-    }
+pub fn of<'m>(model: &'m Model, host: &Node) -> Option<&'m NodeSeen> {
+    let (seen, name) = (&model.nodes.last.as_ref()?.0, model.cluster.node_name(host));
+    seen.nodes.iter().find(|node| node.address == Some(host.address) || node.name == name)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ages_have_one_unit_and_a_clock_that_is_behind_makes_none_negative() {
-        let at = |ago: i64| age(Some(1_000_000 - ago), 1_000_000);
-        assert_eq!([-5, 90, 600, 90_000, 900_000].map(at), ["0 s", "90 s", "10 min", "25 h", "10 d"]);
-        assert_eq!(age(None, 0), "-");
-    }
+/// How many masters and workers are Ready.
+pub fn summary(model: &Model) -> Span<'static> {
+    let Some((seen, at)) = &model.nodes.last else {
+        return span(tr!("workers: {count}; the API does not answer", count = model.cluster.workers.len()), Tone::Warn);
+    };
+    let masters: Vec<_> = model.cluster.masters.all().filter_map(|host| of(model, host)).collect();
+    let ready = seen.nodes.iter().filter(|node| node.ready == Ready::Yes).count();
+    let up = masters.iter().filter(|node| node.ready == Ready::Yes).count();
+    let workers = format!("{}/{}", ready.saturating_sub(up), seen.nodes.len().saturating_sub(masters.len()));
+    let words =
+        tr!("Ready: {masters} masters, {workers} workers", masters = format!("{up}/{}", masters.len()), workers);
+    super::old(model, *at, NODES_STALE)
+        .unwrap_or_else(|| span(words, if ready < seen.nodes.len() { Tone::Warn } else { Tone::Dim }))
 }

@@ -11,7 +11,7 @@ use crate::{
         etcd::{Member, Membership},
     },
     ui::{
-        model::{Answered, BEATS, Beat, CertKind, Etcd, Held, Model, Nodes},
+        model::{Answered, BEATS, Beat, CertKind, Etcd, Model, Nodes},
         xray::Matrix,
     },
 };
@@ -98,16 +98,5 @@ pub fn nodes(model: &mut Model, result: NodesLook, at: Duration) {
             compare(model);
         }
         Err(tried) => model.nodes.tried = tried.into_iter().map(|(host, why)| (host, clean::line(&why))).collect(),
-    }
-}
-
-/// Pauses or resumes the live panels. The quorum line is never paused.
-pub fn pause(model: &mut Model) {
-    if model.held.take().is_none() {
-        let (etcd, masters, nodes) = (model.etcd.clone(), model.masters.clone(), model.nodes.clone());
-        model.held = Some(Box::new(Held { etcd, masters, nodes }));
-        model.journal.stay();
-    } else {
-        model.journal.follow();
     }
 }

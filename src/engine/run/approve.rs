@@ -1,0 +1,68 @@
+//! Gets the approval of a step: from an earlier answer, or with a question.
+
+use std::sync::Arc;
+
+use crate::engine::{
+    Confirmed, Engine, Event, PlanView, Risk, StepId,
+    confirm::ConfirmRequest,
+    event::StepState,
+    questions::{Style, covered},
+    step::SharedStep,
+};
+
+/// How far a run is.
+pub(super) struct Progress<'s> {
+    steps: &'s [SharedStep],
+    /// Index of the current step.
+    pub at: usize,
+    pub locked: bool,
+    /// Steps that have not run yet, each with the plan that the operator has seen.
+    pub approved: Vec<(Confirmed, Arc<PlanView>)>,
+}
+
+impl<'s> Progress<'s> {
+    pub fn new(steps: &'s [SharedStep], locked: bool) -> Self {
+        Self { steps, at: 0, locked, approved: Vec::new() }
+    }
+
+    pub fn was_approved(&self, step: &StepId) -> bool {
+        self.approved.iter().any(|(confirmed, _)| confirmed.step() == step)
+    }
+
+    /// The approval for exactly this plan, if it needs no question.
+    pub fn approval(&mut self, step: &StepId, plan: &PlanView) -> Option<Confirmed> {
+        let at = self.approved.iter().position(|(confirmed, shown)| confirmed.step() == step && shown.covers(plan));
+        at.map(|at| self.approved.remove(at).0).or_else(|| Confirmed::read_only(step, plan.risk))
+    }
+}
+
+impl Engine {
+    /// Asks the operator. The answer replaces all earlier approvals.
+    pub(super) async fn ask(
+        &self,
+        step: &SharedStep,
+        plan: Arc<PlanView>,
+        run: &mut Progress<'_>,
+    ) -> Option<Confirmed> {
+        let (id, risk) = (step.id(), plan.risk);
+        let later = if self.operator.style() == Style::Groups { &run.steps[run.at + 1..] } else { &[] };
+        let (with, further) = covered(step, risk, later).await;
+        let word = || id.host.as_ref().map_or_else(|| id.kind.to_owned(), ToString::to_string);
+        let type_this = (risk == Risk::Quorum).then(word);
+        let changed = run.was_approved(&id);
+        let request =
+            ConfirmRequest { step: id.clone(), title: step.title(), risk, type_this, plan, with, further, changed };
+        self.state(&id, StepState::Asking);
+        self.send(Event::Asking(request.clone()));
+        let confirmed = self.operator.confirm(request.clone()).await.filter(|c| *c.step() == id)?;
+        if risk == Risk::Quorum && self.operator.two_person_approval() && confirmed.second().is_none() {
+            self.send(Event::Note(tr!(
+                "{step} needs a second person's approval: run it in the wizard with --two-person-approval",
+                step = id
+            )));
+            return None;
+        }
+        run.approved = confirmed.of_later(request, run.at + 1);
+        Some(confirmed)
+    }
+}

@@ -1,0 +1,156 @@
+//! Mistakes in the files of a master that show only through their consequences.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Code, View, layout::flags, names};
+use crate::{
+    cluster::{EtcdPair, Node, Role},
+    inspect::{EtcdOnHost, KubeOnHost, Shared},
+    pki::San,
+};
+
+pub(super) fn check(view: &View<'_>) {
+    for (node, seen) in view.current() {
+        if let Some(etcd) = seen.etcd.as_ref().filter(|_| view.member(node).is_some_and(|member| !member.healthy())) {
+            explain_member(view, node, etcd);
+        }
+        if let Some(kube) = &seen.kube {
+            check_manifests(view, node, kube);
+        }
+        if let Some(dir) = seen.facts.read_only.first().filter(|_| seen.facts.uid == 0) {
+            view.on(node).warn(
+                Code::HostReadOnly,
+                tr!("the file system of {dir} is read-only", dir = dir.display()),
+                trs!("Linux does this after errors of a disk. Nothing can be written there."),
+                trs!("Read `dmesg | tail`, repair the file system, and mount it read-write."),
+            );
+        }
+        if seen.calico_name.as_ref().is_some_and(|name| name.ends_with('\n')) {
+            view.on(node).warn(
+                Code::CalicoName,
+                trs!("/var/lib/calico/nodename ends with a newline"),
+                trs!("Calico can take it as a part of the node's name, and then fails to start."),
+                trs!("Run `truncate -s -1 /var/lib/calico/nodename`, then delete Calico's pod on this node."),
+            );
+        }
+    }
+    check_shared(view);
+    for (node, _) in view.of(Role::Worker).filter(|(_, seen)| seen.proxy_is_stale) {
+        view.on(node).warn(
+            Code::ProxyStale,
+            tr!("its proxy still runs with an old {file}", file = view.cluster.kube.nginx_conf.display()),
+            trs!("A container does not see a mounted file that was replaced, not even after a reload."),
+            tr!("Run `docker restart {container}` on this host.", container = view.cluster.kube.nginx_container),
+        );
+    }
+    for node in
+        view.cluster.masters.remove.iter().filter(|node| view.member(node).is_some_and(|member| !member.healthy()))
+    {
+        view.on(node).warn(
+            Code::EtcdDeadVoter,
+            trs!("is down, but still a voter of etcd"),
+            trs!("While this member is down, etcd can lose one fewer member."),
+            trs!("Apply the cluster file: it removes this master."),
+        );
+    }
+}
+
+/// Finds out why a member is not healthy.
+fn explain_member(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
+    let (layout, place) = (&etcd.layout, view.on(node));
+    let listens = flags(etcd).and_then(|mut flags| flags.remove("listen-peer-urls")).filter(|urls| !urls.contains('$'));
+    let advertised = view.member(node).and_then(|member| member.peer_urls.first()?.rsplit(':').next());
+    if let Some((urls, port)) = listens.zip(advertised).filter(|(urls, port)| !urls.contains(&format!(":{port}"))) {
+        place.block(
+            Code::EtcdListenPort,
+            tr!("etcd listens for peers on {urls}, not on port {port}", urls, port),
+            trs!("The other members cannot connect to it."),
+            tr!("Correct --listen-peer-urls in {file}, then restart etcd.", file = layout.config.display()),
+        );
+    }
+    let user = etcd.unit_text.iter().flat_map(|text| text.lines()).find_map(|line| line.strip_prefix("User="));
+    for pair in [EtcdPair::Server, EtcdPair::Peer] {
+        let key = etcd.files.iter().find(|file| file.path == layout.key(pair));
+        if let Some((key, user)) =
+            key.zip(user).filter(|(key, user)| *user != "root" && key.user != *user && key.mode & 0o044 == 0)
+        {
+            place.block(
+                Code::EtcdKeyOwner,
+                tr!("the user {user} cannot read {key}", user, key = key.path.display()),
+                trs!("etcd does not start without its key."),
+                tr!("Run `chown {user}: {key}`, then restart etcd.", user, key = key.path.display()),
+            );
+        }
+        let by_address = view.member(node).is_some_and(|member| !super::dns_urls(member));
+        let cert = etcd
+            .certs
+            .get(&pair)
+            .and_then(|disk| disk.cert.as_ref().ok())
+            .filter(|cert| by_address && !cert.sans.is_empty());
+        if cert.is_some_and(|cert| !cert.sans.contains(&San::Ip(node.address))) {
+            place.block(
+                Code::CertAddressMissing,
+                tr!("{cert} lacks SANs: {names}", cert = layout.cert(pair).display(), names = node.address),
+                trs!("Clients and other members reject a certificate without the address that they connect to."),
+                trs!("Issue it again with this address and the same CA."),
+            );
+        }
+    }
+}
+
+fn check_manifests(view: &View<'_>, node: &Node, kube: &KubeOnHost) {
+    for component in ["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"] {
+        let files: Vec<_> = kube.files_of(component).map(|(file, _)| file.as_str()).collect();
+        if files.len() > 1 {
+            view.on(node).warn(
+                Code::ManifestTwice,
+                tr!("several manifests define {component}: {files}", component, files = files.join(", ")),
+                trs!("kubelet also reads backup copies, and can run one of them instead."),
+                tr!("Move the copies out of {dir}.", dir = view.cluster.kube.manifests.display()),
+            );
+        }
+    }
+    let servers = kube.pod("kube-apiserver").and_then(|pod| pod.flags.get("etcd-servers"));
+    let only = view
+        .cluster
+        .masters
+        .keep
+        .iter()
+        .find(|other| *other != node && servers == Some(&view.cluster.client_url(other)));
+    if let Some(other) = only {
+        let is_down = view.member(other).is_some_and(|member| !member.healthy());
+        view.on(node).add(
+            Code::ApiserverOneEtcd,
+            if is_down { super::Severity::Block } else { super::Severity::Warn },
+            tr!("its apiserver uses only the etcd on {host}", host = other.name),
+            trs!("It fails with that member, even if etcd has quorum."),
+            trs!("List all members in --etcd-servers of its manifest."),
+        );
+    }
+}
+
+/// Reports the masters whose keys differ from those of most others.
+fn check_shared(view: &View<'_>) {
+    let kinds = [
+        (Shared::ClusterCa, "--client-ca-file"),
+        (Shared::FrontProxyCa, "--requestheader-client-ca-file"),
+        (Shared::AccountCheck, "--service-account-key-file"),
+    ];
+    for (kind, flag) in kinds {
+        let mut groups: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+        for (node, seen) in view.of(Role::Existing) {
+            if let Some(Ok(print)) = seen.kube.as_ref().and_then(|kube| kube.shared.get(&kind)) {
+                groups.entry(print).or_default().insert(&node.name);
+            }
+        }
+        let Some(most) = groups.values().max_by_key(|hosts| hosts.len()) else { continue };
+        for host in groups.values().flatten().filter(|host| !most.contains(*host)) {
+            view.on(view.cluster.node(host)).warn(
+                Code::KeysDiffer,
+                tr!("the key in {flag} of its apiserver differs from that on {hosts}", flag, hosts = names(most.iter().copied())),
+                trs!("One apiserver rejects clients or tokens that the others accept."),
+                trs!("Copy this file and its private key from a master that works, then restart the control plane on this host."),
+            );
+        }
+    }
+}

@@ -1,0 +1,185 @@
+//! The rows that are on every page: cluster, etcd and pages at the top; message, input line and keys at the bottom.
+
+use std::collections::BTreeSet;
+
+use super::{
+    draw::{Lines, Tone, span},
+    menu,
+    message::Ask,
+    model::{Field, Model, Page, STALE, Stage, Stopping},
+    pages, text,
+    update::LEAVE,
+};
+use crate::{
+    cluster::{Voters, quorum},
+    remote::clean,
+};
+
+pub fn top(model: &Model, width: u16) -> Lines {
+    let mut lines = Lines::new(usize::from(width) - 2);
+    let clock = model.now.clock.strftime("%H:%M");
+    if model.stage == Stage::Start {
+        lines.spread(concat!("banister ", env!("CARGO_PKG_VERSION")), Tone::Strong, span(clock.to_string(), Tone::Dim));
+        lines.blank();
+        return lines;
+    }
+    let name = format!("{}{}", if model.practice { trs!("PRACTICE · ") } else { "" }, clean::line(&model.cluster.name));
+    let (about, place) = describe(model);
+    // The name is never cut: an operator must know which cluster this is.
+    let room = lines.width.saturating_sub(text::width(&name));
+    let right = Some(format!("  {place}  {clock}")).filter(|right| text::width(right) <= room).unwrap_or_default();
+    let about = if about.is_empty() { about } else { format!(" · {}", clean::line(&about)) };
+    lines.push(vec![
+        span(name, Tone::Strong),
+        span(text::pad(&about, room - text::width(&right)), Tone::Plain),
+        span(right, Tone::Plain),
+    ]);
+    add_etcd(model, &mut lines);
+    let tab = |page: &Page| {
+        let title = page.title(model);
+        if *page == model.page {
+            span(format!("[{title}] "), Tone::Active)
+        } else {
+            span(format!(" {title}  "), Tone::Dim)
+        }
+    };
+    let mut tabs: ratatui::text::Line<'_> = model.pages().iter().map(tab).collect();
+    let (room, hint) = (lines.width.saturating_sub(tabs.width()), trs!("Tab next page"));
+    if tabs.spans.len() > 1 && room >= text::width(hint) {
+        tabs.push_span(span(text::pad_left(hint, room), Tone::Dim));
+    }
+    lines.push(tabs);
+    lines
+}
+
+/// What the page is about, and how far it is.
+fn describe(model: &Model) -> (String, String) {
+    let run = &model.run;
+    if let Some(drill) = model.training.drill.as_ref().filter(|_| model.page == Page::Task) {
+        return (drill.drill.title.get().into(), tr!("{points} of 100 points", points = drill.points()));
+    }
+    let question = run.steps.get(run.current).and_then(|step| step.question).filter(|_| run.asking.is_some());
+    let place = match (model.stage, question) {
+        (Stage::Start | Stage::Connecting | Stage::Cluster, _) => return (layout(model), String::new()),
+        (Stage::Plan, _) => tr!("PLAN"),
+        (Stage::Result, _) => String::new(),
+        (Stage::Run, Some(number)) => tr!("question {number} of {all}", number, all = run.questions()),
+        (Stage::Run, None) => tr!("step {number} of {all}", number = run.current + 1, all = run.steps.len()),
+    };
+    (pages::plan::title(run), place)
+}
+
+fn layout(model: &Model) -> String {
+    let nodes = model.nodes.last.iter().flat_map(|(seen, _)| &seen.nodes);
+    let kubernetes = nodes.map(|node| &node.version).max().map(|version| format!("Kubernetes {version}"));
+    let members = model.etcd.last.iter().flat_map(|(seen, _)| &seen.members);
+    let versions: BTreeSet<_> =
+        members.filter_map(|member| Some(member.status.as_ref().ok()?.version.as_str())).collect();
+    let runs = if model.cluster.etcd.manifest.is_some() { trs!("static pod") } else { "systemd" };
+    let etcd = (!versions.is_empty()).then(|| format!("etcd {}, {runs}", Vec::from_iter(versions).join(" ")));
+    kubernetes.into_iter().chain(etcd).collect::<Vec<_>>().join(" · ")
+}
+
+fn add_etcd(model: &Model, lines: &mut Lines) {
+    let Some((membership, at)) = &model.etcd.last else {
+        return match model.etcd.error {
+            Some(_) => lines.line(trs!("✗ etcd does not answer · QUORUM UNKNOWN"), Tone::Bad),
+            None => lines.line(trs!("· etcd not checked yet"), Tone::Dim),
+        };
+    };
+    let voters @ Voters { total, healthy, learners } = membership.voters();
+    let (sign, spare, tone) = match voters.margin() {
+        ..0 => ('✗', tr!("QUORUM LOST"), Tone::Bad),
+        0 => ('!', tr!("CAN LOSE 0 MORE"), Tone::Warn),
+        spare if healthy < total => ('!', tr!("can lose {spare} more", spare), Tone::Warn),
+        spare => ('✓', tr!("can lose {spare} more", spare), Tone::Good),
+    };
+    let learners = if learners > 0 { tr!(", {n} learner" | ", {n} learners" % learners) } else { String::new() };
+    let state = tr!(
+        "etcd {healthy}/{total} healthy{learners} · quorum {quorum} · {spare}",
+        healthy,
+        total,
+        learners,
+        quorum = quorum(total),
+        spare
+    );
+    if model.age(*at) >= STALE {
+        let age = text::age(model.age(*at).as_secs());
+        return lines.spread(&format!("? {state}"), Tone::Warn, span(tr!("STALE: {age} old", age), Tone::Bad));
+    }
+    let checked = match &model.observed {
+        _ if model.checking => tr!("checking"),
+        Some((_, at)) if model.stage == Stage::Cluster => {
+            tr!("checked {age} ago", age = text::age(model.age(*at).as_secs()))
+        }
+        _ => String::new(),
+    };
+    lines.spread(&format!("{sign} {state}"), tone, span(checked, Tone::Dim));
+}
+
+pub fn bottom(model: &Model, width: u16) -> Lines {
+    let mut lines = Lines::new(usize::from(width) - 2);
+    let waits = model.page != Page::Main && (model.run.asking.is_some() || model.run.choosing);
+    match (model.run.stopping, model.remark()) {
+        (Stopping::Asked, _) if model.busy() => {
+            lines.prose(trs!("? Stop the run? The current step finishes first. You can continue later."), Tone::Warn);
+        }
+        (Stopping::Asked, _) => {
+            lines.prose(trs!("? Stop the run? Nothing is running now. You can continue later."), Tone::Warn);
+        }
+        (_, Some(remark)) => lines.prose(remark, Tone::Warn),
+        (Stopping::Soon | Stopping::AndQuit, _) => lines.line(trs!("STOPPING after this step"), Tone::Warn),
+        _ if waits => lines.line(trs!("? The run waits for you: Esc shows the question."), Tone::Warn),
+        _ if model.field.is_none() => lines.blank(),
+        _ => {}
+    }
+    if let Some((field, typed)) = &model.field {
+        let label = match field {
+            Field::Search => tr!("Search:"),
+            Field::Help => tr!("Type to filter:"),
+            Field::Address => tr!("Address of any master, as [user@]host[:port]:"),
+            Field::NewMasters(None) => tr!("New masters, as NAME ADDRESS, NAME ADDRESS:"),
+            Field::NewMasters(Some(old)) => tr!("New master for {old}, as NAME ADDRESS:", old),
+            Field::Name(word) => tr!("Type {word} to approve:", word),
+            Field::Quit => tr!("To quit with an unknown result, type {word}:", word = LEAVE),
+        };
+        lines.code("", &format!("{label} {typed}_"), Tone::Strong);
+    }
+    let keys =
+        keys(model).into_iter().flat_map(|(key, does)| [span(key, Tone::Key), span(format!(" {does}   "), Tone::Dim)]);
+    lines.push(keys.collect::<Vec<_>>());
+    lines
+}
+
+fn keys(model: &Model) -> Vec<(&'static str, &'static str)> {
+    let cancel = ("Esc", trs!("cancel"));
+    let leave = if model.stage == Stage::Run { trs!("stop") } else { trs!("quit") };
+    let (search, copy, back) = (("/", trs!("search")), ("c", trs!("copy")), ("Esc", trs!("back")));
+    let again = ("r", trs!("check again"));
+    let mut keys = match (&model.field, model.asks.front(), model.stage) {
+        _ if model.run.stopping == Stopping::Asked => return vec![("y", trs!("stop")), ("Esc", trs!("continue"))],
+        (Some((Field::Name(_), _)), ..) => {
+            return vec![("Enter", trs!("approve")), cancel, ("", trs!("(pasted text is not accepted)"))];
+        }
+        (Some(_), ..) | (_, Some(Ask::Secret { .. }), _) => {
+            return vec![("Enter", trs!("confirm")), cancel, ("Ctrl-C", leave)];
+        }
+        (_, Some(_), _) => vec![cancel],
+        _ if model.page >= Page::Etcd => vec![back, search],
+        (.., Stage::Plan) if pages::plan::can_start(model) => {
+            vec![("Enter", trs!("start: the first question follows")), back]
+        }
+        (.., Stage::Plan | Stage::Connecting) => vec![again, back],
+        (.., Stage::Result) => vec![("Esc", trs!("cluster view"))],
+        _ if model.list.is_some() => vec![back, search],
+        (.., Stage::Start | Stage::Cluster) if model.page == Page::Main => vec![again, search],
+        _ => vec![search, copy],
+    };
+    if model.quiz().is_some_and(|quiz| quiz.chosen.is_some()) {
+        keys.insert(0, ("Enter", trs!("continue")));
+    } else if !menu::items(model).is_empty() {
+        keys.insert(0, ("Enter", trs!("choose")));
+    }
+    keys.extend([("?", trs!("help")), ("q", leave)]);
+    keys
+}

@@ -1,0 +1,177 @@
+//! The plan of a step as lines: impact and undo first, then changes, commands and reasons.
+
+use std::collections::BTreeSet;
+
+use ratatui::text::Line;
+
+use super::{
+    draw::{Lines, Tone, span},
+    steps::{Diff, StepRow},
+};
+use crate::{
+    actions::Shown,
+    cluster::{Cluster, Voters, quorum},
+    engine::{Risk, plan::CertChange, texts},
+    inspect::show,
+    pki::San,
+    remote::clean,
+};
+
+/// Number of lines before the content: an empty one and the title.
+pub const TITLE: usize = 2;
+
+/// The reasons for a step do not apply to its undo.
+pub fn of_step(cluster: &Cluster, number: usize, row: &StepRow, is_undo: bool, width: usize) -> Vec<Line<'static>> {
+    let lines = &mut Lines::new(width);
+    let (text, (risk, tone)) = (texts::text(row.info.id.kind), describe_risk(row.info.risk));
+    lines.blank();
+    lines.spread(&format!("{number} {}", row.info.title), Tone::Strong, span(risk, tone));
+    let Some(prepared) = &row.plan else {
+        lines.fact(trs!("what"), &text.what, Tone::Plain);
+        lines.fact(trs!("commands"), trs!("planned just before this step runs"), Tone::Dim);
+        return std::mem::take(&mut lines.all);
+    };
+    let plan = &prepared.view;
+    if let Some(change) = plan.quorum.filter(|_| plan.risk == Risk::Quorum) {
+        let during = (change.during != change.after).then(|| (tr!("during"), change.during));
+        add_voters(
+            [Some((tr!("now"), change.before)), during, Some((tr!("afterwards"), change.after))].into_iter().flatten(),
+            lines,
+        );
+        lines.blank();
+    }
+    let tone = if plan.risk == Risk::Reversible { Tone::Plain } else { Tone::Warn };
+    lines.fact(trs!("unavailable"), plan.unavailable.as_deref().unwrap_or(trs!("nothing")), tone);
+    lines.fact(
+        trs!("undo"),
+        &tr!("{until}; impact: {cost}", until = plan.undo.until, cost = plan.undo.cost),
+        Tone::Plain,
+    );
+    for note in &plan.notes {
+        lines.fact(trs!("note"), note, Tone::Plain);
+    }
+    for certs in plan.certs.chunk_by(|a, b| a.host == b.host && a.compared.is_empty() && b.compared.is_empty()) {
+        add_certificates(cluster, certs, lines);
+    }
+    for diff in &prepared.diffs {
+        add_diff(diff, lines);
+    }
+    add_actions(&plan.actions, lines);
+    if !is_undo {
+        lines.blank();
+        for (label, content) in [(trs!("what"), &text.what), (trs!("why"), &text.why), (trs!("runbook"), &text.runbook)]
+        {
+            lines.fact(label, content, Tone::Plain);
+        }
+    }
+    for (at, action) in plan.undo.actions.iter().enumerate() {
+        lines.fact(if at == 0 { trs!("undo") } else { "" }, &action.line(), Tone::Dim);
+    }
+    std::mem::take(&mut lines.all)
+}
+
+pub fn describe_risk(risk: Risk) -> (&'static str, Tone) {
+    match risk {
+        Risk::ReadOnly => (trs!("read-only"), Tone::Dim),
+        Risk::Reversible => (trs!("reversible"), Tone::Dim),
+        Risk::Disruptive => (trs!("! DISRUPTIVE"), Tone::Warn),
+        Risk::Quorum => (trs!("◆ CHANGES QUORUM"), Tone::Bad),
+    }
+}
+
+pub fn add_voters(states: impl Iterator<Item = (String, Voters)>, lines: &mut Lines) {
+    let row = |(when, voters): (String, Voters)| {
+        let [total, healthy, needed] = [voters.total, voters.healthy, quorum(voters.total)].map(|n| n.to_string());
+        let spare = if voters.margin() < 0 { tr!("QUORUM LOST") } else { voters.margin().to_string() };
+        (
+            [format!("  {when}"), total, healthy, needed, spare],
+            if voters.margin() > 0 { Tone::Plain } else { Tone::Warn },
+        )
+    };
+    let head = ["  etcd", trs!("voters"), trs!("healthy"), "quorum", trs!("can lose")];
+    lines.table(head, &states.map(row).collect::<Vec<_>>());
+}
+
+pub fn add_actions(actions: &[Shown], lines: &mut Lines) {
+    lines.blank();
+    for action in actions {
+        lines.labelled("  #", 4, &action.line(), Tone::Strong);
+        lines.code("    ", &action.commands, Tone::Plain);
+    }
+}
+
+/// Adds certificates of one host, with a row for each SAN.
+fn add_certificates(cluster: &Cluster, certs: &[CertChange], lines: &mut Lines) {
+    lines.blank();
+    for cert in certs {
+        lines.labelled("", 2, &clean::line(&format!("{}:{}", cert.host, cert.path.display())), Tone::Strong);
+        for row in show::old_and_new(&cert.compared, lines.width) {
+            lines.line(row, Tone::Plain);
+        }
+    }
+    let mut rows = Vec::new();
+    let kinds = [('+', trs!("added"), Tone::Good), ('-', trs!("removed"), Tone::Bad), (' ', trs!("kept"), Tone::Plain)];
+    for (kind, (sign, word, tone)) in kinds.into_iter().enumerate() {
+        let sans = |cert: &CertChange| [&cert.sans.added, &cert.sans.dropped, &cert.sans.kept][kind].clone();
+        for san in certs.iter().flat_map(sans).collect::<BTreeSet<_>>() {
+            let files = certs
+                .iter()
+                .filter(|cert| sans(cert).contains(&san))
+                .filter_map(|cert| cert.path.file_name()?.to_str());
+            let host = cluster.hosts().find(|node| San::Ip(node.address) == san).map(|node| node.name.to_string());
+            let row =
+                [format!("  {sign} {san}"), word.into(), host.unwrap_or_default(), files.collect::<Vec<_>>().join(" ")];
+            rows.push((row.map(|cell| clean::line(&cell)), tone));
+        }
+    }
+    if certs.iter().any(|cert| cert.compared.is_empty() || !cert.sans.is_same()) {
+        lines.table(["  SAN", "", trs!("host"), trs!("files")], &rows);
+    }
+    for note in certs.iter().flat_map(|cert| &cert.notes).collect::<BTreeSet<_>>() {
+        lines.labelled("", 2, note, Tone::Dim);
+    }
+}
+
+fn add_diff(diff: &Diff, lines: &mut Lines) {
+    lines.blank();
+    lines.labelled("", 2, &format!("{}{}", diff.file, if diff.new { trs!(" (new file)") } else { "" }), Tone::Strong);
+    let mut parts = diff.folded().into_iter().peekable();
+    while let Some(part) = parts.next() {
+        let Ok(line) = part else {
+            lines.line("    …", Tone::Dim);
+            continue;
+        };
+        let next = parts.peek().and_then(|next| next.ok()).filter(|next| (line.sign, next.sign) == ('-', '+'));
+        let values = next.and_then(|next| by_value(&line.text, &next.text));
+        parts.next_if(|_| values.is_some());
+        for (sign, text) in values.unwrap_or_else(|| vec![(line.sign, line.text.clone())]) {
+            add_changed(sign, &text, lines);
+        }
+    }
+}
+
+pub fn add_changed(sign: char, text: &str, lines: &mut Lines) {
+    let tone = match sign {
+        '+' => Tone::Good,
+        '-' => Tone::Bad,
+        _ => Tone::Dim,
+    };
+    // With its newline, an empty line has a row, too.
+    lines.code(&format!("  {sign} "), &format!("{text}\n"), tone);
+}
+
+/// Compares the lists of a flag value by value. `None` if the lines are something else.
+fn by_value(old: &str, new: &str) -> Option<Vec<(char, String)>> {
+    fn split(line: &str) -> Option<(&str, Vec<&str>)> {
+        let (flag, list) =
+            line.trim_matches([' ', '\t', '"', '\'', '\\', ',']).trim_start_matches("- ").split_once(['=', ' '])?;
+        (!list.contains(' ')).then(|| (flag, list.trim_start_matches('"').split(',').collect()))
+    }
+    let ((flag, old), (same, new)) = (split(old)?, split(new)?);
+    let kept = old.iter().filter(|value| new.contains(value)).count();
+    let mut lines = vec![(' ', tr!("{flag}: {kept} of {all} values unchanged", flag, kept, all = old.len()))];
+    for (sign, own, other) in [('-', &old, &new), ('+', &new, &old)] {
+        lines.extend(own.iter().filter(|value| !other.contains(value)).map(|value| (sign, (*value).to_owned())));
+    }
+    (flag == same && kept > 0 && lines.len() > 1).then_some(lines)
+}

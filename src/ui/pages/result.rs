@@ -1,0 +1,119 @@
+//! The result of a run, and what to do next.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use super::{Sheet, plan, run};
+use crate::{
+    cluster::Voters,
+    engine::event::{Outcome, StepState},
+    remote::clean,
+    ui::{
+        draw::{Lines, Tone},
+        menu,
+        message::Goal,
+        model::Model,
+        steps::StepRow,
+        text,
+    },
+};
+
+pub fn describe(outcome: Outcome) -> (char, &'static str, Tone) {
+    match outcome {
+        Outcome::Done => ('✓', trs!("DONE"), Tone::Good),
+        Outcome::Failed => ('✗', trs!("FAILED"), Tone::Bad),
+        Outcome::Stopped => ('!', trs!("STOPPED"), Tone::Warn),
+        Outcome::Refused => ('!', trs!("BLOCKED"), Tone::Warn),
+    }
+}
+
+pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
+    let Some((outcome, summary, ended)) = &model.run.end else { return };
+    let (run, (sign, word, tone)) = (&model.run, describe(*outcome));
+    sheet.head.blank();
+    sheet.head.prose(&format!("{sign} {word}: {}", plan::title(run)), tone);
+    sheet.body.fact(trs!("steps"), summary, Tone::Plain);
+    let took = |step: &StepRow| if let StepState::Done(took) = step.state { Some(took) } else { None };
+    let all = ended.saturating_sub(run.began);
+    let [all, running] = [all, run.steps.iter().filter_map(took).sum::<Duration>().min(all)].map(text::duration);
+    sheet.body.fact(trs!("time"), &tr!("{all}, of which {running} running", all, running), Tone::Plain);
+    add_changes(model, &mut sheet.body);
+
+    let (lines, file) = (&mut sheet.body, model.cluster.path.display());
+    if let Some(report) = &run.report {
+        lines.fact(trs!("report"), &report.display().to_string(), Tone::Plain);
+    }
+    if model.history.undoable > 0 && !model.practice {
+        let command = format!("banister undo {}", shell_words::quote(&file.to_string()));
+        lines.fact(trs!("undo"), &command, Tone::Plain);
+        sheet.commands.push(command.into());
+    }
+    lines.fact(trs!("score"), &crate::ui::training::farewell(model).unwrap_or_default(), Tone::Strong);
+    if let Some(failure) = run.failure.as_ref().filter(|_| *outcome != Outcome::Done) {
+        lines.blank();
+        run::add_failure(model, failure, sheet);
+    }
+
+    let mut next = Vec::new();
+    if *outcome == Outcome::Done && run.intent.goal == Goal::Apply {
+        let gone = model.cluster.masters.remove.iter().filter(|node| plan::changes(run, node));
+        next.extend(
+            gone.map(|node| tr!("Wipe {host} before you use it again: it has the cluster's keys.", host = node.name)),
+        );
+    }
+    if run.outline.as_ref().is_some_and(|outline| outline.file.is_some())
+        && run.steps.iter().any(|step| step.approved.is_some())
+    {
+        next.push(tr!("This run changed {file}: commit it.", file));
+    }
+    next.push(tr!("Press Esc for the state of the cluster and all actions."));
+    sheet.foot.heading(trs!("Next"));
+    menu::add(model, &mut sheet.foot);
+    for words in next {
+        sheet.foot.labelled("  ·", 4, &words, Tone::Plain);
+    }
+}
+
+fn add_changes(model: &Model, lines: &mut Lines) {
+    let compare = |value: fn(Voters) -> String| {
+        let [before, now] =
+            [model.run.voters_before, model.voters()].map(|voters| voters.map_or_else(|| tr!("unknown"), value));
+        tr!("before {before}, now {now}", before, now)
+    };
+    lines.fact(trs!("voters"), &compare(|voters| voters.total.to_string()), Tone::Plain);
+    lines.fact(trs!("can lose"), &compare(|voters| voters.margin().max(0).to_string()), Tone::Strong);
+    let done = model.run.steps.iter().filter(|step| matches!(step.state, StepState::Done(_)));
+    let plans = done.clone().filter_map(StepRow::view);
+    let files: BTreeSet<_> = plans.clone().flat_map(|plan| &plan.diffs).map(|diff| (&diff.host, &diff.path)).collect();
+    let certs: BTreeSet<_> = plans.clone().flat_map(|plan| &plan.certs).map(|cert| (&cert.host, &cert.path)).collect();
+    let actions = plans.map(|plan| plan.actions.len()).sum::<usize>();
+    let changed = tr!(
+        "actions: {actions}, edited files: {files}, certificates: {certs}",
+        actions,
+        files = files.len(),
+        certs = certs.len()
+    );
+    lines.fact(trs!("changed"), &changed, Tone::Plain);
+    let verified = model.run.steps.iter().take(model.run.current + 1).rev().find_map(|step| match &step.state {
+        StepState::AlreadyDone(seen) => Some(seen.clone()),
+        StepState::Done(_) => Some(step.results.join("; ")),
+        _ => None,
+    });
+    lines.fact(trs!("verified"), &text::fit(&verified.unwrap_or_default(), 2 * lines.width), Tone::Plain);
+}
+
+pub fn fill_crash(model: &Model, sheet: &mut Sheet<'_>) {
+    sheet.body.blank();
+    sheet.body.prose(trs!("✗ banister crashed: this is a bug."), Tone::Bad);
+    sheet.body.prose(model.fatal.as_deref().unwrap_or_default(), Tone::Plain);
+    let next = trs!(
+        "The last action may be incomplete. Run the same command again: banister checks the cluster first, then continues."
+    );
+    sheet.body.prose(next, Tone::Strong);
+}
+
+/// Line for the shell after the terminal is restored.
+pub fn farewell(model: &Model) -> Option<String> {
+    let crash = model.fatal.as_ref().map(|what| tr!("banister crashed: {what}", what));
+    let end = model.run.end.as_ref().map(|(outcome, summary, _)| format!("{}: {summary}", describe(*outcome).1));
+    crash.or(end).map(|line| clean::line(&line))
+}

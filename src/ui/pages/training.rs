@@ -1,0 +1,86 @@
+//! A quiz before a step, and the task of a drill. Each answer shows the commands for a real host.
+
+use super::Sheet;
+use crate::ui::{
+    details,
+    draw::{Tone, span},
+    menu,
+    model::Model,
+    steps::StepRow,
+    text,
+    training::{HINT, Quiz, WRONG, Walk},
+};
+
+pub fn fill_quiz<'m>(model: &Model, quiz: &Quiz, step: &'m StepRow, sheet: &mut Sheet<'m>) {
+    let points = model.training.walk.as_ref().map_or(0, Walk::points);
+    sheet.head.blank();
+    sheet.head.spread(
+        &tr!("Quiz: {title}", title = step.info.title),
+        Tone::Active,
+        span(tr!("{points} points", points), Tone::Plain),
+    );
+    let (posed, lines) = (&quiz.posed, &mut sheet.body);
+    lines.prose(&posed.ask, Tone::Strong);
+    lines.blank();
+    let Some(chosen) = quiz.chosen else {
+        menu::add(model, lines);
+        return;
+    };
+    if chosen != posed.right {
+        lines.prose(&tr!("✗ Wrong: {answer}", answer = posed.choices[chosen]), Tone::Bad);
+    }
+    lines.prose(&tr!("✓ Right: {answer}", answer = posed.choices[posed.right]), Tone::Good);
+    lines.prose(&posed.why, Tone::Plain);
+    if let Some(plan) = &step.plan {
+        lines.heading(trs!("On a real host, type:"));
+        details::add_actions(&plan.view.actions, lines);
+        sheet.commands.push(plan.commands.as_str().into());
+    }
+}
+
+pub fn fill_drill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
+    let Some(task) = &model.training.drill else { return };
+    let (drill, lines) = (&task.drill, &mut sheet.body);
+    lines.blank();
+    if let Some((words, tone)) = &task.verdict {
+        lines.prose(words, *tone);
+        if !task.commands.is_empty() {
+            lines.line(trs!("On a real host, type:"), Tone::Dim);
+            lines.code("  ", &task.commands, Tone::Plain);
+            sheet.commands.extend(task.commands.lines().filter_map(|line| Some(line.split_once("$ ")?.1.into())));
+        }
+        lines.blank();
+    }
+    if let Some(ended) = task.ended {
+        lines.prose(
+            &tr!(
+                "Time {time}; hints {hints}; wrong answers {wrong}.",
+                time = text::duration(ended),
+                hints = task.hints,
+                wrong = task.wrong.len()
+            ),
+            Tone::Plain,
+        );
+        for (heading, content) in [
+            (trs!("The fault"), drill.causes.first()),
+            (trs!("What happened"), Some(&drill.debrief.happened)),
+            (trs!("The fix"), drill.repairs.iter().find(|repair| repair.right).map(|repair| &repair.text)),
+            (trs!("How to prevent it"), Some(&drill.debrief.prevents)),
+        ] {
+            lines.heading(heading);
+            lines.prose(content.map_or("", |words| words.get()), Tone::Plain);
+        }
+        return;
+    }
+    for (at, hint) in drill.hints.iter().take(task.hints).enumerate().rev() {
+        lines.labelled(&tr!("hint {n}", n = at + 1), 8, hint.get(), Tone::Active);
+    }
+    lines.prose(drill.story.get(), Tone::Plain);
+    let question = if task.named { trs!("How do you fix it?") } else { trs!("What is wrong?") };
+    sheet.foot.spread(
+        question,
+        Tone::Strong,
+        span(tr!("wrong answer -{wrong}, hint -{hint}", wrong = WRONG, hint = HINT), Tone::Dim),
+    );
+    menu::add(model, &mut sheet.foot);
+}

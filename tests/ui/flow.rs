@@ -1,0 +1,76 @@
+//! From the first screen to a plan, and the training.
+
+use std::sync::Arc;
+
+use banister::{
+    cluster::file::Edit,
+    ui::{DrillMsg, Effect, Goal, History, Intent, Msg, Place},
+};
+
+use crate::{
+    fixtures::{cluster, degraded, host, observed},
+    screens::at,
+};
+
+#[test]
+fn the_first_screen_continues_a_run_connects_and_has_the_total_score() {
+    assert_eq!(at("start").types("\r").did(), [Effect::Open(Place::File("prod.yaml".into(), Some(Goal::Apply)))]);
+    assert_eq!(
+        at("start").types("3").send(Msg::Paste("10.0.0.1\n".into())).types("\r").did(),
+        [Effect::Open(Place::Address("10.0.0.1".into()))]
+    );
+    assert_eq!(
+        at("start").shows("2 of 3 solved").shows("185 points").types("5/stran\r\r").did(),
+        [Effect::Open(Place::Drill("stranger".into()))]
+    );
+}
+
+#[test]
+fn a_dead_master_is_replaced_first_and_the_other_actions_say_so() {
+    let (mut cluster, mut observed) = (cluster().as_it_is(), observed(true));
+    (cluster.etcd.manifest, observed.etcd) = (Some("etcd.yaml".into()), Ok(degraded()));
+    let mut seat = at("cluster");
+    seat.send(Msg::Checked(Arc::new(cluster), Arc::new(observed), History::default()));
+    assert_eq!(seat.types("2").shows("Add masters: blocked: start or replace master03 first").did(), []);
+    seat.shows("recommended: master03").types("\rmaster06\r").shows("a short name and an IP address");
+    let edit = Edit::adding("master06 10.0.0.6", Some(host("master03"))).unwrap();
+    assert_eq!(seat.types(" 10.0.0.6\r").did(), [Effect::Plan(Intent { goal: Goal::Apply, edit })]);
+}
+
+#[test]
+fn the_cluster_view_has_the_findings_of_the_json_in_their_order() {
+    let size = (119, 80);
+    let page = crate::look::text(&crate::look::draw(&at("cluster-blocked").model, size));
+    let json = banister::inspect::json::as_json(&cluster(), &observed(true));
+    let all = page.split_once("All findings").unwrap().1;
+    let places: Vec<_> =
+        json["findings"].as_array().unwrap().iter().map(|f| all.find(f["what"].as_str().unwrap()).unwrap()).collect();
+    assert!(places.len() == 3 && places.is_sorted(), "{page}");
+}
+
+#[test]
+fn only_a_plan_without_blockers_starts() {
+    assert_eq!(at("plan").shows("11 steps, 7 questions").types("\r").did(), [Effect::Start]);
+    assert_eq!(at("plan-blocked").types("\r").did(), []);
+}
+
+#[test]
+fn the_help_runs_the_line_that_was_typed() {
+    assert_eq!(at("cluster").types("?check ag\r").did(), [Effect::Check]);
+}
+
+#[test]
+fn a_quiz_shows_the_commands_and_then_the_question() {
+    let mut seat = at("quiz");
+    assert_eq!(seat.shows("On a real host, type:").types("y").did(), []);
+    seat.types("\r").shows("CHANGES QUORUM");
+}
+
+#[test]
+fn a_drill_hides_the_findings_and_counts_wrong_answers_and_hints() {
+    let mut seat = at("drill");
+    seat.shows("85 of 100 points").shows("master02$ ").types("\t").shows("findings are hidden");
+    seat.types("\x1b5").shows("hint 1").send(Msg::Drill(DrillMsg { repair: Some(1), refused: None, cured: true }));
+    assert_eq!(seat.shows("What happened").did(), [Effect::Score(75)]);
+    assert_eq!(at("drill").types("7").shows("no points").did(), []);
+}
