@@ -107,17 +107,17 @@ impl Inputs {
 fn read(to: &UnboundedSender<(Event, Instant)>) {
     while readable() {
         drop(LENT.lock());
-        let mut any = false;
+        // Keys that arrive together get the same time, also on a busy machine.
+        let (at, mut events) = (Instant::now(), Vec::new());
         // The timeout is short, because `poll` does not notice when the terminal closes.
         while event::poll(LOOK).unwrap_or(false) {
             let Ok(event) = event::read() else { break };
-            any = true;
-            if to.send((event, Instant::now())).is_err() {
-                return;
-            }
+            events.push(event);
         }
-        if !any {
+        if events.is_empty() {
             thread::sleep(PART);
+        } else if events.into_iter().any(|event| to.send((event, at)).is_err()) {
+            return;
         }
     }
 }

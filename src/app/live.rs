@@ -109,7 +109,7 @@ impl Live {
 /// journal is empty.
 fn sources(cluster: &Cluster) -> Vec<Source> {
     let mut sources = Vec::new();
-    for node in cluster.hosts() {
+    for node in cluster.hosts().filter(|node| node.role != Role::Removed) {
         if node.role != Role::Worker {
             sources.push(match cluster.etcd.manifest {
                 Some(_) => Source::pod(&node.name, "etcd"),

@@ -86,3 +86,11 @@ pub(super) fn signal(sequence: &str) {
     let mut out = std::io::stdout().lock();
     let _ = out.write_all(sequence.as_bytes()).and_then(|()| out.flush());
 }
+
+/// GNU screen 4 cuts each character of a title to a byte, which can become a control character. So it only gets ASCII.
+pub(super) fn set_title(title: &str) {
+    let is_screen =
+        std::env::var_os("STY").is_some() || std::env::var("TERM").is_ok_and(|term| term.starts_with("screen"));
+    let title: String = title.chars().filter(|c| c.is_ascii() || !is_screen).collect();
+    signal(&format!("\x1b]2;{title}\x07"));
+}

@@ -310,7 +310,7 @@ impl<'t> Wizard<'t> {
             }
             Effect::Copy(text) => self.tell(Msg::Say(clipboard::copy(&text))),
             Effect::Bell => screen::signal("\x07"),
-            Effect::Title(title) => screen::signal(&format!("\x1b]2;{title}\x07")),
+            Effect::Title(title) => screen::set_title(&title),
             Effect::Score(points) => {
                 let lesson = self.visit.drill.as_ref().map(|drill| &drill.name).or(self.visit.walk.as_ref());
                 if let Some(name) = lesson {

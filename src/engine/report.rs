@@ -253,7 +253,7 @@ mod tests {
         for wanted in [
             "Until 2026-11-23T18:01:05Z, 1 min 5 s",
             "- verify.final: 5 of 5 apiservers healthy",
-            "# Scale-out of prod",
+            "# Changes to prod",
             "by ops@jump",
             "interrupted: banister was killed",
             "warning: clock",

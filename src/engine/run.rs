@@ -117,18 +117,16 @@ impl Engine {
         // until then, so all steps are checked again with the lock.
         let mut run = Progress::new(steps, self.operator.style() == Style::Flags);
         let mut changed = 0;
+        self.begin(steps, run.locked).await?;
         while let Some(step) = steps.get(run.at) {
-            if run.at == 0 {
-                if run.locked {
-                    self.take_lock().await?;
-                }
-                self.wait_until_idle(steps.iter().filter_map(|s| s.id().host).collect()).await;
-            }
             if self.stop.load(Ordering::SeqCst) {
                 return Err((Outcome::Stopped, tr!("stopped before {id}; run again to continue", id = step.id())));
             }
             match self.run_step(step, &mut run).await? {
-                StepEnd::NeedsLock => (run.at, run.locked) = (0, true),
+                StepEnd::NeedsLock => {
+                    (run.at, run.locked) = (0, true);
+                    self.begin(steps, true).await?;
+                }
                 end => {
                     changed += usize::from(matches!(end, StepEnd::Done));
                     run.at += 1;
@@ -144,6 +142,14 @@ impl Engine {
             tr!("{changed} of {steps} steps ran, the others were done already", changed, steps = steps.len())
         };
         Ok((Outcome::Done, why))
+    }
+
+    async fn begin(&mut self, steps: &[SharedStep], with_lock: bool) -> Result<(), End> {
+        if with_lock {
+            self.take_lock().await?;
+        }
+        self.wait_until_idle(steps.iter().filter_map(|s| s.id().host).collect()).await;
+        Ok(())
     }
 
     /// Acquires the cluster lock.

@@ -8,21 +8,23 @@ use super::{faults::Fault, kube::layout::KubeParts};
 use crate::{cluster::Role, lang::Words};
 
 /// Built-in scenarios by name. The first one is the default.
-const BUILT_IN: [(&str, &str); 8] = [
+const BUILT_IN: [(&str, &str); 9] = [
     ("etcd-3.4", include_str!("../../assets/practice/etcd-3.4.yaml")),
     ("etcd-3.3", include_str!("../../assets/practice/etcd-3.3.yaml")),
     ("etcd-3.5", include_str!("../../assets/practice/etcd-3.5.yaml")),
     ("kubeadm", include_str!("../../assets/practice/kubeadm.yaml")),
     ("kubespray", include_str!("../../assets/practice/kubespray.yaml")),
+    ("kubekey", include_str!("../../assets/practice/kubekey.yaml")),
     ("kubeasz", include_str!("../../assets/practice/kubeasz.yaml")),
     ("dead-master", include_str!("../../assets/practice/dead-master.yaml")),
     ("all-expired", include_str!("../../assets/practice/all-expired.yaml")),
 ];
 
 /// Layouts that differ from that of the written runbook, by name.
-const OTHERS: [(&str, &str); 3] = [
+const OTHERS: [(&str, &str); 4] = [
     ("static-pods", include_str!("../../assets/practice/layouts/static-pods.yaml")),
     ("static-pods-etcd-unit", include_str!("../../assets/practice/layouts/static-pods-etcd-unit.yaml")),
+    ("static-pods-etcd-shared", include_str!("../../assets/practice/layouts/static-pods-etcd-shared.yaml")),
     ("units", include_str!("../../assets/practice/layouts/units.yaml")),
 ];
 

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use crate::{
     cluster::Node,
     engine::step::SharedStep,
-    inspect::{Code, Finding, Severity},
     remote::etcd::Member,
     steps::{
         Ctx, apiserver, backup, etcd,
@@ -115,9 +114,4 @@ fn with_kubeadm(cx: &Arc<Ctx>, new: &[Node], leaving: &[&Node]) -> Vec<SharedSte
     }
     steps.push(on_cluster(cx, workers::verify::Verify));
     steps
-}
-
-/// A dead master blocks a renewal, so certificates that are still valid must not block its replacement.
-pub fn severity(finding: &Finding) -> Severity {
-    if finding.code == Code::CertExpiresSoon { Severity::Warn } else { finding.severity }
 }

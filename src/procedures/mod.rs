@@ -24,8 +24,16 @@ pub struct Procedure {
     pub severity: fn(&Finding) -> Severity,
 }
 
-pub const ADD: Procedure =
-    Procedure { id: stamp::ADD, last: workers::verify::ABOUT.kind, steps: add::steps, severity: add::severity };
+pub const ADD: Procedure = Procedure {
+    id: stamp::ADD,
+    last: workers::verify::ABOUT.kind,
+    steps: add::steps,
+    severity: Finding::severity_for_masters,
+};
 
-pub const RENEW: Procedure =
-    Procedure { id: "renew", last: start::pods::ABOUT.kind, steps: renew::steps, severity: renew::severity };
+pub const RENEW: Procedure = Procedure {
+    id: "renew",
+    last: start::pods::ABOUT.kind,
+    steps: renew::steps,
+    severity: Finding::severity_for_renewal,
+};

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use crate::{
     engine::step::SharedStep,
-    inspect::{Code, Finding, Severity},
     steps::{Ctx, backup, renew, start, task::on_cluster},
 };
 
@@ -27,13 +26,4 @@ pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
         Some(on_cluster(cx, renew::verify::Verify)),
     ];
     steps.into_iter().flatten().collect()
-}
-
-/// New certificates get their dates from this machine's clock, and each host checks them with its own. Other findings can
-/// be the result of expired certificates, or have nothing to do with them.
-pub fn severity(finding: &Finding) -> Severity {
-    match finding.code {
-        Code::OwnClock | Code::HostClock => Severity::Block,
-        _ => finding.severity.min(Severity::Warn),
-    }
 }

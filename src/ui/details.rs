@@ -20,8 +20,15 @@ use crate::{
 /// Number of lines before the content: an empty one and the title.
 pub const TITLE: usize = 2;
 
-/// The reasons for a step do not apply to its undo.
-pub fn of_step(cluster: &Cluster, number: usize, row: &StepRow, is_undo: bool, width: usize) -> Vec<Line<'static>> {
+/// The summary, and the long part that follows the summaries of all steps. The reasons for a step
+/// do not apply to its undo.
+pub fn of_step(
+    cluster: &Cluster,
+    number: usize,
+    row: &StepRow,
+    is_undo: bool,
+    width: usize,
+) -> [Vec<Line<'static>>; 2] {
     let lines = &mut Lines::new(width);
     let (text, (risk, tone)) = (texts::text(row.info.id.kind), describe_risk(row.info.risk));
     lines.blank();
@@ -29,7 +36,7 @@ pub fn of_step(cluster: &Cluster, number: usize, row: &StepRow, is_undo: bool, w
     let Some(prepared) = &row.plan else {
         lines.fact(trs!("what"), &text.what, Tone::Plain);
         lines.fact(trs!("commands"), trs!("planned just before this step runs"), Tone::Dim);
-        return std::mem::take(&mut lines.all);
+        return [std::mem::take(&mut lines.all), Vec::new()];
     };
     let plan = &prepared.view;
     if let Some(change) = plan.quorum.filter(|_| plan.risk == Risk::Quorum) {
@@ -56,18 +63,24 @@ pub fn of_step(cluster: &Cluster, number: usize, row: &StepRow, is_undo: bool, w
     for diff in &prepared.diffs {
         add_diff(diff, lines);
     }
-    add_actions(&plan.actions, lines);
+    lines.blank();
+    for action in &plan.actions {
+        lines.labelled("  ·", 4, &action.line(), Tone::Plain);
+    }
+    let summary = std::mem::take(&mut lines.all);
+    lines.blank();
+    lines.line(tr!("Reasons and commands of step {number}", number), Tone::Heading);
     if !is_undo {
-        lines.blank();
         for (label, content) in [(trs!("what"), &text.what), (trs!("why"), &text.why), (trs!("runbook"), &text.runbook)]
         {
             lines.fact(label, content, Tone::Plain);
         }
     }
     for (at, action) in plan.undo.actions.iter().enumerate() {
-        lines.fact(if at == 0 { trs!("undo") } else { "" }, &action.line(), Tone::Dim);
+        lines.fact(if at == 0 { trs!("undo") } else { "" }, &action.line(), Tone::Plain);
     }
-    std::mem::take(&mut lines.all)
+    add_actions(&plan.actions, lines);
+    [summary, std::mem::take(&mut lines.all)]
 }
 
 pub fn describe_risk(risk: Risk) -> (&'static str, Tone) {

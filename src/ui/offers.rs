@@ -9,8 +9,7 @@ use super::{
 };
 use crate::{
     cluster::{Cluster, Node, file::Edit},
-    inspect::{Code, HostSeen, Observed, SOON_DAYS, Severity, is_rotated},
-    procedures::{ADD, Procedure, RENEW},
+    inspect::{Code, Finding, HostSeen, Observed, SOON_DAYS, Severity, is_rotated},
 };
 
 enum Offer {
@@ -90,8 +89,8 @@ fn remove(node: &Node) -> Does {
 }
 
 impl State<'_> {
-    fn blocker(&self, procedure: &Procedure) -> Option<Offer> {
-        let first = self.observed.findings.iter().find(|finding| (procedure.severity)(finding) == Severity::Block)?;
+    fn blocker(&self, severity: fn(&Finding) -> Severity) -> Option<Offer> {
+        let first = self.observed.findings.iter().find(|finding| severity(finding) == Severity::Block)?;
         Some(Offer::No(match &first.host {
             _ if self.model.holds_back() => tr!("blocked: find and fix the fault first"),
             Some(host) => tr!("blocked: fix the problem of {host} first", host),
@@ -125,7 +124,7 @@ impl State<'_> {
 
     fn add(&self) -> Offer {
         let possible = Offer::Possible(tr!("asks for their names and addresses"), Does::Type(Field::NewMasters(None)));
-        self.after_dead().or_else(|| self.blocker(&ADD)).unwrap_or(possible)
+        self.after_dead().or_else(|| self.blocker(Finding::severity_for_masters)).unwrap_or(possible)
     }
 
     fn remove(&self) -> Offer {
@@ -155,7 +154,9 @@ impl State<'_> {
             return Offer::No(tr!("blocked: fix the first finding above"));
         };
         let due = Does::Plan(Goal::Renew(u16::try_from(SOON_DAYS).ok()).into());
-        if let Some(no) = self.blocker(&RENEW).or_else(|| self.after_dead().filter(|_| days >= 0)) {
+        if let Some(no) =
+            self.blocker(Finding::severity_for_renewal).or_else(|| self.after_dead().filter(|_| days >= 0))
+        {
             return no;
         }
         self.stopped(|goal| matches!(goal, Goal::Renew(_))).unwrap_or(match days {
@@ -178,10 +179,12 @@ impl State<'_> {
     fn apply(&self) -> Offer {
         let plan = Does::Plan(Goal::Apply.into());
         let change = change(self.cluster, |node| self.observed.member(self.cluster, node).is_some());
-        self.blocker(&ADD).or_else(|| self.stopped(|goal| goal == Goal::Apply)).unwrap_or(match change {
-            Some(change) => Offer::Recommended(change, plan),
-            None => Offer::Possible(tr!("its masters match the cluster"), plan),
-        })
+        self.blocker(Finding::severity_for_masters).or_else(|| self.stopped(|goal| goal == Goal::Apply)).unwrap_or(
+            match change {
+                Some(change) => Offer::Recommended(change, plan),
+                None => Offer::Possible(tr!("its masters match the cluster"), plan),
+            },
+        )
     }
 
     fn stopped(&self, is_it: impl Fn(Goal) -> bool) -> Option<Offer> {

@@ -30,7 +30,7 @@ pub struct StepRow {
     /// `None` until the step is planned.
     pub plan: Option<Arc<Prepared>>,
     /// Its plan as lines. They are many, so they are not made again for each frame.
-    pub details: Vec<Line<'static>>,
+    pub details: [Vec<Line<'static>>; 2],
     /// Index and progress of the running action.
     pub action: Option<(usize, Option<ActionProgress>)>,
     /// Source of its approval.

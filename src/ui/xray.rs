@@ -94,7 +94,12 @@ impl Matrix {
         let (flag_rows, alike) =
             flags::rows(cluster, &masters, |s| Some(etcd_conf::flags(s.etcd.as_ref()?.config.as_deref()?)));
         let mut rows = etcd(&seen);
-        rows.extend(flag_rows);
+        // kubeadm writes the members that existed when a master joined.
+        rows.extend(
+            flag_rows
+                .into_iter()
+                .filter(|row| cluster.etcd.manifest.is_none() || !row.label.starts_with("--initial-cluster")),
+        );
         let mut parts = vec![host, Part { title: "etcd", rows, alike }];
         if seen.iter().flatten().any(|s| s.kube.is_some()) || !nodes.is_empty() {
             let kubelets = masters.iter().map(|(name, _)| {
@@ -137,7 +142,12 @@ fn etcd(seen: &[Option<&HostSeen>]) -> Vec<Row> {
         row("ca-key", seen, |s| Some(if installed(s)?.ca_key? { trs!("yes") } else { trs!("unusable") }.to_owned())),
     ];
     for (key, pair) in [("server", EtcdPair::Server), ("peer", EtcdPair::Peer), ("client", EtcdPair::Client)] {
-        rows.push(row(key, seen, |s| Some(fingerprint(installed(s)?.certs.get(&pair)?, |c| &c.key_fingerprint))));
+        let print = |s: &HostSeen| Some(fingerprint(installed(s)?.certs.get(&pair)?, |c| &c.key_fingerprint));
+        let all: Vec<_> = seen.iter().flatten().filter_map(|s| print(s)).collect();
+        // Many installers give each master its own key.
+        if all.iter().collect::<BTreeSet<_>>().len() < all.len() {
+            rows.push(row(key, seen, print));
+        }
     }
     rows.push(row("signed", seen, signed));
     rows.push(row("data", seen, |s| {

@@ -257,6 +257,20 @@ fn a_single_master_and_then_etcd_elsewhere() {
         let found = operator.check(&address, &[]);
         if found == expected { Ok(()) } else { Err(format!("{found:#?}")) }
     });
+
+    // The key of etcd's CA is only on the master.
+    let served = || {
+        lab.on(
+            "master02",
+            &format!(
+                "openssl s_client -connect {there}:2379 </dev/null 2>/dev/null | openssl x509 -noout -serial; true"
+            ),
+        )
+    };
+    let before = served();
+    operator.desk.run(&["renew", "--all", "--no-tui", "--auto-approve", "disruptive"], address.as_ref()).with_code(0);
+    assert!(served() != before && served().starts_with("serial="));
+    assert_eq!(operator.check(&address, &[]), (Some(0), Vec::new()));
 }
 
 #[test]

@@ -35,7 +35,7 @@ async fn certificates(desk: &Desk) -> BTreeMap<String, CertInfo> {
 #[test]
 fn all_certificates_are_new_and_have_the_same_keys_and_names() {
     in_still_time(async {
-        for scenario in ["kubeadm", "kubespray", "kubeasz", "etcd-3.4"] {
+        for scenario in ["kubeadm", "kubespray", "kubekey", "kubeasz", "etcd-3.4"] {
             let desk = Desk::new(scenario);
             let before = certificates(&desk).await;
             let ran = desk.renew(None).await;

@@ -43,7 +43,8 @@ fn a_recorded_practice_is_played_again_to_the_same_screen() {
     let mut terminal = Terminal::start(&banister(), &args, (100, 31), &[]);
     let shown = terminal.sees("end of the recording: q quits");
     // The line below the recorded screen is the player's own.
-    assert_eq!(shown.lines().take(30).collect::<Vec<_>>().join("\n").trim_end(), last.trim_end());
+    let rows = |screen: &str| screen.lines().take(30).map(|row| row.trim_end().to_owned()).collect::<Vec<_>>();
+    assert_eq!(rows(&shown), rows(&last));
     terminal.press("q");
     assert_eq!(terminal.ends(), 0);
     terminal.assert_restored();

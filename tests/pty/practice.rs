@@ -56,8 +56,16 @@ fn slow(dir: &Path) {
 #[test]
 fn a_run_that_loses_its_terminal_finishes_its_action_writes_it_down_and_stops() {
     for signal in ["HUP", "TERM"] {
-        let mut terminal = Terminal::start_in(&banister(), &["practice", "./slow.yaml"], (80, 24), &[], slow);
-        terminal.start_run();
+        let mut terminal = Terminal::start_in(
+            &banister(),
+            &["practice", "./slow.yaml", "--stop-after", "backup"],
+            (80, 24),
+            &[],
+            slow,
+        );
+        terminal.sees("Enter start");
+        terminal.press("\r");
+        terminal.sees("question 1 of");
         terminal.answers("y");
         // In the middle of an action: it has an intent and no outcome.
         let records = terminal.waits_for("an action to begin", |home| {

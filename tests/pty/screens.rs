@@ -14,7 +14,7 @@ pub fn at_preflight(size: (u16, u16), env: &[(&str, &str)]) -> (Terminal, tempfi
 #[test]
 fn it_starts_on_the_alternate_screen_and_says_why_it_can_go_no_further() {
     let (terminal, _dir) = at_preflight((80, 24), &[]);
-    let screen = terminal.contents();
+    let screen = terminal.sees("? help");
     let first = screen.lines().next().unwrap_or_default();
     assert!(first.contains("prod") && first.contains("PLAN"), "{screen}");
     assert!(screen.contains("then press r"), "{screen}");

@@ -3,10 +3,7 @@
 use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
-use banister::{
-    cluster::HostName,
-    remote::{Asker, ssh::SshRemote},
-};
+use banister::remote::{Asker, ssh::SshRemote};
 use russh::keys::{
     PrivateKey,
     agent::{client::AgentClient, server},

@@ -46,6 +46,11 @@ impl HostStep for Ready {
         Ok(Seen { at, listeners, missing })
     }
 
+    /// The labels that a node needs are known when it exists.
+    fn ends_question(&self, _: &Ctx, _: &Node) -> bool {
+        true
+    }
+
     fn probe(&self, cx: &Ctx, node: &Node, seen: &Seen) -> Probe {
         match &seen.missing {
             Some(missing) => Probe::Todo(missing.clone()),

@@ -29,7 +29,7 @@ use crate::{
 pub struct Sheet<'m> {
     pub head: Lines,
     pub body: Lines,
-    /// They follow the body.
+    /// They follow the body: the summaries of some steps, then the rest of each.
     details: Vec<&'m [Line<'static>]>,
     pub foot: Lines,
     /// Lines of the body that are visible until the operator scrolls.
@@ -64,7 +64,9 @@ impl<'m> Sheet<'m> {
     }
 
     fn add_step(&mut self, step: &'m StepRow, skipped: usize) {
-        self.details.extend(step.details.get(skipped..));
+        let [summary, rest] = &step.details;
+        self.details.insert(self.details.len() / 2, summary.get(skipped..).unwrap_or_default());
+        self.details.push(rest);
         self.commands.extend(step.plan.iter().map(|plan| plan.commands.as_str().into()));
     }
 

@@ -98,7 +98,7 @@ fn add_changes(model: &Model, lines: &mut Lines) {
         StepState::Done(_) => Some(step.results.join("; ")),
         _ => None,
     });
-    lines.fact(trs!("verified"), &text::fit(&verified.unwrap_or_default(), 2 * lines.width), Tone::Plain);
+    lines.fact(trs!("verified"), &text::fit(&verified.unwrap_or_default(), 3 * lines.width), Tone::Plain);
 }
 
 pub fn fill_crash(model: &Model, sheet: &mut Sheet<'_>) {

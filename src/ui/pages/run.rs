@@ -36,7 +36,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
 fn add_last_result(run: &Run, lines: &mut Lines) {
     let Some(last) = run.steps.iter().take(run.current + 1).rfind(|step| step.is_done()) else { return lines.blank() };
     let (result, aside) = match &last.state {
-        StepState::Done(took) => (last.results.last(), text::duration(*took)),
+        StepState::Done(took) => (last.results.first(), text::duration(*took)),
         StepState::AlreadyDone(seen) => (Some(seen), tr!("already done")),
         _ => (None, String::new()),
     };
@@ -173,10 +173,11 @@ fn fill_failed<'m>(model: &'m Model, failure: &'m Failure, sheet: &mut Sheet<'m>
 
 /// Adds the cause first: a new problem of a host, or else the first error in the output.
 pub(super) fn add_failure<'m>(model: &'m Model, failure: &'m Failure, sheet: &mut Sheet<'m>) {
-    for finding in &failure.refused {
+    let mut found = model.run.cause.as_ref().filter(|_| !model.holds_back());
+    for finding in found.take_if(|_| !failure.refused.is_empty()).into_iter().chain(&failure.refused) {
         sheet.add_finding(finding, true);
     }
-    let (found, lines) = (model.run.cause.as_ref().filter(|_| !model.holds_back()), &mut sheet.body);
+    let lines = &mut sheet.body;
     if failure.refused.is_empty() {
         let logged = || failure.output.iter().find(|line| panels::journal::tone(line) == Tone::Bad).cloned();
         let cause = found.map(crate::inspect::Finding::headline).or_else(logged);

@@ -54,14 +54,25 @@ fn entry_lines(model: &Model, Entry { at, text: message, source }: &Entry, width
     };
     let (indent, tone) = (text::width(&margin), tone(message));
     let room = width.saturating_sub(indent + 1);
-    let parts =
-        if model.page == Page::Logs { text::wrap_code(&content, room) } else { vec![text::fit(&content, room)] };
+    let parts = if model.page == Page::Logs {
+        text::wrap_code(&content, room)
+    } else {
+        vec![text::fit(&shortened(&content), room)]
+    };
     let margins = std::iter::once(margin).chain(std::iter::repeat_with(|| " ".repeat(indent)));
     parts
         .into_iter()
         .zip(margins)
         .map(|(part, margin)| vec![span(margin, Tone::Dim), span(part, tone)].into())
         .collect()
+}
+
+/// Program and message, without the process, and without time and source file of klog or of etcd's JSON.
+fn shortened(line: &str) -> String {
+    let Some((program, rest)) = line.split_once(": ") else { return line.into() };
+    let klog = rest.split_once("] ").filter(|(head, _)| head.contains(".go:"));
+    let message = klog.or_else(|| rest.split_once(r#""msg":"#)).map_or(rest, |(_, message)| message);
+    format!("{}: {message}", program.split('[').next().unwrap_or(program))
 }
 
 /// Finds errors and warnings by the words that etcd, kubelet and systemd use.

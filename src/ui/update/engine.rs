@@ -108,7 +108,8 @@ fn progress(model: &mut Model, event: Event) -> Option<()> {
             step.approved = Some(by);
         }
         Event::ActStarted(_, at) => {
-            log(&step.view()?.actions.get(at)?.line());
+            let action = step.view()?.actions.get(at)?;
+            model.journal.note(model.now.epoch, action.host.as_ref(), &action.title);
             step.action = Some((at, None));
         }
         Event::ActionProgress(_, _, ActionProgress::Line(line)) => log(&line),
