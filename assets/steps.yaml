@@ -1689,7 +1689,7 @@ certs.renew:
     runbook: >-
       The runbook renews nothing. `kubeadm certs renew` leaves out kubelets and workers, and restarts nothing.
     undo:
-      until: until the old certificates expire
+      until: the old certificates expire
       cost: the old certificates are in use again
   zh:
     title: 原地更新证书
@@ -1896,6 +1896,7 @@ kubeadm.files:
 kubeadm.kubelet:
   expected_seconds: 10
   en:
+    interrupts: API on the new masters
     title: Start kubelet on {host}
     what: >-
       kubeadm writes kubelet's configuration and starts it. kubelet registers its node and starts the control plane's pods.
@@ -1908,6 +1909,7 @@ kubeadm.kubelet:
       until: any time
       cost: stops kubelet and all its pods on the new master, and deletes the node
   zh:
+    interrupts: 新 master 上的 API
     title: 启动 {host} 的 kubelet
     what: >-
       kubeadm 写入 kubelet 的配置并启动它。kubelet 注册节点，并启动控制平面的 Pod。apiserver 会等到本机的 etcd 运行。
@@ -1980,6 +1982,7 @@ kubeadm.etcd:
 kubeadm.ready:
   expected_seconds: 20
   en:
+    interrupts: API on the new masters
     title: Wait until {host} serves
     what: >-
       kubeadm gives the node the label and the taint of a master. Then banister waits until the control plane listens on its
@@ -1992,6 +1995,7 @@ kubeadm.ready:
       until: any time
       cost: nothing to undo; the node is deleted with the previous steps
   zh:
+    interrupts: 新 master 上的 API
     title: 等待 {host} 提供服务
     what: >-
       kubeadm 为节点设置 master 的标签和污点。然后 banister 等待控制平面监听端口、apiserver 健康并且节点 Ready。
@@ -2126,7 +2130,7 @@ master.drain:
     runbook: >-
       The runbook removes no master.
     undo:
-      until: until the master is removed
+      until: the master is removed
       cost: the node gets pods again; evicted ones do not return
   zh:
     interrupts: 这台 master 上的 pod

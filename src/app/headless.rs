@@ -77,7 +77,7 @@ pub(super) async fn run(hosts: &Hosts, task: Task, flags: Flags, powered_off: &[
     print_lines([tr!("[run] run log: {path}", path = run.run_log().display())]);
     let printer = tokio::spawn(print_events(arriving));
     let signals = tokio::spawn(stop_on_signal(stop));
-    let (outcome, _) = run.go().await;
+    let (outcome, _) = run.go(0).await;
     signals.abort();
     let _ = printer.await;
     outcome

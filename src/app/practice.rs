@@ -160,7 +160,7 @@ async fn add_masters(practice: &Practice, hosts: &Hosts, task: Task, speed: u32)
     let operator = Arc::new(ByFlags { flags, two_person_approval: false });
     let (events, _unread) = mpsc::unbounded_channel();
     let run = session.prepare(session.steps(&checked, task).await?, task, operator, events, Arc::default())?;
-    let (outcome, why) = run.go().await;
+    let (outcome, why) = run.go(0).await;
     practice.with(|w| w.clock.set_speed(speed));
     if outcome == Outcome::Done { Ok(()) } else { Err(why) }
 }

@@ -79,11 +79,11 @@ impl Run {
         self.engine.run_log.path()
     }
 
-    /// Runs the steps. Returns the outcome, and the reason or a summary.
-    pub async fn go(mut self) -> (Outcome, String) {
+    /// Runs the steps, see [`Engine::run_after`]. Returns the outcome, and the reason or a summary.
+    pub async fn go(mut self, done: usize) -> (Outcome, String) {
         let remote = self.engine.remote.clone();
         let before = self.undo_actions();
-        let (outcome, why) = self.engine.run(&self.steps, self.task.through).await;
+        let (outcome, why) = self.engine.run_after(done, &self.steps, self.task.through).await;
         let complete = match self.task.goal {
             Goal::Undo => complete_after_undo(before, self.undo_actions()).filter(|_| changes_masters(&self.cx.stamp)),
             // Only a scale-out that was unfinished gets the mark.

@@ -106,8 +106,14 @@ fn find(dirs: &[PathBuf], run_logs: &Path) -> Vec<Known> {
 }
 
 fn known(path: PathBuf) -> Option<Known> {
-    let name = clean::line(&path.file_stem()?.to_string_lossy());
-    let (state, checked, history) = match file::load(&path) {
+    let (stem, read) = (clean::line(&path.file_stem()?.to_string_lossy()), file::load(&path));
+    // Several files can describe one cluster.
+    let name = match &read {
+        Ok(cluster) if stem.ends_with(&cluster.name) => cluster.name.clone(),
+        Ok(cluster) => format!("{} ({stem})", cluster.name),
+        Err(_) => stem,
+    };
+    let (state, checked, history) = match read {
         Ok(cluster) => match recall(&last_check(&cluster)) {
             Some(LastCheck { at, worst, summary }) => {
                 ((worst, clean::line(&summary)), Some(at), history::summary(&cluster))

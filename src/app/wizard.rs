@@ -227,13 +227,14 @@ impl<'t> Wizard<'t> {
                 }
             };
             self.tell(Msg::Tick(Now { at: time.unwrap_or_else(Instant::now) - self.began, ..now(self.began) }));
+            let is_live = matches!(next, Some(Inner::Msg(Msg::Journal(_) | Msg::Etcd(..) | Msg::Nodes(..))));
             if let Some(inner) = next {
                 self.inner(inner);
             }
             if let Some(leave) = self.leave.take() {
                 return leave;
             }
-            if pace.changed(at_once, self.began.elapsed()) {
+            if !(is_live && self.model.rests()) && pace.changed(at_once, self.began.elapsed()) {
                 self.draw();
                 pace.drew(self.began.elapsed());
             }

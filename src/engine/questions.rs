@@ -9,7 +9,7 @@ use super::{
     event::StepInfo,
     plan::PlanView,
     step::{Probe, Risk, SharedStep, StepId},
-    undo,
+    texts, undo,
 };
 
 /// Number of steps that are planned in parallel. By default, sshd runs ten commands of a connection at a time.
@@ -107,7 +107,12 @@ pub(super) async fn covered(step: &SharedStep, risk: Risk, later: &[SharedStep])
     let belongs = |next: &SharedStep| match risk {
         Risk::Reversible => next.risk() <= risk,
         // Each undo counts as a restart, also that of a step that only wrote files.
-        Risk::Disruptive => next.about() == step.about() || (is_undo && next.about().risk == Risk::Reversible),
+        Risk::Disruptive => {
+            next.about() == step.about()
+                || (is_undo
+                    && next.about().risk == Risk::Reversible
+                    && texts::entry(next.about().kind).en.interrupts.is_none())
+        }
         Risk::ReadOnly | Risk::Quorum => false,
     };
     let before = std::iter::once(step).chain(later);

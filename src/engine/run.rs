@@ -97,9 +97,14 @@ impl Attempt {
 impl Engine {
     /// Runs the steps in order, up to and including phase `through`.
     pub async fn run(&mut self, steps: &[SharedStep], through: Phase) -> (Outcome, String) {
+        self.run_after(0, steps, through).await
+    }
+
+    /// Like [`Self::run`] after a plan page, which has found this number of steps `done`. They do not delay the first question.
+    pub async fn run_after(&mut self, done: usize, steps: &[SharedStep], through: Phase) -> (Outcome, String) {
         let steps: Vec<_> = steps.iter().take_while(|s| s.about().phase <= through).cloned().collect();
         self.send(Event::Steps(steps.iter().map(|s| StepInfo::of(&**s)).collect()));
-        let (outcome, why) = match self.run_steps(&steps).await {
+        let (outcome, why) = match self.run_steps(done, &steps).await {
             Ok(end) | Err(end) => end,
         };
         if let Err(e) = self.lock.release().await {
@@ -112,10 +117,11 @@ impl Engine {
     }
 
     /// Runs all steps. The error is the outcome of a run that ended early.
-    async fn run_steps(&mut self, steps: &[SharedStep]) -> Result<End, End> {
+    async fn run_steps(&mut self, done: usize, steps: &[SharedStep]) -> Result<End, End> {
         // At a screen, nothing is written before the first approval, not even the lock. Another run can change the cluster
         // until then, so all steps are checked again with the lock.
         let mut run = Progress::new(steps, self.operator.style() == Style::Flags);
+        run.at = if run.locked { 0 } else { done };
         let mut changed = 0;
         self.begin(steps, run.locked).await?;
         while let Some(step) = steps.get(run.at) {

@@ -28,7 +28,7 @@ pub struct StepText {
     /// The matching instruction of the written runbook, and its mistakes.
     pub runbook: String,
     pub undo: UndoCard,
-    /// What is unavailable if it restarts something, in a few words for the plan page.
+    /// What is unavailable if it or its undo restarts something, in a few words for the plan page.
     pub interrupts: Option<String>,
 }
 

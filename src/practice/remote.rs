@@ -185,7 +185,7 @@ impl Practice {
             let Some(writer) = &mut io.stdout else { return Ok(Done::out(text)) };
             writer.write_all(text.as_bytes()).await?;
             writer.flush().await?;
-            self.shared.clock().sleep(LOOK).await;
+            self.shared.clock().sleep(Duration::from_secs(1)).await;
         }
     }
 

@@ -50,10 +50,11 @@ pub fn of_step(
     let tone = if plan.risk == Risk::Reversible { Tone::Plain } else { Tone::Warn };
     lines.fact(trs!("unavailable"), plan.unavailable.as_deref().unwrap_or(trs!("nothing")), tone);
     lines.fact(
-        trs!("undo"),
-        &tr!("{until}; impact: {cost}", until = plan.undo.until, cost = plan.undo.cost),
+        if plan.undo.actions.is_empty() { trs!("undo") } else { trs!("undo until") },
+        &plan.undo.until,
         Tone::Plain,
     );
+    lines.fact(trs!("undo impact"), &plan.undo.cost, Tone::Plain);
     for note in &plan.notes {
         lines.fact(trs!("note"), note, Tone::Plain);
     }

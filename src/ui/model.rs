@@ -221,7 +221,20 @@ impl Model {
     /// Time until the screen changes without a message.
     pub fn next_tick(&self) -> Duration {
         let is_soon = self.timing.answer.is_some() || (self.question().is_some() && !self.settled());
-        Duration::from_millis(if is_soon { 110 } else { 1000 })
+        Duration::from_millis(if is_soon {
+            110
+        } else if self.rests() {
+            2000
+        } else {
+            1000
+        })
+    }
+
+    /// Whether nothing runs and no key came lately. New live data can then wait for the next tick, which saves most frames.
+    pub fn rests(&self) -> bool {
+        !self.busy()
+            && self.page != Page::Logs
+            && self.timing.keys[0].is_none_or(|at| self.age(at) > Duration::from_secs(5))
     }
 
     pub(super) fn too_small(&self) -> bool {

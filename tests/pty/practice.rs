@@ -16,7 +16,7 @@ fn without_arguments_it_begins_with_the_files_there_are_and_opens_one() {
         cluster_file(home, closed_port());
     });
     let shown = terminal.sees("Guided walk");
-    assert!(shown.contains("▶ 1 prod") && shown.contains("2 spare"), "{shown}");
+    assert!(shown.contains("▶ 1 prod") && shown.contains("2 prod (spare)"), "{shown}");
     terminal.press("\r");
     let shown = terminal.sees("Add masters");
     assert!(shown.lines().next().is_some_and(|l| l.contains("prod")), "{shown}");
@@ -93,7 +93,7 @@ fn a_run_that_loses_its_terminal_finishes_its_action_writes_it_down_and_stops() 
             let file = format!("cluster: {}\nmasters: [{{name: m1, address: 10.0.0.1}}]\n", records[0]["cluster"]);
             std::fs::write(home.join("a.yaml"), file).unwrap();
         });
-        next.sees("stopped run: Apply the cluster file");
+        next.sees("stopped run: Apply");
         if signal == "TERM" {
             terminal.assert_restored();
         }

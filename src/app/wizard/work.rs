@@ -16,7 +16,11 @@ use crate::{
         welcome,
     },
     cluster::Cluster,
-    engine::{Confirmed, Event, Phase, Risk, StepId, event::Outcome, questions::foresee},
+    engine::{
+        Confirmed, Event, Phase, Risk, StepId,
+        event::Outcome,
+        questions::{Ahead, foresee},
+    },
     inspect::{Checked, Finding, Severity},
     ui::{History, Intent, Msg, Outline},
 };
@@ -144,6 +148,7 @@ impl Wizard<'_> {
 
     pub(super) fn start(&mut self) {
         let Some(ready) = &mut self.ready else { return };
+        let done = ready.outline.steps.iter().take_while(|step| matches!(step.ahead, Ahead::Done(_))).count();
         let Some(steps) = ready.steps.take() else { return };
         let (hosts, session, checked, task) =
             (ready.hosts.clone(), ready.session.clone(), ready.checked.clone(), ready.task);
@@ -155,7 +160,7 @@ impl Wizard<'_> {
             (session.prepare(steps, task, self.asker.clone(), events, self.stop.clone()), self.asker.to.clone());
         tokio::spawn(async move {
             let (outcome, summary) = match run {
-                Ok(run) => run.go().await,
+                Ok(run) => run.go(done).await,
                 Err(why) => (Outcome::Failed, why),
             };
             let _ = to.send(Inner::Over(outcome, summary));

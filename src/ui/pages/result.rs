@@ -42,7 +42,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     if let Some(report) = &run.report {
         lines.fact(trs!("report"), &report.display().to_string(), Tone::Plain);
     }
-    if model.history.undoable > 0 && !model.practice {
+    if model.history.undoable > 0 && !model.practice && run.intent.goal != Goal::Undo {
         let command = format!("banister undo {}", shell_words::quote(&file.to_string()));
         lines.fact(trs!("undo"), &command, Tone::Plain);
         sheet.commands.push(command.into());

@@ -17,30 +17,40 @@ use crate::{
 };
 
 /// How long a person takes to read a question: longer than the wizard's guard against a `y` typed too early.
-const READS: Duration = Duration::from_millis(600);
+const READS: Duration = Duration::from_secs(1);
 
 /// Answers every question with `y` until the run is over. Returns the numbers of all questions and of those with a name.
 fn answer_all(terminal: &Terminal) -> (usize, usize) {
-    let (mut all, mut names, mut last) = (0, 0, String::new());
+    let (mut all, mut names, mut again, mut last) = (0, 0, 0, None);
+    let question = |screen: &str| {
+        Some((screen.lines().find(|line| line.starts_with(" y  "))?.to_owned(), screen.contains("has changed since")))
+    };
     loop {
         // The limit is for one group of steps, not for the whole run: a busy machine takes twice as long.
-        let screen = wait_for("the next question or the end of the run", Duration::from_mins(8), || {
+        wait_for("the next question or the end of the run", Duration::from_mins(8), || {
             let screen = terminal.screen();
-            let is_stuck = ["✗ FAILED", "BLOCKED", "has changed since", "Pasted text", "too early"]
-                .iter()
-                .any(|word| screen.contains(word));
-            assert!(!is_stuck, "it does not continue as planned:\n{screen}");
-            let is_new = screen.lines().any(|line| line.starts_with(" y  ") && line != last);
-            if is_new || screen.contains("✓ DONE") { Ok(screen) } else { Err(screen) }
+            let is_stuck =
+                ["✗ FAILED", "✗ BLOCKED", "Pasted text", "too early"].iter().any(|word| screen.contains(word));
+            assert!(!is_stuck, "it does not continue:\n{screen}");
+            let is_new = question(&screen).is_some() && question(&screen) != last;
+            if is_new || screen.contains("✓ DONE") { Ok(()) } else { Err(screen) }
         });
-        let Some(answer) = screen.lines().find(|line| line.starts_with(" y  ")) else { return (all, names) };
-        say(answer);
-        (all, last) = (all + 1, answer.to_owned());
         sleep(READS);
+        // The first look can have seen a part of a frame.
+        let screen = terminal.screen();
+        if screen.contains("✓ DONE") {
+            return (all, names);
+        }
+        let Some((answer, changed)) = question(&screen).filter(|now| Some(now) != last.as_ref()) else { continue };
+        say(if changed { &screen } else { &answer });
+        // A live cluster can change a plan, for example with an election. That is rare.
+        *if changed { &mut again } else { &mut all } += 1;
+        assert!(again <= 2, "{screen}");
+        last = Some((answer.clone(), changed));
         assert!(terminal.title().contains("approve?"), "{}", terminal.title());
         terminal.types("y");
         if let Some((_, word)) = answer.split_once("then type ") {
-            names += 1;
+            names += usize::from(!changed);
             for at in 0..=word.len() {
                 terminal.shows(&format!("to approve: {}_", &word[..at]), Duration::from_mins(1));
                 sleep(READS / 10);
