@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     actions::restart::{Condition, Restart, RestartTogether, ServedFrom},
+    cluster::Role,
     inspect::{Component, HostSeen, Ready, SOON_DAYS},
     remote::{Looking, Target, op::UnitVerb, processes::Program},
     steps::prelude::*,
@@ -77,6 +78,10 @@ async fn kubelet_restart(
             !before.is_empty() || is_older(seen, kubelet, &mark) || is_stale(cx, remote, node, seen, kubelet).await?;
         return Ok(restart_of(cx, node, kubelet).filter(|_| is_old).map(|restart| (before, restart)));
     }
+    // Its package can be installed there, but it has never been set up.
+    if node.role == Role::Etcd {
+        return Ok(None);
+    }
     // A kubelet whose certificate has expired ends at its start. In a cluster that works, a stopped one stays stopped.
     let unit = cx.cluster.kube.kubelet_unit();
     let state = cx.unit(&node.name, &unit).await?;
@@ -108,10 +113,10 @@ async fn find_stale(
     Ok(try_join_all(checks).await?.into_iter().flatten().map(|restart| (Vec::new(), restart)).collect())
 }
 
-/// Whether a node must be Ready afterwards. It may have had another problem before.
+/// Whether a node must be Ready afterwards. It may have had another problem before. A host for etcd alone is not a node.
 fn must_be_ready(cx: &Ctx, node: &Node) -> bool {
     let mut before = cx.observed.nodes.iter().flat_map(|seen| &seen.nodes);
-    !before.any(|n| n.address == Some(node.address) && matches!(n.ready, Ready::No(_)))
+    node.role != Role::Etcd && !before.any(|n| n.address == Some(node.address) && matches!(n.ready, Ready::No(_)))
 }
 
 #[async_trait]
@@ -156,7 +161,12 @@ impl ClusterStep for RestartNodes {
             for op in before {
                 plan.run(&host, op);
             }
-            names.extend(cx.cluster.node(&host).filter(|_| is_kubelet).map(|node| cx.cluster.node_name(node)));
+            names.extend(
+                cx.cluster
+                    .node(&host)
+                    .filter(|node| is_kubelet && node.role != Role::Etcd)
+                    .map(|node| cx.cluster.node_name(node)),
+            );
             if is_kubelet && cx.is_outage() { together.push(restart) } else { in_turn.push(restart) }
         }
         if !together.is_empty() {
