@@ -62,7 +62,7 @@ pub(super) fn open(model: &Model) -> (Sheet<'_>, Rect) {
     (pages::sheet(model, main), main)
 }
 
-/// Columns of a page with text.
+/// Columns of a page with text, on a terminal of this width.
 pub(super) fn text_width(columns: u16) -> u16 {
     match columns {
         ..120 => columns.clamp(SMALLEST.0, 100),

@@ -421,3 +421,4 @@
 "↓ {below} more lines: PgDn": "↓ 还有 {below} 行：PgDn"
 "Stop the run? y: stop, Esc: continue": "停止运行？y：停止，Esc：继续"
 "Reasons and commands of step {number}": "第 {number} 步的原因和命令"
+"Which master? Its plan comes next.": "哪一台 master？随后显示计划。"

@@ -71,6 +71,9 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     for finding in findings {
         sheet.add_finding(finding, true);
     }
+    if model.list.is_some() {
+        sheet.foot.line(trs!("Which master? Its plan comes next."), Tone::Strong);
+    }
     menu::add(model, &mut sheet.foot);
 }
 
