@@ -271,9 +271,6 @@ impl Engine {
                 confirmed
             }
         };
-        if !run.locked {
-            return Ok(StepEnd::NeedsLock);
-        }
         self.apply(step, &plan, confirmed, attempt).await?;
         Ok(StepEnd::Done)
     }

@@ -29,10 +29,12 @@ impl<'s> Progress<'s> {
         self.approved.iter().any(|(confirmed, _)| confirmed.step() == step)
     }
 
-    /// The approval for exactly this plan, if it needs no question.
+    /// The approval for exactly this plan, if it needs no question. The lock is a file on the hosts, so the first step
+    /// asks even if it only reads.
     pub fn approval(&mut self, step: &StepId, plan: &PlanView) -> Option<Confirmed> {
         let at = self.approved.iter().position(|(confirmed, shown)| confirmed.step() == step && shown.covers(plan));
-        at.map(|at| self.approved.remove(at).0).or_else(|| Confirmed::read_only(step, plan.risk))
+        at.map(|at| self.approved.remove(at).0)
+            .or_else(|| Confirmed::read_only(step, plan.risk).filter(|_| self.locked))
     }
 }
 
@@ -64,5 +66,19 @@ impl Engine {
         }
         run.approved = confirmed.of_later(request, run.at + 1);
         Some(confirmed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_read_only_step_asks_only_if_the_lock_must_be_written_for_it() {
+        let step = StepId { kind: "verify.final", host: None };
+        let plan = PlanView { risk: Risk::ReadOnly, ..PlanView::default() };
+        for locked in [false, true] {
+            assert_eq!(Progress::new(&[], locked).approval(&step, &plan).is_some(), locked);
+        }
     }
 }
