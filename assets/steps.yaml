@@ -2165,15 +2165,14 @@ master.drain:
           它们属于该节点。`kubectl drain --ignore-daemonsets` 同样会保留它们。
 
 master.retire:
-  expected_seconds: 45
+  expected_seconds: 10
   en:
-    interrupts: its apiserver
-    title: Stop and remove {host}
+    title: Remove and clean {host}
     what: >-
-      Stops the control plane of this master, moves etcd's leader away and removes the member. Then stops kubelet,
+      Moves etcd's leader away and removes the member. Then stops etcd and kubelet,
       deletes the CA keys, moves the other files to the backup directory and deletes the node.
     why: >-
-      An apiserver without etcd accepts requests and fails them, so it stops first. The member leaves while it still
+      A kubelet that still runs would add the node again. The member leaves while it still
       runs, because etcd can need its vote for that.
     runbook: >-
       The runbook removes no master. `kubeadm reset` deletes the data even if the member could not be removed.
@@ -2181,12 +2180,11 @@ master.retire:
       until: not possible, because the member's identity is gone
       cost: add the host again as a new master
   zh:
-    interrupts: 它的 apiserver
-    title: 停止并移除 {host}
+    title: 移除并清理 {host}
     what: >-
-      停止该 master 的控制平面，转移 etcd 的 leader 并移除成员。然后停止 kubelet，删除 CA 私钥，把其他文件移到备份目录并删除节点。
+      转移 etcd 的 leader 并移除成员。然后停止 etcd 和 kubelet，删除 CA 私钥，把其他文件移到备份目录并删除节点。
     why: >-
-      失去 etcd 的 apiserver 会接受请求然后报错，所以先停止它。成员要在运行时移除，因为 etcd 可能需要它的投票。
+      仍在运行的 kubelet 会重新注册节点。成员要在运行时移除，因为 etcd 可能需要它的投票。
     runbook: >-
       手册没有移除 master 的步骤。`kubeadm reset` 即使移除成员失败也会删除数据。
     undo:
@@ -2260,3 +2258,325 @@ kubeadm.endpoint:
           - etcd 的成员列表
         why: >-
           证书中没有客户端所连接的名称时，客户端会拒绝它。
+
+master.stop:
+  expected_seconds: 35
+  en:
+    interrupts: its apiserver
+    title: Stop control plane on {host}
+    what: >-
+      Moves the manifests of apiserver, controller-manager and scheduler to the backup directory. Then waits until the
+      apiserver has ended.
+    why: >-
+      An apiserver without etcd accepts requests and fails them. So it stops before its member leaves.
+    runbook: >-
+      The runbook removes no master.
+    undo:
+      until: the member is removed
+      cost: its control plane starts again
+  zh:
+    interrupts: 它的 apiserver
+    title: 停止 {host} 的控制平面
+    what: >-
+      把 apiserver、controller-manager 和 scheduler 的 manifest 移到备份目录。然后等待 apiserver 退出。
+    why: >-
+      失去 etcd 的 apiserver 会接受请求然后报错。所以在移除成员之前先停止它。
+    runbook: >-
+      手册没有移除 master 的步骤。
+    undo:
+      until: 移除成员之前
+      cost: 它的控制平面重新启动
+  questions:
+    master-stop:
+      answer: fixed
+      en:
+        ask: Why does the apiserver stop before its etcd member leaves?
+        choices:
+          - Without etcd, it accepts requests and fails them
+          - etcd cannot remove a member that has clients
+          - It would add the member again
+        why: >-
+          A load balancer skips a closed port, but not an apiserver that answers with errors.
+      zh:
+        ask: 为什么先停止 apiserver，再移除它的 etcd 成员？
+        choices:
+          - 失去 etcd 后，它会接受请求然后报错
+          - etcd 无法移除仍有客户端的成员
+          - 它会重新添加该成员
+        why: >-
+          负载均衡器会跳过关闭的端口，但不会跳过返回错误的 apiserver。
+
+leave.kubeconfigs:
+  expected_seconds: 2
+  en:
+    title: Update kubeconfigs on masters
+    what: >-
+      Finds the kubeconfigs on the other masters that lead to a removed one. Each gets the address of its own host.
+    why: >-
+      A copy of the first master's kubeconfig often has its address. Without that master, kubectl stops working there.
+    runbook: >-
+      The runbook removes no master.
+    undo:
+      until: the member is removed
+      cost: none
+  zh:
+    title: 更新 master 上的 kubeconfig
+    what: >-
+      在其他 master 上查找指向被移除 master 的 kubeconfig。每个都改为所在主机自己的地址。
+    why: >-
+      从第一台 master 复制的 kubeconfig 常带有它的地址。没有了那台 master，kubectl 就无法使用。
+    runbook: >-
+      手册没有移除 master 的步骤。
+    undo:
+      until: 移除成员之前
+      cost: 无
+  questions:
+    leave-kubeconfigs:
+      answer: fixed
+      en:
+        ask: The kubeconfig on your laptop has the address of the removed master. What happens?
+        choices:
+          - kubectl fails until you change the address
+          - kubectl finds another master by itself
+          - banister changes it for you
+        why: >-
+          A kubeconfig has one address for a cluster, and banister changes only those on the masters.
+      zh:
+        ask: 你电脑上的 kubeconfig 用的是被移除 master 的地址。会发生什么？
+        choices:
+          - 在你修改地址之前 kubectl 无法使用
+          - kubectl 会自己找到另一台 master
+          - banister 会替你修改
+        why: >-
+          kubeconfig 中每个集群只有一个地址，banister 只修改 master 上的文件。
+
+leave.proxies:
+  expected_seconds: 30
+  en:
+    interrupts: API from some workers
+    title: Take old masters out of proxies
+    what: >-
+      Deletes the removed masters from nginx.conf on every worker, a few workers at a time. nginx tests each file before
+      its container restarts.
+    why: >-
+      nginx tries a dead master again and again. Each time, a client waits.
+    runbook: >-
+      The runbook removes no master.
+    undo:
+      until: the member is removed
+      cost: each proxy restarts again
+  zh:
+    interrupts: 部分 worker 的 API
+    title: 从代理中删除旧 master
+    what: >-
+      分批从每台 worker 的 nginx.conf 中删除被移除的 master。容器重启之前，nginx 会先测试每个文件。
+    why: >-
+      nginx 会反复尝试已失效的 master。每次都有客户端要等待。
+    runbook: >-
+      手册没有移除 master 的步骤。
+    undo:
+      until: 移除成员之前
+      cost: 每个代理再重启一次
+  questions:
+    leave-proxies:
+      answer: fixed
+      en:
+        ask: What happens if a dead master stays in the proxy?
+        choices:
+          - Some connections wait before they reach another master
+          - All requests of the worker fail
+          - nginx deletes it from the file
+        why: >-
+          nginx skips a dead server only for some seconds, then tries it again.
+      zh:
+        ask: 已失效的 master 留在代理中会怎样？
+        choices:
+          - 一些连接要先等待，才能到达其他 master
+          - 该 worker 的所有请求都失败
+          - nginx 会把它从文件中删除
+        why: >-
+          nginx 只在几秒内跳过失效的服务器，之后会再次尝试。
+
+leave.apiserver:
+  expected_seconds: 10
+  en:
+    interrupts: one apiserver at a time
+    title: Shorten etcd list on {host}
+    what: >-
+      Deletes the removed masters from --etcd-servers, then waits for the apiserver's restart. Its certificate stays.
+    why: >-
+      Up to version 1.15, an apiserver does not start while the first etcd in its list is dead. Later versions keep
+      trying the old address.
+    runbook: >-
+      The runbook removes no master.
+    undo:
+      until: the member is removed
+      cost: this apiserver restarts again
+  zh:
+    interrupts: 每次一个 apiserver
+    title: 缩短 {host} 的 etcd 列表
+    what: >-
+      从 --etcd-servers 中删除被移除的 master，然后等待 apiserver 重启。证书不变。
+    why: >-
+      1.15 及更早的版本中，列表里第一个 etcd 失效时 apiserver 无法启动。之后的版本会不断尝试旧地址。
+    runbook: >-
+      手册没有移除 master 的步骤。
+    undo:
+      until: 移除成员之前
+      cost: 该 apiserver 再重启一次
+  questions:
+    leave-apiserver:
+      answer: fixed
+      en:
+        ask: How does an apiserver learn that an etcd member is gone?
+        choices:
+          - Only from its flags, at its next start
+          - etcd sends it the new list
+          - From the list of nodes
+        why: >-
+          An apiserver reads its list of etcd members only at start.
+      zh:
+        ask: apiserver 如何得知某个 etcd 成员已不存在？
+        choices:
+          - 只能在下次启动时从参数得知
+          - etcd 会把新列表发给它
+          - 从节点列表得知
+        why: >-
+          apiserver 只在启动时读取 etcd 成员列表。
+
+leave.calico:
+  expected_seconds: 3
+  en:
+    interrupts: network of new pods
+    title: Take old members out of Calico
+    what: >-
+      Deletes the removed masters from Calico's ConfigMap, and from its files on each node. Running pods use the old
+      list until they restart.
+    why: >-
+      Calico connects to etcd by itself. It keeps trying each address in its list.
+    runbook: >-
+      The runbook removes no master.
+    undo:
+      until: the member is removed
+      cost: none
+  zh:
+    interrupts: 新 Pod 的网络
+    title: 从 Calico 中删除旧成员
+    what: >-
+      从 Calico 的 ConfigMap 及其在每个节点上的文件中删除被移除的 master。运行中的 Pod 在重启之前仍使用旧列表。
+    why: >-
+      Calico 直接连接 etcd。它会不断尝试列表中的每个地址。
+    runbook: >-
+      手册没有移除 master 的步骤。
+    undo:
+      until: 移除成员之前
+      cost: 无
+  questions:
+    leave-calico:
+      answer: fixed
+      en:
+        ask: Why does Calico's manifest change, too?
+        choices:
+          - The next kubectl apply would restore the old list
+          - kubelet reads it at each start
+          - etcd compares it with its members
+        why: >-
+          The manifest contains the ConfigMap.
+      zh:
+        ask: 为什么还要修改 Calico 的 manifest？
+        choices:
+          - 下次 kubectl apply 会恢复旧列表
+          - kubelet 每次启动都会读取它
+          - etcd 会把它与成员列表比较
+        why: >-
+          manifest 中包含该 ConfigMap。
+
+leave.calico-pods:
+  expected_seconds: 30
+  en:
+    interrupts: network of new pods
+    title: Restart Calico with the new list
+    what: >-
+      Restarts Calico's pods, at most a tenth at a time. Each one must be Ready before the next ones restart.
+    why: >-
+      A pod reads the list of etcd members only at start. Until then, it keeps trying the removed masters.
+    runbook: >-
+      The runbook removes no master.
+    undo:
+      until: the member is removed
+      cost: Calico's pods restart again
+  zh:
+    interrupts: 新 Pod 的网络
+    title: 用新列表重启 Calico
+    what: >-
+      重启 Calico 的 Pod，每次最多十分之一。每个 Pod 就绪之后才重启下一批。
+    why: >-
+      Pod 只在启动时读取 etcd 成员列表。在此之前它会不断尝试被移除的 master。
+    runbook: >-
+      手册没有移除 master 的步骤。
+    undo:
+      until: 移除成员之前
+      cost: Calico 的 Pod 再重启一次
+  questions:
+    leave-calico-pods:
+      answer: fixed
+      en:
+        ask: What waits while Calico's pod on a node restarts?
+        choices:
+          - New pods on that node
+          - All traffic of that node
+          - Writes to etcd
+        why: >-
+          The routes of running pods stay in the kernel.
+      zh:
+        ask: 某节点上 Calico 的 Pod 重启期间，什么需要等待？
+        choices:
+          - 该节点上的新 Pod
+          - 该节点的所有流量
+          - 对 etcd 的写入
+        why: >-
+          运行中的 Pod 的路由保留在内核中。
+
+leave.etcd-conf:
+  expected_seconds: 2
+  en:
+    title: Take old members out of etcd.conf
+    what: >-
+      Deletes the removed masters from --initial-cluster on each master. etcd does not restart.
+    why: >-
+      etcd ignores this list while it has data. But you need the right one when you rebuild a member.
+    runbook: >-
+      The runbook removes no master.
+    undo:
+      until: the member is removed
+      cost: none
+  zh:
+    title: 从 etcd.conf 中删除旧成员
+    what: >-
+      从每台 master 的 --initial-cluster 中删除被移除的 master。etcd 不会重启。
+    why: >-
+      etcd 有数据时会忽略该列表。但重建成员时需要正确的列表。
+    runbook: >-
+      手册没有移除 master 的步骤。
+    undo:
+      until: 移除成员之前
+      cost: 无
+  questions:
+    leave-etcd-conf:
+      answer: fixed
+      en:
+        ask: Does an old name in --initial-cluster bring a removed member back?
+        choices:
+          - No, etcd has its members in its data
+          - Yes, at the next restart
+          - Yes, at the next election
+        why: >-
+          etcd reads this list only if its data directory is empty.
+      zh:
+        ask: --initial-cluster 中的旧名称会让已移除的成员回来吗？
+        choices:
+          - 不会，etcd 的成员保存在数据中
+          - 会，在下次重启时
+          - 会，在下次选举时
+        why: >-
+          etcd 只在数据目录为空时读取该列表。

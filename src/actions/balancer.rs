@@ -1,6 +1,10 @@
-//! Finds the masters behind the API's endpoint. Each one serves a certificate with its own address.
+//! Finds the masters behind the API's endpoint. Each one tells its own address: in its certificate, or else on request.
 
-use std::{collections::BTreeSet, net::IpAddr, time::Duration};
+use std::{
+    collections::BTreeSet,
+    net::{IpAddr, SocketAddr},
+    time::Duration,
+};
 
 use async_trait::async_trait;
 use futures::future::join_all;
@@ -8,11 +12,12 @@ use futures::future::join_all;
 use super::{Act, ActionContext, ActionError, Shown, wait::Wait};
 use crate::{
     cluster::HostName,
-    inspect::api_in,
+    inspect::{api_in, kubelet::host_in},
     pki::San,
     remote::{
-        Looking, Target,
+        BoxStream, Looking, Target,
         kube::{ApiAt, read_kubeconfig},
+        tls::TlsClient,
     },
 };
 
@@ -24,10 +29,11 @@ const DEADLINE: Duration = Duration::from_mins(5);
 
 #[derive(Debug, Clone)]
 pub struct Endpoint {
-    /// Masters to connect from, each with a kubeconfig that names the endpoint.
+    /// Hosts to connect from, each with a kubeconfig that names the endpoint.
     pub from: Vec<ApiAt>,
     /// All masters that can be behind it.
     pub masters: Vec<IpAddr>,
+    pub share_certificate: bool,
 }
 
 impl Endpoint {
@@ -38,23 +44,34 @@ impl Endpoint {
             let host = HostName::new(&at.host);
             let Some(api) = api_in(remote, &host, &at.kubeconfig).await? else { continue };
             let (tls, _) = read_kubeconfig(remote, &host, &at.kubeconfig).await?;
+            let tls = if self.share_certificate { tls.with_name(&host_in(&api.url)) } else { tls };
             let (direct, others): (Vec<IpAddr>, Vec<_>) = api.addresses.iter().partition(|a| self.masters.contains(a));
             found.extend(direct);
             for address in others {
                 let to = Target { address, port: api.port() };
                 let streams = join_all((0..CONNECTIONS).map(|_| remote.dial(&host, to))).await;
-                open.extend(streams.into_iter().flatten().map(|stream| (tls.clone(), stream, address)));
+                open.extend(streams.into_iter().flatten().map(|stream| (tls.clone(), stream, to)));
             }
         }
         let mut probes = Vec::new();
-        for (tls, stream, address) in open {
-            probes.push(async move { tls.probe(stream, address).await });
+        for (tls, stream, to) in open {
+            probes.push(self.identify(tls, stream, to));
         }
-        for cert in join_all(probes).await.into_iter().flatten().map(|served| served.cert) {
-            // kubeadm puts the master's own address before those of `certSANs`.
-            found.extend(cert.sans.iter().find_map(|san| self.masters.iter().find(|at| *san == San::Ip(**at))));
-        }
+        found.extend(join_all(probes).await.into_iter().flatten());
         Ok(found)
+    }
+
+    async fn identify(&self, tls: TlsClient, stream: BoxStream, to: Target) -> Option<IpAddr> {
+        if self.share_certificate {
+            let answer: serde_json::Value =
+                serde_json::from_slice(&tls.https_get(stream, to, "/api").await.ok()?.1).ok()?;
+            return Some(
+                answer["serverAddressByClientCIDRs"][0]["serverAddress"].as_str()?.parse::<SocketAddr>().ok()?.ip(),
+            );
+        }
+        let cert = tls.probe(stream, to.address).await.ok()?.cert;
+        // kubeadm puts the master's own address before those of `certSANs`.
+        cert.sans.iter().find_map(|san| self.masters.iter().copied().find(|at| *san == San::Ip(*at)))
     }
 }
 

@@ -142,6 +142,11 @@ pub enum Condition {
     Served(Vec<ServedFrom>),
     /// The apiserver on this host has answered its last request.
     ApiserverEnded(HostName),
+    /// The Service `kubernetes` sends no pod to these masters.
+    Unlisted {
+        api: ApiAt,
+        masters: Vec<IpAddr>,
+    },
 }
 
 async fn check_health(remote: &Looking, api: &ApiAt) -> Result<(), KubeError> {
@@ -162,6 +167,17 @@ async fn not_ready(remote: &Looking, apiservers: &[ApiAt], nodes: &[IpAddr]) -> 
         }
         Err(tried) => tried.into_iter().map(|(_, why)| why).collect(),
     }
+}
+
+async fn still_listed(remote: &Looking, api: &ApiAt, masters: &[IpAddr]) -> Result<Vec<String>, KubeError> {
+    let found = KubeLook::open(remote, api)
+        .await?
+        .find("/api/v1/namespaces/default/endpoints/kubernetes")
+        .await?
+        .unwrap_or_default();
+    let listed = found["subsets"][0]["addresses"].as_array().into_iter().flatten();
+    let old = listed.filter_map(|one| one["ip"].as_str()?.parse().ok()).filter(|address| masters.contains(address));
+    Ok(old.map(|address| tr!("the Service kubernetes still leads to {address}", address)).collect())
 }
 
 /// Those of the Leases in a list that were not renewed after `since`.
@@ -185,6 +201,9 @@ impl Condition {
                 }
                 Err(why) => vec![why.to_string()],
             },
+            Self::Unlisted { api, masters } => {
+                still_listed(remote, api, masters).await.unwrap_or_else(|why| vec![why.to_string()])
+            }
             Self::Leases { api, namespace, names } => {
                 let path = format!("/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases");
                 match async { KubeLook::open(remote, api).await?.find(&path).await }.await {
@@ -211,6 +230,10 @@ impl Act for Condition {
             Self::ApiserverEnded(host) => (
                 tr!("wait until the apiserver on {host} has ended (at most {seconds} s)", host, seconds),
                 String::new(),
+            ),
+            Self::Unlisted { .. } => (
+                tr!("wait until the Service kubernetes has no removed master (at most {seconds} s)", seconds),
+                "kubectl -n default get endpoints kubernetes".into(),
             ),
             Self::Leases { namespace, names, .. } => (
                 tr!("wait until the new processes renew their Leases (at most {seconds} s)", seconds),

@@ -12,7 +12,7 @@ use async_trait::async_trait;
 
 use super::{Act, ActionContext, ActionError, Shown, fail, handshake, run::stat_one, wait::Wait};
 use crate::{
-    cluster::{Cluster, EtcdPair, Node},
+    cluster::{Cluster, EtcdPair, Node, url},
     inspect::{FileKind, facts},
     remote::{Do, Io, Look, Op, etcd::client_of, lines::lines, locked},
 };
@@ -38,7 +38,13 @@ pub struct RunTlsTest {
 }
 
 impl RunTlsTest {
+    /// Clients of a dead master still connect to its address. The temporary etcd would accept their writes, and lose them.
+    fn hides_from_clients(&self) -> bool {
+        self.cluster.has_old_address(&self.new_master)
+    }
+
     fn op(&self) -> Do {
+        let address = if self.hides_from_clients() { [127, 0, 0, 1].into() } else { self.new_master.address };
         let etcd = &self.cluster.etcd;
         let pair = |p| (etcd.cert(p), etcd.key(p));
         Do::TlsTestEtcd {
@@ -46,7 +52,7 @@ impl RunTlsTest {
             user: etcd.user.clone(),
             scratch: SCRATCH.into(),
             peer_url: self.cluster.peer_url(&self.new_master),
-            client_url: self.cluster.client_url(&self.new_master),
+            client_url: url(address, etcd.client_port),
             ca: etcd.ca(),
             peer: pair(EtcdPair::Peer),
             server: pair(EtcdPair::Server),
@@ -73,6 +79,9 @@ impl RunTlsTest {
                 (member, &self.new_master, etcd.client_port, &client),
             ];
             for (from, to, port, with) in ways {
+                if port == etcd.client_port && self.hides_from_clients() {
+                    continue;
+                }
                 let way = format!("{} → {}:{port}", from.name, to.name);
                 let tested = handshake::ask(&remote, with, from, to, port).await;
                 let line = match &tested {
@@ -104,6 +113,9 @@ impl Act for RunTlsTest {
                 client = etcd.client_port,
                 member_client = member.name
             );
+            if self.hides_from_clients() {
+                commands.truncate(commands.rfind('\n').unwrap_or(0));
+            }
         }
         Shown {
             host: Some(master.name.clone()),

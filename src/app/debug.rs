@@ -70,6 +70,10 @@ impl Logged {
 
 #[async_trait]
 impl Remote for Logged {
+    fn add_host(&self, node: &crate::cluster::Node) {
+        self.0.add_host(node);
+    }
+
     async fn run(&self, host: &HostName, op: &Op, io: Io) -> Result<Output, RemoteError> {
         let began = Instant::now();
         let answer = self.0.run(host, op, io).await;

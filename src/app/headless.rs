@@ -56,7 +56,7 @@ pub(super) async fn run(hosts: &Hosts, task: Task, flags: Flags, powered_off: &[
     if let Some(host) = can_still_run(&checked, powered_off).filter(|_| removes) {
         print_lines([tr!(
             "{host} may still run, even if it does not answer: power it off, then add --powered-off {host}",
-            host
+            host = host.plain()
         )]);
         return Outcome::Refused;
     }
@@ -88,7 +88,7 @@ fn can_still_run<'c>(Checked { cluster, observed, .. }: &'c Checked, powered_off
     let members = cluster.masters.remove.iter().filter(|node| observed.member(cluster, node).is_some());
     members
         .map(|node| &node.name)
-        .find(|name| observed.host(name).is_none() && !powered_off.contains(&name.to_string()))
+        .find(|name| observed.host(name).is_none() && powered_off.iter().all(|off| off != name.plain()))
 }
 
 /// Connects to the hosts, runs the preflight check and prints the progress.
@@ -146,7 +146,7 @@ impl Operator for ByFlags {
         if confirmed.is_none() {
             let need = if request.risk == Risk::Quorum { "all".into() } else { request.risk.to_string() };
             print_lines([tr!(
-                "[run] {step} is {risk}: add --auto-approve {need}, or approve it in the wizard",
+                "[run] {step} is {risk}: add --auto-approve {need}, or run without --no-tui",
                 step = request.step,
                 risk = request.risk,
                 need

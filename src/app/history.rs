@@ -36,8 +36,12 @@ impl ScaleOut {
         steps::begun(&self.lines)
     }
 
+    fn has_changes(&self) -> bool {
+        !self.begun().is_empty() || steps::last_removal(&self.lines).is_some()
+    }
+
     pub fn report(&self, cluster: &Cluster) -> Report {
-        report(&self.lines, paths::backups(cluster).display().to_string(), steps::is_undone)
+        report(&self.lines, paths::backups(cluster).display().to_string(), steps::begun)
     }
 }
 
@@ -63,10 +67,10 @@ fn scale_outs(dir: &Path) -> Result<Vec<ScaleOut>, String> {
     Ok(all)
 }
 
-/// Latest scale-out with steps to undo, otherwise the latest one. `None` if there are no run logs.
+/// Latest scale-out with steps to undo or a removal, otherwise the latest one. `None` if there are no run logs.
 pub(super) fn latest(dir: &Path) -> Result<Option<ScaleOut>, String> {
     let mut all = scale_outs(dir)?;
-    let at = all.iter().rposition(|g| !g.begun().is_empty()).or(all.len().checked_sub(1));
+    let at = all.iter().rposition(ScaleOut::has_changes).or(all.len().checked_sub(1));
     Ok(at.map(|at| all.swap_remove(at)))
 }
 
@@ -83,7 +87,7 @@ pub(super) fn unfinished(procedure: &Procedure, cluster: &Cluster) -> Result<Opt
 /// Whether there is something to undo or to continue.
 pub(super) fn summary(cluster: &Cluster) -> History {
     let all = scale_outs(&paths::run_logs(cluster)).unwrap_or_default();
-    let undoable = all.iter().rev().map(|run| run.begun().len()).find(|steps| *steps > 0).unwrap_or(0);
+    let undoable = all.iter().rfind(|run| run.has_changes()).map_or(0, |run| run.begun().len());
     // A run without an approval has changed nothing, and a complete one ends all earlier ones.
     let counts = |line: &Line| matches!(line.record, Record::Intent { .. } | Record::End { code: 0, .. });
     let lines = all.iter().flat_map(|run| run.lines.iter().map(move |line| (run, line)));

@@ -232,7 +232,7 @@ async fn run_steps(hosts: &Hosts, task: Task, flags: Option<Flags>, extras: Extr
 
 async fn show(visit: Visit, extras: Extras) -> Code {
     let otherwise = if visit.task.is_some() || visit.hosts.as_ref().is_some_and(Hosts::practice) {
-        trs!("the wizard needs a terminal; run it in one, or add --no-tui --auto-approve reversible|disruptive|all")
+        trs!("banister needs a terminal; run it in one, or add --no-tui --auto-approve reversible|disruptive|all")
     } else {
         trs!("the start screen needs a terminal; run it in one, or see banister --help")
     };

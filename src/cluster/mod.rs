@@ -28,6 +28,17 @@ impl HostName {
     pub fn as_str(&self) -> &str {
         &self.0
     }
+
+    /// For a removed master whose name a new one takes. No name in a file has a dot.
+    #[must_use]
+    pub fn old(&self) -> Self {
+        Self::new(format!("{self}.old"))
+    }
+
+    /// The name in the cluster file and in the cluster; see [`Self::old`].
+    pub fn plain(&self) -> &str {
+        self.0.strip_suffix(".old").unwrap_or(&self.0)
+    }
 }
 
 impl fmt::Display for HostName {
@@ -211,6 +222,21 @@ impl Cluster {
         self.hosts().find(|n| &n.name == name)
     }
 
+    /// The master that takes the address of a removed one.
+    pub fn takes_address(&self, old: &Node) -> Option<&Node> {
+        self.masters.target().find(|node| old.role == Role::Removed && node.address == old.address)
+    }
+
+    /// The master that takes the name of a removed one.
+    pub fn takes_name(&self, old: &Node) -> Option<&Node> {
+        self.masters.target().find(|node| old.role == Role::Removed && node.name.as_str() == old.name.plain())
+    }
+
+    /// Whether a new master has the address of a removed one.
+    pub fn has_old_address(&self, new: &Node) -> bool {
+        self.masters.remove.iter().any(|old| self.takes_address(old) == Some(new))
+    }
+
     /// Settings of one host: its own, otherwise those of the file.
     pub fn ssh_for(&self, node: &Node) -> SshSettings {
         let (own, all) = (&node.ssh, &self.ssh);
@@ -238,8 +264,8 @@ impl Cluster {
     /// Name in Kubernetes: `NAME.DOMAIN`, or only the name if there is no domain.
     pub fn node_name(&self, node: &Node) -> String {
         match &self.domain {
-            Some(domain) => format!("{}.{domain}", node.name),
-            None => node.name.to_string(),
+            Some(domain) => format!("{}.{domain}", node.name.plain()),
+            None => node.name.plain().to_owned(),
         }
     }
 }

@@ -75,13 +75,9 @@ pub struct Report {
 
 /// Makes the report from the records of all runs, oldest first.
 ///
-/// `goes_back` returns whether an undo reverses this kind of step. Backups always stay.
-pub fn report(lines: &[Line], backups: String, goes_back: impl Fn(&str) -> bool) -> Report {
-    let undo = undo::begun(lines)
-        .into_iter()
-        .filter(|b| goes_back(b.step.split('@').next().unwrap_or_default()))
-        .map(|b| (b.step, b.undo.iter().map(|u| u.shown().line()).collect()))
-        .collect();
+/// `begun` finds the steps that an undo reverses.
+pub fn report(lines: &[Line], backups: String, begun: fn(&[Line]) -> Vec<undo::Begun>) -> Report {
+    let undo = begun(lines).into_iter().map(|b| (b.step, b.undo.iter().map(|u| u.shown().line()).collect())).collect();
     let (cluster, stamp) = (String::new(), String::new());
     let mut report = Report { version: 1, cluster, stamp, backups, runs: Vec::new(), undo };
     for line in lines {
@@ -249,7 +245,7 @@ mod tests {
 
     #[test]
     fn a_report_says_who_when_what_and_the_way_back() {
-        let text = report(&lines(), "/home/ops/backups".into(), |_| true).markdown();
+        let text = report(&lines(), "/home/ops/backups".into(), undo::begun).markdown();
         for wanted in [
             "Until 2026-11-23T18:01:05Z, 1 min 5 s",
             "- verify.final: 5 of 5 apiservers healthy",
@@ -291,7 +287,7 @@ mod tests {
         ] {
             let mut all = lines();
             all.extend(records.into_iter().map(|record| Line { v, at: String::new(), record }));
-            let report = report(&all, String::new(), |_| true);
+            let report = report(&all, String::new(), undo::begun);
             assert_eq!((report.runs[0].steps[0].undone, report.undo.is_empty()), (undone, undone), "{all:?}");
         }
     }

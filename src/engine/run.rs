@@ -1,9 +1,9 @@
 //! Runs each step: probe, preview, safety check, confirmation, actions and verification.
 
 mod approve;
+mod begin;
 
 use std::{
-    collections::BTreeSet,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -26,8 +26,7 @@ use super::{
     undo::{self, Begun},
 };
 use crate::{
-    actions::{Act, ActionContext, ActionError, ActionProgress, Shown, UndoAction, lock::Lease, wait::wait_until_idle},
-    cluster::HostName,
+    actions::{Act, ActionContext, ActionError, ActionProgress, Shown, UndoAction, lock::Lease},
     inspect::Severity,
     remote::{
         SharedRemote,
@@ -148,32 +147,6 @@ impl Engine {
             tr!("{changed} of {steps} steps ran, the others were done already", changed, steps = steps.len())
         };
         Ok((Outcome::Done, why))
-    }
-
-    async fn begin(&mut self, steps: &[SharedStep], with_lock: bool) -> Result<(), End> {
-        if with_lock {
-            self.take_lock().await?;
-        }
-        self.wait_until_idle(steps.iter().filter_map(|s| s.id().host).collect()).await;
-        Ok(())
-    }
-
-    /// Acquires the cluster lock.
-    async fn take_lock(&mut self) -> Result<(), End> {
-        let operator = self.operator.clone();
-        let may = |lock| {
-            let operator = operator.clone();
-            async move { operator.take_over(lock).await }
-        };
-        let replaced = self.lock.take(may).await;
-        let replaced = replaced.map_err(|e| (Outcome::Refused, tr!("{e}; nothing was changed", e)))?;
-        let Some((lock, how)) = replaced else { return Ok(()) };
-        let (who, since) = (lock.holder.who, lock.since);
-        let record = Record::Lock { holder: who.clone(), since: since.clone(), how: how.into() };
-        self.run_log.write(record).map_err(|e| (Outcome::Failed, e.to_string()))?;
-        let note = tr!("the cluster lock of {who} (since {since}) was {how}", who, since, how);
-        self.send(Event::Note(note));
-        Ok(())
     }
 
     /// Runs one step, and repeats it as often as the operator chooses to retry.
@@ -427,32 +400,6 @@ impl Engine {
         };
         self.state(&id, StepState::Failed(error.clone()));
         tr!("undo of {id} is incomplete: {error}; fix this, then run banister undo", id, error)
-    }
-
-    /// Waits until commands of lost connections have ended on these hosts. Ignores hosts that don't answer: their own
-    /// steps report that.
-    async fn wait_until_idle(&self, hosts: BTreeSet<HostName>) {
-        let (cx, mut arriving) = self.context();
-        let stopped = async {
-            while !self.stop.load(Ordering::SeqCst) {
-                tokio::time::sleep(Duration::from_millis(200)).await;
-            }
-        };
-        let all = async move {
-            let waits = futures::future::join_all(hosts.iter().map(|host| wait_until_idle(&cx, host)));
-            tokio::select! {
-                _ = waits => {}
-                () = stopped => {}
-            }
-        };
-        let relay = async {
-            while let Some(progress) = arriving.recv().await {
-                if let ActionProgress::Waiting { what, seconds, .. } = progress {
-                    self.send(Event::Note(format!("{what}, {seconds} s")));
-                }
-            }
-        };
-        tokio::join!(all, relay);
     }
 
     /// Context for actions, and the receiver of their progress.

@@ -135,6 +135,11 @@ pub trait Step: Send + Sync {
         None
     }
 
+    /// Whether its host has answered the preflight check. Otherwise, each contact can cost seconds.
+    fn host_answers(&self) -> bool {
+        true
+    }
+
     fn id(&self) -> StepId {
         StepId { kind: self.about().kind, host: self.host().cloned() }
     }

@@ -42,6 +42,17 @@ pub fn with_servers(text: &str, existing: &[Spellings], new_masters: &[Spellings
     Ok(out)
 }
 
+/// Takes the `old` servers out of each upstream that lists all existing masters. A server alone on its line takes the line with it.
+pub fn without_servers(text: &str, existing: &[Spellings], old: &Spellings) -> Result<String> {
+    let mut out = text.to_owned();
+    for server in find(text, existing)?.iter().flat_map(|block| &block.servers).rev().filter(|server| server.is(old)) {
+        let (end, separator) = end_of(text, server);
+        let start = text[..server.start()].strip_suffix(&separator).map_or(server.start(), str::len);
+        out.replace_range(start..end, "");
+    }
+    Ok(out)
+}
+
 /// Offset after a server, and the text before each new one: a newline with the indentation, or a space.
 fn end_of(text: &str, last: &Server) -> (usize, String) {
     let line_start = text[..last.start()].rfind('\n').map_or(0, |n| n + 1);

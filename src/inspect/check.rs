@@ -12,11 +12,12 @@ use super::{
     Observed,
     collect::{preflight, usual_looks},
     discover::read_layout,
+    entries,
     findings::owner,
     parse,
 };
 use crate::{
-    cluster::{Cluster, EtcdLayout, EtcdPair, HostName, KubeLayout, Node, stamp},
+    cluster::{Cluster, EtcdLayout, EtcdPair, HostName, KubeLayout, Node, Role, stamp},
     remote::{
         Io, Look, Looking,
         etcd::{EtcdAccess, EtcdLook, Member, Membership, client_of},
@@ -40,7 +41,15 @@ pub async fn check(file: &Cluster, remote: &Looking) -> Checked {
 
 /// Like [`check`], and calls `progress` for each host that was read.
 pub async fn check_with(file: &Cluster, remote: &Looking, progress: &(dyn Fn(&HostName) + Sync)) -> Checked {
-    let once = &remote.once();
+    let (replaced, others): (Vec<_>, Vec<_>) =
+        file.masters.remove.iter().partition(|old| file.takes_address(old).is_some());
+    let once = &remote.once_without(replaced.into_iter().map(entries::gone).collect());
+    // The wait for a dead host runs beside all the rest.
+    let early = join_all(others.iter().map(|node| once.prepare(&node.name, usual_looks(file, node))));
+    tokio::join!(early, Box::pin(compare(file, remote, once, progress))).1
+}
+
+async fn compare(file: &Cluster, remote: &Looking, once: &Looking, progress: &(dyn Fn(&HostName) + Sync)) -> Checked {
     prepare(file, once).await;
     let (mut identity, mut members) = members(file, once).await;
     let mut file = file.clone();
@@ -52,13 +61,32 @@ pub async fn check_with(file: &Cluster, remote: &Looking, progress: &(dyn Fn(&Ho
         prepare(&file, once).await;
         (identity, members) = self::members(&file, once).await;
     }
+    let mut remarks = Vec::new();
+    for old in file.masters.remove.clone() {
+        let Some(new) = file.takes_address(&old) else { continue };
+        // Unless an empty machine has the address, the member there can be the new one, which must stay.
+        let part = part(&file, once, new).await;
+        if !part.is_empty {
+            remarks.extend(part.reached.then(|| entries::in_use(&old, new)));
+            file.masters.remove.retain(|node| *node != old);
+        }
+    }
+    let unlisted = entries::unlisted(&file, once, members.as_ref().ok()).await;
+    if !unlisted.is_empty() {
+        for node in unlisted {
+            remote.add_host(&node);
+            remarks.push(entries::stays(&node));
+            file.masters.keep.push(node);
+        }
+        (identity, members) = self::members(&file, once).await;
+    }
     let file = &file;
     let existing = existing(file, once, members.as_ref().ok()).await;
     let cluster = Arc::new(file.clone().adding(|node| !existing.contains(&node.name)));
     let etcd = identity.map(|tls| {
         let existing = cluster.members().map(|m| m.name.clone()).collect();
-        let leaving =
-            cluster.masters.remove.iter().filter_map(|m| members.as_ref().ok()?.by_peer_url(&cluster.peer_url(m)));
+        let all = members.iter().flat_map(|seen| &seen.members);
+        let leaving = all.filter(|member| owner(&cluster, member).is_some_and(|node| node.role == Role::Removed));
         let dead = leaving.filter(|member| member.status.is_err()).map(|member| member.id).collect();
         EtcdLook::new(remote, EtcdAccess { existing, dead, ..tls })
     });
@@ -69,18 +97,20 @@ pub async fn check_with(file: &Cluster, remote: &Looking, progress: &(dyn Fn(&Ho
             (_, members) => members,
         }
     };
-    let observed = Box::pin(preflight(&cluster, once, members, progress)).await;
+    let mut observed = Box::pin(preflight(&cluster, once, members, progress)).await;
+    let after_blockers = observed.blocking().len();
+    observed.findings.splice(after_blockers..after_blockers, remarks);
     Checked { cluster, observed: Arc::new(observed), etcd }
 }
 
 /// Reads what is needed from each master in any case.
 async fn prepare(file: &Cluster, remote: &Looking) {
-    join_all(file.masters.all().map(|node| remote.prepare(&node.name, usual_looks(file, node)))).await;
+    join_all(file.masters.target().map(|node| remote.prepare(&node.name, usual_looks(file, node)))).await;
 }
 
 /// Layouts of the first master on which the control plane runs.
 async fn layout(file: &Cluster, remote: &Looking) -> Option<(EtcdLayout, KubeLayout)> {
-    let found = join_all(file.masters.all().map(|node| read_layout(remote, &node.name))).await;
+    let found = join_all(file.masters.target().map(|node| read_layout(remote, &node.name))).await;
     found.into_iter().find_map(|layout| layout.ok().flatten())
 }
 
@@ -127,6 +157,7 @@ async fn members(file: &Cluster, remote: &Looking) -> (Option<EtcdAccess>, Resul
 }
 
 /// State of a master that tells whether it is part of the cluster.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 struct Part {
     name: HostName,
     reached: bool,
@@ -135,13 +166,15 @@ struct Part {
     /// Whether it has the apiserver's manifest, or kubelet starts at boot. `true` if that is unknown.
     kubernetes: bool,
     etcd_data: bool,
+    /// Whether it is known to have neither data of etcd nor the manifest of an apiserver.
+    is_empty: bool,
 }
 
 /// The masters that are part of the cluster: voters of etcd, but not those that a procedure is still adding, by banister
 /// or by hand. In doubt, a master counts as existing, because the steps for new masters replace files. Without a member
 /// list, these are the masters with etcd's data.
 async fn existing(file: &Cluster, remote: &Looking, members: Option<&Membership>) -> BTreeSet<HostName> {
-    let parts = join_all(file.masters.all().map(|node| part(file, remote, node))).await;
+    let parts = join_all(file.masters.target().map(|node| part(file, remote, node))).await;
     let backups: BTreeSet<String> = parts.iter().flat_map(|p| &p.backups).cloned().collect();
     let adding =
         |host: &HostName| stamp::latest(&backups, host).is_some_and(|(s, done)| s.procedure == stamp::ADD && !done);
@@ -171,11 +204,14 @@ async fn part(file: &Cluster, remote: &Looking, node: &Node) -> Part {
     )
     .await;
     let starts = kubelet.is_ok_and(|out| parse::unit_state(&out.text()).enabled == "enabled");
+    let apiserver = manifests.is_none_or(|all| all.iter().any(|n| n.contains("apiserver")));
+    let etcd_data = data.map(|all| all.iter().any(|n| n == "member"));
     Part {
         name: node.name.clone(),
         reached: backups.is_some(),
         backups: backups.unwrap_or_default(),
-        kubernetes: starts || manifests.is_none_or(|all| all.iter().any(|n| n.contains("apiserver"))),
-        etcd_data: data.is_some_and(|all| all.iter().any(|n| n == "member")),
+        kubernetes: starts || apiserver,
+        etcd_data: etcd_data == Some(true),
+        is_empty: !apiserver && etcd_data == Some(false),
     }
 }

@@ -13,7 +13,7 @@ use crate::{
     remote::{Look, Looking, RemoteError, clean},
 };
 
-mod hosts;
+pub(super) mod hosts;
 mod layout;
 mod parts;
 mod stored;

@@ -181,9 +181,11 @@ impl<'a> View<'a> {
 pub(super) fn owner<'a>(cluster: &'a Cluster, member: &Member) -> Option<&'a Node> {
     let by_url = |n: &&Node| member.peer_urls.contains(&cluster.peer_url(n));
     let named = |n: &&Node| member.host.is_none() && dns_urls(member) && member.name == n.name.as_str();
-    cluster
-        .hosts()
-        .find(|n| member.host.as_ref() == Some(&n.name))
+    // An empty machine at the address of a removed master has never started a member.
+    let is_old = member.started() && !member.learner && member.status.is_err();
+    let removed = cluster.masters.remove.iter().find(|node| is_old && by_url(node));
+    removed
+        .or_else(|| cluster.hosts().find(|n| member.host.as_ref() == Some(&n.name)))
         .or_else(|| cluster.hosts().find(by_url))
         .or_else(|| cluster.hosts().find(named))
 }

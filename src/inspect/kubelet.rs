@@ -131,7 +131,7 @@ pub(super) fn server_in(kubeconfig: &[u8]) -> Option<String> {
 }
 
 /// Host in a URL, without brackets. Empty if there is none.
-pub(super) fn host_in(url: &str) -> String {
+pub fn host_in(url: &str) -> String {
     let url = url.parse::<hyper::Uri>().unwrap_or_default();
     url.host().unwrap_or_default().trim_matches(['[', ']']).to_owned()
 }

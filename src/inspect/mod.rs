@@ -19,6 +19,7 @@ mod check;
 pub mod collect;
 pub mod components;
 pub mod discover;
+mod entries;
 pub mod facts;
 pub mod findings;
 pub mod json;
@@ -318,7 +319,8 @@ impl Observed {
     }
 
     pub fn member(&self, cluster: &Cluster, node: &Node) -> Option<&Member> {
-        self.etcd.as_ref().ok()?.by_peer_url(&cluster.peer_url(node))
+        let member = self.etcd.as_ref().ok()?.by_peer_url(&cluster.peer_url(node))?;
+        findings::owner(cluster, member).is_none_or(|owner| owner.name == node.name).then_some(member)
     }
 
     /// Whether a worker needs a proxy for the API. `true` if that is unknown.

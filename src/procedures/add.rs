@@ -6,12 +6,16 @@ use std::sync::Arc;
 use crate::{
     cluster::Node,
     engine::step::SharedStep,
-    remote::etcd::Member,
+    remote::{etcd::Member, processes::Program},
     steps::{
-        Ctx, apiserver, backup, etcd,
+        Ctx, apiserver, backup,
+        balancer::{self, Balancer},
+        etcd,
         kubeadm::{self, endpoint::SetEndpoint},
-        kubernetes, remove, start,
-        task::{on_cluster, on_host},
+        kubernetes,
+        remove::{self, drain::Drain, kubeconfigs::Kubeconfigs, lists, retire::Retire, stop::Stop},
+        start,
+        task::{on_cluster, on_cluster_as, on_host, on_host_as},
         workers,
     },
 };
@@ -30,17 +34,91 @@ pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
         steps.extend([on_cluster(cx, backup::Files), on_cluster(cx, backup::Snapshot)]);
     }
     steps.extend(endpoint);
+    if old.is_empty() {
+        return [steps, adding(cx), vec![on_cluster(cx, workers::verify::Verify)]].concat();
+    }
+    steps.push(on_cluster(cx, Kubeconfigs));
+
     // First: a voter that is down counts for quorum, so a new one could end it.
     let (reached, dead): (Vec<_>, Vec<_>) = old.iter().partition(|node| cx.observed.host(&node.name).is_some());
-    let member = |node| cx.observed.member(&cx.cluster, node);
-    let (healthy, broken): (Vec<_>, Vec<_>) = reached.into_iter().partition(|n| member(*n).is_none_or(Member::healthy));
+    let (living, broken): (Vec<_>, Vec<_>) =
+        reached.into_iter().partition(|node| cx.observed.member(&cx.cluster, node).is_some_and(Member::healthy));
+    let (stopped, living): (Vec<_>, Vec<_>) = living.into_iter().partition(|node| is_stopped(cx, node));
+    let retiring = |node: &&Node| [on_host(cx, node, Stop), on_host(cx, node, Retire)];
     steps.extend(dead.into_iter().map(|node| on_host(cx, node, remove::Remove)));
-    steps.extend(broken.into_iter().map(|node| on_host(cx, node, kubeadm::retire::Retire)));
-    if cx.cluster.etcd.manifest.is_some() {
-        steps.extend(with_kubeadm(cx, new, &healthy));
-        return steps;
-    }
+    steps.extend(stopped.iter().map(|node| on_host(cx, node, Drain)));
+    steps.extend(broken.iter().chain(&stopped).flat_map(retiring));
 
+    let after = lists::after_adding(cx);
+    if living.is_empty() && !new.is_empty() && new.iter().all(|node| cx.observed.member(&cx.cluster, node).is_none()) {
+        // Calico restarts for the new masters anyway. But until then, it must not reach a learner at the old address.
+        let restarts_calico = new.iter().any(|node| cx.cluster.has_old_address(node));
+        steps.extend(moving_clients(&lists::before_adding(cx), &lists::EARLY, &[], restarts_calico));
+        steps.extend(adding(cx));
+    } else {
+        steps.extend(adding(cx));
+        steps.extend(balancing(cx, living.iter().copied()));
+        steps.extend(moving_clients(&after, &lists::LATE, &living, true));
+        steps.extend(living.iter().flat_map(retiring));
+        steps.extend(
+            cx.cluster.etcd.manifest.is_none().then(|| on_cluster_as(&lists::CONF, &after, etcd::conf::UpdateConf)),
+        );
+    }
+    steps.push(on_cluster(&after, workers::verify::Verify));
+    steps
+}
+
+/// Whether only etcd is left of a master, and no new one has to join first. Its node has lost the API, so other steps would wait for it.
+fn is_stopped(cx: &Ctx, node: &Node) -> bool {
+    let votes = |new| cx.observed.member(&cx.cluster, new).is_some_and(|member| member.healthy() && !member.learner);
+    let seen = cx.observed.host(&node.name).filter(|seen| seen.unread.is_none());
+    seen.is_some_and(|seen| seen.components.iter().all(|c| c.program != Program::Apiserver))
+        && cx.cluster.masters.add.iter().all(votes)
+}
+
+fn balancing<'a>(cx: &Arc<Ctx>, nodes: impl Iterator<Item = &'a Node>) -> Vec<SharedStep> {
+    if balancer::clients(cx).is_empty() {
+        return Vec::new();
+    }
+    nodes.map(|node| on_host(cx, node, Balancer)).collect()
+}
+
+/// Moves the clients away from the removed masters, and the pods from the `living` ones.
+fn moving_clients(
+    cx: &Arc<Ctx>,
+    kinds: &'static lists::Kinds,
+    living: &[&Node],
+    restarts_calico: bool,
+) -> Vec<SharedStep> {
+    let drains = living.iter().map(|node| on_host(cx, node, Drain));
+    // With kubeadm, each apiserver has only its own member, unless somebody has changed that.
+    let mut components =
+        cx.answering().filter_map(|node| cx.observed.host(&node.name)).flat_map(|seen| &seen.components);
+    let has_lists =
+        components.any(|component| component.flags.get("etcd-servers").is_some_and(|list| list.contains(',')));
+    if cx.cluster.etcd.manifest.is_some() && !has_lists {
+        return drains.collect();
+    }
+    let mut steps = vec![on_cluster_as(&kinds.proxies, cx, workers::nginx::Proxies)];
+    steps.extend(drains);
+    steps.extend(cx.answering().map(|node| on_host_as(&kinds.apiserver, cx, node, apiserver::rollout::Rollout)));
+    steps.push(on_cluster_as(&kinds.calico, cx, start::calico::UpdateEndpoints));
+    steps.extend(restarts_calico.then(|| on_cluster_as(&kinds.pods, cx, start::pods::RestartPods)));
+    steps
+}
+
+fn adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
+    let new = &cx.cluster.masters.add;
+    if new.is_empty() {
+        return Vec::new();
+    }
+    let steps = if cx.cluster.etcd.manifest.is_some() { with_kubeadm(cx, new) } else { with_copies(cx, new) };
+    [steps, balancing(cx, new.iter())].concat()
+}
+
+/// etcd is a unit, and new masters get the files of an existing one.
+fn with_copies(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
+    let mut steps = Vec::new();
     for node in new {
         steps.push(on_host(cx, node, etcd::host::PrepareHost));
         steps.push(on_host(cx, node, etcd::install::Install));
@@ -86,13 +164,12 @@ pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     steps.push(on_cluster(cx, start::pods::RestartPods));
 
     steps.push(on_cluster(cx, workers::nginx::Proxies));
-    steps.push(on_cluster(cx, workers::verify::Verify));
     steps
 }
 
 /// Everything is in static pods, which kubeadm creates. Each apiserver uses only the etcd on its own host, so the existing
 /// masters do not change.
-fn with_kubeadm(cx: &Arc<Ctx>, new: &[Node], leaving: &[&Node]) -> Vec<SharedStep> {
+fn with_kubeadm(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
     let mut steps = Vec::new();
     for node in new {
         steps.push(on_host(cx, node, etcd::host::PrepareHost));
@@ -106,12 +183,5 @@ fn with_kubeadm(cx: &Arc<Ctx>, new: &[Node], leaving: &[&Node]) -> Vec<SharedSte
         steps.push(on_host(cx, node, kubeadm::ready::Ready));
         steps.push(on_host(cx, node, start::node::Mark));
     }
-    steps.extend(new.iter().map(|node| on_host(cx, node, kubeadm::balancer::Balancer)));
-    for node in leaving {
-        steps.push(on_host(cx, node, kubeadm::balancer::Balancer));
-        steps.push(on_host(cx, node, kubeadm::drain::Drain));
-        steps.push(on_host(cx, node, kubeadm::retire::Retire));
-    }
-    steps.push(on_cluster(cx, workers::verify::Verify));
     steps
 }

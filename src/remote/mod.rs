@@ -192,6 +192,9 @@ pub trait Remote: Send + Sync + 'static {
     /// Opens a byte stream to a port. The connection comes from the address of host `via`.
     async fn dial(&self, via: &HostName, to: Target) -> Result<BoxStream, RemoteError>;
 
+    /// Makes a host known that the cluster file does not list.
+    fn add_host(&self, _: &crate::cluster::Node) {}
+
     /// See [`Looking::prepare`].
     async fn prepare(&self, _: &HostName, _: Vec<Look>) -> Option<Asked> {
         None

@@ -30,8 +30,19 @@ impl Looking {
     /// The same hosts for a single check, which remembers their answers. Later, they can change or be back.
     #[must_use]
     pub fn once(&self) -> Self {
-        let (unreachable, answers, names) = Default::default();
-        Self(Arc::new(Once { remote: self.0.clone(), unreachable, answers, names }))
+        self.once_without(HashMap::new())
+    }
+
+    /// Like [`Self::once`]. These hosts are never asked, and answer with their error.
+    #[must_use]
+    pub fn once_without(&self, gone: HashMap<HostName, RemoteError>) -> Self {
+        let (answers, names) = Default::default();
+        Self(Arc::new(Once { remote: self.0.clone(), unreachable: Mutex::new(gone), answers, names }))
+    }
+
+    /// See [`Remote::add_host`].
+    pub fn add_host(&self, node: &crate::cluster::Node) {
+        self.0.add_host(node);
     }
 
     /// Asks several questions in one command, if this is a remote for a single check. Then [`Self::run`] has the answers.

@@ -10,7 +10,7 @@ use crate::{
     },
     cluster::{Cluster, EtcdLayout, Stamp},
     engine::{
-        run_log::Line,
+        run_log::{Line, Record},
         undo::{self, Begun},
     },
     formats::{EditError, new_master::Who},
@@ -26,6 +26,7 @@ use prelude::*;
 
 pub mod apiserver;
 pub mod backup;
+pub mod balancer;
 pub mod etcd;
 pub mod kubeadm;
 pub mod kubernetes;
@@ -43,6 +44,7 @@ const LONG_LIFETIME_DAYS: i64 = 825;
 
 /// Context that all steps share. It has no way to change a host or the cluster: only the actions of an approved plan do
 /// that.
+#[derive(Clone)]
 pub struct Ctx {
     pub cluster: Arc<Cluster>,
     pub remote: Looking,
@@ -58,7 +60,7 @@ pub struct Ctx {
 }
 
 /// All kinds of steps. Old run logs can name any of them.
-pub const KINDS: [&About; 39] = [
+pub const KINDS: [&About; 46] = [
     &backup::FILES,
     &backup::SNAPSHOT,
     &etcd::host::ABOUT,
@@ -93,11 +95,18 @@ pub const KINDS: [&About; 39] = [
     &kubeadm::kubelet::ABOUT,
     &kubeadm::member::ABOUT,
     &kubeadm::ready::ABOUT,
-    &kubeadm::balancer::ABOUT,
-    &kubeadm::drain::ABOUT,
-    &kubeadm::retire::ABOUT,
+    &balancer::ABOUT,
+    &remove::drain::ABOUT,
+    &remove::retire::ABOUT,
     &kubeadm::endpoint::ABOUT,
     &remove::ABOUT,
+    &remove::stop::ABOUT,
+    &remove::kubeconfigs::ABOUT,
+    &remove::lists::LATE.proxies,
+    &remove::lists::LATE.apiserver,
+    &remove::lists::LATE.calico,
+    &remove::lists::LATE.pods,
+    &remove::lists::CONF,
 ];
 
 /// Facts about a kind of step. `word` comes from a run log, so it can be an old name.
@@ -113,14 +122,26 @@ pub fn about(word: &str) -> Option<&'static About> {
 
 /// Whether an undo reverses steps of this kind. Backups stay: they do no harm, and the other undo actions restore files
 /// from them.
-pub fn is_undone(word: &str) -> bool {
+fn is_undone(word: &str) -> bool {
     about(word).is_some_and(|a| a.phase != Phase::Backup)
 }
 
 /// The steps that an undo reverses, latest first. `lines` are those of all run logs of a procedure.
 pub fn begun(lines: &[Line]) -> Vec<Begun> {
-    let reversed = |b: &Begun| is_undone(b.step.split('@').next().unwrap_or_default());
-    undo::begun(lines).into_iter().filter(reversed).collect()
+    let removal = last_removal(lines);
+    let reversed =
+        |b: &Begun| is_undone(kind_of(&b.step)) && !(removal.is_some() && b.step.starts_with(remove::lists::PREFIX));
+    undo::begun(&lines[removal.unwrap_or(0)..]).into_iter().filter(reversed).collect()
+}
+
+/// The line at which the removal of a member began. No undo goes back further: the older files name a master that is gone.
+pub fn last_removal(lines: &[Line]) -> Option<usize> {
+    let removes = |step| [remove::ABOUT.kind, remove::retire::ABOUT.kind].contains(&kind_of(step));
+    lines.iter().rposition(|line| matches!(&line.record, Record::ActIntent { step, .. } if removes(step)))
+}
+
+fn kind_of(step: &str) -> &str {
+    step.split('@').next().unwrap_or_default()
 }
 
 impl Ctx {
@@ -200,6 +221,13 @@ impl Ctx {
     /// Reads etcd's current member list and health.
     async fn membership(&self) -> Result<Membership> {
         self.etcd.look().await.map_err(|e| ActionError::Etcd { host: HostName::new("cluster"), why: e.to_string() })
+    }
+
+    /// The members that a new master will find. The dead ones have left by then, and one of them can have its address.
+    async fn members_at_join(&self) -> Result<Membership> {
+        let mut seen = self.membership().await?;
+        seen.members.retain(|member| !self.etcd.access().dead.contains(&member.id));
+        Ok(seen)
     }
 
     /// Backup path for a file that `step` replaces. The backup is from before the first change in this scale-out.
@@ -348,7 +376,8 @@ impl Ctx {
 
     /// Whether etcd on this node is a voter that has started.
     fn is_voter(&self, seen: &Membership, node: &Node) -> bool {
-        seen.by_peer_url(&self.cluster.peer_url(node)).is_some_and(|m| m.started() && !m.learner)
+        let is_own = |member: &&Member| !self.etcd.access().dead.contains(&member.id);
+        seen.by_peer_url(&self.cluster.peer_url(node)).filter(is_own).is_some_and(|m| m.started() && !m.learner)
     }
 }
 
@@ -380,7 +409,15 @@ fn all_or_findings<T>(results: impl IntoIterator<Item = Result<T, Finding>>) -> 
 /// Forms in which a list can name a port of a node.
 fn spellings(cluster: &Cluster, node: &Node, port: u16) -> [String; 3] {
     let address = std::net::SocketAddr::new(node.address, port).to_string();
-    [address, format!("{}:{port}", node.name), format!("{}:{port}", cluster.node_name(node))]
+    [address, format!("{}:{port}", node.name.plain()), format!("{}:{port}", cluster.node_name(node))]
+}
+
+/// [`spellings`] that must go from the lists of masters. While masters are added, none does: see [`remove::lists`].
+fn stale_spellings(cluster: &Cluster, port: u16) -> Vec<String> {
+    let masters = &cluster.masters;
+    let used: Vec<_> = masters.keep.iter().flat_map(|node| spellings(cluster, node, port)).collect();
+    let old = masters.remove.iter().flat_map(|node| spellings(cluster, node, port));
+    old.filter(|name| masters.add.is_empty() && !used.contains(name)).collect()
 }
 
 /// Adds host and path to the reason why a file cannot be edited.

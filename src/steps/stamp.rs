@@ -53,7 +53,7 @@ pub fn unfinished<'a>(procedure: &str, last: &str, cluster: &Cluster, lines: &'a
         }
     }
     let same = Stamp::parse(stamp).is_some_and(|s| same(&s, &fresh(procedure, cluster, s.at)));
-    (same && !ended && !begun(lines).is_empty()).then_some(stamp)
+    (same && !ended && (!begun(lines).is_empty() || super::last_removal(lines).is_some())).then_some(stamp)
 }
 
 /// Marks the procedure as complete on all masters, or as unfinished. While it is unfinished, the next run treats its masters

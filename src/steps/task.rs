@@ -114,20 +114,26 @@ impl<T> Probed<T> {
 }
 
 struct OnHost<S: HostStep> {
+    about: &'static About,
     cx: Arc<Ctx>,
     node: Node,
     step: S,
     probed: Probed<S::Seen>,
 }
 
-pub fn on_host(cx: &Arc<Ctx>, node: &Node, step: impl HostStep) -> SharedStep {
-    Arc::new(OnHost { cx: cx.clone(), node: node.clone(), step, probed: Probed(Mutex::default()) })
+pub fn on_host<S: HostStep>(cx: &Arc<Ctx>, node: &Node, step: S) -> SharedStep {
+    on_host_as(S::ABOUT, cx, node, step)
+}
+
+/// The same work for another purpose, so with another name and other texts.
+pub fn on_host_as(about: &'static About, cx: &Arc<Ctx>, node: &Node, step: impl HostStep) -> SharedStep {
+    Arc::new(OnHost { about, cx: cx.clone(), node: node.clone(), step, probed: Probed(Mutex::default()) })
 }
 
 #[async_trait]
 impl<S: HostStep> Step for OnHost<S> {
     fn about(&self) -> &'static About {
-        S::ABOUT
+        self.about
     }
 
     fn host(&self) -> Option<&HostName> {
@@ -136,6 +142,10 @@ impl<S: HostStep> Step for OnHost<S> {
 
     fn ends_question(&self) -> bool {
         self.step.ends_question(&self.cx, &self.node)
+    }
+
+    fn host_answers(&self) -> bool {
+        self.cx.observed.host(&self.node.name).is_some()
     }
 
     fn skippable(&self) -> bool {
@@ -152,7 +162,7 @@ impl<S: HostStep> Step for OnHost<S> {
     }
 
     async fn preview(&self) -> Result<Plan> {
-        let mut plan = Plan::of(S::ABOUT);
+        let mut plan = Plan::of(self.about);
         let seen = self.probed.take_or(self.step.read(&self.cx, &self.node)).await?;
         self.step.preview(&self.cx, &self.node, seen, &mut plan).await?;
         Ok(plan)
@@ -175,20 +185,31 @@ impl<S: HostStep> Step for OnHost<S> {
 }
 
 struct OnCluster<S: ClusterStep> {
+    about: &'static About,
     follows: AtomicBool,
     cx: Arc<Ctx>,
     step: S,
     probed: Probed<S::Seen>,
 }
 
-pub fn on_cluster(cx: &Arc<Ctx>, step: impl ClusterStep) -> SharedStep {
-    Arc::new(OnCluster { follows: AtomicBool::default(), cx: cx.clone(), step, probed: Probed(Mutex::default()) })
+pub fn on_cluster<S: ClusterStep>(cx: &Arc<Ctx>, step: S) -> SharedStep {
+    on_cluster_as(S::ABOUT, cx, step)
+}
+
+pub fn on_cluster_as(about: &'static About, cx: &Arc<Ctx>, step: impl ClusterStep) -> SharedStep {
+    Arc::new(OnCluster {
+        about,
+        follows: AtomicBool::default(),
+        cx: cx.clone(),
+        step,
+        probed: Probed(Mutex::default()),
+    })
 }
 
 #[async_trait]
 impl<S: ClusterStep> Step for OnCluster<S> {
     fn about(&self) -> &'static About {
-        S::ABOUT
+        self.about
     }
 
     fn ends_question(&self) -> bool {
@@ -206,7 +227,7 @@ impl<S: ClusterStep> Step for OnCluster<S> {
     }
 
     async fn preview(&self) -> Result<Plan> {
-        let mut plan = Plan::of(S::ABOUT);
+        let mut plan = Plan::of(self.about);
         let seen = self.probed.take_or(self.step.read(&self.cx)).await?;
         self.step.preview(&self.cx, seen, &mut plan).await?;
         Ok(plan)

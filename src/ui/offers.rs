@@ -103,7 +103,9 @@ impl State<'_> {
         if !self.observed.etcd.as_ref().is_ok_and(|etcd| etcd.voters().margin() >= 0) {
             return Some(Offer::No(tr!("blocked: etcd has no quorum; fix that first")));
         }
-        self.cluster.etcd.manifest.is_none().then(|| Offer::No(tr!("only with kubeadm: use your cluster's installer")))
+        let etcd = &self.cluster.etcd;
+        let is_known = (etcd.manifest.is_some() || etcd.is_supported()) && self.cluster.etcd_hosts.is_empty();
+        (!is_known).then(|| Offer::No(tr!("not possible here: use your cluster's installer")))
     }
 
     fn replace(&self) -> Offer {

@@ -137,10 +137,13 @@ fn a_cluster_of_kubeadm() {
     lab.lab(["kill", "master02"]);
     let dead = |host: &str| format!("blocker host.no-answer {host}");
     assert_eq!(operator.check(&first, &[]), (Some(4), vec![dead("master02")]));
+    super::masters::replace(&lab, &operator, &lab.masters[1]);
+
     // Without quorum, etcd still names its members.
+    lab.lab(["kill", "master04"]);
     lab.lab(["kill", "master03"]);
     let (code, found) = operator.check(&first, &[]);
-    assert_eq!((code, &found[..2]), (Some(4), &[dead("master02"), dead("master03")][..]), "{found:#?}");
+    assert_eq!((code, &found[..2]), (Some(4), &[dead("master03"), dead("master04")][..]), "{found:#?}");
 }
 
 /// What the second master of the lab leads to, and that of a simulated cluster with the same names and addresses.

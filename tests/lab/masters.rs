@@ -1,9 +1,13 @@
-//! Adding, replacing and removing masters of clusters that kubeadm has created.
+//! Adding, replacing and removing masters.
+
+use std::{
+    hash::{BuildHasher as _, RandomState},
+    time::Duration,
+};
 
 use super::{
-    banister::Ran,
     discover::Operator,
-    hosts::{Host, Lab},
+    hosts::{Host, Lab, say, wait_for},
     reader::Reader,
     renew::{KUBECTL, PAUSE, succeeds},
     writer::Writer,
@@ -57,6 +61,176 @@ fn assert_done(lab: &Lab, operator: &Operator, masters: &[&str]) {
     assert_eq!(operator.check("prod", &[]).0, Some(0));
 }
 
+/// Applies the file, and edits the load balancer when banister asks for it.
+fn apply_and_edit(lab: &Lab, operator: &Operator, off: &str, [from, to]: [&str; 2]) -> super::banister::Ran {
+    operator
+        .desk
+        .until(&[&APPLY[..], &["--powered-off", off]].concat(), "prod".as_ref(), |line| {
+            if line.contains("wait for you") {
+                edit_balancer(lab, from, to);
+            }
+            false
+        })
+        .with_code(0)
+}
+
+/// The first empty host replaces a master of kubeadm that was killed.
+pub fn replace(lab: &Lab, operator: &Operator, dead: &Host) {
+    let new = &lab.new_masters[0];
+    remove(operator, dead);
+    add(operator, new);
+    operator.desk.run(&APPLY, "prod".as_ref()).with_code(4).saying(&format!("add --powered-off {}", dead.name));
+    apply_and_edit(lab, operator, &dead.name, [&dead.address.to_string(), &new.address.to_string()])
+        .saying("balancer.update@master04: done");
+    let staying = lab.masters.iter().filter(|master| *master != dead).chain([new]);
+    assert_done(lab, operator, &staying.map(|master| master.name.as_str()).collect::<Vec<_>>());
+}
+
+/// Kills ten runs, each at a random time in one of its first `actions` actions.
+fn crash_ten_times(operator: &Operator, arguments: &[&str], actions: u64) {
+    for run in 0..10 {
+        let chance = RandomState::new().hash_one(run);
+        let (mut left, delay) = (1 + chance % actions, Duration::from_millis((chance >> 32) % 600));
+        let ran = operator.desk.until(arguments, "prod".as_ref(), |line| {
+            if left == 0 || !(line.contains(": action ") && line.contains(" done in ")) {
+                return false;
+            }
+            left -= 1;
+            if left == 0 {
+                say(format!("banister is killed {delay:?} after {line}"));
+                std::thread::sleep(delay);
+            }
+            left == 0
+        });
+        assert_eq!(ran.code, None, "{}", ran.last());
+    }
+}
+
+/// Kills the first master. Then an empty machine has its name and address in the file, and another host key.
+fn rebuild_the_first(lab: &Lab, operator: &Operator, empty: &Host) {
+    let old = &lab.masters[0];
+    lab.lab(["kill", &old.name]);
+    lab.on(&empty.name, &format!("set -e; way=$(ip route show default); ip addr flush dev eth0; ip addr add {}/24 dev eth0; [ -z \"$way\" ] || ip route add $way", old.address));
+    // The others have the hardware address of the old machine.
+    for host in lab.nodes().into_iter().skip(1) {
+        lab.on(&host.name, "ip neigh flush all");
+    }
+    remove(operator, old);
+    add(operator, old);
+    wait_for("the new machine", Duration::from_mins(2), || {
+        let ran = operator.desk.run(&APPLY, "prod".as_ref()).with_code(4);
+        if ran.said.contains("has CHANGED") { Ok(()) } else { Err(ran.last()) }
+    });
+    let (known, old) = (operator.desk.path().join("state/banister/known_hosts"), old.address.to_string());
+    let text = std::fs::read_to_string(&known).expect("host keys");
+    let others: String = text.split_inclusive('\n').filter(|line| !line.contains(&old)).collect();
+    std::fs::write(known, others.replace(&empty.address.to_string(), &old)).expect("a file");
+}
+
+/// No file or process on these hosts has a port of the removed master.
+pub fn assert_forgotten(lab: &Lab, hosts: &[&str], removed: &Host) {
+    for host in hosts {
+        let places =
+            "/etc/etcd /etc/kubernetes /etc/calico /etc/cni /opt/nginx /proc/[0-9]*/cmdline /proc/[0-9]*/environ";
+        let found = lab.on(host, &format!("grep -rlsE '{}:(2379|2380|6443)' {places}; true", removed.address));
+        assert_eq!(found, "", "{host} still names {}", removed.name);
+    }
+}
+
+#[test]
+#[ignore = "10 minutes; tests/lab/run --all-faults"]
+fn a_hand_built_cluster_gets_its_first_master_again_despite_crashes_and_replaces_a_living_one() {
+    let lab = Lab::kubernetes(3, 2, 2);
+    let ([first, living, staying], [empty, new]) = (&lab.masters[..], &lab.new_masters[..]) else {
+        panic!("other hosts")
+    };
+    let (operator, writer) = (Operator::of(&lab), Writer::start(&lab));
+    operator.check(&format!("root@{}", staying.address), &["--save", "prod"]);
+    rebuild_the_first(&lab, &operator, empty);
+    let client = Reader::writing(&lab, "node01");
+    let apply = [&APPLY[..], &["--powered-off", "master01"]].concat();
+    crash_ten_times(&operator, &apply, 8);
+    let apply = || operator.desk.run(&apply, "prod".as_ref()).with_code(0);
+    apply();
+    apply().saying("nothing to do");
+    assert_eq!(lab.members().0, ["master01", "master02", "master03"]);
+
+    let pod = format!(
+        r#"{{"spec":{{"template":{{"spec":{{"nodeSelector":{{"kubernetes.io/hostname":"{}.example.com"}},"tolerations":[{{"key":"node-role.kubernetes.io/master","operator":"Exists"}}]}}}}}}}}"#,
+        living.name
+    );
+    lab.on(&living.name, &format!("set -e; k='{KUBECTL}'; $k uncordon master02.example.com; $k create deployment moved --image none --replicas 0; $k patch deployment moved -p '{pod}'; $k scale deployment moved --replicas 1"));
+    remove(&operator, living);
+    add(&operator, new);
+    operator.edit("prod", |text| text.split_inclusive('\n').filter(|line| !line.contains(&staying.name)).collect());
+    apply().saying("not in the cluster file: it stays").saying("default/moved-").saying("master.retire@master02: done");
+    apply().saying("nothing to do");
+    assert_eq!(lab.members().0, ["master01", "master03", "master05"]);
+    assert_eq!(lab.on(&living.name, "ls -A /etc/kubernetes; pidof etcd kubelet kube-apiserver; true"), "");
+    client.assert_written(&new.name);
+    client.end();
+    writer.end().assert_on_each(&lab, &[first, staying, new]);
+    assert_forgotten(&lab, &[&empty.name, &staying.name, &new.name, "node01", "node02"], living);
+}
+
+#[test]
+#[ignore = "10 minutes; tests/lab/run --all-faults"]
+fn three_masters_of_kubeadm_become_five_despite_crashes_and_kubeadm_adds_a_sixth() {
+    let lab = Lab::fresh(&["--kubeadm", "--masters", "3", "--bare", "3", "--workers", "1"]);
+    let (operator, writer, client) = (operator(&lab), Writer::start(&lab), Reader::writing(&lab, "node01"));
+    let new = &lab.new_masters[..2];
+    for host in new {
+        add(&operator, host);
+    }
+    let apply = || {
+        operator.desk.run(&APPLY, "prod".as_ref()).with_code(0);
+        assert_done(&lab, &operator, &["master01", "master02", "master03", "master04", "master05"]);
+        // etcd lists its members in the order of their random IDs.
+        let state = format!(
+            "find /etc/kubernetes -type f -printf '%p %m %u\\n' | sort; find /root/backup -name admin.conf; grep -hv initial-cluster= /etc/kubernetes/manifests/*; {KUBECTL} get node $(hostname) -o jsonpath='{{.metadata.labels}} {{.spec.taints}}'"
+        );
+        (lab.members(), new.iter().map(|host| lab.on(&host.name, &state)).collect::<Vec<_>>())
+    };
+    let undisturbed = apply();
+    operator.desk.run(&["undo", "--no-tui", "--auto-approve", "all"], "prod".as_ref()).with_code(0);
+    assert_eq!(lab.members().0.len(), 3);
+    crash_ten_times(&operator, &APPLY, 2);
+    assert_eq!(apply(), undisturbed);
+
+    let join = lab.on("master05", "kubeadm token create --print-join-command --certificate-key $(kubeadm init phase upload-certs --upload-certs --config <(echo '{apiVersion: kubeadm.k8s.io/v1beta4, kind: ClusterConfiguration, kubernetesVersion: '$(kubeadm version -o short)'}') | tail -n 1)");
+    lab.on("master06", &format!("hostnamectl set-hostname master06 && {} --skip-phases preflight", join.trim()));
+    assert_eq!((lab.members().0.len(), lab.members().1), (6, 0));
+    for master in &lab.all_masters()[..5] {
+        lab.on(&master.name, KUBEADM_AGREES);
+    }
+    operator
+        .desk
+        .run(&APPLY, "prod".as_ref())
+        .with_code(0)
+        .saying("master06: is a master, but not in the cluster file");
+    client.assert_written("master05");
+    client.end();
+    writer.end().assert_on_each(&lab, &lab.all_masters());
+}
+
+#[test]
+#[ignore = "3 minutes; tests/lab/run --all-faults"]
+fn a_master_of_kubeadm_gets_the_old_name_and_address() {
+    let lab = Lab::kubeadm();
+    let (operator, writer) = (operator(&lab), Writer::start(&lab));
+    rebuild_the_first(&lab, &operator, &lab.new_masters[0]);
+    for said in ["master.remove@master01.old: done", "nothing to do"] {
+        operator
+            .desk
+            .run(&[&APPLY[..], &["--powered-off", "master01"]].concat(), "prod".as_ref())
+            .with_code(0)
+            .saying(said);
+    }
+    assert_eq!(operator.check("prod", &[]), (Some(0), vec!["warning cluster.old-entry master01".into()]));
+    lab.on("master04", KUBEADM_AGREES);
+    writer.end().assert_on_each(&lab, &lab.all_masters()[..3]);
+}
+
 #[test]
 #[ignore = "too long for CI on a bare machine; tests/lab/run --all-faults runs it"]
 fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
@@ -65,21 +239,16 @@ fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
     let (operator, writer) = (operator(&lab), Writer::start(&lab));
     lab.lab(["kill", &dead.name]);
     writer.goes_on(10);
-    remove(&operator, dead);
-    add(&operator, new);
-    operator.desk.run(&APPLY, "prod".as_ref()).with_code(4).saying("add --powered-off master01");
-    let apply_and_edit = |from: String, to: String| -> Ran {
-        operator.desk.until(&[&APPLY[..], &["--powered-off", "master01"]].concat(), "prod".as_ref(), |line| {
-            if line.contains("wait for you") {
-                edit_balancer(&lab, &from, &to);
-            }
-            false
-        })
-    };
-    let replaced = apply_and_edit(dead.address.to_string(), new.address.to_string()).with_code(0);
-    replaced.saying("balancer.update@master04: done");
-    assert_done(&lab, &operator, &["master02", "master03", "master04"]);
+    let client = Reader::writing(&lab, "node01");
+    replace(&lab, &operator, dead);
     lab.on(&new.name, KUBEADM_AGREES);
+    client.assert_written(&new.name);
+    client.end();
+
+    lab.lab(["start", &dead.name]);
+    succeeds(&lab, "grep -r 'permanently removed' /var/log/pods/*etcd*");
+    operator.desk.run(&APPLY, "prod".as_ref()).with_code(0).saying("master.retire@master01: done");
+    assert_done(&lab, &operator, &["master02", "master03", "master04"]);
 
     operator.edit("prod", |text| text.split_inclusive('\n').filter(|line| !line.contains("remove: true")).collect());
     remove(&operator, living);
@@ -87,8 +256,9 @@ fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
         &living.name,
         &format!("k='{KUBECTL}' image={PAUSE} endpoints={}:2379,{}:2379\n{MAKE_BUSY}", staying.address, new.address),
     );
-    let reader = Reader::start(&lab, "node01");
-    let removed = apply_and_edit(format!("server {}:6443;", living.address), String::new()).with_code(0);
+    let reader = Reader::writing(&lab, "node01");
+    let removed = apply_and_edit(&lab, &operator, &dead.name, [&format!("server {}:6443;", living.address), ""]);
+    reader.assert_written(&new.name);
     removed.saying("balancer.update@master02: done").saying("default/moved-").saying("master.retire@master02: done");
     assert_eq!(reader.end(), Vec::<String>::new(), "requests that failed");
     assert_done(&lab, &operator, &["master03", "master04"]);

@@ -19,6 +19,13 @@ if [ -e $pki/ca.crt ]; then # kubeadm
   key=$cert object=nodes/$(hostname)
 fi
 api() {
+  if [ -e written ]; then
+    # Also a kubelet may create an Event.
+    curl --silent --show-error --fail --max-time 60 --cacert $ca --cert $cert --key $key --output answer \
+      --header 'Content-Type: application/json' --data '{"metadata":{"generateName":"written-"},"involvedObject":{"kind":"Node"}}' \
+      https://$server:6443/api/v1/namespaces/default/events && grep -Eo 'written-[a-z0-9]+' answer >>written
+    return
+  fi
   curl --silent --show-error --fail --max-time 60 --cacert $ca --cert $cert --key $key \
     --output /dev/null https://$server:6443/api/v1/$object
 }
@@ -47,6 +54,23 @@ impl<'a> Reader<'a> {
         let reader = Self { lab, host: host.to_owned() };
         reader.goes_on(5);
         reader
+    }
+
+    /// Each request creates an object instead.
+    pub fn writing(lab: &'a Lab, host: &str) -> Self {
+        let client = Self::start(lab, host);
+        lab.on(host, &format!("touch {DIR}/written"));
+        client.goes_on(5);
+        client
+    }
+
+    /// The apiserver on this master has each object that was acknowledged so far.
+    pub fn assert_written(&self, master: &str) {
+        let written = self.lines("written");
+        let found = self.lab.on(master, &format!("{} get events -o name", super::renew::KUBECTL));
+        let lost: Vec<_> = written.iter().filter(|name| !found.contains(*name)).collect();
+        say(format!("{} API writes acknowledged", written.len()));
+        assert!(!written.is_empty() && lost.is_empty(), "lost: {lost:?}");
     }
 
     fn lines(&self, file: &str) -> Vec<String> {

@@ -324,7 +324,7 @@ impl Desk {
 
     /// Undoes everything.
     pub async fn undo_step(&self) -> Ran {
-        let begun = undo::begun(&self.run_log());
+        let begun = steps::begun(&self.run_log());
         let etcd = self.etcd().await.unwrap();
         let steps = undo::steps(&begun, &etcd, steps::about);
         self.run_through(&etcd, &steps, "undo", Choice::Stop, Phase::Workers).await

@@ -17,6 +17,7 @@ mod lock;
 mod matrix;
 mod memory;
 mod questions;
+mod remove;
 mod renew;
 mod scale_out;
 mod secrets;

@@ -75,6 +75,6 @@ async fn nobody_goes_past_a_point_of_no_return_alone_and_both_names_are_on_recor
     };
     assert_eq!(by("etcd.promote@master04"), "--auto-approve and wang@laptop (two-person approval)");
     assert_eq!(by("etcd.join@master05"), "--auto-approve", "what can be taken back wants one person");
-    let report = report(&lines, String::new(), |_| true).markdown();
+    let report = report(&lines, String::new(), banister::steps::begun).markdown();
     assert!(report.contains("approved by --auto-approve and wang@laptop (two-person approval)"), "{report}");
 }

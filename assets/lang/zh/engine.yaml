@@ -33,7 +33,7 @@
 "checking the cluster": "检查集群"
 "planning the step": "规划步骤"
 "safety check": "安全检查"
-"{step} needs a second person's approval: run it in the wizard with --two-person-approval": "{step} 需要复核人批准：在向导中执行，并加上 --two-person-approval"
+"{step} needs a second person's approval: run without --no-tui, and with --two-person-approval": "{step} 需要复核人批准：去掉 --no-tui，并加上 --two-person-approval"
 "cluster lock": "集群锁"
 "{step}: approved by {name} (two-person approval)": "{step}：{name} 已批准（双人复核）"
 "verifying the result": "验证结果"

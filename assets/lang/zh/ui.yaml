@@ -300,7 +300,6 @@
 "blocked: renew the expired certificates first": "受阻：先续期已过期的证书"
 "blocked: fix the first finding above": "受阻：先解决上面的第一个问题"
 "blocked: etcd has no quorum; fix that first": "受阻：etcd 没有 quorum，请先修复"
-"only with kubeadm: use your cluster's installer": "仅限 kubeadm：请使用集群的安装工具"
 "not needed: no master is dead": "不需要：没有故障的 master"
 "blocked: start or replace {host} first": "受阻：先启动或替换 {host}"
 "asks for their names and addresses": "会询问名称和地址"
@@ -422,3 +421,4 @@
 "Stop the run? y: stop, Esc: continue": "停止运行？y：停止，Esc：继续"
 "Reasons and commands of step {number}": "第 {number} 步的原因和命令"
 "Which master? Its plan comes next.": "哪一台 master？随后显示计划。"
+"not possible here: use your cluster's installer": "此处不支持：使用集群的安装工具"

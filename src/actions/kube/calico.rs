@@ -325,6 +325,10 @@ pub async fn stale_pods(
         let old = |at: Option<i64>| at.is_some_and(|at| pod.created + SKEW < at);
         let endpoints = endpoints?;
         if !hosts.iter().any(|(node, _)| *node == pod.node) {
+            // The pod of a deleted node stays for a minute, and no other one replaces it.
+            if !pod.node.is_empty() && api.node(&pod.node).await?.is_none() {
+                continue;
+            }
             seen.unseen.push(pod.node.clone());
         }
         let stale = endpoints.map_or_else(|| old(changed), |own| own != wanted || old(secret));

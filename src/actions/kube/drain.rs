@@ -68,7 +68,8 @@ impl Act for DrainNode {
             let mut state = tr!("pod {name} still runs", name = first.name);
             for Evictable { namespace, name, .. } in pods.iter().filter(|pod| pod.has_owner) {
                 let path = format!("/api/v1/namespaces/{}/pods/{}/eviction", encoded(namespace), encoded(name));
-                let eviction = json!({ "apiVersion": "policy/v1", "kind": "Eviction", "metadata": { "name": name } });
+                // Without `apiVersion`, the server takes its own: policy/v1 exists only since Kubernetes 1.22.
+                let eviction = json!({ "metadata": { "name": name } });
                 match api.post(&path, &bytes(&eviction)).await {
                     Ok(_) | Err(KubeError::Refused { status: 404, .. }) => {}
                     Err(KubeError::Refused { status: 429, message, .. }) => state = format!("{name}: {message}"),

@@ -48,7 +48,10 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
     let two_person_approval = fields.checked("two_person_approval", check::boolean);
 
     let all: Vec<_> = masters.iter().chain(&etcd_hosts).chain(&workers).collect();
-    cross::duplicates(reader, &all, &ssh);
+    let (replaced, others): (Vec<_>, Vec<_>) =
+        all.iter().partition(|host| masters.iter().any(|new| new.replaces(host)));
+    cross::duplicates(reader, &replaced, &ssh);
+    cross::duplicates(reader, &others, &ssh);
     cross::long_names(reader, &all, domain.as_ref());
     cross::ports(reader, &etcd, &kube);
     cross::paths(reader, &etcd, &kube, &backup_dir);
@@ -63,7 +66,10 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         reader.report(masters[0].line, trs!("all masters have `remove: true`"), remedy);
     }
     let nodes = |hosts: Vec<Host>| hosts.into_iter().map(Host::into_node).collect::<Option<Vec<Node>>>();
-    let (remove, keep) = nodes(masters)?.into_iter().partition(|node| node.role == Role::Removed);
+    let (mut remove, keep): (Vec<_>, Vec<_>) = nodes(masters)?.into_iter().partition(|node| node.role == Role::Removed);
+    for old in remove.iter_mut().filter(|old| keep.iter().any(|new| new.name == old.name)) {
+        old.name = old.name.old();
+    }
     Some(Cluster {
         path: path.to_owned(),
         name: name?.value,

@@ -50,7 +50,11 @@ impl Edit {
             new.insert_str(at, &entries.flat_map(|entry| [start.clone(), entry]).collect::<String>());
         }
         let Some(host) = &self.remove else { return Some(new) };
-        let name = fields.iter().find(|field| field.key.0 == "name" && field.value.0 == host.as_str())?;
+        let is_removed =
+            |name: &Field| fields.iter().any(|f| f.entry == name.entry && f.key.0 == "remove" && f.value.0 == "true");
+        let named = fields.iter().filter(|field| field.key.0 == "name" && field.value.0 == host.plain());
+        // An old master and the one that has replaced it can have the same name.
+        let name = named.max_by_key(|name| is_removed(name) == (host.plain() != host.as_str()))?;
         match fields.iter().find(|field| field.entry == name.entry && field.key.0 == "remove") {
             Some(Field { value: (old, at), .. }) => {
                 new = format!("{}{}", &new[..*at], new[*at..].replacen(old, "true", 1));

@@ -33,6 +33,13 @@ impl Host {
         }
     }
 
+    /// Whether this master takes the name or the address of a removed one.
+    pub(super) fn replaces(&self, old: &Self) -> bool {
+        let name = self.name.as_ref().zip(old.name.as_ref()).is_some_and(|(a, b)| a.value == b.value);
+        let address = self.address.as_ref().zip(old.address.as_ref()).is_some_and(|(a, b)| a.value == b.value);
+        (self.role, old.role) == (Role::Existing, Role::Removed) && (name || address)
+    }
+
     /// `None` if the name or the address is invalid.
     pub(super) fn into_node(self) -> Option<Node> {
         let (name, address) = (self.name?.value, self.address?.value);

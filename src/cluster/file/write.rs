@@ -24,7 +24,7 @@ pub fn write(cluster: &Cluster) -> String {
 fn host(node: &Node) -> String {
     let ssh = ssh(&node.ssh).map_or_else(String::new, |ssh| format!(", ssh: {ssh}"));
     let remove = if node.role == Role::Removed { ", remove: true" } else { "" };
-    format!("  - {{ name: {}, address: \"{}\"{ssh}{remove} }}\n", node.name, node.address)
+    format!("  - {{ name: {}, address: \"{}\"{ssh}{remove} }}\n", node.name.plain(), node.address)
 }
 
 /// The settings that `banister check ADDRESS` can find. All others are in the user's SSH configuration.

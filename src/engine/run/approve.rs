@@ -59,7 +59,7 @@ impl Engine {
         let confirmed = self.operator.confirm(request.clone()).await.filter(|c| *c.step() == id)?;
         if risk == Risk::Quorum && self.operator.two_person_approval() && confirmed.second().is_none() {
             self.send(Event::Note(tr!(
-                "{step} needs a second person's approval: run it in the wizard with --two-person-approval",
+                "{step} needs a second person's approval: run without --no-tui, and with --two-person-approval",
                 step = id
             )));
             return None;

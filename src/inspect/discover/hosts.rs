@@ -81,7 +81,7 @@ async fn read(remote: &Looking, host: &HostName, path: &Path) -> Result<Vec<u8>,
 }
 
 /// Members by address, and the names of those whose URLs contain only DNS names.
-pub(super) fn member_addresses(seen: &Membership) -> (Members, String) {
+pub fn member_addresses(seen: &Membership) -> (Members, String) {
     let (mut found, mut lost) = (Members::new(), Vec::new());
     for member in &seen.members {
         let all = member.peer_urls.iter().chain(&member.client_urls).flat_map(|url| urls(url));
@@ -140,7 +140,7 @@ pub(super) fn common_domain(names: &[&str]) -> Option<String> {
 
 /// Short names of the hosts. Each is a DNS label and unique.
 #[derive(Debug, Default)]
-pub(super) struct Names(BTreeSet<String>);
+pub struct Names(BTreeSet<String>);
 
 impl Names {
     /// Uses the first part of a node's or member's name, or else the address.

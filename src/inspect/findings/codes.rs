@@ -82,6 +82,9 @@ codes! {
     EtcdPeerUrl = "etcd.peer-url-differs",
     EtcdWithoutTls = "etcd.peer-url-without-tls",
 
+    ClusterOldEntry = "cluster.old-entry",
+    ClusterOrder = "cluster.order",
+    MasterNotInFile = "master.not-in-file",
     EtcdDeadVoter = "etcd.dead-voter",
     EtcdListenPort = "etcd.listen-port",
     EtcdKeyOwner = "etcd.key-owner",

@@ -26,7 +26,6 @@ pub(super) fn check(view: &View<'_>) {
     }
     check_initial_state(view);
     check_supported(view);
-    check_removed(view);
 }
 
 /// The steps know only two kinds of etcd: static pods, and a unit with an environment file. The check reads all.
@@ -38,24 +37,12 @@ fn check_supported(view: &View<'_>) {
         return;
     };
     let masters = &view.cluster.masters;
-    if !masters.add.is_empty() {
+    if !masters.add.is_empty() || !masters.remove.is_empty() {
         view.on(None).block(
             Code::ClusterLayout,
-            tr!("banister cannot add masters to this cluster yet: its etcd runs from {file}", file = etcd.layout.config.display()),
+            tr!("banister cannot change the masters of this cluster yet: its etcd runs from {file}", file = etcd.layout.config.display()),
             trs!("The steps need an etcd in a static pod, or one that is a systemd unit with an environment file and certificates with their usual names."),
-            trs!("Add them with the tool that created the cluster. `banister check` works with it."),
-        );
-    }
-}
-
-/// So far, masters can only be removed where no other master names them in its files.
-fn check_removed(view: &View<'_>) {
-    if !view.cluster.masters.remove.is_empty() && view.cluster.etcd.manifest.is_none() {
-        view.on(None).block(
-            Code::ClusterLayout,
-            trs!("banister cannot remove masters from this cluster yet"),
-            trs!("Its apiservers name all etcd members in their flags, and these would keep the dead one."),
-            trs!("Remove the master with the tool that created the cluster."),
+            trs!("Use the tool that created the cluster. `banister check` works with it."),
         );
     }
 }

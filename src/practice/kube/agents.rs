@@ -63,6 +63,7 @@ impl Agent {
                 "name": self.name,
                 "namespace": NAMESPACE,
                 "uid": self.uid,
+                "ownerReferences": [{ "kind": "DaemonSet" }],
                 "resourceVersion": "1",
                 "creationTimestamp": rfc3339(self.created),
                 "labels": { "controller-revision-hash": "6f9c8d5d5b", "k8s-app": AGENT, "pod-template-generation": "1" },

@@ -5,13 +5,15 @@ use crate::{
     cluster::HostName,
     practice::{
         kube::{agents::Agent, docker, process},
+        units::Unit,
         world::World,
     },
 };
 
-/// If docker does not run, there is nothing to stop, and this is not an error.
+/// If no runtime runs, there is nothing to stop, and this is not an error.
 pub fn stop_all(world: &mut World, name: &HostName) {
-    if docker::active(world, name) {
+    let containerd = world.hosts.get(name).and_then(|host| host.units.get("containerd"));
+    if docker::active(world, name) || containerd.is_some_and(Unit::is_active) {
         process::killed(world, name);
         let agents = world.kube.stores.values_mut().flat_map(|s| s.agents.values_mut());
         agents.filter(|a| &a.host == name).for_each(Agent::stop);

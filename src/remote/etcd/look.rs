@@ -22,7 +22,8 @@ const HEALTH_KEY: &str = "health";
 /// Pause before different member lists are read again: a change may have happened between the first reads.
 const AGAIN: Duration = Duration::from_millis(500);
 
-const STILL_DEAD: Duration = Duration::from_millis(300);
+/// Time for a member that is removed, and has not answered the preflight check.
+const STILL_DEAD: Duration = Duration::from_millis(100);
 
 impl EtcdApi {
     /// Reads the member list from every existing master, and the status from each member. If the lists differ, reads

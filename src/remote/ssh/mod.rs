@@ -74,7 +74,9 @@ pub enum ConnectState {
 pub struct SshRemote {
     shared: Arc<Shared>,
     /// In the order of the cluster file.
-    hosts: Arc<[Arc<Endpoint>]>,
+    hosts: Arc<std::sync::Mutex<Vec<Arc<Endpoint>>>>,
+    /// Masters that the file removes. Often they are dead, so no other host waits for their login.
+    removed: Arc<[HostName]>,
 }
 
 impl SshRemote {
@@ -98,17 +100,23 @@ impl SshRemote {
         let endpoint = |node: &Node| {
             Arc::new(Endpoint::new(node.name.clone(), Some(node.address), cluster.ssh_for(node), None, 0))
         };
-        Self { shared: Arc::new(shared), hosts: cluster.hosts().map(endpoint).collect() }
+        let hosts = Arc::new(std::sync::Mutex::new(cluster.hosts().map(endpoint).collect()));
+        Self {
+            shared: Arc::new(shared),
+            hosts,
+            removed: cluster.masters.remove.iter().map(|node| node.name.clone()).collect(),
+        }
     }
 
     /// Logs in to all hosts in parallel and checks for root access. Returns the results in the order of the cluster
     /// file, including failures. Only this function tries again after a refusal by a host or the user.
     pub async fn connect_all(&self) -> Vec<(HostName, Result<Connected, RemoteError>)> {
         self.shared.env.entered.keys.forget_refusals().await;
-        self.hosts.iter().chain(self.shared.bastions.lock().await.values()).for_each(|host| host.forget_refusal());
+        let hosts = locked(&self.hosts).clone();
+        hosts.iter().chain(self.shared.bastions.lock().await.values()).for_each(|host| host.forget_refusal());
         locked(&self.shared.verdicts).retain(|(_, _, yes)| *yes);
         let places = &self.shared.places;
-        let connecting = self.hosts.iter().map(|host| async move {
+        let connecting = hosts.iter().filter(|host| !self.removed.contains(&host.name)).map(|host| async move {
             let _place = places.acquire().await;
             let result = self.connect(host).await;
             self.shared.tell(&host.name, result.clone().map_or_else(ConnectState::Failed, ConnectState::Up));
@@ -120,7 +128,8 @@ impl SshRemote {
     /// How a host is reached, for other hosts of its cluster that the user's own SSH settings may not know. Also returns
     /// the name or address that it has there.
     pub async fn way_to(&self, host: &HostName) -> Option<(SshSettings, String)> {
-        let to = self.endpoint(host).ok()?.resolved(&self.shared).await.ok()?;
+        let endpoint = self.endpoint(host).ok()?;
+        let to = endpoint.resolved(&self.shared).await.ok()?;
         // More than one are ssh's defaults.
         let identity = if let [only] = &to.identities[..] { Some(only.clone()) } else { None };
         let jump = Some(to.jumps.join(",")).filter(|jumps| !jumps.is_empty());
@@ -137,8 +146,8 @@ impl SshRemote {
         Ok(session.facts.clone())
     }
 
-    fn endpoint(&self, name: &HostName) -> Result<&Arc<Endpoint>, RemoteError> {
-        self.hosts.iter().find(|host| host.name == *name).ok_or_else(|| RemoteError::Unexpected {
+    fn endpoint(&self, name: &HostName) -> Result<Arc<Endpoint>, RemoteError> {
+        locked(&self.hosts).iter().find(|host| host.name == *name).cloned().ok_or_else(|| RemoteError::Unexpected {
             host: name.clone(),
             what: trs!("unknown host").into(),
             why: trs!("it is not in the cluster file; add it there").into(),
@@ -162,6 +171,13 @@ impl<T> Drop for Ends<T> {
 
 #[async_trait]
 impl Remote for SshRemote {
+    fn add_host(&self, node: &Node) {
+        if self.endpoint(&node.name).is_err() {
+            let endpoint = Endpoint::new(node.name.clone(), Some(node.address), self.shared.all.clone(), None, 0);
+            locked(&self.hosts).push(Arc::new(endpoint));
+        }
+    }
+
     async fn run(&self, host: &HostName, op: &Op, io: Io) -> Result<Output, RemoteError> {
         let endpoint = self.endpoint(host)?;
         let shell = endpoint.root_shell(&self.shared).await?;

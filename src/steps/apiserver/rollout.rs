@@ -39,7 +39,8 @@ pub struct Seen {
     after: String,
     /// Flags that the process must have. The first one is `--etcd-servers`.
     flags: Vec<Flag>,
-    certs: Certs,
+    /// `None` without new masters: then the certificate stays.
+    certs: Option<Certs>,
     /// Required state of the process, and the current one: the first part that is missing, if any.
     goal: Goal,
     running: Result<String, String>,
@@ -153,13 +154,13 @@ impl HostStep for Rollout {
         let dir = manifests::read(cx, host).await?;
         let (after, flags) =
             edit_manifest(&cx.cluster, &dir.apiserver.text).map_err(cannot_edit(host, &dir.apiserver.path))?;
-        let certs = Certs::read(cx, host).await?;
+        let certs = if cx.cluster.masters.add.is_empty() { None } else { Some(Certs::read(cx, host).await?) };
         let goal = Goal {
             host: host.clone(),
             port: own(&cx.cluster, node),
             client: cx.client().await?,
             flags: flags.iter().map(|f| (f.name.to_owned(), f.new.clone())).collect(),
-            cert: Some(certs.in_use_path.clone()),
+            cert: certs.as_ref().map(|certs| certs.in_use_path.clone()),
             not: None,
         };
         let running = goal.check(&cx.remote).await;
@@ -171,8 +172,8 @@ impl HostStep for Rollout {
         if !seen.dir.stray.is_empty() {
             return Probe::Blocked(seen.dir.stray.clone());
         }
-        if is_stale(cx, &seen.certs) || file.parked || seen.after != file.text {
-            let missing = join(lacking(cx, &seen.certs.in_use.sans));
+        if seen.certs.iter().any(|certs| is_stale(cx, certs)) || file.parked || seen.after != file.text {
+            let missing = join(seen.certs.iter().flat_map(|certs| lacking(cx, &certs.in_use.sans)));
             let names = if missing.is_empty() { trs!("SANs complete").into() } else { tr!("lacks {missing}", missing) };
             return Probe::Todo(tr!(
                 "certificate: {names}; manifest: {members} etcd servers",
@@ -193,8 +194,8 @@ impl HostStep for Rollout {
         if file.parked {
             plan.run(host, Do::UnparkManifest { manifest: file.path.clone() });
         }
-        if is_stale(cx, &seen.certs) {
-            replace_cert(cx, node, &seen.certs, plan).await?;
+        if let Some(certs) = seen.certs.as_ref().filter(|certs| is_stale(cx, certs)) {
+            replace_cert(cx, node, certs, plan).await?;
         }
         // After an unfinished change, two processes can run. The one that listens on the port will be replaced.
         let running = processes(&cx.remote, host).await?;
@@ -247,18 +248,19 @@ fn find_second_failure(node: &Node, down: &[(&Node, Unhealthy)]) -> Vec<Finding>
     if down.iter().any(|(other, seen)| other.name == node.name && !seen.refused) {
         return Vec::new();
     }
-    let finding = |(other, seen): &(&Node, Unhealthy)| {
-        Finding::block(
-            Some(&other.name),
-            tr!("the apiserver on {name} is not healthy: {why}", name = other.name, why = seen.why),
-            trs!("two apiservers would be down at the same time"),
-            tr!(
-                "fix the apiserver on {name} (check kubelet's journal and the container log), then run again",
-                name = other.name
-            ),
-        )
-    };
-    down.iter().map(finding).collect()
+    down.iter().map(|(other, seen)| second_failure(other, seen)).collect()
+}
+
+pub(in crate::steps) fn second_failure(other: &Node, seen: &Unhealthy) -> Finding {
+    Finding::block(
+        Some(&other.name),
+        tr!("the apiserver on {name} is not healthy: {why}", name = other.name, why = seen.why),
+        trs!("two apiservers would be down at the same time"),
+        tr!(
+            "fix the apiserver on {name} (check kubelet's journal and the container log), then run again",
+            name = other.name
+        ),
+    )
 }
 
 #[cfg(test)]

@@ -41,6 +41,10 @@ impl ClusterStep for UpdateConf {
         Ok(stale)
     }
 
+    fn follows(&self, cx: &Ctx, _: &Self::Seen) -> bool {
+        cx.cluster.masters.remove.iter().any(|node| cx.observed.member(&cx.cluster, node).is_some())
+    }
+
     fn probe(&self, _: &Ctx, stale: &Self::Seen) -> Probe {
         if stale.is_empty() {
             return Probe::Done(trs!("every etcd.conf lists all members").into());

@@ -67,7 +67,7 @@ impl HostStep for Join {
     }
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
-        Ok((cx.membership().await?, cx.unit(&node.name, &cx.cluster.etcd.unit).await?))
+        Ok((cx.members_at_join().await?, cx.unit(&node.name, &cx.cluster.etcd.unit).await?))
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, (members, unit): &Self::Seen) -> Probe {

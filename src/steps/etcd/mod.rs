@@ -8,7 +8,7 @@ use crate::{
         Target,
         etcd::{Membership, Version, client_of},
     },
-    steps::{prelude::*, spellings},
+    steps::{prelude::*, spellings, stale_spellings},
 };
 
 pub mod certs;
@@ -94,8 +94,12 @@ fn initial_cluster<'a>(
     members
 }
 
-/// A list of etcd's client URLs, plus the missing masters in the same form. A list with only the local etcd stays as it
-/// is.
+pub(super) fn stale_urls(cluster: &Cluster) -> Vec<String> {
+    stale_spellings(cluster, cluster.etcd.client_port).iter().map(|name| format!("https://{name}")).collect()
+}
+
+/// A list of etcd's client URLs without the stale ones, plus the missing masters in the same form. A list with only the local
+/// etcd stays as it is.
 pub(super) fn with_all_members(cluster: &Cluster, list: &str) -> String {
     let listed: Vec<&str> = list.split(',').map(|s| s.trim().trim_end_matches('/')).collect();
     let own_only = |s: &&str| s.contains("//127.0.0.1:") || s.contains("//[::1]:") || s.contains("//localhost:");
@@ -106,8 +110,9 @@ pub(super) fn with_all_members(cluster: &Cluster, list: &str) -> String {
     let form = |n: &Node| spelled(n).iter().position(|s| listed.contains(&s.as_str()));
     let usual = cluster.masters.keep.iter().find_map(form).unwrap_or(0);
     let missing = cluster.masters.target().filter(|n| form(n).is_none()).map(|n| spelled(n)[usual].clone());
-    let first = Some(list.trim().to_owned()).filter(|l| !l.is_empty());
-    first.into_iter().chain(missing).collect::<Vec<_>>().join(",")
+    let stale = stale_urls(cluster);
+    let stays = |url: &&str| !url.is_empty() && stale.iter().all(|old| old != url.trim().trim_end_matches('/'));
+    list.trim().split(',').filter(stays).map(str::to_owned).chain(missing).collect::<Vec<_>>().join(",")
 }
 
 #[cfg(test)]

@@ -18,7 +18,7 @@ impl HostStep for Promote {
     type Seen = Membership;
 
     async fn read(&self, cx: &Ctx, _: &Node) -> Result<Membership> {
-        cx.membership().await
+        cx.members_at_join().await
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, seen: &Membership) -> Probe {

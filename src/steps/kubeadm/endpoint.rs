@@ -14,20 +14,40 @@ use crate::{
         kube::{KubeUndo, PatchObject, SaveObject},
         restart::{Condition, Restart, ServedFrom},
     },
-    inspect::api_in,
+    inspect::{api_in, kubelet::host_in},
     pki::{San, SanDiff, with_added},
     remote::{
-        SecretBytes, Target,
+        Target,
         kube::{ApiAt, KubeLook},
         op::UnitVerb,
         processes::Program,
     },
-    steps::{apiserver::cert_path, key_note, not_text, prelude::*},
+    steps::{apiserver::cert_path, key_note, prelude::*, remove::kubeconfigs::set_server},
 };
 
 pub const ABOUT: About = About::new("kubeadm.endpoint", Phase::Etcd, Risk::Disruptive);
 
 const PROXY: &str = "/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy";
+
+/// Namespace, name, entry and key of the config maps with the address of the API.
+const INFO: [&str; 4] = ["kube-public", "cluster-info", "kubeconfig", "server"];
+const PROXY_CONFIG: [&str; 4] = ["kube-system", "kube-proxy", "kubeconfig.conf", "server"];
+const SETTINGS: [&str; 4] = ["kube-system", "kubeadm-config", "ClusterConfiguration", "controlPlaneEndpoint"];
+
+/// The config maps in which the address of the API is that of a removed master.
+pub(in crate::steps) async fn naming_removed(cx: &Ctx) -> Result<Vec<&'static str>> {
+    let (cluster, (_, api), mut names) = (&cx.cluster, cx.kube().await?, Vec::new());
+    for [namespace, name, entry, key] in [INFO, PROXY_CONFIG, SETTINGS] {
+        let found = api.find(&format!("/api/v1/namespaces/{namespace}/configmaps/{name}")).await?.unwrap_or_default();
+        let mut lines = found["data"][entry].as_str().unwrap_or_default().lines();
+        let value = lines.find_map(|line| line.trim().strip_prefix(key)?.strip_prefix(": ")).unwrap_or_default();
+        let host = host_in(&format!("https://{}", value.trim_start_matches("https://")));
+        if cluster.masters.remove.iter().any(|old| host == old.address.to_string() || host == old.name.as_str()) {
+            names.push(name);
+        }
+    }
+    Ok(names)
+}
 
 pub struct SetEndpoint {
     pub host: String,
@@ -100,16 +120,9 @@ impl SetEndpoint {
             let api = api_in(&cx.remote, host, &path).await?;
             let Some(api) = api.filter(|api| !(is_kubelet && api.is_on(node.address))) else { continue };
             restarts = is_kubelet;
-            if api.url == url {
-                continue;
+            if api.url != url {
+                set_server(cx, &ABOUT, (host, path), [&api.url, &url], plan).await?;
             }
-            let old = cx.remote.read_secret(host, &path).await?;
-            let new = std::str::from_utf8(old.expose()).map_err(|_| not_text(host, &path))?.replacen(&api.url, &url, 1);
-            let (file, content) = (cx.stat_one(host, &path).await?, Content::Secret(SecretBytes::new(new.into())));
-            plan.write_file(host, &file, content, cx.kept(ABOUT.kind, &path));
-            // The other lines have keys.
-            let (before, after) = (Some(format!("server: {}\n", api.url)), format!("server: {url}\n"));
-            plan.view.diffs.push(FileDiff { host: host.clone(), path, before, after, whole: None });
         }
         if restarts {
             let op = Do::Systemctl { verb: UnitVerb::Restart, unit: cx.cluster.kube.kubelet_unit() };
@@ -144,13 +157,14 @@ async fn plan_config_map(
 #[async_trait]
 impl ClusterStep for SetEndpoint {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Option<Settings>;
+    /// Also the config maps that name a removed master.
+    type Seen = (Option<Settings>, Vec<&'static str>);
 
     async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
-        cx.kubeadm_settings().await
+        tokio::try_join!(cx.kubeadm_settings(), naming_removed(cx))
     }
 
-    fn probe(&self, _: &Ctx, seen: &Self::Seen) -> Probe {
+    fn probe(&self, _: &Ctx, (seen, stale): &Self::Seen) -> Probe {
         let Some(Settings { endpoint, .. }) = seen else {
             let (what, why) =
                 (trs!("this cluster has no ConfigMap kubeadm-config"), trs!("only kubeadm has this setting"));
@@ -162,7 +176,7 @@ impl ClusterStep for SetEndpoint {
             )]);
         };
         let now = format!("controlPlaneEndpoint: {}", endpoint.as_deref().unwrap_or("-"));
-        if *endpoint == Some(self.address()) { Probe::Done(now) } else { Probe::Todo(now) }
+        if *endpoint == Some(self.address()) && stale.is_empty() { Probe::Done(now) } else { Probe::Todo(now) }
     }
 
     async fn gate(&self, cx: &Ctx) -> Result<Vec<Finding>> {
@@ -180,8 +194,8 @@ impl ClusterStep for SetEndpoint {
         }
         plan.act(Condition::Leases { api: api.0.clone(), namespace: "kube-node-lease", names });
         let url = format!("https://{address}");
-        plan_config_map(cx, &api, ["kube-public", "cluster-info", "kubeconfig", "server"], &url, plan).await?;
-        plan_config_map(cx, &api, ["kube-system", "kube-proxy", "kubeconfig.conf", "server"], &url, plan).await?;
+        plan_config_map(cx, &api, INFO, &url, plan).await?;
+        plan_config_map(cx, &api, PROXY_CONFIG, &url, plan).await?;
         if api.1.find(PROXY).await?.is_some() {
             // As `kubectl rollout restart` does it.
             let annotations = json!({ "kubectl.kubernetes.io/restartedAt": jiff::Timestamp::now().to_string() });
@@ -189,8 +203,7 @@ impl ClusterStep for SetEndpoint {
             let (what, namespace) = ("daemonset kube-proxy".into(), "kube-system".into());
             plan.act(PatchObject { at: api.0.clone(), object: PROXY.into(), what, namespace, patch });
         }
-        let settings = ["kube-system", "kubeadm-config", "ClusterConfiguration", "controlPlaneEndpoint"];
-        plan_config_map(cx, &api, settings, &address, plan).await?;
+        plan_config_map(cx, &api, SETTINGS, &address, plan).await?;
         plan.view.unavailable = Some(trs!("`kubectl logs` and `exec` on each node, for some seconds").into());
         plan.note(trs!("copies of admin.conf, and network plugins with their own setting, keep the old address"));
         Ok(())

@@ -22,7 +22,7 @@ impl HostStep for JoinEtcd {
     type Seen = Membership;
 
     async fn read(&self, cx: &Ctx, _: &Node) -> Result<Membership> {
-        cx.membership().await
+        cx.members_at_join().await
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, seen: &Membership) -> Probe {

@@ -14,14 +14,11 @@ use crate::{
     },
 };
 
-pub mod balancer;
-pub mod drain;
 pub mod endpoint;
 pub mod files;
 pub mod kubelet;
 pub mod member;
 pub mod ready;
-pub mod retire;
 
 const CONFIG_MAP: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
 

@@ -3,14 +3,18 @@
 
 use crate::{
     actions::kube::{ENTRY, KubeUndo, SaveObject, SetEndpoints, SetSecret},
-    cluster::EtcdPair,
+    cluster::{EtcdPair, Role},
     formats::{
         EditError, manifest,
         new_master::{masked, with_every_member},
     },
     pki::{CertInfo, PrivateKey, SanDiff},
     remote::{SecretBytes, kube::ApiAt},
-    steps::{cannot_edit, etcd::with_all_members, prelude::*},
+    steps::{
+        cannot_edit,
+        etcd::{stale_urls, with_all_members},
+        prelude::*,
+    },
 };
 
 pub const SECRET: About = About::new("calico.secret", Phase::Start, Risk::Reversible);
@@ -38,6 +42,11 @@ fn save(plan: &mut Plan, cx: &Ctx, at: &ApiAt, step: &About, kind: &str, name: &
     let namespace = cx.calico().namespace;
     plan.act(SaveObject { at: at.clone(), object, what, namespace, file: file.clone() });
     file
+}
+
+fn restart_pods(cx: &Ctx, at: &ApiAt) -> UndoAction {
+    let hosts = cx.node_hosts().into_iter().map(|(node, host)| (node, host.to_string())).collect();
+    UndoAction::Kube(KubeUndo::RollPods { at: at.clone(), calico: cx.calico(), hosts })
 }
 
 /// Updates the certificates in the Secret to those in use.
@@ -146,8 +155,7 @@ impl ClusterStep for UpdateSecret {
         }
         // Undo runs in reverse order, so this is the last Calico step to be undone. Its undo restarts the pods, so that
         // they use the restored settings.
-        let hosts = cx.node_hosts().into_iter().map(|(node, host)| (node, host.to_string())).collect();
-        plan.undo(UndoAction::Kube(KubeUndo::RollPods { at: at.clone(), calico: calico.clone(), hosts }));
+        plan.undo(restart_pods(cx, &at));
         let [ca, cert, key] = files_in_use(cx);
         let files = [(KEYS[0].into(), ca), (KEYS[1].into(), cert), (KEYS[2].into(), key)];
         plan.act(SetSecret { at, calico, from: cx.source().name.clone(), files });
@@ -183,13 +191,27 @@ async fn find_stale_files(cx: &Ctx) -> Result<Vec<StaleFile>> {
     for node in cx.with_new() {
         stale.extend(check_settings(cx, node).await?);
     }
+    // Without Calico's installer, nothing rewrites these files on workers. Sooner or later, all masters in them would be gone.
+    if !stale_urls(&cx.cluster).is_empty() {
+        for some in cx.cluster.workers.chunks(crate::inspect::collect::SIDE_BY_SIDE) {
+            stale.extend(
+                futures::future::try_join_all(some.iter().map(|node| check_settings(cx, node)))
+                    .await?
+                    .into_iter()
+                    .flatten(),
+            );
+        }
+    }
     Ok(stale)
 }
 
-/// Checks the settings of calicoctl and the CNI plugin on one master.
+/// Checks the settings of calicoctl and the CNI plugin on one host.
 async fn check_settings(cx: &Ctx, node: &Node) -> Result<Vec<StaleFile>> {
     let (host, who) = (&node.name, cx.who(node));
-    let words = cx.cluster.masters.keep.iter().map(|n| n.address.to_string()).collect();
+    let mut words = stale_urls(&cx.cluster);
+    if node.role != Role::Worker {
+        words.extend(cx.cluster.masters.keep.iter().map(|n| n.address.to_string()));
+    }
     let op = Look::FindMentions { roots: SETTINGS.map(PathBuf::from).to_vec(), except: Vec::new(), words };
     let mut stale = Vec::new();
     for path in cx.remote.ok(host, &op).await?.text().lines().map(PathBuf::from) {
@@ -200,12 +222,22 @@ async fn check_settings(cx: &Ctx, node: &Node) -> Result<Vec<StaleFile>> {
             Err(EditError::Unreadable(_)) => continue,
             after => after.map_err(cannot_edit(host, &path))?,
         };
+        let after = stale_urls(&cx.cluster).iter().fold(after, |text, url| without_url(cx, &text, url));
         if after != text {
             let (before, shown) = (masked(text), masked(&after));
             stale.push(StaleFile { host: host.clone(), path, before, shown, after: SecretBytes::new(after.into()) });
         }
     }
     Ok(stale)
+}
+
+/// Takes a URL out of the lists in a text. Members that the text lacks take its place.
+fn without_url(cx: &Ctx, text: &str, url: &str) -> String {
+    let members = cx.cluster.masters.keep.iter().map(|node| cx.cluster.client_url(node));
+    match members.filter(|member| !text.contains(member)).collect::<Vec<_>>().join(",").as_str() {
+        "" => text.replace(&format!("{url},"), "").replace(&format!(",{url}"), ""),
+        missing => text.replace(url, missing),
+    }
 }
 
 /// Checks the manifest of Secret and ConfigMap on one master, if it exists.
@@ -274,7 +306,7 @@ impl ClusterStep for UpdateEndpoints {
         let files = seen.stale.iter().map(|f| format!("{}:{}", f.host, f.path.display()));
         let stale: Vec<_> = config_map.into_iter().chain(files).collect();
         if !stale.is_empty() {
-            return Probe::Todo(tr!("members are missing in {stale}", stale = super::listed(stale)));
+            return Probe::Todo(tr!("the list of members is out of date in {stale}", stale = super::listed(stale)));
         }
         Probe::Done(tr!(
             "ConfigMap {configmap} and Calico's files on the masters list all {members} members",
@@ -290,6 +322,10 @@ impl ClusterStep for UpdateEndpoints {
         let endpoints = with_all_members(&cx.cluster, &list);
         if endpoints != list {
             save(plan, cx, &at, &ENDPOINTS, "configmap", &calico.configmap, calico.configmap_path());
+            // When masters are added, the undo of the Secret does this.
+            if cx.cluster.masters.add.is_empty() {
+                plan.undo(restart_pods(cx, &at));
+            }
             plan.view.diffs.push(FileDiff {
                 host: cx.source().name.clone(),
                 path: format!("ConfigMap {}/{}: {ENTRY}", calico.namespace, calico.configmap).into(),

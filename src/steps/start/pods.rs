@@ -13,9 +13,9 @@ const POD: Duration = Duration::from_mins(3);
 
 pub struct RestartPods;
 
-/// Without new masters, the pods restart for a renewed certificate. The old one can be why they are not Ready.
+/// Unless the masters change, the pods restart for a renewed certificate. The old one can be why they are not Ready.
 fn repairs(cx: &Ctx) -> bool {
-    cx.cluster.masters.add.is_empty()
+    cx.cluster.masters.add.is_empty() && cx.cluster.masters.remove.is_empty()
 }
 
 /// Note about pods that could not be checked on their hosts.

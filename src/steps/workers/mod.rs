@@ -7,7 +7,7 @@ use crate::{
     },
     formats::nginx_conf,
     remote::{op::sha256_hex, tls::TlsClient},
-    steps::{cannot_edit, prelude::*, spellings},
+    steps::{cannot_edit, prelude::*, spellings, stale_spellings},
 };
 
 pub mod nginx;
@@ -36,7 +36,7 @@ impl Seen {
 
     /// Reason why the worker is not done.
     fn why(&self) -> String {
-        self.behind.clone().unwrap_or_else(|| trs!("its proxy does not list all masters").into())
+        self.behind.clone().unwrap_or_else(|| trs!("its proxy has an old list of masters").into())
     }
 }
 
@@ -64,6 +64,8 @@ async fn read(cx: &Ctx, client: &TlsClient, worker: &Node) -> Result<Seen> {
     let spelled = |nodes: &[Node]| nodes.iter().map(|n| spellings(cluster, n, port).to_vec()).collect::<Vec<_>>();
     let (existing, new_masters) = (spelled(&cluster.masters.keep), spelled(&cluster.masters.add));
     let after = nginx_conf::with_servers(&before, &existing, &new_masters).map_err(cannot_edit(host, path))?;
+    let after = nginx_conf::without_servers(&after, &existing, &stale_spellings(cluster, port))
+        .map_err(cannot_edit(host, path))?;
     let servers = nginx_conf::server_counts(&before, &existing).map_err(cannot_edit(host, path))?;
     let seen = proxy::look(&cx.remote, host, path, container).await?;
     if seen.inside.is_none() {

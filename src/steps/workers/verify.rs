@@ -7,6 +7,7 @@ use crate::{
     actions::{
         apiserver::{healthz, own},
         handshake::check_served,
+        restart::Condition,
     },
     cluster::tolerated,
     pki::San,
@@ -95,6 +96,12 @@ async fn ask_workers(cx: &Ctx, client: &TlsClient, answers: &mut Answers) {
     }
 }
 
+fn unlisted(cx: &Ctx) -> Option<Condition> {
+    let gone = cx.cluster.masters.remove.iter().filter(|old| cx.cluster.takes_address(old).is_none());
+    let masters: Vec<_> = gone.map(|old| old.address).collect();
+    (!masters.is_empty()).then(|| Condition::Unlisted { api: cx.api_at(cx.source()), masters })
+}
+
 /// Results for workers whose proxies have `servers` masters each. `all` is the number of all workers.
 fn through_proxies(names: &[String], all: usize, servers: usize) -> Vec<String> {
     if all > NAMED {
@@ -120,6 +127,9 @@ impl ClusterStep for Verify {
         let client = cx.client().await?;
         ask_apiservers(cx, &client, &mut answers).await;
         ask_workers(cx, &client, &mut answers).await;
+        if let Some(unlisted) = unlisted(cx) {
+            answers.wrong.extend(unlisted.missing(&cx.remote, 0).await);
+        }
         let masters = cx.cluster.masters.target().count();
         answers.results.push(tr!(
             "can lose {margin} of {masters} masters and still serve reads and writes (calculated, not tested)",
@@ -137,7 +147,10 @@ impl ClusterStep for Verify {
         Probe::Todo(answers.wrong.join("; "))
     }
 
-    async fn preview(&self, _: &Ctx, answers: Answers, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, answers: Answers, plan: &mut Plan) -> Result<()> {
+        if let Some(unlisted) = unlisted(cx) {
+            plan.act(unlisted);
+        }
         plan.view.notes = [answers.results, answers.wrong].concat();
         Ok(())
     }

@@ -42,10 +42,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     if let Some(report) = &run.report {
         lines.fact(trs!("report"), &report.display().to_string(), Tone::Plain);
     }
-    // A removal has no undo. Then the command would reverse something else.
-    let removes =
-        run.outline.iter().flat_map(|outline| &outline.cluster.masters.remove).any(|node| plan::changes(run, node));
-    if model.history.undoable > 0 && !removes && !model.practice && run.intent.goal != Goal::Undo {
+    if model.history.undoable > 0 && !model.practice && run.intent.goal != Goal::Undo {
         let command = format!("banister undo {}", shell_words::quote(&file.to_string()));
         lines.fact(trs!("undo"), &command, Tone::Plain);
         sheet.commands.push(command.into());

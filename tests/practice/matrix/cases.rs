@@ -15,7 +15,6 @@ use banister::{
         undo,
     },
     inspect::Checked,
-    practice::host::Power,
     remote::lock,
 };
 use etcd_client::proto::PbRangeRequest;
@@ -42,7 +41,8 @@ pub async fn case(stage: &Stage, strike: Strike, at: usize) -> Result<Ended, Str
     }
     desk.paper.room.store(usize::MAX, Ordering::SeqCst);
     desk.practice.set_tap(None);
-    let up = desk.practice.with(|w| w.hosts.values().all(|h| h.power == Power::Up));
+    let was = |name| stage.world.lock().unwrap().hosts[&name].power;
+    let up = desk.practice.with(|w| w.hosts.values().all(|h| h.power == was(h.name.clone())));
     if !up {
         return Err("the fault was not repaired".into());
     }
@@ -62,8 +62,10 @@ pub async fn case(stage: &Stage, strike: Strike, at: usize) -> Result<Ended, Str
         taken_back(&desk, stage).await?
     } else {
         let (cx, steps) = desk.steps_for(looked).await;
-        let first = if strike.walks_all() { 0 } else { stage.index };
-        let steps = &steps[first..=stage.until];
+        // A master that has left halfway changes the order of the steps.
+        let index = steps.iter().position(|step| step.id().to_string() == stage.step).ok_or("the step is gone")?;
+        let first = if strike.walks_all() { 0 } else { index };
+        let steps = &steps[first..=index + stage.until - stage.index];
         let ran = desk.run_through(&cx.etcd, steps, &cx.stamp, Choice::Stop, Phase::Workers).await;
         if ran.outcome != Outcome::Done {
             return Err(format!("the second run: {}", ran.why));

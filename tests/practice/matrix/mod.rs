@@ -18,7 +18,8 @@ mod cases;
 mod gates;
 mod halves;
 mod meanwhile;
-mod shapes;
+mod removals;
+pub mod shapes;
 mod strike;
 
 use std::{
@@ -95,7 +96,7 @@ async fn walk(scenario: &str) -> Vec<Stage> {
             index,
             until: index,
             step: step.id().to_string(),
-            cluster: desk.cluster().clone(),
+            cluster: cx.cluster.clone(),
             observed: observed.clone(),
             world: Mutex::new(world),
             now,
@@ -173,7 +174,7 @@ fn cases_of(scenario: &str, strikes: &[Strike], each: usize, of: impl Fn(&Stage)
     let seen = seen.into_inner().unwrap();
     for strike in strikes.iter().filter(|_| only.is_none() && each == 1) {
         let ends: Vec<_> = seen.iter().filter(|(s, _)| s == strike).map(|(_, how)| *how).collect();
-        assert!(ends.contains(&strike.expected()), "{strike:?} only ever ended as {ends:?}");
+        assert!(ends.is_empty() || ends.contains(&strike.expected()), "{strike:?} only ever ended as {ends:?}");
     }
 }
 

@@ -19,6 +19,9 @@ const SHAPES: [&str; 4] = ["1+1 3.3.25", "1+2 3.4.23", "2+2 3.4.23", "4+1 3.3.25
 
 /// A scenario of the program, or one of [`SHAPES`].
 pub fn scenario(name: &str) -> Scenario {
+    if let Some(scenario) = super::removals::scenario(name) {
+        return scenario;
+    }
     let Some((masters, etcd)) = name.split_once(' ') else { return Scenario::find(name).unwrap() };
     let (existing, new) = masters.split_once('+').unwrap();
     let (existing, new): (usize, usize) = (existing.parse().unwrap(), new.parse().unwrap());

@@ -5,10 +5,16 @@ use crate::{
     engine::plan::QuorumChange,
     remote::{
         etcd::{Member, Membership},
-        kube::ApiAt,
+        kube::{self, ApiAt},
     },
     steps::{kubeadm::files::Files, prelude::*},
 };
+
+pub mod drain;
+pub mod kubeconfigs;
+pub mod lists;
+pub mod retire;
+pub mod stop;
 
 pub const ABOUT: About = About::new("master.remove", Phase::Etcd, Risk::Quorum);
 
@@ -17,23 +23,49 @@ pub struct Remove;
 /// The parts of a master that the cluster still has.
 pub struct Seen {
     members: Membership,
+    /// Its ID, because its replacement can have the same URL.
+    member: Option<u64>,
     peer_url: String,
     at: ApiAt,
-    node: Option<String>,
+    node: Option<kube::Node>,
+}
+
+/// Directory for the files of a removed master, on its own host.
+fn aside(cx: &Ctx) -> PathBuf {
+    cx.cluster.backup_dir.join(&cx.stamp).join("removed")
+}
+
+/// Whether a host has this cluster's files. The address can belong to another machine by now.
+async fn is_ours(cx: &Ctx, node: &Node) -> Result<bool> {
+    let (kube, ca) = (&cx.cluster.kube, cx.cluster.kube.ca());
+    let (ours, theirs, dir) = tokio::try_join!(
+        cx.stat_one(&cx.source().name, &ca),
+        cx.stat_one(&node.name, &ca),
+        cx.list_tree(&node.name, &kube.dir)
+    )?;
+    Ok(theirs.kind == FileKind::File
+        && theirs.sha256 == ours.sha256
+        && dir.iter().any(|file| file.kind == FileKind::File))
 }
 
 impl Seen {
-    pub(super) async fn read(cx: &Ctx, node: &Node) -> Result<Self> {
-        let (members, (at, api)) = tokio::try_join!(cx.membership(), cx.kube())?;
-        let found = api.node(&cx.cluster.node_name(node)).await?.map(|node| node.name);
-        Ok(Self { members, peer_url: cx.cluster.peer_url(node), at, node: found })
+    async fn read(cx: &Ctx, node: &Node) -> Result<Self> {
+        let (cluster, (members, (at, api))) = (&cx.cluster, tokio::try_join!(cx.membership(), cx.kube())?);
+        let is_own = |found: &kube::Node| {
+            cluster
+                .takes_name(node)
+                .is_none_or(|new| !cx.is_voter(&members, new) && found.addresses.contains(&node.address.to_string()))
+        };
+        let found = api.node(&cluster.node_name(node)).await?.filter(is_own);
+        let member = cx.observed.member(cluster, node).map(|member| member.id);
+        Ok(Self { members, member, peer_url: cluster.peer_url(node), at, node: found })
     }
 
-    pub(super) fn member(&self) -> Option<&Member> {
-        self.members.by_peer_url(&self.peer_url)
+    fn member(&self) -> Option<&Member> {
+        self.members.members.iter().find(|member| Some(member.id) == self.member)
     }
 
-    pub(super) fn probe(&self) -> Probe {
+    fn probe(&self) -> Probe {
         match (self.member(), &self.node) {
             (Some(_), _) => Probe::Todo(trs!("still a member of etcd").into()),
             (None, Some(_)) => Probe::Todo(trs!("no member of etcd any more, but its node exists").into()),
@@ -41,22 +73,26 @@ impl Seen {
         }
     }
 
-    pub(super) fn remove_member(&self, plan: &mut Plan) {
+    fn remove_member(&self, plan: &mut Plan) {
         let Some(member) = self.member() else { return };
         let mut rest = self.members.clone();
         rest.members.retain(|other| other.id != member.id);
         plan.view.quorum =
             Some(QuorumChange { before: self.members.voters(), during: rest.voters(), after: rest.voters() });
         plan.act(RemoveMember { name: member.name.clone(), peer_url: self.peer_url.clone() });
+        plan.note(tr!(
+            "take {host} out of the inventory of your installer, and out of each load balancer and DNS name",
+            host = member.name
+        ));
     }
 
-    pub(super) fn delete_node(self, plan: &mut Plan) {
+    fn delete_node(self, plan: &mut Plan) {
         if let Some(node) = self.node {
-            plan.act(DeleteNode { at: self.at, node });
+            plan.act(DeleteNode { at: self.at, node: node.name });
         }
     }
 
-    pub(super) fn verify(&self, cx: &Ctx, found: String) -> Result<Vec<String>> {
+    fn verify(&self, cx: &Ctx, found: String) -> Result<Vec<String>> {
         let leaving: Vec<_> = cx.cluster.masters.remove.iter().map(|node| cx.cluster.peer_url(node)).collect();
         let staying = self.members.members.iter().filter(|m| !m.peer_urls.iter().any(|url| leaving.contains(url)));
         let unhealthy = join(staying.filter(|m| !m.healthy()).map(|m| &m.name));
@@ -96,7 +132,7 @@ impl HostStep for Remove {
             host = node.name
         ));
         plan.note(tr!(
-            "if {host} returns, its etcd ends by itself, but its kubelet adds its node again: run `kubeadm reset` there before it gets a network",
+            "if {host} returns, its etcd ends by itself, but its kubelet and apiserver can start: erase its disk first, or apply this file again, which stops them",
             host = node.name
         ));
         Ok(())
@@ -105,7 +141,7 @@ impl HostStep for Remove {
     /// The removal has no undo, so the reasons against its successors count now.
     async fn gate(&self, cx: &Ctx, _: &Node) -> Result<Vec<Finding>> {
         let mut findings = Vec::new();
-        for new in &cx.cluster.masters.add {
+        for new in cx.cluster.masters.add.iter().filter(|_| cx.cluster.etcd.manifest.is_some()) {
             if let Probe::Blocked(reasons) = Files.probe(cx, new, &Files.read(cx, new).await?) {
                 findings.extend(reasons);
             }

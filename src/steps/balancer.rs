@@ -8,6 +8,7 @@ use crate::{
         balancer::{Endpoint, WaitBalancer},
     },
     cluster::Role,
+    remote::{kube::ApiAt, processes::Program},
     steps::prelude::*,
 };
 
@@ -15,9 +16,30 @@ pub const ABOUT: About = About::new("balancer.update", Phase::Workers, Risk::Rev
 
 pub struct Balancer;
 
+/// Number of nodes to connect from, if the masters do not use the load balancer.
+const CLIENTS: usize = 3;
+
+/// Hosts whose kubeconfig leads to the load balancer. Empty if each node has a proxy of its own, or uses one master.
+pub fn clients(cx: &Ctx) -> Vec<ApiAt> {
+    if cx.cluster.etcd.manifest.is_some() {
+        return cx.answering().map(|master| cx.api_at(master)).collect();
+    }
+    let client = |node: &Node| {
+        let seen = cx.observed.host(&node.name)?;
+        let api = seen.api.as_ref().filter(|api| !api.is_on(node.address) && !api.addresses.is_empty())?;
+        let kubeconfig = seen.components.iter().find(|c| c.program == Program::Kubelet)?.file("kubeconfig")?;
+        cx.cluster
+            .masters
+            .all()
+            .all(|master| api.addresses != [master.address])
+            .then(|| ApiAt { kubeconfig, ..cx.api_at(node) })
+    };
+    cx.answering().chain(&cx.cluster.workers).filter_map(client).take(CLIENTS).collect()
+}
+
 fn goal(cx: &Ctx, node: &Node) -> WaitBalancer {
-    let from = cx.answering().map(|master| cx.api_at(master)).collect();
-    let endpoint = Endpoint { from, masters: cx.cluster.masters.all().map(|master| master.address).collect() };
+    let masters = cx.cluster.masters.all().map(|master| master.address).collect();
+    let endpoint = Endpoint { from: clients(cx), masters, share_certificate: cx.cluster.etcd.manifest.is_none() };
     WaitBalancer { endpoint, master: own(&cx.cluster, node), is_wanted: node.role != Role::Removed }
 }
 
@@ -34,7 +56,14 @@ impl HostStep for Balancer {
 
     fn probe(&self, cx: &Ctx, node: &Node, behind: &Self::Seen) -> Probe {
         let goal = goal(cx, node);
-        let masters = join(cx.cluster.masters.all().filter(|m| behind.contains(&m.address)).map(|m| &m.name));
+        let masters = join(
+            cx.cluster
+                .masters
+                .all()
+                .filter(|m| cx.cluster.takes_address(m).is_none())
+                .filter(|m| behind.contains(&m.address))
+                .map(|m| &m.name),
+        );
         if goal.holds(behind) {
             Probe::Done(tr!("the API's endpoint leads to {masters}", masters))
         } else if goal.is_wanted && behind.len() == 1 {

@@ -28,7 +28,7 @@ impl HostStep for Drain {
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         let ((at, api), name) = (cx.kube().await?, cx.cluster.node_name(node));
         // Without a kubelet, no eviction ends. Then the pods go together with the node.
-        Ok(match api.node(&name).await?.filter(|node| node.ready.is_ok()) {
+        Ok(match super::Seen::read(cx, node).await?.node.filter(|node| node.ready.is_ok()) {
             Some(node) => Seen { at, gets_pods: !node.unschedulable, pods: Evictable::on(&api, &name).await? },
             None => Seen { at, gets_pods: false, pods: Vec::new() },
         })

@@ -1,11 +1,13 @@
-//! Removes a master that runs. Its apiserver stops first, because it would fail requests without etcd. Its member leaves
-//! while it still runs. Its node goes last: as long as that exists, the next run continues here.
+//! Removes a master whose host answers. Its member leaves while it still runs. Also cleans a removed master that has returned.
 
+use std::collections::BTreeSet;
+
+use super::{Seen, aside, is_ours};
 use crate::{
-    actions::{etcd::MoveLeaderAway, restart::Condition},
-    inspect::{Runs, read_components},
-    remote::processes::Program,
-    steps::{prelude::*, remove::Seen, safety::unhealthy},
+    actions::etcd::MoveLeaderAway,
+    inspect::read_components,
+    remote::{etcd::Member, processes::Program},
+    steps::{prelude::*, safety::unhealthy},
 };
 
 pub const ABOUT: About = About::new("master.retire", Phase::Workers, Risk::Quorum);
@@ -16,26 +18,35 @@ const KEYS: [&str; 4] = ["ca.key", "front-proxy-ca.key", "etcd/ca.key", "sa.key"
 pub struct Retire;
 
 fn key_paths(cx: &Ctx) -> Vec<PathBuf> {
-    KEYS.map(|name| cx.cluster.kube.pki.join(name)).into()
+    let cluster = &cx.cluster;
+    let found =
+        cluster.masters.all().filter_map(|node| cx.observed.host(&node.name)).flat_map(|seen| seen.ca_keys.clone());
+    let usual = KEYS.iter().map(|name| cluster.kube.pki.join(name)).chain([cluster.etcd.ca_key()]);
+    usual.chain(found).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 #[async_trait]
 impl HostStep for Retire {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Seen;
+    /// Also whether the host still has the cluster's files.
+    type Seen = (Seen, bool);
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
-        Seen::read(cx, node).await
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+        tokio::try_join!(Seen::read(cx, node), is_ours(cx, node))
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, seen: &Seen) -> Probe {
-        seen.probe()
+    fn probe(&self, _: &Ctx, _: &Node, (seen, has_files): &Self::Seen) -> Probe {
+        match seen.probe() {
+            Probe::Done(_) if *has_files => Probe::Todo(tr!("it still has the files of a master")),
+            probe => probe,
+        }
     }
 
     async fn gate(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        let (members, own) = (cx.membership().await?, cx.cluster.peer_url(node));
-        let mut findings = Vec::new();
-        for member in members.members.iter().filter(|m| !m.healthy() && !m.peer_urls.contains(&own)) {
+        let (members, mut findings) = (cx.membership().await?, Vec::new());
+        // Without a member that is down, etcd is safer than with it.
+        let votes = members.by_peer_url(&cx.cluster.peer_url(node)).is_some_and(Member::healthy);
+        for member in members.members.iter().filter(|m| votes && !m.healthy()) {
             let why = trs!("if another voter fails during this step, etcd loses quorum");
             findings.push(Finding::block(None, unhealthy(member), why, trs!("fix the unhealthy member first")));
         }
@@ -57,33 +68,22 @@ impl HostStep for Retire {
         Ok(findings)
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
-        let (host, kube, data) = (&node.name, &cx.cluster.kube, &cx.cluster.etcd.data);
-        let aside = cx.cluster.backup_dir.join(&cx.stamp).join("removed");
-        let (ours, theirs) = (cx.stat_one(&cx.source().name, &kube.ca()).await?, cx.stat_one(host, &kube.ca()).await?);
-        // The address can belong to another machine by now.
-        let is_ours = theirs.kind == FileKind::File && theirs.sha256 == ours.sha256;
-        let mut paths = Vec::new();
-        for component in read_components(&cx.remote, host).await? {
-            if let (Runs::StaticPod(manifest), true) = (component.runs, component.program != Program::Etcd) {
-                paths.push(manifest);
-            }
-        }
-        if is_ours && !paths.is_empty() {
-            plan.run(host, Do::BackupTrees { from: paths.clone(), except: data.clone(), to: aside.join("manifests") });
-            plan.run(host, Do::RemoveFiles { paths });
-        }
+    async fn preview(&self, cx: &Ctx, node: &Node, (seen, has_files): Self::Seen, plan: &mut Plan) -> Result<()> {
+        let (host, kube, etcd, aside) = (&node.name, &cx.cluster.kube, cx.etcd_on(&node.name), aside(cx));
         if let Some(member) = seen.member().filter(|member| member.healthy()) {
-            plan.act(Condition::ApiserverEnded(host.clone()));
             plan.act(MoveLeaderAway { host: HostName::new(&member.name) });
         }
         seen.remove_member(plan);
-        if is_ours {
+        if has_files {
+            if cx.cluster.etcd.manifest.is_none() {
+                plan.run(host, Do::StopUnit { unit: etcd.unit.clone() });
+            }
             plan.run(host, Do::StopUnit { unit: kube.kubelet_unit() });
             plan.run(host, Do::StopPods);
-            plan.run(host, Do::SetAside { dir: data.clone(), to: aside.join("etcd") });
+            plan.run(host, Do::SetAside { dir: etcd.data.clone(), to: aside.join("etcd") });
             plan.run(host, Do::SetAside { dir: "/var/lib/kubelet/pki".into(), to: aside.join("kubelet") });
             plan.run(host, Do::RemoveFiles { paths: key_paths(cx) });
+            // Last, because these files show that work is left.
             plan.run(host, Do::SetAside { dir: kube.dir.clone(), to: aside.join("kubernetes") });
             let dir = cx.cluster.backup_dir.display();
             plan.note(tr!(
@@ -98,11 +98,16 @@ impl HostStep for Retire {
                 "two voters are less available than one: if either fails, the API stops. Do not stay at two"
             ));
         }
-        plan.view.unavailable = Some(tr!("the API on {host}; its clients connect to the other masters", host));
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, _: &Node, seen: Seen, found: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, node: &Node, (seen, _): Self::Seen, found: String) -> Result<Vec<String>> {
+        let running = read_components(&cx.remote, &node.name).await?.into_iter().map(|component| component.program);
+        let programs =
+            join(running.filter(|program| [Program::Etcd, Program::Apiserver].contains(program)).map(Program::name));
+        if !programs.is_empty() {
+            return fail(tr!("{host} still runs {programs}; stop them by hand", host = node.name, programs));
+        }
         seen.verify(cx, found)
     }
 }

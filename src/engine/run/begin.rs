@@ -1,0 +1,64 @@
+//! Makes sure that nothing else changes the hosts: no other run, and no command of a lost connection.
+
+use std::{collections::BTreeSet, sync::atomic::Ordering, time::Duration};
+
+use super::End;
+use crate::{
+    actions::{ActionProgress, wait::wait_until_idle},
+    cluster::HostName,
+    engine::{Engine, Event, event::Outcome, run_log::Record, step::SharedStep},
+};
+
+impl Engine {
+    pub(super) async fn begin(&mut self, steps: &[SharedStep], with_lock: bool) -> Result<(), End> {
+        if with_lock {
+            self.take_lock().await?;
+        }
+        self.wait_until_idle(steps.iter().filter(|s| s.host_answers()).filter_map(|s| s.id().host).collect()).await;
+        Ok(())
+    }
+
+    /// Acquires the cluster lock.
+    async fn take_lock(&mut self) -> Result<(), End> {
+        let operator = self.operator.clone();
+        let may = |lock| {
+            let operator = operator.clone();
+            async move { operator.take_over(lock).await }
+        };
+        let replaced = self.lock.take(may).await;
+        let replaced = replaced.map_err(|e| (Outcome::Refused, tr!("{e}; nothing was changed", e)))?;
+        let Some((lock, how)) = replaced else { return Ok(()) };
+        let (who, since) = (lock.holder.who, lock.since);
+        let record = Record::Lock { holder: who.clone(), since: since.clone(), how: how.into() };
+        self.run_log.write(record).map_err(|e| (Outcome::Failed, e.to_string()))?;
+        let note = tr!("the cluster lock of {who} (since {since}) was {how}", who, since, how);
+        self.send(Event::Note(note));
+        Ok(())
+    }
+
+    /// Waits until commands of lost connections have ended on these hosts. Ignores hosts that don't answer: their own
+    /// steps report that.
+    pub(super) async fn wait_until_idle(&self, hosts: BTreeSet<HostName>) {
+        let (cx, mut arriving) = self.context();
+        let stopped = async {
+            while !self.stop.load(Ordering::SeqCst) {
+                tokio::time::sleep(Duration::from_millis(200)).await;
+            }
+        };
+        let all = async move {
+            let waits = futures::future::join_all(hosts.iter().map(|host| wait_until_idle(&cx, host)));
+            tokio::select! {
+                _ = waits => {}
+                () = stopped => {}
+            }
+        };
+        let relay = async {
+            while let Some(progress) = arriving.recv().await {
+                if let ActionProgress::Waiting { what, seconds, .. } = progress {
+                    self.send(Event::Note(format!("{what}, {seconds} s")));
+                }
+            }
+        };
+        tokio::join!(all, relay);
+    }
+}

@@ -1,0 +1,63 @@
+//! Masters that the cluster file lacks, and entries whose address another machine has now.
+
+use super::{
+    Code, Finding, Severity, apiservers,
+    discover::hosts::{Names, member_addresses},
+    findings::owner,
+    read_nodes,
+};
+use crate::{
+    cluster::{Cluster, HostName, Node, Role, SshSettings},
+    remote::{Looking, RemoteError, etcd::Membership},
+};
+
+/// The answer for a removed master whose address leads to its replacement.
+pub(super) fn gone(old: &Node) -> (HostName, RemoteError) {
+    let (host, address, why) = (old.name.clone(), old.address.to_string(), tr!("another machine has its address"));
+    (host.clone(), RemoteError::Unreachable { host, address, why })
+}
+
+pub(super) fn in_use(old: &Node, new: &Node) -> Finding {
+    let finding = Finding::block(
+        Some(&new.name),
+        tr!("the entry of {old} with `remove: true` is ignored", old = old.name.plain()),
+        trs!("The machine at its address has the files of a master, and the cluster file keeps that master."),
+        trs!("After a replacement, delete this entry. Before it, give the address to an empty machine."),
+    );
+    Finding { code: Code::ClusterOldEntry, severity: Severity::Warn, ..finding }
+}
+
+/// Healthy voters on hosts that the file does not list. They count as existing masters, because each change must include them.
+pub(super) async fn unlisted(file: &Cluster, remote: &Looking, members: Option<&Membership>) -> Vec<Node> {
+    let is_ours =
+        |seen: &&Membership| file.etcd_hosts.is_empty() && seen.members.iter().any(|m| owner(file, m).is_some());
+    let Some(mut seen) = members.filter(is_ours).cloned() else { return Vec::new() };
+    seen.members.retain(|member| member.healthy() && !member.learner && owner(file, member).is_none());
+    if seen.members.is_empty() {
+        return Vec::new();
+    }
+    let nodes = read_nodes(remote, &apiservers(file), &file.kube.admin_conf, &mut None).await;
+    let (mut names, mut found) = (Names::default(), Vec::new());
+    for (address, member) in member_addresses(&seen).0 {
+        let node = nodes.iter().flat_map(|seen| &seen.nodes).find(|node| node.address == Some(address));
+        let name = names.choose(node.map_or(&member, |node| &node.name), address);
+        // Otherwise the file has a wrong address or port, which blocks.
+        if file.hosts().all(|host| host.name != name && host.address != address) {
+            found.push(Node { name, address, role: Role::Existing, comment: None, ssh: SshSettings::default() });
+        }
+    }
+    found
+}
+
+pub(super) fn stays(node: &Node) -> Finding {
+    let finding = Finding::block(
+        Some(&node.name),
+        trs!("is a master, but not in the cluster file: it stays"),
+        trs!("banister checks and updates it like the other masters."),
+        tr!(
+            "Add it to `masters` with the address {address}. To remove it, also add `remove: true`.",
+            address = node.address
+        ),
+    );
+    Finding { code: Code::MasterNotInFile, severity: Severity::Warn, ..finding }
+}
