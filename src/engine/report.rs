@@ -266,8 +266,8 @@ mod tests {
 
     #[test]
     fn what_an_undo_leaves_alone_is_not_offered() {
-        assert!(report(&lines(), String::new(), |kind| kind != "etcd.host").undo.is_empty());
-        assert_eq!(report(&lines(), String::new(), |kind| kind != "backup.files").undo.len(), 1);
+        assert!(report(&lines(), String::new(), |_| Vec::new()).undo.is_empty());
+        assert_eq!(report(&lines(), String::new(), undo::begun).undo.len(), 1);
     }
 
     #[test]

@@ -112,6 +112,13 @@ fn prepare_joins(
                     host.files.lay(&path, entry);
                 }
             }
+            // kubelet's package has them.
+            for dir in ["/etc/kubernetes/manifests", "/var/lib/kubelet"] {
+                host.files.lay(
+                    Path::new(dir),
+                    Entry { kind: Kind::Dir, mode: 0o755, owner: Owner::root(), mtime: host.files.now },
+                );
+            }
             world.kube.joined.insert(name.clone(), created);
         }
         world.hosts.insert(name.clone(), host);

@@ -149,21 +149,37 @@ fn a_hand_built_cluster_gets_its_first_master_again_despite_crashes_and_replaces
     rebuild_the_first(&lab, &operator, empty);
     let client = Reader::writing(&lab, "node01");
     let apply = [&APPLY[..], &["--powered-off", "master01"]].concat();
-    crash_ten_times(&operator, &apply, 8);
+    crash_ten_times(&operator, &apply, 10);
     let apply = || operator.desk.run(&apply, "prod".as_ref()).with_code(0);
     apply();
     apply().saying("nothing to do");
     assert_eq!(lab.members().0, ["master01", "master02", "master03"]);
 
     let pod = format!(
-        r#"{{"spec":{{"template":{{"spec":{{"nodeSelector":{{"kubernetes.io/hostname":"{}.example.com"}},"tolerations":[{{"key":"node-role.kubernetes.io/master","operator":"Exists"}}]}}}}}}}}"#,
+        r#"{{"spec":{{"template":{{"spec":{{"hostNetwork":true,"nodeSelector":{{"kubernetes.io/hostname":"{}.example.com"}},"tolerations":[{{"key":"node-role.kubernetes.io/master","operator":"Exists"}}]}}}}}}}}"#,
         living.name
     );
-    lab.on(&living.name, &format!("set -e; k='{KUBECTL}'; $k uncordon master02.example.com; $k create deployment moved --image none --replicas 0; $k patch deployment moved -p '{pod}'; $k scale deployment moved --replicas 1"));
+    lab.on(&living.name, &format!("set -e; k='{KUBECTL}'; $k uncordon master02.example.com; $k create deployment moved --image lab/pause:3.2 --replicas 0; $k patch deployment moved -p '{pod}'; $k scale deployment moved --replicas 1"));
     remove(&operator, living);
     add(&operator, new);
     operator.edit("prod", |text| text.split_inclusive('\n').filter(|line| !line.contains(&staying.name)).collect());
-    apply().saying("not in the cluster file: it stays").saying("default/moved-").saying("master.retire@master02: done");
+    // For node02, the proxy of node01 is a load balancer.
+    lab.on(
+        "node02",
+        &format!(
+            "echo {} kubernetes >>/etc/hosts; sed -i s/127.0.0.1/kubernetes/ /etc/kubernetes/kubeconfig",
+            lab.workers[0].address
+        ),
+    );
+    let ran = operator.desk.until(&APPLY, "prod".as_ref(), |line| {
+if line.contains("wait for you") {
+lab.on("node01", &format!("f=/opt/nginx/nginx.conf; text=$(grep -vF {} $f); echo \"$text\" >$f; docker kill -s HUP nginx-proxy", living.address)); }
+false });
+    ran.with_code(0)
+        .saying("balancer.update@master02: done")
+        .saying("not in the cluster file: it stays")
+        .saying("default/moved-")
+        .saying("master.retire@master02: done");
     apply().saying("nothing to do");
     assert_eq!(lab.members().0, ["master01", "master03", "master05"]);
     assert_eq!(lab.on(&living.name, "ls -A /etc/kubernetes; pidof etcd kubelet kube-apiserver; true"), "");
@@ -197,7 +213,7 @@ fn three_masters_of_kubeadm_become_five_despite_crashes_and_kubeadm_adds_a_sixth
     crash_ten_times(&operator, &APPLY, 2);
     assert_eq!(apply(), undisturbed);
 
-    let join = lab.on("master05", "kubeadm token create --print-join-command --certificate-key $(kubeadm init phase upload-certs --upload-certs --config <(echo '{apiVersion: kubeadm.k8s.io/v1beta4, kind: ClusterConfiguration, kubernetesVersion: '$(kubeadm version -o short)'}') | tail -n 1)");
+    let join = lab.on("master05", "kubeadm token create --print-join-command --certificate-key $(kubeadm init phase upload-certs --upload-certs | tail -n 1)");
     lab.on("master06", &format!("hostnamectl set-hostname master06 && {} --skip-phases preflight", join.trim()));
     assert_eq!((lab.members().0.len(), lab.members().1), (6, 0));
     for master in &lab.all_masters()[..5] {

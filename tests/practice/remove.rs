@@ -8,7 +8,7 @@ use banister::{
         file::{self, Edit},
     },
     engine::{Phase, confirm::Choice, event::Outcome},
-    inspect::Code,
+    inspect::{Code, Finding},
     practice::{Fault, Scenario, host::Power},
 };
 
@@ -140,7 +140,9 @@ fn a_new_master_takes_the_old_name_or_address_and_the_old_entry_never_removes_it
             assert_eq!(apply(&desk).await, [""; 0]);
 
             desk.practice.with(|world| Fault::MemberDown { host: name.into() }.strike(world, desk.cluster()));
-            assert!(desk.blocking().await.iter().flat_map(|f| f.with_causes()).any(|f| f.code == Code::EtcdMemberDown));
+            assert!(
+                desk.blocking().await.iter().flat_map(Finding::with_causes).any(|f| f.code == Code::EtcdMemberDown)
+            );
         });
     }
 }

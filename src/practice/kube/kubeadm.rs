@@ -91,11 +91,15 @@ fn add_member(world: &mut World, name: &HostName) -> Result<(), String> {
         let own = if m.peer_urls.contains(&url) { name.as_str() } else { &m.name };
         format!("{own}={}", m.peer_urls.join(","))
     });
-    let list = format!("- --initial-cluster={}", members.collect::<Vec<_>>().join(","));
+    let mut members: Vec<_> = members.collect();
+    members.sort();
+    let list = format!("- --initial-cluster={}", members.join(","));
     let text = host.files.text(ETCD).unwrap_or_default();
-    let lines = text.lines().map(|line| match line.split_once("- --initial-cluster=") {
-        Some((indent, _)) => format!("{indent}{list}\n{indent}- --initial-cluster-state=existing\n"),
-        None => format!("{line}\n"),
+    let lines = text.lines().filter(|line| !line.contains("--initial-cluster-state")).map(|line| {
+        match line.split_once("- --initial-cluster=") {
+            Some((indent, _)) => format!("{indent}{list}\n{indent}- --initial-cluster-state=existing\n"),
+            None => format!("{line}\n"),
+        }
     });
     let text: String = lines.collect();
     let entry = host.files.entry(Path::new(ETCD)).cloned().ok_or("etcd.yaml: no such file or directory")?;

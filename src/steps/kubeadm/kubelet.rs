@@ -52,7 +52,7 @@ impl HostStep for Kubelet {
         let own = FILES.map(|name| Path::new(DIR).join(name));
         plan.undo_run(host, Do::RemoveFiles { paths: configs.into_iter().chain(own).collect() });
         plan.undo_run(host, Do::RemoveTree { path: Path::new(DIR).join("pki") });
-        // The etcd that ran here is no member any more: this undo runs after that of the member.
+        // Again, because kubelet can have restarted etcd during the undo of the member.
         plan.undo_run(host, Do::RemoveTree { path: cx.cluster.etcd.data.join("member") });
         Ok(())
     }

@@ -76,6 +76,12 @@ impl HostStep for Addresses {
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         let who = cx.who(node);
         let running = ground::kubelet_runs(cx, node).await?;
+        // A master that leaves goes from the lists on one master after the other, so their files differ for a while.
+        let is_node =
+            cx.observed.nodes.iter().flat_map(|seen| &seen.nodes).any(|seen| seen.address == Some(node.address));
+        if running && is_node && !cx.cluster.masters.remove.is_empty() {
+            return Ok(Seen { made: Vec::new(), elsewhere: Vec::new(), running });
+        }
         let special = copied::find_special(cx, node).await?;
         // Once kubelet runs, Calico's agent rewrites its own files.
         let ours = |path: &PathBuf| !running || path.starts_with(&cx.cluster.kube.dir);

@@ -12,10 +12,10 @@ use banister::{
         confirm::Choice,
         event::Outcome,
         run_log::{Line, Record},
-        undo,
     },
     inspect::Checked,
     remote::lock,
+    steps::begun,
 };
 use etcd_client::proto::PbRangeRequest;
 use tokio::sync::mpsc;
@@ -54,7 +54,7 @@ pub async fn case(stage: &Stage, strike: Strike, at: usize) -> Result<Ended, Str
     let undone = if desk.run_log().iter().any(undone) { as_before(&desk, stage).await } else { Vec::new() };
     // A promotion is not undone alone: the undo of the join includes it. `banister undo` finishes an incomplete undo.
     let back = strike == Strike::KilledAndTakenBack || strike.choices().contains(&Choice::Undo);
-    let back = back && !undo::begun(&desk.run_log()).is_empty();
+    let back = back && !begun(&desk.run_log()).is_empty();
     if strike == Strike::FinishedNextDayAndTakenBack {
         *desk.later.lock().unwrap() = Duration::from_hours(25);
     }
@@ -73,12 +73,14 @@ pub async fn case(stage: &Stage, strike: Strike, at: usize) -> Result<Ended, Str
         desk.rest().await;
         differences(&stage.after, &desk.state())
             .into_iter()
+            // Until its etcd runs, the new apiserver starts and ends again and again.
+            .filter(|d| !(stage.step.starts_with("kubeadm.kubelet") && d.starts_with("pod kube-apiserver on master04")))
             // What is enabled runs after a reboot.
             .filter(|d| strike != Strike::Rebooted || !(d.contains(" unit ") && d.contains(": None → Some(")))
             .collect()
     };
     let finished = [Strike::KilledFinishedAndTakenBack, Strike::FinishedNextDayAndTakenBack].contains(&strike);
-    if finished && !undo::begun(&desk.run_log()).is_empty() {
+    if finished && !begun(&desk.run_log()).is_empty() {
         wrong.extend(taken_back(&desk, stage).await?);
     }
     wrong.extend(undone);
@@ -110,6 +112,10 @@ async fn as_before(desk: &Desk, stage: &Stage) -> Vec<String> {
         .into_iter()
         // systemd has heard of units that were started.
         .filter(|d| !(d.contains(" unit ") && d.contains(": None → Some(")))
+        // Pods that have started with etcd end in the undo of kubelet's start. Their empty data directory stays.
+        .filter(|d| {
+            !(stage.step.starts_with("kubeadm.etcd") && (d.starts_with("pod ") || d.contains(":/var/lib/etcd: ")))
+        })
         // An undo of phase 3 also removes the files that kubelet created in its directory.
         .filter(|d| !(d.contains(":/var/lib/kubelet/") && d.contains(": None → Some(")));
     wrong.collect()

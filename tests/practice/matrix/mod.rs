@@ -106,9 +106,12 @@ async fn walk(scenario: &str) -> Vec<Stage> {
             lines: desk.run_log().len() - lines,
         });
     }
-    let marked = stages.iter().rposition(|s| s.step.starts_with("kube.node"));
-    if let (Some(start), Some(marked)) = (stages.iter().position(|s| s.step == "kube.start"), marked) {
-        (stages[start].until, stages[start].after) = (marked, stages[marked].after.clone());
+    // A later step finishes the work of these, and a second run can do that sooner.
+    for (first, last) in [("kube.start", "kube.node"), ("leave.calico", "leave.calico-pods")] {
+        let last = stages.iter().rposition(|s| s.step.starts_with(last));
+        if let (Some(first), Some(last)) = (stages.iter().position(|s| s.step == first), last) {
+            (stages[first].until, stages[first].after) = (last, stages[last].after.clone());
+        }
     }
     stages
 }
@@ -170,11 +173,11 @@ fn cases_of(scenario: &str, strikes: &[Strike], each: usize, of: impl Fn(&Stage)
         began.elapsed()
     );
     assert!(wrong.is_empty(), "{} of {} cases went wrong:\n{}", wrong.len(), cases.len(), wrong.join("\n"));
-    // A fault that never occurs tests nothing. But a sample can miss the few operations at which it would.
+    // A fault that never occurs tests nothing. But a sample, or some of the steps, can miss the operations at which it would.
     let seen = seen.into_inner().unwrap();
-    for strike in strikes.iter().filter(|_| only.is_none() && each == 1) {
+    for strike in strikes.iter().filter(|_| only.is_none() && each == 1 && !removals::SCENARIOS.contains(&scenario)) {
         let ends: Vec<_> = seen.iter().filter(|(s, _)| s == strike).map(|(_, how)| *how).collect();
-        assert!(ends.is_empty() || ends.contains(&strike.expected()), "{strike:?} only ever ended as {ends:?}");
+        assert!(ends.contains(&strike.expected()), "{strike:?} only ever ended as {ends:?}");
     }
 }
 

@@ -4,7 +4,7 @@ use banister::practice::Scenario;
 
 use super::{Stage, cases_of, strike::Strike};
 
-const SCENARIOS: [&str; 3] = ["dead-master", "dead-first", "living-first"];
+pub const SCENARIOS: [&str; 3] = ["dead-master", "dead-first", "living-first"];
 
 pub fn scenario(name: &str) -> Option<Scenario> {
     name.strip_suffix("-first").map(|state| crate::remove::scenario(state == "dead"))
@@ -24,6 +24,11 @@ fn a_replacement_ends_as_an_undisturbed_one() {
             is_tested,
         );
     }
+}
+
+#[test]
+fn a_new_master_is_not_blocked_by_lists_that_are_shortened_halfway() {
+    cases_of("living-first", &[Strike::KilledDuring], 1, |stage| stage.step == "leave.apiserver@master02");
 }
 
 #[test]
