@@ -91,7 +91,7 @@ fn moving_clients(
     restarts_calico: bool,
 ) -> Vec<SharedStep> {
     let drains = living.iter().map(|node| on_host(cx, node, Drain));
-    // With kubeadm, each apiserver has only its own member, unless somebody has changed that.
+    // With kubeadm, each apiserver has only its own member, unless its flags were changed.
     let mut components =
         cx.answering().filter_map(|node| cx.observed.host(&node.name)).flat_map(|seen| &seen.components);
     let has_lists =

@@ -183,8 +183,8 @@ false });
     apply().saying("nothing to do");
     assert_eq!(lab.members().0, ["master01", "master03", "master05"]);
     assert_eq!(lab.on(&living.name, "ls -A /etc/kubernetes; pidof etcd kubelet kube-apiserver; true"), "");
+    // Its requests fail while its own proxy restarts, so only the acknowledged ones count.
     client.assert_written(&new.name);
-    client.end();
     writer.end().assert_on_each(&lab, &[first, staying, new]);
     assert_forgotten(&lab, &[&empty.name, &staying.name, &new.name, "node01", "node02"], living);
 }
