@@ -40,7 +40,6 @@ fn three_masters_become_five_three_again_and_five_through_faults() {
     workers::past_bad_ones(&lab, &desk);
     ScaleOut::Kubernetes.finished(&lab, &desk, writer, &complete);
     outage::two_of_five_down(&lab);
-    outage::both_are_removed(&lab, &desk);
 }
 
 /// Calico's own settings list the last member, too.

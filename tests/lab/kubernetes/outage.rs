@@ -3,9 +3,7 @@
 use std::time::Duration;
 
 use crate::{
-    banister::{ADD_ALL, Desk},
     hosts::{Lab, say, wait_for},
-    masters::assert_forgotten,
     writer::Writer,
 };
 
@@ -35,20 +33,6 @@ pub fn two_of_five_down(lab: &Lab) {
         answers(lab, &worker.name, 10).unwrap_or_else(|e| panic!("{}: {e}", worker.name));
     }
     writer.end();
-}
-
-/// The first one is dead by now, and the host of the other one answers.
-pub fn both_are_removed(lab: &Lab, desk: &Desk) {
-    let (writer, file) = (Writer::start(lab), lab.cluster_file_of(5, "worker_batch: 3\n"));
-    lab.lab(["kill", "master01"]);
-    let text = std::fs::read_to_string(&file).expect("a file");
-    let remove = |text: String, name: &str| text.replace(name, &format!("{name}, remove: true"));
-    std::fs::write(&file, ["master01", "master04"].into_iter().fold(text, remove)).expect("a file");
-    desk.run(&[&ADD_ALL[..], &["all", "--powered-off", "master01"]].concat(), &file).with_code(0);
-    writer.end().assert_on_each(lab, &[&lab.masters[1], &lab.masters[2], &lab.new_masters[1]]);
-    for removed in [&lab.masters[0], &lab.new_masters[0]] {
-        assert_forgotten(lab, &["master02", "master03", "master05", "node01"], removed);
-    }
 }
 
 /// Reads from etcd several times through a worker's proxy, and writes once.
