@@ -2352,12 +2352,12 @@ leave.kubeconfigs:
 
 leave.proxies:
   expected_seconds: 30
-  en:
+  en: &proxies-en
     interrupts: API from some workers
     title: Take old masters out of proxies
     what: >-
-      Deletes the removed masters from nginx.conf on every worker, a few workers at a time. nginx tests each file before
-      its container restarts.
+      Deletes the removed masters from nginx.conf on every worker, a few workers at a time. nginx tests each file first.
+      For a living master, it reloads the file. For a dead one, it restarts, which ends the connections that hang.
     why: >-
       nginx tries a dead master again and again. Each time, a client waits.
     runbook: >-
@@ -2365,11 +2365,11 @@ leave.proxies:
     undo:
       until: the member is removed
       cost: each proxy restarts again
-  zh:
+  zh: &proxies-zh
     interrupts: 部分 worker 的 API
     title: 从代理中删除旧 master
     what: >-
-      分批从每台 worker 的 nginx.conf 中删除被移除的 master。容器重启之前，nginx 会先测试每个文件。
+      分批从每台 worker 的 nginx.conf 中删除被移除的 master。nginx 会先测试每个文件。移除运行中的 master 时，它重新加载文件。移除已失效的 master 时，它会重启，以结束挂起的连接。
     why: >-
       nginx 会反复尝试已失效的 master。每次都有客户端要等待。
     runbook: >-
@@ -2378,7 +2378,7 @@ leave.proxies:
       until: 移除成员之前
       cost: 每个代理再重启一次
   questions:
-    leave-proxies:
+    leave-proxies: &proxies-question
       answer: fixed
       en:
         ask: What happens if a dead master stays in the proxy?
@@ -2399,7 +2399,7 @@ leave.proxies:
 
 leave.apiserver:
   expected_seconds: 10
-  en:
+  en: &apiserver-en
     interrupts: one apiserver at a time
     title: Shorten etcd list on {host}
     what: >-
@@ -2412,7 +2412,7 @@ leave.apiserver:
     undo:
       until: the member is removed
       cost: this apiserver restarts again
-  zh:
+  zh: &apiserver-zh
     interrupts: 每次一个 apiserver
     title: 缩短 {host} 的 etcd 列表
     what: >-
@@ -2425,7 +2425,7 @@ leave.apiserver:
       until: 移除成员之前
       cost: 该 apiserver 再重启一次
   questions:
-    leave-apiserver:
+    leave-apiserver: &apiserver-question
       answer: fixed
       en:
         ask: How does an apiserver learn that an etcd member is gone?
@@ -2446,7 +2446,7 @@ leave.apiserver:
 
 leave.calico:
   expected_seconds: 3
-  en:
+  en: &calico-en
     interrupts: network of new pods
     title: Take old members out of Calico
     what: >-
@@ -2459,7 +2459,7 @@ leave.calico:
     undo:
       until: the member is removed
       cost: none
-  zh:
+  zh: &calico-zh
     interrupts: 新 Pod 的网络
     title: 从 Calico 中删除旧成员
     what: >-
@@ -2472,7 +2472,7 @@ leave.calico:
       until: 移除成员之前
       cost: 无
   questions:
-    leave-calico:
+    leave-calico: &calico-question
       answer: fixed
       en:
         ask: Why does Calico's manifest change, too?
@@ -2493,7 +2493,7 @@ leave.calico:
 
 leave.calico-pods:
   expected_seconds: 30
-  en:
+  en: &calico-pods-en
     interrupts: network of new pods
     title: Restart Calico with the new list
     what: >-
@@ -2505,7 +2505,7 @@ leave.calico-pods:
     undo:
       until: the member is removed
       cost: Calico's pods restart again
-  zh:
+  zh: &calico-pods-zh
     interrupts: 新 Pod 的网络
     title: 用新列表重启 Calico
     what: >-
@@ -2518,7 +2518,7 @@ leave.calico-pods:
       until: 移除成员之前
       cost: Calico 的 Pod 再重启一次
   questions:
-    leave-calico-pods:
+    leave-calico-pods: &calico-pods-question
       answer: fixed
       en:
         ask: What waits while Calico's pod on a node restarts?
@@ -2580,3 +2580,78 @@ leave.etcd-conf:
           - 会，在下次选举时
         why: >-
           etcd 只在数据目录为空时读取该列表。
+
+leave.dead-proxies:
+  expected_seconds: 30
+  en: *proxies-en
+  zh: *proxies-zh
+  questions:
+    dead-proxies: *proxies-question
+
+leave.dead-apiserver:
+  expected_seconds: 10
+  en: *apiserver-en
+  zh: *apiserver-zh
+  questions:
+    dead-apiserver: *apiserver-question
+
+leave.dead-calico:
+  expected_seconds: 3
+  en: *calico-en
+  zh: *calico-zh
+  questions:
+    dead-calico: *calico-question
+
+leave.dead-calico-pods:
+  expected_seconds: 30
+  en: *calico-pods-en
+  zh: *calico-pods-zh
+  questions:
+    dead-calico-pods: *calico-pods-question
+
+leave.etcd-pod:
+  expected_seconds: 60
+  en:
+    interrupts: one apiserver at a time
+    title: Restart etcd on {host}
+    what: >-
+      Writes the current members to --initial-cluster in etcd's manifest. Then waits until kubelet has restarted etcd,
+      and the apiserver is healthy again.
+    why: >-
+      etcd ignores this flag while it has data. But an old list misleads the person who has to rebuild a member.
+    runbook: >-
+      The runbook removes no master.
+    undo:
+      until: not needed
+      cost: the old manifest stays in the backup directory
+  zh:
+    interrupts: 每次一个 apiserver
+    title: 重启 {host} 上的 etcd
+    what: >-
+      把当前成员写入 etcd 清单的 --initial-cluster。然后等待 kubelet 重启 etcd，直到 apiserver 恢复健康。
+    why: >-
+      etcd 有数据时会忽略这个参数。但旧列表会误导需要重建成员的人。
+    runbook: >-
+      手册没有移除 master 的步骤。
+    undo:
+      until: 不需要
+      cost: 旧清单保留在备份目录中
+  questions:
+    leave-etcd-pod:
+      answer: fixed
+      en:
+        ask: Why does etcd restart, although it ignores this flag?
+        choices:
+          - kubelet replaces a static pod when its manifest changes
+          - etcd must join the cluster again
+          - The apiserver asks for it
+        why: >-
+          kubelet does not know what a flag means. Any change makes a new pod.
+      zh:
+        ask: etcd 会忽略这个参数，为什么还要重启？
+        choices:
+          - 清单变化时，kubelet 会替换静态 Pod
+          - etcd 必须重新加入集群
+          - apiserver 要求重启
+        why: >-
+          kubelet 不知道参数的含义。任何改动都会产生新的 Pod。

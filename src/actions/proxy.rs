@@ -58,6 +58,8 @@ pub struct ProxyBatch {
     pub backup: PathBuf,
     /// Maximum time until the API answers through a restarted proxy.
     pub deadline: Duration,
+    /// Whether open connections stay. Otherwise the container restarts, which also ends those to a dead master.
+    pub reloads: bool,
 }
 
 impl ProxyBatch {
@@ -68,13 +70,18 @@ impl ProxyBatch {
 
     fn ops(&self, worker: &Proxy) -> Vec<Op> {
         let (file, container) = (self.cluster.kube.nginx_conf.clone(), self.cluster.kube.nginx_container.clone());
-        let mut ops = Vec::new();
-        if worker.before != worker.after {
-            let test = Put::TestNginx { container: container.clone(), file, content: worker.after.clone() };
-            ops.extend([test.into(), self.write(worker, &worker.after, Some(self.backup.clone()))]);
+        let restart = Do::RestartContainer { container: container.clone() }.into();
+        if worker.before == worker.after {
+            return vec![restart];
         }
-        ops.push(Do::RestartContainer { container }.into());
-        ops
+        let test =
+            Put::TestNginx { container: container.clone(), file: file.clone(), content: worker.after.clone() }.into();
+        let backup = self.backup.clone();
+        if !self.reloads {
+            return vec![test, self.write(worker, &worker.after, Some(backup)), restart];
+        }
+        let (content, mode, owner) = (Content::Text(worker.after.clone()), worker.mode, worker.owner.clone());
+        vec![test, Put::ReloadNginx { container, path: file, content, mode, owner, backup }.into()]
     }
 
     async fn update(&self, cx: &ActionContext, worker: &Proxy) -> Result<(), ActionError> {
@@ -142,7 +149,11 @@ impl Act for ProxyBatch {
         });
         Shown {
             host: (self.workers.len() == 1).then(|| self.workers[0].host.clone()),
-            title: tr!("worker {range} of {all}: test, replace, restart, verify ({names})", range, all, names),
+            title: if self.reloads {
+                tr!("worker {range} of {all}: test, replace, reload, verify ({names})", range, all, names)
+            } else {
+                tr!("worker {range} of {all}: test, replace, restart, verify ({names})", range, all, names)
+            },
             commands: commands.unwrap_or_default(),
         }
     }

@@ -68,6 +68,7 @@ fn batch(client: TlsClient) -> ProxyBatch {
         workers: vec![Proxy { host, before: OLD.into(), after: "new".into(), mode: 0o644, owner }],
         backup: "/b/nginx.conf".into(),
         deadline: Duration::ZERO,
+        reloads: false,
     }
 }
 

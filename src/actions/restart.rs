@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     cluster::HostName,
-    inspect::{Ready, read_nodes},
+    inspect::{Ready, read_components, read_nodes},
     pki::CertInfo,
     remote::{
         Do, Door, Look, Looking, Target,
@@ -142,6 +142,11 @@ pub enum Condition {
     Served(Vec<ServedFrom>),
     /// The apiserver on this host has answered its last request.
     ApiserverEnded(HostName),
+    /// etcd on the host of this apiserver runs with this `--initial-cluster`, and the apiserver is healthy again.
+    EtcdRestarted {
+        api: ApiAt,
+        list: String,
+    },
     /// The Service `kubernetes` sends no pod to these masters.
     Unlisted {
         api: ApiAt,
@@ -151,6 +156,17 @@ pub enum Condition {
 
 async fn check_health(remote: &Looking, api: &ApiAt) -> Result<(), KubeError> {
     KubeLook::open(remote, api).await?.healthz().await
+}
+
+async fn check_etcd(remote: &Looking, api: &ApiAt, list: &String) -> Result<(), ActionError> {
+    let running = read_components(remote, &HostName::new(&api.host)).await?;
+    if !running
+        .iter()
+        .any(|c| c.program == Program::Etcd && c.flags.get("initial-cluster") == Some(list) && !c.ports.is_empty())
+    {
+        return super::fail(tr!("{host}: {name} has not started yet", host = api.host, name = "etcd"));
+    }
+    Ok(check_health(remote, api).await?)
 }
 
 async fn not_ready(remote: &Looking, apiservers: &[ApiAt], nodes: &[IpAddr]) -> Vec<String> {
@@ -201,6 +217,9 @@ impl Condition {
                 }
                 Err(why) => vec![why.to_string()],
             },
+            Self::EtcdRestarted { api, list } => {
+                check_etcd(remote, api, list).await.err().iter().map(ToString::to_string).collect()
+            }
             Self::Unlisted { api, masters } => {
                 still_listed(remote, api, masters).await.unwrap_or_else(|why| vec![why.to_string()])
             }
@@ -229,6 +248,10 @@ impl Act for Condition {
             ),
             Self::ApiserverEnded(host) => (
                 tr!("wait until the apiserver on {host} has ended (at most {seconds} s)", host, seconds),
+                String::new(),
+            ),
+            Self::EtcdRestarted { api, .. } => (
+                tr!("wait until etcd on {host} has restarted (at most {seconds} s)", host = api.host, seconds),
                 String::new(),
             ),
             Self::Unlisted { .. } => (

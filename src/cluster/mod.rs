@@ -179,6 +179,8 @@ pub struct Cluster {
     pub lang: Option<Lang>,
     /// Whether quorum changes need the approval of a second person. Default false.
     pub two_person_approval: bool,
+    /// Whether etcd's static pods may restart to lose removed members from `--initial-cluster`.
+    pub restart_etcd: bool,
     pub notices: Vec<Notice>,
 }
 

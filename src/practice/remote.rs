@@ -80,7 +80,7 @@ impl Practice {
 
     /// Counts an operation, and returns whether the SSH session breaks with it.
     fn breaks(&self, host: &HostName) -> bool {
-        let mut world = self.shared.lock();
+        let mut world = self.shared.unsettled();
         let Some(line) = world.hosts.get_mut(host).map(|h| &mut h.line) else { return false };
         let breaks = matches!(line.drops_after, Some(0 | 1));
         line.drops_after = line.drops_after.filter(|_| !breaks).map(|n| n - 1);
@@ -243,7 +243,7 @@ impl Practice {
 
     /// Adds terminal escape sequences to the output of a hostile host.
     fn add_escapes(&self, host: &HostName, op: &Op, done: &mut Done) {
-        let hostile = self.shared.lock().hosts.get(host).is_some_and(|h| h.line.hostile);
+        let hostile = self.shared.unsettled().hosts.get(host).is_some_and(|h| h.line.hostile);
         if !hostile {
             return;
         }

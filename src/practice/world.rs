@@ -133,18 +133,23 @@ impl Shared {
 
     /// Locks the state and advances it to the current simulated time.
     pub fn lock(&self) -> MutexGuard<'_, World> {
-        let mut world = self.world.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut world = self.unsettled();
         world.settle();
         world
     }
 
+    /// Much faster than [`Self::lock`], for what does not change with time.
+    pub(super) fn unsettled(&self) -> MutexGuard<'_, World> {
+        self.world.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub fn clock(&self) -> Clock {
-        self.world.lock().unwrap_or_else(PoisonError::into_inner).clock
+        self.unsettled().clock
     }
 
     /// Waits while a host is frozen.
     pub async fn awake(&self, host: &HostName) {
-        let hung = || self.lock().hosts.get(host).is_some_and(|h| h.power == Power::Hung);
+        let hung = || self.unsettled().hosts.get(host).is_some_and(|h| h.power == Power::Hung);
         while hung() {
             self.clock().sleep(THAW).await;
         }

@@ -6,14 +6,16 @@ use std::sync::Arc;
 use crate::{
     cluster::Node,
     engine::step::SharedStep,
-    remote::{etcd::Member, processes::Program},
+    remote::processes::Program,
     steps::{
         Ctx, apiserver, backup,
         balancer::{self, Balancer},
         etcd,
         kubeadm::{self, endpoint::SetEndpoint},
         kubernetes,
-        remove::{self, drain::Drain, kubeconfigs::Kubeconfigs, lists, retire::Retire, stop::Stop},
+        remove::{
+            self, drain::Drain, etcd_pod::UpdatePod, kubeconfigs::Kubeconfigs, lists, retire::Retire, stop::Stop,
+        },
         start,
         task::{on_cluster, on_cluster_as, on_host, on_host_as},
         workers,
@@ -27,7 +29,8 @@ pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     if new.is_empty() && old.is_empty() {
         // A worker can be back that was down, or not in the file, when the last masters were added.
         let workers = !cx.cluster.workers.is_empty();
-        return endpoint.into_iter().chain(workers.then(|| on_cluster(cx, workers::nginx::Proxies))).collect();
+        let proxies = workers.then(|| on_cluster(cx, workers::nginx::Proxies));
+        return endpoint.into_iter().chain(proxies).chain(restarting_etcd(cx)).collect();
     }
     let mut steps = Vec::new();
     if !new.is_empty() || old.iter().any(|node| cx.observed.member(&cx.cluster, node).is_some()) {
@@ -35,14 +38,13 @@ pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     }
     steps.extend(endpoint);
     if old.is_empty() {
-        return [steps, adding(cx), vec![on_cluster(cx, workers::verify::Verify)]].concat();
+        return [steps, adding(cx), restarting_etcd(cx), vec![on_cluster(cx, workers::verify::Verify)]].concat();
     }
     steps.push(on_cluster(cx, Kubeconfigs));
 
     // First: a voter that is down counts for quorum, so a new one could end it.
     let (reached, dead): (Vec<_>, Vec<_>) = old.iter().partition(|node| cx.observed.host(&node.name).is_some());
-    let (living, broken): (Vec<_>, Vec<_>) =
-        reached.into_iter().partition(|node| cx.observed.member(&cx.cluster, node).is_some_and(Member::healthy));
+    let (living, broken): (Vec<_>, Vec<_>) = reached.into_iter().partition(|node| cx.living().any(|old| old == *node));
     let (stopped, living): (Vec<_>, Vec<_>) = living.into_iter().partition(|node| is_stopped(cx, node));
     let retiring = |node: &&Node| [on_host(cx, node, Stop), on_host(cx, node, Retire)];
     steps.extend(dead.into_iter().map(|node| on_host(cx, node, remove::Remove)));
@@ -50,13 +52,16 @@ pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     steps.extend(broken.iter().chain(&stopped).flat_map(retiring));
 
     let after = lists::after_adding(cx);
-    if living.is_empty() && !new.is_empty() && new.iter().all(|node| cx.observed.member(&cx.cluster, node).is_none()) {
+    let is_early = living.len() < old.len()
+        && !new.is_empty()
+        && new.iter().all(|node| cx.observed.member(&cx.cluster, node).is_none());
+    if is_early {
         // Calico restarts for the new masters anyway. But until then, it must not reach a learner at the old address.
         let restarts_calico = new.iter().any(|node| cx.cluster.has_old_address(node));
-        steps.extend(moving_clients(&lists::before_adding(cx), &lists::EARLY, &[], restarts_calico));
-        steps.extend(adding(cx));
-    } else {
-        steps.extend(adding(cx));
+        steps.extend(moving_clients(&lists::before_adding(cx, &living), &lists::EARLY, &[], restarts_calico));
+    }
+    steps.extend(adding(cx));
+    if !is_early || !living.is_empty() {
         steps.extend(balancing(cx, living.iter().copied()));
         steps.extend(moving_clients(&after, &lists::LATE, &living, true));
         steps.extend(living.iter().flat_map(retiring));
@@ -64,6 +69,7 @@ pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
             cx.cluster.etcd.manifest.is_none().then(|| on_cluster_as(&lists::CONF, &after, etcd::conf::UpdateConf)),
         );
     }
+    steps.extend(restarting_etcd(&after));
     steps.push(on_cluster(&after, workers::verify::Verify));
     steps
 }
@@ -74,6 +80,13 @@ fn is_stopped(cx: &Ctx, node: &Node) -> bool {
     let seen = cx.observed.host(&node.name).filter(|seen| seen.unread.is_none());
     seen.is_some_and(|seen| seen.components.iter().all(|c| c.program != Program::Apiserver))
         && cx.cluster.masters.add.iter().all(votes)
+}
+
+fn restarting_etcd(cx: &Arc<Ctx>) -> Vec<SharedStep> {
+    let Some(manifest) = cx.cluster.etcd.manifest.as_ref().filter(|_| cx.cluster.restart_etcd) else {
+        return Vec::new();
+    };
+    cx.answering().map(|node| on_host(cx, node, UpdatePod(manifest.clone()))).collect()
 }
 
 fn balancing<'a>(cx: &Arc<Ctx>, nodes: impl Iterator<Item = &'a Node>) -> Vec<SharedStep> {

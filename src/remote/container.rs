@@ -143,6 +143,31 @@ of "{{range .Config.Env}}$long{{index (split . \"=\") 0}}{{else}}{{.}}{{end}}{{p
     --user "$(of '{{.Config.User}}')" --workdir "$(of '{{.Config.WorkingDir}}')" \
     --entrypoint "$p" "$(of '{{.Image}}')" "$@" >&2"#;
 
+/// Continues [`new_file`](super::files::new_file).
+pub(super) fn nginx_reload(container: &str) -> String {
+    format!("\nc={}\n{INSIDE}\n{NGINX_RELOAD}", q(container))
+}
+
+/// A mount of a single file keeps its inode. So that inode gets the new text while the path leads to another one, and
+/// then gets its name again. `docker kill` is not used: after it, docker does not restart the container by itself.
+const NGINX_RELOAD: &str = r#"pid=$(docker inspect --format '{{.State.Pid}}' "$c")
+mounted=/proc/$pid/root$(inside)
+cp new text
+ln -- "../$n" old || :
+mv -fT -- new "../$n"
+if [ ! -L old ] && [ old -ef "$mounted" ]; then cat text > old; sync; mv -fT -- old "../$n"; fi
+workers() { grep -lsx "PPid:.$pid" /proc/[0-9]*/status || :; }
+if [ "../$n" -ef "$mounted" ] && grep -qs '^nginx: master' "/proc/$pid/cmdline"; then
+  workers > before
+  kill -HUP "$pid"
+  for _ in $(seq 20); do
+    sleep 0.5
+    if workers | grep -qvxFf before; then exit 0; fi
+  done
+fi
+echo "nginx cannot reload, so $c restarts" >&2
+docker restart "$c" >/dev/null"#;
+
 /// With docker, kubelet's containers have a label. `crictl` only shows pods that kubelet created.
 pub(super) const STOP_PODS: &str = r#"set -u
 if command -v docker >/dev/null && ids=$(docker ps -aq --filter label=io.kubernetes.pod.uid 2>/dev/null) && [ -n "$ids" ]; then

@@ -80,9 +80,14 @@ fn keep_old(backup: Option<&Path>) -> String {
 /// The checksum rejects incomplete content: a broken connection ends `cat` early. If everyone can write the old file,
 /// another user may have changed it already, so the script fails and a person must check the file.
 pub(super) fn write_file(path: &Path, mode: u32, owner: &Owner, sha256: &str, backup: Option<&Path>) -> String {
+    new_file(path, mode, owner, sha256, backup) + "\nmv -fT -- new \"../$n\""
+}
+
+/// [`write_file`] before its rename: the file is `new` in the current directory.
+pub(super) fn new_file(path: &Path, mode: u32, owner: &Owner, sha256: &str, backup: Option<&Path>) -> String {
     let (f, keep, owner) = (qp(path), keep_old(backup), q(&owner.to_string()));
     format!(
-        "set -eu\numask 077\n{REAL}\n{TARGET}\ntarget {f}\nif [ -f \"$n\" ]; then case $(stat -c %a -- \"$n\") in *[2367]) stop \"everyone can write $f\" ;; esac; fi\n{keep}fresh\ncat > new\necho \"{sha256}  new\" | sha256sum -c --status - || stop 'incomplete content'\nchown -- {owner} new\nchmod {mode:04o} new\nsync\nmv -fT -- new \"../$n\""
+        "set -eu\numask 077\n{REAL}\n{TARGET}\ntarget {f}\nif [ -f \"$n\" ]; then case $(stat -c %a -- \"$n\") in *[2367]) stop \"everyone can write $f\" ;; esac; fi\n{keep}fresh\ncat > new\necho \"{sha256}  new\" | sha256sum -c --status - || stop 'incomplete content'\nchown -- {owner} new\nchmod {mode:04o} new\nsync"
     )
 }
 

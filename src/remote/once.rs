@@ -21,6 +21,8 @@ struct Once {
     answers: Mutex<HashMap<HostName, Vec<(Look, Answer)>>>,
     /// Names that a host had to resolve. The others will have to, too.
     names: Mutex<BTreeSet<String>>,
+    /// One preparation at a time for each host, so that the second one knows whether the host is dead.
+    turns: Mutex<HashMap<HostName, Arc<tokio::sync::Mutex<()>>>>,
 }
 
 /// Exit status and output. Wiped at the end of the check, because it can contain a private key.
@@ -36,8 +38,8 @@ impl Looking {
     /// Like [`Self::once`]. These hosts are never asked, and answer with their error.
     #[must_use]
     pub fn once_without(&self, gone: HashMap<HostName, RemoteError>) -> Self {
-        let (answers, names) = Default::default();
-        Self(Arc::new(Once { remote: self.0.clone(), unreachable: Mutex::new(gone), answers, names }))
+        let (answers, names, turns) = Default::default();
+        Self(Arc::new(Once { remote: self.0.clone(), unreachable: Mutex::new(gone), answers, names, turns }))
     }
 
     /// See [`Remote::add_host`].
@@ -119,6 +121,8 @@ impl Remote for Once {
     }
 
     async fn prepare(&self, host: &HostName, mut looks: Vec<Look>) -> Option<Asked> {
+        let turn = locked(&self.turns).entry(host.clone()).or_default().clone();
+        let _turn = turn.lock().await;
         if looks.iter().any(|look| matches!(look, Look::Facts { .. })) {
             looks.extend(locked(&self.names).iter().map(|name| Look::Resolve { name: name.clone() }));
         }

@@ -178,6 +178,10 @@ impl Put {
             Self::ReceiveFile { path, mode, owner, sha256, backup } => {
                 files::write_file(path, *mode, owner, sha256, backup.as_deref())
             }
+            Self::ReloadNginx { container, path, content, mode, owner, backup } => {
+                files::new_file(path, *mode, owner, &content.sha256(), Some(backup))
+                    + &container::nginx_reload(container)
+            }
             Self::UnpackTree { path } => tree::unpack(path),
             Self::TestNginx { container, file, .. } => container::nginx_test(container, file),
         }

@@ -60,7 +60,7 @@ pub struct Ctx {
 }
 
 /// All kinds of steps. Old run logs can name any of them.
-pub const KINDS: [&About; 46] = [
+pub const KINDS: [&About; 51] = [
     &backup::FILES,
     &backup::SNAPSHOT,
     &etcd::host::ABOUT,
@@ -107,6 +107,11 @@ pub const KINDS: [&About; 46] = [
     &remove::lists::LATE.calico,
     &remove::lists::LATE.pods,
     &remove::lists::CONF,
+    &remove::lists::EARLY.proxies,
+    &remove::lists::EARLY.apiserver,
+    &remove::lists::EARLY.calico,
+    &remove::lists::EARLY.pods,
+    &remove::etcd_pod::ABOUT,
 ];
 
 /// Facts about a kind of step. `word` comes from a run log, so it can be an old name.
@@ -314,6 +319,12 @@ impl Ctx {
     /// The existing masters that answered the preflight check. It reports the others.
     pub fn answering(&self) -> impl Iterator<Item = &Node> + Clone {
         self.cluster.masters.keep.iter().filter(move |m| self.observed.host(&m.name).is_some())
+    }
+
+    /// The masters to remove whose host and etcd member answered the preflight check.
+    pub fn living(&self) -> impl Iterator<Item = &Node> {
+        let reached = self.cluster.masters.remove.iter().filter(|old| self.observed.host(&old.name).is_some());
+        reached.filter(|old| self.observed.member(&self.cluster, old).is_some_and(Member::healthy))
     }
 
     /// Directory that marks the procedure as complete.

@@ -177,7 +177,7 @@ impl<S: HostStep> Step for OnHost<S> {
     async fn gate(&self) -> Result<Vec<Finding>> {
         let change = match S::ABOUT.kind {
             "etcd.join" | "etcd.promote" | "kubeadm.etcd" => Change::Add(&self.node),
-            "etcd.certs" | "apiserver.rollout" => Change::Touch(&self.node),
+            "etcd.certs" | "apiserver.rollout" | "leave.etcd-pod" => Change::Touch(&self.node),
             _ => Change::Other,
         };
         Ok([quorum(&self.cx, change).await?, self.step.gate(&self.cx, &self.node).await?].concat())

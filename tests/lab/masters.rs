@@ -1,6 +1,7 @@
 //! Adding, replacing and removing masters.
 
 use std::{
+    collections::BTreeMap,
     hash::{BuildHasher as _, RandomState},
     time::Duration,
 };
@@ -8,12 +9,19 @@ use std::{
 use super::{
     discover::Operator,
     hosts::{Host, Lab, say, wait_for},
+    matrix::ScaleOut,
     reader::Reader,
     renew::{KUBECTL, PAUSE, succeeds},
+    results::differences,
     writer::Writer,
 };
 
 const APPLY: [&str; 4] = ["apply", "--no-tui", "--auto-approve", "all"];
+
+const REPLACE: [&str; 6] = ["apply", "--no-tui", "--auto-approve", "all", "--powered-off", "master01"];
+
+/// Prints what is left of a master.
+const LEFT: &str = "ls -A /etc/kubernetes; pidof etcd kubelet kube-apiserver; true";
 
 const KUBEADM_AGREES: &str =
     "kubeadm certs check-expiration && kubeadm upgrade node --dry-run --ignore-preflight-errors all";
@@ -106,17 +114,18 @@ fn crash_ten_times(operator: &Operator, arguments: &[&str], actions: u64) {
     }
 }
 
-/// Kills the first master. Then an empty machine has its name and address in the file, and another host key.
-fn rebuild_the_first(lab: &Lab, operator: &Operator, empty: &Host) {
-    let old = &lab.masters[0];
+/// Kills the first master. Then an empty machine has its address, this name in the file, and another host key.
+fn rebuild_the_first(lab: &Lab, operator: &Operator, name: &str) {
+    let (old, empty) = (&lab.masters[0], &lab.new_masters[0]);
     lab.lab(["kill", &old.name]);
     lab.on(&empty.name, &format!("set -e; way=$(ip route show default); ip addr flush dev eth0; ip addr add {}/24 dev eth0; [ -z \"$way\" ] || ip route add $way", old.address));
     // The others have the hardware address of the old machine.
     for host in lab.nodes().into_iter().skip(1) {
         lab.on(&host.name, "ip neigh flush all");
     }
+    lab.on(&empty.name, &format!("echo >/dev/udp/{}.1/9", old.address.to_string().rsplit_once('.').expect("IPv4").0));
     remove(operator, old);
-    add(operator, old);
+    add(operator, &Host { name: name.into(), ..*old });
     wait_for("the new machine", Duration::from_mins(2), || {
         let ran = operator.desk.run(&APPLY, "prod".as_ref()).with_code(4);
         if ran.said.contains("has CHANGED") { Ok(()) } else { Err(ran.last()) }
@@ -127,63 +136,107 @@ fn rebuild_the_first(lab: &Lab, operator: &Operator, empty: &Host) {
     std::fs::write(known, others.replace(&empty.address.to_string(), &old)).expect("a file");
 }
 
-/// No file or process on these hosts has a port of the removed master.
-pub fn assert_forgotten(lab: &Lab, hosts: &[&str], removed: &Host) {
+/// No file or process on these hosts has a port of the removed master. Only etcd keeps the flags of its start.
+fn assert_forgotten(lab: &Lab, hosts: &[&str], removed: &Host) {
     for host in hosts {
         let places =
             "/etc/etcd /etc/kubernetes /etc/calico /etc/cni /opt/nginx /proc/[0-9]*/cmdline /proc/[0-9]*/environ";
-        let found = lab.on(host, &format!("grep -rlsE '{}:(2379|2380|6443)' {places}; true", removed.address));
+        let found = lab.on(
+            host,
+            &format!("grep -rlsE '{}:(2379|2380|6443)' {places} | grep -v /$(pidof etcd)/; true", removed.address),
+        );
         assert_eq!(found, "", "{host} still names {}", removed.name);
     }
 }
 
+/// Kills the first master of a new hand-built cluster, and gives its name to the empty host.
+fn replace_hand_built(crashes: bool) -> (Lab, Operator, BTreeMap<String, String>) {
+    let mut lab = Lab::kubernetes(3, 1, 1);
+    let (operator, writer) = (Operator::of(&lab), Writer::start(&lab));
+    operator.check(&format!("root@{}", lab.masters[2].address), &["--save", "prod"]);
+    let dead = lab.masters.remove(0);
+    lab.lab(["kill", &dead.name]);
+    remove(&operator, &dead);
+    add(&operator, &Host { address: lab.new_masters[0].address, ..dead.clone() });
+    let client = Reader::writing(&lab, "node01");
+    if crashes {
+        crash_ten_times(&operator, &REPLACE, 8);
+    }
+    for said in ["verify.final", "nothing to do"] {
+        operator.desk.run(&REPLACE, "prod".as_ref()).with_code(0).saying(said);
+    }
+    assert_eq!(lab.members().0, ["master01", "master02", "master03"]);
+    // Its own proxy restarts, to end the connections to the dead master. So only acknowledged requests count.
+    client.assert_written("master04");
+    client.stop();
+    writer.end().assert_on_each(&lab, &lab.all_masters());
+    assert_forgotten(&lab, &["master02", "master03", "master04", "node01"], &dead);
+    let state = ScaleOut::Kubernetes.shape(&lab);
+    (lab, operator, state)
+}
+
 #[test]
-#[ignore = "10 minutes; tests/lab/run --all-faults"]
-fn a_hand_built_cluster_gets_its_first_master_again_despite_crashes_and_replaces_a_living_one() {
+#[ignore = "15 minutes; tests/lab/run --all-faults"]
+fn a_hand_built_replacement_ends_the_same_despite_crashes_and_a_living_master_leaves_unnoticed() {
+    let (_, _, crashed) = replace_hand_built(true);
+    let (lab, operator, undisturbed) = replace_hand_built(false);
+    let apply = || operator.desk.run(&APPLY, "prod".as_ref()).with_code(0);
+
+    let (writer, client) = (Writer::start(&lab), Reader::writing(&lab, "node01"));
+    lab.lab(["start", "master01"]);
+    succeeds(&lab, "pidof kube-apiserver && journalctl -u etcd | grep 'permanently removed'");
+    apply().saying("master.retire@master01.old: done");
+    assert_eq!(lab.on("master01", LEFT), "");
+
+    remove(&operator, &lab.masters[0]);
+    apply().saying("master.retire@master02: done");
+    client.assert_written("master04");
+    writer.end().assert_on_each(&lab, &lab.all_masters()[1..]);
+    assert_forgotten(&lab, &["master03", "master04", "node01"], &lab.masters[0]);
+    assert_eq!(
+        (client.end(), differences(&undisturbed, &crashed)),
+        (vec![], vec![]),
+        "failed requests, and differences"
+    );
+}
+
+/// Gives master02 of the hand-built cluster a pod.
+const START_POD: &str = r#"set -e
+$k uncordon master02.example.com
+$k create deployment moved --image lab/pause:3.2 --replicas 0
+$k patch deployment moved -p '{"spec": {"replicas": 1, "template": {"spec": {"hostNetwork": true,
+  "nodeSelector": {"kubernetes.io/hostname": "master02.example.com"},
+  "tolerations": [{"key": "node-role.kubernetes.io/master", "operator": "Exists"}]}}}}'"#;
+
+#[test]
+#[ignore = "8 minutes; tests/lab/run --all-faults"]
+fn one_run_replaces_a_dead_master_at_its_address_and_a_living_one() {
     let lab = Lab::kubernetes(3, 2, 2);
     let ([first, living, staying], [empty, new]) = (&lab.masters[..], &lab.new_masters[..]) else {
         panic!("other hosts")
     };
     let (operator, writer) = (Operator::of(&lab), Writer::start(&lab));
     operator.check(&format!("root@{}", staying.address), &["--save", "prod"]);
-    rebuild_the_first(&lab, &operator, empty);
+    lab.on(&living.name, &format!("k='{KUBECTL}'\n{START_POD}"));
+    rebuild_the_first(&lab, &operator, &empty.name);
     let client = Reader::writing(&lab, "node01");
-    let apply = [&APPLY[..], &["--powered-off", "master01"]].concat();
-    crash_ten_times(&operator, &apply, 10);
-    let apply = || operator.desk.run(&apply, "prod".as_ref()).with_code(0);
-    apply();
-    apply().saying("nothing to do");
-    assert_eq!(lab.members().0, ["master01", "master02", "master03"]);
-
-    let pod = format!(
-        r#"{{"spec":{{"template":{{"spec":{{"hostNetwork":true,"nodeSelector":{{"kubernetes.io/hostname":"{}.example.com"}},"tolerations":[{{"key":"node-role.kubernetes.io/master","operator":"Exists"}}]}}}}}}}}"#,
-        living.name
-    );
-    lab.on(&living.name, &format!("set -e; k='{KUBECTL}'; $k uncordon master02.example.com; $k create deployment moved --image lab/pause:3.2 --replicas 0; $k patch deployment moved -p '{pod}'; $k scale deployment moved --replicas 1"));
     remove(&operator, living);
     add(&operator, new);
-    operator.edit("prod", |text| text.split_inclusive('\n').filter(|line| !line.contains(&staying.name)).collect());
     // For node02, the proxy of node01 is a load balancer.
-    lab.on(
-        "node02",
-        &format!(
-            "echo {} kubernetes >>/etc/hosts; sed -i s/127.0.0.1/kubernetes/ /etc/kubernetes/kubeconfig",
-            lab.workers[0].address
-        ),
-    );
-    let ran = operator.desk.until(&APPLY, "prod".as_ref(), |line| {
-if line.contains("wait for you") {
-lab.on("node01", &format!("f=/opt/nginx/nginx.conf; text=$(grep -vF {} $f); echo \"$text\" >$f; docker kill -s HUP nginx-proxy", living.address)); }
-false });
-    ran.with_code(0)
-        .saying("balancer.update@master02: done")
-        .saying("not in the cluster file: it stays")
-        .saying("default/moved-")
-        .saying("master.retire@master02: done");
-    apply().saying("nothing to do");
-    assert_eq!(lab.members().0, ["master01", "master03", "master05"]);
-    assert_eq!(lab.on(&living.name, "ls -A /etc/kubernetes; pidof etcd kubelet kube-apiserver; true"), "");
-    // Its requests fail while its own proxy restarts, so only the acknowledged ones count.
+    lab.on("node02", &format!("echo {} kubernetes >>/etc/hosts", lab.workers[0].address));
+    lab.on("node02", "sed -i s/127.0.0.1/kubernetes/ /etc/kubernetes/kubeconfig");
+    let edit = format!("cd /opt/nginx; text=$(grep -vF {} nginx.conf); echo \"$text\" >nginx.conf", living.address);
+    let ran = operator.desk.until(&REPLACE, "prod".as_ref(), |line| {
+        if line.contains("wait for you") {
+            lab.on("node01", &format!("{edit}; docker kill -s HUP nginx-proxy"));
+        }
+        false
+    });
+    ran.with_code(0).saying("balancer.update@master02: done").saying("default/moved-");
+    operator.edit("prod", |text| text.split_inclusive('\n').filter(|line| !line.contains(&staying.name)).collect());
+    operator.desk.run(&APPLY, "prod".as_ref()).saying("not in the cluster file: it stays").saying("nothing to do");
+    assert_eq!(lab.members().0, ["master03", "master04", "master05"]);
+    assert_eq!(lab.on(&living.name, LEFT), "");
     client.assert_written(&new.name);
     writer.end().assert_on_each(&lab, &[first, staying, new]);
     assert_forgotten(&lab, &[&empty.name, &staying.name, &new.name, "node01", "node02"], living);
@@ -234,13 +287,9 @@ fn three_masters_of_kubeadm_become_five_despite_crashes_and_kubeadm_adds_a_sixth
 fn a_master_of_kubeadm_gets_the_old_name_and_address() {
     let lab = Lab::kubeadm();
     let (operator, writer) = (operator(&lab), Writer::start(&lab));
-    rebuild_the_first(&lab, &operator, &lab.new_masters[0]);
+    rebuild_the_first(&lab, &operator, "master01");
     for said in ["master.remove@master01.old: done", "nothing to do"] {
-        operator
-            .desk
-            .run(&[&APPLY[..], &["--powered-off", "master01"]].concat(), "prod".as_ref())
-            .with_code(0)
-            .saying(said);
+        operator.desk.run(&REPLACE, "prod".as_ref()).with_code(0).saying(said);
     }
     assert_eq!(operator.check("prod", &[]), (Some(0), vec!["warning cluster.old-entry master01".into()]));
     lab.on("master04", KUBEADM_AGREES);
@@ -261,6 +310,11 @@ fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
     client.assert_written(&new.name);
     client.end();
 
+    operator.edit("prod", |text| text + "restart_etcd: true\n");
+    operator.desk.run(&APPLY, "prod".as_ref()).with_code(0).saying("leave.etcd-pod@master03: done");
+    assert_forgotten(&lab, &["master02", "master03", "master04", "node01"], dead);
+    operator.edit("prod", |text| text.replace("restart_etcd: true\n", ""));
+
     lab.lab(["start", &dead.name]);
     succeeds(&lab, "grep -r 'permanently removed' /var/log/pods/*etcd*");
     operator.desk.run(&APPLY, "prod".as_ref()).with_code(0).saying("master.retire@master01: done");
@@ -278,7 +332,7 @@ fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
     removed.saying("balancer.update@master02: done").saying("default/moved-").saying("master.retire@master02: done");
     assert_eq!(reader.end(), Vec::<String>::new(), "requests that failed");
     assert_done(&lab, &operator, &["master03", "master04"]);
-    assert_eq!(lab.on(&living.name, "ls -A /etc/kubernetes; pidof etcd kubelet kube-apiserver; true"), "");
+    assert_eq!(lab.on(&living.name, LEFT), "");
     writer.end().assert_on_each(&lab, &[staying, new]);
 }
 

@@ -86,14 +86,19 @@ impl<'a> Reader<'a> {
         });
     }
 
-    /// Some more requests, then the end: none may have failed twice. Returns those that failed once.
-    pub fn end(self) -> Vec<String> {
+    /// Some more requests, then the end.
+    pub fn stop(&self) {
         self.goes_on(5);
         self.lab.on(&self.host, &format!("touch {DIR}/stop"));
         wait_for("the reader's end", Duration::from_mins(2), || {
             let ended = self.lab.try_on(&self.host, &format!("test -e {DIR}/ended")).status.success();
             if ended { Ok(()) } else { Err("it still reads".to_owned()) }
         });
+    }
+
+    /// Stops. No request may have failed twice. Returns those that failed once.
+    pub fn end(self) -> Vec<String> {
+        self.stop();
         let (all, retried, failed) = (self.lines("requests").len(), self.lines("retried"), self.lines("failed"));
         say(format!("the API through {}'s proxy: {all} requests, {} repeated: {retried:?}", self.host, retried.len()));
         assert!(failed.is_empty(), "{}: requests that failed twice: {failed:?}\nonce: {retried:?}", self.host);

@@ -132,3 +132,25 @@ fn an_endpoint_that_leads_only_to_the_dead_master_blocks() {
         assert!(desk.blocking().await.iter().any(|f| f.what.contains("only through master03: node01")));
     });
 }
+
+#[test]
+fn etcd_restarts_for_its_list_only_on_request_and_with_quorum() {
+    for (is_wanted, is_replaced, outcome) in
+        [(false, true, Outcome::Done), (true, true, Outcome::Done), (true, false, Outcome::Refused)]
+    {
+        in_still_time(async {
+            let mut scenario = Scenario::find("dead-master").unwrap();
+            scenario.cluster.insert("restart_etcd".into(), is_wanted.into());
+            if !is_replaced {
+                scenario.new.clear();
+                scenario.cluster["masters"].as_sequence_mut().unwrap().pop();
+            }
+            let desk = Desk::of(&scenario, SPEED);
+            let ran = desk.add_through(Phase::LAST).await;
+            assert_eq!(ran.outcome, outcome, "{}", ran.why);
+            let is_listed =
+                desk.look().await.observed.findings.iter().any(|f| f.what.contains("etcd.yaml lists master03"));
+            assert_eq!(is_listed, !(is_wanted && is_replaced));
+        });
+    }
+}

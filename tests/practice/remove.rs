@@ -69,7 +69,14 @@ fn a_dead_master_leaves_all_lists_and_no_undo_or_return_brings_it_back() {
             .unwrap();
         assert_order(
             &apply(&desk).await,
-            &["backup.snapshot", "leave.kubeconfigs", "master.remove", "leave.proxies", "leave.apiserver", "etcd.join"],
+            &[
+                "backup.snapshot",
+                "leave.kubeconfigs",
+                "master.remove",
+                "leave.dead-proxies",
+                "leave.dead-apiserver",
+                "etcd.join",
+            ],
         );
         assert_eq!(desk.members().await.voters().sentence(), "3 voters, quorum 2, can lose 1");
         assert_eq!(naming_the_first(&desk), [""; 0]);
@@ -133,7 +140,7 @@ fn a_new_master_takes_the_old_name_or_address_and_the_old_entry_never_removes_it
             let desk = replaced_by(name, address);
             assert_order(
                 &apply(&desk).await,
-                &["backup.snapshot", "master.remove", "leave.apiserver", "etcd.test-tls", "etcd.promote"],
+                &["backup.snapshot", "master.remove", "leave.dead-apiserver", "etcd.test-tls", "etcd.promote"],
             );
             let log = format!("{:?}", desk.run_log());
             assert_eq!(log.contains(&format!("{name}:2379 ok")), address != FIRST, "the temporary etcd has no clients");
@@ -148,14 +155,34 @@ fn a_new_master_takes_the_old_name_or_address_and_the_old_entry_never_removes_it
 }
 
 #[test]
-fn changes_without_a_safe_order_block() {
-    for (is_dead, from, to) in [(false, "master04", "master01"), (true, "master02,", "master02, remove: true,")] {
-        in_still_time(async {
-            let mut desk = Desk::of(&scenario(is_dead), SPEED);
-            edit_file(&mut desk, |text| text.replace(from, to));
-            assert!(desk.blocking().await.iter().any(|finding| finding.code == Code::ClusterOrder), "{to}");
-        });
-    }
+fn the_name_of_a_living_master_cannot_be_taken() {
+    in_still_time(async {
+        let mut desk = Desk::of(&scenario(false), SPEED);
+        edit_file(&mut desk, |text| text.replace("master04", "master01"));
+        assert!(desk.blocking().await.iter().any(|finding| finding.code == Code::ClusterOrder));
+    });
+}
+
+#[test]
+fn in_one_run_a_dead_master_leaves_first_and_a_living_one_last() {
+    in_still_time(async {
+        let mut desk = Desk::of(&scenario(true), SPEED);
+        edit_file(&mut desk, |text| text.replace("master02,", "master02, remove: true,"));
+        assert_eq!(desk.blocking().await, []);
+        assert_order(
+            &apply(&desk).await,
+            &[
+                "master.remove@master01",
+                "leave.dead-apiserver@master02",
+                "etcd.join",
+                "leave.proxies",
+                "master.retire@master02",
+            ],
+        );
+        assert_eq!(desk.members().await.voters().total, 2);
+        assert_eq!(naming_the_first(&desk).iter().find(|place| !place.starts_with("master02")), None);
+        assert_eq!(apply(&desk).await, [""; 0]);
+    });
 }
 
 #[test]

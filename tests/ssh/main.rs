@@ -104,6 +104,7 @@ impl Desk {
                 lifetime_days: None,
                 lang: None,
                 two_person_approval: false,
+                restart_etcd: false,
                 notices: Vec::new(),
             },
             env: Environment {

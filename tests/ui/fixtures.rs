@@ -143,6 +143,7 @@ pub fn cluster() -> Cluster {
         lifetime_days: None,
         lang: None,
         two_person_approval: false,
+        restart_etcd: false,
         notices: vec![Notice { line: Some(12), text: "node01 has no comment".into() }],
     }
 }

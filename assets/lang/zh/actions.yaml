@@ -180,3 +180,5 @@
 "update {what}": "更新 {what}"
 "the Service kubernetes still leads to {address}": "Service kubernetes 仍指向 {address}"
 "wait until the Service kubernetes has no removed master (at most {seconds} s)": "等待 Service kubernetes 中不再有被移除的 master（最多 {seconds} 秒）"
+"wait until etcd on {host} has restarted (at most {seconds} s)": "等待 {host} 上的 etcd 完成重启（最多 {seconds} 秒）"
+"worker {range} of {all}: test, replace, reload, verify ({names})": "worker {range}/{all}：测试、替换、重新加载、验证（{names}）"

@@ -452,3 +452,5 @@
 "cannot leave in the same run as {host}, which is down": "不能与已宕机的 {host} 在同一个任务中移除"
 "Clients must stop using a dead master first, and a living one last.": "客户端必须最先停用已失效的 master，最后停用正常的 master。"
 "Delete `remove: true` from this master, apply the file, then add it again.": "先删除这台 master 的 `remove: true` 并应用文件，然后再加回来。"
+"{file} lists {name}, which is no member": "{file} 列出了 {name}，但它不是成员"
+"Not urgent: apply the cluster file with `restart_etcd: true`. One at a time, each etcd and its apiserver stop for about a minute.": "不紧急：设置 `restart_etcd: true` 后应用集群文件。每个 etcd 及其 apiserver 会依次停止约一分钟。"

@@ -271,3 +271,4 @@
 "resolve {name}": "解析 {name}"
 "restart {program}: rename {manifest} until it has stopped": "重启 {program}：将 {manifest} 改名，直到它停止"
 "search {path} for members and nodes": "在 {path} 中查找成员和节点"
+"write {path}, and reload nginx in {container}": "写入 {path}，并重新加载 {container} 中的 nginx"

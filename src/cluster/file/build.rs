@@ -12,7 +12,7 @@ use super::{
 use crate::cluster::{Change, Cluster, Node, Role};
 
 pub(super) const TOP: &str = "cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, \
-    packages, worker_batch, certificates, lang, two_person_approval, endpoint";
+    packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd";
 
 /// Reads the whole file. `None` if a required part is missing or invalid. A `Some` is valid only if no problem was
 /// reported.
@@ -45,6 +45,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
     let lifetime = fields.mapping("certificates", "lifetime_days").spot("lifetime_days", check::lifetime_days);
     let endpoint = fields.checked("endpoint", check::endpoint);
     let lang = fields.checked("lang", check::lang);
+    let restart_etcd = fields.checked("restart_etcd", check::boolean);
     let two_person_approval = fields.checked("two_person_approval", check::boolean);
 
     let all: Vec<_> = masters.iter().chain(&etcd_hosts).chain(&workers).collect();
@@ -90,6 +91,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         lifetime_days: lifetime.map(|spot| spot.value),
         lang,
         two_person_approval: two_person_approval.unwrap_or_default(),
+        restart_etcd: restart_etcd.unwrap_or_default(),
         notices,
     })
 }

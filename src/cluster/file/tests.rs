@@ -215,8 +215,8 @@ fn files_that_are_no_cluster_file_at_all() {
     insta::assert_snapshot!(errors(""), @"cluster.yaml: the file is empty; start from the sample in the README");
     insta::assert_snapshot!(errors("# nothing yet\n"), @"cluster.yaml: the file is empty; start from the sample in the README");
     insta::assert_snapshot!(errors("---\n~\n"), @"cluster.yaml: the file is empty; start from the sample in the README");
-    insta::assert_snapshot!(errors("- a\n- b\n"), @"cluster.yaml:1: the file must be a mapping, not a list; write `key: value` lines; valid keys: cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, packages, worker_batch, certificates, lang, two_person_approval, endpoint");
-    insta::assert_snapshot!(errors("just text\n"), @"cluster.yaml:1: the file must be a mapping, not a single value; write `key: value` lines; valid keys: cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, packages, worker_batch, certificates, lang, two_person_approval, endpoint");
+    insta::assert_snapshot!(errors("- a\n- b\n"), @"cluster.yaml:1: the file must be a mapping, not a list; write `key: value` lines; valid keys: cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd");
+    insta::assert_snapshot!(errors("just text\n"), @"cluster.yaml:1: the file must be a mapping, not a single value; write `key: value` lines; valid keys: cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd");
     insta::assert_snapshot!(errors("---\na: 1\n---\nb: 2\n"), @"cluster.yaml:3: a second YAML document starts here; write one cluster per file, without `---`");
     insta::assert_snapshot!(errors("cluster: prod\nmasters: []\n"), @"cluster.yaml:2: `masters` has no hosts; list all masters, each as `- { name: …, address: … }`");
     insta::assert_snapshot!(errors("cluster: prod\nmasters: [a1, ~]\nworkers: { name: a4, address: 10.0.0.4 }\n"), @"

@@ -66,23 +66,13 @@ pub(super) fn check(view: &View<'_>) {
 /// Blocks changes that have no safe order within one run.
 fn check_order(view: &View<'_>) {
     let cluster = view.cluster;
-    let (living, gone): (Vec<_>, Vec<_>) =
-        cluster.masters.remove.iter().partition(|old| view.member(old).is_some_and(Member::healthy));
-    let dead = gone.iter().find(|old| view.member(old).is_some() || cluster.takes_address(old).is_some());
-    for old in living {
+    for old in cluster.masters.remove.iter().filter(|old| view.member(old).is_some_and(Member::healthy)) {
         if cluster.takes_name(old).is_some() {
             view.on(old).block(
                 Code::ClusterOrder,
                 trs!("still runs, so no other master can take its name"),
                 trs!("Nodes with the same name overwrite each other in Kubernetes."),
                 trs!("Give the new master another name, or remove this one in a run of its own first."),
-            );
-        } else if let Some(dead) = dead {
-            view.on(old).block(
-                Code::ClusterOrder,
-                tr!("cannot leave in the same run as {host}, which is down", host = dead.name),
-                trs!("Clients must stop using a dead master first, and a living one last."),
-                trs!("Delete `remove: true` from this master, apply the file, then add it again."),
             );
         }
     }

@@ -315,6 +315,10 @@ fn launch(world: &mut World, at: usize, now: Duration) {
 
 fn launch_etcd(world: &mut World, at: usize, now: Duration) {
     let process = &world.kube.processes[at];
+    // kubelet waits for the old pod of the same name.
+    if world.kube.processes.iter().any(|old| old.host == process.host && old.program() == ETCD && old.is_ending()) {
+        return;
+    }
     let Some(host) = world.hosts.get_mut(&process.host) else { return };
     let (pid, start) = (host.new_pid(), host.ticks());
     let image = process.manifest["spec"]["containers"][0]["image"].as_str().unwrap_or_default();
@@ -372,7 +376,8 @@ pub(super) fn klog(host: &Host, letter: char, words: &str) -> String {
 fn serve(world: &mut World, at: usize, since: Duration, now: Duration) {
     let process = &world.kube.processes[at];
     let Some(api) = &process.api else { return };
-    if !api.up && process.listens.is_none_or(|at| at > now) {
+    let next = if api.up { Some(api.reads) } else { process.listens };
+    if next.is_none_or(|at| at > now) {
         return;
     }
     let reached = api.up || api.etcd(world, &process.host).is_some();
@@ -388,7 +393,7 @@ fn serve(world: &mut World, at: usize, since: Duration, now: Duration) {
     } else if !api.up {
         api.up = true;
         log(host, "kube-apiserver", 'I', &format!("secure_serving.go:197] Serving securely on [::]:{port}"));
-    } else if api.reads <= now {
+    } else {
         api.reads = now + READS_AGAIN;
         api.read_again(&host.files);
     }

@@ -171,6 +171,13 @@ fn run_put(world: &mut World, name: &HostName, op: &Put, input: &[u8]) -> Result
         Put::ReceiveFile { path, mode, owner, sha256, backup } => {
             files::write(host, path, input, *mode, owner, sha256, backup.as_deref())?;
         }
+        Put::ReloadNginx { path, content, mode, owner, backup, .. } => {
+            files::write(host, path, content.bytes(), *mode, owner, &content.sha256(), Some(backup))?;
+            if let Some(container) = world.kube.containers.get_mut(name) {
+                container.seen = content.bytes().to_vec().into();
+            }
+            kube::docker::reload(world, name);
+        }
         Put::UnpackTree { path } => tree::unpack(host, path, input)?,
         Put::TestNginx { container, file, content } => {
             return container::nginx_test(world, name, container, file, content);

@@ -268,7 +268,7 @@ impl EtcdApi {
             Ok(Err(e)) => translate(host, what, &e),
             Err(_) => EtcdError::Timeout { host: host.clone(), what, seconds: deadline.as_secs() },
         };
-        if !matches!(error, EtcdError::Refused { .. }) {
+        if !matches!(&error, EtcdError::Refused { reason, .. } if *reason != Refusal::Other) {
             locked(&self.clients).remove(door);
         }
         match error {

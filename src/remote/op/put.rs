@@ -20,6 +20,9 @@ pub enum Put {
     /// Tests a new configuration with `nginx -t` in a second container with the same settings. `file` is the
     /// configuration file on the host. Does not touch the running container.
     TestNginx { container: String, file: PathBuf, content: String },
+    /// Like [`Put::WriteFile`]; then nginx in the container reloads the file, and keeps its connections. If it cannot, the
+    /// container restarts.
+    ReloadNginx { container: String, path: PathBuf, content: Content, mode: u32, owner: Owner, backup: PathBuf },
 }
 
 impl Put {
@@ -27,7 +30,7 @@ impl Put {
     pub(super) fn deadline(&self) -> u64 {
         match self {
             Self::WriteFile { .. } => 60,
-            Self::TestNginx { .. } => 90,
+            Self::TestNginx { .. } | Self::ReloadNginx { .. } => 90,
             Self::ReceiveFile { .. } => 600,
             Self::UnpackTree { .. } => 1800,
         }
@@ -42,6 +45,9 @@ impl Put {
             Self::ReceiveFile { path, mode, owner, .. } => {
                 tr!("receive {path} ({mode} {owner})", path = path.display(), mode = octal(*mode), owner)
             }
+            Self::ReloadNginx { container, path, .. } => {
+                tr!("write {path}, and reload nginx in {container}", path = path.display(), container)
+            }
             Self::UnpackTree { path } => tr!("unpack into {root}", root = staging(path).display()),
             Self::TestNginx { container, file, .. } => {
                 tr!("nginx -t on the new {file}, in the image of {container}", file = file.display(), container)
@@ -51,7 +57,9 @@ impl Put {
 
     pub(super) fn stdin(&self) -> Option<SecretBytes> {
         match self {
-            Self::WriteFile { content, .. } => Some(SecretBytes::new(content.bytes().to_vec())),
+            Self::WriteFile { content, .. } | Self::ReloadNginx { content, .. } => {
+                Some(SecretBytes::new(content.bytes().to_vec()))
+            }
             Self::TestNginx { content, .. } => Some(SecretBytes::new(content.clone().into_bytes())),
             Self::ReceiveFile { .. } | Self::UnpackTree { .. } => None,
         }

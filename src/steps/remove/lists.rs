@@ -18,30 +18,35 @@ pub struct Kinds {
     pub pods: About,
 }
 
-const fn kinds(phase: Phase) -> Kinds {
+const fn kinds(phase: Phase, [proxies, apiserver, calico, pods]: [&'static str; 4]) -> Kinds {
     Kinds {
-        proxies: About::new("leave.proxies", phase, Risk::Disruptive),
-        apiserver: About::new("leave.apiserver", phase, Risk::Disruptive),
-        calico: About::new("leave.calico", phase, Risk::Reversible),
-        pods: About::new("leave.calico-pods", phase, Risk::Disruptive),
+        proxies: About::new(proxies, phase, Risk::Disruptive),
+        apiserver: About::new(apiserver, phase, Risk::Disruptive),
+        calico: About::new(calico, phase, Risk::Reversible),
+        pods: About::new(pods, phase, Risk::Disruptive),
     }
 }
 
-/// Before new masters join.
-pub const EARLY: Kinds = kinds(Phase::Etcd);
-pub const LATE: Kinds = kinds(Phase::Workers);
+/// For dead masters, before new ones join. A run can have both sets.
+pub const EARLY: Kinds =
+    kinds(Phase::Etcd, ["leave.dead-proxies", "leave.dead-apiserver", "leave.dead-calico", "leave.dead-calico-pods"]);
+pub const LATE: Kinds =
+    kinds(Phase::Workers, ["leave.proxies", "leave.apiserver", "leave.calico", "leave.calico-pods"]);
 pub const CONF: About = About::new("leave.etcd-conf", Phase::Workers, Risk::Reversible);
 
-fn with_cluster(cx: &Ctx, cluster: Cluster) -> Arc<Ctx> {
-    // The same files change twice, and each change has its own backup.
-    Arc::new(Ctx { cluster: Arc::new(cluster), stamp: format!("{}/leave", cx.stamp), ..cx.clone() })
+/// The same files change several times, and each change has its own directory for `backups`.
+fn with_cluster(cx: &Ctx, cluster: Cluster, backups: &str) -> Arc<Ctx> {
+    let cluster = Arc::new(cluster.adding(|_| false));
+    Arc::new(Ctx { cluster, stamp: format!("{}/{backups}", cx.stamp), ..cx.clone() })
 }
 
-pub fn before_adding(cx: &Ctx) -> Arc<Ctx> {
-    let masters = Change { add: Vec::new(), ..cx.cluster.masters.clone() };
-    with_cluster(cx, Cluster { masters, ..(*cx.cluster).clone() })
+/// The `living` masters still serve then.
+pub fn before_adding(cx: &Ctx, living: &[&Node]) -> Arc<Ctx> {
+    let (serving, remove) = cx.cluster.masters.remove.iter().cloned().partition(|old| living.contains(&old));
+    let masters = Change { keep: [cx.cluster.masters.keep.clone(), serving].concat(), add: Vec::new(), remove };
+    with_cluster(cx, Cluster { masters, ..(*cx.cluster).clone() }, "dead")
 }
 
 pub fn after_adding(cx: &Ctx) -> Arc<Ctx> {
-    with_cluster(cx, (*cx.cluster).clone().adding(|_| false))
+    with_cluster(cx, (*cx.cluster).clone(), "leave")
 }

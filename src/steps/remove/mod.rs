@@ -11,6 +11,7 @@ use crate::{
 };
 
 pub mod drain;
+pub mod etcd_pod;
 pub mod kubeconfigs;
 pub mod lists;
 pub mod retire;
@@ -73,7 +74,7 @@ impl Seen {
         }
     }
 
-    fn remove_member(&self, plan: &mut Plan) {
+    fn remove_member(&self, cx: &Ctx, plan: &mut Plan) {
         let Some(member) = self.member() else { return };
         let mut rest = self.members.clone();
         rest.members.retain(|other| other.id != member.id);
@@ -84,6 +85,9 @@ impl Seen {
             "take {host} out of the inventory of your installer, and out of each load balancer and DNS name",
             host = member.name
         ));
+        if cx.cluster.etcd.manifest.is_some() && !cx.cluster.restart_etcd {
+            plan.note(trs!("etcd's static pods keep the old member in --initial-cluster, which etcd ignores; `restart_etcd: true` in the cluster file removes it"));
+        }
     }
 
     fn delete_node(self, plan: &mut Plan) {
@@ -124,8 +128,8 @@ impl HostStep for Remove {
         )])
     }
 
-    async fn preview(&self, _: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
-        seen.remove_member(plan);
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+        seen.remove_member(cx, plan);
         seen.delete_node(plan);
         plan.note(tr!(
             "approve this only if {host} is powered off: a host that does not answer can still run",

@@ -73,7 +73,7 @@ impl HostStep for Retire {
         if let Some(member) = seen.member().filter(|member| member.healthy()) {
             plan.act(MoveLeaderAway { host: HostName::new(&member.name) });
         }
-        seen.remove_member(plan);
+        seen.remove_member(cx, plan);
         if has_files {
             if cx.cluster.etcd.manifest.is_none() {
                 plan.run(host, Do::StopUnit { unit: etcd.unit.clone() });

@@ -34,6 +34,11 @@ fn blocker(node: &Node, error: &ActionError) -> Finding {
     Finding::block(Some(&node.name), error.to_string(), why, remedy)
 }
 
+/// No request may fail while a living master leaves. But only a restart repairs a container that has an old file.
+fn reloads(cx: &Ctx, todo: &[Seen]) -> bool {
+    cx.living().next().is_some() && todo.iter().all(|seen| seen.behind.is_none())
+}
+
 /// Adds the actions for the workers `todo`.
 fn update(cx: &Ctx, client: &TlsClient, plan: &mut Plan, todo: &[Seen]) {
     let all = proxied(cx).len();
@@ -53,6 +58,7 @@ fn update(cx: &Ctx, client: &TlsClient, plan: &mut Plan, todo: &[Seen]) {
             workers: workers.collect(),
             backup: cx.kept(ABOUT.kind, &cx.cluster.kube.nginx_conf),
             deadline: ANSWERS,
+            reloads: reloads(cx, todo),
         });
         done += batch.len();
     }
@@ -126,10 +132,15 @@ impl ClusterStep for Proxies {
             });
         }
         show_diffs(plan, &kube.nginx_conf, &todo);
-        plan.view.unavailable = Some(tr!(
-            "API access from each worker, for 1–2 s while {nginx_container} restarts; pods keep running",
-            nginx_container = kube.nginx_container
-        ));
+        let nginx_container = &kube.nginx_container;
+        plan.view.unavailable = Some(if reloads(cx, &todo) {
+            tr!("nothing; only if nginx cannot reload, {nginx_container} restarts for 1–2 s", nginx_container)
+        } else {
+            tr!(
+                "API access from each worker, for 1–2 s while {nginx_container} restarts; pods keep running",
+                nginx_container
+            )
+        });
         // New masters that do not answer yet are only reported, because nginx skips them.
         let silent = join(find_down(cx, &cx.cluster.masters.add).await?.iter().map(|(n, _)| &n.name));
         if !silent.is_empty() {

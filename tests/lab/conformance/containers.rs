@@ -113,6 +113,16 @@ async fn tried(twin: &mut Twin) {
     twin.op("a file that it does not see", "node01", op(PROXY, "/etc/hostname", &good)).await;
     twin.op_but("a file that is not there", "node01", op(PROXY, "/opt/nginx/none", &good), &[Norm::Chatter]).await;
     twin.op_but("where docker does not run", "master04", op(PROXY, "/etc/hostname", &good), &[Norm::Chatter]).await;
+    let reload = Put::ReloadNginx {
+        container: PROXY.into(),
+        path: CONF.into(),
+        content: banister::remote::Content::Text(good + "# reloaded\n"),
+        mode: 0o644,
+        owner: banister::remote::op::Owner::root(),
+        backup: at("reloaded.conf"),
+    };
+    twin.op("reloaded without a restart", "node01", reload).await;
+    twin.op_but("sees the new text", "node01", look(PROXY, CONF), &[Norm::Started]).await;
     twin.op("nothing is left", "node01", Look::ListDir { dir: "/opt/nginx".into() }).await;
 }
 

@@ -107,6 +107,7 @@ operations! {
     Op::Look(Look::Components { .. }) => "components",
     Op::Look(Look::ContainerState { .. }) => "look at a container",
     Op::Put(Put::TestNginx { .. }) => "nginx -t",
+    Op::Put(Put::ReloadNginx { .. }) => "reload nginx",
     Op::Do(Do::RestartContainer { .. }) => "restart a container",
     Op::Look(Look::ContainerLog { .. }) => "container log",
     Op::Look(Look::FollowPods { .. }) => "follow containers",

@@ -29,6 +29,7 @@ fn adds(etcd: &str) {
 
 /// No learners: the voter path.
 #[test]
+#[ignore = "repeats the end of a test with failures; tests/lab/run --all-faults runs it"]
 fn etcd_3_3_from_three_to_five() {
     adds("3.3.25");
 }

@@ -175,9 +175,12 @@ fn cases_of(scenario: &str, strikes: &[Strike], each: usize, of: impl Fn(&Stage)
     assert!(wrong.is_empty(), "{} of {} cases went wrong:\n{}", wrong.len(), cases.len(), wrong.join("\n"));
     // A fault that never occurs tests nothing. But a sample, or some of the steps, can miss the operations at which it would.
     let seen = seen.into_inner().unwrap();
-    for strike in strikes.iter().filter(|_| only.is_none() && each == 1 && !removals::SCENARIOS.contains(&scenario)) {
+    for strike in strikes.iter().filter(|_| only.is_none() && each == 1) {
         let ends: Vec<_> = seen.iter().filter(|(s, _)| s == strike).map(|(_, how)| *how).collect();
-        assert!(ends.contains(&strike.expected()), "{strike:?} only ever ended as {ends:?}");
+        assert!(
+            ends.contains(&strike.expected()) || removals::is_harmless(scenario, *strike),
+            "{strike:?} only ever ended as {ends:?}"
+        );
     }
 }
 

@@ -4,9 +4,14 @@ use banister::practice::Scenario;
 
 use super::{Stage, cases_of, strike::Strike};
 
-pub const SCENARIOS: [&str; 3] = ["dead-master", "dead-first", "living-first"];
+const SCENARIOS: [&str; 3] = ["dead-master", "dead-first", "living-first"];
 
 pub fn scenario(name: &str) -> Option<Scenario> {
+    if name == SCENARIOS[0] {
+        let mut scenario = Scenario::find(name).unwrap();
+        scenario.cluster.insert("restart_etcd".into(), true.into());
+        return Some(scenario);
+    }
     name.strip_suffix("-first").map(|state| crate::remove::scenario(state == "dead"))
 }
 
@@ -47,4 +52,11 @@ fn every_case_of_a_dead_master() {
 #[ignore = "minutes: every fault at every operation"]
 fn every_case_of_a_living_master() {
     cases_of(SCENARIOS[2], Strike::ALL, 1, is_tested);
+}
+
+/// These steps sign no certificate, make no snapshot and add no member themselves.
+pub fn is_harmless(scenario: &str, strike: Strike) -> bool {
+    use Strike::{ClockJumped, NoPlaceForBackup, TwoMembersStopped, TwoMembersStoppedAndUndone};
+    SCENARIOS.contains(&scenario)
+        && matches!(strike, ClockJumped | NoPlaceForBackup | TwoMembersStopped | TwoMembersStoppedAndUndone)
 }
