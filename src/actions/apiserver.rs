@@ -212,6 +212,30 @@ impl Act for WaitApiserver {
     }
 }
 
+/// Waits until load balancers use a restarted apiserver again. nginx skips it for 10 s after a refused connection, even if no
+/// other one is left.
+#[derive(Debug, Clone)]
+pub struct WaitUntilUsed;
+
+const SKIPPED: Duration = Duration::from_secs(11);
+
+#[async_trait]
+impl Act for WaitUntilUsed {
+    fn shown(&self) -> Shown {
+        let title =
+            tr!("wait {seconds} s, until load balancers use the other apiserver again", seconds = SKIPPED.as_secs());
+        Shown { host: None, title, commands: String::new() }
+    }
+
+    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let wait = Wait::new(2 * SKIPPED, Duration::from_secs(1));
+        while wait.elapsed() < SKIPPED {
+            wait.next(cx, &self.shown().title).await?;
+        }
+        Ok(())
+    }
+}
+
 /// Restarts an apiserver that is older than its manifest or its certificate, unless it reaches the required state by
 /// itself. kubelet does the restart; banister changes no container directly.
 #[derive(Debug, Clone)]

@@ -140,6 +140,8 @@ pub enum Condition {
         names: Vec<String>,
     },
     Served(Vec<ServedFrom>),
+    /// This new apiserver is healthy.
+    Serves(ApiAt),
     /// The apiserver on this host has answered its last request.
     ApiserverEnded(HostName),
     /// etcd on the host of this apiserver runs with this `--initial-cluster`, and the apiserver is healthy again.
@@ -220,6 +222,7 @@ impl Condition {
             Self::EtcdRestarted { api, list } => {
                 check_etcd(remote, api, list).await.err().iter().map(ToString::to_string).collect()
             }
+            Self::Serves(api) => check_health(remote, api).await.err().iter().map(ToString::to_string).collect(),
             Self::Unlisted { api, masters } => {
                 still_listed(remote, api, masters).await.unwrap_or_else(|why| vec![why.to_string()])
             }
@@ -254,6 +257,7 @@ impl Act for Condition {
                 tr!("wait until etcd on {host} has restarted (at most {seconds} s)", host = api.host, seconds),
                 String::new(),
             ),
+            Self::Serves(_) => (tr!("wait for a new, healthy apiserver (at most {seconds} s)", seconds), String::new()),
             Self::Unlisted { .. } => (
                 tr!("wait until the Service kubernetes has no removed master (at most {seconds} s)", seconds),
                 "kubectl -n default get endpoints kubernetes".into(),

@@ -118,7 +118,7 @@ async fn layout(file: &Cluster, remote: &Looking) -> Option<(EtcdLayout, KubeLay
 /// cluster, so the list with most of these masters counts. Also returns the access with it, or else with any valid
 /// certificate.
 async fn members(file: &Cluster, remote: &Looking) -> (Option<EtcdAccess>, Result<Membership, String>) {
-    let masters: Vec<&Node> = file.masters.all().collect();
+    let masters: Vec<&Node> = file.masters.target().collect();
     let members: Vec<&Node> = file.members().collect();
     let clients: Vec<_> =
         masters.iter().map(|m| async move { (m, client_of(file, remote, m, EtcdPair::Client).await) }).collect();

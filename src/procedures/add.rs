@@ -61,7 +61,8 @@ pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
         steps.extend(moving_clients(&lists::before_adding(cx, &living), &lists::EARLY, &[], restarts_calico));
     }
     steps.extend(adding(cx));
-    if !is_early || !living.is_empty() {
+    // kubeadm does not add a new member to the lists of other masters.
+    if !is_early || !living.is_empty() || cx.cluster.etcd.manifest.is_some() {
         steps.extend(balancing(cx, living.iter().copied()));
         steps.extend(moving_clients(&after, &lists::LATE, &living, true));
         steps.extend(living.iter().flat_map(retiring));

@@ -171,7 +171,11 @@ fn replace_hand_built(crashes: bool) -> (Lab, Operator, BTreeMap<String, String>
     client.stop();
     writer.end().assert_on_each(&lab, &lab.all_masters());
     assert_forgotten(&lab, &["master02", "master03", "master04", "node01"], &dead);
-    let state = ScaleOut::Kubernetes.shape(&lab);
+    let mut state = ScaleOut::Kubernetes.shape(&lab);
+    // A run that continues after the join shortens the lists again, which makes more backups.
+    for text in state.values_mut() {
+        *text = text.split_inclusive('\n').filter(|line| !line.contains("/root/backup/")).collect();
+    }
     (lab, operator, state)
 }
 
@@ -180,6 +184,7 @@ fn replace_hand_built(crashes: bool) -> (Lab, Operator, BTreeMap<String, String>
 fn a_hand_built_replacement_ends_the_same_despite_crashes_and_a_living_master_leaves_unnoticed() {
     let (_, _, crashed) = replace_hand_built(true);
     let (lab, operator, undisturbed) = replace_hand_built(false);
+    assert_eq!(differences(&undisturbed, &crashed), [""; 0]);
     let apply = || operator.desk.run(&APPLY, "prod".as_ref()).with_code(0);
 
     let (writer, client) = (Writer::start(&lab), Reader::writing(&lab, "node01"));
@@ -193,11 +198,7 @@ fn a_hand_built_replacement_ends_the_same_despite_crashes_and_a_living_master_le
     client.assert_written("master04");
     writer.end().assert_on_each(&lab, &lab.all_masters()[1..]);
     assert_forgotten(&lab, &["master03", "master04", "node01"], &lab.masters[0]);
-    assert_eq!(
-        (client.end(), differences(&undisturbed, &crashed)),
-        (vec![], vec![]),
-        "failed requests, and differences"
-    );
+    assert_eq!(client.end(), [""; 0], "requests that failed");
 }
 
 /// Gives master02 of the hand-built cluster a pod.
@@ -361,7 +362,7 @@ fn one_master_without_an_endpoint_becomes_three_despite_crashes_and_one_again() 
         "kubeadm.files@master03: verifying",
         "kubeadm.kubelet@master02: verifying",
         "kubeadm.etcd@master02: action 2/",
-        "kubeadm.ready@master02: action 1/",
+        "kubeadm.ready@master02: action 3/",
         "kubeadm.etcd@master03: action 1/",
     ] {
         let ran = operator.desk.until(&APPLY, "prod".as_ref(), |line| line.contains(moment));

@@ -2,7 +2,7 @@
 
 use banister::{
     engine::{Phase, event::Outcome},
-    practice::{Fault, Scenario, files::Kind},
+    practice::{Fault, Scenario, files::Kind, kube::objects::Object},
 };
 
 use super::{
@@ -153,4 +153,44 @@ fn etcd_restarts_for_its_list_only_on_request_and_with_quorum() {
             assert_eq!(is_listed, !(is_wanted && is_replaced));
         });
     }
+}
+
+async fn edit(desk: &Desk, file: &str, from: &str, to: &str) {
+    desk.practice.write_text(file, &desk.practice.read_text(file).unwrap().replace(from, to)).unwrap();
+    desk.rest().await;
+}
+
+#[test]
+fn an_apiserver_with_a_list_of_members_gets_the_new_one_for_the_dead_one() {
+    in_still_time(async {
+        let (desk, file) = (Desk::new("dead-master"), "master02:/etc/kubernetes/manifests/kube-apiserver.yaml");
+        let list = |last| format!("https://10.10.33.37:2379,https://10.10.33.38:2379,https://10.10.33.{last}:2379\n");
+        edit(&desk, file, "https://127.0.0.1:2379\n", &list(39)).await;
+        let ran = desk.add_through(Phase::LAST).await;
+        assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+        assert!(desk.practice.read_text(file).unwrap().contains(&list(40)));
+    });
+}
+
+#[test]
+fn a_component_or_config_map_that_needs_the_removed_master_blocks() {
+    in_still_time(async {
+        let desk = with_living_master();
+        edit(&desk, "master02:/etc/kubernetes/scheduler.conf", "api.example.com", "10.10.33.39").await;
+        desk.practice.with(|world| {
+            for store in world.kube.stores.values_mut() {
+                let value = serde_json::json!({ "data": { "kubeconfig.conf": "server: https://10.10.33.39:6443" } });
+                store.objects.insert(
+                    "/api/v1/namespaces/kube-system/configmaps/kube-proxy".into(),
+                    Object { value, sealed: String::new() },
+                );
+            }
+        });
+        let said = format!("{:?}", desk.add_through(Phase::LAST).await.failures());
+        assert!(
+            said.contains("kube-scheduler connects to a master") && said.contains("is removed: kube-proxy"),
+            "{said}"
+        );
+        assert_eq!(desk.members().await.voters().total, 3);
+    });
 }

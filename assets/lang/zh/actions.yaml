@@ -182,3 +182,4 @@
 "wait until the Service kubernetes has no removed master (at most {seconds} s)": "等待 Service kubernetes 中不再有被移除的 master（最多 {seconds} 秒）"
 "wait until etcd on {host} has restarted (at most {seconds} s)": "等待 {host} 上的 etcd 完成重启（最多 {seconds} 秒）"
 "worker {range} of {all}: test, replace, reload, verify ({names})": "worker {range}/{all}：测试、替换、重新加载、验证（{names}）"
+"wait {seconds} s, until load balancers use the other apiserver again": "等待 {seconds} 秒，直到负载均衡器重新使用另一个 apiserver"

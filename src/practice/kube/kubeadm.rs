@@ -84,8 +84,9 @@ fn add_member(world: &mut World, name: &HostName) -> Result<(), String> {
     let Some(cluster) = world.etcd.clusters.get_mut(&id) else { return Ok(()) };
     if !cluster.members.values().any(|m| m.peer_urls.contains(&url)) {
         let asked = Asked { at: leader, version, now };
-        rules::add(cluster, std::slice::from_ref(&url), true, asked, epoch_ms() / 1000)
-            .map_err(|status| status.message().to_owned())?;
+        let mut add = |later| rules::add(cluster, std::slice::from_ref(&url), true, asked, epoch_ms() / 1000 + later);
+        // kubeadm tries again: in the second of its removal, a member would get its old ID.
+        add(0).or_else(|_| add(1)).map_err(|status| status.message().to_owned())?;
     }
     let members = cluster.members.values().map(|m| {
         let own = if m.peer_urls.contains(&url) { name.as_str() } else { &m.name };

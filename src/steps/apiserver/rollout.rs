@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     actions::{
-        apiserver::{Goal, RestartApiserver, Unhealthy, WaitApiserver, own, processes},
+        apiserver::{Goal, RestartApiserver, Unhealthy, WaitApiserver, WaitUntilUsed, own, processes},
         run::CopyFile,
     },
     cluster::Cluster,
@@ -201,6 +201,9 @@ impl HostStep for Rollout {
         let running = processes(&cx.remote, host).await?;
         let old = running.iter().find(|p| p.ports.contains(&seen.goal.port.port)).map(|p| (p.pid, p.start));
         let changed = seen.after != file.text;
+        if changed && cx.answering().skip(1).eq([node]) {
+            plan.act(WaitUntilUsed);
+        }
         if changed {
             replace_manifest(cx, node, &seen, plan).await?;
         } else if !file.parked {

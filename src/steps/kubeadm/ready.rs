@@ -2,8 +2,14 @@
 
 use super::JoinPhase;
 use crate::{
-    actions::kube::{Starting, WaitMasters},
-    remote::kube::{ApiAt, KubeLook},
+    actions::{
+        kube::{Starting, WaitMasters},
+        restart::Condition,
+    },
+    remote::{
+        kube::{ApiAt, KubeLook},
+        op::UnitVerb,
+    },
     steps::{
         prelude::*,
         start::{start_all::find_missing, units},
@@ -59,7 +65,14 @@ impl HostStep for Ready {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
-        cx.kubeadm_join(node, &[JoinPhase::WaitForKubelet, JoinPhase::MarkNode], plan).await?;
+        plan.act(Condition::Serves(cx.api_at(node)));
+        for phase in [JoinPhase::WaitForKubelet, JoinPhase::MarkNode] {
+            plan.run(&node.name, Do::Systemctl { verb: UnitVerb::Restart, unit: cx.cluster.kube.kubelet_unit() });
+            cx.kubeadm_join(node, &[phase], plan).await?;
+        }
+        plan.note(trs!(
+            "the new kubelet has failed until now, and waits longer after each try: a restart ends that wait"
+        ));
         let starting = Starting {
             host: node.name.clone(),
             address: node.address,

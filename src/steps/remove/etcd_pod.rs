@@ -1,5 +1,5 @@
 //! Takes removed members out of `--initial-cluster` in etcd's static pod. kubelet restarts the pod for that, and its apiserver
-//! has no etcd meanwhile. So the cluster file must allow it.
+//! has no etcd during that time. So the cluster file must allow it.
 
 use crate::{
     actions::{etcd::MoveLeaderAway, restart::Condition},

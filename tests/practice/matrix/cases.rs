@@ -58,6 +58,14 @@ pub async fn case(stage: &Stage, strike: Strike, at: usize) -> Result<Ended, Str
     if strike == Strike::FinishedNextDayAndTakenBack {
         *desk.later.lock().unwrap() = Duration::from_hours(25);
     }
+    // The run log of a case has only this step. Without an undo in it, the next day has a new backup.
+    let days = if strike == Strike::FinishedNextDayAndTakenBack
+        && ["kubeadm.ready", "leave.etcd-pod"].iter().any(|kind| stage.step.starts_with(kind))
+    {
+        2
+    } else {
+        1
+    };
     let mut wrong = if back {
         taken_back(&desk, stage).await?
     } else {
@@ -75,6 +83,12 @@ pub async fn case(stage: &Stage, strike: Strike, at: usize) -> Result<Ended, Str
             .into_iter()
             // Until its etcd runs, the new apiserver starts and ends again and again.
             .filter(|d| !(stage.step.starts_with("kubeadm.kubelet") && d.starts_with("pod kube-apiserver on master04")))
+            // Without the apiserver on its host, a kubelet that has restarted cannot register.
+            .filter(|d| {
+                !(strike == Strike::Rebooted
+                    && stage.step == "master.stop@master01"
+                    && d.starts_with("kubelet of master01"))
+            })
             // What is enabled runs after a reboot.
             .filter(|d| strike != Strike::Rebooted || !(d.contains(" unit ") && d.contains(": None → Some(")))
             .collect()
@@ -84,7 +98,7 @@ pub async fn case(stage: &Stage, strike: Strike, at: usize) -> Result<Ended, Str
         wrong.extend(taken_back(&desk, stage).await?);
     }
     wrong.extend(undone);
-    wrong.extend(left_over(&desk));
+    wrong.extend(left_over(&desk, days));
     wrong.extend(striker.lost.lock().unwrap().drain(..));
     if written.is_empty() || written != keys(&desk, "/seed") {
         wrong.push("an acknowledged write is lost".into());
@@ -187,8 +201,8 @@ fn keys(desk: &Desk, below: &str) -> Vec<String> {
     })
 }
 
-/// Leftovers: temporary files and directories, a second dated directory, a lock.
-fn left_over(desk: &Desk) -> Vec<String> {
+/// Leftovers: temporary files and directories, more dated directories than `days`, a lock.
+fn left_over(desk: &Desk, days: usize) -> Vec<String> {
     let mut left = Vec::new();
     desk.practice.with(|w| {
         for (name, host) in &w.hosts {
@@ -204,7 +218,7 @@ fn left_over(desk: &Desk) -> Vec<String> {
                 }
             }
             let dated = host.files.children(Path::new("/root/backup"));
-            if dated.len() > 1 {
+            if dated.len() > days {
                 left.push(format!("{name}: {} dated directories", dated.len()));
             }
         }

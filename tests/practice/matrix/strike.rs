@@ -125,8 +125,6 @@ impl Strike {
     pub fn times(self, stage: &Stage) -> usize {
         match self {
             Self::NoRoomForJournal => stage.lines,
-            // The run log of a case has only this step, and without an undo in it, the next day has a new backup.
-            Self::FinishedNextDayAndTakenBack if stage.step.starts_with("kubeadm.ready") => 0,
             Self::NoPlaceForBackup => usize::from(stage.step == "backup.snapshot"),
             Self::TwoMembersStopped | Self::TwoMembersStoppedAndUndone if !stage.step.starts_with("etcd.join") => 0,
             _ => stage.changes.iter().filter(|c| self.concerns(c)).count(),
