@@ -54,9 +54,12 @@ fn every_case_of_a_living_master() {
     cases_of(SCENARIOS[2], Strike::ALL, 1, is_tested);
 }
 
-/// These steps sign no certificate, make no snapshot and add no member themselves.
+/// These steps neither sign nor test certificates of etcd, make no snapshot, and do not include `etcd.join`.
 pub fn is_harmless(scenario: &str, strike: Strike) -> bool {
-    use Strike::{ClockJumped, NoPlaceForBackup, TwoMembersStopped, TwoMembersStoppedAndUndone};
+    use Strike::{CertificateExpired, ClockJumped, NoPlaceForBackup, TwoMembersStopped, TwoMembersStoppedAndUndone};
     SCENARIOS.contains(&scenario)
-        && matches!(strike, ClockJumped | NoPlaceForBackup | TwoMembersStopped | TwoMembersStoppedAndUndone)
+        && matches!(
+            strike,
+            CertificateExpired | ClockJumped | NoPlaceForBackup | TwoMembersStopped | TwoMembersStoppedAndUndone
+        )
 }
