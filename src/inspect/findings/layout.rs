@@ -208,9 +208,12 @@ fn check_initial_cluster(view: &View<'_>, node: &Node, etcd: &EtcdOnHost, list: 
         let theirs = theirs.collect::<Vec<_>>().join(", ");
         if theirs.is_empty() {
             if etcd.layout.manifest.is_some() {
-                view.on(node).info(Code::EtcdInitialCluster, tr!("{file} lists {name}, which is not a member", file, name),
-trs!("etcd ignores `--initial-cluster` while it has data. With an empty data directory, a member with this list cannot start."),
-trs!("Not urgent: apply the cluster file with `restart_etcd: true`. One at a time, each etcd and its apiserver stop for about a minute."));
+                view.on(node).info(
+                    Code::EtcdInitialCluster,
+                    tr!("{file} lists {name}, which is not a member", file, name),
+                    trs!("etcd ignores `--initial-cluster` while it has data. With an empty data directory, a member with this list cannot start."),
+                    trs!("Not urgent: apply the cluster file with `restart_etcd: true`. One at a time, each etcd and its apiserver stop for about a minute."),
+                );
             }
             continue;
         }

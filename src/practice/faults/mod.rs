@@ -151,6 +151,7 @@ impl Fault {
             Self::MemberDown { .. } => {
                 let verb = if on { UnitVerb::Stop } else { UnitVerb::Start };
                 units::systemctl(world, &name, verb, &cluster.etcd.unit);
+                process::hold_etcd(world, &name, on);
             }
             Self::FalseMemberList { .. } if on => {
                 world.etcd.false_lists.insert(name);

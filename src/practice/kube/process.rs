@@ -245,6 +245,15 @@ pub fn restart(world: &mut World, host: &HostName, which: impl Fn(&Process) -> b
     }
 }
 
+/// Keeps the etcd in a host's static pod down, or lets kubelet start it again.
+pub fn hold_etcd(world: &mut World, host: &HostName, is_down: bool) {
+    world.etcd.stop(host, ETCD_POD);
+    let due = if is_down { Duration::MAX } else { world.clock.now() };
+    for pod in world.kube.processes.iter_mut().filter(|p| &p.host == host && p.program() == ETCD && !p.is_ending()) {
+        pod.phase = Phase::Waiting(due);
+    }
+}
+
 /// Advances all processes to the current simulated time.
 pub fn settle(world: &mut World) {
     let now = world.clock.now();

@@ -192,6 +192,8 @@ pub fn takes(op: &Op) -> Duration {
         Op::Do(Do::InstallPackages { packages, .. }) => {
             kube::packages::INSTALL * u32::try_from(packages.len()).unwrap_or(1)
         }
+        // kubeadm tries until etcd accepts a member, which is 5 s after the others have connected.
+        Op::Do(Do::KubeadmJoin { phase: crate::remote::op::JoinPhase::JoinEtcd, .. }) => Duration::from_secs(6),
         Op::Do(Do::RestartContainer { .. }) => kube::docker::RESTART,
         Op::Put(Put::TestNginx { .. }) => kube::docker::TEST,
         _ => Duration::ZERO,

@@ -81,8 +81,11 @@ pub async fn case(stage: &Stage, strike: Strike, at: usize) -> Result<Ended, Str
         desk.rest().await;
         differences(&stage.after, &desk.state())
             .into_iter()
-            // Until its etcd runs, the new apiserver starts and ends again and again.
-            .filter(|d| !(stage.step.starts_with("kubeadm.kubelet") && d.starts_with("pod kube-apiserver on master04")))
+            // Until its etcd runs, the new apiserver starts and ends again and again. The next step waits for it.
+            .filter(|d| {
+                !(["kubeadm.kubelet", "kubeadm.etcd"].iter().any(|kind| stage.step.starts_with(kind))
+                    && d.starts_with("pod kube-apiserver on master04"))
+            })
             // Without the apiserver on its host, a kubelet that has restarted cannot register.
             .filter(|d| {
                 !(strike == Strike::Rebooted
