@@ -8,6 +8,8 @@ top=$PWD
 export CGO_ENABLED=0 GOFLAGS=-mod=mod GOWORK=off GOPATH=$top/go GOMODCACHE=$top/go/pkg/mod GOCACHE=$top/cache
 # An older Go fetches the version that a module needs.
 export GOTOOLCHAIN=auto
+# The compiler is faster if it collects its garbage less often.
+export GOGC=800 GOMEMLIMIT=3GiB
 
 # module NAME: changes to a new module, whose only purpose is to name the versions.
 module() {
@@ -18,7 +20,7 @@ module() {
 }
 
 # build LINKER_FLAGS PACKAGE...
-build() { go build -trimpath -ldflags "-s -w $1" -o "$top/bin/" "${@:2}"; }
+build() { go build -trimpath -gcflags all=-dwarf=false -ldflags "-s -w $1" -o "$top/bin/" "${@:2}"; }
 
 mkdir -p bin
 

@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// One lab at a time, whatever `--test-threads` says.
+/// A process has one lab, the one that `BANISTER_LAB` names. `tests/lab/run` starts several processes.
 static ONE: Mutex<()> = Mutex::new(());
 static STARTED: LazyLock<Instant> = LazyLock::new(Instant::now);
 
@@ -127,19 +127,19 @@ impl Lab {
 
     /// The same, whatever comes of it.
     pub fn try_on(&self, host: &str, line: &str) -> Output {
-        run(self.command(["exec", host, "bash", "-c", line]))
+        run(lab_command(["exec", host, "bash", "-c", line]))
     }
 
     /// Copies a directory from one host to the same place on another one.
     pub fn copy(&self, dir: &str, from: &str, to: &str) {
-        let lab = format!("{} --state {}", script().display(), self.state().display());
+        let lab = script().display().to_string();
         let line = format!("{lab} exec {from} tar -cC {dir} . | {lab} exec {to} sh -c 'mkdir -p {dir}; tar -xC {dir}'");
         must(Command::new("bash").args(["-o", "pipefail", "-c", &line]));
     }
 
     /// `tests/lab/lab` with these arguments, which must succeed.
     pub fn lab<const N: usize>(&self, arguments: [&str; N]) -> String {
-        text(&must(&mut self.command(arguments)))
+        on_the_lab(arguments)
     }
 
     /// Repeats the check of a Kubernetes cluster until everything is green, because kubelets report with a delay.
@@ -147,7 +147,7 @@ impl Lab {
         let began = Instant::now();
         let masters = masters.to_string();
         let green = wait_for("the end-state check", Duration::from_mins(3), || {
-            let out = run(self.command(["check", &masters]));
+            let out = run(lab_command(["check", &masters]));
             let said = text(&out.stdout);
             let bad: Vec<_> = said.lines().filter(|l| !l.starts_with("ok ")).collect();
             if out.status.success() && bad.is_empty() {
@@ -156,12 +156,6 @@ impl Lab {
             Err(format!("{}\n{}", bad.join("\n"), text(&out.stderr)))
         });
         say(format!("check {masters}: all {green} green after {:.0} s", began.elapsed().as_secs_f64()));
-    }
-
-    fn command<const N: usize>(&self, arguments: [&str; N]) -> Command {
-        let mut command = lab_command(["--state"]);
-        command.arg(self.state()).args(arguments);
-        command
     }
 
     /// Names of the members as the real etcdctl lists them, sorted, and how many of them are learners. A member that never
@@ -182,9 +176,7 @@ impl Lab {
 }
 
 fn environment() -> HashMap<String, String> {
-    let mut command = lab_command(["state"]);
-    let state = PathBuf::from(text(&must(&mut command)).trim());
-    let path = state.join("env");
+    let path = Path::new(on_the_lab(["state"]).trim()).join("env");
     let text = std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
     let lines = text.lines().map(|l| l.trim_start_matches("export "));
     let pair = |l: &str| l.split_once('=').map(|(k, v)| (k.to_owned(), v.trim_matches('\'').to_owned()));
@@ -197,11 +189,9 @@ fn lab_command<const N: usize>(arguments: [&str; N]) -> Command {
     command
 }
 
-/// `tests/lab/lab` on the lab whose files are there, for a thread that has no [`Lab`].
-pub fn lab_at(state: &Path, arguments: &[&str]) {
-    let mut command = lab_command(["--state"]);
-    command.arg(state).args(arguments);
-    must(&mut command);
+/// [`Lab::lab`] for a thread that has no [`Lab`].
+pub fn on_the_lab<const N: usize>(arguments: [&str; N]) -> String {
+    text(&must(&mut lab_command(arguments)))
 }
 
 fn run(mut command: Command) -> Output {

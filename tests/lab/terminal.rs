@@ -8,8 +8,6 @@ use std::{
 
 use super::hosts::{text, wait_for};
 
-/// The socket's name: `tests/lab/run` ends what a killed test leaves behind.
-const SOCKET: &str = "banister-lab";
 const SESSION: &str = "wizard";
 
 /// A shell in a terminal; gone when dropped.
@@ -18,8 +16,10 @@ pub struct Terminal {
 }
 
 fn tmux(arguments: &[&str]) -> Command {
+    // `tests/lab/run` knows this name, and ends the server of a test that was killed.
+    let socket = format!("banister-lab{}", std::env::var("BANISTER_LAB").unwrap_or("0".into()));
     let mut command = Command::new("tmux");
-    command.args(["-L", SOCKET, "-f", "/dev/null", "-u"]).args(arguments).stdin(Stdio::null());
+    command.args(["-L", &socket, "-f", "/dev/null", "-u"]).args(arguments).stdin(Stdio::null());
     command
 }
 

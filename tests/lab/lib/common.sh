@@ -3,15 +3,21 @@
 # Names, places, progress lines, waiting, and the docker daemon of the lab.
 
 LAB_CACHE=${BANISTER_LAB_CACHE:-${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/banister-lab}
-LAB_STATE=${LAB_STATE:-$LAB_CACHE/state}
+# Labs with different numbers run at the same time. They share the cache and dockerd.
+LAB_NUMBER=${BANISTER_LAB:-0}
+[[ $LAB_NUMBER == [0-9] ]] || { echo "lab: BANISTER_LAB must be 0 to 9" >&2; exit 2; }
+LAB_NAME=lab$LAB_NUMBER
+LAB_STATE=$LAB_CACHE/$LAB_NAME/state
+LAB_NETWORK=banister-$LAB_NAME
+LAB_VOLUMES=$LAB_CACHE/$LAB_NAME/volumes
 LAB_NET=${BANISTER_LAB_NET:-10.213.33}
-LAB_NETWORK=banister-lab
+LAB_NET=${LAB_NET%.*}.$((${LAB_NET##*.} + LAB_NUMBER))
 LAB_DOMAIN=example.com
 
 # A unix socket's path is short by law: the daemon's run-time files live in /run, named after the cache they belong to.
 LAB_ID=$(printf '%s' "$LAB_CACHE" | sha256sum | cut -c1-8)
 LAB_RUN=/run/banister-lab-$LAB_ID
-LAB_BRIDGE=lab-$LAB_ID
+LAB_BRIDGE=$LAB_NAME-$LAB_ID
 export DOCKER_HOST=unix://$LAB_RUN/docker.sock
 
 now_ms() { local t=$EPOCHREALTIME; t=${t/[.,]/}; echo $((t / 1000)); }
@@ -41,15 +47,18 @@ wait_for() {
   done
 }
 
-# One command that changes the lab at a time. The daemon must not inherit the lock: see start_dockerd.
+# with_lock DIRECTORY COMMAND...: one command at a time changes the cache, or a lab. dockerd must not inherit the lock: see
+# start_dockerd.
 with_lock() {
-  mkdir -p "$LAB_CACHE"
-  exec 9>"$LAB_CACHE/lock"
-  if ! flock --nonblock 9; then
+  local lock
+  mkdir -p "$1"
+  exec {lock}>"$1/lock"
+  if ! flock --nonblock "$lock"; then
     say "waiting for another lab command to finish"
-    flock 9
+    flock "$lock"
   fi
-  "$@"
+  "${@:2}"
+  flock --unlock "$lock"
 }
 
 # Debian's client where there is one: the machine may have a newer one in /usr/local/bin.

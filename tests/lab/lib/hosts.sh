@@ -22,8 +22,14 @@ address_of() {
   echo "${!key:?no host $1}"
 }
 
-# A host by its name in the cluster file or by its address, or the load balancer.
 container_of() {
+  local host
+  host=$(host_of "$1") || exit
+  echo "$LAB_NAME-$host"
+}
+
+# A host by its name in the cluster file or by its address, or the load balancer.
+host_of() {
   load_env
   local host
   for host in $LAB_HOSTS $LAB_BALANCER; do
@@ -45,7 +51,7 @@ ssh_to() {
 
 cmd_ssh() {
   local host
-  host=$(container_of "${1:?HOST}")
+  host=$(host_of "${1:?HOST}")
   load_env
   shift
   ssh_to "$(address_of "$host")" "$@"
@@ -61,19 +67,20 @@ cmd_exec() {
 cmd_cut() { in_docker network disconnect "$LAB_NETWORK" "$(container_of "$1")"; }
 
 cmd_heal() {
-  local host
-  host=$(container_of "$1")
+  local host container
+  host=$(host_of "$1")
+  container=$LAB_NAME-$host
   load_env
   # One that is in stays in.
-  [[ -z $(in_docker ps --quiet --filter "network=$LAB_NETWORK" --filter "name=^$host\$") ]] || return 0
-  in_docker network connect --ip "$(address_of "$host")" "$LAB_NETWORK" "$host"
+  [[ -z $(in_docker ps --quiet --filter "network=$LAB_NETWORK" --filter "name=^$container\$") ]] || return 0
+  in_docker network connect --ip "$(address_of "$host")" "$LAB_NETWORK" "$container"
   # The routes went with the connection. A stopped host adds them when it starts.
-  ((!LAB_KUBEADM)) || in_docker exec "$host" systemctl restart lab-routes 2>/dev/null || true
+  ((!LAB_KUBEADM)) || in_docker exec "$container" systemctl restart lab-routes 2>/dev/null || true
 }
 
 cmd_status() {
   load_cluster
-  in_docker ps --all --filter label=banister.lab --format '{{.Names}}\t{{.Status}}' | sort
+  in_docker ps --all --filter "label=banister.lab=$LAB_NAME" --format '{{.Names}}\t{{.Status}}' | sort
   lab_etcdctl member list -w table
 }
 
@@ -98,19 +105,14 @@ cmd_up() {
   UP_ETCD=${UP_ETCD:-3.4.23} UP_MASTERS=${UP_MASTERS:-3}
   ((UP_MASTERS >= 1 && UP_MASTERS <= 3)) || die "up: --masters must be 1 to 3"
   ((UP_BARE >= 0 && UP_BARE <= 10)) || die "up: --bare must be 0 to 10"
-  if ((UP_KUBEADM)); then
-    cmd_prepare --kubeadm
-  elif ((UP_KUBE)); then
-    cmd_prepare --etcd "$UP_ETCD" --kube
-  else
-    cmd_prepare --etcd "$UP_ETCD"
-  fi
-  remove_lab
+  local needs=(--etcd "$UP_ETCD")
+  ((!UP_KUBE)) || needs+=(--kube)
+  ((!UP_KUBEADM)) || needs=(--kubeadm)
+  with_lock "$LAB_CACHE" cmd_prepare "${needs[@]}"
+  remove_hosts "$LAB_NAME"
   drop_older_images "$LAB_IMAGE"
   ((!UP_KUBEADM)) || drop_older_images "$KUBEADM_IMAGE"
   mkdir -p "$LAB_STATE"
-  clean_state "$LAB_STATE"
-  echo "$LAB_STATE" >"$LAB_CACHE/state-directory"
   printf '%s\n' "${arguments[@]}" >"$LAB_STATE/up.arguments"
   name_hosts
   write_env
@@ -119,9 +121,10 @@ cmd_up() {
   if ((UP_KUBEADM)); then make_kubeadm; else make_pki; fi
   ((!UP_KUBE)) || make_kube
   say "starting ${#HOSTS[@]} hosts"
-  in_docker network create --driver bridge --opt "com.docker.network.bridge.name=$LAB_BRIDGE" --internal \
-    --subnet "$LAB_NET.0/24" --gateway "$LAB_NET.1" "$LAB_NETWORK" >/dev/null
-  between_hosts -C 2>/dev/null || between_hosts -I
+  in_docker network inspect "$LAB_NETWORK" >/dev/null 2>&1 ||
+    in_docker network create --driver bridge --opt "com.docker.network.bridge.name=$LAB_BRIDGE" --internal \
+      --subnet "$LAB_NET.0/24" --gateway "$LAB_NET.1" "$LAB_NETWORK" >/dev/null
+  between_hosts -C "$LAB_BRIDGE" 2>/dev/null || between_hosts -I "$LAB_BRIDGE"
   [[ $UP_ENDPOINT != balancer ]] || start_balancer
   local host jobs=()
   for host in "${HOSTS[@]}"; do
@@ -142,7 +145,7 @@ cmd_up() {
 
 # The rule that lets the lab's hosts reach each other: where another docker runs, it drops what crosses a bridge that is not its own.
 between_hosts() {
-  PATH=$PATH:/usr/sbin:/sbin iptables -w "$1" FORWARD -i "$LAB_BRIDGE" -o "$LAB_BRIDGE" -j ACCEPT
+  PATH=$PATH:/usr/sbin:/sbin iptables -w "$1" FORWARD -i "$2" -o "$2" -j ACCEPT
 }
 
 cmd_reset() {
@@ -153,43 +156,31 @@ cmd_reset() {
 }
 
 cmd_down() {
-  if dockerd_pid >/dev/null; then
-    remove_lab
-    say "the lab is down"
-  fi
-  # The rule outlives a dockerd that was killed.
-  ! between_hosts -C 2>/dev/null || between_hosts -D
-  [[ ${1:-} != --all ]] || stop_dockerd
+  [[ ${1:-} == --all ]] || { remove_hosts "$LAB_NAME"; return; }
+  local name bridge
+  for name in lab{0..9}; do remove_hosts "$name"; done
+  stop_dockerd
+  # Not with `docker network rm`: dockerd can miscount the endpoints when many hosts go at once, and it stores that number.
+  rm -rf "$LAB_CACHE/docker/network"
+  for bridge in lab{0..9}-"$LAB_ID"; do
+    [[ ! -e /sys/class/net/$bridge ]] || PATH=$PATH:/usr/sbin:/sbin ip link delete "$bridge"
+    ! between_hosts -C "$bridge" 2>/dev/null || between_hosts -D "$bridge"
+  done
 }
 
-remove_lab() {
-  local old paused state
-  old=$(in_docker ps --all --quiet --filter label=banister.lab)
-  if [[ -n $old ]]; then
-    say "removing the old lab"
+# remove_hosts LAB: with their files.
+remove_hosts() {
+  local old paused mine=label=banister.lab=$1
+  if dockerd_pid >/dev/null && old=$(in_docker ps --all --quiet --filter "$mine") && [[ -n $old ]]; then
+    say "removing the hosts of $1"
     # A frozen container cannot be killed on every version.
-    for paused in $(in_docker ps --quiet --filter label=banister.lab --filter status=paused); do
+    for paused in $(in_docker ps --quiet --filter "$mine" --filter status=paused); do
       in_docker unpause "$paused" >/dev/null
     done
     # shellcheck disable=SC2086  # a list of ids
     in_docker rm --force --volumes $old >/dev/null
   fi
-  if in_docker network inspect "$LAB_NETWORK" >/dev/null 2>&1 && ! in_docker network rm "$LAB_NETWORK" >/dev/null; then
-    # dockerd can miscount the endpoints when many hosts go at once, and it stores that number.
-    stop_dockerd
-    rm -rf "$LAB_CACHE/docker/network"
-    PATH=$PATH:/usr/sbin:/sbin ip link delete "$LAB_BRIDGE" || true
-    start_dockerd
-  fi
-  rm -rf "$LAB_CACHE/volumes"
-  state=$(cat "$LAB_CACHE/state-directory" 2>/dev/null || true)
-  [[ -z $state ]] || clean_state "$state"
-}
-
-# Only what a lab put there.
-clean_state() {
-  [[ -f $1/env ]] || return 0
-  (cd "$1" && rm -rf env up.arguments cluster.yaml id_ed25519 id_ed25519.pub known_hosts etcd kube hosts)
+  rm -rf "${LAB_CACHE:?}/$1"/{state,volumes}
 }
 
 # Names and addresses mirror the runbook's: .37 on for the masters, .40 on for those that join, .51 on for the workers.
@@ -240,7 +231,7 @@ write_env() {
   if ((UP_KUBEADM)); then etcd_bin=$LAB_KUBE_BIN; else etcd_bin=$(etcd_dir "$UP_ETCD"); fi
   {
     printf "export DOCKER_HOST='%s'\n" "$DOCKER_HOST"
-    printf "%s='%s'\n" LAB_NETWORK "$LAB_NETWORK" LAB_NET "$LAB_NET" LAB_STATE "$LAB_STATE" LAB_DOMAIN "$LAB_DOMAIN" \
+    printf "%s='%s'\n" LAB_NET "$LAB_NET" LAB_STATE "$LAB_STATE" LAB_DOMAIN "$LAB_DOMAIN" \
       LAB_KUBE $((UP_KUBE || UP_KUBEADM)) LAB_KUBEADM "$UP_KUBEADM" LAB_KUBE_BIN "${LAB_KUBE_BIN:-}" \
       LAB_ETCD_VERSION "$UP_ETCD" LAB_ETCD_BIN "$etcd_bin" \
       LAB_SSH_USER "$LAB_SSH_USER" LAB_SSH_PORT "$LAB_SSH_PORT" LAB_BALANCER "$LAB_BALANCER" \
@@ -295,7 +286,7 @@ role_of() {
 # What a host finds under /lab at its first start: its keys, its name, and a script that lays its files out.
 start_host() {
   local host=$1 seed=$LAB_STATE/hosts/$1/lab role other own=$1 said
-  local volume=$LAB_CACHE/volumes/$1 image=$LAB_IMAGE options=("${HOST_OPTIONS[@]}")
+  local volume=$LAB_VOLUMES/$1 image=$LAB_IMAGE options=("${HOST_OPTIONS[@]}")
   role=$(role_of "$host")
   # A new machine knows nothing of the name it will get.
   [[ $role != bare ]] || own=debian-${ADDRESS[$host]##*.}
@@ -328,8 +319,8 @@ start_host() {
     options+=(--volume "$volume:/var/lib/docker")
   fi
   # Docker warns that forwarding is off, which is meant: nothing leaves the lab's network.
-  said=$(in_docker create --name "$host" --hostname "$own" --label banister.lab="$role" --network "$LAB_NETWORK" --ip "${ADDRESS[$host]}" \
-    "${options[@]}" "$image" 2>&1) || die "$host: $said"
-  tar --create --numeric-owner --owner 0 --group 0 --directory "$LAB_STATE/hosts/$host" lab | in_docker cp - "$host:/"
-  in_docker start "$host" >/dev/null
+  said=$(in_docker create --name "$LAB_NAME-$host" --hostname "$own" --label "banister.lab=$LAB_NAME" --network "$LAB_NETWORK" \
+    --ip "${ADDRESS[$host]}" "${options[@]}" "$image" 2>&1) || die "$host: $said"
+  tar --create --numeric-owner --owner 0 --group 0 --directory "$LAB_STATE/hosts/$host" lab | in_docker cp - "$LAB_NAME-$host:/"
+  in_docker start "$LAB_NAME-$host" >/dev/null
 }

@@ -15,7 +15,7 @@ make_kube() {
 # Bare hosts have docker installed, stopped and disabled, with the images already in it: there is no registry to pull from.
 seed_kube() {
   local host=$1 role=$2 seed=$3
-  fill_docker_volume "$LAB_CACHE/volumes/$host"
+  fill_docker_volume "$LAB_VOLUMES/$host"
   case $role in
     master) seed_kube_master "$host" "$seed/root" ;;
     worker) seed_kube_worker "$host" "$seed/root" ;;

@@ -36,7 +36,7 @@ kubeadm_programs() {
   mkdir -p "$work"
   (cd "$work" && PATH=$go:$PATH nice -n 10 "$LAB_HOME/go-build.sh" "${versions[@]}") >"$work/log" 2>&1 ||
     { tail -n 30 "$work/log" >&2; die "building Kubernetes failed; the log is $work/log"; }
-  gcc -static -Os -s -o "$work/bin/pause" "$LAB_HOME/pause.c"
+  build_pause "$work/bin"
   mv "$work/bin" "$LAB_KUBE_BIN"
   rm -rf "$work"
   drop_older kubeadm-bin "${LAB_KUBE_BIN##*/}"

@@ -45,7 +45,7 @@ start_balancer() {
     in_docker import --change 'CMD ["/usr/sbin/nginx", "-g", "daemon off;"]' "$LAB_NGINX" "$image" >/dev/null
   drop_older_images "$image"
   nginx_conf balancer >"$LAB_STATE/kube/balancer.conf"
-  said=$(in_docker run --detach --name balancer --hostname balancer --label banister.lab=balancer \
+  said=$(in_docker run --detach --name "$LAB_NAME-balancer" --hostname balancer --label "banister.lab=$LAB_NAME" \
     --network "$LAB_NETWORK" --ip "${ADDRESS[balancer]}" "${HOST_OPTIONS[@]}" --stop-signal SIGTERM \
     --volume "$LAB_STATE/kube/balancer.conf:/etc/nginx/nginx.conf:ro" "$image" 2>&1) || die "balancer: $said"
 }
@@ -206,7 +206,7 @@ kubeadm_ready() {
 
 # run_kubeadm HOST ARGUMENTS...
 run_kubeadm() {
-  in_docker exec "$1" sh -c "kubeadm ${*:2} --config /root/kubeadm.yaml >/var/log/kubeadm.log 2>&1" ||
+  in_docker exec "$LAB_NAME-$1" sh -c "kubeadm ${*:2} --config /root/kubeadm.yaml >/var/log/kubeadm.log 2>&1" ||
     kubeadm_failed "$1"
 }
 
@@ -214,7 +214,7 @@ system_pods_ready() { lab_kubectl --namespace kube-system wait --for=condition=R
 
 kubeadm_failed() {
   say "kubeadm, kubelet and containers on $1"
-  in_docker exec "$1" sh -c 'tail -n 30 /var/log/kubeadm.log
+  in_docker exec "$LAB_NAME-$1" sh -c 'tail -n 30 /var/log/kubeadm.log
     journalctl --no-pager --lines 30 --unit kubelet.service
     crictl ps --all' >&2 || true
   die "Kubernetes did not start"
@@ -228,7 +228,7 @@ load_cluster() {
   local host tmp
   tmp=$(mktemp -d "$LAB_STATE/tmp.XXXXXX")
   for host in $LAB_MASTERS $LAB_BARE; do
-    in_docker exec "$host" tar --create --directory /etc/kubernetes admin.conf pki/ca.crt pki/etcd 2>/dev/null |
+    in_docker exec "$LAB_NAME-$host" tar --create --directory /etc/kubernetes admin.conf pki/ca.crt pki/etcd 2>/dev/null |
       tar --extract --directory "$tmp" 2>/dev/null || continue
     sed -i "s,server: .*,server: https://$(address_of "$host"):6443," "$tmp/admin.conf"
     mv "$tmp/admin.conf" "$LAB_STATE/kube/admin.conf"

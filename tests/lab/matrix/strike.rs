@@ -9,7 +9,7 @@ use std::{
 
 use crate::{
     banister::{Desk, Ran},
-    hosts::{Lab, lab_at, say, wait_for},
+    hosts::{Lab, on_the_lab, say, wait_for},
 };
 
 /// Kind of a fault.
@@ -108,20 +108,19 @@ fn struck(lab: &Lab, desk: &Desk, add: &[&str], step: &str, at: At, fault: Fault
             Killed | NoRoomForJournal(_) => {}
             Cut(host) => {
                 lab.lab(["cut", host]);
-                let (state, ended) = (lab.state().to_owned(), ended.take());
+                let ended = ended.take();
                 thaw = Some(thread::spawn(move || {
                     let lasts = ended.map(|e| e.recv_timeout(CUT));
                     if lasts == Some(Err(RecvTimeoutError::Timeout)) {
-                        lab_at(&state, &["heal", host]);
+                        on_the_lab(["heal", host]);
                     }
                 }));
             }
             Frozen(host, seconds) => {
                 lab.lab(["freeze", host]);
-                let state = lab.state().to_owned();
                 thaw = Some(thread::spawn(move || {
                     thread::sleep(Duration::from_secs(seconds));
-                    lab_at(&state, &["thaw", host]);
+                    on_the_lab(["thaw", host]);
                 }));
             }
             Rebooted(host) => drop(lab.lab(["reboot", host])),
