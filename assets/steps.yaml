@@ -608,7 +608,7 @@ etcd.join:
         why: >-
           {right} 个，而运行中的成员有 {voters} 个。在新成员启动之前，其中至少 {right} 个必须保持运行。
     join-next-act:
-      answer: next-act
+      answer: next-action
       again: true
       en:
         ask: The first action is "{act}". What comes next?
@@ -1453,7 +1453,7 @@ calico.secret:
       cost: 恢复旧 Secret，并重启 etcd endpoint 与 ConfigMap 不一致的 Pod
   questions:
     secret-first:
-      answer: first-act
+      answer: first-action
       en:
         ask: Which action comes first in this step?
         why: >-

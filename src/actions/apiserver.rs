@@ -7,9 +7,7 @@ use std::{
     time::Duration,
 };
 
-use async_trait::async_trait;
-
-use super::{Act, ActionContext, ActionError, Shown, handshake::check_served, run::run_op, wait::Wait};
+use super::{Action, ActionContext, ActionError, Shown, handshake::check_served, run::run_op, wait::Wait};
 use crate::{
     cluster::{Cluster, HostName, Node},
     remote::{
@@ -190,8 +188,7 @@ pub struct WaitApiserver {
     pub deadline: Duration,
 }
 
-#[async_trait]
-impl Act for WaitApiserver {
+impl Action for WaitApiserver {
     fn shown(&self) -> Shown {
         let Goal { host, port, flags, .. } = &self.goal;
         let flags = flags.iter().map(|(f, v)| format!("#   --{f}={v}")).collect::<Vec<_>>().join("\n");
@@ -207,7 +204,7 @@ impl Act for WaitApiserver {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         self.goal.wait_for_start(cx, self.deadline).await
     }
 }
@@ -219,15 +216,14 @@ pub struct WaitUntilUsed;
 
 const SKIPPED: Duration = Duration::from_secs(11);
 
-#[async_trait]
-impl Act for WaitUntilUsed {
+impl Action for WaitUntilUsed {
     fn shown(&self) -> Shown {
         let title =
             tr!("wait {seconds} s, until load balancers use the other apiserver again", seconds = SKIPPED.as_secs());
         Shown { host: None, title, commands: String::new() }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let wait = Wait::new(2 * SKIPPED, Duration::from_secs(1));
         while wait.elapsed() < SKIPPED {
             wait.next(cx, &self.shown().title).await?;
@@ -255,8 +251,7 @@ impl RestartApiserver {
     }
 }
 
-#[async_trait]
-impl Act for RestartApiserver {
+impl Action for RestartApiserver {
     fn shown(&self) -> Shown {
         Shown {
             host: Some(self.goal.host.clone()),
@@ -268,7 +263,7 @@ impl Act for RestartApiserver {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         if self.goal.wait(cx, self.patience).await.is_ok() {
             return Ok(());
         }

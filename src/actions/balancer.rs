@@ -6,10 +6,9 @@ use std::{
     time::Duration,
 };
 
-use async_trait::async_trait;
 use futures::future::join_all;
 
-use super::{Act, ActionContext, ActionError, Shown, wait::Wait};
+use super::{Action, ActionContext, ActionError, Shown, wait::Wait};
 use crate::{
     cluster::HostName,
     inspect::{api_in, kubelet::host_in},
@@ -97,15 +96,14 @@ impl WaitBalancer {
     }
 }
 
-#[async_trait]
-impl Act for WaitBalancer {
+impl Action for WaitBalancer {
     fn shown(&self) -> Shown {
         let title =
             tr!("wait for you (at most {seconds} s): {what}", seconds = DEADLINE.as_secs(), what = self.instruction());
         Shown { host: None, title, commands: String::new() }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let wait = Wait::new(DEADLINE, Duration::from_secs(2));
         while !self.holds(&self.endpoint.behind(&cx.looking()).await?) {
             wait.next(cx, &self.instruction()).await?;

@@ -2,10 +2,8 @@
 
 use std::{fmt, time::Duration};
 
-use async_trait::async_trait;
-
 use super::{
-    Act, ActionContext, ActionError, Shown,
+    Action, ActionContext, ActionError, Shown,
     wait::{Wait, check_unit},
 };
 use crate::{
@@ -27,8 +25,7 @@ pub struct MemberAdd {
     pub learner: bool,
 }
 
-#[async_trait]
-impl Act for MemberAdd {
+impl Action for MemberAdd {
     fn shown(&self) -> Shown {
         Shown {
             host: None,
@@ -51,7 +48,7 @@ impl Act for MemberAdd {
         true
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let wait = Wait::new(SETTLES, LOOK_EVERY);
         loop {
             if read_members(cx).await?.by_peer_url(&self.peer_url).is_some() {
@@ -91,8 +88,7 @@ pub struct MemberPromote {
     pub deadline: Duration,
 }
 
-#[async_trait]
-impl Act for MemberPromote {
+impl Action for MemberPromote {
     fn shown(&self) -> Shown {
         Shown {
             host: None,
@@ -105,7 +101,7 @@ impl Act for MemberPromote {
         true
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let wait = Wait::new(self.deadline, LOOK_EVERY);
         loop {
             let seen = read_members(cx).await?;
@@ -142,8 +138,7 @@ pub struct WaitMember {
     pub deadline: Duration,
 }
 
-#[async_trait]
-impl Act for WaitMember {
+impl Action for WaitMember {
     fn shown(&self) -> Shown {
         let what = if self.voter { trs!("is a healthy voter") } else { trs!("is running and in sync") };
         Shown {
@@ -158,7 +153,7 @@ impl Act for WaitMember {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let wait = Wait::new(self.deadline, LOOK_EVERY);
         // Revision of the leader at the start of the wait. On a busy cluster, the current revision always moves on.
         let mut goal = None;
@@ -218,8 +213,7 @@ pub struct MoveLeaderAway {
     pub host: HostName,
 }
 
-#[async_trait]
-impl Act for MoveLeaderAway {
+impl Action for MoveLeaderAway {
     fn shown(&self) -> Shown {
         Shown {
             host: None,
@@ -228,7 +222,7 @@ impl Act for MoveLeaderAway {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let seen = read_members(cx).await?;
         // A member that is removed has no host among the masters.
         let mine = seen.on(&self.host).or_else(|| seen.members.iter().find(|m| m.name == self.host.as_str()));
@@ -255,8 +249,7 @@ pub struct RemoveMember {
     pub peer_url: String,
 }
 
-#[async_trait]
-impl Act for RemoveMember {
+impl Action for RemoveMember {
     fn shown(&self) -> Shown {
         let Self { name, peer_url } = self;
         Shown {
@@ -270,7 +263,7 @@ impl Act for RemoveMember {
         true
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         remove_member(cx, &self.peer_url, &self.name).await
     }
 }

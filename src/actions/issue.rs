@@ -2,10 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use async_trait::async_trait;
 use bytes::Bytes;
 
-use super::{Act, ActionContext, ActionError, Shown, run::run_op};
+use super::{Action, ActionContext, ActionError, Shown, run::run_op};
 use crate::{
     cluster::HostName,
     pki::{CertInfo, PrivateKey, Reissue, San, reissue},
@@ -72,8 +71,7 @@ pub struct IssueCert {
     pub key: ForKey,
 }
 
-#[async_trait]
-impl Act for IssueCert {
+impl Action for IssueCert {
     fn shown(&self) -> Shown {
         let names = self.sans.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let key = match &self.key {
@@ -101,7 +99,7 @@ impl Act for IssueCert {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let template = Look::ReadFile { path: self.template.clone() };
         let pem = cx.looking().ok(&self.template_host, &template).await?.stdout;
         let ca = self.ca.read(&cx.looking()).await?;

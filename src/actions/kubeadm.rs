@@ -1,9 +1,7 @@
 //! Runs phases of `kubeadm join`.
 
-use async_trait::async_trait;
-
 use super::{
-    Act, ActionContext, ActionError, Shown,
+    Action, ActionContext, ActionError, Shown,
     run::{CopyFile, run_op},
 };
 use crate::{
@@ -37,8 +35,7 @@ impl Join {
     }
 }
 
-#[async_trait]
-impl Act for Join {
+impl Action for Join {
     fn shown(&self) -> Shown {
         let names: Vec<_> = self.phases.iter().map(|phase| phase.words()).collect();
         let (make, phases, remove) = self.ops();
@@ -54,11 +51,11 @@ impl Act for Join {
         self.phases.contains(&JoinPhase::JoinEtcd)
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let (make, phases, remove) = self.ops();
         run_op(cx, &self.host, &make).await?;
         let run = async {
-            self.kubeconfig.act(cx).await?;
+            self.kubeconfig.run(cx).await?;
             for op in &phases {
                 run_op(cx, &self.host, op).await?;
             }

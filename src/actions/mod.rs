@@ -21,7 +21,7 @@ pub mod wait;
 
 use std::{fmt, net::IpAddr, path::PathBuf, sync::Arc};
 
-use async_trait::async_trait;
+use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc::UnboundedSender;
 
@@ -74,7 +74,7 @@ pub enum ActionError {
     Lock(String),
     /// Blockers of a safety check.
     #[error("{}", tr!("blocked: {what}", what = _0.iter().map(|f| f.what.as_str()).collect::<Vec<_>>().join("; ")))]
-    Gate(Vec<Finding>),
+    Blocked(Vec<Finding>),
 }
 
 /// Returns the error of a check that found another state than expected.
@@ -155,12 +155,13 @@ impl Shown {
     }
 }
 
-#[async_trait]
-pub trait Act: fmt::Debug + Send + Sync {
+pub trait Action: fmt::Debug + Send + Sync {
     fn shown(&self) -> Shown;
 
     /// Runs the action. It must be safe to run it again after an unknown result.
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError>;
+    fn run(&self, cx: &ActionContext) -> impl Future<Output = Result<(), ActionError>> + Send
+    where
+        Self: Sized;
 
     /// Whether the action changes etcd's members. If so, the safety check runs again right before it.
     fn changes_membership(&self) -> bool {
@@ -170,6 +171,17 @@ pub trait Act: fmt::Debug + Send + Sync {
     /// Undo action that it runs, if it is part of an undo.
     fn undoes(&self) -> Option<&UndoAction> {
         None
+    }
+}
+
+/// An action of any type, as a plan holds it.
+pub trait AnyAction: Action {
+    fn run_boxed<'a>(&'a self, cx: &'a ActionContext) -> BoxFuture<'a, Result<(), ActionError>>;
+}
+
+impl<A: Action> AnyAction for A {
+    fn run_boxed<'a>(&'a self, cx: &'a ActionContext) -> BoxFuture<'a, Result<(), ActionError>> {
+        Box::pin(self.run(cx))
     }
 }
 

@@ -7,10 +7,8 @@ use std::{
     time::Duration,
 };
 
-use async_trait::async_trait;
-
 use super::{
-    Act, ActionContext, ActionError, Shown,
+    Action, ActionContext, ActionError, Shown,
     apiserver::{healthz, loopback},
     fail,
     run::run_op,
@@ -133,8 +131,7 @@ impl ProxyBatch {
     }
 }
 
-#[async_trait]
-impl Act for ProxyBatch {
+impl Action for ProxyBatch {
     fn shown(&self) -> Shown {
         let names = self.workers.iter().map(|w| w.host.to_string()).collect::<Vec<_>>().join(", ");
         let (first, all) = self.count;
@@ -158,7 +155,7 @@ impl Act for ProxyBatch {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let all = self.workers.iter().map(|w| self.update(cx, w));
         let results = futures::future::join_all(all).await;
         let done = self.count.0 - 1 + results.iter().filter(|r| r.is_ok()).count();

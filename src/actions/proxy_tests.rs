@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Mutex};
 
+use async_trait::async_trait;
 use tokio::sync::mpsc;
 
 use super::*;
@@ -96,7 +97,7 @@ async fn a_worker_that_fails_has_its_old_file_again_on_the_host_and_in_the_conta
         };
         let etcd = Arc::new(EtcdApi::new(remote.clone(), access));
         let (progress, lock, prefix) = (mpsc::unbounded_channel().0, Lease::default(), String::new());
-        let error = batch(tls).act(&ActionContext { remote, etcd, progress, lock, prefix }).await.unwrap_err();
+        let error = batch(tls).run(&ActionContext { remote, etcd, progress, lock, prefix }).await.unwrap_err();
         assert!(error.to_string().contains(why), "{error}");
         assert_eq!(*locked(&worker.ran), expected);
         assert_eq!((&**locked(&worker.file), &**locked(&worker.seen)), (OLD, OLD), "{why}");

@@ -5,12 +5,11 @@ use std::{
     path::PathBuf,
 };
 
-use async_trait::async_trait;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use futures::future::try_join_all;
 
 use super::{
-    Act, ActionContext, ActionError, Shown, fail,
+    Action, ActionContext, ActionError, Shown, fail,
     issue::{Ca, Signer},
     run::{run_op, side_by_side},
 };
@@ -44,8 +43,7 @@ pub struct RenewCert {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RenewCerts(pub Vec<RenewCert>);
 
-#[async_trait]
-impl Act for RenewCerts {
+impl Action for RenewCerts {
     fn shown(&self) -> Shown {
         let line = |c: &RenewCert| {
             let (path, key) = (c.file.path.display(), c.ca.key.display());
@@ -62,7 +60,7 @@ impl Act for RenewCerts {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let (remote, cas) = (&cx.looking(), self.0.iter().map(|cert| &cert.ca).collect::<BTreeSet<_>>());
         let signers = try_join_all(cas.iter().map(|ca| ca.read(remote))).await?;
         let signers: &BTreeMap<_, _> = &cas.into_iter().zip(signers).collect();

@@ -2,12 +2,11 @@
 
 use std::{net::IpAddr, path::PathBuf, time::Duration};
 
-use async_trait::async_trait;
 use futures::{TryFutureExt as _, future::join_all};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Act, ActionContext, ActionError, Shown,
+    Action, ActionContext, ActionError, Shown,
     renew::AT_ONCE,
     run::{run_op, side_by_side},
     wait::Wait,
@@ -17,7 +16,7 @@ use crate::{
     inspect::{Ready, read_components, read_nodes},
     pki::CertInfo,
     remote::{
-        Do, Door, Look, Looking, Target,
+        Do, Look, Looking, Route, Target,
         kube::{ApiAt, KubeError, KubeLook},
         processes::{Process, Program, parse_processes},
         tls::{Roots, TlsClient},
@@ -50,8 +49,7 @@ impl Restart {
     }
 }
 
-#[async_trait]
-impl Act for Restart {
+impl Action for Restart {
     fn shown(&self) -> Shown {
         Shown {
             host: Some(HostName::new(&self.host)),
@@ -60,7 +58,7 @@ impl Act for Restart {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let (host, name) = (HostName::new(&self.host), self.program.name());
         let old = self.processes(cx).await?;
         let is_new = |new: &Process| old.iter().all(|old| (old.pid, old.start) != (new.pid, new.start));
@@ -82,16 +80,15 @@ impl Act for Restart {
 #[derive(Debug, Clone)]
 pub struct RestartTogether(pub Vec<Restart>);
 
-#[async_trait]
-impl Act for RestartTogether {
+impl Action for RestartTogether {
     fn shown(&self) -> Shown {
         let commands: Vec<_> = self.0.iter().map(|r| format!("{}  # {}", r.op.script(), r.host)).collect();
         let title = tr!("restart kubelet on {n} hosts in parallel, because the API is down", n = self.0.len());
         Shown { host: None, title, commands: commands.join("\n") }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let restarts = self.0.iter().map(|restart| restart.act(cx).map_ok(|()| restart.host.clone()));
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let restarts = self.0.iter().map(|restart| restart.run(cx).map_ok(|()| restart.host.clone()));
         let restarts = restarts.collect();
         side_by_side(cx, AT_ONCE, restarts).await
     }
@@ -175,8 +172,8 @@ async fn not_ready(remote: &Looking, apiservers: &[ApiAt], nodes: &[IpAddr]) -> 
     let health = join_all(apiservers.iter().map(|api| check_health(remote, api))).await;
     let down: Vec<_> = health.into_iter().filter_map(Result::err).map(|why| why.to_string()).collect();
     let Some(api) = apiservers.first().filter(|_| down.is_empty()) else { return down };
-    let door = Door::master(&HostName::new(&api.host), api.address, api.port);
-    match read_nodes(remote, &[door], &api.kubeconfig, &mut None).await {
+    let route = Route::master(&HostName::new(&api.host), api.address, api.port);
+    match read_nodes(remote, &[route], &api.kubeconfig, &mut None).await {
         Ok(seen) => {
             let own = seen.nodes.into_iter().filter(|node| node.address.is_some_and(|at| nodes.contains(&at)));
             own.filter(|node| node.ready != Ready::Yes)
@@ -240,8 +237,7 @@ impl Condition {
     }
 }
 
-#[async_trait]
-impl Act for Condition {
+impl Action for Condition {
     fn shown(&self) -> Shown {
         let seconds = WORKS.as_secs();
         let (title, commands) = match self {
@@ -278,7 +274,7 @@ impl Act for Condition {
         Shown { host: None, title, commands }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let (wait, since) = (Wait::new(WORKS, LOOK_EVERY), jiff::Timestamp::now().as_second());
         while let Some(first) = self.missing(&cx.looking(), since).await.first() {
             wait.next(cx, first).await?;

@@ -7,14 +7,13 @@ use std::{
     time::Duration,
 };
 
-use async_trait::async_trait;
 use futures::{StreamExt as _, future::select};
 use tokio::{
     io::{AsyncWrite, AsyncWriteExt, BufReader, DuplexStream},
     sync::mpsc::{self, UnboundedSender},
 };
 
-use super::{Act, ActionContext, ActionError, ActionProgress, Shown, fail};
+use super::{Action, ActionContext, ActionError, ActionProgress, Shown, fail};
 use crate::{
     cluster::HostName,
     inspect::{FileKind, FileState, Finding, parse},
@@ -32,13 +31,12 @@ pub struct RunOp {
     pub op: Op,
 }
 
-#[async_trait]
-impl Act for RunOp {
+impl Action for RunOp {
     fn shown(&self) -> Shown {
         Shown { host: Some(self.host.clone()), title: self.op.summary(), commands: self.op.script() }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         run_op(cx, &self.host, &self.op).await
     }
 }
@@ -87,7 +85,7 @@ async fn stat_within(
     states.iter_mut().zip(paths).for_each(|(state, path)| state.path = path);
     let open = states.iter().filter(|s| s.kind == FileKind::File && s.mode & 0o002 != 0);
     let findings: Vec<_> = open.map(|s| everyone_can_write(host, &s.path)).collect();
-    if findings.is_empty() { Ok(states) } else { Err(ActionError::Gate(findings)) }
+    if findings.is_empty() { Ok(states) } else { Err(ActionError::Blocked(findings)) }
 }
 
 fn everyone_can_write(host: &HostName, path: &Path) -> Finding {
@@ -156,8 +154,7 @@ impl CopyFile {
     }
 }
 
-#[async_trait]
-impl Act for CopyFile {
+impl Action for CopyFile {
     fn shown(&self) -> Shown {
         let (read, write) = self.ops();
         Shown {
@@ -180,7 +177,7 @@ impl Act for CopyFile {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let (read, write) = self.ops();
         stream(cx, (&self.from, &read), (&self.to, &write), self.size, self.size).await
     }
@@ -224,10 +221,9 @@ pub struct CopyFiles {
 /// Number of files to copy in parallel. Each needs a session on both hosts.
 const COPIES: usize = 4;
 
-#[async_trait]
-impl Act for CopyFiles {
+impl Action for CopyFiles {
     fn shown(&self) -> Shown {
-        let shown: Vec<_> = self.files.iter().map(Act::shown).collect();
+        let shown: Vec<_> = self.files.iter().map(Action::shown).collect();
         Shown {
             host: shown.first().and_then(|s| s.host.clone()),
             title: tr!("copy {title}", title = self.title),
@@ -235,11 +231,11 @@ impl Act for CopyFiles {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         // The files are small, so report the number of copied files instead of bytes.
         let quiet = &ActionContext { progress: mpsc::unbounded_channel().0, ..cx.clone() };
         let copies = self.files.iter().map(|file| async move {
-            file.act(quiet).await?;
+            file.run(quiet).await?;
             Ok(file.to_path.display().to_string())
         });
         side_by_side(cx, COPIES, copies.collect()).await
@@ -277,8 +273,7 @@ pub struct SendFile {
     pub op: Put,
 }
 
-#[async_trait]
-impl Act for SendFile {
+impl Action for SendFile {
     fn shown(&self) -> Shown {
         Shown {
             host: Some(self.to.clone()),
@@ -287,7 +282,7 @@ impl Act for SendFile {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let op = self.op.clone().into();
         let size = self.bytes.len() as u64;
         let (mut writer, reader) = pipe(cx, size, size);
@@ -310,8 +305,7 @@ pub struct FetchFile {
     pub local: PathBuf,
 }
 
-#[async_trait]
-impl Act for FetchFile {
+impl Action for FetchFile {
     fn shown(&self) -> Shown {
         let read = Look::ReadFile { path: self.path.clone() };
         Shown {
@@ -326,7 +320,7 @@ impl Act for FetchFile {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let state = stat_large(&cx.looking(), &self.from, &self.path, None).await?;
         let Some(sha) = state.sha256 else {
             return fail(tr!("{source}: {path} is not a file", source = self.from, path = self.path.display()));

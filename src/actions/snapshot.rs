@@ -2,10 +2,9 @@
 
 use std::path::PathBuf;
 
-use async_trait::async_trait;
 use serde::Deserialize;
 
-use super::{Act, ActionContext, ActionError, Shown, fail};
+use super::{Action, ActionContext, ActionError, Shown, fail};
 use crate::{
     cluster::HostName,
     remote::{Do, Look, Op, run_ok},
@@ -56,8 +55,7 @@ impl VerifySnapshot {
     }
 }
 
-#[async_trait]
-impl Act for VerifySnapshot {
+impl Action for VerifySnapshot {
     fn shown(&self) -> Shown {
         Shown {
             host: Some(self.host.clone()),
@@ -69,7 +67,7 @@ impl Act for VerifySnapshot {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let [status, trial] = self.ops();
         let taken = self.status(cx, &status).await?;
         cx.say(tr!(

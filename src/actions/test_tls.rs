@@ -8,9 +8,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use async_trait::async_trait;
-
-use super::{Act, ActionContext, ActionError, Shown, fail, handshake, run::stat_one, wait::Wait};
+use super::{Action, ActionContext, ActionError, Shown, fail, handshake, run::stat_one, wait::Wait};
 use crate::{
     cluster::{Cluster, EtcdPair, Node, url},
     inspect::{FileKind, facts},
@@ -96,8 +94,7 @@ impl RunTlsTest {
     }
 }
 
-#[async_trait]
-impl Act for RunTlsTest {
+impl Action for RunTlsTest {
     fn shown(&self) -> Shown {
         let (master, etcd) = (&self.new_master, &self.cluster.etcd);
         let mut commands = self.op().script();
@@ -128,7 +125,7 @@ impl Act for RunTlsTest {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let tried = match self.lone(cx).await? {
             Ok(tried) => tried,
             // The command of an earlier run may arrive only now: after a broken connection, the kernel sends it again

@@ -2,10 +2,8 @@
 
 use std::path::PathBuf;
 
-use async_trait::async_trait;
-
 use super::{
-    Act, ActionContext, ActionError, Shown, fail,
+    Action, ActionContext, ActionError, Shown, fail,
     run::{run_op, stream},
 };
 use crate::{
@@ -50,8 +48,7 @@ impl CopyTree {
     }
 }
 
-#[async_trait]
-impl Act for CopyTree {
+impl Action for CopyTree {
     fn shown(&self) -> Shown {
         let on = |host: &HostName, script: String| tr!("on {host}:\n{script}", host, script);
         let ([pack, unpack, place], [list, list_staged]) = self.ops();
@@ -74,7 +71,7 @@ impl Act for CopyTree {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         // The files may be larger by now, and tar adds headers.
         let most = self.size.saturating_mul(2).saturating_add((self.entries as u64 + 4096) << 14);
         let ([pack, unpack, place], [list, list_staged]) = self.ops();

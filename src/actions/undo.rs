@@ -2,10 +2,8 @@
 
 use std::{path::Path, time::Duration};
 
-use async_trait::async_trait;
-
 use super::{
-    Act, ActionContext, ActionError, Shown, UndoAction,
+    Action, ActionContext, ActionError, Shown, UndoAction,
     apiserver::{Goal, client_of},
     etcd::{RemoveMember, remove_member},
     proxy::restart_if_stale,
@@ -62,8 +60,7 @@ fn restore_op(path: &Path, backup: &Path) -> Do {
     Do::RestoreFile { path: path.to_owned(), backup: backup.to_owned() }
 }
 
-#[async_trait]
-impl Act for UndoAction {
+impl Action for UndoAction {
     fn shown(&self) -> Shown {
         let (ops, then) = match self {
             Self::Kube(undo) => return undo.shown(),
@@ -92,14 +89,14 @@ impl Act for UndoAction {
     }
 
     /// Runs the undo. If the change was never made, it changes nothing and reports that.
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let host = self.host();
         wait_until_idle(cx, &host).await?;
         match self {
             Self::Kube(undo) => undo.undo(cx).await,
             Self::Restart { restart, unless } => {
                 let is_same = restart.processes(cx).await?.iter().any(|p| (p.pid, p.start) == *unless);
-                if is_same { Ok(()) } else { restart.act(cx).await }
+                if is_same { Ok(()) } else { restart.run(cx).await }
             }
             Self::MemberRemove { peer_url, name, .. } => remove_member(cx, peer_url, name).await,
             Self::RestoreCert { path, until, .. } if has_expired(*until) => {

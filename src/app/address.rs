@@ -14,7 +14,7 @@ use tokio::net::lookup_host;
 
 use super::{
     bad_input,
-    headless::asker,
+    no_tui::asker,
     paths,
     session::{Hosts, Session},
     welcome::yaml_files,
@@ -80,8 +80,7 @@ pub(super) async fn visit(address: &str, asker: Arc<dyn Asker>) -> Result<Visit,
     let (first, ssh) =
         parse(address).ok_or_else(|| tr!("{address} is not an address; write it like root@10.0.0.11", address))?;
     let Discovered { cluster, findings, .. } = read(first, ssh, asker, drop).await?;
-    let mut notes: Vec<_> =
-        findings.iter().map(|finding| format!("{}. {}", finding.headline(), finding.remedy)).collect();
+    let mut notes: Vec<_> = findings.iter().map(|finding| format!("{}. {}", finding.headline(), finding.fix)).collect();
     // Clusters behind different bastions can have the same names and addresses.
     let is_it = |saved: &Cluster| {
         saved.ssh == cluster.ssh

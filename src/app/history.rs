@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use super::{
     Code,
     cli::{Output, ReportArgs},
-    headless::print_lines,
+    no_tui::print_lines,
     paths,
 };
 use crate::{

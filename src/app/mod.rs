@@ -16,11 +16,11 @@ mod clipboard;
 mod debug;
 mod drill;
 mod edit;
-mod headless;
 mod help;
 mod history;
 mod input;
 mod live;
+mod no_tui;
 mod paths;
 mod plan;
 mod practice;
@@ -225,7 +225,7 @@ struct Extras {
 /// Runs the steps: with plain output if there are flags, otherwise in the wizard.
 async fn run_steps(hosts: &Hosts, task: Task, flags: Option<Flags>, extras: Extras) -> Code {
     if let Some(flags) = flags {
-        return Ok(headless::run(hosts, task, flags, &extras.powered_off).await.code());
+        return Ok(no_tui::run(hosts, task, flags, &extras.powered_off).await.code());
     }
     show(Visit::of(hosts.clone(), Some(task)), extras).await
 }

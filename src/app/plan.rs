@@ -2,7 +2,7 @@
 
 use super::{
     Task,
-    headless::{asker, check, print_lines},
+    no_tui::{asker, check, print_lines},
     session::{Hosts, Session},
 };
 use crate::{

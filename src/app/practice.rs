@@ -7,8 +7,9 @@ use tokio::sync::mpsc;
 use super::{
     Code, Flags, Task, bad_input,
     cli::{OnFailure, PracticeArgs, RenewArgs, ReportArgs},
-    headless::{ByFlags, print_lines},
-    history, run_steps,
+    history,
+    no_tui::{ByFlags, print_lines},
+    run_steps,
     session::{Hosts, Session},
     wizard::Visit,
 };
@@ -16,7 +17,7 @@ use crate::{
     cluster::Cluster,
     engine::{Phase, Risk, event::Outcome},
     practice::{self, Options, Practice, Scenario, ScenarioError},
-    remote::Nobody,
+    remote::NoOperator,
     training::drill::Drill,
     ui::{Goal, Theme},
 };
@@ -151,10 +152,10 @@ pub(super) fn report(scenario: &Scenario, args: &ReportArgs) -> Code {
 /// Adds the masters without a screen. Writes a run log, like every run.
 async fn add_masters(practice: &Practice, hosts: &Hosts, task: Task, speed: u32) -> Result<(), String> {
     practice.with(|w| w.clock.set_speed(OUT_OF_SIGHT));
-    let session = Session::new(hosts, Arc::new(Nobody), None);
+    let session = Session::new(hosts, Arc::new(NoOperator), None);
     let checked = session.check().await;
     if let Some(finding) = Session::for_task(checked.clone(), task).observed.blocking().first() {
-        return Err(format!("{}. {}", finding.what, finding.remedy));
+        return Err(format!("{}. {}", finding.what, finding.fix));
     }
     let flags = Flags { approve: Risk::Quorum, on_failure: OnFailure::Stop, take_over: false };
     let operator = Arc::new(ByFlags { flags, two_person_approval: false });

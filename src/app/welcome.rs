@@ -123,7 +123,7 @@ fn known(path: PathBuf) -> Option<Known> {
         Err(errors) => {
             // Any directory can contain other YAML files.
             let first = errors.problems.first().filter(|_| looks_like_one(&path))?;
-            let problem = format!("{}; {}", first.what, first.remedy);
+            let problem = format!("{}; {}", first.what, first.fix);
             let problem = first.line.map(|line| tr!("line {line}: {problem}", line, problem)).unwrap_or(problem);
             ((Some(Severity::Block), problem), None, History::default())
         }

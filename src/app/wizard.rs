@@ -30,8 +30,8 @@ use self::work::Ready;
 use super::{
     Task, clipboard,
     drill::Trainee,
-    headless::print_lines,
     live::{Live, forward},
+    no_tui::print_lines,
     screen::{self, Taken},
     session::{Hosts, Session},
     two_person_approval::TwoPersonApproval,

@@ -43,16 +43,16 @@ pub struct Problem {
     pub line: Option<usize>,
     /// Values from the file are quoted and contain no control characters.
     pub what: String,
-    pub remedy: String,
+    pub fix: String,
 }
 
 impl Problem {
-    fn new(line: Option<usize>, what: impl Into<String>, remedy: impl Into<String>) -> Self {
-        Self { line, what: what.into(), remedy: remedy.into() }
+    fn new(line: Option<usize>, what: impl Into<String>, fix: impl Into<String>) -> Self {
+        Self { line, what: what.into(), fix: fix.into() }
     }
 }
 
-/// All problems of a cluster file. Displayed as `FILE:LINE: what; remedy`, one per line.
+/// All problems of a cluster file. Displayed as `FILE:LINE: what; fix`, one per line.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub struct FileErrors {
     /// Path as the operator gave it.
@@ -66,7 +66,7 @@ impl fmt::Display for FileErrors {
         let path: String = self.path.to_string_lossy().chars().flat_map(safe_char).collect();
         let lines = self.problems.iter().map(|problem| {
             let line = problem.line.map_or(String::new(), |line| format!("{line}:"));
-            format!("{path}:{line} {}; {}", problem.what, problem.remedy)
+            format!("{path}:{line} {}; {}", problem.what, problem.fix)
         });
         f.write_str(&lines.collect::<Vec<_>>().join("\n"))
     }
@@ -89,8 +89,8 @@ pub fn parse(text: &str, path: &Path, home: Option<&Path>) -> Result<Cluster, Fi
         Some(cluster) if problems.is_empty() => return Ok(cluster),
         // Every `None` should come with a problem. If one is missing, this must still be an error.
         None if problems.is_empty() => {
-            let remedy = trs!("compare it with the sample in the README");
-            problems.push(Problem::new(None, trs!("the file cannot be parsed"), remedy));
+            let fix = trs!("compare it with the sample in the README");
+            problems.push(Problem::new(None, trs!("the file cannot be parsed"), fix));
         }
         _ => {}
     }
@@ -116,13 +116,13 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn report(&self, line: usize, what: impl Into<String>, remedy: impl Into<String>) {
-        self.problems.borrow_mut().push(Problem::new(Some(line), what, remedy));
+    fn report(&self, line: usize, what: impl Into<String>, fix: impl Into<String>) {
+        self.problems.borrow_mut().push(Problem::new(Some(line), what, fix));
     }
 
     /// Reports a problem of the whole file.
-    fn report_whole(&self, what: impl Into<String>, remedy: impl Into<String>) {
-        self.problems.borrow_mut().push(Problem::new(None, what, remedy));
+    fn report_whole(&self, what: impl Into<String>, fix: impl Into<String>) {
+        self.problems.borrow_mut().push(Problem::new(None, what, fix));
     }
 }
 
@@ -143,7 +143,7 @@ fn read(path: &Path) -> Result<String, Problem> {
 }
 
 fn unreadable(error: &io::Error) -> Problem {
-    let (what, remedy) = match error.kind() {
+    let (what, fix) = match error.kind() {
         io::ErrorKind::NotFound => {
             (trs!("file not found"), trs!("check the path, or start from the sample in the README"))
         }
@@ -154,7 +154,7 @@ fn unreadable(error: &io::Error) -> Problem {
             return Problem::new(None, what, trs!("check the path and the disk"));
         }
     };
-    Problem::new(None, what, remedy)
+    Problem::new(None, what, fix)
 }
 
 /// Quotes a value for a message: in backticks, at most 60 characters, with control and direction characters escaped.

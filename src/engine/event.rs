@@ -75,9 +75,9 @@ pub enum Event {
     /// The text is the source of the approval, see [`Confirmed::by`](super::Confirmed::by).
     Confirmed(StepId, String),
     /// The number is an index into [`PlanView::actions`].
-    ActStarted(StepId, usize),
+    ActionStarted(StepId, usize),
     ActionProgress(StepId, usize, ActionProgress),
-    ActDone(StepId, usize, Duration),
+    ActionDone(StepId, usize, Duration),
     /// Results of the verification.
     Verified(StepId, Vec<String>),
     /// A step failed or was blocked.

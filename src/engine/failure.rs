@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{confirm::Failure, plan::UndoCard, step::SharedStep};
 use crate::{
-    actions::{Act, ActionError, UndoAction},
+    actions::{Action, ActionError, UndoAction},
     cluster::HostName,
     remote::RemoteError,
 };
@@ -51,7 +51,7 @@ pub(super) fn failure(
             cost: String::new(),
         }),
         refused: match error {
-            ActionError::Gate(findings) => findings.clone(),
+            ActionError::Blocked(findings) => findings.clone(),
             _ => Vec::new(),
         },
         skippable: step.skippable(),
@@ -70,11 +70,11 @@ pub(super) struct Stuck {
 }
 
 impl Stuck {
-    pub(super) fn stops(&self, act: &dyn Act) -> bool {
+    pub(super) fn stops(&self, act: &dyn Action) -> bool {
         self.everywhere || act.undoes().is_some_and(|undo| self.hosts.contains(&undo.host()))
     }
 
-    pub(super) fn failed(&mut self, act: &dyn Act, doing: String, error: ActionError) {
+    pub(super) fn failed(&mut self, act: &dyn Action, doing: String, error: ActionError) {
         self.everywhere = act.changes_membership() || matches!(error, ActionError::Lock(_));
         self.hosts.extend(act.undoes().map(UndoAction::host));
         if self.failed.is_some() {

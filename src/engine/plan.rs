@@ -9,7 +9,7 @@ use super::{
     texts,
 };
 use crate::{
-    actions::{Act, Shown, UndoAction, run::RunOp},
+    actions::{Action, AnyAction, Shown, UndoAction, run::RunOp},
     cluster::{HostName, Voters},
     inspect::FileState,
     pki::SanDiff,
@@ -19,7 +19,7 @@ use crate::{
 /// Actions of a step and how to undo them. `view` is built from the same actions, so the screen shows exactly these.
 #[derive(Debug)]
 pub struct Plan {
-    pub actions: Vec<Box<dyn Act>>,
+    pub actions: Vec<Box<dyn AnyAction>>,
     /// Undo actions, in the order to run them. Written to the run log before the first action runs.
     pub undo: Vec<UndoAction>,
     pub view: PlanView,
@@ -35,14 +35,14 @@ impl Plan {
     }
 
     /// Adds an action.
-    pub fn act(&mut self, action: impl Act + 'static) {
+    pub fn add(&mut self, action: impl Action + 'static) {
         self.view.actions.push(action.shown());
         self.actions.push(Box::new(action));
     }
 
     /// Adds an operation on a host.
     pub fn run(&mut self, host: &HostName, op: impl Into<Op>) {
-        self.act(RunOp { host: host.clone(), op: op.into() });
+        self.add(RunOp { host: host.clone(), op: op.into() });
     }
 
     /// Adds an undo action. They run in this order.

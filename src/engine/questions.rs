@@ -52,7 +52,7 @@ pub struct Foreseen {
     pub question: Option<usize>,
 }
 
-async fn look_ahead(step: &SharedStep) -> Ahead {
+async fn preview_ahead(step: &SharedStep) -> Ahead {
     let look = async {
         match step.probe().await.ok()? {
             Probe::Done(seen) => Some(Ahead::Done(seen)),
@@ -67,8 +67,8 @@ async fn look_ahead(step: &SharedStep) -> Ahead {
     timeout(PATIENCE, look).await.ok().flatten().unwrap_or(Ahead::Unknown)
 }
 
-async fn look_at_all(steps: &[SharedStep], progress: &(dyn Fn(usize) + Sync)) -> Vec<Ahead> {
-    let looks: Vec<_> = steps.iter().map(look_ahead).collect();
+async fn preview_all(steps: &[SharedStep], progress: &(dyn Fn(usize) + Sync)) -> Vec<Ahead> {
+    let looks: Vec<_> = steps.iter().map(preview_ahead).collect();
     let (mut looks, mut all) = (stream::iter(looks).buffered(AT_ONCE), Vec::new());
     while let Some(ahead) = looks.next().await {
         all.push(ahead);
@@ -82,7 +82,7 @@ pub async fn foresee(steps: &[SharedStep], style: Style, progress: &(dyn Fn(usiz
     let (mut all, mut questions) = (Vec::new(), 0);
     // Phase of the last question, if it can cover more steps.
     let mut open = None;
-    for (step, mut ahead) in steps.iter().zip(look_at_all(steps, progress).await) {
+    for (step, mut ahead) in steps.iter().zip(preview_all(steps, progress).await) {
         let mut info = StepInfo::of(&**step);
         match &ahead {
             Ahead::Done(_) if questions > 0 && step.follows() => ahead = Ahead::Unknown,
@@ -118,7 +118,7 @@ pub(super) async fn covered(step: &SharedStep, risk: Risk, later: &[SharedStep])
     let before = std::iter::once(step).chain(later);
     let count = later.iter().zip(before).take_while(|(next, before)| belongs(next) && !before.ends_question()).count();
     let (mut with, mut further) = (Vec::new(), Vec::new());
-    for (next, ahead) in later.iter().zip(look_at_all(&later[..count], &|_| ()).await) {
+    for (next, ahead) in later.iter().zip(preview_all(&later[..count], &|_| ()).await) {
         let plan = match ahead {
             Ahead::Planned(plan) if plan.risk <= risk => plan,
             Ahead::Done(_) => continue,

@@ -9,7 +9,7 @@ use super::{
     run_log::{Change, Line, Record},
     undo,
 };
-use crate::actions::Act as _;
+use crate::actions::Action as _;
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct Run {
@@ -281,8 +281,8 @@ mod tests {
         let later_run = lines().remove(0).record;
         for (v, records, undone) in [
             (1, vec![Record::Undone { step: step(), error: None }], true),
-            (3, vec![Record::ActUndone { step: step(), undo: undo.clone() }, outcome(None)], true),
-            (3, vec![later_run, Record::ActUndone { step: step(), undo }, outcome(None)], true),
+            (3, vec![Record::ActionUndone { step: step(), undo: undo.clone() }, outcome(None)], true),
+            (3, vec![later_run, Record::ActionUndone { step: step(), undo }, outcome(None)], true),
             (3, vec![outcome(Some("host down".into()))], false),
         ] {
             let mut all = lines();

@@ -26,7 +26,7 @@ use super::{
     undo::{self, Begun},
 };
 use crate::{
-    actions::{Act, ActionContext, ActionError, ActionProgress, Shown, UndoAction, lock::Lease},
+    actions::{ActionContext, ActionError, ActionProgress, AnyAction, Shown, UndoAction, lock::Lease},
     inspect::Severity,
     remote::{
         SharedRemote,
@@ -188,7 +188,7 @@ impl Engine {
                     return Ok(StepEnd::AlreadyDone);
                 }
                 Choice::Undo | Choice::Skip | Choice::Stop => {
-                    let refused = matches!(error, ActionError::Gate(_));
+                    let refused = matches!(error, ActionError::Blocked(_));
                     let outcome = if refused { Outcome::Refused } else { Outcome::Failed };
                     let how = if begun { trs!("stopped halfway") } else { trs!("changed nothing") };
                     let why = tr!("{id} {how}: {error}; fix this, then run again", id, how, error);
@@ -214,14 +214,14 @@ impl Engine {
                 return Ok(StepEnd::AlreadyDone);
             }
             Probe::Blocked(findings) => {
-                return Err(before(trs!("checking the cluster"), ActionError::Gate(findings)));
+                return Err(before(trs!("checking the cluster"), ActionError::Blocked(findings)));
             }
             Probe::Todo(_) => {}
         }
         let plan = step.preview().await.map_err(|error| before(trs!("planning the step"), error))?;
         let view = Arc::new(plan.view.clone());
         self.send(Event::Preview(id.clone(), view.clone()));
-        self.gate(step).await.map_err(|error| before(trs!("safety check"), error))?;
+        self.safety_check(step).await.map_err(|error| before(trs!("safety check"), error))?;
 
         let confirmed = match run.approval(&id, &view) {
             Some(confirmed) => confirmed,
@@ -240,7 +240,7 @@ impl Engine {
                     self.state(&id, StepState::Probing);
                     return Box::pin(self.attempt(step, attempt, run)).await;
                 }
-                self.gate(step).await.map_err(|error| before(trs!("safety check"), error))?;
+                self.safety_check(step).await.map_err(|error| before(trs!("safety check"), error))?;
                 confirmed
             }
         };
@@ -319,23 +319,23 @@ impl Engine {
     async fn run_action(
         &mut self,
         step: &SharedStep,
-        action: &dyn Act,
+        action: &dyn AnyAction,
         index: usize,
         output: &mut Vec<String>,
     ) -> Result<Result<(), ActionError>, StepError> {
         let (id, name) = (step.id(), step.log_name());
         let mut safe = self.lock.still().await;
         if safe.is_ok() && action.changes_membership() {
-            safe = self.gate(step).await;
+            safe = self.safety_check(step).await;
         }
         if safe.is_err() {
             return Ok(safe);
         }
-        self.log(Record::ActIntent { step: name.clone(), act: index })?;
-        self.send(Event::ActStarted(id.clone(), index));
+        self.log(Record::ActionIntent { step: name.clone(), act: index })?;
+        self.send(Event::ActionStarted(id.clone(), index));
         let began = Instant::now();
         let (cx, mut arriving) = self.context();
-        let run = async move { action.act(&cx).await };
+        let run = async move { action.run_boxed(&cx).await };
         let relay = async {
             while let Some(progress) = arriving.recv().await {
                 if let ActionProgress::Line(line) = &progress {
@@ -349,12 +349,12 @@ impl Engine {
         };
         let (result, ()) = tokio::join!(run, relay);
         let error = result.as_ref().err().map(ToString::to_string);
-        self.log(Record::ActOutcome { step: name.clone(), act: index, error, milliseconds: millis(began) })?;
+        self.log(Record::ActionOutcome { step: name.clone(), act: index, error, milliseconds: millis(began) })?;
         if result.is_ok() {
             if let (Some(undo), Some(step)) = (action.undoes(), undo::undone(&name)) {
-                self.log(Record::ActUndone { step: step.to_owned(), undo: undo.clone() })?;
+                self.log(Record::ActionUndone { step: step.to_owned(), undo: undo.clone() })?;
             }
-            self.send(Event::ActDone(id, index, began.elapsed()));
+            self.send(Event::ActionDone(id, index, began.elapsed()));
         }
         Ok(result)
     }
@@ -387,7 +387,7 @@ impl Engine {
             let plan = undo_step.preview().await.map_err(|error| before(trs!("planning the step"), error))?;
             self.send(Event::Preview(id.clone(), Arc::new(plan.view.clone())));
             // Minutes may pass between question and answer.
-            self.gate(undo_step).await.map_err(|error| before(trs!("safety check"), error))?;
+            self.safety_check(undo_step).await.map_err(|error| before(trs!("safety check"), error))?;
             self.apply(undo_step, &plan, Confirmed::to_undo(&id), &mut attempt).await
         };
         let error = match undone.await {
@@ -410,14 +410,14 @@ impl Engine {
     }
 
     /// Fails if the safety check of a step finds blockers.
-    async fn gate(&self, step: &SharedStep) -> Result<(), ActionError> {
-        let mut findings = step.gate().await?;
+    async fn safety_check(&self, step: &SharedStep) -> Result<(), ActionError> {
+        let mut findings = step.safety_check().await?;
         findings.retain(|f| f.severity == Severity::Block);
         if findings.is_empty() {
             return Ok(());
         }
         self.send(Event::Refused(findings.clone()));
-        Err(ActionError::Gate(findings))
+        Err(ActionError::Blocked(findings))
     }
 
     fn log(&mut self, record: Record) -> Result<(), StepError> {
@@ -431,7 +431,7 @@ impl Engine {
     fn send(&self, event: Event) {
         match &event {
             Event::State(step, state) => tracing::debug!(%step, ?state),
-            Event::ActStarted(step, action) => tracing::debug!(%step, action, "started"),
+            Event::ActionStarted(step, action) => tracing::debug!(%step, action, "started"),
             Event::Finished(outcome, why) => tracing::debug!(?outcome, why, "finished"),
             _ => {}
         }
@@ -442,12 +442,12 @@ impl Engine {
 
 /// Returns the reason why a failed step can't be undone now.
 async fn blocker(undo_step: &SharedStep) -> Option<String> {
-    let findings = match undo_step.gate().await {
+    let findings = match undo_step.safety_check().await {
         Ok(findings) => findings,
         Err(e) => return Some(e.to_string()),
     };
     let blocker = findings.iter().find(|f| f.severity == Severity::Block)?;
-    Some(format!("{}; {}", blocker.what, blocker.remedy))
+    Some(format!("{}; {}", blocker.what, blocker.fix))
 }
 
 fn before(doing: &str, error: ActionError) -> StepError {

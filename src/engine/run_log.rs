@@ -16,7 +16,7 @@ use super::step::Risk;
 use crate::actions::UndoAction;
 
 /// Format version. Readers accept this one and all older ones. Version 2 added [`Record::Lock`], version 3
-/// [`Record::ActUndone`].
+/// [`Record::ActionUndone`].
 pub const VERSION: u32 = 3;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,13 +80,15 @@ pub enum Record {
         changes: Vec<Change>,
     },
     /// Written before an action runs.
-    ActIntent {
+    #[serde(rename = "act-intent")]
+    ActionIntent {
         step: String,
         /// Index into the actions of the step.
         act: usize,
     },
     /// Written after an action has run.
-    ActOutcome {
+    #[serde(rename = "act-outcome")]
+    ActionOutcome {
         step: String,
         /// Index into the actions of the step.
         act: usize,
@@ -111,7 +113,8 @@ pub enum Record {
         seen: String,
     },
     /// One undo action of a step has run. The next undo skips it.
-    ActUndone {
+    #[serde(rename = "act-undone")]
+    ActionUndone {
         /// Step that is undone.
         step: String,
         undo: UndoAction,
@@ -314,7 +317,7 @@ mod tests {
         let lines = fixture("v2.jsonl");
         assert!(matches!(&lines[1].record, Record::Lock { holder, .. } if holder == "li@jump02"));
         let lines = fixture("v3.jsonl");
-        assert!(matches!(&lines[2].record, Record::ActUndone { step, .. } if step == "etcd.host@master04"));
+        assert!(matches!(&lines[2].record, Record::ActionUndone { step, .. } if step == "etcd.host@master04"));
         assert!(lines.iter().all(|l| l.v == 3) && VERSION == 3, "a new version needs a fixture of its own");
     }
 

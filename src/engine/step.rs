@@ -185,7 +185,7 @@ pub trait Step: Send + Sync {
 
     /// Checks on live data if the step is safe now. Runs before and after the confirmation, and again before each
     /// action that changes etcd's members. Blockers stop the step.
-    async fn gate(&self) -> Result<Vec<Finding>, ActionError> {
+    async fn safety_check(&self) -> Result<Vec<Finding>, ActionError> {
         Ok(Vec::new())
     }
 }

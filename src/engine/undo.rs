@@ -50,14 +50,14 @@ pub fn begun(lines: &[Line]) -> Vec<Begun> {
                 let undo = merged(undo, &old.map(|o| o.undo).unwrap_or_default());
                 steps.push(Begun { step: step.clone(), at: line.at.clone(), done: false, undo });
             }
-            Record::ActUndone { step, undo } => {
+            Record::ActionUndone { step, undo } => {
                 for begun in steps.iter_mut().filter(|s| &s.step == step) {
                     begun.undo.retain(|u| u != undo);
                 }
                 steps.retain(|s| !s.undo.is_empty());
             }
             Record::Outcome { step, error, .. } => match undone(step) {
-                // Since version 3, `ActUndone` removes each action on its own. Actions of an earlier run may remain.
+                // Since version 3, `ActionUndone` removes each action on its own. Actions of an earlier run may remain.
                 Some(undone) if line.v < 3 && error.is_none() => steps.retain(|s| s.step != undone),
                 Some(_) => {}
                 None => {
@@ -191,7 +191,7 @@ impl Step for UndoStep {
         plan.view.undo.cost = trs!("the step must run again").into();
         let (mut files, mut hosts) = (BTreeSet::new(), BTreeSet::new());
         for undo in &self.begun.undo {
-            plan.act(undo.clone());
+            plan.add(undo.clone());
             hosts.insert(undo.host().to_string());
             if let UndoAction::Run { op: Do::RestoreFile { path, .. }, .. }
             | UndoAction::RestoreManifest { path, .. }
@@ -211,7 +211,7 @@ impl Step for UndoStep {
         Ok(plan)
     }
 
-    async fn gate(&self) -> Result<Vec<Finding>, ActionError> {
+    async fn safety_check(&self) -> Result<Vec<Finding>, ActionError> {
         let removed: Vec<_> = self.removed().map(|(_, url)| url).collect();
         let blocker = match self.etcd.look().await {
             Ok(seen) if seen.leader().is_some() && !seen.differing.is_empty() => return Ok(differing_lists(&seen)),
@@ -297,7 +297,7 @@ mod tests {
     #[test]
     fn started_steps_can_be_undone_once_and_latest_first() {
         let no = Some("host down");
-        let undone = |name: &str| Record::ActUndone { step: "a".into(), undo: actions(name).remove(0) };
+        let undone = |name: &str| Record::ActionUndone { step: "a".into(), undo: actions(name).remove(0) };
         let retried = vec![
             intent("a", "old"),
             outcome("a", no),

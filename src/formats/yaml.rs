@@ -44,8 +44,11 @@ pub fn documents<T: DeserializeOwned>(text: &str) -> Result<Vec<T>, YamlError> {
         0 => YamlError::TooLarge,
         _ => YamlError::Line(e.location().map_or(1, |l| l.line())),
     };
-    for document in serde_yaml::Deserializer::from_str(text) {
-        Count(&left).deserialize(document).map_err(failed)?;
+    // Each alias starts with this character.
+    if text.contains('*') {
+        for document in serde_yaml::Deserializer::from_str(text) {
+            Count(&left).deserialize(document).map_err(failed)?;
+        }
     }
     serde_yaml::Deserializer::from_str(text).map(T::deserialize).collect::<Result<_, _>>().map_err(failed)
 }

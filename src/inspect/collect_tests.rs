@@ -37,7 +37,7 @@ impl Hosts {
 
     fn answer(&self, op: &Op) -> (u32, Vec<u8>) {
         let file = |path: &Path| self.files.get(path).map_or((44, Vec::new()), |bytes| (0, bytes.clone()));
-        let Op::Look(look) = op else { panic!("the survey asked for {op:?}") };
+        let Op::Look(look) = op else { panic!("the preflight check asked for {op:?}") };
         match look {
             Look::Facts { space, .. } => {
                 let entries = space.iter().map(|p| format!("entries=4 {}\n", p.display())).collect::<Vec<_>>().concat();
@@ -62,7 +62,7 @@ impl Hosts {
                 };
                 (0, looks.iter().flat_map(marked).collect())
             }
-            other => panic!("the survey asked for {other:?}"),
+            other => panic!("the preflight check asked for {other:?}"),
         }
     }
 }
@@ -83,7 +83,7 @@ impl Remote for Hosts {
     }
 
     async fn dial(&self, _: &HostName, _: Target) -> Result<BoxStream, RemoteError> {
-        panic!("the survey dials nothing itself")
+        panic!("the preflight check dials nothing itself")
     }
 }
 

@@ -156,12 +156,8 @@ pub async fn discover(start: &Cluster, remote: &Looking) -> Result<Discovered, N
 /// Warns that the cluster is not described completely.
 fn warning(host: Option<&HostName>, what: &str) -> Finding {
     let why = trs!("Other findings about this cluster can be wrong, because the check assumes something else.");
-    let remedy = trs!("Compare them with the hosts before you change anything.");
-    Finding {
-        code: Code::ClusterLayout,
-        severity: Severity::Warn,
-        ..Finding::block(host, clean::line(what), why, remedy)
-    }
+    let fix = trs!("Compare them with the hosts before you change anything.");
+    Finding { code: Code::ClusterLayout, severity: Severity::Warn, ..Finding::block(host, clean::line(what), why, fix) }
 }
 
 fn list(items: impl IntoIterator<Item = impl ToString>) -> String {

@@ -96,22 +96,22 @@ impl Place<'_> {
         severity: Severity,
         what: impl Into<String>,
         why: impl Into<String>,
-        remedy: impl Into<String>,
+        fix: impl Into<String>,
     ) {
-        let (host, what, why, remedy) = (self.host.clone(), what.into(), why.into(), remedy.into());
-        self.found.borrow_mut().push(Finding { code, severity, host, what, why, remedy, causes: Vec::new() });
+        let (host, what, why, fix) = (self.host.clone(), what.into(), why.into(), fix.into());
+        self.found.borrow_mut().push(Finding { code, severity, host, what, why, fix, causes: Vec::new() });
     }
 
-    fn block(&self, code: Code, what: impl Into<String>, why: impl Into<String>, remedy: impl Into<String>) {
-        self.add(code, Severity::Block, what, why, remedy);
+    fn block(&self, code: Code, what: impl Into<String>, why: impl Into<String>, fix: impl Into<String>) {
+        self.add(code, Severity::Block, what, why, fix);
     }
 
-    fn warn(&self, code: Code, what: impl Into<String>, why: impl Into<String>, remedy: impl Into<String>) {
-        self.add(code, Severity::Warn, what, why, remedy);
+    fn warn(&self, code: Code, what: impl Into<String>, why: impl Into<String>, fix: impl Into<String>) {
+        self.add(code, Severity::Warn, what, why, fix);
     }
 
-    fn info(&self, code: Code, what: impl Into<String>, why: impl Into<String>, remedy: impl Into<String>) {
-        self.add(code, Severity::Info, what, why, remedy);
+    fn info(&self, code: Code, what: impl Into<String>, why: impl Into<String>, fix: impl Into<String>) {
+        self.add(code, Severity::Info, what, why, fix);
     }
 }
 
@@ -231,6 +231,6 @@ mod tests {
         let mut base = Base::healthy();
         base.etcd = Err("10.10.33.37:2379: connection refused".into());
         let found = base.only(Severity::Block, "etcd does not answer");
-        assert!(found.why.contains("connection refused") && found.remedy.contains("systemctl status etcd"));
+        assert!(found.why.contains("connection refused") && found.fix.contains("systemctl status etcd"));
     }
 }

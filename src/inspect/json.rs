@@ -92,7 +92,7 @@ fn finding(finding: &Finding) -> Value {
         "what": clean::text(&finding.what),
         "why": clean::text(&finding.why),
         "causes": causes,
-        "fix": clean::text(&finding.remedy),
+        "fix": clean::text(&finding.fix),
     })
 }
 

@@ -64,7 +64,7 @@ pub struct Finding {
     /// Reason or consequence.
     pub why: String,
     /// Advice on how to fix it.
-    pub remedy: String,
+    pub fix: String,
     /// Findings that this one explains: fix this one, and they are gone.
     pub causes: Vec<Finding>,
 }
@@ -75,11 +75,11 @@ impl Finding {
         host: Option<&HostName>,
         what: impl Into<String>,
         why: impl Into<String>,
-        remedy: impl Into<String>,
+        fix: impl Into<String>,
     ) -> Self {
-        let (what, why, remedy) = (what.into(), why.into(), remedy.into());
+        let (what, why, fix) = (what.into(), why.into(), fix.into());
         let (code, severity, causes) = (Code::StepUnsafe, Severity::Block, Vec::new());
-        Self { code, severity, host: host.cloned(), what, why, remedy, causes }
+        Self { code, severity, host: host.cloned(), what, why, fix, causes }
     }
 
     /// A dead master blocks a renewal, so certificates that are still valid must not block its replacement.

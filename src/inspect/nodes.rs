@@ -10,7 +10,7 @@ use super::kubelet::{api_in, host_in};
 use crate::{
     cluster::{Cluster, HostName},
     remote::{
-        Door, Looking, clean,
+        Looking, Route, clean,
         kube::{KubeLook, read_kubeconfig},
     },
 };
@@ -34,7 +34,7 @@ pub struct NodeSeen {
     /// In the format of kubectl.
     pub taints: Vec<String>,
     /// Type and reason of each condition that reports a problem, except Ready.
-    pub troubles: Vec<(String, String)>,
+    pub problems: Vec<(String, String)>,
     /// First internal address.
     pub address: Option<IpAddr>,
 }
@@ -72,12 +72,12 @@ impl NodeSeen {
 pub type NodesLook = Result<NodesSeen, Vec<(HostName, String)>>;
 
 /// The apiservers of the masters that are part of the cluster, each at the master's own address.
-pub fn apiservers(cluster: &Cluster) -> Vec<Door> {
+pub fn apiservers(cluster: &Cluster) -> Vec<Route> {
     cluster
         .masters
         .keep
         .iter()
-        .map(|master| Door::master(&master.name, master.address, cluster.kube.api_port))
+        .map(|master| Route::master(&master.name, master.address, cluster.kube.api_port))
         .collect()
 }
 
@@ -86,30 +86,30 @@ pub fn apiservers(cluster: &Cluster) -> Vec<Door> {
 /// again next time, because the certificates may have been replaced.
 pub async fn read_nodes(
     remote: &Looking,
-    apiservers: &[Door],
+    apiservers: &[Route],
     kubeconfig: &Path,
     last: &mut Option<KubeLook>,
 ) -> NodesLook {
     let known = last.take();
-    let (first, rest): (Vec<&Door>, Vec<&Door>) =
-        apiservers.iter().partition(|door| known.as_ref().is_some_and(|client| client.door() == *door));
+    let (first, rest): (Vec<&Route>, Vec<&Route>) =
+        apiservers.iter().partition(|route| known.as_ref().is_some_and(|client| client.route() == *route));
     let mut tried = Vec::new();
     for (round, client) in [(first, known.as_ref()), (rest, None)] {
         let mut asking: FuturesUnordered<_> =
-            round.into_iter().map(|door| ask(remote, door, kubeconfig, client)).collect();
-        while let Some((door, answer)) = asking.next().await {
+            round.into_iter().map(|route| ask(remote, route, kubeconfig, client)).collect();
+        while let Some((route, answer)) = asking.next().await {
             match answer {
                 Ok((client, nodes)) => {
                     *last = Some(client);
-                    return Ok(NodesSeen { asked: door.via.clone(), nodes });
+                    return Ok(NodesSeen { asked: route.via.clone(), nodes });
                 }
-                Err(why) => tried.push((door, why)),
+                Err(why) => tried.push((route, why)),
             }
         }
     }
     // In the given order, not in that of the answers.
-    tried.sort_by_key(|(door, _)| apiservers.iter().position(|d| d == *door));
-    Err(tried.into_iter().map(|(door, why)| (door.via.clone(), why)).collect())
+    tried.sort_by_key(|(route, _)| apiservers.iter().position(|d| d == *route));
+    Err(tried.into_iter().map(|(route, why)| (route.via.clone(), why)).collect())
 }
 
 /// Asks the API as kubectl does on this host: at the URL in the kubeconfig, which can be that of a load balancer.
@@ -120,8 +120,8 @@ pub async fn get_as_kubectl(remote: &Looking, host: &HostName, kubeconfig: &Path
     let tls = tls.with_name(&host_in(&api.url));
     let mut reasons = Vec::new();
     for address in &api.addresses {
-        let door = Door::master(host, *address, api.port());
-        match KubeLook::new(remote.clone(), door, tls.clone(), bearer.clone()).get(path).await {
+        let route = Route::master(host, *address, api.port());
+        match KubeLook::new(remote.clone(), route, tls.clone(), bearer.clone()).get(path).await {
             Ok(answer) => return Ok(answer),
             Err(why) => reasons.push(why.to_string()),
         }
@@ -136,16 +136,16 @@ pub async fn read_nodes_as_kubectl(remote: &Looking, host: &HostName, config: &P
 
 async fn ask<'d>(
     remote: &Looking,
-    door: &'d Door,
+    route: &'d Route,
     kubeconfig: &Path,
     client: Option<&KubeLook>,
-) -> (&'d Door, Result<(KubeLook, Vec<NodeSeen>), String>) {
+) -> (&'d Route, Result<(KubeLook, Vec<NodeSeen>), String>) {
     let answer = async {
         let client = match client {
             Some(client) => client.clone(),
             None => {
-                let (tls, bearer) = read_kubeconfig(remote, &door.via, kubeconfig).await.map_err(|e| e.to_string())?;
-                KubeLook::new(remote.clone(), door.clone(), tls, bearer)
+                let (tls, bearer) = read_kubeconfig(remote, &route.via, kubeconfig).await.map_err(|e| e.to_string())?;
+                KubeLook::new(remote.clone(), route.clone(), tls, bearer)
             }
         };
         let list = client.get("/api/v1/nodes").await.map_err(|e| e.to_string())?;
@@ -154,7 +154,7 @@ async fn ask<'d>(
     };
     let silence =
         || Err(tr!("no answer within {deadline} s; check the kube-apiserver log there", deadline = PATIENCE.as_secs()));
-    (door, timeout(PATIENCE, answer).await.unwrap_or_else(|_| silence()))
+    (route, timeout(PATIENCE, answer).await.unwrap_or_else(|_| silence()))
 }
 
 /// Reads a node from the API's JSON. `None` if it has no name.
@@ -195,7 +195,7 @@ fn node(value: &Value) -> Option<NodeSeen> {
             ("Ready", _) => seen.ready = Ready::Unknown(why),
             // The other conditions report a problem, unless they are `False`.
             (_, "False") => {}
-            _ => seen.troubles.push((if state == "True" { kind } else { tr!("{kind} unknown", kind) }, why)),
+            _ => seen.problems.push((if state == "True" { kind } else { tr!("{kind} unknown", kind) }, why)),
         }
     }
     Some(seen)
@@ -233,8 +233,8 @@ mod tests {
         assert_eq!(seen.ready, Ready::Unknown("NodeStatusUnknown: Kubelet stopped posting node status.".into()));
         assert_eq!((seen.roles.join(","), seen.created), ("master".into(), Some(1_773_458_100)));
         assert_eq!(seen.taints, ["node-role.kubernetes.io/master:NoSchedule", "a=b:NoExecute"]);
-        let troubles: Vec<_> = seen.troubles.iter().map(|(kind, why)| format!("{kind}, {why}")).collect();
-        assert_eq!(troubles, ["DiskPressure, KubeletHasDiskPressure: full", "PIDPressure unknown, NodeStatusUnknown"]);
+        let problems: Vec<_> = seen.problems.iter().map(|(kind, why)| format!("{kind}, {why}")).collect();
+        assert_eq!(problems, ["DiskPressure, KubeletHasDiskPressure: full", "PIDPressure unknown, NodeStatusUnknown"]);
         assert!(seen.unschedulable);
         assert_eq!(node(&json!({"metadata": {"name": "new"}})).unwrap().ready, Ready::default());
         assert_eq!(node(&json!({})), None);

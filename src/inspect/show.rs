@@ -54,7 +54,7 @@ pub fn show(cluster: &Cluster, observed: &Observed, now: i64, width: usize) -> S
         }
         lines.extend([
             details(&finding.why, trs!("       why  ")),
-            details(&finding.remedy, trs!("       fix  ")),
+            details(&finding.fix, trs!("       fix  ")),
             String::new(),
         ]);
     }

@@ -1,6 +1,6 @@
 //! Reads certificates from PEM or DER.
 
-use std::{fmt::Write as _, net::IpAddr};
+use std::net::IpAddr;
 
 use rustls::pki_types::{CertificateDer, pem::PemObject as _};
 use x509_parser::{
@@ -221,10 +221,7 @@ pub fn sha256_hex(bytes: &[u8]) -> String {
 
 /// Lower-case hex.
 pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::with_capacity(bytes.len() * 2), |mut out, byte| {
-        let _ = write!(out, "{byte:02x}");
-        out
-    })
+    data_encoding::HEXLOWER.encode(bytes)
 }
 
 /// Replaces hidden characters. The text of a certificate can come from an untrusted source.

@@ -81,7 +81,7 @@ impl Practice {
     /// # Errors
     /// The message of etcd, systemd or the file system.
     pub fn attempt(&self, attempt: &Attempt) -> Result<(), String> {
-        self.with(|world| attempt.act(world, &self.cluster))
+        self.with(|world| attempt.run(world, &self.cluster))
     }
 
     /// Reads a text file, named `HOST:PATH`.
@@ -116,7 +116,7 @@ impl Practice {
 }
 
 impl Attempt {
-    fn act(&self, world: &mut World, cluster: &Cluster) -> Result<(), String> {
+    fn run(&self, world: &mut World, cluster: &Cluster) -> Result<(), String> {
         let now = world.clock.now();
         let cannot = |path: &Path, e: Errno| format!("{}: {}", path.display(), e.words());
         match self {

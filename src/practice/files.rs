@@ -98,6 +98,12 @@ impl Files {
     }
 
     fn resolve(&self, path: &Path, follow_last: bool) -> Option<PathBuf> {
+        // The path of an entry has no link before its last part.
+        if let Some((real, entry)) = self.entries.get_key_value(path)
+            && !(follow_last && matches!(entry.kind, Kind::Link(_)))
+        {
+            return Some(real.clone());
+        }
         let mut real = PathBuf::from("/");
         let mut rest = parts_reversed(path);
         let mut links = 0;

@@ -68,7 +68,7 @@ impl Practice {
         let clock = self.shared.clock();
         let began = clock.now();
         loop {
-            let power = self.shared.lock().hosts.get(host).map_or(Power::Down, |h| h.power);
+            let power = self.shared.unsettled().hosts.get(host).map_or(Power::Down, |h| h.power);
             match power {
                 Power::Up => return Ok(()),
                 Power::Down => return Err(self.no_route(host)),
@@ -281,7 +281,7 @@ impl Busy {
         let (clock, asked) = (shared.clock(), Instant::now());
         let began = clock.now();
         loop {
-            let running = match shared.lock().hosts.get_mut(host).map(|h| &mut h.busy) {
+            let running = match shared.unsettled().hosts.get_mut(host).map(|h| &mut h.busy) {
                 Some(Some(running)) => running.clone(),
                 Some(free) => {
                     *free = Some(what.to_owned());
@@ -299,7 +299,7 @@ impl Busy {
 
 impl Drop for Busy {
     fn drop(&mut self) {
-        if let Some(host) = self.shared.lock().hosts.get_mut(&self.host) {
+        if let Some(host) = self.shared.unsettled().hosts.get_mut(&self.host) {
             host.busy = None;
         }
     }
@@ -309,7 +309,7 @@ impl Drop for Busy {
 impl Remote for Practice {
     async fn run(&self, host: &HostName, op: &Op, mut io: Io) -> Result<Output, RemoteError> {
         let deadline = io.deadline.unwrap_or_else(|| op.deadline());
-        let slow = self.shared.lock().hosts.get(host).map_or(Duration::ZERO, |h| h.line.slow);
+        let slow = self.shared.unsettled().hosts.get(host).map_or(Duration::ZERO, |h| h.line.slow);
         let work = async {
             self.shared.clock().sleep(slow).await;
             self.wait_until_up(host, op, deadline).await?;
@@ -342,7 +342,7 @@ impl Remote for Practice {
     }
 
     async fn dial(&self, via: &HostName, to: Target) -> Result<BoxStream, RemoteError> {
-        let power = self.shared.lock().hosts.get(via).map_or(Power::Down, |h| h.power);
+        let power = self.shared.unsettled().hosts.get(via).map_or(Power::Down, |h| h.power);
         if power == Power::Down {
             return Err(self.no_route(via));
         }

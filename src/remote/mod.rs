@@ -64,12 +64,12 @@ impl fmt::Display for Target {
 
 /// A port, and the host to connect from.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub struct Door {
+pub struct Route {
     pub via: HostName,
     pub target: Target,
 }
 
-impl Door {
+impl Route {
     /// A port of a master, at the master's own address.
     pub fn master(name: &HostName, address: IpAddr, port: u16) -> Self {
         Self { via: name.clone(), target: Target { address, port } }
@@ -286,10 +286,10 @@ pub trait Asker: Send + Sync + 'static {
 
 /// An [`Asker`] without a user: rejects unknown keys and returns no secrets.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Nobody;
+pub struct NoOperator;
 
 #[async_trait]
-impl Asker for Nobody {
+impl Asker for NoOperator {
     async fn accept_host_keys(&self, _: &[UnknownKey]) -> bool {
         false
     }

@@ -37,7 +37,6 @@ fn files_dir(cx: &Ctx) -> PathBuf {
     cx.cluster.backup_dir.join(&cx.stamp).join("files")
 }
 
-#[async_trait]
 impl ClusterStep for Files {
     const ABOUT: &'static About = &FILES;
     /// Existing masters without a complete backup; `None` if none is needed.
@@ -149,7 +148,6 @@ async fn tools(cx: &Ctx, host: &HostName) -> Result<PathBuf> {
     Ok(found.map_or_else(|| etcd.bin.clone(), |c| format!("/proc/{}/root{}", c.pid, etcd.bin.display()).into()))
 }
 
-#[async_trait]
 impl ClusterStep for Snapshot {
     const ABOUT: &'static About = &SNAPSHOT;
     type Seen = (Membership, Option<Found>);
@@ -190,7 +188,7 @@ impl ClusterStep for Snapshot {
             key: etcd.key(EtcdPair::Client),
         };
         plan.run(host, Do::SnapshotSave { access, path: path.clone() });
-        plan.act(VerifySnapshot {
+        plan.add(VerifySnapshot {
             host: host.clone(),
             bin,
             path: path.clone(),
@@ -198,7 +196,7 @@ impl ClusterStep for Snapshot {
             at_least,
         });
         let local = snapshot_in(&cx.local_dir, cx, host);
-        plan.act(FetchFile { from: host.clone(), path: path.clone(), local });
+        plan.add(FetchFile { from: host.clone(), path: path.clone(), local });
         plan.undo_run(host, Do::RemoveFiles { paths: vec![path] });
         plan.note(trs!("the snapshot contains every Secret of the cluster: protect the local copy like a private key"));
         Ok(())

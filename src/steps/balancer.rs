@@ -43,7 +43,6 @@ fn goal(cx: &Ctx, node: &Node) -> WaitBalancer {
     WaitBalancer { endpoint, master: own(&cx.cluster, node), is_wanted: node.role != Role::Removed }
 }
 
-#[async_trait]
 impl HostStep for Balancer {
     const ABOUT: &'static About = &ABOUT;
     /// With some kinds of load balancers, a master only gets connections from certain clients.
@@ -81,7 +80,7 @@ impl HostStep for Balancer {
     async fn preview(&self, cx: &Ctx, node: &Node, _: Self::Seen, plan: &mut Plan) -> Result<()> {
         let goal = goal(cx, node);
         plan.note(goal.instruction());
-        plan.act(goal);
+        plan.add(goal);
         Ok(())
     }
 }

@@ -142,7 +142,7 @@ pub fn begun(lines: &[Line]) -> Vec<Begun> {
 /// The line at which the removal of a member began. No undo goes back further: the older files name a master that is gone.
 pub fn last_removal(lines: &[Line]) -> Option<usize> {
     let removes = |step| [remove::ABOUT.kind, remove::retire::ABOUT.kind].contains(&kind_of(step));
-    lines.iter().rposition(|line| matches!(&line.record, Record::ActIntent { step, .. } if removes(step)))
+    lines.iter().rposition(|line| matches!(&line.record, Record::ActionIntent { step, .. } if removes(step)))
 }
 
 fn kind_of(step: &str) -> &str {

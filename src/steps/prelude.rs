@@ -5,8 +5,6 @@ pub use std::{
     time::Duration,
 };
 
-pub use async_trait::async_trait;
-
 pub use super::{
     Ctx,
     task::{ClusterStep, HostStep},

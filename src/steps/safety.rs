@@ -22,7 +22,7 @@ pub(super) enum Change<'a> {
 pub(super) async fn quorum(cx: &Ctx, change: Change<'_>) -> Result<Vec<Finding>> {
     let seen = cx.membership().await?;
     let mut findings = differing_lists(&seen);
-    let mut block = |what: String, why: &str, remedy: String| findings.push(Finding::block(None, what, why, remedy));
+    let mut block = |what: String, why: &str, fix: String| findings.push(Finding::block(None, what, why, fix));
     for alarm in &seen.alarms {
         block(
             tr!("alarm {kind} is on", kind = alarm.kind),
@@ -46,7 +46,7 @@ pub(super) async fn quorum(cx: &Ctx, change: Change<'_>) -> Result<Vec<Finding>>
         for member in seen.members.iter().filter(|m| !m.peer_urls.contains(&own)) {
             let name = name_of(member);
             if !member.healthy() {
-                let remedy = if member.started() {
+                let fix = if member.started() {
                     tr!(
                         "fix {name} (check its journal), or remove it if its host is gone for good; then run again",
                         name
@@ -55,7 +55,7 @@ pub(super) async fn quorum(cx: &Ctx, change: Change<'_>) -> Result<Vec<Finding>>
                     tr!("{first}, then run again", first = fix(member))
                 };
                 let why = trs!("adding a member while another is down leaves etcd one failure away from losing quorum");
-                block(unhealthy(member), why, remedy);
+                block(unhealthy(member), why, fix);
             } else if member.learner {
                 block(
                     tr!("{name} is still a learner", name),
@@ -84,7 +84,7 @@ pub(super) async fn quorum(cx: &Ctx, change: Change<'_>) -> Result<Vec<Finding>>
         } else {
             down.into_iter().map(fix).collect::<Vec<_>>().join("; ")
         };
-        let (why, remedy) = match change {
+        let (why, fix) = match change {
             Change::Touch(node) => (
                 trs!("if this member fails during the step, etcd loses quorum"),
                 tr!("{first}, then run again to continue with {host}", first, host = node.name),
@@ -94,7 +94,7 @@ pub(super) async fn quorum(cx: &Ctx, change: Change<'_>) -> Result<Vec<Finding>>
                 tr!("{first}, then run again", first),
             ),
         };
-        block(tr!("etcd cannot lose another voter: {now}", now = voters.sentence()), why, remedy);
+        block(tr!("etcd cannot lose another voter: {now}", now = voters.sentence()), why, fix);
     }
     Ok(findings)
 }

@@ -48,7 +48,7 @@ pub fn unfinished<'a>(procedure: &str, last: &str, cluster: &Cluster, lines: &'a
     for line in lines {
         match &line.record {
             Record::Outcome { step, error: None, .. } | Record::Found { step, .. } => ended |= *step == last,
-            Record::ActUndone { .. } => ended = false,
+            Record::ActionUndone { .. } => ended = false,
             _ => {}
         }
     }

@@ -5,6 +5,7 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
+use async_trait::async_trait;
 use tokio::sync::Mutex;
 
 use super::{
@@ -13,8 +14,13 @@ use super::{
 };
 use crate::engine::{Step, step::SharedStep};
 
+/// Result of an `async fn` of a step. Not `#[async_trait]`: its lifetime bounds make the compiler check `Send` for each
+/// function again, which doubles the time of a build.
+pub trait Answer<T>: Future<Output = Result<T>> + Send {}
+
+impl<T, F: Future<Output = Result<T>> + Send> Answer<T> for F {}
+
 /// A kind of step that changes one host. It reads the current state once; the other functions use the result.
-#[async_trait]
 pub trait HostStep: Send + Sync + 'static {
     const ABOUT: &'static About;
 
@@ -24,20 +30,20 @@ pub trait HostStep: Send + Sync + 'static {
     /// Current state, as far as the step needs it.
     type Seen: Send + 'static;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen>;
+    fn read(&self, cx: &Ctx, node: &Node) -> impl Answer<Self::Seen>;
 
     fn probe(&self, cx: &Ctx, node: &Node, seen: &Self::Seen) -> Probe;
 
-    async fn preview(&self, cx: &Ctx, node: &Node, seen: Self::Seen, plan: &mut Plan) -> Result<()>;
+    fn preview(&self, cx: &Ctx, node: &Node, seen: Self::Seen, plan: &mut Plan) -> impl Answer<()>;
 
     /// Returns one line per result. Runs after the probe has found the step done; `found` is the text of the probe.
-    async fn verify(&self, _: &Ctx, _: &Node, _: Self::Seen, found: String) -> Result<Vec<String>> {
-        Ok(vec![found])
+    fn verify(&self, _: &Ctx, _: &Node, _: Self::Seen, found: String) -> impl Answer<Vec<String>> {
+        async { Ok(vec![found]) }
     }
 
     /// Findings that block the step, in addition to those about etcd's quorum.
-    async fn gate(&self, _: &Ctx, _: &Node) -> Result<Vec<Finding>> {
-        Ok(Vec::new())
+    fn safety_check(&self, _: &Ctx, _: &Node) -> impl Answer<Vec<Finding>> {
+        async { Ok(Vec::new()) }
     }
 
     /// See [`Step::ends_question`].
@@ -51,24 +57,23 @@ pub trait HostStep: Send + Sync + 'static {
 }
 
 /// A kind of step that concerns several hosts. [`HostStep`] explains the functions.
-#[async_trait]
 pub trait ClusterStep: Send + Sync + 'static {
     const ABOUT: &'static About;
 
     type Seen: Send + 'static;
 
-    async fn read(&self, cx: &Ctx) -> Result<Self::Seen>;
+    fn read(&self, cx: &Ctx) -> impl Answer<Self::Seen>;
 
     fn probe(&self, cx: &Ctx, seen: &Self::Seen) -> Probe;
 
-    async fn preview(&self, cx: &Ctx, seen: Self::Seen, plan: &mut Plan) -> Result<()>;
+    fn preview(&self, cx: &Ctx, seen: Self::Seen, plan: &mut Plan) -> impl Answer<()>;
 
-    async fn verify(&self, _: &Ctx, _: Self::Seen, found: String) -> Result<Vec<String>> {
-        Ok(vec![found])
+    fn verify(&self, _: &Ctx, _: Self::Seen, found: String) -> impl Answer<Vec<String>> {
+        async { Ok(vec![found]) }
     }
 
-    async fn gate(&self, _: &Ctx) -> Result<Vec<Finding>> {
-        Ok(Vec::new())
+    fn safety_check(&self, _: &Ctx) -> impl Answer<Vec<Finding>> {
+        async { Ok(Vec::new()) }
     }
 
     fn ends_question(&self) -> bool {
@@ -91,7 +96,7 @@ fn need_done(probe: Probe) -> Result<String> {
     match probe {
         Probe::Done(found) => Ok(found),
         Probe::Todo(now) => fail(tr!("{now}; run again", now)),
-        Probe::Blocked(findings) => Err(ActionError::Gate(findings)),
+        Probe::Blocked(findings) => Err(ActionError::Blocked(findings)),
     }
 }
 
@@ -174,13 +179,13 @@ impl<S: HostStep> Step for OnHost<S> {
         self.step.verify(&self.cx, &self.node, seen, found).await
     }
 
-    async fn gate(&self) -> Result<Vec<Finding>> {
+    async fn safety_check(&self) -> Result<Vec<Finding>> {
         let change = match S::ABOUT.kind {
             "etcd.join" | "etcd.promote" | "kubeadm.etcd" => Change::Add(&self.node),
             "etcd.certs" | "apiserver.rollout" | "leave.etcd-pod" => Change::Touch(&self.node),
             _ => Change::Other,
         };
-        Ok([quorum(&self.cx, change).await?, self.step.gate(&self.cx, &self.node).await?].concat())
+        Ok([quorum(&self.cx, change).await?, self.step.safety_check(&self.cx, &self.node).await?].concat())
     }
 }
 
@@ -239,10 +244,10 @@ impl<S: ClusterStep> Step for OnCluster<S> {
         self.step.verify(&self.cx, seen, found).await
     }
 
-    async fn gate(&self) -> Result<Vec<Finding>> {
+    async fn safety_check(&self) -> Result<Vec<Finding>> {
         if S::ABOUT.risk == Risk::ReadOnly || !self.step.needs_etcd(&self.cx) {
             return Ok(Vec::new());
         }
-        Ok([quorum(&self.cx, Change::Other).await?, self.step.gate(&self.cx).await?].concat())
+        Ok([quorum(&self.cx, Change::Other).await?, self.step.safety_check(&self.cx).await?].concat())
     }
 }

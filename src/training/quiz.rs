@@ -41,9 +41,9 @@ enum Ask {
     MarginIfTwo,
     /// Quorum with two such hosts.
     QuorumIfTwo,
-    FirstAct,
+    FirstAction,
     /// Action after the one that the question names.
-    NextAct,
+    NextAction,
     /// First action of the undo.
     FirstUndo,
     NextStep,
@@ -259,8 +259,8 @@ fn answer(ask: Ask, choices: &[String], facts: &Facts<'_>) -> Option<Answer> {
         Ask::MarginIfVoter => number(facts.unstarted(1)?.margin(), &[facts.voters()?.margin()]),
         Ask::MarginIfTwo => number(facts.unstarted(2)?.margin(), &[facts.voters()?.margin()]),
         Ask::QuorumIfTwo => number(needed(facts.unstarted(2)?), &[needed(facts.voters()?)]),
-        Ask::FirstAct => first(&facts.actions())?,
-        Ask::NextAct => first(facts.actions().get(1..)?)?,
+        Ask::FirstAction => first(&facts.actions())?,
+        Ask::NextAction => first(facts.actions().get(1..)?)?,
         Ask::FirstUndo => first(&distinct(plan.undo.actions.iter().map(|a| a.title.clone())))?,
         Ask::NextStep => first(&distinct(facts.steps.get(facts.at + 1..)?.iter().cloned()))?,
         Ask::Risk => {

@@ -90,8 +90,8 @@ fn acts_restarts_and_names_come_from_the_plan() {
     let cert =
         CertChange { host: HostName::new("m1"), path: "/p".into(), sans, compared: Vec::new(), notes: Vec::new() };
     let plan = PlanView { actions, certs: vec![cert], risk: Risk::Disruptive, ..PlanView::default() };
-    assert_eq!(found(Ask::FirstAct, &plan).unwrap().0, "write");
-    assert_eq!(found(Ask::NextAct, &plan).unwrap().0, "start");
+    assert_eq!(found(Ask::FirstAction, &plan).unwrap().0, "write");
+    assert_eq!(found(Ask::NextAction, &plan).unwrap().0, "start");
     assert_eq!(found(Ask::NextStep, &plan).unwrap().0, "b");
     assert_eq!(found(Ask::Restarts, &plan).unwrap().0, "etcd");
     assert_eq!(found(Ask::AddedSan, &plan).unwrap().0, san(4).to_string());
@@ -100,7 +100,7 @@ fn acts_restarts_and_names_come_from_the_plan() {
     assert!(found(Ask::Risk, &plan).unwrap().0.starts_with("disruptive"));
     let quiet = PlanView { actions: vec![act("look", "cat /x")], ..PlanView::default() };
     assert_eq!(found(Ask::Restarts, &quiet).unwrap().0, "nothing");
-    assert_eq!(found(Ask::NextAct, &quiet), None, "one action has none after it");
+    assert_eq!(found(Ask::NextAction, &quiet), None, "one action has none after it");
 }
 
 #[test]

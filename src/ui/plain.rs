@@ -51,14 +51,14 @@ impl Plain {
                 format_question(request)
             }
             Event::Confirmed(id, by) => step(id, &tr!("approved by {by}", by)),
-            Event::ActStarted(id, index) => {
+            Event::ActionStarted(id, index) => {
                 let actions = self.actions(id);
                 let words = actions.get(*index).map(Shown::line).unwrap_or_default();
                 let (number, of) = (index + 1, actions.len());
                 step(id, &tr!("action {number}/{of} {words}", number, of, words))
             }
             Event::ActionProgress(id, _, progress) => step(id, &format_progress(progress)),
-            Event::ActDone(id, index, took) => {
+            Event::ActionDone(id, index, took) => {
                 let (number, of, took) = (index + 1, self.actions(id).len(), text::duration(*took));
                 step(id, &tr!("action {number}/{of} done in {took}", number, of, took))
             }
@@ -113,7 +113,7 @@ fn format_question(request: &ConfirmRequest) -> Vec<String> {
     let plan = &request.plan;
     let actions = tr!("{n} action" | "{n} actions" % plan.actions.len());
     let (risk, title) = (request.risk, &request.title);
-    let mut texts = vec![tr!("needs approval ({risk}): {title}, {acts}", risk, title, acts = actions)];
+    let mut texts = vec![tr!("needs approval ({risk}): {title}, {actions}", risk, title, actions)];
     texts.extend(plan.unavailable.iter().map(|down| tr!("unavailable during this step: {down}", down)));
     texts.extend(plan.quorum.iter().flat_map(quorum_lines));
     texts.iter().flat_map(|text| step(&request.step, text)).collect()
@@ -131,7 +131,7 @@ fn format_failure(failure: &Failure) -> Vec<String> {
     lines.extend(failure.refused.iter().flat_map(|refusal| finding(&tr!("{id} blocked:", id), refusal)));
     if let Some(undo) = &failure.undo {
         let actions = tr!("{n} action" | "{n} actions" % undo.actions.len());
-        let words = tr!("undo possible ({acts}), until: {until}", acts = actions, until = undo.until);
+        let words = tr!("undo possible ({actions}), until: {until}", actions, until = undo.until);
         lines.extend(step(id, &words));
     }
     lines
@@ -168,7 +168,7 @@ pub fn finding(prefix: &str, finding: &Finding) -> Vec<String> {
     let host = finding.host.as_ref().map(|h| format!(" {h}")).unwrap_or_default();
     let mut lines = prefixed(prefix, &format!("{word} {}{host}: {}", finding.code.word(), finding.what));
     let causes = finding.consequences();
-    for (label, content) in [(trs!("causes"), &causes), (trs!("why"), &finding.why), (trs!("fix"), &finding.remedy)] {
+    for (label, content) in [(trs!("causes"), &causes), (trs!("why"), &finding.why), (trs!("fix"), &finding.fix)] {
         if !content.trim().is_empty() {
             lines.extend(prefixed(prefix, &format!("  {label}: {content}")));
         }

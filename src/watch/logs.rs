@@ -396,20 +396,20 @@ mod tests {
         let source = Source::unit(&HostName::new("m1"), "etcd");
         let remote = Looking::new(Arc::new(Flaky { follows: AtomicUsize::new(0) }));
         let following = tokio::spawn(logs(remote, vec![source], out));
-        let (mut lines, mut troubles) = (Vec::new(), 0);
+        let (mut lines, mut problems) = (Vec::new(), 0);
         while lines.len() < 4 {
             match arriving.recv().await.unwrap() {
                 LogMsg::Lines(0, batch) => lines.extend(batch.into_iter().map(|l| l.text.to_string())),
                 LogMsg::State(0, Follow::Lost(why)) => {
                     assert!(why.contains("gone"), "{why}");
-                    troubles += 1;
+                    problems += 1;
                 }
                 LogMsg::State(0, Follow::On) => {}
                 other => panic!("{other:?}"),
             }
         }
         assert_eq!(lines, ["etcd[7]: line 0", "etcd[7]: line 1", "etcd[7]: line 2", "etcd[7]: line 3"]);
-        assert!(troubles >= 3);
+        assert!(problems >= 3);
         drop(arriving);
         following.await.unwrap();
     }

@@ -50,7 +50,7 @@ pub struct PortSeen {
 pub struct ServedCert {
     pub cert: CertInfo,
     /// Problems of the certificate. Empty if there are none.
-    pub trouble: String,
+    pub problem: String,
 }
 
 /// Checks each port of each master in its own task: at intervals, and at once after a nudge. Ends when the receiver is
@@ -101,5 +101,5 @@ async fn handshake(
     };
     let stream = remote.dial(&node.name, Target { address: node.address, port: port.number(cluster) }).await?;
     let seen = client.probe(stream, node.address).await?;
-    Ok(ServedCert { trouble: seen.why_not(), cert: seen.cert })
+    Ok(ServedCert { problem: seen.why_not(), cert: seen.cert })
 }

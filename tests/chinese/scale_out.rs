@@ -37,7 +37,7 @@ async fn whatever_a_run_shows_is_chinese() {
     chinese();
     let desk = Desk::new("etcd-3.4");
     let findings = desk.look().await.observed.findings.clone();
-    let mut shown: Vec<String> = findings.into_iter().flat_map(|f| [f.what, f.why, f.remedy]).collect();
+    let mut shown: Vec<String> = findings.into_iter().flat_map(|f| [f.what, f.why, f.fix]).collect();
     let mut ran = desk.add_through(Phase::Workers).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
     ran.events.extend(desk.add_through(Phase::Workers).await.events);

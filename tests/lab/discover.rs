@@ -10,7 +10,7 @@ use banister::{
     inspect::{discover, provisional},
     practice::{Options, Scenario, build},
     remote::{
-        Looking, Nobody, SharedRemote,
+        Looking, NoOperator, SharedRemote,
         ssh::{Environment, SshRemote},
     },
 };
@@ -157,7 +157,7 @@ fn discovered(lab: &Lab, scenario: &str) -> [Cluster; 2] {
     scenario.cluster.insert("masters".into(), hosts(&mut file.masters.all()));
     scenario.cluster.insert("workers".into(), hosts(&mut file.workers.iter()));
     let practice = build(&scenario, Options::default()).expect("a practice cluster");
-    let ssh = SshRemote::new(&file, Arc::new(Nobody), None, Environment::of_process("/dev/null".into()));
+    let ssh = SshRemote::new(&file, Arc::new(NoOperator), None, Environment::of_process("/dev/null".into()));
     let start = provisional("lab", file.masters.keep[1].clone(), file.ssh.clone());
     let found = tokio::runtime::Runtime::new().expect("a runtime").block_on(async {
         let remotes: [SharedRemote; 2] = [Arc::new(ssh), Arc::new(practice)];

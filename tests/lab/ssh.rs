@@ -5,7 +5,7 @@ use std::{path::PathBuf, sync::Arc, time::Duration};
 use banister::{
     cluster::{Cluster, HostName, file},
     remote::{
-        Content, Do, Io, Look, Nobody, Op, Put, Remote, RemoteError, Target,
+        Content, Do, Io, Look, NoOperator, Op, Put, Remote, RemoteError, Target,
         op::{Owner, sha256_hex},
         run_ok,
         ssh::{Environment, SshRemote},
@@ -35,7 +35,7 @@ fn a_real_sshd_serves_as_the_tests_own_does() {
 fn remote(lab: &Lab, change: impl FnOnce(&mut Cluster)) -> SshRemote {
     let mut cluster = file::load(&lab.cluster_file()).expect("the lab's cluster file");
     change(&mut cluster);
-    SshRemote::new(&cluster, Arc::new(Nobody), None, Environment::of_process("/dev/null".into()))
+    SshRemote::new(&cluster, Arc::new(NoOperator), None, Environment::of_process("/dev/null".into()))
 }
 
 fn as_ops(cluster: &mut Cluster) {

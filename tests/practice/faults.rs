@@ -56,10 +56,10 @@ async fn stops(fault: Fault, sees: &str) {
     let blocking = desk.blocking().await;
     let said: Vec<String> = blocking
         .iter()
-        .map(|f| format!("{}: {} | {}", f.host.as_ref().map(ToString::to_string).unwrap_or_default(), f.what, f.remedy))
+        .map(|f| format!("{}: {} | {}", f.host.as_ref().map(ToString::to_string).unwrap_or_default(), f.what, f.fix))
         .collect();
     assert!(said.iter().any(|s| s.contains(sees)), "{fault:?} shows {said:#?}, nothing with {sees:?}");
-    assert!(blocking.iter().all(|f| !f.remedy.is_empty()), "{said:#?}");
+    assert!(blocking.iter().all(|f| !f.fix.is_empty()), "{said:#?}");
     assert_eq!(differences(&before, &desk.state()), Vec::<String>::new(), "a look changes nothing");
     finishes(&desk, &fault).await;
 }

@@ -245,8 +245,8 @@ impl Step for Away {
         self.step.preview().await
     }
 
-    async fn gate(&self) -> Result<Vec<Finding>, ActionError> {
-        self.step.gate().await
+    async fn safety_check(&self) -> Result<Vec<Finding>, ActionError> {
+        self.step.safety_check().await
     }
 
     async fn verify(&self) -> Result<Vec<String>, ActionError> {

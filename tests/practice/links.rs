@@ -66,5 +66,5 @@ async fn a_file_that_everyone_can_write_stops_the_step() {
     let failures = ran.failures();
     let finding = &failures.last().unwrap().refused[0];
     assert_eq!(finding.what, format!("everyone can write {} on master01", unit.display()));
-    assert!(finding.remedy.contains("chmod o-w"), "{}", finding.remedy);
+    assert!(finding.fix.contains("chmod o-w"), "{}", finding.fix);
 }

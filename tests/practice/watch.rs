@@ -58,9 +58,9 @@ async fn what_a_port_serves_is_seen_anew_after_a_nudge_and_a_frozen_host_holds_u
     }
     let first = &seen[&(HostName::new("master01"), Port::EtcdClient)];
     let served = first.served.as_ref().unwrap();
-    assert_eq!((served.cert.fingerprint.clone(), served.trouble.as_str()), (on_disk("master01").await, ""));
+    assert_eq!((served.cert.fingerprint.clone(), served.problem.as_str()), (on_disk("master01").await, ""));
     let apiserver = seen[&(HostName::new("master02"), Port::Apiserver)].served.as_ref().unwrap();
-    assert_eq!(apiserver.trouble, "", "{:?}", apiserver.cert);
+    assert_eq!(apiserver.problem, "", "{:?}", apiserver.cert);
     // A colleague copies another master's certificate and key there. From now on, the port serves them.
     let host = HostName::new("master01");
     let cert = String::from_utf8(read(&desk, "master02", &layout.cert(EtcdPair::Server)).await).unwrap();
@@ -88,7 +88,7 @@ async fn units_and_static_pods_of_a_host_are_followed_as_they_come_and_go() {
     let (to, mut arriving) = mpsc::channel(4);
     let following = tokio::spawn(watch::logs(desk.looking(), sources, to));
     let mut next = async || tokio::time::timeout(PATIENCE, arriving.recv()).await.unwrap().unwrap();
-    // No container runs yet: that is no trouble, and the unit is followed all the same.
+    // No container runs yet: that is no problem, and the unit is followed all the same.
     desk.host("master04", |h| h.log("etcd", "began\u{1b}[2J"));
     let (mut absent, mut said) = (0, String::new());
     while absent < 2 || said.is_empty() {

@@ -10,7 +10,7 @@ use std::{
 };
 
 use banister::{
-    actions::{Act, ActionContext, run::CopyFile},
+    actions::{Action, ActionContext, run::CopyFile},
     cluster::HostName,
     remote::{
         Io, Op, Put, Remote, RemoteError, SharedRemote,
@@ -229,7 +229,7 @@ async fn copied(source: &str, target: &str) -> String {
         sha256: String::new(),
         backup: None,
     };
-    timeout(crate::SOON, copy.act(&cx)).await.expect("it ends").unwrap_err().to_string()
+    timeout(crate::SOON, copy.run(&cx)).await.expect("it ends").unwrap_err().to_string()
 }
 
 #[tokio::test]

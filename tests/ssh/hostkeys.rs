@@ -1,6 +1,6 @@
 //! Unknown, changed, revoked and hashed host keys.
 
-use banister::remote::{Nobody, RemoteError, ssh::SshRemote};
+use banister::remote::{NoOperator, RemoteError, ssh::SshRemote};
 use russh::keys::HashAlg;
 
 use crate::{
@@ -19,7 +19,7 @@ async fn an_unknown_key_is_refused_where_nobody_can_be_asked() {
     let mut desk = Desk::new();
     let host = Host::start(desk.character()).await;
     desk.add("m1", &host);
-    let remote = SshRemote::new(&desk.cluster, std::sync::Arc::new(Nobody), None, desk.env.clone());
+    let remote = SshRemote::new(&desk.cluster, std::sync::Arc::new(NoOperator), None, desk.env.clone());
     let e = error(remote.connect_all().await);
     assert!(matches!(e, RemoteError::UnknownHostKey { .. }), "{e}");
     assert!(e.to_string().contains("SHA256:"), "{e}");

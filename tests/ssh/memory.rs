@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use banister::{
-    actions::{Act, run::FetchFile, tree::listing},
+    actions::{Action, run::FetchFile, tree::listing},
     remote::Look,
 };
 
@@ -38,7 +38,7 @@ async fn a_large_snapshot_is_fetched_in_pieces() {
         let (path, local) = (desk.path("snapshot.db"), desk.path("fetched/snapshot.db"));
         let size = 256 << 20;
         std::fs::File::create(&path).unwrap().set_len(size).unwrap();
-        FetchFile { from: m1, path, local: local.clone() }.act(&acting(remote)).await.unwrap();
+        FetchFile { from: m1, path, local: local.clone() }.run(&acting(remote)).await.unwrap();
         assert_eq!(std::fs::metadata(local).unwrap().len(), size);
     })
     .await;

@@ -177,7 +177,7 @@ pub fn steps() -> Vec<StepInfo> {
     all.split(' ').filter_map(step).collect()
 }
 
-fn act(on: &str, title: &str, commands: &str) -> Shown {
+fn action(on: &str, title: &str, commands: &str) -> Shown {
     Shown { host: Some(host(on)), title: title.into(), commands: commands.into() }
 }
 
@@ -191,19 +191,19 @@ pub fn join_plan(risk: Risk) -> PlanView {
     PlanView {
         risk,
         actions: vec![
-            act("master01", "Add https://10.10.33.40:2380 as a learner", "etcd API: MemberAdd(peerURLs=[https://10.10.33.40:2380], isLearner=true)"),
-            act("master04", "Write /etc/etcd/etcd.conf", &format!("umask 077\ncat > /etc/etcd/.banister.tmp <<'EOF'\n{conf}\nEOF\nchown etcd:etcd /etc/etcd/.banister.tmp\nmv -f /etc/etcd/.banister.tmp /etc/etcd/etcd.conf")),
-            act("master04", "Start etcd", "systemctl daemon-reload\nsystemctl enable --now etcd"),
-            act("master04", "Wait until the learner has caught up", ""),
-            act("master01", "Promote it to a voter", "etcd API: MemberPromote(id of https://10.10.33.40:2380)"),
+            action("master01", "Add https://10.10.33.40:2380 as a learner", "etcd API: MemberAdd(peerURLs=[https://10.10.33.40:2380], isLearner=true)"),
+            action("master04", "Write /etc/etcd/etcd.conf", &format!("umask 077\ncat > /etc/etcd/.banister.tmp <<'EOF'\n{conf}\nEOF\nchown etcd:etcd /etc/etcd/.banister.tmp\nmv -f /etc/etcd/.banister.tmp /etc/etcd/etcd.conf")),
+            action("master04", "Start etcd", "systemctl daemon-reload\nsystemctl enable --now etcd"),
+            action("master04", "Wait until the learner has caught up", ""),
+            action("master01", "Promote it to a voter", "etcd API: MemberPromote(id of https://10.10.33.40:2380)"),
         ],
         diffs: vec![conf_diff()],
         certs: vec![cert_change()],
         undo: UndoCard {
             actions: vec![
-                act("master01", "Remove the member master04", "etcd API: MemberRemove(id of https://10.10.33.40:2380)"),
-                act("master04", "Stop etcd", "systemctl disable --now etcd"),
-                act("master04", "Clear /var/lib/etcd", "rm -rf -- /var/lib/etcd/member"),
+                action("master01", "Remove the member master04", "etcd API: MemberRemove(id of https://10.10.33.40:2380)"),
+                action("master04", "Stop etcd", "systemctl disable --now etcd"),
+                action("master04", "Clear /var/lib/etcd", "rm -rf -- /var/lib/etcd/member"),
             ],
             until: "any time; after the promotion, the undo changes quorum".into(),
             cost: "quorum falls back to 2 of 3".into(),
@@ -296,9 +296,9 @@ pub fn degraded() -> Membership {
     all
 }
 
-fn finding(code: Code, severity: Severity, on: &str, what: &str, why: &str, remedy: &str) -> Finding {
-    let (host, what, why, remedy) = (Some(host(on)), what.into(), why.into(), remedy.into());
-    Finding { code, severity, host, what, why, remedy, causes: vec![] }
+fn finding(code: Code, severity: Severity, on: &str, what: &str, why: &str, fix: &str) -> Finding {
+    let (host, what, why, fix) = (Some(host(on)), what.into(), why.into(), fix.into());
+    Finding { code, severity, host, what, why, fix, causes: vec![] }
 }
 
 /// Result of a preflight check, with or without a blocker.
@@ -480,7 +480,7 @@ impl Seat {
             .types("y")
             .event(Event::Confirmed(join(), "operator with Y at step 3".into()));
         self.event(Event::State(join(), StepState::Running))
-            .event(Event::ActStarted(join(), 3))
+            .event(Event::ActionStarted(join(), 3))
             .event(Event::ActionProgress(join(), 3, waiting))
             .wait(2000)
     }

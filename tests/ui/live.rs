@@ -113,7 +113,7 @@ fn kube(last: u8) -> KubeOnHost {
     }
 }
 
-/// The masters a while later: rolled out on the first, or in all kinds of trouble on the others.
+/// The masters a while later: rolled out on the first, or in all kinds of problem on the others.
 pub fn masters(troubled: bool) -> Vec<HostObserved> {
     let mut hosts = observed(false).hosts;
     hosts.truncate(5);
@@ -164,19 +164,19 @@ pub fn masters(troubled: bool) -> Vec<HostObserved> {
 /// Certificates that the ports serve.
 pub fn ports(troubled: bool) -> Vec<PortSeen> {
     let port = |name: &str, port, number, served| PortSeen { host: host(name), port, number, served };
-    let good = |pair| Ok(ServedCert { cert: cert(pair, &[37, 38, 39], "51c0ffee"), trouble: String::new() });
+    let good = |pair| Ok(ServedCert { cert: cert(pair, &[37, 38, 39], "51c0ffee"), problem: String::new() });
     let mut all = Vec::new();
     for name in ["master01", "master02", "master03"] {
         let mut apiserver = cert(EtcdPair::Server, &[37, 38, 39], "a91c0ffe");
         apiserver.issuer = "C=CN, CN=kubernetes".into();
-        let apiserver = Ok(ServedCert { cert: apiserver, trouble: String::new() });
+        let apiserver = Ok(ServedCert { cert: apiserver, problem: String::new() });
         all.push(port(name, Port::EtcdClient, 2379, good(EtcdPair::Server)));
         all.push(port(name, Port::EtcdPeer, 2380, good(EtcdPair::Peer)));
         all.push(port(name, Port::Apiserver, 6443, apiserver));
     }
     if troubled {
         all[0].served =
-            Ok(ServedCert { cert: cert(EtcdPair::Server, &[37, 38, 39], "0ddba11e"), trouble: String::new() });
+            Ok(ServedCert { cert: cert(EtcdPair::Server, &[37, 38, 39], "0ddba11e"), problem: String::new() });
         all[7].served = Err("master03: no connection to 10.10.33.39:2380: connection refused".into());
     }
     all
@@ -225,7 +225,7 @@ pub fn nodes(troubled: bool) -> Vec<NodeSeen> {
     ];
     if troubled {
         all[1].unschedulable = true;
-        all[1].troubles = vec![("DiskPressure".into(), "KubeletHasDiskPressure: kubelet has disk pressure".into())];
+        all[1].problems = vec![("DiskPressure".into(), "KubeletHasDiskPressure: kubelet has disk pressure".into())];
         all[2].ready = Ready::Unknown("NodeStatusUnknown: Kubelet stopped posting node status.".into());
         all[3].ready = Ready::No("KubeletNotReady: container runtime is down, 容器运行时已停止".into());
     }

@@ -27,7 +27,7 @@ fn events() -> Vec<Event> {
         Event::Asking(question(Risk::Disruptive)),
         Event::Confirmed(join(), "--auto-approve".into()),
         Event::State(join(), StepState::Running),
-        Event::ActStarted(join(), 1),
+        Event::ActionStarted(join(), 1),
         Event::ActionProgress(join(), 1, ActionProgress::Line("systemd: started\u{1b}[2J".into())),
         Event::ActionProgress(join(), 1, ActionProgress::Bytes { done: 12 << 20, total: 27 << 20 }),
         Event::ActionProgress(
@@ -35,7 +35,7 @@ fn events() -> Vec<Event> {
             1,
             ActionProgress::Waiting { what: "learner behind".into(), seconds: 12, deadline: 120 },
         ),
-        Event::ActDone(join(), 1, took),
+        Event::ActionDone(join(), 1, took),
         Event::State(join(), StepState::Verifying),
         Event::Verified(join(), vec!["4 voters, all healthy".into(), "revision 81,240 on all".into()]),
         Event::State(join(), StepState::Done(took)),

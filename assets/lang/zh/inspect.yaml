@@ -214,7 +214,7 @@
 "Add its host to `masters` in the cluster file, or remove the member if that host no longer exists": "把它的主机加入集群文件的 `masters`，若该主机已不存在则移除该成员"
 "member {member} {state}": "成员 {member} {state}"
 "banister cannot check this member or re-issue its certificates, so adding masters may be unsafe.": "无法检查该成员，也无法为它重新签发证书，添加 master 可能不安全。"
-"{remedy}; then check again. Member ID: {id}.": "{remedy}；然后重新检查。成员 ID：{id}。"
+"{fix}; then check again. Member ID: {id}.": "{fix}；然后重新检查。成员 ID：{id}。"
 "its etcd member has never started": "它的 etcd 成员从未启动过"
 "It counts toward quorum but cannot vote, so etcd can lose one fewer member than it seems.": "它计入 quorum 却不能投票，因此 etcd 还可容忍的故障比看上去少一个。"
 "Start etcd on this host before you add masters, or remove the member and add it again.": "添加 master 之前，启动这台主机上的 etcd，或移除该成员后重新添加。"

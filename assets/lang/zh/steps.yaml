@@ -337,7 +337,7 @@
 "replace the CA first: all hosts need a bundle of the old and the new CA certificate, and two restarts of all components": "先更换 CA：所有主机都需要包含新旧 CA 证书的文件，并重启所有组件两次"
 "{due} of {all} certificates are due": "{all} 个证书中有 {due} 个需要更新"
 "{all} certificates are valid for at least {days} days": "{all} 个证书至少还有 {days} 天有效"
-"not everything is renewed: {what}; {why}; {remedy}": "并非全部更新：{what}；{why}；{remedy}"
+"not everything is renewed: {what}; {why}; {fix}": "并非全部更新：{what}；{why}；{fix}"
 "left out, because they do not answer: {hosts}": "已跳过（没有响应）：{hosts}"
 "these run with old certificates: {old}": "仍在使用旧证书：{old}"
 "not possible: the old certificates have expired": "不可能：旧证书已过期"

@@ -6,7 +6,6 @@ use std::{
     time::Duration,
 };
 
-use async_trait::async_trait;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -14,7 +13,7 @@ use serde_json::{Value, json};
 use super::shown;
 use crate::{
     actions::{
-        Act, ActionContext, ActionError, Shown, batches, fail,
+        Action, ActionContext, ActionError, Shown, batches, fail,
         run::{run_op, stat_one},
         wait::Wait,
     },
@@ -93,8 +92,7 @@ pub struct SaveObject {
     pub file: PathBuf,
 }
 
-#[async_trait]
-impl Act for SaveObject {
+impl Action for SaveObject {
     fn shown(&self) -> Shown {
         shown(
             &self.at,
@@ -108,7 +106,7 @@ impl Act for SaveObject {
         )
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let host = HostName::new(&self.at.host);
         if stat_one(&cx.looking(), &host, &self.file).await?.sha256.is_some() {
             cx.say(tr!("{host}: {file} already exists and is kept", host, file = self.file.display()));
@@ -208,8 +206,7 @@ impl SetSecret {
     }
 }
 
-#[async_trait]
-impl Act for SetSecret {
+impl Action for SetSecret {
     fn shown(&self) -> Shown {
         let files: Vec<_> = self.files.iter().map(|(key, path)| format!("--from-file={key}={}", qp(path))).collect();
         let (namespace, secret) = (&self.calico.namespace, &self.calico.secret);
@@ -228,7 +225,7 @@ impl Act for SetSecret {
         )
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let values = self.read(cx).await?;
         let api = KubeApi::open(&cx.remote, &self.at).await?;
         let path = self.calico.secret_path();
@@ -262,8 +259,7 @@ pub struct SetEndpoints {
     pub endpoints: String,
 }
 
-#[async_trait]
-impl Act for SetEndpoints {
+impl Action for SetEndpoints {
     fn shown(&self) -> Shown {
         let patch = json!({ "data": { ENTRY: self.endpoints } }).to_string();
         let (namespace, name) = (&self.calico.namespace, &self.calico.configmap);
@@ -274,7 +270,7 @@ impl Act for SetEndpoints {
         )
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let api = KubeApi::open(&cx.remote, &self.at).await?;
         let patch = json!({ "data": { ENTRY: self.endpoints } });
         let now = api.merge(&self.calico.configmap_path(), &bytes(&patch)).await?;
@@ -367,8 +363,7 @@ pub struct RollPods {
     pub deadline: Duration,
 }
 
-#[async_trait]
-impl Act for RollPods {
+impl Action for RollPods {
     fn shown(&self) -> Shown {
         let namespace = &self.calico.namespace;
         shown(
@@ -383,7 +378,7 @@ impl Act for RollPods {
         )
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let api = KubeApi::open(&cx.remote, &self.at).await?;
         let Some(pods) = self.all_ready(cx, &api).await? else { return Ok(()) };
         let set = api.daemon_set(&self.calico.namespace, &self.calico.daemonset).await?;

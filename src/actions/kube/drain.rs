@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
 use serde_json::{Value, json};
 
 use super::{node::cordon, shown};
 use crate::{
-    actions::{Act, ActionContext, ActionError, Shown, wait::Wait},
+    actions::{Action, ActionContext, ActionError, Shown, wait::Wait},
     remote::{
         clean,
         kube::{ApiAt, KubeApi, KubeError, KubeLook, bytes, encoded},
@@ -51,14 +50,13 @@ pub struct DrainNode {
     pub node: String,
 }
 
-#[async_trait]
-impl Act for DrainNode {
+impl Action for DrainNode {
     fn shown(&self) -> Shown {
         let title = tr!("cordon node {node} and evict its pods", node = self.node);
         shown(&self.at, title, [format!("drain {} --ignore-daemonsets --delete-emptydir-data", q(&self.node))])
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let api = KubeApi::open(&cx.remote, &self.at).await?;
         cordon(&api, &self.node).await?;
         let wait = Wait::new(DEADLINE, Duration::from_secs(2));

@@ -5,12 +5,10 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use async_trait::async_trait;
-
 use super::{node, shown};
 use crate::{
     actions::{
-        Act, ActionContext, ActionError, Shown,
+        Action, ActionContext, ActionError, Shown,
         run::run_op,
         wait::{Wait, check_unit},
     },
@@ -18,7 +16,7 @@ use crate::{
     inspect::facts,
     remote::{
         Do, Look,
-        kube::{ApiAt, Door, KubeApi},
+        kube::{ApiAt, KubeApi, Route},
         shell,
     },
 };
@@ -37,8 +35,7 @@ pub struct Chains {
     pub chains: Vec<(HostName, Vec<Do>)>,
 }
 
-#[async_trait]
-impl Act for Chains {
+impl Action for Chains {
     fn shown(&self) -> Shown {
         let chain = |(host, ops): &(HostName, Vec<Do>)| {
             let lines: Vec<_> = ops.iter().map(Do::script).collect();
@@ -48,7 +45,7 @@ impl Act for Chains {
         Shown { host: None, title: self.title.clone(), commands }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let chains = self.chains.iter().map(|(host, ops)| async move {
             let named = cx.naming(host);
             for op in ops {
@@ -84,8 +81,7 @@ pub struct WaitMasters {
     pub deadline: Duration,
 }
 
-#[async_trait]
-impl Act for WaitMasters {
+impl Action for WaitMasters {
     fn shown(&self) -> Shown {
         let nodes: Vec<_> = self.masters.iter().map(|m| shell::q(&m.node)).collect();
         let hosts: Vec<_> = self.masters.iter().map(|m| m.host.as_str()).collect();
@@ -100,7 +96,7 @@ impl Act for WaitMasters {
         )
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let wait = Wait::new(self.deadline, LOOK_EVERY);
         let api = KubeApi::open(&cx.remote, &self.at).await?;
         let mut waiting: Vec<&Starting> = self.masters.iter().collect();
@@ -141,7 +137,7 @@ impl Starting {
         if !silent.is_empty() {
             return Ok(Err(tr!("not listening yet: {words}", words = silent.join(", "))));
         }
-        let own = api.at(Door::master(&self.host, self.address, api.door().target.port));
+        let own = api.at(Route::master(&self.host, self.address, api.route().target.port));
         Ok(self.check_node(&own).await)
     }
 

@@ -2,12 +2,11 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use async_trait::async_trait;
 use serde_json::{Map, Value, json};
 
 use super::shown;
 use crate::{
-    actions::{Act, ActionContext, ActionError, Shown, fail, wait::Wait},
+    actions::{Action, ActionContext, ActionError, Shown, fail, wait::Wait},
     remote::{
         clean,
         kube::{ApiAt, KubeApi, KubeError, Node, Taint, bytes},
@@ -101,8 +100,7 @@ pub struct MarkNode {
     pub marks: Marks,
 }
 
-#[async_trait]
-impl Act for MarkNode {
+impl Action for MarkNode {
     fn shown(&self) -> Shown {
         let (node, marks) = (q(&self.node), &self.marks);
         let labels: Vec<_> = marks.labels.iter().map(|(k, v)| q(&format!("{k}={v}"))).collect();
@@ -118,7 +116,7 @@ impl Act for MarkNode {
         shown(&self.at, tr!("node {node}: {words}", node = self.node, words = marks.words()), commands)
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let api = KubeApi::open(&cx.remote, &self.at).await?;
         if change(cx, &api, &self.node, |node, raw| self.marks.missing(node).patch(raw)).await? {
             return Ok(());
@@ -157,8 +155,7 @@ pub struct DeleteNode {
     pub node: String,
 }
 
-#[async_trait]
-impl Act for DeleteNode {
+impl Action for DeleteNode {
     fn shown(&self) -> Shown {
         shown(
             &self.at,
@@ -167,7 +164,7 @@ impl Act for DeleteNode {
         )
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         Ok(KubeApi::open(&cx.remote, &self.at).await?.delete(&Node::path(&self.node)).await?)
     }
 }

@@ -1,11 +1,10 @@
 //! Changes some fields of an object.
 
-use async_trait::async_trait;
 use serde_json::Value;
 
 use super::shown;
 use crate::{
-    actions::{Act, ActionContext, ActionError, Shown},
+    actions::{Action, ActionContext, ActionError, Shown},
     remote::{
         kube::{ApiAt, KubeApi, bytes},
         shell::q,
@@ -23,15 +22,14 @@ pub struct PatchObject {
     pub patch: Value,
 }
 
-#[async_trait]
-impl Act for PatchObject {
+impl Action for PatchObject {
     fn shown(&self) -> Shown {
         let Self { at, what, namespace, patch, .. } = self;
         let command = format!("-n {namespace} patch {what} --type merge -p {}", q(&patch.to_string()));
         shown(at, tr!("update {what}", what), [command])
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         KubeApi::open(&cx.remote, &self.at).await?.merge(&self.object, &bytes(&self.patch)).await?;
         Ok(())
     }

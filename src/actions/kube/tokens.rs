@@ -2,15 +2,14 @@
 
 use std::{net::IpAddr, time::Duration};
 
-use async_trait::async_trait;
 use futures::{StreamExt as _, stream};
 
 use crate::{
-    actions::{Act, ActionContext, ActionError, Shown, wait::Wait},
+    actions::{Action, ActionContext, ActionError, Shown, wait::Wait},
     cluster::HostName,
     remote::{
         Looking, SecretBytes,
-        kube::{ApiAt, Door, KubeError, KubeLook},
+        kube::{ApiAt, KubeError, KubeLook, Route},
     },
 };
 
@@ -66,40 +65,40 @@ impl Tokens {
 /// from each master that can sign tokens. Connections are verified with the cluster's CA.
 pub async fn ask_tokens(remote: &Looking, at: &ApiAt, masters: &[(HostName, IpAddr)]) -> Result<Tokens, KubeError> {
     let api = KubeLook::open(remote, at).await?;
-    let doors: Vec<_> = masters.iter().map(|(name, address)| Door::master(name, *address, at.port)).collect();
+    let routes: Vec<_> = masters.iter().map(|(name, address)| Route::master(name, *address, at.port)).collect();
     let stored = api.stored_tokens(NAMESPACE, 2).await?.into_iter();
     let mut tokens: Vec<(String, SecretBytes)> =
         stored.map(|(name, token)| (tr!("the token in Secret {name}", name), token)).collect();
     let mut result = Tokens { masters: masters.len(), ..Tokens::default() };
-    let fresh = futures::future::join_all(doors.iter().map(|door| {
-        let api = api.at(door.clone());
-        async move { (door, api.fresh_token(NAMESPACE, ACCOUNT).await) }
+    let fresh = futures::future::join_all(routes.iter().map(|route| {
+        let api = api.at(route.clone());
+        async move { (route, api.fresh_token(NAMESPACE, ACCOUNT).await) }
     }));
-    for (door, fresh) in fresh.await {
+    for (route, fresh) in fresh.await {
         match fresh {
-            Ok(Some(token)) => tokens.push((tr!("a token signed by {via}", via = door.via), token)),
+            Ok(Some(token)) => tokens.push((tr!("a token signed by {via}", via = route.via), token)),
             Ok(None) => {}
-            Err(e) => result.silent.push((door.via.clone(), e.to_string())),
+            Err(e) => result.silent.push((route.via.clone(), e.to_string())),
         }
     }
     result.shown = tokens.iter().map(|(whose, _)| whose.clone()).collect();
-    let pairs: Vec<_> = doors
+    let pairs: Vec<_> = routes
         .iter()
-        .flat_map(|door| tokens.iter().cloned().map(|(whose, token)| (door.clone(), whose, token)))
+        .flat_map(|route| tokens.iter().cloned().map(|(whose, token)| (route.clone(), whose, token)))
         .collect();
-    let answers = stream::iter(pairs).map(|(door, whose, token)| {
-        let api = api.at(door.clone());
-        async move { (door, whose, api.takes_token(token).await) }
+    let answers = stream::iter(pairs).map(|(route, whose, token)| {
+        let api = api.at(route.clone());
+        async move { (route, whose, api.takes_token(token).await) }
     });
     let answers: Vec<_> = answers.buffered(SIDE_BY_SIDE).collect().await;
-    for (door, whose, answer) in answers {
+    for (route, whose, answer) in answers {
         match answer {
             Ok(()) => {}
             Err(e @ KubeError::Refused { .. }) => {
-                result.refusals.push(Refusal { token: whose, by: door.via, why: e.to_string() });
+                result.refusals.push(Refusal { token: whose, by: route.via, why: e.to_string() });
             }
-            Err(e) if result.silent.iter().any(|(host, _)| *host == door.via) => drop(e),
-            Err(e) => result.silent.push((door.via, e.to_string())),
+            Err(e) if result.silent.iter().any(|(host, _)| *host == route.via) => drop(e),
+            Err(e) => result.silent.push((route.via, e.to_string())),
         }
     }
     Ok(result)
@@ -113,8 +112,7 @@ pub struct AskTokens {
     pub deadline: Duration,
 }
 
-#[async_trait]
-impl Act for AskTokens {
+impl Action for AskTokens {
     fn shown(&self) -> Shown {
         let Some((name, address)) = self.masters.last() else { return Shown::default() };
         let at = std::net::SocketAddr::new(*address, self.at.port);
@@ -129,7 +127,7 @@ impl Act for AskTokens {
         }
     }
 
-    async fn act(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let wait = Wait::new(self.deadline, Duration::from_millis(500));
         loop {
             let seen = ask_tokens(&cx.looking(), &self.at, &self.masters).await?;

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::{Calico, DeleteNode, RollPods, calico, node, shown};
 use crate::{
-    actions::{Act as _, ActionContext, ActionError, Shown, UndoAction, run::run_op},
+    actions::{Action as _, ActionContext, ActionError, Shown, UndoAction, run::run_op},
     cluster::HostName,
     remote::{
         Do,
@@ -102,7 +102,7 @@ impl KubeUndo {
     pub async fn undo(&self, cx: &ActionContext) -> Result<(), ActionError> {
         match self {
             Self::StopPods { host } => run_op(cx, &HostName::new(host), &Do::StopPods.into()).await,
-            Self::DeleteNode { at, node } => DeleteNode { at: at.clone(), node: node.clone() }.act(cx).await,
+            Self::DeleteNode { at, node } => DeleteNode { at: at.clone(), node: node.clone() }.run(cx).await,
             Self::Unmark { at, node, labels, taints, cordon } => {
                 let api = KubeApi::open(&cx.remote, at).await?;
                 if !node::change(cx, &api, node, |now, raw| unmark(now, raw, labels, taints, *cordon)).await? {
@@ -119,7 +119,7 @@ impl KubeUndo {
             Self::RollPods { at, calico, hosts } => {
                 let hosts = hosts.iter().map(|(node, host)| (node.clone(), HostName::new(host))).collect();
                 let (at, calico) = (at.clone(), calico.clone());
-                RollPods { at, calico, hosts, pods: Vec::new(), repairs: false, deadline: POD }.act(cx).await
+                RollPods { at, calico, hosts, pods: Vec::new(), repairs: false, deadline: POD }.run(cx).await
             }
         }
     }

@@ -63,8 +63,8 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         return None;
     }
     if masters.iter().all(|host| host.role == Role::Removed) {
-        let remedy = trs!("keep one of them: banister does not remove a whole cluster");
-        reader.report(masters[0].line, trs!("all masters have `remove: true`"), remedy);
+        let fix = trs!("keep one of them: banister does not remove a whole cluster");
+        reader.report(masters[0].line, trs!("all masters have `remove: true`"), fix);
     }
     let nodes = |hosts: Vec<Host>| hosts.into_iter().map(Host::into_node).collect::<Option<Vec<Node>>>();
     let (mut remove, keep): (Vec<_>, Vec<_>) = nodes(masters)?.into_iter().partition(|node| node.role == Role::Removed);

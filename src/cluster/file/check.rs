@@ -17,18 +17,18 @@ use crate::{
 
 pub(super) struct Wrong {
     pub(super) why: String,
-    pub(super) remedy: String,
+    pub(super) fix: String,
 }
 
 pub(super) type Checked<T> = Result<T, Wrong>;
 
-fn wrong<T>(why: impl Into<String>, remedy: impl Into<String>) -> Checked<T> {
-    Err(Wrong { why: why.into(), remedy: remedy.into() })
+fn wrong<T>(why: impl Into<String>, fix: impl Into<String>) -> Checked<T> {
+    Err(Wrong { why: why.into(), fix: fix.into() })
 }
 
 /// Returns the text itself if it is valid.
-fn accept(text: &str, is_valid: bool, why: &str, remedy: &str) -> Checked<String> {
-    if is_valid { Ok(text.to_owned()) } else { wrong(why, remedy) }
+fn accept(text: &str, is_valid: bool, why: &str, fix: &str) -> Checked<String> {
+    if is_valid { Ok(text.to_owned()) } else { wrong(why, fix) }
 }
 
 /// Maximum length of a DNS label in octets (RFC 1035, 2.3.4).
@@ -49,19 +49,19 @@ pub(super) fn host_name(text: &str) -> Checked<HostName> {
         return wrong(trs!("an IP address, not a name"), trs!("write the host's short name, such as `master04`"));
     }
     if text.contains('.') {
-        let remedy = trs!("write only the part before the first dot; the rest goes into the file's `domain`");
-        return wrong(trs!("which contains dots"), remedy);
+        let fix = trs!("write only the part before the first dot; the rest goes into the file's `domain`");
+        return wrong(trs!("which contains dots"), fix);
     }
     if is_label(&lower) {
         let name = quoted(text);
-        let remedy = tr!("write `{lower}`; if the host's own name is {name}, rename the host first", lower, name);
-        return wrong(trs!("but Kubernetes node names are lower case"), remedy);
+        let fix = tr!("write `{lower}`; if the host's own name is {name}, rename the host first", lower, name);
+        return wrong(trs!("but Kubernetes node names are lower case"), fix);
     }
     if text.len() > MAX_LABEL {
         return wrong(tr!("which has {length} characters", length = text.chars().count()), trs!("use at most 63"));
     }
-    let remedy = trs!("use lower-case letters, digits and hyphens; start and end with a letter or digit");
-    wrong(trs!("which is not a host name"), remedy)
+    let fix = trs!("use lower-case letters, digits and hyphens; start and end with a letter or digit");
+    wrong(trs!("which is not a host name"), fix)
 }
 
 /// DNS domain in lower case.
@@ -70,8 +70,8 @@ pub(super) fn domain(text: &str) -> Checked<String> {
     if text != bare && bare.split('.').all(is_label) {
         return wrong(trs!("which has upper-case letters or a dot at one end"), tr!("write `{bare}`", bare));
     }
-    let remedy = trs!("use lower-case letters, digits, hyphens and dots, as in `example.com`");
-    accept(text, is_subdomain(text), trs!("which is not a domain"), remedy)
+    let fix = trs!("use lower-case letters, digits, hyphens and dots, as in `example.com`");
+    accept(text, is_subdomain(text), trs!("which is not a domain"), fix)
 }
 
 /// DNS name or IPv4 address, with a port.
@@ -91,8 +91,8 @@ fn is_subdomain(text: &str) -> bool {
 
 /// Cluster name. It becomes part of file names.
 pub(super) fn cluster_name(text: &str) -> Checked<String> {
-    let remedy = trs!("use at most 63 letters, digits, dots, hyphens and underscores; start with a letter or digit");
-    accept(text, text.len() <= MAX_LABEL && is_name(text), trs!("which cannot be part of a file name"), remedy)
+    let fix = trs!("use at most 63 letters, digits, dots, hyphens and underscores; start with a letter or digit");
+    accept(text, text.len() <= MAX_LABEL && is_name(text), trs!("which cannot be part of a file name"), fix)
 }
 
 /// Whether a text has only letters, digits, dots, hyphens and underscores, and starts with a letter or digit.
@@ -105,8 +105,8 @@ fn is_name_char(c: char) -> bool {
 }
 
 pub(super) fn lang(text: &str) -> Checked<Lang> {
-    let remedy = trs!("write `en` (English) or `zh` (Chinese)");
-    Lang::from_code(text).map_or_else(|| wrong(trs!("which is not a supported language"), remedy), Ok)
+    let fix = trs!("write `en` (English) or `zh` (Chinese)");
+    Lang::from_code(text).map_or_else(|| wrong(trs!("which is not a supported language"), fix), Ok)
 }
 
 /// Any visible text on one line.
@@ -123,26 +123,26 @@ pub(super) fn address(text: &str) -> Checked<IpAddr> {
         return wrong(trs!("a network, not an address"), tr!("remove the prefix length: `{ip}`", ip));
     }
     if let Ok(socket) = text.parse::<SocketAddr>() {
-        let remedy = tr!("write `{ip}`; ports go into `layout.etcd` (etcd) or `ssh.port` (SSH)", ip = socket.ip());
-        return wrong(trs!("which includes a port"), remedy);
+        let fix = tr!("write `{ip}`; ports go into `layout.etcd` (etcd) or `ssh.port` (SSH)", ip = socket.ip());
+        return wrong(trs!("which includes a port"), fix);
     }
     if let Some(ip) = text.trim_matches(['[', ']']).parse::<IpAddr>().ok().filter(IpAddr::is_ipv6) {
         return wrong(trs!("which has brackets"), tr!("write `{ip}`", ip));
     }
-    let (why, remedy) = if text.contains("://") {
+    let (why, fix) = if text.contains("://") {
         (trs!("a URL"), trs!("write only the IP address, such as `10.10.33.40`"))
     } else if text.chars().all(|c| c.is_ascii_digit() || c == '.') {
-        let remedy = trs!("write four numbers from 0 to 255, separated by dots, without leading zeros");
-        (trs!("which is not an IPv4 address"), remedy)
+        let fix = trs!("write four numbers from 0 to 255, separated by dots, without leading zeros");
+        (trs!("which is not an IPv4 address"), fix)
     } else if text.contains(':') {
         (trs!("which is not an IPv6 address"), trs!("write it without brackets and interface name, as in `fd00::9`"))
     } else if is_ssh_host(text) {
-        let remedy = trs!("write the IP address; a name for SSH goes into the host's `ssh.host`");
-        (trs!("a name, not an address"), remedy)
+        let fix = trs!("write the IP address; a name for SSH goes into the host's `ssh.host`");
+        (trs!("a name, not an address"), fix)
     } else {
         (trs!("which is not an IP address"), trs!("write one IP address, such as `10.10.33.40`"))
     };
-    wrong(why, remedy)
+    wrong(why, fix)
 }
 
 fn usable(ip: IpAddr) -> Checked<IpAddr> {
@@ -173,16 +173,16 @@ pub(super) fn port(text: &str) -> Checked<u16> {
 }
 
 pub(super) fn lifetime_days(text: &str) -> Checked<u32> {
-    let remedy = trs!("write a whole number from 1 to 36500, or remove the line to keep the current lifetime");
+    let fix = trs!("write a whole number from 1 to 36500, or remove the line to keep the current lifetime");
     let days = number::<u32>(text).filter(|days| (1..=36_500).contains(days));
-    days.map_or_else(|| wrong(trs!("which is not a valid number of days"), remedy), Ok)
+    days.map_or_else(|| wrong(trs!("which is not a valid number of days"), fix), Ok)
 }
 
 /// Number of workers to change at a time.
 pub(super) fn worker_batch(text: &str) -> Checked<usize> {
-    let remedy = trs!("write a number from 1 to 1000, or remove the line to use a tenth of the workers");
+    let fix = trs!("write a number from 1 to 1000, or remove the line to use a tenth of the workers");
     let workers = text.parse::<usize>().ok().filter(|workers| (1..=1000).contains(workers));
-    workers.map_or_else(|| wrong(trs!("which is not a valid number"), remedy), Ok)
+    workers.map_or_else(|| wrong(trs!("which is not a valid number"), fix), Ok)
 }
 
 /// Accepts plain decimal digits. Rejects a leading zero, because some YAML parsers read such a number as octal.
@@ -201,33 +201,33 @@ pub(super) fn boolean(text: &str) -> Checked<bool> {
 }
 
 /// One of several choices, in any case. YAML 1.1 tools read none of them as a boolean.
-fn choice<T: ValueEnum>(text: &str, remedy: &str) -> Checked<T> {
-    T::from_str(text, true).or_else(|_| wrong(trs!("which is not a valid value"), remedy))
+fn choice<T: ValueEnum>(text: &str, fix: &str) -> Checked<T> {
+    T::from_str(text, true).or_else(|_| wrong(trs!("which is not a valid value"), fix))
 }
 
 pub(super) fn firewall(text: &str) -> Checked<FirewallChoice> {
-    let remedy = trs!(
+    let fix = trs!(
         "write `disable` (disables firewall and SELinux), `open-ports` (keeps both, opens the ports) or `keep` (changes neither)"
     );
-    choice(text, remedy)
+    choice(text, fix)
 }
 
 /// Source of docker, kubelet and kubectl.
 pub(super) fn packages(text: &str) -> Checked<PackageChoice> {
-    let remedy = trs!(
+    let fix = trs!(
         "write `auto`, `repository` (the package manager), `copy` (from an existing master) or `preinstalled` (installs nothing)"
     );
-    choice(text, remedy)
+    choice(text, fix)
 }
 
 pub(super) fn login(text: &str) -> Checked<String> {
     if let Some((user, host)) = text.split_once('@') {
         let (user, host) = (quoted(user), quoted(host));
-        let remedy = tr!("write only {user} here; {host} goes into the host's `ssh.host`", user, host);
-        return wrong(trs!("which also contains a host"), remedy);
+        let fix = tr!("write only {user} here; {host} goes into the host's `ssh.host`", user, host);
+        return wrong(trs!("which also contains a host"), fix);
     }
-    let remedy = trs!("use letters, digits, dots, hyphens and underscores; do not start with a hyphen");
-    accept(text, is_login(text), trs!("which is not a login name"), remedy)
+    let fix = trs!("use letters, digits, dots, hyphens and underscores; do not start with a hyphen");
+    accept(text, is_login(text), trs!("which is not a login name"), fix)
 }
 
 fn is_login(text: &str) -> bool {
@@ -241,16 +241,16 @@ pub(super) fn system_user(text: &str) -> Checked<String> {
     let first = |c: char| c.is_ascii_lowercase() || c == '_';
     let rest = |c: char| first(c) || c.is_ascii_digit() || c == '-';
     let is_valid = text.len() <= 32 && text.starts_with(first) && text.chars().all(rest);
-    let remedy =
+    let fix =
         trs!("use at most 32 lower-case letters, digits, hyphens and underscores; start with a letter or underscore");
-    accept(text, is_valid, trs!("which is not a system user"), remedy)
+    accept(text, is_valid, trs!("which is not a system user"), fix)
 }
 
 /// SSH host: a name, an alias from the SSH config, or an address. No leading hyphen, because ssh would read it as an
 /// option.
 pub(super) fn ssh_host(text: &str) -> Checked<String> {
-    let remedy = trs!("write a host name or an IP address; user and port have their own keys");
-    accept(text, is_ssh_host(text), trs!("which is not a host"), remedy)
+    let fix = trs!("write a host name or an IP address; user and port have their own keys");
+    accept(text, is_ssh_host(text), trs!("which is not a host"), fix)
 }
 
 fn is_ssh_host(text: &str) -> bool {
@@ -261,15 +261,15 @@ fn is_ssh_host(text: &str) -> bool {
 /// Bastion host as `[user@]host[:port]`.
 pub(super) fn jump(text: &str) -> Checked<String> {
     if text.contains(',') {
-        let remedy = trs!("write one here, or set up the chain with `ProxyJump` in your SSH config");
-        return wrong(trs!("more than one bastion"), remedy);
+        let fix = trs!("write one here, or set up the chain with `ProxyJump` in your SSH config");
+        return wrong(trs!("more than one bastion"), fix);
     }
-    let remedy = if text == "none" {
+    let fix = if text == "none" {
         trs!("remove the line, and set `proxy_jump` only for the hosts that need it")
     } else {
         trs!("write `host`, `user@host` or `user@host:port`, with brackets around an IPv6 address")
     };
-    accept(text, text != "none" && is_jump(text), trs!("which is not a bastion"), remedy)
+    accept(text, text != "none" && is_jump(text), trs!("which is not a bastion"), fix)
 }
 
 fn is_jump(text: &str) -> bool {
@@ -301,8 +301,8 @@ pub(super) fn container(text: &str) -> Checked<String> {
 
 /// Name of a Kubernetes object: a DNS subdomain.
 pub(super) fn object_name(text: &str) -> Checked<String> {
-    let remedy = trs!("write it as `kubectl get` shows it");
-    accept(text, is_subdomain(text), trs!("which is not a Kubernetes object name"), remedy)
+    let fix = trs!("write it as `kubectl get` shows it");
+    accept(text, is_subdomain(text), trs!("which is not a Kubernetes object name"), fix)
 }
 
 /// Absolute path on the hosts. It is used in unit files and in `ETCD_OPTS`, where systemd splits at spaces and expands
@@ -310,7 +310,7 @@ pub(super) fn object_name(text: &str) -> Checked<String> {
 pub(super) fn host_path(text: &str) -> Checked<PathBuf> {
     let path: PathBuf = Path::new(text).components().collect();
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '/' | '.' | '_' | '-' | '+' | '@' | ',');
-    let (why, remedy) = if text.starts_with('~') {
+    let (why, fix) = if text.starts_with('~') {
         (trs!("which depends on the login user"), trs!("write the full path, starting with `/`"))
     } else if !text.starts_with('/') {
         (trs!("which is not an absolute path"), trs!("write the full path, starting with `/`"))
@@ -326,7 +326,7 @@ pub(super) fn host_path(text: &str) -> Checked<PathBuf> {
     } else {
         return Ok(path);
     };
-    wrong(why, remedy)
+    wrong(why, fix)
 }
 
 /// Directories that several programs use.
@@ -338,8 +338,8 @@ const SHARED: &str = "/bin /boot /dev /etc /etc/systemd /etc/systemd/system /hom
 pub(super) fn own_dir(text: &str) -> Checked<PathBuf> {
     let path = host_path(text)?;
     if SHARED.split(' ').any(|shared| path == Path::new(shared)) {
-        let remedy = trs!("write a directory below it that no other program uses");
-        return wrong(trs!("a directory that other programs also use"), remedy);
+        let fix = trs!("write a directory below it that no other program uses");
+        return wrong(trs!("a directory that other programs also use"), fix);
     }
     Ok(path)
 }
@@ -347,7 +347,7 @@ pub(super) fn own_dir(text: &str) -> Checked<PathBuf> {
 /// Path on the operator's machine, with `~` expanded.
 pub(super) fn local_path(text: &str, home: Option<&Path>) -> Checked<PathBuf> {
     let below_home = if text == "~" { Some("") } else { text.strip_prefix("~/") };
-    let (why, remedy) = match (below_home, home) {
+    let (why, fix) = match (below_home, home) {
         _ if text.chars().count() > 1000 => (trs!("which is too long"), trs!("use at most 1000 characters")),
         (Some(rest), Some(home)) => return Ok(home.join(rest.trim_start_matches('/'))),
         (Some(_), None) => (trs!("but your home directory is unknown"), trs!("write the full path, starting with `/`")),
@@ -357,7 +357,7 @@ pub(super) fn local_path(text: &str, home: Option<&Path>) -> Checked<PathBuf> {
         }
         (None, _) => (trs!("which is not an absolute path"), trs!("write the full path, starting with `/` or `~/`")),
     };
-    wrong(why, remedy)
+    wrong(why, fix)
 }
 
 /// SHA-256 in hex, converted to lower case.

@@ -56,8 +56,8 @@ fn report_same_host(reader: &Reader<'_>, host: &Host, first: &Host) {
     let (label, line, role) = (host.label(), first.line, list_key(first.role));
     if first.role == Role::Existing && host.role == Role::Worker {
         let what = tr!("{label} is a master (line {line}), so it cannot be a worker", label, line);
-        let remedy = trs!("remove it from `workers`: a master's apiserver uses the port of a worker's proxy");
-        reader.report(host.line, what, remedy);
+        let fix = trs!("remove it from `workers`: a master's apiserver uses the port of a worker's proxy");
+        reader.report(host.line, what, fix);
     } else {
         let what = tr!("{label} is already listed under `{role}` (line {line})", label, role, line);
         reader.report(host.line, what, trs!("remove one of the two"));
@@ -108,8 +108,8 @@ pub(super) fn long_names(reader: &Reader<'_>, all: &[&Host], domain: Option<&Spo
                 domain = domain.value,
                 length
             );
-            let remedy = tr!("shorten the name, or the domain on line {line}", line = domain.line);
-            reader.report(name.line, what, remedy);
+            let fix = tr!("shorten the name, or the domain on line {line}", line = domain.line);
+            reader.report(name.line, what, fix);
         }
     }
 }
@@ -137,9 +137,9 @@ pub(super) fn ports(reader: &Reader<'_>, etcd: &EtcdLayout, kube: &KubeLayout) {
 /// Reports paths that would overwrite, delete or copy each other.
 pub(super) fn paths(reader: &Reader<'_>, etcd: &EtcdLayout, kube: &KubeLayout, backup_dir: &Path) {
     type Place<'a> = (&'a str, &'a Path);
-    let clash = |a: Place<'_>, b: Place<'_>, why: &str, remedy: &str| {
+    let clash = |a: Place<'_>, b: Place<'_>, why: &str, fix: &str| {
         let what = format!("`{}` ({}) {why} `{}` ({})", a.0, a.1.display(), b.0, b.1.display());
-        reader.report(last_line(reader, [a.0, b.0]), what, remedy);
+        reader.report(last_line(reader, [a.0, b.0]), what, fix);
     };
     let data: Place<'_> = ("layout.etcd.data", &etcd.data);
     let places: [Place<'_>; 9] = [
@@ -154,17 +154,17 @@ pub(super) fn paths(reader: &Reader<'_>, etcd: &EtcdLayout, kube: &KubeLayout, b
         ("layout.kubernetes.issue_dir", &kube.issue_dir),
     ];
     if let Some(place) = places.into_iter().find(|(_, path)| path.starts_with(data.1)) {
-        let remedy = trs!("use separate directories: an undo deletes everything in the data directory");
-        clash(place, data, trs!("is in"), remedy);
+        let fix = trs!("use separate directories: an undo deletes everything in the data directory");
+        clash(place, data, trs!("is in"), fix);
     }
     let [etcd_dir, config, pki, _, unit_file, kube_dir, ..] = places;
     if let Some(around) = [etcd_dir, pki, data, kube_dir].into_iter().find(|(_, dir)| backup_dir.starts_with(dir)) {
-        let remedy = trs!("use another directory: otherwise each backup contains all earlier ones");
-        clash(("layout.backup_dir", backup_dir), around, trs!("is in"), remedy);
+        let fix = trs!("use another directory: otherwise each backup contains all earlier ones");
+        clash(("layout.backup_dir", backup_dir), around, trs!("is in"), fix);
     }
     if etcd.config == etcd.unit_file {
-        let remedy = trs!("set `config` to the environment file and `unit_file` to the unit file");
-        clash(config, unit_file, trs!("is the same file as"), remedy);
+        let fix = trs!("set `config` to the environment file and `unit_file` to the unit file");
+        clash(config, unit_file, trs!("is the same file as"), fix);
     }
 }
 

@@ -34,8 +34,8 @@ impl<'r> Fields<'r> {
             other => {
                 let subject = if place.is_empty() { trs!("the file").into() } else { format!("`{place}`") };
                 let what = tr!("{subject} must be a mapping, not {other}", subject, other = kind_word(&other));
-                let remedy = tr!("write `key: value` lines; valid keys: {known}", known);
-                reader.report(value.line, what, remedy);
+                let fix = tr!("write `key: value` lines; valid keys: {known}", known);
+                reader.report(value.line, what, fix);
                 return None;
             }
         };
@@ -85,8 +85,8 @@ impl<'r> Fields<'r> {
         let place = if self.place.is_empty() { String::new() } else { tr!(" in `{place}`", place = self.place) };
         // `password:hunter2` without a space is one long key: do not show the part after the colon.
         let shown = if is_secret(&key) { key.split(':').next().unwrap_or_default() } else { &key };
-        let (meant, remedy) = unknown_key(&key, known);
-        self.reader.report(line, tr!("unknown key {said}{place}", said = quoted(shown), place), remedy);
+        let (meant, fix) = unknown_key(&key, known);
+        self.reader.report(line, tr!("unknown key {said}{place}", said = quoted(shown), place), fix);
         if let Some(meant) = meant.filter(|meant| !self.entries.contains_key(*meant)) {
             if key.contains(':') {
                 value.kind = Kind::Reported;
@@ -124,9 +124,9 @@ impl<'r> Fields<'r> {
         let Spot { line, value: text } = self.text(key)?;
         match check(&text) {
             Ok(value) => Some(Spot { line, value }),
-            Err(Wrong { why, remedy }) => {
+            Err(Wrong { why, fix }) => {
                 let what = tr!("{key} is {value}, {why}", key = self.label(key), value = quoted(&text), why);
-                self.reader.report(line, what, remedy);
+                self.reader.report(line, what, fix);
                 None
             }
         }
@@ -212,8 +212,8 @@ fn is_secret(key: &str) -> bool {
 /// Most likely known key, if there is one, and the fix.
 fn unknown_key<'k>(key: &str, known: &'k str) -> (Option<&'k str>, String) {
     if is_secret(key) {
-        let remedy = trs!("remove it: secrets do not belong in this file; banister uses the SSH agent or asks");
-        return (None, remedy.into());
+        let fix = trs!("remove it: secrets do not belong in this file; banister uses the SSH agent or asks");
+        return (None, fix.into());
     }
     if let Some((head, tail)) = key.split_once(':')
         && let Some(meant) = known.split(", ").find(|k| *k == head)

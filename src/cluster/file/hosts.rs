@@ -73,8 +73,8 @@ pub(super) fn list(root: &mut Fields<'_>, role: Role) -> Vec<Host> {
         Kind::List(_) | Kind::Null | Kind::Reported => {}
         other => {
             let what = tr!("`{key}` must be a list, not {other}", key, other = kind_word(&other));
-            let remedy = trs!("start each host with `- `, as in `- { name: master01, address: 10.0.0.1 }`");
-            reader.report(line, what, remedy);
+            let fix = trs!("start each host with `- `, as in `- { name: master01, address: 10.0.0.1 }`");
+            reader.report(line, what, fix);
         }
     }
     Vec::new()

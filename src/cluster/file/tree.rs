@@ -75,12 +75,12 @@ fn replace_control_characters(text: &str, reader: &Reader<'_>) -> String {
 fn report_syntax_error(error: &ScanError, text: &str, reader: &Reader<'_>) {
     let line = error.marker().line().clamp(1, text.lines().count().max(1));
     let mut near = text.lines().skip(line - 1).take(2);
-    let remedy = if near.any(|l| l.chars().take_while(|c| c.is_whitespace()).any(|c| c == '\t')) {
+    let fix = if near.any(|l| l.chars().take_while(|c| c.is_whitespace()).any(|c| c == '\t')) {
         trs!("indent with spaces, not tabs")
     } else {
         trs!("check this line and the one above for a missing quote, bracket, or space after a colon")
     };
-    reader.report(line, tr!("invalid YAML: {why}", why = quoted(error.info()).trim_matches('`')), remedy);
+    reader.report(line, tr!("invalid YAML: {why}", why = quoted(error.info()).trim_matches('`')), fix);
 }
 
 struct Builder<'r> {
@@ -95,8 +95,8 @@ impl Builder<'_> {
     fn add(&mut self, event: Event<'_>, line: usize) -> Option<()> {
         match event {
             Event::DocumentStart(_) if self.root.is_some() => {
-                let remedy = trs!("write one cluster per file, without `---`");
-                self.reader.report(line, trs!("a second YAML document starts here"), remedy);
+                let fix = trs!("write one cluster per file, without `---`");
+                self.reader.report(line, trs!("a second YAML document starts here"), fix);
                 return None;
             }
             Event::Alias(_) => {
@@ -131,8 +131,8 @@ impl Builder<'_> {
 
     fn start(&mut self, tag: Option<&Tag>, line: usize, kind: Kind) -> Option<()> {
         if self.open.len() >= MAX_DEPTH {
-            let remedy = trs!("compare it with the sample in the README");
-            self.reader.report(line, trs!("the values are nested too deep here"), remedy);
+            let fix = trs!("compare it with the sample in the README");
+            self.reader.report(line, trs!("the values are nested too deep here"), fix);
             return None;
         }
         let kind = self.refuse_tag(tag, line, kind);

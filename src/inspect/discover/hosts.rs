@@ -15,7 +15,7 @@ use crate::{
         nodes::{self, read_nodes_as_kubectl},
     },
     remote::{
-        Door, Look, Looking, clean,
+        Look, Looking, Route, clean,
         etcd::{EtcdAccess, EtcdLook, Membership},
         tls::{ClientIdentity, Roots, TlsClient},
     },
@@ -114,7 +114,7 @@ pub(super) async fn read_nodes(
 ) -> Result<Vec<NodeSeen>, String> {
     let others = masters.keys().copied().filter(|address| *address != own);
     // All connections come from this host, because no other one is known yet.
-    let apiservers: Vec<_> = once(own).chain(others).map(|at| Door::master(host, at, kube.api_port)).collect();
+    let apiservers: Vec<_> = once(own).chain(others).map(|at| Route::master(host, at, kube.api_port)).collect();
     let manager = parts.manager.as_ref().and_then(|p| p.file("kubeconfig"));
     let mut reasons = Vec::new();
     for kubeconfig in once(kube.admin_conf.as_path()).chain(manager) {

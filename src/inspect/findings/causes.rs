@@ -133,8 +133,8 @@ mod tests {
     #[test]
     fn a_warning_never_hides_a_blocker() {
         let finding = |code, severity| {
-            let (what, why, remedy) = (String::new(), String::new(), String::new());
-            Finding { code, severity, host: None, what, why, remedy, causes: Vec::new() }
+            let (what, why, fix) = (String::new(), String::new(), String::new());
+            Finding { code, severity, host: None, what, why, fix, causes: Vec::new() }
         };
         let (down, expired) = (Code::EtcdMemberDown, Code::CertExpired);
         let sorted = vec![finding(down, Severity::Block), finding(expired, Severity::Warn)];

@@ -24,7 +24,7 @@ fn a_ca_that_differs_between_masters_blocks_on_the_one_that_differs() {
     let base = Base::with(|b| ca_of(b, "master02").fingerprint = "f".repeat(64));
     let found = base.only(Block, "its etcd CA differs from that of master01, master03");
     assert_eq!(found.host, Some(HostName::new("master02")));
-    assert!(found.why.contains("ffffffffffffffff…") && found.remedy.contains("Never create a new CA"));
+    assert!(found.why.contains("ffffffffffffffff…") && found.fix.contains("Never create a new CA"));
 }
 
 #[test]

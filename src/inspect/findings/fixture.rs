@@ -95,7 +95,7 @@ impl Base {
     pub fn only(&self, severity: Severity, what: &str) -> Finding {
         let all = self.findings();
         for f in &all {
-            assert!(!f.what.is_empty() && f.why.len() > 15 && f.remedy.len() > 15, "says too little: {f:#?}");
+            assert!(!f.what.is_empty() && f.why.len() > 15 && f.fix.len() > 15, "says too little: {f:#?}");
         }
         let mut hits = all.iter().filter(|f| f.severity == severity && f.what.contains(what));
         let found = hits.next().unwrap_or_else(|| panic!("no {severity:?} with {what:?} in {all:#?}"));
@@ -103,10 +103,10 @@ impl Base {
         found.clone()
     }
 
-    /// Like [`Self::only`], for a finding whose advice contains `remedy`.
-    pub fn assert_found(&self, severity: Severity, what: &str, remedy: &str) {
+    /// Like [`Self::only`], for a finding whose advice contains `fix`.
+    pub fn assert_found(&self, severity: Severity, what: &str, fix: &str) {
         let found = self.only(severity, what);
-        assert!(found.remedy.contains(remedy), "{found:#?}");
+        assert!(found.fix.contains(fix), "{found:#?}");
     }
 
     /// Fails if there is a warning or a blocker.

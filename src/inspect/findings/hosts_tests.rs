@@ -12,7 +12,7 @@ fn an_unreachable_master_or_new_master_blocks_and_a_worker_warns() {
         let found = Base::with(|b| b.down(name))
             .only(severity, "check failed: cannot be reached at 10.0.0.1:22: no route to host");
         assert_eq!(found.host, Some(HostName::new(name)));
-        assert!(found.remedy.contains("sshd"));
+        assert!(found.fix.contains("sshd"));
         assert!(!found.what.contains("check that"), "the advice stands in its own column: {}", found.what);
     }
 }
@@ -27,7 +27,7 @@ fn a_changed_host_key_is_never_advised_away() {
         line: 3,
     });
     let found = base.only(Block, "the host key has CHANGED");
-    assert!(found.remedy.starts_with("Find out whether") && found.remedy.contains("/root/.ssh/known_hosts"));
+    assert!(found.fix.starts_with("Find out whether") && found.fix.contains("/root/.ssh/known_hosts"));
 }
 
 #[test]
@@ -39,7 +39,7 @@ fn a_refused_login_passes_on_its_own_advice() {
     let found = refused("not root; set `sudo: true` under ssh, or log in as root")
         .only(Block, "login as ops refused: not root");
     assert!(!found.what.contains("sudo"), "{}", found.what);
-    assert_eq!(found.remedy, "Set `sudo: true` under ssh, or log in as root.");
+    assert_eq!(found.fix, "Set `sudo: true` under ssh, or log in as root.");
     refused("no key was accepted").assert_found(Block, "no key was accepted", "ssh.identity_file");
 }
 
@@ -55,7 +55,7 @@ fn missing_programs_are_named_in_one_finding() {
         Base::with(|b| b.facts(host).programs.retain(|name, _| !programs.contains(&name.as_str())))
     };
     let found = without("master04", &["useradd", "sha256sum"]).only(Block, "programs missing");
-    assert!(found.what.contains("sha256sum, useradd") && found.remedy.contains("sha256sum, useradd"), "{found:?}");
+    assert!(found.what.contains("sha256sum, useradd") && found.fix.contains("sha256sum, useradd"), "{found:?}");
     without("master02", &["/usr/local/bin/etcdctl"]).assert_found(Block, "programs missing", "etcd.bin");
     without("master02", &["journalctl"]).only(Warn, "journalctl");
 
@@ -105,7 +105,7 @@ fn too_little_space_blocks_with_what_is_needed() {
         base.facts(host).free.insert(path.into(), need - 1);
         base.assert_found(Block, &format!("free in {path}, {} MiB needed", need / MIB), path);
         base.facts(host).free.clear();
-        assert!(base.findings().iter().any(|f| f.what.contains("is unknown") && f.remedy.contains("df -h")));
+        assert!(base.findings().iter().any(|f| f.what.contains("is unknown") && f.fix.contains("df -h")));
     }
     // A new master that already has the database needs no more space.
     let mut base = Base::healthy();
@@ -124,7 +124,7 @@ fn a_firewall_warns_only_where_nothing_will_be_done_about_it() {
     base.assert_quiet();
     base.cluster.firewall = FirewallChoice::Keep;
     let found = base.only(Warn, "firewalld, SELinux (enforcing) active");
-    assert!(found.remedy.contains("2379 and 2380") && found.remedy.contains("firewall: open-ports"));
+    assert!(found.fix.contains("2379 and 2380") && found.fix.contains("firewall: open-ports"));
     let base = Base::with(|b| b.facts("master05").ufw = "active".into());
     base.assert_found(Warn, "does not disable ufw", "ufw disable");
 }

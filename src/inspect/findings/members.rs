@@ -86,7 +86,7 @@ pub fn differing_lists(etcd: &Membership) -> Vec<Finding> {
         host: Some(d.host.clone()),
         what: tr!("its etcd member list differs from that of {other}: {what}", other = d.from, what = d.what),
         why: trs!("A wrong list can hide a member, so it is unknown how many members quorum needs.").into(),
-        remedy: tr!("Compare `etcdctl member list` on all masters, fix etcd on {host}, then run again.", host = d.host),
+        fix: tr!("Compare `etcdctl member list` on all masters, fix etcd on {host}, then run again.", host = d.host),
         causes: Vec::new(),
     };
     etcd.differing.iter().map(finding).collect()
@@ -134,7 +134,7 @@ fn check_member(view: &View<'_>, etcd: &Membership, member: &Member) {
 }
 
 fn check_unknown(view: &View<'_>, member: &Member) {
-    let (state, remedy) = match member {
+    let (state, fix) = match member {
         m if m.learner => (
             trs!("is a learner"),
             trs!("Promote it with `etcdctl member promote`, or remove it with `etcdctl member remove`"),
@@ -149,7 +149,7 @@ fn check_unknown(view: &View<'_>, member: &Member) {
         Code::EtcdMemberUnknown,
         tr!("member {member} {state}", member = label(member), state),
         trs!("banister cannot check this member or re-issue its certificates, so adding masters may be unsafe."),
-        tr!("{remedy}; then check again. Member ID: {id}.", remedy, id = format_args!("{:x}", member.id)),
+        tr!("{fix}; then check again. Member ID: {id}.", fix, id = format_args!("{:x}", member.id)),
     );
 }
 
@@ -275,7 +275,7 @@ fn check_new_master(view: &View<'_>, etcd: &Membership, node: &Node, member: &Me
 fn check_alarms(view: &View<'_>, etcd: &Membership) {
     for alarm in &etcd.alarms {
         let member = etcd.members.iter().find(|m| m.id == alarm.member);
-        let remedy = match alarm.kind.as_str() {
+        let fix = match alarm.kind.as_str() {
             "NOSPACE" => trs!(
                 "Run `etcdctl compact`, then `etcdctl defrag` on one member at a time, then `etcdctl alarm disarm`."
             ),
@@ -290,7 +290,7 @@ fn check_alarms(view: &View<'_>, etcd: &Membership) {
             trs!(
                 "During an alarm, etcd refuses writes, or its data may be corrupt. A new member would copy this data."
             ),
-            remedy,
+            fix,
         );
     }
 }
@@ -329,13 +329,13 @@ fn check_learner_support(view: &View<'_>, etcd: &Membership) {
     }
     let Some(lowest) = etcd.lowest_version().filter(|v| !v.has_learners()) else { return };
     let voters = etcd.voters();
-    let meanwhile = Voters { total: voters.total + 1, healthy: voters.healthy, learners: 0 };
+    let during = Voters { total: voters.total + 1, healthy: voters.healthy, learners: 0 };
     view.on(None).warn(
         Code::EtcdNoLearners,
         tr!("etcd {lowest} does not support learners", lowest),
         tr!(
             "Each new member counts toward quorum as soon as it is added. Until it has started: {now}.",
-            now = meanwhile.sentence()
+            now = during.sentence()
         ),
         trs!("No action needed: banister tests TLS first, and you confirm the join by typing the host name. Upgrading etcd to 3.4 before you add masters is safer."),
     );

@@ -12,7 +12,7 @@ fn an_existing_master_that_is_not_healthy_blocks_with_what_it_says() {
     let base = Base::with(|b| b.member("master02").status = Err("connection refused".into()));
     let found = base.only(Block, "not healthy: connection refused");
     assert_eq!(found.host, Some(HostName::new("master02")));
-    assert!(found.remedy.contains("systemctl status etcd"));
+    assert!(found.fix.contains("systemctl status etcd"));
     let base = Base::with(|b| b.status("master02").errors = vec!["etcdserver: no leader\u{1b}[2J".into()]);
     assert!(base.only(Block, "not healthy").what.ends_with("no leader"));
     Base::with(|b| b.status("master02").leader = 0).only(Block, "it sees no leader");
@@ -72,7 +72,7 @@ fn the_same_half_done_state_on_a_stranger_blocks() {
         })
     };
     let found = stranger(|m| m.learner = true).only(Block, "other (https://10.9.9.9:2380) is a learner");
-    assert!(found.remedy.contains("member remove") && found.remedy.contains("ID: ab"), "{}", found.remedy);
+    assert!(found.fix.contains("member remove") && found.fix.contains("ID: ab"), "{}", found.fix);
     let unstarted = stranger(|m| m.name.clear());
     unstarted.assert_found(Block, "without a name (https://10.9.9.9:2380) has never", "member remove");
     stranger(|_| {}).assert_found(Block, "is not on any host in the cluster file", "`masters`");
@@ -121,12 +121,12 @@ fn a_member_without_tls_or_on_a_worker_blocks() {
 }
 
 #[test]
-fn every_alarm_blocks_with_its_own_remedy() {
-    for (kind, remedy) in [("NOSPACE", "defrag"), ("CORRUPT", "Do not add masters"), ("NEW", "documentation")] {
+fn every_alarm_blocks_with_its_own_fix() {
+    for (kind, fix) in [("NOSPACE", "defrag"), ("CORRUPT", "Do not add masters"), ("NEW", "documentation")] {
         let base = Base::with(|b| b.membership().alarms.push(Alarm { member: 2, kind: kind.into() }));
         let found = base.only(Block, &format!("alarm {kind} is on"));
         assert_eq!(found.host, Some(HostName::new("master02")));
-        assert!(found.remedy.contains(remedy) && found.remedy.contains("alarm disarm"));
+        assert!(found.fix.contains(fix) && found.fix.contains("alarm disarm"));
     }
 }
 

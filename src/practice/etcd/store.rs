@@ -6,9 +6,9 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use etcd_client::proto::{
     PbDeleteRequest, PbDeleteResponse, PbKeyValue, PbPutRequest, PbPutResponse, PbRangeRequest, PbRangeResponse,
 };
+use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use sha2::{Digest as _, Sha256};
 
 #[derive(Debug, Clone)]
 pub struct Store {
@@ -52,8 +52,8 @@ impl Store {
         bytes.extend(serde_json::to_vec(&dump).unwrap_or_default());
         // A real database consists of pages, too.
         bytes.resize(bytes.len().div_ceil(4096) * 4096, b' ');
-        let sum = Sha256::digest(&bytes);
-        bytes.extend_from_slice(&sum);
+        let sum = digest(&SHA256, &bytes);
+        bytes.extend_from_slice(sum.as_ref());
         bytes
     }
 
@@ -113,12 +113,13 @@ impl Store {
 pub fn status(bytes: &[u8], summed: bool) -> Result<String, String> {
     let end = bytes.len().checked_sub(32).filter(|end| end % 512 == 0).unwrap_or(bytes.len());
     let (db, sum) = bytes.split_at(end);
-    let found = Sha256::digest(db);
+    let found = digest(&SHA256, db);
+    let found = found.as_ref();
     if summed && sum.is_empty() {
         return Err("snapshot missing hash but --skip-hash-check=false".into());
     }
-    if summed && sum != found.as_slice() {
-        return Err(format!("expected sha256 {sum:?}, got {:?}", found.as_slice()));
+    if summed && sum != found {
+        return Err(format!("expected sha256 {sum:?}, got {found:?}"));
     }
     let text = db.strip_prefix(MAGIC.as_bytes()).ok_or("invalid database")?;
     let dump: Dump = serde_json::from_slice(text.trim_ascii_end()).map_err(|_| "invalid database")?;

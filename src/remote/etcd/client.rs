@@ -24,7 +24,7 @@ use super::{
 use crate::{
     cluster::{Cluster, EtcdPair, HostName, Node},
     remote::{
-        Door, Looking, RemoteError, SharedRemote, locked,
+        Looking, RemoteError, Route, SharedRemote, locked,
         tls::{ClientFiles, TlsClient, TlsError, now},
     },
 };
@@ -81,7 +81,7 @@ pub struct EtcdApi {
     tls: Mutex<TlsClient>,
     /// Whether the members refused [`Self::tls`].
     pub(super) refused: AtomicBool,
-    clients: Mutex<HashMap<Door, Client>>,
+    clients: Mutex<HashMap<Route, Client>>,
 }
 
 /// The part of an [`EtcdApi`] that can't change the membership. Steps have only this. Cheap to clone.
@@ -170,11 +170,11 @@ impl EtcdApi {
     /// Returns the id of the new member, and whether it is a learner.
     async fn add(&self, seen: &Membership, peer_url: &str, learner: bool) -> Result<(u64, bool), EtcdError> {
         let what = "member add";
-        let door = self.door_for(seen, leader_in(seen))?;
+        let route = self.route_for(seen, leader_in(seen))?;
         let ask = || {
             let urls = [peer_url.to_owned()];
             let options = learner.then(|| MemberAddOptions::new().with_is_learner());
-            self.ask(&door, what, self.change_within, |mut c| async move { c.member_add(urls, options).await })
+            self.ask(&route, what, self.change_within, |mut c| async move { c.member_add(urls, options).await })
         };
         let answer = match ask().await {
             // The same addresses were added and removed within this second, so the new id would be that of a removed
@@ -186,7 +186,7 @@ impl EtcdApi {
             other => other?,
         };
         let member = answer.member().map(|m| (m.id(), m.is_learner()));
-        member.ok_or_else(|| EtcdError::Unexpected { host: door.via, what, why: trs!("it contains no member").into() })
+        member.ok_or_else(|| EtcdError::Unexpected { host: route.via, what, why: trs!("it contains no member").into() })
     }
 
     /// Promotes a learner to voter. After [`EtcdError::NotInSync`], wait and try again.
@@ -198,8 +198,8 @@ impl EtcdApi {
         if !member.started() {
             return Err(EtcdError::NotStarted { id });
         }
-        let (door, wait) = (self.door_for(&seen, leader_in(&seen))?, self.change_within);
-        match self.ask(&door, "member promote", wait, |mut c| async move { c.member_promote(id).await }).await {
+        let (route, wait) = (self.route_for(&seen, leader_in(&seen))?, self.change_within);
+        match self.ask(&route, "member promote", wait, |mut c| async move { c.member_promote(id).await }).await {
             Err(EtcdError::Refused { host, reason: Refusal::LearnerNotInSync, .. }) => {
                 Err(EtcdError::NotInSync { host, id })
             }
@@ -212,9 +212,9 @@ impl EtcdApi {
         let seen = self.look().await?;
         // Do not ask the member itself: it would stop before it can answer.
         let healthy = || seen.members.iter().find(|m| m.id != id && m.healthy());
-        let door = self.door_for(&seen, leader_in(&seen).filter(|m| m.id != id).or_else(healthy))?;
+        let route = self.route_for(&seen, leader_in(&seen).filter(|m| m.id != id).or_else(healthy))?;
         let wait = self.change_within;
-        self.ask(&door, "member remove", wait, |mut c| async move { c.member_remove(id).await }).await.map(drop)
+        self.ask(&route, "member remove", wait, |mut c| async move { c.member_remove(id).await }).await.map(drop)
     }
 
     /// Moves the leadership to a voter. Only the leader can do this, so the request goes to the leader. Does nothing if
@@ -227,31 +227,31 @@ impl EtcdApi {
         if leader == to {
             return Ok(());
         }
-        let asked = self.door(&seen.asked)?;
-        let door = leader_in(&seen).and_then(|m| self.door_to(m.host.as_ref(), &m.client_urls, &asked).ok());
-        let door = door.ok_or_else(|| EtcdError::NoLeader {
+        let asked = self.route(&seen.asked)?;
+        let route = leader_in(&seen).and_then(|m| self.route_to(m.host.as_ref(), &m.client_urls, &asked).ok());
+        let route = route.ok_or_else(|| EtcdError::NoLeader {
             why: tr!("the leader {leader} is not on a host in the cluster file", leader = format_args!("{leader:x}")),
         })?;
         let wait = self.change_within;
-        self.ask(&door, "move-leader", wait, |mut c| async move { c.move_leader(to).await }).await.map(drop)
+        self.ask(&route, "move-leader", wait, |mut c| async move { c.move_leader(to).await }).await.map(drop)
     }
 
     /// Client port of a member if its host is known, else of the member that gave the list: it forwards changes to the
     /// leader.
-    fn door_for(&self, seen: &Membership, member: Option<&Member>) -> Result<Door, EtcdError> {
-        self.door(member.and_then(|m| m.host.as_ref()).unwrap_or(&seen.asked))
+    fn route_for(&self, seen: &Membership, member: Option<&Member>) -> Result<Route, EtcdError> {
+        self.route(member.and_then(|m| m.host.as_ref()).unwrap_or(&seen.asked))
     }
 
     /// Client port of the host's own etcd.
-    pub(super) fn door(&self, host: &HostName) -> Result<Door, EtcdError> {
+    pub(super) fn route(&self, host: &HostName) -> Result<Route, EtcdError> {
         let address = self.access.addresses.get(host).ok_or_else(|| EtcdError::UnknownHost { host: host.clone() })?;
-        Ok(Door::master(self.access.from.as_ref().unwrap_or(host), *address, self.access.client_port))
+        Ok(Route::master(self.access.from.as_ref().unwrap_or(host), *address, self.access.client_port))
     }
 
     /// Makes one call with a deadline. Drops the connection unless etcd answered, so that the next call reconnects.
     pub(super) async fn ask<T, F>(
         &self,
-        door: &Door,
+        route: &Route,
         what: &'static str,
         deadline: Duration,
         call: impl FnOnce(Client) -> F + Send,
@@ -260,20 +260,20 @@ impl EtcdApi {
         F: Future<Output = Result<T, etcd_client::Error>> + Send,
     {
         // Connecting has its own deadline: no request has been sent yet, so nothing can have changed.
-        let client = self.client(door).await?;
-        let host = &door.via;
-        tracing::debug!(%host, to = %door.target, what, "etcd request");
+        let client = self.client(route).await?;
+        let host = &route.via;
+        tracing::debug!(%host, to = %route.target, what, "etcd request");
         let error = match timeout(deadline, call(client)).await {
             Ok(Ok(answer)) => return Ok(answer),
             Ok(Err(e)) => translate(host, what, &e),
             Err(_) => EtcdError::Timeout { host: host.clone(), what, seconds: deadline.as_secs() },
         };
         if !matches!(&error, EtcdError::Refused { reason, .. } if *reason != Refusal::Other) {
-            locked(&self.clients).remove(door);
+            locked(&self.clients).remove(route);
         }
         match error {
             EtcdError::Lost { host, what, why } => {
-                let why = self.find_reason(door).await.unwrap_or(why);
+                let why = self.find_reason(route).await.unwrap_or(why);
                 Err(EtcdError::Lost { host, what, why })
             }
             other => Err(other),
@@ -282,34 +282,34 @@ impl EtcdApi {
 
     /// Finds out why a connection failed. With TLS 1.3, a server that rejects our certificate only closes the HTTP/2
     /// connection, but a separate handshake shows the reason.
-    async fn find_reason(&self, door: &Door) -> Option<String> {
+    async fn find_reason(&self, route: &Route) -> Option<String> {
         let probe = async {
-            let stream = self.remote.dial(&door.via, door.target).await.ok()?;
+            let stream = self.remote.dial(&route.via, route.target).await.ok()?;
             let tls = locked(&self.tls).clone();
-            let served = tls.probe(stream, door.target.address).await.ok()?;
+            let served = tls.probe(stream, route.target.address).await.ok()?;
             (!served.good()).then(|| served.why_not())
         };
         timeout(self.answer_within, probe).await.ok().flatten()
     }
 
-    async fn client(&self, door: &Door) -> Result<Client, EtcdError> {
-        if let Some(client) = locked(&self.clients).get(door) {
+    async fn client(&self, route: &Route) -> Result<Client, EtcdError> {
+        if let Some(client) = locked(&self.clients).get(route) {
             return Ok(client.clone());
         }
-        let client = timeout(self.answer_within, self.connect(door)).await.unwrap_or_else(|_| {
+        let client = timeout(self.answer_within, self.connect(route)).await.unwrap_or_else(|_| {
             let why = TlsError::Timeout { during: trs!("connection setup"), seconds: self.answer_within.as_secs() };
-            Err(EtcdError::Tls { host: door.via.clone(), why })
+            Err(EtcdError::Tls { host: route.via.clone(), why })
         })?;
-        locked(&self.clients).insert(door.clone(), client.clone());
+        locked(&self.clients).insert(route.clone(), client.clone());
         Ok(client)
     }
 
-    async fn connect(&self, door: &Door) -> Result<Client, EtcdError> {
-        let (host, what) = (&door.via, trs!("connection setup"));
-        let (remote, tls, to) = (self.remote.clone(), locked(&self.tls).clone(), door.clone());
+    async fn connect(&self, route: &Route) -> Result<Client, EtcdError> {
+        let (host, what) = (&route.via, trs!("connection setup"));
+        let (remote, tls, to) = (self.remote.clone(), locked(&self.tls).clone(), route.clone());
         // The channel calls this again after a disconnect.
         let connector = service_fn(move |_: Uri| {
-            let (remote, tls, Door { via, target }) = (remote.clone(), tls.clone(), to.clone());
+            let (remote, tls, Route { via, target }) = (remote.clone(), tls.clone(), to.clone());
             async move {
                 let stream = remote.dial(&via, target).await.map_err(|e| ConnectError(e.into()))?;
                 let opened = tls.connect(stream, target.address, &[b"h2"]).await;
@@ -317,7 +317,7 @@ impl EtcdApi {
             }
         });
         // `http`, because the stream already uses TLS and tonic would add its own.
-        let endpoint = Endpoint::from_shared(format!("http://{}", door.target));
+        let endpoint = Endpoint::from_shared(format!("http://{}", route.target));
         let endpoint = endpoint.map_err(|e| broken(host, what, &e))?;
         let channel = endpoint.connect_with_connector(connector).await.map_err(|e| broken(host, what, &e))?;
         let client = Client::from_channel(Channel::Tonic(channel), None).await;

@@ -20,7 +20,7 @@ use Refusal::{AlreadyMember, Leader, LearnerNotInSync, NoPermission, NoSuchMembe
 pub enum EtcdError {
     /// Contains the error of each host that was asked.
     #[error("{}", tr!("no etcd member answered: {tried}", tried = tried.iter().map(ToString::to_string).collect::<Vec<_>>().join(" | ")))]
-    NobodyAnswered { tried: Vec<EtcdError> },
+    NoAnswer { tried: Vec<EtcdError> },
     /// Our own certificate is not valid, so no member was asked.
     #[error("{}", tr!("etcd: {what}", what = _0))]
     Identity(TlsError),
@@ -35,13 +35,13 @@ pub enum EtcdError {
     #[error("{}", tr!("{host}: etcd did not answer {what} within {seconds} s; check the member list before you continue", host, what, seconds))]
     Timeout { host: HostName, what: &'static str, seconds: u64 },
     /// etcd refused the request with this message. `unknown` says whether the change may have happened anyway.
-    #[error("{}", tr!("{host}: {what} refused: {why}; {remedy}", host, what, why, remedy))]
-    Refused { host: HostName, what: &'static str, reason: Refusal, why: String, remedy: &'static str, unknown: bool },
+    #[error("{}", tr!("{host}: {what} refused: {why}; {fix}", host, what, why, fix))]
+    Refused { host: HostName, what: &'static str, reason: Refusal, why: String, fix: &'static str, unknown: bool },
     /// The learner has not caught up with the leader yet: try again later.
     #[error("{}", tr!("{host}: learner {id} is not in sync with the leader yet; wait, then promote it again", host, id = format_args!("{id:x}")))]
     NotInSync { host: HostName, id: u64 },
     /// A member is too old for learners, or its version is unknown. A member without a name is named by its id.
-    #[error("{}", tr!("{member} runs etcd {version}, but learners need 3.4.0 or later on every member; {remedy}", member, version = version.map_or_else(|| trs!("of an unknown version").to_owned(), |v| v.to_string()), remedy = if version.is_some() { trs!("add a voter instead") } else { trs!("start that member first") }))]
+    #[error("{}", tr!("{member} runs etcd {version}, but learners need 3.4.0 or later on every member; {fix}", member, version = version.map_or_else(|| trs!("of an unknown version").to_owned(), |v| v.to_string()), fix = if version.is_some() { trs!("add a voter instead") } else { trs!("start that member first") }))]
     NoLearners { member: String, version: Option<Version> },
     /// An old member ignored the learner flag and added a voter.
     #[error("{}", tr!("member {id} was added as a VOTER, not as a learner; start it or remove it immediately", id = format_args!("{id:x}")))]
@@ -170,14 +170,14 @@ const UNSURE: [Message; 5] = [
 fn refused(host: &HostName, what: &'static str, status: &tonic::Status) -> EtcdError {
     let why = clean::line(status.message());
     let known = |(_, message, _): &&Message| why.contains(message);
-    let (reason, remedy, unknown) = if let Some((reason, _, remedy)) = REFUSED.iter().find(known) {
-        (*reason, crate::lang::words(remedy), false)
-    } else if let Some((reason, _, remedy)) = UNSURE.iter().find(known) {
-        (*reason, crate::lang::words(remedy), true)
+    let (reason, fix, unknown) = if let Some((reason, _, fix)) = REFUSED.iter().find(known) {
+        (*reason, crate::lang::words(fix), false)
+    } else if let Some((reason, _, fix)) = UNSURE.iter().find(known) {
+        (*reason, crate::lang::words(fix), true)
     } else if status.code() == Code::Unimplemented {
         (Other, trs!("this etcd version does not support the request"), false)
     } else {
         (Other, trs!("check the log of that member"), true)
     };
-    EtcdError::Refused { host: host.clone(), what, reason, why, remedy, unknown }
+    EtcdError::Refused { host: host.clone(), what, reason, why, fix, unknown }
 }

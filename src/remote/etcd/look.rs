@@ -13,7 +13,7 @@ use tonic::transport::Uri;
 use super::{Alarm, Differing, EtcdApi, EtcdError, Member, MemberStatus, Membership, Refusal, Version};
 use crate::{
     cluster::HostName,
-    remote::{Door, Target, clean},
+    remote::{Route, Target, clean},
 };
 
 /// Key to read for the quorum check, the same as in etcdctl's health check. It need not exist.
@@ -47,7 +47,7 @@ impl EtcdApi {
             // With TLS 1.3, a refusal looks like a lost connection.
             let refused = tried.iter().any(|e| matches!(e, EtcdError::Tls { .. } | EtcdError::Lost { .. }));
             self.refused.store(refused, Ordering::SeqCst);
-            return Err(EtcdError::NobodyAnswered { tried });
+            return Err(EtcdError::NoAnswer { tried });
         };
         // Ask the members while the other lists arrive, so that a slow master causes no extra delay.
         let others =
@@ -72,7 +72,7 @@ impl EtcdApi {
 
     /// Returns the members of a list, each with its status.
     async fn members(&self, list: &Listed) -> Result<Membership, EtcdError> {
-        let asked = self.door(&list.by)?;
+        let asked = self.route(&list.by)?;
         let members = join_all(list.members.iter().map(|m| self.member(m, &asked, list.no_quorum.as_deref()))).await;
         let alarms = self.alarms(&members, &asked, list.has_quorum()).await;
         let (cluster_id, asked) = (list.cluster_id, list.by.clone());
@@ -83,20 +83,20 @@ impl EtcdApi {
     /// asks later ones to do the same. So a linearizable read comes first: it shows that the member has contact with a
     /// quorum.
     async fn list(&self, host: &HostName) -> Result<Listed, EtcdError> {
-        let (door, wait) = (self.door(host)?, self.answer_within);
-        let read = self.ask(&door, trs!("a read"), wait, |mut c| async move { c.get(HEALTH_KEY, None).await }).await;
+        let (route, wait) = (self.route(host)?, self.answer_within);
+        let read = self.ask(&route, trs!("a read"), wait, |mut c| async move { c.get(HEALTH_KEY, None).await }).await;
         let no_quorum = match read {
             // For this read, etcd checks permissions only after it has reached a quorum.
             Ok(_) | Err(EtcdError::Refused { reason: Refusal::NoPermission, .. }) => None,
             Err(e @ (EtcdError::Refused { .. } | EtcdError::Timeout { .. })) => Some(e.to_string()),
             Err(e) => return Err(e),
         };
-        let list = self.ask(&door, "member list", wait, |mut c| async move { c.member_list().await }).await?;
+        let list = self.ask(&route, "member list", wait, |mut c| async move { c.member_list().await }).await?;
         let cluster_id = list.header().map_or(0, etcd_client::ResponseHeader::cluster_id);
         Ok(Listed { by: host.clone(), cluster_id, members: list.members().to_vec(), no_quorum })
     }
 
-    async fn member(&self, member: &etcd_client::Member, asked: &Door, no_quorum: Option<&str>) -> Member {
+    async fn member(&self, member: &etcd_client::Member, asked: &Route, no_quorum: Option<&str>) -> Member {
         let cleaned = |urls: &[String]| urls.iter().map(|u| clean::line(u)).collect::<Vec<_>>();
         let (peer_urls, client_urls) = (cleaned(member.peer_urls()), cleaned(member.client_urls()));
         let host = self.host_of(member.id(), &peer_urls, &client_urls).await;
@@ -104,12 +104,12 @@ impl EtcdApi {
         let status = if name.is_empty() {
             Err(trs!("has never started").to_owned())
         } else {
-            match self.door_to(host.as_ref(), &client_urls, asked) {
-                Ok(door) if self.access.dead.contains(&member.id()) => {
-                    let status = tokio::time::timeout(STILL_DEAD, self.status(&door, no_quorum)).await;
+            match self.route_to(host.as_ref(), &client_urls, asked) {
+                Ok(route) if self.access.dead.contains(&member.id()) => {
+                    let status = tokio::time::timeout(STILL_DEAD, self.status(&route, no_quorum)).await;
                     status.ok().and_then(Result::ok).ok_or_else(|| trs!("no answer").to_owned())
                 }
-                Ok(door) => self.status(&door, no_quorum).await.map_err(|e| e.to_string()),
+                Ok(route) => self.status(&route, no_quorum).await.map_err(|e| e.to_string()),
                 Err(why) => Err(why),
             }
         };
@@ -129,32 +129,32 @@ impl EtcdApi {
             return Some(host);
         }
         let asking = self.access.addresses.keys().map(|host| async move {
-            let door = self.door(host).ok()?;
-            let status = self.ask(&door, "status", self.answer_within, |mut c| async move { c.status().await }).await;
+            let route = self.route(host).ok()?;
+            let status = self.ask(&route, "status", self.answer_within, |mut c| async move { c.status().await }).await;
             (status.ok()?.header()?.member_id() == id).then(|| host.clone())
         });
         join_all(asking).await.into_iter().flatten().next()
     }
 
     /// Connects from the member's own host if it is a known one, else from the host that gave the list.
-    pub(super) fn door_to(
+    pub(super) fn route_to(
         &self,
         host: Option<&HostName>,
         client_urls: &[String],
-        asked: &Door,
-    ) -> Result<Door, String> {
+        asked: &Route,
+    ) -> Result<Route, String> {
         if let Some(host) = host {
-            return self.door(host).map_err(|e| e.to_string());
+            return self.route(host).map_err(|e| e.to_string());
         }
         let known = client_urls.iter().find_map(|url| address_of(url)).filter(|(ip, _)| !ip.is_loopback());
         let (address, port) =
             known.ok_or(trs!("it is not on a host in the cluster file, and its client URLs have no IP address"))?;
-        Ok(Door { via: asked.via.clone(), target: Target { address, port } })
+        Ok(Route { via: asked.via.clone(), target: Target { address, port } })
     }
 
-    async fn status(&self, door: &Door, no_quorum: Option<&str>) -> Result<MemberStatus, EtcdError> {
+    async fn status(&self, route: &Route, no_quorum: Option<&str>) -> Result<MemberStatus, EtcdError> {
         let asked = Instant::now();
-        let status = self.ask(door, "status", self.answer_within, |mut c| async move { c.status().await }).await?;
+        let status = self.ask(route, "status", self.answer_within, |mut c| async move { c.status().await }).await?;
         let errors = status.errors().iter().map(|e| clean::line(e.trim()));
         let errors = errors.chain(no_quorum.map(|why| tr!("no quorum: {why}", why))).collect();
         Ok(MemberStatus {
@@ -170,7 +170,7 @@ impl EtcdApi {
 
     /// Returns the active alarms. Since 3.4, they are part of a member's status. A separate request goes through the
     /// raft log, so only older versions get one.
-    async fn alarms(&self, members: &[Member], asked: &Door, quorum: bool) -> Vec<Alarm> {
+    async fn alarms(&self, members: &[Member], asked: &Route, quorum: bool) -> Vec<Alarm> {
         let statuses = || members.iter().filter_map(|m| m.status.as_ref().ok());
         let old = statuses().any(|s| Version::parse(&s.version).is_none_or(|v| !v.has_learners()));
         let mut alarms: Vec<_> = statuses().flat_map(|s| &s.errors).filter_map(|e| alarm_in(e)).collect();

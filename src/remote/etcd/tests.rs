@@ -94,7 +94,7 @@ async fn nobody_answering_says_what_became_of_each() {
         member.port = port;
     }
     let error = api(&fake).look().await.unwrap_err();
-    let EtcdError::NobodyAnswered { tried } = &error else { panic!("{error}") };
+    let EtcdError::NoAnswer { tried } = &error else { panic!("{error}") };
     assert_eq!(tried.len(), 3);
     assert!(tried.iter().any(|e| matches!(e, EtcdError::Remote(RemoteError::Dial { .. }))), "{error}");
     assert!(tried.iter().any(|e| matches!(e, EtcdError::Tls { why: TlsError::Timeout { .. }, .. })), "{error}");

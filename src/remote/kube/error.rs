@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use super::Door;
+use super::Route;
 use crate::remote::{RemoteError, clean, tls::TlsError};
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -14,8 +14,8 @@ pub enum KubeError {
     #[error("{}", tr!("the API on {at}: {what}: {error}", at, what, error))]
     Tls { at: String, what: String, error: Box<TlsError>, unknown: bool },
     /// The apiserver answered with an error status. Its message is cleaned.
-    #[error("{}", tr!("the API on {at} answers {what} with {status}: {message}; {remedy}", at, what, status, message, remedy))]
-    Refused { at: String, what: String, status: u16, message: String, remedy: &'static str },
+    #[error("{}", tr!("the API on {at} answers {what} with {status}: {message}; {fix}", at, what, status, message, fix))]
+    Refused { at: String, what: String, status: u16, message: String, fix: &'static str },
     /// The answer cannot be parsed. The reason never contains its text, which may be secret.
     #[error("{}", tr!("the API on {at}: cannot parse the answer to {what} ({why}); compare it with the output of `kubectl get --raw`", at, what, why))]
     Answer { at: String, what: String, why: String },
@@ -35,7 +35,7 @@ struct Status {
 const LONGEST: usize = 400;
 
 impl KubeError {
-    pub(super) fn refused(door: &Door, what: &str, status: u16, body: &[u8]) -> Self {
+    pub(super) fn refused(route: &Route, what: &str, status: u16, body: &[u8]) -> Self {
         let said = match serde_json::from_slice::<Status>(body) {
             Ok(status) if !status.message.is_empty() => status.message,
             _ => String::from_utf8_lossy(body).into_owned(),
@@ -45,7 +45,7 @@ impl KubeError {
             m if m.is_empty() => trs!("no error message").into(),
             m => m,
         };
-        Self::Refused { at: door.via.to_string(), what: clean::line(what), status, message, remedy: remedy(status) }
+        Self::Refused { at: route.via.to_string(), what: clean::line(what), status, message, fix: fix(status) }
     }
 
     /// Whether the change may have happened although no answer came.
@@ -63,7 +63,7 @@ impl KubeError {
     }
 }
 
-fn remedy(status: u16) -> &'static str {
+fn fix(status: u16) -> &'static str {
     match status {
         401 => trs!("the apiserver rejects this credential: compare CA and service account keys of all masters"),
         403 => trs!("use the kubeconfig of a cluster administrator"),

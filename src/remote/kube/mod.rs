@@ -7,7 +7,7 @@ use std::{net::IpAddr, ops::Deref, path::PathBuf, time::Duration};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub use super::Door;
+pub use super::Route;
 use super::{
     Looking, SecretBytes, SharedRemote,
     tls::{HttpRequest, Method, TlsClient, TlsError},
@@ -51,7 +51,7 @@ pub type Body<'a> = Option<(&'static str, &'a SecretBytes)>;
 #[derive(Clone)]
 pub struct KubeLook {
     remote: Looking,
-    door: Door,
+    route: Route,
     tls: TlsClient,
     bearer: Option<SecretBytes>,
 }
@@ -61,18 +61,18 @@ impl KubeLook {
     pub async fn open(remote: &Looking, at: &ApiAt) -> Result<Self, KubeError> {
         let host = HostName::new(&at.host);
         let (tls, bearer) = read_kubeconfig(remote, &host, &at.kubeconfig).await?;
-        Ok(Self::new(remote.clone(), Door::master(&host, at.address, at.port), tls, bearer))
+        Ok(Self::new(remote.clone(), Route::master(&host, at.address, at.port), tls, bearer))
     }
 
     /// Creates a client with credentials that were already read.
-    pub fn new(remote: Looking, door: Door, tls: TlsClient, bearer: Option<SecretBytes>) -> Self {
-        Self { remote, door, tls: tls.with_deadline(DEADLINE), bearer }
+    pub fn new(remote: Looking, route: Route, tls: TlsClient, bearer: Option<SecretBytes>) -> Self {
+        Self { remote, route, tls: tls.with_deadline(DEADLINE), bearer }
     }
 
     /// Uses the same credential for another apiserver.
     #[must_use]
-    pub fn at(&self, door: Door) -> Self {
-        Self { door, ..self.clone() }
+    pub fn at(&self, route: Route) -> Self {
+        Self { route, ..self.clone() }
     }
 
     /// Uses the same apiserver with only a token, without a client certificate.
@@ -80,21 +80,21 @@ impl KubeLook {
         Self { tls: self.tls.without_identity(), bearer: Some(token), ..self.clone() }
     }
 
-    pub fn door(&self) -> &Door {
-        &self.door
+    pub fn route(&self) -> &Route {
+        &self.route
     }
 
     /// Sends a request; returns the HTTP status and the body.
     async fn send(&self, method: Method, path: &str, body: Body<'_>) -> Result<(u16, SecretBytes), KubeError> {
         let (what, changes) = (format!("{method} {path}"), method != Method::GET);
-        tracing::debug!(host = %self.door.via, what, "Kubernetes request");
-        let stream = self.remote.dial(&self.door.via, self.door.target).await?;
-        let request = HttpRequest { to: self.door.target, method, path, bearer: self.bearer.as_ref(), body };
+        tracing::debug!(host = %self.route.via, what, "Kubernetes request");
+        let stream = self.remote.dial(&self.route.via, self.route.target).await?;
+        let request = HttpRequest { to: self.route.target, method, path, bearer: self.bearer.as_ref(), body };
         match self.tls.https_send(stream, request).await {
             Ok((status, bytes)) => Ok((status, SecretBytes::new(bytes.to_vec()))),
             Err(error) => {
                 let unknown = changes && matches!(error, TlsError::Closed { .. } | TlsError::Timeout { .. });
-                Err(KubeError::Tls { at: self.door.via.to_string(), what, error: Box::new(error), unknown })
+                Err(KubeError::Tls { at: self.route.via.to_string(), what, error: Box::new(error), unknown })
             }
         }
     }
@@ -105,7 +105,7 @@ impl KubeLook {
         if (200..300).contains(&status) {
             return Ok(bytes);
         }
-        Err(KubeError::refused(&self.door, &what, status, bytes.expose()))
+        Err(KubeError::refused(&self.route, &what, status, bytes.expose()))
     }
 
     fn read(&self, path: &str, answer: &SecretBytes) -> Result<Value, KubeError> {
@@ -116,7 +116,7 @@ impl KubeLook {
     }
 
     fn unreadable(&self, path: &str, why: String) -> KubeError {
-        KubeError::Answer { at: self.door.via.to_string(), what: path.to_owned(), why }
+        KubeError::Answer { at: self.route.via.to_string(), what: path.to_owned(), why }
     }
 
     pub async fn get(&self, path: &str) -> Result<Value, KubeError> {
@@ -145,7 +145,7 @@ impl KubeLook {
         let text = String::from_utf8_lossy(bytes.expose());
         let failing: Vec<_> = text.lines().filter(|l| l.starts_with("[-]")).collect();
         let said = if failing.is_empty() { text.into_owned() } else { failing.join("\n") };
-        Err(KubeError::refused(&self.door, &format!("GET {path}"), status, said.as_bytes()))
+        Err(KubeError::refused(&self.route, &format!("GET {path}"), status, said.as_bytes()))
     }
 
     /// Checks that the apiserver accepts a token. Sends it over a verified connection, without other credentials. If
@@ -157,7 +157,7 @@ impl KubeLook {
             200..300 | 403 => Ok(()),
             status => {
                 let what = tr!("GET {path} with a token", path);
-                Err(KubeError::refused(&self.door, &what, status, bytes.expose()))
+                Err(KubeError::refused(&self.route, &what, status, bytes.expose()))
             }
         }
     }
@@ -182,14 +182,14 @@ impl KubeApi {
     }
 
     /// See [`KubeLook::new`].
-    pub fn new(remote: SharedRemote, door: Door, tls: TlsClient, bearer: Option<SecretBytes>) -> Self {
-        Self(KubeLook::new(Looking::new(remote), door, tls, bearer))
+    pub fn new(remote: SharedRemote, route: Route, tls: TlsClient, bearer: Option<SecretBytes>) -> Self {
+        Self(KubeLook::new(Looking::new(remote), route, tls, bearer))
     }
 
     /// See [`KubeLook::at`].
     #[must_use]
-    pub fn at(&self, door: Door) -> Self {
-        Self(self.0.at(door))
+    pub fn at(&self, route: Route) -> Self {
+        Self(self.0.at(route))
     }
 
     /// Sends any request; returns the HTTP status and the body.

@@ -15,7 +15,6 @@ fn issued_sans(certs: &Certs) -> &[San] {
     certs.issued.as_ref().map_or(&[], |issued| issued.sans.as_slice())
 }
 
-#[async_trait]
 impl ClusterStep for Sign {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Certs;
@@ -65,7 +64,7 @@ impl ClusterStep for Sign {
             compared: Vec::new(),
             notes: vec![key_note(&seen.in_use), cx.lifetime(&seen.in_use), signer],
         });
-        plan.act(IssueCert {
+        plan.add(IssueCert {
             template_host: source.clone(),
             template: seen.in_use_path,
             ..cx.reissue(&ABOUT, seen.ca, &host, &state, sans)

@@ -18,7 +18,6 @@ pub struct Seen {
     missing: String,
 }
 
-#[async_trait]
 impl ClusterStep for OpensslConf {
     const ABOUT: &'static About = &ABOUT;
     /// The file before and after the change; `None` if no existing master has one.
@@ -58,7 +57,7 @@ impl ClusterStep for OpensslConf {
         Ok(())
     }
 
-    async fn gate(&self, cx: &Ctx) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx) -> Result<Vec<Finding>> {
         // This step does not need the port. An early finding leaves time to fix it.
         port_taken(cx).await
     }

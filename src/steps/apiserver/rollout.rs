@@ -69,7 +69,7 @@ async fn replace_cert(cx: &Ctx, node: &Node, certs: &Certs, plan: &mut Plan) -> 
         let copy = cx.copy(&ABOUT, from, &cx.stat_one(from, &certs.issued_path).await?, host);
         // A plan can be made before the certificate is signed. The checksum is then empty, so that no file is accepted.
         let signed = lacking(cx, &issued.sans).is_empty();
-        plan.act(CopyFile {
+        plan.add(CopyFile {
             to_path: path.clone(),
             mode: state.mode,
             owner: state.owner(),
@@ -81,7 +81,7 @@ async fn replace_cert(cx: &Ctx, node: &Node, certs: &Certs, plan: &mut Plan) -> 
         (issued.sans.clone(), tr!("copy of the new certificate, {host}:{cert}", host = from, cert))
     } else {
         let sans = required_sans(&cx.cluster, &certs.in_use.sans);
-        plan.act(cx.reissue(&ABOUT, certs.ca.clone(), host, &state, sans.clone()));
+        plan.add(cx.reissue(&ABOUT, certs.ca.clone(), host, &state, sans.clone()));
         (sans, trs!("signed for this master's own key").to_owned())
     };
     plan.undo_run(host, cx.restore(&ABOUT, path));
@@ -144,7 +144,6 @@ fn edit_manifest(cluster: &Cluster, text: &str) -> Result<(String, Vec<Flag>), E
     Ok((out, flags))
 }
 
-#[async_trait]
 impl HostStep for Rollout {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Seen;
@@ -202,16 +201,16 @@ impl HostStep for Rollout {
         let old = running.iter().find(|p| p.ports.contains(&seen.goal.port.port)).map(|p| (p.pid, p.start));
         let changed = seen.after != file.text;
         if changed && cx.answering().skip(1).eq([node]) {
-            plan.act(WaitUntilUsed);
+            plan.add(WaitUntilUsed);
         }
         if changed {
             replace_manifest(cx, node, &seen, plan).await?;
         } else if !file.parked {
             let (goal, manifest) = (seen.goal.clone(), file.path.clone());
-            plan.act(RestartApiserver { goal, manifest, patience: PATIENCE, deadline: NEW_PROCESS });
+            plan.add(RestartApiserver { goal, manifest, patience: PATIENCE, deadline: NEW_PROCESS });
         }
         let goal = Goal { not: old.filter(|_| changed), ..seen.goal };
-        plan.act(WaitApiserver { goal, deadline: NEW_PROCESS });
+        plan.add(WaitApiserver { goal, deadline: NEW_PROCESS });
         plan.view.unavailable = Some(unavailable(cx, node));
         plan.note(trs!("kubelet starts the new apiserver; the old one finishes open requests but accepts no new ones"));
         plan.note(trs!(
@@ -227,7 +226,7 @@ impl HostStep for Rollout {
         Ok(())
     }
 
-    async fn gate(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
         let seen = cx.membership().await?;
         let mut findings: Vec<_> = cx.cluster.masters.add.iter().filter_map(|n| check_voter(cx, n, &seen)).collect();
         findings.extend(find_second_failure(node, &find_down(cx, cx.answering()).await?));

@@ -55,10 +55,10 @@ async fn replace(cx: &Ctx, node: &Node, lacking: Lacking, plan: &mut Plan) -> Re
     if let Some(twin) = find_twin(cx, node, &lacking, &path).await? {
         let theirs = cx.stat_one(&twin.name, &path).await?;
         notes.push(tr!("same certificate as on {name}", name = twin.name));
-        plan.act(CopyFile { mode: state.mode, owner: state.owner(), ..cx.copy(&ABOUT, &twin.name, &theirs, host) });
+        plan.add(CopyFile { mode: state.mode, owner: state.owner(), ..cx.copy(&ABOUT, &twin.name, &theirs, host) });
     } else {
         notes.push(cx.lifetime(&lacking.now));
-        plan.act(cx.reissue(&ABOUT, cx.etcd_ca()?, host, &state, lacking.sans));
+        plan.add(cx.reissue(&ABOUT, cx.etcd_ca()?, host, &state, lacking.sans));
     }
     plan.undo_run(host, cx.restore(&ABOUT, &path));
     plan.view.certs.push(CertChange { host: host.clone(), path, sans, compared: Vec::new(), notes });
@@ -77,7 +77,6 @@ fn rereads(version: Option<Version>, addresses_only: bool) -> bool {
     version >= since
 }
 
-#[async_trait]
 impl HostStep for Reissue {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Vec<Lacking>;
@@ -124,9 +123,9 @@ impl HostStep for Reissue {
                 "etcd on {name}, while it restarts (this version reads certificates only at start)",
                 name = host
             ));
-            plan.act(MoveLeaderAway { host: host.clone() });
+            plan.add(MoveLeaderAway { host: host.clone() });
             plan.run(host, Do::Systemctl { verb: UnitVerb::Restart, unit: unit.clone() });
-            plan.act(WaitMember {
+            plan.add(WaitMember {
                 host: host.clone(),
                 unit: unit.clone(),
                 peer_url: peer_url.unwrap_or_else(|| cx.cluster.peer_url(node)),

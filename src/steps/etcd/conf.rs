@@ -19,7 +19,6 @@ pub struct Stale {
     after: String,
 }
 
-#[async_trait]
 impl ClusterStep for UpdateConf {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Vec<Stale>;

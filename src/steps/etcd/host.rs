@@ -18,7 +18,6 @@ pub struct Changes {
     hostname: bool,
 }
 
-#[async_trait]
 impl HostStep for PrepareHost {
     const ABOUT: &'static About = &ABOUT;
     type Seen = (Facts, Changes);
@@ -58,7 +57,7 @@ impl HostStep for PrepareHost {
         ))
     }
 
-    async fn gate(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
         if cx.cluster.etcd.manifest.is_none() {
             return Ok(Vec::new());
         }

@@ -85,7 +85,6 @@ async fn read_binaries(cx: &Ctx, node: &Node) -> Result<Vec<Binary>> {
     ))
 }
 
-#[async_trait]
 impl HostStep for Install {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Seen;
@@ -137,8 +136,8 @@ impl HostStep for Install {
         let mut made = Vec::new();
         for (binary, there) in seen.binaries {
             match binary.install {
-                Transfer::Copy(copy) => plan.act(copy),
-                Transfer::Send(send) => plan.act(send),
+                Transfer::Copy(copy) => plan.add(copy),
+                Transfer::Send(send) => plan.add(send),
             }
             if there.kind == FileKind::Absent {
                 made.push(binary.path);

@@ -56,7 +56,6 @@ fn quorum_change(seen: &Membership, learner: bool, is_member: bool) -> QuorumCha
     QuorumChange { before, during: added(0), after: added(1) }
 }
 
-#[async_trait]
 impl HostStep for Join {
     const ABOUT: &'static About = &ABOUT;
     /// etcd's members, and its unit on the new master.
@@ -114,12 +113,12 @@ impl HostStep for Join {
         }
         plan.run(host, Do::MakeDir { path: etcd.data.clone(), mode: 0o700, owner: Owner::both(&etcd.user) });
         if member.is_none() {
-            plan.act(MemberAdd { host: host.clone(), peer_url: peer_url.clone(), learner });
+            plan.add(MemberAdd { host: host.clone(), peer_url: peer_url.clone(), learner });
         }
         plan.run(host, systemctl(UnitVerb::Enable));
         // A running etcd may still use the old file, so restart it.
         plan.run(host, systemctl(if unit.active == "inactive" { UnitVerb::Start } else { UnitVerb::Restart }));
-        plan.act(WaitMember {
+        plan.add(WaitMember {
             host: host.clone(),
             unit: etcd.unit.clone(),
             peer_url,

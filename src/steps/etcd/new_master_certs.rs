@@ -83,11 +83,11 @@ async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Res
     let mut notes = vec![format!("{}; {}", template.subject, template.key_type)];
     if is_shared(cx, pair) {
         notes.push(tr!("same certificate and key as on all existing masters, from {source}", source));
-        plan.act(copy(cx, node, &states[1], true));
-        plan.act(copy(cx, node, &states[0], false));
+        plan.add(copy(cx, node, &states[1], true));
+        plan.add(copy(cx, node, &states[0], false));
     } else {
         notes.push(trs!("new key of the same type, with a certificate from the same CA").into());
-        plan.act(IssueCert {
+        plan.add(IssueCert {
             template_host: source.clone(),
             key: ForKey::Fresh { path: key.clone(), backup: Some(cx.kept(ABOUT.kind, &key)) },
             ..cx.reissue(&ABOUT, cx.etcd_ca()?, host, &states[0], new)
@@ -99,7 +99,6 @@ async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Res
     Ok(())
 }
 
-#[async_trait]
 impl HostStep for NewMasterCerts {
     const ABOUT: &'static About = &ABOUT;
     /// Problems with the files on the new master.
@@ -138,7 +137,7 @@ impl HostStep for NewMasterCerts {
         let states = cx.stat(&cx.source().name, vec![etcd.pki.clone(), etcd.ca()]).await?;
         let owner = Owner::both(&etcd.user);
         plan.run(&node.name, Do::MakeDir { path: etcd.pki.clone(), mode: states[0].mode, owner });
-        plan.act(copy(cx, node, &states[1], false));
+        plan.add(copy(cx, node, &states[1], false));
         plan.undo_run(&node.name, cx.restore(&ABOUT, &etcd.ca()));
         for pair in EtcdPair::ALL {
             add_pair(cx, node, pair, plan).await?;

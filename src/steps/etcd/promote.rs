@@ -12,7 +12,6 @@ pub const ABOUT: About = About::new("etcd.promote", Phase::Etcd, Risk::Quorum);
 
 pub struct Promote;
 
-#[async_trait]
 impl HostStep for Promote {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Membership;
@@ -39,8 +38,8 @@ impl HostStep for Promote {
         let (host, peer_url) = (node.name.clone(), cx.cluster.peer_url(node));
         // No undo here: a voter cannot become a learner again. The undo of the join step removes the member.
         plan.view.quorum = Some(QuorumChange { before, during: after, after });
-        plan.act(MemberPromote { host: host.clone(), peer_url: peer_url.clone(), deadline: Duration::from_mins(2) });
-        plan.act(WaitMember {
+        plan.add(MemberPromote { host: host.clone(), peer_url: peer_url.clone(), deadline: Duration::from_mins(2) });
+        plan.add(WaitMember {
             host,
             unit: cx.cluster.etcd.unit.clone(),
             peer_url,

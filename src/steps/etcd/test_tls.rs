@@ -19,7 +19,6 @@ pub struct TestTls {
     results: Arc<Mutex<Vec<String>>>,
 }
 
-#[async_trait]
 impl HostStep for TestTls {
     const ABOUT: &'static About = &ABOUT;
     /// etcd's members, and its unit on the new master.
@@ -44,7 +43,7 @@ impl HostStep for TestTls {
     async fn preview(&self, cx: &Ctx, node: &Node, (members, _): Self::Seen, plan: &mut Plan) -> Result<()> {
         // Members on hosts outside the cluster file cannot be tested. The preflight check blocks them.
         let others = cx.with_new().filter(|n| n.name != node.name);
-        plan.act(RunTlsTest {
+        plan.add(RunTlsTest {
             cluster: cx.cluster.clone(),
             new_master: node.clone(),
             members: others.filter(|n| members.on(&n.name).is_some_and(Member::started)).cloned().collect(),

@@ -103,12 +103,12 @@ impl SetEndpoint {
             let sans = SanDiff::between(&cert.sans, &wanted);
             if !sans.is_same() {
                 let ca = Ca { host: host.clone(), cert: kube.ca(), key: kube.pki.join("ca.key") };
-                plan.act(cx.reissue(&ABOUT, ca, host, &cx.stat_one(host, &path).await?, wanted));
+                plan.add(cx.reissue(&ABOUT, ca, host, &cx.stat_one(host, &path).await?, wanted));
                 let (host, notes) = (host.clone(), vec![key_note(&cert)]);
                 plan.view.certs.push(CertChange { host, path, sans, compared: Vec::new(), notes });
             }
         }
-        plan.act(Condition::Served(ports));
+        plan.add(Condition::Served(ports));
         Ok(())
     }
 
@@ -127,7 +127,7 @@ impl SetEndpoint {
         if restarts {
             let op = Do::Systemctl { verb: UnitVerb::Restart, unit: cx.cluster.kube.kubelet_unit() };
             plan.undo_run(host, op.clone());
-            plan.act(Restart { host: host.to_string(), program: Program::Kubelet, op, api: None });
+            plan.add(Restart { host: host.to_string(), program: Program::Kubelet, op, api: None });
         }
         Ok(restarts)
     }
@@ -146,15 +146,14 @@ async fn plan_config_map(
     let Some(text) = found["data"][entry].as_str() else { return Ok(()) };
     let (namespace, file) = (namespace.to_owned(), cx.kept(ABOUT.kind, format!("{name}.json").as_ref()));
     let save = SaveObject { at: at.clone(), object, what, namespace, file };
-    plan.act(save.clone());
+    plan.add(save.clone());
     let SaveObject { at, object, what, namespace, file: backup } = save;
     let patch = json!({ "data": { entry: with_value(text, key, value) } });
-    plan.act(PatchObject { at: at.clone(), object: object.clone(), what: what.clone(), namespace, patch });
+    plan.add(PatchObject { at: at.clone(), object: object.clone(), what: what.clone(), namespace, patch });
     plan.undo(UndoAction::Kube(KubeUndo::RestoreObject { at, object, what, backup }));
     Ok(())
 }
 
-#[async_trait]
 impl ClusterStep for SetEndpoint {
     const ABOUT: &'static About = &ABOUT;
     /// Also the config maps that name a removed master.
@@ -179,7 +178,7 @@ impl ClusterStep for SetEndpoint {
         if *endpoint == Some(self.address()) && stale.is_empty() { Probe::Done(now) } else { Probe::Todo(now) }
     }
 
-    async fn gate(&self, cx: &Ctx) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx) -> Result<Vec<Finding>> {
         let checks: Vec<_> = cx.with_new().chain(&cx.cluster.workers).map(|node| self.check_from(cx, node)).collect();
         Ok(try_join_all(checks).await?.into_iter().flatten().collect())
     }
@@ -192,7 +191,7 @@ impl ClusterStep for SetEndpoint {
                 names.push(cx.cluster.node_name(node));
             }
         }
-        plan.act(Condition::Leases { api: api.0.clone(), namespace: "kube-node-lease", names });
+        plan.add(Condition::Leases { api: api.0.clone(), namespace: "kube-node-lease", names });
         let url = format!("https://{address}");
         plan_config_map(cx, &api, INFO, &url, plan).await?;
         plan_config_map(cx, &api, PROXY_CONFIG, &url, plan).await?;
@@ -201,7 +200,7 @@ impl ClusterStep for SetEndpoint {
             let annotations = json!({ "kubectl.kubernetes.io/restartedAt": jiff::Timestamp::now().to_string() });
             let patch = json!({ "spec": { "template": { "metadata": { "annotations": annotations } } } });
             let (what, namespace) = ("daemonset kube-proxy".into(), "kube-system".into());
-            plan.act(PatchObject { at: api.0.clone(), object: PROXY.into(), what, namespace, patch });
+            plan.add(PatchObject { at: api.0.clone(), object: PROXY.into(), what, namespace, patch });
         }
         plan_config_map(cx, &api, SETTINGS, &address, plan).await?;
         plan.view.unavailable = Some(trs!("`kubectl logs` and `exec` on each node, for some seconds").into());

@@ -85,7 +85,7 @@ pub(in crate::steps) async fn blockers(cx: &Ctx, node: &Node) -> Result<Vec<Find
 }
 
 fn check_settings(settings: Option<&Settings>) -> Option<Finding> {
-    let (what, why, remedy) = match settings {
+    let (what, why, fix) = match settings {
         None => (
             trs!("this cluster has no ConfigMap kubeadm-config"),
             trs!("kubeadm needs it to add a master, and banister can't add one to such a cluster without kubeadm"),
@@ -100,7 +100,7 @@ fn check_settings(settings: Option<&Settings>) -> Option<Finding> {
         ),
         Some(_) => return None,
     };
-    Some(Finding::block(None, what, why, remedy))
+    Some(Finding::block(None, what, why, fix))
 }
 
 /// Checks that the new master has the programs that kubeadm starts, in the version of the cluster.
@@ -141,7 +141,6 @@ async fn check_programs(cx: &Ctx, node: &Node) -> Result<Option<Finding>> {
     )))
 }
 
-#[async_trait]
 impl HostStep for Files {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Seen;
@@ -213,7 +212,7 @@ impl HostStep for Files {
         });
         let copies: Vec<_> = copies.collect();
         if !copies.is_empty() {
-            plan.act(CopyFiles {
+            plan.add(CopyFiles {
                 title: tr!("{n} shared files from {host}", n = copies.len(), host = seen.from),
                 files: copies,
             });

@@ -11,7 +11,6 @@ const DIR: &str = "/var/lib/kubelet";
 
 pub struct Kubelet;
 
-#[async_trait]
 impl HostStep for Kubelet {
     const ABOUT: &'static About = &ABOUT;
     /// kubelet's unit, and its kubeconfig.

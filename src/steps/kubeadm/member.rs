@@ -16,7 +16,6 @@ const ANSWERS: Duration = Duration::from_mins(2);
 
 pub struct JoinEtcd;
 
-#[async_trait]
 impl HostStep for JoinEtcd {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Membership;
@@ -46,7 +45,7 @@ impl HostStep for JoinEtcd {
             after: Voters { total: before.total + more, healthy: before.healthy + more, learners: 0 },
         });
         cx.kubeadm_join(node, &[JoinPhase::JoinEtcd], plan).await?;
-        plan.act(WaitMember {
+        plan.add(WaitMember {
             host: host.clone(),
             unit: cx.cluster.kube.kubelet_unit(),
             peer_url: peer_url.clone(),

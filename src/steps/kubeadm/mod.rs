@@ -50,7 +50,7 @@ impl Ctx {
         let kubeconfig = self.cluster.backup_dir.join(&self.stamp).join("join/admin.conf");
         let theirs = self.stat_one(source, &self.cluster.kube.admin_conf).await?;
         let config = join_configuration(self, node, &settings, &kubeconfig).await?;
-        plan.act(Join {
+        plan.add(Join {
             host: node.name.clone(),
             phases: phases.to_vec(),
             config,

@@ -37,7 +37,6 @@ async fn find_unmarked(cx: &Ctx, node: &Node, api: &KubeLook) -> Result<Option<S
     Ok((!is_marked).then(|| tr!("node {name} is not marked as a master", name)))
 }
 
-#[async_trait]
 impl HostStep for Ready {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Seen;
@@ -65,7 +64,7 @@ impl HostStep for Ready {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
-        plan.act(Condition::Serves(cx.api_at(node)));
+        plan.add(Condition::Serves(cx.api_at(node)));
         for phase in [JoinPhase::WaitForKubelet, JoinPhase::MarkNode] {
             plan.run(&node.name, Do::Systemctl { verb: UnitVerb::Restart, unit: cx.cluster.kube.kubelet_unit() });
             cx.kubeadm_join(node, &[phase], plan).await?;
@@ -80,7 +79,7 @@ impl HostStep for Ready {
             listeners: seen.listeners,
             kubelet: cx.cluster.kube.kubelet_unit(),
         };
-        plan.act(WaitMasters { at: seen.at, masters: vec![starting], deadline: DEADLINE });
+        plan.add(WaitMasters { at: seen.at, masters: vec![starting], deadline: DEADLINE });
         Ok(())
     }
 }

@@ -68,7 +68,6 @@ fn blockers(cx: &Ctx, node: &Node, seen: &Seen) -> Vec<Finding> {
     seen.unexplained().into_iter().map(finding).collect()
 }
 
-#[async_trait]
 impl HostStep for Addresses {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Seen;
@@ -116,7 +115,7 @@ impl HostStep for Addresses {
         Probe::Todo(tr!("files to write: {stale}", stale))
     }
 
-    async fn gate(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
         let mut findings = ground::check_stopped(cx, node).await?;
         findings.extend(blockers(cx, node, &self.read(cx, node).await?));
         Ok(findings)

@@ -20,7 +20,6 @@ pub struct Seen {
     blockers: Vec<Finding>,
 }
 
-#[async_trait]
 impl HostStep for Kubelet {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Seen;
@@ -29,8 +28,8 @@ impl HostStep for Kubelet {
         let (who, source, name) = (cx.who(node), &cx.source().name, cx.cluster.node_name(node));
         let special = copied::find_special(cx, node).await?;
         let mut blockers = Vec::new();
-        let mut block = |what: String, why: &str, remedy: String| {
-            blockers.push(Finding::block(Some(&node.name), what, why, remedy));
+        let mut block = |what: String, why: &str, fix: String| {
+            blockers.push(Finding::block(Some(&node.name), what, why, fix));
         };
         let (by_flag, on_source) = match named(&cx.remote, source, &cx.cluster.kube.kubelet_unit_file).await? {
             Named::Flag(name) => (true, name),
@@ -113,7 +112,7 @@ impl HostStep for Kubelet {
         }
     }
 
-    async fn gate(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
         ground::check_ready(cx, node, false).await
     }
 

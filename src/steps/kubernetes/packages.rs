@@ -109,12 +109,12 @@ impl Seen {
 
     fn blockers(&self, node: &Node) -> Vec<Finding> {
         let not = self.wrong.iter().filter_map(|(_, way)| match way {
-            Way::Not(what, remedy) => Some((what, remedy)),
+            Way::Not(what, fix) => Some((what, fix)),
             _ => None,
         });
         let why = trs!("a new master must run the same versions as the others");
         let not: BTreeMap<_, _> = not.collect();
-        not.into_iter().map(|(what, remedy)| Finding::block(Some(&node.name), what, why, remedy)).collect()
+        not.into_iter().map(|(what, fix)| Finding::block(Some(&node.name), what, why, fix)).collect()
     }
 
     fn notes(&self, source: &HostName) -> Vec<String> {
@@ -169,7 +169,6 @@ async fn find_copies(cx: &Ctx, node: &Node, seen: &Seen) -> Result<Vec<CopyFile>
     Ok(differing.map(copy).collect())
 }
 
-#[async_trait]
 impl HostStep for Packages {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Seen;
@@ -216,7 +215,7 @@ impl HostStep for Packages {
         ))
     }
 
-    async fn gate(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
         ground::check_ready(cx, node, ground::is_idle(cx, node).await?).await
     }
 
@@ -253,7 +252,7 @@ impl HostStep for Packages {
         }
         for copy in find_copies(cx, node, &seen).await? {
             plan.undo_run(host, cx.restore(&ABOUT, &copy.to_path));
-            plan.act(copy);
+            plan.add(copy);
         }
         if let Some((text, now)) = seen.settings {
             let (path, dir) = (Path::new(DOCKER_CONFIG), PathBuf::from("/etc/docker"));

@@ -75,7 +75,6 @@ fn find_wrong(cx: &Ctx, root: &Path, source: &Listing, mine: &Listing, running: 
     wrong
 }
 
-#[async_trait]
 impl HostStep for Trees {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Seen;
@@ -117,7 +116,7 @@ impl HostStep for Trees {
         }
     }
 
-    async fn gate(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
         let mut findings = ground::check_stopped(cx, node).await?;
         let seen = self.read(cx, node).await?;
         let needed: u64 = seen.wrong().map(Tree::size).sum();
@@ -144,7 +143,7 @@ impl HostStep for Trees {
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
         let (host, source) = (&node.name, &cx.source().name);
         for tree in seen.wrong() {
-            plan.act(CopyTree {
+            plan.add(CopyTree {
                 from: source.clone(),
                 to: host.clone(),
                 root: tree.root.clone(),

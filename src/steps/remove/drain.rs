@@ -20,7 +20,6 @@ fn names<'a>(pods: impl Iterator<Item = &'a Evictable>) -> String {
     join(pods.map(|pod| format!("{}/{}", pod.namespace, pod.name)))
 }
 
-#[async_trait]
 impl HostStep for Drain {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Seen;
@@ -50,8 +49,8 @@ impl HostStep for Drain {
         }
     }
 
-    async fn gate(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        super::retire::Retire.gate(cx, node).await
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        super::retire::Retire.safety_check(cx, node).await
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
@@ -60,7 +59,7 @@ impl HostStep for Drain {
             plan.view.unavailable =
                 Some(tr!("these pods, until they run elsewhere; emptyDir data is lost: {pods}", pods));
         }
-        plan.act(DrainNode { at: at.clone(), node: node.clone() });
+        plan.add(DrainNode { at: at.clone(), node: node.clone() });
         let (labels, taints, cordon) = (Vec::new(), Vec::new(), Some(!seen.gets_pods));
         plan.undo(UndoAction::Kube(KubeUndo::Unmark { at, node, labels, taints, cordon }));
         Ok(())

@@ -25,7 +25,6 @@ pub struct Stale {
     goal: Condition,
 }
 
-#[async_trait]
 impl HostStep for UpdatePod {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Option<Stale>;
@@ -65,7 +64,7 @@ impl HostStep for UpdatePod {
         Probe::Todo(tr!("--initial-cluster is out of date on {hosts}", hosts = node.name))
     }
 
-    async fn gate(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
         let others: Vec<_> = cx.answering().filter(|other| *other != node).collect();
         Ok(find_down(cx, others).await?.iter().map(|(other, seen)| second_failure(other, seen)).collect())
     }
@@ -73,13 +72,13 @@ impl HostStep for UpdatePod {
     async fn preview(&self, cx: &Ctx, node: &Node, stale: Self::Seen, plan: &mut Plan) -> Result<()> {
         let (host, Some(Stale { before, after, goal })) = (&node.name, stale) else { return Ok(()) };
         if before != after {
-            plan.act(MoveLeaderAway { host: host.clone() });
+            plan.add(MoveLeaderAway { host: host.clone() });
             plan.edit_file(host, &cx.stat_one(host, &self.0).await?, before, after, cx.kept(ABOUT.kind, &self.0));
             // An undo would restart all members without a wait, for a list that is wrong.
             plan.undo.clear();
             plan.view.undo.actions.clear();
         }
-        plan.act(goal);
+        plan.add(goal);
         plan.view.unavailable =
             Some(tr!("etcd and the API on {host}, for about a minute; requests to it can fail", host));
         Ok(())

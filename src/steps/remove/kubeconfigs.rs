@@ -70,7 +70,6 @@ async fn find_users(cx: &Ctx, node: &Node, urls: &[String], stale: &[Stale]) -> 
     Ok(findings)
 }
 
-#[async_trait]
 impl ClusterStep for Kubeconfigs {
     const ABOUT: &'static About = &ABOUT;
     type Seen = (Vec<Stale>, Vec<Finding>);

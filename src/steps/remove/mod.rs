@@ -80,7 +80,7 @@ impl Seen {
         rest.members.retain(|other| other.id != member.id);
         plan.view.quorum =
             Some(QuorumChange { before: self.members.voters(), during: rest.voters(), after: rest.voters() });
-        plan.act(RemoveMember { name: member.name.clone(), peer_url: self.peer_url.clone() });
+        plan.add(RemoveMember { name: member.name.clone(), peer_url: self.peer_url.clone() });
         plan.note(tr!(
             "take {host} out of the inventory of your installer, and out of each load balancer and DNS name",
             host = member.name
@@ -92,7 +92,7 @@ impl Seen {
 
     fn delete_node(self, plan: &mut Plan) {
         if let Some(node) = self.node {
-            plan.act(DeleteNode { at: self.at, node: node.name });
+            plan.add(DeleteNode { at: self.at, node: node.name });
         }
     }
 
@@ -107,7 +107,6 @@ impl Seen {
     }
 }
 
-#[async_trait]
 impl HostStep for Remove {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Seen;
@@ -143,7 +142,7 @@ impl HostStep for Remove {
     }
 
     /// The removal has no undo, so the reasons against its successors count now.
-    async fn gate(&self, cx: &Ctx, _: &Node) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx, _: &Node) -> Result<Vec<Finding>> {
         let mut findings = Vec::new();
         for new in cx.cluster.masters.add.iter().filter(|_| cx.cluster.etcd.manifest.is_some()) {
             if let Probe::Blocked(reasons) = Files.probe(cx, new, &Files.read(cx, new).await?) {

@@ -25,7 +25,6 @@ fn key_paths(cx: &Ctx) -> Vec<PathBuf> {
     usual.chain(found).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-#[async_trait]
 impl HostStep for Retire {
     const ABOUT: &'static About = &ABOUT;
     /// Also whether the host still has the cluster's files.
@@ -42,7 +41,7 @@ impl HostStep for Retire {
         }
     }
 
-    async fn gate(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
         let (members, mut findings) = (cx.membership().await?, Vec::new());
         // Without a member that is down, etcd is safer than with it.
         let votes = members.by_peer_url(&cx.cluster.peer_url(node)).is_some_and(Member::healthy);
@@ -71,7 +70,7 @@ impl HostStep for Retire {
     async fn preview(&self, cx: &Ctx, node: &Node, (seen, has_files): Self::Seen, plan: &mut Plan) -> Result<()> {
         let (host, kube, etcd, aside) = (&node.name, &cx.cluster.kube, cx.etcd_on(&node.name), aside(cx));
         if let Some(member) = seen.member().filter(|member| member.healthy()) {
-            plan.act(MoveLeaderAway { host: HostName::new(&member.name) });
+            plan.add(MoveLeaderAway { host: HostName::new(&member.name) });
         }
         seen.remove_member(cx, plan);
         if has_files {

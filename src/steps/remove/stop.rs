@@ -12,7 +12,6 @@ pub const ABOUT: About = About::new("master.stop", Phase::Workers, Risk::Disrupt
 
 pub struct Stop;
 
-#[async_trait]
 impl HostStep for Stop {
     const ABOUT: &'static About = &ABOUT;
     /// Manifests of its control plane, and whether its apiserver runs.
@@ -51,8 +50,8 @@ impl HostStep for Stop {
         }
     }
 
-    async fn gate(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        let mut findings = Retire.gate(cx, node).await?;
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        let mut findings = Retire.safety_check(cx, node).await?;
         for (other, seen) in crate::steps::apiserver::find_down(cx, cx.answering()).await? {
             findings.push(crate::steps::apiserver::rollout::second_failure(other, &seen));
         }
@@ -73,7 +72,7 @@ impl HostStep for Stop {
             plan.run(host, Do::BackupTrees { from: paths.clone(), except: cx.cluster.etcd.data.clone(), to });
             plan.run(host, Do::RemoveFiles { paths });
         }
-        plan.act(Condition::ApiserverEnded(host.clone()));
+        plan.add(Condition::ApiserverEnded(host.clone()));
         plan.view.unavailable = Some(tr!("the API on {host}; its clients connect to the other masters", host));
         Ok(())
     }

@@ -76,7 +76,6 @@ async fn add_undo_restarts(cx: &Ctx, node: &Node, seen: &HostSeen, due: &[Due], 
     Ok(())
 }
 
-#[async_trait]
 impl ClusterStep for Renew {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Certificates;
@@ -107,7 +106,7 @@ impl ClusterStep for Renew {
             plan.undo(UndoAction::RestoreCert { host: host.to_string(), path, backup, until: cert.not_after });
             plan.view.certs.push(describe(cx, due));
         }
-        plan.act(RenewCerts(certs));
+        plan.add(RenewCerts(certs));
         for node in cx.cluster.hosts() {
             if let Some(host) = cx.observed.host(&node.name) {
                 add_undo_restarts(cx, node, host, &seen.due, plan).await?;
@@ -123,8 +122,8 @@ impl ClusterStep for Renew {
                 expired
             ));
         }
-        for Finding { what, why, remedy, .. } in seen.left.into_iter().chain(super::verify::silent_hosts(cx)) {
-            plan.note(tr!("not everything is renewed: {what}; {why}; {remedy}", what, why, remedy));
+        for Finding { what, why, fix, .. } in seen.left.into_iter().chain(super::verify::silent_hosts(cx)) {
+            plan.note(tr!("not everything is renewed: {what}; {why}; {fix}", what, why, fix));
         }
         Ok(())
     }

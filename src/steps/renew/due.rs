@@ -57,7 +57,7 @@ impl Obstacle {
         let replace = trs!(
             "replace the CA first: all hosts need a bundle of the old and the new CA certificate, and two restarts of all components"
         );
-        let (what, remedy) = match self {
+        let (what, fix) = match self {
             Self::CaExpires(at) if at < now() => (tr!("the CA {issuer} has expired", issuer), replace),
             Self::CaExpires(at) => (tr!("the CA {issuer} expires on {day}", issuer, day = day(at)), replace),
             Self::NoKey => (
@@ -75,7 +75,7 @@ impl Obstacle {
         };
         let (count, place) = (places.len(), &places[0]);
         let why = tr!("certificates that cannot be renewed: {count}, for example {place}", count, place);
-        Finding::block(None, what, why, remedy)
+        Finding::block(None, what, why, fix)
     }
 }
 

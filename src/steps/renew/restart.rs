@@ -119,7 +119,6 @@ fn must_be_ready(cx: &Ctx, node: &Node) -> bool {
     node.role != Role::Etcd && !before.any(|n| n.address == Some(node.address) && matches!(n.ready, Ready::No(_)))
 }
 
-#[async_trait]
 impl ClusterStep for RestartNodes {
     const ABOUT: &'static About = &NODES;
     type Seen = Seen;
@@ -170,15 +169,15 @@ impl ClusterStep for RestartNodes {
             if is_kubelet && cx.is_outage() { together.push(restart) } else { in_turn.push(restart) }
         }
         if !together.is_empty() {
-            plan.act(RestartTogether(together));
+            plan.add(RestartTogether(together));
         }
         for restart in in_turn {
-            plan.act(restart);
+            plan.add(restart);
         }
-        plan.act(seen.goal);
+        plan.add(seen.goal);
         // Without a controller-manager, a silent node stays Ready.
         if !names.is_empty() {
-            plan.act(Condition::Leases { api: cx.api_at(cx.source()), namespace: "kube-node-lease", names });
+            plan.add(Condition::Leases { api: cx.api_at(cx.source()), namespace: "kube-node-lease", names });
         }
         Ok(())
     }
@@ -214,7 +213,6 @@ fn served_by_kubelet(node: &Node, seen: &HostSeen) -> Option<ServedFrom> {
     is_current.then(|| ServedFrom { host: node.name.clone(), port, file: file.clone() })
 }
 
-#[async_trait]
 impl ClusterStep for RestartRest {
     const ABOUT: &'static About = &REST;
     type Seen = Seen;
@@ -247,13 +245,13 @@ impl ClusterStep for RestartRest {
             if matches!(restart.program, Program::ControllerManager | Program::Scheduler) {
                 names.push(restart.program.name().to_owned());
             }
-            plan.act(restart);
+            plan.add(restart);
         }
         names.dedup();
         if !names.is_empty() {
-            plan.act(Condition::Leases { api: cx.api_at(cx.source()), namespace: "kube-system", names });
+            plan.add(Condition::Leases { api: cx.api_at(cx.source()), namespace: "kube-system", names });
         }
-        plan.act(seen.goal);
+        plan.add(seen.goal);
         Ok(())
     }
 

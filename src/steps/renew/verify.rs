@@ -14,8 +14,8 @@ pub struct Verify;
 pub(super) fn silent_hosts(cx: &Ctx) -> Option<Finding> {
     let hosts = join(cx.cluster.hosts().map(|node| &node.name).filter(|name| cx.observed.host(name).is_none()));
     let what = tr!("left out, because they do not answer: {hosts}", hosts);
-    let remedy = trs!("make them reachable over SSH, then run again");
-    (!hosts.is_empty()).then(|| Finding::block(None, what, trs!("their certificates can expire, too"), remedy))
+    let fix = trs!("make them reachable over SSH, then run again");
+    (!hosts.is_empty()).then(|| Finding::block(None, what, trs!("their certificates can expire, too"), fix))
 }
 
 async fn unknown_nodes(cx: &Ctx) -> Option<Finding> {
@@ -25,8 +25,8 @@ async fn unknown_nodes(cx: &Ctx) -> Option<Finding> {
         |n: &NodeSeen| cluster.hosts().any(|h| Some(h.address) == n.address || cluster.node_name(h) == n.name);
     let nodes = join(seen.nodes.iter().filter(|node| !is_known(node)).map(|node| &node.name));
     let what = tr!("nodes that are not in the cluster file: {nodes}", nodes);
-    let remedy = trs!("run `banister renew` with the address of a master now: it finds all nodes");
-    (!nodes.is_empty()).then(|| Finding::block(None, what, trs!("their certificates can expire, too"), remedy))
+    let fix = trs!("run `banister renew` with the address of a master now: it finds all nodes");
+    (!nodes.is_empty()).then(|| Finding::block(None, what, trs!("their certificates can expire, too"), fix))
 }
 
 /// Names of the API services, such as that of the metrics, that do not answer.
@@ -38,7 +38,6 @@ async fn unavailable_services(cx: &Ctx) -> Result<String> {
     Ok(join(down.filter_map(|service| service["metadata"]["name"].as_str()).map(clean::line)))
 }
 
-#[async_trait]
 impl ClusterStep for Verify {
     const ABOUT: &'static About = &ABOUT;
     /// Blockers, and remarks.

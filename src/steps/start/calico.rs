@@ -40,7 +40,7 @@ fn save(plan: &mut Plan, cx: &Ctx, at: &ApiAt, step: &About, kind: &str, name: &
         backup: file.clone(),
     }));
     let namespace = cx.calico().namespace;
-    plan.act(SaveObject { at: at.clone(), object, what, namespace, file: file.clone() });
+    plan.add(SaveObject { at: at.clone(), object, what, namespace, file: file.clone() });
     file
 }
 
@@ -102,7 +102,6 @@ fn describe_change(cx: &Ctx, compared: &Compared) -> CertChange {
     }
 }
 
-#[async_trait]
 impl ClusterStep for UpdateSecret {
     const ABOUT: &'static About = &SECRET;
     /// `None` if there is no such Secret, or if it has none of the three keys.
@@ -158,7 +157,7 @@ impl ClusterStep for UpdateSecret {
         plan.undo(restart_pods(cx, &at));
         let [ca, cert, key] = files_in_use(cx);
         let files = [(KEYS[0].into(), ca), (KEYS[1].into(), cert), (KEYS[2].into(), key)];
-        plan.act(SetSecret { at, calico, from: cx.source().name.clone(), files });
+        plan.add(SetSecret { at, calico, from: cx.source().name.clone(), files });
         Ok(())
     }
 }
@@ -287,7 +286,6 @@ fn hide_secrets(text: &str) -> String {
     text.lines().map(hide).collect::<Vec<_>>().join("\n") + ending
 }
 
-#[async_trait]
 impl ClusterStep for UpdateEndpoints {
     const ABOUT: &'static About = &ENDPOINTS;
     type Seen = Seen;
@@ -333,7 +331,7 @@ impl ClusterStep for UpdateEndpoints {
                 after: endpoints.replace(',', ",\n"),
                 whole: None,
             });
-            plan.act(SetEndpoints { at, calico, endpoints });
+            plan.add(SetEndpoints { at, calico, endpoints });
         }
         for StaleFile { host, path, before, shown, after } in stale {
             let state = cx.stat_one(&host, &path).await?;

@@ -47,7 +47,6 @@ pub struct Seen {
     node: Option<kube::Node>,
 }
 
-#[async_trait]
 impl HostStep for Mark {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Seen;
@@ -95,7 +94,7 @@ impl HostStep for Mark {
             taints: marks.taints.clone(),
             cordon: marks.unschedulable.and(cordoned),
         }));
-        plan.act(MarkNode { at, node: name, marks });
+        plan.add(MarkNode { at, node: name, marks });
         plan.view.notes.extend(seen.remark);
         Ok(())
     }

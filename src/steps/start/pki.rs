@@ -115,7 +115,6 @@ fn copy(cx: &Ctx, node: &Node, file: &Compared) -> CopyFile {
     }
 }
 
-#[async_trait]
 impl HostStep for CopyPki {
     const ABOUT: &'static About = &ABOUT;
     /// Findings if the existing masters have different files, and the files that the new master needs.
@@ -155,7 +154,7 @@ impl HostStep for CopyPki {
             plan.undo_run(host, Do::RemoveEmptyDir { path: dir.theirs.path.clone() });
         }
         if !files.is_empty() {
-            plan.act(CopyFiles {
+            plan.add(CopyFiles {
                 title: tr!(
                     "{files} files from {name}:{pki}",
                     files = files.len(),
@@ -176,7 +175,7 @@ impl HostStep for CopyPki {
             wanted = files.len(),
             source = cx.source().name
         )];
-        results.extend(same::compare(cx, &masters).await?.map_err(ActionError::Gate)?);
+        results.extend(same::compare(cx, &masters).await?.map_err(ActionError::Blocked)?);
         Ok(results)
     }
 }

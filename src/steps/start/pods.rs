@@ -25,7 +25,6 @@ fn describe_unseen(pods: &Pods) -> Option<String> {
     })
 }
 
-#[async_trait]
 impl ClusterStep for RestartPods {
     const ABOUT: &'static About = &ABOUT;
     /// Calico's pods; `None` if there is no Calico that stores its data in etcd.
@@ -66,7 +65,7 @@ impl ClusterStep for RestartPods {
         );
         plan.view.notes.extend(describe_unseen(&pods));
         let names = pods.stale.into_iter().map(|p| p.name).collect();
-        plan.act(RollPods {
+        plan.add(RollPods {
             at,
             calico: cx.calico(),
             hosts: cx.node_hosts(),
@@ -77,7 +76,7 @@ impl ClusterStep for RestartPods {
         Ok(())
     }
 
-    async fn gate(&self, cx: &Ctx) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx) -> Result<Vec<Finding>> {
         let (_, _, pods) = self.read(cx).await?;
         // If no pod needs a restart, the step only waits.
         let Some(pods) = pods.filter(|p| !p.stale.is_empty()) else { return Ok(Vec::new()) };

@@ -28,8 +28,8 @@ async fn check_manifests(cx: &Ctx, new_master: &Node) -> Result<Vec<Finding>> {
     let (host, own) = (&new_master.name, new_master.address.to_string());
     let mut findings = Vec::new();
     let mut block = |what: String, why: &str| {
-        let remedy = trs!("fix its manifests, or run again to repeat phase 3");
-        findings.push(Finding::block(Some(host), what, why, remedy));
+        let fix = trs!("fix its manifests, or run again to repeat phase 3");
+        findings.push(Finding::block(Some(host), what, why, fix));
     };
     let Some(apiserver) = same::find_pod(cx, host, "kube-apiserver").await? else {
         block(tr!("{host} has no apiserver manifest", host), trs!("kubelet would start no apiserver"));

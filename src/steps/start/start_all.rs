@@ -4,7 +4,7 @@ use super::{safety, units};
 use crate::{
     actions::kube::{Chains, KubeUndo, Starting, WaitMasters},
     remote::{
-        kube::{ApiAt, Door, KubeLook},
+        kube::{ApiAt, KubeLook, Route},
         op::UnitVerb,
     },
     steps::prelude::*,
@@ -51,7 +51,7 @@ pub(in crate::steps) async fn find_missing(
     if let Some((port, program)) = expected.iter().find(|(port, _)| !own.iter().any(|(p, _)| p == port)) {
         return Ok(Some(tr!("{program} does not listen on port {port}", program, port)));
     }
-    let api = api.at(Door::master(&new_master.name, new_master.address, cx.cluster.kube.api_port));
+    let api = api.at(Route::master(&new_master.name, new_master.address, cx.cluster.kube.api_port));
     if let Err(e) = api.healthz().await {
         return Ok(Some(e.to_string()));
     }
@@ -81,7 +81,6 @@ async fn add_undo(cx: &Ctx, plan: &mut Plan, new_master: &Node, seen: &Seen) -> 
     Ok(())
 }
 
-#[async_trait]
 impl ClusterStep for StartMasters {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Seen;
@@ -127,7 +126,7 @@ impl ClusterStep for StartMasters {
         for new_master in &down {
             add_undo(cx, plan, new_master, &seen).await?;
         }
-        plan.act(Chains {
+        plan.add(Chains {
             title: tr!(
                 "enable and start {runtime} and {kubelet} on {names}",
                 runtime,
@@ -143,11 +142,11 @@ impl ClusterStep for StartMasters {
             listeners: seen.listeners.clone(),
             kubelet: kubelet.clone(),
         };
-        plan.act(WaitMasters { at: seen.at.clone(), masters: down.iter().map(starting).collect(), deadline: DEADLINE });
+        plan.add(WaitMasters { at: seen.at.clone(), masters: down.iter().map(starting).collect(), deadline: DEADLINE });
         Ok(())
     }
 
-    async fn gate(&self, cx: &Ctx) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx) -> Result<Vec<Finding>> {
         let (seen, members) = tokio::try_join!(self.read(cx), cx.membership())?;
         let looks = seen.down.iter().map(|(node, _)| safety::check_start(cx, node, &members, &seen.api));
         Ok(futures::future::try_join_all(looks).await?.concat())

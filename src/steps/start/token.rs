@@ -19,7 +19,6 @@ fn masters(cx: &Ctx) -> Vec<(HostName, IpAddr)> {
     cx.with_new().map(|n| (n.name.clone(), n.address)).collect()
 }
 
-#[async_trait]
 impl ClusterStep for TestTokens {
     const ABOUT: &'static About = &ABOUT;
     type Seen = (ApiAt, Tokens);
@@ -45,7 +44,7 @@ impl ClusterStep for TestTokens {
 
     async fn preview(&self, cx: &Ctx, (at, _): Self::Seen, plan: &mut Plan) -> Result<()> {
         plan.note(trs!("new tokens expire after 10 min; all tokens are sent only to the masters in the cluster file"));
-        plan.act(AskTokens { at, masters: masters(cx), deadline: DEADLINE });
+        plan.add(AskTokens { at, masters: masters(cx), deadline: DEADLINE });
         Ok(())
     }
 }

@@ -30,8 +30,8 @@ fn blocker(node: &Node, error: &ActionError) -> Finding {
     } else {
         trs!("its proxy cannot be changed safely")
     };
-    let remedy = tr!("fix this, or remove {name} from the cluster file; then run again", name = node.name);
-    Finding::block(Some(&node.name), error.to_string(), why, remedy)
+    let fix = tr!("fix this, or remove {name} from the cluster file; then run again", name = node.name);
+    Finding::block(Some(&node.name), error.to_string(), why, fix)
 }
 
 /// No request may fail while a living master leaves. But only a restart repairs a container that has an old file.
@@ -51,7 +51,7 @@ fn update(cx: &Ctx, client: &TlsClient, plan: &mut Plan, todo: &[Seen]) {
             mode: s.file.mode,
             owner: s.file.owner(),
         });
-        plan.act(ProxyBatch {
+        plan.add(ProxyBatch {
             cluster: cx.cluster.clone(),
             client: client.clone(),
             count: (done + 1, all),
@@ -88,7 +88,6 @@ fn show_diffs(plan: &mut Plan, path: &Path, todo: &[Seen]) {
     }
 }
 
-#[async_trait]
 impl ClusterStep for Proxies {
     const ABOUT: &'static About = &ABOUT;
     /// State of every worker, or the findings that block the step.
@@ -119,7 +118,7 @@ impl ClusterStep for Proxies {
     }
 
     async fn preview(&self, cx: &Ctx, seen: Self::Seen, plan: &mut Plan) -> Result<()> {
-        let mut todo = seen.map_err(ActionError::Gate)?;
+        let mut todo = seen.map_err(ActionError::Blocked)?;
         todo.retain(|s| !s.done());
         let kube = &cx.cluster.kube;
         update(cx, &cx.client().await?, plan, &todo);
@@ -151,12 +150,12 @@ impl ClusterStep for Proxies {
             ));
         }
         for finding in port_taken(cx).await? {
-            plan.note(format!("{}: {}; {}", finding.what, finding.why, finding.remedy));
+            plan.note(format!("{}: {}; {}", finding.what, finding.why, finding.fix));
         }
         Ok(())
     }
 
-    async fn gate(&self, cx: &Ctx) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx) -> Result<Vec<Finding>> {
         let down = find_down(cx, cx.answering()).await?;
         if down.len() < cx.answering().count() {
             return Ok(Vec::new());

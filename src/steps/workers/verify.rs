@@ -116,7 +116,6 @@ fn through_proxies(names: &[String], all: usize, servers: usize) -> Vec<String> 
     names.iter().map(one).collect()
 }
 
-#[async_trait]
 impl ClusterStep for Verify {
     const ABOUT: &'static About = &ABOUT;
     type Seen = Answers;
@@ -149,7 +148,7 @@ impl ClusterStep for Verify {
 
     async fn preview(&self, cx: &Ctx, answers: Answers, plan: &mut Plan) -> Result<()> {
         if let Some(unlisted) = unlisted(cx) {
-            plan.act(unlisted);
+            plan.add(unlisted);
         }
         plan.view.notes = [answers.results, answers.wrong].concat();
         Ok(())

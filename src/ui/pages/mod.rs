@@ -79,11 +79,11 @@ impl<'m> Sheet<'m> {
         add_headline(finding, &mut self.body);
         let why = if why { finding.why.as_str() } else { "" };
         for (label, content) in
-            [(trs!("causes"), &*finding.consequences()), (trs!("why"), why), (trs!("fix"), &finding.remedy)]
+            [(trs!("causes"), &*finding.consequences()), (trs!("why"), why), (trs!("fix"), &finding.fix)]
         {
             self.body.labelled(&format!("    {label}"), 12, &clean::text(content), Tone::Plain);
         }
-        self.add_quoted(&finding.remedy);
+        self.add_quoted(&finding.fix);
     }
 
     /// Offers the commands in backticks for the clipboard.

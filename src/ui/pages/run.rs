@@ -186,7 +186,7 @@ pub(super) fn add_failure<'m>(model: &'m Model, failure: &'m Failure, sheet: &mu
         lines.fact(trs!("action"), &failure.doing, Tone::Plain);
     }
     let is_undone = model.run.index(&failure.step).is_some_and(|at| model.run.steps[at].state == StepState::Undone);
-    let fix = found.map_or("", |finding| &finding.remedy);
+    let fix = found.map_or("", |finding| &finding.fix);
     lines.fact(trs!("now"), if is_undone { trs!("undone") } else { &failure.left }, Tone::Plain);
     lines.fact(trs!("fix"), fix, Tone::Strong);
     if !failure.output.is_empty() {

@@ -171,7 +171,7 @@ fn add_certificate(model: &Model, node: &Node, kind: CertKind, disk: &CertOnDisk
     ];
     add_sans(lines, LABEL, groups);
     if let Some(port) = port {
-        let (Ok(ServedCert { trouble: why, .. }) | Err(why)) = &port.served;
+        let (Ok(ServedCert { problem: why, .. }) | Err(why)) = &port.served;
         lines.labelled(trs!("     port"), LABEL, &clean::line(why), Tone::Warn);
     }
     worst
@@ -220,7 +220,7 @@ fn served(port: &PortSeen, disk: &CertInfo) -> Fact {
         Ok(ServedCert { cert, .. }) if cert.fingerprint != disk.fingerprint => {
             (tr!("port {number} SERVES ANOTHER CERTIFICATE", number), Bad::Yes)
         }
-        Ok(ServedCert { trouble, .. }) if !trouble.is_empty() => {
+        Ok(ServedCert { problem, .. }) if !problem.is_empty() => {
             (tr!("port {number} serves it, with a warning", number), Bad::Look)
         }
         Ok(_) => (tr!("port {number} serves it", number), Bad::No),

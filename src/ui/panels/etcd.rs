@@ -64,7 +64,7 @@ fn add_problems(membership: &Membership, lines: &mut Lines) {
         lines.line(tr!(" ! ALARM {kind} on {who}", kind = clean::line(&alarm.kind), who), Tone::Alarm);
     }
     for m in &membership.members {
-        if let Some(why) = trouble(m) {
+        if let Some(why) = problem(m) {
             let label = format!(" {}: ", name(m));
             lines.labelled(&label, text::width(&label), &why, Tone::Warn);
         }
@@ -158,7 +158,7 @@ fn rate(from: &Beat, to: &Beat) -> u64 {
 }
 
 /// Error message of a member, if there is one.
-fn trouble(member: &Member) -> Option<String> {
+fn problem(member: &Member) -> Option<String> {
     match &member.status {
         Err(why) => {
             // Most errors start with the host name already.

@@ -82,7 +82,7 @@ fn name_width<'a>(model: &Model, names: impl Iterator<Item = &'a str>, width: us
 
 fn add_node(model: &Model, node: &NodeSeen, name: usize, lines: &mut Lines) {
     let (sign, status, tone, why) = match &node.ready {
-        Ready::Yes if node.troubles.is_empty() && !node.unschedulable => ('✓', "Ready", Tone::Good, ""),
+        Ready::Yes if node.problems.is_empty() && !node.unschedulable => ('✓', "Ready", Tone::Good, ""),
         Ready::Yes => ('!', "Ready", Tone::Warn, ""),
         Ready::No(why) => ('✗', trs!("NotReady"), Tone::Bad, why.as_str()),
         Ready::Unknown(why) => ('✗', trs!("Unknown"), Tone::Bad, why.as_str()),
@@ -107,7 +107,7 @@ fn add_node(model: &Model, node: &NodeSeen, name: usize, lines: &mut Lines) {
     }
     lines.push(row);
     lines.labelled("", 5, why, Tone::Warn);
-    for (kind, why) in &node.troubles {
+    for (kind, why) in &node.problems {
         lines.labelled("", 5, &format!("{kind}: {why}"), Tone::Warn);
     }
     if model.page == Page::Nodes {

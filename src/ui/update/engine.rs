@@ -87,7 +87,7 @@ pub fn event(model: &mut Model, event: Event) {
 fn progress(model: &mut Model, event: Event) -> Option<()> {
     let (Event::State(id, _)
     | Event::Confirmed(id, _)
-    | Event::ActStarted(id, _)
+    | Event::ActionStarted(id, _)
     | Event::ActionProgress(id, ..)
     | Event::Verified(id, _)) = &event
     else {
@@ -107,7 +107,7 @@ fn progress(model: &mut Model, event: Event) -> Option<()> {
             log(&tr!("{id}: approved by {by}", id = step.info.title, by));
             step.approved = Some(by);
         }
-        Event::ActStarted(_, at) => {
+        Event::ActionStarted(_, at) => {
             let action = step.view()?.actions.get(at)?;
             model.journal.note(model.now.epoch, action.host.as_ref(), &action.title);
             step.action = Some((at, None));

@@ -46,7 +46,7 @@ pub fn key(model: &mut Model, key: &KeyEvent) {
         return;
     }
     let Some((_, text)) = &mut model.field else {
-        return action.into_iter().for_each(|action| act(model, action));
+        return action.into_iter().for_each(|action| run_action(model, action));
     };
     match (key.code, typed) {
         (_, Some(c)) => text.extend((text.chars().count() < LONGEST).then_some(keys::half_width(c))),
@@ -76,7 +76,7 @@ pub fn paste(model: &mut Model, text: &str) {
     }
 }
 
-fn act(model: &mut Model, action: Action) {
+fn run_action(model: &mut Model, action: Action) {
     if action.lines(1).is_some() {
         return scroll(model, action);
     }
@@ -158,7 +158,7 @@ fn choose(model: &mut Model, item: Option<Item>) {
         Does::Type(field) => model.field = Some((field, String::new())),
         Does::Plan(intent) => plan(model, intent),
         Does::Train(choice) => training::choose(model, choice),
-        Does::Key(action) => act(model, action),
+        Does::Key(action) => run_action(model, action),
         Does::Nothing if item.note.is_empty() => {}
         Does::Nothing => model.say(&format!("{}: {}", item.label, item.note)),
     }

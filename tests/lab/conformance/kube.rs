@@ -4,7 +4,7 @@ use banister::{
     cluster::HostName,
     remote::{
         Look, SecretBytes, Target,
-        kube::{Door, KubeApi, KubeError, Node},
+        kube::{KubeApi, KubeError, Node, Route},
         tls::{Method, Roots, TlsClient},
     },
 };
@@ -43,7 +43,7 @@ pub async fn all(twin: &mut Twin) {
     calico(twin).await;
     tokens(twin).await;
     refused(twin).await;
-    doors(twin).await;
+    routes(twin).await;
 }
 
 /// Status, message and the parts of a body that are asked for.
@@ -360,11 +360,11 @@ async fn tokens(twin: &mut Twin) {
         };
         let mut out = String::new();
         for master in &side.cluster.masters.keep {
-            let door = Door::master(&master.name, master.address, side.cluster.kube.api_port);
-            out += &said(side.kube().at(door).takes_token(token.clone()).await, ok);
+            let route = Route::master(&master.name, master.address, side.cluster.kube.api_port);
+            out += &said(side.kube().at(route).takes_token(token.clone()).await, ok);
         }
         let tls = roots(&side, "/etc/kubernetes/pki/ca.pem").await;
-        let with = KubeApi::new(side.remote.clone(), side.kube().door().clone(), tls, Some(token));
+        let with = KubeApi::new(side.remote.clone(), side.kube().route().clone(), tls, Some(token));
         for path in ["/api/v1/nodes", "/api/v1/namespaces/kube-system/secrets", "/healthz", "/api/v1", "/version"] {
             let told = sent(&Side { kube: Some(with.clone()), ..side.clone() }, Method::GET, path, None).await;
             out = out + path + ": " + &told + "\n";
@@ -401,7 +401,7 @@ async fn refused(twin: &mut Twin) {
         twin.both(&format!("nobody asks for {path}"), |side| async move {
             let nobody = KubeApi::new(
                 side.remote.clone(),
-                side.kube().door().clone(),
+                side.kube().route().clone(),
                 roots(&side, "/etc/kubernetes/pki/ca.pem").await,
                 None,
             );
@@ -416,15 +416,15 @@ async fn roots(side: &Side, path: &str) -> TlsClient {
     TlsClient::new(Roots::from_pem(&ca.stdout).expect("a CA"))
 }
 
-async fn doors(twin: &mut Twin) {
+async fn routes(twin: &mut Twin) {
     twin.both("through a worker's proxy", |side| async move {
-        let door = Door::master(&HostName::new("node01"), [127, 0, 0, 1].into(), side.cluster.kube.api_port);
-        said(side.kube().at(door).healthz().await, ok)
+        let route = Route::master(&HostName::new("node01"), [127, 0, 0, 1].into(), side.cluster.kube.api_port);
+        said(side.kube().at(route).healthz().await, ok)
     })
     .await;
     let at = |side: &Side, host: &str, port| {
         let node = side.cluster.node(&HostName::new(host)).expect("a host");
-        Door { via: node.name.clone(), target: Target { address: node.address, port } }
+        Route { via: node.name.clone(), target: Target { address: node.address, port } }
     };
     for (host, port) in [("master01", 9), ("master04", 6443), ("master01", 2379)] {
         twin.both(&format!("the API at {host}:{port}"), |side| async move {
@@ -434,7 +434,7 @@ async fn doors(twin: &mut Twin) {
     }
     twin.both("under another CA", |side| async move {
         let tls = roots(&side, "/etc/etcd/ssl/ca.crt").await;
-        said(KubeApi::new(side.remote.clone(), side.kube().door().clone(), tls, None).healthz().await, ok)
+        said(KubeApi::new(side.remote.clone(), side.kube().route().clone(), tls, None).healthz().await, ok)
     })
     .await;
 }

@@ -10,7 +10,7 @@ use banister::{
         world::World,
     },
     remote::{
-        Do, Io, Look, Looking, Nobody, Op, Put, Reader, SharedRemote,
+        Do, Io, Look, Looking, NoOperator, Op, Put, Reader, SharedRemote,
         etcd::{EtcdAccess, EtcdApi, client_of},
         kube::{ApiAt, KubeApi},
         package::{Manager, Package},
@@ -188,7 +188,7 @@ impl Twin {
         let joins = |name: &HostName| lab.new_masters.iter().any(|j| j.name == name.as_str());
         let real = file::load(&lab.cluster_file()).expect("the lab's cluster file");
         let real = Arc::new(real.adding(|node| joins(&node.name)));
-        let ssh = SshRemote::new(&real, Arc::new(Nobody), None, Environment::of_process("/dev/null".into()));
+        let ssh = SshRemote::new(&real, Arc::new(NoOperator), None, Environment::of_process("/dev/null".into()));
         let text = String::from_utf8(lab.read("cluster.yaml")).expect("text");
         let mut cluster: serde_yaml::Mapping = serde_yaml::from_str(&text).expect("YAML");
         cluster.remove("ssh");

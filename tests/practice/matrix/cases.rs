@@ -187,7 +187,7 @@ async fn settled(desk: &Desk) -> Result<Checked, String> {
         }
         if began.elapsed() > SETTLES {
             let said: Vec<_> = blocking.iter().map(|f| format!("{:?} {}", f.host, f.what)).collect();
-            return Err(format!("the survey before the second run is blocked: {}", said.join("; ")));
+            return Err(format!("the preflight check before the second run is blocked: {}", said.join("; ")));
         }
         tokio::time::sleep(Duration::from_millis(500)).await;
     }

@@ -53,7 +53,7 @@ async fn with_members_down(stage: &Stage, down: &[&str]) -> Result<bool, String>
         Outcome::Refused if !spare => {
             let changed = differences(&before, &desk.state());
             let said =
-                ran.failures().iter().flat_map(|f| f.refused.clone()).map(|f| f.what + &f.remedy).collect::<String>();
+                ran.failures().iter().flat_map(|f| f.refused.clone()).map(|f| f.what + &f.fix).collect::<String>();
             if !scribe.changes().is_empty() || !changed.is_empty() {
                 return Err(format!("refused, and yet {:?}: {changed:?}", scribe.changes()));
             }
@@ -107,7 +107,7 @@ fn a_member_that_never_started_is_to_be_started_or_removed() {
         desk.practice.with(|w| added.strike(w, &desk.practice.cluster));
         let ran = desk.run(&cx.etcd, &steps[stage.index..=stage.index], &cx.stamp, Choice::Stop).await;
         assert_eq!(ran.outcome, Outcome::Refused, "{}", ran.why);
-        let said: String = ran.failures().iter().flat_map(|f| f.refused.clone()).map(|f| f.remedy).collect();
+        let said: String = ran.failures().iter().flat_map(|f| f.refused.clone()).map(|f| f.fix).collect();
         assert!(said.contains("start the member at https://10.10.33.41:2380"), "{said}");
         assert!(said.contains("etcdctl member remove"), "{said}");
     });
@@ -122,7 +122,7 @@ fn an_undo_waits_until_the_member_that_is_down_is_repaired() {
         let before = desk.state();
         let ran = desk.undo_step().await;
         assert_eq!(ran.outcome, Outcome::Refused, "{}", ran.why);
-        let said: String = ran.failures().iter().flat_map(|f| f.refused.clone()).map(|f| f.remedy).collect();
+        let said: String = ran.failures().iter().flat_map(|f| f.refused.clone()).map(|f| f.fix).collect();
         assert!(said.contains(DOWN) && said.contains(SECOND), "{said}");
         assert_eq!(differences(&before, &desk.state()), Vec::<String>::new());
         for fault in [fault, other] {

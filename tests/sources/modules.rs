@@ -1,10 +1,10 @@
 //! Each module uses only the modules above it in [`ORDER`], which is the table of `src/README.md`. Rust itself allows cycles.
 
-#![cfg(test)]
-
 use std::path::{Path, PathBuf};
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
+
+use crate::{files_ending, root};
 
 const ORDER: &[&str] = &[
     "lang",
@@ -43,7 +43,7 @@ const DOING: &[&str] = &[
     "remote::etcd::EtcdLook",
     "remote::etcd::EtcdAccess",
     "inspect::collect",
-    "actions::Act",
+    "actions::Action",
     "actions::ActionContext",
     "actions::run",
     "actions::etcd",
@@ -152,17 +152,11 @@ fn wrong(file: &Path, source: &str) -> Vec<String> {
     found.iter().filter_map(judge).collect()
 }
 
-fn files(dir: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(dir).unwrap().map(|e| e.unwrap().path());
-    entries.flat_map(|p| if p.is_dir() { files(&p) } else { vec![p] }).collect()
-}
-
 fn sources() -> Vec<(PathBuf, String)> {
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let all = files(&src).into_iter().filter(|f| f.extension().is_some_and(|e| e == "rs") && f.parent() != Some(&src));
-    let mut all: Vec<_> =
+    let src = root().join("src");
+    let all = files_ending(&src, "rs").into_iter().filter(|f| f.parent() != Some(&src));
+    let all: Vec<_> =
         all.map(|f| (f.strip_prefix(&src).unwrap().to_owned(), std::fs::read_to_string(&f).unwrap())).collect();
-    all.sort();
     assert!(all.len() > 50, "the sources are not in {}", src.display());
     all
 }

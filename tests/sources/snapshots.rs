@@ -1,18 +1,9 @@
 //! Every file in `snapshots/` is one that a test compares with: what no test names any more is only in the way. Here the
 //! name counts, up to the `@` before a size; `.ci/run` compares with what insta itself has read.
 
-#![cfg(test)]
+use std::collections::BTreeSet;
 
-use std::{
-    collections::BTreeSet,
-    path::{Path, PathBuf},
-};
-
-fn files(dir: &Path, extension: &str) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(dir).unwrap().map(|e| e.unwrap().path());
-    let deep = entries.flat_map(|p| if p.is_dir() { files(&p, extension) } else { vec![p] });
-    deep.filter(|p| p.extension().is_some_and(|e| e == extension)).collect()
-}
+use crate::{files_ending, root};
 
 /// Snapshots whose name is in no source file.
 fn unnamed<'a>(snapshots: &BTreeSet<&'a str>, sources: &[String]) -> Vec<&'a str> {
@@ -22,10 +13,10 @@ fn unnamed<'a>(snapshots: &BTreeSet<&'a str>, sources: &[String]) -> Vec<&'a str
 
 #[test]
 fn every_snapshot_is_named_by_a_test() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let sources: Vec<_> = ["src", "tests", "examples"].iter().flat_map(|d| files(&root.join(d), "rs")).collect();
+    let root = root();
+    let sources: Vec<_> = ["src", "tests", "examples"].iter().flat_map(|d| files_ending(&root.join(d), "rs")).collect();
     let sources: Vec<_> = sources.iter().map(|f| std::fs::read_to_string(f).unwrap()).collect();
-    let snapshots = files(&root.join("snapshots"), "snap");
+    let snapshots = files_ending(&root.join("snapshots"), "snap");
     let snapshots: BTreeSet<_> = snapshots.iter().map(|f| f.file_stem().unwrap().to_str().unwrap()).collect();
     assert!(!snapshots.is_empty(), "no snapshots: they are not where they were");
     let left = unnamed(&snapshots, &sources);

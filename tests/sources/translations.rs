@@ -1,17 +1,12 @@
-//! Every text the operator reads has its Chinese: the sources and assets are read, and what is missing, differs or is left
-//! over is named.
-
-#![cfg(test)]
-
-mod catalog;
-mod choice;
-mod sources;
-mod words;
+//! Every text for the operator has its Chinese. The tests name what is missing, differs or is left over.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalog::{chinese, placeholders};
-use sources::{Text, texts};
+use crate::{
+    catalog::{chinese, placeholders},
+    files, root,
+    texts::{Text, texts},
+};
 
 /// Files with translations of texts that are not in `tr!`. Other tests compare them with their English texts.
 const ELSEWHERE: [&str; 1] = ["cli"]; // src/app/cli.rs, against clap's own texts
@@ -28,9 +23,9 @@ fn every_text_has_its_chinese_with_the_same_placeholders() {
     let (texts, _) = texts();
     assert!(!texts.is_empty(), "no text was found: the sources are not where they were");
     let mut wrong = Vec::new();
-    for Text { place, key, room } in &texts {
+    for Text { place, key, module } in &texts {
         let Some(entry) = chinese.get(key) else {
-            wrong.push(format!("{place}: no Chinese; add to assets/lang/zh/{room}.yaml: {key:?}"));
+            wrong.push(format!("{place}: no Chinese; add to assets/lang/zh/{module}.yaml: {key:?}"));
             continue;
         };
         let (ours, theirs) = (placeholders(key), placeholders(&entry.chinese));
@@ -80,18 +75,13 @@ fn a_concept_has_one_word_in_chinese() {
             ));
         }
     }
-    for path in assets(&std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("assets")) {
+    for path in files(&root().join("assets")) {
         let text = std::fs::read_to_string(&path).unwrap_or_default();
         for (number, line) in text.lines().enumerate().filter(|(_, l)| l.contains("撤回")) {
             wrong.push(format!("{}:{}: to undo is 撤销, not 撤回: {line}", path.display(), number + 1));
         }
     }
     assert!(wrong.is_empty(), "{} wrong:\n{}", wrong.len(), wrong.join("\n"));
-}
-
-fn assets(dir: &std::path::Path) -> Vec<std::path::PathBuf> {
-    let entries = std::fs::read_dir(dir).unwrap().map(|e| e.unwrap().path());
-    entries.flat_map(|p| if p.is_dir() { assets(&p) } else { vec![p] }).collect()
 }
 
 #[test]

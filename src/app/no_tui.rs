@@ -31,7 +31,7 @@ use crate::{
         event::Outcome,
     },
     inspect::Checked,
-    remote::{Asker, Nobody, RemoteError, clean, lock::Lock, ssh::ConnectState},
+    remote::{Asker, NoOperator, RemoteError, clean, lock::Lock, ssh::ConnectState},
     ui::plain::{self, Plain},
 };
 
@@ -116,7 +116,7 @@ pub(super) async fn check(hosts: &Hosts) -> (Session, Checked) {
 
 /// Asks login questions if there is a terminal.
 pub(super) fn asker() -> Arc<dyn Asker> {
-    if std::io::stdin().is_terminal() { Arc::new(Tty::default()) } else { Arc::new(Nobody) }
+    if std::io::stdin().is_terminal() { Arc::new(Tty::default()) } else { Arc::new(NoOperator) }
 }
 
 fn connection_line(host: &HostName, state: &ConnectState) -> Option<String> {
@@ -177,7 +177,7 @@ async fn print_events(mut events: mpsc::UnboundedReceiver<Event>) {
     let mut last: HashMap<(StepId, usize), Instant> = HashMap::new();
     let mut action_began = Instant::now();
     while let Some(event) = events.recv().await {
-        if matches!(event, Event::ActStarted(..)) {
+        if matches!(event, Event::ActionStarted(..)) {
             action_began = Instant::now();
         }
         if let Event::ActionProgress(id, act, ActionProgress::Waiting { .. } | ActionProgress::Bytes { .. }) = &event {

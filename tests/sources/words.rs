@@ -1,13 +1,10 @@
 //! Words that banister does not use, because an on-call engineer would have to translate them.
 
-use std::{
-    path::{Path, PathBuf},
-    sync::LazyLock,
-};
+use std::{path::Path, sync::LazyLock};
 
 use regex::Regex;
 
-use crate::sources::texts;
+use crate::{files, root, texts::texts};
 
 /// Pattern, and what to write instead. Upper and lower case count as the same.
 const BANNED: &[(&str, &str)] = &[
@@ -43,7 +40,7 @@ const BANNED: &[(&str, &str)] = &[
 ];
 
 /// Parts of identifiers.
-const IDENTIFIERS: &str = "mend|mended|growth|grow|grown|original|originals|joiner|joiners|chapter|chapters|survey|rehearse|rehearsal|proof|proofs|prove|proven|deed|deeds|witness|colour|colours|behaviour";
+const IDENTIFIERS: &str = "mend|mended|growth|grow|grown|original|originals|joiner|joiners|chapter|chapters|survey|rehearse|rehearsal|proof|proofs|prove|proven|deed|deeds|witness|door|doors|remedy|remedies|headless|colour|colours|behaviour";
 
 static PATTERNS: LazyLock<Vec<(Regex, &str)>> = LazyLock::new(|| {
     BANNED.iter().map(|(pattern, instead)| (Regex::new(&format!("(?i:{pattern})")).unwrap(), *instead)).collect()
@@ -59,14 +56,9 @@ fn banned(place: &str, text: &str, found: &mut Vec<String>) {
     }
 }
 
-fn files(dir: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(dir).unwrap().map(|e| e.unwrap().path());
-    entries.flat_map(|p| if p.is_dir() { files(&p) } else { vec![p] }).collect()
-}
-
 #[test]
 fn nothing_has_to_be_translated() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let root = root();
     let mut found = Vec::new();
     for text in texts().0 {
         banned(&text.place, &text.key, &mut found);
@@ -93,7 +85,7 @@ fn nothing_has_to_be_translated() {
             source.lines().filter(|l| comment(l)).map(|l| l.trim_start().trim_start_matches(['/', '!', ' '])).collect();
         banned(&name, &comments.join(" "), &mut found);
         let tokens: proc_macro2::TokenStream = source.parse().unwrap();
-        for identifier in crate::sources::identifiers(tokens) {
+        for identifier in crate::texts::identifiers(tokens) {
             let spaced = humps.replace_all(&identifier, "${1}_$2").to_lowercase();
             if spaced.split('_').any(|p| part.is_match(p)) {
                 found.push(format!("{name}: {identifier}"));

@@ -1,10 +1,8 @@
 //! The texts in the sources: every `tr!`, `trs!` and `mark!`, found among the tokens of Rust's own grammar.
 
-use std::path::{Path, PathBuf};
-
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
-use crate::catalog::placeholders;
+use crate::{catalog::placeholders, files_ending, root};
 
 /// A text that needs a Chinese translation.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -14,16 +12,14 @@ pub struct Text {
     /// Key of its translation: the English text, or the plural if there is one.
     pub key: String,
     /// Module of the text, and so the file of its translation.
-    pub room: String,
+    pub module: String,
 }
 
 /// Every text in `src/`, and what is against the rules.
 pub fn texts() -> (Vec<Text>, Vec<String>) {
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let (mut files, mut found, mut wrong) = (Vec::new(), Vec::new(), Vec::new());
-    gather(&src, &mut files);
-    files.sort();
-    for file in files {
+    let src = root().join("src");
+    let (mut found, mut wrong) = (Vec::new(), Vec::new());
+    for file in files_ending(&src, "rs") {
         let name = file.strip_prefix(&src).unwrap().to_string_lossy().into_owned();
         // The macros are made and tried there.
         if name != "lang/mod.rs" {
@@ -31,17 +27,6 @@ pub fn texts() -> (Vec<Text>, Vec<String>) {
         }
     }
     (found, wrong)
-}
-
-fn gather(dir: &Path, files: &mut Vec<PathBuf>) {
-    for entry in std::fs::read_dir(dir).unwrap() {
-        let path = entry.unwrap().path();
-        match path.is_dir() {
-            true => gather(&path, files),
-            false if path.extension().is_some_and(|e| e == "rs") => files.push(path),
-            false => {}
-        }
-    }
 }
 
 fn read(name: &str, source: &str, found: &mut Vec<Text>, wrong: &mut Vec<String>) {
@@ -87,8 +72,8 @@ fn walk(name: &str, tokens: TokenStream, found: &mut Vec<Text>, wrong: &mut Vec<
             let key = if ident == "tr" { text(&inside) } else { literal(inside.first()) };
             match key {
                 Ok(key) => {
-                    let room = name.split('/').next().unwrap_or_default().trim_end_matches(".rs").to_owned();
-                    found.push(Text { place, key, room });
+                    let module = name.split('/').next().unwrap_or_default().trim_end_matches(".rs").to_owned();
+                    found.push(Text { place, key, module });
                 }
                 Err(why) => wrong.push(format!("{place}: {why}")),
             }
@@ -151,7 +136,7 @@ fn named(inside: &[TokenTree]) -> Vec<String> {
 fn told(source: &str) -> (Vec<String>, Vec<String>) {
     let (mut found, mut wrong) = (Vec::new(), Vec::new());
     read("ui/x.rs", source, &mut found, &mut wrong);
-    (found.into_iter().map(|t| format!("{} {} {}", t.place, t.room, t.key)).collect(), wrong)
+    (found.into_iter().map(|t| format!("{} {} {}", t.place, t.module, t.key)).collect(), wrong)
 }
 
 #[test]
