@@ -10,7 +10,7 @@
 # `{b64 FILE}`                     a file of the cluster's certificates in base64; `etcd/FILE` for those of etcd
 #
 # `says` is the first line of a program's version output.
-version: v1.20.3
+version: v1.20.1
 packages:
   - name: runc
     version: 1.1.5+ds1-1+deb12u1
@@ -71,10 +71,10 @@ packages:
     files:
       - { path: /usr/bin/kubectl, says: "Client Version: v1.20.3" }
   - name: kubelet
-    version: 1.20.3-00
+    version: 1.20.1-00
     enable: [kubelet]
     files:
-      - { path: /usr/bin/kubelet, says: Kubernetes v1.20.3 }
+      - { path: /usr/bin/kubelet, says: Kubernetes v1.20.1 }
       - path: /usr/lib/systemd/system/kubelet.service
         text: |
           [Unit]
@@ -416,7 +416,7 @@ master:
             "containers": [
               {
                 "name": "kube-apiserver",
-                "image": "registry.example.com/kube-apiserver:v1.20.3",
+                "image": "registry.example.com/kube-apiserver:v1.20.1",
                 "imagePullPolicy": "IfNotPresent",
                 "command": [
                   "kube-apiserver",
@@ -488,7 +488,7 @@ master:
             "containers": [
               {
                 "name": "kube-controller-manager",
-                "image": "registry.example.com/kube-controller-manager:v1.20.3",
+                "image": "registry.example.com/kube-controller-manager:v1.20.1",
                 "imagePullPolicy": "IfNotPresent",
                 "command": [
                   "kube-controller-manager",
@@ -532,7 +532,7 @@ master:
             "containers": [
               {
                 "name": "kube-scheduler",
-                "image": "registry.example.com/kube-scheduler:v1.20.3",
+                "image": "registry.example.com/kube-scheduler:v1.20.1",
                 "imagePullPolicy": "IfNotPresent",
                 "command": [
                   "kube-scheduler",

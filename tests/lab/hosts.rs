@@ -38,6 +38,7 @@ fn script() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/lab/lab")
 }
 
+#[expect(clippy::unused_self, reason = "a `Lab` shows that the lab is up, and that no other test uses it")]
 impl Lab {
     /// Three masters with etcd of that version, two bare hosts, one worker: fresh, without Kubernetes.
     pub fn up(etcd: &str) -> Self {

@@ -123,7 +123,7 @@ fn try_answer(world: &mut World, host: &HostName, pid: u32, asked: &Asked<'_>) -
     let path = asked.path.trim_end_matches('/');
     match path {
         "/healthz" | "/livez" | "/readyz" => return Ok(health(path, etcd.is_some(), asked.query.contains("verbose"))),
-        "/version" => return Ok(version(world.kube.kubelets.get(host).map_or("v1.20.3", |k| k.version.as_str()))),
+        "/version" => return Ok(version(world.kube.kubelets.get(host).map_or("v1.20.1", |k| k.version.as_str()))),
         _ if !is_master => check_access(&user, path, asked)?,
         _ => {}
     }

@@ -51,7 +51,7 @@ pub struct Kubelet {
     /// Name under which it registers.
     pub node: String,
     pub kubeconfig: PathBuf,
-    /// Version, such as `v1.20.3`.
+    /// Version, such as `v1.20.1`.
     pub version: String,
     /// Simulated time of its start.
     pub since: Duration,

@@ -319,7 +319,7 @@ fn launch(world: &mut World, at: usize, now: Duration) {
     (process.pid, process.phase, process.listens) = (pid, Phase::Running(now), Some(now + wait));
     process.start = host.ticks();
     (process.api, process.alive) = (api, Some(watch::channel(()).0));
-    log(host, process.program(), 'I', "server.go:189] Version: v1.20.3");
+    log(host, process.program(), 'I', "server.go:189] Version: v1.20.1");
 }
 
 fn launch_etcd(world: &mut World, at: usize, now: Duration) {

@@ -1,7 +1,9 @@
 # shellcheck shell=bash
 # Kubernetes of the hand-built cluster, from conda-forge: a build from source takes ten minutes.
 
-KUBE_VERSION=1.20.3
+# Not 1.20.3: without an API, its kubelet needs a minute to start static pods. But it is the only kubectl of 1.20 there.
+KUBE_VERSION=1.20.1
+KUBECTL_VERSION=1.20.3
 
 # Sets LAB_KUBE_BIN.
 kube_binaries() {
@@ -19,7 +21,7 @@ fetch_kube() {
   (
     trap 'rm -rf "$tmp"' EXIT
     micromamba create --yes --quiet --no-deps --root-prefix "$tmp/mamba" --prefix "$tmp/root" --override-channels \
-      --channel conda-forge kubernetes-{server,node,client}="$KUBE_VERSION" >"$tmp/log" 2>&1 ||
+      --channel conda-forge kubernetes-{server,node}="$KUBE_VERSION" kubernetes-client="$KUBECTL_VERSION" >"$tmp/log" 2>&1 ||
       { tail "$tmp/log" >&2; die "fetching Kubernetes $KUBE_VERSION failed"; }
     install -D --target-directory "$tmp/bin" "$tmp"/root/bin/kube{-apiserver,-controller-manager,-scheduler,let,ctl}
     build_pause "$tmp/bin"
