@@ -82,6 +82,7 @@
 "test service account tokens on {masters} apiservers": "在 {masters} 个 apiserver 上测试 service account token"
 "{shown} tokens, each accepted by all {masters} apiservers": "{shown} 个 token，全部 {masters} 个 apiserver 均接受"
 "delete node {node}, if it exists": "删除节点 {node}（如果存在）"
+"node {node}: the controller-manager has not updated its taints yet": "节点 {node}：controller-manager 尚未更新它的污点"
 "node {node}: restore labels, taints and cordon state": "节点 {node}：恢复标签、污点和调度状态"
 "restore {what} from {backup} on {host}": "从 {host} 上的 {backup} 恢复 {what}"
 "restart the pods of {daemonset} that use outdated endpoints, at most a tenth of all at a time": "重启 {daemonset} 中 endpoint 已过时的 Pod，每次最多全部的十分之一"

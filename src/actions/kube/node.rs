@@ -17,6 +17,9 @@ use crate::{
 /// Maximum time to retry a change while other clients keep changing the node.
 const DEADLINE: Duration = Duration::from_secs(30);
 
+/// Maximum time to wait for the controller-manager. If none runs, none can delete a taint.
+const CONTROLLER: Duration = Duration::from_secs(20);
+
 /// Labels, taints and cordon state that a node needs.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Marks {
@@ -118,11 +121,26 @@ impl Action for MarkNode {
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let api = KubeApi::open(&cx.remote, &self.at).await?;
-        if change(cx, &api, &self.node, |node, raw| self.marks.missing(node).patch(raw)).await? {
-            return Ok(());
+        let wait = Wait::new(DEADLINE, Duration::from_millis(500));
+        while change(cx, &api, &self.node, |node, raw| self.marks.missing(node).patch(raw)).await? {
+            let node = api.node(&self.node).await?;
+            let lasts = node.is_some_and(|node| self.marks.missing(&node).is_empty() && !awaits_controller(&node));
+            if lasts || wait.elapsed() > CONTROLLER {
+                return Ok(());
+            }
+            wait.next(cx, &tr!("node {node}: the controller-manager has not updated its taints yet", node = self.node))
+                .await?;
         }
         fail(tr!("node {node} is not registered; start its kubelet first", node = self.node))
     }
+}
+
+/// Whether the controller-manager will still add or remove a taint. It then writes the whole list as it has read it,
+/// which can delete a taint that was added a moment ago.
+fn awaits_controller(node: &Node) -> bool {
+    let has = |key: &str| node.taints.iter().any(|taint| taint.key == key);
+    has("node.kubernetes.io/unschedulable") != node.unschedulable
+        || (has("node.kubernetes.io/not-ready") && node.ready.is_ok())
 }
 
 /// Changes a node with the result of `patch`. After a conflict with another client, reads the node again and retries.

@@ -10,14 +10,14 @@
 //! Simulated time moves only when everything waits. So no case really waits, and none depends on the speed of the
 //! machine.
 //!
-//! `cargo test` runs a fixed sample: some faults for every operation, and every fault at some operations of every
-//! phase. For all cases, use `cargo test --test practice -- --ignored every_case`. `BANISTER_MATRIX=WORD,WORD` selects
+//! `cargo test` runs a fixed sample: every fault at some operations, and each at other ones.
+//! For all cases, use `cargo test --test practice -- --ignored every_case`. `BANISTER_MATRIX=WORD,WORD` selects
 //! the cases with one of these words in their name.
 
 mod cases;
+mod concurrent;
 mod gates;
 mod halves;
-mod meanwhile;
 mod removals;
 pub mod shapes;
 mod strike;

@@ -1,13 +1,19 @@
 //! Other activity on a host while a step runs there.
 
-use std::{path::Path, time::Duration};
+use std::{path::Path, sync::Arc, time::Duration};
 
+use async_trait::async_trait;
 use banister::{
     cluster::HostName,
     engine::{Phase, confirm::Choice, event::Outcome},
-    practice::Fault,
+    practice::{
+        Fault, Practice,
+        tap::{Change, Reply, Tap},
+    },
     remote::{Do, Io, container::parked, processes::Program},
 };
+
+use tokio::sync::Mutex;
 
 use super::{super::harness::Desk, Stage, in_still_time, walked};
 
@@ -80,5 +86,48 @@ fn what_the_api_says_when_it_denies_a_change_is_shown() {
         );
         assert!(error.len() < 700 && !error.contains('\u{1b}'), "{error}");
         assert!(ran.why.contains("was undone"), "{}", ran.why);
+    });
+}
+
+/// A controller-manager that has read a node before banister's change. A second after it, it adds the taint of a cordoned
+/// node to the old list.
+struct LateController(Mutex<Option<Practice>>);
+
+#[async_trait]
+impl Tap for LateController {
+    async fn before(&self, _: &Change) {}
+
+    async fn after(&self, change: &Change) -> Reply {
+        let Some(practice) = self.0.lock().await.take_if(|_| change.what.starts_with("PATCH")) else {
+            return Reply::Given;
+        };
+        let taints = move |edit: &dyn Fn(&mut Vec<serde_json::Value>)| {
+            practice.with(|w| {
+                let mut nodes = w.kube.stores.values_mut().flat_map(|store| store.nodes.values_mut());
+                edit(&mut nodes.find(|node| node.host.as_str() == "master04").unwrap().taints);
+            });
+        };
+        let cordoned = serde_json::json!({ "key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule" });
+        taints(&|taints| taints.retain(|taint| taint["key"] != cordoned["key"]));
+        tokio::spawn(async move {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            taints(&|taints| *taints = vec![cordoned.clone()]);
+        });
+        Reply::Given
+    }
+}
+
+#[test]
+fn a_taint_that_the_controller_manager_overwrites_is_set_again() {
+    let stage = stage("kube.node@master04");
+    in_still_time(async {
+        let desk = stage.desk();
+        let (cx, steps) = desk.steps_for(desk.look().await).await;
+        desk.practice.set_tap(Some(Arc::new(LateController(Mutex::new(Some(desk.practice.clone()))))));
+        let step = &steps[stage.index..=stage.index];
+        let ran = desk.run_through(&cx.etcd, step, &cx.stamp, Choice::Stop, Phase::Workers).await;
+        assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        assert_eq!(desk.state()["node master04.example.com"], stage.after["node master04.example.com"]);
     });
 }
