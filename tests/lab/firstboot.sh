@@ -10,6 +10,8 @@ cat hosts >/etc/hosts
 # systemd would take the machine's own, the same on every host.
 tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id
 
+install -D -m 0644 systemd.conf /etc/systemd/system.conf.d/lab.conf
+
 install -m 0600 ssh/ssh_host_*_key /etc/ssh/
 install -m 0644 ssh/ssh_host_*_key.pub /etc/ssh/
 install -d -m 0700 /root/.ssh

@@ -222,6 +222,7 @@ pub fn wait_for<T>(what: &str, deadline: Duration, mut ask: impl FnMut() -> Resu
                 );
             }
         }
-        std::thread::sleep(Duration::from_millis(100));
+        // Each try starts processes, and the hosts need the processors.
+        std::thread::sleep((began.elapsed() / 10).clamp(Duration::from_millis(100), Duration::from_secs(1)));
     }
 }

@@ -1,4 +1,4 @@
-//! A client that writes to the existing masters' etcd every 50 ms over TLS, changes to another member when one fails,
+//! A client that writes to the existing masters' etcd every 100 ms over TLS, changes to another member when one fails,
 //! and remembers every acknowledged write.
 
 use std::{
@@ -16,13 +16,13 @@ use etcd_client::{Certificate, Client, ConnectOptions, GetOptions, Identity, Tls
 use super::hosts::{Host, Lab, say, wait_for};
 
 const PREFIX: &str = "/writer/";
-const EVERY: Duration = Duration::from_millis(50);
+const EVERY: Duration = Duration::from_millis(100);
 
 /// Writes that are read at once: less than the 4 MiB that an answer may have.
 const PAGE: i64 = 20_000;
 
 /// More than the time between two writes.
-const PAUSE: Duration = Duration::from_millis(60);
+const PAUSE: Duration = Duration::from_millis(110);
 
 /// As long as a careful client waits before it turns to the next member.
 const PATIENCE: Duration = Duration::from_secs(1);

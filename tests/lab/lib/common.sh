@@ -20,6 +20,9 @@ LAB_RUN=/run/banister-lab-$LAB_ID
 LAB_BRIDGE=$LAB_NAME-$LAB_ID
 export DOCKER_HOST=unix://$LAB_RUN/docker.sock
 
+# Dozens of Go programs share a few processors. With these settings, they spin less and collect garbage less often.
+LAB_GO='GOMAXPROCS=1 GOGC=400'
+
 now_ms() { local t=$EPOCHREALTIME; t=${t/[.,]/}; echo $((t / 1000)); }
 LAB_STARTED=$(now_ms)
 
@@ -35,7 +38,7 @@ die() {
 
 # wait_for SECONDS WHAT COMMAND...: until the command succeeds, or die at the deadline with what it said last.
 wait_for() {
-  local deadline=$(($(now_ms) + $1 * 1000)) what=$2 out
+  local deadline=$(($(now_ms) + $1 * 1000)) what=$2 out tries=0
   shift 2
   until out=$("$@" 2>&1); do
     (($(now_ms) < deadline)) || {
@@ -43,7 +46,8 @@ wait_for() {
       say "gave up waiting for $what"
       return 1
     }
-    sleep 0.1
+    # Each try starts processes, and the hosts need the processors.
+    if ((tries++ < 10)); then sleep 0.1; else sleep 0.5; fi
   done
 }
 

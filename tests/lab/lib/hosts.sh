@@ -304,6 +304,7 @@ start_host() {
   } >"$seed/hosts"
   cp "$LAB_STATE/id_ed25519.pub" "$seed/authorized_keys"
   cp "$LAB_HOME/firstboot.sh" "$seed/firstboot"
+  printf '[Manager]\nDefaultEnvironment=%s\n' "$LAB_GO" >"$seed/systemd.conf"
   : >"$seed/units"
   mkdir -p "$volume"
   if ((UP_KUBEADM)); then

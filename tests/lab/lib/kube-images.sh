@@ -75,7 +75,7 @@ TEXT
 docker_seed() {
   local hash
   hash=$({
-    echo "$LAB_IMAGE" "${LAB_KUBE_BIN##*/}" "${LAB_NGINX##*/}"
+    echo "$LAB_IMAGE" "${LAB_KUBE_BIN##*/}" "${LAB_NGINX##*/}" "$LAB_GO"
     declare -f build_docker_seed load_images component_image
   } | hash_of)
   LAB_DOCKER_SEED=$LAB_CACHE/docker-seed-$hash
@@ -105,7 +105,8 @@ build_docker_seed() {
 load_images() {
   local component
   for component in "${KUBE_COMPONENTS[@]}"; do
-    component_image "usr/local/bin/$component" | in_docker exec -i "$1" docker import - "lab/$component:v$KUBE_VERSION" >/dev/null
+    component_image "usr/local/bin/$component" |
+      in_docker exec -i "$1" docker import --change "ENV $LAB_GO" - "lab/$component:v$KUBE_VERSION" >/dev/null
   done
   component_image pause | in_docker exec -i "$1" docker import --change 'ENTRYPOINT ["/pause"]' - lab/pause:3.2 >/dev/null
   in_docker exec -i "$1" docker import --change 'CMD ["/usr/sbin/nginx","-g","daemon off;"]' - lab/nginx:1.22 <"$LAB_NGINX" >/dev/null

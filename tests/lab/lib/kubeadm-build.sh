@@ -46,7 +46,7 @@ kubeadm_programs() {
 kubeadm_image() {
   local hash
   hash=$({
-    echo "$LAB_IMAGE" "${LAB_KUBE_BIN##*/}" "${KUBEADM_PACKAGES[@]}"
+    echo "$LAB_IMAGE" "${LAB_KUBE_BIN##*/}" "${KUBEADM_PACKAGES[@]}" "$LAB_GO"
     declare -f build_kubeadm_image kubeadm_files kube_proxy_root load_kubeadm_images component_image
     sums_of "$LAB_HOME/image-kubeadm"
   } | hash_of)
@@ -118,18 +118,18 @@ kube_proxy_root() {
 # load_kubeadm_images BUILDER KUBE_PROXY_ROOT PAUSE_IMAGE: with the names that kubeadm expects.
 load_kubeadm_images() {
   local builder=$1 proxy=$2 pause=$3 registry=registry.k8s.io component
-  local path='ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+  local env="ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin $LAB_GO"
   local etcd=$registry/etcd:$KUBEADM_ETCD-0 images=()
   component_image pause | in_docker import --change 'ENTRYPOINT ["/pause"]' - "$pause" >/dev/null
-  component_image usr/local/bin/{etcd,etcdctl,etcdutl} | in_docker import --change "$path" - "$etcd" >/dev/null
+  component_image usr/local/bin/{etcd,etcdctl,etcdutl} | in_docker import --change "$env" - "$etcd" >/dev/null
   images+=("$pause" "$etcd")
   for component in "${KUBE_COMPONENTS[@]}"; do
     images+=("$registry/$component:v$KUBEADM_VERSION")
-    component_image "usr/local/bin/$component" | in_docker import --change "$path" - "${images[-1]}" >/dev/null
+    component_image "usr/local/bin/$component" | in_docker import --change "$env" - "${images[-1]}" >/dev/null
   done
   images+=("$registry/kube-proxy:v$KUBEADM_VERSION")
   tar --create --owner 0 --group 0 --directory "$proxy" . |
-    in_docker import --change "$path" - "${images[-1]}" >/dev/null
+    in_docker import --change "$env" - "${images[-1]}" >/dev/null
   in_docker save "${images[@]}" |
     in_docker exec --interactive "$builder" ctr --namespace k8s.io images import - >/dev/null
   in_docker rmi "${images[@]}" >/dev/null
