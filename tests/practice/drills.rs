@@ -124,12 +124,14 @@ async fn not_shown(sign: &Sign, desk: &Desk) -> Option<String> {
             all.find(is_it).is_none().then(|| format!("{findings:#?}"))
         }
         Sign::Step { step, says } => {
-            let ran = added(desk, Phase::Etcd).await;
-            let shows = ran.failures().last().is_some_and(|f| {
-                f.step.to_string().starts_with(step.as_str())
-                    && format!("{}\n{}", f.error, f.output.join("\n")).contains(says.as_str())
-            });
-            (ran.outcome == Outcome::Done || !shows)
+            let shows = |ran: &Ran| {
+                ran.failures().last().is_some_and(|f| {
+                    f.step.to_string().starts_with(step.as_str())
+                        && format!("{}\n{}", f.error, f.output.join("\n")).contains(says.as_str())
+                })
+            };
+            let ran = added(desk, Phase::Etcd, shows).await;
+            (ran.outcome == Outcome::Done || !shows(&ran))
                 .then(|| format!("{:?} {} {:#?}", ran.outcome, ran.why, ran.failures()))
         }
         Sign::Waits { step } => {
@@ -166,11 +168,14 @@ fn through(drill: &Drill) -> Phase {
     if kubernetes { Phase::Workers } else { Phase::Etcd }
 }
 
-/// Adds masters, and tries again until a member that was just fixed is healthy.
-async fn added(desk: &Desk, through: Phase) -> Ran {
+/// Adds masters, and tries again until a member that was just fixed is healthy, or the run fails as `expected`.
+async fn added(desk: &Desk, through: Phase, expected: impl Fn(&Ran) -> bool) -> Ran {
     let mut ran = desk.add_through(through).await;
     for _ in 0..50 {
-        if ran.outcome == Outcome::Done || !["leader", "answer", "healthy"].iter().any(|w| ran.why.contains(w)) {
+        if ran.outcome == Outcome::Done
+            || expected(&ran)
+            || !["leader", "answer", "healthy"].iter().any(|w| ran.why.contains(w))
+        {
             break;
         }
         tokio::time::sleep(Duration::from_millis(20)).await;
@@ -202,7 +207,7 @@ async fn drilled(name: &str) {
     let right = drill.repairs.iter().position(|r| r.right).unwrap();
     assert_eq!(drill.repair(right, &desk.practice), Ok(()), "{name}");
     assert!(cleared(&drill, &desk, 100).await, "{name}: {:#?}", desk.blocking().await);
-    let ran = added(&desk, through(&drill)).await;
+    let ran = added(&desk, through(&drill), |_| false).await;
     assert_eq!(ran.outcome, Outcome::Done, "{name}: {}", ran.why);
 }
 

@@ -35,7 +35,7 @@ async fn undisturbed() -> &'static BTreeMap<String, String> {
     UNDISTURBED.get_or_init(add).await
 }
 
-async fn finishes(desk: &Desk, fault: &Fault) {
+async fn finishes(desk: &Desk, fault: &impl std::fmt::Debug) {
     let mut ran = desk.add_through(Phase::Workers).await;
     for _ in 0..50 {
         // What was started again just now has to answer first.
@@ -67,15 +67,6 @@ async fn fails(fault: Fault, step: &str, sees: &[&str], judge: impl FnOnce(&Desk
     }
     judge(&desk);
     desk.practice.with(|w| fault.fix(w, &desk.practice.cluster));
-    finishes(&desk, &fault).await;
-}
-
-/// Adding masters fixes the fault.
-async fn fixed_by_the_run(fault: Fault) {
-    let desk = Desk::new("etcd-3.4");
-    let before = desk.state();
-    desk.practice.with(|w| fault.strike(w, &desk.practice.cluster));
-    assert_ne!(differences(&before, &desk.state()), Vec::<String>::new(), "{fault:?} changes something");
     finishes(&desk, &fault).await;
 }
 
@@ -171,10 +162,19 @@ async fn line_end_in_calicos_nodename() {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_the_run_itself_fixes() {
     let on = |host: &str| host.to_owned();
-    fixed_by_the_run(Fault::StaleEtcdServers { host: on("master02") }).await;
-    fixed_by_the_run(Fault::ProxyNotRestarted { host: on("node01") }).await;
-    fixed_by_the_run(Fault::FreshCa { host: on("master04") }).await;
-    fixed_by_the_run(Fault::NodenameNewline { host: on("master05") }).await;
+    let faults = [
+        Fault::StaleEtcdServers { host: on("master02") },
+        Fault::ProxyNotRestarted { host: on("node01") },
+        Fault::FreshCa { host: on("master04") },
+        Fault::NodenameNewline { host: on("master05") },
+    ];
+    let desk = Desk::new("etcd-3.4");
+    for fault in &faults {
+        let before = desk.state();
+        desk.practice.with(|w| fault.strike(w, &desk.practice.cluster));
+        assert_ne!(differences(&before, &desk.state()), Vec::<String>::new(), "{fault:?} changes something");
+    }
+    finishes(&desk, &faults).await;
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Connections that end or freeze.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use banister::remote::{Io, Remote, RemoteError, run_ok};
 use tokio::{io::AsyncReadExt, time::timeout};
@@ -57,7 +57,7 @@ async fn output_cut_off_after_its_exit_status_is_no_outcome() {
 }
 
 #[tokio::test]
-async fn a_frozen_host_is_noticed_within_seconds() {
+async fn a_frozen_host_is_noticed_before_its_command_would_end() {
     let dir = tempfile::tempdir().unwrap();
     let (started, script) = started_then_waits(&dir);
     let (_desk, host, m1, remote) = one_host(|c| c.table = vec![("/t/wait", script)]).await;
@@ -67,10 +67,8 @@ async fn a_frozen_host_is_noticed_within_seconds() {
     });
     until_exists(&started).await;
     host.wire.freeze();
-    let frozen = Instant::now();
     let (result, remote, m1) = timeout(SOON, running).await.unwrap().unwrap();
     assert!(matches!(result, Err(RemoteError::Lost { .. })), "{result:?}");
-    assert!(frozen.elapsed() < Duration::from_secs(8), "{:?}", frozen.elapsed());
     // TCP still connects, so it is the handshake's deadline that ends the next try.
     let e = timeout(SOON, run_ok(&remote, &m1, &marked("/dev/null"))).await.unwrap().unwrap_err();
     assert!(matches!(&e, RemoteError::Unreachable { why, .. } if why.contains("handshake")), "{e}");

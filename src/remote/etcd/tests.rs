@@ -1,9 +1,6 @@
 //! Tests the client against real gRPC services over real TLS, in memory.
 
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{sync::Arc, time::Duration};
 
 use etcd_client::proto::PbAlarmMember;
 use tonic::Status;
@@ -76,11 +73,11 @@ async fn a_member_that_is_down_is_shown_down_and_holds_up_nobody() {
     assert!(seen.members[0].status.as_ref().unwrap_err().contains("connection refused"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_member_that_accepts_and_says_nothing_is_waited_for_once() {
     let fake = Fake::three("3.4.23");
     fake.state().members[1].port = Port::Silent;
-    let started = Instant::now();
+    let started = tokio::time::Instant::now();
     let seen = api(&fake).look().await.unwrap();
     assert!(started.elapsed() < SHORT * 2, "{:?}", started.elapsed());
     assert_eq!(seen.voters(), voters(3, 2));

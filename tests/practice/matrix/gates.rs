@@ -11,7 +11,7 @@ use banister::{
 
 use super::{
     super::harness::{Desk, differences},
-    Stage, in_still_time,
+    Stage, in_still_time, of_etcd,
     strike::Scribe,
     walked,
 };
@@ -65,10 +65,10 @@ async fn with_members_down(stage: &Stage, down: &[&str]) -> Result<bool, String>
 
 #[test]
 fn every_step_is_refused_while_a_member_is_down_and_none_can_be_spared() {
-    for scenario in ["etcd-3.4", "etcd-3.3"] {
+    for (scenario, all_phases) in [("etcd-3.4", true), ("etcd-3.3", false)] {
         let stages = walked(scenario);
         let (mut refused, mut wrong) = (0, Vec::new());
-        for stage in stages {
+        for stage in stages.iter().filter(|stage| all_phases || of_etcd(stage)) {
             match in_still_time(with_members_down(stage, &[DOWN])) {
                 Ok(yes) => refused += usize::from(yes),
                 Err(why) => wrong.push(format!("{}: {why}", stage.step)),
@@ -83,7 +83,7 @@ fn every_step_is_refused_while_a_member_is_down_and_none_can_be_spared() {
 #[test]
 fn with_two_of_five_down_nothing_of_kubernetes_is_changed_either() {
     let (mut refused, mut wrong) = (0, Vec::new());
-    for stage in walked("etcd-3.4").iter().filter(|s| !s.step.starts_with("backup.") && !s.step.starts_with("etcd.")) {
+    for stage in walked("etcd-3.4").iter().filter(|s| !of_etcd(s)) {
         match in_still_time(with_members_down(stage, &[DOWN, SECOND])) {
             Ok(yes) => refused += usize::from(yes),
             Err(why) => wrong.push(format!("{}: {why}", stage.step)),

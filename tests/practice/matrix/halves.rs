@@ -12,7 +12,7 @@ use banister::{
 
 use super::{
     super::harness::{Desk, differences},
-    Stage, in_still_time, walked,
+    Stage, in_still_time, of_etcd, walked,
 };
 
 /// Makes the half-done state out of the world before a step and the one right after it, and runs.
@@ -21,16 +21,21 @@ fn goes_on(scenario: &'static str, step: &str, half: impl FnOnce(&mut World, &Wo
     let at = stages.iter().position(|s| s.step == step).unwrap_or_else(|| panic!("there is no step {step}"));
     let after: Option<&Stage> = stages.get(at + 1);
     let after = after.unwrap_or(&stages[at]).world.lock().unwrap().clone();
-    let end = &stages.last().unwrap().after;
+    // The later phases do not depend on how etcd got its members.
+    let (through, end) = if of_etcd(&stages[at]) {
+        (Phase::Etcd, stages.iter().rfind(|stage| of_etcd(stage)))
+    } else {
+        (Phase::Workers, stages.last())
+    };
     in_still_time(async {
         let desk = stages[at].desk();
         let before = desk.state();
         desk.practice.with(|w| half(w, &after, &desk));
         assert_ne!(differences(&before, &desk.state()), Vec::<String>::new(), "{step}: nothing is half done");
-        let ran = desk.add_through(Phase::Workers).await;
+        let ran = desk.add_through(through).await;
         assert_eq!(ran.outcome, Outcome::Done, "{step}: {}", ran.why);
         desk.rest().await;
-        assert_eq!(differences(end, &desk.state()), Vec::<String>::new(), "{step}");
+        assert_eq!(differences(&end.unwrap().after, &desk.state()), Vec::<String>::new(), "{step}");
     });
 }
 
