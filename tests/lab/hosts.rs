@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// A process has one lab, the one that `BANISTER_LAB` names. `tests/lab/run` starts several processes.
+/// A process has one lab, the one that `BANISTER_LAB` names. `tests/lab/run` starts two at a time.
 static ONE: Mutex<()> = Mutex::new(());
 static STARTED: LazyLock<Instant> = LazyLock::new(Instant::now);
 

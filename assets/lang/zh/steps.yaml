@@ -447,4 +447,4 @@
 "etcd and the API on {host}, for about a minute; requests to it can fail": "{host} 上的 etcd 和 API，约一分钟；发往它的请求可能失败"
 "nothing; only if nginx cannot reload, {nginx_container} restarts for 1–2 s": "无；只有 nginx 无法重新加载时，{nginx_container} 才会重启 1–2 秒"
 "etcd's static pods keep the old member in --initial-cluster, which etcd ignores; `restart_etcd: true` in the cluster file removes it": "etcd 的静态 Pod 仍在 --initial-cluster 中保留旧成员，etcd 会忽略它；在集群文件中设置 `restart_etcd: true` 可将其删除"
-"the new kubelet has failed until now, and waits longer after each try: a restart ends that wait": "新的 kubelet 此前一直失败，每次尝试后等待更久：重启可以结束等待"
+"the restarts save time: without them, the new kubelet pauses before it connects to the API again": "重启可以节省时间：否则新的 kubelet 会等待一段时间才再次连接 API"

@@ -70,7 +70,7 @@ impl HostStep for Ready {
             cx.kubeadm_join(node, &[phase], plan).await?;
         }
         plan.note(trs!(
-            "the new kubelet has failed until now, and waits longer after each try: a restart ends that wait"
+            "the restarts save time: without them, the new kubelet pauses before it connects to the API again"
         ));
         let starting = Starting {
             host: node.name.clone(),

@@ -56,7 +56,10 @@ impl ClusterStep for RestartPods {
 
     async fn preview(&self, cx: &Ctx, (at, _, pods): Self::Seen, plan: &mut Plan) -> Result<()> {
         let pods = pods.unwrap_or_default();
-        plan.view.expected = Duration::from_secs(5 * pods.batches().len() as u64);
+        // Before the earlier steps have run, no pod may be out of date yet. Then the usual time is the better estimate.
+        if !pods.stale.is_empty() {
+            plan.view.expected = Duration::from_secs(5 * pods.batches().len() as u64);
+        }
         plan.view.unavailable = Some(
             trs!(
                 "Calico on at most a tenth of the nodes at a time: running pods keep their network, new pods there wait"

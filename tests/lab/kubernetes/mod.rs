@@ -1,5 +1,4 @@
-//! All phases on real Kubernetes, on one lab: the wizard takes three masters to five, `undo` brings everything back, and a
-//! second scale-out that meets faults all the way ends like the first.
+//! All phases on real Kubernetes.
 
 mod outage;
 mod report;
@@ -20,16 +19,28 @@ use crate::{
 };
 
 #[test]
-fn three_masters_become_five_three_again_and_five_through_faults() {
+fn three_masters_become_five_lose_two_for_a_while_and_become_three_again() {
     let (lab, desk) = (Lab::kubernetes(3, 2, 4), Desk::new());
     let pristine = settings(&lab);
+    let proxies = workers::files(&lab);
     wizard::adds_two_masters(&lab, &desk);
-    let complete = ScaleOut::Kubernetes.shape(&lab);
     know_the_new_member(&lab);
     report::names_all_and_no_secret(&lab, &desk);
     assert_desk_is_tidy(&desk, &[]);
     assert_nothing_left_by(&lab, &desk, || desk.add_all(&lab.cluster_file(), "all"));
+    workers::past_bad_ones(&lab, &proxies);
+    outage::two_of_five_down(&lab);
+    is_undone(&lab, &desk, Writer::start(&lab), &pristine);
+}
 
+#[ignore = "repeats the scale-out; tests/lab/run --all-faults runs it"]
+#[test]
+fn after_an_undo_a_scale_out_with_faults_ends_like_the_first() {
+    let (lab, desk) = (Lab::kubernetes(3, 2, 2), Desk::new());
+    let pristine = settings(&lab);
+    desk.add_all(&lab.cluster_file(), "all").with_code(0);
+    lab.check(5);
+    let complete = ScaleOut::Kubernetes.shape(&lab);
     is_undone(&lab, &desk, Writer::start(&lab), &pristine);
 
     // An undo keeps the backups; the comparison at the end is with a first scale-out.
@@ -37,9 +48,7 @@ fn three_masters_become_five_three_again_and_five_through_faults() {
     let desk = Desk::new();
     let writer = Writer::start(&lab);
     ScaleOut::Kubernetes.strikes(&lab, &desk, KUBERNETES);
-    workers::past_bad_ones(&lab, &desk);
     ScaleOut::Kubernetes.finished(&lab, &desk, writer, &complete);
-    outage::two_of_five_down(&lab);
 }
 
 /// Calico's own settings list the last member, too.

@@ -11,8 +11,8 @@ use crate::{
 const STOP: &str =
     "systemctl stop kubelet etcd && docker ps --quiet --filter name=k8s_ | xargs -r docker stop --time 0";
 
-/// As many masters as five can lose: the API answers through every worker's proxy, and etcd accepts writes. They stay
-/// down.
+/// As many masters as five can lose: the API answers through every worker's proxy, and etcd accepts writes. Then they
+/// start again.
 pub fn two_of_five_down(lab: &Lab) {
     let writer = Writer::start(lab);
     let down = [&lab.masters[0], &lab.new_masters[0]];
@@ -33,6 +33,10 @@ pub fn two_of_five_down(lab: &Lab) {
         answers(lab, &worker.name, 10).unwrap_or_else(|e| panic!("{}: {e}", worker.name));
     }
     writer.end();
+    for host in down {
+        lab.on(&host.name, "systemctl start etcd kubelet");
+    }
+    lab.check(5);
 }
 
 /// Reads from etcd several times through a worker's proxy, and writes once.

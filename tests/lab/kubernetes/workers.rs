@@ -12,8 +12,18 @@ fn proxy(lab: &Lab, worker: &str) -> (String, String) {
     (file, started)
 }
 
-/// Of four workers one is changed first, then two at a time.
-pub fn past_bad_ones(lab: &Lab, desk: &Desk) {
+/// The nginx.conf of each worker.
+pub fn files(lab: &Lab) -> Vec<String> {
+    lab.workers.iter().map(|worker| proxy(lab, &worker.name).0).collect()
+}
+
+/// The workers get their `old` files again. Of the four, banister changes one first, then two at a time.
+pub fn past_bad_ones(lab: &Lab, old: &[String]) {
+    for (worker, text) in lab.workers.iter().zip(old) {
+        lab.on(&worker.name, &format!("cat >/opt/nginx/nginx.conf <<'END'\n{text}END\ndocker restart nginx-proxy"));
+    }
+    // With its own run logs, so that the latest change at the other desk is still the scale-out.
+    let desk = Desk::new();
     let file = lab.cluster_file_of(5, "worker_batch: 2\n");
     let run = [&ADD_ALL[..], &["all", "--on-failure", "stop"]].concat();
     let newest = format!("{}:6443", lab.new_masters[1].address);

@@ -44,8 +44,9 @@ host_of() {
 ssh_to() {
   local address=$1
   shift
+  # The default key exchange takes ten times as long.
   ssh -F none -i "$LAB_STATE/id_ed25519" -o IdentitiesOnly=yes -o "UserKnownHostsFile=$LAB_STATE/known_hosts" \
-    -o StrictHostKeyChecking=yes -o LogLevel=ERROR -o ConnectTimeout=5 -p "$LAB_SSH_PORT" \
+    -o StrictHostKeyChecking=yes -o LogLevel=ERROR -o ConnectTimeout=5 -o KexAlgorithms=curve25519-sha256 -p "$LAB_SSH_PORT" \
     "$LAB_SSH_USER@$address" "$@"
 }
 

@@ -32,11 +32,14 @@ pub fn shape(lab: &Lab, kubernetes: bool) -> BTreeMap<String, String> {
         if kubernetes { (format!("{ETCD} {KUBERNETES}"), "etcd docker kubelet") } else { (ETCD.to_owned(), "etcd") };
     let all = format!(
         "{{ find {places} \\( {CHANCE} \\) -prune -o -printf '%y %p %m %u:%g\\n' 2>/dev/null
-            find {places} \\( {CHANCE} \\) -prune -o -type f ! -name '{SECRET}' \\( {SETTINGS} \\) -print 2>/dev/null | while read -r f; do
-              echo \"$(sed -E 's#[A-Za-z0-9+/=]{{60,}}#LONG#g' \"$f\" | sha256sum | cut -c 1-64) $f\"
-            done
+            copies=$(mktemp -d -p /dev/shm)
+            find {places} \\( {CHANCE} \\) -prune -o -type f ! -name '{SECRET}' \\( {SETTINGS} \\) -exec cp --parents -t $copies {{}} + 2>/dev/null
+            (cd $copies && find . -type f -exec sed -i -E 's#[A-Za-z0-9+/=]{{60,}}#LONG#g' {{}} + && find . -type f -exec sha256sum {{}} +)
+            rm -r $copies
          }} | sed -E 's/banister-[0-9]{{8}}T[0-9]{{6}}Z/banister-DATE/; /etcd-[^ ]*[.]db /d' | sort
          systemctl is-enabled {units} 2>&1; systemctl is-active {units} 2>&1; hostname; ls -A -I 'systemd-private-*' /tmp /var/tmp; true"
     );
-    lab.all().iter().map(|h| (h.name.clone(), lab.on(&h.name, &all))).collect()
+    let shape: BTreeMap<_, _> = lab.all().iter().map(|h| (h.name.clone(), lab.on(&h.name, &all))).collect();
+    assert!(shape.values().all(|text| text.contains("  ./etc/passwd\n")), "the checksums of the settings are missing");
+    shape
 }
