@@ -17,10 +17,13 @@ pub fn files(lab: &Lab) -> Vec<String> {
     lab.workers.iter().map(|worker| proxy(lab, &worker.name).0).collect()
 }
 
-/// The workers get their `old` files again. Of the four, banister changes one first, then two at a time.
+/// Repeats the last phase of a complete scale-out, from the workers' `old` files. Of the four, banister changes one first, then two at a time.
 pub fn past_bad_ones(lab: &Lab, old: &[String]) {
     for (worker, text) in lab.workers.iter().zip(old) {
         lab.on(&worker.name, &format!("cat >/opt/nginx/nginx.conf <<'END'\n{text}END\ndocker restart nginx-proxy"));
+    }
+    for master in lab.all_masters() {
+        lab.on(&master.name, "find /root/backup -maxdepth 2 -name '*complete' -delete");
     }
     // With its own run logs, so that the latest change at the other desk is still the scale-out.
     let desk = Desk::new();
