@@ -1149,7 +1149,7 @@ apiserver.rollout:
     what: >-
       Installs the new certificate and a manifest with all etcd members, then waits for the apiserver's restart. Both
       files change together, so it restarts only once. The next master follows when this apiserver runs with the new
-      flags, answers /healthz and serves a certificate with every master's address.
+      flags, answers /readyz and serves a certificate with every master's address.
     why: >-
       An apiserver reads the list of etcd members only at start, and before version 1.17 its certificate, too. The other
       apiservers keep serving, so clients have to retry a request at most. banister checks the new process, because a
@@ -1164,7 +1164,7 @@ apiserver.rollout:
     interrupts: 每次一个 apiserver
     title: 更新 {host} 上的 apiserver
     what: >-
-      安装新证书和包含全部 etcd 成员的 manifest，然后等待 apiserver 重启。两个文件一起更换，因此只重启一次。apiserver 以新参数运行、/healthz 正常、证书包含每台 master 的地址后，才处理下一台 master。
+      安装新证书和包含全部 etcd 成员的 manifest，然后等待 apiserver 重启。两个文件一起更换，因此只重启一次。apiserver 以新参数运行、/readyz 正常、证书包含每台 master 的地址后，才处理下一台 master。
     why: >-
       apiserver 只在启动时读取 etcd 成员列表，1.17 之前的版本也只在启动时读取证书。其他 apiserver 继续服务，客户端最多需要重试一次请求。banister 检查新进程，因为文件复制成功并不表示 apiserver 已经使用它。
     runbook: >-

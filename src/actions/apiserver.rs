@@ -12,7 +12,7 @@ use crate::{
     cluster::{Cluster, HostName, Node},
     remote::{
         Do, Io, Look, Looking, Target, clean,
-        kube::read_kubeconfig,
+        kube::{Health, read_kubeconfig},
         processes::{Process, Program, parse_processes},
         tls::{ClientIdentity, Roots, TlsClient},
     },
@@ -25,7 +25,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(150);
 const ASK_WITHIN: Duration = Duration::from_secs(3);
 
 /// Creates a TLS client that trusts the cluster's CA, with the files of a master. It uses the client certificate from
-/// admin.conf, if that can be read: some clusters don't allow anonymous requests to `/healthz`.
+/// admin.conf, if that can be read: some clusters don't allow anonymous requests to `/readyz`.
 pub async fn client_of(
     remote: &Looking,
     host: &HostName,
@@ -57,25 +57,25 @@ pub struct Unhealthy {
     pub refused: bool,
 }
 
-/// Requests `/healthz` over a connection from the host `via`. Any answer other than `ok` is an error.
-pub async fn healthz(remote: &Looking, client: &TlsClient, via: &HostName, to: Target) -> Result<(), String> {
+/// Asks for [`Health`] over a connection from the host `via`. Any answer other than `ok` is an error.
+pub async fn ready(remote: &Looking, client: &TlsClient, via: &HostName, to: Target) -> Result<(), String> {
     ask_health(remote, client, via, to).await.map_err(|unhealthy| unhealthy.why)
 }
 
-/// Like [`healthz`], but tells whether the apiserver refused the request.
+/// Like [`ready`], but tells whether the apiserver refused the request.
 pub async fn ask_health(remote: &Looking, client: &TlsClient, via: &HostName, to: Target) -> Result<(), Unhealthy> {
-    let unhealthy = |why: String| Unhealthy { why, refused: false };
-    let stream = remote.dial(via, to).await.map_err(|e| unhealthy(e.to_string()))?;
-    match client.https_get(stream, to, "/healthz").await {
-        Ok((200, body)) if body.trim_ascii() == b"ok" => Ok(()),
-        Ok((status, body)) => {
-            let body = clean::text(&String::from_utf8_lossy(&body));
-            let failed: Vec<_> = body.lines().filter(|l| l.starts_with("[-]")).take(3).collect();
-            let why = tr!("/healthz answers HTTP {status} {failed}", status, failed = failed.join(", "));
-            Err(Unhealthy { why: why.trim_end().to_owned(), refused: matches!(status, 401 | 403) })
-        }
-        Err(e) => Err(unhealthy(e.to_string())),
+    let get = |path| async move {
+        let stream = remote.dial(via, to).await.map_err(|e| e.to_string())?;
+        client.https_get(stream, to, path).await.map_err(|e| e.to_string())
+    };
+    let health = Health::ask(get).await.map_err(|why| Unhealthy { why, refused: false })?;
+    if health.is_ok() {
+        return Ok(());
     }
+    let (path, status) = (health.path, health.status);
+    let failed = clean::line(&health.failed().take(3).collect::<Vec<_>>().join(", "));
+    let why = tr!("{path} answers HTTP {status} {failed}", path, status, failed);
+    Err(Unhealthy { why: why.trim_end().to_owned(), refused: matches!(status, 401 | 403) })
 }
 
 /// Address of a node's own apiserver.
@@ -134,7 +134,7 @@ impl Goal {
         if let Some((flag, _)) = self.flags.iter().find(|(f, v)| process.flag(f) != Some(v)) {
             return Err(tr!("process {pid} runs with the old --{flag}", pid, flag));
         }
-        let healthy = healthz(remote, &self.client, host, port).await;
+        let healthy = ready(remote, &self.client, host, port).await;
         healthy.map_err(|why| tr!("process {pid}: {why}", pid, why))?;
         let cert = check_served(remote, &self.client, host, port, self.cert.as_deref()).await?;
         Ok(tr!(
@@ -196,7 +196,7 @@ impl Action for WaitApiserver {
             host: Some(host.clone()),
             title: tr!("wait for a new, healthy apiserver (at most {seconds} s)", seconds = self.deadline.as_secs()),
             commands: tr!(
-                "# repeat until the process that listens is new and has these flags:\n{flags}\n# then, from {name}, GET https://{node}/healthz with the cluster's CA, and compare the certificate with the file",
+                "# repeat until the process that listens is new and has these flags:\n{flags}\n# then, from {name}, GET https://{node}/readyz with the cluster's CA, and compare the certificate with the file",
                 flags,
                 name = host,
                 node = port

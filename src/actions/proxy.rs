@@ -9,7 +9,7 @@ use std::{
 
 use super::{
     Action, ActionContext, ActionError, Shown,
-    apiserver::{healthz, loopback},
+    apiserver::{loopback, ready},
     fail,
     run::run_op,
     wait::Wait,
@@ -120,7 +120,7 @@ impl ProxyBatch {
         loop {
             let missing = match behind(&remote, host, &kube.nginx_conf, &kube.nginx_container, &sha).await? {
                 Some(behind) => Some(behind),
-                None => healthz(&remote, &self.client, host, loopback(&self.cluster)).await.err(),
+                None => ready(&remote, &self.client, host, loopback(&self.cluster)).await.err(),
             };
             let Some(missing) = missing else {
                 cx.say(tr!("{host}: proxy uses the new file, API answers through it", host));
@@ -142,7 +142,7 @@ impl Action for ProxyBatch {
         // The commands for all workers are the same except for a checksum, so show them once.
         let commands = self.workers.first().map(|w| {
             let scripts = self.ops(w).iter().map(Op::script).collect::<Vec<_>>().join("\n\n");
-            tr!("# on each worker, in parallel; shown for {host}\n{scripts}\n\n# then check the file in the container, and GET https://{cluster}/healthz on the worker with the cluster's CA;\n# if this fails, restore the old file on that worker and restart its proxy", host = w.host, scripts, cluster = loopback(&self.cluster))
+            tr!("# on each worker, in parallel; shown for {host}\n{scripts}\n\n# then check the file in the container, and GET https://{cluster}/readyz on the worker with the cluster's CA;\n# if this fails, restore the old file on that worker and restart its proxy", host = w.host, scripts, cluster = loopback(&self.cluster))
         });
         Shown {
             host: (self.workers.len() == 1).then(|| self.workers[0].host.clone()),

@@ -154,7 +154,7 @@ pub enum Condition {
 }
 
 async fn check_health(remote: &Looking, api: &ApiAt) -> Result<(), KubeError> {
-    KubeLook::open(remote, api).await?.healthz().await
+    KubeLook::open(remote, api).await?.ready().await
 }
 
 async fn check_etcd(remote: &Looking, api: &ApiAt, list: &String) -> Result<(), ActionError> {

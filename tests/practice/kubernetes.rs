@@ -108,3 +108,27 @@ async fn the_components_of_a_master_are_found_as_they_run() {
     let etcd = found.iter().find(|c| c.program == Program::Etcd).unwrap();
     assert_eq!((etcd.file("data-dir"), &etcd.ports[..]), (Some("/var/lib/etcd".into()), &[2379, 2380][..]));
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_apiserver_that_is_alive_but_not_ready_is_not_healthy() {
+    use banister::{actions::apiserver, remote::kube::KubeLook};
+
+    let desk = Desk::new("kubeadm");
+    let (cluster, remote) = (&desk.look().await.cluster, desk.looking());
+    let (master, kube) = (&cluster.masters.keep[0], &cluster.kube);
+    let client = apiserver::client_of(&remote, &master.name, &kube.ca(), &kube.admin_conf).await.unwrap();
+    let port = apiserver::own(cluster, master);
+    let route = banister::remote::Route::master(&master.name, port.address, port.port);
+    let api = KubeLook::new(remote.clone(), route, client.clone(), None);
+    api.ready().await.unwrap();
+
+    desk.practice.with(|w| w.kube.unready.insert(master.name.clone()));
+    assert_eq!(api.raw("/healthz").await.unwrap().unwrap().expose(), b"ok");
+    let errors = [
+        api.ready().await.unwrap_err().to_string(),
+        apiserver::ready(&remote, &client, &master.name, port).await.unwrap_err(),
+    ];
+    for error in errors {
+        assert!(error.contains("/readyz") && error.contains("[-]informer-sync failed"), "{error}");
+    }
+}

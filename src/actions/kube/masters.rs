@@ -155,7 +155,7 @@ impl Starting {
 
     /// Checks apiserver and node through the master's own API. Cordons a node that is not Ready.
     async fn check_node(&self, own: &KubeApi) -> Result<(), String> {
-        own.healthz().await.map_err(|e| tr!("the apiserver is not healthy yet: {e}", e))?;
+        own.ready().await.map_err(|e| tr!("the apiserver is not healthy yet: {e}", e))?;
         let node = own.node(&self.node).await.map_err(|e| e.to_string())?;
         let node = node.ok_or_else(|| tr!("node {node} is not registered yet", node = self.node))?;
         if !node.addresses.contains(&self.address.to_string()) {

@@ -16,7 +16,7 @@ const ANONYMOUS: &str = "system:anonymous";
 /// Group whose members may do everything.
 const MASTERS: &str = "system:masters";
 
-/// Checks in `/healthz`, without the one for etcd.
+/// Checks of health that always pass.
 const CHECKS: [&str; 5] = [
     "poststarthook/start-kube-apiserver-admission-initializer",
     "poststarthook/generic-apiserver-start-informers",
@@ -122,7 +122,13 @@ fn try_answer(world: &mut World, host: &HostName, pid: u32, asked: &Asked<'_>) -
     let (user, is_master) = user(api, asked, now).ok_or_else(|| Reply::no(401, "Unauthorized", "Unauthorized"))?;
     let path = asked.path.trim_end_matches('/');
     match path {
-        "/healthz" | "/livez" | "/readyz" => return Ok(health(path, etcd.is_some(), asked.query.contains("verbose"))),
+        "/healthz" | "/livez" | "/readyz" => {
+            let mut checks = vec![("etcd", etcd.is_some())];
+            if path == "/readyz" {
+                checks.push(("informer-sync", !world.kube.unready.contains(host)));
+            }
+            return Ok(health(path, &checks, asked.query.contains("verbose")));
+        }
         "/version" => return Ok(version(world.kube.kubelets.get(host).map_or("v1.20.1", |k| k.version.as_str()))),
         _ if !is_master => check_access(&user, path, asked)?,
         _ => {}
@@ -163,17 +169,20 @@ fn try_answer(world: &mut World, host: &HostName, pid: u32, asked: &Asked<'_>) -
     Request { world, etcd, asked, now, sealing }.answer(&parts)
 }
 
-fn health(path: &str, etcd: bool, verbose: bool) -> Reply {
-    if etcd && !verbose {
+/// `checks` has the name of each check that can fail, and whether it passes.
+fn health(path: &str, checks: &[(&str, bool)], verbose: bool) -> Reply {
+    let passes = checks.iter().all(|(_, good)| *good);
+    if passes && !verbose {
         return Reply::text(200, "ok");
     }
     let line = |good: bool, name: &str| {
         if good { format!("[+]{name} ok\n") } else { format!("[-]{name} failed: reason withheld\n") }
     };
+    let own = checks.iter().map(|(name, good)| line(*good, name)).collect::<String>();
     let rest = CHECKS.iter().map(|c| line(true, c)).collect::<String>();
-    let (word, status) = if etcd { ("passed", 200) } else { ("failed", 500) };
+    let (word, status) = if passes { ("passed", 200) } else { ("failed", 500) };
     let name = path.trim_start_matches('/');
-    Reply::text(status, format!("[+]ping ok\n[+]log ok\n{}{rest}{name} check {word}\n", line(etcd, "etcd")))
+    Reply::text(status, format!("[+]ping ok\n[+]log ok\n{own}{rest}{name} check {word}\n"))
 }
 
 fn version(version: &str) -> Reply {

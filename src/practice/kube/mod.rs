@@ -45,6 +45,8 @@ pub struct Kube {
     pub containers: BTreeMap<HostName, docker::Container>,
     /// Start of the changes that the API denies, such as `PATCH /api/v1/nodes`, and the error message.
     pub denied: Option<(String, String)>,
+    /// Hosts whose apiserver cannot fill its caches, as if it could not decrypt Secrets: `/readyz` fails, `/healthz` is ok.
+    pub unready: BTreeSet<HostName>,
     /// Time of the next error messages in the logs.
     complains: Duration,
     /// Packages that can be installed.

@@ -16,12 +16,14 @@ use crate::cluster::HostName;
 
 mod config;
 mod error;
+mod health;
 mod objects;
 #[cfg(test)]
 mod tests;
 
 pub use config::read_kubeconfig;
 pub use error::KubeError;
+pub use health::Health;
 pub use objects::{DaemonSet, Node, Pod, Secret, Taint};
 pub(crate) use objects::{bytes, changed_at, encoded};
 
@@ -134,18 +136,18 @@ impl KubeLook {
         absent(self.answer(Method::GET, path, None).await)
     }
 
-    /// Checks `/healthz` of the apiserver, which includes etcd.
-    pub async fn healthz(&self) -> Result<(), KubeError> {
-        let path = "/healthz";
-        let (status, bytes) = self.send(Method::GET, path, None).await?;
-        if status == 200 && bytes.expose().trim_ascii() == b"ok" {
+    /// Checks that the apiserver is ready for requests, which includes etcd. See [`Health::ask`].
+    pub async fn ready(&self) -> Result<(), KubeError> {
+        let get = |path| async move {
+            self.send(Method::GET, path, None).await.map(|(status, body)| (status, body.expose().to_vec()))
+        };
+        let health = Health::ask(get).await?;
+        if health.is_ok() {
             return Ok(());
         }
-        // The answer has one line per check. Keep only the failed ones.
-        let text = String::from_utf8_lossy(bytes.expose());
-        let failing: Vec<_> = text.lines().filter(|l| l.starts_with("[-]")).collect();
-        let said = if failing.is_empty() { text.into_owned() } else { failing.join("\n") };
-        Err(KubeError::refused(&self.route, &format!("GET {path}"), status, said.as_bytes()))
+        let failed = health.failed().collect::<Vec<_>>().join("\n");
+        let said = if failed.is_empty() { &health.body } else { &failed };
+        Err(KubeError::refused(&self.route, &format!("GET {}", health.path), health.status, said.as_bytes()))
     }
 
     /// Checks that the apiserver accepts a token. Sends it over a verified connection, without other credentials. If

@@ -180,8 +180,25 @@ async fn an_apiserver_that_is_not_healthy_says_which_check_fails() {
     let (api, _) =
         open(true, |_| (500, "[+]ping ok\n[-]etcd failed: reason withheld\n[+]log ok\nhealthz check failed\n".into()))
             .await;
-    let sick = api.healthz().await.unwrap_err().to_string();
+    let sick = api.ready().await.unwrap_err().to_string();
     assert!(sick.contains("with 500: [-]etcd failed: reason withheld;"), "{sick}");
+}
+
+#[tokio::test]
+async fn healthz_counts_only_if_there_is_no_readyz() {
+    for (readyz, healthz, expected) in [
+        (500, 200, Some("GET /readyz with 500")),
+        (403, 200, Some("GET /readyz with 403")),
+        (404, 500, Some("GET /healthz with 500")),
+        (404, 200, None),
+        (200, 500, None),
+    ] {
+        let (api, _) =
+            open(true, move |asked| (if asked.contains("/readyz") { readyz } else { healthz }, "ok".into())).await;
+        let error = api.ready().await.err().map(|e| e.to_string());
+        assert_eq!(error.is_some(), expected.is_some(), "{readyz} {healthz}: {error:?}");
+        assert!(error.unwrap_or_default().contains(expected.unwrap_or_default()));
+    }
 }
 
 #[tokio::test]

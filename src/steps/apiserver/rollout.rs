@@ -235,7 +235,7 @@ impl HostStep for Rollout {
 
     async fn verify(&self, _: &Ctx, node: &Node, seen: Seen, found: String) -> Result<Vec<String>> {
         let running = tr!(
-            "{name}: the apiserver runs with {members} etcd servers, /healthz is ok",
+            "{name}: the apiserver runs with {members} etcd servers, /readyz is ok",
             name = node.name,
             members = seen.flags[0].new.split(',').count()
         );

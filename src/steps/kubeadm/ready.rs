@@ -59,7 +59,7 @@ impl HostStep for Ready {
     fn probe(&self, cx: &Ctx, node: &Node, seen: &Seen) -> Probe {
         match &seen.missing {
             Some(missing) => Probe::Todo(missing.clone()),
-            None => Probe::Done(tr!("/healthz is ok, node {name} is Ready", name = cx.cluster.node_name(node))),
+            None => Probe::Done(tr!("/readyz is ok, node {name} is Ready", name = cx.cluster.node_name(node))),
         }
     }
 

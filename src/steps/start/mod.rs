@@ -31,7 +31,7 @@ impl Ctx {
         for master in self.answering().chain([self.source()]) {
             let at = self.api_at(master);
             let answer = match KubeLook::open(&self.remote, &at).await {
-                Ok(api) => api.healthz().await.map(|()| api),
+                Ok(api) => api.ready().await.map(|()| api),
                 Err(e) => Err(e),
             };
             match answer {

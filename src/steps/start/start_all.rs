@@ -52,7 +52,7 @@ pub(in crate::steps) async fn find_missing(
         return Ok(Some(tr!("{program} does not listen on port {port}", program, port)));
     }
     let api = api.at(Route::master(&new_master.name, new_master.address, cx.cluster.kube.api_port));
-    if let Err(e) = api.healthz().await {
+    if let Err(e) = api.ready().await {
         return Ok(Some(e.to_string()));
     }
     let name = cx.cluster.node_name(new_master);
@@ -119,7 +119,7 @@ impl ClusterStep for StartMasters {
         plan.view.unavailable = Some(trs!("nothing: no client uses the new masters yet").into());
         let ports = seen.listeners.iter().map(|(port, program)| tr!("{program} on {port}", program, port));
         plan.note(tr!(
-            "a new master is up when it has {ports} (as on {name}), answers /healthz, and its node is Ready",
+            "a new master is up when it has {ports} (as on {name}), answers /readyz, and its node is Ready",
             ports = join(ports),
             name = cx.source().name
         ));
@@ -158,7 +158,7 @@ impl ClusterStep for StartMasters {
             let name = cx.cluster.node_name(new_master);
             let version = seen.api.node(&name).await?.map(|n| n.version).unwrap_or_default();
             results.push(tr!(
-                "{host}: /healthz is ok at {address}, node {name} is Ready ({version})",
+                "{host}: /readyz is ok at {address}, node {name} is Ready ({version})",
                 host = new_master.name,
                 address = new_master.address,
                 name,

@@ -2,7 +2,7 @@
 
 use crate::{
     actions::{
-        apiserver::{healthz, loopback},
+        apiserver::{loopback, ready},
         proxy,
     },
     formats::nginx_conf,
@@ -81,7 +81,7 @@ async fn read(cx: &Ctx, client: &TlsClient, worker: &Node) -> Result<Seen> {
     }
     let behind = match proxy::behind(&cx.remote, host, path, container, &sha256_hex(before.as_bytes())).await? {
         Some(behind) => Some(behind),
-        None => healthz(&cx.remote, client, host, loopback(cluster)).await.err(),
+        None => ready(&cx.remote, client, host, loopback(cluster)).await.err(),
     };
     Ok(Seen { node: worker.clone(), file, before, after, servers, behind })
 }

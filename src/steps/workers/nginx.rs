@@ -174,7 +174,7 @@ impl ClusterStep for Proxies {
         Ok(vec![
             tr!("{seen} of {seen} workers: the proxy uses the new file", seen),
             tr!(
-                "{seen} of {seen} workers: /healthz answers through the worker's proxy, verified with the cluster CA",
+                "{seen} of {seen} workers: /readyz answers through the worker's proxy, verified with the cluster CA",
                 seen
             ),
         ])

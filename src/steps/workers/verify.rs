@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{proxied, read_all};
 use crate::{
     actions::{
-        apiserver::{healthz, own},
+        apiserver::{own, ready},
         handshake::check_served,
         restart::Condition,
     },
@@ -51,7 +51,7 @@ async fn ask_apiservers(cx: &Ctx, client: &TlsClient, answers: &mut Answers) {
     let is_own = cx.cluster.etcd.manifest.is_some();
     let looks = nodes.iter().map(|n| async {
         let port = own(&cx.cluster, n);
-        healthz(&cx.remote, client, &n.name, port).await?;
+        ready(&cx.remote, client, &n.name, port).await?;
         let file = cert_path(cx, &n.name).await.map_err(|e| e.to_string())?;
         let cert = check_served(&cx.remote, client, &n.name, port, Some(&file)).await?;
         let mut names =

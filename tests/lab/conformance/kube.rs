@@ -67,7 +67,7 @@ async fn sent(side: &Side, method: Method, path: &str, body: Option<&str>) -> St
 }
 
 async fn health(twin: &mut Twin) {
-    twin.both("healthz", |side| async move { said(side.kube().healthz().await, ok) }).await;
+    twin.both("ready", |side| async move { said(side.kube().ready().await, ok) }).await;
     twin.both("the version", |side| async move {
         said(side.kube().get("/version").await, |v| {
             ["major", "minor", "gitVersion", "platform"].map(|k| v[k].to_string()).join(" ").replace("linux/amd64", "")
@@ -397,7 +397,7 @@ async fn refused(twin: &mut Twin) {
         sent(&side, Method::POST, SECRETS, Some(r#"{"apiVersion":"v1","kind":"Secret","metadata":{}}"#)).await
     })
     .await;
-    for path in ["/healthz", "/version", "/api/v1", "/api/v1/nodes", "/nothing"] {
+    for path in ["/healthz", "/readyz", "/version", "/api/v1", "/api/v1/nodes", "/nothing"] {
         twin.both(&format!("nobody asks for {path}"), |side| async move {
             let nobody = KubeApi::new(
                 side.remote.clone(),
@@ -419,7 +419,7 @@ async fn roots(side: &Side, path: &str) -> TlsClient {
 async fn routes(twin: &mut Twin) {
     twin.both("through a worker's proxy", |side| async move {
         let route = Route::master(&HostName::new("node01"), [127, 0, 0, 1].into(), side.cluster.kube.api_port);
-        said(side.kube().at(route).healthz().await, ok)
+        said(side.kube().at(route).ready().await, ok)
     })
     .await;
     let at = |side: &Side, host: &str, port| {
@@ -428,13 +428,13 @@ async fn routes(twin: &mut Twin) {
     };
     for (host, port) in [("master01", 9), ("master04", 6443), ("master01", 2379)] {
         twin.both(&format!("the API at {host}:{port}"), |side| async move {
-            said(side.kube().at(at(&side, host, port)).healthz().await, ok)
+            said(side.kube().at(at(&side, host, port)).ready().await, ok)
         })
         .await;
     }
     twin.both("under another CA", |side| async move {
         let tls = roots(&side, "/etc/etcd/ssl/ca.crt").await;
-        said(KubeApi::new(side.remote.clone(), side.kube().route().clone(), tls, None).healthz().await, ok)
+        said(KubeApi::new(side.remote.clone(), side.kube().route().clone(), tls, None).ready().await, ok)
     })
     .await;
 }
