@@ -79,8 +79,8 @@ pub(super) fn with_stamp(dir: &Path, stamp: &str) -> Result<Option<ScaleOut>, St
 }
 
 /// Scale-out that a run of this procedure for this cluster file continues, however old it is.
-pub(super) fn unfinished(procedure: &Procedure, cluster: &Cluster) -> Result<Option<ScaleOut>, String> {
-    let latest = latest(&paths::run_logs(cluster))?;
+pub(super) fn unfinished(dir: &Path, procedure: &Procedure, cluster: &Cluster) -> Result<Option<ScaleOut>, String> {
+    let latest = latest(dir)?;
     Ok(latest.filter(|g| steps::stamp::unfinished(procedure.id, procedure.last, cluster, &g.lines).is_some()))
 }
 

@@ -33,8 +33,10 @@ mod welcome;
 mod wizard;
 
 use cli::{ApplyArgs, Cli, Command, Format, NoTui, OnFailure, PracticeArgs, RenewArgs, ReportArgs, UndoArgs};
+pub use paths::Home;
 use screen::Taken;
 use session::Hosts;
+pub use session::{Run, Session, Steps};
 use wizard::Visit;
 
 use crate::{
@@ -177,11 +179,12 @@ fn load(path: &Path, has_lang: bool) -> Result<Arc<Cluster>, file::FileErrors> {
     Ok(Arc::new(cluster))
 }
 
+/// What a command is to do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Task {
-    goal: Goal,
+pub struct Task {
+    pub goal: Goal,
     /// Last phase to run.
-    through: Phase,
+    pub through: Phase,
 }
 
 impl Task {

@@ -9,9 +9,32 @@ use std::{
 
 use crate::cluster::Cluster;
 
+/// The directories that runs write to on the operator's machine.
+#[derive(Debug, Clone)]
+pub struct Home {
+    /// Run logs: `$XDG_STATE_HOME/banister`.
+    pub state: PathBuf,
+    /// Fetched backups: `$XDG_DATA_HOME/banister`.
+    pub data: PathBuf,
+}
+
+impl Home {
+    pub(super) fn of_process() -> Self {
+        Self { state: all_run_logs(), data: base("XDG_DATA_HOME", ".local/share") }
+    }
+
+    pub fn run_logs(&self, cluster: &Cluster) -> PathBuf {
+        self.state.join(safe(&cluster.name))
+    }
+
+    pub fn backups(&self, cluster: &Cluster) -> PathBuf {
+        self.data.join(safe(&cluster.name))
+    }
+}
+
 /// Run logs: `$XDG_STATE_HOME/banister/CLUSTER`.
 pub(super) fn run_logs(cluster: &Cluster) -> PathBuf {
-    all_run_logs().join(safe(&cluster.name))
+    Home::of_process().run_logs(cluster)
 }
 
 pub(super) fn all_run_logs() -> PathBuf {
@@ -30,7 +53,7 @@ pub(super) fn config() -> PathBuf {
 
 /// Fetched backups: `$XDG_DATA_HOME/banister/CLUSTER`.
 pub(super) fn backups(cluster: &Cluster) -> PathBuf {
-    base("XDG_DATA_HOME", ".local/share").join(safe(&cluster.name))
+    Home::of_process().backups(cluster)
 }
 
 fn base(variable: &str, below_home: &str) -> PathBuf {

@@ -1,13 +1,13 @@
 //! Connects to the hosts of a cluster file and runs the preflight check. All commands use it.
 
 use std::{
-    path::Path,
+    path::{Path, PathBuf},
     sync::{Arc, atomic::AtomicBool},
 };
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::{Task, debug::Logged, history, paths};
+use super::{Home, Task, debug::Logged, history, paths};
 use crate::{
     actions::{Lease, lock::Claim},
     cluster::{Cluster, HostName, Node, SshSettings, Stamp},
@@ -53,25 +53,31 @@ impl Hosts {
 
 /// Access to the hosts of one cluster file.
 #[derive(Clone)]
-pub(super) struct Session {
+pub struct Session {
     pub cluster: Arc<Cluster>,
     /// `None` for simulated hosts.
     ssh: Option<SshRemote>,
     progress: Option<Progress>,
     remote: SharedRemote,
+    home: Home,
+    /// Whether the hosts are those of the earlier run logs. Each cluster of `banister practice` is new.
+    continues: bool,
+    /// The time in the names of backup directories and run logs, if not the current one.
+    date: Option<jiff::Timestamp>,
 }
 
 /// Receives the state of each connection.
 type Progress = UnboundedSender<(HostName, ConnectState)>;
 
-pub(super) type Steps = (Arc<Ctx>, Vec<SharedStep>);
+pub type Steps = (Arc<Ctx>, Vec<SharedStep>);
 
 /// A task that is ready to run.
-pub(super) struct Run {
+pub struct Run {
     engine: Engine,
     steps: Vec<SharedStep>,
     cx: Arc<Ctx>,
     task: Task,
+    run_logs: PathBuf,
 }
 
 impl Run {
@@ -101,7 +107,7 @@ impl Run {
 
     /// Number of actions that an undo still has to run. `None` if the run logs cannot be read.
     fn undo_actions(&self) -> Option<usize> {
-        let scale_out = history::with_stamp(&paths::run_logs(&self.cx.cluster), &self.cx.stamp).ok()??;
+        let scale_out = history::with_stamp(&self.run_logs, &self.cx.stamp).ok()??;
         Some(scale_out.begun().iter().map(|step| step.undo.len()).sum())
     }
 }
@@ -120,7 +126,7 @@ fn complete_after_undo(before: Option<usize>, left: Option<usize>) -> Option<boo
 
 impl Session {
     /// Does not connect yet.
-    pub fn new(hosts: &Hosts, asker: Arc<dyn Asker>, progress: Option<Progress>) -> Self {
+    pub(super) fn new(hosts: &Hosts, asker: Arc<dyn Asker>, progress: Option<Progress>) -> Self {
         let cluster = hosts.cluster().clone();
         let (ssh, remote): (_, SharedRemote) = match hosts {
             Hosts::Real(_) => {
@@ -130,7 +136,17 @@ impl Session {
             }
             Hosts::Practice(practice) => (None, Arc::new(practice.clone())),
         };
-        Self { cluster, ssh, progress, remote: Logged::remote(remote) }
+        let (remote, home, continues) = (Logged::remote(remote), Home::of_process(), !hosts.practice());
+        Self { cluster, ssh, progress, remote, home, continues, date: None }
+    }
+
+    /// One of several commands on the same simulated hosts, given at `date` on the machine that has `home`.
+    pub fn simulated(cluster: Arc<Cluster>, remote: SharedRemote, home: Home, date: jiff::Timestamp) -> Self {
+        Self { cluster, ssh: None, progress: None, remote, home, continues: true, date: Some(date) }
+    }
+
+    fn now(&self) -> jiff::Timestamp {
+        self.date.unwrap_or_else(jiff::Timestamp::now)
     }
 
     /// Connects to all hosts in parallel. The preflight check reports the hosts that failed.
@@ -190,16 +206,17 @@ impl Session {
             return Err(trs!("no master in the cluster file is part of this cluster").into());
         }
         let procedure = if renews { &RENEW } else { &ADD };
+        let (run_logs, now) = (self.home.run_logs(cluster), self.now());
         let begun = match task.goal {
-            Goal::Undo => history::latest(&paths::run_logs(cluster))?,
-            // Each practice cluster is new, so there is nothing to continue.
-            _ if self.ssh.is_none() => None,
+            Goal::Undo => history::latest(&run_logs)?,
+            _ if !self.continues => None,
             // The backups of a renewal from long ago have other certificates than those to replace now.
-            _ => history::unfinished(procedure, cluster)?.filter(|run| !renews || stamp::is_recent(&run.stamp)),
+            _ => history::unfinished(&run_logs, procedure, cluster)?
+                .filter(|run| !renews || stamp::is_recent(&run.stamp, now)),
         };
         let stamp = match &begun {
             Some(scale_out) => scale_out.stamp.clone(),
-            None => stamp::choose(procedure.id, cluster, &self.looking(), jiff::Timestamp::now()).await,
+            None => stamp::choose(procedure.id, cluster, &self.looking(), now).await,
         };
         let cx = Arc::new(Ctx {
             cluster: cluster.clone(),
@@ -207,7 +224,7 @@ impl Session {
             etcd: etcd.clone(),
             observed: checked.observed.clone(),
             stamp,
-            local_dir: paths::backups(cluster),
+            local_dir: self.home.backups(cluster),
             renew_within: if let Goal::Renew(within) = task.goal { within } else { None },
         });
         let steps = match task.goal {
@@ -229,10 +246,9 @@ impl Session {
         events: UnboundedSender<Event>,
         stop: Arc<AtomicBool>,
     ) -> Result<Run, String> {
-        let run_logs = paths::run_logs(&cx.cluster);
+        let run_logs = self.home.run_logs(&cx.cluster);
         let earlier = history::with_stamp(&run_logs, &cx.stamp)?;
-        let now = jiff::Timestamp::now();
-        let name = format!("{}-{}.jsonl", now.strftime("%Y%m%dT%H%M%S%.3fZ"), std::process::id());
+        let name = format!("{}-{}.jsonl", self.now().strftime("%Y%m%dT%H%M%S%.3fZ"), std::process::id());
         let in_words = |e: RunLogError| e.to_string();
         let mut run_log = RunLog::create(&run_logs.join(&name)).map_err(in_words)?;
         let run = Record::Run {
@@ -259,7 +275,7 @@ impl Session {
             stop,
             earlier: earlier.map(|g| g.begun()).unwrap_or_default(),
         };
-        Ok(Run { engine, steps, cx, task })
+        Ok(Run { engine, steps, cx, task, run_logs })
     }
 }
 

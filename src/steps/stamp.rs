@@ -26,8 +26,8 @@ pub async fn choose(procedure: &str, cluster: &Cluster, remote: &Looking, now: j
     new.to_string()
 }
 
-pub fn is_recent(stamp: &str) -> bool {
-    Stamp::parse(stamp).is_some_and(|stamp| jiff::Timestamp::now().duration_since(stamp.at).unsigned_abs() < REUSE)
+pub fn is_recent(stamp: &str, now: jiff::Timestamp) -> bool {
+    Stamp::parse(stamp).is_some_and(|stamp| now.duration_since(stamp.at).unsigned_abs() < REUSE)
 }
 
 fn fresh(procedure: &str, cluster: &Cluster, now: jiff::Timestamp) -> Stamp {
