@@ -224,9 +224,7 @@ impl Action for MoveLeaderAway {
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let seen = read_members(cx).await?;
-        // A member that is removed has no host among the masters.
-        let mine = seen.on(&self.host).or_else(|| seen.members.iter().find(|m| m.name == self.host.as_str()));
-        let Some(mine) = mine.filter(|m| seen.leader() == Some(m.id)) else {
+        let Some(mine) = seen.on(&self.host).filter(|m| seen.leader() == Some(m.id)) else {
             cx.say(tr!("{host} is not the leader", host = self.host));
             return Ok(());
         };
@@ -245,17 +243,20 @@ impl Action for MoveLeaderAway {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RemoveMember {
+    /// `None` in the undo of a join, which is recorded before the member exists. Then `peer_url` finds it.
+    pub id: Option<u64>,
     pub name: String,
     pub peer_url: String,
 }
 
 impl Action for RemoveMember {
     fn shown(&self) -> Shown {
-        let Self { name, peer_url } = self;
+        let Self { id, name, peer_url } = self;
+        let id = id.map_or_else(|| format!("ID-OF-{name}"), |id| format!("{id:x}"));
         Shown {
             host: None,
             title: tr!("etcd: remove member {name} ({peer_url}), if it exists", name, peer_url),
-            commands: format!("etcdctl member remove ID-OF-{name}   # through the API"),
+            commands: format!("etcdctl member remove {id}   # through the API"),
         }
     }
 
@@ -264,12 +265,24 @@ impl Action for RemoveMember {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        remove_member(cx, &self.peer_url, &self.name).await
+        match self.id {
+            Some(id) => remove(cx, &self.name, |seen| seen.by_id(id)).await,
+            None => remove_member(cx, &self.peer_url, &self.name).await,
+        }
     }
 }
 
-/// Removes the member with this peer URL, if there is one. Fails if too few healthy voters would remain for quorum.
+/// Removes the member with this peer URL, if there is one.
 pub async fn remove_member(cx: &ActionContext, peer_url: &str, name: &str) -> Result<(), ActionError> {
+    remove(cx, name, |seen| seen.by_peer_url(peer_url)).await
+}
+
+/// Fails if too few healthy voters would remain for quorum.
+async fn remove(
+    cx: &ActionContext,
+    name: &str,
+    find: impl Fn(&Membership) -> Option<&Member>,
+) -> Result<(), ActionError> {
     let (wait, host) = (Wait::new(SETTLES, LOOK_EVERY), HostName::new(name));
     loop {
         let seen = match read_members(cx).await {
@@ -279,7 +292,7 @@ pub async fn remove_member(cx: &ActionContext, peer_url: &str, name: &str) -> Re
                 continue;
             }
         };
-        let Some(member) = seen.by_peer_url(peer_url) else { return Ok(()) };
+        let Some(member) = find(&seen) else { return Ok(()) };
         let left = seen.members.iter().filter(|m| !m.learner && m.id != member.id);
         let healthy = left.clone().filter(|m| m.healthy()).count();
         if !member.learner && healthy < quorum(left.count()) {

@@ -94,6 +94,7 @@ async fn a_worker_that_fails_has_its_old_file_again_on_the_host_and_in_the_conta
             addresses: BTreeMap::new(),
             from: None,
             dead: Vec::new(),
+            leaving: Vec::new(),
         };
         let etcd = Arc::new(EtcdApi::new(remote.clone(), access));
         let (progress, lock, prefix) = (mpsc::unbounded_channel().0, Lease::default(), String::new());

@@ -66,7 +66,7 @@ impl Action for UndoAction {
             Self::Kube(undo) => return undo.shown(),
             Self::Restart { restart, .. } => (vec![restart.op.clone()], trs!(" if needed")),
             Self::MemberRemove { name, peer_url, .. } => {
-                return RemoveMember { name: name.clone(), peer_url: peer_url.clone() }.shown();
+                return RemoveMember { id: None, name: name.clone(), peer_url: peer_url.clone() }.shown();
             }
             Self::RestoreCert { path, until, .. } if has_expired(*until) => {
                 return Shown { host: Some(self.host()), title: keeps_new(path), commands: String::new() };

@@ -53,6 +53,12 @@ pub(super) fn save(cluster: &Cluster, to: &Path) -> Result<(), String> {
         _ => fail(e.to_string()),
     })?;
     eprintln!("{}", tr!("[check] saved as {path}", path = path.display()));
+    if let Some(hosts) = unconfirmed_masters(cluster) {
+        eprintln!(
+            "{}",
+            tr!("[check] etcd does not confirm these masters: {hosts}; delete wrong ones from the file", hosts)
+        );
+    }
     Ok(())
 }
 
@@ -96,6 +102,10 @@ pub(super) async fn visit(address: &str, asker: Arc<dyn Asker>) -> Result<Visit,
 
 /// The file is not named like the address, so that `banister check ADDRESS` still reads the cluster from its hosts.
 fn save_new(cluster: &Cluster) -> Result<Cluster, String> {
+    // Each host in a cluster file counts as confirmed, so a master must not get into one unnoticed.
+    if let Some(hosts) = unconfirmed_masters(cluster) {
+        return Err(tr!("the cluster is not saved, because etcd does not confirm these masters: {hosts}", hosts));
+    }
     let name = cluster.name.replace(':', "-");
     let path = |end: &str| paths::config().join(format!("cluster-{name}{end}.yaml"));
     let path =
@@ -104,7 +114,13 @@ fn save_new(cluster: &Cluster) -> Result<Cluster, String> {
     let fail = |why: String| tr!("cannot save the cluster as {path}: {why}", path = path.display(), why);
     let saved = file::parse(&text, &path, None).map_err(|e| fail(e.to_string()))?;
     paths::write_private(&path, &text).map_err(|e| fail(e.to_string()))?;
-    Ok(saved)
+    Ok(Cluster { unconfirmed: cluster.unconfirmed.clone(), ..saved })
+}
+
+fn unconfirmed_masters(cluster: &Cluster) -> Option<String> {
+    let unconfirmed = cluster.masters.keep.iter().filter(|node| cluster.unconfirmed.contains(&node.name));
+    let hosts: Vec<_> = unconfirmed.map(|node| format!("{} ({})", node.name, node.address)).collect();
+    (!hosts.is_empty()).then(|| hosts.join(", "))
 }
 
 /// Reads the cluster from this host, or from a master that it leads to.

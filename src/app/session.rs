@@ -200,7 +200,7 @@ impl Session {
     /// Creates the steps of the task from the results of the preflight check.
     pub async fn steps(&self, checked: &Checked, task: Task) -> Result<Steps, String> {
         let renews = matches!(task.goal, Goal::Renew(_));
-        let cluster = if renews { &Arc::new(checked.cluster.as_it_is()) } else { &checked.cluster };
+        let cluster = &Arc::new(if renews { checked.cluster.as_it_is() } else { checked.cluster.resuming() });
         let etcd = checked.etcd.clone().ok_or_else(|| checked.observed.etcd.clone().err().unwrap_or_default())?;
         if cluster.masters.keep.is_empty() {
             return Err(trs!("no master in the cluster file is part of this cluster").into());

@@ -159,6 +159,10 @@ pub struct Cluster {
     pub ssh: SshSettings,
     /// Masters of the file. All of them count as existing until [`Cluster::adding`] is called.
     pub masters: Change<Node>,
+    /// Existing masters whose scale-out has steps left. The preflight check finds them.
+    pub unfinished: Vec<HostName>,
+    /// Hosts that discovery has only found in data that tenants or workers can write. Empty for a cluster file.
+    pub unconfirmed: Vec<HostName>,
     /// Hosts that only run etcd. If there are any, the masters do not run it.
     pub etcd_hosts: Vec<Node>,
     pub workers: Vec<Node>,
@@ -195,6 +199,12 @@ impl Cluster {
             if new { &mut self.masters.add } else { &mut self.masters.keep }.push(node);
         }
         self
+    }
+
+    /// The same cluster with the [`Self::unfinished`] masters as new ones, for the remaining steps and for their undo.
+    #[must_use]
+    pub fn resuming(&self) -> Self {
+        self.clone().adding(|node| node.role == Role::New || self.unfinished.contains(&node.name))
     }
 
     /// The same cluster without the masters that are not part of it yet, and without those that are removed.

@@ -1,6 +1,6 @@
 //! Compares the cluster file with the live cluster, then reads all hosts.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{cmp::Reverse, collections::BTreeSet, sync::Arc};
 
 use futures::{
     StreamExt as _,
@@ -9,18 +9,19 @@ use futures::{
 };
 
 use super::{
-    Observed,
+    Finding, Observed,
     collect::{preflight, usual_looks},
     discover::read_layout,
     entries,
-    findings::owner,
+    owner::{member_of, owner},
     parse,
 };
 use crate::{
-    cluster::{Cluster, EtcdLayout, EtcdPair, HostName, KubeLayout, Node, Role, stamp},
+    cluster::{Cluster, EtcdLayout, EtcdPair, HostName, KubeLayout, Node, stamp},
+    pki::CertInfo,
     remote::{
         Io, Look, Looking,
-        etcd::{EtcdAccess, EtcdLook, Member, Membership, client_of},
+        etcd::{EtcdAccess, EtcdLook, Membership, client_of},
     },
 };
 
@@ -71,6 +72,7 @@ async fn compare(file: &Cluster, remote: &Looking, once: &Looking, progress: &(d
             file.masters.remove.retain(|node| *node != old);
         }
     }
+    remarks.extend(drop_unconfirmed(&mut file, once, members.as_ref().ok()).await);
     let unlisted = entries::unlisted(&file, once, members.as_ref().ok()).await;
     if !unlisted.is_empty() {
         for node in unlisted {
@@ -80,27 +82,78 @@ async fn compare(file: &Cluster, remote: &Looking, once: &Looking, progress: &(d
         }
         (identity, members) = self::members(&file, once).await;
     }
-    let file = &file;
-    let existing = existing(file, once, members.as_ref().ok()).await;
-    let cluster = Arc::new(file.clone().adding(|node| !existing.contains(&node.name)));
-    let etcd = identity.map(|tls| {
-        let existing = cluster.members().map(|m| m.name.clone()).collect();
-        let all = members.iter().flat_map(|seen| &seen.members);
-        let leaving = all.filter(|member| owner(&cluster, member).is_some_and(|node| node.role == Role::Removed));
-        let dead = leaving.filter(|member| member.status.is_err()).map(|member| member.id).collect();
-        EtcdLook::new(remote, EtcdAccess { existing, dead, ..tls })
-    });
+    let cluster = Arc::new(with_roles(file, once, members.as_ref().ok()).await);
+    let unfinished = cluster.masters.keep.iter().filter(|node| cluster.unfinished.contains(&node.name));
+    remarks.extend(unfinished.map(entries::unfinished));
+    let mut etcd = None;
     let members = async {
-        match (&etcd, members) {
-            // The first list also counts hosts that are not part of the cluster yet.
-            (Some(etcd), Ok(_)) if !cluster.masters.add.is_empty() => etcd.look().await.map_err(|e| e.to_string()),
-            (_, members) => members,
-        }
+        let Some(access) = identity else { return members };
+        let (access, members) = final_members(&cluster, remote, once, access, members).await;
+        etcd = Some(EtcdLook::new(remote, access));
+        members
     };
     let mut observed = Box::pin(preflight(&cluster, once, members, progress)).await;
-    let after_blockers = observed.blocking().len();
-    observed.findings.splice(after_blockers..after_blockers, remarks);
+    observed.findings.splice(0..0, remarks);
+    observed.findings.sort_by_key(|finding| Reverse(finding.severity));
     Checked { cluster, observed: Arc::new(observed), etcd }
+}
+
+/// The access for the steps, and the member list with it. The `first` list counts hosts that are not part of the cluster yet,
+/// and has not asked the removed masters on their own hosts.
+async fn final_members(
+    cluster: &Cluster,
+    remote: &Looking,
+    once: &Looking,
+    mut access: EtcdAccess,
+    first: Result<Membership, String>,
+) -> (EtcdAccess, Result<Membership, String>) {
+    let dead = |members: &Result<Membership, String>, hosts: &[&Node]| -> Vec<u64> {
+        let own = members.iter().flat_map(|seen| hosts.iter().filter_map(|host| member_of(cluster, seen, host)));
+        own.filter(|member| member.status.is_err()).map(|member| member.id).collect()
+    };
+    let removed: Vec<_> = cluster.masters.remove.iter().collect();
+    // The preparation waits for the login that has already begun.
+    join_all(removed.iter().map(|node| once.prepare(&node.name, usual_looks(cluster, node)))).await;
+    let parts = join_all(removed.iter().map(|node| part(cluster, once, node))).await;
+    let is_reached = |node: &&Node| parts.iter().any(|part| part.reached && part.name == node.name);
+    let (reached, silent): (Vec<_>, Vec<_>) = removed.iter().copied().partition(is_reached);
+    access.existing = cluster.members().map(|node| node.name.clone()).collect();
+    access.dead = dead(&first, &silent);
+    for node in reached.iter().filter(|_| cluster.etcd_hosts.is_empty()) {
+        access.addresses.insert(node.name.clone(), node.address);
+        access.leaving.push(node.name.clone());
+    }
+    let members = if first.is_ok() && !(cluster.masters.add.is_empty() && reached.is_empty()) {
+        EtcdLook::new(remote, access.clone()).look().await.map_err(|e| e.to_string())
+    } else {
+        first
+    };
+    access.dead = dead(&members, &removed);
+    (access, members)
+}
+
+/// Takes the unconfirmed masters out of the cluster, unless etcd lists them or their hosts have its data and its CA.
+async fn drop_unconfirmed(file: &mut Cluster, remote: &Looking, members: Option<&Membership>) -> Vec<Finding> {
+    let ca = async |node: &Node| {
+        let out = remote.ok(&node.name, &Look::ReadFile { path: file.kube.ca() }).await.ok()?;
+        Some(CertInfo::from_pem(&out.stdout).ok()?.key_fingerprint)
+    };
+    let (unconfirmed, known): (Vec<_>, Vec<_>) =
+        file.masters.keep.iter().partition(|node| file.unconfirmed.contains(&node.name));
+    let mut dropped = Vec::new();
+    for node in unconfirmed {
+        if members.is_some_and(|seen| member_of(file, seen, node).is_some()) {
+            continue;
+        }
+        let part = part(file, remote, node).await;
+        let is_master = part.reached && if file.etcd_hosts.is_empty() { part.etcd_data } else { !part.is_empty };
+        let (theirs, ours) = tokio::join!(ca(node), join_all(known.iter().map(|node| ca(node))));
+        if !(is_master && theirs.is_some() && ours.contains(&theirs)) {
+            dropped.push(node.clone());
+        }
+    }
+    file.masters.keep.retain(|node| !dropped.contains(node));
+    dropped.iter().map(entries::unconfirmed).collect()
 }
 
 /// Reads what is needed from each master in any case.
@@ -134,6 +187,7 @@ async fn members(file: &Cluster, remote: &Looking) -> (Option<EtcdAccess>, Resul
             addresses: members.iter().map(|m| (m.name.clone(), m.address)).collect(),
             from: (!file.etcd_hosts.is_empty()).then(|| master.name.clone()),
             dead: Vec::new(),
+            leaving: Vec::new(),
         };
         match EtcdLook::new(remote, access.clone()).look().await {
             Ok(seen) => {
@@ -165,29 +219,37 @@ struct Part {
     backups: Vec<String>,
     /// Whether it has the apiserver's manifest, or kubelet starts at boot. `true` if that is unknown.
     kubernetes: bool,
+    /// Whether it is known to have both. Its processes do not tell, because expired certificates can stop them.
+    is_started: bool,
     etcd_data: bool,
     /// Whether it is known to have neither data of etcd nor the manifest of an apiserver.
     is_empty: bool,
 }
 
-/// The masters that are part of the cluster: voters of etcd, but not those that a procedure is still adding, by banister
-/// or by hand. In doubt, a master counts as existing, because the steps for new masters replace files. Without a member
-/// list, these are the masters with etcd's data.
-async fn existing(file: &Cluster, remote: &Looking, members: Option<&Membership>) -> BTreeSet<HostName> {
-    let parts = join_all(file.masters.target().map(|node| part(file, remote, node))).await;
+/// Tells the existing masters from the new ones. Existing are the voters of etcd, or without a member list the masters with
+/// etcd's data. In doubt, a master counts as existing, because the steps for new masters replace files. But one that a
+/// procedure is still adding, by banister or by hand, stays new until its control plane is started.
+async fn with_roles(file: Cluster, remote: &Looking, members: Option<&Membership>) -> Cluster {
+    let parts = join_all(file.masters.target().map(|node| part(&file, remote, node))).await;
     let backups: BTreeSet<String> = parts.iter().flat_map(|p| &p.backups).cloned().collect();
     let adding =
         |host: &HostName| stamp::latest(&backups, host).is_some_and(|(s, done)| s.procedure == stamp::ADD && !done);
     let any_kubernetes = parts.iter().any(|p| p.reached && p.kubernetes);
     // A member whose host has another address in the cluster file.
-    let misplaced = members.is_some_and(|seen| seen.members.iter().any(|m| m.started() && owner(file, m).is_none()));
-    let is_part = |p: &&Part| {
-        let votes = |m: &Member| m.started() && !m.learner && owner(file, m).is_some_and(|n| n.name == p.name);
-        let member = members.map_or(!p.reached || p.etcd_data, |seen| seen.members.iter().any(votes));
+    let misplaced = members.is_some_and(|seen| seen.members.iter().any(|m| m.started() && owner(&file, m).is_none()));
+    let is_part = |(node, p): &(&Node, &Part)| {
+        let votes = |seen| member_of(&file, seen, node).is_some_and(|m| m.started() && !m.learner);
+        let member = members.map_or(!p.reached || p.etcd_data, votes);
         let member = member || (misplaced && p.etcd_data && p.kubernetes) || !file.etcd_hosts.is_empty();
-        member && !adding(&p.name) && (p.kubernetes || !any_kubernetes)
+        member && (p.is_started || !adding(&p.name)) && (p.kubernetes || !any_kubernetes)
     };
-    parts.iter().filter(is_part).map(|p| p.name.clone()).collect()
+    let existing: Vec<_> = file.masters.target().zip(&parts).filter(is_part).map(|(_, p)| &p.name).collect();
+    let mut unfinished: Vec<_> = existing.iter().copied().filter(|host| adding(host)).cloned().collect();
+    // The remaining steps compare them with a master from before.
+    if unfinished.len() == existing.len() {
+        unfinished.clear();
+    }
+    Cluster { unfinished, ..file.adding(|node| !existing.contains(&&node.name)) }
 }
 
 async fn part(file: &Cluster, remote: &Looking, node: &Node) -> Part {
@@ -204,6 +266,7 @@ async fn part(file: &Cluster, remote: &Looking, node: &Node) -> Part {
     )
     .await;
     let starts = kubelet.is_ok_and(|out| parse::unit_state(&out.text()).enabled == "enabled");
+    let is_listed = manifests.is_some();
     let apiserver = manifests.is_none_or(|all| all.iter().any(|n| n.contains("apiserver")));
     let etcd_data = data.map(|all| all.iter().any(|n| n == "member"));
     Part {
@@ -211,6 +274,7 @@ async fn part(file: &Cluster, remote: &Looking, node: &Node) -> Part {
         reached: backups.is_some(),
         backups: backups.unwrap_or_default(),
         kubernetes: starts || apiserver,
+        is_started: starts && apiserver && is_listed,
         etcd_data: etcd_data == Some(true),
         is_empty: !apiserver && etcd_data == Some(false),
     }

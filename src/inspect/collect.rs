@@ -227,12 +227,28 @@ impl HostReader<'_> {
         if role != Role::Existing || self.cluster.etcd_hosts.is_empty() {
             seen.etcd = Some(self.etcd(&seen.facts).await?);
         }
-        if role == Role::Existing {
+        if matches!(role, Role::Existing | Role::Removed) {
             seen.kubelet = self.kubelet(&seen.facts).await?;
+        }
+        if role == Role::Removed {
+            seen.has_master_files = self.has_master_files(seen.etcd.as_ref()).await?;
+        }
+        if role == Role::Existing {
             seen.kube = inspect_kube(self.cluster, self.node, self.remote).await?;
             seen.calico_name = self.text(Look::ReadFile { path: CALICO_NAME.into() }).await?;
         }
         Ok(seen)
+    }
+
+    /// A removal moves the apiserver's certificate last, so one that was interrupted still finds it.
+    async fn has_master_files(&self, etcd: Option<&EtcdOnHost>) -> Result<bool, RemoteError> {
+        let (kube, etcd) = (&self.cluster.kube, etcd.map_or(&self.cluster.etcd, |etcd| &etcd.layout));
+        for (dir, word) in [(&etcd.data, "member"), (&kube.manifests, "apiserver"), (&kube.pki, "apiserver")] {
+            if self.text(Look::ListDir { dir: dir.clone() }).await?.is_some_and(|names| names.contains(word)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Whether a worker has a proxy for the API: kubelet connects to its own host, or nginx's file is there.

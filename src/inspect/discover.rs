@@ -88,6 +88,9 @@ pub async fn discover(start: &Cluster, remote: &Looking) -> Result<Discovered, N
             hosts::configured_members(&parts)
         }
     };
+    // Only root on a master can change the member list or the flags. A kubelet sets the address of its node, and etcd's
+    // file also has the text of each ConfigMap.
+    let confirmed: Vec<_> = masters.keys().copied().chain([own]).collect();
     let nodes = match hosts::read_nodes(remote, host, &parts, &kube, own, &masters).await {
         Ok(nodes) => nodes,
         Err(why) => {
@@ -149,7 +152,8 @@ pub async fn discover(start: &Cluster, remote: &Looking) -> Result<Discovered, N
     let workers = by_address.iter().filter(|(address, n)| !is_listed(address) && !n.is_control_plane());
     let workers = workers.map(|(address, n)| node(&n.name, *address, Role::Worker)).collect();
     let etcd_hosts = etcd_hosts.iter().map(|(address, member)| node(member, *address, Role::Etcd)).collect();
-    let cluster = Cluster { domain, masters: Change::none(keep), etcd_hosts, workers, etcd, kube, ..start.clone() };
+    let mut cluster = Cluster { domain, masters: Change::none(keep), etcd_hosts, workers, etcd, kube, ..start.clone() };
+    cluster.unconfirmed = cluster.hosts().filter(|n| !confirmed.contains(&n.address)).map(|n| n.name.clone()).collect();
     Ok(Discovered { cluster, findings })
 }
 

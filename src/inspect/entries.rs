@@ -1,9 +1,9 @@
-//! Masters that the cluster file lacks, and entries whose address another machine has now.
+//! Differences between the listed masters and the live ones, such as an entry whose address another machine has now.
 
 use super::{
     Code, Finding, Severity, apiservers,
     discover::hosts::{Names, member_addresses},
-    findings::owner,
+    owner::owner,
     read_nodes,
 };
 use crate::{
@@ -47,6 +47,32 @@ pub(super) async fn unlisted(file: &Cluster, remote: &Looking, members: Option<&
         }
     }
     found
+}
+
+pub(super) fn unfinished(node: &Node) -> Finding {
+    let finding = Finding::block(
+        Some(&node.name),
+        trs!("is a master, but its scale-out is not complete"),
+        trs!("It can still lack labels and taints, or be missing in load balancers and proxies."),
+        trs!("Apply the cluster file: it runs the remaining steps."),
+    );
+    Finding { code: Code::MasterUnfinished, severity: Severity::Info, ..finding }
+}
+
+pub(super) fn unconfirmed(node: &Node) -> Finding {
+    let finding = Finding::block(
+        None,
+        tr!(
+            "{host} ({address}) is left out: it is not confirmed as a master",
+            host = node.name,
+            address = node.address
+        ),
+        trs!(
+            "Only data that tenants or workers can write names it. It does not answer, or lacks this cluster's files."
+        ),
+        trs!("If it is a master, start it and check again, or list it in a cluster file."),
+    );
+    Finding { code: Code::MasterUnconfirmed, severity: Severity::Warn, ..finding }
 }
 
 pub(super) fn stays(node: &Node) -> Finding {

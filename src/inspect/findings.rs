@@ -18,8 +18,12 @@ mod nodes;
 
 pub use codes::Code;
 pub use members::differing_lists;
+pub use nodes::unclear_nodes;
 
-use super::{Finding, HostObserved, HostSeen, NodesLook, Observed, Severity, kubelet::host_in};
+use super::{
+    Finding, HostObserved, HostSeen, NodesLook, Observed, Severity,
+    owner::{dns_urls, member_of, owner},
+};
 use crate::{
     cluster::{Cluster, HostName, Node, Role},
     remote::etcd::{Member, Membership},
@@ -137,9 +141,8 @@ impl<'a> View<'a> {
         self.seen.iter().copied().filter(|(node, _)| node.role != Role::Worker)
     }
 
-    /// The member on a host: found by its address, or by its name if its URLs contain DNS names.
     fn member(&self, node: &Node) -> Option<&'a Member> {
-        self.etcd?.members.iter().find(|m| owner(self.cluster, m).is_some_and(|owner| owner.name == node.name))
+        member_of(self.cluster, self.etcd?, node)
     }
 
     /// Whether etcd on this host is in use: on an existing master, or on a new one that has started as a member.
@@ -175,24 +178,6 @@ impl<'a> View<'a> {
         let (low, high) = (offsets.get(offsets.len().checked_sub(1)? / 2)?, offsets.get(offsets.len() / 2)?);
         Some(low.midpoint(*high))
     }
-}
-
-/// The host that a member runs on.
-pub(super) fn owner<'a>(cluster: &'a Cluster, member: &Member) -> Option<&'a Node> {
-    let by_url = |n: &&Node| member.peer_urls.contains(&cluster.peer_url(n));
-    let named = |n: &&Node| member.host.is_none() && dns_urls(member) && member.name == n.name.as_str();
-    // An empty machine at the address of a removed master has never started a member.
-    let is_old = member.started() && !member.learner && member.status.is_err();
-    let removed = cluster.masters.remove.iter().find(|node| is_old && by_url(node));
-    removed
-        .or_else(|| cluster.hosts().find(|n| member.host.as_ref() == Some(&n.name)))
-        .or_else(|| cluster.hosts().find(by_url))
-        .or_else(|| cluster.hosts().find(named))
-}
-
-/// Whether no peer URL contains an IP address.
-fn dns_urls(member: &Member) -> bool {
-    !member.peer_urls.iter().any(|url| host_in(url).parse::<std::net::IpAddr>().is_ok())
 }
 
 fn names<'a>(nodes: impl IntoIterator<Item = &'a HostName>) -> String {

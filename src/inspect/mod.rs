@@ -26,6 +26,7 @@ pub mod json;
 pub mod kube;
 pub mod kubelet;
 pub mod nodes;
+mod owner;
 pub mod parse;
 pub mod show;
 
@@ -38,6 +39,8 @@ pub use findings::{Code, differing_lists, findings};
 pub use kube::{KubeOnHost, Shared, StaticPod, fingerprint, inspect_kube};
 pub use kubelet::{ApiOfNode, api_in};
 pub use nodes::{NodeSeen, NodesLook, NodesSeen, Ready, apiservers, read_nodes};
+pub use owner::{Leaving, NodeOf};
+use owner::{member_of, owner};
 pub use show::show;
 
 /// A certificate with fewer days left causes a warning, and is due for renewal.
@@ -279,7 +282,7 @@ pub struct HostSeen {
     pub other_certificates: Vec<CertOnDisk>,
     /// How kubelet reaches the API. Not read on new masters.
     pub api: Option<ApiOfNode>,
-    /// Node name of the kubelet. Only read on existing masters.
+    /// Node name of the kubelet. Only read on existing and removed masters.
     pub kubelet: Option<String>,
     /// Content of Calico's file with the node name. Only read on existing masters.
     pub calico_name: Option<String>,
@@ -290,6 +293,8 @@ pub struct HostSeen {
     pub proxy: Option<bool>,
     /// Whether it runs with another file than that on the host. Only read if the node is not Ready.
     pub proxy_is_stale: bool,
+    /// Whether it has etcd's data or files of an apiserver. Only read on removed masters, which can be workers by now.
+    pub has_master_files: bool,
 }
 
 impl HostSeen {
@@ -318,9 +323,17 @@ impl Observed {
         self.hosts.iter().find(|h| &h.name == name).and_then(|h| h.seen.as_ref().ok())
     }
 
+    /// The member of a host at the time of the preflight check.
     pub fn member(&self, cluster: &Cluster, node: &Node) -> Option<&Member> {
-        let member = self.etcd.as_ref().ok()?.by_peer_url(&cluster.peer_url(node))?;
-        findings::owner(cluster, member).is_none_or(|owner| owner.name == node.name).then_some(member)
+        member_of(cluster, self.etcd.as_ref().ok()?, node)
+    }
+
+    /// The host that a member of a later list runs on. A known member keeps its host, even if it no longer answers.
+    pub fn owner<'c>(&self, cluster: &'c Cluster, member: &Member) -> Option<&'c Node> {
+        match self.etcd.iter().flat_map(|seen| &seen.members).find(|known| known.id == member.id) {
+            Some(known) => owner(cluster, known),
+            None => owner(cluster, member).map(|node| cluster.takes_address(node).unwrap_or(node)),
+        }
     }
 
     /// Whether a worker needs a proxy for the API. `true` if that is unknown.

@@ -37,6 +37,8 @@ pub struct NodeSeen {
     pub problems: Vec<(String, String)>,
     /// First internal address.
     pub address: Option<IpAddr>,
+    /// All internal and external addresses.
+    pub addresses: Vec<IpAddr>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -62,6 +64,10 @@ pub struct NodesSeen {
 }
 
 impl NodeSeen {
+    pub fn has_address(&self, address: IpAddr) -> bool {
+        self.address == Some(address) || self.addresses.contains(&address)
+    }
+
     /// Whether it has the labels of a master. Before Kubernetes 1.24, kubeadm uses the second one.
     pub fn is_control_plane(&self) -> bool {
         self.roles.iter().any(|role| role == "control-plane" || role == "master")
@@ -130,8 +136,12 @@ pub async fn get_as_kubectl(remote: &Looking, host: &HostName, kubeconfig: &Path
 }
 
 pub async fn read_nodes_as_kubectl(remote: &Looking, host: &HostName, config: &Path) -> Result<Vec<NodeSeen>, String> {
-    let list = get_as_kubectl(remote, host, config, "/api/v1/nodes").await?;
-    Ok(list["items"].as_array().into_iter().flatten().filter_map(node).collect())
+    Ok(nodes_in(&get_as_kubectl(remote, host, config, "/api/v1/nodes").await?))
+}
+
+/// Reads the API's list of nodes.
+pub fn nodes_in(list: &Value) -> Vec<NodeSeen> {
+    list["items"].as_array().into_iter().flatten().filter_map(node).collect()
 }
 
 async fn ask<'d>(
@@ -178,6 +188,7 @@ fn node(value: &Value) -> Option<NodeSeen> {
             .iter()
             .filter(|a| a["type"] == "InternalIP")
             .find_map(|a| a["address"].as_str()?.parse().ok()),
+        addresses: list(&status["addresses"]).iter().filter_map(|a| a["address"].as_str()?.parse().ok()).collect(),
         ..NodeSeen::default()
     };
     for taint in list(&spec["taints"]) {

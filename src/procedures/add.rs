@@ -48,7 +48,11 @@ pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     let (stopped, living): (Vec<_>, Vec<_>) = living.into_iter().partition(|node| is_stopped(cx, node));
     let retiring = |node: &&Node| [on_host(cx, node, Stop), on_host(cx, node, Retire)];
     steps.extend(dead.into_iter().map(|node| on_host(cx, node, remove::Remove)));
-    steps.extend(stopped.iter().map(|node| on_host(cx, node, Drain)));
+    // Without its own member, an apiserver can still serve with the others, and its node can still have pods.
+    let serves =
+        |node: &&Node| cx.observed.member(&cx.cluster, node).is_some() && runs_apiserver(cx, node) == Some(true);
+    steps.extend(balancing(cx, broken.iter().copied().filter(serves)));
+    steps.extend(broken.iter().chain(&stopped).map(|node| on_host(cx, node, Drain)));
     steps.extend(broken.iter().chain(&stopped).flat_map(retiring));
 
     let after = lists::after_adding(cx);
@@ -78,9 +82,24 @@ pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
 /// Whether only etcd is left of a master, and no new one has to join first. Its node has lost the API, so other steps would wait for it.
 fn is_stopped(cx: &Ctx, node: &Node) -> bool {
     let votes = |new| cx.observed.member(&cx.cluster, new).is_some_and(|member| member.healthy() && !member.learner);
-    let seen = cx.observed.host(&node.name).filter(|seen| seen.unread.is_none());
-    seen.is_some_and(|seen| seen.components.iter().all(|c| c.program != Program::Apiserver))
-        && cx.cluster.masters.add.iter().all(votes)
+    runs_apiserver(cx, node) == Some(false) && cx.cluster.masters.add.iter().all(votes)
+}
+
+/// `None` if the processes of the host are unknown.
+fn runs_apiserver(cx: &Ctx, node: &Node) -> Option<bool> {
+    let seen = cx.observed.host(&node.name).filter(|seen| seen.unread.is_none())?;
+    Some(seen.components.iter().any(|c| c.program == Program::Apiserver))
+}
+
+/// Whether a new master is a voter with a started control plane. Nothing may prepare its host or replace its files then.
+fn has_joined(cx: &Ctx, node: &Node) -> bool {
+    cx.cluster.unfinished.contains(&node.name)
+}
+
+/// Whether a master has joined by hand, under another node name than banister would give it.
+fn has_other_name(cx: &Ctx, node: &Node) -> bool {
+    let kubelet = cx.observed.host(&node.name).and_then(|seen| seen.kubelet.as_ref());
+    kubelet.is_some_and(|name| *name != cx.cluster.node_name(node))
 }
 
 fn restarting_etcd(cx: &Arc<Ctx>) -> Vec<SharedStep> {
@@ -185,15 +204,18 @@ fn with_copies(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
 /// masters do not change.
 fn with_kubeadm(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
     let mut steps = Vec::new();
-    for node in new {
+    let joining = new.iter().filter(|node| !has_joined(cx, node));
+    for node in joining.clone() {
         steps.push(on_host(cx, node, etcd::host::PrepareHost));
     }
-    for node in new {
+    for node in joining {
         steps.push(on_host(cx, node, kubeadm::files::Files));
     }
-    for node in new {
-        steps.push(on_host(cx, node, kubeadm::kubelet::Kubelet));
-        steps.push(on_host(cx, node, kubeadm::member::JoinEtcd));
+    for node in new.iter().filter(|node| !has_other_name(cx, node)) {
+        if !has_joined(cx, node) {
+            steps.push(on_host(cx, node, kubeadm::kubelet::Kubelet));
+            steps.push(on_host(cx, node, kubeadm::member::JoinEtcd));
+        }
         steps.push(on_host(cx, node, kubeadm::ready::Ready));
         steps.push(on_host(cx, node, start::node::Mark));
     }

@@ -24,10 +24,10 @@ const FRESH: Duration = Duration::from_hours(1);
 
 const NOT_NEEDED: &str = mark!("all new masters are voters already; no backup needed");
 
-/// Whether there are new masters, and all of them are voters.
+/// Whether there are new masters, all of them are voters, and no member has to leave after them.
 fn all_joined(cx: &Ctx, seen: &Membership) -> bool {
     let new = &cx.cluster.masters.add;
-    !new.is_empty() && new.iter().all(|node| cx.is_voter(seen, node))
+    !new.is_empty() && new.iter().all(|node| cx.is_voter(seen, node)) && !seen.members.iter().any(|m| cx.is_leaving(m))
 }
 
 /// Copies the etcd and Kubernetes configuration of each existing master into a backup directory on the same host.

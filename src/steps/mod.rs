@@ -18,7 +18,7 @@ use crate::{
     pki::{CertInfo, San},
     remote::{
         Looking,
-        etcd::{EtcdLook, Member, Membership},
+        etcd::{EtcdError, EtcdLook, Member, Membership},
         tls::TlsClient,
     },
 };
@@ -225,7 +225,7 @@ impl Ctx {
 
     /// Reads etcd's current member list and health.
     async fn membership(&self) -> Result<Membership> {
-        self.etcd.look().await.map_err(|e| ActionError::Etcd { host: HostName::new("cluster"), why: e.to_string() })
+        self.etcd.look().await.map_err(|e| no_members(&e))
     }
 
     /// The members that a new master will find. The dead ones have left by then, and one of them can have its address.
@@ -341,7 +341,7 @@ impl Ctx {
     /// check, or else the first one that answered.
     fn source(&self) -> &Node {
         let members = self.observed.etcd.as_ref().ok();
-        let healthy = |n: &&Node| members.and_then(|seen| seen.on(&n.name)).is_some_and(Member::healthy);
+        let healthy = |n: &&Node| members.and_then(|seen| self.member(seen, n)).is_some_and(Member::healthy);
         let chosen = self.answering().find(healthy).or_else(|| self.answering().next());
         // Cannot panic: without an existing master there are no steps.
         chosen.unwrap_or_else(|| &self.cluster.masters.keep[0])
@@ -375,26 +375,50 @@ impl Ctx {
         )
     }
 
-    /// Peer URLs of the new masters.
-    fn new_peer_urls(&self) -> Vec<String> {
-        self.cluster.masters.add.iter().map(|n| self.cluster.peer_url(n)).collect()
+    /// Whether a member runs on this host.
+    fn runs_on(&self, member: &Member, node: &Node) -> bool {
+        self.observed.owner(&self.cluster, member).is_some_and(|owner| owner.name == node.name)
+    }
+
+    /// The member of a host.
+    fn member<'m>(&self, seen: &'m Membership, node: &Node) -> Option<&'m Member> {
+        seen.members.iter().find(|member| self.runs_on(member, node))
+    }
+
+    /// Peer URL of a host's member, or the one that it gets when it joins.
+    fn peer_url(&self, seen: &Membership, node: &Node) -> String {
+        let known = self.member(seen, node).and_then(|member| member.peer_urls.first());
+        known.cloned().unwrap_or_else(|| self.cluster.peer_url(node))
+    }
+
+    /// Whether a member is that of a new master.
+    fn is_joining(&self, member: &Member) -> bool {
+        self.cluster.masters.add.iter().any(|new| self.runs_on(member, new))
+    }
+
+    /// Whether a member is that of a master to remove.
+    fn is_leaving(&self, member: &Member) -> bool {
+        self.cluster.masters.remove.iter().any(|old| self.runs_on(member, old))
     }
 
     /// Whether etcd has no quorum only because new masters were added as voters and do not run yet.
     fn waits_for_new_masters(&self, seen: &Membership) -> bool {
-        seen.waits_for(&self.new_peer_urls())
+        seen.waits_for(|member| self.is_joining(member))
     }
 
     /// Whether etcd on this node is a voter that has started.
     fn is_voter(&self, seen: &Membership, node: &Node) -> bool {
-        let is_own = |member: &&Member| !self.etcd.access().dead.contains(&member.id);
-        seen.by_peer_url(&self.cluster.peer_url(node)).filter(is_own).is_some_and(|m| m.started() && !m.learner)
+        self.member(seen, node).is_some_and(|m| m.started() && !m.learner)
     }
 }
 
 /// Note about a certificate that is re-issued.
 fn key_note(cert: &CertInfo) -> String {
     tr!("same key ({key_type}) and same subject: {subject}", key_type = cert.key_type, subject = cert.subject)
+}
+
+fn no_members(error: &EtcdError) -> ActionError {
+    ActionError::Etcd { host: HostName::new("cluster"), why: error.to_string() }
 }
 
 fn not_text(host: &HostName, path: &Path) -> ActionError {

@@ -42,8 +42,7 @@ pub(super) async fn quorum(cx: &Ctx, change: Change<'_>) -> Result<Vec<Finding>>
         );
     }
     if let Change::Add(new_master) = change {
-        let own = cx.cluster.peer_url(new_master);
-        for member in seen.members.iter().filter(|m| !m.peer_urls.contains(&own)) {
+        for member in seen.members.iter().filter(|m| !cx.runs_on(m, new_master)) {
             let name = name_of(member);
             if !member.healthy() {
                 let fix = if member.started() {
@@ -70,14 +69,11 @@ pub(super) async fn quorum(cx: &Ctx, change: Change<'_>) -> Result<Vec<Finding>>
     let down: Vec<_> = seen.members.iter().filter(|m| !m.learner && !m.healthy()).collect();
     // One or two voters can never lose one. If that blocked, you could not add masters to such a cluster.
     let spare = voters.margin() >= 1 || (voters.total <= 2 && voters.healthy == voters.total);
-    // New masters that were added as voters and do not run yet. Only continuing the run fixes that.
-    let mut joining = cx.new_peer_urls();
-    // And dead masters, which the run removes.
-    joining.extend(cx.cluster.masters.remove.iter().map(|node| cx.cluster.peer_url(node)));
+    // Only continuing the run fixes new voters that do not run yet, and dead masters that it removes.
     let own_work = matches!(change, Change::Other)
         && voters.margin() >= 0
         && !down.is_empty()
-        && down.iter().all(|m| m.peer_urls.iter().any(|url| joining.contains(url)));
+        && down.iter().all(|m| cx.is_joining(m) || cx.is_leaving(m));
     if !spare && !own_work {
         let first = if down.is_empty() {
             trs!("fix the unhealthy member first").to_owned()
@@ -101,7 +97,7 @@ pub(super) async fn quorum(cx: &Ctx, change: Change<'_>) -> Result<Vec<Finding>>
 
 /// Blocks unless etcd on a new master is a healthy voter: an apiserver needs one, and a learner rejects its reads.
 pub(super) fn check_voter(cx: &Ctx, new_master: &Node, seen: &Membership) -> Option<Finding> {
-    let why = match seen.by_peer_url(&cx.cluster.peer_url(new_master)) {
+    let why = match cx.member(seen, new_master) {
         None => trs!("is not a member yet").to_owned(),
         Some(m) if m.learner => trs!("is still a learner").to_owned(),
         Some(m) if !m.healthy() => tr!("is not healthy: {why}", why = why_unhealthy(m)),

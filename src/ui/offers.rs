@@ -180,7 +180,7 @@ impl State<'_> {
 
     fn apply(&self) -> Offer {
         let plan = Does::Plan(Goal::Apply.into());
-        let change = change(self.cluster, |node| self.observed.member(self.cluster, node).is_some());
+        let change = change(&self.cluster.resuming(), |node| self.observed.member(self.cluster, node).is_some());
         self.blocker(Finding::severity_for_masters).or_else(|| self.stopped(|goal| goal == Goal::Apply)).unwrap_or(
             match change {
                 Some(change) => Offer::Recommended(change, plan),

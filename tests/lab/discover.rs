@@ -167,7 +167,7 @@ fn discovered(lab: &Lab, scenario: &str) -> [Cluster; 2] {
 }
 
 /// A name in the operator's SSH settings leads to the first master through a worker. sudo needs a password, which is the
-/// same on all hosts.
+/// same on all hosts. The workers get it only after a question of their own.
 fn through_a_bastion_with_one_password(lab: &Lab, operator: &Operator) {
     let sudo = |change: &str| {
         for host in lab.all() {
@@ -197,8 +197,11 @@ fn through_a_bastion_with_one_password(lab: &Lab, operator: &Operator) {
     terminal.shows("sudo password for ops on prod-m1", Duration::from_secs(20));
     terminal.types("fuji-7");
     terminal.presses("Enter");
+    terminal.shows("sudo password for ops on the unconfirmed hosts node01", Duration::from_mins(1));
+    terminal.types("fuji-7");
+    terminal.presses("Enter");
     let screen = terminal.shows("ended with 0", Duration::from_mins(1));
-    assert_eq!(screen.matches("sudo password").count(), 1, "{screen}");
+    assert_eq!(screen.matches("sudo password").count(), 2, "{screen}");
     sudo("s/(ALL) ALL/(ALL) NOPASSWD: ALL/");
 }
 

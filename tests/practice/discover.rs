@@ -22,6 +22,7 @@ async fn each_master_leads_to_the_cluster_of_the_scenario_file() {
         let desk = Desk::new(scenario);
         let mut expected = Cluster { path: PathBuf::new(), notices: Vec::new(), ..Cluster::clone(desk.cluster()) };
         expected.masters.add.clear();
+        expected.unconfirmed = expected.workers.iter().map(|node| node.name.clone()).collect();
         for master in &expected.masters.keep {
             let found = discover_from(&desk, master.name.as_str()).await.unwrap();
             assert!(found.findings.is_empty(), "{scenario}: {:#?}", found.findings);

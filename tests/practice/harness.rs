@@ -194,13 +194,13 @@ impl Desk {
     /// The same, for what was seen.
     pub async fn steps_for(&self, checked: Checked) -> (Arc<Ctx>, Vec<SharedStep>) {
         let now = jiff::Timestamp::now() + *self.later.lock().unwrap();
-        let run_log = self.run_log();
-        let stamp = match stamp::unfinished(ADD.id, ADD.last, &checked.cluster, &run_log) {
+        let (run_log, cluster) = (self.run_log(), Arc::new(checked.cluster.resuming()));
+        let stamp = match stamp::unfinished(ADD.id, ADD.last, &cluster, &run_log) {
             Some(stamp) => stamp.to_owned(),
-            None => stamp::choose(ADD.id, &checked.cluster, &self.looking(), now).await,
+            None => stamp::choose(ADD.id, &cluster, &self.looking(), now).await,
         };
         let cx = Arc::new(Ctx {
-            cluster: checked.cluster,
+            cluster,
             remote: self.looking(),
             etcd: checked.etcd.unwrap(),
             observed: checked.observed,

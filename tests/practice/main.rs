@@ -10,6 +10,7 @@ mod faults_kube;
 mod full_disk;
 mod groups;
 mod harness;
+mod identity;
 mod kubeadm;
 mod kubernetes;
 mod links;

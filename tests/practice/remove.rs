@@ -28,14 +28,14 @@ pub fn scenario(is_dead: bool) -> Scenario {
     scenario
 }
 
-async fn apply(desk: &Desk) -> Vec<String> {
+pub async fn apply(desk: &Desk) -> Vec<String> {
     let ran = desk.add_through(Phase::LAST).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
     desk.rest().await;
     ran.done()
 }
 
-fn assert_order(steps: &[String], expected: &[&str]) {
+pub fn assert_order(steps: &[String], expected: &[&str]) {
     let places = expected.iter().map(|start| steps.iter().position(|step| step.starts_with(start)).expect(start));
     assert!(places.is_sorted(), "{steps:?}");
 }
@@ -50,12 +50,12 @@ fn naming_the_first(desk: &Desk) -> Vec<String> {
     found.map(|(key, _)| key).filter(|key| !key.contains("master01")).collect()
 }
 
-fn edit_file(desk: &mut Desk, edit: impl Fn(&str) -> String) {
+pub fn edit_file(desk: &mut Desk, edit: impl Fn(&str) -> String) {
     let text = edit(&file::write(desk.cluster()));
     Arc::make_mut(&mut desk.practice.cluster).masters = file::parse(&text, "file".as_ref(), None).unwrap().masters;
 }
 
-fn without(text: &str, word: &str) -> String {
+pub fn without(text: &str, word: &str) -> String {
     text.split_inclusive('\n').filter(|line| !line.contains(word)).collect()
 }
 

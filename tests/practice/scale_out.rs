@@ -229,7 +229,9 @@ async fn no_step_needs_a_master_that_is_dead() {
 #[tokio::test(flavor = "multi_thread")]
 async fn masters_count_as_new_until_everything_is_done() {
     let desk = Desk::new("etcd-3.4");
-    let new = async || desk.look().await.cluster.masters.add.iter().map(|n| n.name.to_string()).collect::<Vec<_>>();
+    let new = async || {
+        desk.look().await.cluster.resuming().masters.add.iter().map(|n| n.name.to_string()).collect::<Vec<_>>()
+    };
     assert_eq!(new().await, ["master04", "master05"]);
     assert_eq!(desk.add_through(Phase::Start).await.outcome, Outcome::Done);
     assert_eq!(new().await, ["master04", "master05"], "the workers do not use them yet");

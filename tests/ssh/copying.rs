@@ -192,6 +192,7 @@ pub(crate) fn acting(remote: SshRemote) -> ActionContext {
     let access = EtcdAccess {
         from: None,
         dead: Vec::new(),
+        leaving: Vec::new(),
         tls: TlsClient::new(Roots::from_pem(include_bytes!("../fixtures/pki/ca.crt")).unwrap()),
         client_port: 2379,
         existing: Vec::new(),

@@ -189,6 +189,18 @@ async fn a_sudo_password_is_asked_once_and_stays_out_of_argv_and_content() {
 }
 
 #[tokio::test]
+async fn unconfirmed_hosts_get_a_sudo_password_only_after_a_question_that_names_them() {
+    let mut desk = Desk::new();
+    let host = ops_host(&mut desk, SUDO_PASSWORD).await;
+    desk.cluster.ssh.sudo = Some(true);
+    desk.cluster.unconfirmed = vec![desk.add("m8", &host), desk.add("m9", &host)];
+    let (remote, person) = desk.remote(Person { secrets: vec![("ops on m1", "hunter2")], ..Person::default() });
+    run_ok(&remote, &HostName::new("m1"), &marked("/dev/null")).await.unwrap();
+    run_ok(&remote, &HostName::new("m9"), &marked("/dev/null")).await.unwrap_err();
+    assert_eq!(person.asked()[1..], ["sudo password for ops on the unconfirmed hosts m8 (127.0.0.1), m9 (127.0.0.1)"]);
+}
+
+#[tokio::test]
 async fn a_refusal_stands_until_somebody_connects_again() {
     let mut desk = Desk::new();
     let host = ops_host(&mut desk, SUDO_PASSWORD).await;

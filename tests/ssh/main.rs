@@ -91,6 +91,8 @@ impl Desk {
                     ..SshSettings::default()
                 },
                 masters: Change::none(Vec::new()),
+                unfinished: Vec::new(),
+                unconfirmed: Vec::new(),
                 etcd_hosts: Vec::new(),
                 workers: Vec::new(),
                 etcd: EtcdLayout::default(),

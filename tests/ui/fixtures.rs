@@ -130,6 +130,8 @@ pub fn cluster() -> Cluster {
             add: vec![node("master04", 40, Role::New, Some("新机器 (R740)")), node("master05", 41, Role::New, None)],
             remove: Vec::new(),
         },
+        unfinished: Vec::new(),
+        unconfirmed: Vec::new(),
         etcd_hosts: Vec::new(),
         workers: vec![node("node01", 51, Role::Worker, None)],
         etcd: EtcdLayout::default(),

@@ -52,6 +52,8 @@
 "{variable}={levels} cannot be parsed; write a level, such as debug or trace": "无法解析 {variable}={levels}；写一个级别，例如 debug 或 trace"
 "[check] reading the cluster from host {host}": "[check] 正在从主机 {host} 读取集群"
 "cannot save the cluster as {path}: {why}": "无法把集群保存为 {path}：{why}"
+"the cluster is not saved, because etcd does not confirm these masters: {hosts}": "未保存集群，因为 etcd 未确认这些 master：{hosts}"
+"[check] etcd does not confirm these masters: {hosts}; delete wrong ones from the file": "[check] etcd 未确认这些 master：{hosts}；从文件中删除错误的条目"
 "it already exists; choose another name, or remove it first": "文件已存在；换一个名称，或先删除它"
 "[check] saved as {path}": "[check] 已保存为 {path}"
 "--save needs the address of a master, not a cluster file": "--save 需要一台 master 的地址，而不是集群文件"

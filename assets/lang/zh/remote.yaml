@@ -181,6 +181,7 @@
 "logged in, but {user} is not root; set `sudo: true` under ssh in the cluster file, or log in as root": "已登录，但 {user} 不是 root；在集群文件的 ssh 下设置 `sudo: true`，或以 root 登录"
 "wrong, try again: ": "不正确，重新输入："
 "{again}sudo password for {user} on {name}": "{again}{name} 上 {user} 的 sudo 密码"
+"{again}sudo password for {user} on the unconfirmed hosts {hosts}": "{again}{user} 在未确认的主机 {hosts} 上的 sudo 密码"
 "sudo needs a password ({said}), but none was entered; allow NOPASSWD, or run banister in a terminal": "sudo 需要密码（{said}），但没有输入；允许 NOPASSWD，或在终端中运行 banister"
 "sudo refused ({said}); allow {user} to run /bin/sh with sudo and without a terminal": "sudo 拒绝（{said}）；允许 {user} 在没有终端时用 sudo 运行 /bin/sh"
 "cannot read the data to send: {e}": "无法读取要发送的数据：{e}"

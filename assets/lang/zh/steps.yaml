@@ -368,6 +368,7 @@
 "its etcd answers, so it is not dead": "它的 etcd 有响应，所以没有失效"
 "its apiserver can still serve clients, and would fail without etcd": "它的 apiserver 可能仍在服务客户端，没有 etcd 就会出错"
 "power the host off, then run again": "关闭该主机，然后重新运行"
+"run again, so that its clients and pods move first": "重新运行，以便先迁走它的客户端和 Pod"
 "still a member of etcd": "仍是 etcd 成员"
 "no member of etcd any more, but its node exists": "已不是 etcd 成员，但它的节点仍存在"
 "neither a member of etcd nor a node": "既不是 etcd 成员，也没有节点"

@@ -78,6 +78,8 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         endpoint,
         ssh,
         masters: Change { keep, add: Vec::new(), remove },
+        unfinished: Vec::new(),
+        unconfirmed: Vec::new(),
         etcd_hosts: nodes(etcd_hosts)?,
         workers: nodes(workers)?,
         etcd,

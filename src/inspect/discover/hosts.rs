@@ -52,8 +52,15 @@ pub(super) async fn read_members(
         for (address, client_port) in servers.iter().copied() {
             // All connections come from this host, because no other one is known yet.
             let (existing, addresses) = (vec![host.clone()], BTreeMap::from([(host.clone(), address)]));
-            let access =
-                EtcdAccess { tls: tls.clone(), client_port, existing, addresses, from: None, dead: Vec::new() };
+            let access = EtcdAccess {
+                tls: tls.clone(),
+                client_port,
+                existing,
+                addresses,
+                from: None,
+                dead: Vec::new(),
+                leaving: Vec::new(),
+            };
             match EtcdLook::new(remote, access).look().await {
                 Ok(seen) => return Ok(seen),
                 Err(e) => reasons.push(e.to_string()),

@@ -58,6 +58,7 @@ codes! {
     ProxyStale = "proxy.old-config",
     NodeNotReady = "node.not-ready",
     NodeNotInFile = "node.not-in-file",
+    NodeUnclear = "node.unclear",
     NodeName = "node.name-differs",
 
     EtcdNoAnswer = "etcd.no-answer",
@@ -85,6 +86,8 @@ codes! {
     ClusterOldEntry = "cluster.old-entry",
     ClusterOrder = "cluster.order",
     MasterNotInFile = "master.not-in-file",
+    MasterUnfinished = "master.unfinished",
+    MasterUnconfirmed = "master.unconfirmed",
     EtcdDeadVoter = "etcd.dead-voter",
     EtcdListenPort = "etcd.listen-port",
     EtcdKeyOwner = "etcd.key-owner",

@@ -94,8 +94,8 @@ pub fn differing_lists(etcd: &Membership) -> Vec<Finding> {
 
 /// Whether etcd has no quorum only because new masters do not run yet. Continuing the run fixes that.
 fn waits_for_new_masters(view: &View<'_>) -> bool {
-    let joining: Vec<_> = view.cluster.masters.add.iter().map(|n| view.cluster.peer_url(n)).collect();
-    view.etcd.is_some_and(|etcd| etcd.waits_for(&joining))
+    let is_new = |member: &Member| owner(view.cluster, member).is_some_and(|node| node.role == Role::New);
+    view.etcd.is_some_and(|etcd| etcd.waits_for(is_new))
 }
 
 /// Name of a member in messages.

@@ -5,12 +5,15 @@ use std::collections::BTreeMap;
 use super::{Code, View, names};
 use crate::{
     cluster::{HostName, Node, Role},
-    inspect::{ApiOfNode, NodeSeen, NodesSeen, Ready, Severity},
+    inspect::{ApiOfNode, Finding, Leaving, NodeOf, NodeSeen, NodesSeen, Ready, Severity},
 };
 
 pub(super) fn check(view: &View<'_>) {
     match view.nodes {
-        Ok(seen) => check_nodes(view, seen),
+        Ok(seen) => {
+            check_nodes(view, seen);
+            check_leaving(view, seen);
+        }
         // Without a kubelet, there is only etcd.
         Err(tried) if view.of(Role::Existing).any(|(_, seen)| seen.kubelet.is_some()) => {
             let why = tried.first().map_or("", |(_, why)| why);
@@ -28,7 +31,7 @@ pub(super) fn check(view: &View<'_>) {
 
 fn check_nodes(view: &View<'_>, seen: &NodesSeen) {
     let host_of = |node: &NodeSeen| {
-        let is_it = |host: &&Node| Some(host.address) == node.address || view.cluster.node_name(host) == node.name;
+        let is_it = |host: &&Node| node.has_address(host.address) || view.cluster.node_name(host) == node.name;
         view.cluster.hosts().find(is_it)
     };
     let mut unlisted = Vec::new();
@@ -55,6 +58,38 @@ fn check_nodes(view: &View<'_>, seen: &NodesSeen) {
             trs!("Add them to `workers` in the cluster file, or delete the nodes if their hosts no longer exist."),
         );
     }
+}
+
+/// Blocks the removal of a master whose node is not certain.
+fn check_leaving(view: &View<'_>, nodes: &NodesSeen) {
+    let cluster = view.cluster;
+    for host in &cluster.masters.remove {
+        let seen = view.hosts.iter().find(|seen| seen.name == host.name).and_then(|seen| seen.seen.as_ref().ok());
+        let successor = cluster.takes_name(host).and_then(|new| view.member(new));
+        let is_succeeded = successor.is_some_and(|member| member.started() && !member.learner);
+        let leaving = Leaving { cluster, host, seen, member: view.member(host), is_succeeded };
+        if let NodeOf::Unclear(nodes) = leaving.node(&nodes.nodes) {
+            view.found.borrow_mut().push(unclear_nodes(host, &nodes));
+        }
+    }
+}
+
+/// Finding for [`NodeOf::Unclear`].
+pub fn unclear_nodes(host: &Node, nodes: &[&NodeSeen]) -> Finding {
+    let with_address = |node: &&NodeSeen| match node.address {
+        Some(address) => format!("{} ({address})", node.name),
+        None => node.name.clone(),
+    };
+    let nodes = nodes.iter().map(with_address).collect::<Vec<_>>().join(", ");
+    let finding = Finding::block(
+        Some(&host.name),
+        tr!("nodes with its name or address may not be this master: {nodes}", nodes),
+        trs!("A removal drains and deletes the node. It can be a worker by now, or another machine."),
+        trs!(
+            "If this master is gone already, delete its entry from the cluster file. If not, correct the entry, or drain and delete its nodes with kubectl."
+        ),
+    );
+    Finding { code: Code::NodeUnclear, ..finding }
 }
 
 /// Reports nodes that use the API of one master, although there are others.

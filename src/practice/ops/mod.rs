@@ -106,8 +106,8 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
             let marked = |done: Done| [done.stdout, format!("\n{mark} {}\n", done.status).into()].concat();
             Done::out(looks.iter().flat_map(|look| marked(run(look))).collect::<Vec<_>>())
         }
-        // The simulated database is in memory.
-        Look::StoredHosts { .. } => Done::not_there(),
+        // The simulated database is in memory. A scenario can put the lines that a search would find into its file.
+        Look::StoredHosts { database } => look::read(host, database),
         Look::Idle => Done::default(),
         Look::FollowLog { .. } | Look::FollowPods { .. } => not_simulated(&op.summary()),
     })

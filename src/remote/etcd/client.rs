@@ -63,6 +63,8 @@ pub struct EtcdAccess {
     pub from: Option<HostName>,
     /// IDs of members to remove that did not answer the preflight check. They get little time after that.
     pub dead: Vec<u64>,
+    /// Hosts in `addresses` that are removed. If one gives no status, a master that stays asks for it, too.
+    pub leaving: Vec<HostName>,
 }
 
 impl EtcdAccess {
@@ -101,6 +103,12 @@ impl EtcdLook {
     /// See [`EtcdApi::look`].
     pub async fn look(&self) -> Result<Membership, EtcdError> {
         self.0.look().await
+    }
+
+    /// Like [`Self::look`], but the members in [`EtcdAccess::dead`] get the full time to answer.
+    pub async fn look_patiently(&self) -> Result<Membership, EtcdError> {
+        let access = EtcdAccess { dead: Vec::new(), ..self.0.access.clone() };
+        Self::new(&self.0.remote, access).look().await
     }
 }
 

@@ -109,7 +109,13 @@ impl EtcdApi {
                     let status = tokio::time::timeout(STILL_DEAD, self.status(&route, no_quorum)).await;
                     status.ok().and_then(Result::ok).ok_or_else(|| trs!("no answer").to_owned())
                 }
-                Ok(route) => self.status(&route, no_quorum).await.map_err(|e| e.to_string()),
+                Ok(route) => {
+                    let mut status = self.status(&route, no_quorum).await;
+                    if status.is_err() && self.access.leaving.contains(&route.via) {
+                        status = self.status(&Route { via: asked.via.clone(), ..route }, no_quorum).await.or(status);
+                    }
+                    status.map_err(|e| e.to_string())
+                }
                 Err(why) => Err(why),
             }
         };

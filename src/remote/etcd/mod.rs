@@ -115,17 +115,21 @@ impl Membership {
         ids.all(|id| id == first).then_some(first)
     }
 
-    /// Whether quorum is lost only because the voters with these peer URLs do not answer.
-    pub fn waits_for(&self, peer_urls: &[String]) -> bool {
-        let own = |m: &Member| m.peer_urls.iter().any(|url| peer_urls.contains(url));
+    /// Whether quorum is lost only because these voters do not answer.
+    pub fn waits_for(&self, is_joining: impl Fn(&Member) -> bool) -> bool {
         let mut silent = self.members.iter().filter(|m| !m.learner && m.status.is_err()).peekable();
-        self.leader().is_none() && silent.peek().is_some() && silent.all(own)
+        self.leader().is_none() && silent.peek().is_some() && silent.all(is_joining)
     }
 
     pub fn on(&self, host: &HostName) -> Option<&Member> {
         self.members.iter().find(|m| m.host.as_ref() == Some(host))
     }
 
+    pub fn by_id(&self, id: u64) -> Option<&Member> {
+        self.members.iter().find(|m| m.id == id)
+    }
+
+    /// Not for the member of a host, whose URL can have a DNS name or another port.
     pub fn by_peer_url(&self, url: &str) -> Option<&Member> {
         self.members.iter().find(|m| m.peer_urls.iter().any(|u| u == url))
     }

@@ -24,6 +24,7 @@ fn api_as(fake: &Arc<Fake>, tls: TlsClient) -> EtcdApi {
     let access = EtcdAccess {
         from: None,
         dead: Vec::new(),
+        leaving: Vec::new(),
         tls,
         client_port: 2379,
         existing: (1..=3).map(host).collect(),

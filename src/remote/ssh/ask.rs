@@ -21,7 +21,7 @@ const GATHER: Duration = Duration::from_secs(1);
 pub struct Entered {
     /// With the unlocked keys.
     pub(super) keys: KeyFiles,
-    /// Last sudo password, by login name.
+    /// Last sudo password, by login name and group of hosts.
     sudo: Mutex<HashMap<String, SecretString>>,
 }
 
@@ -73,12 +73,12 @@ impl Questions {
         timeout(PATIENCE, asker.secret(clean::line(prompt).trim())).await.ok().flatten()
     }
 
-    /// Returns the sudo password that was entered for the same user on another host, unless it is the one that this host
+    /// Returns the sudo password that was entered for the same `scope` on another host, unless it is the one that this host
     /// has refused. Otherwise asks; the second value is then `true`.
     pub async fn sudo_password(
         &self,
         entered: &Entered,
-        user: &str,
+        scope: &str,
         refused: Option<&SecretString>,
         prompt: &str,
     ) -> Option<(SecretString, bool)> {
@@ -87,11 +87,11 @@ impl Questions {
         let is_refused = |password: &&SecretString| {
             refused.is_some_and(|refused| refused.expose_secret() == password.expose_secret())
         };
-        if let Some(password) = known.get(user).filter(|password| !is_refused(password)) {
+        if let Some(password) = known.get(scope).filter(|password| !is_refused(password)) {
             return Some((password.clone(), false));
         }
         let password = self.secret(prompt).await?;
-        known.insert(user.to_owned(), password.clone());
+        known.insert(scope.to_owned(), password.clone());
         Some((password, true))
     }
 }

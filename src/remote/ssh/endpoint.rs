@@ -15,7 +15,7 @@ use tokio::{
 };
 
 use crate::{
-    cluster::{HostName, SshSettings},
+    cluster::{HostName, Node, SshSettings},
     remote::{Output, RemoteError, clean, locked},
 };
 
@@ -44,6 +44,8 @@ pub(super) struct Shared {
     pub env: Environment,
     /// Settings of the cluster file for all hosts, also used for bastions.
     pub all: SshSettings,
+    /// Hosts that get no password that was entered for others; see [`crate::cluster::Cluster::unconfirmed`].
+    pub unconfirmed: Vec<Node>,
     pub questions: Questions,
     /// Limits the number of logins at a time.
     pub places: Semaphore,
@@ -57,6 +59,14 @@ pub(super) struct Shared {
 }
 
 impl Shared {
+    /// Names and addresses of the hosts that share a question with this one. `None` if it is confirmed.
+    fn unconfirmed_with(&self, host: &HostName) -> Option<String> {
+        /// As many as one can read in a prompt.
+        const PER_QUESTION: usize = 8;
+        let group = self.unconfirmed.chunks(PER_QUESTION).find(|group| group.iter().any(|node| node.name == *host))?;
+        Some(group.iter().map(|node| format!("{} ({})", node.name, node.address)).collect::<Vec<_>>().join(", "))
+    }
+
     /// Reports the state of a connection.
     pub fn tell(&self, host: &HostName, state: ConnectState) {
         let Some(progress) = &self.progress else { return };
@@ -365,10 +375,20 @@ impl Endpoint {
                 break;
             }
             let again = if typed == 0 { "" } else { trs!("wrong, try again: ") };
-            let prompt = tr!("{again}sudo password for {user} on {name}", again, user = to.user, name = self.name);
+            let group = shared.unconfirmed_with(&self.name);
+            let prompt = match &group {
+                None => tr!("{again}sudo password for {user} on {name}", again, user = to.user, name = self.name),
+                Some(hosts) => tr!(
+                    "{again}sudo password for {user} on the unconfirmed hosts {hosts}",
+                    again,
+                    user = to.user,
+                    hosts
+                ),
+            };
+            let scope = format!("{} {}", to.user, group.unwrap_or_default());
             let entered = &shared.env.entered;
             let Some((password, is_new)) =
-                shared.questions.sudo_password(entered, &to.user, refused.as_ref(), &prompt).await
+                shared.questions.sudo_password(entered, &scope, refused.as_ref(), &prompt).await
             else {
                 let why = tr!(
                     "sudo needs a password ({said}), but none was entered; allow NOPASSWD, or run banister in a terminal",

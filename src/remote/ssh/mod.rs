@@ -90,6 +90,7 @@ impl SshRemote {
         let shared = Shared {
             env,
             all: cluster.ssh.clone(),
+            unconfirmed: cluster.hosts().filter(|node| cluster.unconfirmed.contains(&node.name)).cloned().collect(),
             questions: Questions::new(asker),
             places: Semaphore::new(AT_ONCE),
             bastions: Mutex::default(),

@@ -117,7 +117,7 @@ impl HostStep for Reissue {
         *locked(&self.pid) = (!restart).then_some(pid);
         if restart {
             let seen = cx.membership().await?;
-            let peer_url = seen.on(host).and_then(|m| m.peer_urls.first().cloned());
+            let peer_url = cx.peer_url(&seen, node);
             plan.view.risk = Risk::Disruptive;
             plan.view.unavailable = Some(tr!(
                 "etcd on {name}, while it restarts (this version reads certificates only at start)",
@@ -128,7 +128,7 @@ impl HostStep for Reissue {
             plan.add(WaitMember {
                 host: host.clone(),
                 unit: unit.clone(),
-                peer_url: peer_url.unwrap_or_else(|| cx.cluster.peer_url(node)),
+                peer_url,
                 voter: true,
                 deadline: Duration::from_mins(2),
             });

@@ -24,23 +24,19 @@ pub struct Join;
 
 /// etcd.conf for the new master, made from the source master's file and the current member list.
 async fn make_conf(cx: &Ctx, node: &Node, seen: &Membership) -> Result<String> {
-    let (source, path, peer_url) = (cx.source(), &cx.cluster.etcd.config, cx.cluster.peer_url(node));
+    let (source, path, peer_url) = (cx.source(), &cx.cluster.etcd.config, cx.peer_url(seen, node));
     let text = cx.need_text(&source.name, path).await?;
-    let members = initial_cluster(&cx.cluster, seen, [node]);
+    let members = initial_cluster(cx, seen, [node]);
     let own = members.iter().find(|(_, url)| *url == peer_url);
     let new_master = (own.map_or(node.name.as_str(), |(name, _)| name), node.address);
     etcd_conf::for_new_master(&text, (&source.name, source.address), new_master, &members)
         .map_err(cannot_edit(&source.name, path))
 }
 
-fn add_undo(cx: &Ctx, node: &Node, plan: &mut Plan) {
+fn add_undo(cx: &Ctx, node: &Node, peer_url: String, plan: &mut Plan) {
     let (etcd, host) = (&cx.cluster.etcd, &node.name);
     // Remove the member first: a stopped voter that is still listed reduces the failure tolerance.
-    plan.undo(UndoAction::MemberRemove {
-        host: cx.source().name.to_string(),
-        name: host.to_string(),
-        peer_url: cx.cluster.peer_url(node),
-    });
+    plan.undo(UndoAction::MemberRemove { host: cx.source().name.to_string(), name: host.to_string(), peer_url });
     plan.undo_run(host, Do::StopUnit { unit: etcd.unit.clone() });
     plan.undo_run(host, Do::RemoveTree { path: etcd.data.join("member") });
     plan.undo_run(host, cx.restore(&ABOUT, &etcd.config));
@@ -70,7 +66,7 @@ impl HostStep for Join {
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, (members, unit): &Self::Seen) -> Probe {
-        match members.by_peer_url(&cx.cluster.peer_url(node)) {
+        match cx.member(members, node) {
             None => Probe::Todo(trs!("not a member yet").into()),
             Some(m) if !m.started() => Probe::Todo(trs!("added, but not started yet").into()),
             Some(m) if !m.healthy() => Probe::Todo(tr!("a member, but not healthy: {why}", why = why_unhealthy(m))),
@@ -84,9 +80,9 @@ impl HostStep for Join {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, (members, unit): Self::Seen, plan: &mut Plan) -> Result<()> {
-        let (etcd, host, peer_url) = (&cx.cluster.etcd, &node.name, cx.cluster.peer_url(node));
+        let (etcd, host, peer_url) = (&cx.cluster.etcd, &node.name, cx.peer_url(&members, node));
         let learner = learners(cx);
-        let member = members.by_peer_url(&peer_url);
+        let member = cx.member(&members, node);
         let systemctl = |verb| Do::Systemctl { verb, unit: etcd.unit.clone() };
         plan.view.quorum = Some(quorum_change(&members, learner, member.is_some()));
         // A healthy member is not restarted, only enabled. There is no undo, so that a failure here cannot remove the
@@ -121,11 +117,11 @@ impl HostStep for Join {
         plan.add(WaitMember {
             host: host.clone(),
             unit: etcd.unit.clone(),
-            peer_url,
+            peer_url: peer_url.clone(),
             voter: !learner,
             deadline: CATCH_UP,
         });
-        add_undo(cx, node, plan);
+        add_undo(cx, node, peer_url, plan);
         if learner {
             plan.note(trs!("a learner has no vote: quorum does not change while it catches up"));
         } else {
@@ -141,7 +137,7 @@ impl HostStep for Join {
 
     async fn verify(&self, cx: &Ctx, node: &Node, (members, _): Self::Seen, _: String) -> Result<Vec<String>> {
         let mut results = verify_served(cx, node).await?;
-        if let Some(member) = members.by_peer_url(&cx.cluster.peer_url(node)) {
+        if let Some(member) = cx.member(&members, node) {
             let role = if member.learner { "learner" } else { "voter" };
             results.push(tr!("{name} is a {role}", name = member.name, role));
         }

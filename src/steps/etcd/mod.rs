@@ -78,18 +78,18 @@ async fn verify_served(cx: &Ctx, node: &Node) -> Result<Vec<String>> {
 /// `--initial-cluster` after `joining` have joined. Members keep their names, and new ones are named after their hosts.
 /// Sorted as in the cluster file, because etcd sorts by ID.
 fn initial_cluster<'a>(
-    cluster: &Cluster,
+    cx: &Ctx,
     seen: &Membership,
     joining: impl IntoIterator<Item = &'a Node>,
 ) -> Vec<(String, String)> {
     let mut members = seen.initial_cluster();
     for node in joining {
-        let url = cluster.peer_url(node);
+        let url = cx.peer_url(seen, node);
         if !members.iter().any(|(_, known)| *known == url) {
             members.push((node.name.to_string(), url));
         }
     }
-    let order: Vec<_> = cluster.masters.target().map(|n| cluster.peer_url(n)).collect();
+    let order: Vec<_> = cx.cluster.masters.target().map(|n| cx.peer_url(seen, n)).collect();
     members.sort_by_key(|(_, url)| order.iter().position(|known| known == url));
     members
 }

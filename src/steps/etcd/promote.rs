@@ -21,7 +21,7 @@ impl HostStep for Promote {
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, seen: &Membership) -> Probe {
-        match seen.by_peer_url(&cx.cluster.peer_url(node)) {
+        match cx.member(seen, node) {
             Some(_) if cx.is_voter(seen, node) => Probe::Done(trs!("already a voter").into()),
             Some(_) => Probe::Todo(trs!("still a learner").into()),
             None => Probe::Todo(trs!("not a member yet").into()),
@@ -35,7 +35,7 @@ impl HostStep for Promote {
             healthy: before.healthy + 1,
             learners: before.learners.saturating_sub(1),
         };
-        let (host, peer_url) = (node.name.clone(), cx.cluster.peer_url(node));
+        let (host, peer_url) = (node.name.clone(), cx.peer_url(&seen, node));
         // No undo here: a voter cannot become a learner again. The undo of the join step removes the member.
         plan.view.quorum = Some(QuorumChange { before, during: after, after });
         plan.add(MemberPromote { host: host.clone(), peer_url: peer_url.clone(), deadline: Duration::from_mins(2) });
@@ -50,7 +50,7 @@ impl HostStep for Promote {
     }
 
     async fn verify(&self, cx: &Ctx, node: &Node, seen: Membership, _: String) -> Result<Vec<String>> {
-        if !seen.by_peer_url(&cx.cluster.peer_url(node)).is_some_and(Member::healthy) {
+        if !cx.member(&seen, node).is_some_and(Member::healthy) {
             return fail(tr!("{name}: not a healthy voter; check its journal", name = node.name));
         }
         Ok(vec![tr!("{name} is a voter", name = node.name), seen.voters().sentence()])

@@ -29,7 +29,7 @@ impl HostStep for TestTls {
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, (members, unit): &Self::Seen) -> Probe {
-        match members.by_peer_url(&cx.cluster.peer_url(node)) {
+        match cx.member(members, node) {
             Some(m) if m.started() => Probe::Done(trs!("already a member: its TLS connections work").into()),
             Some(_) if unit.active == "active" => {
                 Probe::Done(trs!("already added, and its etcd runs: the next step checks that it joins").into())
@@ -46,7 +46,7 @@ impl HostStep for TestTls {
         plan.add(RunTlsTest {
             cluster: cx.cluster.clone(),
             new_master: node.clone(),
-            members: others.filter(|n| members.on(&n.name).is_some_and(Member::started)).cloned().collect(),
+            members: others.filter(|n| cx.member(&members, n).is_some_and(Member::started)).cloned().collect(),
             results: self.results.clone(),
         });
         plan.note(trs!(

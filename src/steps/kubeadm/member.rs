@@ -25,7 +25,7 @@ impl HostStep for JoinEtcd {
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, seen: &Membership) -> Probe {
-        match seen.by_peer_url(&cx.cluster.peer_url(node)) {
+        match cx.member(seen, node) {
             None => Probe::Todo(trs!("not a member yet").into()),
             Some(m) if !m.started() => Probe::Todo(trs!("added, but not started yet").into()),
             Some(m) if m.learner => Probe::Todo(trs!("still a learner").into()),
@@ -35,9 +35,9 @@ impl HostStep for JoinEtcd {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Membership, plan: &mut Plan) -> Result<()> {
-        let (host, etcd, peer_url) = (&node.name, &cx.cluster.etcd, cx.cluster.peer_url(node));
+        let (host, etcd, peer_url) = (&node.name, &cx.cluster.etcd, cx.peer_url(&seen, node));
         let before = seen.voters();
-        let is_voter = seen.by_peer_url(&peer_url).is_some_and(|m| !m.learner);
+        let is_voter = cx.member(&seen, node).is_some_and(|m| !m.learner);
         let more = usize::from(!is_voter);
         plan.view.quorum = Some(QuorumChange {
             before,
@@ -60,7 +60,7 @@ impl HostStep for JoinEtcd {
     }
 
     async fn verify(&self, cx: &Ctx, node: &Node, seen: Membership, found: String) -> Result<Vec<String>> {
-        if !seen.by_peer_url(&cx.cluster.peer_url(node)).is_some_and(Member::healthy) {
+        if !cx.member(&seen, node).is_some_and(Member::healthy) {
             return fail(tr!("{name}: not a healthy voter; check its journal", name = node.name));
         }
         Ok(vec![found, seen.voters().sentence()])

@@ -2,6 +2,7 @@
 
 use crate::{
     actions::kube::{DrainNode, Evictable, KubeUndo},
+    inspect::{NodeSeen, Ready},
     remote::kube::ApiAt,
     steps::prelude::*,
 };
@@ -12,6 +13,8 @@ pub struct Drain;
 
 pub struct Seen {
     at: ApiAt,
+    /// Name of its node. Empty if that is not Ready.
+    node: String,
     gets_pods: bool,
     pods: Vec<Evictable>,
 }
@@ -25,11 +28,13 @@ impl HostStep for Drain {
     type Seen = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
-        let ((at, api), name) = (cx.kube().await?, cx.cluster.node_name(node));
+        let (super::Seen { node, .. }, (at, api)) = tokio::try_join!(super::Seen::read(cx, node), cx.kube())?;
         // Without a kubelet, no eviction ends. Then the pods go together with the node.
-        Ok(match super::Seen::read(cx, node).await?.node.filter(|node| node.ready.is_ok()) {
-            Some(node) => Seen { at, gets_pods: !node.unschedulable, pods: Evictable::on(&api, &name).await? },
-            None => Seen { at, gets_pods: false, pods: Vec::new() },
+        Ok(match node.map_err(|unclear| ActionError::Blocked(vec![unclear]))?.filter(|node| node.ready == Ready::Yes) {
+            Some(NodeSeen { name, unschedulable, .. }) => {
+                Seen { at, gets_pods: !unschedulable, pods: Evictable::on(&api, &name).await?, node: name }
+            }
+            None => Seen { at, node: String::new(), gets_pods: false, pods: Vec::new() },
         })
     }
 
@@ -53,8 +58,8 @@ impl HostStep for Drain {
         super::retire::Retire.safety_check(cx, node).await
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
-        let (at, node, pods) = (seen.at, cx.cluster.node_name(node), names(seen.pods.iter()));
+    async fn preview(&self, _: &Ctx, _: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+        let (at, node, pods) = (seen.at, seen.node, names(seen.pods.iter()));
         if !pods.is_empty() {
             plan.view.unavailable =
                 Some(tr!("these pods, until they run elsewhere; emptyDir data is lost: {pods}", pods));

@@ -34,9 +34,7 @@ impl HostStep for UpdatePod {
         let Some(before) = cx.read_text(host, &self.0).await? else { return Ok(None) };
         let Some(old) = manifest::flag(&before, FLAG).map_err(&cannot_edit)? else { return Ok(None) };
         let mut staying = cx.membership().await?;
-        let leaving: Vec<_> =
-            cx.cluster.masters.remove.iter().filter_map(|old| cx.observed.member(&cx.cluster, old)).collect();
-        staying.members.retain(|member| leaving.iter().all(|old| old.id != member.id));
+        staying.members.retain(|member| !cx.is_leaving(member));
         let members: Vec<_> = staying.initial_cluster().iter().map(|(name, url)| format!("{name}={url}")).collect();
         let (after, list) = if old.split(',').all(|entry| members.iter().any(|member| member == entry)) {
             (before.clone(), old)
@@ -86,7 +84,7 @@ impl HostStep for UpdatePod {
 
     async fn verify(&self, cx: &Ctx, node: &Node, _: Self::Seen, found: String) -> Result<Vec<String>> {
         let seen = cx.membership().await?;
-        match seen.on(&node.name).filter(|member| !member.healthy()) {
+        match cx.member(&seen, node).filter(|member| !member.healthy()) {
             Some(member) => fail(unhealthy(member)),
             None => Ok(vec![found, seen.voters().sentence()]),
         }

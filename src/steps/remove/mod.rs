@@ -3,11 +3,12 @@
 use crate::{
     actions::{etcd::RemoveMember, kube::DeleteNode},
     engine::plan::QuorumChange,
+    inspect::{Leaving, NodeOf, NodeSeen, findings::unclear_nodes, nodes::nodes_in},
     remote::{
         etcd::{Member, Membership},
-        kube::{self, ApiAt},
+        kube::ApiAt,
     },
-    steps::{kubeadm::files::Files, prelude::*},
+    steps::{kubeadm::files::Files, no_members, prelude::*},
 };
 
 pub mod drain;
@@ -24,11 +25,10 @@ pub struct Remove;
 /// The parts of a master that the cluster still has.
 pub struct Seen {
     members: Membership,
-    /// Its ID, because its replacement can have the same URL.
-    member: Option<u64>,
-    peer_url: String,
+    member: Option<Member>,
     at: ApiAt,
-    node: Option<kube::Node>,
+    /// A finding if it is unclear which node is its own.
+    node: Result<Option<NodeSeen>, Finding>,
 }
 
 /// Directory for the files of a removed master, on its own host.
@@ -36,8 +36,11 @@ fn aside(cx: &Ctx) -> PathBuf {
     cx.cluster.backup_dir.join(&cx.stamp).join("removed")
 }
 
-/// Whether a host has this cluster's files. The address can belong to another machine by now.
+/// Whether a host has the files of a master of this cluster. The address can belong to another machine by now, or to a worker.
 async fn is_ours(cx: &Ctx, node: &Node) -> Result<bool> {
+    if !cx.observed.host(&node.name).is_some_and(|seen| seen.has_master_files) {
+        return Ok(false);
+    }
     let (kube, ca) = (&cx.cluster.kube, cx.cluster.kube.ca());
     let (ours, theirs, dir) = tokio::try_join!(
         cx.stat_one(&cx.source().name, &ca),
@@ -49,38 +52,64 @@ async fn is_ours(cx: &Ctx, node: &Node) -> Result<bool> {
         && dir.iter().any(|file| file.kind == FileKind::File))
 }
 
-impl Seen {
-    async fn read(cx: &Ctx, node: &Node) -> Result<Self> {
-        let (cluster, (members, (at, api))) = (&cx.cluster, tokio::try_join!(cx.membership(), cx.kube())?);
-        let is_own = |found: &kube::Node| {
-            cluster
-                .takes_name(node)
-                .is_none_or(|new| !cx.is_voter(&members, new) && found.addresses.contains(&node.address.to_string()))
-        };
-        let found = api.node(&cluster.node_name(node)).await?.filter(is_own);
-        let member = cx.observed.member(cluster, node).map(|member| member.id);
-        Ok(Self { members, member, peer_url: cluster.peer_url(node), at, node: found })
-    }
+/// Blocks if a member that did not answer the preflight check does now: the steps for a dead master move no clients away.
+async fn check_still_down(cx: &Ctx, node: &Node) -> Result<Option<Finding>> {
+    let down = cx.observed.member(&cx.cluster, node).filter(|member| !member.healthy());
+    let Some(down) = down else { return Ok(None) };
+    let members = cx.etcd.look_patiently().await.map_err(|e| no_members(&e))?;
+    Ok(members.by_id(down.id).is_some_and(Member::healthy).then(|| {
+        let fix = trs!("run again, so that its clients and pods move first");
+        Finding { fix: fix.into(), ..not_dead(node) }
+    }))
+}
 
-    fn member(&self) -> Option<&Member> {
-        self.members.members.iter().find(|member| Some(member.id) == self.member)
+fn not_dead(node: &Node) -> Finding {
+    Finding::block(
+        Some(&node.name),
+        trs!("its etcd answers, so it is not dead"),
+        trs!("its apiserver can still serve clients, and would fail without etcd"),
+        trs!("power the host off, then run again"),
+    )
+}
+
+impl Seen {
+    async fn read(cx: &Ctx, host: &Node) -> Result<Self> {
+        let (cluster, (members, (at, api))) = (&cx.cluster, tokio::try_join!(cx.membership(), cx.kube())?);
+        let leaving = Leaving {
+            cluster,
+            host,
+            seen: cx.observed.host(&host.name),
+            member: cx.observed.member(cluster, host),
+            is_succeeded: cluster.takes_name(host).is_some_and(|new| cx.is_voter(&members, new)),
+        };
+        let node = match leaving.node(&nodes_in(&api.get("/api/v1/nodes").await?)) {
+            NodeOf::Absent => Ok(None),
+            NodeOf::Found(node) => Ok(Some(node.clone())),
+            NodeOf::Unclear(nodes) => Err(unclear_nodes(host, &nodes)),
+        };
+        Ok(Self { member: cx.member(&members, host).cloned(), members, at, node })
     }
 
     fn probe(&self) -> Probe {
-        match (self.member(), &self.node) {
+        match (&self.member, &self.node) {
+            (_, Err(unclear)) => Probe::Blocked(vec![unclear.clone()]),
             (Some(_), _) => Probe::Todo(trs!("still a member of etcd").into()),
-            (None, Some(_)) => Probe::Todo(trs!("no member of etcd any more, but its node exists").into()),
-            (None, None) => Probe::Done(trs!("neither a member of etcd nor a node").into()),
+            (None, Ok(Some(_))) => Probe::Todo(trs!("no member of etcd any more, but its node exists").into()),
+            (None, Ok(None)) => Probe::Done(trs!("neither a member of etcd nor a node").into()),
         }
     }
 
     fn remove_member(&self, cx: &Ctx, plan: &mut Plan) {
-        let Some(member) = self.member() else { return };
+        let Some(member) = &self.member else { return };
         let mut rest = self.members.clone();
         rest.members.retain(|other| other.id != member.id);
         plan.view.quorum =
             Some(QuorumChange { before: self.members.voters(), during: rest.voters(), after: rest.voters() });
-        plan.add(RemoveMember { name: member.name.clone(), peer_url: self.peer_url.clone() });
+        plan.add(RemoveMember {
+            id: Some(member.id),
+            name: member.name.clone(),
+            peer_url: member.peer_urls.join(", "),
+        });
         plan.note(tr!(
             "take {host} out of the inventory of your installer, and out of each load balancer and DNS name",
             host = member.name
@@ -91,14 +120,13 @@ impl Seen {
     }
 
     fn delete_node(self, plan: &mut Plan) {
-        if let Some(node) = self.node {
+        if let Ok(Some(node)) = self.node {
             plan.add(DeleteNode { at: self.at, node: node.name });
         }
     }
 
     fn verify(&self, cx: &Ctx, found: String) -> Result<Vec<String>> {
-        let leaving: Vec<_> = cx.cluster.masters.remove.iter().map(|node| cx.cluster.peer_url(node)).collect();
-        let staying = self.members.members.iter().filter(|m| !m.peer_urls.iter().any(|url| leaving.contains(url)));
+        let staying = self.members.members.iter().filter(|member| !cx.is_leaving(member));
         let unhealthy = join(staying.filter(|m| !m.healthy()).map(|m| &m.name));
         if !unhealthy.is_empty() {
             return fail(tr!("not healthy: {unhealthy}; check their journals", unhealthy));
@@ -116,15 +144,11 @@ impl HostStep for Remove {
     }
 
     fn probe(&self, _: &Ctx, node: &Node, seen: &Seen) -> Probe {
-        if !seen.member().is_some_and(Member::healthy) {
-            return seen.probe();
+        if seen.member.as_ref().is_some_and(Member::healthy) {
+            Probe::Blocked(vec![not_dead(node)])
+        } else {
+            seen.probe()
         }
-        Probe::Blocked(vec![Finding::block(
-            Some(&node.name),
-            trs!("its etcd answers, so it is not dead"),
-            trs!("its apiserver can still serve clients, and would fail without etcd"),
-            trs!("power the host off, then run again"),
-        )])
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
@@ -142,9 +166,15 @@ impl HostStep for Remove {
     }
 
     /// The removal has no undo, so the reasons against its successors count now.
-    async fn safety_check(&self, cx: &Ctx, _: &Node) -> Result<Vec<Finding>> {
-        let mut findings = Vec::new();
-        for new in cx.cluster.masters.add.iter().filter(|_| cx.cluster.etcd.manifest.is_some()) {
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        let mut findings = Vec::from_iter(check_still_down(cx, node).await?);
+        for new in cx
+            .cluster
+            .masters
+            .add
+            .iter()
+            .filter(|new| cx.cluster.etcd.manifest.is_some() && !cx.cluster.unfinished.contains(&new.name))
+        {
             if let Probe::Blocked(reasons) = Files.probe(cx, new, &Files.read(cx, new).await?) {
                 findings.extend(reasons);
             }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Seen, aside, is_ours};
+use super::{Seen, aside, check_still_down, is_ours};
 use crate::{
     actions::etcd::MoveLeaderAway,
     inspect::read_components,
@@ -42,9 +42,9 @@ impl HostStep for Retire {
     }
 
     async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        let (members, mut findings) = (cx.membership().await?, Vec::new());
+        let (members, mut findings) = (cx.membership().await?, Vec::from_iter(check_still_down(cx, node).await?));
         // Without a member that is down, etcd is safer than with it.
-        let votes = members.by_peer_url(&cx.cluster.peer_url(node)).is_some_and(Member::healthy);
+        let votes = cx.member(&members, node).is_some_and(Member::healthy);
         for member in members.members.iter().filter(|m| votes && !m.healthy()) {
             let why = trs!("if another voter fails during this step, etcd loses quorum");
             findings.push(Finding::block(None, unhealthy(member), why, trs!("fix the unhealthy member first")));
@@ -69,8 +69,8 @@ impl HostStep for Retire {
 
     async fn preview(&self, cx: &Ctx, node: &Node, (seen, has_files): Self::Seen, plan: &mut Plan) -> Result<()> {
         let (host, kube, etcd, aside) = (&node.name, &cx.cluster.kube, cx.etcd_on(&node.name), aside(cx));
-        if let Some(member) = seen.member().filter(|member| member.healthy()) {
-            plan.add(MoveLeaderAway { host: HostName::new(&member.name) });
+        if seen.member.as_ref().is_some_and(Member::healthy) {
+            plan.add(MoveLeaderAway { host: host.clone() });
         }
         seen.remove_member(cx, plan);
         if has_files {

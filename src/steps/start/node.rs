@@ -57,7 +57,8 @@ impl HostStep for Mark {
         let find = |node: &Node| nodes.iter().find(|n| n.name == cx.cluster.node_name(node)).cloned();
         let mut peers = Vec::new();
         for master in &cx.cluster.masters.keep {
-            let Some(peer) = find(master) else {
+            let by_address = || nodes.iter().find(|n| n.addresses.contains(&master.address.to_string())).cloned();
+            let Some(peer) = find(master).or_else(by_address) else {
                 return fail(tr!(
                     "{host}: node {name} does not exist; compare `domain` in the cluster file with `kubectl get nodes`",
                     host = master.name,

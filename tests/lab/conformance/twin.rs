@@ -138,6 +138,7 @@ impl Side {
         let access = EtcdAccess {
             from: None,
             dead: Vec::new(),
+            leaving: Vec::new(),
             tls,
             client_port: cluster.etcd.client_port,
             existing: cluster.masters.keep.iter().map(|m| m.name.clone()).collect(),
