@@ -1850,7 +1850,7 @@ kubeadm.files:
     title: Create the files of {host}
     what: >-
       Copies the CA certificates and keys and the service-account key from an existing master, and other files that the
-      control plane's flags name. Then kubeadm creates the certificates, kubeconfigs and manifests of the new master.
+      control plane reads, but no logs. Then kubeadm creates the certificates, kubeconfigs and manifests of the new master.
       Nothing starts yet.
     why: >-
       All masters sign with the same CA keys. If one of these files is missing, kubeadm creates a new CA without a warning,
@@ -1860,18 +1860,18 @@ kubeadm.files:
       as an audit policy.
     undo:
       until: any time
-      cost: deletes the certificates, keys and manifests on the new master
+      cost: deletes the certificates, keys and manifests that this step created
   zh:
     title: 创建 {host} 的文件
     what: >-
-      从现有 master 复制 CA 证书和密钥、service account 密钥，以及控制平面参数引用的其他文件。然后由 kubeadm 创建新 master 的证书、kubeconfig 和清单。此时不启动任何组件。
+      从现有 master 复制 CA 证书和密钥、service account 密钥，以及控制平面读取的其他文件（不含日志）。然后由 kubeadm 创建新 master 的证书、kubeconfig 和清单。此时不启动任何组件。
     why: >-
       所有 master 用相同的 CA 密钥签名。缺少其中任何一个文件时，kubeadm 会不加提示地创建新的 CA，新 master 就无法加入。文件只经过本机内存，集群中不会有保存这些密钥的 Secret。
     runbook: >-
       手册只涉及不用 kubeadm 的 master。`kubeadm join --control-plane` 做同样的事，但会漏掉审计策略之类的文件。
     undo:
       until: 随时可以
-      cost: 删除新 master 上的证书、密钥和清单
+      cost: 删除这一步创建的证书、密钥和清单
   questions:
     kubeadm-ca:
       answer: fixed

@@ -3,6 +3,7 @@
 
 pub mod apiserver;
 pub mod balancer;
+pub mod endpoint;
 pub mod etcd;
 pub mod handshake;
 pub mod issue;

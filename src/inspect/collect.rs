@@ -12,6 +12,7 @@ use super::{
     discover::read_layout,
     facts,
     findings::findings,
+    joining::{self, Joining},
     kube::{StaticPod, inspect_kube},
     kubelet::{self, ApiOfNode, Named},
     nodes::{Ready, apiservers, read_nodes},
@@ -39,7 +40,8 @@ pub async fn preflight(
     let (apiservers, mut last) = (apiservers(cluster), None);
     let nodes = read_nodes(remote, &apiservers, &cluster.kube.admin_conf, &mut last);
     let (hosts, etcd, nodes) = tokio::join!(inspect_hosts(cluster, remote, progress), etcd, nodes);
-    let mut observed = Observed { hosts, etcd, nodes, findings: Vec::new() };
+    let mut observed = Observed { hosts, etcd, nodes, joining: Joining::default(), findings: Vec::new() };
+    observed.joining = Box::pin(joining::read(cluster, remote, &observed, last.as_ref())).await;
     read_proxies(cluster, remote, &mut observed).await;
     observed.findings = findings(cluster, &observed, jiff::Timestamp::now().as_second());
     observed

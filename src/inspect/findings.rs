@@ -11,6 +11,7 @@ mod codes;
 pub(crate) mod fixture;
 mod hosts;
 mod identity;
+mod joining;
 mod layout;
 mod members;
 mod mistakes;
@@ -62,6 +63,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     }
     hosts::check(&view);
     identity::check(&view);
+    joining::check(&view, &observed.joining);
     layout::check(&view);
     certs::check(&view);
     members::check(&view);

@@ -60,6 +60,8 @@ const COMPONENTS: [&str; 4] = ["kube-apiserver", "kube-controller-manager", "kub
 pub struct StaticPod {
     /// `kube-apiserver`, …; for other pods the name of the container.
     pub component: String,
+    /// With its registry and tag.
+    pub image: String,
     /// Tag of the image, or the whole image name if it has no tag.
     pub version: String,
     /// Flags by name without dashes, as [`flags`] reads them.
@@ -220,7 +222,8 @@ impl StaticPod {
         let tag = image.rsplit('/').next().and_then(|name| name.split_once(':')).map(|(_, tag)| tag.to_owned());
         Ok(Self {
             component: component(&words).unwrap_or_else(|| clean::line(container["name"].as_str().unwrap_or_default())),
-            version: tag.unwrap_or(image),
+            version: tag.unwrap_or_else(|| image.clone()),
+            image,
             flags: flags(&words),
             mounts: mounts(&manifest, container),
         })

@@ -22,8 +22,10 @@ pub mod discover;
 mod entries;
 pub mod facts;
 pub mod findings;
+pub mod joining;
 pub mod json;
 pub mod kube;
+pub mod kubeadm;
 pub mod kubelet;
 pub mod nodes;
 mod owner;
@@ -313,6 +315,7 @@ pub struct Observed {
     pub etcd: Result<Membership, String>,
     /// Nodes of Kubernetes.
     pub nodes: NodesLook,
+    pub joining: joining::Joining,
     /// The worst first, and causes before consequences.
     pub findings: Vec<Finding>,
 }

@@ -171,6 +171,16 @@ pub enum JoinPhase {
 }
 
 impl JoinPhase {
+    pub const ALL: [Self; 7] = [
+        Self::Certificates,
+        Self::Kubeconfigs,
+        Self::Manifests,
+        Self::StartKubelet,
+        Self::JoinEtcd,
+        Self::WaitForKubelet,
+        Self::MarkNode,
+    ];
+
     /// Its name after `kubeadm join phase`.
     pub const fn words(self) -> &'static str {
         match self {

@@ -67,7 +67,7 @@ impl Programs {
     }
 }
 
-/// Only kubectl needs another command: without `--client`, it also asks the API for the server's version.
+/// kubeadm has no `--version`. Without `--client`, kubectl also asks the API for the server's version.
 pub(super) fn find(programs: &[String]) -> String {
     let mut script = String::from(
         r#"PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; export PATH
@@ -86,7 +86,7 @@ owner() {
 prog() {
   p=$(command -v "$1" 2>/dev/null) || return 0
   r=$(readlink -f -- "$p")
-  case $1 in kubectl) v=$("$p" version --client --short 2>/dev/null || "$p" version --client 2>/dev/null);; *) v=$("$p" --version 2>/dev/null);; esac
+  case $1 in kubectl) v=$("$p" version --client --short 2>/dev/null || "$p" version --client 2>/dev/null);; kubeadm) v=$("$p" version -o short 2>/dev/null);; *) v=$("$p" --version 2>/dev/null);; esac
   printf 'program=%s %s\nreal=%s\nversion=%s\npackage=%s\n' "$1" "$p" "$r" "$(printf '%s\n' "$v" | head -n 1)" "$(owner "$r")"
 }
 "#,

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::{
     container, facts, files, lock,
-    op::{Do, EtcdctlAccess, Look, Op, Put},
+    op::{Do, EtcdctlAccess, JoinPhase, Look, Op, Put},
     package, processes, tree,
 };
 
@@ -87,6 +87,7 @@ impl Look {
             ),
             Self::PortsMissing { ports } => ports_missing(ports),
             Self::FindPrograms { programs } => package::find(programs),
+            Self::KubeadmPhases { version } => kubeadm_phases(version),
             Self::EtcdVersion { bin } => {
                 format!("[ -x {b} ] || exit {NOT_THERE}\n{b} --version", b = qp(&bin.join("etcd")))
             }
@@ -186,6 +187,17 @@ impl Put {
             Self::TestNginx { container, file, .. } => container::nginx_test(container, file),
         }
     }
+}
+
+/// For a phase that is hidden or unknown, kubeadm prints the help of the command above it, which has no `--config`.
+fn kubeadm_phases(version: &str) -> String {
+    format!(
+        "PATH=$PATH:/usr/local/bin\ncommand -v kubeadm >/dev/null || exit {NOT_THERE}\nfor p in {phases}; do\n  \
+         if kubeadm join phase $p --help 2>&1 | grep -q '^  *--config '; then echo \"phase=$p\"; fi\ndone\n\
+         kubeadm config images list {version} 2>/dev/null | sed -n 's|.*/etcd:|etcd=|p'",
+        phases = JoinPhase::ALL.map(|phase| q(phase.words())).join(" "),
+        version = q(&format!("--kubernetes-version={version}"))
+    )
 }
 
 /// Runs a command until standard input closes, that is, until the channel closes.

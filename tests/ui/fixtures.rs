@@ -19,7 +19,9 @@ use banister::{
         plan::{CertChange, FileDiff, QuorumChange, UndoCard},
         questions::{Ahead, Foreseen, Planned},
     },
-    inspect::{Code, EtcdOnHost, Facts, Finding, HostObserved, HostSeen, Observed, Severity, UnitState},
+    inspect::{
+        Code, EtcdOnHost, Facts, Finding, HostObserved, HostSeen, Observed, Severity, UnitState, joining::Joining,
+    },
     pki::{San, SanDiff},
     remote::{
         RemoteError, UnknownKey,
@@ -362,6 +364,7 @@ pub fn observed(blocked: bool) -> Observed {
         );
     }
     Observed {
+        joining: Joining::default(),
         hosts: vec![
             one("master01", Role::Existing, Ok(seen(37, 12, Some("3.4.23")))),
             one("master02", Role::Existing, Ok(seen(38, -240, Some("3.4.23")))),

@@ -168,6 +168,8 @@
 "{so_far} of {all}: {name}": "{so_far}/{all}：{name}"
 "keep the new {path}: the old certificate has expired": "保留新的 {path}：旧证书已过期"
 "run `kubeadm join phase` for {phases}": "执行 `kubeadm join phase`：{phases}"
+"test TLS to {endpoint} from each node": "从每个节点测试到 {endpoint} 的 TLS"
+"from {host}, {endpoint} leads to {address}, which kubelet would reject ({why}); let it lead only to masters that work": "在 {host} 上，{endpoint} 指向 {address}，而 kubelet 会拒绝它（{why}）；让它只指向正常工作的 master"
 "{name} has changed since this step was planned; run again": "{name} 在生成计划后已被改动；重新运行"
 "restart kubelet on {n} hosts in parallel, because the API is down": "API 不可用，因此并行重启 {n} 台主机上的 kubelet"
 "{name} has not renewed its Lease yet": "{name} 尚未续约 Lease"

@@ -124,6 +124,7 @@
 "wait for earlier commands to end": "等待之前的命令结束"
 "run a temporary single-node etcd on {peer_url}": "在 {peer_url} 上运行临时单节点 etcd"
 "find programs: {programs}": "查找程序：{programs}"
+"ask kubeadm for its phases and images": "查询 kubeadm 的阶段和镜像"
 "stop and remove all containers that kubelet created": "停止并删除 kubelet 创建的所有容器"
 "read {variable} of container {take}": "读取容器 {take} 的 {variable}"
 "none (the host requires no authentication)": "无（主机不要求认证）"

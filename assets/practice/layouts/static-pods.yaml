@@ -199,10 +199,14 @@ kubernetes:
               - --etcd-servers=https://127.0.0.1:2379
               - --kubelet-client-certificate=/etc/kubernetes/pki/apiserver-kubelet-client.crt
               - --kubelet-client-key=/etc/kubernetes/pki/apiserver-kubelet-client.key
+              - --kubelet-preferred-address-types=InternalIP,ExternalIP,Hostname
               - --proxy-client-cert-file=/etc/kubernetes/pki/front-proxy-client.crt
               - --proxy-client-key-file=/etc/kubernetes/pki/front-proxy-client.key
               - --requestheader-allowed-names=front-proxy-client
               - --requestheader-client-ca-file=/etc/kubernetes/pki/front-proxy-ca.crt
+              - --requestheader-extra-headers-prefix=X-Remote-Extra-
+              - --requestheader-group-headers=X-Remote-Group
+              - --requestheader-username-headers=X-Remote-User
               - --secure-port=6443
               - --service-account-issuer=https://kubernetes.default.svc.cluster.local
               - --service-account-key-file=/etc/kubernetes/pki/sa.pub
@@ -232,14 +236,18 @@ kubernetes:
               - kube-controller-manager
               - --authentication-kubeconfig=/etc/kubernetes/controller-manager.conf
               - --authorization-kubeconfig=/etc/kubernetes/controller-manager.conf
+              - --bind-address=127.0.0.1
               - --client-ca-file=/etc/kubernetes/pki/ca.crt
+              - --cluster-name=kubernetes
               - --cluster-signing-cert-file=/etc/kubernetes/pki/ca.crt
               - --cluster-signing-key-file=/etc/kubernetes/pki/ca.key
+              - --controllers=*,bootstrapsigner,tokencleaner
               - --kubeconfig=/etc/kubernetes/controller-manager.conf
               - --leader-elect=true
               - --requestheader-client-ca-file=/etc/kubernetes/pki/front-proxy-ca.crt
               - --root-ca-file=/etc/kubernetes/pki/ca.crt
               - --service-account-private-key-file=/etc/kubernetes/pki/sa.key
+              - --use-service-account-credentials=true
               volumeMounts:
               - { name: k8s-certs, mountPath: /etc/kubernetes/pki, readOnly: true }
               - { name: kubeconfig, mountPath: /etc/kubernetes/controller-manager.conf, readOnly: true }
@@ -264,6 +272,7 @@ kubernetes:
               - kube-scheduler
               - --authentication-kubeconfig=/etc/kubernetes/scheduler.conf
               - --authorization-kubeconfig=/etc/kubernetes/scheduler.conf
+              - --bind-address=127.0.0.1
               - --kubeconfig=/etc/kubernetes/scheduler.conf
               - --leader-elect=true
               volumeMounts:

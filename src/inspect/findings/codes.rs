@@ -44,6 +44,7 @@ codes! {
     HostNameShared = "host.name-shared",
     HostMachineIdShared = "host.machine-id-shared",
     HostPortTaken = "host.port-taken",
+    HostOtherCluster = "host.other-cluster",
     OwnClock = "operator.clock-wrong",
 
     // For discovery: the cluster has something that the cluster file cannot express.
@@ -60,6 +61,15 @@ codes! {
     NodeNotInFile = "node.not-in-file",
     NodeUnclear = "node.unclear",
     NodeName = "node.name-differs",
+    NodeNameTaken = "node.name-taken",
+    NodeIsWorker = "node.already-worker",
+
+    KubeadmSettings = "kubeadm.config-unreadable",
+    KubeadmEndpoint = "kubeadm.no-endpoint",
+    KubeadmPrograms = "kubeadm.programs-differ",
+    KubeadmPhases = "kubeadm.phases-missing",
+    KubeadmPodDiffers = "kubeadm.manifest-differs",
+    KubeadmPodUnknown = "kubeadm.manifest-unknown",
 
     EtcdNoAnswer = "etcd.no-answer",
     EtcdNoQuorum = "etcd.no-quorum",

@@ -6,7 +6,7 @@ use crate::{
     cluster::{Cluster, EtcdLayout, EtcdPair, HostName, Node, Role, file},
     inspect::{
         CertOnDisk, EtcdOnHost, Facts, FileKind, FileState, Finding, HostObserved, HostSeen, NodeSeen, NodesLook,
-        NodesSeen, Observed, Ready, Severity, UnitState, collect::facts_op, findings::findings,
+        NodesSeen, Observed, Ready, Severity, UnitState, collect::facts_op, findings::findings, joining::Joining,
     },
     pki::{CertInfo, San},
     remote::{
@@ -81,7 +81,7 @@ impl Base {
 
     pub fn observed(&self) -> Observed {
         let (hosts, etcd, nodes) = (self.hosts.clone(), self.etcd.clone(), self.nodes.clone());
-        let mut observed = Observed { hosts, etcd, nodes, findings: Vec::new() };
+        let mut observed = Observed { hosts, etcd, nodes, joining: Joining::default(), findings: Vec::new() };
         observed.findings = findings(&self.cluster, &observed, NOW);
         observed
     }

@@ -1,14 +1,19 @@
 //! Simulated `kubeadm join`. Each phase creates its part of the files that a master of kubeadm has.
 
-use std::path::Path;
+use std::{fmt::Write as _, path::Path};
 
-use serde_json::json;
+use bytes::Bytes;
+use serde_json::{Value, json};
 
+use super::layout::says;
 use crate::{
     cluster::HostName,
+    inspect::StaticPod,
     practice::{
         clock::epoch_ms,
         etcd::rules::{self, Asked},
+        files::Kind,
+        host::Host,
         ops::{Done, sh},
         units,
         world::World,
@@ -21,6 +26,7 @@ pub const PROGRAM: &str = "/usr/bin/kubeadm";
 const KUBE: &str = "/etc/kubernetes";
 const ETCD: &str = "/etc/kubernetes/manifests/etcd.yaml";
 const KUBELET: &str = "/etc/kubernetes/kubelet.conf";
+const CONFIG_MAP: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
 const ROLE: &str = "node-role.kubernetes.io/control-plane";
 
 /// Whether a phase creates this file.
@@ -36,11 +42,75 @@ fn creates(phase: JoinPhase, path: &Path) -> bool {
     }
 }
 
+/// Whether the host's kubeadm has a subcommand for this phase.
+fn has_phase(host: &Host, phase: JoinPhase) -> bool {
+    let version = says(&host.files.read(Path::new(PROGRAM)).unwrap_or_default()).unwrap_or_default();
+    let mut numbers = version.split('.').skip(1).map(|number| number.parse::<u32>().unwrap_or(0));
+    let (minor, patch) = (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0));
+    match phase {
+        JoinPhase::JoinEtcd => matches!((minor, patch), (33, 7..) | (34, 3..) | (35.., _)),
+        JoinPhase::WaitForKubelet => minor >= 35,
+        _ => true,
+    }
+}
+
+pub fn phases(world: &World, host: &Host) -> Done {
+    if !host.files.is_program(Path::new(PROGRAM)) {
+        return Done::not_there();
+    }
+    let mut out = String::new();
+    for phase in JoinPhase::ALL.into_iter().filter(|phase| has_phase(host, *phase)) {
+        let _ = writeln!(out, "phase={}", phase.words());
+    }
+    let etcd = world.kube.joined.values().flatten().find(|(path, _)| path == Path::new(ETCD));
+    if let Some(Kind::File(manifest)) = etcd.map(|(_, entry)| &entry.kind)
+        && let Ok(pod) = StaticPod::parse(&String::from_utf8_lossy(manifest))
+    {
+        let _ = writeln!(out, "etcd={}", pod.version);
+    }
+    Done::out(out)
+}
+
+fn cluster_configuration(world: &World) -> Option<Value> {
+    let object = world.kube.stores.values().find_map(|store| store.objects.get(CONFIG_MAP))?;
+    serde_yaml::from_str(object.value["data"]["ClusterConfiguration"].as_str()?).ok()
+}
+
+/// A manifest with the `extraArgs` and `extraVolumes` of its component. `None` if it has none.
+fn with_extras(manifest: &[u8], settings: &Value) -> Option<Bytes> {
+    let mut pod: Value = serde_yaml::from_slice(manifest).ok()?;
+    let section = match pod["metadata"]["name"].as_str()? {
+        "kube-apiserver" => &settings["apiServer"],
+        "kube-controller-manager" => &settings["controllerManager"],
+        "kube-scheduler" => &settings["scheduler"],
+        _ => &settings["etcd"]["local"],
+    };
+    section.as_object()?;
+    let spec = &mut pod["spec"];
+    for arg in section["extraArgs"].as_array().into_iter().flatten() {
+        let flag = format!("--{}=", arg["name"].as_str()?);
+        let command = spec["containers"][0]["command"].as_array_mut()?;
+        command.retain(|word| !word.as_str().is_some_and(|word| word.starts_with(&flag)));
+        command.push(format!("{flag}{}", arg["value"].as_str()?).into());
+    }
+    for volume in section["extraVolumes"].as_array().into_iter().flatten() {
+        let mount = json!({ "name": volume["name"], "mountPath": volume["mountPath"] });
+        spec["containers"][0]["volumeMounts"].as_array_mut()?.push(mount);
+        let volume = json!({ "name": volume["name"], "hostPath": { "path": volume["hostPath"] } });
+        spec["volumes"].as_array_mut()?.push(volume);
+    }
+    serde_yaml::to_string(&pod).ok().map(Bytes::from)
+}
+
 pub fn join(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path) -> Result<Done, Done> {
     let fatal = |why: String| Done::failed(1, format!("error execution phase {}: {why}\n", phase.words()));
+    let settings = cluster_configuration(world).unwrap_or_default();
     let (Some(host), Some(joined)) = (world.hosts.get_mut(name), world.kube.joined.get(name)) else {
         return Err(Done::failed(127, sh(2, "kubeadm: not found")));
     };
+    if !has_phase(host, phase) {
+        return Err(Done::failed(1, "error: unknown flag: --config\n"));
+    }
     host.files.open(config).map_err(fatal)?;
     // The real one creates a new CA then. No step may rely on that.
     if !host.files.is_dir(&Path::new(KUBE).join("pki/etcd")) {
@@ -48,7 +118,13 @@ pub fn join(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path)
     }
     host.files.writable().map_err(|e| fatal(e.words().to_lowercase()))?;
     let files: Vec<_> = joined.iter().filter(|(path, _)| creates(phase, path)).cloned().collect();
-    for (path, entry) in files {
+    for (path, mut entry) in files {
+        if matches!(phase, JoinPhase::Manifests | JoinPhase::JoinEtcd)
+            && let Kind::File(manifest) = &mut entry.kind
+            && let Some(edited) = with_extras(manifest, &settings)
+        {
+            *manifest = edited;
+        }
         if host.files.entry(&path).is_none() {
             host.files.lay(&path, entry);
         }

@@ -53,6 +53,9 @@ pub enum Look {
     /// Finds programs with their versions and packages; [`parse_programs`](crate::remote::package::parse_programs)
     /// parses the output.
     FindPrograms { programs: Vec<String> },
+    /// Prints `phase=WORDS` for each [`JoinPhase`](super::JoinPhase) that kubeadm can run on its own, then `etcd=TAG` with
+    /// its default image for this version of Kubernetes. Exits with status 44 if kubeadm is not installed.
+    KubeadmPhases { version: String },
     /// Prints the output of `etcd --version`. Exits with status 44 if the binary does not exist in the directory `bin`.
     EtcdVersion { bin: PathBuf },
     /// Runs `snapshot status -w json` with `etcdutl` if it exists in the directory `bin`, else with `etcdctl`. Prints
@@ -91,7 +94,7 @@ impl Look {
     pub(super) fn deadline(&self) -> u64 {
         match self {
             Self::ContainerState { .. } => 30,
-            Self::FindPrograms { .. } | Self::Several { .. } | Self::Idle => 60,
+            Self::FindPrograms { .. } | Self::KubeadmPhases { .. } | Self::Several { .. } | Self::Idle => 60,
             Self::FindMentions { .. } | Self::StoredHosts { .. } => 120,
             Self::ListEntries { .. } => 300,
             Self::PackTree { .. } => 1800,
@@ -121,6 +124,7 @@ impl Look {
             Self::FollowLog { unit, .. } => tr!("follow the journal of {unit}.service", unit),
             Self::PortsMissing { ports } => tr!("check whether TCP ports {ports} are open", ports = join(ports)),
             Self::FindPrograms { programs } => tr!("find programs: {programs}", programs = programs.join(", ")),
+            Self::KubeadmPhases { .. } => trs!("ask kubeadm for its phases and images").into(),
             Self::EtcdVersion { bin } => tr!("read the version of {bin}/etcd", bin = bin.display()),
             Self::SnapshotStatus { path, .. } => tr!("read the status of snapshot {path}", path = path.display()),
             Self::Components { programs } => {

@@ -1,10 +1,6 @@
 //! Prepares a new master's firewall, SELinux and hostname.
 
-use crate::{
-    cluster::FirewallChoice,
-    inspect::Facts,
-    steps::{kubeadm, prelude::*},
-};
+use crate::{cluster::FirewallChoice, inspect::Facts, steps::prelude::*};
 
 pub const ABOUT: About = About::new("etcd.host", Phase::Etcd, Risk::Reversible);
 
@@ -55,13 +51,6 @@ impl HostStep for PrepareHost {
             ufw = facts.ufw,
             selinux = facts.selinux
         ))
-    }
-
-    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        if cx.cluster.etcd.manifest.is_none() {
-            return Ok(Vec::new());
-        }
-        kubeadm::files::blockers(cx, node).await
     }
 
     async fn preview(&self, _: &Ctx, node: &Node, (facts, changes): Self::Seen, plan: &mut Plan) -> Result<()> {

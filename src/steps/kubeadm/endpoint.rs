@@ -1,23 +1,20 @@
 //! Sets `controlPlaneEndpoint`: first in the apiservers' certificates, then in everything that names the API. kubeadm's own
 //! settings come last, so they show that all is done.
 
-use std::net::IpAddr;
-
 use futures::future::try_join_all;
 use serde_json::json;
 
-use super::Settings;
 use crate::{
     actions::{
         apiserver::own,
+        endpoint::{TestEndpoint, served_to},
         issue::Ca,
         kube::{KubeUndo, PatchObject, SaveObject},
         restart::{Condition, Restart, ServedFrom},
     },
-    inspect::{api_in, kubelet::host_in},
+    inspect::{api_in, kubeadm::Settings, kubelet::host_in},
     pki::{San, SanDiff, with_added},
     remote::{
-        Target,
         kube::{ApiAt, KubeLook},
         op::UnitVerb,
         processes::Program,
@@ -65,6 +62,14 @@ fn with_value(text: &str, key: &str, value: &str) -> String {
     text.lines().chain(missing).map(edit).collect()
 }
 
+/// Masters that the endpoint can lead to. One that leaves has clients until the end.
+fn serving(cx: &Ctx) -> Vec<&Node> {
+    let has_apiserver = |node: &&Node| {
+        cx.observed.host(&node.name).is_some_and(|seen| seen.components.iter().any(|c| c.program == Program::Apiserver))
+    };
+    cx.answering().chain(cx.living().filter(has_apiserver)).collect()
+}
+
 impl SetEndpoint {
     fn address(&self) -> String {
         format!("{}:{}", self.host, self.port)
@@ -74,14 +79,9 @@ impl SetEndpoint {
     async fn check_from(&self, cx: &Ctx, node: &Node) -> Result<Option<Finding>> {
         let (host, client) = (&node.name, cx.client().await?);
         let ca = cx.cert(&cx.source().name, &cx.cluster.kube.ca()).await?;
-        let found = cx.remote.ok(host, &Look::Resolve { name: self.host.clone() }).await?;
-        let addresses: Vec<IpAddr> = found.text().lines().filter_map(|line| line.parse().ok()).collect();
-        for address in addresses {
-            if let Ok(stream) = cx.remote.dial(host, Target { address, port: self.port }).await
-                && client.probe(stream, address).await.is_ok_and(|served| served.cert.is_from(&ca))
-            {
-                return Ok(None);
-            }
+        let served = served_to(&cx.remote, host, &client, &self.host, self.port).await?;
+        if served.iter().any(|(_, served)| served.cert.is_from(&ca)) {
+            return Ok(None);
         }
         Ok(Some(Finding::block(
             Some(host),
@@ -95,7 +95,7 @@ impl SetEndpoint {
     async fn plan_certificates(&self, cx: &Ctx, plan: &mut Plan) -> Result<()> {
         let san = [self.host.parse().map_or_else(|_| San::Dns(self.host.clone()), San::Ip)];
         let (kube, mut ports) = (&cx.cluster.kube, Vec::new());
-        for master in cx.answering() {
+        for master in serving(cx) {
             let (host, path) = (&master.name, cert_path(cx, &master.name).await?);
             let cert = cx.cert(host, &path).await?;
             ports.push(ServedFrom { host: host.clone(), port: own(&cx.cluster, master), file: path.clone() });
@@ -186,7 +186,16 @@ impl ClusterStep for SetEndpoint {
     async fn preview(&self, cx: &Ctx, _: Self::Seen, plan: &mut Plan) -> Result<()> {
         let (api, address, mut names) = (cx.kube().await?, self.address(), Vec::new());
         self.plan_certificates(cx, plan).await?;
-        for node in cx.cluster.masters.keep.iter().chain(&cx.cluster.workers) {
+        let nodes = || cx.cluster.masters.keep.iter().chain(&cx.cluster.workers);
+        plan.add(TestEndpoint {
+            name: self.host.clone(),
+            port: self.port,
+            from: nodes().map(|node| node.name.clone()).collect(),
+            master: cx.source().name.clone(),
+            ca: cx.cluster.kube.ca(),
+            admin_conf: cx.cluster.kube.admin_conf.clone(),
+        });
+        for node in nodes() {
             if self.plan_kubeconfigs(cx, node, plan).await? {
                 names.push(cx.cluster.node_name(node));
             }

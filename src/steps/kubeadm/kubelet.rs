@@ -1,15 +1,81 @@
 //! Starts kubelet on a new master, which registers its node.
 
-use super::JoinPhase;
-use crate::{actions::kube::KubeUndo, inspect::UnitState, remote::op::UnitVerb, steps::prelude::*};
+use super::{JoinPhase, files::manifest};
+use crate::{
+    actions::kube::KubeUndo,
+    inspect::{
+        UnitState,
+        kubeadm::{CONTROL_PLANE, differences},
+    },
+    remote::op::UnitVerb,
+    steps::{prelude::*, start::same::find_pod},
+};
 
 pub const ABOUT: About = About::new("kubeadm.kubelet", Phase::Start, Risk::Reversible);
 
 /// Files that kubeadm and kubelet write.
-const FILES: [&str; 3] = ["config.yaml", "instance-config.yaml", "kubeadm-flags.env"];
+const FILES: [&str; 6] = [
+    "config.yaml",
+    "instance-config.yaml",
+    "kubeadm-flags.env",
+    "pki/kubelet.crt",
+    "pki/kubelet.key",
+    "pki/kubelet-client-current.pem",
+];
 const DIR: &str = "/var/lib/kubelet";
 
 pub struct Kubelet;
+
+/// Compares the manifests that kubeadm has created with those of the source master. The preflight check could only predict
+/// them.
+async fn compare_pods(cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+    let (host, source, mut findings) = (&node.name, &cx.source().name, Vec::new());
+    for component in CONTROL_PLANE {
+        let (theirs, mine) = tokio::try_join!(find_pod(cx, source, component), find_pod(cx, host, component))?;
+        let found = theirs.zip(mine).map(|(theirs, mine)| differences(&theirs, &mine)).unwrap_or_default();
+        if !found.is_empty() {
+            findings.push(Finding::block(
+                Some(host),
+                tr!("{component} differs from that on {source}: {differences}", component, source, differences = join(found)),
+                trs!("clients would get another result from each master"),
+                tr!(
+                    "enter the values of {source} in ConfigMap kubeadm-config and delete {path} on {host}, then run again",
+                    source,
+                    path = manifest(&cx.cluster.kube, component).display(),
+                    host
+                ),
+            ));
+        }
+    }
+    Ok(findings)
+}
+
+/// Adds the undo of kubeadm's phase: it removes the node and the files, unless they exist already.
+async fn plan_undo(cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<()> {
+    let (host, kube, name) = (&node.name, &cx.cluster.kube, cx.cluster.node_name(node));
+    plan.undo_run(host, Do::StopUnit { unit: kube.kubelet_unit() });
+    plan.undo(UndoAction::Kube(KubeUndo::StopPods { host: host.to_string() }));
+    let (at, api) = cx.kube().await?;
+    // The node of a master that this one replaces is gone when this step runs.
+    let replaces = cx.cluster.masters.remove.iter().any(|old| cx.cluster.node_name(old) == name);
+    if replaces || api.node(&name).await?.is_none() {
+        plan.undo(UndoAction::Kube(KubeUndo::DeleteNode { at, node: name }));
+    }
+    let configs = ["kubelet.conf", "bootstrap-kubelet.conf"].map(|name| kube.dir.join(name));
+    let own = FILES.map(|name| Path::new(DIR).join(name));
+    let paths = cx.absent(host, configs.into_iter().chain(own).collect()).await?;
+    if !paths.is_empty() {
+        plan.undo_run(host, Do::RemoveFiles { paths });
+    }
+    for path in cx.absent(host, vec![Path::new(DIR).join("pki")]).await? {
+        plan.undo_run(host, Do::RemoveTree { path });
+    }
+    // Again, because kubelet can have restarted etcd during the undo of the member.
+    for path in cx.absent(host, vec![cx.cluster.etcd.data.join("member")]).await? {
+        plan.undo_run(host, Do::RemoveTree { path });
+    }
+    Ok(())
+}
 
 impl HostStep for Kubelet {
     const ABOUT: &'static About = &ABOUT;
@@ -32,27 +98,40 @@ impl HostStep for Kubelet {
         Probe::Done(trs!("kubelet runs").into())
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, (unit, _): Self::Seen, plan: &mut Plan) -> Result<()> {
-        let (host, kube) = (&node.name, &cx.cluster.kube);
-        let name = kube.kubelet_unit();
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        if cx.has_joined(node).await? { Ok(Vec::new()) } else { compare_pods(cx, node).await }
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, (unit, config): Self::Seen, plan: &mut Plan) -> Result<()> {
+        let (host, runs) = (&node.name, unit.active == "active");
+        let systemctl = |verb| Do::Systemctl { verb, unit: cx.cluster.kube.kubelet_unit() };
         if !unit.boots() {
-            plan.run(host, Do::Systemctl { verb: UnitVerb::Enable, unit: name.clone() });
+            plan.run(host, systemctl(UnitVerb::Enable));
         }
         if unit.restarts > 0 {
             // Without a configuration, kubelet ends at once, and systemd has started it again and again.
-            plan.run(host, Do::Systemctl { verb: UnitVerb::ResetFailed, unit: name.clone() });
+            plan.run(host, systemctl(UnitVerb::ResetFailed));
         }
-        cx.kubeadm_join(node, &[JoinPhase::StartKubelet], plan).await?;
-        let (at, _) = cx.kube().await?;
-        plan.undo_run(host, Do::StopUnit { unit: name });
-        plan.undo(UndoAction::Kube(KubeUndo::StopPods { host: host.to_string() }));
-        plan.undo(UndoAction::Kube(KubeUndo::DeleteNode { at, node: cx.cluster.node_name(node) }));
-        let configs = ["kubelet.conf", "bootstrap-kubelet.conf"].map(|name| kube.dir.join(name));
-        let own = FILES.map(|name| Path::new(DIR).join(name));
-        plan.undo_run(host, Do::RemoveFiles { paths: configs.into_iter().chain(own).collect() });
-        plan.undo_run(host, Do::RemoveTree { path: Path::new(DIR).join("pki") });
-        // Again, because kubelet can have restarted etcd during the undo of the member.
-        plan.undo_run(host, Do::RemoveTree { path: cx.cluster.etcd.data.join("member") });
+        let has_joined = cx.has_joined(node).await?;
+        // kubeadm refuses a node that is Ready.
+        let is_node = config.kind == FileKind::File && (runs || has_joined);
+        if !is_node {
+            cx.kubeadm_join(node, &[JoinPhase::StartKubelet], plan).await?;
+        } else if !runs {
+            plan.run(host, systemctl(UnitVerb::Start));
+        }
+        if is_node || has_joined {
+            // Its pods, its node and its files were in use before this step.
+            if !runs {
+                plan.undo_run(host, systemctl(UnitVerb::Stop));
+            }
+            if !unit.boots() {
+                plan.undo_run(host, systemctl(UnitVerb::Disable));
+            }
+        } else {
+            plan_undo(cx, node, plan).await?;
+        }
+        cx.undo_join(node, plan);
         Ok(())
     }
 }

@@ -56,6 +56,7 @@ impl HostStep for JoinEtcd {
         plan.undo_run(host, Do::RemoveFiles { paths: etcd.manifest.iter().cloned().collect() });
         // The data of a removed member would block the next attempt.
         plan.undo_run(host, Do::RemoveTree { path: etcd.data.join("member") });
+        cx.undo_join(node, plan);
         Ok(())
     }
 

@@ -7,8 +7,9 @@ use super::prelude::*;
 use crate::{
     actions::{kubeadm::Join, run::CopyFile},
     formats::yaml,
-    inspect::Component,
+    inspect::{Component, kubeadm::Settings},
     remote::{
+        etcd::Member,
         op::{JoinPhase, Owner},
         processes::Program,
     },
@@ -20,25 +21,33 @@ pub mod kubelet;
 pub mod member;
 pub mod ready;
 
-const CONFIG_MAP: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
-
-/// kubeadm's settings of the whole cluster.
-pub struct Settings {
-    api_version: String,
-    /// Address of the API for all nodes.
-    endpoint: Option<String>,
-}
-
 impl Ctx {
     /// `None` if kubeadm did not create this cluster.
     async fn kubeadm_settings(&self) -> Result<Option<Settings>> {
         let (_, api) = self.kube().await?;
-        let Some(found) = api.find(CONFIG_MAP).await? else { return Ok(None) };
-        let text = found["data"]["ClusterConfiguration"].as_str().unwrap_or_default();
-        let Ok(settings) = yaml::parse::<Value>(text) else { return Ok(None) };
-        let value = |key: &str| settings[key].as_str().filter(|v| !v.is_empty()).map(str::to_owned);
-        let endpoint = value("controlPlaneEndpoint");
-        Ok(value("apiVersion").map(|api_version| Settings { api_version, endpoint }))
+        Ok(Settings::read(&api).await?)
+    }
+
+    /// Directory for kubeadm's configuration and the administrator's kubeconfig, while a phase runs.
+    fn join_dir(&self) -> PathBuf {
+        self.cluster.backup_dir.join(&self.stamp).join("join")
+    }
+
+    /// Removes the files of a phase that was interrupted. It comes last in an undo: a host that does not answer must not
+    /// keep its member or its node.
+    fn undo_join(&self, node: &Node, plan: &mut Plan) {
+        plan.undo_run(&node.name, Do::RemoveTree { path: self.join_dir() });
+    }
+
+    /// Whether etcd has started as a member on this new master. Then its files are in use.
+    async fn has_joined(&self, node: &Node) -> Result<bool> {
+        Ok(self.member(&self.members_at_join().await?, node).is_some_and(Member::started))
+    }
+
+    /// Those of these paths that do not exist. An undo may remove only them.
+    async fn absent(&self, host: &HostName, paths: Vec<PathBuf>) -> Result<Vec<PathBuf>> {
+        let states = self.stat(host, paths).await?.into_iter();
+        Ok(states.filter(|state| state.kind == FileKind::Absent).map(|state| state.path).collect())
     }
 
     /// Adds an action that runs these phases on a new master.
@@ -47,7 +56,7 @@ impl Ctx {
             return fail(trs!("ConfigMap kubeadm-config is missing or unreadable; restore it, then run again"));
         };
         let source = &self.source().name;
-        let kubeconfig = self.cluster.backup_dir.join(&self.stamp).join("join/admin.conf");
+        let kubeconfig = self.join_dir().join("admin.conf");
         let theirs = self.stat_one(source, &self.cluster.kube.admin_conf).await?;
         let config = join_configuration(self, node, &settings, &kubeconfig).await?;
         plan.add(Join {

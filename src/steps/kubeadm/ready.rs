@@ -29,6 +29,8 @@ pub struct Seen {
     /// Ports of the control plane on the source master, with their programs.
     listeners: Vec<(u16, String)>,
     missing: Option<String>,
+    /// Whether an interrupted phase has left the administrator's kubeconfig.
+    has_join_files: bool,
 }
 
 async fn find_unmarked(cx: &Ctx, node: &Node, api: &KubeLook) -> Result<Option<String>> {
@@ -48,7 +50,8 @@ impl HostStep for Ready {
             None => find_unmarked(cx, node, &api).await?,
             missing => missing,
         };
-        Ok(Seen { at, listeners, missing })
+        let has_join_files = missing.is_none() && cx.absent(&node.name, vec![cx.join_dir()]).await?.is_empty();
+        Ok(Seen { at, listeners, missing, has_join_files })
     }
 
     /// The labels that a node needs are known when it exists.
@@ -59,11 +62,16 @@ impl HostStep for Ready {
     fn probe(&self, cx: &Ctx, node: &Node, seen: &Seen) -> Probe {
         match &seen.missing {
             Some(missing) => Probe::Todo(missing.clone()),
+            None if seen.has_join_files => Probe::Todo(tr!("{path} is left over", path = cx.join_dir().display())),
             None => Probe::Done(tr!("/readyz is ok, node {name} is Ready", name = cx.cluster.node_name(node))),
         }
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+        if seen.has_join_files {
+            plan.run(&node.name, Do::RemoveTree { path: cx.join_dir() });
+            return Ok(());
+        }
         plan.add(Condition::Serves(cx.api_at(node)));
         for phase in [JoinPhase::WaitForKubelet, JoinPhase::MarkNode] {
             plan.run(&node.name, Do::Systemctl { verb: UnitVerb::Restart, unit: cx.cluster.kube.kubelet_unit() });

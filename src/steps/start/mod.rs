@@ -13,7 +13,7 @@ pub mod node;
 pub mod pki;
 pub mod pods;
 mod safety;
-mod same;
+pub(super) mod same;
 pub mod start_all;
 pub mod token;
 pub(super) mod units;

@@ -32,7 +32,7 @@ const FLAGS: [(&str, &str, &str, bool); 9] = [
 ];
 
 /// Static pod of a component on a host; `None` if it has no manifest.
-pub(super) async fn find_pod(cx: &Ctx, host: &HostName, component: &str) -> Result<Option<StaticPod>> {
+pub(in crate::steps) async fn find_pod(cx: &Ctx, host: &HostName, component: &str) -> Result<Option<StaticPod>> {
     for ending in ["json", "yaml", "yml", "manifest"] {
         let path = cx.cluster.kube.manifests.join(format!("{component}.{ending}"));
         let Some(text) = cx.read_text(host, &path).await? else { continue };

@@ -102,6 +102,7 @@ operations! {
     Op::Do(Do::RestoreTree { .. }) => "put back",
     Op::Look(Look::FindMentions { .. }) => "mentions",
     Op::Look(Look::FindPrograms { .. }) => "look for programs",
+    Op::Look(Look::KubeadmPhases { .. }) => "kubeadm phases",
     Op::Do(Do::InstallPackages { .. }) => "install",
     Op::Do(Do::RemovePackages { .. }) => "remove package",
     Op::Look(Look::Components { .. }) => "components",

@@ -1,0 +1,223 @@
+//! Findings about new masters that are not members of etcd yet. The steps would notice them only after backups, or after a
+//! dead member was removed.
+
+use std::collections::BTreeMap;
+
+use super::{Code, View, names};
+use crate::{
+    cluster::{HostName, Node, Role},
+    inspect::{
+        HostSeen, NodeSeen, Ready, Runs, StaticPod,
+        joining::{Joining, Kubeadm, NewMaster},
+        kubeadm::{CONTROL_PLANE, ETCD, Settings},
+    },
+    remote::package::Programs,
+};
+
+pub(super) fn check(view: &View<'_>, joining: &Joining) {
+    let mut usable = None;
+    for (node, seen) in view.of(Role::New) {
+        match joining.hosts.get(&node.name) {
+            None => {}
+            Some(Err(why)) => view.on(node).block(
+                Code::HostUnreadable,
+                tr!("it is unknown whether this host can become a master: {why}", why),
+                trs!("It could be a node of this or of another cluster."),
+                trs!("Fix this error, then run again."),
+            ),
+            Some(Ok(host)) => {
+                check_unused(view, node, seen, host);
+                let kubeadm = host.kubeadm.as_ref().filter(|kubeadm| check_programs(view, node, kubeadm));
+                usable = usable.or(kubeadm.map(|kubeadm| (node, kubeadm)));
+            }
+        }
+    }
+    match &joining.settings {
+        None => {}
+        Some(Err(why)) => view.on(None).block(
+            Code::KubeadmSettings,
+            tr!("ConfigMap kubeadm-config cannot be read: {why}", why),
+            trs!("kubeadm needs it to add a master."),
+            trs!("Fix the API first, then run again."),
+        ),
+        Some(Ok(None)) => view.on(None).block(
+            Code::KubeadmSettings,
+            trs!("this cluster has no ConfigMap kubeadm-config"),
+            trs!("kubeadm needs it to add a master."),
+            trs!("Restore it, or add the master with the tool that created the cluster."),
+        ),
+        Some(Ok(Some(settings))) => {
+            check_endpoint(view, settings);
+            if let Some((node, kubeadm)) = usable {
+                compare_pods(view, settings, node, kubeadm);
+            }
+        }
+    }
+}
+
+/// Checks that neither the host nor its name is in use.
+fn check_unused(view: &View<'_>, node: &Node, seen: &HostSeen, host: &NewMaster) {
+    if let Some(path) = &host.foreign {
+        return view.on(node).block(
+            Code::HostOtherCluster,
+            tr!("{path} belongs to another cluster", path = path.display()),
+            trs!("This host is or was a node of that cluster. Adding it would change its hostname, firewall and files."),
+            trs!("Check its `address` in the cluster file. If the host is not in use, run `kubeadm reset` there, or stop kubelet and move that file away."),
+        );
+    }
+    let name = view.cluster.node_name(node);
+    let nodes = view.nodes.iter().flat_map(|seen| &seen.nodes).filter(|other| !is_removed(view, other));
+    let is_here = |other: &&NodeSeen| match other.address {
+        Some(_) => seen.facts.addresses.iter().chain([&node.address]).any(|address| other.has_address(*address)),
+        None => other.name == name && host.has_apiserver,
+    };
+    let (own, others): (Vec<_>, Vec<_>) = nodes.partition(is_here);
+    if let Some(other) = others.iter().find(|other| other.name == name) {
+        view.on(node).block(
+            Code::NodeNameTaken,
+            tr!(
+                "node {wanted} already exists, with the address {addresses}",
+                wanted = name,
+                addresses = other.address.map_or_else(|| "-".into(), |address| address.to_string())
+            ),
+            trs!("Nodes with the same name overwrite each other in Kubernetes."),
+            tr!(
+                "Give the new master another name. If that host is gone for good, run `kubectl delete node {name}`.",
+                name
+            ),
+        );
+    }
+    // Without kubeadm, the steps keep a backup of a former worker's files.
+    if view.cluster.etcd.manifest.is_none() || host.has_apiserver {
+        return;
+    }
+    let own = own.into_iter().find(|own| host.is_node || own.name == name || own.ready == Ready::Yes);
+    if host.is_node || own.is_some() {
+        view.on(node).block(
+            Code::NodeIsWorker,
+            trs!("is already a node of this cluster, but not a master"),
+            trs!("kubeadm cannot promote a worker: it must leave the cluster and join again."),
+            tr!(
+                "Run `kubectl drain {name} --ignore-daemonsets`, then `kubeadm reset` on this host, then `kubectl delete node {name}`. To keep it as a worker, list it in `workers`.",
+                name = own.map_or(&name, |own| &own.name)
+            ),
+        );
+    }
+}
+
+/// Whether this is the node of a master that leaves. It is deleted before its replacement joins.
+fn is_removed(view: &View<'_>, node: &NodeSeen) -> bool {
+    let is_it = |old: &Node| match node.address {
+        Some(_) => node.has_address(old.address),
+        None => node.name == view.cluster.node_name(old),
+    };
+    view.cluster.masters.remove.iter().any(is_it)
+}
+
+/// Returns whether the programs can add this master.
+fn check_programs(view: &View<'_>, node: &Node, kubeadm: &Kubeadm) -> bool {
+    let version = |found: &Programs, name| Some(found.get(name)?.version.trim_start_matches("Kubernetes ").to_owned());
+    let mut wrong = Vec::new();
+    for program in ["kubeadm", "kubelet"] {
+        // A master needs no kubeadm after its join.
+        let theirs =
+            version(&kubeadm.source_programs, program).or_else(|| version(&kubeadm.source_programs, "kubelet"));
+        match (version(&kubeadm.programs, program), theirs) {
+            (None, _) => wrong.push(tr!("{program} is not installed", program)),
+            (Some(mine), Some(theirs)) if mine != theirs => {
+                wrong.push(tr!(
+                    "{program} is {mine}, but {theirs} on {host}",
+                    program,
+                    mine,
+                    theirs,
+                    host = kubeadm.source
+                ));
+            }
+            _ => {}
+        }
+    }
+    if !wrong.is_empty() {
+        view.on(node).block(
+            Code::KubeadmPrograms,
+            wrong.join("; "),
+            trs!("kubeadm installs no programs, and a new master must run the version of the others."),
+            trs!("Install the packages kubeadm, kubelet and the container runtime in the versions of the existing masters."),
+        );
+        return false;
+    }
+    if kubeadm.missing_phases.is_empty() {
+        return true;
+    }
+    view.on(node).block(
+        Code::KubeadmPhases,
+        tr!(
+            "kubeadm {version} cannot run these phases on their own: {phases}",
+            version = version(&kubeadm.programs, "kubeadm").unwrap_or_default(),
+            phases = kubeadm.missing_phases.iter().map(|phase| phase.words()).collect::<Vec<_>>().join(", ")
+        ),
+        trs!("banister runs `kubeadm join` phase by phase, so it would stop halfway."),
+        trs!("Run `kubeadm join --control-plane` by hand, or upgrade the cluster to 1.35 or later first."),
+    );
+    false
+}
+
+fn check_endpoint(view: &View<'_>, settings: &Settings) {
+    if settings.endpoint.is_none() && view.cluster.endpoint.is_none() {
+        view.on(None).block(
+            Code::KubeadmEndpoint,
+            trs!("this cluster has no controlPlaneEndpoint"),
+            trs!("All nodes use the address of the first master, so kubeadm refuses another one."),
+            trs!("To set one everywhere, add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual IP that leads to the masters."),
+        );
+    }
+}
+
+/// The manifest that a component runs with. If it does not run, kubelet uses the last one.
+fn running_pod<'a>(seen: &'a HostSeen, component: &'a str) -> Option<&'a StaticPod> {
+    let kube = seen.kube.as_ref()?;
+    let running = seen.components.iter().filter(|c| c.program.name() == component).find_map(|c| match &c.runs {
+        Runs::StaticPod(manifest) => kube.manifests.get(manifest.file_name()?.to_str()?)?.as_ref().ok(),
+        _ => None,
+    });
+    running.or_else(|| kube.files_of(component).last().map(|(_, pod)| pod))
+}
+
+/// Compares the pods of the masters that stay with those that kubeadm would create on `new`.
+fn compare_pods(view: &View<'_>, settings: &Settings, new: &Node, kubeadm: &Kubeadm) {
+    for component in CONTROL_PLANE.into_iter().chain([ETCD]) {
+        let planned = settings.pod(component, view.cluster, new, kubeadm.etcd_tag.as_deref());
+        let mut hosts: BTreeMap<Vec<String>, Vec<&HostName>> = BTreeMap::new();
+        for (node, seen) in view.of(Role::Existing) {
+            let Some(running) = running_pod(seen, component) else { continue };
+            hosts.entry(settings.differences(running, planned.clone())).or_default().push(&node.name);
+        }
+        if hosts.is_empty() {
+            view.on(None).block(
+                Code::KubeadmPodUnknown,
+                tr!("no master that stays has a readable manifest of {component}", component),
+                trs!("It is unknown whether a new master would run like the others."),
+                tr!("Restore it in {dir}.", dir = view.cluster.kube.manifests.display()),
+            );
+        } else if planned.image.is_empty() {
+            view.on(new).warn(
+                Code::KubeadmPodUnknown,
+                trs!("its kubeadm does not tell the version of etcd"),
+                trs!("It is unknown whether a new master would run like the others."),
+                trs!("Compare `kubeadm config images list` on this host with the image of etcd on the masters."),
+            );
+        }
+        for (differences, hosts) in hosts.into_iter().filter(|(differences, _)| !differences.is_empty()) {
+            view.on(None).block(
+                Code::KubeadmPodDiffers,
+                tr!(
+                    "{component} on a new master would differ from that on {hosts}: {differences}",
+                    component,
+                    hosts = names(hosts),
+                    differences = differences.join(", ")
+                ),
+                trs!("kubeadm creates the manifests from ConfigMap kubeadm-config, without changes by hand or by patches. For example, an apiserver without the encryption flag writes Secrets in plain text."),
+                trs!("Run `kubectl -n kube-system edit configmap kubeadm-config`, and enter the values of the manifests (`extraArgs`, `extraVolumes`, `imageTag`). If the ConfigMap is right, correct the manifests."),
+            );
+        }
+    }
+}

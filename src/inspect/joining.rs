@@ -1,0 +1,233 @@
+//! Reads what tells whether a host can become a master: what it belongs to now, and what its kubeadm would do.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+};
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use futures::future::join_all;
+use serde_json::Value;
+
+use super::{
+    FileKind, Observed,
+    kubeadm::{SHARED, Settings},
+    parse, read_components,
+};
+use crate::{
+    cluster::{Cluster, HostName, Node},
+    formats::yaml,
+    pki::{CertInfo, pem_to_der},
+    remote::{
+        Look, Looking, RemoteError, clean,
+        etcd::Member,
+        kube::KubeLook,
+        op::JoinPhase,
+        package::{Programs, parse_programs},
+        processes::Program,
+    },
+};
+
+/// Where installers put the CA certificate. A node of another cluster need not have the layout of this one.
+const USUAL_CAS: [&str; 4] = [
+    "/etc/kubernetes/pki/ca.crt",
+    "/etc/kubernetes/pki/ca.pem",
+    "/etc/kubernetes/ssl/ca.crt",
+    "/etc/kubernetes/ssl/ca.pem",
+];
+
+/// State of the new masters that are not members of etcd yet.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct Joining {
+    pub hosts: BTreeMap<HostName, Result<NewMaster, RemoteError>>,
+    /// `Ok(None)` if the cluster has none. `None` if no master joins with kubeadm.
+    pub settings: Option<Result<Option<Settings>, String>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NewMaster {
+    /// A file with a CA or key of another cluster.
+    pub foreign: Option<PathBuf>,
+    /// Whether kubelet has a kubeconfig.
+    pub is_node: bool,
+    /// Whether it has the manifest of an apiserver. A master that banister adds has it before kubelet starts.
+    pub has_apiserver: bool,
+    /// `None` if it joins without kubeadm, or if the settings are unknown.
+    pub kubeadm: Option<Kubeadm>,
+}
+
+/// kubeadm and kubelet on a new master.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Kubeadm {
+    pub programs: Programs,
+    /// An existing master, and its programs.
+    pub source: HostName,
+    pub source_programs: Programs,
+    /// Phases that it cannot run on their own.
+    pub missing_phases: Vec<JoinPhase>,
+    /// Tag of etcd's image, unless the settings have one.
+    pub etcd_tag: Option<String>,
+}
+
+/// `api` is the apiserver that has listed the nodes.
+pub(super) async fn read(cluster: &Cluster, remote: &Looking, observed: &Observed, api: Option<&KubeLook>) -> Joining {
+    let is_reached = |node: &&Node| observed.host(&node.name).is_some();
+    let new = cluster.masters.add.iter().filter(is_reached);
+    let new: Vec<_> = new.filter(|node| observed.member(cluster, node).is_none()).collect();
+    let mut existing: Vec<_> = cluster.masters.keep.iter().filter(is_reached).collect();
+    // Without etcd, it is unknown which masters are new, and that blocks anyway.
+    if new.is_empty() || existing.is_empty() || observed.etcd.is_err() {
+        return Joining::default();
+    }
+    // The steps copy from the first healthy one.
+    existing.sort_by_key(|node| !observed.member(cluster, node).is_some_and(Member::healthy));
+    let settings = match (&cluster.etcd.manifest, api) {
+        (None, _) => None,
+        (Some(_), Some(api)) => Some(Settings::read(api).await.map_err(|e| e.to_string())),
+        (Some(_), None) => Some(Err(trs!("no apiserver answers").into())),
+    };
+    let known = settings.as_ref().and_then(|read| read.as_ref().ok()?.as_ref());
+    let reader = Reader { cluster, remote, existing, settings: known };
+    let hosts = join_all(new.iter().map(|node| reader.new_master(&node.name))).await;
+    Joining { hosts: new.iter().map(|node| node.name.clone()).zip(hosts).collect(), settings }
+}
+
+struct Reader<'a> {
+    cluster: &'a Cluster,
+    remote: &'a Looking,
+    /// Masters that stay and answer; at least one.
+    existing: Vec<&'a Node>,
+    settings: Option<&'a Settings>,
+}
+
+impl Reader<'_> {
+    async fn new_master(&self, host: &HostName) -> Result<NewMaster, RemoteError> {
+        let kube = &self.cluster.kube;
+        let components = read_components(self.remote, host).await?;
+        let kubelet = components.iter().find(|c| c.program == Program::Kubelet);
+        let mut kubeconfigs = ["kubelet.conf", "bootstrap-kubelet.conf"].map(|name| kube.dir.join(name)).to_vec();
+        kubeconfigs.extend(kubelet.and_then(|kubelet| kubelet.file("kubeconfig")));
+        let usual = USUAL_CAS.into_iter().map(PathBuf::from).chain([kube.ca()]);
+        let usual = usual.collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>();
+        let looks = usual.iter().chain(&kubeconfigs).map(|path| Look::ReadSecret { path: path.clone() });
+        self.remote.prepare(host, looks.collect()).await;
+
+        let (mut trusted, mut is_node) = (Vec::new(), false);
+        for path in usual {
+            trusted.push((self.ca_keys(host, &path).await?, path));
+        }
+        for path in kubeconfigs {
+            let Some(text) = self.remote.find_secret(host, &path).await? else { continue };
+            is_node = true;
+            trusted.push((self.trusted_by(host, text.expose()).await?, path));
+        }
+        let mut foreign = self.other_ca(trusted).await?;
+        if self.cluster.etcd.manifest.is_some() && foreign.is_none() {
+            foreign = self.other_shared_file(host).await?;
+        }
+        if !is_node && kubelet.is_none() && self.has_unused_ca(host, foreign.as_deref()).await? {
+            foreign = None;
+        }
+        let manifests = self.remote.ok(host, &Look::ListDir { dir: kube.manifests.clone() }).await?;
+        let kubeadm = match self.settings {
+            Some(settings) => Some(self.kubeadm(host, settings).await?),
+            None => None,
+        };
+        Ok(NewMaster { foreign, is_node, has_apiserver: manifests.text().contains("apiserver"), kubeadm })
+    }
+
+    /// Whether this CA was created on the host itself, by following the runbook for a first master. Without kubeadm, the
+    /// steps replace it and keep a backup.
+    async fn has_unused_ca(&self, host: &HostName, ca: Option<&Path>) -> Result<bool, RemoteError> {
+        let kube = &self.cluster.kube;
+        if self.cluster.etcd.manifest.is_some() || ca != Some(&kube.ca()) {
+            return Ok(false);
+        }
+        Ok(!self.checksums(host, kube.ca_keys().into()).await?.is_empty())
+    }
+
+    /// Fingerprints of the keys of all certificates in a file; none if it does not exist.
+    async fn ca_keys(&self, host: &HostName, path: &Path) -> Result<BTreeSet<String>, RemoteError> {
+        Ok(self.remote.find_secret(host, path).await?.map(|pem| keys_in(pem.expose())).unwrap_or_default())
+    }
+
+    /// [`Self::ca_keys`] of the CAs that a kubeconfig contains or names.
+    async fn trusted_by(&self, host: &HostName, kubeconfig: &[u8]) -> Result<BTreeSet<String>, RemoteError> {
+        let config: Value = yaml::parse(&String::from_utf8_lossy(kubeconfig)).unwrap_or_default();
+        let mut keys = BTreeSet::new();
+        for cluster in config["clusters"].as_array().into_iter().flatten().map(|entry| &entry["cluster"]) {
+            if let Some(data) = cluster["certificate-authority-data"].as_str() {
+                keys.extend(keys_in(&STANDARD.decode(data).unwrap_or_default()));
+            } else if let Some(path) = cluster["certificate-authority"].as_str().filter(|path| path.starts_with('/')) {
+                keys.extend(self.ca_keys(host, path.as_ref()).await?);
+            }
+        }
+        Ok(keys)
+    }
+
+    /// The first of these files with CAs that no existing master has: neither as the cluster's CA, nor at the same path.
+    async fn other_ca(&self, trusted: Vec<(BTreeSet<String>, PathBuf)>) -> Result<Option<PathBuf>, RemoteError> {
+        for (keys, path) in trusted.into_iter().filter(|(keys, _)| !keys.is_empty()) {
+            let mut ours = BTreeSet::new();
+            for master in &self.existing {
+                ours.extend(self.ca_keys(&master.name, &self.cluster.kube.ca()).await?);
+                if ours.is_disjoint(&keys) {
+                    ours.extend(self.ca_keys(&master.name, &path).await?);
+                }
+            }
+            if ours.is_disjoint(&keys) {
+                return Ok(Some(path));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The first of the files that kubeadm would keep, if the existing masters have another one.
+    async fn other_shared_file(&self, host: &HostName) -> Result<Option<PathBuf>, RemoteError> {
+        let paths = SHARED.map(|name| self.cluster.kube.pki.join(name));
+        let mine = self.checksums(host, paths.to_vec()).await?;
+        let mut theirs = Vec::new();
+        for master in self.existing.iter().filter(|_| !mine.is_empty()) {
+            theirs.push(self.checksums(&master.name, paths.to_vec()).await?);
+        }
+        Ok(paths.into_iter().find(|path| {
+            let sums: Vec<_> = theirs.iter().filter_map(|files| files.get(path)).collect();
+            mine.get(path).is_some_and(|sum| !sums.is_empty() && !sums.contains(&sum))
+        }))
+    }
+
+    /// sha256 of those of these files that exist.
+    async fn checksums(&self, host: &HostName, paths: Vec<PathBuf>) -> Result<BTreeMap<PathBuf, String>, RemoteError> {
+        let look = Look::Stat { paths };
+        let states = parse::file_states(&self.remote.ok(host, &look).await?.text());
+        let states = states.map_err(|why| RemoteError::Unexpected { host: host.clone(), what: look.summary(), why })?;
+        let files = states.into_iter().filter(|state| state.kind == FileKind::File);
+        Ok(files.filter_map(|file| Some((file.path, file.sha256?))).collect())
+    }
+
+    async fn kubeadm(&self, host: &HostName, settings: &Settings) -> Result<Kubeadm, RemoteError> {
+        let source = self.existing[0].name.clone();
+        let find = Look::FindPrograms { programs: ["kubeadm", "kubelet"].map(str::to_owned).into() };
+        let ask = Look::KubeadmPhases { version: settings.version().to_owned() };
+        let (mine, theirs, answer) = tokio::try_join!(
+            self.remote.ok(host, &find),
+            self.remote.ok(&source, &find),
+            self.remote.find(host, &ask)
+        )?;
+        let [programs, source_programs] = [mine, theirs].map(|out| parse_programs(&out.text()).unwrap_or_default());
+        let answer = answer.map(|out| out.text().into_owned()).unwrap_or_default();
+        let has = |phase: &JoinPhase| answer.lines().any(|line| line.strip_prefix("phase=") == Some(phase.words()));
+        Ok(Kubeadm {
+            programs,
+            source,
+            source_programs,
+            missing_phases: JoinPhase::ALL.into_iter().filter(|phase| !has(phase)).collect(),
+            etcd_tag: answer.lines().find_map(|line| line.strip_prefix("etcd=")).map(clean::line),
+        })
+    }
+}
+
+fn keys_in(pem: &[u8]) -> BTreeSet<String> {
+    let all = pem_to_der(pem).unwrap_or_default();
+    all.iter().filter_map(|der| CertInfo::from_der(der).ok()).map(|cert| cert.key_fingerprint).collect()
+}

@@ -1,0 +1,248 @@
+//! The static pods that kubeadm creates from its settings, and their differences from others. kubeadm cannot show them
+//! without writing files, so this follows `phases/controlplane` and `phases/etcd` in the source of 1.35 and 1.36.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+};
+
+use serde_json::Value;
+
+use super::{Settings, text};
+use crate::{
+    cluster::{Cluster, Node},
+    formats::flags::flags,
+    inspect::StaticPod,
+    remote::clean,
+};
+
+const APISERVER: &str = "kube-apiserver";
+const CONTROLLER_MANAGER: &str = "kube-controller-manager";
+const SCHEDULER: &str = "kube-scheduler";
+pub const ETCD: &str = "etcd";
+
+/// Components whose manifests exist before kubelet starts. That of etcd comes with its member.
+pub const CONTROL_PLANE: [&str; 3] = [APISERVER, CONTROLLER_MANAGER, SCHEDULER];
+
+/// Last minor version whose defaults are known. A later one can have dropped some.
+const LAST_KNOWN: u32 = 36;
+
+/// Flags with the name or address of their host, or with the members of etcd at some time.
+const OWN_FLAGS: [&str; 9] = [
+    "advertise-address",
+    "etcd-servers",
+    "name",
+    "advertise-client-urls",
+    "listen-client-urls",
+    "initial-advertise-peer-urls",
+    "listen-peer-urls",
+    "initial-cluster",
+    "initial-cluster-state",
+];
+
+/// Defaults whose spelling depends on the versions of kubeadm and etcd.
+const VERSIONED_FLAGS: [(&str, &str); 4] = [
+    ("feature-gates", "InitialCorruptCheck=true"),
+    ("watch-progress-notify-interval", "5s"),
+    ("experimental-initial-corrupt-check", "true"),
+    ("experimental-watch-progress-notify-interval", "5s"),
+];
+
+/// Directories that kubeadm mounts depending on its version and on the host's distribution.
+const OWN_MOUNTS: [&str; 8] = [
+    "/etc/ssl/certs",
+    "/etc/pki",
+    "/etc/pki/ca-trust",
+    "/etc/pki/tls/certs",
+    "/etc/ca-certificates",
+    "/usr/share/ca-certificates",
+    "/usr/local/share/ca-certificates",
+    "/usr/libexec/kubernetes/kubelet-plugins/volume/exec",
+];
+
+/// Default flags, separated by spaces. `{pki}` is the certificate directory.
+const APISERVER_FLAGS: &str = "--allow-privileged=true --client-ca-file={pki}/ca.crt \
+    --enable-admission-plugins=NodeRestriction --enable-bootstrap-token-auth=true --etcd-cafile={pki}/etcd/ca.crt \
+    --etcd-certfile={pki}/apiserver-etcd-client.crt --etcd-keyfile={pki}/apiserver-etcd-client.key \
+    --kubelet-client-certificate={pki}/apiserver-kubelet-client.crt \
+    --kubelet-client-key={pki}/apiserver-kubelet-client.key \
+    --kubelet-preferred-address-types=InternalIP,ExternalIP,Hostname \
+    --proxy-client-cert-file={pki}/front-proxy-client.crt --proxy-client-key-file={pki}/front-proxy-client.key \
+    --requestheader-allowed-names=front-proxy-client --requestheader-client-ca-file={pki}/front-proxy-ca.crt \
+    --requestheader-extra-headers-prefix=X-Remote-Extra- --requestheader-group-headers=X-Remote-Group \
+    --requestheader-username-headers=X-Remote-User --service-account-key-file={pki}/sa.pub \
+    --service-account-signing-key-file={pki}/sa.key --tls-cert-file={pki}/apiserver.crt \
+    --tls-private-key-file={pki}/apiserver.key";
+
+const CONTROLLER_MANAGER_FLAGS: &str = "--client-ca-file={pki}/ca.crt --cluster-signing-cert-file={pki}/ca.crt \
+    --cluster-signing-key-file={pki}/ca.key --controllers=*,bootstrapsigner,tokencleaner \
+    --requestheader-client-ca-file={pki}/front-proxy-ca.crt --root-ca-file={pki}/ca.crt \
+    --service-account-private-key-file={pki}/sa.key --use-service-account-credentials=true";
+
+const ETCD_FLAGS: &str = "--cert-file={pki}/etcd/server.crt --client-cert-auth=true --key-file={pki}/etcd/server.key \
+    --peer-cert-file={pki}/etcd/peer.crt --peer-client-cert-auth=true --peer-key-file={pki}/etcd/peer.key \
+    --peer-trusted-ca-file={pki}/etcd/ca.crt --snapshot-count=10000 --trusted-ca-file={pki}/etcd/ca.crt";
+
+/// Flags and mounts of a component without `extraArgs` and `extraVolumes`.
+#[derive(Default)]
+struct Defaults {
+    words: Vec<String>,
+    /// Paths by the names of their volumes. Each is the same on the host and in the container.
+    volumes: BTreeMap<&'static str, String>,
+}
+
+impl Defaults {
+    fn with(list: &str, pki: &str) -> Self {
+        Self { words: list.split_whitespace().map(|word| word.replace("{pki}", pki)).collect(), ..Self::default() }
+    }
+
+    fn flag(&mut self, name: &str, value: &str) {
+        self.words.push(format!("--{name}={value}"));
+    }
+
+    /// Adds what the controller-manager and the scheduler have in common.
+    fn client_of_api(&mut self, kubeconfig: &str) {
+        for name in ["kubeconfig", "authentication-kubeconfig", "authorization-kubeconfig"] {
+            self.flag(name, kubeconfig);
+        }
+        self.flag("bind-address", "127.0.0.1");
+        self.flag("leader-elect", "true");
+        self.volumes.insert("kubeconfig", kubeconfig.to_owned());
+    }
+}
+
+impl Settings {
+    /// The setting at a JSON pointer, or kubeadm's default.
+    fn or<'a>(&'a self, pointer: &str, default: &'a str) -> &'a str {
+        self.all.pointer(pointer).and_then(text).unwrap_or(default)
+    }
+
+    fn section(&self, component: &str) -> &Value {
+        match component {
+            APISERVER => &self.all["apiServer"],
+            CONTROLLER_MANAGER => &self.all["controllerManager"],
+            SCHEDULER => &self.all["scheduler"],
+            _ => &self.all["etcd"]["local"],
+        }
+    }
+
+    /// Names and values. They are a list since v1beta4, and a map before.
+    fn extra_args(&self, component: &str) -> Vec<(&str, &str)> {
+        let args = &self.section(component)["extraArgs"];
+        let list = args.as_array().into_iter().flatten().filter_map(|arg| Some((arg["name"].as_str()?, &arg["value"])));
+        let map = args.as_object().into_iter().flatten().map(|(name, value)| (name.as_str(), value));
+        list.chain(map).map(|(name, value)| (name, value.as_str().unwrap_or_default())).collect()
+    }
+
+    fn defaults(&self, component: &str, cluster: &Cluster, node: &Node) -> Defaults {
+        let pki = self.or("/certificatesDir", "/etc/kubernetes/pki").trim_end_matches('/');
+        let services = self.or("/networking/serviceSubnet", "10.96.0.0/12");
+        let mut pod;
+        match component {
+            APISERVER => {
+                pod = Defaults::with(APISERVER_FLAGS, pki);
+                let domain = self.or("/networking/dnsDomain", "cluster.local");
+                pod.flag("service-account-issuer", &format!("https://kubernetes.default.svc.{domain}"));
+                pod.flag("service-cluster-ip-range", services);
+                pod.flag("secure-port", &cluster.kube.api_port.to_string());
+                if self.extra_args(component).iter().all(|(name, _)| *name != "authorization-config") {
+                    pod.flag("authorization-mode", "Node,RBAC");
+                }
+                pod.volumes.insert("k8s-certs", pki.to_owned());
+            }
+            CONTROLLER_MANAGER => {
+                pod = Defaults::with(CONTROLLER_MANAGER_FLAGS, pki);
+                pod.client_of_api("/etc/kubernetes/controller-manager.conf");
+                pod.flag("cluster-name", self.or("/clusterName", "kubernetes"));
+                if let Some(pods) = text(&self.all["networking"]["podSubnet"]) {
+                    pod.flag("allocate-node-cidrs", "true");
+                    pod.flag("cluster-cidr", pods);
+                    pod.flag("service-cluster-ip-range", services);
+                }
+                pod.volumes.insert("k8s-certs", pki.to_owned());
+            }
+            SCHEDULER => {
+                pod = Defaults::default();
+                pod.client_of_api("/etc/kubernetes/scheduler.conf");
+            }
+            _ => {
+                pod = Defaults::with(ETCD_FLAGS, pki);
+                let data = self.or("/etcd/local/dataDir", "/var/lib/etcd");
+                let loopback = if node.address.is_ipv6() { "[::1]" } else { "127.0.0.1" };
+                pod.flag("data-dir", data);
+                pod.flag("listen-metrics-urls", &format!("http://{loopback}:2381"));
+                pod.volumes.extend([("etcd-data", data.to_owned()), ("etcd-certs", format!("{pki}/etcd"))]);
+            }
+        }
+        pod
+    }
+
+    /// Empty if it is unknown. `etcd_tag` is the default of the new master's kubeadm.
+    fn image(&self, component: &str, etcd_tag: Option<&str>) -> String {
+        let repository = self.or("/imageRepository", "registry.k8s.io");
+        let image = if component == ETCD {
+            let Some(tag) = text(&self.section(ETCD)["imageTag"]).or(etcd_tag) else { return String::new() };
+            format!("{}/etcd:{tag}", self.or("/etcd/local/imageRepository", repository))
+        } else {
+            format!("{repository}/{component}:{}", self.version().replace('+', "_"))
+        };
+        clean::line(&image)
+    }
+
+    /// The pod that kubeadm would create on a new master, without the flags that are the host's own.
+    pub fn pod(&self, component: &str, cluster: &Cluster, node: &Node, etcd_tag: Option<&str>) -> StaticPod {
+        let (Defaults { words, mut volumes }, extra) =
+            (self.defaults(component, cluster, node), self.extra_args(component));
+        let mut all = flags(&words);
+        all.extend(flags(&extra.iter().map(|(name, value)| format!("--{name}={value}")).collect::<Vec<_>>()));
+        let mut mounts = BTreeMap::new();
+        for volume in self.section(component)["extraVolumes"].as_array().into_iter().flatten() {
+            let [name, inside, on_host] =
+                ["name", "mountPath", "hostPath"].map(|key| volume[key].as_str().unwrap_or_default());
+            volumes.retain(|default, _| *default != name);
+            mounts.insert(PathBuf::from(inside), PathBuf::from(on_host));
+        }
+        mounts.extend(volumes.into_values().map(|path| (PathBuf::from(&path), PathBuf::from(path))));
+        StaticPod { flags: all, mounts, image: self.image(component, etcd_tag), ..StaticPod::default() }
+    }
+
+    /// [`differences`] between a pod that runs and one of [`Self::pod`].
+    pub fn differences(&self, running: &StaticPod, mut planned: StaticPod) -> Vec<String> {
+        let minor = self.version().split('.').nth(1).and_then(|minor| minor.parse::<u32>().ok());
+        if minor.is_some_and(|minor| minor > LAST_KNOWN) {
+            let extra = self.extra_args(&running.component);
+            planned.flags.retain(|flag, _| running.flags.contains_key(flag) || extra.iter().any(|(f, _)| f == flag));
+        }
+        differences(running, &planned)
+    }
+}
+
+/// Flags, mounts and image in which the pods of two masters differ. Only names: the value of a flag can be a secret.
+pub fn differences(running: &StaticPod, new: &StaticPod) -> Vec<String> {
+    let pods = [running, new];
+    let names: BTreeSet<_> = pods.iter().flat_map(|pod| pod.flags.keys()).collect();
+    let flags = names.into_iter().filter(|name| compared_flag(running, name) != compared_flag(new, name));
+    let paths: BTreeSet<_> = pods.iter().flat_map(|pod| pod.mounts.keys()).collect();
+    let mounts = paths.into_iter().filter(|path| compared_mount(running, path) != compared_mount(new, path));
+    let mut found: Vec<_> = flags.map(|name| format!("--{name}")).collect();
+    found.extend(mounts.map(|path| tr!("mount {path}", path = path.display())));
+    if !new.image.is_empty() && new.image != running.image {
+        found.push(tr!("image {new} instead of {running}", new = new.image, running = running.image));
+    }
+    found.iter().map(|difference| clean::line(difference)).collect()
+}
+
+fn compared_flag<'a>(pod: &'a StaticPod, name: &str) -> Option<&'a str> {
+    let value = pod.flags.get(name)?.as_str();
+    (!OWN_FLAGS.contains(&name) && !VERSIONED_FLAGS.contains(&(name, value))).then_some(value)
+}
+
+fn compared_mount<'a>(pod: &'a StaticPod, inside: &Path) -> Option<&'a PathBuf> {
+    let mut own = OWN_MOUNTS.into_iter().chain(pod.flags.get("flex-volume-plugin-dir").map(String::as_str));
+    let is_own = own.any(|own| inside == Path::new(own));
+    pod.mounts.get(inside).filter(|on_host| !is_own || *on_host != inside)
+}
+
+#[cfg(test)]
+#[path = "pods_tests.rs"]
+mod tests;
