@@ -1426,12 +1426,13 @@ calico.secret:
     interrupts: network of new pods
     title: Update Calico's etcd certificates
     what: >-
-      Updates the CA, client certificate and key in Calico's Secret to the ones in use. First saves the Secret to a file
-      on an existing master that only root can read. Compares the result, and hides the key in the diff.
+      Renews the client certificate in Calico's Secret when it is due, for the same subject and key. If Calico shares
+      them with etcd's client certificate on the masters, copies that one. First saves the Secret to a file on an
+      existing master that only root can read.
     why: >-
-      Calico connects to etcd with its own copy of the certificates. As long as CA and key stay the same, an old copy
-      works, but the next renewal is easier if all copies match. This step comes before the new masters start, so their
-      Calico pods need no restart.
+      Calico connects to etcd with the certificate in this Secret. Each of its pods can read the key, so the key of
+      another client must never get there. This step comes before new masters start, so their Calico pods need no
+      restart.
     runbook: >-
       Chapter 5 saves the Secret to one directory, and continues with a copy from another. One backup and one change are
       enough. If a manifest file also contains this Secret, update it, too: kubectl apply would restore the old
@@ -1443,9 +1444,9 @@ calico.secret:
     interrupts: 新 pod 的网络
     title: 更新 Calico 的 etcd 证书
     what: >-
-      把 Calico 的 Secret 中的 CA、客户端证书和密钥更新为正在使用的版本。先把 Secret 保存到一台现有 master 上只有 root 能读取的文件。更新后比对结果，diff 中隐藏密钥。
+      Calico 的 Secret 中的客户端证书即将到期时更新它，主体和密钥不变。如果 Calico 与 master 上的 etcd client 证书共用主体和密钥，则复制那张证书。先把 Secret 保存到一台现有 master 上只有 root 能读取的文件。
     why: >-
-      Calico 用自己的一份证书连接 etcd。只要 CA 和密钥不变，旧证书就能用；但所有副本一致，下次更新会更容易。这一步在启动新 master 之前完成，它们的 Calico Pod 就无需重启。
+      Calico 用这个 Secret 中的证书连接 etcd。它的每个 Pod 都能读取密钥，所以其他客户端的密钥绝不能写入其中。这一步在启动新 master 之前完成，它们的 Calico Pod 就无需重启。
     runbook: >-
       第 5 章把 Secret 保存到一个目录，却用另一个目录中的副本继续操作。一次备份、一次修改就够了。如果某个 manifest 文件也包含这个 Secret，一并更新：否则 kubectl apply 会恢复旧证书。
     undo:
@@ -1738,7 +1739,7 @@ certs.nodes:
       The runbook renews nothing. `kubeadm certs renew` leaves out the kubelets.
     undo:
       until: any time
-      cost: the undo of the renewal restarts them again
+      cost: restores self-signed certificates, and restarts the kubelets again
   zh:
     interrupts: kubectl logs 和 exec
     title: 重启 kubelet 并等待节点
@@ -1750,7 +1751,7 @@ certs.nodes:
       手册没有更新证书的步骤。`kubeadm certs renew` 不处理 kubelet。
     undo:
       until: 随时可以
-      cost: 回滚证书更新时会再次重启它们
+      cost: 恢复自签名证书，并再次重启 kubelet
   questions:
     renew-kubelet:
       answer: fixed

@@ -31,6 +31,8 @@ const END: &str = "-----END CERTIFICATE-----";
 pub struct RenewCert {
     pub host: HostName,
     pub file: FileState,
+    /// Fingerprint of the certificate that the plan has shown.
+    pub replaces: String,
     pub ca: Ca,
     /// Backup path for the old file.
     pub backup: PathBuf,
@@ -88,14 +90,7 @@ impl RenewCert {
         if self.file.sha256 != Some(sha256_hex(old.expose())) {
             return fail(tr!("{name} has changed since this step was planned; run again", name));
         }
-        let lifetime_days = self.lifetime_days;
-        let sign = |cert: &[u8]| {
-            let sans = CertInfo::from_pem(cert).map_err(|e| e.to_string())?.sans;
-            let now = jiff::Timestamp::now().as_second();
-            let wanted =
-                Reissue { cert, ca: &ca.cert, ca_key: &ca.key, sans: &sans, new_key: None, lifetime_days, now };
-            reissue(&wanted).map(|issued| issued.pem).map_err(|e| e.to_string())
-        };
+        let sign = |cert: &[u8]| sign_again(cert, &self.replaces, ca, self.lifetime_days);
         let new = renewed(old, sign).map_err(|why| ActionError::Pki { what: name, why })?;
         let write = Put::WriteFile {
             path: self.file.path.clone(),
@@ -106,6 +101,17 @@ impl RenewCert {
         };
         run_op(cx, &self.host, &write.into()).await
     }
+}
+
+/// Signs a certificate (PEM) with new dates, but only if it is the one with the fingerprint `shown`.
+pub(super) fn sign_again(cert: &[u8], shown: &str, ca: &Signer, lifetime_days: Option<u32>) -> Result<String, String> {
+    let old = CertInfo::from_pem(cert).map_err(|e| e.to_string())?;
+    if old.fingerprint != shown {
+        return Err(tr!("it is no longer the certificate that the plan has shown; run again"));
+    }
+    let now = jiff::Timestamp::now().as_second();
+    let wanted = Reissue { cert, ca: &ca.cert, ca_key: &ca.key, sans: &old.sans, new_key: None, lifetime_days, now };
+    reissue(&wanted).map(|issued| issued.pem).map_err(|e| e.to_string())
 }
 
 /// The file with the certificate that `sign` returns for the current one. Everything else stays.
@@ -144,6 +150,16 @@ mod tests {
             Ok(format!("{BEGIN}\nnew\n{END}\n"))
         };
         renewed(&SecretBytes::new(file.into()), sign).map(|new| String::from_utf8(new.expose().to_vec()).unwrap())
+    }
+
+    #[test]
+    fn only_the_certificate_that_was_shown_is_signed() {
+        let key = crate::pki::PrivateKey::from_pem(&fixture("ca.key")).unwrap();
+        let ca = Signer { cert: fixture("ca.crt").into(), key };
+        let shown = CertInfo::from_pem(&fixture("server.crt")).unwrap().fingerprint;
+        sign_again(&fixture("server.crt"), &shown, &ca, None).unwrap();
+        let refused = sign_again(&fixture("peer.crt"), &shown, &ca, None).unwrap_err();
+        assert!(refused.contains("no longer the certificate"), "{refused}");
     }
 
     #[test]

@@ -16,7 +16,7 @@ use tokio::{
 use super::{Action, ActionContext, ActionError, ActionProgress, Shown, fail};
 use crate::{
     cluster::HostName,
-    inspect::{FileKind, FileState, Finding, parse},
+    inspect::{FileState, Finding, parse},
     remote::{
         Io, Look, Looking, Op, Put,
         lines::lines,
@@ -70,6 +70,19 @@ async fn stat_within(
     paths: Vec<PathBuf>,
     deadline: Option<Duration>,
 ) -> Result<Vec<FileState>, ActionError> {
+    let states = stat_any_mode(remote, host, paths, deadline).await?;
+    let open = states.iter().filter(|s| s.is_open_to_all());
+    let findings: Vec<_> = open.map(|s| everyone_can_write(host, &s.path)).collect();
+    if findings.is_empty() { Ok(states) } else { Err(ActionError::Blocked(findings)) }
+}
+
+/// Like [`stat`], for a caller that leaves out the files that everyone can write.
+pub async fn stat_any_mode(
+    remote: &Looking,
+    host: &HostName,
+    paths: Vec<PathBuf>,
+    deadline: Option<Duration>,
+) -> Result<Vec<FileState>, ActionError> {
     let op = Look::Stat { paths: paths.clone() };
     let out = remote.run(host, &op, Io { deadline, ..Io::default() }).await?.checked(host, &op.into())?;
     let mut states = parse::file_states(&out.text()).map_err(|e| ActionError::NotVerified(format!("{host}: {e}")))?;
@@ -83,9 +96,7 @@ async fn stat_within(
     }
     // The host must not choose which file is written later.
     states.iter_mut().zip(paths).for_each(|(state, path)| state.path = path);
-    let open = states.iter().filter(|s| s.kind == FileKind::File && s.mode & 0o002 != 0);
-    let findings: Vec<_> = open.map(|s| everyone_can_write(host, &s.path)).collect();
-    if findings.is_empty() { Ok(states) } else { Err(ActionError::Blocked(findings)) }
+    Ok(states)
 }
 
 fn everyone_can_write(host: &HostName, path: &Path) -> Finding {

@@ -101,6 +101,8 @@ impl FileDiff {
 pub struct CertChange {
     pub host: HostName,
     pub path: PathBuf,
+    /// Fingerprint of the old certificate; `None` if there is none, or if an earlier step changes it.
+    pub replaces: Option<String>,
     pub sans: SanDiff,
     /// Name, old value and new value of other fields.
     pub compared: Vec<[String; 3]>,
@@ -152,11 +154,14 @@ impl PlanView {
     /// Whether an approval of this plan also holds for `now`: the same changes and impact, and no new remark. The dates of a
     /// new certificate depend on the time of planning, so they do not count.
     pub fn covers(&self, now: &Self) -> bool {
-        let sans = |cert: &CertChange| (cert.host.clone(), cert.path.clone(), cert.sans.clone());
+        let is_same = |(a, b): (&CertChange, &CertChange)| {
+            (&a.host, &a.path, &a.replaces, &a.sans) == (&b.host, &b.path, &b.replaces, &b.sans)
+        };
         now.risk <= self.risk
             && (&now.actions, &now.diffs, &now.undo) == (&self.actions, &self.diffs, &self.undo)
             && (&now.unavailable, now.quorum) == (&self.unavailable, self.quorum)
-            && now.certs.iter().map(sans).eq(self.certs.iter().map(sans))
+            && now.certs.len() == self.certs.len()
+            && now.certs.iter().zip(&self.certs).all(is_same)
             && now.notes.iter().all(|note| self.notes.contains(note))
     }
 }

@@ -115,10 +115,15 @@ impl From<Process> for Component {
 
 impl Component {
     /// Path on the host of the file or directory that a flag names. `None` also if the component is in a container
-    /// whose mounts are unknown.
+    /// whose mounts are unknown, or if any user can have started it.
     pub fn file(&self, flag: &str) -> Option<PathBuf> {
-        let is_inside = matches!(self.runs, Runs::Pod(_) | Runs::Container(_));
-        on_host(self.flags.get(flag).filter(|_| !is_inside)?, &self.mounts)
+        let is_known = matches!(self.runs, Runs::Unit(_) | Runs::StaticPod(_));
+        on_host(self.flags.get(flag).filter(|_| is_known)?, &self.mounts)
+    }
+
+    /// Whether one of its flags names this file.
+    pub fn names(&self, path: &Path) -> bool {
+        self.flags.values().any(|value| on_host(value, &self.mounts).is_some_and(|file| file == path))
     }
 
     /// Whether a file is mounted without its directory. Then the container still has the old one after it is replaced.

@@ -223,3 +223,9 @@ fn etcd_uses_a_variable_only_without_the_flag_and_without_a_configuration_file()
         assert_eq!(format!("{:?}", component.flags), expected);
     }
 }
+
+#[test]
+fn the_process_of_a_user_names_no_file() {
+    let text = process("/user.slice/user-1000.slice/session-3.scope", "kubelet --kubeconfig=/home/a/old.conf", &[]);
+    assert_eq!(Component::from(parse_processes(&text).remove(0)).file("kubeconfig"), None);
+}

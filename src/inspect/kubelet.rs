@@ -8,7 +8,7 @@ use std::{
 
 use serde_json::Value;
 
-use super::Component;
+use super::{Component, Runs};
 use crate::{
     cluster::HostName,
     formats::yaml,
@@ -17,6 +17,9 @@ use crate::{
 
 /// Flag with the node name. Without it, kubelet uses the hostname.
 pub const NAME_FLAG: &str = "hostname-override";
+
+/// Default of `--cert-dir`.
+const CERT_DIR: &str = "/var/lib/kubelet/pki";
 
 /// Port in a URL without one.
 const HTTPS: u16 = 443;
@@ -32,7 +35,13 @@ pub enum Named {
 
 /// Reads the node name from the files that start kubelet.
 pub async fn named(remote: &Looking, host: &HostName, unit: &Path) -> Result<Named, RemoteError> {
-    let Some(text) = text(remote, host, unit).await? else { return Ok(Named::NoUnit) };
+    let Some(texts) = start_files(remote, host, unit).await? else { return Ok(Named::NoUnit) };
+    Ok(texts.iter().rev().find_map(|t| flag_in(t, NAME_FLAG)).map_or(Named::Hostname, Named::Flag))
+}
+
+/// Texts of a unit, its drop-ins and its environment files. `None` if there is no such unit.
+async fn start_files(remote: &Looking, host: &HostName, unit: &Path) -> Result<Option<Vec<String>>, RemoteError> {
+    let Some(text) = text(remote, host, unit).await? else { return Ok(None) };
     let mut texts = vec![text];
     for path in drop_ins(remote, host, unit).await? {
         texts.extend(self::text(remote, host, &path).await?);
@@ -40,7 +49,58 @@ pub async fn named(remote: &Looking, host: &HostName, unit: &Path) -> Result<Nam
     for file in texts.iter().flat_map(|t| environment_files(t)).collect::<Vec<_>>() {
         texts.extend(self::text(remote, host, &file).await?);
     }
-    Ok(texts.iter().rev().find_map(|t| hostname_override(t)).map_or(Named::Hostname, Named::Flag))
+    Ok(Some(texts))
+}
+
+/// Where a kubelet gets its serving certificate.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Serving {
+    /// It makes this file and its key if it starts without them.
+    Makes(PathBuf),
+    /// Its settings name this file. It does not start without it.
+    Reads(PathBuf),
+    /// From the API, or its settings cannot be read.
+    Other,
+}
+
+/// Reads the settings of the `running` process, and those for the next start of its `unit`.
+pub async fn read_serving(
+    remote: &Looking,
+    host: &HostName,
+    running: Option<&Component>,
+    unit: &Path,
+) -> Result<Serving, RemoteError> {
+    let running = running.filter(|kubelet| matches!(kubelet.runs, Runs::Unit(_)));
+    let texts = start_files(remote, host, unit).await?.unwrap_or_default();
+    let flag = |name: &str| {
+        let at_next_start = texts.iter().rev().find_map(|text| flag_in(text, name));
+        running.and_then(|kubelet| kubelet.flags.get(name).cloned()).or(at_next_start)
+    };
+    if running.is_none() && texts.is_empty() {
+        return Ok(Serving::Other);
+    }
+    let mut file = flag("tls-cert-file").filter(|file| !file.is_empty());
+    let mut has_other = flag("tls-private-key-file").is_some_and(|key| !key.is_empty())
+        || flag("rotate-server-certificates").is_some_and(|value| value != "false");
+    let mut configs: Vec<PathBuf> = flag("config").map(PathBuf::from).into_iter().collect();
+    if let Some(dir) = flag("config-dir").map(PathBuf::from) {
+        let names = remote.ok(host, &Look::ListDir { dir: dir.clone() }).await?;
+        let files: Vec<_> = names.text().lines().map(|name| dir.join(name)).collect();
+        configs.extend(files.into_iter().filter(|file| file.extension().is_some_and(|e| e == "conf")));
+    }
+    // A flag wins, and then the last file.
+    for path in configs.iter().rev() {
+        let config = text(remote, host, path).await?.and_then(|text| yaml::parse::<Value>(&text).ok());
+        let Some(config) = config else { return Ok(Serving::Other) };
+        let setting = |key: &str| config[key].as_str().filter(|file| !file.is_empty());
+        file = file.or_else(|| setting("tlsCertFile").map(str::to_owned));
+        has_other |= setting("tlsPrivateKeyFile").is_some() || config["serverTLSBootstrap"] == true;
+    }
+    Ok(match file {
+        Some(file) => Serving::Reads(file.into()),
+        None if has_other => Serving::Other,
+        None => Serving::Makes(Path::new(flag("cert-dir").as_deref().unwrap_or(CERT_DIR)).join("kubelet.crt")),
+    })
 }
 
 async fn text(remote: &Looking, host: &HostName, path: &Path) -> Result<Option<String>, RemoteError> {
@@ -104,8 +164,8 @@ pub(super) async fn read_api(
     host: &HostName,
     components: &[Component],
 ) -> Result<Option<ApiOfNode>, RemoteError> {
-    let kubelet = components.iter().find(|c| c.program == Program::Kubelet);
-    let Some(path) = kubelet.and_then(|c| c.file("kubeconfig")) else { return Ok(None) };
+    let mut kubelets = components.iter().filter(|c| c.program == Program::Kubelet);
+    let Some(path) = kubelets.find_map(|c| c.file("kubeconfig")) else { return Ok(None) };
     api_in(remote, host, &path).await
 }
 
@@ -136,10 +196,12 @@ pub fn host_in(url: &str) -> String {
     url.host().unwrap_or_default().trim_matches(['[', ']']).to_owned()
 }
 
-fn hostname_override(text: &str) -> Option<String> {
-    let mut lines = text.lines().rev().filter(|l| !l.trim_start().starts_with('#'));
-    let after = lines.find_map(|l| l.split_once(&format!("--{NAME_FLAG}")).map(|(_, rest)| rest))?;
-    let value = after.strip_prefix(['=', ' '])?.trim_start_matches(['"', '\'']);
+/// Value of a flag in a unit or an environment file.
+fn flag_in(text: &str, name: &str) -> Option<String> {
+    let flag = format!("--{name}");
+    let lines = text.lines().rev().filter(|l| !l.trim_start().starts_with('#'));
+    let mut values = lines.flat_map(|l| l.split(&flag).skip(1).filter_map(|after| after.strip_prefix(['=', ' '])));
+    let value = values.next()?.trim_start_matches(['"', '\'']);
     let end = value.find([' ', '"', '\'', '\\']).unwrap_or(value.len());
     Some(clean::line(&value[..end])).filter(|v| !v.is_empty())
 }
@@ -150,6 +212,7 @@ mod tests {
 
     #[test]
     fn kubelets_name_is_found_in_every_form() {
+        let hostname_override = |text| flag_in(text, NAME_FLAG);
         let line = "KUBELET_ARGS=\"--kubeconfig=/k --hostname-override=m4.example.com --config=/c\"";
         assert_eq!(hostname_override(line).as_deref(), Some("m4.example.com"));
         assert_eq!(hostname_override("KUBELET_HOSTNAME=\"--hostname-override=m4\"").as_deref(), Some("m4"));

@@ -171,6 +171,11 @@ pub struct FileState {
 }
 
 impl FileState {
+    /// Whether it is a file that everyone can write.
+    pub fn is_open_to_all(&self) -> bool {
+        self.kind == FileKind::File && self.mode & 0o002 != 0
+    }
+
     pub fn owner(&self) -> Owner {
         Owner { user: self.user.clone(), group: self.group.clone() }
     }
@@ -300,6 +305,11 @@ pub struct HostSeen {
 }
 
 impl HostSeen {
+    /// Whether a running component uses the certificate in this file.
+    pub fn uses(&self, path: &std::path::Path) -> bool {
+        self.certificates.iter().any(|used| used.path == path)
+    }
+
     pub fn readable_certificates(&self) -> impl Iterator<Item = (&PathBuf, &CertInfo)> {
         let all = self.certificates.iter().chain(&self.other_certificates);
         all.filter_map(|on_disk| Some((&on_disk.path, on_disk.cert.as_ref().ok()?)))

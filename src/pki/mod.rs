@@ -87,9 +87,8 @@ pub struct CertInfo {
     pub key_fingerprint: String,
     /// Lower-case hex.
     pub serial: String,
-    /// Identifiers of its key and of its CA's key, in hex. Not every certificate has them.
-    pub key_id: Option<String>,
-    pub issuer_key_id: Option<String>,
+    /// The whole certificate, for its signature.
+    pub der: Vec<u8>,
 }
 
 impl CertInfo {
@@ -103,10 +102,22 @@ impl CertInfo {
         (now - self.not_after) / 86_400
     }
 
-    /// Whether this CA can have issued the certificate. A name is not enough: each cluster has a CA `kubernetes`.
+    /// Whether this CA has signed the certificate. A name is not enough: each cluster has a CA `kubernetes`.
     pub fn is_from(&self, ca: &Self) -> bool {
-        let ids = self.issuer_key_id.as_ref().zip(ca.key_id.as_ref());
-        self.issuer == ca.subject && ids.is_none_or(|(issuer, ca)| issuer == ca)
+        self.issuer == ca.subject
+            && matches!((read::parse(&self.der), read::parse(&ca.der)), (Ok(cert), Ok(ca)) if read::signed_by(&cert, &ca))
+    }
+
+    /// Whether both certificates give the same rights to the holder of the same key.
+    pub fn has_identity_of(&self, other: &Self) -> bool {
+        (&self.subject, &self.issuer, &self.key_fingerprint, &self.usages)
+            == (&other.subject, &other.issuer, &other.key_fingerprint, &other.usages)
+    }
+
+    /// Values of an attribute of the subject, such as `CN`. A value with a comma or a plus sign ends there, with a backslash.
+    pub fn subject_values(&self, label: &str) -> Vec<&str> {
+        let attributes = self.subject.split(", ").flat_map(|part| part.split('+'));
+        attributes.filter_map(|attribute| attribute.strip_prefix(label)?.strip_prefix('=')).collect()
     }
 
     pub fn valid_at(&self, now: i64) -> bool {

@@ -37,14 +37,7 @@ impl CertInfo {
             fingerprint: sha256_hex(der),
             key_fingerprint: sha256_hex(cert.public_key().raw),
             serial: hex(cert.raw_serial()),
-            key_id: key_id(&cert, |extension| match extension {
-                ParsedExtension::SubjectKeyIdentifier(id) => Some(id.0),
-                _ => None,
-            }),
-            issuer_key_id: key_id(&cert, |extension| match extension {
-                ParsedExtension::AuthorityKeyIdentifier(id) => id.key_identifier.as_ref().map(|id| id.0),
-                _ => None,
-            }),
+            der: der.to_vec(),
         })
     }
 }
@@ -88,10 +81,6 @@ pub(super) fn bad(error: impl std::fmt::Display) -> PkiError {
 }
 
 /// SANs of a certificate, each with its own DER, so that they can be copied byte for byte.
-fn key_id(cert: &X509Certificate<'_>, find: for<'a> fn(&'a ParsedExtension<'_>) -> Option<&'a [u8]>) -> Option<String> {
-    cert.extensions().iter().find_map(|extension| find(extension.parsed_extension())).map(hex)
-}
-
 pub(super) fn raw_sans(cert: &X509Certificate<'_>) -> Result<Vec<(San, Vec<u8>)>> {
     let Some(ext) = cert.get_extension_unique(&oids::OID_X509_EXT_SUBJECT_ALT_NAME).map_err(bad)? else {
         return Ok(Vec::new());

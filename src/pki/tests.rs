@@ -290,7 +290,5 @@ fn adding_keeps_order_and_drops_duplicates() {
 fn a_ca_of_the_same_name_is_told_from_the_one_that_signed() {
     let (cert, ca) = (info("server"), info("ca"));
     assert!(cert.is_from(&ca));
-    let other = CertInfo { key_id: Some("00".into()), ..ca };
-    assert_eq!(cert.is_from(&other), cert.issuer_key_id.is_none());
-    assert!(!CertInfo { issuer_key_id: Some("01".into()), ..cert }.is_from(&other));
+    assert!(!cert.is_from(&info("ca-same-name")));
 }

@@ -12,7 +12,7 @@ pub mod files;
 pub mod host;
 pub mod kube;
 pub mod ops;
-mod pki;
+pub mod pki;
 mod remote;
 pub mod scenario;
 pub mod tap;

@@ -190,6 +190,10 @@ impl Shared {
             {
                 return Ok(kube::server::connect(self, &name, process.pid, alive));
             }
+            let kubelet = world.kube.kubelets.get(&name).filter(|_| to.port == kube::kubelet::PORT);
+            if let Some(serving) = kubelet.and_then(|kubelet| kubelet.serving.clone()) {
+                return Ok(kube::serving::connect(serving));
+            }
             match world.kube.containers.get_mut(&name).and_then(|c| c.servers(to.port, now)) {
                 Some(proxy) => (name, proxy),
                 None if kube::listener(world, &name, to.port).is_some() => return Ok(closed()),

@@ -187,7 +187,7 @@ fn with_copies(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
     }
     // Calico's settings come before the start, not last as in the written runbook: all members are voters by then, and
     // Calico's pods on the new masters need no restart.
-    steps.push(on_cluster(cx, start::calico::UpdateSecret));
+    steps.push(on_cluster(cx, start::calico_secret::UpdateSecret::ForNewMasters));
     steps.push(on_cluster(cx, start::calico::UpdateEndpoints));
     steps.push(on_cluster(cx, start::start_all::StartMasters));
     for node in new {

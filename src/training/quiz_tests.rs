@@ -87,8 +87,14 @@ fn acts_restarts_and_names_come_from_the_plan() {
     let actions = vec![act("write", "cat > /x"), act("start", "systemctl restart etcd.service"), act("wait", "")];
     let san = |n| San::Ip([10, 0, 0, n].into());
     let sans = SanDiff::between(&[san(1), san(2)], &[san(1), san(2), san(4)]);
-    let cert =
-        CertChange { host: HostName::new("m1"), path: "/p".into(), sans, compared: Vec::new(), notes: Vec::new() };
+    let cert = CertChange {
+        host: HostName::new("m1"),
+        path: "/p".into(),
+        replaces: None,
+        sans,
+        compared: Vec::new(),
+        notes: Vec::new(),
+    };
     let plan = PlanView { actions, certs: vec![cert], risk: Risk::Disruptive, ..PlanView::default() };
     assert_eq!(found(Ask::FirstAction, &plan).unwrap().0, "write");
     assert_eq!(found(Ask::NextAction, &plan).unwrap().0, "start");

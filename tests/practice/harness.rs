@@ -217,8 +217,14 @@ impl Desk {
     }
 
     pub async fn renew_through(&self, within: Option<u16>, stamp: &str, through: Phase) -> Ran {
+        let cx = self.renewal(within, stamp).await;
+        self.run_through(&cx.etcd, &(RENEW.steps)(&cx), &cx.stamp, Choice::Stop, through).await
+    }
+
+    /// Context for the steps of a renewal.
+    pub async fn renewal(&self, within: Option<u16>, stamp: &str) -> Arc<Ctx> {
         let checked = self.look().await;
-        let cx = Arc::new(Ctx {
+        Arc::new(Ctx {
             cluster: Arc::new(checked.cluster.as_it_is()),
             remote: self.looking(),
             etcd: checked.etcd.unwrap(),
@@ -226,8 +232,7 @@ impl Desk {
             stamp: stamp.into(),
             local_dir: self.home.path().join("backups"),
             renew_within: within,
-        });
-        self.run_through(&cx.etcd, &(RENEW.steps)(&cx), &cx.stamp, Choice::Stop, through).await
+        })
     }
 
     /// A run of those steps with a journal of its own.

@@ -22,6 +22,7 @@ mod memory;
 mod questions;
 mod remove;
 mod renew;
+mod renew_limits;
 mod scale_out;
 mod secrets;
 mod two_person_approval;

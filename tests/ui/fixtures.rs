@@ -234,6 +234,7 @@ fn cert_change() -> CertChange {
     CertChange {
         host: host("master01"),
         path: "/etc/etcd/ssl/peer.crt".into(),
+        replaces: None,
         sans: SanDiff {
             kept: vec![ip(37), ip(38), ip(39), San::Ip([127, 0, 0, 1].into()), San::Dns("localhost".into())],
             added: vec![ip(40), ip(41)],

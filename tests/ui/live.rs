@@ -35,8 +35,7 @@ fn cert(pair: EtcdPair, names: &[u8], fingerprint: &str) -> CertInfo {
         fingerprint: fingerprint.repeat(8),
         key_fingerprint: "9a02c4d1".repeat(8),
         serial: "17".into(),
-        key_id: None,
-        issuer_key_id: None,
+        der: Vec::new(),
     }
 }
 

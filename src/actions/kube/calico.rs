@@ -14,11 +14,13 @@ use super::shown;
 use crate::{
     actions::{
         Action, ActionContext, ActionError, Shown, batches, fail,
+        issue::Ca,
+        renew::{renewed, sign_again},
         run::{run_op, stat_one},
         wait::Wait,
     },
     cluster::{CalicoLayout, HostName},
-    pki::{CertInfo, PrivateKey, is_signed_by},
+    pki::CertInfo,
     remote::{
         Content, Do, Look, Looking, Put, SecretBytes,
         kube::{ApiAt, KubeApi, KubeError, KubeLook, Pod, bytes, changed_at, encoded},
@@ -33,6 +35,9 @@ const VARIABLE: &str = "ETCD_ENDPOINTS";
 
 /// Entry of the ConfigMap with the etcd endpoints.
 pub const ENTRY: &str = "etcd_endpoints";
+
+/// Entry of the Secret with the client certificate, as in Calico's own manifests.
+pub const CERT_ENTRY: &str = "etcd-cert";
 
 /// After this number of restarts, a pod in `CrashLoopBackOff` counts as failed. kubelet restarts it at once, and again
 /// after 10 s. Anything that was only late at the start of the pod is there by then.
@@ -169,74 +174,76 @@ pub(super) async fn restore(cx: &ActionContext, at: &ApiAt, object: &str, file: 
     Ok(true)
 }
 
-/// Copies the etcd CA, client certificate and key from a master into the Secret. Reads them only when it runs, and only
-/// into memory. Checks first that they belong together.
+/// Origin of the new certificate for the Secret.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum NewCert {
+    /// A file on a master.
+    File { host: HostName, path: PathBuf },
+    /// The old one with new dates. `None` keeps its lifetime.
+    Signed { ca: Ca, lifetime_days: Option<u32> },
+}
+
+/// Replaces the certificate in the Secret by one with the same subject and key. All other entries stay.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SetSecret {
     pub at: ApiAt,
     pub calico: Calico,
-    /// Master with the files.
-    pub from: HostName,
-    /// Key in the Secret and path of the file, for CA, certificate and key.
-    pub files: [(String, PathBuf); 3],
+    /// Fingerprint of the certificate that the plan has shown.
+    pub replaces: String,
+    pub new: NewCert,
 }
 
 impl SetSecret {
-    async fn read(&self, cx: &ActionContext) -> Result<[SecretBytes; 3], ActionError> {
-        let [ca, cert, key] = &self.files;
-        let remote = cx.looking();
-        let ca = remote.read_secret(&self.from, &ca.1).await?;
-        let cert = remote.read_secret(&self.from, &cert.1).await?;
-        let key = remote.read_secret(&self.from, &key.1).await?;
-        let error = |why: &str| ActionError::Pki {
-            what: tr!("etcd client certificate and key on {host}", host = self.from),
-            why: why.into(),
+    async fn new_cert(&self, cx: &ActionContext, old: &SecretBytes) -> Result<SecretBytes, ActionError> {
+        let name = tr!("Secret {secret}: {names}", secret = self.calico.secret, names = CERT_ENTRY);
+        let new = match &self.new {
+            NewCert::File { host, path } => cx.looking().read_secret(host, path).await?,
+            NewCert::Signed { ca, lifetime_days } => {
+                let ca = ca.read(&cx.looking()).await?;
+                let new = renewed(old, |cert| sign_again(cert, &self.replaces, &ca, *lifetime_days));
+                new.map_err(|why| ActionError::Pki { what: name.clone(), why })?
+            }
         };
-        let info = CertInfo::from_pem(cert.expose()).map_err(|e| error(&e.to_string()))?;
-        let private = PrivateKey::from_pem(key.expose()).map_err(|e| error(&e.to_string()))?;
-        if !private.matches(&info) {
-            return Err(error(trs!("certificate and key do not match; restore both from a backup")));
+        match (CertInfo::from_pem(old.expose()), CertInfo::from_pem(new.expose())) {
+            (Ok(old), Ok(cert)) if old.fingerprint == self.replaces && cert.has_identity_of(&old) => Ok(new),
+            _ => fail(tr!("{name} has changed since this step was planned; run again", name)),
         }
-        if !is_signed_by(cert.expose(), ca.expose()) {
-            return Err(error(trs!(
-                "the certificate is not signed by the etcd CA on this host; find the certificate and key that are in use"
-            )));
-        }
-        Ok([ca, cert, key])
     }
 }
 
 impl Action for SetSecret {
     fn shown(&self) -> Shown {
-        let files: Vec<_> = self.files.iter().map(|(key, path)| format!("--from-file={key}={}", qp(path))).collect();
         let (namespace, secret) = (&self.calico.namespace, &self.calico.secret);
-        shown(
-            &self.at,
-            tr!(
-                "copy the etcd CA, client certificate and key from {host} to Secret {secret}",
-                host = self.from,
-                secret
+        let (title, value) = match &self.new {
+            NewCert::File { host, path } => (
+                tr!("copy etcd's client certificate from {host} to Secret {secret}", host, secret),
+                format!("$(base64 -w 0 {})", qp(path)),
             ),
-            [format!(
-                "-n {namespace} create secret generic {secret} {} --dry-run=client -o json | kubectl --kubeconfig={} -n {namespace} replace -f -",
-                files.join(" "),
-                qp(&self.at.kubeconfig)
-            )],
-        )
+            NewCert::Signed { ca, .. } => (
+                tr!(
+                    "renew the certificate in Secret {secret}, signed with {host}:{key}",
+                    secret,
+                    host = ca.host,
+                    key = ca.key.display()
+                ),
+                "NEW_CERTIFICATE".to_owned(),
+            ),
+        };
+        let patch = format!(r#"'{{"data":{{"{CERT_ENTRY}":"'{value}'"}}}}'"#);
+        shown(&self.at, title, [format!("-n {namespace} patch secret {secret} --type merge -p {patch}")])
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let values = self.read(cx).await?;
         let api = KubeApi::open(&cx.remote, &self.at).await?;
         let path = self.calico.secret_path();
         let live = api.secret(&path).await?.ok_or_else(|| gone(&self.calico.secret))?;
-        let values: Vec<_> = self.files.iter().map(|(key, _)| key).zip(values).collect();
-        let data: Value = values.iter().map(|(key, value)| ((*key).clone(), STANDARD.encode(value.expose()))).collect();
+        let new = self.new_cert(cx, live.data.get(CERT_ENTRY).ok_or_else(|| gone(CERT_ENTRY))?).await?;
+        let data = json!({ CERT_ENTRY: STANDARD.encode(new.expose()) });
         // With the version, a change by another client leads to a conflict and is not overwritten.
         let fields = json!({ "metadata": { "resourceVersion": live.resource_version }, "data": data });
         api.merge(&path, &bytes(&fields)).await?;
         let now = api.secret(&path).await?.ok_or_else(|| gone(&self.calico.secret))?;
-        if values.iter().all(|(key, value)| now.data.get(*key) == Some(value)) {
+        if now.data.get(CERT_ENTRY) == Some(&new) {
             return Ok(());
         }
         fail(tr!(

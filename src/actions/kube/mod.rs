@@ -8,7 +8,7 @@ mod patch;
 mod tokens;
 mod undo;
 
-pub use calico::{Calico, ENTRY, Pods, RollPods, SaveObject, SetEndpoints, SetSecret, stale_pods};
+pub use calico::{CERT_ENTRY, Calico, ENTRY, NewCert, Pods, RollPods, SaveObject, SetEndpoints, SetSecret, stale_pods};
 pub use drain::{DrainNode, Evictable};
 pub use masters::{Chains, Starting, WaitMasters};
 pub use node::{DeleteNode, MarkNode, Marks};

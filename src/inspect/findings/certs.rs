@@ -63,8 +63,7 @@ fn check_others(view: &View<'_>) {
         for on_disk in seen.certificates.iter().chain(&seen.other_certificates) {
             count += 1;
             let is_checked = view.etcd_uses(node, &on_disk.path);
-            let is_used = seen.certificates.iter().any(|used| used.path == on_disk.path);
-            let severity = if is_used { view.where_it_serves(node) } else { Severity::Warn };
+            let severity = if seen.uses(&on_disk.path) { view.where_it_serves(node) } else { Severity::Warn };
             let cert = if is_checked { on_disk.cert.as_ref().ok() } else { check_dates(view, node, on_disk, severity) };
             let Some(days) = cert.filter(|cert| !cert.is_ca).map(|cert| cert.days_left(view.now)) else { continue };
             if first.is_none_or(|(.., least)| days < least) {
@@ -299,12 +298,20 @@ fn compare_cas(view: &View<'_>) {
     }
 }
 
-/// Checks the location of etcd's CA key: one existing master needs it, and every other copy is a risk.
+/// Whether Kubernetes reads the key of etcd's CA on a host, because it has the same CA. A component that is down has no flags.
+fn needs_ca_key(view: &View<'_>, seen: &HostSeen) -> bool {
+    let key = seen.etcd.as_ref().map_or(&view.cluster.etcd, |etcd| &etcd.layout).ca_key();
+    seen.components.iter().any(|component| component.names(&key)) || view.cluster.kube.ca_keys().contains(&key)
+}
+
+/// Checks the location of etcd's CA key: one existing master needs it, and every other copy is a risk, unless Kubernetes
+/// reads it.
 fn check_ca_keys(view: &View<'_>) {
     let holding: Vec<(&Node, bool)> = view.masters().filter_map(|(n, s)| Some((n, s.etcd.as_ref()?.ca_key?))).collect();
     let existing = || holding.iter().filter(|(n, _)| n.role != Role::New);
     let path = view.cluster.etcd.ca_key();
     let path = path.display();
+    let is_needed = view.masters().any(|(_, seen)| needs_ca_key(view, seen));
     // For masters that were not reached, see `check_lost_keys`.
     let all_seen = view.current().filter(|(_, seen)| seen.etcd.is_some()).count() == view.cluster.members().count();
     if existing().next().is_none() && all_seen {
@@ -314,9 +321,11 @@ fn check_ca_keys(view: &View<'_>) {
             if view.cluster.etcd_hosts.is_empty() { Severity::Block } else { Severity::Info },
             tr!("no existing master has {path}", path),
             trs!("banister needs the CA key to sign certificates for new members."),
-            tr!("Copy the CA key to {path} on one existing master (mode 0600). Remove it after you have added the masters.",
-                path
-            ),
+            if is_needed {
+                tr!("Copy the CA key to {path} on each master (mode 0600): Kubernetes reads it, too.", path)
+            } else {
+                tr!("Copy the CA key to {path} on one existing master (mode 0600). Remove it after you have added the masters.", path)
+            },
         );
     }
     let usable = existing().any(|(_, matches)| *matches);
@@ -326,7 +335,11 @@ fn check_ca_keys(view: &View<'_>) {
             if usable { Severity::Warn } else { Severity::Block },
             tr!("{path} does not match ca.crt or cannot be read", path),
             trs!("Members reject certificates that are signed with it."),
-            trs!("Replace it with the key of ca.crt, without a passphrase. If another existing master has the right key, just remove this one."),
+            if is_needed {
+                trs!("Kubernetes reads this file, so keep it. Compare it with the key of ca.crt on the other masters.")
+            } else {
+                trs!("Replace it with the key of ca.crt, without a passphrase. If another existing master has the right key, just remove this one.")
+            },
         );
     }
     if holding.len() > 1 {
@@ -334,10 +347,12 @@ fn check_ca_keys(view: &View<'_>) {
         let everywhere = view.current().all(|(node, _)| holding.iter().any(|(holder, _)| holder.name == node.name));
         view.on(None).add(
             Code::CaKeyCopies,
-            if everywhere { Severity::Info } else { Severity::Warn },
+            if everywhere || is_needed { Severity::Info } else { Severity::Warn },
             tr!("the etcd CA key is on several masters: {name}", name = names(holding.iter().map(|(n, _)| &n.name))),
             trs!("Anyone who can read it on one of them can issue certificates for the whole cluster. etcd does not need it."),
-            if everywhere {
+            if is_needed {
+                tr!("No action needed: components of Kubernetes do not start without {path}.", path)
+            } else if everywhere {
                 trs!("No action needed for kubeadm: it needs a copy on each master. Otherwise, keep one in a safe place, and remove the others.").into()
             } else {
                 tr!("After you have added the masters, keep one copy in a safe place and remove {path} from the other hosts.", path)

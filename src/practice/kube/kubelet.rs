@@ -4,6 +4,7 @@ use std::{
     collections::BTreeMap,
     net::{IpAddr, SocketAddr},
     path::{Path, PathBuf},
+    sync::Arc,
     time::Duration,
 };
 
@@ -15,6 +16,7 @@ use serde_json::Value;
 use super::{
     agents, docker, layout,
     process::{Phase, Process},
+    serving,
 };
 use crate::{
     cluster::{HostName, Role},
@@ -56,6 +58,8 @@ pub struct Kubelet {
     /// Simulated time of its start.
     pub since: Duration,
     pub registered: bool,
+    /// TLS on its port, if it has a serving certificate.
+    pub serving: Option<Arc<rustls::ServerConfig>>,
     /// Manifests directory; `None` on workers.
     manifests: Option<PathBuf>,
     /// Change counter of the host's files at the last check, and time of the next check.
@@ -109,6 +113,9 @@ pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str) -> Re
     let config = flag(&args, "config").and_then(|path| host.files.text(path));
     let in_config = config.as_deref().and_then(|text| text.lines().find_map(|l| l.strip_prefix("staticPodPath: ")));
     let manifests = flag(&args, "pod-manifest-path").or(in_config).filter(|_| host.role != Role::Worker);
+    let serves = world.kube.serving_kubelets.contains(name);
+    let serving =
+        serves.then(|| serving::load(host, config.as_deref().unwrap_or_default())).transpose().map_err(fatal)?;
     let kubelet = Kubelet {
         unit: unit.to_owned(),
         node,
@@ -116,6 +123,7 @@ pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str) -> Re
         version: version.split_whitespace().last().unwrap_or_default().to_owned(),
         since,
         registered: false,
+        serving,
         manifests: manifests.map(PathBuf::from),
         seen: None,
         next: Some(since),

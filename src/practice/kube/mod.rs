@@ -23,6 +23,7 @@ mod pki;
 pub mod process;
 mod resources;
 pub mod server;
+pub mod serving;
 pub mod tokens;
 
 use super::{
@@ -37,6 +38,8 @@ pub struct Kube {
     pub kubelets: BTreeMap<HostName, kubelet::Kubelet>,
     /// Kubelets that run static pods or have no node yet. Scanning up to 1000 of them at every operation is slow.
     pub busy_kubelets: BTreeSet<HostName>,
+    /// Hosts whose kubelet has a serving certificate. Making a key for each of 1000 nodes is slow.
+    pub serving_kubelets: BTreeSet<HostName>,
     /// Processes of static pods, including those that are starting or ending.
     pub processes: Vec<process::Process>,
     /// Objects in the API, by the ID of the etcd cluster that stores them.

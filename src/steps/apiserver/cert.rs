@@ -60,6 +60,7 @@ impl ClusterStep for Sign {
         plan.view.certs.push(CertChange {
             host: host.clone(),
             path: state.path.clone(),
+            replaces: Some(seen.in_use.fingerprint.clone()),
             sans: SanDiff::between(&seen.in_use.sans, &sans),
             compared: Vec::new(),
             notes: vec![key_note(&seen.in_use), cx.lifetime(&seen.in_use), signer],

@@ -89,6 +89,7 @@ async fn replace_cert(cx: &Ctx, node: &Node, certs: &Certs, plan: &mut Plan) -> 
     plan.view.certs.push(CertChange {
         host: host.clone(),
         path: path.clone(),
+        replaces: Some(certs.in_use.fingerprint.clone()),
         sans,
         compared: Vec::new(),
         notes: vec![note],

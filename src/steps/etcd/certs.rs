@@ -61,7 +61,8 @@ async fn replace(cx: &Ctx, node: &Node, lacking: Lacking, plan: &mut Plan) -> Re
         plan.add(cx.reissue(&ABOUT, cx.etcd_ca()?, host, &state, lacking.sans));
     }
     plan.undo_run(host, cx.restore(&ABOUT, &path));
-    plan.view.certs.push(CertChange { host: host.clone(), path, sans, compared: Vec::new(), notes });
+    let replaces = Some(lacking.now.fingerprint);
+    plan.view.certs.push(CertChange { host: host.clone(), path, replaces, sans, compared: Vec::new(), notes });
     Ok(())
 }
 

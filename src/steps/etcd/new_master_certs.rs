@@ -95,7 +95,7 @@ async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Res
     }
     plan.undo_run(host, cx.restore(&ABOUT, &path));
     plan.undo_run(host, cx.restore(&ABOUT, &key));
-    plan.view.certs.push(CertChange { host: host.clone(), path, sans, compared: Vec::new(), notes });
+    plan.view.certs.push(CertChange { host: host.clone(), path, replaces: None, sans, compared: Vec::new(), notes });
     Ok(())
 }
 

@@ -105,7 +105,14 @@ impl SetEndpoint {
                 let ca = Ca { host: host.clone(), cert: kube.ca(), key: kube.pki.join("ca.key") };
                 plan.add(cx.reissue(&ABOUT, ca, host, &cx.stat_one(host, &path).await?, wanted));
                 let (host, notes) = (host.clone(), vec![key_note(&cert)]);
-                plan.view.certs.push(CertChange { host, path, sans, compared: Vec::new(), notes });
+                plan.view.certs.push(CertChange {
+                    host,
+                    path,
+                    replaces: Some(cert.fingerprint),
+                    sans,
+                    compared: Vec::new(),
+                    notes,
+                });
             }
         }
         plan.add(Condition::Served(ports));

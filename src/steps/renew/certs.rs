@@ -2,12 +2,14 @@
 
 use super::{
     due::{Certificates, Due, sort_out},
+    foreign::Foreign,
+    identity::is_short_lived,
     now, read_hosts,
     readers::{restart_of, startup_files},
 };
 use crate::{
     actions::renew::{RenewCert, RenewCerts},
-    inspect::{HostSeen, SOON_DAYS},
+    inspect::HostSeen,
     pki::{BACKDATED, CertInfo, SanDiff, day},
     remote::processes::Program,
     steps::prelude::*,
@@ -20,15 +22,20 @@ const DAY: i64 = 86_400;
 /// Days for a certificate that would be due again at once with its old lifetime.
 const USUAL_LIFETIME: u32 = 365;
 
-pub struct Renew;
+pub struct Renew(pub Foreign);
 
 /// `None` keeps the lifetime of the old certificate.
-fn lifetime_days(cx: &Ctx, cert: &CertInfo) -> Option<u32> {
-    let is_short = cert.not_after - cert.not_before <= (SOON_DAYS + 1) * DAY;
-    cx.cluster.lifetime_days.or(is_short.then_some(USUAL_LIFETIME))
+pub(in crate::steps) fn lifetime_days(cx: &Ctx, cert: &CertInfo) -> Option<u32> {
+    cx.cluster.lifetime_days.or(is_short_lived(cert).then_some(USUAL_LIFETIME))
 }
 
-fn describe(cx: &Ctx, Due { host, file, cert, ca_expires, .. }: &Due) -> CertChange {
+pub(in crate::steps) fn describe(
+    cx: &Ctx,
+    host: HostName,
+    path: PathBuf,
+    cert: &CertInfo,
+    ca_expires: i64,
+) -> CertChange {
     let (now, days) = (now(), lifetime_days(cx, cert));
     let ends = now - BACKDATED + days.map_or(cert.not_after - cert.not_before, |days| i64::from(days) * DAY);
     let expiry = |at: i64| match (at - now).div_euclid(DAY) {
@@ -37,7 +44,7 @@ fn describe(cx: &Ctx, Due { host, file, cert, ca_expires, .. }: &Due) -> CertCha
     };
     let same = |label: &str, value: &str| [label, value, trs!("unchanged")].map(str::to_owned);
     let mut compared = vec![
-        [trs!("expires").into(), expiry(cert.not_after), expiry(ends.min(*ca_expires))],
+        [trs!("expires").into(), expiry(cert.not_after), expiry(ends.min(ca_expires))],
         same(trs!("subject"), &cert.subject),
         same("CA", &cert.issuer),
         same(trs!("private key"), &cert.key_type),
@@ -45,14 +52,14 @@ fn describe(cx: &Ctx, Due { host, file, cert, ca_expires, .. }: &Due) -> CertCha
     ];
     compared.retain(|[_, old, _]| !old.is_empty());
     let mut notes = Vec::new();
-    if ends > *ca_expires {
-        notes.push(tr!("expires early, on {ca_to}, because its CA expires then", ca_to = day(*ca_expires)));
+    if ends > ca_expires {
+        notes.push(tr!("expires early, on {ca_to}, because its CA expires then", ca_to = day(ca_expires)));
     }
     if days != cx.cluster.lifetime_days {
         notes.push(trs!("longer lifetime than before; `lifetime_days` in the cluster file sets another one").into());
     }
     let sans = SanDiff::between(&cert.sans, &cert.sans);
-    CertChange { host: host.clone(), path: file.path.clone(), sans, compared, notes }
+    CertChange { host, path, replaces: Some(cert.fingerprint.clone()), sans, compared, notes }
 }
 
 /// After the old files are restored, the processes that have read the new ones restart.
@@ -81,7 +88,8 @@ impl ClusterStep for Renew {
     type Seen = Certificates;
 
     async fn read(&self, cx: &Ctx) -> Result<Certificates> {
-        sort_out(cx, &read_hosts(cx, &cx.remote.once()).await?).await
+        let remote = &cx.remote.once();
+        sort_out(cx, remote, &read_hosts(cx, remote).await?).await
     }
 
     fn probe(&self, _: &Ctx, seen: &Certificates) -> Probe {
@@ -97,14 +105,19 @@ impl ClusterStep for Renew {
 
     async fn preview(&self, cx: &Ctx, seen: Certificates, plan: &mut Plan) -> Result<()> {
         let mut certs = Vec::new();
-        for due in &seen.due {
-            let Due { host, file, cert, ca, .. } = due;
+        for Due { host, file, cert, signing } in &seen.due {
             let (path, backup) = (file.path.clone(), cx.kept(ABOUT.kind, &file.path));
-            let (file, ca, lifetime_days) = (file.clone(), ca.clone(), lifetime_days(cx, cert));
-            certs.push(RenewCert { host: host.clone(), file, ca, backup: backup.clone(), lifetime_days });
+            certs.push(RenewCert {
+                host: host.clone(),
+                file: file.clone(),
+                replaces: cert.fingerprint.clone(),
+                ca: signing.ca.clone(),
+                backup: backup.clone(),
+                lifetime_days: lifetime_days(cx, cert),
+            });
             // Also for an expired one, which it does not restore: else `banister undo` would reverse an earlier procedure.
             plan.undo(UndoAction::RestoreCert { host: host.to_string(), path, backup, until: cert.not_after });
-            plan.view.certs.push(describe(cx, due));
+            plan.view.certs.push(describe(cx, host.clone(), file.path.clone(), cert, signing.ca_expires));
         }
         plan.add(RenewCerts(certs));
         for node in cx.cluster.hosts() {
@@ -122,7 +135,9 @@ impl ClusterStep for Renew {
                 expired
             ));
         }
-        for Finding { what, why, fix, .. } in seen.left.into_iter().chain(super::verify::silent_hosts(cx)) {
+        plan.view.notes.extend(seen.skipped);
+        let hosts = super::verify::silent_hosts(cx).into_iter().chain(self.0.finding());
+        for Finding { what, why, fix, .. } in seen.left.into_iter().chain(hosts) {
             plan.note(tr!("not everything is renewed: {what}; {why}; {fix}", what, why, fix));
         }
         Ok(())

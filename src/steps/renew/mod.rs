@@ -4,15 +4,19 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::prelude::*;
 use crate::{
+    actions::run::stat_any_mode,
     cluster::Role,
     inspect::{Code, HostSeen, collect::SIDE_BY_SIDE, inspect_host},
     remote::Looking,
 };
 
 pub mod certs;
-mod due;
+pub(super) mod due;
+pub mod foreign;
+mod identity;
 mod readers;
 pub mod restart;
+mod self_signed;
 pub mod verify;
 
 /// The hosts that answered the preflight check, as they are now.
@@ -56,7 +60,8 @@ impl Ctx {
             return Ok(Vec::new());
         }
         let backups = paths.iter().map(|path| self.kept(certs::ABOUT.kind, path));
-        let mut files = self.stat(host, paths.iter().cloned().chain(backups).collect()).await?;
+        let all = paths.iter().cloned().chain(backups).collect();
+        let mut files = stat_any_mode(&self.remote, host, all, None).await?;
         let backups = files.split_off(paths.len().min(files.len()));
         let with_flag = |(file, backup): (FileState, FileState)| {
             let is_renewed = backup.kind == FileKind::File && backup.sha256 != file.sha256;

@@ -1,10 +1,10 @@
 //! Finds the processes that still use old certificates: they read them only at their start, and are older than the files.
 //! It does not matter which program has renewed the files.
 
-use super::{due::is_own_of_kubelet, now};
+use super::self_signed::is_made_by_kubelet;
 use crate::{
     actions::restart::Restart,
-    inspect::{Component, HostSeen, Runs, SOON_DAYS, certificates_of, is_rotated},
+    inspect::{Component, HostSeen, Runs, certificates_of, is_rotated},
     remote::{Looking, op::UnitVerb, package::parse_programs, processes::Program},
     steps::prelude::*,
 };
@@ -52,7 +52,7 @@ pub(super) async fn startup_files(
     let named = certificates_of(remote, host, component).await?;
     // Configuration files can name more. Installers call them after the program.
     let has_its_name = |path: &Path| path.file_name().is_some_and(|n| n.to_string_lossy().starts_with(program.name()));
-    let leaves = seen.readable_certificates().filter(|(_, cert)| !cert.is_ca && !is_own_of_kubelet(cert));
+    let leaves = seen.readable_certificates().filter(|(path, cert)| !cert.is_ca && !is_made_by_kubelet(path, cert));
     let used = leaves.map(|(path, _)| path).filter(|path| named.contains(path) || has_its_name(path));
     Ok(used.filter(|path| !reloads || component.mounts_alone(path)).cloned().collect())
 }
@@ -73,20 +73,4 @@ pub(super) async fn is_stale(
     // kubelet knows the certificates that it has written itself.
     let mut foreign = files.iter().filter(|(file, is_renewed)| *is_renewed || !is_rotated(&file.path));
     Ok(foreign.any(|(file, _)| is_older(seen, component, file)))
-}
-
-/// Operations after which a kubelet makes a new serving certificate for itself, at its next start. Also returns the file
-/// that shows when this procedure has run them.
-pub(super) async fn own_certificate(cx: &Ctx, node: &Node, seen: &HostSeen) -> Result<(Vec<Do>, FileState)> {
-    let to = cx.cluster.backup_dir.join(&cx.stamp).join("kubelet");
-    let mark = cx.stat_one(&node.name, &to.join("SHA256SUMS")).await?;
-    let within = if mark.kind == FileKind::File { Some(SOON_DAYS) } else { cx.renew_within.map(i64::from) };
-    let own = seen.readable_certificates().filter(|(_, cert)| is_own_of_kubelet(cert));
-    let due = own.filter(|(_, cert)| within.is_none_or(|days| cert.days_left(now()) < days));
-    let paths: Vec<_> = due.flat_map(|(path, _)| [path.clone(), path.with_extension("key")]).collect();
-    if paths.is_empty() {
-        return Ok((Vec::new(), mark));
-    }
-    let backup = Do::BackupTrees { from: paths.clone(), except: cx.cluster.etcd.data.clone(), to };
-    Ok((vec![backup, Do::RemoveFiles { paths }], mark))
 }

@@ -4,9 +4,9 @@
 use futures::future::try_join_all;
 
 use super::{
-    due::is_own_of_kubelet,
     now, read_hosts,
-    readers::{is_older, is_stale, own_certificate, restart_of},
+    readers::{is_older, is_stale, restart_of},
+    self_signed::{self, DuePair, is_made_by_kubelet, kubelet_of},
 };
 use crate::{
     actions::restart::{Condition, Restart, RestartTogether, ServedFrom},
@@ -25,21 +25,28 @@ pub struct RestartNodes;
 /// Restarts all other components, and checks the certificate of each port.
 pub struct RestartRest;
 
+/// A component that must restart.
+struct Stale {
+    restart: Restart,
+    /// Self-signed certificate that a kubelet makes again at this restart.
+    pair: Option<DuePair>,
+}
+
 pub struct Seen {
-    /// Each with the operations that come before it.
-    restarts: Vec<(Vec<Do>, Restart)>,
+    restarts: Vec<Stale>,
     goal: Condition,
     missing: Vec<String>,
 }
 
 impl Seen {
-    async fn new(cx: &Ctx, restarts: Vec<(Vec<Do>, Restart)>, goal: Condition) -> Self {
+    async fn new(cx: &Ctx, restarts: Vec<Stale>, goal: Condition) -> Self {
         let missing = if restarts.is_empty() { goal.missing(&cx.remote, 0).await } else { Vec::new() };
         Self { restarts, goal, missing }
     }
 
     fn probe(&self, done: &str) -> Probe {
-        let old = join(self.restarts.iter().map(|(_, r)| format!("{} ({})", r.program.name(), r.host)));
+        let old =
+            join(self.restarts.iter().map(|Stale { restart: r, .. }| format!("{} ({})", r.program.name(), r.host)));
         if !old.is_empty() {
             Probe::Todo(tr!("these run with old certificates: {old}", old))
         } else if self.missing.is_empty() {
@@ -50,7 +57,7 @@ impl Seen {
     }
 
     fn unavailable(&self, cx: &Ctx) -> Option<String> {
-        let has = |program| self.restarts.iter().any(|(_, restart)| restart.program == program);
+        let has = |program| self.restarts.iter().any(|stale| stale.restart.program == program);
         let api = match cx.answering().count() {
             1 => trs!("the whole API, for about 30 s"),
             _ => trs!("one apiserver at a time, for about 30 s"),
@@ -66,17 +73,13 @@ impl Seen {
     }
 }
 
-async fn kubelet_restart(
-    cx: &Ctx,
-    remote: &Looking,
-    node: &Node,
-    seen: &HostSeen,
-) -> Result<Option<(Vec<Do>, Restart)>> {
-    let (before, mark) = own_certificate(cx, node, seen).await?;
-    if let Some(kubelet) = seen.components.iter().find(|c| c.program == Program::Kubelet) {
+async fn kubelet_restart(cx: &Ctx, remote: &Looking, node: &Node, seen: &HostSeen) -> Result<Option<Stale>> {
+    let backup = self_signed::backup(cx, node).await?;
+    let pair = DuePair::find(cx, remote, node, seen, &backup).await?;
+    if let Some(kubelet) = kubelet_of(seen) {
         let is_old =
-            !before.is_empty() || is_older(seen, kubelet, &mark) || is_stale(cx, remote, node, seen, kubelet).await?;
-        return Ok(restart_of(cx, node, kubelet).filter(|_| is_old).map(|restart| (before, restart)));
+            pair.is_some() || is_older(seen, kubelet, &backup) || is_stale(cx, remote, node, seen, kubelet).await?;
+        return Ok(restart_of(cx, node, kubelet).filter(|_| is_old).map(|restart| Stale { restart, pair }));
     }
     // Its package can be installed there, but it has never been set up.
     if node.role == Role::Etcd {
@@ -87,7 +90,7 @@ async fn kubelet_restart(
     let state = cx.unit(&node.name, &unit).await?;
     let op = Do::Systemctl { verb: UnitVerb::Restart, unit };
     let restart = Restart { host: node.name.to_string(), program: Program::Kubelet, op, api: None };
-    Ok((state.boots() && (cx.is_outage() || state.active != "inactive")).then_some((before, restart)))
+    Ok((state.boots() && (cx.is_outage() || state.active != "inactive")).then_some(Stale { restart, pair }))
 }
 
 /// Restarts of these programs. An apiserver is included if its loopback certificate has fewer `days` left.
@@ -97,7 +100,7 @@ async fn find_stale(
     hosts: &[(&Node, HostSeen)],
     programs: &[Program],
     days: i64,
-) -> Result<Vec<(Vec<Do>, Restart)>> {
+) -> Result<Vec<Stale>> {
     let mut checks = Vec::new();
     for program in programs {
         for (node, seen) in hosts {
@@ -110,7 +113,7 @@ async fn find_stale(
             }
         }
     }
-    Ok(try_join_all(checks).await?.into_iter().flatten().map(|restart| (Vec::new(), restart)).collect())
+    Ok(try_join_all(checks).await?.into_iter().flatten().map(|restart| Stale { restart, pair: None }).collect())
 }
 
 /// Whether a node must be Ready afterwards. It may have had another problem before. A host for etcd alone is not a node.
@@ -151,28 +154,28 @@ impl ClusterStep for RestartNodes {
 
     async fn preview(&self, cx: &Ctx, seen: Seen, plan: &mut Plan) -> Result<()> {
         plan.view.unavailable = seen.unavailable(cx).filter(|_| !cx.is_outage());
-        if seen.restarts.iter().any(|(before, _)| !before.is_empty()) {
+        if seen.restarts.iter().any(|stale| stale.pair.is_some()) {
             plan.note(trs!("a kubelet with a self-signed serving certificate makes a new one, with a new key"));
         }
-        let (mut together, mut in_turn, mut names) = (Vec::new(), Vec::new(), Vec::new());
-        for (before, restart) in seen.restarts {
-            let (host, is_kubelet) = (HostName::new(&restart.host), restart.program == Program::Kubelet);
-            for op in before {
-                plan.run(&host, op);
+        let is_kubelet = |stale: &&Stale| stale.restart.program == Program::Kubelet;
+        let kubelets: Vec<_> = seen.restarts.iter().filter(is_kubelet).map(|stale| stale.restart.clone()).collect();
+        let nodes = kubelets.iter().filter_map(|restart| cx.cluster.node(&HostName::new(&restart.host)));
+        let names: Vec<_> =
+            nodes.filter(|node| node.role != Role::Etcd).map(|node| cx.cluster.node_name(node)).collect();
+        let mut in_turn = seen.restarts;
+        if cx.is_outage() {
+            // The API comes first. It needs no self-signed certificate, so these follow host by host.
+            if !kubelets.is_empty() {
+                plan.add(RestartTogether(kubelets));
             }
-            names.extend(
-                cx.cluster
-                    .node(&host)
-                    .filter(|node| is_kubelet && node.role != Role::Etcd)
-                    .map(|node| cx.cluster.node_name(node)),
-            );
-            if is_kubelet && cx.is_outage() { together.push(restart) } else { in_turn.push(restart) }
+            in_turn.retain(|stale| stale.pair.is_some() || !is_kubelet(&stale));
+            in_turn.sort_by_key(|stale| stale.pair.is_some());
         }
-        if !together.is_empty() {
-            plan.add(RestartTogether(together));
-        }
-        for restart in in_turn {
-            plan.add(restart);
+        for Stale { restart, pair } in in_turn {
+            match pair {
+                Some(pair) => pair.replace(cx, restart, plan),
+                None => plan.add(restart),
+            }
         }
         plan.add(seen.goal);
         // Without a controller-manager, a silent node stays Ready.
@@ -206,8 +209,8 @@ fn served(cx: &Ctx, node: &Node, component: &Component) -> Vec<ServedFrom> {
 /// kubelet's port, if its process has made the certificate. An older file can be a leftover.
 fn served_by_kubelet(node: &Node, seen: &HostSeen) -> Option<ServedFrom> {
     let port = Target { address: node.address, port: 10250 };
-    let kubelet = seen.components.iter().find(|c| c.program == Program::Kubelet && c.ports.contains(&port.port))?;
-    let (file, cert) = seen.readable_certificates().find(|(_, cert)| is_own_of_kubelet(cert))?;
+    let kubelet = kubelet_of(seen).filter(|kubelet| kubelet.ports.contains(&port.port))?;
+    let (file, cert) = seen.readable_certificates().find(|(path, cert)| is_made_by_kubelet(path, cert))?;
     // It is valid from an hour before it was made.
     let is_current = cert.not_before + 3600 >= kubelet.started(&seen.facts);
     is_current.then(|| ServedFrom { host: node.name.clone(), port, file: file.clone() })
@@ -241,7 +244,7 @@ impl ClusterStep for RestartRest {
     async fn preview(&self, cx: &Ctx, seen: Seen, plan: &mut Plan) -> Result<()> {
         plan.view.unavailable = seen.unavailable(cx);
         let mut names = Vec::new();
-        for (_, restart) in seen.restarts {
+        for Stale { restart, .. } in seen.restarts {
             if matches!(restart.program, Program::ControllerManager | Program::Scheduler) {
                 names.push(restart.program.name().to_owned());
             }

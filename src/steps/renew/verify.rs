@@ -1,15 +1,18 @@
 //! Names everything that a renewal has left out, so that it does not end as if all were done.
 
-use super::{due::sort_out, read_hosts};
+use super::{due::sort_out, foreign::Foreign, read_hosts};
 use crate::{
     inspect::{NodeSeen, Runs, apiservers, read_nodes},
     remote::{clean, processes::Program},
-    steps::prelude::*,
+    steps::{
+        prelude::*,
+        start::calico_secret::{Found, UpdateSecret},
+    },
 };
 
 pub const ABOUT: About = About::new("certs.verify", Phase::Start, Risk::ReadOnly);
 
-pub struct Verify;
+pub struct Verify(pub Foreign);
 
 pub(super) fn silent_hosts(cx: &Ctx) -> Option<Finding> {
     let hosts = join(cx.cluster.hosts().map(|node| &node.name).filter(|name| cx.observed.host(name).is_none()));
@@ -18,11 +21,12 @@ pub(super) fn silent_hosts(cx: &Ctx) -> Option<Finding> {
     (!hosts.is_empty()).then(|| Finding::block(None, what, trs!("their certificates can expire, too"), fix))
 }
 
-async fn unknown_nodes(cx: &Ctx) -> Option<Finding> {
+async fn unknown_nodes(cx: &Ctx, foreign: &Foreign) -> Option<Finding> {
     let cluster = &cx.cluster;
     let seen = read_nodes(&cx.remote, &apiservers(cluster), &cluster.kube.admin_conf, &mut None).await.ok()?;
-    let is_known =
-        |n: &NodeSeen| cluster.hosts().any(|h| Some(h.address) == n.address || cluster.node_name(h) == n.name);
+    let is_known = |n: &NodeSeen| {
+        cluster.hosts().chain(&foreign.0).any(|h| Some(h.address) == n.address || cluster.node_name(h) == n.name)
+    };
     let nodes = join(seen.nodes.iter().filter(|node| !is_known(node)).map(|node| &node.name));
     let what = tr!("nodes that are not in the cluster file: {nodes}", nodes);
     let fix = trs!("run `banister renew` with the address of a master now: it finds all nodes");
@@ -44,13 +48,20 @@ impl ClusterStep for Verify {
     type Seen = (Vec<Finding>, Vec<String>);
 
     async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
-        let hosts = read_hosts(cx, &cx.remote.once()).await?;
-        let (certs, services) = tokio::try_join!(sort_out(cx, &hosts), unavailable_services(cx))?;
-        let unknown = unknown_nodes(cx).await;
-        let mut remarks = vec![tr!("certificates checked on {n} hosts", n = hosts.len())];
-        if !certs.skipped.is_empty() {
-            remarks.push(tr!("not renewed, because no host has their CA key: {files}", files = join(&certs.skipped)));
+        let remote = &cx.remote.once();
+        let hosts = read_hosts(cx, remote).await?;
+        let (certs, services, (_, secret)) = tokio::try_join!(
+            sort_out(cx, remote, &hosts),
+            unavailable_services(cx),
+            UpdateSecret::ForRenewal.read(cx)
+        )?;
+        let mut blockers = certs.left;
+        if let Found::Left(finding) = secret {
+            blockers.push(finding);
         }
+        blockers.extend([silent_hosts(cx), self.0.finding(), unknown_nodes(cx, &self.0).await].into_iter().flatten());
+        let mut remarks = vec![tr!("certificates checked on {n} hosts", n = hosts.len())];
+        remarks.extend(certs.skipped);
         if !services.is_empty() {
             remarks.push(tr!("APIServices that are not available: {services}", services));
         }
@@ -65,7 +76,7 @@ impl ClusterStep for Verify {
                 ));
             }
         }
-        Ok((certs.left.into_iter().chain(silent_hosts(cx)).chain(unknown).collect(), remarks))
+        Ok((blockers, remarks))
     }
 
     fn probe(&self, _: &Ctx, (blockers, remarks): &Self::Seen) -> Probe {

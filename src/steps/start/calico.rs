@@ -1,14 +1,13 @@
-//! Updates Calico's access to etcd: the certificates in its Secret, and the member list in its ConfigMap, in the
-//! manifest of both, and in the settings of calicoctl and the CNI plugin.
+//! Updates Calico's list of etcd members: in its ConfigMap, in its manifest, and in the settings of calicoctl and the CNI
+//! plugin.
 
 use crate::{
-    actions::kube::{ENTRY, KubeUndo, SaveObject, SetEndpoints, SetSecret},
-    cluster::{EtcdPair, Role},
+    actions::kube::{ENTRY, KubeUndo, SaveObject, SetEndpoints},
+    cluster::Role,
     formats::{
         EditError, manifest,
         new_master::{masked, with_every_member},
     },
-    pki::{CertInfo, PrivateKey, SanDiff},
     remote::{SecretBytes, kube::ApiAt},
     steps::{
         cannot_edit,
@@ -23,14 +22,19 @@ pub const ENDPOINTS: About = About::new("calico.endpoints", Phase::Start, Risk::
 /// Message of each Calico step if there is nothing to do.
 pub(super) const NONE: &str = mark!("no Calico that stores its data in etcd");
 
-/// Keys of the Secret, as in Calico's own manifests.
-const KEYS: [&str; 3] = ["etcd-ca", "etcd-cert", "etcd-key"];
-
 /// Directories with the settings of calicoctl and the CNI plugin.
 const SETTINGS: [&str; 2] = ["/etc/calico", "/etc/cni"];
 
 /// Saves an object as it was before `step` first changed it, and adds the undo. Returns the path of the backup.
-fn save(plan: &mut Plan, cx: &Ctx, at: &ApiAt, step: &About, kind: &str, name: &str, object: String) -> PathBuf {
+pub(super) fn save(
+    plan: &mut Plan,
+    cx: &Ctx,
+    at: &ApiAt,
+    step: &About,
+    kind: &str,
+    name: &str,
+    object: String,
+) -> PathBuf {
     let what = format!("{kind} {name}");
     let file = cx.kept(step.kind, format!("{name}.json").as_ref());
     plan.undo(UndoAction::Kube(KubeUndo::RestoreObject {
@@ -44,122 +48,9 @@ fn save(plan: &mut Plan, cx: &Ctx, at: &ApiAt, step: &About, kind: &str, name: &
     file
 }
 
-fn restart_pods(cx: &Ctx, at: &ApiAt) -> UndoAction {
+pub(super) fn restart_pods(cx: &Ctx, at: &ApiAt) -> UndoAction {
     let hosts = cx.node_hosts().into_iter().map(|(node, host)| (node, host.to_string())).collect();
     UndoAction::Kube(KubeUndo::RollPods { at: at.clone(), calico: cx.calico(), hosts })
-}
-
-/// Updates the certificates in the Secret to those in use.
-pub struct UpdateSecret;
-
-/// Contents of the Secret and of the files in use, in the order of [`KEYS`].
-pub struct Compared {
-    /// Keys whose values differ.
-    differ: Vec<&'static str>,
-    held: Vec<SecretBytes>,
-    in_use: Vec<SecretBytes>,
-}
-
-fn files_in_use(cx: &Ctx) -> [PathBuf; 3] {
-    let etcd = cx.etcd_on(&cx.source().name);
-    [etcd.ca(), etcd.cert(EtcdPair::Client), etcd.key(EtcdPair::Client)]
-}
-
-/// The change as shown to the operator, without the private key.
-fn describe_change(cx: &Ctx, compared: &Compared) -> CertChange {
-    let [held, in_use] = [&compared.held, &compared.in_use].map(|v| CertInfo::from_pem(v[1].expose()).ok());
-    let mut notes = vec![match (&held, &in_use) {
-        (Some(old), Some(new)) => tr!(
-            "{subject}: the serial changes from {serial} to {new}",
-            subject = new.subject,
-            serial = old.serial,
-            new = new.serial
-        ),
-        (None, Some(new)) => tr!(
-            "{subject}, serial {serial}; the current value is not a certificate",
-            subject = new.subject,
-            serial = new.serial
-        ),
-        _ => trs!("the certificate in use cannot be read").into(),
-    }];
-    let print = |v: &SecretBytes| PrivateKey::from_pem(v.expose()).ok().map(|k| k.public_key_fingerprint());
-    notes.push(match (print(&compared.held[2]), print(&compared.in_use[2])) {
-        (Some(old), Some(new)) if old == new => trs!("the private key stays the same").into(),
-        _ => trs!("the private key changes (it is never shown)").into(),
-    });
-    notes.push(if compared.differ.contains(&KEYS[0]) {
-        trs!("the CA certificate changes").into()
-    } else {
-        trs!("the CA stays the same").into()
-    });
-    let [held, in_use] = [held, in_use].map(|cert| cert.map(|c| c.sans).unwrap_or_default());
-    CertChange {
-        host: cx.source().name.clone(),
-        path: tr!("Secret {secret}: {names}", secret = cx.calico().secret, names = KEYS[1]).into(),
-        sans: SanDiff::between(&held, &in_use),
-        compared: Vec::new(),
-        notes,
-    }
-}
-
-impl ClusterStep for UpdateSecret {
-    const ABOUT: &'static About = &SECRET;
-    /// `None` if there is no such Secret, or if it has none of the three keys.
-    type Seen = (ApiAt, Option<Compared>);
-
-    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
-        let (at, api) = cx.kube().await?;
-        let Some(secret) = api.secret(&cx.calico().secret_path()).await? else { return Ok((at, None)) };
-        let value = |key: &str| secret.data.get(key).cloned().unwrap_or_else(|| SecretBytes::new(Vec::new()));
-        let held: Vec<_> = KEYS.into_iter().map(value).collect();
-        if held.iter().all(SecretBytes::is_empty) {
-            return Ok((at, None));
-        }
-        let mut in_use = Vec::new();
-        for path in files_in_use(cx) {
-            in_use.push(cx.remote.read_secret(&cx.source().name, &path).await?);
-        }
-        let differ = (0..KEYS.len()).filter(|i| held[*i] != in_use[*i]).map(|i| KEYS[i]).collect();
-        Ok((at, Some(Compared { differ, held, in_use })))
-    }
-
-    fn follows(&self, _: &Ctx, (_, compared): &Self::Seen) -> bool {
-        compared.is_some()
-    }
-
-    fn probe(&self, cx: &Ctx, (_, compared): &Self::Seen) -> Probe {
-        let Some(compared) = compared else { return Probe::Done(crate::lang::words(NONE).into()) };
-        if !compared.differ.is_empty() {
-            return Probe::Todo(tr!("out of date in the Secret: {which}", which = super::listed(&compared.differ)));
-        }
-        let sum = Content::Secret(compared.in_use[1].clone()).sha256();
-        Probe::Done(tr!(
-            "Secret {secret} matches the CA, client certificate and key on {name} (certificate sha256 {sum}…)",
-            secret = cx.calico().secret,
-            name = cx.source().name,
-            sum = &sum[..12]
-        ))
-    }
-
-    async fn preview(&self, cx: &Ctx, (at, compared): Self::Seen, plan: &mut Plan) -> Result<()> {
-        let calico = cx.calico();
-        let backup = save(plan, cx, &at, &SECRET, "secret", &calico.secret, calico.secret_path());
-        plan.note(tr!(
-            "{file} on {host} will contain a private key; only root can read it",
-            file = backup.display(),
-            host = at.host
-        ));
-        if let Some(compared) = compared {
-            plan.view.certs.push(describe_change(cx, &compared));
-        }
-        // Undo runs in reverse order, so this is the last Calico step to be undone. Its undo restarts the pods, so that
-        // they use the restored settings.
-        plan.undo(restart_pods(cx, &at));
-        let [ca, cert, key] = files_in_use(cx);
-        let files = [(KEYS[0].into(), ca), (KEYS[1].into(), cert), (KEYS[2].into(), key)];
-        plan.add(SetSecret { at, calico, from: cx.source().name.clone(), files });
-        Ok(())
-    }
 }
 
 /// Adds missing members to the ConfigMap and to Calico's files on each master.
@@ -320,10 +211,7 @@ impl ClusterStep for UpdateEndpoints {
         let endpoints = with_all_members(&cx.cluster, &list);
         if endpoints != list {
             save(plan, cx, &at, &ENDPOINTS, "configmap", &calico.configmap, calico.configmap_path());
-            // When masters are added, the undo of the Secret does this.
-            if cx.cluster.masters.add.is_empty() {
-                plan.undo(restart_pods(cx, &at));
-            }
+            plan.undo(restart_pods(cx, &at));
             plan.view.diffs.push(FileDiff {
                 host: cx.source().name.clone(),
                 path: format!("ConfigMap {}/{}: {ENTRY}", calico.namespace, calico.configmap).into(),

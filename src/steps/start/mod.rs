@@ -9,6 +9,7 @@ use crate::{
 };
 
 pub mod calico;
+pub mod calico_secret;
 pub mod node;
 pub mod pki;
 pub mod pods;
