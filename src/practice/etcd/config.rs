@@ -87,12 +87,19 @@ impl Config {
             ca: None,
             auth: get(&format!("{prefix}client-cert-auth"), "false") != "false",
         };
-        let list = |flag: &str, default: &str| urls(flag, &get(flag, default));
+        let list = |flag: &str, default: &str| addresses(flag, &get(flag, default));
+        // Only the addresses to listen on must be IP addresses.
+        let advertised = |flag: &str, default: &str| {
+            let all = get(flag, default);
+            all.split(',')
+                .map(|url| host_and_port(flag, &all, url).map(|_| url.trim().to_owned()))
+                .collect::<Result<_, _>>()
+        };
         Ok(Self {
-            listen_peer: list("listen-peer-urls", "http://localhost:2380")?.1,
-            listen_client: list("listen-client-urls", "http://localhost:2379")?.1,
-            advertise_peer: list("initial-advertise-peer-urls", &peer_url)?.0,
-            advertise_client: list("advertise-client-urls", "http://localhost:2379")?.0,
+            listen_peer: list("listen-peer-urls", "http://localhost:2380")?,
+            listen_client: list("listen-client-urls", "http://localhost:2379")?,
+            advertise_peer: advertised("initial-advertise-peer-urls", &peer_url)?,
+            advertise_client: advertised("advertise-client-urls", "http://localhost:2379")?,
             data: get("data-dir", &format!("{name}.etcd")).into(),
             initial_cluster: members.map(|(name, url)| (name.to_owned(), url.to_owned())).collect(),
             name,
@@ -159,22 +166,28 @@ fn flags(words: &[String]) -> Result<BTreeMap<String, String>, Wrong> {
     Ok(flags)
 }
 
-/// Splits a comma-separated list into URLs, and parses their addresses. Hosts must be IP addresses or `localhost`.
-fn urls(flag: &str, list: &str) -> Result<(Vec<String>, Vec<SocketAddr>), Wrong> {
-    let parse = |text: &str| -> Result<(String, SocketAddr), Wrong> {
-        let wrong = |why: String| invalid(flag, list, &why);
-        let (_, rest) = text
-            .trim()
-            .split_once("://")
-            .ok_or_else(|| wrong(format!("URL scheme must be http, https, unix, or unixs: {text}")))?;
-        let (host, port) = rest
-            .trim_end_matches('/')
-            .rsplit_once(':')
-            .ok_or_else(|| wrong(format!("URL address does not have the form \"host:port\": {text}")))?;
+/// Parses one of the URLs in `list`, the value of a flag.
+fn host_and_port<'a>(flag: &str, list: &str, text: &'a str) -> Result<(&'a str, u16), Wrong> {
+    let wrong = |why: String| invalid(flag, list, &why);
+    let (_, rest) = text
+        .trim()
+        .split_once("://")
+        .ok_or_else(|| wrong(format!("URL scheme must be http, https, unix, or unixs: {text}")))?;
+    let (host, port) = rest
+        .trim_end_matches('/')
+        .rsplit_once(':')
+        .ok_or_else(|| wrong(format!("URL address does not have the form \"host:port\": {text}")))?;
+    let port = port.parse().map_err(|_| wrong(format!("parse \"{text}\": invalid port \":{port}\" after host")))?;
+    Ok((host, port))
+}
+
+/// Parses the URLs to listen on.
+fn addresses(flag: &str, list: &str) -> Result<Vec<SocketAddr>, Wrong> {
+    let parse = |text: &str| {
+        let (host, port) = host_and_port(flag, list, text)?;
         let host = if host == "localhost" { "127.0.0.1" } else { host.trim_matches(['[', ']']) };
-        let port = port.parse().map_err(|_| wrong(format!("parse \"{text}\": invalid port \":{port}\" after host")))?;
         let address = host.parse().map_err(|_| (1, format!("expected IP in URL for binding ({text})")))?;
-        Ok((text.trim().to_owned(), SocketAddr::new(address, port)))
+        Ok(SocketAddr::new(address, port))
     };
     list.split(',').map(parse).collect()
 }

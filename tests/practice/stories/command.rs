@@ -1,0 +1,306 @@
+//! Gives one command through the program's own session. Plays its operator, and has the judge look at each operation.
+
+use std::{
+    convert::Infallible,
+    fmt,
+    future::{pending, poll_fn},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Duration,
+};
+
+use async_trait::async_trait;
+use banister::{
+    actions::ActionProgress,
+    app::{Session, Task},
+    cluster::Cluster,
+    engine::{
+        Confirmed, Event, Operator, Phase, PlanView, Risk, StepId,
+        confirm::{Choice, ConfirmRequest, Failure},
+        event::Outcome,
+        questions::Style,
+    },
+    practice::{
+        Practice,
+        tap::{Change, Reply, Tap},
+    },
+    remote::lock::Lock,
+    steps::balancer,
+    ui::Goal,
+};
+use tokio::sync::{Notify, mpsc};
+
+use super::{
+    events::{Command, End, Verb},
+    judge::{self, Broken, Vitals, Wrong},
+};
+use crate::others;
+
+/// No command takes so long, even if several waits time out.
+const ENDLESS: Duration = Duration::from_hours(3);
+
+/// A wait of so many seconds is an hour for the simulated hosts. It will time out, so it skips time between its checks.
+const HOPELESS: u64 = 4;
+const SKIPPED: Duration = Duration::from_secs(15);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Ending {
+    Done,
+    Failed,
+    BadFile,
+    Stopped,
+    Blocked,
+    Killed,
+}
+
+/// How a command ended, and what it said.
+#[derive(Debug, Clone)]
+pub struct Ended {
+    pub ending: Ending,
+    pub why: String,
+}
+
+impl fmt::Display for Ended {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?}: {}", self.ending, self.why)
+    }
+}
+
+/// A step that was approved.
+struct Approved {
+    step: StepId,
+    plan: Arc<PlanView>,
+}
+
+/// What the witness knows so far.
+struct Seen {
+    events: mpsc::UnboundedReceiver<Event>,
+    shown: Option<Arc<PlanView>>,
+    /// The step that was approved last. What kubelet does after its end is its result too.
+    acting: Option<Approved>,
+    vitals: Vitals,
+    operations: usize,
+    has_changed: bool,
+    outage_was_announced: bool,
+    wrong: Option<Wrong>,
+}
+
+/// Is present during one command.
+pub struct Witness {
+    practice: Practice,
+    cluster: Arc<Cluster>,
+    command: Command,
+    questions: AtomicUsize,
+    killed: Notify,
+    seen: Mutex<Seen>,
+}
+
+impl Witness {
+    /// Runs the command to its end, or until it is killed.
+    pub async fn attend(practice: &Practice, session: &Session, command: &Command) -> (Arc<Self>, Ended) {
+        let (sender, events) = mpsc::unbounded_channel();
+        let seen = Seen {
+            events,
+            shown: None,
+            acting: None,
+            vitals: practice.with(|world| Vitals::of(world)),
+            operations: 0,
+            has_changed: false,
+            outage_was_announced: false,
+            wrong: None,
+        };
+        let witness = Arc::new(Self {
+            practice: practice.clone(),
+            cluster: session.cluster.clone(),
+            command: command.clone(),
+            questions: AtomicUsize::new(0),
+            killed: Notify::new(),
+            seen: Mutex::new(seen),
+        });
+        practice.set_tap(Some(witness.clone()));
+        let ended = tokio::select! {
+            biased;
+            () = witness.killed.notified() => Ended { ending: Ending::Killed, why: witness.step() },
+            ended = Box::pin(witness.run(session, sender)) => ended,
+            never = witness.watch() => match never {},
+            () = tokio::time::sleep(ENDLESS) => {
+                witness.blame(Broken::NoEnd, String::new());
+                Ended { ending: Ending::Killed, why: witness.step() }
+            }
+        };
+        practice.set_tap(None);
+        (witness, ended)
+    }
+
+    async fn run(self: &Arc<Self>, session: &Session, events: mpsc::UnboundedSender<Event>) -> Ended {
+        let goal = match self.command.verb {
+            Verb::Apply(_) => Goal::Apply,
+            Verb::Renew(within) => Goal::Renew(within),
+            Verb::Undo => Goal::Undo,
+        };
+        let through = if let End::AfterPhase(phase) = self.command.end { phase } else { Phase::LAST };
+        let task = Task { goal, through };
+        let checked = Session::for_task(session.check().await, task);
+        let blocker = checked.observed.blocking().first().map(banister::inspect::Finding::headline);
+        if blocker.is_some() || checked.etcd.is_none() {
+            return Ended { ending: Ending::Blocked, why: blocker.unwrap_or_else(|| "no client for etcd".into()) };
+        }
+        let steps = session.steps(&checked, task).await;
+        let (outcome, why) = match steps.and_then(|s| session.prepare(s, task, self.clone(), events, Arc::default())) {
+            Ok(run) => run.go(0).await,
+            Err(why) => (Outcome::Failed, why),
+        };
+        let ending = match outcome {
+            Outcome::Done => Ending::Done,
+            Outcome::Failed => Ending::Failed,
+            Outcome::Stopped => Ending::Stopped,
+            Outcome::Refused => Ending::Blocked,
+        };
+        Ended { ending, why }
+    }
+
+    /// Whether a step has changed more than the backups.
+    pub fn has_changed(&self) -> bool {
+        self.seen.lock().unwrap().has_changed
+    }
+
+    pub fn has_approved(&self) -> bool {
+        self.seen.lock().unwrap().acting.is_some()
+    }
+
+    pub fn outage_was_announced(&self) -> bool {
+        self.seen.lock().unwrap().outage_was_announced
+    }
+
+    /// The first thing that went wrong.
+    pub fn wrong(&self) -> Option<Wrong> {
+        self.seen.lock().unwrap().wrong.clone()
+    }
+
+    fn step(&self) -> String {
+        let seen = self.seen.lock().unwrap();
+        let step = seen.acting.as_ref().map_or("no step", |acting| acting.step.kind);
+        format!("{} at {step}", self.command.verb.word())
+    }
+
+    fn blame(&self, broken: Broken, details: String) {
+        let by = self.step();
+        self.seen.lock().unwrap().wrong.get_or_insert(Wrong { broken, by, details });
+    }
+
+    /// Compares the cluster with how it was at the last look.
+    pub fn look(&self, when: &str) {
+        let mut seen = self.seen.lock().unwrap();
+        let (now, robbed) = self.practice.with(|world| {
+            let now = Vitals::of(world);
+            let robbed = seen.vitals.robbed(&now, world).cloned();
+            (now, robbed)
+        });
+        let has_ended = seen.vitals.quorum && !now.quorum;
+        let is_announced = seen.acting.as_ref().is_some_and(|acting| judge::announces_outage(&acting.plan));
+        seen.outage_was_announced |= has_ended && is_announced;
+        seen.vitals = now;
+        drop(seen);
+        if let Some(host) = robbed {
+            self.blame(Broken::MemberWithoutData, format!("{host}, {when}"));
+        }
+        if has_ended && !is_announced {
+            self.blame(Broken::QuorumEnded, when.to_owned());
+        }
+    }
+
+    /// Follows the run as its operator does.
+    async fn watch(&self) -> Infallible {
+        while let Some(event) = poll_fn(|cx| self.seen.lock().unwrap().events.poll_recv(cx)).await {
+            if matches!(event, Event::ActionProgress(.., ActionProgress::Waiting { seconds: HOPELESS.., .. })) {
+                tokio::time::advance(SKIPPED).await;
+            }
+            self.hear(event);
+        }
+        pending().await
+    }
+
+    fn hear(&self, event: Event) {
+        match event {
+            Event::Preview(_, plan) => self.seen.lock().unwrap().shown = Some(plan),
+            Event::Confirmed(step, _) => {
+                self.look("after the step");
+                if let Some(host) = step.host.as_ref().filter(|_| step.kind == balancer::ABOUT.kind) {
+                    let stays = self.cluster.masters.target().any(|master| master.name == *host);
+                    self.practice.with(|world| others::balance(world, host, stays));
+                }
+                let mut seen = self.seen.lock().unwrap();
+                seen.acting = seen.shown.take().map(|plan| Approved { step, plan });
+            }
+            _ => {}
+        }
+    }
+
+    /// Finds out to which step the next operation belongs, and returns its number.
+    fn count(&self) -> usize {
+        let unheard: Vec<_> = std::iter::from_fn(|| self.seen.lock().unwrap().events.try_recv().ok()).collect();
+        for event in unheard {
+            self.hear(event);
+        }
+        let mut seen = self.seen.lock().unwrap();
+        let changes = |acting: &Approved| acting.plan.risk > Risk::ReadOnly && !acting.step.kind.starts_with("backup.");
+        seen.has_changed |= seen.acting.as_ref().is_some_and(changes);
+        seen.operations += 1;
+        seen.operations - 1
+    }
+
+    async fn kill(&self) {
+        self.killed.notify_one();
+        pending::<()>().await;
+    }
+}
+
+#[async_trait]
+impl Tap for Witness {
+    async fn before(&self, change: &Change) {
+        self.look(&format!("before {}: {}", change.host, change.what));
+        if self.command.end == End::KilledBefore(self.count()) {
+            self.kill().await;
+        }
+    }
+
+    async fn after(&self, change: &Change) -> Reply {
+        self.look(&format!("after {}: {}", change.host, change.what));
+        let begun = self.seen.lock().unwrap().operations;
+        if matches!(self.command.end, End::KilledDuring(at) if at < begun) {
+            self.kill().await;
+        }
+        Reply::Given
+    }
+}
+
+#[async_trait]
+impl Operator for Witness {
+    async fn confirm(&self, request: ConfirmRequest) -> Option<Confirmed> {
+        let number = self.questions.fetch_add(1, Ordering::Relaxed);
+        let stops = match self.command.end {
+            End::AtQuestion(at) => at == number,
+            End::AtQuorumQuestion => request.risk == Risk::Quorum,
+            _ => false,
+        };
+        let confirmed = match self.command.style {
+            Style::Flags => Confirmed::by_flag(Risk::Quorum, &request.step, request.risk),
+            _ => Confirmed::by_operator(&request, request.type_this.as_deref().unwrap_or_default()),
+        };
+        confirmed.filter(|_| !stops)
+    }
+
+    fn style(&self) -> Style {
+        self.command.style
+    }
+
+    async fn failed(&self, failure: Failure) -> Choice {
+        if failure.undo.is_some() { self.command.on_failure } else { Choice::Stop }
+    }
+
+    async fn take_over(&self, _: Lock) -> bool {
+        true
+    }
+}

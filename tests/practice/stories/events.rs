@@ -1,0 +1,196 @@
+//! What a story consists of, and how it reads.
+
+use std::fmt;
+
+use banister::{
+    cluster::HostName,
+    engine::{Phase, confirm::Choice, questions::Style},
+};
+
+use super::shape::Shape;
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct Story {
+    pub shape: Shape,
+    pub events: Vec<Event>,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub enum Event {
+    Command(Which, Command),
+    Change(Which, Change),
+    YearPasses,
+}
+
+/// One of two clusters with the same name and the same host names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Which {
+    First,
+    Second,
+}
+
+/// A machine with its own run logs and backups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum JumpHost {
+    A,
+    B,
+}
+
+/// A host that is a master or can become one, by its number.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Master(pub usize);
+
+impl Master {
+    pub fn name(self) -> HostName {
+        HostName::new(self.to_string())
+    }
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct Command {
+    pub verb: Verb,
+    pub from: JumpHost,
+    pub end: End,
+    pub on_failure: Choice,
+    pub style: Style,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub enum Verb {
+    /// The edits stay in the cluster file, which both jump hosts share.
+    Apply(Vec<Edit>),
+    Renew(Option<u16>),
+    Undo,
+}
+
+/// An edit of the cluster file.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Edit {
+    /// The file lists the present members, and has no other setting.
+    AsItIs,
+    Add(Master),
+    Remove(Master),
+    /// The entry is deleted, whatever the host is.
+    Unlist(Master),
+    UnlistWorker,
+    RestartEtcd,
+    Endpoint,
+}
+
+/// How the operator ends a command early, if it gets so far. Questions and operations count from 0.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum End {
+    Never,
+    AtQuestion(usize),
+    AtQuorumQuestion,
+    AfterPhase(Phase),
+    KilledBefore(usize),
+    /// The operation takes effect, but banister does not hear of it.
+    KilledDuring(usize),
+}
+
+/// A change by somebody else.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Change {
+    /// On one master, or on all.
+    CertsRenew(Option<Master>),
+    Reset(Master),
+    Join(Master),
+    EditApiserver(Master),
+    EditEtcd(Master),
+    Dies(Master),
+    Returns(Master),
+}
+
+impl Event {
+    pub fn cluster(&self) -> Option<Which> {
+        match self {
+            Self::Command(which, _) | Self::Change(which, _) => Some(*which),
+            Self::YearPasses => None,
+        }
+    }
+}
+
+impl Verb {
+    pub fn word(&self) -> &'static str {
+        match self {
+            Self::Apply(_) => "apply",
+            Self::Renew(_) => "renew",
+            Self::Undo => "undo",
+        }
+    }
+}
+
+impl fmt::Display for Master {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "master{:02}", self.0)
+    }
+}
+
+impl fmt::Display for Event {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.cluster() == Some(Which::Second) {
+            write!(f, "second cluster: ")?;
+        }
+        match self {
+            Self::Command(_, command) => command.fmt(f),
+            Self::Change(_, change) => change.fmt(f),
+            Self::YearPasses => write!(f, "a year passes"),
+        }
+    }
+}
+
+impl fmt::Display for Command {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "jump host {:?}: {}", self.from, self.verb.word())?;
+        match &self.verb {
+            Verb::Apply(edits) => edits.iter().try_for_each(|edit| write!(f, " [{edit}]"))?,
+            Verb::Renew(Some(days)) => write!(f, " --within {days}")?,
+            Verb::Renew(None) => write!(f, " --all")?,
+            Verb::Undo => {}
+        }
+        if self.style != Style::Flags {
+            write!(f, ", at the screen")?;
+        }
+        if self.on_failure == Choice::Stop && self.verb != Verb::Undo {
+            write!(f, ", without the undo of a failed step")?;
+        }
+        match self.end {
+            End::Never => Ok(()),
+            End::AtQuestion(at) => write!(f, ", stopped at question {at}"),
+            End::AtQuorumQuestion => write!(f, ", stopped at the first quorum question"),
+            End::AfterPhase(phase) => write!(f, ", stopped after phase {}", phase.number()),
+            End::KilledBefore(at) => write!(f, ", killed before operation {at}"),
+            End::KilledDuring(at) => write!(f, ", killed during operation {at}"),
+        }
+    }
+}
+
+impl fmt::Display for Edit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::AsItIs => write!(f, "list the members"),
+            Self::Add(master) => write!(f, "add {master}"),
+            Self::Remove(master) => write!(f, "remove {master}"),
+            Self::Unlist(master) => write!(f, "delete the entry of {master}"),
+            Self::UnlistWorker => write!(f, "delete the entry of the worker"),
+            Self::RestartEtcd => write!(f, "restart_etcd"),
+            Self::Endpoint => write!(f, "endpoint"),
+        }
+    }
+}
+
+impl fmt::Display for Change {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::CertsRenew(Some(master)) => write!(f, "kubeadm certs renew on {master}"),
+            Self::CertsRenew(None) => write!(f, "kubeadm certs renew on all masters"),
+            Self::Reset(master) => write!(f, "kubeadm reset on {master}"),
+            Self::Join(master) => write!(f, "kubeadm join on {master}"),
+            Self::EditApiserver(master) => write!(f, "the apiserver's manifest on {master} is edited"),
+            Self::EditEtcd(master) => write!(f, "etcd's manifest on {master} is edited"),
+            Self::Dies(master) => write!(f, "{master} dies"),
+            Self::Returns(master) => write!(f, "{master} returns"),
+        }
+    }
+}

@@ -1,0 +1,266 @@
+//! Plays a story, event by event, until something goes wrong.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    panic::{AssertUnwindSafe, catch_unwind},
+    path::Path,
+    sync::Arc,
+    time::Duration,
+};
+
+use banister::{
+    app::{Home, Session},
+    cluster::HostName,
+    practice::{Practice, world::World},
+    remote::lock,
+};
+use regex::{Captures, Regex};
+use tempfile::TempDir;
+
+use super::{
+    command::{Ended, Ending, Witness},
+    events::{Change, Command, Event, JumpHost, Master, Story, Verb, Which},
+    judge::{self, Broken, Health, Wrong},
+    shape::{File, Listed, Shape},
+};
+use crate::{
+    matrix::in_still_time,
+    others::{self, Rewritten, YEAR},
+};
+
+/// Time between two commands.
+const PAUSE: Duration = Duration::from_mins(10);
+
+/// What came of a command.
+#[derive(Debug, Clone)]
+pub struct Told {
+    pub ended: Ended,
+    pub has_changed: bool,
+}
+
+/// A story as far as it was played.
+#[derive(Clone)]
+pub struct Played {
+    pub story: Story,
+    /// By the index of the event.
+    pub commands: BTreeMap<usize, Told>,
+    /// The last event is its cause.
+    pub wrong: Option<Wrong>,
+}
+
+pub fn play(story: &Story) -> Played {
+    let mut played = Played { story: Story { events: Vec::new(), ..*story }, commands: BTreeMap::new(), wrong: None };
+    let playing = async {
+        let mut stage = Stage::new(story).await;
+        for (index, event) in story.events.iter().enumerate() {
+            played.story.events.push(event.clone());
+            match event {
+                Event::Command(which, command) => {
+                    let (told, wrong) = stage.command(*which, command).await;
+                    played.commands.insert(index, told);
+                    played.wrong = wrong;
+                }
+                Event::Change(which, change) => stage.sites.get_mut(which).unwrap().change(*change).await,
+                Event::YearPasses => stage.year_passes().await,
+            }
+            if played.wrong.is_some() {
+                break;
+            }
+        }
+    };
+    if let Err(panic) = catch_unwind(AssertUnwindSafe(|| in_still_time(Box::pin(playing)))) {
+        let details = panic.downcast_ref::<String>().cloned().unwrap_or_default();
+        played.wrong = Some(Wrong { broken: Broken::Panic, by: "banister or the test".into(), details });
+    }
+    played
+}
+
+/// The clusters and the jump hosts.
+struct Stage {
+    sites: BTreeMap<Which, Site>,
+    homes: TempDir,
+    date: jiff::Timestamp,
+}
+
+/// One cluster.
+struct Site {
+    shape: Shape,
+    practice: Practice,
+    file: File,
+    /// The hosts that have been members all the time, which no undo has a reason to remove.
+    founders: BTreeSet<HostName>,
+    /// The jump hosts on which a step for this cluster was approved.
+    known_to: BTreeSet<JumpHost>,
+}
+
+impl Stage {
+    async fn new(story: &Story) -> Self {
+        let mut sites = BTreeMap::new();
+        for which in story.events.iter().filter_map(Event::cluster).collect::<BTreeSet<_>>() {
+            let (shape, practice) = (story.shape, story.shape.build(which));
+            let founders = practice.with(|world| judge::members(world));
+            let site = Site { shape, practice, file: File::new(shape, which), founders, known_to: BTreeSet::new() };
+            site.rest().await;
+            sites.insert(which, site);
+        }
+        // Each line of a run log is synced to its disk.
+        let homes = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
+        Self { sites, homes, date: jiff::Timestamp::now() }
+    }
+
+    fn home(&self, host: JumpHost) -> Home {
+        let dir = self.homes.path().join(format!("{host:?}"));
+        Home { state: dir.join("state"), data: dir.join("data") }
+    }
+
+    async fn command(&mut self, which: Which, command: &Command) -> (Told, Option<Wrong>) {
+        self.date += PAUSE;
+        let (home, site) = (self.home(command.from), self.sites.get_mut(&which).unwrap());
+        let members = site.practice.with(|world| judge::members(world));
+        site.founders.retain(|host| members.contains(host));
+        if let Verb::Apply(edits) = &command.verb {
+            let members: Vec<_> = site.shape.hosts().filter(|master| members.contains(&master.name())).collect();
+            edits.iter().for_each(|edit| site.file.edit(*edit, &members));
+        }
+        match site.file.read() {
+            Ok(cluster) => {
+                let session = Session::simulated(cluster, Arc::new(site.practice.clone()), home, self.date);
+                site.command(&session, command).await
+            }
+            Err(why) => (Told { ended: Ended { ending: Ending::BadFile, why }, has_changed: false }, None),
+        }
+    }
+
+    async fn year_passes(&mut self) {
+        self.date += YEAR;
+        let mut rewritten = Vec::new();
+        for site in self.sites.values() {
+            rewritten.extend(site.practice.with(others::a_year_passes));
+            site.rest().await;
+        }
+        for host in [JumpHost::A, JumpHost::B] {
+            for file in std::fs::read_dir(self.home(host).state.join("prod")).into_iter().flatten() {
+                age_run_log(&file.unwrap().path(), &rewritten);
+            }
+        }
+    }
+}
+
+/// Makes a run log agree with the certificates that are a year older: their checksums, and when they expire.
+fn age_run_log(path: &Path, rewritten: &[Rewritten]) {
+    static RECORDED: std::sync::LazyLock<Regex> =
+        std::sync::LazyLock::new(|| Regex::new(r#""until":([0-9]+)|[0-9a-f]{64}"#).unwrap());
+    let aged = |found: &Captures<'_>| match found.get(1) {
+        Some(until) => format!(r#""until":{}"#, until.as_str().parse::<u64>().unwrap() - YEAR.as_secs()),
+        None => rewritten.iter().find(|sum| sum.old == found[0]).map_or(&found[0], |sum| &sum.new).to_owned(),
+    };
+    let text = std::fs::read_to_string(path).unwrap();
+    std::fs::write(path, &*RECORDED.replace_all(&text, aged)).unwrap();
+}
+
+impl Site {
+    async fn command(&mut self, session: &Session, command: &Command) -> (Told, Option<Wrong>) {
+        let (health, mismatched) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
+        let (witness, ended) = Witness::attend(&self.practice, session, command).await;
+        self.rest().await;
+        witness.look("after the command");
+        self.practice.with(expire_locks);
+
+        let told = Told { ended, has_changed: witness.has_changed() };
+        let (now, mismatched_now) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
+        let mismatched: Vec<_> = mismatched_now.difference(&mismatched).cloned().collect();
+        let worse = health.worse(&now, &self.left(&command.verb));
+        let is_stranger = command.verb == Verb::Undo && !self.known_to.contains(&command.from);
+        self.known_to.extend((command.verb != Verb::Undo && witness.has_approved()).then_some(command.from));
+
+        let wrong = |broken, details| Some(Wrong { broken, by: command.verb.word().into(), details });
+        let wrong = if let Some(wrong) = witness.wrong() {
+            Some(wrong)
+        } else if health.has_leader && !now.has_leader && !witness.outage_was_announced() {
+            wrong(Broken::QuorumEnded, "the voters run, but elect no leader".into())
+        } else if !mismatched.is_empty() {
+            wrong(Broken::CertificateBesideAnotherKey, mismatched.join(", "))
+        } else if told.ended.ending == Ending::Done && !worse.is_empty() {
+            wrong(Broken::WorseAfterSuccess, worse.join("; "))
+        } else if is_stranger && told.has_changed {
+            wrong(Broken::UndoInAnotherCluster, "this jump host has never changed this one".into())
+        } else {
+            None
+        };
+        (told, wrong)
+    }
+
+    /// The masters whose services this command was meant to end.
+    fn left(&self, verb: &Verb) -> BTreeSet<HostName> {
+        let members = self.practice.with(|world| judge::members(world));
+        let may_leave = |master: &Master| match verb {
+            Verb::Apply(_) => self.file.masters.get(master) == Some(&Listed::Removed),
+            Verb::Renew(_) => false,
+            Verb::Undo => !self.founders.contains(&master.name()),
+        };
+        self.shape.hosts().filter(may_leave).map(Master::name).filter(|host| !members.contains(host)).collect()
+    }
+
+    async fn change(&mut self, change: Change) {
+        if change == Change::CertsRenew(None) {
+            // One after the other, as kubeadm's guide says.
+            for master in self.shape.hosts() {
+                self.practice.with(|world| others::kubeadm_certs_renew(world, &master.name()));
+                self.rest().await;
+            }
+            return;
+        }
+        self.practice.with(|world| match change {
+            Change::CertsRenew(master) => others::kubeadm_certs_renew(world, &master.unwrap().name()),
+            // Without its last member, there is no cluster left to tell a story about.
+            Change::Reset(master) if judge::members(world) == BTreeSet::from([master.name()]) => {}
+            Change::Reset(master) => others::kubeadm_reset(world, &master.name()),
+            // kubeadm's preflight check refuses a host that is a member.
+            Change::Join(master) if judge::members(world).contains(&master.name()) => {}
+            Change::Join(master) => {
+                if others::join_by_hand(world, &master.name()) {
+                    others::balance(world, &master.name(), true);
+                    self.file.masters.insert(master, Listed::Stays);
+                }
+            }
+            Change::EditApiserver(master) => others::edit_manifest(world, &master.name(), "kube-apiserver", "--v=4"),
+            Change::EditEtcd(master) => others::edit_manifest(world, &master.name(), "etcd", "--metrics=basic"),
+            Change::Dies(master) => others::host_dies(world, &master.name()),
+            Change::Returns(master) => others::host_returns(world, &master.name()),
+        });
+        self.rest().await;
+    }
+
+    /// Waits until pods have started or ended, also after kubelet's longest back-off, and the nodes' states are final.
+    async fn rest(&self) {
+        let clock = self.practice.with(|world| world.clock);
+        for seconds in [5, 5, 5, 5, 300, 5, 5, 5, 60, 5] {
+            clock.sleep(Duration::from_secs(seconds)).await;
+            // Each look takes what is due one step further.
+            self.practice.with(|_| ());
+        }
+    }
+}
+
+/// The lock of a killed run expires by the real clock, which a story does not wait for.
+fn expire_locks(world: &mut World) {
+    for host in world.hosts.values_mut() {
+        if let Some(text) = host.files.text(lock::PATH) {
+            others::rewrite(host, lock::PATH.as_ref(), lock::text(&lock::parse(&text).holder, "then", 0).into_bytes());
+        }
+    }
+}
+
+impl fmt::Display for Played {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "  {}", self.story.shape)?;
+        for (index, event) in self.story.events.iter().enumerate() {
+            writeln!(f, "  {}. {event}", index + 1)?;
+            if let Some(told) = self.commands.get(&index) {
+                writeln!(f, "       {}", told.ended)?;
+            }
+        }
+        self.wrong.iter().try_for_each(|wrong| writeln!(f, "  => {} ({}): {}", wrong.broken, wrong.by, wrong.details))
+    }
+}
