@@ -140,7 +140,7 @@ pub struct Rewritten {
 }
 
 /// Makes each certificate in a file end a year earlier, also in backups. banister and rustls read the real clock, so time
-/// itself cannot pass. Whoever has recorded a checksum must replace it, since nobody has changed these files.
+/// itself cannot pass. The caller must replace the checksums in run logs, since these files count as unchanged.
 pub fn a_year_passes(world: &mut World) -> Vec<Rewritten> {
     let authorities = authorities(world.hosts.values());
     // Copies of a certificate stay the same as each other.

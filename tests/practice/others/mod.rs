@@ -110,7 +110,7 @@ pub fn rewrite(host: &mut Host, path: &Path, content: Vec<u8>) {
     host.files.lay(path, entry);
 }
 
-/// Nobody can log in to a host that is off.
+/// A host that is off allows no login.
 fn running<'w>(world: &'w mut World, name: &HostName) -> Option<&'w mut Host> {
     world.hosts.get_mut(name).filter(|host| host.power == Power::Up)
 }

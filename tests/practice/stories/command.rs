@@ -41,7 +41,7 @@ use crate::others;
 /// No command takes so long, even if several waits time out.
 const ENDLESS: Duration = Duration::from_hours(3);
 
-/// A wait of so many seconds is an hour for the simulated hosts. It will time out, so it skips time between its checks.
+/// A wait of this number of seconds is an hour for the simulated hosts. It will time out, so it skips time between its checks.
 const HOPELESS: u64 = 4;
 const SKIPPED: Duration = Duration::from_secs(15);
 
@@ -74,7 +74,7 @@ struct Approved {
     plan: Arc<PlanView>,
 }
 
-/// What the witness knows so far.
+/// What the attendant knows so far.
 struct Seen {
     events: mpsc::UnboundedReceiver<Event>,
     shown: Option<Arc<PlanView>>,
@@ -87,8 +87,8 @@ struct Seen {
     wrong: Option<Wrong>,
 }
 
-/// Is present during one command.
-pub struct Witness {
+/// The operator of one command, with the judge beside them.
+pub struct Attendant {
     practice: Practice,
     cluster: Arc<Cluster>,
     command: Command,
@@ -97,7 +97,7 @@ pub struct Witness {
     seen: Mutex<Seen>,
 }
 
-impl Witness {
+impl Attendant {
     /// Runs the command to its end, or until it is killed.
     pub async fn attend(practice: &Practice, session: &Session, command: &Command) -> (Arc<Self>, Ended) {
         let (sender, events) = mpsc::unbounded_channel();
@@ -111,7 +111,7 @@ impl Witness {
             outage_was_announced: false,
             wrong: None,
         };
-        let witness = Arc::new(Self {
+        let attendant = Arc::new(Self {
             practice: practice.clone(),
             cluster: session.cluster.clone(),
             command: command.clone(),
@@ -119,19 +119,19 @@ impl Witness {
             killed: Notify::new(),
             seen: Mutex::new(seen),
         });
-        practice.set_tap(Some(witness.clone()));
+        practice.set_tap(Some(attendant.clone()));
         let ended = tokio::select! {
             biased;
-            () = witness.killed.notified() => Ended { ending: Ending::Killed, why: witness.step() },
-            ended = Box::pin(witness.run(session, sender)) => ended,
-            never = witness.watch() => match never {},
+            () = attendant.killed.notified() => Ended { ending: Ending::Killed, why: attendant.step() },
+            ended = Box::pin(attendant.run(session, sender)) => ended,
+            never = attendant.watch() => match never {},
             () = tokio::time::sleep(ENDLESS) => {
-                witness.blame(Broken::NoEnd, String::new());
-                Ended { ending: Ending::Killed, why: witness.step() }
+                attendant.blame(Broken::NoEnd, String::new());
+                Ended { ending: Ending::Killed, why: attendant.step() }
             }
         };
         practice.set_tap(None);
-        (witness, ended)
+        (attendant, ended)
     }
 
     async fn run(self: &Arc<Self>, session: &Session, events: mpsc::UnboundedSender<Event>) -> Ended {
@@ -258,7 +258,7 @@ impl Witness {
 }
 
 #[async_trait]
-impl Tap for Witness {
+impl Tap for Attendant {
     async fn before(&self, change: &Change) {
         self.look(&format!("before {}: {}", change.host, change.what));
         if self.command.end == End::KilledBefore(self.count()) {
@@ -277,7 +277,7 @@ impl Tap for Witness {
 }
 
 #[async_trait]
-impl Operator for Witness {
+impl Operator for Attendant {
     async fn confirm(&self, request: ConfirmRequest) -> Option<Confirmed> {
         let number = self.questions.fetch_add(1, Ordering::Relaxed);
         let stops = match self.command.end {

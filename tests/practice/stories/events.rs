@@ -89,7 +89,7 @@ pub enum End {
     KilledDuring(usize),
 }
 
-/// A change by somebody else.
+/// A change that banister does not make.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Change {
     /// On one master, or on all.

@@ -254,7 +254,7 @@ impl Author {
             Verb::Renew(_) => self.can_undo.push(Undoable { from, added: Vec::new() }),
             Verb::Undo if self.can_undo.is_empty() || self.dice.percent(8) => {}
             Verb::Undo => {
-                // Now and then it is an older one, which only the other jump host knows.
+                // Sometimes it is an older one, which only the other jump host knows.
                 let back = if self.dice.percent(25) { self.dice.below(self.can_undo.len()) } else { 0 };
                 let at = self.can_undo.len() - 1 - back;
                 from = self.can_undo[at].from;

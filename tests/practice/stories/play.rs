@@ -19,7 +19,7 @@ use regex::{Captures, Regex};
 use tempfile::TempDir;
 
 use super::{
-    command::{Ended, Ending, Witness},
+    command::{Attendant, Ended, Ending},
     events::{Change, Command, Event, JumpHost, Master, Story, Verb, Which},
     judge::{self, Broken, Health, Wrong},
     shape::{File, Listed, Shape},
@@ -162,22 +162,22 @@ fn age_run_log(path: &Path, rewritten: &[Rewritten]) {
 impl Site {
     async fn command(&mut self, session: &Session, command: &Command) -> (Told, Option<Wrong>) {
         let (health, mismatched) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
-        let (witness, ended) = Witness::attend(&self.practice, session, command).await;
+        let (attendant, ended) = Attendant::attend(&self.practice, session, command).await;
         self.rest().await;
-        witness.look("after the command");
+        attendant.look("after the command");
         self.practice.with(expire_locks);
 
-        let told = Told { ended, has_changed: witness.has_changed() };
+        let told = Told { ended, has_changed: attendant.has_changed() };
         let (now, mismatched_now) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
         let mismatched: Vec<_> = mismatched_now.difference(&mismatched).cloned().collect();
         let worse = health.worse(&now, &self.left(&command.verb));
         let is_stranger = command.verb == Verb::Undo && !self.known_to.contains(&command.from);
-        self.known_to.extend((command.verb != Verb::Undo && witness.has_approved()).then_some(command.from));
+        self.known_to.extend((command.verb != Verb::Undo && attendant.has_approved()).then_some(command.from));
 
         let wrong = |broken, details| Some(Wrong { broken, by: command.verb.word().into(), details });
-        let wrong = if let Some(wrong) = witness.wrong() {
+        let wrong = if let Some(wrong) = attendant.wrong() {
             Some(wrong)
-        } else if health.has_leader && !now.has_leader && !witness.outage_was_announced() {
+        } else if health.has_leader && !now.has_leader && !attendant.outage_was_announced() {
             wrong(Broken::QuorumEnded, "the voters run, but elect no leader".into())
         } else if !mismatched.is_empty() {
             wrong(Broken::CertificateBesideAnotherKey, mismatched.join(", "))

@@ -10,7 +10,7 @@ use super::{
 
 pub fn shrink(mut shortest: Played) -> Played {
     let broken = |played: &Played| played.wrong.as_ref().map(|wrong| wrong.broken);
-    // What has just failed rarely works after one more change, so a round goes on where it is.
+    // What has just failed rarely works after one more change, so a round continues where it is.
     let (mut at, mut has_shrunk) = (0, false);
     loop {
         let Some(candidate) = simpler(&shortest.story).into_iter().nth(at) else {
