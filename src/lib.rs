@@ -10,6 +10,7 @@ pub mod cast;
 pub mod cluster;
 pub mod engine;
 pub mod formats;
+pub mod guard;
 pub mod inspect;
 pub mod pki;
 pub mod practice;

@@ -10,6 +10,7 @@ use std::{
 use super::{Action, ActionContext, ActionError, Shown, handshake::check_served, run::run_op, wait::Wait};
 use crate::{
     cluster::{Cluster, HostName, Node},
+    guard::Impact,
     remote::{
         Do, Io, Look, Looking, Target, clean,
         kube::{Health, read_kubeconfig},
@@ -189,6 +190,10 @@ pub struct WaitApiserver {
 }
 
 impl Action for WaitApiserver {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
     fn shown(&self) -> Shown {
         let Goal { host, port, flags, .. } = &self.goal;
         let flags = flags.iter().map(|(f, v)| format!("#   --{f}={v}")).collect::<Vec<_>>().join("\n");
@@ -217,6 +222,10 @@ pub struct WaitUntilUsed;
 const SKIPPED: Duration = Duration::from_secs(11);
 
 impl Action for WaitUntilUsed {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
     fn shown(&self) -> Shown {
         let title =
             tr!("wait {seconds} s, until load balancers use the other apiserver again", seconds = SKIPPED.as_secs());
@@ -252,6 +261,10 @@ impl RestartApiserver {
 }
 
 impl Action for RestartApiserver {
+    fn impacts(&self) -> Vec<Impact> {
+        Impact::of(&self.goal.host, [self.op()])
+    }
+
     fn shown(&self) -> Shown {
         Shown {
             host: Some(self.goal.host.clone()),

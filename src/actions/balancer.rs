@@ -11,6 +11,7 @@ use futures::future::join_all;
 use super::{Action, ActionContext, ActionError, Shown, wait::Wait};
 use crate::{
     cluster::HostName,
+    guard::Impact,
     inspect::{api_in, kubelet::host_in},
     pki::San,
     remote::{
@@ -97,6 +98,10 @@ impl WaitBalancer {
 }
 
 impl Action for WaitBalancer {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
     fn shown(&self) -> Shown {
         let title =
             tr!("wait for you (at most {seconds} s): {what}", seconds = DEADLINE.as_secs(), what = self.instruction());

@@ -7,6 +7,7 @@ use futures::TryFutureExt as _;
 use super::{Action, ActionContext, ActionError, Shown, apiserver::client_of, fail, run::side_by_side};
 use crate::{
     cluster::HostName,
+    guard::Impact,
     inspect::collect::SIDE_BY_SIDE,
     remote::{
         Look, Looking, Target,
@@ -71,6 +72,10 @@ impl TestEndpoint {
 }
 
 impl Action for TestEndpoint {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
     fn shown(&self) -> Shown {
         let title = tr!("test TLS to {endpoint} from each node", endpoint = self.endpoint());
         Shown { host: None, title, commands: String::new() }

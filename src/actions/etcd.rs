@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{
     cluster::{HostName, quorum},
+    guard::{Impact, MemberKey},
     remote::etcd::{EtcdError, Member, Membership, Refusal},
 };
 
@@ -26,6 +27,10 @@ pub struct MemberAdd {
 }
 
 impl Action for MemberAdd {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
     fn shown(&self) -> Shown {
         Shown {
             host: None,
@@ -89,6 +94,10 @@ pub struct MemberPromote {
 }
 
 impl Action for MemberPromote {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
     fn shown(&self) -> Shown {
         Shown {
             host: None,
@@ -113,7 +122,7 @@ impl Action for MemberPromote {
             }
             // Before 3.4.24 and 3.5.7, etcd also promotes a learner that never started. That voter would be down.
             if !member.started() || !member.healthy() {
-                let why = tr!("the learner does not answer ({why}); check its journal", why = why_unhealthy(member));
+                let why = tr!("the learner does not answer ({why}); check its journal", why = member.why_unhealthy());
                 return Err(failed(&self.host, why));
             }
             match cx.etcd.promote(member.id).await {
@@ -139,6 +148,10 @@ pub struct WaitMember {
 }
 
 impl Action for WaitMember {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
     fn shown(&self) -> Shown {
         let what = if self.voter { trs!("is a healthy voter") } else { trs!("is running and in sync") };
         Shown {
@@ -186,7 +199,7 @@ impl WaitMember {
         }
         let status = member.status.as_ref().map_err(|e| tr!("does not answer yet: {e}", e))?;
         if !member.healthy() {
-            return Err(why_unhealthy(member));
+            return Err(member.why_unhealthy());
         }
         let goal = goal.ok_or(trs!("etcd has no leader"))?;
         if self.voter && member.learner {
@@ -214,6 +227,10 @@ pub struct MoveLeaderAway {
 }
 
 impl Action for MoveLeaderAway {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
     fn shown(&self) -> Shown {
         Shown {
             host: None,
@@ -250,6 +267,10 @@ pub struct RemoveMember {
 }
 
 impl Action for RemoveMember {
+    fn impacts(&self) -> Vec<Impact> {
+        vec![Impact::RemovesMember(self.id.map_or_else(|| MemberKey::PeerUrl(self.peer_url.clone()), MemberKey::Id))]
+    }
+
     fn shown(&self) -> Shown {
         let Self { id, name, peer_url } = self;
         let id = id.map_or_else(|| format!("ID-OF-{name}"), |id| format!("{id:x}"));
@@ -320,15 +341,4 @@ fn leader_revision(seen: &Membership) -> Option<i64> {
     let leader = seen.leader()?;
     let of = |m: &Member| m.status.as_ref().ok().map(|s| s.revision);
     seen.members.iter().find(|m| m.id == leader).and_then(of).or_else(|| seen.members.iter().filter_map(of).max())
-}
-
-/// Reason why a member is not healthy, as text.
-pub fn why_unhealthy(member: &Member) -> String {
-    match &member.status {
-        Err(e) => e.clone(),
-        Ok(s) if s.leader == 0 => trs!("it sees no leader").into(),
-        Ok(s) if !s.errors.is_empty() => s.errors.join(", "),
-        Ok(_) if !member.started() => trs!("it has not started").into(),
-        Ok(_) => trs!("healthy").into(),
-    }
 }

@@ -7,8 +7,12 @@ use bytes::Bytes;
 use super::{Action, ActionContext, ActionError, Shown, run::run_op};
 use crate::{
     cluster::HostName,
+    guard::Impact,
     pki::{CertInfo, PrivateKey, Reissue, San, reissue},
-    remote::{Content, Look, Looking, Op, Put, SecretBytes, op::Owner},
+    remote::{
+        Content, Look, Looking, Op, Put, SecretBytes,
+        op::{Effect, Owner},
+    },
 };
 
 /// Certificate and key of a CA on a host.
@@ -72,6 +76,15 @@ pub struct IssueCert {
 }
 
 impl Action for IssueCert {
+    fn impacts(&self) -> Vec<Impact> {
+        let key = match &self.key {
+            ForKey::Kept => None,
+            ForKey::Fresh { path, backup } => Some(Effect::writes(path, backup.as_deref())),
+        };
+        let effects = key.into_iter().chain([Effect::writes(&self.path, self.backup.as_deref())]);
+        effects.map(|effect| Impact::OnHost(self.host.clone(), effect)).collect()
+    }
+
     fn shown(&self) -> Shown {
         let names = self.sans.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let key = match &self.key {

@@ -6,6 +6,7 @@ use super::{
 };
 use crate::{
     cluster::HostName,
+    guard::Impact,
     remote::{
         Do, Op, Put,
         op::{JoinPhase, Owner},
@@ -36,6 +37,11 @@ impl Join {
 }
 
 impl Action for Join {
+    fn impacts(&self) -> Vec<Impact> {
+        let (make, phases, remove) = self.ops();
+        [self.kubeconfig.impacts(), Impact::of(&self.host, phases.into_iter().chain([make, remove]))].concat()
+    }
+
     fn shown(&self) -> Shown {
         let names: Vec<_> = self.phases.iter().map(|phase| phase.words()).collect();
         let (make, phases, remove) = self.ops();

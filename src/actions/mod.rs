@@ -3,6 +3,7 @@
 
 pub mod apiserver;
 pub mod balancer;
+mod context;
 pub mod endpoint;
 pub mod etcd;
 pub mod handshake;
@@ -20,17 +21,18 @@ pub mod tree;
 mod undo;
 pub mod wait;
 
-use std::{fmt, net::IpAddr, path::PathBuf, sync::Arc};
+use std::{fmt, net::IpAddr, path::PathBuf};
 
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
-use tokio::sync::mpsc::UnboundedSender;
 
 use crate::{
     cluster::HostName,
-    inspect::Finding,
-    remote::{Do, Io, Look, Looking, RemoteError, SharedRemote, clean, etcd::EtcdApi, kube::KubeError},
+    guard::{GuardError, Impact},
+    inspect::{Code, Finding},
+    remote::{Do, RemoteError, kube::KubeError},
 };
+pub use context::ActionContext;
 pub use lock::Lease;
 
 /// Splits what is changed on many hosts into batches: a single one first, then `size` at a time.
@@ -78,6 +80,23 @@ pub enum ActionError {
     Blocked(Vec<Finding>),
 }
 
+impl ActionError {
+    /// Whether the guard has refused.
+    pub fn is_refusal(&self) -> bool {
+        matches!(self, Self::Blocked(findings) if findings.iter().any(|finding| finding.code == Code::StepGuard))
+    }
+}
+
+impl From<GuardError> for ActionError {
+    fn from(error: GuardError) -> Self {
+        match error {
+            GuardError::Refused(findings) => Self::Blocked(findings),
+            GuardError::Remote(error) => Self::Remote(error),
+            GuardError::Kube(error) => Self::Kube(error),
+        }
+    }
+}
+
 /// Returns the error of a check that found another state than expected.
 pub fn fail<T>(why: impl Into<String>) -> Result<T, ActionError> {
     Err(ActionError::NotVerified(why.into()))
@@ -101,43 +120,6 @@ pub enum ActionProgress {
     },
 }
 
-/// Connections and state that an action can use.
-#[derive(Clone)]
-pub struct ActionContext {
-    pub remote: SharedRemote,
-    pub etcd: Arc<EtcdApi>,
-    pub progress: UnboundedSender<ActionProgress>,
-    /// Cluster lock. Checked before a change and after a wait.
-    pub lock: Lease,
-    /// Text before each line: the name of the host, if several hosts work in parallel.
-    pub prefix: String,
-}
-
-impl ActionContext {
-    /// The hosts, for functions that only read.
-    pub fn looking(&self) -> Looking {
-        Looking::new(self.remote.clone())
-    }
-
-    /// The same context for one of several hosts that work in parallel. Each line then starts with its name.
-    #[must_use]
-    pub fn naming(&self, host: &HostName) -> Self {
-        Self { prefix: format!("{host}: "), ..self.clone() }
-    }
-
-    /// Sends a remark. Ignores a closed channel.
-    pub fn say(&self, line: impl fmt::Display) {
-        let _ = self.progress.send(ActionProgress::Line(format!("{}{line}", self.prefix)));
-    }
-
-    /// Shows the output of a command, such as the last lines of a log. Ignores errors: it only helps to find a cause.
-    pub async fn show(&self, host: &HostName, op: &Look) {
-        if let Ok(out) = self.looking().run(host, op, Io::default()).await {
-            clean::text(&out.text()).lines().for_each(|line| self.say(line));
-        }
-    }
-}
-
 /// Description of an action for the operator.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Shown {
@@ -158,6 +140,9 @@ impl Shown {
 
 pub trait Action: fmt::Debug + Send + Sync {
     fn shown(&self) -> Shown;
+
+    /// Everything that it can stop, replace or delete. The guard refuses an operation that is not among them.
+    fn impacts(&self) -> Vec<Impact>;
 
     /// Runs the action. It must be safe to run it again after an unknown result.
     fn run(&self, cx: &ActionContext) -> impl Future<Output = Result<(), ActionError>> + Send

@@ -16,6 +16,7 @@ use super::{
 };
 use crate::{
     cluster::{Cluster, HostName},
+    guard::Impact,
     remote::{
         Content, Do, Look, Looking, Op, Put,
         container::Seen,
@@ -132,6 +133,10 @@ impl ProxyBatch {
 }
 
 impl Action for ProxyBatch {
+    fn impacts(&self) -> Vec<Impact> {
+        self.workers.iter().flat_map(|worker| Impact::of(&worker.host, self.ops(worker))).collect()
+    }
+
     fn shown(&self) -> Shown {
         let names = self.workers.iter().map(|w| w.host.to_string()).collect::<Vec<_>>().join(", ");
         let (first, all) = self.count;
@@ -164,7 +169,7 @@ impl Action for ProxyBatch {
         let (names, errors): (Vec<&str>, Vec<ActionError>) = failed.unzip();
         match errors.into_iter().next() {
             None => Ok(()),
-            Some(e) if names.len() == 1 => Err(e),
+            Some(e) if names.len() == 1 || e.is_refusal() => Err(e),
             Some(e) => fail(tr!("{failed} failed; first error: {e}", failed = names.join(", "), e)),
         }
     }

@@ -8,6 +8,7 @@ use tokio::sync::mpsc;
 use super::*;
 use crate::{
     actions::Lease,
+    guard::{Admit, GuardError},
     remote::{
         BoxStream, Io, Output, Remote, RemoteError, SharedRemote, Target,
         etcd::{EtcdAccess, EtcdApi},
@@ -97,10 +98,20 @@ async fn a_worker_that_fails_has_its_old_file_again_on_the_host_and_in_the_conta
             leaving: Vec::new(),
         };
         let etcd = Arc::new(EtcdApi::new(remote.clone(), access));
-        let (progress, lock, prefix) = (mpsc::unbounded_channel().0, Lease::default(), String::new());
-        let error = batch(tls).run(&ActionContext { remote, etcd, progress, lock, prefix }).await.unwrap_err();
+        let cx = ActionContext::new(remote, Arc::new(Unguarded), etcd, Lease::default(), mpsc::unbounded_channel().0);
+        let error = batch(tls).run(&cx).await.unwrap_err();
         assert!(error.to_string().contains(why), "{error}");
         assert_eq!(*locked(&worker.ran), expected);
         assert_eq!((&**locked(&worker.file), &**locked(&worker.seen)), (OLD, OLD), "{why}");
+    }
+}
+
+/// Admits every operation: these tests are about one action alone.
+struct Unguarded;
+
+#[async_trait::async_trait]
+impl Admit for Unguarded {
+    async fn admit(&self, _: &HostName, _: &Op) -> Result<(), GuardError> {
+        Ok(())
     }
 }

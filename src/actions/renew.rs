@@ -15,9 +15,13 @@ use super::{
 };
 use crate::{
     cluster::HostName,
+    guard::Impact,
     inspect::{Client, FileState, client_in},
     pki::{CertInfo, Reissue, reissue},
-    remote::{Content, Look, Put, SecretBytes, op::sha256_hex},
+    remote::{
+        Content, Look, Put, SecretBytes,
+        op::{Effect, sha256_hex},
+    },
 };
 
 /// Number of hosts to change at the same time.
@@ -46,6 +50,11 @@ pub struct RenewCert {
 pub struct RenewCerts(pub Vec<RenewCert>);
 
 impl Action for RenewCerts {
+    fn impacts(&self) -> Vec<Impact> {
+        let writes = |cert: &RenewCert| Effect::writes(&cert.file.path, Some(&cert.backup));
+        self.0.iter().map(|cert| Impact::OnHost(cert.host.clone(), writes(cert))).collect()
+    }
+
     fn shown(&self) -> Shown {
         let line = |c: &RenewCert| {
             let (path, key) = (c.file.path.display(), c.ca.key.display());

@@ -13,6 +13,7 @@ use super::{
 };
 use crate::{
     cluster::HostName,
+    guard::Impact,
     inspect::{Ready, read_components, read_nodes},
     pki::CertInfo,
     remote::{
@@ -50,6 +51,10 @@ impl Restart {
 }
 
 impl Action for Restart {
+    fn impacts(&self) -> Vec<Impact> {
+        Impact::of(&HostName::new(&self.host), [self.op.clone()])
+    }
+
     fn shown(&self) -> Shown {
         Shown {
             host: Some(HostName::new(&self.host)),
@@ -81,6 +86,10 @@ impl Action for Restart {
 pub struct RestartTogether(pub Vec<Restart>);
 
 impl Action for RestartTogether {
+    fn impacts(&self) -> Vec<Impact> {
+        self.0.iter().flat_map(Restart::impacts).collect()
+    }
+
     fn shown(&self) -> Shown {
         let commands: Vec<_> = self.0.iter().map(|r| format!("{}  # {}", r.op.script(), r.host)).collect();
         let title = tr!("restart kubelet on {n} hosts in parallel, because the API is down", n = self.0.len());
@@ -238,6 +247,10 @@ impl Condition {
 }
 
 impl Action for Condition {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
     fn shown(&self) -> Shown {
         let seconds = WORKS.as_secs();
         let (title, commands) = match self {

@@ -10,12 +10,13 @@ use std::{
 use futures::{StreamExt as _, future::select};
 use tokio::{
     io::{AsyncWrite, AsyncWriteExt, BufReader, DuplexStream},
-    sync::mpsc::{self, UnboundedSender},
+    sync::mpsc::UnboundedSender,
 };
 
 use super::{Action, ActionContext, ActionError, ActionProgress, Shown, fail};
 use crate::{
     cluster::HostName,
+    guard::Impact,
     inspect::{FileState, Finding, parse},
     remote::{
         Io, Look, Looking, Op, Put,
@@ -32,6 +33,10 @@ pub struct RunOp {
 }
 
 impl Action for RunOp {
+    fn impacts(&self) -> Vec<Impact> {
+        Impact::of(&self.host, [self.op.clone()])
+    }
+
     fn shown(&self) -> Shown {
         Shown { host: Some(self.host.clone()), title: self.op.summary(), commands: self.op.script() }
     }
@@ -47,7 +52,7 @@ pub async fn run_op(cx: &ActionContext, host: &HostName, op: &Op) -> Result<(), 
         cx.lock.still().await?;
     }
     let (lines, mut arriving) = lines();
-    let run = cx.remote.run(host, op, Io { lines: Some(lines), ..Io::default() });
+    let run = cx.run(host, op, Io { lines: Some(lines), ..Io::default() });
     let relay = async {
         while let Some(line) = arriving.next().await {
             cx.say(line);
@@ -166,6 +171,10 @@ impl CopyFile {
 }
 
 impl Action for CopyFile {
+    fn impacts(&self) -> Vec<Impact> {
+        Impact::of(&self.to, [self.ops().1])
+    }
+
     fn shown(&self) -> Shown {
         let (read, write) = self.ops();
         Shown {
@@ -206,11 +215,11 @@ pub(super) async fn stream(
     let (writer, reader) = pipe(cx, size, most);
     let source = pin!(async {
         let io = Io { stdout: Some(Box::pin(writer)), ..Io::default() };
-        cx.remote.run(from, read, io).await?.checked(from, read)
+        cx.run_ok(from, read, io).await
     });
     let sink = pin!(async {
         let io = Io { stdin: Some(Box::pin(reader)), ..Io::default() };
-        cx.remote.run(to, write, io).await?.checked(to, write)
+        cx.run_ok(to, write, io).await
     });
     // If one side fails, the other one fails because of it. So the first failure names the right host. Both run to the
     // end.
@@ -233,6 +242,10 @@ pub struct CopyFiles {
 const COPIES: usize = 4;
 
 impl Action for CopyFiles {
+    fn impacts(&self) -> Vec<Impact> {
+        self.files.iter().flat_map(CopyFile::impacts).collect()
+    }
+
     fn shown(&self) -> Shown {
         let shown: Vec<_> = self.files.iter().map(Action::shown).collect();
         Shown {
@@ -244,7 +257,7 @@ impl Action for CopyFiles {
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         // The files are small, so report the number of copied files instead of bytes.
-        let quiet = &ActionContext { progress: mpsc::unbounded_channel().0, ..cx.clone() };
+        let quiet = &cx.quiet();
         let copies = self.files.iter().map(|file| async move {
             file.run(quiet).await?;
             Ok(file.to_path.display().to_string())
@@ -285,6 +298,10 @@ pub struct SendFile {
 }
 
 impl Action for SendFile {
+    fn impacts(&self) -> Vec<Impact> {
+        Impact::of(&self.to, [self.op.clone()])
+    }
+
     fn shown(&self) -> Shown {
         Shown {
             host: Some(self.to.clone()),
@@ -300,7 +317,7 @@ impl Action for SendFile {
         // The host reports a failed transfer, so this side's error does not matter.
         let send = async move { writer.write_all(&self.bytes).await };
         let io = Io { stdin: Some(Box::pin(reader)), ..Io::default() };
-        let (ran, _) = tokio::join!(cx.remote.run(&self.to, &op, io), send);
+        let (ran, _) = tokio::join!(cx.run(&self.to, &op, io), send);
         ran?.checked(&self.to, &op)?;
         Ok(())
     }
@@ -317,6 +334,10 @@ pub struct FetchFile {
 }
 
 impl Action for FetchFile {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
     fn shown(&self) -> Shown {
         let read = Look::ReadFile { path: self.path.clone() };
         Shown {
@@ -372,7 +393,7 @@ impl FetchFile {
             file.sync_all().await?;
             sha256_of(partial).await
         };
-        let (ran, stored) = tokio::join!(cx.remote.run(&self.from, &read, io), store);
+        let (ran, stored) = tokio::join!(cx.run(&self.from, &read, io), store);
         let stored = stored.map_err(|e| local(partial, &e))?;
         ran?.checked(&self.from, &read)?;
         Ok(stored)

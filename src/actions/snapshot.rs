@@ -7,7 +7,8 @@ use serde::Deserialize;
 use super::{Action, ActionContext, ActionError, Shown, fail};
 use crate::{
     cluster::HostName,
-    remote::{Do, Look, Op, run_ok},
+    guard::Impact,
+    remote::{Do, Io, Look, Op},
 };
 
 /// Restores a snapshot into a scratch directory and compares the revisions.
@@ -42,7 +43,7 @@ impl VerifySnapshot {
     }
 
     async fn status(&self, cx: &ActionContext, op: &Op) -> Result<Status, ActionError> {
-        let out = run_ok(&*cx.remote, &self.host, op).await?;
+        let out = cx.run_ok(&self.host, op, Io::default()).await?;
         // etcdctl 3.3 may print warnings before and after the JSON.
         if let Some(status) = out.text().lines().find_map(|line| serde_json::from_str(line.trim()).ok()) {
             return Ok(status);
@@ -56,6 +57,10 @@ impl VerifySnapshot {
 }
 
 impl Action for VerifySnapshot {
+    fn impacts(&self) -> Vec<Impact> {
+        Impact::of(&self.host, self.ops())
+    }
+
     fn shown(&self) -> Shown {
         Shown {
             host: Some(self.host.clone()),

@@ -11,6 +11,7 @@ use std::{
 use super::{Action, ActionContext, ActionError, Shown, fail, handshake, run::stat_one, wait::Wait};
 use crate::{
     cluster::{Cluster, EtcdPair, Node, url},
+    guard::Impact,
     inspect::{FileKind, facts},
     remote::{Do, Io, Look, Op, etcd::client_of, lines::lines, locked},
 };
@@ -95,6 +96,10 @@ impl RunTlsTest {
 }
 
 impl Action for RunTlsTest {
+    fn impacts(&self) -> Vec<Impact> {
+        Impact::of(&self.new_master.name, [self.op()])
+    }
+
     fn shown(&self) -> Shown {
         let (master, etcd) = (&self.new_master, &self.cluster.etcd);
         let mut commands = self.op().script();
@@ -153,7 +158,7 @@ impl RunTlsTest {
         let op = Op::Do(self.op());
         let (lines, mut arriving) = lines();
         // Ends with its channel: after the tests, this future is dropped.
-        let lone = cx.remote.run(&self.new_master.name, &op, Io { lines: Some(lines), ..Io::default() });
+        let lone = cx.run(&self.new_master.name, &op, Io { lines: Some(lines), ..Io::default() });
         tokio::select! {
             tried = self.try_all(cx) => Ok(Ok(tried)),
             ended = lone => {

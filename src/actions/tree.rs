@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{
     cluster::HostName,
+    guard::Impact,
     remote::{
         Do, Look, Looking, Op, Put,
         tree::{Listing, parse_listing, staging},
@@ -49,6 +50,10 @@ impl CopyTree {
 }
 
 impl Action for CopyTree {
+    fn impacts(&self) -> Vec<Impact> {
+        Impact::of(&self.to, self.ops().0)
+    }
+
     fn shown(&self) -> Shown {
         let on = |host: &HostName, script: String| tr!("on {host}:\n{script}", host, script);
         let ([pack, unpack, place], [list, list_staged]) = self.ops();

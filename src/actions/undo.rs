@@ -1,18 +1,23 @@
 //! Shows and runs an [`UndoAction`].
 
-use std::{path::Path, time::Duration};
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use super::{
     Action, ActionContext, ActionError, Shown, UndoAction,
     apiserver::{Goal, client_of},
     etcd::{RemoveMember, remove_member},
+    kube::KubeUndo,
     proxy::restart_if_stale,
     run::run_op,
     wait::wait_until_idle,
 };
 use crate::{
     cluster::HostName,
-    remote::{Do, Io, Op, Target, shell::NOT_THERE},
+    guard::{Impact, MemberKey},
+    remote::{Do, Io, Op, Target, kube::ApiAt, shell::NOT_THERE},
 };
 
 /// Maximum time for kubelet to restart an apiserver.
@@ -35,10 +40,47 @@ impl UndoAction {
         }
     }
 
+    /// The same action through the API of another master, if it only needs any master.
+    #[must_use]
+    pub fn through(mut self, master: &ApiAt) -> Self {
+        match &mut self {
+            Self::MemberRemove { host, .. } => host.clone_from(&master.host),
+            Self::Kube(
+                KubeUndo::DeleteNode { at, .. } | KubeUndo::Unmark { at, .. } | KubeUndo::RollPods { at, .. },
+            ) => {
+                at.clone_from(master);
+            }
+            _ => {}
+        }
+        self
+    }
+
+    /// Whether both undo the same change, through whichever master.
+    pub fn is_same(&self, other: &Self) -> bool {
+        let any = ApiAt { host: String::new(), address: [0; 4].into(), port: 0, kubeconfig: PathBuf::new() };
+        self.clone().through(&any) == other.clone().through(&any)
+    }
+
+    /// The operations that it can run on its host.
+    fn ops(&self) -> Vec<Do> {
+        match self {
+            Self::Kube(_) | Self::MemberRemove { .. } => Vec::new(),
+            Self::RestoreCert { until, .. } if has_expired(*until) => Vec::new(),
+            Self::Restart { restart, .. } => vec![restart.op.clone()],
+            Self::Run { op, .. } => vec![op.clone()],
+            Self::RestoreCert { path, backup, .. } | Self::RestoreManifest { path, backup, .. } => {
+                vec![restore_op(path, backup)]
+            }
+            Self::RestoreProxy { path, backup, container, .. } => {
+                vec![restore_op(path, backup), Do::RestartContainer { container: container.clone() }]
+            }
+        }
+    }
+
     /// Restores a file. Returns `false` if it was never changed.
     async fn restore(&self, cx: &ActionContext, path: &Path, backup: &Path) -> Result<bool, ActionError> {
         let (host, op) = (self.host(), Op::Do(restore_op(path, backup)));
-        let out = cx.remote.run(&host, &op, Io::default()).await?;
+        let out = cx.run(&host, &op, Io::default()).await?;
         if out.status == NOT_THERE {
             cx.say(tr!("{host}: {path} was never changed", host, path = path.display()));
             return Ok(false);
@@ -61,26 +103,31 @@ fn restore_op(path: &Path, backup: &Path) -> Do {
 }
 
 impl Action for UndoAction {
+    fn impacts(&self) -> Vec<Impact> {
+        let ops = match self {
+            Self::Kube(undo) => return undo.impacts(),
+            Self::MemberRemove { peer_url, .. } => {
+                return vec![Impact::RemovesMember(MemberKey::PeerUrl(peer_url.clone()))];
+            }
+            _ => self.ops(),
+        };
+        Impact::of(&self.host(), ops)
+    }
+
     fn shown(&self) -> Shown {
-        let (ops, then) = match self {
+        let then = match self {
             Self::Kube(undo) => return undo.shown(),
-            Self::Restart { restart, .. } => (vec![restart.op.clone()], trs!(" if needed")),
             Self::MemberRemove { name, peer_url, .. } => {
                 return RemoveMember { id: None, name: name.clone(), peer_url: peer_url.clone() }.shown();
             }
             Self::RestoreCert { path, until, .. } if has_expired(*until) => {
                 return Shown { host: Some(self.host()), title: keeps_new(path), commands: String::new() };
             }
-            Self::RestoreCert { path, backup, .. } => (vec![restore_op(path, backup)], ""),
-            Self::Run { op, .. } => (vec![op.clone()], ""),
-            Self::RestoreManifest { path, backup, .. } => {
-                (vec![restore_op(path, backup)], trs!(", then wait until the apiserver has restarted"))
-            }
-            Self::RestoreProxy { path, backup, container, .. } => {
-                let restart = Do::RestartContainer { container: container.clone() };
-                (vec![restore_op(path, backup), restart], trs!(" if needed"))
-            }
+            Self::Restart { .. } | Self::RestoreProxy { .. } => trs!(" if needed"),
+            Self::RestoreManifest { .. } => trs!(", then wait until the apiserver has restarted"),
+            Self::RestoreCert { .. } | Self::Run { .. } => "",
         };
+        let ops = self.ops();
         Shown {
             host: Some(self.host()),
             title: ops.iter().map(Do::summary).collect::<Vec<_>>().join(", ") + then,

@@ -51,8 +51,8 @@ pub(super) async fn plan(hosts: &Hosts, through: Phase) -> Outcome {
     if checked.etcd.is_none() {
         return Outcome::Refused;
     }
-    let (_, steps) = match session.steps(&checked, Task::apply(Some(through))).await {
-        Ok(both) => both,
+    let steps = match session.steps(&checked, Task::apply(Some(through))).await {
+        Ok(steps) => steps.list,
         Err(e) => {
             print_lines([tr!("[plan] failed: {e}", e)]);
             return Outcome::Failed;

@@ -1,23 +1,30 @@
 //! Connects to the hosts of a cluster file and runs the preflight check. All commands use it.
 
 use std::{
-    path::{Path, PathBuf},
+    path::Path,
     sync::{Arc, atomic::AtomicBool},
 };
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::{Home, Task, debug::Logged, history, paths};
+use super::{
+    Home, Task,
+    debug::Logged,
+    history::{Logs, ScaleOut},
+    paths,
+};
 use crate::{
     actions::{Lease, lock::Claim},
     cluster::{Cluster, HostName, Node, SshSettings, Stamp},
     engine::{
         Engine, Event, Operator, RunLog,
         event::Outcome,
+        ledger,
         run_log::{Record, RunLogError},
         step::SharedStep,
-        undo,
+        undo::{self, Begun},
     },
+    guard::{Guard, Identity, Ledger},
     inspect::{Checked, Finding, Observed, Severity, check_with},
     practice::Practice,
     procedures::{ADD, RENEW},
@@ -60,8 +67,6 @@ pub struct Session {
     progress: Option<Progress>,
     remote: SharedRemote,
     home: Home,
-    /// Whether the hosts are those of the earlier run logs. Each cluster of `banister practice` is new.
-    continues: bool,
     /// The time in the names of backup directories and run logs, if not the current one.
     date: Option<jiff::Timestamp>,
 }
@@ -69,7 +74,15 @@ pub struct Session {
 /// Receives the state of each connection.
 type Progress = UnboundedSender<(HostName, ConnectState)>;
 
-pub type Steps = (Arc<Ctx>, Vec<SharedStep>);
+/// The steps of a task, and what the engine needs to run them.
+pub struct Steps {
+    pub cx: Arc<Ctx>,
+    pub list: Vec<SharedStep>,
+    identity: Identity,
+    /// Of the earlier runs of the same procedure.
+    ledger: Ledger,
+    earlier: Vec<Begun>,
+}
 
 /// A task that is ready to run.
 pub struct Run {
@@ -77,7 +90,6 @@ pub struct Run {
     steps: Vec<SharedStep>,
     cx: Arc<Ctx>,
     task: Task,
-    run_logs: PathBuf,
 }
 
 impl Run {
@@ -88,16 +100,18 @@ impl Run {
     /// Runs the steps, see [`Engine::run_after`]. Returns the outcome, and the reason or a summary.
     pub async fn go(mut self, done: usize) -> (Outcome, String) {
         let remote = self.engine.remote.clone();
-        let before = self.undo_actions();
+        let before: usize = self.engine.earlier.iter().map(|step| step.undo.len()).sum();
         let (outcome, why) = self.engine.run_after(done, &self.steps, self.task.through).await;
         let complete = match self.task.goal {
-            Goal::Undo => complete_after_undo(before, self.undo_actions()).filter(|_| changes_masters(&self.cx.stamp)),
+            Goal::Undo if changes_masters(&self.cx.stamp) => {
+                complete_after_undo(before, self.undone().map(|undone| before.saturating_sub(undone)))
+            }
             // Only a scale-out that was unfinished gets the mark.
             Goal::Apply => {
                 let added = self.task == Task::ALL && !self.cx.cluster.masters.add.is_empty();
                 (added && outcome == Outcome::Done).then_some(true)
             }
-            Goal::Renew(_) => None,
+            Goal::Undo | Goal::Renew(_) => None,
         };
         if let Some(complete) = complete {
             stamp::mark(&remote, &self.cx, complete).await;
@@ -105,10 +119,10 @@ impl Run {
         (outcome, why)
     }
 
-    /// Number of actions that an undo still has to run. `None` if the run logs cannot be read.
-    fn undo_actions(&self) -> Option<usize> {
-        let scale_out = history::with_stamp(&self.run_logs, &self.cx.stamp).ok()??;
-        Some(scale_out.begun().iter().map(|step| step.undo.len()).sum())
+    /// Number of undo actions that this run has completed. `None` if its run log cannot be read.
+    fn undone(&self) -> Option<usize> {
+        let lines = RunLog::read(self.run_log()).ok()?;
+        Some(lines.iter().filter(|line| matches!(line.record, Record::ActionUndone { .. })).count())
     }
 }
 
@@ -119,8 +133,8 @@ fn changes_masters(stamp: &str) -> bool {
 
 /// Whether a scale-out counts as complete after an undo, so that the next run does not continue it. `None` if the undo
 /// changed nothing: then the mark on the hosts stays as it is.
-fn complete_after_undo(before: Option<usize>, left: Option<usize>) -> Option<bool> {
-    let (before, left) = (before?, left?);
+fn complete_after_undo(before: usize, left: Option<usize>) -> Option<bool> {
+    let left = left?;
     (left < before).then_some(left == 0)
 }
 
@@ -136,13 +150,13 @@ impl Session {
             }
             Hosts::Practice(practice) => (None, Arc::new(practice.clone())),
         };
-        let (remote, home, continues) = (Logged::remote(remote), Home::of_process(), !hosts.practice());
-        Self { cluster, ssh, progress, remote, home, continues, date: None }
+        let (remote, home) = (Logged::remote(remote), Home::of_process());
+        Self { cluster, ssh, progress, remote, home, date: None }
     }
 
     /// One of several commands on the same simulated hosts, given at `date` on the machine that has `home`.
     pub fn simulated(cluster: Arc<Cluster>, remote: SharedRemote, home: Home, date: jiff::Timestamp) -> Self {
-        Self { cluster, ssh: None, progress: None, remote, home, continues: true, date: Some(date) }
+        Self { cluster, ssh: None, progress: None, remote, home, date: Some(date) }
     }
 
     fn now(&self) -> jiff::Timestamp {
@@ -206,18 +220,26 @@ impl Session {
             return Err(trs!("no master in the cluster file is part of this cluster").into());
         }
         let procedure = if renews { &RENEW } else { &ADD };
-        let (run_logs, now) = (self.home.run_logs(cluster), self.now());
+        let (remote, now) = (self.looking(), self.now());
+        let identity = Identity::read(&checked.cluster, &checked.observed, &remote).await;
+        let logs = Logs::read(&self.home.run_logs(cluster), cluster, &identity, &remote).await?;
+        let mistaken = logs.mistaken().filter(|_| task.goal == Goal::Undo);
         let begun = match task.goal {
-            Goal::Undo => history::latest(&run_logs)?,
-            _ if !self.continues => None,
+            Goal::Undo => logs.latest(),
             // The backups of a renewal from long ago have other certificates than those to replace now.
-            _ => history::unfinished(&run_logs, procedure, cluster)?
-                .filter(|run| !renews || stamp::is_recent(&run.stamp, now)),
+            _ => logs.unfinished(procedure, cluster).filter(|run| !renews || stamp::is_recent(&run.stamp, now)),
         };
-        let stamp = match &begun {
+        let stamp = match begun {
             Some(scale_out) => scale_out.stamp.clone(),
-            None => stamp::choose(procedure.id, cluster, &self.looking(), now).await,
+            None => stamp::choose(procedure.id, cluster, &remote, now).await,
         };
+        // The guard refuses an undo with another cluster's run logs, and says why.
+        let earlier = mistaken.map(|(run, _)| run).or(logs.with_stamp(&stamp));
+        let mut ledger = ledger(earlier.map(|run| run.lines.as_slice()).unwrap_or_default());
+        if let Some((_, why)) = mistaken {
+            ledger.is_foreign(why.clone());
+        }
+        let earlier = earlier.map(ScaleOut::begun).unwrap_or_default();
         let cx = Arc::new(Ctx {
             cluster: cluster.clone(),
             remote: self.looking(),
@@ -229,25 +251,22 @@ impl Session {
         });
         let steps = match task.goal {
             Goal::Apply | Goal::Renew(_) => (procedure.steps)(&cx),
-            Goal::Undo => {
-                let begun = begun.map(|scale_out| scale_out.begun()).unwrap_or_default();
-                undo::steps(&begun, &etcd, steps::about)
-            }
+            Goal::Undo => undo::steps(&cx.through_current_master(earlier.clone()), &etcd, steps::about),
         };
-        Ok((cx, steps.into_iter().take_while(|step| step.about().phase <= task.through).collect()))
+        let list = steps.into_iter().take_while(|step| step.about().phase <= task.through).collect();
+        Ok(Steps { cx, list, identity, ledger, earlier })
     }
 
     /// Creates the engine, and starts the run log.
     pub fn prepare(
         &self,
-        (cx, steps): Steps,
+        Steps { cx, list: steps, identity, ledger, earlier }: Steps,
         task: Task,
         operator: Arc<dyn Operator>,
         events: UnboundedSender<Event>,
         stop: Arc<AtomicBool>,
     ) -> Result<Run, String> {
         let run_logs = self.home.run_logs(&cx.cluster);
-        let earlier = history::with_stamp(&run_logs, &cx.stamp)?;
         let name = format!("{}-{}.jsonl", self.now().strftime("%Y%m%dT%H%M%S%.3fZ"), std::process::id());
         let in_words = |e: RunLogError| e.to_string();
         let mut run_log = RunLog::create(&run_logs.join(&name)).map_err(in_words)?;
@@ -268,14 +287,15 @@ impl Session {
         let engine = Engine {
             remote: self.remote.clone(),
             etcd: Arc::new(EtcdApi::new(self.remote.clone(), cx.etcd.access().clone())),
+            guard: Arc::new(Guard::new(cx.site(identity), ledger)),
             operator,
             events,
             run_log,
             lock: Lease::of(locked.map(claim)),
             stop,
-            earlier: earlier.map(|g| g.begun()).unwrap_or_default(),
+            earlier,
         };
-        Ok(Run { engine, steps, cx, task, run_logs })
+        Ok(Run { engine, steps, cx, task })
     }
 }
 
@@ -307,11 +327,11 @@ mod tests {
     #[test]
     fn an_undo_that_changed_nothing_leaves_the_mark() {
         for (before, left, complete) in [
-            (Some(0), Some(0), None),
-            (Some(5), Some(5), None),
-            (Some(5), Some(2), Some(false)),
-            (Some(5), Some(0), Some(true)),
-            (Some(5), None, None),
+            (0, Some(0), None),
+            (5, Some(5), None),
+            (5, Some(2), Some(false)),
+            (5, Some(0), Some(true)),
+            (5, None, None),
         ] {
             assert_eq!(complete_after_undo(before, left), complete, "{before:?} {left:?}");
         }

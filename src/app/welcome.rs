@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use super::{Task, history, load, paths, practice, session::Hosts, wizard::Visit};
 use crate::{
     cluster::{Cluster, file},
-    engine::{Phase, run_log::Record},
+    engine::Phase,
     inspect::{Checked, Severity},
     remote::clean,
     training::drill::Drill,
@@ -143,10 +143,7 @@ pub(super) fn yaml_files(dir: &Path) -> Vec<PathBuf> {
 /// Existing cluster files that the run logs on this machine name.
 fn named_by_run_logs(run_logs: &Path) -> Vec<PathBuf> {
     let Ok(entries) = std::fs::read_dir(run_logs) else { return Vec::new() };
-    let file = |dir: PathBuf| match history::latest(&dir).ok()??.lines.first()?.record.clone() {
-        Record::Run { file, .. } => Some(file).filter(|f| f.is_absolute() && f.is_file()),
-        _ => None,
-    };
+    let file = |dir: PathBuf| history::file_of(&dir).filter(|f| f.is_absolute() && f.is_file());
     let mut files: Vec<PathBuf> = entries.filter_map(|e| file(e.ok()?.path())).collect();
     files.sort();
     files
@@ -162,6 +159,7 @@ fn looks_like_one(path: &Path) -> bool {
 mod tests {
     use super::*;
     use crate::engine::RunLog;
+    use crate::engine::run_log::Record;
 
     const GOOD: &str = "cluster: prod\nmasters:\n  - { name: m1, address: 10.0.0.1 }\n  - { name: m2, address: 10.0.0.2 }\n  - { name: m3, address: 10.0.0.3 }\n  - { name: m4, address: 10.0.0.4 }\n  - { name: m5, address: 10.0.0.5 }\n";
 

@@ -59,7 +59,7 @@ pub(super) fn failure(
 }
 
 /// Failures of an undo. After a failure, the undo skips the other actions on that host, but continues on other hosts.
-/// It stops everywhere if the cluster lock is lost, or if an etcd member can't be removed: quorum may still need that
+/// It stops everywhere if the cluster lock is lost, if the guard refuses, or if an etcd member can't be removed: quorum may still need that
 /// member, and the remaining actions could stop it.
 #[derive(Default)]
 pub(super) struct Stuck {
@@ -75,7 +75,7 @@ impl Stuck {
     }
 
     pub(super) fn failed(&mut self, act: &dyn Action, doing: String, error: ActionError) {
-        self.everywhere = act.changes_membership() || matches!(error, ActionError::Lock(_));
+        self.everywhere = act.changes_membership() || matches!(error, ActionError::Lock(_)) || error.is_refusal();
         self.hosts.extend(act.undoes().map(UndoAction::host));
         if self.failed.is_some() {
             self.left.push(format!("{doing} ({error})"));
@@ -86,7 +86,7 @@ impl Stuck {
 
     pub(super) fn error(self) -> Option<(String, ActionError)> {
         let (doing, error) = self.failed?;
-        if self.left.is_empty() || matches!(error, ActionError::Lock(_)) {
+        if self.left.is_empty() || matches!(error, ActionError::Lock(_)) || error.is_refusal() {
             return Some((doing, error));
         }
         let why = tr!("{error}; not undone: {left}", error, left = self.left.join(", "));

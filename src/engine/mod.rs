@@ -6,6 +6,7 @@ mod changes;
 pub mod confirm;
 pub mod event;
 mod failure;
+mod ledger;
 pub mod plan;
 pub mod questions;
 pub mod report;
@@ -17,6 +18,7 @@ pub mod undo;
 
 pub use confirm::{Confirmed, Operator};
 pub use event::Event;
+pub use ledger::ledger;
 pub use plan::{Plan, PlanView};
 pub use run::Engine;
 pub use run_log::RunLog;

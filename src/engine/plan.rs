@@ -22,6 +22,8 @@ pub struct Plan {
     pub actions: Vec<Box<dyn AnyAction>>,
     /// Undo actions, in the order to run them. Written to the run log before the first action runs.
     pub undo: Vec<UndoAction>,
+    /// See [`Self::restarts_etcd`].
+    pub stops_etcd: Vec<HostName>,
     pub view: PlanView,
 }
 
@@ -31,7 +33,7 @@ impl Plan {
         let expected = Duration::from_secs(texts::entry(about.kind).expected_seconds);
         let undo = texts::text(about.kind).undo.clone();
         let view = PlanView { risk: about.risk, undo, expected, ..PlanView::default() };
-        Self { actions: Vec::new(), undo: Vec::new(), view }
+        Self { actions: Vec::new(), undo: Vec::new(), stops_etcd: Vec::new(), view }
     }
 
     /// Adds an action.
@@ -54,6 +56,12 @@ impl Plan {
     /// Adds an operation on a host to the undo.
     pub fn undo_run(&mut self, host: &HostName, op: Do) {
         self.undo(UndoAction::run(host, op));
+    }
+
+    /// Says in the question that etcd on a voter stops for a moment. Without this, the guard refuses it.
+    pub fn restarts_etcd(&mut self, host: &HostName) {
+        self.note(tr!("etcd on {host} restarts, but only if the other voters have quorum without it", host));
+        self.stops_etcd.push(host.clone());
     }
 
     /// Adds a remark for the operator.

@@ -1,4 +1,4 @@
-//! Report of a scale-out, made from its run logs: who changed what, when and where, and which steps can still be
+//! Report of a cluster, made from its run logs: who changed what, when and where, and which steps can still be
 //! undone. It can't contain secrets, because run logs contain none.
 
 use std::fmt::Write as _;
@@ -13,6 +13,8 @@ use crate::actions::Action as _;
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct Run {
+    /// Name of its backup directory, which all runs of one change share.
+    pub stamp: String,
     /// As `user@host`.
     pub operator: String,
     /// Start time, RFC 3339.
@@ -63,7 +65,7 @@ pub struct Report {
     /// Format version of the report.
     pub version: u32,
     pub cluster: String,
-    /// Dated backup directory on the hosts, below `backup_dir` of the cluster file.
+    /// Backup directory of the change that an undo reverses, below `backup_dir` of the cluster file.
     pub stamp: String,
     /// Directory of the fetched backups on the operator's machine.
     pub backups: String,
@@ -73,7 +75,7 @@ pub struct Report {
     pub undo: Vec<(String, Vec<String>)>,
 }
 
-/// Makes the report from the records of all runs, oldest first.
+/// Makes the report of one change from the records of its runs, oldest first.
 ///
 /// `begun` finds the steps that an undo reverses.
 pub fn report(lines: &[Line], backups: String, begun: fn(&[Line]) -> Vec<undo::Begun>) -> Report {
@@ -87,10 +89,23 @@ pub fn report(lines: &[Line], backups: String, begun: fn(&[Line]) -> Vec<undo::B
 }
 
 impl Report {
+    /// Adds the runs of other changes.
+    #[must_use]
+    pub fn with_runs_of(mut self, others: impl IntoIterator<Item = Self>) -> Self {
+        self.runs.extend(others.into_iter().flat_map(|other| other.runs));
+        self.runs.sort_by_key(|run| run.began.parse::<jiff::Timestamp>().ok());
+        self
+    }
+
     fn add(&mut self, line: &Line) {
         if let Record::Run { cluster, operator, stamp, .. } = &line.record {
             (self.cluster, self.stamp) = (cluster.clone(), stamp.clone());
-            self.runs.push(Run { operator: operator.clone(), began: line.at.clone(), ..Run::default() });
+            self.runs.push(Run {
+                stamp: stamp.clone(),
+                operator: operator.clone(),
+                began: line.at.clone(),
+                ..Run::default()
+            });
         }
         let Some(run) = self.runs.last_mut() else { return };
         run.ended.clone_from(&line.at);
@@ -134,13 +149,17 @@ impl Report {
 
     pub fn markdown(&self) -> String {
         let mut out = tr!("# Changes to {cluster}\n\n", cluster = self.cluster);
-        out += &tr!(
-            "Backups on the hosts: `{stamp}` in the backup directory. On this machine: `{backups}`.",
-            stamp = self.stamp,
-            backups = self.backups
-        );
-        out.push('\n');
+        let mut stamp = "";
         for run in &self.runs {
+            if std::mem::replace(&mut stamp, &run.stamp) != run.stamp {
+                out += if out.ends_with("\n\n") { "" } else { "\n---\n\n" };
+                out += &tr!(
+                    "Backups on the hosts: `{stamp}` in the backup directory. On this machine: `{backups}`.",
+                    stamp,
+                    backups = self.backups
+                );
+                out.push('\n');
+            }
             run.markdown(&mut out);
         }
         out += trs!("\n## Steps that you can still undo\n\n");

@@ -2,6 +2,7 @@
 
 mod approve;
 mod begin;
+mod guarded;
 
 use std::{
     sync::{
@@ -13,7 +14,10 @@ use std::{
 
 use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
 
-use self::approve::Progress;
+use self::{
+    approve::Progress,
+    guarded::{RECOVERS, RECOVERS_AFTER_FAILURE, is_undo, summary},
+};
 use super::{
     changes::changes,
     confirm::{Choice, Confirmed, Operator},
@@ -27,6 +31,7 @@ use super::{
 };
 use crate::{
     actions::{ActionContext, ActionError, ActionProgress, AnyAction, Shown, UndoAction, lock::Lease},
+    guard::{Guard, Reviewed},
     inspect::Severity,
     remote::{
         SharedRemote,
@@ -47,6 +52,7 @@ const VERIFY_WITHIN: Duration = Duration::from_secs(30);
 pub struct Engine {
     pub remote: SharedRemote,
     pub etcd: Arc<EtcdApi>,
+    pub guard: Arc<Guard>,
     pub operator: Arc<dyn Operator>,
     pub events: UnboundedSender<Event>,
     pub run_log: RunLog,
@@ -122,6 +128,8 @@ impl Engine {
         let mut run = Progress::new(steps, self.operator.style() == Style::Flags);
         run.at = if run.locked { 0 } else { done };
         let mut changed = 0;
+        let cluster = Record::Cluster(self.guard.identity().clone());
+        self.run_log.write(cluster).map_err(|e| (Outcome::Failed, e.to_string()))?;
         self.begin(steps, run.locked).await?;
         while let Some(step) = steps.get(run.at) {
             if self.stop.load(Ordering::SeqCst) {
@@ -137,6 +145,9 @@ impl Engine {
                     run.at += 1;
                 }
             }
+        }
+        if let Err(error) = self.check_ending(RECOVERS).await {
+            return Err((self.report_refusal(&error), tr!("all steps ran, but {why}", why = summary(&error))));
         }
         let why = if steps.is_empty() {
             trs!("nothing to do").into()
@@ -174,14 +185,17 @@ impl Engine {
             let against = match &error {
                 ActionError::Lock(why) => Some(why.clone()),
                 _ if undo.is_empty() => None,
-                _ => blocker(&undo_step).await,
+                _ => self.against(&undo_step).await,
             };
             let failure = failure(step, doing, &error, begun, &undo, against.as_deref(), output);
             self.send(Event::Failed(failure.clone()));
             let undoable = failure.undo.is_some();
             match self.operator.failed(failure).await {
                 Choice::Retry => self.wait_until_idle(unsure(&error).into_iter().collect()).await,
-                Choice::Undo if undoable => return Err((Outcome::Failed, self.undo(&undo_step).await)),
+                Choice::Undo if undoable => {
+                    let outcome = if error.is_refusal() { Outcome::Refused } else { Outcome::Failed };
+                    return Err((outcome, self.undo(&undo_step).await));
+                }
                 Choice::Skip if step.skippable() => {
                     self.state(&id, StepState::Skipped);
                     self.send(Event::Note(tr!("{id} was skipped; run again to do it later", id)));
@@ -218,10 +232,8 @@ impl Engine {
             }
             Probe::Todo(_) => {}
         }
-        let plan = step.preview().await.map_err(|error| before(trs!("planning the step"), error))?;
+        let (plan, reviewed) = self.plan(step, true).await?;
         let view = Arc::new(plan.view.clone());
-        self.send(Event::Preview(id.clone(), view.clone()));
-        self.safety_check(step).await.map_err(|error| before(trs!("safety check"), error))?;
 
         let confirmed = match run.approval(&id, &view) {
             Some(confirmed) => confirmed,
@@ -244,8 +256,20 @@ impl Engine {
                 confirmed
             }
         };
-        self.apply(step, &plan, confirmed, attempt).await?;
+        self.apply(step, &plan, reviewed, confirmed, attempt).await?;
         Ok(StepEnd::Done)
+    }
+
+    /// Plans a step, and passes the plan to its safety check and to the guard. `asks` is false if no question follows.
+    async fn plan(&self, step: &SharedStep, asks: bool) -> Result<(Plan, Reviewed), StepError> {
+        let mut plan = step.preview().await.map_err(|error| before(trs!("planning the step"), error))?;
+        let (reviewed, safe) = tokio::join!(self.review(step, &mut plan, asks), self.safety_check(step));
+        self.send(Event::Preview(step.id(), Arc::new(plan.view.clone())));
+        if let (Ok(()), Err(error)) = (&safe, &reviewed) {
+            self.report_refusal(error);
+        }
+        let reviewed = safe.and(reviewed);
+        Ok((plan, reviewed.map_err(|error| before(trs!("safety check"), error))?))
     }
 
     /// Runs an approved plan, and records it.
@@ -253,11 +277,18 @@ impl Engine {
         &mut self,
         step: &SharedStep,
         plan: &Plan,
+        reviewed: Reviewed,
         confirmed: Confirmed,
         attempt: &mut Attempt,
     ) -> Result<(), StepError> {
         let (id, name) = (step.id(), step.log_name());
         self.lock.still().await.map_err(|error| before(trs!("cluster lock"), error))?;
+        let (found, intended) =
+            Box::pin(self.guard.begin(reviewed)).await.map_err(|e| before(trs!("safety check"), e.into()))?;
+        let is_recorded = !intended.is_empty();
+        if is_recorded {
+            self.log(Record::Before { step: name.clone(), found, intended })?;
+        }
         self.log(Record::Intent {
             step: name.clone(),
             risk: plan.view.risk,
@@ -275,7 +306,20 @@ impl Engine {
             self.send(Event::Note(tr!("{step}: approved by {name} (two-person approval)", step = id, name = second)));
         }
         self.state(&id, StepState::Running);
-        let result = self.run_actions(step, plan, &mut attempt.output).await?;
+        let ran = self.run_actions(step, plan, &mut attempt.output).await?;
+        let may_still_run = ran.as_ref().is_err_and(|(_, error)| unsure(error).is_some());
+        if let Some(changed) = Box::pin(self.guard.end(may_still_run)).await
+            && is_recorded
+        {
+            self.log(Record::After { step: name.clone(), changed })?;
+        }
+        let result = match ran {
+            Ok(()) => self
+                .verify(step, confirmed.by() == "undo")
+                .await
+                .map_err(|e| (trs!("verifying the result").to_owned(), e)),
+            Err(failed) => Err(failed),
+        };
         let (results, error) = match &result {
             Ok(results) => (results.clone(), None),
             Err((_, error)) => (Vec::new(), Some(error.to_string())),
@@ -287,13 +331,13 @@ impl Engine {
         Ok(())
     }
 
-    /// Runs the actions of a plan, then verifies the step. The inner error names the action that failed.
+    /// Runs the actions of a plan. The inner error names the action that failed.
     async fn run_actions(
         &mut self,
         step: &SharedStep,
         plan: &Plan,
         output: &mut Vec<String>,
-    ) -> Result<Result<Vec<String>, (String, ActionError)>, StepError> {
+    ) -> Result<Result<(), (String, ActionError)>, StepError> {
         let mut stuck = Stuck::default();
         for (index, action) in plan.actions.iter().enumerate() {
             let doing = action.shown().line();
@@ -307,11 +351,7 @@ impl Engine {
             }
             stuck.failed(&**action, doing, error);
         }
-        if let Some(failed) = stuck.error() {
-            return Ok(Err(failed));
-        }
-        self.state(&step.id(), StepState::Verifying);
-        Ok(self.verify(step).await.map_err(|error| (trs!("verifying the result").to_owned(), error)))
+        Ok(stuck.error().map_or(Ok(()), Err))
     }
 
     /// Runs one action of a step. Writes a record before and after it, forwards its progress as events, and keeps its
@@ -327,6 +367,9 @@ impl Engine {
         let mut safe = self.lock.still().await;
         if safe.is_ok() && action.changes_membership() {
             safe = self.safety_check(step).await;
+        }
+        if safe.is_ok() {
+            safe = Box::pin(self.guard.admit_action(action.impacts())).await.map_err(Into::into);
         }
         if safe.is_err() {
             return Ok(safe);
@@ -359,9 +402,18 @@ impl Engine {
         Ok(result)
     }
 
-    /// Verifies a step. Repeats a failed verification, because a lost packet or a busy host is no reason to report a
+    /// Verifies a step. An undo does not know how the cluster should be, so it must leave nothing worse than it was.
+    async fn verify(&self, step: &SharedStep, after_failure: bool) -> Result<Vec<String>, ActionError> {
+        self.state(&step.id(), StepState::Verifying);
+        if is_undo(step) {
+            self.check_ending(if after_failure { RECOVERS_AFTER_FAILURE } else { RECOVERS }).await?;
+        }
+        self.verify_patiently(step).await
+    }
+
+    /// Repeats a failed verification, because a lost packet or a busy host is no reason to report a
     /// finished step as failed, or to undo it.
-    async fn verify(&self, step: &SharedStep) -> Result<Vec<String>, ActionError> {
+    async fn verify_patiently(&self, step: &SharedStep) -> Result<Vec<String>, ActionError> {
         let began = Instant::now();
         for pause in AGAIN {
             let error = match step.verify().await {
@@ -384,11 +436,9 @@ impl Engine {
         let id = undo_step.id();
         let mut attempt = Attempt::new(Vec::new());
         let undone = async {
-            let plan = undo_step.preview().await.map_err(|error| before(trs!("planning the step"), error))?;
-            self.send(Event::Preview(id.clone(), Arc::new(plan.view.clone())));
-            // Minutes may pass between question and answer.
-            self.safety_check(undo_step).await.map_err(|error| before(trs!("safety check"), error))?;
-            self.apply(undo_step, &plan, Confirmed::to_undo(&id), &mut attempt).await
+            // Checked again, because minutes may pass between question and answer.
+            let (plan, reviewed) = self.plan(undo_step, false).await?;
+            self.apply(undo_step, &plan, reviewed, Confirmed::to_undo(&id), &mut attempt).await
         };
         let error = match undone.await {
             Ok(()) => {
@@ -402,11 +452,24 @@ impl Engine {
         tr!("undo of {id} is incomplete: {error}; fix this, then run banister undo", id, error)
     }
 
+    /// Returns the reason why a failed step can't be undone now.
+    async fn against(&self, undo_step: &SharedStep) -> Option<String> {
+        let check = async {
+            let findings = undo_step.safety_check().await?;
+            if let Some(blocker) = findings.into_iter().find(|f| f.severity == Severity::Block) {
+                return Err(ActionError::Blocked(vec![blocker]));
+            }
+            self.review(undo_step, &mut undo_step.preview().await?, false).await
+        };
+        check.await.err().as_ref().map(summary)
+    }
+
     /// Context for actions, and the receiver of their progress.
     fn context(&self) -> (ActionContext, UnboundedReceiver<ActionProgress>) {
         let (progress, arriving) = mpsc::unbounded_channel();
-        let (remote, etcd, lock) = (self.remote.clone(), self.etcd.clone(), self.lock.clone());
-        (ActionContext { remote, etcd, progress, lock, prefix: String::new() }, arriving)
+        let cx =
+            ActionContext::new(self.remote.clone(), self.guard.clone(), self.etcd.clone(), self.lock.clone(), progress);
+        (cx, arriving)
     }
 
     /// Fails if the safety check of a step finds blockers.
@@ -438,16 +501,6 @@ impl Engine {
         // A closed screen must not stop the run halfway.
         let _ = self.events.send(event);
     }
-}
-
-/// Returns the reason why a failed step can't be undone now.
-async fn blocker(undo_step: &SharedStep) -> Option<String> {
-    let findings = match undo_step.safety_check().await {
-        Ok(findings) => findings,
-        Err(e) => return Some(e.to_string()),
-    };
-    let blocker = findings.iter().find(|f| f.severity == Severity::Block)?;
-    Some(format!("{}; {}", blocker.what, blocker.fix))
 }
 
 fn before(doing: &str, error: ActionError) -> StepError {

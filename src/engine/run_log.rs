@@ -13,11 +13,14 @@ use std::{
 use serde::{Deserialize, Serialize};
 
 use super::step::Risk;
-use crate::actions::UndoAction;
+use crate::{
+    actions::UndoAction,
+    guard::{Identity, Intended, Sighting},
+};
 
 /// Format version. Readers accept this one and all older ones. Version 2 added [`Record::Lock`], version 3
-/// [`Record::ActionUndone`].
-pub const VERSION: u32 = 3;
+/// [`Record::ActionUndone`], version 4 [`Record::Cluster`], [`Record::Before`] and [`Record::After`].
+pub const VERSION: u32 = 4;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Line {
@@ -48,6 +51,8 @@ pub enum Record {
         /// Name of the dated backup directory.
         stamp: String,
     },
+    /// The cluster that this run works on.
+    Cluster(Identity),
     /// Result of the preflight check.
     #[serde(alias = "survey")]
     Preflight {
@@ -79,6 +84,15 @@ pub enum Record {
         #[serde(default)]
         changes: Vec<Change>,
     },
+    /// Written before [`Record::Intent`]: checksums of the things that the step or its undo changes.
+    Before {
+        step: String,
+        found: Vec<Sighting>,
+        /// Only counts if [`Record::After`] is missing.
+        intended: Vec<Intended>,
+    },
+    /// Written after the last action of a step, also after a failure: checksums of the things that it has changed.
+    After { step: String, changed: Vec<Sighting> },
     /// Written before an action runs.
     #[serde(rename = "act-intent")]
     ActionIntent {
@@ -318,7 +332,10 @@ mod tests {
         assert!(matches!(&lines[1].record, Record::Lock { holder, .. } if holder == "li@jump02"));
         let lines = fixture("v3.jsonl");
         assert!(matches!(&lines[2].record, Record::ActionUndone { step, .. } if step == "etcd.host@master04"));
-        assert!(lines.iter().all(|l| l.v == 3) && VERSION == 3, "a new version needs a fixture of its own");
+        let lines = fixture("v4.jsonl");
+        assert!(matches!(&lines[1].record, Record::Cluster(identity) if identity.hosts.len() == 2));
+        assert!(matches!(&lines[4].record, Record::After { changed, .. } if changed.len() == 1));
+        assert!(lines.iter().all(|l| l.v == 4) && VERSION == 4, "a new version needs a fixture of its own");
     }
 
     #[test]

@@ -2,7 +2,12 @@
 //! each step that was started becomes a step that runs the undo actions from the run log. A step that has just failed
 //! is undone in the same way.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
 use async_trait::async_trait;
 
@@ -52,7 +57,7 @@ pub fn begun(lines: &[Line]) -> Vec<Begun> {
             }
             Record::ActionUndone { step, undo } => {
                 for begun in steps.iter_mut().filter(|s| &s.step == step) {
-                    begun.undo.retain(|u| u != undo);
+                    begun.undo.retain(|u| !u.is_same(undo));
                 }
                 steps.retain(|s| !s.undo.is_empty());
             }
@@ -90,6 +95,30 @@ pub(super) fn merged(later: &[UndoAction], earlier: &[UndoAction]) -> Vec<UndoAc
     }
     actions.extend_from_slice(rest);
     actions
+}
+
+/// Moves etcd's directory `member` to the backups of a procedure.
+pub fn move_etcd_data(member: PathBuf, backups: &Path) -> Do {
+    Do::MoveToBackup { path: member, backup: backups.join("removed/etcd-member") }
+}
+
+/// Before format 4, an undo deleted etcd's data. Changes such records, so that it moves the data to `backups` instead.
+pub fn keep_etcd_data(lines: &mut [Line], backups: &Path) {
+    for line in lines {
+        let actions = match &mut line.record {
+            Record::Intent { undo, .. } => undo.as_mut_slice(),
+            Record::ActionUndone { undo, .. } => std::slice::from_mut(undo),
+            _ => continue,
+        };
+        for action in actions {
+            if let UndoAction::Run { op, .. } = action
+                && let Do::RemoveTree { path } = op
+                && path.ends_with("member")
+            {
+                *op = move_etcd_data(path.clone(), backups);
+            }
+        }
+    }
 }
 
 /// Returns the name of the undone step if `name` is that of an undo step.
@@ -230,7 +259,7 @@ impl Step for UndoStep {
     async fn verify(&self) -> Result<Vec<String>, ActionError> {
         let seen = match self.etcd.look().await {
             Ok(seen) => seen,
-            // Without a member to remove, the undo does not need etcd.
+            // Without a member to remove, the undo does not need etcd. The guard knows whether it answered before.
             Err(_) if !self.removes_member() => return Ok(Vec::new()),
             Err(e) => return Err(ActionError::Etcd { host: HostName::new("cluster"), why: e.to_string() }),
         };

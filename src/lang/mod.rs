@@ -68,7 +68,7 @@ pub fn current() -> Lang {
 }
 
 /// Chinese texts, one file per module.
-pub const CHINESE: [(&str, &str); 14] = [
+pub const CHINESE: [(&str, &str); 15] = [
     ("actions", include_str!("../../assets/lang/zh/actions.yaml")),
     ("app", include_str!("../../assets/lang/zh/app.yaml")),
     ("cast", include_str!("../../assets/lang/zh/cast.yaml")),
@@ -76,6 +76,7 @@ pub const CHINESE: [(&str, &str); 14] = [
     ("cluster", include_str!("../../assets/lang/zh/cluster.yaml")),
     ("engine", include_str!("../../assets/lang/zh/engine.yaml")),
     ("formats", include_str!("../../assets/lang/zh/formats.yaml")),
+    ("guard", include_str!("../../assets/lang/zh/guard.yaml")),
     ("inspect", include_str!("../../assets/lang/zh/inspect.yaml")),
     ("pki", include_str!("../../assets/lang/zh/pki.yaml")),
     ("practice", include_str!("../../assets/lang/zh/practice.yaml")),

@@ -16,10 +16,12 @@ use serde::{Deserialize, Serialize};
 use tokio::io::AsyncReadExt as _;
 
 mod r#do;
+mod effect;
 mod look;
 mod put;
 
 pub use r#do::Do;
+pub use effect::{Effect, Service};
 pub use look::Look;
 pub use put::Put;
 

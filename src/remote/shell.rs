@@ -5,7 +5,9 @@
 use std::path::{Path, PathBuf};
 
 use super::{
-    container, facts, files, lock,
+    container,
+    etcd::wal,
+    facts, files, lock,
     op::{Do, EtcdctlAccess, JoinPhase, Look, Op, Put},
     package, processes, tree,
 };
@@ -105,6 +107,7 @@ impl Look {
                 p = qp(database),
                 pattern = q(r#"\{"id":[0-9]+,"peerURLs":[^}]*\}|InternalIP[[:cntrl:]].{0,200}"#)
             ),
+            Self::StoredMember { data } => wal::script(data),
             // One line per address and type of socket.
             Self::Resolve { name } => format!("getent ahosts {} | sed -n 's/ *STREAM.*//p'", q(name)),
             Self::Several { looks, mark } => looks.iter().map(|look| marked(look, mark)).collect(),
@@ -123,6 +126,7 @@ impl Do {
                 format!("[ ! -d {p} ] || rmdir --ignore-fail-on-non-empty -- {p}", p = qp(path))
             }
             Self::SetAside { dir, to } => set_aside(dir, to),
+            Self::MoveToBackup { path, backup } => move_to_backup(path, backup),
             Self::RestoreFile { path, backup } => files::restore_file(path, backup),
             Self::BackupTrees { from, except, to } => files::backup_trees(from, except, to),
             Self::PlaceTree { path, kept } => tree::swap(path, kept, tree::PLACE),
@@ -227,6 +231,17 @@ fn set_aside(dir: &Path, to: &Path) -> String {
     let (d, to) = (qp(dir), qp(to));
     format!(
         "set -e\n[ -d {d} ] || exit 0\nmkdir -p -m 0700 -- {to}\nfind {d} -mindepth 1 -maxdepth 1 -exec mv -t {to} -- {{}} +"
+    )
+}
+
+/// Between two disks, `mv` removes the source only after a complete copy.
+fn move_to_backup(path: &Path, backup: &Path) -> String {
+    if !deep_enough(path) || !deep_enough(backup) {
+        return refuse(path);
+    }
+    let (p, b, dir) = (qp(path), qp(backup), backup.parent().map(qp).unwrap_or_default());
+    format!(
+        "set -e\numask 077\n[ -e {p} ] || exit 0\nmkdir -p -- {dir}\nb={b}; n=1\nwhile [ -e \"$b\" ]; do n=$((n + 1)); b={b}.$n; done\nmv -T -- {p} \"$b\""
     )
 }
 

@@ -14,6 +14,7 @@ use crate::{
         undo::{self, Begun},
     },
     formats::{EditError, new_master::Who},
+    guard::{Identity, Site},
     inspect::{Facts, Observed, UnitState, facts, parse},
     pki::{CertInfo, San},
     remote::{
@@ -241,6 +242,11 @@ impl Ctx {
         self.cluster.backup_dir.join(&self.stamp).join("replaced").join(step).join(below)
     }
 
+    /// Undo of a step that starts etcd on a new master. The data of a removed member would block the next attempt.
+    fn move_etcd_data(&self) -> Do {
+        undo::move_etcd_data(self.cluster.etcd.data.join("member"), &self.cluster.backup_dir.join(&self.stamp))
+    }
+
     /// Undo of a step that replaces a file.
     fn restore(&self, step: &About, path: &Path) -> Do {
         Do::RestoreFile { path: path.to_owned(), backup: self.kept(step.kind, path) }
@@ -325,6 +331,24 @@ impl Ctx {
     pub fn living(&self) -> impl Iterator<Item = &Node> {
         let reached = self.cluster.masters.remove.iter().filter(|old| self.observed.host(&old.name).is_some());
         reached.filter(|old| self.observed.member(&self.cluster, old).is_some_and(Member::healthy))
+    }
+
+    /// Makes an undo use a master that answers, where the one in its run log has died or left since.
+    pub fn through_current_master(&self, mut begun: Vec<Begun>) -> Vec<Begun> {
+        let added = Stamp::parse(&self.stamp).map(|stamp| stamp.hosts).unwrap_or_default();
+        let Some(master) = self.answering().find(|master| !added.contains(&master.name)) else { return begun };
+        for action in begun.iter_mut().flat_map(|step| &mut step.undo) {
+            if self.answering().all(|master| master.name != action.host()) {
+                *action = action.clone().through(&self.api_at(master));
+            }
+        }
+        begun
+    }
+
+    /// The same cluster for the guard.
+    pub fn site(&self, identity: Identity) -> Site {
+        let (cluster, observed) = (self.cluster.clone(), self.observed.clone());
+        Site { cluster, observed, remote: self.remote.clone(), etcd: self.etcd.clone(), identity }
     }
 
     /// Directory that marks the procedure as complete.

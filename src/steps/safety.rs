@@ -2,7 +2,6 @@
 
 use super::prelude::*;
 use crate::{
-    actions::etcd::why_unhealthy,
     inspect::differing_lists,
     remote::etcd::{Member, Membership},
 };
@@ -100,7 +99,7 @@ pub(super) fn check_voter(cx: &Ctx, new_master: &Node, seen: &Membership) -> Opt
     let why = match cx.member(seen, new_master) {
         None => trs!("is not a member yet").to_owned(),
         Some(m) if m.learner => trs!("is still a learner").to_owned(),
-        Some(m) if !m.healthy() => tr!("is not healthy: {why}", why = why_unhealthy(m)),
+        Some(m) if !m.healthy() => tr!("is not healthy: {why}", why = m.why_unhealthy()),
         Some(_) => return None,
     };
     Some(Finding::block(
@@ -117,7 +116,7 @@ fn name_of(member: &Member) -> String {
 
 /// Description of an unhealthy member.
 pub(super) fn unhealthy(member: &Member) -> String {
-    tr!("member {name} is not healthy: {why}", name = name_of(member), why = why_unhealthy(member))
+    tr!("member {name} is not healthy: {why}", name = name_of(member), why = member.why_unhealthy())
 }
 
 /// Advice for an unhealthy member.

@@ -8,6 +8,7 @@ mod bar;
 mod conformance;
 mod discover;
 mod etcd;
+mod guard;
 mod hosts;
 mod kubernetes;
 mod masters;

@@ -16,12 +16,12 @@ use super::{
     writer::Writer,
 };
 
-const APPLY: [&str; 4] = ["apply", "--no-tui", "--auto-approve", "all"];
+pub const APPLY: [&str; 4] = ["apply", "--no-tui", "--auto-approve", "all"];
 
 const REPLACE: [&str; 6] = ["apply", "--no-tui", "--auto-approve", "all", "--powered-off", "master01"];
 
 /// Prints what is left of a master.
-const LEFT: &str = "ls -A /etc/kubernetes; pidof etcd kubelet kube-apiserver; true";
+pub const LEFT: &str = "ls -A /etc/kubernetes; pidof etcd kubelet kube-apiserver; true";
 
 const KUBEADM_AGREES: &str =
     "kubeadm certs check-expiration && kubeadm upgrade node --dry-run --ignore-preflight-errors all";
@@ -38,19 +38,19 @@ etcdctl="/proc/$(pidof etcd)/root/usr/local/bin/etcdctl --cacert ca.crt --cert s
 $etcdctl --endpoints "127.0.0.1:2379,$endpoints" move-leader "$($etcdctl member list | grep master02 | cut -d , -f 1)""#;
 
 /// An operator who has saved the cluster as `prod`.
-fn operator(lab: &Lab) -> Operator {
+pub fn operator(lab: &Lab) -> Operator {
     let operator = Operator::of(lab);
     operator.check(&format!("ops@{}:2222", lab.masters[0].address), &["--save", "prod"]);
     operator
 }
 
-fn add(operator: &Operator, Host { name, address }: &Host) {
+pub fn add(operator: &Operator, Host { name, address }: &Host) {
     operator.edit("prod", |text| {
         text.replace("workers:", &format!("  - {{ name: {name}, address: {address} }}\nworkers:"))
     });
 }
 
-fn remove(operator: &Operator, Host { name, .. }: &Host) {
+pub fn remove(operator: &Operator, Host { name, .. }: &Host) {
     operator.edit("prod", |text| text.replace(&format!("{name},"), &format!("{name}, remove: true,")));
 }
 
@@ -62,7 +62,7 @@ fn edit_balancer(lab: &Lab, from: &str, to: &str) {
     lab.lab(["exec", "balancer", "/usr/sbin/nginx", "-s", "reload"]);
 }
 
-fn assert_done(lab: &Lab, operator: &Operator, masters: &[&str]) {
+pub fn assert_done(lab: &Lab, operator: &Operator, masters: &[&str]) {
     operator.desk.run(&APPLY, "prod".as_ref()).with_code(0).saying("nothing to do");
     let nodes = lab.on(masters[0], &format!("{KUBECTL} get nodes -l node-role.kubernetes.io/control-plane -o name"));
     assert_eq!(nodes.replace("node/", "").lines().collect::<Vec<_>>(), masters);
@@ -70,7 +70,7 @@ fn assert_done(lab: &Lab, operator: &Operator, masters: &[&str]) {
 }
 
 /// Applies the file, and edits the load balancer when banister asks for it.
-fn apply_and_edit(lab: &Lab, operator: &Operator, off: &str, [from, to]: [&str; 2]) -> super::banister::Ran {
+pub fn apply_and_edit(lab: &Lab, operator: &Operator, off: &str, [from, to]: [&str; 2]) -> super::banister::Ran {
     operator
         .desk
         .until(&[&APPLY[..], &["--powered-off", off]].concat(), "prod".as_ref(), |line| {

@@ -1,17 +1,28 @@
 //! Each accident by its name: what the engineer sees, what is left on the hosts, and that the next run after the repair
 //! finishes the job.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 
+use async_trait::async_trait;
 use banister::{
     actions::ActionProgress,
     engine::{Event, confirm::Choice, event::Outcome},
     inspect::Severity,
-    practice::Fault,
+    practice::{
+        Fault, Practice,
+        tap::{Change, Reply, Tap},
+    },
 };
 use tokio::sync::mpsc;
 
-use super::harness::{Desk, LAST, differences};
+use super::{
+    harness::{Desk, LAST, differences},
+    matrix::in_still_time,
+};
 
 fn on(host: &str) -> String {
     host.to_owned()
@@ -95,13 +106,44 @@ async fn host_hangs() {
     assert!(left.iter().all(|l| !l.starts_with("master05")), "{left:#?}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn ssh_drops() {
-    let lost = "connection lost during";
-    for after in [3, 9, 14] {
-        fails(Fault::SshDrops { host: on("master04"), after }, "etcd.", lost).await;
+/// Notes for each change the number of operations that its host has had.
+struct Counter {
+    practice: Practice,
+    changes: Mutex<Vec<(String, u32)>>,
+}
+
+#[async_trait]
+impl Tap for Counter {
+    async fn before(&self, change: &Change) {
+        let left = self.practice.with(|w| w.hosts[&change.host].line.drops_after);
+        self.changes.lock().unwrap().extend(left.map(|left| (change.host.to_string(), u32::MAX - left)));
     }
-    fails(Fault::SshDrops { host: on("master01"), after: 3 }, "backup.files", lost).await;
+
+    async fn after(&self, _: &Change) -> Reply {
+        Reply::Given
+    }
+}
+
+#[test]
+fn ssh_drops() {
+    in_still_time(async {
+        // A lost read is often simply repeated, so an undisturbed run tells which operations are changes.
+        let desk = Desk::new("etcd-3.4");
+        let (cx, steps) = desk.steps().await;
+        let counter = Arc::new(Counter { practice: desk.practice.clone(), changes: Mutex::default() });
+        desk.practice.set_tap(Some(counter.clone()));
+        for host in ["master01", "master04"] {
+            strike(&desk, &Fault::SshDrops { host: on(host), after: u32::MAX });
+        }
+        desk.run(&cx.etcd, &steps, &cx.stamp, Choice::Stop).await;
+        let changes = counter.changes.lock().unwrap().clone();
+        for (name, change, step) in
+            [("master04", 0, "etcd."), ("master04", 4, "etcd."), ("master01", 0, "backup.files")]
+        {
+            let (host, after) = changes.iter().filter(|(host, _)| host == name).nth(change).unwrap().clone();
+            fails(Fault::SshDrops { host, after }, step, "connection lost during").await;
+        }
+    });
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -22,6 +22,7 @@ use banister::{
         step::SharedStep,
         undo,
     },
+    guard::{Guard, Identity, Site},
     inspect::{Checked, Finding, check},
     pki::CertInfo,
     practice::{
@@ -59,6 +60,8 @@ pub struct Desk {
     /// How much later than now it is.
     pub later: Mutex<Duration>,
     runs: Mutex<usize>,
+    /// Result of the latest preflight check.
+    checked: Mutex<Option<(Checked, Identity)>>,
 }
 
 /// Run logs in memory, with space for this number of further lines.
@@ -149,6 +152,7 @@ impl Desk {
             retries: AtomicUsize::new(0),
             later: Mutex::default(),
             runs: Mutex::new(0),
+            checked: Mutex::default(),
         }
     }
 
@@ -171,7 +175,15 @@ impl Desk {
     }
 
     pub async fn look(&self) -> Checked {
-        check(self.cluster(), &self.looking()).await
+        let checked = check(self.cluster(), &self.looking()).await;
+        self.remember(&checked).await;
+        checked
+    }
+
+    /// Keeps a check for the guard of the next run.
+    async fn remember(&self, checked: &Checked) {
+        let identity = Identity::read(&checked.cluster, &checked.observed, &self.looking()).await;
+        *self.checked.lock().unwrap() = Some((checked.clone(), identity));
     }
 
     /// Blockers that the preflight check finds.
@@ -193,6 +205,7 @@ impl Desk {
 
     /// The same, for what was seen.
     pub async fn steps_for(&self, checked: Checked) -> (Arc<Ctx>, Vec<SharedStep>) {
+        self.remember(&checked).await;
         let now = jiff::Timestamp::now() + *self.later.lock().unwrap();
         let (run_log, cluster) = (self.run_log(), Arc::new(checked.cluster.resuming()));
         let stamp = match stamp::unfinished(ADD.id, ADD.last, &cluster, &run_log) {
@@ -276,7 +289,10 @@ impl Desk {
         let stop = Arc::new(AtomicBool::new(false));
         let claim = |host: &Node| Claim::new(self.remote(), host.name.clone(), "test@desk", &format!("run {runs}"));
         let lock = Lease::of(self.cluster().by_address().map(claim));
+        let (Checked { cluster, observed, .. }, identity) = self.checked.lock().unwrap().clone().unwrap();
+        let site = Site { cluster, observed, remote: self.looking(), etcd: etcd.clone(), identity };
         Engine {
+            guard: Arc::new(Guard::new(site, banister::engine::ledger(&self.run_log()))),
             remote: self.remote(),
             etcd: Arc::new(EtcdApi::new(self.remote(), etcd.access().clone())),
             operator: Arc::new(Agreeable {

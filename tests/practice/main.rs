@@ -9,6 +9,7 @@ mod faults;
 mod faults_kube;
 mod full_disk;
 mod groups;
+mod guard;
 mod harness;
 mod identity;
 mod joining;

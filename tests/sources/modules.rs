@@ -13,6 +13,7 @@ const ORDER: &[&str] = &[
     "formats",
     "remote",
     "inspect",
+    "guard",
     "actions",
     "engine",
     "steps",

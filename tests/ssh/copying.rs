@@ -12,6 +12,7 @@ use std::{
 use banister::{
     actions::{Action, ActionContext, run::CopyFile},
     cluster::HostName,
+    guard::{Admit, GuardError},
     remote::{
         Io, Op, Put, Remote, RemoteError, SharedRemote,
         etcd::{EtcdAccess, EtcdApi},
@@ -198,12 +199,18 @@ pub(crate) fn acting(remote: SshRemote) -> ActionContext {
         existing: Vec::new(),
         addresses: BTreeMap::new(),
     };
-    ActionContext {
-        remote: remote.clone(),
-        etcd: Arc::new(EtcdApi::new(remote, access)),
-        progress: tokio::sync::mpsc::unbounded_channel().0,
-        lock: banister::actions::Lease::default(),
-        prefix: String::new(),
+    let etcd = Arc::new(EtcdApi::new(remote.clone(), access));
+    let progress = tokio::sync::mpsc::unbounded_channel().0;
+    ActionContext::new(remote, Arc::new(Unguarded), etcd, banister::actions::Lease::default(), progress)
+}
+
+/// Admits every operation: these tests are about one action alone.
+struct Unguarded;
+
+#[async_trait::async_trait]
+impl Admit for Unguarded {
+    async fn admit(&self, _: &HostName, _: &Op) -> Result<(), GuardError> {
+        Ok(())
     }
 }
 

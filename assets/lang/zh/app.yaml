@@ -1,6 +1,7 @@
 # Chinese for the texts in src/app: the English text of the code, then the Chinese.
 "[run] blocked by {count}; nothing was changed": "[run] 已阻止：{count}；没有做任何改动"
 "[run] failed: {e}": "[run] 失败：{e}"
+"the run log names no cluster, and no master here has its backup {name}": "任务日志没有记录所属集群，这里的 master 上也没有它的备份 {name}"
 "[run] run log: {path}": "[run] 任务日志：{path}"
 "[ssh] {host}: logged in ({took} ms)": "[ssh] {host}：已登录（{took} ms）"
 "{n} findings": "{n} 个问题"

@@ -1,6 +1,11 @@
 # Chinese for the texts in src/engine: the English text of the code, then the Chinese.
 "{by} and {second} (two-person approval)": "{by} 和 {second}（双人复核）"
 "This step changed nothing.": "此步骤未做任何改动。"
+"{thing} was changed after the run, and its run log has no checksums: the undo reverses that change, too": "{thing} 在任务之后被改动过，而任务日志没有校验和：回滚也会还原这项改动"
+"nothing was undone: {why}": "未回滚任何内容：{why}"
+"{what}, and {more} more; {fix}": "{what}，另有 {more} 项；{fix}"
+"all steps ran, but {why}": "所有步骤都已执行，但 {why}"
+"etcd on {host} restarts, but only if the other voters have quorum without it": "{host} 上的 etcd 会重启，前提是其他 voter 没有它也有 quorum"
 "This step stopped halfway, and its last result is unknown. A retry checks the hosts first.": "此步骤只完成了一部分，最后一个操作的结果未知。重试会先检查主机。"
 "This step stopped halfway. A retry checks the hosts first, then continues.": "此步骤只完成了一部分。重试会先检查主机，然后继续。"
 "It cannot be undone now: {why}": "目前无法回滚：{why}"

@@ -1,6 +1,8 @@
 # Chinese for the texts in src/remote: the English text of the code, then the Chinese.
 "list processes: {programs}": "列出进程：{programs}"
 "check container {container} and its {file}": "检查容器 {container} 及其 {file}"
+"read the member ID in {path}": "读取 {path} 中的成员 ID"
+"move {path} to {backup}": "把 {path} 移到 {backup}"
 "nginx -t on the new {file}, in the image of {container}": "nginx -t：用 {container} 的镜像测试新的 {file}"
 "read the last {lines} log lines of container {container}": "读取容器 {container} 的最后 {lines} 行日志"
 "follow the logs of {components}": "跟踪 {components} 的日志"

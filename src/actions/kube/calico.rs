@@ -20,12 +20,12 @@ use crate::{
         wait::Wait,
     },
     cluster::{CalicoLayout, HostName},
+    guard::Impact,
     pki::CertInfo,
     remote::{
         Content, Do, Look, Looking, Put, SecretBytes,
         kube::{ApiAt, KubeApi, KubeError, KubeLook, Pod, bytes, changed_at, encoded},
-        op::Owner,
-        run_ok,
+        op::{Effect, Owner},
         shell::{q, qp},
     },
 };
@@ -98,6 +98,10 @@ pub struct SaveObject {
 }
 
 impl Action for SaveObject {
+    fn impacts(&self) -> Vec<Impact> {
+        vec![Impact::OnHost(HostName::new(&self.at.host), Effect::writes(&self.file, None))]
+    }
+
     fn shown(&self) -> Shown {
         shown(
             &self.at,
@@ -117,7 +121,7 @@ impl Action for SaveObject {
             cx.say(tr!("{host}: {file} already exists and is kept", host, file = self.file.display()));
             return Ok(());
         }
-        let api = KubeApi::open(&cx.remote, &self.at).await?;
+        let api = cx.api(&self.at).await?;
         let Some(raw) = api.raw(&self.object).await? else {
             return fail(tr!("{what} not found; check with kubectl", what = self.what));
         };
@@ -155,7 +159,7 @@ pub(super) async fn restore(cx: &ActionContext, at: &ApiAt, object: &str, file: 
     let host = HostName::new(&at.host);
     let Some(kept) = cx.looking().find_secret(&host, file).await? else { return Ok(false) };
     let mut kept: Value = serde_json::from_slice(kept.expose()).map_err(|_| unreadable(&file.display().to_string()))?;
-    let api = KubeApi::open(&cx.remote, at).await?;
+    let api = cx.api(at).await?;
     match api.raw(object).await? {
         None => {
             let list = object.rsplit_once('/').map_or(object, |(list, _)| list);
@@ -170,7 +174,7 @@ pub(super) async fn restore(cx: &ActionContext, at: &ApiAt, object: &str, file: 
         }
     }
     // Remove the old backup, so that the next change saves the object as it is then.
-    run_ok(&*cx.remote, &host, &Do::RemoveFiles { paths: vec![file.to_owned()] }.into()).await?;
+    run_op(cx, &host, &Do::RemoveFiles { paths: vec![file.to_owned()] }.into()).await?;
     Ok(true)
 }
 
@@ -212,6 +216,10 @@ impl SetSecret {
 }
 
 impl Action for SetSecret {
+    fn impacts(&self) -> Vec<Impact> {
+        vec![Impact::ChangesObject { at: self.at.clone(), object: self.calico.secret_path() }]
+    }
+
     fn shown(&self) -> Shown {
         let (namespace, secret) = (&self.calico.namespace, &self.calico.secret);
         let (title, value) = match &self.new {
@@ -234,7 +242,7 @@ impl Action for SetSecret {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let api = KubeApi::open(&cx.remote, &self.at).await?;
+        let api = cx.api(&self.at).await?;
         let path = self.calico.secret_path();
         let live = api.secret(&path).await?.ok_or_else(|| gone(&self.calico.secret))?;
         let new = self.new_cert(cx, live.data.get(CERT_ENTRY).ok_or_else(|| gone(CERT_ENTRY))?).await?;
@@ -267,6 +275,10 @@ pub struct SetEndpoints {
 }
 
 impl Action for SetEndpoints {
+    fn impacts(&self) -> Vec<Impact> {
+        vec![Impact::ChangesObject { at: self.at.clone(), object: self.calico.configmap_path() }]
+    }
+
     fn shown(&self) -> Shown {
         let patch = json!({ "data": { ENTRY: self.endpoints } }).to_string();
         let (namespace, name) = (&self.calico.namespace, &self.calico.configmap);
@@ -278,7 +290,7 @@ impl Action for SetEndpoints {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let api = KubeApi::open(&cx.remote, &self.at).await?;
+        let api = cx.api(&self.at).await?;
         let patch = json!({ "data": { ENTRY: self.endpoints } });
         let now = api.merge(&self.calico.configmap_path(), &bytes(&patch)).await?;
         if now["data"][ENTRY] == self.endpoints.as_str() {
@@ -371,6 +383,10 @@ pub struct RollPods {
 }
 
 impl Action for RollPods {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
     fn shown(&self) -> Shown {
         let namespace = &self.calico.namespace;
         shown(
@@ -386,7 +402,7 @@ impl Action for RollPods {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let api = KubeApi::open(&cx.remote, &self.at).await?;
+        let api = cx.api(&self.at).await?;
         let Some(pods) = self.all_ready(cx, &api).await? else { return Ok(()) };
         let set = api.daemon_set(&self.calico.namespace, &self.calico.daemonset).await?;
         let selector = set.ok_or_else(|| gone(&self.calico.daemonset))?.selector;

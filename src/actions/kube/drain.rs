@@ -7,9 +7,10 @@ use serde_json::{Value, json};
 use super::{node::cordon, shown};
 use crate::{
     actions::{Action, ActionContext, ActionError, Shown, wait::Wait},
+    guard::Impact,
     remote::{
         clean,
-        kube::{ApiAt, KubeApi, KubeError, KubeLook, bytes, encoded},
+        kube::{ApiAt, KubeError, KubeLook, bytes, encoded},
         shell::q,
     },
 };
@@ -51,13 +52,17 @@ pub struct DrainNode {
 }
 
 impl Action for DrainNode {
+    fn impacts(&self) -> Vec<Impact> {
+        vec![Impact::ChangesNode { at: self.at.clone(), node: self.node.clone() }]
+    }
+
     fn shown(&self) -> Shown {
         let title = tr!("cordon node {node} and evict its pods", node = self.node);
         shown(&self.at, title, [format!("drain {} --ignore-daemonsets --delete-emptydir-data", q(&self.node))])
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let api = KubeApi::open(&cx.remote, &self.at).await?;
+        let api = cx.api(&self.at).await?;
         cordon(&api, &self.node).await?;
         let wait = Wait::new(DEADLINE, Duration::from_secs(2));
         loop {

@@ -13,6 +13,7 @@ use crate::{
         wait::{Wait, check_unit},
     },
     cluster::HostName,
+    guard::Impact,
     inspect::facts,
     remote::{
         Do, Look,
@@ -36,6 +37,10 @@ pub struct Chains {
 }
 
 impl Action for Chains {
+    fn impacts(&self) -> Vec<Impact> {
+        self.chains.iter().flat_map(|(host, ops)| Impact::of(host, ops.clone())).collect()
+    }
+
     fn shown(&self) -> Shown {
         let chain = |(host, ops): &(HostName, Vec<Do>)| {
             let lines: Vec<_> = ops.iter().map(Do::script).collect();
@@ -82,6 +87,11 @@ pub struct WaitMasters {
 }
 
 impl Action for WaitMasters {
+    fn impacts(&self) -> Vec<Impact> {
+        let cordons = |master: &Starting| Impact::ChangesNode { at: self.at.clone(), node: master.node.clone() };
+        self.masters.iter().map(cordons).collect()
+    }
+
     fn shown(&self) -> Shown {
         let nodes: Vec<_> = self.masters.iter().map(|m| shell::q(&m.node)).collect();
         let hosts: Vec<_> = self.masters.iter().map(|m| m.host.as_str()).collect();
@@ -98,7 +108,7 @@ impl Action for WaitMasters {
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let wait = Wait::new(self.deadline, LOOK_EVERY);
-        let api = KubeApi::open(&cx.remote, &self.at).await?;
+        let api = cx.api(&self.at).await?;
         let mut waiting: Vec<&Starting> = self.masters.iter().collect();
         loop {
             let checks = futures::future::join_all(waiting.iter().map(|m| m.check(cx, &api))).await;

@@ -7,6 +7,7 @@ use serde_json::{Map, Value, json};
 use super::shown;
 use crate::{
     actions::{Action, ActionContext, ActionError, Shown, fail, wait::Wait},
+    guard::Impact,
     remote::{
         clean,
         kube::{ApiAt, KubeApi, KubeError, Node, Taint, bytes},
@@ -104,6 +105,10 @@ pub struct MarkNode {
 }
 
 impl Action for MarkNode {
+    fn impacts(&self) -> Vec<Impact> {
+        vec![Impact::ChangesNode { at: self.at.clone(), node: self.node.clone() }]
+    }
+
     fn shown(&self) -> Shown {
         let (node, marks) = (q(&self.node), &self.marks);
         let labels: Vec<_> = marks.labels.iter().map(|(k, v)| q(&format!("{k}={v}"))).collect();
@@ -120,7 +125,7 @@ impl Action for MarkNode {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let api = KubeApi::open(&cx.remote, &self.at).await?;
+        let api = cx.api(&self.at).await?;
         let wait = Wait::new(DEADLINE, Duration::from_millis(500));
         while change(cx, &api, &self.node, |node, raw| self.marks.missing(node).patch(raw)).await? {
             let node = api.node(&self.node).await?;
@@ -174,6 +179,10 @@ pub struct DeleteNode {
 }
 
 impl Action for DeleteNode {
+    fn impacts(&self) -> Vec<Impact> {
+        vec![Impact::DeletesNode { at: self.at.clone(), node: self.node.clone() }]
+    }
+
     fn shown(&self) -> Shown {
         shown(
             &self.at,
@@ -183,7 +192,7 @@ impl Action for DeleteNode {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        Ok(KubeApi::open(&cx.remote, &self.at).await?.delete(&Node::path(&self.node)).await?)
+        Ok(cx.api(&self.at).await?.delete(&Node::path(&self.node)).await?)
     }
 }
 

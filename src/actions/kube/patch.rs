@@ -5,8 +5,9 @@ use serde_json::Value;
 use super::shown;
 use crate::{
     actions::{Action, ActionContext, ActionError, Shown},
+    guard::Impact,
     remote::{
-        kube::{ApiAt, KubeApi, bytes},
+        kube::{ApiAt, bytes},
         shell::q,
     },
 };
@@ -23,6 +24,10 @@ pub struct PatchObject {
 }
 
 impl Action for PatchObject {
+    fn impacts(&self) -> Vec<Impact> {
+        vec![Impact::ChangesObject { at: self.at.clone(), object: self.object.clone() }]
+    }
+
     fn shown(&self) -> Shown {
         let Self { at, what, namespace, patch, .. } = self;
         let command = format!("-n {namespace} patch {what} --type merge -p {}", q(&patch.to_string()));
@@ -30,7 +35,7 @@ impl Action for PatchObject {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        KubeApi::open(&cx.remote, &self.at).await?.merge(&self.object, &bytes(&self.patch)).await?;
+        cx.api(&self.at).await?.merge(&self.object, &bytes(&self.patch)).await?;
         Ok(())
     }
 }

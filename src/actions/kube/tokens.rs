@@ -7,6 +7,7 @@ use futures::{StreamExt as _, stream};
 use crate::{
     actions::{Action, ActionContext, ActionError, Shown, wait::Wait},
     cluster::HostName,
+    guard::Impact,
     remote::{
         Looking, SecretBytes,
         kube::{ApiAt, KubeError, KubeLook, Route},
@@ -113,6 +114,10 @@ pub struct AskTokens {
 }
 
 impl Action for AskTokens {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
     fn shown(&self) -> Shown {
         let Some((name, address)) = self.masters.last() else { return Shown::default() };
         let at = std::net::SocketAddr::new(*address, self.at.port);

@@ -9,9 +9,10 @@ use super::{Calico, DeleteNode, RollPods, calico, node, shown};
 use crate::{
     actions::{Action as _, ActionContext, ActionError, Shown, UndoAction, run::run_op},
     cluster::HostName,
+    guard::Impact,
     remote::{
         Do,
-        kube::{ApiAt, KubeApi, Node, Taint},
+        kube::{ApiAt, Node, Taint},
         shell::{q, qp},
     },
 };
@@ -70,6 +71,19 @@ impl KubeUndo {
         HostName::new(host)
     }
 
+    pub fn impacts(&self) -> Vec<Impact> {
+        match self.clone() {
+            Self::StopPods { .. } => Impact::of(&self.host(), [Do::StopPods]),
+            Self::DeleteNode { at, node } => vec![Impact::DeletesNode { at, node }],
+            Self::Unmark { at, node, .. } => vec![Impact::ChangesNode { at, node }],
+            Self::RestoreObject { at, object, backup, .. } => {
+                let removes = Impact::of(&self.host(), [Do::RemoveFiles { paths: vec![backup.clone()] }]);
+                [vec![Impact::RestoresObject { at, object, backup }], removes].concat()
+            }
+            Self::RollPods { .. } => Vec::new(),
+        }
+    }
+
     pub fn shown(&self) -> Shown {
         match self {
             Self::StopPods { host } => UndoAction::run(&HostName::new(host), Do::StopPods).shown(),
@@ -104,7 +118,7 @@ impl KubeUndo {
             Self::StopPods { host } => run_op(cx, &HostName::new(host), &Do::StopPods.into()).await,
             Self::DeleteNode { at, node } => DeleteNode { at: at.clone(), node: node.clone() }.run(cx).await,
             Self::Unmark { at, node, labels, taints, cordon } => {
-                let api = KubeApi::open(&cx.remote, at).await?;
+                let api = cx.api(at).await?;
                 if !node::change(cx, &api, node, |now, raw| unmark(now, raw, labels, taints, *cordon)).await? {
                     cx.say(tr!("node {node} is not registered", node));
                 }

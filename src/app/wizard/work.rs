@@ -122,14 +122,14 @@ impl Wizard<'_> {
             let outline = Outline { cluster, findings, steps: Vec::new(), file };
             let mut ready = Ready { hosts, session, checked, task, steps: None, outline };
             if for_task.observed.blocking().is_empty() {
-                let (cx, steps) = match ready.session.steps(&for_task, task).await {
+                let steps = match ready.session.steps(&for_task, task).await {
                     Ok(steps) => steps,
                     Err(why) => return Some(Inner::Msg(Msg::Problem(why))),
                 };
-                let progress = |done| drop(to.send(Inner::Msg(Msg::Planning(done, steps.len()))));
+                let progress = |done| drop(to.send(Inner::Msg(Msg::Planning(done, steps.list.len()))));
                 progress(0);
-                ready.outline.steps = foresee(&steps, style, &progress).await;
-                ready.steps = Some((cx, steps));
+                ready.outline.steps = foresee(&steps.list, style, &progress).await;
+                ready.steps = Some(steps);
             }
             Some(Inner::Planned(Box::new(ready)))
         });

@@ -15,7 +15,7 @@ impl Engine {
             self.take_lock().await?;
         }
         self.wait_until_idle(steps.iter().filter(|s| s.host_answers()).filter_map(|s| s.id().host).collect()).await;
-        Ok(())
+        self.review_undo(steps).await
     }
 
     /// Acquires the cluster lock.

@@ -25,6 +25,7 @@ macro_rules! codes {
 codes! {
     // The safety checks of all steps share one: their texts tell more.
     StepUnsafe = "step.unsafe",
+    StepGuard = "step.guard",
 
     HostNoAnswer = "host.no-answer",
     HostKey = "host.key-not-accepted",

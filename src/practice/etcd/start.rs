@@ -6,7 +6,6 @@ use std::{
 };
 
 use bytes::Bytes;
-use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::{
@@ -26,15 +25,11 @@ use crate::{
         units::{self, Exit},
         world::World,
     },
-    remote::{etcd::Version, op::Owner},
+    remote::{
+        etcd::{Version, wal::StoredMember},
+        op::Owner,
+    },
 };
-
-/// IDs that a data directory stores.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-struct Identity {
-    cluster: u64,
-    member: u64,
-}
 
 pub struct Launch {
     pub host: HostName,
@@ -83,7 +78,7 @@ pub fn process(world: &mut World, launch: Launch, mut config: Config) -> Result<
     if let Some(mode) = host.files.followed(&config.data).map(|e| e.mode).filter(|m| *m != 0o700) {
         say(world, &launch, vec![words.open_directory(&data, mode)]);
     }
-    let stored = read_identity(world, &launch.host, &config.data);
+    let stored = world.hosts.get(&launch.host).and_then(|host| stored_in(host, &config.data));
     let identity = match stored {
         Some(identity) => identity,
         None => bootstrap(world, &launch, &config).map_err(fatal)?,
@@ -193,11 +188,11 @@ fn wal(data: &Path) -> PathBuf {
     data.join("member/wal/0000000000000000-0000000000000000.wal")
 }
 
-fn read_identity(world: &World, host: &HostName, data: &Path) -> Option<Identity> {
-    serde_json::from_str(&world.hosts.get(host)?.files.text(wal(data))?).ok()
+pub fn stored_in(host: &Host, data: &Path) -> Option<StoredMember> {
+    serde_json::from_str(&host.files.text(wal(data))?).ok()
 }
 
-fn store_identity(world: &mut World, launch: &Launch, data: &Path, identity: Identity) -> Result<(), Errno> {
+fn store_identity(world: &mut World, launch: &Launch, data: &Path, identity: StoredMember) -> Result<(), Errno> {
     let Some(host) = world.hosts.get_mut(&launch.host) else { return Ok(()) };
     let owner = Owner::both(&launch.user);
     for dir in ["member", "member/snap", "member/wal"] {
@@ -210,7 +205,7 @@ fn store_identity(world: &mut World, launch: &Launch, data: &Path, identity: Ide
 }
 
 /// Checks the settings of a member with an empty data directory, and returns its IDs.
-fn bootstrap(world: &mut World, launch: &Launch, config: &Config) -> Result<Identity, String> {
+fn bootstrap(world: &mut World, launch: &Launch, config: &Config) -> Result<StoredMember, String> {
     let name = &config.name;
     let own: Vec<String> = config.initial_cluster.iter().filter(|(n, _)| n == name).map(|(_, u)| u.clone()).collect();
     if own.is_empty() {
@@ -233,13 +228,13 @@ fn bootstrap(world: &mut World, launch: &Launch, config: &Config) -> Result<Iden
         return join_cluster(world, launch, config, &own);
     }
     let cluster = Cluster::new(&config.token, &config.initial_cluster);
-    let identity = Identity { cluster: cluster.id, member: member_id(&own, &config.token, None) };
+    let identity = StoredMember { cluster: cluster.id, member: member_id(&own, &config.token, None) };
     world.etcd.clusters.entry(cluster.id).or_insert(cluster);
     Ok(identity)
 }
 
 /// Compares `--initial-cluster` with the member list of the running cluster, and returns the IDs of this member.
-fn join_cluster(world: &World, launch: &Launch, config: &Config, own: &[String]) -> Result<Identity, String> {
+fn join_cluster(world: &World, launch: &Launch, config: &Config, own: &[String]) -> Result<StoredMember, String> {
     let mut others = config.initial_cluster.iter().filter(|(name, _)| *name != config.name);
     let cluster = others.find_map(|(_, url)| listening(world, launch, config, url));
     let cluster = cluster.and_then(|id| world.etcd.clusters.get(&id)).ok_or(
@@ -260,7 +255,7 @@ fn join_cluster(world: &World, launch: &Launch, config: &Config, own: &[String])
         ));
     }
     let me = cluster.members.values().find(|m| m.peer_urls.iter().any(|u| own.contains(u)));
-    me.map(|m| Identity { cluster: cluster.id, member: m.id }).ok_or_else(|| "member not found".to_owned())
+    me.map(|m| StoredMember { cluster: cluster.id, member: m.id }).ok_or_else(|| "member not found".to_owned())
 }
 
 /// Cluster of the member that answers at a peer URL, if both sides accept each other's certificate.

@@ -12,6 +12,7 @@ use crate::{
     practice::{
         clock::epoch_ms,
         etcd::rules::{self, Asked},
+        files::Entry,
         files::Kind,
         host::Host,
         ops::{Done, sh},
@@ -126,7 +127,7 @@ pub fn join(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path)
             *manifest = edited;
         }
         if host.files.entry(&path).is_none() {
-            host.files.lay(&path, entry);
+            host.files.lay(&path, Entry { mtime: host.files.now, ..entry });
         }
     }
     match phase {

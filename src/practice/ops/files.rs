@@ -193,6 +193,18 @@ pub fn set_aside(host: &mut Host, dir: &Path, to: &Path) -> Result<(), Done> {
     Ok(())
 }
 
+pub fn move_to_backup(host: &mut Host, path: &Path, backup: &Path) -> Result<(), Done> {
+    check_depth(&[path, backup])?;
+    if host.files.followed(path).is_none() {
+        return Ok(());
+    }
+    make_dirs(&mut host.files, backup.parent().unwrap_or(backup), 0o700)?;
+    let mut names = std::iter::once(backup.to_owned()).chain((2..u32::MAX).map(|n| suffixed(backup, &format!(".{n}"))));
+    let target = names.find(|name| host.files.followed(name).is_none()).unwrap_or_default();
+    let cannot = complain(format!("mv: cannot move '{}' to '{}'", path.display(), target.display()));
+    host.files.rename(path, &target).map_err(cannot)
+}
+
 pub fn restore(host: &mut Host, path: &Path, backup: &Path) -> Result<(), Done> {
     let none = suffixed(backup, ".absent");
     if host.files.followed(backup).is_some() {

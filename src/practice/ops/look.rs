@@ -7,12 +7,15 @@ use std::{
 };
 
 use super::{Done, complain, sh};
-use crate::practice::{
-    etcd::tools,
-    files::{Entry, Errno, Kind, sha256, size},
-    host::Host,
-    kube,
-    world::World,
+use crate::{
+    practice::{
+        etcd::{start, tools},
+        files::{Entry, Errno, Kind, sha256, size},
+        host::Host,
+        kube,
+        world::World,
+    },
+    remote::etcd::wal,
 };
 
 /// `cat`, with status 44 if the file does not exist.
@@ -86,6 +89,23 @@ pub fn resolve(host: &Host, name: &str) -> Done {
     let known = hosts.lines().filter(is_it).filter_map(|line| line.split_whitespace().next());
     let own = name.parse::<std::net::IpAddr>().is_ok().then_some(name);
     Done::out(known.chain(own).flat_map(|address| [address, "\n"]).collect::<String>())
+}
+
+/// The record with the IDs, as `od` prints it from a real write-ahead log. The simulated one has them as JSON.
+pub fn stored_member(host: &Host, data: &Path) -> Done {
+    if !host.files.is_dir(&data.join("member")) {
+        return Done::not_there();
+    }
+    let Some(ids) = start::stored_in(host, data) else { return Done::default() };
+    let field = |key: u8, number: u64| {
+        let groups: Vec<_> =
+            (0..10).map(|n| (number >> (7 * n)).to_le_bytes()[0] & 0x7f | u8::from(n < 9) << 7).collect();
+        [vec![key], groups].concat()
+    };
+    let ids = [field(0x08, ids.member), field(0x10, ids.cluster)].concat();
+    let record = [field(0x08, wal::METADATA), field(0x1a, ids.len() as u64), ids].concat();
+    let frame = (record.len() as u64).to_le_bytes();
+    Done::out(frame.iter().chain(&record).flat_map(|byte| format!(" {byte:02x}").into_bytes()).collect::<Vec<_>>())
 }
 
 pub fn etcd_version(host: &Host, bin: &Path) -> Done {

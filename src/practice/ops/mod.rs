@@ -109,6 +109,7 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         }
         // The simulated database is in memory. A scenario can put the lines that a search would find into its file.
         Look::StoredHosts { database } => look::read(host, database),
+        Look::StoredMember { data } => look::stored_member(host, data),
         Look::Idle => Done::default(),
         Look::FollowLog { .. } | Look::FollowPods { .. } => not_simulated(&op.summary()),
     })
@@ -122,6 +123,7 @@ fn run_do(world: &mut World, name: &HostName, op: &Do) -> Result<Done, Done> {
         Do::RemoveTree { path } => files::remove_tree(host, path)?,
         Do::RemoveEmptyDir { path } => files::remove_empty_dir(host, path)?,
         Do::SetAside { dir, to } => files::set_aside(host, dir, to)?,
+        Do::MoveToBackup { path, backup } => files::move_to_backup(host, path, backup)?,
         Do::RestoreFile { path, backup } => files::restore(host, path, backup)?,
         Do::BackupTrees { from, except, to } => files::backup(host, from, except, to)?,
         Do::PlaceTree { path, kept } => tree::place(&mut host.files, path, kept)?,

@@ -11,6 +11,7 @@ mod look;
 mod testing;
 #[cfg(test)]
 mod tests;
+pub mod wal;
 
 pub use client::{EtcdAccess, EtcdApi, EtcdLook, client_of};
 pub use error::{EtcdError, Refusal};
@@ -40,6 +41,17 @@ impl Member {
     /// Whether the member answered, sees a leader and reports no errors.
     pub fn healthy(&self) -> bool {
         self.status.as_ref().is_ok_and(|s| s.leader != 0 && s.errors.is_empty())
+    }
+
+    /// Reason why the member is not healthy, as text.
+    pub fn why_unhealthy(&self) -> String {
+        match &self.status {
+            Err(e) => e.clone(),
+            Ok(s) if s.leader == 0 => trs!("it sees no leader").into(),
+            Ok(s) if !s.errors.is_empty() => s.errors.join(", "),
+            Ok(_) if !self.started() => trs!("it has not started").into(),
+            Ok(_) => trs!("healthy").into(),
+        }
     }
 
     /// Whether the member counts for quorum: it answered, sees a leader, and reports no errors except alarms. Every

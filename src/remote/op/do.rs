@@ -28,6 +28,8 @@ pub enum Do {
     RemoveEmptyDir { path: PathBuf },
     /// Moves the content of a directory to another directory, so that nothing is lost, and leaves the first one empty.
     SetAside { dir: PathBuf, to: PathBuf },
+    /// Moves a directory to `backup`, or to `backup.2` and so on if that exists. Does nothing if it is missing.
+    MoveToBackup { path: PathBuf, backup: PathBuf },
     /// Restores a file from the backup that [`Put::WriteFile`](super::Put::WriteFile) created (atomically, with owner
     /// and mode). Removes the file if the backup says that there was none. Exits with status 44 if there is no backup:
     /// the file was never changed.
@@ -144,7 +146,9 @@ impl Do {
             | Self::TlsTestEtcd { .. }
             | Self::KubeadmJoin { .. } => 600,
             Self::InstallPackages { .. } | Self::RemovePackages { .. } => 1200,
-            Self::PlaceTree { .. } | Self::RestoreTree { .. } => 1800,
+            Self::PlaceTree { .. } | Self::RestoreTree { .. } | Self::MoveToBackup { .. } | Self::SetAside { .. } => {
+                1800
+            }
             _ => 60,
         }
     }
@@ -161,6 +165,9 @@ impl Do {
             Self::RemoveEmptyDir { path } => tr!("remove {path} if empty", path = path.display()),
             Self::SetAside { dir, to } => {
                 tr!("move the contents of {dir} to {to}", dir = dir.display(), to = to.display())
+            }
+            Self::MoveToBackup { path, backup } => {
+                tr!("move {path} to {backup}", path = path.display(), backup = backup.display())
             }
             Self::RestoreFile { path, backup } => {
                 tr!("restore {path} from {backup}", path = path.display(), backup = backup.display())

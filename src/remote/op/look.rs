@@ -80,6 +80,10 @@ pub enum Look {
     /// Prints the parts of etcd's database file that have the addresses of members and nodes, one per line. A newline in
     /// the file becomes the byte 1. Exits with status 44 if the file does not exist.
     StoredHosts { database: PathBuf },
+    /// Prints the first bytes of the write-ahead log in etcd's data directory, in hex;
+    /// [`StoredMember::parse`](crate::remote::etcd::wal::StoredMember::parse) parses them. Exits with status 44 if the
+    /// directory has no data.
+    StoredMember { data: PathBuf },
     /// Prints the addresses of a host name, one per line; prints nothing if it has none.
     Resolve { name: String },
     /// Runs several operations that need no time; [`split`](crate::remote::shell::split) finds their answers. The mark is
@@ -146,6 +150,7 @@ impl Look {
                 tr!("follow the logs of {components}", components = components.join(", "))
             }
             Self::StoredHosts { database } => tr!("search {path} for members and nodes", path = database.display()),
+            Self::StoredMember { data } => tr!("read the member ID in {path}", path = data.display()),
             Self::Resolve { name } => tr!("resolve {name}", name),
             Self::Several { looks, .. } => looks.iter().map(Self::summary).collect::<Vec<_>>().join("; "),
             Self::Idle => trs!("wait for earlier commands to end").into(),

@@ -2,7 +2,7 @@
 
 use super::{initial_cluster, learners, verify_served};
 use crate::{
-    actions::etcd::{MemberAdd, WaitMember, why_unhealthy},
+    actions::etcd::{MemberAdd, WaitMember},
     cluster::Voters,
     engine::plan::QuorumChange,
     formats::etcd_conf,
@@ -38,7 +38,7 @@ fn add_undo(cx: &Ctx, node: &Node, peer_url: String, plan: &mut Plan) {
     // Remove the member first: a stopped voter that is still listed reduces the failure tolerance.
     plan.undo(UndoAction::MemberRemove { host: cx.source().name.to_string(), name: host.to_string(), peer_url });
     plan.undo_run(host, Do::StopUnit { unit: etcd.unit.clone() });
-    plan.undo_run(host, Do::RemoveTree { path: etcd.data.join("member") });
+    plan.undo_run(host, cx.move_etcd_data());
     plan.undo_run(host, cx.restore(&ABOUT, &etcd.config));
 }
 
@@ -69,7 +69,7 @@ impl HostStep for Join {
         match cx.member(members, node) {
             None => Probe::Todo(trs!("not a member yet").into()),
             Some(m) if !m.started() => Probe::Todo(trs!("added, but not started yet").into()),
-            Some(m) if !m.healthy() => Probe::Todo(tr!("a member, but not healthy: {why}", why = why_unhealthy(m))),
+            Some(m) if !m.healthy() => Probe::Todo(tr!("a member, but not healthy: {why}", why = m.why_unhealthy())),
             Some(_) if !unit.boots() => Probe::Todo(tr!(
                 "a running member, but {name}.service is {state}, so it does not start at boot",
                 name = cx.cluster.etcd.unit,

@@ -71,8 +71,8 @@ async fn plan_undo(cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<()> {
         plan.undo_run(host, Do::RemoveTree { path });
     }
     // Again, because kubelet can have restarted etcd during the undo of the member.
-    for path in cx.absent(host, vec![cx.cluster.etcd.data.join("member")]).await? {
-        plan.undo_run(host, Do::RemoveTree { path });
+    if !cx.absent(host, vec![cx.cluster.etcd.data.join("member")]).await?.is_empty() {
+        plan.undo_run(host, cx.move_etcd_data());
     }
     Ok(())
 }
@@ -120,7 +120,8 @@ impl HostStep for Kubelet {
         } else if !runs {
             plan.run(host, systemctl(UnitVerb::Start));
         }
-        if is_node || has_joined {
+        // A member's etcd needs its kubelet, so that has no undo.
+        if is_node && !has_joined {
             // Its pods, its node and its files were in use before this step.
             if !runs {
                 plan.undo_run(host, systemctl(UnitVerb::Stop));
@@ -128,7 +129,7 @@ impl HostStep for Kubelet {
             if !unit.boots() {
                 plan.undo_run(host, systemctl(UnitVerb::Disable));
             }
-        } else {
+        } else if !has_joined {
             plan_undo(cx, node, plan).await?;
         }
         cx.undo_join(node, plan);

@@ -54,8 +54,7 @@ impl HostStep for JoinEtcd {
         });
         plan.undo(UndoAction::MemberRemove { host: cx.source().name.to_string(), name: host.to_string(), peer_url });
         plan.undo_run(host, Do::RemoveFiles { paths: etcd.manifest.iter().cloned().collect() });
-        // The data of a removed member would block the next attempt.
-        plan.undo_run(host, Do::RemoveTree { path: etcd.data.join("member") });
+        plan.undo_run(host, cx.move_etcd_data());
         cx.undo_join(node, plan);
         Ok(())
     }

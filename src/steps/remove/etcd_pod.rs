@@ -71,6 +71,7 @@ impl HostStep for UpdatePod {
         let (host, Some(Stale { before, after, goal })) = (&node.name, stale) else { return Ok(()) };
         if before != after {
             plan.add(MoveLeaderAway { host: host.clone() });
+            plan.restarts_etcd(host);
             plan.edit_file(host, &cx.stat_one(host, &self.0).await?, before, after, cx.kept(ABOUT.kind, &self.0));
             // An undo would restart all members without a wait, for a list that is wrong.
             plan.undo.clear();

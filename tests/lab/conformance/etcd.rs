@@ -5,8 +5,8 @@ use std::{fmt::Write as _, net::IpAddr, time::Duration};
 use banister::{
     cluster::HostName,
     remote::{
-        Do, SharedRemote, Target,
-        etcd::{EtcdError, Member, Membership},
+        Do, Look, SharedRemote, Target,
+        etcd::{EtcdError, Member, Membership, wal::StoredMember},
         op::UnitVerb,
         tls::TlsClient,
     },
@@ -28,6 +28,7 @@ pub async fn all(twin: &mut Twin, with_learners: bool) {
     // Which one leads is chance.
     leads(twin, "master01").await;
     twin.both("members", |side| async move { members(&side).await }).await;
+    stored_members(twin).await;
     raw(twin, with_learners).await;
     leaders(twin).await;
     if with_learners {
@@ -38,6 +39,20 @@ pub async fn all(twin: &mut Twin, with_learners: bool) {
     member_down(twin, with_learners).await;
     leads(twin, "master01").await;
     twin.both("members in the end", |side| async move { members(&side).await }).await;
+}
+
+/// The IDs are chance, so the answers are compared with the member list.
+async fn stored_members(twin: &mut Twin) {
+    let look = |data: &str| Look::StoredMember { data: data.into() };
+    twin.op("no data", "master01", look("/var/lib/none")).await;
+    twin.both("the member in a data directory", |side| async move {
+        let host = HostName::new("master02");
+        let out = side.looking().ok(&host, &look("/var/lib/etcd")).await.expect("an answer");
+        let (stored, seen) = (StoredMember::parse(&out.text()), side.etcd.look().await.expect("members"));
+        assert_eq!(stored, seen.on(&host).map(|own| StoredMember { cluster: seen.cluster_id, member: own.id }));
+        stored.is_some().to_string()
+    })
+    .await;
 }
 
 fn said<T>(answer: Result<T, EtcdError>, word: impl Fn(T) -> String) -> String {

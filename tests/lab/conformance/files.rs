@@ -133,6 +133,13 @@ async fn directories(twin: &mut Twin) {
     twin.op("set aside a top", HOST, Do::SetAside { dir: "/var".into(), to: at("aside4") }).await;
     twin.op("set aside below a file", HOST, Do::SetAside { dir: at("aside"), to: at("new/x") }).await;
     twin.op_but("what that made", HOST, stat(&["aside2", "aside3", "aside4"]), STAT).await;
+    let moved = || Do::MoveToBackup { path: at("data"), backup: at("moved/data") };
+    for case in ["moved to the backup", "and again, beside it"] {
+        twin.op("some data", HOST, make_dir(at("data/wal"), 0o700, "etcd")).await;
+        twin.op(case, HOST, moved()).await;
+    }
+    twin.op("nothing to move", HOST, moved()).await;
+    twin.op_but("what was moved", HOST, stat(&["data", "moved", "moved/data/wal", "moved/data.2/wal"]), STAT).await;
     twin.op("an empty one goes", HOST, Do::RemoveEmptyDir { path: at("d") }).await;
     twin.op("one with something in it stays", HOST, Do::RemoveEmptyDir { path: at("aside") }).await;
     twin.op("one that is not there", HOST, Do::RemoveEmptyDir { path: at("none") }).await;

@@ -82,6 +82,8 @@ operations! {
     Op::Do(Do::RemoveTree { .. }) => "remove tree",
     Op::Do(Do::RemoveEmptyDir { .. }) => "remove empty dir",
     Op::Do(Do::SetAside { .. }) => "set aside",
+    Op::Do(Do::MoveToBackup { .. }) => "move to the backup",
+    Op::Look(Look::StoredMember { .. }) => "stored member",
     Op::Do(Do::RestoreFile { .. }) => "restore",
     Op::Do(Do::BackupTrees { .. }) => "backup",
     Op::Do(Do::Systemctl { .. }) => "systemctl",

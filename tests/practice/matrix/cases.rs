@@ -71,9 +71,12 @@ pub async fn case(stage: &Stage, strike: Strike, at: usize) -> Result<Ended, Str
     } else {
         let (cx, steps) = desk.steps_for(looked).await;
         // A master that has left halfway changes the order of the steps.
-        let index = steps.iter().position(|step| step.id().to_string() == stage.step).ok_or("the step is gone")?;
-        let first = if strike.walks_all() { 0 } else { index };
-        let steps = &steps[first..=index + stage.until - stage.index];
+        let steps = match steps.iter().position(|step| step.id().to_string() == stage.step) {
+            Some(index) => &steps[if strike.walks_all() { 0 } else { index }..=index + stage.until - stage.index],
+            // A master that votes and serves has no steps for its join.
+            None if stage.step.starts_with("kubeadm.etcd") => &[],
+            None => return Err("the step is gone".into()),
+        };
         let ran = desk.run_through(&cx.etcd, steps, &cx.stamp, Choice::Stop, Phase::Workers).await;
         if ran.outcome != Outcome::Done {
             return Err(format!("the second run: {}", ran.why));

@@ -122,8 +122,7 @@ fn an_undo_waits_until_the_member_that_is_down_is_repaired() {
         let before = desk.state();
         let ran = desk.undo_step().await;
         assert_eq!(ran.outcome, Outcome::Refused, "{}", ran.why);
-        let said: String = ran.failures().iter().flat_map(|f| f.refused.clone()).map(|f| f.fix).collect();
-        assert!(said.contains(DOWN) && said.contains(SECOND), "{said}");
+        assert!(ran.why.contains(DOWN) && ran.why.contains(SECOND), "{}", ran.why);
         assert_eq!(differences(&before, &desk.state()), Vec::<String>::new());
         for fault in [fault, other] {
             desk.practice.with(|w| fault.fix(w, &desk.practice.cluster));

@@ -1,0 +1,85 @@
+//! Everything that an action can use. The hosts are private to this file, so no action reaches one past the guard.
+
+use std::{fmt, sync::Arc};
+
+use tokio::sync::mpsc::{self, UnboundedSender};
+
+use super::{ActionError, ActionProgress, Lease};
+use crate::{
+    cluster::HostName,
+    guard::Admit,
+    remote::{
+        Io, Look, Looking, Op, Output, SharedRemote, clean,
+        etcd::EtcdApi,
+        kube::{ApiAt, KubeApi, KubeError},
+    },
+};
+
+#[derive(Clone)]
+pub struct ActionContext {
+    remote: SharedRemote,
+    guard: Arc<dyn Admit>,
+    pub etcd: Arc<EtcdApi>,
+    pub progress: UnboundedSender<ActionProgress>,
+    /// Cluster lock. Checked before a change and after a wait.
+    pub lock: Lease,
+    /// Text before each line: the name of the host, if several hosts work in parallel.
+    prefix: String,
+}
+
+impl ActionContext {
+    pub fn new(
+        remote: SharedRemote,
+        guard: Arc<dyn Admit>,
+        etcd: Arc<EtcdApi>,
+        lock: Lease,
+        progress: UnboundedSender<ActionProgress>,
+    ) -> Self {
+        Self { remote, guard, etcd, progress, lock, prefix: String::new() }
+    }
+
+    /// Runs an operation, if the guard admits it. A non-zero exit status is not an error.
+    pub async fn run(&self, host: &HostName, op: &Op, io: Io) -> Result<Output, ActionError> {
+        self.guard.admit(host, op).await?;
+        Ok(self.remote.run(host, op, io).await?)
+    }
+
+    /// Like [`Self::run`], but fails if the status is not 0.
+    pub async fn run_ok(&self, host: &HostName, op: &Op, io: Io) -> Result<Output, ActionError> {
+        Ok(self.run(host, op, io).await?.checked(host, op)?)
+    }
+
+    /// A client for the changes in [`Action::impacts`](super::Action::impacts).
+    pub async fn api(&self, at: &ApiAt) -> Result<KubeApi, KubeError> {
+        KubeApi::open(&self.remote, at).await
+    }
+
+    /// The hosts, for functions that only read.
+    pub fn looking(&self) -> Looking {
+        Looking::new(self.remote.clone())
+    }
+
+    /// The same context for one of several hosts that work in parallel. Each line then starts with its name.
+    #[must_use]
+    pub fn naming(&self, host: &HostName) -> Self {
+        Self { prefix: format!("{host}: "), ..self.clone() }
+    }
+
+    /// The same context without any progress.
+    #[must_use]
+    pub fn quiet(&self) -> Self {
+        Self { progress: mpsc::unbounded_channel().0, ..self.clone() }
+    }
+
+    /// Sends a remark. Ignores a closed channel.
+    pub fn say(&self, line: impl fmt::Display) {
+        let _ = self.progress.send(ActionProgress::Line(format!("{}{line}", self.prefix)));
+    }
+
+    /// Shows the output of a command, such as the last lines of a log. Ignores errors: it only helps to find a cause.
+    pub async fn show(&self, host: &HostName, op: &Look) {
+        if let Ok(out) = self.looking().run(host, op, Io::default()).await {
+            clean::text(&out.text()).lines().for_each(|line| self.say(line));
+        }
+    }
+}

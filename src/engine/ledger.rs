@@ -1,0 +1,45 @@
+//! Gives the guard the earlier runs of a procedure.
+
+use super::{
+    run_log::{Line, Record},
+    undo::undone,
+};
+use crate::guard::Ledger;
+
+/// First format with checksums.
+const WITH_CHECKSUMS: u32 = 4;
+
+/// `lines` are the records of all runs of one procedure, oldest first.
+pub fn ledger(lines: &[Line]) -> Ledger {
+    let mut ledger = Ledger::default();
+    // Time of the line before, and start of a step in an older format.
+    let (mut last, mut old_step) = (0, None);
+    for line in lines {
+        let at = line.at.parse::<jiff::Timestamp>().map_or(last, jiff::Timestamp::as_second);
+        match &line.record {
+            Record::Run { .. } | Record::End { .. } => interrupt(&mut ledger, old_step.take(), last),
+            Record::Cluster(then) => ledger.cluster(then),
+            Record::Before { found, intended, .. } => ledger.begins(at, found, intended),
+            Record::After { changed, .. } => ledger.ends(changed),
+            Record::Intent { step, .. } if line.v < WITH_CHECKSUMS && undone(step).is_none() => old_step = Some(at),
+            Record::Outcome { error, .. } => {
+                if let Some(from) = old_step.take() {
+                    ledger.without_checksums(from, at, error.is_none());
+                }
+                ledger.ends_unseen(at);
+            }
+            _ => {}
+        }
+        last = at;
+    }
+    interrupt(&mut ledger, old_step, last);
+    ledger
+}
+
+/// A run ends, perhaps in the middle of a step.
+fn interrupt(ledger: &mut Ledger, old_step: Option<i64>, at: i64) {
+    ledger.ends_unseen(at);
+    if let Some(from) = old_step {
+        ledger.without_checksums(from, at, false);
+    }
+}

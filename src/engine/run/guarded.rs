@@ -1,0 +1,108 @@
+//! Passes plans and endings to the guard.
+
+use std::time::Duration;
+
+use super::End;
+use crate::{
+    actions::{Action as _, ActionError, UndoAction},
+    engine::{Engine, Event, Plan, event::Outcome, plan::FileDiff, questions::Style, step::SharedStep, undo::undone},
+    guard::{Doubt, Impact, Proposal, Purpose, Reviewed, Thing},
+    inspect::Finding,
+    pki::sha256_hex,
+    remote::op::Effect,
+};
+
+/// Time for the cluster to be as good as before: a node is Ready some time after its kubelet or the API is back.
+pub(super) const RECOVERS: Duration = Duration::from_mins(2);
+
+/// The same after a failure, which the operator waits to read about.
+pub(super) const RECOVERS_AFTER_FAILURE: Duration = Duration::from_secs(20);
+
+pub(super) fn is_undo(step: &SharedStep) -> bool {
+    undone(&step.log_name()).is_some()
+}
+
+fn proposal(purpose: Purpose, plan: &Plan) -> Proposal {
+    let impacts: Vec<_> = plan.actions.iter().flat_map(|action| action.impacts()).collect();
+    // Other diffs are masked, start from the file of another host, or stand for an object.
+    let is_exact = |diff: &&FileDiff| {
+        let after = Some(sha256_hex(diff.after.as_bytes()));
+        diff.whole.is_none()
+            && impacts.iter().any(|impact| {
+                matches!(impact, Impact::OnHost(host, Effect::Writes { path, sha256, .. })
+                if (host, path, sha256) == (&diff.host, &diff.path, &after))
+            })
+    };
+    let start =
+        |diff: &FileDiff| Some((Thing::file(&diff.host, &diff.path), sha256_hex(diff.before.as_ref()?.as_bytes())));
+    let shown = plan.view.diffs.iter().filter(is_exact).filter_map(start).collect();
+    let undo = plan.undo.iter().flat_map(UndoAction::impacts).collect();
+    Proposal { purpose, impacts, undo, stops_etcd: plan.stops_etcd.clone(), shown }
+}
+
+fn show(doubt: &Doubt, plan: &mut Plan) {
+    plan.note(tr!(
+        "{thing} was changed after the run, and its run log has no checksums: the undo reverses that change, too",
+        thing = doubt.thing
+    ));
+    if let (Thing::File { host, path }, Some((now, restored))) = (&doubt.thing, &doubt.texts) {
+        let (host, path, whole) =
+            (crate::cluster::HostName::new(host), path.clone(), Some(FileDiff::sum(restored.as_bytes())));
+        plan.view.diffs.push(FileDiff { host, path, before: Some(now.clone()), after: restored.clone(), whole });
+    }
+}
+
+impl Engine {
+    /// Reviews the plan of a step, and adds to it what the operator must decide. `asks` is false if no question follows.
+    pub(super) async fn review(&self, step: &SharedStep, plan: &mut Plan, asks: bool) -> Result<Reviewed, ActionError> {
+        let asks = asks && self.operator.style() != Style::Flags;
+        let purpose = if is_undo(step) { Purpose::Undo { asks } } else { Purpose::Change };
+        let reviewed = Box::pin(self.guard.review(proposal(purpose, plan))).await?;
+        for doubt in &reviewed.doubts {
+            show(doubt, plan);
+        }
+        Ok(reviewed)
+    }
+
+    /// Reviews all steps of an undo as one plan: half an undo can be worse than none.
+    pub(super) async fn review_undo(&self, steps: &[SharedStep]) -> Result<(), End> {
+        let Some(first) = steps.first().filter(|first| is_undo(first)) else { return Ok(()) };
+        let review = async {
+            let mut whole = first.preview().await?;
+            for step in &steps[1..] {
+                whole.actions.extend(step.preview().await?.actions);
+            }
+            self.review(first, &mut whole, true).await
+        };
+        let Err(error) = review.await else { return Ok(()) };
+        Err((self.report_refusal(&error), tr!("nothing was undone: {why}", why = summary(&error))))
+    }
+
+    /// Fails if anything stays worse than before the run.
+    pub(super) async fn check_ending(&self, patience: Duration) -> Result<(), ActionError> {
+        let said = std::sync::Mutex::new(String::new());
+        let waiting = |worse: &Finding| {
+            if std::mem::replace(&mut *crate::remote::locked(&said), worse.what.clone()) != worse.what {
+                self.send(Event::Note(tr!("waiting: {what}", what = worse.what)));
+            }
+        };
+        Ok(Box::pin(self.guard.check_ending(patience, &waiting)).await?)
+    }
+
+    /// Sends the findings of a refusal. Returns the outcome of a run that ends with this error.
+    pub(super) fn report_refusal(&self, error: &ActionError) -> Outcome {
+        let ActionError::Blocked(findings) = error else { return Outcome::Failed };
+        self.send(Event::Refused(findings.clone()));
+        Outcome::Refused
+    }
+}
+
+/// The first finding of a refusal with its fix, or else the error.
+pub(super) fn summary(error: &ActionError) -> String {
+    let ActionError::Blocked(findings) = error else { return error.to_string() };
+    let Some((first, more)) = findings.split_first() else { return error.to_string() };
+    match more.len() {
+        0 => format!("{}; {}", first.what, first.fix),
+        more => tr!("{what}, and {more} more; {fix}", what = first.what, more, fix = first.fix),
+    }
+}

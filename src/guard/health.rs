@@ -1,0 +1,164 @@
+//! Rule 5: reads what works, with new connections, and finds what has worked before the run but does not now.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::future::join_all;
+
+use super::{Rule, Site};
+use crate::{
+    cluster::{HostName, Node},
+    inspect::{Finding, Ready, read_nodes},
+    remote::{
+        Route, Target,
+        etcd::EtcdLook,
+        kube::{ApiAt, KubeLook},
+    },
+};
+
+const KUBELET_PORT: u16 = 10250;
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Part {
+    Member(u64),
+    EtcdPort(u16),
+    /// A port of the apiserver or of kubelet.
+    KubePort(u16),
+    Apiserver,
+    Node(String),
+}
+
+/// A part of the cluster, and its host if that is known.
+type Place = (Part, Option<HostName>);
+
+/// For each part its description, and whether it works. No answer is a failure.
+#[derive(Default)]
+pub(super) struct Health {
+    parts: BTreeMap<Place, (String, Result<(), String>)>,
+    /// Why no member, or no node, could be read.
+    no_members: Option<String>,
+    no_nodes: Option<String>,
+}
+
+/// Parts that approved plans have ended on purpose.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Ended {
+    pub members: BTreeSet<u64>,
+    /// Hosts whose member was removed.
+    pub hosts: BTreeSet<HostName>,
+    /// Hosts whose kubelet and control plane were stopped.
+    pub kubelets: BTreeSet<HostName>,
+    pub nodes: BTreeSet<String>,
+}
+
+impl Ended {
+    fn includes(&self, (part, host): &Place) -> bool {
+        let is_among = |hosts: &BTreeSet<HostName>| host.as_ref().is_some_and(|host| hosts.contains(host));
+        is_among(&self.hosts)
+            || match part {
+                Part::Member(id) => self.members.contains(id),
+                Part::EtcdPort(_) => false,
+                Part::KubePort(_) | Part::Apiserver => is_among(&self.kubelets),
+                Part::Node(name) => is_among(&self.kubelets) || self.nodes.contains(name),
+            }
+    }
+}
+
+impl Site {
+    /// A new TLS connection: a server that has read a certificate beside another key still answers on its old ones.
+    async fn handshake(&self, node: &Node, port: u16) -> Result<(), String> {
+        let stream = self.remote.dial(&node.name, Target { address: node.address, port }).await;
+        let client = &self.etcd.access().tls;
+        let served = client.probe(stream.map_err(|e| e.to_string())?, node.address).await.map_err(|e| e.to_string())?;
+        if !served.cert.valid_at(jiff::Timestamp::now().as_second()) {
+            return Err(trs!("its certificate is not valid now").into());
+        }
+        served.failed.map_or(Ok(()), Err)
+    }
+
+    async fn is_ready(&self, master: &Node) -> Result<(), String> {
+        let kube = &self.cluster.kube;
+        let (host, kubeconfig) = (master.name.to_string(), kube.admin_conf.clone());
+        let at = ApiAt { host, address: master.address, port: kube.api_port, kubeconfig };
+        async { KubeLook::open(&self.remote, &at).await?.ready().await }.await.map_err(|e| e.to_string())
+    }
+
+    async fn read_ports(&self, ended: &Ended) -> Vec<(Place, (String, Result<(), String>))> {
+        let (cluster, mut checks) = (&self.cluster, Vec::new());
+        let etcd_hosts = cluster.etcd_hosts.iter().filter(|node| self.observed.host(&node.name).is_some());
+        for node in self.masters().chain(etcd_hosts) {
+            let etcd = self.etcd_on(&node.name);
+            let parts = [
+                Part::EtcdPort(etcd.client_port),
+                Part::EtcdPort(etcd.peer_port),
+                Part::KubePort(cluster.kube.api_port),
+                Part::KubePort(KUBELET_PORT),
+                Part::Apiserver,
+            ];
+            for place in parts.map(|part| (part, Some(node.name.clone()))).into_iter().filter(|p| !ended.includes(p)) {
+                checks.push(async move {
+                    let host = &node.name;
+                    let state = match place.0 {
+                        Part::EtcdPort(port) | Part::KubePort(port) => {
+                            (tr!("port {port} on {host}", port, host), self.handshake(node, port).await)
+                        }
+                        _ => (tr!("the apiserver on {host}", host), self.is_ready(node).await),
+                    };
+                    (place, state)
+                });
+            }
+        }
+        join_all(checks).await
+    }
+
+    pub(super) async fn read_health(&self, ended: &Ended) -> Health {
+        let kube = &self.cluster.kube;
+        let serving = self.masters().filter(|master| !ended.includes(&(Part::Apiserver, Some(master.name.clone()))));
+        let routes: Vec<_> = serving.map(|master| Route::master(&master.name, master.address, kube.api_port)).collect();
+        let (etcd, mut last) = (EtcdLook::new(&self.remote, self.etcd.access().clone()), None);
+        let (ports, members, nodes) = tokio::join!(
+            self.read_ports(ended),
+            etcd.look(),
+            read_nodes(&self.remote, &routes, &kube.admin_conf, &mut last)
+        );
+        let mut health = Health { parts: ports.into_iter().collect(), ..Health::default() };
+        match members {
+            Ok(seen) => health.parts.extend(seen.members.iter().map(|member| {
+                let state = if member.in_quorum() { Ok(()) } else { Err(member.why_unhealthy()) };
+                ((Part::Member(member.id), None), (tr!("member {name}", name = member.name), state))
+            })),
+            Err(error) => health.no_members = Some(error.to_string()),
+        }
+        match nodes {
+            Ok(seen) => health.parts.extend(seen.nodes.into_iter().map(|node| {
+                let host = node.address.and_then(|address| self.host_at(address)).map(|host| host.name.clone());
+                let state = match node.ready {
+                    Ready::Yes => Ok(()),
+                    Ready::No(why) | Ready::Unknown(why) => Err(why),
+                };
+                ((Part::Node(node.name.clone()), host), (tr!("node {name}", name = node.name), state))
+            })),
+            Err(tried) => health.no_nodes = tried.into_iter().next().map(|(_, why)| why),
+        }
+        health
+    }
+}
+
+impl Health {
+    /// One finding for each part that has worked here and does not work `now`.
+    pub(super) fn worse(&self, now: &Self, ended: &Ended) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        for (place, (part, _)) in self.parts.iter().filter(|(place, (_, then))| then.is_ok() && !ended.includes(place))
+        {
+            let unread = if let Part::Member(_) = place.0 { &now.no_members } else { &now.no_nodes };
+            let why = match now.parts.get(place) {
+                Some((_, Ok(()))) => continue,
+                Some((_, Err(why))) => why,
+                None => unread.as_deref().unwrap_or(trs!("it is gone")),
+            };
+            let found = tr!("{part} does not work any more: {why}", part, why);
+            let fix = trs!("run `banister check` to find the cause; `banister report` lists the changes");
+            findings.push(Rule::TrueEnding.broken(None, &found, fix));
+        }
+        findings
+    }
+}

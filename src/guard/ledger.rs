@@ -1,0 +1,257 @@
+//! Rule 3: remembers how banister found each thing and how it left it, over all runs of a procedure. Where a run log has no
+//! checksum, the time of the last change tells whether banister made it.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+};
+
+use serde::{Deserialize, Serialize};
+
+use super::{Identity, Sighting, Thing, state::State};
+
+/// Clocks and file times are not exact. In seconds.
+const INEXACT: i64 = 3;
+
+/// A command continues on its host after banister was killed or lost the connection. In seconds.
+const CONTINUES: i64 = 300;
+
+/// A thing that a step is going to change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Intended {
+    #[serde(flatten)]
+    pub thing: Thing,
+    /// Checksum afterwards. `None` if it is not known in advance.
+    pub sum: Option<String>,
+}
+
+/// A time in which banister made changes whose results no run log has.
+#[derive(Debug, Clone)]
+struct Unrecorded {
+    /// `None` for a run log without checksums: it can be anything.
+    thing: Option<Thing>,
+    from: i64,
+    until: i64,
+}
+
+/// Whether an undo may replace or delete a thing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Verdict {
+    Ours,
+    /// The run log has no checksum, and the thing was changed after the run. A person must decide.
+    Doubtful,
+    Changed,
+    /// The undo would delete it, but it is older than the change.
+    Existed,
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct Ledger {
+    /// Addresses of the hosts in the run logs.
+    pub(super) hosts: BTreeMap<String, IpAddr>,
+    /// Why the run logs are not those of this cluster.
+    pub(super) foreign: Option<String>,
+    /// Checksums that banister left. `None` means that it deleted the thing.
+    left: BTreeMap<Thing, BTreeSet<Option<String>>>,
+    /// Checksums that it found and had not left itself, oldest first.
+    found: BTreeMap<Thing, Vec<Option<String>>>,
+    /// Changes of the step that has no result yet, and when it began.
+    pending: Option<(Vec<Intended>, i64)>,
+    unrecorded: Vec<Unrecorded>,
+}
+
+impl Ledger {
+    /// Notes the cluster of a run.
+    pub fn cluster(&mut self, identity: &Identity) {
+        for (host, address) in &identity.hosts {
+            self.hosts.entry(host.clone()).or_insert(*address);
+        }
+    }
+
+    /// Notes why these run logs are of another cluster.
+    pub fn is_foreign(&mut self, why: String) {
+        self.foreign = Some(why);
+    }
+
+    /// A step begins. All times are seconds since the epoch.
+    pub fn begins(&mut self, at: i64, found: &[Sighting], intended: &[Intended]) {
+        self.ends_unseen(at);
+        for Sighting { thing, state } in found {
+            if state.sum.is_some() && self.was_written(thing, state) {
+                self.left.entry(thing.clone()).or_default().insert(state.sum.clone());
+            } else if !self.has_left(thing, &state.sum) {
+                self.found.entry(thing.clone()).or_default().push(state.sum.clone());
+            }
+        }
+        self.pending = Some((intended.to_vec(), at));
+    }
+
+    /// The step has ended, and has changed these things.
+    pub fn ends(&mut self, changed: &[Sighting]) {
+        self.pending = None;
+        for Sighting { thing, state } in changed {
+            self.left.entry(thing.clone()).or_default().insert(state.sum.clone());
+        }
+    }
+
+    /// If a step has begun, its results could not be read. `at` is the last time that it was known to run.
+    pub fn ends_unseen(&mut self, at: i64) {
+        let Some((intended, from)) = self.pending.take() else { return };
+        for Intended { thing, sum } in intended {
+            match sum {
+                Some(sum) => drop(self.left.entry(thing).or_default().insert(Some(sum))),
+                None => self.unrecorded.push(Unrecorded { thing: Some(thing), from, until: at + CONTINUES }),
+            }
+        }
+    }
+
+    /// A step of a run log without checksums ran in this time.
+    pub fn without_checksums(&mut self, from: i64, until: i64, has_ended: bool) {
+        let until = if has_ended { until } else { until + CONTINUES };
+        self.unrecorded.push(Unrecorded { thing: None, from, until });
+    }
+
+    pub(super) fn lacks_checksums(&self, thing: &Thing) -> bool {
+        self.unrecorded.iter().any(|time| time.thing.is_none()) && !self.found.contains_key(thing)
+    }
+
+    pub(super) fn has_left(&self, thing: &Thing, sum: &Option<String>) -> bool {
+        self.left.get(thing).is_some_and(|sums| sums.contains(sum))
+    }
+
+    fn times<'a>(&'a self, thing: &'a Thing) -> impl Iterator<Item = &'a Unrecorded> {
+        self.unrecorded.iter().filter(|time| time.thing.as_ref().is_none_or(|own| own.contains(thing)))
+    }
+
+    /// Whether it was last changed while banister made a change without a recorded result.
+    fn was_written(&self, thing: &Thing, state: &State) -> bool {
+        // A thing that banister has found with this checksum was not written by it, whatever its time says.
+        let was_found = self.found.get(thing).is_some_and(|sums| sums.contains(&state.sum));
+        let is_within = |time: &Unrecorded| {
+            state.changed.is_none_or(|changed| (time.from - INEXACT..=time.until + INEXACT).contains(&changed))
+        };
+        !was_found && self.times(thing).any(is_within)
+    }
+
+    fn is_older(&self, thing: &Thing, now: &State) -> bool {
+        let first = self.times(thing).map(|time| time.from - INEXACT).min();
+        now.changed.zip(first).is_some_and(|(changed, first)| changed < first)
+    }
+
+    /// Judges an undo that deletes a thing.
+    pub(super) fn may_delete(&self, thing: &Thing, now: &State) -> Verdict {
+        // After banister has replaced its directory, the old file is in that backup.
+        let found = self.found.get(thing).filter(|_| !self.has_left(thing, &None));
+        let found = found.map(Vec::as_slice).unwrap_or_default();
+        let existed = match found {
+            _ if now.sum.is_none() => return Verdict::Ours,
+            [] => self.lacks_checksums(thing) && self.is_older(thing, now),
+            all => all.iter().all(Option::is_some),
+        };
+        if existed {
+            Verdict::Existed
+        } else if thing.is_live() {
+            Verdict::Ours
+        } else if found.last().is_some_and(Option::is_some) {
+            Verdict::Changed
+        } else {
+            self.may_replace(thing, now)
+        }
+    }
+
+    /// Judges an undo that restores a thing from a backup with this checksum.
+    pub(super) fn may_restore(&self, thing: &Thing, now: &State, backup: &Option<String>) -> Verdict {
+        if now.sum == *backup {
+            return Verdict::Ours;
+        }
+        // Between two of banister's changes came another one, which the backup does not have.
+        let last = self.found.get(thing).and_then(|sums| sums.last());
+        if last.is_some_and(|last| last != backup) && !self.has_left(thing, backup) {
+            return Verdict::Changed;
+        }
+        self.may_replace(thing, now)
+    }
+
+    /// Whether a thing is as banister left it.
+    pub(super) fn may_replace(&self, thing: &Thing, now: &State) -> Verdict {
+        let last = self.times(thing).map(|time| time.until + INEXACT).max();
+        let is_unchanged = last.is_some_and(|last| now.changed.is_none_or(|changed| changed <= last));
+        if self.has_left(thing, &now.sum) || is_unchanged {
+            Verdict::Ours
+        } else if self.lacks_checksums(thing) {
+            Verdict::Doubtful
+        } else {
+            Verdict::Changed
+        }
+    }
+
+    /// Whether a file of a replaced directory is the one that was there before.
+    pub(super) fn has_found(&self, thing: &Thing, now: &State) -> bool {
+        self.found.get(thing).and_then(|sums| sums.first()) == Some(&now.sum)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::HostName;
+
+    fn file() -> Thing {
+        Thing::file(&HostName::new("m1"), "/etc/a".as_ref())
+    }
+
+    fn state(sum: &str, changed: i64) -> State {
+        State { sum: (!sum.is_empty()).then(|| sum.to_owned()), changed: Some(changed), ..State::default() }
+    }
+
+    /// Steps at the times 1000, 2000, … that find and leave these checksums. `None` is a step that was killed.
+    fn after(steps: &[(&str, Option<&str>)]) -> Ledger {
+        let mut ledger = Ledger::default();
+        for (at, (found, left)) in (1000..).step_by(1000).zip(steps) {
+            let seen = |sum| [Sighting { thing: file(), state: state(sum, 0) }];
+            ledger.begins(at, &seen(found), &[Intended { thing: file(), sum: None }]);
+            match left {
+                Some(left) => ledger.ends(&seen(left)),
+                None => ledger.ends_unseen(at),
+            }
+        }
+        ledger
+    }
+
+    #[test]
+    fn a_file_is_restored_only_if_no_other_change_is_lost() {
+        for (steps, now, verdict) in [
+            (&[("old", Some("new"))][..], state("new", 1000), Verdict::Ours),
+            (&[("old", Some("new"))], state("old", 5000), Verdict::Ours),
+            (&[("old", Some("new"))], state("edited", 1000), Verdict::Changed),
+            (&[("old", Some("new"))], state("", 1000), Verdict::Changed),
+            (&[("old", Some("new")), ("new", Some("newer"))], state("newer", 2000), Verdict::Ours),
+            (&[("old", Some("new")), ("edited", Some("newer"))], state("newer", 2000), Verdict::Changed),
+            (&[("old", None)], state("new", 1010), Verdict::Ours),
+            (&[("old", None)], state("edited", 5000), Verdict::Changed),
+        ] {
+            assert_eq!(after(steps).may_restore(&file(), &now, &Some("old".into())), verdict, "{steps:?} {now:?}");
+        }
+    }
+
+    #[test]
+    fn a_file_is_deleted_only_if_banister_made_it() {
+        for (steps, now, verdict) in [
+            (&[("", Some("new"))][..], "new", Verdict::Ours),
+            (&[("", Some("new")), ("new", Some("new"))], "new", Verdict::Ours),
+            (&[("", Some("new"))], "edited", Verdict::Changed),
+            (&[("old", Some("new"))], "new", Verdict::Existed),
+            (&[("old", None)], "old", Verdict::Existed),
+        ] {
+            assert_eq!(after(steps).may_delete(&file(), &state(now, 1000)), verdict, "{steps:?} {now}");
+        }
+    }
+
+    #[test]
+    fn without_checksums_the_time_of_a_file_decides() {
+        let mut ledger = Ledger::default();
+        ledger.without_checksums(1000, 1010, true);
+        let verdicts = [500, 1005, 1100].map(|changed| ledger.may_delete(&file(), &state("any", changed)));
+        assert_eq!(verdicts, [Verdict::Existed, Verdict::Ours, Verdict::Doubtful]);
+    }
+}

@@ -1,0 +1,121 @@
+//! Rule 4: etcd's data is moved, never deleted, and a private key is deleted only if it has a verified copy.
+
+use std::{collections::BTreeSet, path::Path};
+
+use super::{Review, voters::overlap};
+use crate::{
+    cluster::HostName,
+    guard::{GuardError, Impact, Rule, Thing, ledger::Verdict, state::State},
+    remote::{Look, SecretBytes, op::Effect},
+};
+
+/// Marks of a key in a PEM file and in a kubeconfig.
+const MARKS: [&str; 2] = ["PRIVATE KEY-----", "client-key-data"];
+
+fn contains(file: &SecretBytes, text: &str) -> bool {
+    memchr::memmem::find(file.expose(), text.as_bytes()).is_some()
+}
+
+pub(super) fn has_private_key(file: &SecretBytes) -> bool {
+    MARKS.iter().any(|mark| contains(file, mark))
+}
+
+impl Review<'_> {
+    pub(super) async fn check_keys(&mut self, host: &HostName, effect: &Effect) -> Result<(), GuardError> {
+        match (effect, self.taken_away(host, effect)) {
+            (Effect::Moves(_) | Effect::ReplacesTree(_), _) => {}
+            (_, Some(path)) => {
+                self.check_data(host, path).await?;
+                // It holds only copies, and what kubelet has made since. The old directory is in the backup.
+                if !matches!(effect, Effect::RestoresTree(_)) {
+                    self.check_deleted(host, path).await?;
+                }
+            }
+            (Effect::Writes { path, sha256, backup }, None) => {
+                let (thing, now) = (Thing::file(host, path), self.state(host, path));
+                // An existing backup is not made again.
+                let kept = backup.as_ref().map(|backup| self.state(host, backup).sum);
+                let is_kept = kept.is_some_and(|kept| kept.is_none() || kept == now.sum);
+                if now.sum.is_some() && now.sum != *sha256 && !is_kept && !self.ledger.has_left(&thing, &now.sum) {
+                    // In a file that also has a certificate, banister changes only that, or an address.
+                    let is_key = |file: SecretBytes| contains(&file, MARKS[0]) && !contains(&file, "CERTIFICATE-----");
+                    if self.small_file(host, path).await?.is_some_and(is_key) {
+                        self.need_copy(host, path, &now).await?;
+                    }
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    async fn check_data(&mut self, host: &HostName, path: &Path) -> Result<(), GuardError> {
+        let data = self.site.etcd_on(host).data.clone();
+        if overlap(&data.join("member"), path) && self.remote.find(host, &Look::StoredMember { data }).await?.is_some()
+        {
+            self.refuse(Rule::NothingDestroyed.broken(
+                Some(host),
+                &tr!("{thing} has etcd's data, and would be deleted", thing = Thing::file(host, path)),
+                trs!("move the data to another directory, then run again"),
+            ));
+        }
+        Ok(())
+    }
+
+    async fn check_deleted(&mut self, host: &HostName, path: &Path) -> Result<(), GuardError> {
+        for (thing, now) in self.files_at(host, path) {
+            let Thing::File { path, .. } = &thing else { continue };
+            // Without a key that the undone step has made, the host is as it was before.
+            if self.terms.is_undo && self.ledger.may_delete(&thing, &now) != Verdict::Doubtful {
+                continue;
+            }
+            if now.is_dir {
+                let words = MARKS.map(str::to_owned).into();
+                let look = Look::FindMentions { roots: vec![path.clone()], except: Vec::new(), words };
+                let keys = self.remote.ok(host, &look).await?.text().lines().map(Into::into).collect();
+                for (key, now) in self.site.read_files(host, keys).await? {
+                    if let Thing::File { path, .. } = &key {
+                        self.need_copy(host, path, &now).await?;
+                    }
+                }
+            } else if self.small_file(host, path).await?.is_some_and(|file| has_private_key(&file)) {
+                self.need_copy(host, path, &now).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses unless the step's backup or a master that stays has a file with the same checksum.
+    async fn need_copy(&mut self, host: &HostName, key: &Path, now: &State) -> Result<(), GuardError> {
+        let copy = |impact: &Impact| match impact {
+            Impact::OnHost(on, Effect::Copies { path, to }) if on == host => {
+                Some(to.iter().chain(key.strip_prefix(path).ok()?).collect())
+            }
+            Impact::OnHost(on, Effect::Writes { path, sha256, .. }) if on == host && *sha256 == now.sum => {
+                Some(path.clone())
+            }
+            _ => None,
+        };
+        let copies: BTreeSet<_> = self.terms.impacts.iter().filter_map(copy).collect();
+        if !copies.is_empty() && !self.is_now {
+            return Ok(());
+        }
+        let mut places = vec![(host, copies)];
+        for master in self.site.masters().filter(|master| master.name != *host) {
+            let ca_keys = self.site.observed.host(&master.name).into_iter().flat_map(|seen| seen.ca_keys.clone());
+            places.push((&master.name, ca_keys.chain([key.to_owned()]).collect()));
+        }
+        for (host, paths) in places {
+            let states = self.site.read_files(host, paths).await.unwrap_or_default();
+            if states.values().any(|state| state.sum == now.sum) {
+                return Ok(());
+            }
+        }
+        self.refuse(Rule::NothingDestroyed.broken(
+            Some(host),
+            &tr!("{thing} has a private key without a copy, and would be lost", thing = Thing::file(host, key)),
+            trs!("copy it to a master that stays, or move it to a safe place; then run again"),
+        ));
+        Ok(())
+    }
+}

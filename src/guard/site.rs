@@ -1,0 +1,60 @@
+//! The cluster as the guard reads it. Nothing here can change it.
+
+use std::{net::IpAddr, path::Path, sync::Arc};
+
+use super::{Identity, Impact};
+use crate::{
+    cluster::{Cluster, EtcdLayout, HostName, Node},
+    inspect::Observed,
+    remote::{Looking, etcd::EtcdLook, op::Effect},
+};
+
+pub struct Site {
+    pub cluster: Arc<Cluster>,
+    /// Only for facts that no step changes, such as paths and clocks.
+    pub observed: Arc<Observed>,
+    pub remote: Looking,
+    pub etcd: EtcdLook,
+    pub identity: Identity,
+}
+
+/// etcd's paths on a host.
+pub(super) fn etcd_on<'a>(cluster: &'a Cluster, observed: &'a Observed, host: &HostName) -> &'a EtcdLayout {
+    let seen = observed.host(host).and_then(|seen| seen.etcd.as_ref());
+    seen.map_or(&cluster.etcd, |etcd| &etcd.layout)
+}
+
+impl Site {
+    pub(super) fn etcd_on(&self, host: &HostName) -> &EtcdLayout {
+        etcd_on(&self.cluster, &self.observed, host)
+    }
+
+    /// The masters after the change that have answered the preflight check.
+    pub(super) fn masters(&self) -> impl Iterator<Item = &Node> {
+        self.cluster.masters.target().filter(|node| self.observed.host(&node.name).is_some())
+    }
+
+    pub(super) fn host_at(&self, address: IpAddr) -> Option<&Node> {
+        self.cluster.hosts().find(|node| node.address == address)
+    }
+
+    /// Converts a time of a host to this machine's clock. Both are seconds since the epoch.
+    pub(super) fn own_time(&self, host: &HostName, time: i64) -> i64 {
+        time.saturating_sub(self.observed.host(host).map_or(0, |seen| seen.facts.clock_offset_ms / 1000))
+    }
+
+    /// Whether a path is in one of banister's own backup directories.
+    pub(super) fn is_scratch(&self, path: &Path) -> bool {
+        let dir = path.strip_prefix(&self.cluster.backup_dir).ok().and_then(|below| below.iter().next());
+        dir.is_some_and(|name| crate::cluster::Stamp::parse(&name.to_string_lossy()).is_some())
+    }
+
+    /// Whether an impact needs a review beyond rule 1.
+    pub(super) fn matters(&self, impact: &Impact) -> bool {
+        match impact {
+            Impact::OnHost(_, Effect::Adds) => false,
+            Impact::OnHost(_, effect) => !effect.path().is_some_and(|path| self.is_scratch(path)),
+            _ => true,
+        }
+    }
+}

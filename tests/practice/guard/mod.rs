@@ -1,0 +1,6 @@
+//! The guard: each rule against a step that breaks it, and undos after the cluster has changed.
+
+mod jump_host;
+mod old_logs;
+mod rules;
+mod undos;

@@ -1,0 +1,137 @@
+//! An undo does not trust its run log: the cluster can have changed, or be another one.
+
+use std::sync::Arc;
+
+use banister::{
+    cluster::HostName,
+    engine::{Risk, event::Outcome},
+    practice::Practice,
+    ui::Goal,
+};
+
+use super::jump_host::{
+    Approver, JumpHost,
+    Kind::{HandBuilt, Kubeadm},
+    cluster, everything,
+};
+use crate::{matrix::in_still_time, others};
+
+/// A jump host whose add has stopped at the question about quorum.
+pub async fn stopped_add(practice: &Practice) -> JumpHost {
+    let first = JumpHost::new();
+    let ran = first.run_with(practice, Goal::Apply, Arc::new(Approver::flags(Risk::Reversible))).await;
+    assert_eq!(ran.outcome, Outcome::Stopped, "{}", ran.why);
+    first
+}
+
+pub async fn done(jump_host: &JumpHost, practice: &Practice, goal: Goal) {
+    let ran = jump_host.run(practice, goal).await;
+    assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+}
+
+#[test]
+fn an_add_that_another_machine_has_finished_is_not_undone() {
+    in_still_time(async {
+        let practice = cluster(Kubeadm, "10.0.0", 2, true);
+        let first = stopped_add(&practice).await;
+        done(&JumpHost::new(), &practice, Goal::Apply).await;
+        let reason = "master02 is a member of etcd, and would lose /var/lib/etcd/member (rule 2";
+        first.assert_undo_is_blocked(&practice, reason).await;
+    });
+}
+
+#[test]
+fn the_firewall_does_not_return_to_a_host_that_has_become_a_voter() {
+    in_still_time(async {
+        let (practice, first) = (cluster(HandBuilt, "10.0.0", 2, true), JumpHost::new());
+        let operator = Approver { stops_at: Some("etcd.install"), ..Approver::flags(Risk::Quorum) };
+        first.run_with(&practice, Goal::Apply, Arc::new(operator)).await;
+        done(&JumpHost::new(), &practice, Goal::Apply).await;
+        first.assert_undo_is_blocked(&practice, "master02 is a voter, and its etcd would stop (rule 2").await;
+    });
+}
+
+#[test]
+fn a_master_that_serves_keeps_the_programs_that_a_stopped_run_gave_it() {
+    in_still_time(async {
+        let (practice, second) = (cluster(HandBuilt, "10.0.0", 2, true), JumpHost::new());
+        let until = |step| Arc::new(Approver { stops_at: Some(step), ..Approver::flags(Risk::Quorum) });
+        let first = JumpHost::new();
+        first.run_with(&practice, Goal::Apply, until("kube.packages")).await;
+        second.run_with(&practice, Goal::Apply, until("kube.trees")).await;
+        done(&first, &practice, Goal::Apply).await;
+        second.assert_undo_is_blocked(&practice, "master02 is a master that serves").await;
+    });
+}
+
+#[test]
+fn an_undo_does_not_need_the_master_that_the_run_has_used() {
+    in_still_time(async {
+        let (practice, jump_host) = (cluster(Kubeadm, "10.0.0", 4, true), JumpHost::new());
+        done(&jump_host, &practice, Goal::Apply).await;
+        practice.with(|world| others::kubeadm_reset(world, &HostName::new("master01")));
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        done(&jump_host, &practice, Goal::Undo).await;
+        assert!(!everything(&practice).contains_key("member master04"));
+        assert!(jump_host.run(&practice, Goal::Undo).await.why.contains("nothing to do"));
+    });
+}
+
+#[test]
+fn the_run_log_of_another_cluster_with_the_same_names_is_refused() {
+    in_still_time(async {
+        let practice = cluster(Kubeadm, "10.0.0", 2, true);
+        let jump_host = stopped_add(&practice).await;
+        // The second one is behind another bastion.
+        for net in ["10.99.0", "10.0.0"] {
+            let other = cluster(Kubeadm, net, 3, false);
+            jump_host.assert_undo_is_blocked(&other, "the run log is of a cluster with another CA (rule 1").await;
+        }
+        done(&jump_host, &practice, Goal::Undo).await;
+    });
+}
+
+#[test]
+fn of_two_clusters_with_one_name_each_undoes_its_own_change() {
+    in_still_time(async {
+        let (jump_host, clusters) = (JumpHost::new(), [1, 2].map(|_| cluster(Kubeadm, "10.0.0", 1, false)));
+        let certificate = |practice: &Practice| practice.read_text("master01:/etc/kubernetes/pki/apiserver.crt");
+        let before = clusters.each_ref().map(certificate);
+        for practice in &clusters {
+            done(&jump_host, practice, Goal::Renew(None)).await;
+        }
+        let renewed = everything(&clusters[1]);
+        done(&jump_host, &clusters[0], Goal::Undo).await;
+        assert_eq!(certificate(&clusters[0]), before[0]);
+        assert_eq!(everything(&clusters[1]), renewed);
+    });
+}
+
+#[test]
+fn a_renewal_is_not_undone_on_any_host_after_new_keys_on_one() {
+    in_still_time(async {
+        let (practice, jump_host) = (cluster(Kubeadm, "10.0.0", 3, false), JumpHost::new());
+        done(&jump_host, &practice, Goal::Renew(None)).await;
+        practice.with(|world| others::kubeadm_certs_renew(world, &HostName::new("master03")));
+        jump_host.assert_undo_is_blocked(&practice, "server.crt on master03 is not as banister left it (rule 3").await;
+    });
+}
+
+#[test]
+fn an_edit_since_the_run_blocks_the_undo_until_it_is_reversed() {
+    in_still_time(async {
+        let (practice, jump_host) = (cluster(HandBuilt, "10.0.0", 2, true), JumpHost::new());
+        done(&jump_host, &practice, Goal::Apply).await;
+        // The undo would reach the first one late, and delete the second one with its directory.
+        for file in ["master01:/etc/etcd/etcd.conf", "master02:/etc/kubernetes/admin.conf"] {
+            let text = practice.read_text(file).unwrap();
+            practice.write_text(file, &format!("{text}# mine\n")).unwrap();
+            let (host, path) = file.split_once(':').unwrap();
+            jump_host.assert_undo_is_blocked(&practice, &format!("{path} on {host} is not as banister left it")).await;
+            practice.write_text(file, &text).unwrap();
+        }
+        done(&jump_host, &practice, Goal::Undo).await;
+        let kept = |path: &String| path.starts_with("master02:/root/backup/") && path.ends_with("etcd-member/snap/db");
+        assert!(everything(&practice).keys().any(kept), "its data is in the backup");
+    });
+}
