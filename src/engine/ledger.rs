@@ -14,14 +14,20 @@ pub fn ledger(lines: &[Line]) -> Ledger {
     let mut ledger = Ledger::default();
     // Time of the line before, and start of a step in an older format.
     let (mut last, mut old_step) = (0, None);
+    let mut cluster = None;
     for line in lines {
         let at = line.at.parse::<jiff::Timestamp>().map_or(last, jiff::Timestamp::as_second);
         match &line.record {
             Record::Run { .. } | Record::End { .. } => interrupt(&mut ledger, old_step.take(), last),
-            Record::Cluster(then) => ledger.cluster(then),
+            Record::Cluster(then) => cluster = Some(then),
             Record::Before { found, intended, .. } => ledger.begins(at, found, intended),
-            Record::After { changed, .. } => ledger.ends(changed),
+            Record::After { changed, .. } => ledger.ends(at, changed),
             Record::Intent { step, .. } if line.v < WITH_CHECKSUMS && undone(step).is_none() => old_step = Some(at),
+            Record::Intent { undo, .. } => {
+                if let Some(cluster) = cluster {
+                    undo.iter().for_each(|action| ledger.changes(&action.host(), cluster));
+                }
+            }
             Record::Outcome { error, .. } => {
                 if let Some(from) = old_step.take() {
                     ledger.without_checksums(from, at, error.is_none());

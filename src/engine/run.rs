@@ -2,6 +2,7 @@
 
 mod approve;
 mod begin;
+mod failed;
 mod guarded;
 
 use std::{
@@ -429,39 +430,6 @@ impl Engine {
             tokio::time::sleep(pause).await;
         }
         step.verify().await
-    }
-
-    /// Undoes a failed step. Returns the result as text.
-    async fn undo(&mut self, undo_step: &SharedStep) -> String {
-        let id = undo_step.id();
-        let mut attempt = Attempt::new(Vec::new());
-        let undone = async {
-            // Checked again, because minutes may pass between question and answer.
-            let (plan, reviewed) = self.plan(undo_step, false).await?;
-            self.apply(undo_step, &plan, reviewed, Confirmed::to_undo(&id), &mut attempt).await
-        };
-        let error = match undone.await {
-            Ok(()) => {
-                self.state(&id, StepState::Undone);
-                return tr!("{id} failed and was undone; the hosts are as before the step", id);
-            }
-            Err(StepError::Failed { doing, error, .. }) => format!("{doing}: {error}"),
-            Err(StepError::RunLog(e)) => e.to_string(),
-        };
-        self.state(&id, StepState::Failed(error.clone()));
-        tr!("undo of {id} is incomplete: {error}; fix this, then run banister undo", id, error)
-    }
-
-    /// Returns the reason why a failed step can't be undone now.
-    async fn against(&self, undo_step: &SharedStep) -> Option<String> {
-        let check = async {
-            let findings = undo_step.safety_check().await?;
-            if let Some(blocker) = findings.into_iter().find(|f| f.severity == Severity::Block) {
-                return Err(ActionError::Blocked(vec![blocker]));
-            }
-            self.review(undo_step, &mut undo_step.preview().await?, false).await
-        };
-        check.await.err().as_ref().map(summary)
     }
 
     /// Context for actions, and the receiver of their progress.

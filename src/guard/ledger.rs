@@ -9,6 +9,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 
 use super::{Identity, Sighting, Thing, state::State};
+use crate::cluster::HostName;
 
 /// Clocks and file times are not exact. In seconds.
 const INEXACT: i64 = 3;
@@ -47,7 +48,7 @@ pub(super) enum Verdict {
 
 #[derive(Debug, Clone, Default)]
 pub struct Ledger {
-    /// Addresses of the hosts in the run logs.
+    /// Address of each host when it was first changed.
     pub(super) hosts: BTreeMap<String, IpAddr>,
     /// Why the run logs are not those of this cluster.
     pub(super) foreign: Option<String>,
@@ -61,10 +62,10 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// Notes the cluster of a run.
-    pub fn cluster(&mut self, identity: &Identity) {
-        for (host, address) in &identity.hosts {
-            self.hosts.entry(host.clone()).or_insert(*address);
+    /// Notes that a run in this cluster has changed a host.
+    pub fn changes(&mut self, host: &HostName, cluster: &Identity) {
+        if let Some(address) = cluster.hosts.get(host.as_str()) {
+            self.hosts.entry(host.to_string()).or_insert(*address);
         }
     }
 
@@ -87,8 +88,14 @@ impl Ledger {
     }
 
     /// The step has ended, and has changed these things.
-    pub fn ends(&mut self, changed: &[Sighting]) {
-        self.pending = None;
+    pub fn ends(&mut self, at: i64, changed: &[Sighting]) {
+        if let Some((intended, _)) = &mut self.pending {
+            // A kubelet that the step has started can register its node a moment later.
+            intended.retain(|Intended { thing, .. }| {
+                matches!(thing, Thing::Node { .. }) && changed.iter().all(|seen| seen.thing != *thing)
+            });
+        }
+        self.ends_unseen(at);
         for Sighting { thing, state } in changed {
             self.left.entry(thing.clone()).or_default().insert(state.sum.clone());
         }
@@ -194,7 +201,6 @@ impl Ledger {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::HostName;
 
     fn file() -> Thing {
         Thing::file(&HostName::new("m1"), "/etc/a".as_ref())
@@ -211,7 +217,7 @@ mod tests {
             let seen = |sum| [Sighting { thing: file(), state: state(sum, 0) }];
             ledger.begins(at, &seen(found), &[Intended { thing: file(), sum: None }]);
             match left {
-                Some(left) => ledger.ends(&seen(left)),
+                Some(left) => ledger.ends(at, &seen(left)),
                 None => ledger.ends_unseen(at),
             }
         }

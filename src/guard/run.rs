@@ -191,7 +191,7 @@ impl Guard {
             sightings(after.into_iter().filter(|(thing, state)| state.sum != before(thing)))
         });
         self.note(|ledger| match &changed {
-            Some(changed) => ledger.ends(changed),
+            Some(changed) => ledger.ends(now(), changed),
             None => ledger.ends_unseen(now()),
         });
         changed

@@ -17,7 +17,7 @@ use crate::{
     inspect::{FileKind, FileState, collect::SIDE_BY_SIDE, parse},
     pki::sha256_hex,
     remote::{
-        Io, Look, RemoteError,
+        Io, Look, RemoteError, clean,
         kube::{KubeLook, Node, changed_at},
     },
 };
@@ -75,8 +75,7 @@ impl Thing {
                 OF_PROGRAMS.iter().any(|dir| path.starts_with(dir))
                     || OF_KUBELET.iter().any(|name| path.ends_with(name))
             }
-            Self::Node { .. } => true,
-            Self::Object { .. } | Self::Member { .. } => false,
+            Self::Object { .. } | Self::Node { .. } | Self::Member { .. } => false,
         }
     }
 
@@ -98,7 +97,7 @@ impl fmt::Display for Thing {
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct State {
-    /// sha256 of a file or of an object's data, or the ID of a member. `None` if it does not exist.
+    /// sha256 of a file or of an object's data, or the ID of a member or node. `None` if it does not exist.
     pub sum: Option<String>,
     /// Time of the last change by this machine's clock, in seconds since the epoch. `None` if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -191,7 +190,8 @@ impl Site {
                 let created =
                     |node: &Value| node["metadata"]["creationTimestamp"].as_str()?.parse::<jiff::Timestamp>().ok();
                 let created = found.as_ref().and_then(created).map(jiff::Timestamp::as_second);
-                (found.map(|_| THERE.into()), created.map(|time| self.own_time(&HostName::new(&at.host), time)))
+                let uid = found.map(|node| clean::line(node["metadata"]["uid"].as_str().unwrap_or(THERE)));
+                (uid, created.map(|time| self.own_time(&HostName::new(&at.host), time)))
             }
             Impact::ChangesObject { at, object } | Impact::RestoresObject { at, object, .. } => {
                 let found = KubeLook::open(&self.remote, at).await?.find(object).await?;

@@ -15,7 +15,7 @@ use super::{
     etcd::tools,
     faults::Fault,
     files::{Entry, Kind},
-    host::{Firewall, Host},
+    host::{Firewall, Host, Power},
     kube,
     pki::{LASTS, Pair, etcd_ca, etcd_leaf},
     remote::Practice,
@@ -80,7 +80,22 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
     for fault in &scenario.faults {
         fault.strike(&mut world, &cluster);
     }
+    take_out_of_balancer(&mut world, &target);
     Ok(Practice::new(target, world))
+}
+
+/// As if the operator had already taken the masters that leave, and still run, out of the API's DNS name.
+fn take_out_of_balancer(world: &mut World, target: &Cluster) {
+    let is_up = |node: &&Node| world.hosts.get(&node.name).is_some_and(|host| host.power == Power::Up);
+    let leaving: Vec<_> = target.masters.remove.iter().filter(is_up).map(|node| node.address).collect();
+    let path = Path::new("/etc/hosts");
+    for address in leaving {
+        for host in world.hosts.values_mut() {
+            let Some((text, entry)) = host.files.text(path).zip(host.files.entry(path).cloned()) else { continue };
+            let kind = Kind::File(text.replace(&format!("{address} api.example.com"), "").into());
+            host.files.lay(path, Entry { kind, ..entry });
+        }
+    }
 }
 
 /// The same cluster, while the masters that it removes are still part of it.

@@ -9,10 +9,7 @@ use crate::{
         run::{self, CopyFile},
     },
     cluster::{Cluster, EtcdLayout, Stamp},
-    engine::{
-        run_log::{Line, Record},
-        undo::{self, Begun},
-    },
+    engine::undo::{self, Begun},
     formats::{EditError, new_master::Who},
     guard::{Identity, Site},
     inspect::{Facts, Observed, UnitState, facts, parse},
@@ -23,11 +20,13 @@ use crate::{
         tls::TlsClient,
     },
 };
+pub use catalog::{KINDS, about, begun, last_removal};
 use prelude::*;
 
 pub mod apiserver;
 pub mod backup;
 pub mod balancer;
+mod catalog;
 pub mod etcd;
 pub mod kubeadm;
 pub mod kubernetes;
@@ -58,96 +57,6 @@ pub struct Ctx {
     pub local_dir: PathBuf,
     /// Certificates with fewer days left are renewed. `None` means all.
     pub renew_within: Option<u16>,
-}
-
-/// All kinds of steps. Old run logs can name any of them.
-pub const KINDS: [&About; 51] = [
-    &backup::FILES,
-    &backup::SNAPSHOT,
-    &etcd::host::ABOUT,
-    &etcd::install::ABOUT,
-    &etcd::certs::ABOUT,
-    &etcd::new_master_certs::ABOUT,
-    &etcd::test_tls::ABOUT,
-    &etcd::join::ABOUT,
-    &etcd::promote::ABOUT,
-    &etcd::conf::ABOUT,
-    &kubernetes::packages::ABOUT,
-    &kubernetes::trees::ABOUT,
-    &kubernetes::addresses::ABOUT,
-    &kubernetes::kubelet::ABOUT,
-    &apiserver::openssl::ABOUT,
-    &apiserver::cert::ABOUT,
-    &apiserver::rollout::ABOUT,
-    &start::pki::ABOUT,
-    &start::calico::SECRET,
-    &start::calico::ENDPOINTS,
-    &start::start_all::ABOUT,
-    &start::node::ABOUT,
-    &start::token::ABOUT,
-    &start::pods::ABOUT,
-    &workers::nginx::ABOUT,
-    &workers::verify::ABOUT,
-    &renew::certs::ABOUT,
-    &renew::restart::NODES,
-    &renew::restart::REST,
-    &renew::verify::ABOUT,
-    &kubeadm::files::ABOUT,
-    &kubeadm::kubelet::ABOUT,
-    &kubeadm::member::ABOUT,
-    &kubeadm::ready::ABOUT,
-    &balancer::ABOUT,
-    &remove::drain::ABOUT,
-    &remove::retire::ABOUT,
-    &kubeadm::endpoint::ABOUT,
-    &remove::ABOUT,
-    &remove::stop::ABOUT,
-    &remove::kubeconfigs::ABOUT,
-    &remove::lists::LATE.proxies,
-    &remove::lists::LATE.apiserver,
-    &remove::lists::LATE.calico,
-    &remove::lists::LATE.pods,
-    &remove::lists::CONF,
-    &remove::lists::EARLY.proxies,
-    &remove::lists::EARLY.apiserver,
-    &remove::lists::EARLY.calico,
-    &remove::lists::EARLY.pods,
-    &remove::etcd_pod::ABOUT,
-];
-
-/// Facts about a kind of step. `word` comes from a run log, so it can be an old name.
-pub fn about(word: &str) -> Option<&'static About> {
-    let kind = match word {
-        "etcd.rehearse" => "etcd.test-tls",
-        "etcd.joiner-certs" => "etcd.new-master-certs",
-        "proof.final" => "verify.final",
-        word => word,
-    };
-    KINDS.into_iter().find(|a| a.kind == kind)
-}
-
-/// Whether an undo reverses steps of this kind. Backups stay: they do no harm, and the other undo actions restore files
-/// from them.
-fn is_undone(word: &str) -> bool {
-    about(word).is_some_and(|a| a.phase != Phase::Backup)
-}
-
-/// The steps that an undo reverses, latest first. `lines` are those of all run logs of a procedure.
-pub fn begun(lines: &[Line]) -> Vec<Begun> {
-    let removal = last_removal(lines);
-    let reversed =
-        |b: &Begun| is_undone(kind_of(&b.step)) && !(removal.is_some() && b.step.starts_with(remove::lists::PREFIX));
-    undo::begun(&lines[removal.unwrap_or(0)..]).into_iter().filter(reversed).collect()
-}
-
-/// The line at which the removal of a member began. No undo goes back further: the older files name a master that is gone.
-pub fn last_removal(lines: &[Line]) -> Option<usize> {
-    let removes = |step| [remove::ABOUT.kind, remove::retire::ABOUT.kind].contains(&kind_of(step));
-    lines.iter().rposition(|line| matches!(&line.record, Record::ActionIntent { step, .. } if removes(step)))
-}
-
-fn kind_of(step: &str) -> &str {
-    step.split('@').next().unwrap_or_default()
 }
 
 impl Ctx {
@@ -482,43 +391,4 @@ fn stale_spellings(cluster: &Cluster, port: u16) -> Vec<String> {
 /// Adds host and path to the reason why a file cannot be edited.
 fn cannot_edit(host: &HostName, path: &Path) -> impl Fn(EditError) -> ActionError {
     move |e| ActionError::NotVerified(format!("{host}: {} {e}", path.display()))
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeMap;
-
-    use unicode_width::UnicodeWidthStr as _;
-
-    use super::*;
-    use crate::engine::texts::{self, Entry, TITLE_COLUMNS, title};
-
-    fn sentences(text: &str) -> usize {
-        let ends =
-            text.match_indices(['.', '?']).filter(|(i, _)| text[i + 1..].chars().next().is_none_or(|c| c == ' '));
-        ends.count()
-    }
-
-    #[test]
-    fn every_kind_has_its_words_and_no_others_are_there() {
-        let catalog: BTreeMap<String, Entry> = serde_yaml::from_str(texts::FILE).unwrap();
-        let mut known = KINDS.map(|a| a.kind.to_owned()).to_vec();
-        known.sort();
-        assert_eq!(catalog.keys().cloned().collect::<Vec<_>>(), known);
-    }
-
-    #[test]
-    fn the_words_fit_their_place() {
-        for kind in KINDS.map(|a| a.kind) {
-            let (step, title) = (&texts::entry(kind).en, title(kind, Some(&HostName::new("master04"))));
-            assert!(title.width() <= TITLE_COLUMNS, "{kind}");
-            assert_eq!(step.title.contains("{host}"), title.contains("master04"), "{kind}: {title}");
-            assert!((2..=4).contains(&sentences(&step.what)), "{kind}: what has {}", sentences(&step.what));
-            assert!((2..=5).contains(&sentences(&step.why)), "{kind}: why has {}", sentences(&step.why));
-            for words in [&step.title, &step.what, &step.why, &step.runbook, &step.undo.until, &step.undo.cost] {
-                assert!(!words.trim().is_empty() && !words.contains('!') && !words.contains('\n'), "{kind}: {words}");
-            }
-            assert!((1..=600).contains(&texts::entry(kind).expected_seconds), "{kind}");
-        }
-    }
 }

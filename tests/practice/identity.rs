@@ -25,14 +25,8 @@ fn removing_the_third() -> Scenario {
     scenario
 }
 
-/// The load balancer no longer leads to master03.
 fn desk_of(scenario: &Scenario) -> Desk {
     let desk = Desk::of(scenario, SPEED);
-    for master in desk.cluster().masters.target() {
-        let file = format!("{}:/etc/hosts", master.name);
-        let text = desk.practice.read_text(&file).unwrap().replace("10.10.33.39 api.example.com", "");
-        desk.practice.write_text(&file, &text).unwrap();
-    }
     // A cordoned node without pods needs no drain.
     edit_node(&desk, "master03", |node| node.unschedulable = false);
     desk

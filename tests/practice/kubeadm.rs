@@ -51,13 +51,7 @@ fn a_new_master_replaces_a_dead_one() {
 
 /// master04 replaces master03, which works.
 fn with_living_master() -> Desk {
-    let desk = Desk::of(&Scenario { faults: Vec::new(), ..Scenario::find("dead-master").unwrap() }, SPEED);
-    for host in ["master01", "master02", "master04"] {
-        let file = format!("{host}:/etc/hosts");
-        let text = desk.practice.read_text(&file).unwrap().replace("10.10.33.39 api.example.com", "");
-        desk.practice.write_text(&file, &text).unwrap();
-    }
-    desk
+    Desk::of(&Scenario { faults: Vec::new(), ..Scenario::find("dead-master").unwrap() }, SPEED)
 }
 
 #[test]

@@ -106,9 +106,11 @@ fn with_extras(manifest: &[u8], settings: &Value) -> Option<Bytes> {
 pub fn join(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path) -> Result<Done, Done> {
     let fatal = |why: String| Done::failed(1, format!("error execution phase {}: {why}\n", phase.words()));
     let settings = cluster_configuration(world).unwrap_or_default();
-    let (Some(host), Some(joined)) = (world.hosts.get_mut(name), world.kube.joined.get(name)) else {
+    let Some(host) = world.hosts.get_mut(name).filter(|host| host.files.is_program(Path::new(PROGRAM))) else {
         return Err(Done::failed(127, sh(2, "kubeadm: not found")));
     };
+    // A master that was built as one has all files already.
+    let joined = world.kube.joined.get(name).map(Vec::as_slice).unwrap_or_default();
     if !has_phase(host, phase) {
         return Err(Done::failed(1, "error: unknown flag: --config\n"));
     }

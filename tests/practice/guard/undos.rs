@@ -65,6 +65,20 @@ fn a_master_that_serves_keeps_the_programs_that_a_stopped_run_gave_it() {
 }
 
 #[test]
+fn a_node_that_has_registered_again_is_not_deleted() {
+    in_still_time(async {
+        let (practice, jump_host) = (cluster(Kubeadm, "10.0.0", 2, true), JumpHost::new());
+        done(&jump_host, &practice, Goal::Apply).await;
+        // As if the host had joined again an hour later.
+        practice.with(|world| {
+            let mut nodes = world.kube.stores.values_mut().flat_map(|store| store.nodes.values_mut());
+            nodes.find(|node| node.name == "master02").unwrap().created += 3600;
+        });
+        jump_host.assert_undo_is_blocked(&practice, "node master02 is not as banister left it").await;
+    });
+}
+
+#[test]
 fn an_undo_does_not_need_the_master_that_the_run_has_used() {
     in_still_time(async {
         let (practice, jump_host) = (cluster(Kubeadm, "10.0.0", 4, true), JumpHost::new());

@@ -1,0 +1,43 @@
+//! Undoes a step that has just failed.
+
+use super::{Attempt, StepError, guarded::summary};
+use crate::{
+    actions::ActionError,
+    engine::{Confirmed, Engine, event::StepState, step::SharedStep},
+    inspect::Severity,
+};
+
+impl Engine {
+    /// Undoes a failed step. Returns the result as text.
+    pub(super) async fn undo(&mut self, undo_step: &SharedStep) -> String {
+        let id = undo_step.id();
+        let mut attempt = Attempt::new(Vec::new());
+        let undone = async {
+            // Checked again, because minutes may pass between question and answer.
+            let (plan, reviewed) = self.plan(undo_step, false).await?;
+            self.apply(undo_step, &plan, reviewed, Confirmed::to_undo(&id), &mut attempt).await
+        };
+        let error = match undone.await {
+            Ok(()) => {
+                self.state(&id, StepState::Undone);
+                return tr!("{id} failed and was undone; the hosts are as before the step", id);
+            }
+            Err(StepError::Failed { doing, error, .. }) => format!("{doing}: {error}"),
+            Err(StepError::RunLog(e)) => e.to_string(),
+        };
+        self.state(&id, StepState::Failed(error.clone()));
+        tr!("undo of {id} is incomplete: {error}; fix this, then run banister undo", id, error)
+    }
+
+    /// Returns the reason why a failed step can't be undone now.
+    pub(super) async fn against(&self, undo_step: &SharedStep) -> Option<String> {
+        let check = async {
+            let findings = undo_step.safety_check().await?;
+            if let Some(blocker) = findings.into_iter().find(|f| f.severity == Severity::Block) {
+                return Err(ActionError::Blocked(vec![blocker]));
+            }
+            self.review(undo_step, &mut undo_step.preview().await?, false).await
+        };
+        check.await.err().as_ref().map(summary)
+    }
+}
