@@ -25,7 +25,9 @@ pub fn ledger(lines: &[Line]) -> Ledger {
             Record::Intent { step, .. } if line.v < WITH_CHECKSUMS && undone(step).is_none() => old_step = Some(at),
             Record::Intent { undo, .. } => {
                 if let Some(cluster) = cluster {
-                    undo.iter().for_each(|action| ledger.changes(&action.host(), cluster));
+                    for action in undo {
+                        ledger.changes(&action.host(), cluster);
+                    }
                 }
             }
             Record::Outcome { error, .. } => {

@@ -14,7 +14,7 @@ use crate::{
     cluster::{Cluster, HostName},
     inspect::{CertOnDisk, Finding, Observed, read_components},
     pki::{CertInfo, pem_to_der},
-    remote::{Look, Looking, RemoteError, processes::Program},
+    remote::{Look, Looking, RemoteError, etcd::Member, processes::Program},
 };
 
 /// A host of any other cluster most likely has its CA here.
@@ -61,7 +61,7 @@ impl Identity {
         let members = observed.etcd.as_ref().ok();
         let mut hosts: Vec<_> = cluster.masters.keep.iter().chain(&cluster.etcd_hosts).map(|node| &node.name).collect();
         hosts.retain(|host| observed.host(host).is_some());
-        hosts.sort_by_key(|host| !members.and_then(|seen| seen.on(host)).is_some_and(|member| member.in_quorum()));
+        hosts.sort_by_key(|host| !members.and_then(|seen| seen.on(host)).is_some_and(Member::in_quorum));
         let reads =
             hosts.iter().map(|host| async { read_keys(remote, host, &ca_files(cluster, observed, host)).await });
         let found: Vec<_> = join_all(reads).await.into_iter().flatten().collect();

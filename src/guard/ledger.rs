@@ -80,7 +80,7 @@ impl Ledger {
         for Sighting { thing, state } in found {
             if state.sum.is_some() && self.was_written(thing, state) {
                 self.left.entry(thing.clone()).or_default().insert(state.sum.clone());
-            } else if !self.has_left(thing, &state.sum) {
+            } else if !self.has_left(thing, state.sum.as_deref()) {
                 self.found.entry(thing.clone()).or_default().push(state.sum.clone());
             }
         }
@@ -106,7 +106,9 @@ impl Ledger {
         let Some((intended, from)) = self.pending.take() else { return };
         for Intended { thing, sum } in intended {
             match sum {
-                Some(sum) => drop(self.left.entry(thing).or_default().insert(Some(sum))),
+                Some(sum) => {
+                    self.left.entry(thing).or_default().insert(Some(sum));
+                }
                 None => self.unrecorded.push(Unrecorded { thing: Some(thing), from, until: at + CONTINUES }),
             }
         }
@@ -122,8 +124,8 @@ impl Ledger {
         self.unrecorded.iter().any(|time| time.thing.is_none()) && !self.found.contains_key(thing)
     }
 
-    pub(super) fn has_left(&self, thing: &Thing, sum: &Option<String>) -> bool {
-        self.left.get(thing).is_some_and(|sums| sums.contains(sum))
+    pub(super) fn has_left(&self, thing: &Thing, sum: Option<&str>) -> bool {
+        self.left.get(thing).is_some_and(|sums| sums.iter().any(|left| left.as_deref() == sum))
     }
 
     fn times<'a>(&'a self, thing: &'a Thing) -> impl Iterator<Item = &'a Unrecorded> {
@@ -148,7 +150,7 @@ impl Ledger {
     /// Judges an undo that deletes a thing.
     pub(super) fn may_delete(&self, thing: &Thing, now: &State) -> Verdict {
         // After banister has replaced its directory, the old file is in that backup.
-        let found = self.found.get(thing).filter(|_| !self.has_left(thing, &None));
+        let found = self.found.get(thing).filter(|_| !self.has_left(thing, None));
         let found = found.map(Vec::as_slice).unwrap_or_default();
         let existed = match found {
             _ if now.sum.is_none() => return Verdict::Ours,
@@ -167,13 +169,13 @@ impl Ledger {
     }
 
     /// Judges an undo that restores a thing from a backup with this checksum.
-    pub(super) fn may_restore(&self, thing: &Thing, now: &State, backup: &Option<String>) -> Verdict {
-        if now.sum == *backup {
+    pub(super) fn may_restore(&self, thing: &Thing, now: &State, backup: Option<&str>) -> Verdict {
+        if now.sum.as_deref() == backup {
             return Verdict::Ours;
         }
         // Between two of banister's changes came another one, which the backup does not have.
         let last = self.found.get(thing).and_then(|sums| sums.last());
-        if last.is_some_and(|last| last != backup) && !self.has_left(thing, backup) {
+        if last.is_some_and(|last| last.as_deref() != backup) && !self.has_left(thing, backup) {
             return Verdict::Changed;
         }
         self.may_replace(thing, now)
@@ -183,7 +185,7 @@ impl Ledger {
     pub(super) fn may_replace(&self, thing: &Thing, now: &State) -> Verdict {
         let last = self.times(thing).map(|time| time.until + INEXACT).max();
         let is_unchanged = last.is_some_and(|last| now.changed.is_none_or(|changed| changed <= last));
-        if self.has_left(thing, &now.sum) || is_unchanged {
+        if self.has_left(thing, now.sum.as_deref()) || is_unchanged {
             Verdict::Ours
         } else if self.lacks_checksums(thing) {
             Verdict::Doubtful
@@ -236,7 +238,7 @@ mod tests {
             (&[("old", None)], state("new", 1010), Verdict::Ours),
             (&[("old", None)], state("edited", 5000), Verdict::Changed),
         ] {
-            assert_eq!(after(steps).may_restore(&file(), &now, &Some("old".into())), verdict, "{steps:?} {now:?}");
+            assert_eq!(after(steps).may_restore(&file(), &now, Some("old")), verdict, "{steps:?} {now:?}");
         }
     }
 

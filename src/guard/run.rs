@@ -14,7 +14,7 @@ use super::{
     health::{Ended, Health},
     identity::foreign_log,
     review::{Judged, Review, Terms},
-    state::States,
+    state::{State, States},
 };
 use crate::{
     cluster::{HostName, Role},
@@ -89,7 +89,7 @@ fn hosts_of(impacts: &[Impact]) -> BTreeSet<HostName> {
     impacts.iter().filter_map(Impact::host).cloned().collect()
 }
 
-fn sightings(states: impl IntoIterator<Item = (Thing, super::state::State)>) -> Vec<Sighting> {
+fn sightings(states: impl IntoIterator<Item = (Thing, State)>) -> Vec<Sighting> {
     states.into_iter().map(|(thing, state)| Sighting { thing, state }).collect()
 }
 

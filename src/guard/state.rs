@@ -207,9 +207,11 @@ impl Site {
         let (mut states, mut paths) = (States::new(), BTreeMap::<_, BTreeSet<_>>::new());
         for impact in impacts {
             match impact.thing() {
-                Some(Thing::File { host, path }) => drop(paths.entry(HostName::new(host)).or_default().insert(path)),
+                Some(Thing::File { host, path }) => {
+                    paths.entry(HostName::new(host)).or_default().insert(path);
+                }
                 Some(thing) if !states.contains_key(&thing) => {
-                    drop(states.insert(thing, self.read_through_api(impact).await?))
+                    states.insert(thing, self.read_through_api(impact).await?);
                 }
                 _ => {}
             }

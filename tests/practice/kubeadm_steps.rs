@@ -175,7 +175,7 @@ async fn killed_in(phase: &'static str) -> Desk {
     desk.practice.set_tap(None);
     desk.lapse();
     desk.rest().await;
-    assert_ne!(copies_of_admin_conf(&desk), [PathBuf::new(); 0]);
+    assert_ne!(copies_of_admin_conf(&desk), Vec::<PathBuf>::new());
     desk
 }
 
@@ -191,13 +191,13 @@ fn the_kubeconfig_of_a_killed_phase_goes_with_the_undo_or_the_next_run() {
     in_still_time(async {
         let desk = killed_in("control-plane-prepare certs").await;
         assert_eq!(desk.undo_step().await.outcome, Outcome::Done);
-        assert_eq!(copies_of_admin_conf(&desk), [PathBuf::new(); 0]);
+        assert_eq!(copies_of_admin_conf(&desk), Vec::<PathBuf>::new());
     });
     in_still_time(async {
         let desk = killed_in("mark-control-plane").await;
         let ran = desk.add_through(Phase::LAST).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
-        assert_eq!(copies_of_admin_conf(&desk), [PathBuf::new(); 0]);
+        assert_eq!(copies_of_admin_conf(&desk), Vec::<PathBuf>::new());
     });
 }
 

@@ -1,15 +1,16 @@
 //! Passes plans and endings to the guard.
 
-use std::time::Duration;
+use std::{sync::Mutex, time::Duration};
 
 use super::End;
 use crate::{
     actions::{Action as _, ActionError, UndoAction},
+    cluster::HostName,
     engine::{Engine, Event, Plan, event::Outcome, plan::FileDiff, questions::Style, step::SharedStep, undo::undone},
     guard::{Doubt, Impact, Proposal, Purpose, Reviewed, Thing},
     inspect::Finding,
     pki::sha256_hex,
-    remote::op::Effect,
+    remote::{locked, op::Effect},
 };
 
 /// Time for the cluster to be as good as before: a node is Ready some time after its kubelet or the API is back.
@@ -46,8 +47,7 @@ fn show(doubt: &Doubt, plan: &mut Plan) {
         thing = doubt.thing
     ));
     if let (Thing::File { host, path }, Some((now, restored))) = (&doubt.thing, &doubt.texts) {
-        let (host, path, whole) =
-            (crate::cluster::HostName::new(host), path.clone(), Some(FileDiff::sum(restored.as_bytes())));
+        let (host, path, whole) = (HostName::new(host), path.clone(), Some(FileDiff::sum(restored.as_bytes())));
         plan.view.diffs.push(FileDiff { host, path, before: Some(now.clone()), after: restored.clone(), whole });
     }
 }
@@ -80,9 +80,9 @@ impl Engine {
 
     /// Fails if anything stays worse than before the run.
     pub(super) async fn check_ending(&self, patience: Duration) -> Result<(), ActionError> {
-        let said = std::sync::Mutex::new(String::new());
+        let said = Mutex::new(String::new());
         let waiting = |worse: &Finding| {
-            if std::mem::replace(&mut *crate::remote::locked(&said), worse.what.clone()) != worse.what {
+            if std::mem::replace(&mut *locked(&said), worse.what.clone()) != worse.what {
                 self.send(Event::Note(tr!("waiting: {what}", what = worse.what)));
             }
         };

@@ -66,7 +66,7 @@ impl Review<'_> {
         if old.sum.is_none() || old.sum == now.sum {
             return Ok(());
         }
-        let verdict = self.ledger.may_restore(&thing, &now, &old.sum);
+        let verdict = self.ledger.may_restore(&thing, &now, old.sum.as_deref());
         let (current, restored) = tokio::try_join!(self.small_file(host, path), self.small_file(host, backup))?;
         if verdict != Verdict::Changed && self.separates_pair(host, path, current.as_ref(), restored.as_ref()).await? {
             self.refuse(Rule::OwnChanges.broken(

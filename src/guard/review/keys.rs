@@ -36,7 +36,11 @@ impl Review<'_> {
                 // An existing backup is not made again.
                 let kept = backup.as_ref().map(|backup| self.state(host, backup).sum);
                 let is_kept = kept.is_some_and(|kept| kept.is_none() || kept == now.sum);
-                if now.sum.is_some() && now.sum != *sha256 && !is_kept && !self.ledger.has_left(&thing, &now.sum) {
+                if now.sum.is_some()
+                    && now.sum != *sha256
+                    && !is_kept
+                    && !self.ledger.has_left(&thing, now.sum.as_deref())
+                {
                     // In a file that also has a certificate, banister changes only that, or an address.
                     let is_key = |file: SecretBytes| contains(&file, MARKS[0]) && !contains(&file, "CERTIFICATE-----");
                     if self.small_file(host, path).await?.is_some_and(is_key) {

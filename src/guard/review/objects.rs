@@ -46,7 +46,7 @@ impl Review<'_> {
                     return Ok(());
                 };
                 let old = serde_json::from_slice(file.expose()).ok();
-                self.ledger.may_restore(&thing, &now, &old.as_ref().map(data_sum))
+                self.ledger.may_restore(&thing, &now, old.as_ref().map(data_sum).as_deref())
             }
             _ => self.ledger.may_delete(&thing, &now),
         };

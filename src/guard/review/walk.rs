@@ -14,7 +14,7 @@ use crate::{
         state::{State, States},
     },
     inspect::{Finding, collect::SIDE_BY_SIDE},
-    remote::{Looking, RemoteError, etcd::Membership, op::Effect},
+    remote::{Looking, RemoteError, SecretBytes, etcd::Membership, op::Effect},
 };
 
 /// The step that the impacts are part of.
@@ -179,11 +179,7 @@ impl<'a> Review<'a> {
     }
 
     /// Content of a file that is small enough for a key or for settings.
-    pub(super) async fn small_file(
-        &self,
-        host: &HostName,
-        path: &Path,
-    ) -> Result<Option<crate::remote::SecretBytes>, RemoteError> {
+    pub(super) async fn small_file(&self, host: &HostName, path: &Path) -> Result<Option<SecretBytes>, RemoteError> {
         let state = self.state(host, path);
         if state.is_dir || state.size > SMALL { Ok(None) } else { self.remote.find_secret(host, path).await }
     }

@@ -80,6 +80,8 @@ struct Seen {
     shown: Option<Arc<PlanView>>,
     /// The step that was approved last. What kubelet does after its end is its result too.
     acting: Option<Approved>,
+    /// Kinds of all steps that were approved.
+    kinds: Vec<&'static str>,
     vitals: Vitals,
     operations: usize,
     has_changed: bool,
@@ -105,6 +107,7 @@ impl Attendant {
             events,
             shown: None,
             acting: None,
+            kinds: Vec::new(),
             vitals: practice.with(|world| Vitals::of(world)),
             operations: 0,
             has_changed: false,
@@ -170,6 +173,10 @@ impl Attendant {
         self.seen.lock().unwrap().acting.is_some()
     }
 
+    pub fn has_approved_step(&self, kind: &str) -> bool {
+        self.seen.lock().unwrap().kinds.contains(&kind)
+    }
+
     pub fn outage_was_announced(&self) -> bool {
         self.seen.lock().unwrap().outage_was_announced
     }
@@ -232,6 +239,7 @@ impl Attendant {
                     self.practice.with(|world| others::balance(world, host, stays));
                 }
                 let mut seen = self.seen.lock().unwrap();
+                seen.kinds.push(step.kind);
                 seen.acting = seen.shown.take().map(|plan| Approved { step, plan });
             }
             _ => {}

@@ -109,7 +109,8 @@ fn play_seeds(usual_count: u64) {
     let number = |variable: &str| std::env::var(variable).ok().map(|text| text.parse::<u64>().expect(variable));
     let (first, count) =
         (number("BANISTER_STORIES_FROM").unwrap_or(0), number("BANISTER_STORIES").unwrap_or(usual_count));
-    let (seeds, began) = (Vec::from_iter(first..first + count), Instant::now());
+    let seeds: Vec<_> = (first..first + count).collect();
+    let began = Instant::now();
     let all = on_all_processors(&seeds, |seed| {
         let played = play(&generate::story(*seed));
         if count <= PRINTED || played.wrong.is_some() {

@@ -121,7 +121,9 @@ impl Stage {
         site.founders.retain(|host| members.contains(host));
         if let Verb::Apply(edits) = &command.verb {
             let members: Vec<_> = site.shape.hosts().filter(|master| members.contains(&master.name())).collect();
-            edits.iter().for_each(|edit| site.file.edit(*edit, &members));
+            for edit in edits {
+                site.file.edit(*edit, &members);
+            }
         }
         match site.file.read() {
             Ok(cluster) => {
@@ -170,7 +172,7 @@ impl Site {
         let told = Told { ended, has_changed: attendant.has_changed() };
         let (now, mismatched_now) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
         let mismatched: Vec<_> = mismatched_now.difference(&mismatched).cloned().collect();
-        let worse = health.worse(&now, &self.left(&command.verb));
+        let worse = health.worse(&now, &self.left(&command.verb, &attendant));
         let is_stranger = command.verb == Verb::Undo && !self.known_to.contains(&command.from);
         self.known_to.extend((command.verb != Verb::Undo && attendant.has_approved()).then_some(command.from));
 
@@ -192,14 +194,21 @@ impl Site {
     }
 
     /// The masters whose services this command was meant to end.
-    fn left(&self, verb: &Verb) -> BTreeSet<HostName> {
+    fn left(&self, verb: &Verb, attendant: &Attendant) -> BTreeSet<HostName> {
         let members = self.practice.with(|world| judge::members(world));
         let may_leave = |master: &Master| match verb {
             Verb::Apply(_) => self.file.masters.get(master) == Some(&Listed::Removed),
             Verb::Renew(_) => false,
             Verb::Undo => !self.founders.contains(&master.name()),
         };
-        self.shape.hosts().filter(may_leave).map(Master::name).filter(|host| !members.contains(host)).collect()
+        // The other jump host can have added the member. Then this undo only stops the control plane that its run has started.
+        let stops_pods = *verb == Verb::Undo && attendant.has_approved_step("kube.start");
+        self.shape
+            .hosts()
+            .filter(may_leave)
+            .map(Master::name)
+            .filter(|host| stops_pods || !members.contains(host))
+            .collect()
     }
 
     async fn change(&mut self, change: Change) {
