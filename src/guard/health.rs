@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
+use tokio::time::timeout;
 
 use super::{Rule, Site};
 use crate::{
@@ -12,6 +13,7 @@ use crate::{
         Route, Target,
         etcd::EtcdLook,
         kube::{ApiAt, KubeLook},
+        tls,
     },
 };
 
@@ -66,7 +68,8 @@ impl Ended {
 impl Site {
     /// A new TLS connection: a server that has read a certificate beside another key still answers on its old ones.
     async fn handshake(&self, node: &Node, port: u16) -> Result<(), String> {
-        let stream = self.remote.dial(&node.name, Target { address: node.address, port }).await;
+        let dial = self.remote.dial(&node.name, Target { address: node.address, port });
+        let stream = timeout(tls::DEADLINE, dial).await.map_err(|_| trs!("no answer"))?;
         let client = &self.etcd.access().tls;
         let served = client.probe(stream.map_err(|e| e.to_string())?, node.address).await.map_err(|e| e.to_string())?;
         if !served.cert.valid_at(jiff::Timestamp::now().as_second()) {

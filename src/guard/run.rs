@@ -1,7 +1,7 @@
 //! The guard during one run: reviews each plan, holds the approved one, and admits each operation.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex},
     time::Duration,
 };
@@ -65,7 +65,7 @@ pub struct Doubt {
 #[derive(Clone, Default)]
 pub struct Reviewed {
     pub doubts: Vec<Doubt>,
-    terms: Terms,
+    terms: Arc<Terms>,
     undo: Vec<Impact>,
     /// The things as the plan has shown them. One that the step has changed is no longer compared.
     shown: States,
@@ -134,7 +134,7 @@ impl Guard {
             GuardError::unless_empty(ledger.foreign.iter().map(|why| foreign_log(why)).collect())?;
             GuardError::unless_empty(hosts.iter().filter_map(|h| self.site.check_address(h, &ledger.hosts)).collect())?;
         }
-        let terms = Terms { is_undo, impacts, stops_etcd };
+        let terms = Arc::new(Terms { is_undo, impacts, stops_etcd });
         let Judged { mut refusals, doubts, mut states, unread, .. } =
             Review::new(&self.site, &ledger, &terms, false).judge(&terms.impacts, &hosts).await;
         if purpose == (Purpose::Undo { asks: false }) {
@@ -162,16 +162,15 @@ impl Guard {
         let (watched, ended) = (self.watched(&step), locked(&self.ended).clone());
         let health = self.before.get_or_init(|| self.site.read_health(&ended));
         step.before = tokio::join!(self.site.read_states(&watched), health).0?;
-        let sum_of = |thing: &Thing| {
-            watched.iter().rev().find_map(|impact| match impact {
-                Impact::OnHost(host, Effect::Writes { path, sha256, .. }) if Thing::file(host, path) == *thing => {
-                    sha256.clone()
-                }
-                _ => None,
-            })
-        };
-        let things: BTreeSet<_> = watched.iter().filter_map(Impact::thing).collect();
-        let intended: Vec<_> = things.into_iter().map(|thing| Intended { sum: sum_of(&thing), thing }).collect();
+        let mut sums = BTreeMap::new();
+        for impact in &watched {
+            let Some(thing) = impact.thing() else { continue };
+            let sum: &mut Option<String> = sums.entry(thing).or_default();
+            if let Impact::OnHost(_, Effect::Writes { sha256, .. }) = impact {
+                sum.clone_from(sha256);
+            }
+        }
+        let intended: Vec<_> = sums.into_iter().map(|(thing, sum)| Intended { thing, sum }).collect();
         let found = sightings(step.before.clone());
         self.note(|ledger| ledger.begins(now(), &found, &intended));
         *locked(&self.step) = Some(step);
