@@ -201,7 +201,8 @@ fn services(world: &mut World, name: &HostName) -> BTreeSet<Service> {
         (Service::Apiserver, api.is_some_and(|api| is_valid(api.served()) && api.etcd(world, name).is_some())),
         (Service::ControllerManager, serving("kube-controller-manager").is_some()),
         (Service::Scheduler, serving("kube-scheduler").is_some()),
-        (Service::NodeIsReady, is_ready),
+        // A simulated node stays Ready until its kubelet restarts, even if the API rejects it. A real one does not.
+        (Service::NodeIsReady, is_ready && reaches_api),
         (Service::KubeletReachesApi, reaches_api),
     ];
     services.into_iter().filter(|(_, works)| *works).map(|(service, _)| service).collect()
