@@ -197,7 +197,12 @@ fn whole_report(dir: &Path, cluster: &Cluster) -> Result<Option<Report>, String>
 
 /// Whether there is something to undo or to continue.
 pub(super) fn summary(cluster: &Cluster) -> History {
-    let all = of_file(&paths::run_logs(cluster), cluster).unwrap_or_default();
+    let dir = paths::run_logs(cluster);
+    let mut all = of_file(&dir, cluster).unwrap_or_default();
+    if all.is_empty() {
+        // The file can have other addresses by now. Only the live cluster tells whose run logs these are.
+        all = scale_outs(&dir, &cluster.backup_dir).unwrap_or_default();
+    }
     let undoable = all.iter().rfind(|run| run.has_changes()).map_or(0, |run| run.begun().len());
     // A run without an approval has changed nothing, and a complete one ends all earlier ones.
     let counts = |line: &Line| matches!(line.record, Record::Intent { .. } | Record::End { code: 0, .. });
