@@ -12,7 +12,7 @@ use crate::{
     cluster::EtcdPair,
     pki::{CertInfo, PrivateKey, SanDiff},
     remote::op::Owner,
-    steps::prelude::*,
+    steps::{key_note, prelude::*},
 };
 
 pub const ABOUT: About = About::new("etcd.new-master-certs", Phase::Etcd, Risk::Reversible);
@@ -43,6 +43,12 @@ async fn find_problem(cx: &Ctx, node: &Node, ca: &CertInfo, pair: EtcdPair) -> R
     if !cert.valid_at(jiff::Timestamp::now().as_second()) {
         return Ok(Some(tr!("{pair}: expired or not valid yet", pair)));
     }
+    find_key_problem(cx, node, pair, &cert).await
+}
+
+/// First problem with the key of `cert` on the new master, if any.
+async fn find_key_problem(cx: &Ctx, node: &Node, pair: EtcdPair, cert: &CertInfo) -> Result<Option<String>> {
+    let (etcd, host) = (&cx.cluster.etcd, &node.name);
     let state = cx.stat_one(host, &etcd.key(pair)).await?;
     if state.kind == FileKind::Absent {
         return Ok(Some(tr!("{pair}: no key", pair)));
@@ -57,7 +63,7 @@ async fn find_problem(cx: &Ctx, node: &Node, ca: &CertInfo, pair: EtcdPair) -> R
         )));
     }
     let key = cx.remote.read_secret(host, &etcd.key(pair)).await?;
-    let fits = PrivateKey::from_pem(key.expose()).is_ok_and(|k| k.matches(&cert));
+    let fits = PrivateKey::from_pem(key.expose()).is_ok_and(|k| k.matches(cert));
     Ok((!fits).then(|| tr!("{pair}: key and certificate do not match", pair)))
 }
 
@@ -71,12 +77,26 @@ fn copy(cx: &Ctx, node: &Node, file: &FileState, secret: bool) -> CopyFile {
     }
 }
 
+/// The new master's own certificate, if its key can stay. etcd can already run with it, and a new key with its certificate
+/// takes two writes: a run that ends between them would leave a certificate beside another key.
+async fn with_usable_key(
+    cx: &Ctx,
+    node: &Node,
+    pair: EtcdPair,
+    own: Option<CertInfo>,
+    template: &CertInfo,
+) -> Result<Option<CertInfo>> {
+    let Some(own) = own.filter(|own| own.issuer == template.issuer) else { return Ok(None) };
+    Ok(find_key_problem(cx, node, pair, &own).await?.is_none().then_some(own))
+}
+
 /// Adds a certificate and its key to the plan.
 async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Result<()> {
     let (source, host) = (&cx.source().name, &node.name);
     let (path, key) = (cx.cluster.etcd.cert(pair), cx.cluster.etcd.key(pair));
     let template = cx.cert(source, &path).await?;
-    let old = cx.cert_if_any(host, &path).await?.map(|c| c.sans).unwrap_or_default();
+    let own = cx.cert_if_any(host, &path).await?;
+    let old = own.as_ref().map(|c| c.sans.clone()).unwrap_or_default();
     let new = pair_sans(&cx.cluster, pair, &template.sans);
     let sans = SanDiff::between(&old, &new);
     let states = cx.stat(source, vec![path.clone(), key.clone()]).await?;
@@ -85,6 +105,10 @@ async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Res
         notes.push(tr!("same certificate and key as on all existing masters, from {source}", source));
         plan.add(copy(cx, node, &states[1], true));
         plan.add(copy(cx, node, &states[0], false));
+        plan.undo_run(host, cx.restore(&ABOUT, &key));
+    } else if let Some(own) = with_usable_key(cx, node, pair, own, &template).await? {
+        notes = vec![key_note(&own)];
+        plan.add(cx.reissue(&ABOUT, cx.etcd_ca()?, host, &cx.stat_one(host, &path).await?, new));
     } else {
         notes.push(trs!("new key of the same type, with a certificate from the same CA").into());
         plan.add(IssueCert {
@@ -92,9 +116,9 @@ async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Res
             key: ForKey::Fresh { path: key.clone(), backup: Some(cx.kept(ABOUT.kind, &key)) },
             ..cx.reissue(&ABOUT, cx.etcd_ca()?, host, &states[0], new)
         });
+        plan.undo_run(host, cx.restore(&ABOUT, &key));
     }
     plan.undo_run(host, cx.restore(&ABOUT, &path));
-    plan.undo_run(host, cx.restore(&ABOUT, &key));
     plan.view.certs.push(CertChange { host: host.clone(), path, replaces: None, sans, compared: Vec::new(), notes });
     Ok(())
 }

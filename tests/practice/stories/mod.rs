@@ -137,6 +137,14 @@ fn no_story_harms_a_cluster() {
     play_seeds(SAMPLE);
 }
 
+/// An add stops after its etcd phase. The next one has a further master, and is killed while it re-issues the first one's
+/// certificates.
+#[test]
+fn a_killed_add_keeps_the_keys_of_a_master_that_has_joined() {
+    let played = play(&generate::story(2322));
+    assert!(played.wrong.is_none(), "{played}");
+}
+
 #[test]
 #[ignore = "long: 5,000 stories"]
 fn many_stories() {
