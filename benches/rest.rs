@@ -40,7 +40,8 @@ fn main() {
 fn idle() {
     let mut terminal = Terminal::start(&banister(), &["practice", "etcd-3.4"], (200, 60), &[]);
     terminal.start_run();
-    let (pid, before) = (terminal.pid(), ticks(terminal.pid()));
+    let pid = terminal.pid();
+    let before = ticks(terminal.pid());
     std::thread::sleep(WATCHED);
     let used = ticks(pid) - before;
     // A tick is a hundredth of a second on every Linux there is.

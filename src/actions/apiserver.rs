@@ -14,7 +14,7 @@ use crate::{
     remote::{
         Do, Io, Look, Looking, Target, clean,
         kube::{Health, read_kubeconfig},
-        processes::{Process, Program, parse_processes},
+        script::processes::{Process, Program, parse_processes},
         tls::{ClientIdentity, Roots, TlsClient},
     },
 };
@@ -73,7 +73,8 @@ pub async fn ask_health(remote: &Looking, client: &TlsClient, via: &HostName, to
     if health.is_ok() {
         return Ok(());
     }
-    let (path, status) = (health.path, health.status);
+    let path = health.path;
+    let status = health.status;
     let failed = clean::line(&health.failed().take(3).collect::<Vec<_>>().join(", "));
     let why = tr!("{path} answers HTTP {status} {failed}", path, status, failed);
     Err(Unhealthy { why: why.trim_end().to_owned(), refused: matches!(status, 401 | 403) })
@@ -113,7 +114,8 @@ pub struct Goal {
 impl Goal {
     /// Checks process, health and certificate. The error is the first part that is missing.
     pub async fn check(&self, remote: &Looking) -> Result<String, String> {
-        let (host, port) = (&self.host, self.port);
+        let host = &self.host;
+        let port = self.port;
         let processes = processes(remote, host).await.map_err(|e| e.to_string())?;
         // A stopping apiserver closes its port at once, but finishes its open requests. kubelet starts the new process
         // at the same time. So only the process that listens counts.
@@ -148,7 +150,8 @@ impl Goal {
 
     /// Waits until the apiserver has this state. Reports each change.
     async fn wait(&self, cx: &ActionContext, most: Duration) -> Result<(), ActionError> {
-        let (remote, wait) = (cx.looking(), Wait::new(most, LOOK_EVERY));
+        let remote = cx.looking();
+        let wait = Wait::new(most, LOOK_EVERY);
         let mut last = String::new();
         loop {
             let now = match self.check(&remote).await {
@@ -255,7 +258,8 @@ pub struct RestartApiserver {
 
 impl RestartApiserver {
     fn op(&self) -> Do {
-        let (manifest, seconds) = (self.manifest.clone(), self.deadline.as_secs());
+        let manifest = self.manifest.clone();
+        let seconds = self.deadline.as_secs();
         Do::RestartPod { manifest, program: Program::Apiserver, seconds }
     }
 }

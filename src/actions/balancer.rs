@@ -39,7 +39,8 @@ pub struct Endpoint {
 impl Endpoint {
     /// Addresses of the masters that answer.
     pub async fn behind(&self, remote: &Looking) -> Result<BTreeSet<IpAddr>, ActionError> {
-        let (mut found, mut open) = (BTreeSet::new(), Vec::new());
+        let mut found = BTreeSet::new();
+        let mut open = Vec::new();
         for at in &self.from {
             let host = HostName::new(&at.host);
             let Some(api) = api_in(remote, &host, &at.kubeconfig).await? else { continue };

@@ -25,7 +25,8 @@ pub async fn served_to(
 ) -> Result<Vec<(IpAddr, Served)>, ActionError> {
     let found = remote.ok(host, &Look::Resolve { name: name.to_owned() }).await?;
     let addresses: Vec<IpAddr> = found.text().lines().filter_map(|line| line.parse().ok()).collect();
-    let (client, mut all) = (client.clone().with_name(name), Vec::new());
+    let client = client.clone().with_name(name);
+    let mut all = Vec::new();
     for address in addresses {
         if let Ok(stream) = remote.dial(host, Target { address, port }).await
             && let Ok(served) = client.probe(stream, address).await
@@ -54,7 +55,8 @@ impl TestEndpoint {
     }
 
     async fn test_from(&self, remote: &Looking, host: &HostName, client: &TlsClient) -> Result<(), ActionError> {
-        let (all, endpoint) = (served_to(remote, host, client, &self.name, self.port).await?, self.endpoint());
+        let all = served_to(remote, host, client, &self.name, self.port).await?;
+        let endpoint = self.endpoint();
         if all.is_empty() {
             return fail(tr!("from {host}, {endpoint} leads to no apiserver of this cluster", host, endpoint));
         }

@@ -304,7 +304,8 @@ async fn remove(
     name: &str,
     find: impl Fn(&Membership) -> Option<&Member>,
 ) -> Result<(), ActionError> {
-    let (wait, host) = (Wait::new(SETTLES, LOOK_EVERY), HostName::new(name));
+    let wait = Wait::new(SETTLES, LOOK_EVERY);
+    let host = HostName::new(name);
     loop {
         let seen = match read_members(cx).await {
             Ok(seen) => seen,

@@ -85,7 +85,8 @@ mod tests {
         let port = Target { address: "10.10.33.37".parse().unwrap(), port: 6443 };
         for (served, expected) in [(&new, true), (&old, false)] {
             let remote = Looking::new(Arc::new(Host { file: new.clone(), served: served.clone() }));
-            let (client, file) = (TlsClient::new(ca.roots()), Path::new("/pki/server.crt"));
+            let client = TlsClient::new(ca.roots());
+            let file = Path::new("/pki/server.crt");
             let seen = check_served(&remote, &client, &HostName::new("m1"), port, Some(file)).await;
             assert_eq!(seen.is_ok(), expected, "{seen:?}");
         }

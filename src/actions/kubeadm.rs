@@ -27,7 +27,8 @@ impl Join {
     /// Operations before and after the copy of the kubeconfig, and the last one.
     fn ops(&self) -> (Op, Vec<Op>, Op) {
         let dir = self.kubeconfig.to_path.parent().unwrap_or(&self.kubeconfig.to_path).to_owned();
-        let (path, content) = (dir.join("join.yaml"), crate::remote::Content::Text(self.config.clone()));
+        let path = dir.join("join.yaml");
+        let content = crate::remote::Content::Text(self.config.clone());
         let write = Put::WriteFile { path: path.clone(), content, mode: 0o600, owner: Owner::root(), backup: None };
         let phase = |phase: &JoinPhase| Do::KubeadmJoin { phase: *phase, config: path.clone() }.into();
         let phases = std::iter::once(write.into()).chain(self.phases.iter().map(phase)).collect();

@@ -1,6 +1,6 @@
 //! The cluster lock: only one run or undo can work on a cluster at a time. It is acquired before the first step,
 //! renewed in the background, checked before each action and released at the end. See [`Lease`] and
-//! [`crate::remote::lock`].
+//! [`crate::remote::script::lock`].
 
 use std::{
     path::Path,
@@ -18,9 +18,8 @@ use super::ActionError;
 use crate::{
     cluster::{HostName, quorum},
     remote::{
-        Do, Io, Op, RemoteError, SharedRemote,
-        lock::{HELD, Holder, Lock, Over, parse},
-        locked,
+        Do, Io, Op, RemoteError, SharedRemote, locked,
+        script::lock::{HELD, Holder, Lock, Over, parse},
     },
 };
 
@@ -169,7 +168,9 @@ impl Lease {
     where
         F: Future<Output = bool>,
     {
-        let (mut replaced, mut granted, mut silent) = (None, None, None);
+        let mut replaced = None;
+        let mut granted = None;
+        let mut silent = None;
         for claim in self.claims.clone() {
             match acquire(&claim, &may, &mut granted).await {
                 Ok(other) => {
@@ -184,7 +185,8 @@ impl Lease {
                 Err(e) => silent = silent.or(Some(e)),
             }
         }
-        let (held, total) = (self.held.len(), self.claims.len());
+        let held = self.held.len();
+        let total = self.claims.len();
         match silent {
             Some(e) if !self.enough(held) => {
                 let _ = self.release().await;
@@ -360,7 +362,8 @@ mod tests {
         assert_eq!(own.split(' ').count(), 3, "{own}");
         assert!(!is_dead(&holder(std::process::id(), own.clone())), "it lives");
         let mut other = std::process::Command::new("true").spawn().unwrap();
-        let (pid, seen) = (other.id(), machine(&other.id().to_string()));
+        let pid = other.id();
+        let seen = machine(&other.id().to_string());
         other.wait().unwrap();
         assert!(is_dead(&holder(pid, seen.clone())), "{seen}");
         assert!(!is_dead(&holder(pid, seen.replacen(|c: char| c.is_ascii_hexdigit(), "x", 1))), "another boot");

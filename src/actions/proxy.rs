@@ -19,8 +19,8 @@ use crate::{
     guard::Impact,
     remote::{
         Content, Do, Look, Looking, Op, Put,
-        container::Seen,
         op::{Owner, sha256_hex},
+        script::container::Seen,
         tls::TlsClient,
     },
 };
@@ -63,12 +63,14 @@ pub struct ProxyBatch {
 
 impl ProxyBatch {
     fn write(&self, worker: &Proxy, text: &str, backup: Option<PathBuf>) -> Op {
-        let (path, content) = (self.cluster.kube.nginx_conf.clone(), Content::Text(text.to_owned()));
+        let path = self.cluster.kube.nginx_conf.clone();
+        let content = Content::Text(text.to_owned());
         Put::WriteFile { path, content, mode: worker.mode, owner: worker.owner.clone(), backup }.into()
     }
 
     fn ops(&self, worker: &Proxy) -> Vec<Op> {
-        let (file, container) = (self.cluster.kube.nginx_conf.clone(), self.cluster.kube.nginx_container.clone());
+        let file = self.cluster.kube.nginx_conf.clone();
+        let container = self.cluster.kube.nginx_container.clone();
         let restart = Do::RestartContainer { container: container.clone() }.into();
         if worker.before == worker.after {
             return vec![restart];
@@ -79,12 +81,15 @@ impl ProxyBatch {
         if !self.reloads {
             return vec![test, self.write(worker, &worker.after, Some(backup)), restart];
         }
-        let (content, mode, owner) = (Content::Text(worker.after.clone()), worker.mode, worker.owner.clone());
+        let content = Content::Text(worker.after.clone());
+        let mode = worker.mode;
+        let owner = worker.owner.clone();
         vec![test, Put::ReloadNginx { container, path: file, content, mode, owner, backup }.into()]
     }
 
     async fn update(&self, cx: &ActionContext, worker: &Proxy) -> Result<(), ActionError> {
-        let (host, named) = (&worker.host, cx.naming(&worker.host));
+        let host = &worker.host;
+        let named = cx.naming(&worker.host);
         let mut touched = false;
         let done = async {
             for op in self.ops(worker) {
@@ -109,15 +114,19 @@ impl ProxyBatch {
 
     /// Restores the file as it was before this action. The backup may be older, from an earlier run.
     async fn restore(&self, cx: &ActionContext, worker: &Proxy) -> Result<(), ActionError> {
-        let (kube, host) = (&self.cluster.kube, &worker.host);
+        let kube = &self.cluster.kube;
+        let host = &worker.host;
         run_op(&cx.naming(host), host, &self.write(worker, &worker.before, None)).await?;
         restart_if_stale(cx, host, &kube.nginx_conf, &kube.nginx_container).await
     }
 
     /// Waits until the container uses the new file, and the API answers through it.
     async fn wait_for_api(&self, cx: &ActionContext, worker: &Proxy) -> Result<(), ActionError> {
-        let (kube, host, sha) = (&self.cluster.kube, &worker.host, sha256_hex(worker.after.as_bytes()));
-        let (remote, wait) = (cx.looking(), Wait::new(self.deadline, LOOK_EVERY));
+        let kube = &self.cluster.kube;
+        let host = &worker.host;
+        let sha = sha256_hex(worker.after.as_bytes());
+        let remote = cx.looking();
+        let wait = Wait::new(self.deadline, LOOK_EVERY);
         loop {
             let missing = match behind(&remote, host, &kube.nginx_conf, &kube.nginx_container, &sha).await? {
                 Some(behind) => Some(behind),
@@ -223,5 +232,4 @@ pub(super) async fn restart_if_stale(
 }
 
 #[cfg(test)]
-#[path = "proxy_tests.rs"]
 mod tests;

@@ -57,7 +57,8 @@ impl Action for RenewCerts {
 
     fn shown(&self) -> Shown {
         let line = |c: &RenewCert| {
-            let (path, key) = (c.file.path.display(), c.ca.key.display());
+            let path = c.file.path.display();
+            let key = c.ca.key.display();
             tr!("#   {host}:{path}, signed with {ca}:{key}", host = c.host, path, ca = c.ca.host, key)
         };
         Shown {
@@ -72,14 +73,16 @@ impl Action for RenewCerts {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let (remote, cas) = (&cx.looking(), self.0.iter().map(|cert| &cert.ca).collect::<BTreeSet<_>>());
+        let remote = &cx.looking();
+        let cas = self.0.iter().map(|cert| &cert.ca).collect::<BTreeSet<_>>();
         let signers = try_join_all(cas.iter().map(|ca| ca.read(remote))).await?;
         let signers: &BTreeMap<_, _> = &cas.into_iter().zip(signers).collect();
         // A host runs one change at a time, and refuses those that wait too long.
         let mut hosts = Vec::new();
         for certs in self.0.chunk_by(|a, b| a.host == b.host) {
             hosts.push(async move {
-                let (host, remote) = (&certs[0].host, remote.once());
+                let host = &certs[0].host;
+                let remote = remote.once();
                 let looks = certs.iter().map(|cert| Look::ReadSecret { path: cert.file.path.clone() }).collect();
                 remote.prepare(host, looks).await;
                 for cert in certs {
@@ -139,7 +142,8 @@ pub fn renewed(file: &SecretBytes, sign: impl Fn(&[u8]) -> Result<String, String
     if !is_kubeconfig {
         return Ok(new);
     }
-    let (old, new) = (STANDARD.encode(pem), STANDARD.encode(new.expose()));
+    let old = STANDARD.encode(pem);
+    let new = STANDARD.encode(new.expose());
     if text.matches(&old).count() != 1 {
         return Err(tr!(
             "its certificate has a form that banister cannot edit; write `client-certificate-data` in one line"
@@ -174,9 +178,10 @@ mod tests {
     #[test]
     fn only_the_certificate_changes() {
         let cert = String::from_utf8(fixture("client.crt")).unwrap();
-        let (key, new) =
-            ("-----BEGIN PRIVATE KEY-----\nx\n-----END PRIVATE KEY-----\n", format!("{BEGIN}\nnew\n{END}\n"));
-        let (cert, chain) = (format!("{}\n", cert.trim_end()), format!("{BEGIN}\nintermediate\n{END}\n"));
+        let key = "-----BEGIN PRIVATE KEY-----\nx\n-----END PRIVATE KEY-----\n";
+        let new = format!("{BEGIN}\nnew\n{END}\n");
+        let cert = format!("{}\n", cert.trim_end());
+        let chain = format!("{BEGIN}\nintermediate\n{END}\n");
         assert_eq!(with(&cert).unwrap(), new);
         assert_eq!(with(&format!("{cert}{chain}{key}")).unwrap(), format!("{new}{chain}{key}"));
 

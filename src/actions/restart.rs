@@ -19,7 +19,7 @@ use crate::{
     remote::{
         Do, Look, Looking, Route, Target,
         kube::{ApiAt, KubeError, KubeLook},
-        processes::{Process, Program, parse_processes},
+        script::processes::{Process, Program, parse_processes},
         tls::{Roots, TlsClient},
     },
 };
@@ -64,7 +64,8 @@ impl Action for Restart {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let (host, name) = (HostName::new(&self.host), self.program.name());
+        let host = HostName::new(&self.host);
+        let name = self.program.name();
         let old = self.processes(cx).await?;
         let is_new = |new: &Process| old.iter().all(|old| (old.pid, old.start) != (new.pid, new.start));
         run_op(cx, &host, &self.op.clone().into()).await?;
@@ -114,7 +115,8 @@ pub struct ServedFrom {
 impl ServedFrom {
     /// The reason why another certificate is served, or none.
     async fn check(&self, remote: &Looking) -> Option<String> {
-        let (host, port) = (&self.host, self.port.port);
+        let host = &self.host;
+        let port = self.port.port;
         let served = async {
             let file = remote.read_secret(host, &self.file).await.map_err(|e| e.to_string())?;
             let stream = remote.dial(host, self.port).await.map_err(|e| e.to_string())?;
@@ -277,7 +279,8 @@ impl Action for Condition {
             ),
             Self::Served(ports) => {
                 let port = |p: &ServedFrom| format!("#   {}:{} {}", p.host, p.port.port, p.file.display());
-                let (n, list) = (ports.len(), ports.iter().map(port).collect::<Vec<_>>().join("\n"));
+                let list = ports.iter().map(port).collect::<Vec<_>>().join("\n");
+                let n = ports.len();
                 (
                     tr!("wait until {n} ports serve their new certificates (at most {seconds} s)", n, seconds),
                     tr!("# repeat until these ports serve the certificates in these files:\n{list}", list),
@@ -288,7 +291,8 @@ impl Action for Condition {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let (wait, since) = (Wait::new(WORKS, LOOK_EVERY), jiff::Timestamp::now().as_second());
+        let wait = Wait::new(WORKS, LOOK_EVERY);
+        let since = jiff::Timestamp::now().as_second();
         while let Some(first) = self.missing(&cx.looking(), since).await.first() {
             wait.next(cx, first).await?;
         }
@@ -305,7 +309,8 @@ mod tests {
     #[test]
     fn only_a_lease_from_after_the_restart_counts() {
         let lease = |name, time| json!({ "metadata": { "name": name }, "spec": { "renewTime": time } });
-        let (old, new) = ("1970-01-01T00:00:09.500000Z", "1970-01-01T00:00:11.000000Z");
+        let old = "1970-01-01T00:00:09.500000Z";
+        let new = "1970-01-01T00:00:11.000000Z";
         let list = json!({ "items": [lease("a", old), lease("b", new), lease("other", old)] });
         assert_eq!(not_renewed(&list, &["a".into(), "b".into()], 10), ["a has not renewed its Lease yet"]);
     }

@@ -272,7 +272,9 @@ pub(super) async fn side_by_side<F>(cx: &ActionContext, most: usize, changes: Ve
 where
     F: Future<Output = Result<String, ActionError>> + Send,
 {
-    let (all, mut done, mut result) = (changes.len(), 0, Ok(()));
+    let all = changes.len();
+    let mut done = 0;
+    let mut result = Ok(());
     let mut changes = futures::stream::iter(changes).buffer_unordered(most);
     while let Some(changed) = changes.next().await {
         match changed {

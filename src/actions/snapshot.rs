@@ -35,7 +35,8 @@ struct Status {
 
 impl VerifySnapshot {
     fn ops(&self) -> [Op; 2] {
-        let (bin, path) = (self.bin.clone(), self.path.clone());
+        let bin = self.bin.clone();
+        let path = self.path.clone();
         [
             Look::SnapshotStatus { bin: bin.clone(), path: path.clone() }.into(),
             Do::SnapshotTrial { bin, path, scratch: self.scratch.clone() }.into(),

@@ -68,7 +68,8 @@ impl RunTlsTest {
             let what = tr!("the temporary etcd on {name} does not answer yet: {why}", name = self.new_master.name, why);
             wait.next(cx, &what).await?;
         }
-        let (mut good, mut bad) = (Vec::new(), Vec::new());
+        let mut good = Vec::new();
+        let mut bad = Vec::new();
         for member in &self.members {
             let peer = client_of(&self.cluster, &remote, member, EtcdPair::Peer).await?;
             let client = client_of(&self.cluster, &remote, member, EtcdPair::Client).await?;
@@ -101,7 +102,8 @@ impl Action for RunTlsTest {
     }
 
     fn shown(&self) -> Shown {
-        let (master, etcd) = (&self.new_master, &self.cluster.etcd);
+        let master = &self.new_master;
+        let etcd = &self.cluster.etcd;
         let mut commands = self.op().script();
         for member in &self.members {
             commands += &tr!(
@@ -182,9 +184,11 @@ impl RunTlsTest {
     async fn gone(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let wait = Wait::new(LISTENS, LOOK_EVERY);
         let ports = vec![self.cluster.etcd.peer_port, self.cluster.etcd.client_port];
-        let (remote, op) = (cx.looking(), Look::Facts { ports, space: Vec::new(), programs: Vec::new() });
+        let remote = cx.looking();
+        let op = Look::Facts { ports, space: Vec::new(), programs: Vec::new() };
         loop {
-            let (name, asked) = (&self.new_master.name, SystemTime::now());
+            let name = &self.new_master.name;
+            let asked = SystemTime::now();
             let out = remote.ok(name, &op).await?;
             let facts = facts::parse(&out.text(), asked, SystemTime::now());
             let what = if facts.is_ok_and(|f| f.listeners.is_empty()) {

@@ -11,7 +11,7 @@ use crate::{
     guard::Impact,
     remote::{
         Do, Look, Looking, Op, Put,
-        tree::{Listing, parse_listing, staging},
+        script::tree::{Listing, parse_listing, staging},
     },
 };
 
@@ -38,7 +38,8 @@ pub struct CopyTree {
 impl CopyTree {
     /// Operations that pack, unpack and install the directory, and those that list the source and the unpacked copy.
     fn ops(&self) -> ([Op; 3], [Look; 2]) {
-        let (path, except) = (self.root.clone(), self.except.clone());
+        let path = self.root.clone();
+        let except = self.except.clone();
         let lists = [
             Look::ListEntries { dir: path.clone(), except: except.clone() },
             Look::ListEntries { dir: staging(&path), except: Vec::new() },

@@ -17,7 +17,7 @@ use super::{
 use crate::{
     cluster::HostName,
     guard::{Impact, MemberKey},
-    remote::{Do, Io, Op, Target, kube::ApiAt, shell::NOT_THERE},
+    remote::{Do, Io, Op, Target, kube::ApiAt, script::shell::NOT_THERE},
 };
 
 /// Maximum time for kubelet to restart an apiserver.
@@ -79,7 +79,8 @@ impl UndoAction {
 
     /// Restores a file. Returns `false` if it was never changed.
     async fn restore(&self, cx: &ActionContext, path: &Path, backup: &Path) -> Result<bool, ActionError> {
-        let (host, op) = (self.host(), Op::Do(restore_op(path, backup)));
+        let host = self.host();
+        let op = Op::Do(restore_op(path, backup));
         let out = cx.run(&host, &op, Io::default()).await?;
         if out.status == NOT_THERE {
             cx.say(tr!("{host}: {path} was never changed", host, path = path.display()));

@@ -14,11 +14,10 @@ use tokio::net::lookup_host;
 
 use super::{
     bad_input,
-    no_tui::asker,
+    commands::no_tui::asker,
     paths,
     session::{Hosts, Session},
-    welcome::yaml_files,
-    wizard::Visit,
+    tui::{Visit, welcome::yaml_files},
 };
 use crate::{
     cluster::{Cluster, HostName, Node, Role, SshSettings, file},
@@ -131,7 +130,9 @@ async fn read(
     progress: fn(String),
 ) -> Result<Discovered, String> {
     let name = first.name.clone();
-    let (mut hosts, mut seen_worker, mut errors) = (VecDeque::from([first]), false, Vec::new());
+    let mut hosts = VecDeque::from([first]);
+    let mut seen_worker = false;
+    let mut errors = Vec::new();
     while let Some(host) = hosts.pop_front() {
         progress(tr!("[check] reading the cluster from host {host}", host = host.name));
         let start = Arc::new(provisional(name.as_str(), host, ssh.clone()));

@@ -10,7 +10,7 @@ use futures::future::join_all;
 use super::{
     Code,
     cli::{Output, ReportArgs},
-    no_tui::print_lines,
+    commands::no_tui::print_lines,
     paths,
 };
 use crate::{
@@ -91,7 +91,8 @@ fn scale_outs(dir: &Path, backup_dir: &Path) -> Result<Vec<ScaleOut>, String> {
     for file in files {
         let mut lines = RunLog::read(&file).map_err(|e| e.to_string())?;
         let Some(Line { record: Record::Run { stamp, .. }, .. }) = lines.first() else { continue };
-        let (stamp, identity) = (stamp.clone(), identity_in(&lines));
+        let stamp = stamp.clone();
+        let identity = identity_in(&lines);
         keep_etcd_data(&mut lines, &backup_dir.join(&stamp));
         let is_same =
             |known: &ScaleOut| known.identity.as_ref().zip(identity.as_ref()).is_none_or(|(a, b)| a.has_same_ca(b));
@@ -130,7 +131,8 @@ pub(super) struct Logs {
 impl Logs {
     /// Sorts them by the live cluster.
     pub async fn read(dir: &Path, cluster: &Cluster, now: &Identity, remote: &Looking) -> Result<Self, String> {
-        let (all, mut backups) = (scale_outs(dir, &cluster.backup_dir)?, BTreeSet::new());
+        let all = scale_outs(dir, &cluster.backup_dir)?;
+        let mut backups = BTreeSet::new();
         if all.iter().any(|run| run.identity.is_none() && run.has_changes()) {
             let list = Look::ListDir { dir: cluster.backup_dir.clone() };
             for out in join_all(cluster.masters.target().map(|m| remote.ok(&m.name, &list))).await.into_iter().flatten()
@@ -240,7 +242,8 @@ pub(super) fn print(cluster: &Cluster, args: &ReportArgs) -> Code {
         Outcome::Failed.code()
     })?;
     let Some(report) = report else {
-        let (name, path) = (&cluster.name, run_logs.display());
+        let name = &cluster.name;
+        let path = run_logs.display();
         print_lines([tr!("no run logs of {name} in {cluster}", name, cluster = path)]);
         return Err(Outcome::Failed.code());
     };

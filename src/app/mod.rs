@@ -10,34 +10,23 @@ use std::{
 use clap::{CommandFactory as _, FromArgMatches as _};
 
 mod address;
-mod approve;
 mod cli;
-mod clipboard;
+mod commands;
 mod debug;
-mod drill;
-mod edit;
 mod help;
 mod history;
-mod input;
-mod live;
-mod no_tui;
 mod paths;
-mod plan;
-mod practice;
-mod replay;
-mod screen;
 mod session;
 mod tty;
-mod two_person_approval;
-mod welcome;
-mod wizard;
+mod tui;
 
 use cli::{ApplyArgs, Cli, Command, Format, NoTui, OnFailure, PracticeArgs, RenewArgs, ReportArgs, UndoArgs};
+use commands::{approve, no_tui, plan, practice, replay};
 pub use paths::Home;
-use screen::Taken;
 use session::Hosts;
 pub use session::{Run, Session, Steps};
-use wizard::Visit;
+use tui::Visit;
+use tui::{screen::Taken, welcome};
 
 use crate::{
     cluster::{Cluster, file},
@@ -240,5 +229,5 @@ async fn show(visit: Visit, extras: Extras) -> Code {
         trs!("the start screen needs a terminal; run it in one, or see banister --help")
     };
     let taken = Taken::take(extras, visit.hosts.as_ref().map_or("", |hosts| &hosts.cluster().name), otherwise)?;
-    Ok(Box::pin(wizard::run(visit, taken)).await)
+    Ok(Box::pin(tui::run(visit, taken)).await)
 }

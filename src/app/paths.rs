@@ -84,7 +84,8 @@ mod tests {
     #[test]
     fn a_private_file_is_for_its_user_alone() {
         let dir = tempfile::tempdir().unwrap();
-        let (new, old) = (dir.path().join("new.md"), dir.path().join("old.md"));
+        let new = dir.path().join("new.md");
+        let old = dir.path().join("old.md");
         std::fs::write(&old, "a longer text").unwrap();
         std::fs::set_permissions(&old, Permissions::from_mode(0o644)).unwrap();
         for path in [new, old] {

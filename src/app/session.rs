@@ -150,7 +150,8 @@ impl Session {
             }
             Hosts::Practice(practice) => (None, Arc::new(practice.clone())),
         };
-        let (remote, home) = (Logged::remote(remote), Home::of_process());
+        let remote = Logged::remote(remote);
+        let home = Home::of_process();
         Self { cluster, ssh, progress, remote, home, date: None }
     }
 
@@ -220,7 +221,8 @@ impl Session {
             return Err(trs!("no master in the cluster file is part of this cluster").into());
         }
         let procedure = if renews { &RENEW } else { &ADD };
-        let (remote, now) = (self.looking(), self.now());
+        let remote = self.looking();
+        let now = self.now();
         let identity = Identity::read(&checked.cluster, &checked.observed, &remote).await;
         let logs = Logs::read(&self.home.run_logs(cluster), cluster, &identity, &remote).await?;
         let mistaken = logs.mistaken().filter(|_| task.goal == Goal::Undo);

@@ -158,7 +158,8 @@ mod tests {
             for _ in 0..60 {
                 let text: String =
                     (0..next() % 40).map(|_| bits[usize::try_from(next()).unwrap() % bits.len()]).collect();
-                let (columns, rows) = (u16::try_from(next() % 30 + 1).unwrap(), u16::try_from(next() % 9 + 1).unwrap());
+                let columns = u16::try_from(next() % 30 + 1).unwrap();
+                let rows = u16::try_from(next() % 9 + 1).unwrap();
                 player.events.extend(cast(&[(0, output(&text)), (0, What::Resize(columns, rows))]).events);
                 while player.step() {}
                 let mut buf = Buffer::empty(Rect::new(0, 0, 13, 3));

@@ -86,7 +86,8 @@ pub fn read(path: &Path) -> Result<Cast, CastError> {
     let mut torn: Option<(usize, String)> = None;
     let mut last = Duration::ZERO;
     for (at, line) in lines.enumerate() {
-        let (number, line) = (at + 2, line.map_err(unreadable)?);
+        let number = at + 2;
+        let line = line.map_err(unreadable)?;
         if line.iter().all(u8::is_ascii_whitespace) {
             continue;
         }

@@ -43,7 +43,8 @@ impl Recorder {
         let failed = |why: String| CastError::Create { path: path.to_owned(), why };
         let file = OpenOptions::new().append(true).create_new(true).mode(0o600).open(path);
         let file = file.map_err(|e| failed(e.to_string()))?;
-        let (size, began) = (read_size().unwrap_or((80, 24)), Instant::now());
+        let size = read_size().unwrap_or((80, 24));
+        let began = Instant::now();
         let mut tape = Tape { file: Ok(file), path: path.to_owned(), began, size, read_size, frame: Vec::new() };
         tape.line(&json!({
             "version": 2,

@@ -251,7 +251,8 @@ impl Cluster {
 
     /// Settings of one host: its own, otherwise those of the file.
     pub fn ssh_for(&self, node: &Node) -> SshSettings {
-        let (own, all) = (&node.ssh, &self.ssh);
+        let own = &node.ssh;
+        let all = &self.ssh;
         SshSettings {
             host: own.host.clone(),
             user: own.user.clone().or_else(|| all.user.clone()),

@@ -24,7 +24,8 @@ impl Stamp {
     pub fn parse(name: &str) -> Option<Self> {
         let mut parts = name.strip_prefix(PREFIX)?.splitn(3, '-');
         let at = jiff::civil::DateTime::strptime(TIME, parts.next()?).ok()?.in_tz("UTC").ok()?.timestamp();
-        let (procedure, hosts) = (parts.next()?.to_owned(), parts.next());
+        let procedure = parts.next()?.to_owned();
+        let hosts = parts.next();
         if hosts.unwrap_or(&procedure).ends_with(COMPLETE) {
             return None;
         }

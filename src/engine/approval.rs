@@ -94,7 +94,8 @@ impl Pairing {
     /// Reads a typed line. Accepts O for 0, and I and L for 1.
     pub fn parse(line: &str) -> Result<Self, PairingError> {
         let (name, letters) = line.trim().split_once(char::is_whitespace).ok_or(PairingError::Form)?;
-        let (mut bits, mut length) = (0_u128, 0);
+        let mut bits = 0_u128;
+        let mut length = 0;
         for c in letters.chars().filter(|c| !c.is_whitespace() && *c != '-') {
             let c = match c.to_ascii_uppercase() {
                 'O' => '0',

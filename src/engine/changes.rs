@@ -33,7 +33,8 @@ fn edits(before: &str, after: &str) -> String {
     for hunk in diff.unified_diff().context_radius(0).iter_hunks() {
         let _ = writeln!(out, "{}", hunk.header());
         for op in hunk.ops() {
-            let (old, new) = (&diff.old_slices()[op.old_range()], &diff.new_slices()[op.new_range()]);
+            let old = &diff.old_slices()[op.old_range()];
+            let new = &diff.new_slices()[op.new_range()];
             for (sign, lines, others) in [('-', old, new), ('+', new, old)] {
                 for (n, line) in lines.iter().enumerate() {
                     let other = others.get(n).copied().unwrap_or_default();
@@ -68,7 +69,8 @@ fn edited(line: &[&str], other: &[&str]) -> String {
 fn shortened(words: &[&str], before_change: bool) -> String {
     let is_word = |w: &&str| w.contains(char::is_alphanumeric);
     let Some(last) = words.iter().rposition(is_word) else { return words.concat() };
-    let (rest, last) = (&words[..last], words[last..].concat());
+    let rest = &words[..last];
+    let last = words[last..].concat();
     let is_key =
         last.starts_with('-') && !last.contains('=') || last.trim_end_matches(['"', '\'', ' ']).ends_with([':', '=']);
     match before_change && is_key {
@@ -91,7 +93,8 @@ mod tests {
         };
         let diff = edits(&json("https://a", "v1"), &json("https://a,https://b", "v2"));
         let line = |image: &str, servers: &str| format!(r#"…image":"{image}"…--etcd-servers={servers}"…"#);
-        let (old, new) = (line("v1", "https://a"), line("v2", "https://a,https://b"));
+        let old = line("v1", "https://a");
+        let new = line("v2", "https://a,https://b");
         assert_eq!(diff, format!("@@ -1 +1 @@\n-{old}\n+{new}\n"));
         let conf = |n: &str| format!("A=\"--name a \\\n  --initial-cluster a=x{n} \\\n  --token hunter2\"\n");
         let diff = edits(&conf(""), &(conf(",b=y") + "B=1\n"));

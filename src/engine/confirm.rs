@@ -11,7 +11,7 @@ use super::{
     questions::{Planned, Style},
     step::{Risk, StepId},
 };
-use crate::{inspect::Finding, remote::lock::Lock};
+use crate::{inspect::Finding, remote::script::lock::Lock};
 
 /// Permission to run one step once. It is not `Clone`, and only this module can create it.
 #[derive(Debug)]

@@ -13,7 +13,8 @@ const WITH_CHECKSUMS: u32 = 4;
 pub fn ledger(lines: &[Line]) -> Ledger {
     let mut ledger = Ledger::default();
     // Time of the line before, and start of a step in an older format.
-    let (mut last, mut old_step) = (0, None);
+    let mut last = 0;
+    let mut old_step = None;
     let mut cluster = None;
     for line in lines {
         let at = line.at.parse::<jiff::Timestamp>().map_or(last, jiff::Timestamp::as_second);

@@ -74,13 +74,15 @@ impl Plan {
     pub fn edit_file(&mut self, host: &HostName, file: &FileState, before: String, after: String, backup: PathBuf) {
         let content = Content::Text(after.clone());
         self.write_file(host, file, content, backup);
-        let (host, path) = (host.clone(), file.path.clone());
+        let host = host.clone();
+        let path = file.path.clone();
         self.view.diffs.push(FileDiff { host, path, before: Some(before), after, whole: None });
     }
 
     /// Writes a file with the path, mode and owner of `file`. Adds the action and its undo.
     pub fn write_file(&mut self, host: &HostName, file: &FileState, content: Content, backup: PathBuf) {
-        let (path, owner) = (file.path.clone(), file.owner());
+        let path = file.path.clone();
+        let owner = file.owner();
         self.undo_run(host, Do::RestoreFile { path: path.clone(), backup: backup.clone() });
         self.run(host, Put::WriteFile { path, content, mode: file.mode, owner, backup: Some(backup) });
     }

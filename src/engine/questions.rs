@@ -69,7 +69,8 @@ async fn preview_ahead(step: &SharedStep) -> Ahead {
 
 async fn preview_all(steps: &[SharedStep], progress: &(dyn Fn(usize) + Sync)) -> Vec<Ahead> {
     let looks: Vec<_> = steps.iter().map(preview_ahead).collect();
-    let (mut looks, mut all) = (stream::iter(looks).buffered(AT_ONCE), Vec::new());
+    let mut looks = stream::iter(looks).buffered(AT_ONCE);
+    let mut all = Vec::new();
     while let Some(ahead) = looks.next().await {
         all.push(ahead);
         progress(all.len());
@@ -79,7 +80,8 @@ async fn preview_all(steps: &[SharedStep], progress: &(dyn Fn(usize) + Sync)) ->
 
 /// Plans all steps as far as that is possible now, and numbers their questions. Changes nothing.
 pub async fn foresee(steps: &[SharedStep], style: Style, progress: &(dyn Fn(usize) + Sync)) -> Vec<Foreseen> {
-    let (mut all, mut questions) = (Vec::new(), 0);
+    let mut all = Vec::new();
+    let mut questions = 0;
     // Phase of the last question, if it can cover more steps.
     let mut open = None;
     for (step, mut ahead) in steps.iter().zip(preview_all(steps, progress).await) {
@@ -117,7 +119,8 @@ pub(super) async fn covered(step: &SharedStep, risk: Risk, later: &[SharedStep])
     };
     let before = std::iter::once(step).chain(later);
     let count = later.iter().zip(before).take_while(|(next, before)| belongs(next) && !before.ends_question()).count();
-    let (mut with, mut further) = (Vec::new(), Vec::new());
+    let mut with = Vec::new();
+    let mut further = Vec::new();
     for (next, ahead) in later.iter().zip(preview_all(&later[..count], &|_| ()).await) {
         let plan = match ahead {
             Ahead::Planned(plan) if plan.risk <= risk => plan,

@@ -80,7 +80,8 @@ pub struct Report {
 /// `begun` finds the steps that an undo reverses.
 pub fn report(lines: &[Line], backups: String, begun: fn(&[Line]) -> Vec<undo::Begun>) -> Report {
     let undo = begun(lines).into_iter().map(|b| (b.step, b.undo.iter().map(|u| u.shown().line()).collect())).collect();
-    let (cluster, stamp) = (String::new(), String::new());
+    let cluster = String::new();
+    let stamp = String::new();
     let mut report = Report { version: 1, cluster, stamp, backups, runs: Vec::new(), undo };
     for line in lines {
         report.add(line);

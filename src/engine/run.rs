@@ -282,7 +282,8 @@ impl Engine {
         confirmed: Confirmed,
         attempt: &mut Attempt,
     ) -> Result<(), StepError> {
-        let (id, name) = (step.id(), step.log_name());
+        let id = step.id();
+        let name = step.log_name();
         self.lock.still().await.map_err(|error| before(trs!("cluster lock"), error))?;
         let (found, intended) =
             Box::pin(self.guard.begin(reviewed)).await.map_err(|e| before(trs!("safety check"), e.into()))?;
@@ -364,7 +365,8 @@ impl Engine {
         index: usize,
         output: &mut Vec<String>,
     ) -> Result<Result<(), ActionError>, StepError> {
-        let (id, name) = (step.id(), step.log_name());
+        let id = step.id();
+        let name = step.log_name();
         let mut safe = self.lock.still().await;
         if safe.is_ok() && action.changes_membership() {
             safe = self.safety_check(step).await;

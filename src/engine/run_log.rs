@@ -172,12 +172,12 @@ pub enum RunLogError {
 }
 
 /// Storage for a run log.
-pub trait Ink: fmt::Debug + Send + Sync {
+pub trait LogSink: fmt::Debug + Send + Sync {
     /// Appends a line and waits until it would survive a power failure.
     fn append(&mut self, line: &[u8]) -> std::io::Result<()>;
 }
 
-impl Ink for File {
+impl LogSink for File {
     fn append(&mut self, line: &[u8]) -> std::io::Result<()> {
         self.write_all(line)?;
         self.sync_data()
@@ -186,7 +186,7 @@ impl Ink for File {
 
 #[derive(Debug)]
 pub struct RunLog {
-    ink: Box<dyn Ink>,
+    sink: Box<dyn LogSink>,
     path: PathBuf,
     /// First write error. The file may end with half a line, so nothing may be written after it.
     broken: Option<RunLogError>,
@@ -208,8 +208,8 @@ impl RunLog {
     }
 
     /// Creates a run log on storage that is already open.
-    pub fn on(ink: Box<dyn Ink>, path: &Path) -> Self {
-        Self { ink, path: path.to_owned(), broken: None }
+    pub fn on(sink: Box<dyn LogSink>, path: &Path) -> Self {
+        Self { sink, path: path.to_owned(), broken: None }
     }
 
     pub fn path(&self) -> &Path {
@@ -225,7 +225,7 @@ impl RunLog {
         let line = Line { v: VERSION, at: jiff::Timestamp::now().to_string(), record };
         let mut text = serde_json::to_string(&line).map_err(|e| fail(e.to_string()))?;
         text.push('\n');
-        let written = self.ink.append(text.as_bytes()).map_err(|e| fail(e.to_string()));
+        let written = self.sink.append(text.as_bytes()).map_err(|e| fail(e.to_string()));
         self.broken = written.as_ref().err().cloned();
         written
     }
@@ -315,7 +315,7 @@ mod tests {
         assert!(why.contains("No space left on device") && why.contains("run again"), "{why}");
         let dir = tempfile::tempdir().unwrap();
         let room_again = File::create(dir.path().join("x")).unwrap();
-        run_log.ink = Box::new(room_again);
+        run_log.sink = Box::new(room_again);
         assert_eq!(run_log.write(end(0)).unwrap_err().to_string(), why, "room came too late for this run");
     }
 

@@ -218,7 +218,8 @@ impl Step for UndoStep {
         plan.view.expected = Duration::from_secs(10);
         plan.view.undo.until = trs!("any time: run banister apply to run this step again").into();
         plan.view.undo.cost = trs!("the step must run again").into();
-        let (mut files, mut hosts) = (BTreeSet::new(), BTreeSet::new());
+        let mut files = BTreeSet::new();
+        let mut hosts = BTreeSet::new();
         for undo in &self.begun.undo {
             plan.add(undo.clone());
             hosts.insert(undo.host().to_string());
@@ -284,7 +285,8 @@ fn spare(seen: &Membership, removed: &[&str], hosts: &[HostName]) -> Option<Find
         return None;
     }
     let down: Vec<_> = left.iter().filter(|m| !m.healthy()).map(|m| m.name.as_str()).collect();
-    let (all, healthy) = (left.len(), left.len() - down.len());
+    let all = left.len();
+    let healthy = left.len() - down.len();
     let enough = if down.is_empty() { healthy >= quorum(all) } else { healthy > quorum(all) };
     if enough {
         return None;

@@ -138,7 +138,8 @@ fn find_all(text: &str) -> Vec<(String, Option<Range<usize>>)> {
         // In `ETCD_OPTS=--flag`, the flag starts after the `=`.
         let start = text[start..end].find("=--").map_or(start, |at| start + at + 1);
         let mut parts = text[start..end].splitn(2, '=');
-        let (name, value) = (parts.next().unwrap_or_default(), parts.next());
+        let name = parts.next().unwrap_or_default();
+        let value = parts.next();
         let next = words.get(number + 1).cloned().unwrap_or(end..end);
         let is_before_flag = text[next.start..].starts_with("--");
         let flag = match (name.strip_prefix("--"), flag_of(name), value) {
@@ -165,7 +166,8 @@ fn find_all(text: &str) -> Vec<(String, Option<Range<usize>>)> {
 /// Splits a text at spaces, quotes and backslashes. Ignores comment lines.
 fn words(text: &str) -> Vec<Range<usize>> {
     let separates = |c: char| c.is_ascii_whitespace() || matches!(c, '"' | '\'' | '\\');
-    let (mut words, mut line_start) = (Vec::new(), 0);
+    let mut words = Vec::new();
+    let mut line_start = 0;
     for line in text.split_inclusive('\n') {
         let mut start = line_start;
         for word in line.split(separates).take_while(|_| !line.trim_start().starts_with('#')) {
@@ -207,7 +209,8 @@ ETCD_OPTS="--name master01 \
     }
 
     fn joined(text: &str) -> Result<String, EditError> {
-        let (s, j) = (host("master01", "10.10.33.37"), host("master04", "10.10.33.40"));
+        let s = host("master01", "10.10.33.37");
+        let j = host("master04", "10.10.33.40");
         for_new_master(text, (&s.0, s.1), (j.0.as_str(), j.1), &three())
     }
 

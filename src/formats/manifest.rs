@@ -205,7 +205,8 @@ mod tests {
 
     #[test]
     fn a_host_is_replaced_in_every_form_an_address_has() {
-        let (a, b) = ("10.10.33.37".parse().unwrap(), "10.10.33.40".parse().unwrap());
+        let a = "10.10.33.37".parse().unwrap();
+        let b = "10.10.33.40".parse().unwrap();
         for (value, want) in [
             ("10.10.33.37", "10.10.33.40"),
             ("https://10.10.33.37:6443", "https://10.10.33.40:6443"),
@@ -219,7 +220,8 @@ mod tests {
         ] {
             assert_eq!(structured::with_host(value, a, b), want);
         }
-        let (a, b) = ("fd00::1".parse().unwrap(), "fd00::2".parse().unwrap());
+        let a = "fd00::1".parse().unwrap();
+        let b = "fd00::2".parse().unwrap();
         assert_eq!(structured::with_host("https://[fd00::1]:6443", a, b), "https://[fd00::2]:6443");
         assert_eq!(structured::with_host("fd00::1", a, b), "fd00::2");
         assert_eq!(structured::with_host("fd00::11", a, b), "fd00::11");

@@ -130,7 +130,8 @@ fn value_for(value: &str, key: &str, who: &Who) -> Option<String> {
         let count = who.all.len().to_string();
         return (value.parse::<usize>().is_ok() && value != count).then_some(count);
     }
-    let (from, to) = (who.source.2, who.new_master.2);
+    let from = who.source.2;
+    let to = who.new_master.2;
     let has = |ip: IpAddr| value.split(',').any(|one| names(one, ip));
     let listed = who.existing.iter().filter(|(_, ip)| has(*ip)).count();
     let is_members = MEMBER_LISTS.contains(&key.as_str());
@@ -266,7 +267,8 @@ fn hidden(secret: &str) -> String {
 
 /// Hides the value of `PASSWORD="value"` and `--token=value`. Paths and switches are no secrets.
 fn without_assigned(text: &str) -> String {
-    let (mut out, mut rest) = (String::new(), text);
+    let mut out = String::new();
+    let mut rest = text;
     while let Some((before, after)) = rest.split_once('=') {
         let name = before.rsplit(|c: char| !c.is_alphanumeric() && !"_-.".contains(c)).next().unwrap_or_default();
         let start = usize::from(after.starts_with(['"', '\'']));
@@ -300,5 +302,4 @@ fn without_passwords(text: &str) -> String {
 }
 
 #[cfg(test)]
-#[path = "new_master_tests.rs"]
 mod tests;

@@ -30,7 +30,8 @@ pub fn with_servers(text: &str, existing: &[Spellings], new_masters: &[Spellings
         let is_master = |server: &&Server| existing.iter().chain(new_masters).any(|master| server.is(master));
         let last = block.servers.iter().rev().find(is_master).unwrap_or(template);
         let (_, address) = &template.words[1];
-        let (before, after) = (&text[template.start()..address.start], &text[address.end..template.end]);
+        let before = &text[template.start()..address.start];
+        let after = &text[address.end..template.end];
         let (at, separator) = end_of(text, last);
         let missing = new_masters.iter().filter(|master| !block.lists(master));
         let added = missing.map(|master| {
@@ -142,7 +143,9 @@ type Directive = (Vec<Word>, char, usize);
 /// Returns the upstream blocks, and the offset of each `include`.
 fn parse(text: &str) -> Result<(Vec<Block>, Vec<usize>)> {
     let unclear = |at: usize, why: &str| Err(EditError::unclear(line_of(text, at), why));
-    let (mut blocks, mut includes, mut open) = (Vec::new(), Vec::new(), Vec::new());
+    let mut blocks = Vec::new();
+    let mut includes = Vec::new();
+    let mut open = Vec::new();
     // An upstream, and the number of open blocks in it.
     let mut current: Option<(Block, usize)> = None;
     let (directives, rest) = directives(text)?;
@@ -187,7 +190,8 @@ fn parse(text: &str) -> Result<(Vec<Block>, Vec<usize>)> {
 /// contain spaces and special characters, a backslash escapes the next character, and `${` is part of its word. Also
 /// returns the words after the last directive.
 fn directives(text: &str) -> Result<(Vec<Directive>, Vec<Word>)> {
-    let (mut found, mut words) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut words = Vec::new();
     let mut chars = text.char_indices().peekable();
     while let Some((at, c)) = chars.next() {
         match c {

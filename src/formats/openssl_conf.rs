@@ -87,14 +87,17 @@ fn find(text: &str) -> Result<Line<'_>> {
 }
 
 fn lines(text: &str) -> Vec<Line<'_>> {
-    let (mut out, mut start, mut section) = (Vec::new(), 0, "default");
+    let mut out = Vec::new();
+    let mut start = 0;
+    let mut section = "default";
     for (index, raw) in text.split_inclusive('\n').enumerate() {
         let code = &raw[..comment_at(raw)];
         if let Some(name) = code.trim().strip_prefix('[').and_then(|t| t.strip_suffix(']')) {
             section = name.trim();
         } else if let Some((key, value)) = code.split_once('=') {
             let value_at = key.len() + 1 + (value.len() - value.trim_start().len());
-            let (key, value) = (key.trim(), value.trim());
+            let key = key.trim();
+            let value = value.trim();
             out.push(Line { number: index + 1, start, raw, section, key, value, value_at });
         }
         start += raw.len();
@@ -104,7 +107,8 @@ fn lines(text: &str) -> Vec<Line<'_>> {
 
 /// Offset of the comment, or of the end of the line. A quoted or escaped `#` does not start a comment (config(5)).
 fn comment_at(line: &str) -> usize {
-    let (mut quote, mut escaped) = (None, false);
+    let mut quote = None;
+    let mut escaped = false;
     for (at, c) in line.char_indices() {
         match c {
             _ if escaped => escaped = false,

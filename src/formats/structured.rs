@@ -90,7 +90,8 @@ pub(super) fn replace(text: &str, path: &[Key], part: &Range<usize>, new: &str, 
     let mut expected = parse(text)?;
     let value = at_mut(&mut expected, path).ok_or_else(lost)?;
     let old = value.as_str().ok_or_else(lost)?.to_owned();
-    let (before, after) = (old.get(..part.start).ok_or_else(lost)?, old.get(part.end..).ok_or_else(lost)?);
+    let before = old.get(..part.start).ok_or_else(lost)?;
+    let after = old.get(part.end..).ok_or_else(lost)?;
     let whole = format!("{before}{new}{after}");
     if whole == old {
         return Ok(text.to_owned());

@@ -80,13 +80,15 @@ impl Site {
 
     async fn is_ready(&self, master: &Node) -> Result<(), String> {
         let kube = &self.cluster.kube;
-        let (host, kubeconfig) = (master.name.to_string(), kube.admin_conf.clone());
+        let host = master.name.to_string();
+        let kubeconfig = kube.admin_conf.clone();
         let at = ApiAt { host, address: master.address, port: kube.api_port, kubeconfig };
         async { KubeLook::open(&self.remote, &at).await?.ready().await }.await.map_err(|e| e.to_string())
     }
 
     async fn read_ports(&self, ended: &Ended) -> Vec<(Place, (String, Result<(), String>))> {
-        let (cluster, mut checks) = (&self.cluster, Vec::new());
+        let cluster = &self.cluster;
+        let mut checks = Vec::new();
         let etcd_hosts = cluster.etcd_hosts.iter().filter(|node| self.observed.host(&node.name).is_some());
         for node in self.masters().chain(etcd_hosts) {
             let etcd = self.etcd_on(&node.name);
@@ -117,7 +119,8 @@ impl Site {
         let kube = &self.cluster.kube;
         let serving = self.masters().filter(|master| !ended.includes(&(Part::Apiserver, Some(master.name.clone()))));
         let routes: Vec<_> = serving.map(|master| Route::master(&master.name, master.address, kube.api_port)).collect();
-        let (etcd, mut last) = (EtcdLook::new(&self.remote, self.etcd.access().clone()), None);
+        let etcd = EtcdLook::new(&self.remote, self.etcd.access().clone());
+        let mut last = None;
         let (ports, members, nodes) = tokio::join!(
             self.read_ports(ended),
             etcd.look(),

@@ -14,7 +14,7 @@ use crate::{
     cluster::{Cluster, HostName},
     inspect::{CertOnDisk, Finding, Observed, read_components},
     pki::{CertInfo, pem_to_der},
-    remote::{Look, Looking, RemoteError, etcd::Member, processes::Program},
+    remote::{Look, Looking, RemoteError, etcd::Member, script::processes::Program},
 };
 
 /// A host of any other cluster most likely has its CA here.
@@ -39,7 +39,8 @@ fn ca_files(cluster: &Cluster, observed: &Observed, host: &HostName) -> [PathBuf
 
 /// The keys in each file. A missing file has none.
 async fn read_keys(remote: &Looking, host: &HostName, files: &[PathBuf; 3]) -> Result<Vec<Keys>, RemoteError> {
-    let (remote, looks) = (remote.once(), files.clone().map(|path| Look::ReadFile { path }));
+    let remote = remote.once();
+    let looks = files.clone().map(|path| Look::ReadFile { path });
     remote.prepare(host, looks.to_vec()).await;
     let mut all = Vec::new();
     for look in &looks {

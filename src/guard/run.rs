@@ -110,7 +110,8 @@ impl Guard {
     pub fn new(site: Site, ledger: Ledger) -> Self {
         let removed = site.cluster.hosts().filter(|node| node.role == Role::Removed);
         let ended = Ended { hosts: removed.map(|node| node.name.clone()).collect(), ..Ended::default() };
-        let (ledger, ended) = (Mutex::new(Arc::new(ledger)), Mutex::new(ended));
+        let ledger = Mutex::new(Arc::new(ledger));
+        let ended = Mutex::new(ended);
         Self { site, ledger, step: Mutex::default(), before: OnceCell::new(), ended }
     }
 
@@ -129,7 +130,9 @@ impl Guard {
     /// Judges a plan, or all plans of an undo as one, before the question.
     pub async fn review(&self, proposal: Proposal) -> Result<Reviewed, GuardError> {
         let Proposal { purpose, impacts, undo, stops_etcd, shown } = proposal;
-        let (ledger, hosts, is_undo) = (self.ledger(), hosts_of(&impacts), purpose != Purpose::Change);
+        let ledger = self.ledger();
+        let hosts = hosts_of(&impacts);
+        let is_undo = purpose != Purpose::Change;
         if is_undo {
             GuardError::unless_empty(ledger.foreign.iter().map(|why| foreign_log(why)).collect())?;
             GuardError::unless_empty(hosts.iter().filter_map(|h| self.site.check_address(h, &ledger.hosts)).collect())?;
@@ -159,7 +162,8 @@ impl Guard {
     /// Admits the actions of an approved plan from now on. Returns for the run log how the things are that it changes, and how
     /// they will be.
     pub async fn begin(&self, mut step: Reviewed) -> Result<(Vec<Sighting>, Vec<Intended>), GuardError> {
-        let (watched, ended) = (self.watched(&step), locked(&self.ended).clone());
+        let watched = self.watched(&step);
+        let ended = locked(&self.ended).clone();
         let health = self.before.get_or_init(|| self.site.read_health(&ended));
         step.before = tokio::join!(self.site.read_states(&watched), health).0?;
         let mut sums = BTreeMap::new();
@@ -213,7 +217,8 @@ impl Guard {
                 impacts.iter().all(|impact| !self.site.matters(impact) || is_allowed(impact))
             };
             let Some(step) = step.as_ref().filter(is_planned) else {
-                let (found, fix) = (trs!("the approved plan does not have this change"), trs!("report this as a bug"));
+                let found = trs!("the approved plan does not have this change");
+                let fix = trs!("report this as a bug");
                 return Err(GuardError::Refused(vec![Rule::OwnChanges.broken(impacts[0].host(), found, fix)]));
             };
             (step.terms.clone(), &hosts_of(&impacts) - &step.checked)
@@ -256,7 +261,8 @@ impl Guard {
         waiting: &(dyn Fn(&Finding) + Sync),
     ) -> Result<(), GuardError> {
         let Some(before) = self.before.get() else { return Ok(()) };
-        let (began, ended) = (Instant::now(), locked(&self.ended).clone());
+        let began = Instant::now();
+        let ended = locked(&self.ended).clone();
         loop {
             let worse = before.worse(&self.site.read_health(&ended).await, &ended);
             match worse.first() {

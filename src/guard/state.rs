@@ -158,7 +158,8 @@ impl Site {
         }
         let found = self.file_states(host, Look::Stat { paths: paths.iter().cloned().collect() }).await?;
         for (path, file) in paths.into_iter().zip(found) {
-            let (thing, mut state) = (Thing::file(host, &path), self.state_of(host, file));
+            let thing = Thing::file(host, &path);
+            let mut state = self.state_of(host, file);
             if state.is_dir && thing.is_live() {
                 let names = self.remote.ok(host, &Look::ListDir { dir: path }).await?.stdout;
                 state.sum.take_if(|_| names.is_empty());
@@ -204,7 +205,8 @@ impl Site {
 
     /// States of everything that these impacts replace or delete.
     pub(super) async fn read_states(&self, impacts: &[Impact]) -> Result<States, GuardError> {
-        let (mut states, mut paths) = (States::new(), BTreeMap::<_, BTreeSet<_>>::new());
+        let mut states = States::new();
+        let mut paths = BTreeMap::<_, BTreeSet<_>>::new();
         for impact in impacts {
             match impact.thing() {
                 Some(Thing::File { host, path }) => {

@@ -46,7 +46,8 @@ pub(super) async fn read_certificates(
     host: &HostName,
     components: &[Component],
 ) -> Result<Vec<CertOnDisk>, RemoteError> {
-    let (certificates, configs) = (files(components, &CERTIFICATES), files(components, &["kubeconfig"]));
+    let certificates = files(components, &CERTIFICATES);
+    let configs = files(components, &["kubeconfig"]);
     let mut named = Vec::new();
     for path in &configs {
         let text = remote.find_secret(host, path).await?;
@@ -88,7 +89,8 @@ fn beside(config: &Path, file: &Path) -> PathBuf {
 /// Of the home directories, only those of root and of the user who logs in count: other users could swap their files, and
 /// get a new certificate for an old key.
 pub(super) fn dirs(cluster: &Cluster, node: &Node) -> BTreeSet<PathBuf> {
-    let (kube, etcd) = (&cluster.kube, &cluster.etcd);
+    let kube = &cluster.kube;
+    let etcd = &cluster.etcd;
     let others =
         ["/var/lib/kubelet/pki", "/root/.kube", "/etc/cni/net.d/calico-tls", "/etc/calico/ssl"].map(PathBuf::from);
     let user = cluster.ssh_for(node).user.filter(|user| user != "root");
@@ -107,7 +109,8 @@ pub(super) async fn candidates(
     node: &Node,
     cluster: &Cluster,
 ) -> Result<(Vec<PathBuf>, Vec<PathBuf>), RemoteError> {
-    let (mut found, mut ca_keys) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut ca_keys = Vec::new();
     for dir in dirs(cluster, node) {
         let names = remote.find(&node.name, &Look::ListDir { dir: dir.clone() }).await?;
         let names = names.map(|out| out.text().into_owned()).unwrap_or_default();

@@ -176,7 +176,8 @@ async fn members(file: &Cluster, remote: &Looking) -> (Option<EtcdAccess>, Resul
     let clients: Vec<_> =
         masters.iter().map(|m| async move { (m, client_of(file, remote, m, EtcdPair::Client).await) }).collect();
     let mut clients = stream::iter(clients).buffered(masters.len().max(1));
-    let (mut first, mut reasons) = (None, Vec::new());
+    let mut first = None;
+    let mut reasons = Vec::new();
     let mut best: Option<(usize, EtcdAccess, Membership)> = None;
     while let Some((master, client)) = clients.next().await {
         let Some(tls) = client.map_err(|e| reasons.push(e.to_string())).ok() else { continue };

@@ -22,8 +22,9 @@ use crate::{
     cluster::{Cluster, EtcdLayout, EtcdPair, HostName, Node, Role},
     pki::{self, CertInfo, PrivateKey},
     remote::{
-        Asked, Io, Look, Looking, RemoteError, SecretBytes, container, etcd::Membership, processes::Program,
-        shell::NOT_THERE,
+        Asked, Io, Look, Looking, RemoteError, SecretBytes,
+        etcd::Membership,
+        script::{container, processes::Program, shell::NOT_THERE},
     },
 };
 
@@ -37,7 +38,8 @@ pub async fn preflight(
     etcd: impl Future<Output = Result<Membership, String>> + Send,
     progress: &(dyn Fn(&HostName) + Sync),
 ) -> Observed {
-    let (apiservers, mut last) = (apiservers(cluster), None);
+    let apiservers = apiservers(cluster);
+    let mut last = None;
     let nodes = read_nodes(remote, &apiservers, &cluster.kube.admin_conf, &mut last);
     let (hosts, etcd, nodes) = tokio::join!(inspect_hosts(cluster, remote, progress), etcd, nodes);
     let mut observed = Observed { hosts, etcd, nodes, joining: Joining::default(), findings: Vec::new() };
@@ -56,7 +58,8 @@ async fn read_proxies(cluster: &Cluster, remote: &Looking, observed: &mut Observ
         let is_lost = lost.iter().any(|lost| lost.name == cluster.node_name(node));
         let Some(seen) = host.seen.as_mut().ok().filter(|seen| is_lost && seen.proxy == Some(true)) else { continue };
         looks.push(async move {
-            let (reader, file) = (HostReader { cluster, node, remote }, cluster.kube.nginx_conf.clone());
+            let reader = HostReader { cluster, node, remote };
+            let file = cluster.kube.nginx_conf.clone();
             let on_host = reader.file_states(Look::Stat { paths: vec![file.clone()] }).await.ok()?.pop()?.sha256?;
             let state = reader
                 .text(Look::ContainerState { container: cluster.kube.nginx_container.clone(), file })
@@ -107,7 +110,8 @@ pub fn facts_op(cluster: &Cluster, node: &Node) -> Look {
 
 /// Everything that [`inspect_host`] most likely reads besides facts, for [`Looking::prepare`]: a wrong guess costs little.
 pub(super) fn usual_looks(cluster: &Cluster, node: &Node) -> Vec<Look> {
-    let (etcd, kube) = (&cluster.etcd, &cluster.kube);
+    let etcd = &cluster.etcd;
+    let kube = &cluster.kube;
     let file = |path: PathBuf| Look::ReadFile { path };
     let secret = |path: PathBuf| Look::ReadSecret { path };
     let kubeconfigs = ["kubelet.conf", "bootstrap-kubelet.conf"].map(|name| kube.dir.join(name));
@@ -138,7 +142,7 @@ pub(super) fn usual_looks(cluster: &Cluster, node: &Node) -> Vec<Look> {
     looks
 }
 
-/// Programs that phases 1 and 2 need on a host of this role (see [`crate::remote::shell`]), by name or absolute path.
+/// Programs that phases 1 and 2 need on a host of this role (see [`crate::remote::script::shell`]), by name or absolute path.
 pub fn needed_programs(cluster: &Cluster, role: Role) -> Vec<String> {
     let names = match role {
         Role::Worker => "",
@@ -197,7 +201,8 @@ pub(super) struct HostReader<'a> {
 
 impl HostReader<'_> {
     async fn host(&self) -> Result<HostSeen, RemoteError> {
-        let (name, role) = (&self.node.name, self.node.role);
+        let name = &self.node.name;
+        let role = self.node.role;
         let mut looks = vec![facts_op(self.cluster, self.node)];
         looks.extend(usual_looks(self.cluster, self.node));
         let asked = self.remote.prepare(name, looks).await;
@@ -244,7 +249,8 @@ impl HostReader<'_> {
 
     /// A removal moves the apiserver's certificate last, so one that was interrupted still finds it.
     async fn has_master_files(&self, etcd: Option<&EtcdOnHost>) -> Result<bool, RemoteError> {
-        let (kube, etcd) = (&self.cluster.kube, etcd.map_or(&self.cluster.etcd, |etcd| &etcd.layout));
+        let kube = &self.cluster.kube;
+        let etcd = etcd.map_or(&self.cluster.etcd, |etcd| &etcd.layout);
         for (dir, word) in [(&etcd.data, "member"), (&kube.manifests, "apiserver"), (&kube.pki, "apiserver")] {
             if self.text(Look::ListDir { dir: dir.clone() }).await?.is_some_and(|names| names.contains(word)) {
                 return Ok(true);
@@ -406,5 +412,4 @@ pub(super) fn on_disk(path: PathBuf, pem: &Answer, key: &Key, ca_pem: Option<&[u
 }
 
 #[cfg(test)]
-#[path = "collect_tests.rs"]
 mod tests;

@@ -18,7 +18,7 @@ use crate::{
     formats::{etcd_conf, flags::flags, yaml},
     remote::{
         Look, Looking, RemoteError,
-        processes::{Process, Program, parse_processes},
+        script::processes::{Process, Program, parse_processes},
     },
 };
 
@@ -208,5 +208,4 @@ fn static_pod_path(config: &[u8]) -> Option<PathBuf> {
 }
 
 #[cfg(test)]
-#[path = "components_tests.rs"]
 mod tests;

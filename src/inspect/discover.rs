@@ -61,7 +61,8 @@ pub fn provisional(name: &str, master: Node, ssh: SshSettings) -> Cluster {
 pub async fn discover(start: &Cluster, remote: &Looking) -> Result<Discovered, NotDiscovered> {
     let given = start.masters.keep.first();
     let given = given.ok_or_else(|| NotDiscovered::NoKubernetes { host: HostName::new(&start.name) })?;
-    let (host, remote) = (&given.name, &remote.once());
+    let host = &given.name;
+    let remote = &remote.once();
     let parts = Parts::read(remote, host).await?;
     if parts.etcd.is_none() && parts.apiserver.is_none() {
         return Err(not_a_master(remote, host, parts.kubelet.as_ref()).await?);
@@ -69,7 +70,8 @@ pub async fn discover(start: &Cluster, remote: &Looking) -> Result<Discovered, N
     let facts = read_facts(remote, host).await?;
     let own = own_address(&parts, &facts, given.address);
     let mut reader = LayoutReader { remote, host, parts: &parts, findings: Vec::new() };
-    let (etcd, kube) = (reader.etcd().await?, reader.kubernetes().await?);
+    let etcd = reader.etcd().await?;
+    let kube = reader.kubernetes().await?;
     let mut findings = reader.findings;
     let mut warn = |what: String| findings.push(warning(None, &what));
 
@@ -173,7 +175,8 @@ async fn read_facts(remote: &Looking, host: &HostName) -> Result<Facts, RemoteEr
     let asked_at = SystemTime::now();
     let out = remote.ok(host, &look).await?;
     facts::parse(&out.text(), asked_at, SystemTime::now()).map_err(|why| {
-        let (host, what) = (host.clone(), look.summary());
+        let host = host.clone();
+        let what = look.summary();
         RemoteError::Unexpected { host, what, why }
     })
 }

@@ -13,7 +13,9 @@ use crate::{
 
 /// The answer for a removed master whose address leads to its replacement.
 pub(super) fn gone(old: &Node) -> (HostName, RemoteError) {
-    let (host, address, why) = (old.name.clone(), old.address.to_string(), tr!("another machine has its address"));
+    let why = tr!("another machine has its address");
+    let address = old.address.to_string();
+    let host = old.name.clone();
     (host.clone(), RemoteError::Unreachable { host, address, why })
 }
 
@@ -37,7 +39,8 @@ pub(super) async fn unlisted(file: &Cluster, remote: &Looking, members: Option<&
         return Vec::new();
     }
     let nodes = read_nodes(remote, &apiservers(file), &file.kube.admin_conf, &mut None).await;
-    let (mut names, mut found) = (Names::default(), Vec::new());
+    let mut names = Names::default();
+    let mut found = Vec::new();
     for (address, member) in member_addresses(&seen).0 {
         let node = nodes.iter().flat_map(|seen| &seen.nodes).find(|node| node.address == Some(address));
         let name = names.choose(node.map_or(&member, |node| &node.name), address);

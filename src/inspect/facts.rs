@@ -1,4 +1,4 @@
-//! Parses the output of the script in [`crate::remote::facts`].
+//! Parses the output of the script in [`crate::remote::script::facts`].
 
 use std::{
     collections::HashSet,
@@ -26,8 +26,10 @@ pub fn parse(stdout: &str, asked_at: SystemTime, answered_at: SystemTime) -> Res
         return Err(tr!("the answer is incomplete; run again, and check the host for a full disk or killed processes"));
     }
     let mut facts = Facts::default();
-    let (mut clocks, mut uid) = (Vec::new(), None);
-    let (mut addresses, mut listeners) = (HashSet::new(), HashSet::new());
+    let mut clocks = Vec::new();
+    let mut uid = None;
+    let mut addresses = HashSet::new();
+    let mut listeners = HashSet::new();
     for raw in stdout.lines() {
         let Some((key, value)) = raw.split_once('=') else { continue };
         let value = clean::line(value.trim_end());
@@ -190,7 +192,7 @@ mod tests {
     #[test]
     fn what_this_machine_answers_can_be_read() {
         let dir = tempfile::tempdir().unwrap();
-        let script = crate::remote::facts::script(&[22], &[dir.path().into()], &["sh".into()]);
+        let script = crate::remote::script::facts::script(&[22], &[dir.path().into()], &["sh".into()]);
         let asked = SystemTime::now();
         let out = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
         let facts = parse(&String::from_utf8(out.stdout).unwrap(), asked, SystemTime::now()).unwrap();

@@ -104,7 +104,10 @@ impl Place<'_> {
         why: impl Into<String>,
         fix: impl Into<String>,
     ) {
-        let (host, what, why, fix) = (self.host.clone(), what.into(), why.into(), fix.into());
+        let host = self.host.clone();
+        let what = what.into();
+        let why = why.into();
+        let fix = fix.into();
         self.found.borrow_mut().push(Finding { code, severity, host, what, why, fix, causes: Vec::new() });
     }
 
@@ -177,7 +180,8 @@ impl<'a> View<'a> {
     fn median_offset_ms(&self) -> Option<i64> {
         let mut offsets: Vec<i64> = self.seen.iter().copied().map(|(_, seen)| seen.facts.clock_offset_ms).collect();
         offsets.sort_unstable();
-        let (low, high) = (offsets.get(offsets.len().checked_sub(1)? / 2)?, offsets.get(offsets.len() / 2)?);
+        let low = offsets.get(offsets.len().checked_sub(1)? / 2)?;
+        let high = offsets.get(offsets.len() / 2)?;
         Some(low.midpoint(*high))
     }
 }

@@ -23,8 +23,10 @@ use crate::{
         etcd::Member,
         kube::KubeLook,
         op::JoinPhase,
-        package::{Programs, parse_programs},
-        processes::Program,
+        script::{
+            package::{Programs, parse_programs},
+            processes::Program,
+        },
     },
 };
 
@@ -112,7 +114,8 @@ impl Reader<'_> {
         let looks = usual.iter().chain(&kubeconfigs).map(|path| Look::ReadSecret { path: path.clone() });
         self.remote.prepare(host, looks.collect()).await;
 
-        let (mut trusted, mut is_node) = (Vec::new(), false);
+        let mut trusted = Vec::new();
+        let mut is_node = false;
         for path in usual {
             trusted.push((self.ca_keys(host, &path).await?, path));
         }

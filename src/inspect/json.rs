@@ -141,7 +141,8 @@ mod tests {
             let host = &json["hosts"][2];
             assert_eq!((&host["name"], &host["ready"]), (&json!("master03"), &json!(true)));
             assert_eq!(host["answers"], json!(first[2] != "master03"));
-            let (possible, action) = (first[1] != "blocker", &json["actions"][0]);
+            let possible = first[1] != "blocker";
+            let action = &json["actions"][0];
             assert_eq!((&action["id"], &action["possible"]), (&json!("add"), &json!(possible)));
             assert_eq!(action["why"].is_null(), possible);
         }

@@ -12,7 +12,7 @@ use super::{Component, Runs};
 use crate::{
     cluster::HostName,
     formats::yaml,
-    remote::{Look, Looking, RemoteError, clean, processes::Program},
+    remote::{Look, Looking, RemoteError, clean, script::processes::Program},
 };
 
 /// Flag with the node name. Without it, kubelet uses the hostname.

@@ -82,8 +82,12 @@ impl Finding {
         why: impl Into<String>,
         fix: impl Into<String>,
     ) -> Self {
-        let (what, why, fix) = (what.into(), why.into(), fix.into());
-        let (code, severity, causes) = (Code::StepUnsafe, Severity::Block, Vec::new());
+        let what = what.into();
+        let why = why.into();
+        let fix = fix.into();
+        let code = Code::StepUnsafe;
+        let severity = Severity::Block;
+        let causes = Vec::new();
         Self { code, severity, host: host.cloned(), what, why, fix, causes }
     }
 

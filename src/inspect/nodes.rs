@@ -169,7 +169,9 @@ async fn ask<'d>(
 
 /// Reads a node from the API's JSON. `None` if it has no name.
 fn node(value: &Value) -> Option<NodeSeen> {
-    let (meta, spec, status) = (&value["metadata"], &value["spec"], &value["status"]);
+    let meta = &value["metadata"];
+    let spec = &value["spec"];
+    let status = &value["status"];
     let text = |value: &Value| clean::line(value.as_str().unwrap_or_default());
     let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
     let labels = meta["labels"].as_object().into_iter().flatten();
@@ -197,7 +199,8 @@ fn node(value: &Value) -> Option<NodeSeen> {
         seen.taints.push(format!("{}{sign}{value}:{}", text(&taint["key"]), text(&taint["effect"])));
     }
     for condition in list(&status["conditions"]) {
-        let (kind, state) = (text(&condition["type"]), text(&condition["status"]));
+        let kind = text(&condition["type"]);
+        let state = text(&condition["status"]);
         let why = [text(&condition["reason"]), text(&condition["message"])];
         let why = why.into_iter().filter(|w| !w.is_empty()).collect::<Vec<_>>().join(": ");
         match (kind.as_str(), state.as_str()) {

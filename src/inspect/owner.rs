@@ -7,7 +7,7 @@ use crate::{
     cluster::{Cluster, Node},
     remote::{
         etcd::{Member, Membership},
-        processes::Program,
+        script::processes::Program,
     },
 };
 

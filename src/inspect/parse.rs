@@ -125,7 +125,9 @@ mod tests {
     fn systemctl_show_becomes_a_unit_state() {
         let text =
             "LoadState=loaded\nActiveState=active\nMainPID=742\nNRestarts=2\nUnitFileState=enabled\nResult=success\n";
-        let (load, active, enabled) = ("loaded".into(), "active".into(), "enabled".into());
+        let load = "loaded".into();
+        let active = "active".into();
+        let enabled = "enabled".into();
         assert_eq!(unit_state(text), UnitState { load, active, enabled, main_pid: 742, restarts: 2 });
         assert_eq!(unit_state("LoadState=not-found\nMainPID=\n").main_pid, 0);
         assert_eq!(unit_state("LoadState=not-found\nUnitFileState=not-found\n").enabled, "");

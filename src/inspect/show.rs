@@ -12,7 +12,7 @@ use crate::{
     remote::{
         clean,
         etcd::{Member, Membership},
-        processes::Program,
+        script::processes::Program,
     },
 };
 

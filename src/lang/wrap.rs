@@ -17,7 +17,8 @@ pub fn wrap_options<'a>(width: usize) -> Options<'a> {
 }
 
 fn pieces(line: &str) -> Vec<&str> {
-    let (mut pieces, mut start) = (Vec::new(), 0);
+    let mut pieces = Vec::new();
+    let mut start = 0;
     let mut previous: Option<char> = None;
     for (i, c) in line.char_indices() {
         if previous.is_some_and(|p| may_break(p, c)) {

@@ -73,7 +73,8 @@ pub fn with_added(old: &[San], add: &[San]) -> Vec<San> {
 /// function reads the result back, compares it with the request, and verifies its signature with the CA's public key.
 pub fn reissue(request: &Reissue<'_>) -> Result<Issued> {
     let old_der = pem_to_der(request.cert)?.swap_remove(0);
-    let (old, old_info) = (parse(&old_der)?, CertInfo::from_der(&old_der)?);
+    let old = parse(&old_der)?;
+    let old_info = CertInfo::from_der(&old_der)?;
     let ca_der = ca_of_key(request.ca, request.ca_key)?;
     let ca = parse(&ca_der)?;
     check_ca(&ca, request.now)?;
@@ -81,7 +82,8 @@ pub fn reissue(request: &Reissue<'_>) -> Result<Issued> {
 
     let mut notes = Vec::new();
     let dates = dates(request, &old_info, ca.validity(), &mut notes)?;
-    let (sans, key) = (with_added(request.sans, &[]), request.new_key.unwrap_or(old.public_key().raw));
+    let sans = with_added(request.sans, &[]);
+    let key = request.new_key.unwrap_or(old.public_key().raw);
     let diff = SanDiff::between(&old_info.sans, &sans);
     if !diff.deduplicated.is_empty() {
         let names = diff.deduplicated.iter().map(San::to_string).collect::<Vec<_>>().join(", ");
@@ -136,7 +138,8 @@ fn check_ca(ca: &X509Certificate<'_>, now: i64) -> Result<()> {
 fn check_leaf(old: &X509Certificate<'_>, ca: &X509Certificate<'_>) -> Result<()> {
     let subject = name_text(old.subject());
     if !signed_by(old, ca) {
-        let (issuer, ca) = (name_text(old.issuer()), name_text(ca.subject()));
+        let issuer = name_text(old.issuer());
+        let ca = name_text(ca.subject());
         return Err(PkiError::NotFromThisCa { subject, issuer, ca });
     }
     if old.basic_constraints().map_err(bad)?.is_some_and(|c| c.value.ca) {
@@ -149,7 +152,8 @@ fn check_leaf(old: &X509Certificate<'_>, ca: &X509Certificate<'_>) -> Result<()>
 }
 
 fn dates(request: &Reissue<'_>, old: &CertInfo, ca: &Validity, notes: &mut Vec<String>) -> Result<(i64, i64)> {
-    let (ca_from, ca_to) = (ca.not_before.timestamp(), ca.not_after.timestamp());
+    let ca_from = ca.not_before.timestamp();
+    let ca_to = ca.not_after.timestamp();
     let not_before = (request.now - BACKDATED).max(ca_from);
     let lifetime = request.lifetime_days.map_or(old.not_after - old.not_before, |days| i64::from(days) * DAY);
     let mut not_after = not_before.saturating_add(lifetime);
@@ -285,7 +289,8 @@ fn signed(old: &X509Certificate<'_>, ca: &X509Certificate<'_>, key: &PrivateKey,
     let (scheme, algorithm) = key.algorithm()?;
     let algorithm = algorithm_der(algorithm.as_ref())?;
     let serial = fresh_serial()?;
-    let (from, to) = (encoded_time(new.dates.0)?, encoded_time(new.dates.1)?);
+    let from = encoded_time(new.dates.0)?;
+    let to = encoded_time(new.dates.1)?;
     let tbs = construct_der(|w| {
         w.write_sequence(|w| {
             w.next().write_tagged(Tag::context(0), |w| w.write_u8(2));

@@ -89,7 +89,8 @@ pub(super) fn raw_sans(cert: &X509Certificate<'_>) -> Result<Vec<(San, Vec<u8>)>
     if sequence.tag() != Tag::Sequence {
         return Err(bad(trs!("the SANs are not a list")));
     }
-    let (mut rest, mut out) = (sequence.data, Vec::new());
+    let mut rest = sequence.data;
+    let mut out = Vec::new();
     while !rest.is_empty() {
         let (after, _) = Any::from_der(rest).map_err(bad)?;
         let raw = &rest[..rest.len() - after.len()];

@@ -36,8 +36,8 @@ fn dns(text: &str) -> San {
 
 /// Runs `check` on the old and the new certificate.
 fn both(cert: &str, issued: &Issued, check: impl Fn(&X509Certificate<'_>, &X509Certificate<'_>)) {
-    let (old, new) =
-        (pem_to_der(&fixture(&format!("{cert}.crt"))).unwrap(), pem_to_der(issued.pem.as_bytes()).unwrap());
+    let old = pem_to_der(&fixture(&format!("{cert}.crt"))).unwrap();
+    let new = pem_to_der(issued.pem.as_bytes()).unwrap();
     check(&parse(&old[0]).unwrap(), &parse(&new[0]).unwrap());
 }
 
@@ -207,7 +207,9 @@ fn the_wrong_ca_or_key_issues_nothing() {
         }
     );
     assert!(matches!(again("server", "ca-same-name", &[]), Err(PkiError::NotFromThisCa { .. })));
-    let (cert, ca, stranger) = (fixture("server.crt"), fixture("ca.crt"), key("ca-same-name"));
+    let stranger = key("ca-same-name");
+    let ca = fixture("ca.crt");
+    let cert = fixture("server.crt");
     let request = request(&cert, &ca, &stranger, &[]);
     assert_eq!(
         reissue(&request).unwrap_err(),
@@ -224,7 +226,10 @@ fn the_wrong_ca_or_key_issues_nothing() {
 
 #[test]
 fn validity_stays_inside_the_cas() {
-    let (cert, ca_pem, ca_key, ca) = (fixture("server.crt"), fixture("ca.crt"), key("ca"), info("ca"));
+    let cert = fixture("server.crt");
+    let ca_pem = fixture("ca.crt");
+    let ca_key = key("ca");
+    let ca = info("ca");
     let at = |now, lifetime_days| reissue(&Reissue { lifetime_days, now, ..request(&cert, &ca_pem, &ca_key, &[]) });
     let young = at(ca.not_before + 60, None).unwrap();
     assert_eq!(young.info.not_before, ca.not_before);
@@ -248,7 +253,9 @@ fn a_fresh_key_like_the_old_one_can_take_its_place() {
         assert_ne!(fresh.public_key_fingerprint(), old.key_fingerprint);
         let read_back = PrivateKey::from_pem(&fresh.to_pem()).unwrap();
         assert_eq!(read_back.public_key_fingerprint(), fresh.public_key_fingerprint());
-        let (pem, ca_pem, ca_key) = (fixture(&format!("{cert}.crt")), fixture(&format!("{ca}.crt")), key(ca));
+        let pem = fixture(&format!("{cert}.crt"));
+        let ca_pem = fixture(&format!("{ca}.crt"));
+        let ca_key = key(ca);
         let request = request(&pem, &ca_pem, &ca_key, &old.sans);
         let issued = reissue(&Reissue { new_key: Some(fresh.public_key_der()), ..request }).unwrap();
         assert!(fresh.matches(&issued.info), "{cert}");
@@ -288,7 +295,8 @@ fn adding_keeps_order_and_drops_duplicates() {
 
 #[test]
 fn a_ca_of_the_same_name_is_told_from_the_one_that_signed() {
-    let (cert, ca) = (info("server"), info("ca"));
+    let cert = info("server");
+    let ca = info("ca");
     assert!(cert.is_from(&ca));
     assert!(!cert.is_from(&info("ca-same-name")));
 }

@@ -55,7 +55,8 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
     if let Some(host) = named.find(unknown) {
         return Err(ScenarioError::NoHost { name: scenario.name.clone(), host: host.to_string() });
     }
-    let (other, last) = (maker.other.as_ref(), scenario.certificates_last);
+    let other = maker.other.as_ref();
+    let last = scenario.certificates_last;
     let mut kubernetes = kube::layout::Builder::new(&cluster, &maker.files, other, &maker.ca, last)?;
     for node in cluster.hosts() {
         kubernetes.host(&mut world, node);
@@ -114,7 +115,8 @@ fn prepare_joins(
     chance: &mut Chance,
 ) {
     for node in &maker.cluster.masters.add {
-        let (name, joined) = (&node.name, Node { role: Role::Existing, ..node.clone() });
+        let name = &node.name;
+        let joined = Node { role: Role::Existing, ..node.clone() };
         let Some(mut host) = world.hosts.insert(name.clone(), maker.host(&joined, chance)) else { continue };
         kubernetes.host(world, &joined);
         let Some(joined) = world.hosts.remove(name) else { continue };
@@ -287,7 +289,8 @@ fn add_firewalls(host: &mut Host, differs: &HostDiffers) {
         if active {
             let _ = host.files.link(Path::new("/etc/systemd/system/multi-user.target.wants/firewalld.service"), unit);
             let pid = host.new_pid();
-            let (state, result) = (units::State::Active, "success");
+            let state = units::State::Active;
+            let result = "success";
             let unit = units::Unit { state, pid, last_pid: pid, result, ..units::Unit::default() };
             host.units.insert("firewalld".into(), unit);
         }
@@ -315,7 +318,8 @@ fn aged(world: &mut World, scenario: &Scenario, takes: u64) {
         }
         cluster.term = 7;
         for n in 0..scenario.keys {
-            let (key, value) = (format!("/seed/{n:04}"), format!("value {n} of practice, {}", "x".repeat(64)));
+            let key = format!("/seed/{n:04}");
+            let value = format!("value {n} of practice, {}", "x".repeat(64));
             cluster.store.put(&PbPutRequest { key: key.into(), value: value.into(), ..PbPutRequest::default() });
             cluster.index += 1;
         }

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use super::{
     Practice,
     kube::{
-        agents::NODENAME,
+        calico::NODENAME,
         docker, kubelet,
         process::{Loaded, Process},
         tokens::Verifier,
@@ -55,7 +55,9 @@ impl Practice {
 impl Check {
     /// `None` if something that the check needs does not exist.
     fn holds(&self, world: &World, cluster: &Cluster) -> Option<bool> {
-        let (kube, masters, now) = (&cluster.kube, &cluster.masters.keep, world.clock.now());
+        let kube = &cluster.kube;
+        let masters = &cluster.masters.keep;
+        let now = world.clock.now();
         Some(match self {
             Self::Writable { host } => {
                 let files = &world.hosts.get(&HostName::new(host))?.files;

@@ -193,7 +193,8 @@ impl Files {
         if old.is_some_and(|e| e.kind == Kind::Dir) {
             return Err(Errno::IsDir);
         }
-        let (size, freed) = (bytes.len() as u64, old.map_or(0, held));
+        let size = bytes.len() as u64;
+        let freed = old.map_or(0, held);
         // Both files need space: the new one is complete before it replaces the old one.
         if self.free < size.max(1) {
             return Err(Errno::NoSpace);
@@ -275,7 +276,8 @@ impl Files {
     /// `mv`: moves an entry and everything below it, and replaces an existing target.
     pub fn rename(&mut self, from: &Path, to: &Path) -> Result<(), Errno> {
         self.writable()?;
-        let (from, to) = (self.real_parent(from).ok_or(Errno::NotThere)?, self.real_parent(to).ok_or(Errno::NotThere)?);
+        let from = self.real_parent(from).ok_or(Errno::NotThere)?;
+        let to = self.real_parent(to).ok_or(Errno::NotThere)?;
         if !self.entries.contains_key(&from) {
             return Err(Errno::NotThere);
         }

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     cluster::{HostName, Role},
-    remote::lock,
+    remote::script::lock,
 };
 
 /// Maximum number of journal lines kept for each unit.

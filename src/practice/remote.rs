@@ -11,9 +11,9 @@ use tokio::{
 
 use super::{
     etcd::tools,
+    hook::{Reply, Tap},
     host::{Host, Power},
     ops::{self, Done},
-    tap::{Reply, Tap},
     world::{Shared, World},
 };
 use crate::{
@@ -98,7 +98,8 @@ impl Practice {
                 self.follow_pods(host, components, *lines, io).await.map_err(|_| lost())?
             }
             Op::Do(Do::RestartPod { manifest, program, seconds }) => {
-                let (shared, host) = (self.shared.clone(), host.clone());
+                let shared = self.shared.clone();
+                let host = host.clone();
                 let work = ops::container::restart_pod(shared, host, manifest.clone(), *program, *seconds);
                 tokio::spawn(work).await.map_err(|_| lost())?
             }
@@ -143,7 +144,9 @@ impl Practice {
             return Ok(Done::default());
         }
         if let Some(takes) = self.shared.late(host, &what).await {
-            let (practice, host, op) = (self.clone(), host.clone(), op.clone());
+            let practice = self.clone();
+            let host = host.clone();
+            let op = op.clone();
             let lost = lost(&host, &op);
             tokio::spawn(async move {
                 practice.shared.clock().sleep(takes).await;
@@ -214,7 +217,8 @@ impl Practice {
         self.follow(host, io, |h| {
             let journals = components.iter().filter_map(|n| Some((n, h.journals.get(&format!("container:{n}"))?)));
             let journals: Vec<_> = journals.collect();
-            let (mut text, begins) = (String::new(), followed.is_empty());
+            let mut text = String::new();
+            let begins = followed.is_empty();
             if journals.is_empty() {
                 return Err(Done::not_there());
             }
@@ -278,7 +282,8 @@ struct Busy {
 
 impl Busy {
     async fn begin(shared: &Shared, host: &HostName, what: &str) -> Result<Self, RemoteError> {
-        let (clock, asked) = (shared.clock(), Instant::now());
+        let clock = shared.clock();
+        let asked = Instant::now();
         let began = clock.now();
         loop {
             let running = match shared.unsettled().hosts.get_mut(host).map(|h| &mut h.busy) {

@@ -132,7 +132,8 @@ pub fn show(host: &Host, unit: &str) -> String {
 pub type Answer = (u32, String);
 
 fn not_found(verb: UnitVerb, unit: &str) -> Answer {
-    let (word, unit) = (verb.word(), format!("{unit}.service"));
+    let word = verb.word();
+    let unit = format!("{unit}.service");
     let (status, why) = match verb {
         UnitVerb::Stop => (5, format!("stop {unit}: Unit {unit} not loaded")),
         UnitVerb::ResetFailed => (1, format!("reset failed state of unit {unit}: Unit {unit} not loaded")),
@@ -167,7 +168,8 @@ pub fn systemctl(world: &mut World, name: &HostName, verb: UnitVerb, unit: &str)
         }
         UnitVerb::Stop => stop(world, name, unit),
         UnitVerb::Enable if !is_wanted(host, unit) => {
-            let (link, path) = (wanted_link(unit), file.map(|(path, _)| path).unwrap_or_default());
+            let link = wanted_link(unit);
+            let path = file.map(|(path, _)| path).unwrap_or_default();
             if let Err(e) = host.files.link(Path::new(&link), Path::new(&path)) {
                 return (1, format!("Failed to enable unit: {}\n", e.words()));
             }

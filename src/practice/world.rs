@@ -13,9 +13,9 @@ use tokio::sync::watch;
 use super::{
     clock::Clock,
     etcd::{self, model::Etcd},
+    hook::{Change, Reply, Tap},
     host::{Host, Power},
     kube::{self, Kube},
-    tap::{Change, Reply, Tap},
     units,
 };
 use crate::{

@@ -6,30 +6,30 @@ use std::sync::Arc;
 use crate::{
     cluster::Node,
     engine::step::SharedStep,
-    remote::processes::Program,
+    remote::script::processes::Program,
     steps::{
-        Ctx, apiserver, backup,
-        balancer::{self, Balancer},
-        etcd,
+        Ctx, backup, calico,
+        clients::{self, balancer::Balancer, kubeconfigs::Kubeconfigs, lists},
+        control_plane::{self, stop::Stop},
+        copy,
+        etcd::{self, pod::UpdatePod},
+        host::{self, retire::Retire},
         kubeadm::{self, endpoint::SetEndpoint},
-        kubernetes,
-        remove::{
-            self, drain::Drain, etcd_pod::UpdatePod, kubeconfigs::Kubeconfigs, lists, retire::Retire, stop::Stop,
-        },
-        start,
-        task::{on_cluster, on_cluster_as, on_host, on_host_as},
-        workers,
+        node::{self, drain::Drain},
+        step::{on_cluster, on_cluster_as, on_host, on_host_as},
+        verify,
     },
 };
 
 /// The steps for this cluster, in the order in which they run.
 pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
-    let (new, old) = (&cx.cluster.masters.add, &cx.cluster.masters.remove);
+    let new = &cx.cluster.masters.add;
+    let old = &cx.cluster.masters.remove;
     let endpoint = cx.cluster.endpoint.clone().map(|(host, port)| on_cluster(cx, SetEndpoint { host, port }));
     if new.is_empty() && old.is_empty() {
         // A worker can be back that was down, or not in the file, when the last masters were added.
         let workers = !cx.cluster.workers.is_empty();
-        let proxies = workers.then(|| on_cluster(cx, workers::nginx::Proxies));
+        let proxies = workers.then(|| on_cluster(cx, clients::proxies::Proxies));
         return endpoint.into_iter().chain(proxies).chain(restarting_etcd(cx)).collect();
     }
     let mut steps = Vec::new();
@@ -38,7 +38,7 @@ pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     }
     steps.extend(endpoint);
     if old.is_empty() {
-        return [steps, adding(cx), restarting_etcd(cx), vec![on_cluster(cx, workers::verify::Verify)]].concat();
+        return [steps, adding(cx), restarting_etcd(cx), vec![on_cluster(cx, verify::Verify)]].concat();
     }
     steps.push(on_cluster(cx, Kubeconfigs));
 
@@ -47,7 +47,7 @@ pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     let (living, broken): (Vec<_>, Vec<_>) = reached.into_iter().partition(|node| cx.living().any(|old| old == *node));
     let (stopped, living): (Vec<_>, Vec<_>) = living.into_iter().partition(|node| is_stopped(cx, node));
     let retiring = |node: &&Node| [on_host(cx, node, Stop), on_host(cx, node, Retire)];
-    steps.extend(dead.into_iter().map(|node| on_host(cx, node, remove::Remove)));
+    steps.extend(dead.into_iter().map(|node| on_host(cx, node, etcd::remove::Remove)));
     // Without its own member, an apiserver can still serve with the others, and its node can still have pods.
     let serves =
         |node: &&Node| cx.observed.member(&cx.cluster, node).is_some() && runs_apiserver(cx, node) == Some(true);
@@ -75,7 +75,7 @@ pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
         );
     }
     steps.extend(restarting_etcd(&after));
-    steps.push(on_cluster(&after, workers::verify::Verify));
+    steps.push(on_cluster(&after, verify::Verify));
     steps
 }
 
@@ -110,7 +110,7 @@ fn restarting_etcd(cx: &Arc<Ctx>) -> Vec<SharedStep> {
 }
 
 fn balancing<'a>(cx: &Arc<Ctx>, nodes: impl Iterator<Item = &'a Node>) -> Vec<SharedStep> {
-    if balancer::clients(cx).is_empty() {
+    if clients::balancer::clients(cx).is_empty() {
         return Vec::new();
     }
     nodes.map(|node| on_host(cx, node, Balancer)).collect()
@@ -132,11 +132,11 @@ fn moving_clients(
     if cx.cluster.etcd.manifest.is_some() && !has_lists {
         return drains.collect();
     }
-    let mut steps = vec![on_cluster_as(&kinds.proxies, cx, workers::nginx::Proxies)];
+    let mut steps = vec![on_cluster_as(&kinds.proxies, cx, clients::proxies::Proxies)];
     steps.extend(drains);
-    steps.extend(cx.answering().map(|node| on_host_as(&kinds.apiserver, cx, node, apiserver::rollout::Rollout)));
-    steps.push(on_cluster_as(&kinds.calico, cx, start::calico::UpdateEndpoints));
-    steps.extend(restarts_calico.then(|| on_cluster_as(&kinds.pods, cx, start::pods::RestartPods)));
+    steps.extend(cx.answering().map(|node| on_host_as(&kinds.apiserver, cx, node, control_plane::rollout::Rollout)));
+    steps.push(on_cluster_as(&kinds.calico, cx, calico::endpoints::UpdateEndpoints));
+    steps.extend(restarts_calico.then(|| on_cluster_as(&kinds.pods, cx, calico::pods::RestartPods)));
     steps
 }
 
@@ -153,7 +153,7 @@ fn adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
 fn with_copies(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
     let mut steps = Vec::new();
     for node in new {
-        steps.push(on_host(cx, node, etcd::host::PrepareHost));
+        steps.push(on_host(cx, node, host::prepare::PrepareHost));
         steps.push(on_host(cx, node, etcd::install::Install));
     }
     for node in cx.answering() {
@@ -163,40 +163,40 @@ fn with_copies(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
         steps.push(on_host(cx, node, etcd::new_master_certs::NewMasterCerts));
         steps.push(on_host(cx, node, etcd::test_tls::TestTls::default()));
         steps.push(on_host(cx, node, etcd::join::Join));
-        if etcd::learners(cx) {
+        if etcd::members::learners(cx) {
             steps.push(on_host(cx, node, etcd::promote::Promote));
         }
     }
     steps.push(on_cluster(cx, etcd::conf::UpdateConf));
 
     for node in new {
-        steps.push(on_host(cx, node, kubernetes::packages::Packages));
-        steps.push(on_host(cx, node, kubernetes::trees::Trees));
-        steps.push(on_host(cx, node, kubernetes::addresses::Addresses));
-        steps.push(on_host(cx, node, kubernetes::kubelet::Kubelet));
+        steps.push(on_host(cx, node, copy::packages::Packages));
+        steps.push(on_host(cx, node, copy::trees::Trees));
+        steps.push(on_host(cx, node, copy::addresses::Addresses));
+        steps.push(on_host(cx, node, copy::kubelet::Kubelet));
     }
 
-    steps.push(on_cluster(cx, apiserver::openssl::OpensslConf));
-    steps.push(on_cluster(cx, apiserver::cert::Sign));
+    steps.push(on_cluster(cx, control_plane::openssl::OpensslConf));
+    steps.push(on_cluster(cx, control_plane::cert::Sign));
     for node in cx.answering() {
-        steps.push(on_host(cx, node, apiserver::rollout::Rollout));
+        steps.push(on_host(cx, node, control_plane::rollout::Rollout));
     }
 
     for node in new {
-        steps.push(on_host(cx, node, start::pki::CopyPki));
+        steps.push(on_host(cx, node, copy::pki::CopyPki));
     }
     // Calico's settings come before the start, not last as in the written runbook: all members are voters by then, and
     // Calico's pods on the new masters need no restart.
-    steps.push(on_cluster(cx, start::calico_secret::UpdateSecret::ForNewMasters));
-    steps.push(on_cluster(cx, start::calico::UpdateEndpoints));
-    steps.push(on_cluster(cx, start::start_all::StartMasters));
+    steps.push(on_cluster(cx, calico::secret::UpdateSecret::ForNewMasters));
+    steps.push(on_cluster(cx, calico::endpoints::UpdateEndpoints));
+    steps.push(on_cluster(cx, copy::start::StartMasters));
     for node in new {
-        steps.push(on_host(cx, node, start::node::Mark));
+        steps.push(on_host(cx, node, node::mark::Mark));
     }
-    steps.push(on_cluster(cx, start::token::TestTokens));
-    steps.push(on_cluster(cx, start::pods::RestartPods));
+    steps.push(on_cluster(cx, control_plane::token::TestTokens));
+    steps.push(on_cluster(cx, calico::pods::RestartPods));
 
-    steps.push(on_cluster(cx, workers::nginx::Proxies));
+    steps.push(on_cluster(cx, clients::proxies::Proxies));
     steps
 }
 
@@ -206,7 +206,7 @@ fn with_kubeadm(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
     let mut steps = Vec::new();
     let joining = new.iter().filter(|node| !has_joined(cx, node));
     for node in joining.clone() {
-        steps.push(on_host(cx, node, etcd::host::PrepareHost));
+        steps.push(on_host(cx, node, host::prepare::PrepareHost));
     }
     for node in joining {
         steps.push(on_host(cx, node, kubeadm::files::Files));
@@ -217,7 +217,7 @@ fn with_kubeadm(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
             steps.push(on_host(cx, node, kubeadm::member::JoinEtcd));
         }
         steps.push(on_host(cx, node, kubeadm::ready::Ready));
-        steps.push(on_host(cx, node, start::node::Mark));
+        steps.push(on_host(cx, node, node::mark::Mark));
     }
     steps
 }

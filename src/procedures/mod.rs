@@ -6,7 +6,7 @@ use crate::{
     cluster::stamp,
     engine::step::SharedStep,
     inspect::{Finding, Severity},
-    steps::{Ctx, start, workers},
+    steps::{Ctx, calico, verify},
 };
 
 mod add;
@@ -24,16 +24,12 @@ pub struct Procedure {
     pub severity: fn(&Finding) -> Severity,
 }
 
-pub const ADD: Procedure = Procedure {
-    id: stamp::ADD,
-    last: workers::verify::ABOUT.kind,
-    steps: add::steps,
-    severity: Finding::severity_for_masters,
-};
+pub const ADD: Procedure =
+    Procedure { id: stamp::ADD, last: verify::ABOUT.kind, steps: add::steps, severity: Finding::severity_for_masters };
 
 pub const RENEW: Procedure = Procedure {
     id: "renew",
-    last: start::pods::ABOUT.kind,
+    last: calico::pods::ABOUT.kind,
     steps: renew::steps,
     severity: Finding::severity_for_renewal,
 };

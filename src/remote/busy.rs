@@ -4,7 +4,10 @@
 
 use std::time::Duration;
 
-use super::{Do, Look, Op, RemoteError, clean, lock::DIR, shell::q};
+use super::{
+    Do, Look, Op, RemoteError, clean,
+    script::{lock::DIR, shell::q},
+};
 use crate::cluster::HostName;
 
 /// Exit status if another command still runs; standard error then names that command.
@@ -67,7 +70,8 @@ mod tests {
         assert_eq!(line, "runs\n");
         let out = start(&dir, "echo no", "b").output().unwrap();
         assert_eq!(out.stdout, b"");
-        let (status, said_why) = (out.status.code().unwrap(), String::from_utf8(out.stderr).unwrap());
+        let status = out.status.code().unwrap();
+        let said_why = String::from_utf8(out.stderr).unwrap();
         let refusal = refusal(&HostName::new("m"), "b", u32::try_from(status).unwrap(), &said_why);
         assert!(matches!(refusal, Some(RemoteError::Busy { running, .. }) if running == "it's a copy"));
         first.stdin.take().unwrap().write_all(b"\n").unwrap();

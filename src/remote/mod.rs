@@ -21,24 +21,15 @@ use tokio::{
 use crate::cluster::HostName;
 
 pub mod busy;
+mod cache;
 pub mod clean;
-pub mod container;
 pub mod etcd;
-pub mod facts;
-mod files;
 pub mod kube;
 pub mod lines;
-pub mod lock;
-mod once;
 pub mod op;
-pub mod package;
-pub mod processes;
-pub mod shell;
+pub mod script;
 pub mod ssh;
-#[cfg(test)]
-mod testing;
 pub mod tls;
-pub mod tree;
 
 pub use op::{Content, Do, Look, Op, Put, SecretBytes};
 
@@ -117,7 +108,8 @@ impl Output {
         if self.status == 0 {
             return Ok(self);
         }
-        let (what, stderr) = (op.summary(), clean::tail(&self.stderr, 12));
+        let what = op.summary();
+        let stderr = clean::tail(&self.stderr, 12);
         Err(RemoteError::Failed { host: host.clone(), what, status: self.status, stderr })
     }
 }
@@ -240,7 +232,7 @@ impl Looking {
     pub async fn find(&self, host: &HostName, look: &Look) -> Result<Option<Output>, RemoteError> {
         let op = Op::Look(look.clone());
         let out = self.0.run(host, &op, Io::default()).await?;
-        if out.status == shell::NOT_THERE { Ok(None) } else { out.checked(host, &op).map(Some) }
+        if out.status == script::shell::NOT_THERE { Ok(None) } else { out.checked(host, &op).map(Some) }
     }
 
     /// Reads a private file into memory; `None` if it does not exist.

@@ -1,4 +1,4 @@
-//! Operations that banister can run on a host. An operation only says what to do: [`super::shell`] renders it as a
+//! Operations that banister can run on a host. An operation only says what to do: [`super::script::shell`] renders it as a
 //! POSIX shell script, and the practice cluster applies it to its model. The preview and the run use the same value.
 //!
 //! There are three kinds, by what they may do: [`Look`], [`Do`] and [`Put`].
@@ -100,7 +100,8 @@ impl Content {
 /// sha256 of a local file of any size, lower-case hex.
 pub async fn sha256_of(file: &Path) -> std::io::Result<String> {
     let mut file = tokio::fs::File::open(file).await?;
-    let (mut sum, mut piece) = (ring::digest::Context::new(&ring::digest::SHA256), vec![0; 1 << 20]);
+    let mut sum = ring::digest::Context::new(&ring::digest::SHA256);
+    let mut piece = vec![0; 1 << 20];
     loop {
         match file.read(&mut piece).await? {
             0 => return Ok(hex(sum.finish().as_ref())),

@@ -11,7 +11,7 @@ use crate::{
     remote::{
         etcd::Membership,
         op::{EtcdctlAccess, sha256_of},
-        processes::Program,
+        script::processes::Program,
     },
 };
 
@@ -57,7 +57,8 @@ impl ClusterStep for Files {
         match missing {
             None => Probe::Done(crate::lang::words(NOT_NEEDED).into()),
             Some(hosts) if hosts.is_empty() => {
-                let (hosts, to) = (join(cx.answering().map(|m| &m.name)), files_dir(cx));
+                let hosts = join(cx.answering().map(|m| &m.name));
+                let to = files_dir(cx);
                 Probe::Done(tr!("{hosts}: all files in {to} match their sources", hosts, to = to.display()))
             }
             Some(hosts) => Probe::Todo(tr!(
@@ -69,7 +70,9 @@ impl ClusterStep for Files {
     }
 
     async fn preview(&self, cx: &Ctx, missing: Self::Seen, plan: &mut Plan) -> Result<()> {
-        let (etcd, kube, to) = (&cx.cluster.etcd, &cx.cluster.kube, files_dir(cx));
+        let etcd = &cx.cluster.etcd;
+        let kube = &cx.cluster.kube;
+        let to = files_dir(cx);
         for host in missing.unwrap_or_default() {
             let from = vec![etcd.dir.clone(), etcd.unit_file.clone(), kube.dir.clone()];
             plan.run(&host, Do::BackupTrees { from, except: etcd.data.clone(), to: to.clone() });
@@ -177,7 +180,8 @@ impl ClusterStep for Snapshot {
 
     async fn preview(&self, cx: &Ctx, seen: Self::Seen, plan: &mut Plan) -> Result<()> {
         let (node, at_least) = choose_member(cx, &seen.0)?;
-        let (etcd, host) = (cx.etcd_on(&node.name), &node.name);
+        let etcd = cx.etcd_on(&node.name);
+        let host = &node.name;
         let path = snapshot_in(&cx.cluster.backup_dir, cx, host);
         let bin = tools(cx, host).await?;
         let access = EtcdctlAccess {

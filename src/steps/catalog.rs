@@ -1,6 +1,6 @@
 //! All kinds of steps, and which of them an undo reverses.
 
-use super::{apiserver, backup, balancer, etcd, kubeadm, kubernetes, remove, renew, start, workers};
+use super::{backup, calico, certs, clients, control_plane, copy, etcd, host, kubeadm, node, verify};
 use crate::engine::{
     About, Phase,
     run_log::{Line, Record},
@@ -11,7 +11,7 @@ use crate::engine::{
 pub const KINDS: [&About; 51] = [
     &backup::FILES,
     &backup::SNAPSHOT,
-    &etcd::host::ABOUT,
+    &host::prepare::ABOUT,
     &etcd::install::ABOUT,
     &etcd::certs::ABOUT,
     &etcd::new_master_certs::ABOUT,
@@ -19,47 +19,47 @@ pub const KINDS: [&About; 51] = [
     &etcd::join::ABOUT,
     &etcd::promote::ABOUT,
     &etcd::conf::ABOUT,
-    &kubernetes::packages::ABOUT,
-    &kubernetes::trees::ABOUT,
-    &kubernetes::addresses::ABOUT,
-    &kubernetes::kubelet::ABOUT,
-    &apiserver::openssl::ABOUT,
-    &apiserver::cert::ABOUT,
-    &apiserver::rollout::ABOUT,
-    &start::pki::ABOUT,
-    &start::calico::SECRET,
-    &start::calico::ENDPOINTS,
-    &start::start_all::ABOUT,
-    &start::node::ABOUT,
-    &start::token::ABOUT,
-    &start::pods::ABOUT,
-    &workers::nginx::ABOUT,
-    &workers::verify::ABOUT,
-    &renew::certs::ABOUT,
-    &renew::restart::NODES,
-    &renew::restart::REST,
-    &renew::verify::ABOUT,
+    &copy::packages::ABOUT,
+    &copy::trees::ABOUT,
+    &copy::addresses::ABOUT,
+    &copy::kubelet::ABOUT,
+    &control_plane::openssl::ABOUT,
+    &control_plane::cert::ABOUT,
+    &control_plane::rollout::ABOUT,
+    &copy::pki::ABOUT,
+    &calico::endpoints::SECRET,
+    &calico::endpoints::ENDPOINTS,
+    &copy::start::ABOUT,
+    &node::mark::ABOUT,
+    &control_plane::token::ABOUT,
+    &calico::pods::ABOUT,
+    &clients::proxies::ABOUT,
+    &verify::ABOUT,
+    &certs::renew::ABOUT,
+    &certs::restart::NODES,
+    &certs::restart::REST,
+    &certs::verify::ABOUT,
     &kubeadm::files::ABOUT,
     &kubeadm::kubelet::ABOUT,
     &kubeadm::member::ABOUT,
     &kubeadm::ready::ABOUT,
-    &balancer::ABOUT,
-    &remove::drain::ABOUT,
-    &remove::retire::ABOUT,
+    &clients::balancer::ABOUT,
+    &node::drain::ABOUT,
+    &host::retire::ABOUT,
     &kubeadm::endpoint::ABOUT,
-    &remove::ABOUT,
-    &remove::stop::ABOUT,
-    &remove::kubeconfigs::ABOUT,
-    &remove::lists::LATE.proxies,
-    &remove::lists::LATE.apiserver,
-    &remove::lists::LATE.calico,
-    &remove::lists::LATE.pods,
-    &remove::lists::CONF,
-    &remove::lists::EARLY.proxies,
-    &remove::lists::EARLY.apiserver,
-    &remove::lists::EARLY.calico,
-    &remove::lists::EARLY.pods,
-    &remove::etcd_pod::ABOUT,
+    &etcd::remove::ABOUT,
+    &control_plane::stop::ABOUT,
+    &clients::kubeconfigs::ABOUT,
+    &clients::lists::LATE.proxies,
+    &clients::lists::LATE.apiserver,
+    &clients::lists::LATE.calico,
+    &clients::lists::LATE.pods,
+    &clients::lists::CONF,
+    &clients::lists::EARLY.proxies,
+    &clients::lists::EARLY.apiserver,
+    &clients::lists::EARLY.calico,
+    &clients::lists::EARLY.pods,
+    &etcd::pod::ABOUT,
 ];
 
 /// Facts about a kind of step. `word` comes from a run log, so it can be an old name.
@@ -83,13 +83,13 @@ fn is_undone(word: &str) -> bool {
 pub fn begun(lines: &[Line]) -> Vec<Begun> {
     let removal = last_removal(lines);
     let reversed =
-        |b: &Begun| is_undone(kind_of(&b.step)) && !(removal.is_some() && b.step.starts_with(remove::lists::PREFIX));
+        |b: &Begun| is_undone(kind_of(&b.step)) && !(removal.is_some() && b.step.starts_with(clients::lists::PREFIX));
     undo::begun(&lines[removal.unwrap_or(0)..]).into_iter().filter(reversed).collect()
 }
 
 /// The line at which the removal of a member began. No undo goes back further: the older files name a master that is gone.
 pub fn last_removal(lines: &[Line]) -> Option<usize> {
-    let removes = |step| [remove::ABOUT.kind, remove::retire::ABOUT.kind].contains(&kind_of(step));
+    let removes = |step| [etcd::remove::ABOUT.kind, host::retire::ABOUT.kind].contains(&kind_of(step));
     lines.iter().rposition(|line| matches!(&line.record, Record::ActionIntent { step, .. } if removes(step)))
 }
 
@@ -126,7 +126,8 @@ mod tests {
     #[test]
     fn the_words_fit_their_place() {
         for kind in KINDS.map(|a| a.kind) {
-            let (step, title) = (&texts::entry(kind).en, title(kind, Some(&HostName::new("master04"))));
+            let step = &texts::entry(kind).en;
+            let title = title(kind, Some(&HostName::new("master04")));
             assert!(title.width() <= TITLE_COLUMNS, "{kind}");
             assert_eq!(step.title.contains("{host}"), title.contains("master04"), "{kind}: {title}");
             assert!((2..=4).contains(&sentences(&step.what)), "{kind}: what has {}", sentences(&step.what));

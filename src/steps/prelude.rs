@@ -7,7 +7,7 @@ pub use std::{
 
 pub use super::{
     Ctx,
-    task::{ClusterStep, HostStep},
+    step::{ClusterStep, HostStep},
 };
 pub use crate::{
     actions::{ActionError, UndoAction, fail},

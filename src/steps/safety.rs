@@ -8,7 +8,7 @@ use crate::{
 
 /// The planned change. It decides how strict the check is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Change<'a> {
+pub enum Change<'a> {
     /// A change to a host or the cluster. etcd must be able to lose a voter during it.
     Other,
     /// A change to this member, which can make it fail.
@@ -18,7 +18,7 @@ pub(super) enum Change<'a> {
 }
 
 /// Reads etcd's current state and returns the findings that block the change.
-pub(super) async fn quorum(cx: &Ctx, change: Change<'_>) -> Result<Vec<Finding>> {
+pub async fn quorum(cx: &Ctx, change: Change<'_>) -> Result<Vec<Finding>> {
     let seen = cx.membership().await?;
     let mut findings = differing_lists(&seen);
     let mut block = |what: String, why: &str, fix: String| findings.push(Finding::block(None, what, why, fix));
@@ -95,7 +95,7 @@ pub(super) async fn quorum(cx: &Ctx, change: Change<'_>) -> Result<Vec<Finding>>
 }
 
 /// Blocks unless etcd on a new master is a healthy voter: an apiserver needs one, and a learner rejects its reads.
-pub(super) fn check_voter(cx: &Ctx, new_master: &Node, seen: &Membership) -> Option<Finding> {
+pub fn check_voter(cx: &Ctx, new_master: &Node, seen: &Membership) -> Option<Finding> {
     let why = match cx.member(seen, new_master) {
         None => trs!("is not a member yet").to_owned(),
         Some(m) if m.learner => trs!("is still a learner").to_owned(),
@@ -115,7 +115,7 @@ fn name_of(member: &Member) -> String {
 }
 
 /// Description of an unhealthy member.
-pub(super) fn unhealthy(member: &Member) -> String {
+pub fn unhealthy(member: &Member) -> String {
     tr!("member {name} is not healthy: {why}", name = name_of(member), why = member.why_unhealthy())
 }
 

@@ -245,7 +245,9 @@ fn only(all: Vec<String>) -> Option<String> {
 }
 
 fn answer(ask: Ask, choices: &[String], facts: &Facts<'_>) -> Option<Answer> {
-    let (plan, cluster, change) = (facts.plan, facts.cluster, facts.plan.quorum);
+    let plan = facts.plan;
+    let cluster = facts.cluster;
+    let change = facts.plan.quorum;
     let size = |n: usize| isize::try_from(n).unwrap_or(0);
     let needed = |voters: Voters| size(quorum(voters.total));
     let hosts = || distinct(plan.actions.iter().filter_map(|a| a.host.as_ref().map(ToString::to_string)));
@@ -364,5 +366,4 @@ fn risk_words(risk: Risk) -> String {
 }
 
 #[cfg(test)]
-#[path = "quiz_tests.rs"]
 mod tests;

@@ -44,7 +44,8 @@ pub fn top(model: &Model, width: u16) -> Lines {
         }
     };
     let mut tabs: ratatui::text::Line<'_> = model.pages().iter().map(tab).collect();
-    let (room, hint) = (lines.width.saturating_sub(tabs.width()), trs!("Tab next page"));
+    let room = lines.width.saturating_sub(tabs.width());
+    let hint = trs!("Tab next page");
     if tabs.spans.len() > 1 && room >= text::width(hint) {
         tabs.push_span(span(text::pad_left(hint, room), Tone::Dim));
     }
@@ -154,7 +155,9 @@ pub fn bottom(model: &Model, width: u16) -> Lines {
 fn keys(model: &Model) -> Vec<(&'static str, &'static str)> {
     let cancel = ("Esc", trs!("cancel"));
     let leave = if model.stage == Stage::Run { trs!("stop") } else { trs!("quit") };
-    let (search, copy, back) = (("/", trs!("search")), ("c", trs!("copy")), ("Esc", trs!("back")));
+    let search = ("/", trs!("search"));
+    let copy = ("c", trs!("copy"));
+    let back = ("Esc", trs!("back"));
     let again = ("r", trs!("check again"));
     let mut keys = match (&model.field, model.asks.front(), model.stage) {
         _ if model.run.stopping == Stopping::Asked => return vec![("y", trs!("stop")), ("Esc", trs!("continue"))],

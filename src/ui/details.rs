@@ -30,7 +30,8 @@ pub fn of_step(
     width: usize,
 ) -> [Vec<Line<'static>>; 2] {
     let lines = &mut Lines::new(width);
-    let (text, (risk, tone)) = (texts::text(row.info.id.kind), describe_risk(row.info.risk));
+    let text = texts::text(row.info.id.kind);
+    let (risk, tone) = describe_risk(row.info.risk);
     lines.blank();
     lines.spread(&format!("{number} {}", row.info.title), Tone::Strong, span(risk, tone));
     let Some(prepared) = &row.plan else {
@@ -181,7 +182,8 @@ fn by_value(old: &str, new: &str) -> Option<Vec<(char, String)>> {
             line.trim_matches([' ', '\t', '"', '\'', '\\', ',']).trim_start_matches("- ").split_once(['=', ' '])?;
         (!list.contains(' ')).then(|| (flag, list.trim_start_matches('"').split(',').collect()))
     }
-    let ((flag, old), (same, new)) = (split(old)?, split(new)?);
+    let (flag, old) = split(old)?;
+    let (same, new) = split(new)?;
     let kept = old.iter().filter(|value| new.contains(value)).count();
     let mut lines = vec![(' ', tr!("{flag}: {kept} of {all} values unchanged", flag, kept, all = old.len()))];
     for (sign, own, other) in [('-', &old, &new), ('+', &new, &old)] {

@@ -171,7 +171,8 @@ pub fn paint<'a>(lines: impl IntoIterator<Item = &'a Line<'static>>, words: &[St
         for word in words {
             let content = line.to_string().to_lowercase();
             for (at, found) in content.match_indices(word) {
-                let (x, width) = (cells(text::width(&content[..at])), cells(text::width(found)));
+                let x = cells(text::width(&content[..at]));
+                let width = cells(text::width(found));
                 buf.set_style(
                     Rect { x: row.x.saturating_add(x), width, ..row }.intersection(row),
                     style(Tone::Selected),

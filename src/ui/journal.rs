@@ -32,8 +32,10 @@ pub fn contains(text: &str, word: &str) -> bool {
     if !word.is_ascii() {
         return text.to_lowercase().contains(word);
     }
-    let (text, word) = (text.as_bytes(), word.as_bytes());
-    let (first, upper) = (word[0], word[0].to_ascii_uppercase());
+    let text = text.as_bytes();
+    let word = word.as_bytes();
+    let first = word[0];
+    let upper = word[0].to_ascii_uppercase();
     let begins = memchr::memchr2_iter(first, upper, text);
     begins.map(|at| &text[at..]).any(|t| t.get(..word.len()).is_some_and(|t| t.eq_ignore_ascii_case(word)))
 }

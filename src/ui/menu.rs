@@ -91,8 +91,10 @@ pub fn add(model: &Model, lines: &mut Lines) -> Range<usize> {
     let widest = |part: fn(&Item) -> &str| {
         items.iter().filter(|item| !item.note.is_empty()).map(|item| text::width(part(item))).max().unwrap_or(0)
     };
-    let (column, aside) = (widest(|item| &item.label).min(lines.width / 2), widest(|item| &item.aside));
-    let (chosen, mut range) = (selected(model, &items), 0..0);
+    let column = widest(|item| &item.label).min(lines.width / 2);
+    let aside = widest(|item| &item.aside);
+    let chosen = selected(model, &items);
+    let mut range = 0..0;
     for (at, item) in items.iter().enumerate() {
         let start = lines.all.len();
         if let Some(heading) = item.heading {

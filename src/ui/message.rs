@@ -12,7 +12,7 @@ use crate::{
     cluster::{Cluster, HostName, file::Edit},
     engine::{Event, StepId, confirm::Choice, plan::FileDiff, questions::Foreseen},
     inspect::{Finding, HostObserved, NodesLook, Observed, Severity},
-    remote::{UnknownKey, etcd::Membership, lock::Lock},
+    remote::{UnknownKey, etcd::Membership, script::lock::Lock},
     watch::{LogMsg, PortSeen, Source},
 };
 

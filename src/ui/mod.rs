@@ -10,6 +10,7 @@
 //! [`plain`] prints events and plans as lines, for `--no-tui`, `banister plan` and the transcript.
 
 mod bars;
+pub mod comparison;
 mod details;
 mod draw;
 mod journal;
@@ -29,7 +30,6 @@ pub mod theme;
 mod training;
 mod update;
 mod view;
-pub mod xray;
 
 pub use message::{
     Ask, ConnectState, DrillMsg, DrillWish, Effect, Goal, History, Intent, Known, Lesson, Msg, Now, Outline, Place,

@@ -71,7 +71,8 @@ pub fn title(goal: Goal) -> &'static str {
 
 /// What applying a cluster file does to its masters. An entry with `remove: true` can stay in the file after its removal.
 pub fn change(cluster: &Cluster, leaves: impl Fn(&Node) -> bool) -> Option<String> {
-    let (new, old) = (names(&cluster.masters.add), names(cluster.masters.remove.iter().filter(|node| leaves(node))));
+    let new = names(&cluster.masters.add);
+    let old = names(cluster.masters.remove.iter().filter(|node| leaves(node)));
     match (new.is_empty(), old.is_empty()) {
         (true, true) => None,
         (false, true) => Some(tr!("Add {new}", new)),

@@ -54,12 +54,15 @@ impl Plain {
             Event::ActionStarted(id, index) => {
                 let actions = self.actions(id);
                 let words = actions.get(*index).map(Shown::line).unwrap_or_default();
-                let (number, of) = (index + 1, actions.len());
+                let number = index + 1;
+                let of = actions.len();
                 step(id, &tr!("action {number}/{of} {words}", number, of, words))
             }
             Event::ActionProgress(id, _, progress) => step(id, &format_progress(progress)),
             Event::ActionDone(id, index, took) => {
-                let (number, of, took) = (index + 1, self.actions(id).len(), text::duration(*took));
+                let number = index + 1;
+                let of = self.actions(id).len();
+                let took = text::duration(*took);
                 step(id, &tr!("action {number}/{of} done in {took}", number, of, took))
             }
             Event::Verified(id, results) => {
@@ -112,7 +115,8 @@ fn format_state(id: &StepId, state: &StepState) -> Vec<String> {
 fn format_question(request: &ConfirmRequest) -> Vec<String> {
     let plan = &request.plan;
     let actions = tr!("{n} action" | "{n} actions" % plan.actions.len());
-    let (risk, title) = (request.risk, &request.title);
+    let risk = request.risk;
+    let title = &request.title;
     let mut texts = vec![tr!("needs approval ({risk}): {title}, {actions}", risk, title, actions)];
     texts.extend(plan.unavailable.iter().map(|down| tr!("unavailable during this step: {down}", down)));
     texts.extend(plan.quorum.iter().flat_map(quorum_lines));
@@ -218,7 +222,8 @@ pub fn preflight(observed: &Observed) -> Vec<String> {
                 lines.extend(prefixed("[etcd]", &format!("{name}: {role}, {words}")));
             }
             let voters = membership.voters();
-            let (now, then) = (voters.sentence(), voters.if_one_dies());
+            let now = voters.sentence();
+            let then = voters.if_one_dies();
             lines.push(tr!("[etcd] {now}; if 1 more fails: {then}", now, then));
         }
     }

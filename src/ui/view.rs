@@ -22,11 +22,13 @@ use super::{
 const RUNNING: u16 = 6;
 
 pub fn view(model: &Model, frame: &mut Frame<'_>) {
-    let (area, buf) = (frame.area(), frame.buffer_mut());
+    let area = frame.area();
+    let buf = frame.buffer_mut();
     if area.width < SMALLEST.0 || area.height < SMALLEST.1 {
         too_small(model, area, buf);
     } else {
-        let (top, bottom) = (bars::top(model, area.width), bars::bottom(model, area.width));
+        let top = bars::top(model, area.width);
+        let bottom = bars::bottom(model, area.width);
         let [above, body, below] = rows(area, &top, &bottom);
         paint(&top.all, &[], inner(above), buf);
         paint(&bottom.all, &[], inner(below), buf);
@@ -56,7 +58,8 @@ fn inner(area: Rect) -> Rect {
 
 /// The open page and its area.
 pub(super) fn open(model: &Model) -> (Sheet<'_>, Rect) {
-    let (width, height) = (model.size.0.max(SMALLEST.0), model.size.1.max(SMALLEST.1));
+    let width = model.size.0.max(SMALLEST.0);
+    let height = model.size.1.max(SMALLEST.1);
     let [_, body, _] = rows(Rect::new(0, 0, width, height), &bars::top(model, width), &bars::bottom(model, width));
     let (main, _) = arrange(model, body);
     (pages::sheet(model, main), main)
@@ -107,7 +110,9 @@ fn arrange(model: &Model, body: Rect) -> (Rect, Vec<(Page, Rect)>) {
 }
 
 fn draw_sheet(model: &Model, sheet: &Sheet<'_>, area: Rect, buf: &mut Buffer) {
-    let (words, height, first) = (&model.search.0, sheet.height(area), sheet.first(model, area));
+    let words = &model.search.0;
+    let height = sheet.height(area);
+    let first = sheet.first(model, area);
     let parts =
         [Length(cells(sheet.head.all.len())), Length(cells(height)), Fill(1), Length(cells(sheet.foot.all.len()))];
     let [head, body, more, foot] = Layout::vertical(parts).areas(area);

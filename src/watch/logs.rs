@@ -10,7 +10,7 @@ use tokio::{
 
 use crate::{
     cluster::HostName,
-    remote::{Io, Look, Looking, clean, shell::NOT_THERE},
+    remote::{Io, Look, Looking, clean, script::shell::NOT_THERE},
 };
 
 /// Number of old lines to read at the start.
@@ -396,7 +396,8 @@ mod tests {
         let source = Source::unit(&HostName::new("m1"), "etcd");
         let remote = Looking::new(Arc::new(Flaky { follows: AtomicUsize::new(0) }));
         let following = tokio::spawn(logs(remote, vec![source], out));
-        let (mut lines, mut problems) = (Vec::new(), 0);
+        let mut lines = Vec::new();
+        let mut problems = 0;
         while lines.len() < 4 {
             match arriving.recv().await.unwrap() {
                 LogMsg::Lines(0, batch) => lines.extend(batch.into_iter().map(|l| l.text.to_string())),

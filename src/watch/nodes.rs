@@ -16,7 +16,8 @@ const NODES_EVERY: Duration = Duration::from_secs(5);
 pub async fn nodes(cluster: Arc<Cluster>, remote: Looking, out: UnboundedSender<NodesLook>) {
     let mut beat = tokio::time::interval(NODES_EVERY);
     beat.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let (apiservers, mut last) = (apiservers(&cluster), None);
+    let apiservers = apiservers(&cluster);
+    let mut last = None;
     loop {
         beat.tick().await;
         if out.send(read_nodes(&remote, &apiservers, &cluster.kube.admin_conf, &mut last).await).is_err() {

@@ -21,7 +21,8 @@ fn han(text: &str) -> bool {
 fn every_step_has_its_chinese_words_and_they_fit() {
     chinese();
     for kind in KINDS.map(|a| a.kind) {
-        let (english, words) = (&texts::entry(kind).en, texts::text(kind));
+        let english = &texts::entry(kind).en;
+        let words = texts::text(kind);
         let title = texts::title(kind, Some(&HostName::new("master04")));
         assert!(title.width() <= texts::TITLE_COLUMNS && !title.contains('…'), "{kind}: {title}");
         for text in [&words.title, &words.what, &words.why, &words.runbook, &words.undo.until, &words.undo.cost] {

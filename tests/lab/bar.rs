@@ -28,7 +28,8 @@ impl Figures {
     /// A line of the table that `tests/lab/run` prints at the end.
     pub fn report(&self, who: &str) {
         let ms = |time: Duration| format!("{} ms", time.as_millis());
-        let (total, etcd) = (self.total.as_secs_f64(), self.while_etcd.map_or_else(|| "-".into(), ms));
+        let total = self.total.as_secs_f64();
+        let etcd = self.while_etcd.map_or_else(|| "-".into(), ms);
         let line = format!("{who:<32} {total:>7.1} s {etcd:>16} {:>16}", ms(self.stall));
         say(format!("duration, longest write wait in the etcd phase and in the whole run: {line}"));
         if let Some(path) = std::env::var_os("BANISTER_LAB_REPORT") {

@@ -180,7 +180,8 @@ fn through_a_bastion_with_one_password(lab: &Lab, operator: &Operator) {
         lab.masters[0].address, lab.workers[0].address
     );
     // ssh ignores HOME.
-    let (settings, programs) = (operator.home.join(".ssh/config"), operator.home.join("bin"));
+    let settings = operator.home.join(".ssh/config");
+    let programs = operator.home.join("bin");
     let ssh = format!("#!/bin/sh\nexec /usr/bin/ssh -F {} \"$@\"\n", settings.display());
     std::fs::create_dir_all(&programs).expect("a directory");
     std::fs::write(settings, config).expect("a file");

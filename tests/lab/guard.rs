@@ -83,7 +83,9 @@ fn no_command_makes_the_cluster_worse() {
     let lab = Lab::kubeadm();
     let names = lab.on("master01", "grep master02 /etc/hosts");
     lab.on("master04", &format!("echo '{}' >>/etc/hosts", names.trim()));
-    let (first, second, writer) = (operator(&lab), operator(&lab), Writer::start(&lab));
+    let first = operator(&lab);
+    let second = operator(&lab);
+    let writer = Writer::start(&lab);
     a_renewal_keeps_the_pair_that_kubelet_needs(&lab, &first);
     no_old_certificate_returns_to_a_new_key(&lab, &first);
     an_add_that_another_machine_has_finished_is_not_undone(&lab, &first, &second);

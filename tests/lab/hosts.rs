@@ -76,7 +76,9 @@ impl Lab {
                 })
                 .collect()
         };
-        let (masters, new_masters, workers) = (hosts("LAB_MASTERS"), hosts("LAB_BARE"), hosts("LAB_WORKERS"));
+        let masters = hosts("LAB_MASTERS");
+        let new_masters = hosts("LAB_BARE");
+        let workers = hosts("LAB_WORKERS");
         Self { env, masters, new_masters, workers, _one: one }
     }
 

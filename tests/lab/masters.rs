@@ -98,7 +98,8 @@ pub fn replace(lab: &Lab, operator: &Operator, dead: &Host) {
 fn crash_ten_times(operator: &Operator, arguments: &[&str], actions: u64) {
     for run in 0..10 {
         let chance = RandomState::new().hash_one(run);
-        let (mut left, delay) = (1 + chance % actions, Duration::from_millis((chance >> 32) % 600));
+        let mut left = 1 + chance % actions;
+        let delay = Duration::from_millis((chance >> 32) % 600);
         let ran = operator.desk.until(arguments, "prod".as_ref(), |line| {
             if left == 0 || !(line.contains(": action ") && line.contains(" done in ")) {
                 return false;
@@ -116,7 +117,8 @@ fn crash_ten_times(operator: &Operator, arguments: &[&str], actions: u64) {
 
 /// Kills the first master. Then an empty machine has its address, this name in the file, and another host key.
 fn rebuild_the_first(lab: &Lab, operator: &Operator, name: &str) {
-    let (old, empty) = (&lab.masters[0], &lab.new_masters[0]);
+    let old = &lab.masters[0];
+    let empty = &lab.new_masters[0];
     lab.lab(["kill", &old.name]);
     lab.on(&empty.name, &format!("set -e; way=$(ip route show default); ip addr flush dev eth0; ip addr add {}/24 dev eth0; [ -z \"$way\" ] || ip route add $way", old.address));
     // The others have the hardware address of the old machine.
@@ -130,7 +132,8 @@ fn rebuild_the_first(lab: &Lab, operator: &Operator, name: &str) {
         let ran = operator.desk.run(&APPLY, "prod".as_ref()).with_code(4);
         if ran.said.contains("has CHANGED") { Ok(()) } else { Err(ran.last()) }
     });
-    let (known, old) = (operator.desk.path().join("state/banister/known_hosts"), old.address.to_string());
+    let known = operator.desk.path().join("state/banister/known_hosts");
+    let old = old.address.to_string();
     let text = std::fs::read_to_string(&known).expect("host keys");
     let others: String = text.split_inclusive('\n').filter(|line| !line.contains(&old)).collect();
     std::fs::write(known, others.replace(&empty.address.to_string(), &old)).expect("a file");
@@ -152,7 +155,8 @@ fn assert_forgotten(lab: &Lab, hosts: &[&str], removed: &Host) {
 /// Kills the first master of a new hand-built cluster, and gives its name to the empty host.
 fn replace_hand_built(crashes: bool) -> (Lab, Operator, BTreeMap<String, String>) {
     let mut lab = Lab::kubernetes(3, 1, 1);
-    let (operator, writer) = (Operator::of(&lab), Writer::start(&lab));
+    let operator = Operator::of(&lab);
+    let writer = Writer::start(&lab);
     operator.check(&format!("root@{}", lab.masters[2].address), &["--save", "prod"]);
     let dead = lab.masters.remove(0);
     lab.lab(["kill", &dead.name]);
@@ -187,7 +191,8 @@ fn a_hand_built_replacement_ends_the_same_despite_crashes_and_a_living_master_le
     assert_eq!(differences(&undisturbed, &crashed), [""; 0]);
     let apply = || operator.desk.run(&APPLY, "prod".as_ref()).with_code(0);
 
-    let (writer, client) = (Writer::start(&lab), Reader::writing(&lab, "node01"));
+    let writer = Writer::start(&lab);
+    let client = Reader::writing(&lab, "node01");
     lab.lab(["start", "master01"]);
     succeeds(&lab, "pidof kube-apiserver && journalctl -u etcd | grep 'permanently removed'");
     apply().saying("master.retire@master01.old: done");
@@ -216,7 +221,8 @@ fn one_run_replaces_a_dead_master_at_its_address_and_a_living_one() {
     let ([first, living, staying], [empty, new]) = (&lab.masters[..], &lab.new_masters[..]) else {
         panic!("other hosts")
     };
-    let (operator, writer) = (Operator::of(&lab), Writer::start(&lab));
+    let operator = Operator::of(&lab);
+    let writer = Writer::start(&lab);
     operator.check(&format!("root@{}", staying.address), &["--save", "prod"]);
     lab.on(&living.name, &format!("k='{KUBECTL}'\n{START_POD}"));
     rebuild_the_first(&lab, &operator, &empty.name);
@@ -247,7 +253,9 @@ fn one_run_replaces_a_dead_master_at_its_address_and_a_living_one() {
 #[ignore = "10 minutes; tests/lab/run --all-faults"]
 fn three_masters_of_kubeadm_become_five_despite_crashes_and_kubeadm_adds_a_sixth() {
     let lab = Lab::fresh(&["--kubeadm", "--masters", "3", "--bare", "3", "--workers", "1"]);
-    let (operator, writer, client) = (operator(&lab), Writer::start(&lab), Reader::writing(&lab, "node01"));
+    let operator = operator(&lab);
+    let writer = Writer::start(&lab);
+    let client = Reader::writing(&lab, "node01");
     let new = &lab.new_masters[..2];
     for host in new {
         add(&operator, host);
@@ -287,7 +295,8 @@ fn three_masters_of_kubeadm_become_five_despite_crashes_and_kubeadm_adds_a_sixth
 #[ignore = "3 minutes; tests/lab/run --all-faults"]
 fn a_master_of_kubeadm_gets_the_old_name_and_address() {
     let lab = Lab::kubeadm();
-    let (operator, writer) = (operator(&lab), Writer::start(&lab));
+    let operator = operator(&lab);
+    let writer = Writer::start(&lab);
     rebuild_the_first(&lab, &operator, "master01");
     for said in ["master.remove@master01.old: done", "nothing to do"] {
         operator.desk.run(&REPLACE, "prod".as_ref()).with_code(0).saying(said);
@@ -302,7 +311,8 @@ fn a_master_of_kubeadm_gets_the_old_name_and_address() {
 fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
     let lab = Lab::kubeadm();
     let ([dead, living, staying], [new]) = (&lab.masters[..], &lab.new_masters[..]) else { panic!("other hosts") };
-    let (operator, writer) = (operator(&lab), Writer::start(&lab));
+    let operator = operator(&lab);
+    let writer = Writer::start(&lab);
     lab.lab(["kill", &dead.name]);
     writer.goes_on(10);
     let client = Reader::writing(&lab, "node01");
@@ -341,7 +351,8 @@ fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
 #[ignore = "too long for CI on a bare machine; tests/lab/run --all-faults runs it"]
 fn one_master_without_an_endpoint_becomes_three_despite_crashes_and_one_again() {
     let lab = Lab::fresh(&["--kubeadm", "--no-endpoint", "--bare", "2", "--workers", "1"]);
-    let (operator, writer) = (operator(&lab), Writer::start(&lab));
+    let operator = operator(&lab);
+    let writer = Writer::start(&lab);
     let apply = || operator.desk.run(&APPLY, "prod".as_ref());
     let files = || lab.on("node01", "cat /etc/kubernetes/kubelet.conf");
     let before = files();

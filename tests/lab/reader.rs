@@ -99,7 +99,9 @@ impl<'a> Reader<'a> {
     /// Stops. No request may have failed twice. Returns those that failed once.
     pub fn end(self) -> Vec<String> {
         self.stop();
-        let (all, retried, failed) = (self.lines("requests").len(), self.lines("retried"), self.lines("failed"));
+        let all = self.lines("requests").len();
+        let retried = self.lines("retried");
+        let failed = self.lines("failed");
         say(format!("the API through {}'s proxy: {all} requests, {} repeated: {retried:?}", self.host, retried.len()));
         assert!(failed.is_empty(), "{}: requests that failed twice: {failed:?}\nonce: {retried:?}", self.host);
         retried

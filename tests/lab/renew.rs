@@ -122,8 +122,10 @@ fn while_clients_work(lab: &Lab, operator: &Operator, address: &str) {
         lab.nodes().iter().map(|host| lab.on(&host.name, sums)).collect::<Vec<_>>()
     };
     let scheduler = || lab.on("master02", "pidof kube-scheduler");
-    let (before, first) = (files(), scheduler());
-    let (writer, reader) = (Writer::start(lab), Reader::start(lab, "node01"));
+    let before = files();
+    let first = scheduler();
+    let writer = Writer::start(lab);
+    let reader = Reader::start(lab, "node01");
     renew(operator, address, "--all", Some("1 of 4: "));
     renew(operator, address, "--all", None);
     assert_eq!(reader.end(), Vec::<String>::new(), "requests that failed");
@@ -142,7 +144,8 @@ fn while_clients_work(lab: &Lab, operator: &Operator, address: &str) {
 fn kubeadm_while_valid_and_after_expiry_and_a_reboot() {
     let lab = Lab::kubeadm();
     // No flag of the first master names another host.
-    let (operator, address) = (Operator::of(&lab), format!("ops@{}:2222", lab.masters[0].address));
+    let operator = Operator::of(&lab);
+    let address = format!("ops@{}:2222", lab.masters[0].address);
     lab.on("master01", "install -D -o ops -m 600 /etc/kubernetes/admin.conf /home/ops/.kube/config");
     start_pod(&lab, "first");
     let pod = first_pod(&lab);
@@ -173,7 +176,8 @@ fn kubeadm_while_valid_and_after_expiry_and_a_reboot() {
 #[ignore = "too long for CI on a bare machine; tests/lab/run --all-faults runs it"]
 fn hand_built_after_expiry_and_a_crash_of_banister() {
     let lab = Lab::kubernetes(3, 0, 1);
-    let (operator, address) = (Operator::of(&lab), format!("root@{}", lab.masters[0].address));
+    let operator = Operator::of(&lab);
+    let address = format!("root@{}", lab.masters[0].address);
     lab.on("node01", PLUGIN);
     start_pod(&lab, "first");
     let pod = first_pod(&lab);
@@ -210,7 +214,8 @@ systemctl restart kubelet";
 #[ignore = "prints times; tests/lab/run --all-faults runs it"]
 fn time_until_the_api_answers_again() {
     let lab = Lab::kubeadm();
-    let (operator, address) = (Operator::of(&lab), format!("ops@{}:2222", lab.masters[0].address));
+    let operator = Operator::of(&lab);
+    let address = format!("ops@{}:2222", lab.masters[0].address);
     let is_back = || succeeds(&lab, &format!("[ $({KUBECTL} get nodes | grep -cw Ready) = 4 ]"));
     expire(&lab);
     let began = Instant::now();

@@ -72,7 +72,8 @@ pub fn assert_nothing_left(lab: &Lab, desk: &Desk) {
 
 /// That run finds nothing to do, and changes nothing on any host.
 pub fn assert_nothing_left_by(lab: &Lab, desk: &Desk, run: impl FnOnce() -> Ran) {
-    let (files, processes) = (listing(lab), all_processes(lab));
+    let files = listing(lab);
+    let processes = all_processes(lab);
     let local = fetched(desk);
     run().with_code(0).saying("nothing to do");
     assert_eq!(differences(&files, &listing(lab)), Vec::<String>::new(), "the second run changed files");

@@ -85,7 +85,8 @@ async fn files_go_there_and_come_back_to_the_byte(lab: &Lab) {
         let (into, mut out_of) = tokio::io::duplex(64 << 10);
         let io = Io { stdout: Some(Box::pin(into)), deadline: Some(Duration::from_mins(2)), ..Io::default() };
         let mut got = Vec::new();
-        let (host, mut fails) = (m1(), false);
+        let host = m1();
+        let mut fails = false;
         let (output, arrived) = tokio::join!(remote.run(&host, &read, io), out_of.read_to_end(&mut got));
         fails |= arrived.is_err();
         assert!(!fails && output.unwrap().status == 0 && sha256_hex(&got) == sha256);
@@ -100,7 +101,8 @@ async fn following_a_journal_ends_on_the_host_with_its_future(lab: &Lab) {
         // A unit name of its own, to be recognized among the processes.
         let unit = format!("banister-follow-{}", std::process::id());
         let follow = Look::FollowLog { unit: unit.clone(), lines: 1 };
-        let (following, host) = (remote.clone(), m1());
+        let following = remote.clone();
+        let host = m1();
         let following = tokio::spawn(async move { following.run(&host, &follow.into(), Io::default()).await });
         timeout(SOON, until_processes(&remote, &unit, true)).await.expect("it starts");
         following.abort();

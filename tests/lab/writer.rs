@@ -74,9 +74,12 @@ fn runtime() -> tokio::runtime::Runtime {
 impl Writer {
     /// Starts writing; returns once the first writes are acknowledged.
     pub fn start(lab: &Lab) -> Self {
-        let (stop, count) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
-        let (keys, hosts) = (Keys::of(lab), lab.masters.clone());
-        let (stopped, counted) = (stop.clone(), count.clone());
+        let stop = Arc::new(AtomicBool::new(false));
+        let count = Arc::new(AtomicUsize::new(0));
+        let keys = Keys::of(lab);
+        let hosts = lab.masters.clone();
+        let stopped = stop.clone();
+        let counted = count.clone();
         let thread = std::thread::spawn(move || runtime().block_on(write(keys, hosts, &stopped, &counted)));
         let writer = Self { stop, count, thread };
         writer.goes_on(10);
@@ -112,13 +115,15 @@ async fn write(keys: Keys, hosts: Vec<Host>, stop: &AtomicBool, count: &AtomicUs
     let mut clients: Vec<Option<Client>> = hosts.iter().map(|_| None).collect();
     let mut ticks = tokio::time::interval(EVERY);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let (mut at, mut last) = (0, Instant::now());
+    let mut at = 0;
+    let mut last = Instant::now();
     for number in 0.. {
         if stop.load(Ordering::SeqCst) {
             break;
         }
         ticks.tick().await;
-        let (key, value) = (format!("{PREFIX}{number:08}"), format!("value {number}"));
+        let key = format!("{PREFIX}{number:08}");
+        let value = format!("value {number}");
         // The same write is tried until it is acknowledged, by one member or the next.
         loop {
             let put = tokio::time::timeout(PATIENCE, put(&keys, &hosts[at], &mut clients[at], &key, &value)).await;
@@ -188,7 +193,8 @@ async fn stored(keys: &Keys, host: &Host) -> Result<BTreeMap<String, String>, et
     client.get("/", None).await?;
     // In pages: hours of writes are more than one answer holds.
     let end = format!("{PREFIX}\u{7f}");
-    let (mut stored, mut from) = (BTreeMap::new(), PREFIX.to_owned());
+    let mut stored = BTreeMap::new();
+    let mut from = PREFIX.to_owned();
     loop {
         let options = GetOptions::new().with_range(end.clone()).with_limit(PAGE).with_serializable();
         let got = client.get(from.clone(), Some(options)).await?;

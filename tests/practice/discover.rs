@@ -6,7 +6,7 @@ use banister::{
     cluster::{Cluster, EtcdPair, HostName, SshSettings},
     inspect::{Discovered, NotDiscovered, Ready, Severity, check, discover, provisional},
     practice::Scenario,
-    remote::processes::Program,
+    remote::script::processes::Program,
 };
 
 use super::harness::Desk;

@@ -9,7 +9,7 @@ use banister::{
     inspect::{HostObserved, Ready, inspect_host, inspect_kube},
     practice::{Options, Scenario, attempts::Attempt, checks::Check},
     training::drill::{Drill, Sign},
-    ui::xray::Matrix,
+    ui::comparison::Matrix,
     watch::{self, LogMsg, Source},
 };
 use tokio::sync::mpsc;
@@ -53,7 +53,8 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The masters as the panel compares them.
 async fn compared(desk: &Desk) -> Matrix {
-    let (cluster, remote) = (desk.cluster(), desk.looking());
+    let cluster = desk.cluster();
+    let remote = desk.looking();
     let mut hosts: Vec<HostObserved> = Vec::new();
     for node in cluster.masters.target() {
         let mut host = inspect_host(cluster, node, &remote).await;
@@ -72,7 +73,7 @@ async fn not_shown(sign: &Sign, desk: &Desk) -> Option<String> {
             let column = matrix.hosts.iter().position(|h| h.as_str() == host).unwrap();
             let rows: Vec<_> = matrix.parts.iter().flat_map(|p| &p.rows).filter(|r| r.differs()).collect();
             // The host alone is marked: it is the one to look at.
-            let marked = |r: &&&banister::ui::xray::Row| {
+            let marked = |r: &&&banister::ui::comparison::Row| {
                 r.label == *row && r.cells.iter().enumerate().all(|(at, cell)| cell.differs == (at == column))
             };
             rows.iter().find(marked).is_none().then(|| format!("{rows:#?}"))
@@ -293,10 +294,8 @@ async fn a_copy_moved_away_by_hand_gives_the_manifest_its_say() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_flag_put_right_by_hand_and_the_member_started_cure_the_short_list() {
-    let (wrong, good) = (
-        "master02:/etc/kubernetes/manifests/kube-apiserver.json",
-        "master01:/etc/kubernetes/manifests/kube-apiserver.json",
-    );
+    let wrong = "master02:/etc/kubernetes/manifests/kube-apiserver.json";
+    let good = "master01:/etc/kubernetes/manifests/kube-apiserver.json";
     let text = text("stale-etcd-servers", good).replace("10.10.33.37\"", "10.10.33.38\"");
     let start = Attempt::Etcd { host: "master01".into(), verb: banister::remote::op::UnitVerb::Start };
     by_hand("stale-etcd-servers", &[(wrong, Some(&text))], &[start]).await;
@@ -348,7 +347,8 @@ fn a_check_of_something_that_is_not_there_does_not_hold() {
         assert!(!desk.practice.holds(std::slice::from_ref(&check)), "{check:?}");
     }
     // And on an undisturbed cluster all of them hold.
-    let (master, worker) = (|| "master02".to_owned(), "node01".to_owned());
+    let master = || "master02".to_owned();
+    let worker = "node01".to_owned();
     let checks = [
         Check::Writable { host: master() },
         Check::UnitStarts { host: master() },

@@ -14,7 +14,7 @@ use banister::{
     inspect::Severity,
     practice::{
         Fault, Practice,
-        tap::{Change, Reply, Tap},
+        hook::{Change, Reply, Tap},
     },
 };
 use tokio::sync::mpsc;

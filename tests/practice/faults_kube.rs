@@ -268,7 +268,8 @@ impl Step for Away {
 async fn away(desk: &Desk, times: usize) -> (super::harness::Ran, usize) {
     let (cx, mut steps) = desk.steps().await;
     let step = steps.iter_mut().find(|s| s.id().kind == "workers.nginx").unwrap();
-    let (practice, looks) = (desk.practice.clone(), AtomicUsize::new(0));
+    let practice = desk.practice.clone();
+    let looks = AtomicUsize::new(0);
     let away = Arc::new(Away { step: step.clone(), practice, looks, times });
     *step = away.clone();
     let ran = desk.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Undo, Phase::Workers).await;

@@ -11,7 +11,7 @@ use banister::{
         questions::{Style, foresee},
         run_log::Record,
     },
-    remote::lock::{self, Lock},
+    remote::script::lock::{self, Lock},
 };
 
 use super::harness::Desk;
@@ -46,7 +46,8 @@ async fn run(
     desk: &Desk,
     answer: impl Fn(&ConfirmRequest) -> Option<bool> + Send + Sync + 'static,
 ) -> (Outcome, Vec<ConfirmRequest>) {
-    let ((cx, steps), person) = (desk.steps().await, Arc::new(Person(answer, Mutex::default())));
+    let (cx, steps) = desk.steps().await;
+    let person = Arc::new(Person(answer, Mutex::default()));
     let mut engine = desk.engine(&cx.etcd, &cx.stamp, Choice::Stop, tokio::sync::mpsc::unbounded_channel().0);
     engine.operator = person.clone();
     (engine.run(&steps, Phase::LAST).await.0, person.1.lock().unwrap().clone())
@@ -92,8 +93,8 @@ async fn kubeadm_adds_and_replaces_with_the_questions_of_the_plan() {
 #[tokio::test(flavor = "multi_thread")]
 async fn capital_y_ends_before_a_restart_and_a_file_changed_by_hand_asks_again() {
     let desk = Desk::new("etcd-3.3");
-    let (practice, file) =
-        (desk.practice.clone(), format!("master01:{}", desk.cluster().kube.openssl_conf().display()));
+    let practice = desk.practice.clone();
+    let file = format!("master01:{}", desk.cluster().kube.openssl_conf().display());
     let (_, asked) = run(&desk, move |request| {
         if request.step.kind == "etcd.conf" {
             practice.write_text(&file, &format!("# by hand\n{}", practice.read_text(&file).unwrap())).unwrap();
@@ -112,7 +113,8 @@ async fn capital_y_ends_before_a_restart_and_a_file_changed_by_hand_asks_again()
 #[tokio::test(flavor = "multi_thread")]
 async fn not_even_the_lock_is_written_before_the_first_approval() {
     let desk = Arc::new(Desk::new("etcd-3.4"));
-    let (before, same) = (desk.state(), desk.clone());
+    let before = desk.state();
+    let same = desk.clone();
     let (_, asked) = run(&desk, move |request| {
         let is_first = request.step.kind == "backup.files";
         assert_eq!(same.state() == before, is_first);

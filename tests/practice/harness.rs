@@ -18,7 +18,7 @@ use banister::{
         Confirmed, Engine, Event, Operator, Phase, Risk, RunLog,
         confirm::{Choice, ConfirmRequest, Failure},
         event::Outcome,
-        run_log::{Ink, Line, Record},
+        run_log::{Line, LogSink, Record},
         step::SharedStep,
         undo,
     },
@@ -34,7 +34,7 @@ use banister::{
     remote::{
         Looking, SharedRemote,
         etcd::{EtcdApi, EtcdLook, Membership},
-        lock,
+        script::lock,
     },
     steps::{self, Ctx, stamp},
 };
@@ -71,7 +71,7 @@ pub struct Paper {
     pub room: Arc<AtomicUsize>,
 }
 
-impl Ink for Paper {
+impl LogSink for Paper {
     fn append(&mut self, line: &[u8]) -> std::io::Result<()> {
         let left = self.room.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |r| r.checked_sub(1));
         left.map_err(|_| std::io::Error::from(std::io::ErrorKind::StorageFull))?;
@@ -207,7 +207,8 @@ impl Desk {
     pub async fn steps_for(&self, checked: Checked) -> (Arc<Ctx>, Vec<SharedStep>) {
         self.remember(&checked).await;
         let now = jiff::Timestamp::now() + *self.later.lock().unwrap();
-        let (run_log, cluster) = (self.run_log(), Arc::new(checked.cluster.resuming()));
+        let run_log = self.run_log();
+        let cluster = Arc::new(checked.cluster.resuming());
         let stamp = match stamp::unfinished(ADD.id, ADD.last, &cluster, &run_log) {
             Some(stamp) => stamp.to_owned(),
             None => stamp::choose(ADD.id, &cluster, &self.looking(), now).await,
@@ -423,7 +424,8 @@ fn state(world: &World) -> BTreeMap<String, String> {
 /// The comparable state of Kubernetes: nodes with labels and taints, objects, agents, processes with their settings,
 /// the proxies' files and the packages. Without ids, times, keys and serial numbers.
 pub fn kubernetes(world: &World) -> BTreeMap<String, String> {
-    let (mut state, now) = (BTreeMap::new(), world.clock.now());
+    let mut state = BTreeMap::new();
+    let now = world.clock.now();
     for store in world.kube.stores.values() {
         for node in store.nodes.values() {
             let mut taints: Vec<_> = node.taints.iter().map(|t| format!("{}:{}", t["key"], t["effect"])).collect();

@@ -100,7 +100,8 @@ fn a_node_with_another_name_is_drained_and_deleted() {
 
 /// The check blocks, and so do the steps without it.
 async fn assert_unclear(desk: &Desk, node: &str) {
-    let (before, checked) = (desk.state(), desk.look().await);
+    let before = desk.state();
+    let checked = desk.look().await;
     let blocking = checked.observed.blocking();
     assert!(blocking.iter().any(|f| f.code == Code::NodeUnclear && f.what.contains(node)), "{blocking:#?}");
     let (cx, steps) = desk.steps_for(checked).await;

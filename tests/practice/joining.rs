@@ -35,7 +35,8 @@ fn edit(desk: &Desk, hosts: &[&str], path: &str, from: &str, to: &str) {
 
 /// Adds a flag to the manifests of the existing masters.
 pub fn add_flag(desk: &Desk, component: &str, flag: &str) {
-    let (path, first) = (format!("/etc/kubernetes/manifests/{component}.yaml"), format!("    - {component}\n"));
+    let path = format!("/etc/kubernetes/manifests/{component}.yaml");
+    let first = format!("    - {component}\n");
     edit(desk, &MASTERS, &path, &first, &format!("{first}    - {flag}\n"));
 }
 

@@ -157,7 +157,8 @@ async fn edit(desk: &Desk, file: &str, from: &str, to: &str) {
 #[test]
 fn an_apiserver_with_a_list_of_members_gets_the_new_one_for_the_dead_one() {
     in_still_time(async {
-        let (desk, file) = (Desk::new("dead-master"), "master02:/etc/kubernetes/manifests/kube-apiserver.yaml");
+        let desk = Desk::new("dead-master");
+        let file = "master02:/etc/kubernetes/manifests/kube-apiserver.yaml";
         let list = |last| format!("https://10.10.33.37:2379,https://10.10.33.38:2379,https://10.10.33.{last}:2379\n");
         edit(&desk, file, "https://127.0.0.1:2379\n", &list(39)).await;
         let ran = desk.add_through(Phase::LAST).await;

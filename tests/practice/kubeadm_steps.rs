@@ -12,7 +12,7 @@ use banister::{
     pki::{CertInfo, San},
     practice::{
         Fault, Practice, Scenario,
-        tap::{Change, Reply, Tap},
+        hook::{Change, Reply, Tap},
         units,
     },
     remote::op::UnitVerb,
@@ -62,7 +62,8 @@ impl Tap for Audit {
 #[test]
 fn a_new_master_gets_the_audit_policy_but_not_the_log() {
     in_still_time(async {
-        let (desk, policy) = (Desk::new("kubeadm"), "/etc/kubernetes/pki/audit.yaml");
+        let desk = Desk::new("kubeadm");
+        let policy = "/etc/kubernetes/pki/audit.yaml";
         for host in ["master01", "master02", "master03"] {
             lay(&desk, host, AUDIT_LOG, "");
             lay(&desk, host, policy, "kind: Policy");
@@ -166,7 +167,8 @@ impl Tap for Kill {
 
 /// Adds master04, and kills the run at the end of a phase.
 async fn killed_in(phase: &'static str) -> Desk {
-    let (desk, kill) = (Desk::new("kubeadm"), Arc::new(Kill(phase, Notify::new())));
+    let desk = Desk::new("kubeadm");
+    let kill = Arc::new(Kill(phase, Notify::new()));
     desk.practice.set_tap(Some(kill.clone()));
     tokio::select! {
         ran = desk.add_through(Phase::LAST) => panic!("{}", ran.why),

@@ -7,7 +7,7 @@ use banister::{
     engine::{Phase, event::Outcome},
     inspect::read_components,
     practice::{files::sha256, world::World},
-    remote::processes::Program,
+    remote::script::processes::Program,
 };
 
 use super::harness::{Desk, Ran, differences};
@@ -114,8 +114,10 @@ async fn an_apiserver_that_is_alive_but_not_ready_is_not_healthy() {
     use banister::{actions::apiserver, remote::kube::KubeLook};
 
     let desk = Desk::new("kubeadm");
-    let (cluster, remote) = (&desk.look().await.cluster, desk.looking());
-    let (master, kube) = (&cluster.masters.keep[0], &cluster.kube);
+    let cluster = &desk.look().await.cluster;
+    let remote = desk.looking();
+    let master = &cluster.masters.keep[0];
+    let kube = &cluster.kube;
     let client = apiserver::client_of(&remote, &master.name, &kube.ca(), &kube.admin_conf).await.unwrap();
     let port = apiserver::own(cluster, master);
     let route = banister::remote::Route::master(&master.name, port.address, port.port);

@@ -21,7 +21,8 @@ fn behind_link(host: &mut Host, path: &Path) -> PathBuf {
 #[tokio::test(flavor = "multi_thread")]
 async fn links_stay_and_their_targets_are_changed_and_restored() {
     let desk = Desk::new("etcd-3.4");
-    let (etcd, kube) = (desk.cluster().etcd.clone(), desk.cluster().kube.clone());
+    let etcd = desk.cluster().etcd.clone();
+    let kube = desk.cluster().kube.clone();
     let worker = desk.cluster().workers[0].name.to_string();
     let links = [
         ("master01", &etcd.dir),

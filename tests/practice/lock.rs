@@ -10,20 +10,19 @@ use std::{
 };
 
 use async_trait::async_trait;
-use banister::actions::Lease;
 use banister::{
-    actions::lock::Claim,
+    actions::{Lease, lock::Claim},
     cluster::{Cluster, HostName, Node},
     engine::{Phase, confirm::Choice, event::Outcome, run_log::Record},
     practice::{
         Practice,
         files::Kind,
+        hook::{Change, Reply, Tap},
         host::Power,
-        tap::{Change, Reply, Tap},
     },
     remote::{
         BoxStream, Io, Op, Output, Remote, RemoteError, SharedRemote, Target,
-        lock::{Holder, PATH, text},
+        script::lock::{Holder, PATH, text},
     },
 };
 use tokio::sync::mpsc;
@@ -263,7 +262,8 @@ impl JumpHost {
         if self.reaches.contains(host) {
             return Ok(());
         }
-        let (host, address) = (host.clone(), String::new());
+        let host = host.clone();
+        let address = String::new();
         Err(RemoteError::Unreachable { host, address, why: "no route to host".into() })
     }
 }
@@ -291,7 +291,8 @@ fn of_two_jump_hosts_that_reach_different_masters_one_at_most_gets_the_lock() {
         let desk = Desk::new("etcd-3.4");
         for (a, b) in (0..8).flat_map(|a| (0..8).map(move |b| (a, b))) {
             let [ours, theirs] = [a, b].map(|masters| JumpHost::reaching(&desk, masters));
-            let (mut ours, mut theirs) = (lease_from(&desk, &ours, "ours"), lease_from(&desk, &theirs, "theirs"));
+            let mut ours = lease_from(&desk, &ours, "ours");
+            let mut theirs = lease_from(&desk, &theirs, "theirs");
             let both = tokio::join!(ours.take(|_| async { true }), theirs.take(|_| async { true }));
             assert!(both.0.is_err() || both.1.is_err(), "{a:03b} and {b:03b}");
             ours.release().await.unwrap();

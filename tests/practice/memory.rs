@@ -26,8 +26,11 @@ fn a_run_with_a_thousand_workers_fits_into_300_mb() {
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
-    let (pid, mut most, mut last) = (child.id(), 0, Vec::new());
-    let (mut pods, mut workers) = (0, 0);
+    let pid = child.id();
+    let mut most = 0;
+    let mut last = Vec::new();
+    let mut pods = 0;
+    let mut workers = 0;
     // It never shrinks, and the last line comes right before the end.
     for line in BufReader::new(child.stdout.take().unwrap()).lines() {
         let line = line.unwrap();

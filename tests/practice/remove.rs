@@ -99,7 +99,8 @@ fn a_living_master_can_come_back_until_its_member_is_removed() {
     in_still_time(async {
         let mut desk = Desk::of(&scenario(false), SPEED);
         edit_file(&mut desk, |text| without(text, "master04"));
-        let (before, (cx, steps)) = (desk.state(), desk.steps().await);
+        let before = desk.state();
+        let (cx, steps) = desk.steps().await;
         let steps: Vec<_> = steps.into_iter().take_while(|step| step.id().kind != "master.retire").collect();
         let ran = desk.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Stop, Phase::LAST).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);

@@ -108,10 +108,8 @@ async fn only_the_identities_of_a_node_and_of_the_control_plane_are_revived() {
 #[tokio::test(start_paused = true)]
 async fn a_kubelet_with_a_certificate_that_is_not_its_own_is_reported() {
     let desk = Desk::new("all-expired");
-    let (path, pem) = (
-        "/var/lib/kubelet/pki/kubelet-client-current.pem",
-        client(&kubeadm_ca(&desk), "system:masters", "alice", 360, 365).concat(),
-    );
+    let path = "/var/lib/kubelet/pki/kubelet-client-current.pem";
+    let pem = client(&kubeadm_ca(&desk), "system:masters", "alice", 360, 365).concat();
     put(&desk, "node01", path, &pem);
     let ran = desk.renew(Some(30)).await;
     assert_left(&ran, "not that of its node", &format!("node01:{path}"));
@@ -163,7 +161,8 @@ async fn stray_files_do_not_stop_the_renewal_of_the_others() {
 
 #[tokio::test(start_paused = true)]
 async fn hosts_of_another_cluster_are_named_and_not_changed() {
-    let (desk, other) = (Desk::new("all-expired"), Desk::new("all-expired"));
+    let desk = Desk::new("all-expired");
+    let other = Desk::new("all-expired");
     let foreign = ["master03", "node02"];
     for host in foreign {
         let files = other.host(host, |h| h.files.clone());
@@ -281,7 +280,8 @@ async fn calicos_own_certificate_is_renewed_once_for_its_own_key() {
         assert_done(&desk.renew(within).await);
         let after = secret(&desk);
         assert!((&after["etcd-key"], &after["etcd-ca"]) == (&before["etcd-key"], &before["etcd-ca"]));
-        let (old, new) = (info(&before["etcd-cert"]), info(&after["etcd-cert"]));
+        let old = info(&before["etcd-cert"]);
+        let new = info(&after["etcd-cert"]);
         assert_eq!((&new.subject, &new.key_fingerprint), (&old.subject, &old.key_fingerprint));
         assert_eq!(new.days_left(jiff::Timestamp::now().as_second()), 364);
         assert_eq!(desk.renew(within).await.done(), Vec::<String>::new());

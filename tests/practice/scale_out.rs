@@ -200,7 +200,8 @@ async fn a_snapshot_of_two_hours_ago_is_no_backup() {
     assert_eq!(desk.add_through(Phase::Backup).await.done(), Vec::<String>::new());
     let (cx, _) = desk.steps().await;
     let mut files = std::fs::read_dir(cx.local_dir.join(&cx.stamp)).unwrap().map(|e| e.unwrap().path());
-    let (snapshot, more) = (files.next().unwrap(), files.next());
+    let snapshot = files.next().unwrap();
+    let more = files.next();
     assert_eq!(more, None);
     let file = std::fs::File::options().write(true).open(&snapshot).unwrap();
     file.set_modified(std::time::SystemTime::now() - Duration::from_hours(2)).unwrap();

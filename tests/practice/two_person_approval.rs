@@ -3,15 +3,17 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use banister::engine::{
-    Confirmed, Operator, Phase, Risk,
-    approval::{Pairing, number},
-    confirm::{Choice, ConfirmRequest, Failure},
-    event::Outcome,
-    report::report,
-    run_log::Record,
+use banister::{
+    engine::{
+        Confirmed, Operator, Phase, Risk,
+        approval::{Pairing, number},
+        confirm::{Choice, ConfirmRequest, Failure},
+        event::Outcome,
+        report::report,
+        run_log::Record,
+    },
+    remote::script::lock::Lock,
 };
-use banister::remote::lock::Lock;
 use tokio::sync::mpsc;
 
 use super::harness::Desk;

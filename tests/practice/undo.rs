@@ -14,8 +14,8 @@ use banister::{
     engine::{Phase, confirm::Choice, event::Outcome, run_log::Record, undo},
     practice::{
         Fault, Practice, Scenario,
+        hook::{Change, Reply, Tap},
         host::Power,
-        tap::{Change, Reply, Tap},
         units::systemctl,
     },
     remote::op::UnitVerb,

@@ -90,7 +90,8 @@ async fn units_and_static_pods_of_a_host_are_followed_as_they_come_and_go() {
     let mut next = async || tokio::time::timeout(PATIENCE, arriving.recv()).await.unwrap().unwrap();
     // No container runs yet: that is no problem, and the unit is followed all the same.
     desk.host("master04", |h| h.log("etcd", "began\u{1b}[2J"));
-    let (mut absent, mut said) = (0, String::new());
+    let mut absent = 0;
+    let mut said = String::new();
     while absent < 2 || said.is_empty() {
         match next().await {
             LogMsg::State(1 | 2, Follow::Absent) => absent += 1,

@@ -18,7 +18,8 @@ pub struct Text {
 /// Every text in `src/`, and what is against the rules.
 pub fn texts() -> (Vec<Text>, Vec<String>) {
     let src = root().join("src");
-    let (mut found, mut wrong) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut wrong = Vec::new();
     for file in files_ending(&src, "rs") {
         let name = file.strip_prefix(&src).unwrap().to_string_lossy().into_owned();
         // The macros are made and tried there.
@@ -85,7 +86,8 @@ fn walk(name: &str, tokens: TokenStream, found: &mut Vec<Text>, wrong: &mut Vec<
 /// The key of what stands between a macro's parentheses.
 fn text(inside: &[TokenTree]) -> Result<String, String> {
     let one = literal(inside.first())?;
-    let (mut key, mut named) = (one.clone(), named(inside));
+    let mut key = one.clone();
+    let mut named = named(inside);
     if matches!(inside.get(1), Some(TokenTree::Punct(p)) if p.as_char() == '|') {
         key = literal(inside.get(2))?;
         named.push("n".into());
@@ -134,7 +136,8 @@ fn named(inside: &[TokenTree]) -> Vec<String> {
 }
 
 fn told(source: &str) -> (Vec<String>, Vec<String>) {
-    let (mut found, mut wrong) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut wrong = Vec::new();
     read("ui/x.rs", source, &mut found, &mut wrong);
     (found.into_iter().map(|t| format!("{} {} {}", t.place, t.module, t.key)).collect(), wrong)
 }

@@ -28,7 +28,8 @@ fn every_text_has_its_chinese_with_the_same_placeholders() {
             wrong.push(format!("{place}: no Chinese; add to assets/lang/zh/{module}.yaml: {key:?}"));
             continue;
         };
-        let (ours, theirs) = (placeholders(key), placeholders(&entry.chinese));
+        let ours = placeholders(key);
+        let theirs = placeholders(&entry.chinese);
         if ours != theirs {
             wrong.push(format!("{}: {key:?}: the English has {ours:?}, the Chinese {theirs:?}", entry.file));
         }
@@ -43,7 +44,8 @@ fn every_text_has_its_chinese_with_the_same_placeholders() {
 fn no_chinese_is_left_over_or_stands_twice() {
     let (texts, _) = texts();
     let known: BTreeSet<_> = texts.iter().map(|t| t.key.as_str()).collect();
-    let (mut seen, mut wrong) = (BTreeMap::new(), Vec::new());
+    let mut seen = BTreeMap::new();
+    let mut wrong = Vec::new();
     for entry in chinese().iter().filter(|e| !ELSEWHERE.contains(&e.file.as_str())) {
         if !known.contains(entry.english.as_str()) {
             wrong.push(format!("{}: {:?} stands nowhere in src/ any more; remove it", entry.file, entry.english));
@@ -63,8 +65,10 @@ fn a_concept_has_one_word_in_chinese() {
         let english = entry.english.to_lowercase();
         let words: BTreeSet<&str> = english.split(|c: char| !c.is_alphanumeric()).collect();
         let says = |all: &[&str]| all.iter().any(|w| words.contains(w));
-        let (practice, drill) = (says(&["practice", "practise"]), says(&["drill", "drills"]));
-        let (lianxi, yanlian) = (entry.chinese.contains("练习"), entry.chinese.contains("演练"));
+        let practice = says(&["practice", "practise"]);
+        let drill = says(&["drill", "drills"]);
+        let lianxi = entry.chinese.contains("练习");
+        let yanlian = entry.chinese.contains("演练");
         // As a command or an option it stays as it is.
         let named = entry.chinese.contains("practice");
         if (practice && !lianxi && !named) || (yanlian && !drill) || (drill && !yanlian && !english.contains("{name}"))

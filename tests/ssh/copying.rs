@@ -67,7 +67,8 @@ fn receive(path: &Path, sha256: &str) -> Op {
 async fn big_files_arrive_whole_both_ways_and_small_operations_stay_quick() {
     let (desk, host, m1, remote) = one_host(|_| {}).await;
     remote.connect_all().await.remove(0).1.unwrap();
-    let (source, target) = (desk.path("source"), desk.path("target"));
+    let source = desk.path("source");
+    let target = desk.path("target");
     let bytes = noise();
     let sha = sha256_hex(&bytes);
     std::fs::write(&source, &bytes).unwrap();
@@ -126,7 +127,8 @@ impl AsyncWrite for Stuck {
 async fn a_reader_that_stands_still_holds_up_nobody_else() {
     let (_desk, _host, m1, remote) = one_host(|c| c.table = vec![("/t/flood", "cat /dev/zero".into())]).await;
     remote.connect_all().await.remove(0).1.unwrap();
-    let (stuck, from) = (remote.clone(), m1.clone());
+    let stuck = remote.clone();
+    let from = m1.clone();
     let stuck = tokio::spawn(async move {
         let io = Io { stdout: Some(Box::pin(Stuck)), deadline: Some(LONG), ..Io::default() };
         stuck.run(&from, &marked("/t/flood"), io).await
@@ -152,7 +154,8 @@ async fn a_transfer_may_take_any_time_while_it_moves() {
     let slowly = "for i in 1 2 3 4 5 6 7 8; do echo $i; sleep 0.5; done";
     let (desk, _host, m1, remote) = one_host(|c| c.table = vec![("/t/slow", slowly.into())]).await;
     let text = "1\n2\n3\n4\n5\n6\n7\n8\n";
-    let (read, write) = (marked("/t/slow"), receive(&desk.path("target"), &sha256_hex(text.as_bytes())));
+    let read = marked("/t/slow");
+    let write = receive(&desk.path("target"), &sha256_hex(text.as_bytes()));
     let (near, far) = tokio::io::duplex(64);
     let from = Io { stdout: Some(Box::pin(near)), deadline: Some(STILL), ..Io::default() };
     let to = Io { stdin: Some(Box::pin(far)), deadline: Some(STILL), ..Io::default() };

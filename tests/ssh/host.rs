@@ -268,7 +268,9 @@ async fn execute(channel: Channel<Msg>, script: String, path: String, session: s
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    let (mut stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take().unwrap(), child.stderr.take().unwrap());
+    let mut stdin = child.stdin.take();
+    let stdout = child.stdout.take().unwrap();
+    let stderr = child.stderr.take().unwrap();
     let (mut read, write) = channel.split();
     let (closed, mut gone) = tokio::sync::watch::channel(false);
     tokio::spawn(async move {
@@ -289,7 +291,8 @@ async fn execute(channel: Channel<Msg>, script: String, path: String, session: s
         drop(stdin);
         let _ = closed.send(true);
     });
-    let (mut out, mut err) = (write.make_writer(), write.make_writer_ext(Some(1)));
+    let mut out = write.make_writer();
+    let mut err = write.make_writer_ext(Some(1));
     let pumps = async { tokio::join!(pump(stdout, &mut out), pump(stderr, &mut err)) };
     let ended = async {
         let status = child.wait().await.unwrap();

@@ -221,7 +221,8 @@ async fn a_refusal_stands_until_somebody_connects_again() {
 async fn a_bastion_is_checked_the_same_way_and_shared() {
     let mut desk = Desk::new();
     let bastion = Host::start(desk.character()).await;
-    let (one, two) = (Host::start(desk.character()).await, Host::start(desk.character()).await);
+    let one = Host::start(desk.character()).await;
+    let two = Host::start(desk.character()).await;
     let m1 = desk.add("m1", &one);
     desk.add("m2", &two);
     desk.know(&one);
@@ -260,7 +261,8 @@ async fn a_nodes_own_settings_hold_for_it_alone() {
     desk.write_key("other", &other);
     let mut character = desk.character();
     character.keys = vec![other.public_key().clone()];
-    let (mine, others) = (Host::start(desk.character()).await, Host::start(character).await);
+    let mine = Host::start(desk.character()).await;
+    let others = Host::start(character).await;
     desk.add("m1", &mine);
     desk.add("m2", &others);
     desk.know(&mine);

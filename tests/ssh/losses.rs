@@ -28,7 +28,8 @@ async fn a_connection_cut_in_the_middle_is_lost_and_the_next_use_dials_again() {
     let dir = tempfile::tempdir().unwrap();
     let (started, script) = started_then_waits(&dir);
     let (_desk, host, m1, remote) = one_host(|c| c.table = vec![("/t/wait", script)]).await;
-    let (running, from) = (remote.clone(), m1.clone());
+    let running = remote.clone();
+    let from = m1.clone();
     let running = tokio::spawn(async move { running.run(&from, &marked("/t/wait"), Io::default()).await });
     until_exists(&started).await;
     host.wire.cut();

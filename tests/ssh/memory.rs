@@ -35,7 +35,8 @@ async fn in_at_most(megabytes: u64, test: &str, work: impl Future<Output = ()>) 
 async fn a_large_snapshot_is_fetched_in_pieces() {
     in_at_most(100, "memory::a_large_snapshot_is_fetched_in_pieces", async {
         let (desk, _host, m1, remote) = one_host(|_| {}).await;
-        let (path, local) = (desk.path("snapshot.db"), desk.path("fetched/snapshot.db"));
+        let path = desk.path("snapshot.db");
+        let local = desk.path("fetched/snapshot.db");
         let size = 256 << 20;
         std::fs::File::create(&path).unwrap().set_len(size).unwrap();
         FetchFile { from: m1, path, local: local.clone() }.run(&acting(remote)).await.unwrap();

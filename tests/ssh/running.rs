@@ -101,7 +101,8 @@ async fn letting_go_ends_what_runs_on_the_host() {
     let pods = Look::FollowPods { components: vec!["followed-unit".into()], lines: 0 };
     for op in [Look::FollowLog { unit: "followed-unit".into(), lines: 0 }, pods].map(Op::from) {
         let dir = tempfile::tempdir().unwrap();
-        let (started, ended) = (dir.path().join("started"), dir.path().join("ended"));
+        let started = dir.path().join("started");
+        let ended = dir.path().join("ended");
         // As the scripts of following operations do: they end with their standard input.
         let script = format!("touch {}; cat >/dev/null; touch {}", started.display(), ended.display());
         let (_desk, _host, m1, remote) = one_host(|c| c.table = vec![("followed-unit", script)]).await;

@@ -31,7 +31,8 @@ impl Wire {
         tokio::spawn(async move {
             while let Ok((near, _)) = listener.accept().await {
                 let mine = watched.borrow().generation;
-                let (mut one, mut other) = (watched.subscribe(), watched.subscribe());
+                let mut one = watched.subscribe();
+                let mut other = watched.subscribe();
                 tokio::spawn(async move {
                     let Ok(far) = TcpStream::connect(target).await else { return };
                     let (near_in, near_out) = near.into_split();

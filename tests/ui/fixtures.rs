@@ -302,7 +302,10 @@ pub fn degraded() -> Membership {
 }
 
 fn finding(code: Code, severity: Severity, on: &str, what: &str, why: &str, fix: &str) -> Finding {
-    let (host, what, why, fix) = (Some(host(on)), what.into(), why.into(), fix.into());
+    let host = Some(host(on));
+    let what = what.into();
+    let why = why.into();
+    let fix = fix.into();
     Finding { code, severity, host, what, why, fix, causes: vec![] }
 }
 
@@ -563,7 +566,7 @@ pub fn seat(name: &str, size: (u16, u16), theme: Theme) -> Seat {
         "stop" => at.running().types("q"),
         "help" => at.running().types("?"),
         "take-over" => {
-            let lock = banister::remote::lock::parse(
+            let lock = banister::remote::script::lock::parse(
                 "run=r\nwho=li@jump02\npid=4711\nsince=2026-11-23T17:40:12Z\nends=100\nnow=187\n",
             );
             at.running().send(Msg::Ask(Ask::TakeOver(lock)))

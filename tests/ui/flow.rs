@@ -27,7 +27,8 @@ fn the_first_screen_continues_a_run_connects_and_has_the_total_score() {
 
 #[test]
 fn a_dead_master_is_replaced_first_and_the_other_actions_say_so() {
-    let (mut cluster, mut observed) = (cluster().as_it_is(), observed(true));
+    let mut cluster = cluster().as_it_is();
+    let mut observed = observed(true);
     (cluster.etcd.manifest, observed.etcd) = (Some("etcd.yaml".into()), Ok(degraded()));
     let mut seat = at("cluster");
     seat.send(Msg::Checked(Arc::new(cluster), Arc::new(observed), History::default()));

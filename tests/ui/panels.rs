@@ -35,7 +35,8 @@ fn the_second_row_tells_how_many_members_can_fail() {
 
 #[test]
 fn the_arrow_keys_reach_masters_that_do_not_fit() {
-    let (mut cluster, mut observed) = (cluster(), observed(false));
+    let mut cluster = cluster();
+    let mut observed = observed(false);
     for name in ["master06", "master07"].map(host) {
         cluster.masters.add.push(Node { name: name.clone(), ..cluster.masters.add[0].clone() });
         observed.hosts.push(HostObserved { name, ..live::masters(false).swap_remove(0) });

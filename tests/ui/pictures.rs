@@ -54,7 +54,8 @@ pub fn pictures() -> Vec<(PathBuf, String)> {
 /// whatever font there is.
 fn svg(frames: &[Buffer]) -> String {
     let area = frames[0].area;
-    let (width, height) = (area.width * CELL.0 + 2 * MARGIN, area.height * CELL.1 + 2 * MARGIN);
+    let width = area.width * CELL.0 + 2 * MARGIN;
+    let height = area.height * CELL.1 + 2 * MARGIN;
     let mut out = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\">\n\
          <rect width=\"{width}\" height=\"{height}\" rx=\"8\" fill=\"{PAPER}\"/>\n\
@@ -80,7 +81,8 @@ fn add_frame(out: &mut String, buffer: &Buffer) {
         let mut x = 0;
         while x < area.width {
             let look = |x: u16| look(&buffer[(x, y)]);
-            let (start, first) = (x, look(x));
+            let start = x;
+            let first = look(x);
             let mut text = String::new();
             while x < area.width && look(x) == first {
                 let symbol = buffer[(x, y)].symbol();
@@ -93,10 +95,10 @@ fn add_frame(out: &mut String, buffer: &Buffer) {
     out.push_str("</g>\n");
 }
 
-/// Ink, paper where it is not the screen's, and the rest.
+/// LogSink, paper where it is not the screen's, and the rest.
 #[derive(PartialEq)]
 struct Look {
-    ink: String,
+    sink: String,
     paper: Option<String>,
     bold: bool,
     dim: bool,
@@ -104,12 +106,13 @@ struct Look {
 }
 
 fn look(cell: &Cell) -> Look {
-    let (mut ink, mut paper) = (color(cell.fg), color(cell.bg));
+    let mut sink = color(cell.fg);
+    let mut paper = color(cell.bg);
     if cell.modifier.contains(Modifier::REVERSED) {
-        (ink, paper) = (paper.or(Some(PAPER.to_owned())), ink.or(Some(INK.to_owned())));
+        (sink, paper) = (paper.or(Some(PAPER.to_owned())), sink.or(Some(INK.to_owned())));
     }
     Look {
-        ink: ink.unwrap_or_else(|| INK.to_owned()),
+        sink: sink.unwrap_or_else(|| INK.to_owned()),
         paper,
         bold: cell.modifier.contains(Modifier::BOLD),
         dim: cell.modifier.contains(Modifier::DIM),
@@ -125,7 +128,9 @@ fn color(color: Color) -> Option<String> {
 }
 
 fn run(out: &mut String, (x, y): (u16, u16), columns: u16, text: &str, look: &Look) {
-    let (left, top, wide) = (MARGIN + x * CELL.0, MARGIN + y * CELL.1, columns * CELL.0);
+    let left = MARGIN + x * CELL.0;
+    let top = MARGIN + y * CELL.1;
+    let wide = columns * CELL.0;
     if let Some(paper) = &look.paper {
         let _ =
             writeln!(out, "<rect x=\"{left}\" y=\"{top}\" width=\"{wide}\" height=\"{}\" fill=\"{paper}\"/>", CELL.1);
@@ -154,7 +159,7 @@ fn run(out: &mut String, (x, y): (u16, u16), columns: u16, text: &str, look: &Lo
         left + column(lead),
         top + 13,
         column(kept.width()),
-        look.ink
+        look.sink
     );
 }
 

@@ -43,7 +43,8 @@ fn a_quorum_change_needs_the_exact_name() {
 
 #[test]
 fn enter_esc_tab_n_and_digits_in_any_order_decide_nothing() {
-    let (keys, mut chance) = (["\r", "\x1b", "\t", "n", "1", "2", "6"], 1_usize);
+    let keys = ["\r", "\x1b", "\t", "n", "1", "2", "6"];
+    let mut chance = 1_usize;
     for name in SCENES {
         let mut seat = at(name);
         for _ in 0..300 {

@@ -26,7 +26,7 @@ use crate::{
         Content, Do, Look, Looking, Put, SecretBytes,
         kube::{ApiAt, KubeApi, KubeError, KubeLook, Pod, bytes, changed_at, encoded},
         op::{Effect, Owner},
-        shell::{q, qp},
+        script::shell::{q, qp},
     },
 };
 
@@ -221,7 +221,8 @@ impl Action for SetSecret {
     }
 
     fn shown(&self) -> Shown {
-        let (namespace, secret) = (&self.calico.namespace, &self.calico.secret);
+        let namespace = &self.calico.namespace;
+        let secret = &self.calico.secret;
         let (title, value) = match &self.new {
             NewCert::File { host, path } => (
                 tr!("copy etcd's client certificate from {host} to Secret {secret}", host, secret),
@@ -281,7 +282,8 @@ impl Action for SetEndpoints {
 
     fn shown(&self) -> Shown {
         let patch = json!({ "data": { ENTRY: self.endpoints } }).to_string();
-        let (namespace, name) = (&self.calico.namespace, &self.calico.configmap);
+        let namespace = &self.calico.namespace;
+        let name = &self.calico.configmap;
         shown(
             &self.at,
             format!("ConfigMap {name}: {ENTRY} {}", self.endpoints),

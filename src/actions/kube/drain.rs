@@ -11,7 +11,7 @@ use crate::{
     remote::{
         clean,
         kube::{ApiAt, KubeError, KubeLook, bytes, encoded},
-        shell::q,
+        script::shell::q,
     },
 };
 
@@ -34,7 +34,8 @@ impl Evictable {
         let stays = is_static
             || owner == Some("DaemonSet")
             || matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"));
-        let (namespace, name) = (clean::line(meta["namespace"].as_str()?), clean::line(meta["name"].as_str()?));
+        let namespace = clean::line(meta["namespace"].as_str()?);
+        let name = clean::line(meta["name"].as_str()?);
         (!stays).then_some(Self { namespace, name, has_owner: owner.is_some() })
     }
 

@@ -18,7 +18,7 @@ use crate::{
     remote::{
         Do, Look,
         kube::{ApiAt, KubeApi, Route},
-        shell,
+        script::shell,
     },
 };
 
@@ -112,7 +112,8 @@ impl Action for WaitMasters {
         let mut waiting: Vec<&Starting> = self.masters.iter().collect();
         loop {
             let checks = futures::future::join_all(waiting.iter().map(|m| m.check(cx, &api))).await;
-            let (mut missing, mut left) = (Vec::new(), Vec::new());
+            let mut missing = Vec::new();
+            let mut left = Vec::new();
             for (master, check) in waiting.into_iter().zip(checks) {
                 match check? {
                     Ok(()) => {

@@ -17,7 +17,7 @@ pub use tokens::{AskTokens, Refusal, Tokens, ask_tokens};
 pub use undo::KubeUndo;
 
 use super::Shown;
-use crate::remote::{kube::ApiAt, shell::qp};
+use crate::remote::{kube::ApiAt, script::shell::qp};
 
 /// Shows each list of arguments as `kubectl … # on HOST, through the API`, ready to copy. banister itself uses the API.
 fn shown(at: &ApiAt, title: String, arguments: impl IntoIterator<Item = String>) -> Shown {

@@ -11,7 +11,7 @@ use crate::{
     remote::{
         clean,
         kube::{ApiAt, KubeApi, KubeError, Node, Taint, bytes},
-        shell::q,
+        script::shell::q,
     },
 };
 
@@ -110,7 +110,8 @@ impl Action for MarkNode {
     }
 
     fn shown(&self) -> Shown {
-        let (node, marks) = (q(&self.node), &self.marks);
+        let node = q(&self.node);
+        let marks = &self.marks;
         let labels: Vec<_> = marks.labels.iter().map(|(k, v)| q(&format!("{k}={v}"))).collect();
         let taints: Vec<_> = marks.taints.iter().map(|t| q(&t.to_string())).collect();
         let mut commands = Vec::new();

@@ -8,7 +8,7 @@ use crate::{
     guard::Impact,
     remote::{
         kube::{ApiAt, bytes},
-        shell::q,
+        script::shell::q,
     },
 };
 

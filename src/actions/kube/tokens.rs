@@ -121,7 +121,7 @@ impl Action for AskTokens {
     fn shown(&self) -> Shown {
         let Some((name, address)) = self.masters.last() else { return Shown::default() };
         let at = std::net::SocketAddr::new(*address, self.at.port);
-        let config = crate::remote::shell::qp(&self.at.kubeconfig);
+        let config = crate::remote::script::shell::qp(&self.at.kubeconfig);
         Shown {
             host: None,
             title: tr!("test service account tokens on {masters} apiservers", masters = self.masters.len()),

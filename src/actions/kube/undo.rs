@@ -13,7 +13,7 @@ use crate::{
     remote::{
         Do,
         kube::{ApiAt, Node, Taint},
-        shell::{q, qp},
+        script::shell::{q, qp},
     },
 };
 
@@ -132,7 +132,8 @@ impl KubeUndo {
             }
             Self::RollPods { at, calico, hosts } => {
                 let hosts = hosts.iter().map(|(node, host)| (node.clone(), HostName::new(host))).collect();
-                let (at, calico) = (at.clone(), calico.clone());
+                let at = at.clone();
+                let calico = calico.clone();
                 RollPods { at, calico, hosts, pods: Vec::new(), repairs: false, deadline: POD }.run(cx).await
             }
         }

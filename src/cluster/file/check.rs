@@ -222,7 +222,8 @@ pub(super) fn packages(text: &str) -> Checked<PackageChoice> {
 
 pub(super) fn login(text: &str) -> Checked<String> {
     if let Some((user, host)) = text.split_once('@') {
-        let (user, host) = (quoted(user), quoted(host));
+        let user = quoted(user);
+        let host = quoted(host);
         let fix = tr!("write only {user} here; {host} goes into the host's `ssh.host`", user, host);
         return wrong(trs!("which also contains a host"), fix);
     }

@@ -53,7 +53,9 @@ fn login(host: &Host, all: &SshSettings) -> Option<Login> {
 
 /// Reports a host with the same name and address as an earlier one.
 fn report_same_host(reader: &Reader<'_>, host: &Host, first: &Host) {
-    let (label, line, role) = (host.label(), first.line, list_key(first.role));
+    let label = host.label();
+    let line = first.line;
+    let role = list_key(first.role);
     if first.role == Role::Existing && host.role == Role::Worker {
         let what = tr!("{label} is a master (line {line}), so it cannot be a worker", label, line);
         let fix = trs!("remove it from `workers`: a master's apiserver uses the port of a worker's proxy");
@@ -66,7 +68,8 @@ fn report_same_host(reader: &Reader<'_>, host: &Host, first: &Host) {
 
 fn report_same_name(reader: &Reader<'_>, host: &Host, first: &Host) {
     let Some(name) = &host.name else { return };
-    let (line, role) = (first.line, list_key(first.role));
+    let line = first.line;
+    let role = list_key(first.role);
     let what = tr!("the name `{name}` is already used on line {line} (`{role}`)", name = name.value, line, role);
     reader.report(name.line, what, trs!("give each host a unique name"));
 }

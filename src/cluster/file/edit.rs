@@ -71,8 +71,11 @@ impl Edit {
 
 /// The plain values of all masters, and the position at which their list ends.
 fn masters(text: &str) -> Option<(Vec<Field>, usize)> {
-    let (mut fields, mut depth, mut entry) = (Vec::new(), 0, 0);
-    let (mut key, mut inside) = (None::<(String, usize)>, false);
+    let mut fields = Vec::new();
+    let mut depth = 0;
+    let mut entry = 0;
+    let mut key = None::<(String, usize)>;
+    let mut inside = false;
     let body = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut parser = Parser::new_from_str(body);
     while let Some(Ok((event, span))) = parser.next_event() {

@@ -42,7 +42,8 @@ impl Host {
 
     /// `None` if the name or the address is invalid.
     pub(super) fn into_node(self) -> Option<Node> {
-        let (name, address) = (self.name?.value, self.address?.value);
+        let name = self.name?.value;
+        let address = self.address?.value;
         Some(Node { name, address, role: self.role, comment: self.comment, ssh: self.ssh })
     }
 }
@@ -57,7 +58,9 @@ pub(super) const fn list_key(role: Role) -> &'static str {
 
 /// Reads one of the two lists of hosts. `masters` is required. An empty list counts as missing.
 pub(super) fn list(root: &mut Fields<'_>, role: Role) -> Vec<Host> {
-    let (reader, key, is_required) = (root.reader, list_key(role), role == Role::Existing);
+    let reader = root.reader;
+    let key = list_key(role);
+    let is_required = role == Role::Existing;
     let add = trs!("list all masters, each as `- { name: …, address: … }`");
     let Some(Spot { line, value }) = root.take(key) else {
         if is_required {

@@ -46,7 +46,8 @@ impl Engine {
         plan: Arc<PlanView>,
         run: &mut Progress<'_>,
     ) -> Option<Confirmed> {
-        let (id, risk) = (step.id(), plan.risk);
+        let id = step.id();
+        let risk = plan.risk;
         let later = if self.operator.style() == Style::Groups { &run.steps[run.at + 1..] } else { &[] };
         let (with, further) = covered(step, risk, later).await;
         let word = || id.host.as_ref().map_or_else(|| id.kind.to_owned(), ToString::to_string);

@@ -28,7 +28,8 @@ impl Engine {
         let replaced = self.lock.take(may).await;
         let replaced = replaced.map_err(|e| (Outcome::Refused, tr!("{e}; nothing was changed", e)))?;
         let Some((lock, how)) = replaced else { return Ok(()) };
-        let (who, since) = (lock.holder.who, lock.since);
+        let who = lock.holder.who;
+        let since = lock.since;
         let record = Record::Lock { holder: who.clone(), since: since.clone(), how: how.into() };
         self.run_log.write(record).map_err(|e| (Outcome::Failed, e.to_string()))?;
         let note = tr!("the cluster lock of {who} (since {since}) was {how}", who, since, how);

@@ -47,7 +47,9 @@ fn show(doubt: &Doubt, plan: &mut Plan) {
         thing = doubt.thing
     ));
     if let (Thing::File { host, path }, Some((now, restored))) = (&doubt.thing, &doubt.texts) {
-        let (host, path, whole) = (HostName::new(host), path.clone(), Some(FileDiff::sum(restored.as_bytes())));
+        let host = HostName::new(host);
+        let path = path.clone();
+        let whole = Some(FileDiff::sum(restored.as_bytes()));
         plan.view.diffs.push(FileDiff { host, path, before: Some(now.clone()), after: restored.clone(), whole });
     }
 }

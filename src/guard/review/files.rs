@@ -61,7 +61,9 @@ impl Review<'_> {
     }
 
     async fn check_restore(&mut self, host: &HostName, path: &Path, backup: &Path) -> Result<(), GuardError> {
-        let (thing, now, old) = (Thing::file(host, path), self.state(host, path), self.state(host, backup));
+        let thing = Thing::file(host, path);
+        let now = self.state(host, path);
+        let old = self.state(host, backup);
         // Without a backup, the file was never changed, and the undo does nothing.
         if old.sum.is_none() || old.sum == now.sum {
             return Ok(());

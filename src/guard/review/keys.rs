@@ -32,7 +32,8 @@ impl Review<'_> {
                 }
             }
             (Effect::Writes { path, sha256, backup }, None) => {
-                let (thing, now) = (Thing::file(host, path), self.state(host, path));
+                let thing = Thing::file(host, path);
+                let now = self.state(host, path);
                 // An existing backup is not made again.
                 let kept = backup.as_ref().map(|backup| self.state(host, backup).sum);
                 let is_kept = kept.is_some_and(|kept| kept.is_none() || kept == now.sum);

@@ -11,7 +11,8 @@ impl Review<'_> {
     /// A name alone does not tell whose node it is: it must also have the address of its host.
     pub(super) async fn check_node(&mut self, at: &ApiAt, name: &str, deletes: bool) -> Result<(), GuardError> {
         let Some(node) = KubeLook::open(&self.remote, at).await?.node(name).await? else { return Ok(()) };
-        let (cluster, is_undo) = (&self.site.cluster, self.terms.is_undo);
+        let cluster = &self.site.cluster;
+        let is_undo = self.terms.is_undo;
         let mut hosts = cluster.masters.all().filter(|host| {
             let has_name = cluster.node_name(host) == name;
             if deletes && !is_undo {

@@ -11,7 +11,7 @@ use crate::{
         Look,
         etcd::{Member, Membership, wal::StoredMember},
         op::{Effect, Service},
-        processes::Program,
+        script::processes::Program,
     },
 };
 
@@ -132,19 +132,17 @@ impl Review<'_> {
                 return Ok(());
             }
         };
-        let (id, found) = (
-            format!("{:x}", member.id),
-            match harm {
-                Harm::Loses(what) => tr!("{host} is a member of etcd, and would lose {what}", host, what),
-                Harm::Stops | Harm::Restarts if member.learner => return Ok(()),
-                Harm::Restarts if !member.in_quorum() => return Ok(()),
-                Harm::Stops | Harm::Restarts if self.terms.stops_etcd.contains(host) => {
-                    self.check_quorum_without(host, &member).await;
-                    return Ok(());
-                }
-                Harm::Stops | Harm::Restarts => tr!("{host} is a voter, and its etcd would stop", host),
-            },
-        );
+        let id = format!("{:x}", member.id);
+        let found = match harm {
+            Harm::Loses(what) => tr!("{host} is a member of etcd, and would lose {what}", host, what),
+            Harm::Stops | Harm::Restarts if member.learner => return Ok(()),
+            Harm::Restarts if !member.in_quorum() => return Ok(()),
+            Harm::Stops | Harm::Restarts if self.terms.stops_etcd.contains(host) => {
+                self.check_quorum_without(host, &member).await;
+                return Ok(());
+            }
+            Harm::Stops | Harm::Restarts => tr!("{host} is a voter, and its etcd would stop", host),
+        };
         self.refuse(Rule::WholeVoters.broken(Some(host), &found, self.how_to_remove(host, &id)));
         Ok(())
     }

@@ -102,7 +102,8 @@ impl<'a> Review<'a> {
                 paths.entry(host).or_default().extend(paths_of(effect));
             }
         }
-        let (site, mut reads) = (self.site, Vec::new());
+        let site = self.site;
+        let mut reads = Vec::new();
         for (host, paths) in paths {
             reads.push(async move {
                 let ca = async { if unchecked.contains(host) { site.check_ca(host).await } else { Ok(None) } };

@@ -51,7 +51,8 @@ pub(super) async fn read_members(
         };
         for (address, client_port) in servers.iter().copied() {
             // All connections come from this host, because no other one is known yet.
-            let (existing, addresses) = (vec![host.clone()], BTreeMap::from([(host.clone(), address)]));
+            let existing = vec![host.clone()];
+            let addresses = BTreeMap::from([(host.clone(), address)]);
             let access = EtcdAccess {
                 tls: tls.clone(),
                 client_port,
@@ -75,7 +76,8 @@ async fn read_client(remote: &Looking, host: &HostName, part: &Part, flags: [&st
     let [Some(ca), Some(cert), Some(key)] = flags.map(|flag| part.file(flag)) else {
         return Err(tr!("the flags {flags} do not name a client certificate", flags = flags.join(", ")));
     };
-    let (ca, cert) = (read(remote, host, ca).await?, read(remote, host, cert).await?);
+    let ca = read(remote, host, ca).await?;
+    let cert = read(remote, host, cert).await?;
     let key = remote.read_secret(host, key).await.map_err(|e| e.to_string())?;
     let roots = Roots::from_pem(&ca).map_err(|e| e.to_string())?;
     let identity = ClientIdentity::from_pem(&cert, &key).map_err(|e| e.to_string())?;
@@ -89,7 +91,8 @@ async fn read(remote: &Looking, host: &HostName, path: &Path) -> Result<Vec<u8>,
 
 /// Members by address, and the names of those whose URLs contain only DNS names.
 pub fn member_addresses(seen: &Membership) -> (Members, String) {
-    let (mut found, mut lost) = (Members::new(), Vec::new());
+    let mut found = Members::new();
+    let mut lost = Vec::new();
     for member in &seen.members {
         let all = member.peer_urls.iter().chain(&member.client_urls).flat_map(|url| urls(url));
         match all.map(|url| url.address).find(|address| !address.is_loopback()) {

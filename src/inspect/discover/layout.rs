@@ -157,7 +157,8 @@ impl LayoutReader<'_> {
         let look = Look::Stat { paths };
         let out = self.remote.ok(self.host, &look).await?;
         let files = parse::file_states(&out.text()).map_err(|why| {
-            let (host, what) = (self.host.clone(), look.summary());
+            let host = self.host.clone();
+            let what = look.summary();
             RemoteError::Unexpected { host, what, why }
         })?;
         Ok(files.into_iter().find(|file| file.kind == FileKind::File).map(|file| file.path))

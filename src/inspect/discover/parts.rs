@@ -13,7 +13,7 @@ use crate::{
         components::{manifests_dir, read_components},
         kube::{Manifests, read_manifests},
     },
-    remote::{Looking, RemoteError, processes::Program},
+    remote::{Looking, RemoteError, script::processes::Program},
 };
 
 /// How a component was started, or would be started by its manifest.

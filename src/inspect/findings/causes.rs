@@ -117,7 +117,9 @@ mod tests {
             // A login that was refused does not stop etcd.
             (
                 |b| {
-                    let (host, user, why) = (HostName::new("master02"), "ops".into(), "no key was accepted".into());
+                    let host = HostName::new("master02");
+                    let user = "ops".into();
+                    let why = "no key was accepted".into();
                     b.hosts[1].seen = Err(RemoteError::Auth { host, user, why });
                     silent(b, "master02");
                 },
@@ -133,10 +135,13 @@ mod tests {
     #[test]
     fn a_warning_never_hides_a_blocker() {
         let finding = |code, severity| {
-            let (what, why, fix) = (String::new(), String::new(), String::new());
+            let what = String::new();
+            let why = String::new();
+            let fix = String::new();
             Finding { code, severity, host: None, what, why, fix, causes: Vec::new() }
         };
-        let (down, expired) = (Code::EtcdMemberDown, Code::CertExpired);
+        let down = Code::EtcdMemberDown;
+        let expired = Code::CertExpired;
         let sorted = vec![finding(down, Severity::Block), finding(expired, Severity::Warn)];
         assert_eq!(sort_out(sorted.clone()), sorted);
     }

@@ -88,7 +88,8 @@ fn check_others(view: &View<'_>) {
 }
 
 fn check_ca<'a>(view: &View<'a>, node: &'a Node, etcd: &'a EtcdOnHost) {
-    let (host, path) = (view.on(node), etcd.layout.ca());
+    let host = view.on(node);
+    let path = etcd.layout.ca();
     let path = path.display();
     let cert = etcd.ca.as_ref().and_then(|on_disk| check_dates(view, node, on_disk, view.where_it_serves(node)));
     if etcd.ca.is_none() && node.role != Role::New {
@@ -116,7 +117,8 @@ fn check_dates<'a>(
     on_disk: &'a CertOnDisk,
     severity: Severity,
 ) -> Option<&'a CertInfo> {
-    let (host, path) = (view.on(node), on_disk.path.display());
+    let host = view.on(node);
+    let path = on_disk.path.display();
     let cert = match &on_disk.cert {
         Ok(cert) => cert,
         Err(why) => {
@@ -142,7 +144,8 @@ fn check_dates<'a>(
             trs!("Check the clocks of this host and of the machine that issued it. Then wait, or re-issue it."),
         );
     }
-    let ((warning, blocker), left) = (limits(&on_disk.path, cert), cert.not_after - view.now);
+    let (warning, blocker) = limits(&on_disk.path, cert);
+    let left = cert.not_after - view.now;
     if left < warning {
         let severity = if left < blocker { severity } else { Severity::Warn };
         view.due.borrow_mut().push(Due { node, path: &on_disk.path, cert, severity });
@@ -169,7 +172,9 @@ fn report_due(view: &View<'_>) {
         let Some(first) = due.first() else { continue };
         let is_expired = first.cert.not_after < view.now;
         let time = lasting(view.now.abs_diff(first.cert.not_after));
-        let (path, host, count) = (first.path.display(), &first.node.name, due.len());
+        let path = first.path.display();
+        let host = &first.node.name;
+        let count = due.len();
         let what = match (is_expired, count) {
             (true, 1) => tr!("{path} expired {time} ago", path, time),
             (false, 1) => tr!("{path} expires in {time}", path, time),
@@ -230,7 +235,9 @@ fn lasting(seconds: u64) -> String {
 }
 
 fn check_leaf<'a>(view: &View<'a>, node: &'a Node, etcd: &'a EtcdOnHost, on_disk: &'a CertOnDisk) {
-    let (host, severity, path) = (view.on(node), view.where_it_serves(node), on_disk.path.display());
+    let host = view.on(node);
+    let severity = view.where_it_serves(node);
+    let path = on_disk.path.display();
     let Some(cert) = check_dates(view, node, on_disk, severity) else { return };
     let ca = etcd.ca.as_ref().and_then(|ca| ca.cert.as_ref().ok());
     if on_disk.issued_by_ca == Some(false) || ca.is_some_and(|ca| ca.subject != cert.issuer) {
@@ -441,5 +448,4 @@ fn compare_keys(view: &View<'_>) {
 }
 
 #[cfg(test)]
-#[path = "certs_tests.rs"]
 mod tests;

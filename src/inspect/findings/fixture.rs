@@ -55,7 +55,9 @@ impl Base {
             .map(|n| HostObserved { name: n.name.clone(), role: n.role, seen: Ok(seen(&cluster, n)) })
             .collect();
         let members = cluster.masters.keep.iter().zip(1..).map(|(n, id)| member(&cluster, n, id)).collect();
-        let (asked, alarms, differing) = (HostName::new("master01"), Vec::new(), Vec::new());
+        let asked = HostName::new("master01");
+        let alarms = Vec::new();
+        let differing = Vec::new();
         let node = |n: &Node| NodeSeen {
             name: cluster.node_name(n),
             ready: Ready::Yes,
@@ -80,7 +82,9 @@ impl Base {
     }
 
     pub fn observed(&self) -> Observed {
-        let (hosts, etcd, nodes) = (self.hosts.clone(), self.etcd.clone(), self.nodes.clone());
+        let hosts = self.hosts.clone();
+        let etcd = self.etcd.clone();
+        let nodes = self.nodes.clone();
         let mut observed = Observed { hosts, etcd, nodes, joining: Joining::default(), findings: Vec::new() };
         observed.findings = findings(&self.cluster, &observed, NOW);
         observed

@@ -244,7 +244,8 @@ fn check_own_clock(view: &View<'_>) {
 fn check_space(view: &View<'_>, node: &Node, facts: &Facts, version: Option<&str>) {
     let answered = view.etcd.iter().flat_map(|e| &e.members).filter_map(|m| m.status.as_ref().ok());
     let db = answered.map(|s| u64::try_from(s.db_size).unwrap_or(0)).max().unwrap_or(0);
-    let (layout, is_new) = (&view.cluster.etcd, node.role == Role::New);
+    let layout = &view.cluster.etcd;
+    let is_new = node.role == Role::New;
     let mut needs = Vec::new();
     if node.role == Role::Existing && view.cluster.etcd_hosts.is_empty() {
         let need = db.saturating_mul(2) + 64 * MIB;
@@ -291,7 +292,8 @@ fn check_firewall(view: &View<'_>, node: &Node, facts: &Facts) {
     if on.is_empty() {
         return;
     }
-    let (client, peer) = (view.cluster.etcd.client_port, view.cluster.etcd.peer_port);
+    let client = view.cluster.etcd.client_port;
+    let peer = view.cluster.etcd.peer_port;
     let on = tr!("{on} active", on = on.join(", "));
     match (node.role, view.cluster.firewall) {
         (Role::New, FirewallChoice::Keep) => view.on(node).warn(
@@ -341,7 +343,8 @@ fn compare_architectures(view: &View<'_>) {
         return;
     };
     for (node, seen) in view.of(Role::New) {
-        let (theirs, own) = (&existing.facts.arch, &seen.facts.arch);
+        let theirs = &existing.facts.arch;
+        let own = &seen.facts.arch;
         if own == theirs || own.is_empty() {
             continue;
         }
@@ -366,5 +369,4 @@ fn compare_architectures(view: &View<'_>) {
 }
 
 #[cfg(test)]
-#[path = "hosts_tests.rs"]
 mod tests;

@@ -11,7 +11,7 @@ use crate::{
         joining::{Joining, Kubeadm, NewMaster},
         kubeadm::{CONTROL_PLANE, ETCD, Settings},
     },
-    remote::package::Programs,
+    remote::script::package::Programs,
 };
 
 pub(super) fn check(view: &View<'_>, joining: &Joining) {

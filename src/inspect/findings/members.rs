@@ -399,5 +399,4 @@ fn check_size(view: &View<'_>) {
 }
 
 #[cfg(test)]
-#[path = "members_tests.rs"]
 mod tests;

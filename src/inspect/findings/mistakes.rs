@@ -57,7 +57,8 @@ pub(super) fn check(view: &View<'_>) {
 
 /// Finds out why a member is not healthy.
 fn explain_member(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
-    let (layout, place) = (&etcd.layout, view.on(node));
+    let layout = &etcd.layout;
+    let place = view.on(node);
     let listens = flags(etcd).and_then(|mut flags| flags.remove("listen-peer-urls")).filter(|urls| !urls.contains('$'));
     let advertised = view.member(node).and_then(|member| member.peer_urls.first()?.rsplit(':').next());
     if let Some((urls, port)) = listens.zip(advertised).filter(|(urls, port)| !urls.contains(&format!(":{port}"))) {

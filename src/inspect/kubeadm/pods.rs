@@ -191,8 +191,8 @@ impl Settings {
 
     /// The pod that kubeadm would create on a new master, without the flags that are the host's own.
     pub fn pod(&self, component: &str, cluster: &Cluster, node: &Node, etcd_tag: Option<&str>) -> StaticPod {
-        let (Defaults { words, mut volumes }, extra) =
-            (self.defaults(component, cluster, node), self.extra_args(component));
+        let Defaults { words, mut volumes } = self.defaults(component, cluster, node);
+        let extra = self.extra_args(component);
         let mut all = flags(&words);
         all.extend(flags(&extra.iter().map(|(name, value)| format!("--{name}={value}")).collect::<Vec<_>>()));
         let mut mounts = BTreeMap::new();
@@ -244,5 +244,4 @@ fn compared_mount<'a>(pod: &'a StaticPod, inside: &Path) -> Option<&'a PathBuf> 
 }
 
 #[cfg(test)]
-#[path = "pods_tests.rs"]
 mod tests;

@@ -209,7 +209,8 @@ fn environment(text: &str) -> BTreeMap<String, String> {
             while chars.next_if(|c| *c != '\n').is_some() {}
             continue;
         }
-        let (mut value, mut quote) = (String::new(), None);
+        let mut value = String::new();
+        let mut quote = None;
         while let Some(c) = chars.next() {
             match (c, quote) {
                 ('\\', Some('"') | None) => match chars.next() {

@@ -88,7 +88,8 @@ fn failure(world: &World, from: &Process, to: &Process) -> Option<Failure> {
     let Some((address, port)) = member.peer_urls.first().and_then(|url| resolved(world, url)) else {
         return Some(Failure::NoWay("no peer URL".into()));
     };
-    let (client, server) = (world.hosts.get(&from.host)?, world.hosts.get(&to.host)?);
+    let client = world.hosts.get(&from.host)?;
+    let server = world.hosts.get(&to.host)?;
     let no_way = |why: &str| Some(Failure::NoWay(format!("dial tcp {address}:{port}: connect: {why}")));
     if (server.address != address && !address.is_loopback()) || !server.lets_in(port) {
         return no_way("no route to host");
@@ -127,7 +128,8 @@ fn refused(pem: Option<&[u8]>, ca: Option<&[u8]>, usage: &str, now: i64) -> Opti
 fn expired(info: &CertInfo, now: i64) -> String {
     let time = |t: i64| jiff::Timestamp::from_second(t).unwrap_or_default().strftime("%Y-%m-%dT%H:%M:%SZ");
     let (order, limit) = if now > info.not_after { ("after", info.not_after) } else { ("before", info.not_before) };
-    let (now, limit) = (time(now), time(limit));
+    let now = time(now);
+    let limit = time(limit);
     format!("x509: certificate has expired or is not yet valid: current time {now} is {order} {limit}")
 }
 

@@ -245,7 +245,8 @@ fn turn_out_removed(world: &mut World, id: u64) {
 }
 
 fn elect(world: &mut World, id: u64) {
-    let (now, running) = (world.clock.now(), running(world, id));
+    let now = world.clock.now();
+    let running = running(world, id);
     let Some(cluster) = world.etcd.clusters.get_mut(&id) else { return };
     let needed = quorum(cluster.voters().count());
     let up: Vec<u64> = cluster.voters().map(|m| m.id).filter(|id| running.contains(id)).collect();

@@ -176,7 +176,8 @@ mod tests {
 
     /// Adds a member at `10.0.0.{n}`.
     fn add_at(cluster: &mut Cluster, n: u8, learner: bool, asked: Asked) -> Result<Member, String> {
-        let (urls, second) = ([format!("https://10.0.0.{n}:2380")], cluster.index.cast_signed());
+        let urls = [format!("https://10.0.0.{n}:2380")];
+        let second = cluster.index.cast_signed();
         add(cluster, &urls, learner, asked, second).map_err(|e| e.message().into())
     }
 

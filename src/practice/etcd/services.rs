@@ -14,7 +14,7 @@ use super::{
 use crate::{
     cluster::HostName,
     practice::{
-        tap::Reply,
+        hook::Reply,
         world::{Shared, World},
     },
 };
@@ -148,7 +148,8 @@ impl At {
                 here.check_voter()?;
                 if here.led() {
                     let asked = Asked { at: here.process.member, version: here.process.version, now: here.now };
-                    let (header, id) = (here.header(), here.cluster.id);
+                    let header = here.header();
+                    let id = here.cluster.id;
                     let cluster = world.etcd.clusters.get_mut(&id).ok_or_else(stopped)?;
                     return work(cluster, asked, header).map(Response::new);
                 }
@@ -169,7 +170,8 @@ impl pb::PbClusterService for At {
         let second = i64::try_from(self.shared.clock().now().as_secs()).unwrap_or_default();
         self.change("etcd member add", |cluster, asked, header| {
             let member = rules::add(cluster, &request.peer_ur_ls, request.is_learner, asked, second)?;
-            let (member, members) = (Some(listed(&member)), list(cluster));
+            let member = Some(listed(&member));
+            let members = list(cluster);
             Ok(pb::PbMemberAddResponse { header: Some(header), member, members })
         })
         .await

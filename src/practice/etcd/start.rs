@@ -153,9 +153,11 @@ fn read(host: &Host, path: &Path, user: &str) -> Result<Bytes, String> {
 
 /// Reads the CA file, and checks that the certificate and its key can be used.
 fn read_ca(host: &Host, pair: &Pair, user: &str) -> Result<Option<Vec<u8>>, String> {
-    let (cert, key) = (&pair.cert, &pair.key);
+    let cert = &pair.cert;
+    let key = &pair.key;
     if cert.as_os_str().is_empty() != key.as_os_str().is_empty() {
-        let (cert, key) = (cert.display(), key.display());
+        let cert = cert.display();
+        let key = key.display();
         return Err(format!("KeyFile and CertFile must both be present[key: {key}, cert: {cert}]"));
     }
     let ca = pair.ca_file.as_ref().map(|ca| read(host, ca, user)).transpose()?;

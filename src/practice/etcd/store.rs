@@ -124,7 +124,8 @@ pub fn status(bytes: &[u8], summed: bool) -> Result<String, String> {
     let text = db.strip_prefix(MAGIC.as_bytes()).ok_or("invalid database")?;
     let dump: Dump = serde_json::from_slice(text.trim_ascii_end()).map_err(|_| "invalid database")?;
     let hash = u32::from_be_bytes([found[0], found[1], found[2], found[3]]);
-    let (keys, size) = (dump.keys.len(), db.len());
+    let keys = dump.keys.len();
+    let size = db.len();
     Ok(format!("{}\n", json!({ "hash": hash, "revision": dump.revision, "totalKey": keys, "totalSize": size })))
 }
 

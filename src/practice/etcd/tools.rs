@@ -100,7 +100,9 @@ async fn read_database(shared: &Shared, name: &HostName, access: &EtcdctlAccess)
         }
         let read =
             |path: &Path| host.files.open(path).map_err(|why| Done::failed(BAD_ARGUMENTS, format!("Error: {why}\n")));
-        let (ca, cert, key) = (read(&access.ca)?, read(&access.cert)?, read(&access.key)?);
+        let ca = read(&access.ca)?;
+        let cert = read(&access.cert)?;
+        let key = read(&access.key)?;
         let identity = ClientIdentity::from_pem(&cert, &SecretBytes::new(key.to_vec()));
         let tls = Roots::from_pem(&ca).and_then(|roots| Ok(TlsClient::new(roots).with_identity(identity?)));
         let target = resolved(&world, &access.endpoint).map(|(address, port)| Target { address, port });
@@ -215,7 +217,8 @@ fn begin(world: &mut World, name: &HostName, op: &Do) -> Result<(), Done> {
     if !host.users.contains(user) {
         return Err(Done::failed(1, format!("chown: invalid user: '{user}'\n")));
     }
-    let (files, data) = (&mut host.files, scratch.join("data"));
+    let files = &mut host.files;
+    let data = scratch.join("data");
     files
         .remove(scratch)
         .and_then(|()| files.make_dirs(&data, 0o700))

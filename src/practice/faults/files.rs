@@ -6,7 +6,7 @@ use super::Fault;
 use crate::{
     cluster::{Cluster, EtcdPair, HostName, url},
     pki::{CertInfo, PrivateKey, Reissue, San, reissue},
-    practice::{clock::epoch_ms, host::Host, kube::agents::NODENAME, pki::etcd_ca, world::World},
+    practice::{clock::epoch_ms, host::Host, kube::calico::NODENAME, pki::etcd_ca, world::World},
 };
 
 /// Drop-in of [`Fault::KubeletName`], and its environment file.
@@ -17,7 +17,8 @@ impl Fault {
     /// Files that the fault changes, with their new text. `None` if a file is missing that the fault needs.
     pub(super) fn files(&self, world: &World, cluster: &Cluster, name: &HostName) -> Option<Vec<(PathBuf, String)>> {
         let host = world.hosts.get(name)?;
-        let (etcd, kube) = (&cluster.etcd, &cluster.kube);
+        let etcd = &cluster.etcd;
+        let kube = &cluster.kube;
         let manifest = kube.manifests.join("kube-apiserver.json");
         let edited = |path: PathBuf, edit: &dyn Fn(&str) -> Option<String>| {
             let text = edit(&host.files.text(&path)?)?;
@@ -46,7 +47,8 @@ impl Fault {
             }
             Self::ServiceAccountKeys { .. } => {
                 let key = rcgen::KeyPair::generate().ok()?;
-                let (private, public) = (key.serialize_pem(), key.public_key_pem());
+                let private = key.serialize_pem();
+                let public = key.public_key_pem();
                 Some(vec![(kube.pki.join("sa.key"), private), (kube.pki.join("sa.pub"), public)])
             }
             Self::KubeletName { .. } => {
@@ -77,7 +79,9 @@ impl Fault {
 /// Certificate that its CA issues again, either expired or without the address of the host.
 fn reissued(host: &Host, cert: PathBuf, ca: &Path, ca_key: &Path, expired: bool) -> Option<(PathBuf, String)> {
     let read = |path: &Path| host.files.read(path).ok();
-    let (old, ca, ca_key) = (read(&cert)?, read(ca)?, PrivateKey::from_pem(&read(ca_key)?).ok()?);
+    let old = read(&cert)?;
+    let ca = read(ca)?;
+    let ca_key = PrivateKey::from_pem(&read(ca_key)?).ok()?;
     let own = San::Ip(host.address);
     let mut sans = CertInfo::from_pem(&old).ok()?.sans;
     sans.retain(|san| expired || *san != own);

@@ -257,7 +257,8 @@ fn restore_files(host: &mut Host) {
 
 /// Unit of etcd, and the error of systemd.
 fn broken_unit(cluster: &Cluster) -> (String, Exit) {
-    let (unit, program) = (&cluster.etcd.unit, cluster.etcd.bin.join("etcd"));
+    let unit = &cluster.etcd.unit;
+    let program = cluster.etcd.bin.join("etcd");
     let why = "No such file or directory";
     let lines = vec![
         format!("{unit}.service: Failed to set up mount namespacing: /run/systemd/unit-root/var/lib/etcd: {why}"),

@@ -187,7 +187,8 @@ fn health(path: &str, checks: &[(&str, bool)], verbose: bool) -> Reply {
 
 fn version(version: &str) -> Reply {
     let mut numbers = version.trim_start_matches('v').split('.');
-    let (major, minor) = (numbers.next().unwrap_or("1"), numbers.next().unwrap_or("20"));
+    let major = numbers.next().unwrap_or("1");
+    let minor = numbers.next().unwrap_or("20");
     Reply::ok(&json!({
         "major": major, "minor": minor, "gitVersion": version, "gitTreeState": "clean", "platform": "linux/amd64"
     }))

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{
-    agents::{AGENT, Agent, NAMESPACE, NODENAME},
+    calico::{AGENT, Agent, NAMESPACE, NODENAME},
     docker,
     process::{Loaded, klog, log},
 };

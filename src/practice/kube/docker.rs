@@ -65,7 +65,9 @@ impl Container {
 
     /// Creates the proxy of a worker, without starting it.
     pub fn new(name: String, conf: PathBuf) -> Self {
-        let (state, seen, log) = (State::Exited, Bytes::new(), Vec::new());
+        let state = State::Exited;
+        let seen = Bytes::new();
+        let log = Vec::new();
         Self { name, conf, state, started: 0, seen, lacks_stream: false, log, turn: 0 }
     }
 

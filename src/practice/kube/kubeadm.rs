@@ -47,7 +47,8 @@ fn creates(phase: JoinPhase, path: &Path) -> bool {
 fn has_phase(host: &Host, phase: JoinPhase) -> bool {
     let version = says(&host.files.read(Path::new(PROGRAM)).unwrap_or_default()).unwrap_or_default();
     let mut numbers = version.split('.').skip(1).map(|number| number.parse::<u32>().unwrap_or(0));
-    let (minor, patch) = (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0));
+    let minor = numbers.next().unwrap_or(0);
+    let patch = numbers.next().unwrap_or(0);
     match phase {
         JoinPhase::JoinEtcd => matches!((minor, patch), (33, 7..) | (34, 3..) | (35.., _)),
         JoinPhase::WaitForKubelet => minor >= 35,
@@ -199,7 +200,8 @@ pub fn settle(world: &mut World) {
             continue;
         };
         let Some((process, leader)) = world.etcd.of_member(id, member).zip(cluster.leader) else { continue };
-        let (progress, version) = (process.progress(cluster, now), process.version);
+        let progress = process.progress(cluster, now);
+        let version = process.version;
         if let Some(cluster) = world.etcd.clusters.get_mut(&id) {
             // It tries again until etcd accepts the promotion.
             let _ = rules::promote(cluster, member, progress, Asked { at: leader, version, now });

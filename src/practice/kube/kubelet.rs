@@ -14,7 +14,7 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 use serde_json::Value;
 
 use super::{
-    agents, docker, layout,
+    calico, docker, layout,
     process::{Phase, Process},
     serving,
 };
@@ -131,7 +131,7 @@ pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str) -> Re
     };
     world.kube.kubelets.insert(name.clone(), kubelet);
     world.kube.busy_kubelets.insert(name.clone());
-    agents::start_agents(world, name);
+    calico::start_agents(world, name);
     Ok(())
 }
 
@@ -243,16 +243,18 @@ pub fn reached_by(world: &mut World, name: &HostName) -> Option<u64> {
     let host = world.hosts.get(name)?;
     let text = host.files.read(&world.kube.kubelets.get(name)?.kubeconfig).ok()?;
     let config: Value = serde_yaml::from_slice(&text).ok()?;
-    let (cluster, user) = (&config["clusters"][0]["cluster"], &config["users"][0]["user"]);
+    let cluster = &config["clusters"][0]["cluster"];
+    let user = &config["users"][0]["user"];
     let (name_or_address, port) = cluster["server"].as_str()?.split_once("://")?.1.rsplit_once(':')?;
     let resolved = String::from_utf8(look::resolve(host, name_or_address).stdout).ok()?;
-    let (addresses, port) =
-        (resolved.lines().filter_map(|l| l.parse().ok()).collect::<Vec<IpAddr>>(), port.parse().ok()?);
+    let addresses = resolved.lines().filter_map(|l| l.parse().ok()).collect::<Vec<IpAddr>>();
+    let port = port.parse().ok()?;
     let file = |holder: &Value, key: &str| match holder[format!("{key}-data")].as_str() {
         Some(data) => STANDARD.decode(data).ok().map(Bytes::from),
         None => host.files.read(holder[key].as_str()?.as_ref()).ok(),
     };
-    let (ca, cert) = (file(cluster, "certificate-authority")?, file(user, "client-certificate")?);
+    let ca = file(cluster, "certificate-authority")?;
+    let cert = file(user, "client-certificate")?;
     let cert = CertificateDer::from(pem_to_der(&cert).ok()?.into_iter().next()?);
     let now = world.clock.now();
     let mut servers = Vec::new();

@@ -85,7 +85,8 @@ pub struct Part {
 
 impl From<FileSpec> for PackageFile {
     fn from(spec: FileSpec) -> Self {
-        let (mode, program) = (spec.mode(), program(&spec));
+        let mode = spec.mode();
+        let program = program(&spec);
         let bytes = program.unwrap_or_else(|| spec.text.unwrap_or_default().into());
         Self { path: spec.path, mode, bytes }
     }
@@ -93,7 +94,8 @@ impl From<FileSpec> for PackageFile {
 
 /// Creates a simulated program; `None` for other files.
 fn program(spec: &FileSpec) -> Option<Bytes> {
-    let (name, says) = (spec.path.file_name()?.to_string_lossy(), spec.says.as_ref()?);
+    let name = spec.path.file_name()?.to_string_lossy();
+    let says = spec.says.as_ref()?;
     let mut bytes = format!("\u{7f}ELF, for practice: {name}\nversion: {says}\n").into_bytes();
     bytes.resize(bytes.len().max(PROGRAM), 0);
     Some(bytes.into())
@@ -194,7 +196,8 @@ impl<'a> Builder<'a> {
     }
 
     fn fill(&self, text: &str, node: &Node) -> String {
-        let (masters, port) = (&self.cluster.masters.keep, self.cluster.kube.api_port);
+        let masters = &self.cluster.masters.keep;
+        let port = self.cluster.kube.api_port;
         let api = if node.role == Role::Worker { "127.0.0.1".to_owned() } else { node.address.to_string() };
         let servers: Vec<_> = masters.iter().map(|m| format!("server {}:{port};", m.address)).collect();
         let addresses: Vec<_> = masters.iter().zip(4..).map(|(m, n)| format!("IP.{n} = {}", m.address)).collect();
@@ -245,7 +248,8 @@ impl<'a> Builder<'a> {
     pub fn fill_api(&self, world: &mut World) {
         let Some(etcd) = world.etcd.clusters.keys().next().copied() else { return };
         self.create_objects(world, etcd);
-        let (now, endpoints) = (epoch_ms() / 1000, self.endpoints());
+        let now = epoch_ms() / 1000;
+        let endpoints = self.endpoints();
         let has_calico = world.hosts.values().any(|host| host.files.text(CALICO).is_some());
         let store = world.kube.stores.entry(etcd).or_default();
         for node in self.nodes() {

@@ -9,8 +9,8 @@ use std::{
     time::Duration,
 };
 
-pub mod agents;
 pub mod api;
+pub mod calico;
 mod complaints;
 pub mod docker;
 pub mod kubeadm;
@@ -86,7 +86,8 @@ pub fn started(world: &mut World, host: &HostName, unit: &str, text: &str, progr
             let Some(args) = world.hosts.get(host).and_then(|h| h.units.get(unit)).map(|unit| unit.args.clone()) else {
                 return Ok(());
             };
-            let (command, now) = ([vec![program.to_owned()], args].concat(), world.clock.now());
+            let command = [vec![program.to_owned()], args].concat();
+            let now = world.clock.now();
             world.kube.processes.push(process::Process::of_unit(host, unit, &command, process::Phase::Coming(now)));
         }
         // A proxy without docker.

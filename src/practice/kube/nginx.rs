@@ -22,7 +22,10 @@ type Directive = (Vec<String>, char, usize);
 
 /// Splits a text into directives, and returns the words after the last one.
 fn directives(text: &str) -> (Vec<Directive>, Vec<String>) {
-    let (mut found, mut line, mut words, mut word) = (Vec::new(), 1, Vec::new(), String::new());
+    let mut found = Vec::new();
+    let mut line = 1;
+    let mut words = Vec::new();
+    let mut word = String::new();
     let mut chars = text.chars().peekable();
     while let Some(c) = chars.next() {
         match c {
@@ -56,9 +59,11 @@ fn directives(text: &str) -> (Vec<Directive>, Vec<String>) {
 /// Parses a configuration. Errors have the wording of nginx.
 pub fn read(text: &str) -> Result<Conf, String> {
     let emerg = |why: &str, line: usize| Err(format!("nginx: [emerg] {why} in {CONF}:{line}"));
-    let (mut conf, mut open) = (Conf::default(), Vec::<String>::new());
+    let mut conf = Conf::default();
+    let mut open = Vec::<String>::new();
     // Number of servers before the last block, and whether the stream module is loaded.
-    let (mut before, mut streams) = (0, false);
+    let mut before = 0;
+    let mut streams = false;
     let (directives, rest) = directives(text);
     for (words, sign, line) in directives {
         if sign == '}' && words.is_empty() {

@@ -1,4 +1,4 @@
-//! Objects in the Kubernetes API: nodes and a few other kinds. Calico agents are in [`super::agents`].
+//! Objects in the Kubernetes API: nodes and a few other kinds. Calico agents are in [`super::calico`].
 
 use std::{
     collections::BTreeMap,
@@ -10,7 +10,7 @@ use std::{
 use serde_json::{Value, json};
 
 use super::{
-    agents::{self, AGENT, Agent, NAMESPACE},
+    calico::{self, AGENT, Agent, NAMESPACE},
     docker,
     kubelet::{Kubelet, REGISTERS, reached_by},
 };
@@ -236,7 +236,7 @@ pub fn settle(world: &mut World) {
             register(world, &name, etcd);
         }
     }
-    agents::settle(world);
+    calico::settle(world);
 }
 
 /// Registers the node of a kubelet. If two kubelets use the same name, the last one to register gets the node.

@@ -51,7 +51,8 @@ pub fn make(
     let admin = params(&[(DnType::OrganizationName, "system:masters"), (DnType::CommonName, "admin")], ISSUED, lasts);
     let proxy = params(&[(DnType::CommonName, "front-proxy-client")], ISSUED, lasts);
     let authority = |cn| authority(params(&[(DnType::CommonName, cn)], ISSUED, CA_LASTS));
-    let (own, front) = (authority("kubernetes-ca")?, authority("kubernetes-front-proxy-ca")?);
+    let own = authority("kubernetes-ca")?;
+    let front = authority("kubernetes-front-proxy-ca")?;
     let usages = [ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     // With one CA, it is also the apiserver's client certificate for etcd.
     let (ca, front, of_apiserver) = ca.map_or((&own, &front, &usages[..1]), |ca| (ca, ca, &usages[..]));

@@ -329,7 +329,8 @@ fn launch_etcd(world: &mut World, at: usize, now: Duration) {
         return;
     }
     let Some(host) = world.hosts.get_mut(&process.host) else { return };
-    let (pid, start) = (host.new_pid(), host.ticks());
+    let pid = host.new_pid();
+    let start = host.ticks();
     let image = process.manifest["spec"]["containers"][0]["image"].as_str().unwrap_or_default();
     let launch = Launch {
         host: process.host.clone(),
@@ -358,7 +359,8 @@ fn fail(world: &mut World, at: usize, now: Duration, why: &str) {
     process.failures += 1;
     (process.phase, process.pid, process.listens) = (Phase::Waiting(now + wait), 0, None);
     (process.alive, process.api) = (None, None);
-    let (pod, program) = (&process.pod, process.program());
+    let pod = &process.pod;
+    let program = process.program();
     let unit = world.kube.kubelets.get(&process.host).map_or("kubelet", |k| k.unit.as_str());
     if let Some(host) = world.hosts.get_mut(&process.host) {
         let line = format!(
@@ -428,13 +430,15 @@ impl Loaded {
         let optional = |name: &str| read_optional(files, args, name);
         let file = |name: &str| optional(name)?.ok_or_else(|| missing(name));
         let pair = (path("tls-cert-file")?, path("tls-private-key-file")?);
-        let (cert, key) = (file("tls-cert-file")?, file("tls-private-key-file")?);
+        let cert = file("tls-cert-file")?;
+        let key = file("tls-private-key-file")?;
         let sa_key = optional("service-account-key-file")?;
         let encryption = optional("encryption-provider-config")?;
         for name in ["requestheader-client-ca-file", "proxy-client-cert-file", "proxy-client-key-file"] {
             optional(name)?;
         }
-        let (etcd_cert, etcd_key) = (file("etcd-certfile")?, file("etcd-keyfile")?);
+        let etcd_cert = file("etcd-certfile")?;
+        let etcd_key = file("etcd-keyfile")?;
         tls::fits(&etcd_cert, &etcd_key)?;
         let servers = flag(args, "etcd-servers").ok_or_else(|| missing("etcd-servers"))?.split(',');
         let ca = file("client-ca-file")?;

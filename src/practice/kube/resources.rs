@@ -121,7 +121,8 @@ impl Request<'_> {
         let found = self.pods(|_, pod| pod == name).pop().ok_or_else(|| Reply::not_found("pods", name))?;
         if self.asked.method == "DELETE" {
             let options: Value = serde_json::from_slice(self.asked.body).unwrap_or_default();
-            let (wanted, uid) = (&options["preconditions"]["uid"], &found["metadata"]["uid"]);
+            let wanted = &options["preconditions"]["uid"];
+            let uid = &found["metadata"]["uid"];
             if !wanted.is_null() && wanted != uid {
                 let message = format!(
                     "Operation cannot be fulfilled on Pod \"{name}\": the UID in the precondition ({}) does not match the UID in record ({}). The object might have been deleted and then recreated",

@@ -14,7 +14,7 @@ use super::api::{self, Asked};
 use crate::{
     cluster::HostName,
     practice::{
-        tap,
+        hook,
         tls::{self, Callers},
         world::Shared,
     },
@@ -96,7 +96,7 @@ impl Served {
         }
         let reply = api::answer(&mut self.shared.lock(), &self.host, self.pid, &asked);
         if let Some(change) = &change {
-            if self.shared.after(&self.host, change).await == tap::Reply::Lost {
+            if self.shared.after(&self.host, change).await == hook::Reply::Lost {
                 // The connection ends without an answer.
                 return Err(io::ErrorKind::ConnectionReset.into());
             }

@@ -21,7 +21,8 @@ const KEY: &str = "/var/lib/kubelet/pki/kubelet.key";
 
 /// Writes the certificate and key that a kubelet has made for itself `age` days ago. They last a year.
 pub fn sign_itself(host: &mut Host, age: i64) -> Result<(), rcgen::Error> {
-    let (name, time) = (host.hostname().to_lowercase(), host.files.now - age * 86_400);
+    let name = host.hostname().to_lowercase();
+    let time = host.files.now - age * 86_400;
     let ca = authority(params(&[(DnType::CommonName, &format!("{name}-ca@{time}"))], age, 365))?;
     let mut own = params(&[(DnType::CommonName, &format!("{name}@{time}"))], age, 365);
     own.not_before -= time::Duration::hours(1);
@@ -37,7 +38,8 @@ pub fn sign_itself(host: &mut Host, age: i64) -> Result<(), rcgen::Error> {
 /// Reads the files at the start of a kubelet. Makes them if they are missing, unless its `config` names a certificate.
 pub fn load(host: &mut Host, config: &str) -> Result<Arc<ServerConfig>, String> {
     let setting = |name: &str| config.lines().find_map(|line| line.strip_prefix(name));
-    let (cert, key) = (setting("tlsCertFile: "), setting("tlsPrivateKeyFile: "));
+    let cert = setting("tlsCertFile: ");
+    let key = setting("tlsPrivateKeyFile: ");
     if cert.is_none() && key.is_none() && host.files.text(CERT).is_none() {
         sign_itself(host, 0).map_err(|e| e.to_string())?;
     }

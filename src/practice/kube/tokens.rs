@@ -94,7 +94,8 @@ mod tests {
 
     #[test]
     fn a_token_is_taken_by_the_key_it_was_signed_with_and_no_other() {
-        let ((key, own), (_, other)) = (pair(), pair());
+        let (key, own) = pair();
+        let (_, other) = pair();
         let token = stored(&key, "kube-system", "default", "default-token-x").unwrap();
         assert_eq!(user(&token, &own, "", 0).as_deref(), Some("system:serviceaccount:kube-system:default"));
         assert_eq!(user(&token, &other, "", 0), None);

@@ -12,7 +12,7 @@ use crate::{
     },
     remote::{
         op::sha256_hex,
-        processes::{Process, Program},
+        script::processes::{Process, Program},
     },
 };
 

@@ -15,7 +15,10 @@ use crate::{
         kube::docker::{self, Container},
         world::{Shared, World},
     },
-    remote::{container::parked, op::sha256_hex, processes::Program},
+    remote::{
+        op::sha256_hex,
+        script::{container::parked, processes::Program},
+    },
 };
 
 /// Fails if docker does not answer on a host.

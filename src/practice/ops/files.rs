@@ -15,8 +15,7 @@ use crate::{
     },
     remote::{
         op::{Owner, sha256_hex},
-        shell::NOT_THERE,
-        tree::staging,
+        script::{shell::NOT_THERE, tree::staging},
     },
 };
 

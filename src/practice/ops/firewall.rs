@@ -18,7 +18,8 @@ fn systemctl(world: &mut World, name: &HostName, verb: UnitVerb) -> Result<(), D
 
 pub fn off(world: &mut World, name: &HostName) -> Result<(), Done> {
     let Some(host) = world.hosts.get(name) else { return Ok(()) };
-    let (enabled, active) = (units::enabled(host, "firewalld"), host.firewalld_active());
+    let enabled = units::enabled(host, "firewalld");
+    let active = host.firewalld_active();
     if enabled {
         systemctl(world, name, UnitVerb::Disable)?;
     }

@@ -10,8 +10,8 @@ use crate::{
         host::Host,
     },
     remote::{
-        lock::{HELD, Holder, Lock, Over, PATH, parse, text},
         op::Owner,
+        script::lock::{HELD, Holder, Lock, Over, PATH, parse, text},
     },
 };
 
@@ -50,7 +50,8 @@ pub fn release(host: &mut Host, run: &str) {
 /// Removes the lock, as a reboot does.
 pub fn forget(host: &mut Host) {
     // `/run` is in memory, so the disk may be full or read-only.
-    let (read_only, free) = (std::mem::replace(&mut host.files.read_only, false), host.files.free);
+    let read_only = std::mem::replace(&mut host.files.read_only, false);
+    let free = host.files.free;
     let _ = host.files.remove(Path::new(PATH));
     (host.files.read_only, host.files.free) = (read_only, free);
 }

@@ -45,7 +45,9 @@ fn stat_line(host: &Host, path: &Path) -> String {
         Kind::Link(_) => "link",
     };
     let link = if std::ptr::eq(own, entry) { "" } else { "link:" };
-    let (owner, size, sum) = (owner(host, entry), size(entry), sha256(entry).unwrap_or_else(|| "-".into()));
+    let owner = owner(host, entry);
+    let size = size(entry);
+    let sum = sha256(entry).unwrap_or_else(|| "-".into());
     format!("{link}{kind} {:o} {owner} {size} {} {sum} {}\n", entry.mode, entry.mtime, path.display())
 }
 
@@ -119,7 +121,7 @@ pub fn etcd_version(host: &Host, bin: &Path) -> Done {
     }
 }
 
-/// Prints the keys of [`crate::remote::facts`].
+/// Prints the keys of [`crate::remote::script::facts`].
 pub fn facts(world: &World, host: &Host, ports: &[u16], space: &[PathBuf], programs: &[String]) -> Done {
     let clock = || {
         let ms = host.epoch_ms();

@@ -7,9 +7,9 @@ mod firewall;
 pub mod lock;
 pub mod look;
 mod package;
-mod people;
 mod pods;
 mod tree;
+mod users;
 
 use std::{fmt::Display, path::Path, time::Duration};
 
@@ -19,7 +19,7 @@ use crate::{
     remote::{
         Do, Look, Op, Put,
         op::UnitVerb,
-        shell::{NOT_THERE, deep_enough},
+        script::shell::{NOT_THERE, deep_enough},
     },
 };
 
@@ -138,9 +138,9 @@ fn run_do(world: &mut World, name: &HostName, op: &Do) -> Result<Done, Done> {
             }
         }
         Do::DaemonReload => units::daemon_reload(host),
-        Do::SetHostname { name } => people::set_hostname(host, name)?,
-        Do::AddUser { name, home } => people::add_user(host, name, home)?,
-        Do::RemoveUser { name } => people::remove_user(host, name)?,
+        Do::SetHostname { name } => users::set_hostname(host, name)?,
+        Do::AddUser { name, home } => users::add_user(host, name, home)?,
+        Do::RemoveUser { name } => users::remove_user(host, name)?,
         Do::FirewallOff => firewall::off(world, name)?,
         Do::FirewallOn { firewalld, ufw, selinux } => firewall::on(world, name, *firewalld, *ufw, *selinux)?,
         Do::OpenPorts { ports } => firewall::set_ports(host, ports, true),

@@ -6,7 +6,7 @@ use super::{Done, sh};
 use crate::{
     cluster::HostName,
     practice::{files::Kind, host::Host, kube, world::World},
-    remote::package::{Manager, Package},
+    remote::script::package::{Manager, Package},
 };
 
 pub fn find(world: &World, host: &Host, programs: &[String]) -> Done {
@@ -20,7 +20,8 @@ pub fn find(world: &World, host: &Host, programs: &[String]) -> Done {
         let real = host.files.real(&path).unwrap_or_else(|| path.clone());
         let version = kube::layout::says(&host.files.read(&real).unwrap_or_default()).unwrap_or_default();
         let package = owner(world, host, &real).unwrap_or_default();
-        let (path, real) = (path.display(), real.display());
+        let path = path.display();
+        let real = real.display();
         let _ = writeln!(out, "program={program} {path}\nreal={real}\nversion={version}\npackage={package}");
     }
     Done::out(out + "end=1\n")
@@ -70,7 +71,8 @@ pub fn install(world: &mut World, name: &HostName, manager: Manager, packages: &
     let _ = writeln!(log, "The following NEW packages will be installed:\n  {}", names.join(" "));
     let _ = writeln!(log, "0 upgraded, {} newly installed, 0 to remove and 0 not upgraded.", new.len());
     for package in &new {
-        let (program, version) = (&package.name, &package.version);
+        let program = &package.name;
+        let version = &package.version;
         if let Err(e) = kube::packages::install(world, name, package) {
             let _ = writeln!(log, "dpkg: error processing archive {program}_{version}_amd64.deb (--unpack):");
             let _ = writeln!(log, " cannot copy extracted data for './usr/bin/{program}': {}", e.words());

@@ -4,7 +4,7 @@ use super::Done;
 use crate::{
     cluster::HostName,
     practice::{
-        kube::{agents::Agent, docker, process},
+        kube::{calico::Agent, docker, process},
         units::Unit,
         world::World,
     },

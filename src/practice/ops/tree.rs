@@ -18,8 +18,7 @@ use crate::{
     },
     remote::{
         op::{Owner, sha256_hex},
-        shell::NOT_THERE,
-        tree::staging,
+        script::{shell::NOT_THERE, tree::staging},
     },
 };
 
@@ -126,7 +125,8 @@ fn unpacked(files: &mut Files, stage: &Path, input: &[u8]) -> Result<(), String>
         let header = entry.header();
         let user = header.username().ok().flatten().unwrap_or("root").to_owned();
         let group = header.groupname().ok().flatten().unwrap_or("root").to_owned();
-        let (mode, mtime) = (header.mode().unwrap_or(0o644), header.mtime().unwrap_or(0).cast_signed());
+        let mode = header.mode().unwrap_or(0o644);
+        let mtime = header.mtime().unwrap_or(0).cast_signed();
         let parts = path.components().filter(|c| matches!(c, Component::Normal(_)));
         let target = stage.components().chain(parts).collect::<PathBuf>();
         files.lay(&target, Entry { kind, mode, owner: Owner { user, group }, mtime });
@@ -135,7 +135,9 @@ fn unpacked(files: &mut Files, stage: &Path, input: &[u8]) -> Result<(), String>
 }
 
 pub fn list(host: &Host, dir: &Path, except: &[PathBuf]) -> Done {
-    let (mut stats, mut sums, mut links) = (String::new(), String::new(), String::new());
+    let mut stats = String::new();
+    let mut sums = String::new();
+    let mut links = String::new();
     for (shown, entry) in walk(&host.files, dir, except) {
         let shown = shown.display();
         // File types as in stat(2).
@@ -150,7 +152,8 @@ pub fn list(host: &Host, dir: &Path, except: &[PathBuf]) -> Done {
                 0o120_000
             }
         };
-        let (owner, size) = (look::owner(host, entry), size(entry));
+        let owner = look::owner(host, entry);
+        let size = size(entry);
         let _ = writeln!(stats, "S {:x} {owner} {size} {} {shown}", kind | entry.mode, entry.mtime);
     }
     Done::out(stats + &sums + &links)
@@ -172,7 +175,8 @@ fn keep(files: &mut Files, old: &Path, kept: &Path) -> Result<(), Errno> {
 
 pub fn place(files: &mut Files, root: &Path, kept: &Path) -> Result<(), Done> {
     check_depth(&[root, kept])?;
-    let (real, stage) = (target(files, root)?, staging(root));
+    let real = target(files, root)?;
+    let stage = staging(root);
     let cannot = complain(format!("mv: cannot move '{}' to '{}'", stage.display(), root.display()));
     if placed(files, &real, &stage, kept).map_err(cannot)? {
         return Ok(());
@@ -219,7 +223,8 @@ pub fn restore(files: &mut Files, root: &Path, kept: &Path) -> Result<Done, Done
 
 /// Returns a message if the tree was never replaced.
 fn restored(files: &mut Files, root: &Path, stage: &Path, kept: &Path) -> Result<String, Errno> {
-    let (old, absent) = (set_aside(root), suffixed(kept, ".absent"));
+    let old = set_aside(root);
+    let absent = suffixed(kept, ".absent");
     let backup = [kept, &absent, &old].into_iter().find(|p| files.followed(p).is_some());
     if let Some(backup) = backup {
         files.remove(root)?;
@@ -255,7 +260,7 @@ mod tests {
     use super::*;
     use crate::{
         cluster::{HostName, Role},
-        remote::tree::parse_listing,
+        remote::script::tree::parse_listing,
     };
 
     fn host() -> Host {
@@ -268,7 +273,8 @@ mod tests {
             ("bin", "\0 10.0.0.1", 0o755, "root"),
             ("pki/key", "secret", 0o600, "root"),
         ] {
-            let (kind, owner) = (Kind::File(text.into()), Owner::both(owner));
+            let kind = Kind::File(text.into());
+            let owner = Owner::both(owner);
             host.files.lay(&root().join(name), Entry { kind, mode, owner, mtime: 5 });
         }
         host.files.link(&root().join("link"), Path::new("a.conf")).unwrap();
@@ -281,7 +287,8 @@ mod tests {
 
     #[test]
     fn a_tree_arrives_as_it_was_sent() {
-        let (from, mut to) = (host(), host());
+        let from = host();
+        let mut to = host();
         let except = [root().join("pki")];
         let stream = pack(&from, &root(), &except).stdout;
         assert_eq!(unpack(&mut to, &root(), &stream), Ok(()));

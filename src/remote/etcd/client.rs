@@ -45,7 +45,9 @@ pub async fn client_of(
 ) -> Result<TlsClient, RemoteError> {
     let etcd = &cluster.etcd;
     let what = tr!("{pair} certificate and key in {pki}", pair, pki = etcd.pki.display());
-    let (ca, cert, key) = (etcd.ca(), etcd.cert(pair), etcd.key(pair));
+    let ca = etcd.ca();
+    let cert = etcd.cert(pair);
+    let key = etcd.key(pair);
     ClientFiles { host: node.name.clone(), what, ca, cert, key }.read(remote).await
 }
 
@@ -206,7 +208,8 @@ impl EtcdApi {
         if !member.started() {
             return Err(EtcdError::NotStarted { id });
         }
-        let (route, wait) = (self.route_for(&seen, leader_in(&seen))?, self.change_within);
+        let route = self.route_for(&seen, leader_in(&seen))?;
+        let wait = self.change_within;
         match self.ask(&route, "member promote", wait, |mut c| async move { c.member_promote(id).await }).await {
             Err(EtcdError::Refused { host, reason: Refusal::LearnerNotInSync, .. }) => {
                 Err(EtcdError::NotInSync { host, id })
@@ -313,11 +316,16 @@ impl EtcdApi {
     }
 
     async fn connect(&self, route: &Route) -> Result<Client, EtcdError> {
-        let (host, what) = (&route.via, trs!("connection setup"));
-        let (remote, tls, to) = (self.remote.clone(), locked(&self.tls).clone(), route.clone());
+        let host = &route.via;
+        let what = trs!("connection setup");
+        let remote = self.remote.clone();
+        let tls = locked(&self.tls).clone();
+        let to = route.clone();
         // The channel calls this again after a disconnect.
         let connector = service_fn(move |_: Uri| {
-            let (remote, tls, Route { via, target }) = (remote.clone(), tls.clone(), to.clone());
+            let remote = remote.clone();
+            let tls = tls.clone();
+            let Route { via, target } = to.clone();
             async move {
                 let stream = remote.dial(&via, target).await.map_err(|e| ConnectError(e.into()))?;
                 let opened = tls.connect(stream, target.address, &[b"h2"]).await;

@@ -34,7 +34,8 @@ impl EtcdApi {
     pub async fn look(&self) -> Result<Membership, EtcdError> {
         self.check_certificate().await?;
         let mut asking: FuturesUnordered<_> = self.access.existing.iter().map(|host| self.list(host)).collect();
-        let (mut lists, mut tried) = (Vec::<Listed>::new(), Vec::new());
+        let mut lists = Vec::<Listed>::new();
+        let mut tried = Vec::new();
         while !lists.iter().any(Listed::has_quorum)
             && let Some(answer) = asking.next().await
         {
@@ -75,7 +76,8 @@ impl EtcdApi {
         let asked = self.route(&list.by)?;
         let members = join_all(list.members.iter().map(|m| self.member(m, &asked, list.no_quorum.as_deref()))).await;
         let alarms = self.alarms(&members, &asked, list.has_quorum()).await;
-        let (cluster_id, asked) = (list.cluster_id, list.by.clone());
+        let cluster_id = list.cluster_id;
+        let asked = list.by.clone();
         Ok(Membership { cluster_id, asked, members, alarms, differing: Vec::new() })
     }
 
@@ -83,7 +85,8 @@ impl EtcdApi {
     /// asks later ones to do the same. So a linearizable read comes first: it shows that the member has contact with a
     /// quorum.
     async fn list(&self, host: &HostName) -> Result<Listed, EtcdError> {
-        let (route, wait) = (self.route(host)?, self.answer_within);
+        let route = self.route(host)?;
+        let wait = self.answer_within;
         let read = self.ask(&route, trs!("a read"), wait, |mut c| async move { c.get(HEALTH_KEY, None).await }).await;
         let no_quorum = match read {
             // For this read, etcd checks permissions only after it has reached a quorum.
@@ -98,7 +101,8 @@ impl EtcdApi {
 
     async fn member(&self, member: &etcd_client::Member, asked: &Route, no_quorum: Option<&str>) -> Member {
         let cleaned = |urls: &[String]| urls.iter().map(|u| clean::line(u)).collect::<Vec<_>>();
-        let (peer_urls, client_urls) = (cleaned(member.peer_urls()), cleaned(member.client_urls()));
+        let peer_urls = cleaned(member.peer_urls());
+        let client_urls = cleaned(member.client_urls());
         let host = self.host_of(member.id(), &peer_urls, &client_urls).await;
         let name = clean::line(member.name());
         let status = if name.is_empty() {
@@ -268,7 +272,8 @@ fn difference(list: &Listed, most: &Listed) -> String {
     if list.cluster_id != most.cluster_id {
         return tr!("it belongs to another etcd cluster ({id})", id = format_args!("{:x}", list.cluster_id));
     }
-    let (entries, usual) = (list.entries(), most.entries());
+    let entries = list.entries();
+    let usual = most.entries();
     let named = |e: &Entry<'_>| format!("{:x} ({})", e.id, e.peer_urls.join(", "));
     if let Some(missing) = usual.iter().find(|u| entries.iter().all(|e| e.id != u.id)) {
         return tr!("member {member} is missing", member = named(missing));

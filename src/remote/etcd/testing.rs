@@ -152,7 +152,8 @@ impl Fake {
 }
 
 pub fn member(ca: &TestCa, n: u64, version: &'static str) -> FakeMember {
-    let (own, name) = (ip(n), host(n).to_string());
+    let own = ip(n);
+    let name = host(n).to_string();
     let pb = PbMember {
         id: n,
         name,

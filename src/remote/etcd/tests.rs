@@ -154,7 +154,9 @@ async fn a_renewed_client_certificate_replaces_one_that_has_expired_or_is_refuse
     // A refusal only shows in the answers, so the first check fails.
     for (old, first_works) in [(expired, true), (refused, false)] {
         let mut tls = TlsClient::new(fake.ca.roots()).with_identity(old.identity());
-        let (ca, cert, key) = ("ca.crt".into(), "client.crt".into(), "client.key".into());
+        let ca = "ca.crt".into();
+        let cert = "client.crt".into();
+        let key = "client.key".into();
         tls.files = Some(ClientFiles { host: host(1), what: String::new(), ca, cert, key });
         let api = api_as(&fake, tls);
         let valid = fake.ca.leaf(&Ask::default());

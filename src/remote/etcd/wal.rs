@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::remote::shell::{NOT_THERE, qp};
+use crate::remote::script::shell::{NOT_THERE, qp};
 
 /// Type of the record with the IDs. Each file has one, right after a checksum.
 pub const METADATA: u64 = 1;
@@ -57,7 +57,8 @@ fn number(message: &[u8], wanted: u64) -> Option<u64> {
 
 fn field(mut message: &[u8], wanted: u64) -> Option<Field<'_>> {
     loop {
-        let (key, number) = (varint(&mut message)?, varint(&mut message)?);
+        let key = varint(&mut message)?;
+        let number = varint(&mut message)?;
         let value = match key & 7 {
             0 => Field::Number(number),
             2 => Field::Bytes(message.split_off(..usize::try_from(number).ok()?)?),

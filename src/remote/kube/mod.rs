@@ -88,7 +88,8 @@ impl KubeLook {
 
     /// Sends a request; returns the HTTP status and the body.
     async fn send(&self, method: Method, path: &str, body: Body<'_>) -> Result<(u16, SecretBytes), KubeError> {
-        let (what, changes) = (format!("{method} {path}"), method != Method::GET);
+        let what = format!("{method} {path}");
+        let changes = method != Method::GET;
         tracing::debug!(host = %self.route.via, what, "Kubernetes request");
         let stream = self.remote.dial(&self.route.via, self.route.target).await?;
         let request = HttpRequest { to: self.route.target, method, path, bearer: self.bearer.as_ref(), body };

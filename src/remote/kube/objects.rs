@@ -91,7 +91,9 @@ impl Node {
 
     /// Parses a node from the API's JSON.
     pub fn read(value: &Value) -> Option<Self> {
-        let (meta, spec, status) = (&value["metadata"], &value["spec"], &value["status"]);
+        let meta = &value["metadata"];
+        let spec = &value["spec"];
+        let status = &value["status"];
         let ready = list(&status["conditions"]).find(|c| c["type"] == "Ready");
         let internal = list(&status["addresses"]).filter(|a| a["type"] == "InternalIP");
         Some(Self {
@@ -112,7 +114,8 @@ impl Node {
 
 impl Pod {
     pub(super) fn read(value: &Value) -> Option<Self> {
-        let (meta, status) = (&value["metadata"], &value["status"]);
+        let meta = &value["metadata"];
+        let status = &value["status"];
         let leaving = !meta["deletionTimestamp"].is_null();
         let ready = list(&status["conditions"]).any(|c| c["type"] == "Ready" && c["status"] == "True");
         let containers = || list(&status["containerStatuses"]);
@@ -178,7 +181,8 @@ impl KubeLook {
 
     /// Returns the pods on one node. The API selects them, because a cluster may have thousands.
     pub async fn pods_on(&self, namespace: &str, selector: &str, node: &str) -> Result<Vec<Pod>, KubeError> {
-        let (namespace, selector) = (encoded(namespace), encoded(selector));
+        let namespace = encoded(namespace);
+        let selector = encoded(selector);
         let on = encoded(&format!("spec.nodeName={node}"));
         let path = format!("/api/v1/namespaces/{namespace}/pods?labelSelector={selector}&fieldSelector={on}");
         Ok(list(&self.get(&path).await?["items"]).filter_map(Pod::read).collect())
@@ -186,7 +190,8 @@ impl KubeLook {
 
     /// Returns the last log lines of a pod, even if its container has ended; empty if the pod is gone.
     pub async fn pod_log(&self, namespace: &str, pod: &str, lines: u32) -> Result<String, KubeError> {
-        let (namespace, pod) = (encoded(namespace), encoded(pod));
+        let namespace = encoded(namespace);
+        let pod = encoded(pod);
         let path = format!("/api/v1/namespaces/{namespace}/pods/{pod}/log?tailLines={lines}");
         let said = self.raw(&path).await?.unwrap_or_else(|| SecretBytes::new(Vec::new()));
         Ok(clean::text(&String::from_utf8_lossy(said.expose())))

@@ -16,7 +16,7 @@ use tokio_rustls::{TlsAcceptor, server::TlsStream};
 use super::*;
 use crate::remote::{
     BoxStream, Io, Look, Op, Output, Remote, RemoteError, Target,
-    shell::NOT_THERE,
+    script::shell::NOT_THERE,
     tls::testing::{Ask, TestCa, TestLeaf, acceptor, dial},
 };
 
@@ -50,7 +50,8 @@ impl Remote for Host {
 
     async fn dial(&self, via: &HostName, to: Target) -> Result<BoxStream, RemoteError> {
         assert_eq!((via.as_str(), to.to_string().as_str()), ("m1", "10.10.33.37:6443"));
-        let (answers, asked) = (self.answers.clone(), self.asked.clone());
+        let answers = self.answers.clone();
+        let asked = self.asked.clone();
         Ok(dial(&self.server, move |tls| serve(tls, answers, asked)))
     }
 }

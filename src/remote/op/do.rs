@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::{EtcdctlAccess, JoinPhase, Owner, UnitVerb, join, list, octal};
-use crate::remote::{
+use crate::remote::script::{
     lock::{Holder, Over},
     package::{Manager, Package},
     processes::Program,
@@ -120,10 +120,10 @@ pub enum Do {
 
     // ---- cluster lock: a lease is the number of seconds until the lock expires, unless it is renewed ----------------
     /// Acquires the lock if it is free or may be replaced, and prints it. If another run holds it, prints that lock and
-    /// exits with status [`HELD`](crate::remote::lock::HELD).
+    /// exits with status [`HELD`](crate::remote::script::lock::HELD).
     AcquireLock { holder: Holder, lease: u32, over: Option<Over> },
     /// Renews the lease. Creates the lock again if a reboot has removed it. Exits with status
-    /// [`HELD`](crate::remote::lock::HELD) if another run holds it now.
+    /// [`HELD`](crate::remote::script::lock::HELD) if another run holds it now.
     RenewLock { holder: Holder, lease: u32 },
     /// Releases the lock; succeeds if it no longer exists or belongs to another run.
     ReleaseLock { run: String },

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use super::{Do, JoinPhase, Op, Put, UnitVerb};
-use crate::remote::processes::Program;
+use crate::remote::script::processes::Program;
 
 /// kubeadm has no setting for this directory.
 const KUBEADM_MANIFESTS: &str = "/etc/kubernetes/manifests";

@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 
 use super::{join, list};
-use crate::remote::processes::Program;
+use crate::remote::script::processes::Program;
 
 /// An operation that can't change a host. Steps have no other ones. A `unit` has no `.service` at the end; `except`
 /// holds absolute paths to leave out, with everything below them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Look {
-    /// Prints facts about the host as `key=value` lines; see [`crate::remote::facts`] for the keys.
+    /// Prints facts about the host as `key=value` lines; see [`crate::remote::script::facts`] for the keys.
     Facts {
         /// Ports to find listening programs for.
         ports: Vec<u16>,
@@ -31,7 +31,7 @@ pub enum Look {
     /// Lists the names in a directory, one per line; prints nothing if it does not exist.
     ListDir { dir: PathBuf },
     /// Lists a directory with times, checksums and the targets of links;
-    /// [`parse_listing`](crate::remote::tree::parse_listing) parses the output. Prints nothing if the directory does not
+    /// [`parse_listing`](crate::remote::script::tree::parse_listing) parses the output. Prints nothing if the directory does not
     /// exist.
     ListEntries { dir: PathBuf, except: Vec<PathBuf> },
     /// Lists the text files below some directories that contain one of the words, one path per line. Skips missing
@@ -50,7 +50,7 @@ pub enum Look {
     FollowLog { unit: String, lines: u32 },
     /// Prints the ports that a running firewalld or ufw does not allow yet, one per line.
     PortsMissing { ports: Vec<u16> },
-    /// Finds programs with their versions and packages; [`parse_programs`](crate::remote::package::parse_programs)
+    /// Finds programs with their versions and packages; [`parse_programs`](crate::remote::script::package::parse_programs)
     /// parses the output.
     FindPrograms { programs: Vec<String> },
     /// Prints `phase=WORDS` for each [`JoinPhase`](super::JoinPhase) that kubeadm can run on its own, then `etcd=TAG` with
@@ -62,10 +62,10 @@ pub enum Look {
     /// `{"hash":…,"revision":…,"totalKey":…,"totalSize":…}`.
     SnapshotStatus { bin: PathBuf, path: PathBuf },
     /// Lists the processes of these programs with their arguments, ports and cgroups;
-    /// [`parse_processes`](crate::remote::processes::parse_processes) parses the output.
+    /// [`parse_processes`](crate::remote::script::processes::parse_processes) parses the output.
     Components { programs: Vec<Program> },
     /// Prints the state of a container and its view of a host file that is mounted into it;
-    /// [`Seen::parse`](crate::remote::container::Seen::parse) parses the output.
+    /// [`Seen::parse`](crate::remote::script::container::Seen::parse) parses the output.
     ContainerState { container: String, file: PathBuf },
     /// Prints the value of an environment variable of a container. Exits with status 44 if the container or the
     /// variable does not exist. The id of the container has no prefix of the runtime (`docker://`).
@@ -86,7 +86,7 @@ pub enum Look {
     StoredMember { data: PathBuf },
     /// Prints the addresses of a host name, one per line; prints nothing if it has none.
     Resolve { name: String },
-    /// Runs several operations that need no time; [`split`](crate::remote::shell::split) finds their answers. The mark is
+    /// Runs several operations that need no time; [`split`](crate::remote::script::shell::split) finds their answers. The mark is
     /// a word that no host knows before.
     Several { looks: Vec<Look>, mark: String },
     /// Does nothing, but only succeeds when no earlier command still changes something on the host.

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::{Content, Owner, SecretBytes, octal};
-use crate::remote::tree::staging;
+use crate::remote::script::tree::staging;
 
 /// An operation with content, which can be secret. So it has no `Serialize`: it can't get into the run log.
 #[derive(Debug, Clone, PartialEq, Eq)]

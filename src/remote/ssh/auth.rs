@@ -187,7 +187,8 @@ impl<'a> Login<'a> {
             let label = tr!("key {label} (agent)", label);
             Candidate { label, public: Some(key), locked: false, file: None }
         };
-        let (mut all, mut files) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut files = Vec::new();
         let own = self.to.identity.iter().map(|p| (p, true));
         for (path, named) in own.chain(self.to.identities.iter().map(|p| (p, false))) {
             let label = path.display().to_string();
@@ -200,7 +201,8 @@ impl<'a> Login<'a> {
                         all.push(through_agent(&label, public));
                     }
                     if key.private {
-                        let (label, file) = (tr!("key {label}", label), Some(path.clone()));
+                        let label = tr!("key {label}", label);
+                        let file = Some(path.clone());
                         let list = if named { &mut all } else { &mut files };
                         list.push(Candidate { label, public: key.public, locked: key.locked, file });
                     }

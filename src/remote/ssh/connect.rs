@@ -107,7 +107,9 @@ async fn attempt(shared: &Shared, to: &Endpoint, started: Instant, told: bool) -
             )));
         }
         (_, Some((key, Verdict::Changed(place)))) => {
-            let (host, known_hosts, line) = (to.name.clone(), place.file.display().to_string(), place.line);
+            let host = to.name.clone();
+            let known_hosts = place.file.display().to_string();
+            let line = place.line;
             return Err(RemoteError::ChangedHostKey { host, fingerprint: fingerprint(key), known_hosts, line });
         }
         (Err(_), _) => {
@@ -240,7 +242,8 @@ async fn ask(shared: &Shared, to: &Endpoint, settings: &Resolved, key: &PublicKe
         }
         (None, UnknownKeys::Ask) => {
             shared.tell(&to.name, ConnectState::HostKey { fingerprint: shown.clone() });
-            let (address, key_type) = (settings.address(), key.algorithm().to_string());
+            let address = settings.address();
+            let key_type = key.algorithm().to_string();
             let unknown = UnknownKey { host: to.name.clone(), address, key_type, fingerprint: shown.clone() };
             // The hosts that wait for their turn belong in the same list.
             shared.places.add_permits(1);
@@ -259,6 +262,8 @@ async fn ask(shared: &Shared, to: &Endpoint, settings: &Resolved, key: &PublicKe
     if yes {
         return Ok(());
     }
-    let (host, key_type, known_hosts) = (to.name.clone(), key.algorithm().to_string(), file.display().to_string());
+    let host = to.name.clone();
+    let key_type = key.algorithm().to_string();
+    let known_hosts = file.display().to_string();
     Err(RemoteError::UnknownHostKey { host, fingerprint: shown, key_type, known_hosts })
 }

@@ -165,7 +165,8 @@ impl Endpoint {
             return Err(unusable(trs!("ProxyJump forms a loop; fix it in your SSH config").into()));
         }
         let mut known = shared.bastions.lock().await;
-        let (mut chain, mut via) = (String::new(), None);
+        let mut chain = String::new();
+        let mut via = None;
         for (before, text) in jumps.iter().enumerate() {
             let (host, own) = settings::parse_bastion(text, &shared.all)
                 .ok_or_else(|| unusable(tr!("`{text}` is not a bastion; write [user@]host[:port]", text)))?;
@@ -231,7 +232,8 @@ impl Endpoint {
     /// Runs a job on the control session, or a bulk job on its own session. Reconnects once if the session was dead
     /// before the job began.
     pub async fn run(&self, shared: &Shared, what: &str, job: Job) -> Result<Output, RemoteError> {
-        let (mut again, bulk) = (true, job.still.is_some());
+        let mut again = true;
+        let bulk = job.still.is_some();
         let (session, _place, channel) = loop {
             let (session, place) = self.lease(shared, bulk).await?;
             match session.open_exec().await {
@@ -247,7 +249,8 @@ impl Endpoint {
         if bulk && session.alive() {
             locked(&self.bulk_idle).push(session);
         }
-        let (host, what) = (self.name.clone(), what.to_owned());
+        let host = self.name.clone();
+        let what = what.to_owned();
         result.map_err(|fault| match fault {
             Fault::Lost => RemoteError::Lost { host, what },
             Fault::Still(limit) => RemoteError::Stalled { host, what, seconds: limit.as_secs() },
@@ -368,7 +371,8 @@ impl Endpoint {
             return Ok(Rights::Sudo);
         }
         let mut said = clean::tail(&output.stderr, 2);
-        let (mut typed, mut refused) = (0, None);
+        let mut typed = 0;
+        let mut refused = None;
         while typed < root_shell::ATTEMPTS {
             // Messages of sudo. If they are translated, asking for a password is the better guess.
             if ["not found", "sudoers", "must have a tty", "not allowed"].iter().any(|w| said.contains(w)) {

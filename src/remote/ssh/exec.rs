@@ -142,7 +142,8 @@ async fn receive(
     // A host that receives data has no reason to print anything before the end.
     let still = still.filter(|_| matches!(sink, Sink::Writer(_)));
     let mut stderr = Stderr { lines, ..Stderr::default() };
-    let (mut status, mut whole) = (None, false);
+    let mut status = None;
+    let mut whole = false;
     while !(whole && status.is_some()) {
         let message = match status {
             None => within(still, read.wait()).await?,

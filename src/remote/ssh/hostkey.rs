@@ -58,7 +58,8 @@ impl Records {
     /// Reads the entries for one host: first from the operator's own files, then from the one that the cluster file
     /// names. A missing file counts as empty; an unreadable one is an error.
     pub fn read(own: &[PathBuf], named: Option<&Path>, host: &str, port: u16) -> Result<Self, String> {
-        let (mut records, name) = (Self::default(), record_name(host, port));
+        let mut records = Self::default();
+        let name = record_name(host, port);
         for file in own {
             records.add_file(file, &name)?;
         }
@@ -343,7 +344,9 @@ mod tests {
     #[test]
     fn the_cluster_files_list_never_outvotes_the_operators() {
         let dir = tempfile::tempdir().unwrap();
-        let (own, system, named) = (dir.path().join("own"), dir.path().join("system"), dir.path().join("named"));
+        let own = dir.path().join("own");
+        let system = dir.path().join("system");
+        let named = dir.path().join("named");
         let files = [own.clone(), system.clone()];
         let verdict = |presented: &str| Records::read(&files, Some(&named), "m1", 22).unwrap().verdict(&key(presented));
         let changed = |file: &Path| Verdict::Changed(Place { file: file.into(), line: 1 });

@@ -206,7 +206,8 @@ mod tests {
 
     #[tokio::test]
     async fn every_common_format_opens() {
-        let (keys, (questions, gives)) = (KeyFiles::default(), questions(&["fixture"; 9]));
+        let keys = KeyFiles::default();
+        let (questions, gives) = questions(&["fixture"; 9]);
         for (name, algorithm, asks) in [
             ("rsa-pkcs1.pem", "ssh-rsa", 0),
             ("ec-sec1.pem", "ecdsa-sha2-nistp256", 0),
@@ -263,7 +264,8 @@ mod tests {
         KeyFiles::default().unlock(&path, &wrong).await.unwrap();
         assert_eq!(gives.1.load(Ordering::SeqCst), 2);
 
-        let (keys, (none, gives)) = (KeyFiles::default(), questions(&[]));
+        let keys = KeyFiles::default();
+        let (none, gives) = questions(&[]);
         for _ in 0..3 {
             assert!(keys.unlock(&path, &none).await.unwrap_err().contains("ssh-add"));
         }

@@ -134,7 +134,8 @@ impl SshRemote {
         // More than one are ssh's defaults.
         let identity = if let [only] = &to.identities[..] { Some(only.clone()) } else { None };
         let jump = Some(to.jumps.join(",")).filter(|jumps| !jumps.is_empty());
-        let (user, port) = (Some(to.user.clone()), Some(to.port));
+        let user = Some(to.user.clone());
+        let port = Some(to.port);
         Some((SshSettings { user, port, identity, jump, ..SshSettings::default() }, to.host.clone()))
     }
 
@@ -205,7 +206,9 @@ impl Remote for SshRemote {
         // Runs as a separate task: the channel is read even if the caller does not poll, and closes when the caller
         // drops the future.
         let mut task = Ends(tokio::spawn({
-            let (shared, endpoint, what) = (self.shared.clone(), endpoint.clone(), what.clone());
+            let shared = self.shared.clone();
+            let endpoint = endpoint.clone();
+            let what = what.clone();
             async move { endpoint.run(&shared, &what, job).await }
         }));
         let ended = if bulk { Ok((&mut task.0).await) } else { timeout(deadline, &mut task.0).await };

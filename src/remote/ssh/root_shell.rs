@@ -118,7 +118,7 @@ mod tests {
     use std::{io::Write, process::Stdio};
 
     use super::*;
-    use crate::remote::testing::Place;
+    use crate::remote::script::testing::Place;
 
     /// Runs the line like a login shell, with this standard input and a fake `sudo` first in `PATH`. Returns the
     /// output.

@@ -137,7 +137,8 @@ pub(super) struct Closing {
 impl Drop for Closing {
     fn drop(&mut self) {
         let Ok(runtime) = tokio::runtime::Handle::try_current() else { return };
-        let (write, running) = (self.write.clone(), self.running);
+        let write = self.write.clone();
+        let running = self.running;
         runtime.spawn(async move {
             // sshd passes signals on only for users other than root. The scripts that run as root watch their standard
             // input.

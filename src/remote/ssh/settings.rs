@@ -96,7 +96,8 @@ pub(super) struct Resolved {
 impl Resolved {
     /// `host:port`, with brackets around an IPv6 address.
     pub fn address(&self) -> String {
-        let (host, port) = (&self.host, self.port);
+        let host = &self.host;
+        let port = self.port;
         if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
     }
 
@@ -127,7 +128,8 @@ pub(super) fn parse_bastion(text: &str, all: &SshSettings) -> Option<(String, Ss
     if user.as_deref() == Some("") || host.is_empty() || host.starts_with('-') || host.contains(char::is_whitespace) {
         return None;
     }
-    let (identity, known_hosts) = (all.identity.clone(), all.known_hosts.clone());
+    let identity = all.identity.clone();
+    let known_hosts = all.known_hosts.clone();
     Some((host.to_owned(), SshSettings { user, port, identity, known_hosts, ..SshSettings::default() }))
 }
 
@@ -165,7 +167,8 @@ fn settle(env: &Environment, own: &SshSettings, theirs: &Client, host: String) -
         ));
     }
     // `ssh -G` leaves `~` and the percent tokens of `ssh_config(5)` in file names.
-    let (home, port_text) = (env.home.display().to_string(), port.to_string());
+    let home = env.home.display().to_string();
+    let port_text = port.to_string();
     let tokens = [("%d", &home), ("%h", &host), ("%n", &host), ("%r", &user), ("%u", &env.user), ("%p", &port_text)];
     let fill = |part: &str| tokens.iter().fold(part.to_owned(), |text, (token, value)| text.replace(token, value));
     let expand = |text: &str| -> PathBuf {

@@ -142,7 +142,8 @@ impl ClientFiles {
         let cert = remote.ok(&self.host, &Look::ReadFile { path: self.cert.clone() }).await?.stdout;
         let key = remote.read_secret(&self.host, &self.key).await?;
         let parse = || -> Result<_, TlsError> { Ok((Roots::from_pem(&ca)?, ClientIdentity::from_pem(&cert, &key)?)) };
-        let (host, what) = (self.host.clone(), self.what.clone());
+        let host = self.host.clone();
+        let what = self.what.clone();
         let (roots, identity) = parse().map_err(|e| RemoteError::Unexpected { host, what, why: e.to_string() })?;
         Ok(TlsClient { roots, identity: Some(identity), deadline: DEADLINE, name: None, files: Some(self) })
     }

@@ -56,7 +56,9 @@ async fn both_sides_content() {
 
 #[tokio::test]
 async fn each_problem_of_a_servers_certificate_is_named_and_refused() {
-    let (ca, fresh, other) = (TestCa::new("etcd-ca"), TestCa::new("etcd-ca"), TestCa::new("other-ca"));
+    let other = TestCa::new("other-ca");
+    let fresh = TestCa::new("etcd-ca");
+    let ca = TestCa::new("etcd-ca");
     let expired = || Ask { days: (-400, -30), ..Ask::default() };
     let for_clients = Ask { usages: vec![ExtendedKeyUsagePurpose::ClientAuth], ..Ask::default() };
     for (trusted, ask, named) in [
@@ -75,7 +77,8 @@ async fn each_problem_of_a_servers_certificate_is_named_and_refused() {
         // The wrong dates must not hide the other problem.
         (&fresh, expired(), &["expired on", "a different CA"]),
     ] {
-        let (client, server) = (TlsClient::new(trusted.roots()), acceptor(&ca.leaf(&ask), None, &TLS13));
+        let client = TlsClient::new(trusted.roots());
+        let server = acceptor(&ca.leaf(&ask), None, &TLS13);
         let seen = probed(&client, &server).await;
         assert!(!seen.problems.is_empty() && named.iter().all(|words| seen.why_not().contains(words)), "{seen:?}");
         let refused = client.connect(dial(&server, idle), ADDRESS, &[]).await.err().unwrap();
@@ -85,7 +88,8 @@ async fn each_problem_of_a_servers_certificate_is_named_and_refused() {
 
 #[tokio::test]
 async fn a_refused_client_certificate_is_said_to_be_refused() {
-    let (ca, stranger) = (TestCa::new("etcd-ca"), TestCa::new("other-ca"));
+    let stranger = TestCa::new("other-ca");
+    let ca = TestCa::new("etcd-ca");
     let leaf = ca.leaf(&Ask::default());
     let expired = ca.leaf(&Ask { days: (-400, -30), ..Ask::default() }).identity();
     for version in [&TLS12, &TLS13] {
@@ -162,7 +166,8 @@ async fn a_get_brings_status_and_body_and_the_token_goes_to_none_but_the_right_s
 #[test]
 fn a_key_that_is_not_the_certificates_is_refused_and_never_shown() {
     let ca = TestCa::new("etcd-ca");
-    let (one, two) = (ca.leaf(&Ask::default()), ca.leaf(&Ask::default()));
+    let one = ca.leaf(&Ask::default());
+    let two = ca.leaf(&Ask::default());
     let wrong = ClientIdentity::from_pem(one.pem.as_bytes(), &SecretBytes::new(two.key.clone().into_bytes()));
     assert_eq!(wrong.unwrap_err(), TlsError::KeyMismatch { subject: "CN=Etcd-server".into() });
     let shown = format!("{:?}", TlsClient::new(ca.roots()).with_identity(one.identity()));

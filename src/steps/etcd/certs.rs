@@ -3,7 +3,7 @@
 
 use std::sync::Mutex;
 
-use super::{pair_sans, verify_served, version};
+use super::members::{pair_sans, verify_served, version};
 use crate::{
     actions::{
         etcd::{MoveLeaderAway, WaitMember},
@@ -12,7 +12,7 @@ use crate::{
     cluster::EtcdPair,
     pki::{CertInfo, San, SanDiff},
     remote::{etcd::Version, locked, op::UnitVerb},
-    steps::{key_note, prelude::*},
+    steps::{context::key_note, prelude::*},
 };
 
 pub const ABOUT: About = About::new("etcd.certs", Phase::Etcd, Risk::Reversible);
@@ -48,7 +48,8 @@ async fn find_twin<'a>(cx: &'a Ctx, node: &Node, lacking: &Lacking, path: &Path)
 
 /// Adds a certificate with all SANs to the plan.
 async fn replace(cx: &Ctx, node: &Node, lacking: Lacking, plan: &mut Plan) -> Result<()> {
-    let (host, path) = (&node.name, cx.cluster.etcd.cert(lacking.pair));
+    let host = &node.name;
+    let path = cx.cluster.etcd.cert(lacking.pair);
     let state = cx.stat_one(host, &path).await?;
     let mut notes = vec![key_note(&lacking.now)];
     let sans = SanDiff::between(&lacking.now.sans, &lacking.sans);
@@ -108,7 +109,8 @@ impl HostStep for Reissue {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, lacking: Self::Seen, plan: &mut Plan) -> Result<()> {
-        let (host, unit) = (&node.name, &cx.cluster.etcd.unit);
+        let host = &node.name;
+        let unit = &cx.cluster.etcd.unit;
         let addresses_only = lacking.iter().all(|l| l.now.sans.iter().all(|s| matches!(s, San::Ip(_))));
         let restart = !rereads(version(cx), addresses_only);
         for one in lacking {

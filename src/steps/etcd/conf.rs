@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::{
     formats::etcd_conf,
-    steps::{cannot_edit, prelude::*},
+    steps::{context::cannot_edit, prelude::*},
 };
 
 pub const ABOUT: About = About::new("etcd.conf", Phase::Etcd, Risk::Reversible);
@@ -25,7 +25,7 @@ impl ClusterStep for UpdateConf {
 
     async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
         let path = &cx.cluster.etcd.config;
-        let members = super::initial_cluster(cx, &cx.membership().await?, &cx.cluster.masters.add);
+        let members = super::members::initial_cluster(cx, &cx.membership().await?, &cx.cluster.masters.add);
         let mut stale = Vec::new();
         for node in cx.with_new() {
             // A new master without this file gets it when it joins.

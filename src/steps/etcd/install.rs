@@ -14,7 +14,7 @@ use crate::{
         etcd::Version,
         op::{Owner, sha256_hex},
     },
-    steps::{cannot_edit, prelude::*},
+    steps::{context::cannot_edit, prelude::*},
 };
 
 pub const ABOUT: About = About::new("etcd.install", Phase::Etcd, Risk::Reversible);
@@ -49,7 +49,9 @@ pub struct Seen {
 }
 
 async fn read_binaries(cx: &Ctx, node: &Node) -> Result<Vec<Binary>> {
-    let (bin, mode, source) = (&cx.cluster.etcd.bin, 0o755, &cx.source().name);
+    let bin = &cx.cluster.etcd.bin;
+    let mode = 0o755;
+    let source = &cx.source().name;
     let binaries: Vec<_> = match &cx.cluster.binaries {
         BinarySource::Existing => {
             let paths = ["etcd", "etcdctl", "etcdutl"].map(|b| bin.join(b)).to_vec();
@@ -61,15 +63,19 @@ async fn read_binaries(cx: &Ctx, node: &Node) -> Result<Vec<Binary>> {
             files.filter_map(binary).collect()
         }
         BinarySource::Tarball { path: tarball, sha256 } => {
-            let (file, sum) = (tarball.clone(), sha256.clone());
+            let file = tarball.clone();
+            let sum = sha256.clone();
             let read = tokio::task::spawn_blocking(move || unpack(&file, &sum)).await;
             let files = read.unwrap_or_else(|e| Err(e.to_string()));
             let files = files.map_err(|why| ActionError::Local { path: tarball.clone(), why })?;
             let binary = |(name, bytes): (String, Bytes)| {
-                let (path, owner, sha256) = (bin.join(name), Owner::root(), sha256_hex(&bytes));
+                let path = bin.join(name);
+                let owner = Owner::root();
+                let sha256 = sha256_hex(&bytes);
                 let backup = Some(cx.kept(ABOUT.kind, &path));
                 let op = Put::ReceiveFile { path: path.clone(), mode, owner, sha256: sha256.clone(), backup };
-                let (source, to) = (tarball.display().to_string(), node.name.clone());
+                let source = tarball.display().to_string();
+                let to = node.name.clone();
                 Binary { path, sha256, install: Transfer::Send(SendFile { source, bytes, to, op }) }
             };
             files.into_iter().map(binary).collect()
@@ -90,7 +96,9 @@ impl HostStep for Install {
     type Seen = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
-        let (host, source, etcd) = (&node.name, cx.source(), &cx.cluster.etcd);
+        let host = &node.name;
+        let source = cx.source();
+        let etcd = &cx.cluster.etcd;
         let binaries = read_binaries(cx, node).await?;
         let unit = cx.need_text(&source.name, &etcd.unit_file).await?;
         for needle in [source.address.to_string(), source.name.to_string()] {
@@ -125,7 +133,8 @@ impl HostStep for Install {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
-        let (etcd, host) = (&cx.cluster.etcd, &node.name);
+        let etcd = &cx.cluster.etcd;
+        let host = &node.name;
         plan.run(host, Do::AddUser { name: etcd.user.clone(), home: etcd.data.clone() });
         for (theirs, _) in &seen.dirs {
             plan.run(host, Do::MakeDir { path: theirs.path.clone(), mode: theirs.mode, owner: theirs.owner() });
@@ -152,7 +161,8 @@ impl HostStep for Install {
             plan.run(host, Do::DaemonReload);
             plan.undo_run(host, Do::DaemonReload);
             let whole = Some(FileDiff::sum(seen.unit.as_bytes()));
-            let (before, after) = (seen.unit_now, seen.unit);
+            let before = seen.unit_now;
+            let after = seen.unit;
             plan.view.diffs.push(FileDiff { host: host.clone(), path: file.path, before, after, whole });
         }
         if !made.is_empty() {
@@ -168,7 +178,7 @@ impl HostStep for Install {
     async fn verify(&self, cx: &Ctx, node: &Node, _: Seen, _: String) -> Result<Vec<String>> {
         let op = Look::EtcdVersion { bin: cx.cluster.etcd.bin.clone() };
         let mine = parse::etcd_version(&cx.remote.ok(&node.name, &op).await?.text());
-        let theirs = super::version(cx);
+        let theirs = super::members::version(cx);
         let shown = |v: Option<Version>| v.map_or_else(|| trs!("an unknown version").into(), |v| v.to_string());
         if mine.is_none() || mine != theirs {
             return fail(tr!(

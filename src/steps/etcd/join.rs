@@ -1,6 +1,6 @@
 //! Joins one new master to etcd: writes its etcd.conf, adds the member, starts etcd and waits until it has caught up.
 
-use super::{initial_cluster, learners, verify_served};
+use super::members::{initial_cluster, learners, verify_served};
 use crate::{
     actions::etcd::{MemberAdd, WaitMember},
     cluster::Voters,
@@ -12,7 +12,7 @@ use crate::{
         etcd::{Member, Membership},
         op::{Owner, UnitVerb},
     },
-    steps::{cannot_edit, prelude::*},
+    steps::{context::cannot_edit, prelude::*},
 };
 
 pub const ABOUT: About = About::new("etcd.join", Phase::Etcd, Risk::Quorum);
@@ -24,7 +24,9 @@ pub struct Join;
 
 /// etcd.conf for the new master, made from the source master's file and the current member list.
 async fn make_conf(cx: &Ctx, node: &Node, seen: &Membership) -> Result<String> {
-    let (source, path, peer_url) = (cx.source(), &cx.cluster.etcd.config, cx.peer_url(seen, node));
+    let source = cx.source();
+    let path = &cx.cluster.etcd.config;
+    let peer_url = cx.peer_url(seen, node);
     let text = cx.need_text(&source.name, path).await?;
     let members = initial_cluster(cx, seen, [node]);
     let own = members.iter().find(|(_, url)| *url == peer_url);
@@ -34,7 +36,8 @@ async fn make_conf(cx: &Ctx, node: &Node, seen: &Membership) -> Result<String> {
 }
 
 fn add_undo(cx: &Ctx, node: &Node, peer_url: String, plan: &mut Plan) {
-    let (etcd, host) = (&cx.cluster.etcd, &node.name);
+    let etcd = &cx.cluster.etcd;
+    let host = &node.name;
     // Remove the member first: a stopped voter that is still listed reduces the failure tolerance.
     plan.undo(UndoAction::MemberRemove { host: cx.source().name.to_string(), name: host.to_string(), peer_url });
     plan.undo_run(host, Do::StopUnit { unit: etcd.unit.clone() });
@@ -80,7 +83,9 @@ impl HostStep for Join {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, (members, unit): Self::Seen, plan: &mut Plan) -> Result<()> {
-        let (etcd, host, peer_url) = (&cx.cluster.etcd, &node.name, cx.peer_url(&members, node));
+        let etcd = &cx.cluster.etcd;
+        let host = &node.name;
+        let peer_url = cx.peer_url(&members, node);
         let learner = learners(cx);
         let member = cx.member(&members, node);
         let systemctl = |verb| Do::Systemctl { verb, unit: etcd.unit.clone() };
@@ -101,8 +106,10 @@ impl HostStep for Join {
         let theirs = cx.stat_one(&cx.source().name, &etcd.config).await?;
         if before.as_ref() != Some(&conf) {
             let path = etcd.config.clone();
-            let (content, backup) = (Content::Text(conf.clone()), Some(cx.kept(ABOUT.kind, &path)));
-            let (mode, owner) = (theirs.mode, theirs.owner());
+            let content = Content::Text(conf.clone());
+            let backup = Some(cx.kept(ABOUT.kind, &path));
+            let mode = theirs.mode;
+            let owner = theirs.owner();
             plan.run(host, Put::WriteFile { path: path.clone(), content, mode, owner, backup });
             let whole = Some(FileDiff::sum(conf.as_bytes()));
             plan.view.diffs.push(FileDiff { host: host.clone(), path, before, after: conf, whole });

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::pair_sans;
+use super::members::pair_sans;
 use crate::{
     actions::{
         issue::{ForKey, IssueCert},
@@ -12,7 +12,7 @@ use crate::{
     cluster::EtcdPair,
     pki::{CertInfo, PrivateKey, SanDiff},
     remote::op::Owner,
-    steps::{key_note, prelude::*},
+    steps::{context::key_note, prelude::*},
 };
 
 pub const ABOUT: About = About::new("etcd.new-master-certs", Phase::Etcd, Risk::Reversible);
@@ -29,7 +29,8 @@ fn is_shared(cx: &Ctx, pair: EtcdPair) -> bool {
 
 /// First problem with a certificate or its key on the new master, if any.
 async fn find_problem(cx: &Ctx, node: &Node, ca: &CertInfo, pair: EtcdPair) -> Result<Option<String>> {
-    let (etcd, host) = (&cx.cluster.etcd, &node.name);
+    let etcd = &cx.cluster.etcd;
+    let host = &node.name;
     let Some(cert) = cx.cert_if_any(host, &etcd.cert(pair)).await? else {
         return Ok(Some(tr!("{pair}: no certificate", pair)));
     };
@@ -48,7 +49,8 @@ async fn find_problem(cx: &Ctx, node: &Node, ca: &CertInfo, pair: EtcdPair) -> R
 
 /// First problem with the key of `cert` on the new master, if any.
 async fn find_key_problem(cx: &Ctx, node: &Node, pair: EtcdPair, cert: &CertInfo) -> Result<Option<String>> {
-    let (etcd, host) = (&cx.cluster.etcd, &node.name);
+    let etcd = &cx.cluster.etcd;
+    let host = &node.name;
     let state = cx.stat_one(host, &etcd.key(pair)).await?;
     if state.kind == FileKind::Absent {
         return Ok(Some(tr!("{pair}: no key", pair)));
@@ -92,8 +94,10 @@ async fn with_usable_key(
 
 /// Adds a certificate and its key to the plan.
 async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Result<()> {
-    let (source, host) = (&cx.source().name, &node.name);
-    let (path, key) = (cx.cluster.etcd.cert(pair), cx.cluster.etcd.key(pair));
+    let source = &cx.source().name;
+    let host = &node.name;
+    let path = cx.cluster.etcd.cert(pair);
+    let key = cx.cluster.etcd.key(pair);
     let template = cx.cert(source, &path).await?;
     let own = cx.cert_if_any(host, &path).await?;
     let old = own.as_ref().map(|c| c.sans.clone()).unwrap_or_default();

@@ -35,7 +35,8 @@ impl HostStep for Promote {
             healthy: before.healthy + 1,
             learners: before.learners.saturating_sub(1),
         };
-        let (host, peer_url) = (node.name.clone(), cx.peer_url(&seen, node));
+        let host = node.name.clone();
+        let peer_url = cx.peer_url(&seen, node);
         // No undo here: a voter cannot become a learner again. The undo of the join step removes the member.
         plan.view.quorum = Some(QuorumChange { before, during: after, after });
         plan.add(MemberPromote { host: host.clone(), peer_url: peer_url.clone(), deadline: Duration::from_mins(2) });

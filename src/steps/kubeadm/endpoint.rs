@@ -17,9 +17,9 @@ use crate::{
     remote::{
         kube::{ApiAt, KubeLook},
         op::UnitVerb,
-        processes::Program,
+        script::processes::Program,
     },
-    steps::{apiserver::cert_path, key_note, prelude::*, remove::kubeconfigs::set_server},
+    steps::{clients::kubeconfigs::set_server, context::key_note, control_plane::apiserver::cert_path, prelude::*},
 };
 
 pub const ABOUT: About = About::new("kubeadm.endpoint", Phase::Etcd, Risk::Disruptive);
@@ -33,7 +33,9 @@ const SETTINGS: [&str; 4] = ["kube-system", "kubeadm-config", "ClusterConfigurat
 
 /// The config maps in which the address of the API is that of a removed master.
 pub(in crate::steps) async fn naming_removed(cx: &Ctx) -> Result<Vec<&'static str>> {
-    let (cluster, (_, api), mut names) = (&cx.cluster, cx.kube().await?, Vec::new());
+    let cluster = &cx.cluster;
+    let (_, api) = cx.kube().await?;
+    let mut names = Vec::new();
     for [namespace, name, entry, key] in [INFO, PROXY_CONFIG, SETTINGS] {
         let found = api.find(&format!("/api/v1/namespaces/{namespace}/configmaps/{name}")).await?.unwrap_or_default();
         let mut lines = found["data"][entry].as_str().unwrap_or_default().lines();
@@ -77,7 +79,8 @@ impl SetEndpoint {
 
     /// Blocks unless the endpoint leads from this host to an apiserver of the cluster.
     async fn check_from(&self, cx: &Ctx, node: &Node) -> Result<Option<Finding>> {
-        let (host, client) = (&node.name, cx.client().await?);
+        let host = &node.name;
+        let client = cx.client().await?;
         let ca = cx.cert(&cx.source().name, &cx.cluster.kube.ca()).await?;
         let served = served_to(&cx.remote, host, &client, &self.host, self.port).await?;
         if served.iter().any(|(_, served)| served.cert.is_from(&ca)) {
@@ -94,9 +97,11 @@ impl SetEndpoint {
     /// An undo keeps the additional SAN: clients may use it by then.
     async fn plan_certificates(&self, cx: &Ctx, plan: &mut Plan) -> Result<()> {
         let san = [self.host.parse().map_or_else(|_| San::Dns(self.host.clone()), San::Ip)];
-        let (kube, mut ports) = (&cx.cluster.kube, Vec::new());
+        let kube = &cx.cluster.kube;
+        let mut ports = Vec::new();
         for master in serving(cx) {
-            let (host, path) = (&master.name, cert_path(cx, &master.name).await?);
+            let host = &master.name;
+            let path = cert_path(cx, &master.name).await?;
             let cert = cx.cert(host, &path).await?;
             ports.push(ServedFrom { host: host.clone(), port: own(&cx.cluster, master), file: path.clone() });
             let wanted = with_added(&cert.sans, &san);
@@ -104,7 +109,8 @@ impl SetEndpoint {
             if !sans.is_same() {
                 let ca = Ca { host: host.clone(), cert: kube.ca(), key: kube.pki.join("ca.key") };
                 plan.add(cx.reissue(&ABOUT, ca, host, &cx.stat_one(host, &path).await?, wanted));
-                let (host, notes) = (host.clone(), vec![key_note(&cert)]);
+                let host = host.clone();
+                let notes = vec![key_note(&cert)];
                 plan.view.certs.push(CertChange {
                     host,
                     path,
@@ -121,9 +127,12 @@ impl SetEndpoint {
 
     /// Returns whether its kubelet restarts. That of a master keeps the apiserver on its own host.
     async fn plan_kubeconfigs(&self, cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<bool> {
-        let (host, url, mut restarts) = (&node.name, format!("https://{}", self.address()), false);
+        let host = &node.name;
+        let url = format!("https://{}", self.address());
+        let mut restarts = false;
         for name in ["admin.conf", "super-admin.conf", "kubelet.conf"] {
-            let (path, is_kubelet) = (cx.cluster.kube.dir.join(name), name == "kubelet.conf");
+            let path = cx.cluster.kube.dir.join(name);
+            let is_kubelet = name == "kubelet.conf";
             let api = api_in(&cx.remote, host, &path).await?;
             let Some(api) = api.filter(|api| !(is_kubelet && api.is_on(node.address))) else { continue };
             restarts = is_kubelet;
@@ -148,10 +157,12 @@ async fn plan_config_map(
     value: &str,
     plan: &mut Plan,
 ) -> Result<()> {
-    let (object, what) = (format!("/api/v1/namespaces/{namespace}/configmaps/{name}"), format!("configmap {name}"));
+    let object = format!("/api/v1/namespaces/{namespace}/configmaps/{name}");
+    let what = format!("configmap {name}");
     let found = api.find(&object).await?.unwrap_or_default();
     let Some(text) = found["data"][entry].as_str() else { return Ok(()) };
-    let (namespace, file) = (namespace.to_owned(), cx.kept(ABOUT.kind, format!("{name}.json").as_ref()));
+    let namespace = namespace.to_owned();
+    let file = cx.kept(ABOUT.kind, format!("{name}.json").as_ref());
     let save = SaveObject { at: at.clone(), object, what, namespace, file };
     plan.add(save.clone());
     let SaveObject { at, object, what, namespace, file: backup } = save;
@@ -172,8 +183,8 @@ impl ClusterStep for SetEndpoint {
 
     fn probe(&self, _: &Ctx, (seen, stale): &Self::Seen) -> Probe {
         let Some(Settings { endpoint, .. }) = seen else {
-            let (what, why) =
-                (trs!("this cluster has no ConfigMap kubeadm-config"), trs!("only kubeadm has this setting"));
+            let what = trs!("this cluster has no ConfigMap kubeadm-config");
+            let why = trs!("only kubeadm has this setting");
             return Probe::Blocked(vec![Finding::block(
                 None,
                 what,
@@ -191,7 +202,9 @@ impl ClusterStep for SetEndpoint {
     }
 
     async fn preview(&self, cx: &Ctx, _: Self::Seen, plan: &mut Plan) -> Result<()> {
-        let (api, address, mut names) = (cx.kube().await?, self.address(), Vec::new());
+        let api = cx.kube().await?;
+        let address = self.address();
+        let mut names = Vec::new();
         self.plan_certificates(cx, plan).await?;
         let nodes = || cx.cluster.masters.keep.iter().chain(&cx.cluster.workers);
         plan.add(TestEndpoint {
@@ -215,7 +228,8 @@ impl ClusterStep for SetEndpoint {
             // As `kubectl rollout restart` does it.
             let annotations = json!({ "kubectl.kubernetes.io/restartedAt": jiff::Timestamp::now().to_string() });
             let patch = json!({ "spec": { "template": { "metadata": { "annotations": annotations } } } });
-            let (what, namespace) = ("daemonset kube-proxy".into(), "kube-system".into());
+            let what = "daemonset kube-proxy".into();
+            let namespace = "kube-system".into();
             plan.add(PatchObject { at: api.0.clone(), object: PROXY.into(), what, namespace, patch });
         }
         plan_config_map(cx, &api, SETTINGS, &address, plan).await?;

@@ -48,7 +48,7 @@ pub struct Compared {
     missing: Vec<PathBuf>,
 }
 
-pub(super) fn manifest(kube: &KubeLayout, component: &str) -> PathBuf {
+pub fn manifest(kube: &KubeLayout, component: &str) -> PathBuf {
     kube.manifests.join(format!("{component}.yaml"))
 }
 
@@ -90,7 +90,8 @@ impl HostStep for Files {
     type Seen = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
-        let (host, kube) = (&node.name, &cx.cluster.kube);
+        let host = &node.name;
+        let kube = &cx.cluster.kube;
         if cx.has_joined(node).await? {
             return Ok(Seen::Joined);
         }

@@ -1,14 +1,15 @@
 //! Starts kubelet on a new master, which registers its node.
 
-use super::{JoinPhase, files::manifest};
+use super::files::manifest;
 use crate::{
     actions::kube::KubeUndo,
     inspect::{
         UnitState,
         kubeadm::{CONTROL_PLANE, differences},
     },
+    remote::op::JoinPhase,
     remote::op::UnitVerb,
-    steps::{prelude::*, start::same::find_pod},
+    steps::{control_plane::shared_keys::find_pod, prelude::*},
 };
 
 pub const ABOUT: About = About::new("kubeadm.kubelet", Phase::Start, Risk::Reversible);
@@ -29,7 +30,9 @@ pub struct Kubelet;
 /// Compares the manifests that kubeadm has created with those of the source master. The preflight check could only predict
 /// them.
 async fn compare_pods(cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-    let (host, source, mut findings) = (&node.name, &cx.source().name, Vec::new());
+    let host = &node.name;
+    let source = &cx.source().name;
+    let mut findings = Vec::new();
     for component in CONTROL_PLANE {
         let (theirs, mine) = tokio::try_join!(find_pod(cx, source, component), find_pod(cx, host, component))?;
         let found = theirs.zip(mine).map(|(theirs, mine)| differences(&theirs, &mine)).unwrap_or_default();
@@ -52,7 +55,9 @@ async fn compare_pods(cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
 
 /// Adds the undo of kubeadm's phase: it removes the node and the files, unless they exist already.
 async fn plan_undo(cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<()> {
-    let (host, kube, name) = (&node.name, &cx.cluster.kube, cx.cluster.node_name(node));
+    let host = &node.name;
+    let kube = &cx.cluster.kube;
+    let name = cx.cluster.node_name(node);
     plan.undo_run(host, Do::StopUnit { unit: kube.kubelet_unit() });
     plan.undo(UndoAction::Kube(KubeUndo::StopPods { host: host.to_string() }));
     let (at, api) = cx.kube().await?;
@@ -84,7 +89,9 @@ impl HostStep for Kubelet {
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
         let kube = &cx.cluster.kube;
-        let (host, unit, config) = (&node.name, kube.kubelet_unit(), kube.dir.join("kubelet.conf"));
+        let host = &node.name;
+        let unit = kube.kubelet_unit();
+        let config = kube.dir.join("kubelet.conf");
         tokio::try_join!(cx.unit(host, &unit), cx.stat_one(host, &config))
     }
 
@@ -103,7 +110,8 @@ impl HostStep for Kubelet {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, (unit, config): Self::Seen, plan: &mut Plan) -> Result<()> {
-        let (host, runs) = (&node.name, unit.active == "active");
+        let host = &node.name;
+        let runs = unit.active == "active";
         let systemctl = |verb| Do::Systemctl { verb, unit: cx.cluster.kube.kubelet_unit() };
         if !unit.boots() {
             plan.run(host, systemctl(UnitVerb::Enable));

@@ -1,11 +1,11 @@
 //! Joins a new master to etcd with kubeadm, which adds a learner, starts it, and promotes it when it has caught up.
 
-use super::JoinPhase;
 use crate::{
     actions::etcd::WaitMember,
     cluster::Voters,
     engine::plan::QuorumChange,
     remote::etcd::{Member, Membership},
+    remote::op::JoinPhase,
     steps::prelude::*,
 };
 
@@ -35,7 +35,9 @@ impl HostStep for JoinEtcd {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Membership, plan: &mut Plan) -> Result<()> {
-        let (host, etcd, peer_url) = (&node.name, &cx.cluster.etcd, cx.peer_url(&seen, node));
+        let host = &node.name;
+        let etcd = &cx.cluster.etcd;
+        let peer_url = cx.peer_url(&seen, node);
         let before = seen.voters();
         let is_voter = cx.member(&seen, node).is_some_and(|m| !m.learner);
         let more = usize::from(!is_voter);

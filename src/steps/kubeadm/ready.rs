@@ -1,18 +1,18 @@
 //! Marks the node as a master, and waits until the new master serves the API.
 
-use super::JoinPhase;
 use crate::{
     actions::{
         kube::{Starting, WaitMasters},
         restart::Condition,
     },
+    remote::op::JoinPhase,
     remote::{
         kube::{ApiAt, KubeLook},
         op::UnitVerb,
     },
     steps::{
+        copy::{start::find_missing, units},
         prelude::*,
-        start::{start_all::find_missing, units},
     },
 };
 

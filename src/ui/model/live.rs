@@ -9,7 +9,7 @@ use crate::{
     cluster::{EtcdPair, HostName},
     inspect::{HostObserved, NodesSeen},
     remote::etcd::Membership,
-    ui::xray::Matrix,
+    ui::comparison::Matrix,
     watch::{Port, PortSeen},
 };
 

@@ -80,9 +80,11 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
 /// `None` for a master that was removed.
 fn master(model: &Model, observed: &Observed, node: &Node) -> Option<([String; 6], Tone)> {
     let etcd = model.etcd.last.as_ref().map(|(seen, _)| seen);
-    let (seen, member) = (observed.host(&node.name), etcd.and_then(|etcd| etcd.on(&node.name)));
+    let seen = observed.host(&node.name);
+    let member = etcd.and_then(|etcd| etcd.on(&node.name));
     let name = |sign: char| format!("{sign} {}", text::fit(node.name.as_str(), 20));
-    let (none, unknown) = (("-", true), (trs!("unknown"), false));
+    let none = ("-", true);
+    let unknown = (trs!("unknown"), false);
     let role = match member {
         None if node.role == Role::Removed => return None,
         None if node.role == Role::New => {

@@ -35,7 +35,8 @@ pub fn can_start(model: &Model) -> bool {
 }
 
 pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
-    let (run, lines) = (&model.run, &mut sheet.body);
+    let run = &model.run;
+    let lines = &mut sheet.body;
     lines.blank();
     let Some(outline) = &run.outline else {
         return match run.planning {

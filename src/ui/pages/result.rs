@@ -28,7 +28,8 @@ pub fn describe(outcome: Outcome) -> (char, &'static str, Tone) {
 
 pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let Some((outcome, summary, ended)) = &model.run.end else { return };
-    let (run, (sign, word, tone)) = (&model.run, describe(*outcome));
+    let run = &model.run;
+    let (sign, word, tone) = describe(*outcome);
     sheet.head.blank();
     sheet.head.prose(&format!("{sign} {word}: {}", plan::title(run)), tone);
     sheet.body.fact(trs!("steps"), summary, Tone::Plain);
@@ -38,7 +39,8 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     sheet.body.fact(trs!("time"), &tr!("{all}, of which {running} running", all, running), Tone::Plain);
     add_changes(model, &mut sheet.body);
 
-    let (lines, file) = (&mut sheet.body, model.cluster.path.display());
+    let lines = &mut sheet.body;
+    let file = model.cluster.path.display();
     if let Some(report) = &run.report {
         lines.fact(trs!("report"), &report.display().to_string(), Tone::Plain);
     }

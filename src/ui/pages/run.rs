@@ -45,7 +45,8 @@ fn add_last_result(run: &Run, lines: &mut Lines) {
 }
 
 fn fill_question<'m>(model: &'m Model, request: &ConfirmRequest, sheet: &mut Sheet<'m>) {
-    let (steps, (with, further)) = (&model.run.steps, model.run.asked());
+    let steps = &model.run.steps;
+    let (with, further) = model.run.asked();
     let (Some(first), Some(last)) = (with.first().map(|at| at + 1), with.last().map(|at| at + 1)) else { return };
     let (question, answer) = if first == last {
         (tr!("? Step {first}: {title}?", first, title = request.title), tr!("run step {first}", first))
@@ -86,7 +87,8 @@ fn fill_question<'m>(model: &'m Model, request: &ConfirmRequest, sheet: &mut She
 }
 
 fn fill_running<'m>(model: &'m Model, step: &'m StepRow, sheet: &mut Sheet<'m>) {
-    let (run, lines) = (&model.run, &mut sheet.head);
+    let run = &model.run;
+    let lines = &mut sheet.head;
     let seconds = model.age(step.since).as_secs();
     let state = match step.state {
         StepState::Running => tr!("{seconds} s of about {time}", seconds, time = plan::time([step])),

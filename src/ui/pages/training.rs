@@ -19,7 +19,8 @@ pub fn fill_quiz<'m>(model: &Model, quiz: &Quiz, step: &'m StepRow, sheet: &mut 
         Tone::Active,
         span(tr!("{points} points", points), Tone::Plain),
     );
-    let (posed, lines) = (&quiz.posed, &mut sheet.body);
+    let posed = &quiz.posed;
+    let lines = &mut sheet.body;
     lines.prose(&posed.ask, Tone::Strong);
     lines.blank();
     let Some(chosen) = quiz.chosen else {
@@ -40,7 +41,8 @@ pub fn fill_quiz<'m>(model: &Model, quiz: &Quiz, step: &'m StepRow, sheet: &mut 
 
 pub fn fill_drill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let Some(task) = &model.training.drill else { return };
-    let (drill, lines) = (&task.drill, &mut sheet.body);
+    let drill = &task.drill;
+    let lines = &mut sheet.body;
     lines.blank();
     if let Some((words, tone)) = &task.verdict {
         lines.prose(words, *tone);

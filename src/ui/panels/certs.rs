@@ -108,7 +108,8 @@ fn add_verdict(judged: &[(&HostName, &str, Bad)], lines: &mut Lines) {
         });
         (bad.len(), of_host.collect::<Vec<_>>().join(" · "))
     };
-    let ((errors, wrong), (warnings, doubtful)) = (find(Bad::Yes), find(Bad::Look));
+    let (errors, wrong) = find(Bad::Yes);
+    let (warnings, doubtful) = find(Bad::Look);
     if errors > 0 {
         let words = tr!("one error: {which}" | "{n} errors: {which}" % errors, which = wrong);
         lines.labelled(" ✗", 3, &words, Tone::Bad);

@@ -34,7 +34,8 @@ pub fn lines(model: &Model, lines: &mut Lines) {
         let why = clean::line(why.strip_prefix(&format!("{}: ", source.host)).unwrap_or(why));
         lines.line(text::fit(&format!(" ! {} {}: {why}", source.host, source.unit), lines.width), Tone::Warn);
     }
-    let (room, width) = (lines.height - lines.all.len(), lines.width);
+    let room = lines.height - lines.all.len();
+    let width = lines.width;
     let older = journal.backwards().flat_map(|entry| entry_lines(model, entry, width).into_iter().rev());
     let mut shown: Vec<_> = older.take(room).collect();
     shown.reverse();
@@ -52,7 +53,8 @@ fn entry_lines(model: &Model, Entry { at, text: message, source }: &Entry, width
     } else {
         message.to_string()
     };
-    let (indent, tone) = (text::width(&margin), tone(message));
+    let indent = text::width(&margin);
+    let tone = tone(message);
     let room = width.saturating_sub(indent + 1);
     let parts = if model.page == Page::Logs {
         text::wrap_code(&content, room)

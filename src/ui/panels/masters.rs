@@ -13,10 +13,10 @@ use crate::{
     cluster::HostName,
     remote::clean,
     ui::{
+        comparison::{Matrix, Row},
         draw::{Lines, Tone, span},
         model::{Model, SLOW_STALE},
         text,
-        xray::{Matrix, Row},
     },
 };
 
@@ -62,7 +62,8 @@ pub fn lines(model: &Model, lines: &mut Lines) {
     let places = Places::new(model, lines.width);
     lines.width = lines.width.saturating_sub(1);
     add_verdict(matrix, lines);
-    let (left, right) = (places.from, matrix.hosts.len() - places.from - places.count);
+    let left = places.from;
+    let right = matrix.hosts.len() - places.from - places.count;
     if left + right > 0 {
         let words = tr!(" {total} masters: ← {left} more, {right} more →", total = matrix.hosts.len(), left, right);
         lines.line(words, Tone::Warn);

@@ -116,7 +116,8 @@ fn add_node(model: &Model, node: &NodeSeen, name: usize, lines: &mut Lines) {
 }
 
 pub fn of<'m>(model: &'m Model, host: &Node) -> Option<&'m NodeSeen> {
-    let (seen, name) = (&model.nodes.last.as_ref()?.0, model.cluster.node_name(host));
+    let seen = &model.nodes.last.as_ref()?.0;
+    let name = model.cluster.node_name(host);
     seen.nodes.iter().find(|node| node.address == Some(host.address) || node.name == name)
 }
 

@@ -42,7 +42,8 @@ mod tests {
     }
 
     fn contrast(a: [u8; 3], b: [u8; 3]) -> f64 {
-        let (a, b) = (brightness(a), brightness(b));
+        let a = brightness(a);
+        let b = brightness(b);
         (a.max(b) + 0.05) / (a.min(b) + 0.05)
     }
 

@@ -28,7 +28,8 @@ pub fn describe_all(model: &mut Model) {
 }
 
 fn describe(model: &mut Model, at: usize) {
-    let (run, width) = (&mut model.run, usize::from(view::text_width(model.size.0)) - 2);
+    let run = &mut model.run;
+    let width = usize::from(view::text_width(model.size.0)) - 2;
     let cluster = run.outline.as_ref().map_or(&model.cluster, |outline| &outline.cluster);
     run.steps[at].details = details::of_step(cluster, at + 1, &run.steps[at], run.intent.goal == Goal::Undo, width);
 }

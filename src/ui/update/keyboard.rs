@@ -23,7 +23,8 @@ pub const LEAVE: &str = "quit";
 const LONGEST: usize = 200;
 
 pub fn key(model: &mut Model, key: &KeyEvent) {
-    let (action, typed) = (Action::of(key), keys::typed(key));
+    let action = Action::of(key);
+    let typed = keys::typed(key);
     // The operator is here.
     model.attention.1 = None;
     if action == Some(Action::Quit) && typed.is_none() {
@@ -227,7 +228,8 @@ fn submit(model: &mut Model) {
 
 /// The arrow keys move in a menu if there is one. The other keys always scroll.
 fn scroll(model: &mut Model, action: Action) {
-    let ((sheet, area), items) = (view::open(model), menu::items(model));
+    let (sheet, area) = view::open(model);
+    let items = menu::items(model);
     let Some(by) = action.lines(sheet.height(area)) else { return };
     if !items.is_empty() && (matches!(action, Action::Up | Action::Down) || model.stage == Stage::Start) {
         model.selected = Some(menu::selected(model, &items).saturating_add_signed(by).min(items.len() - 1));

@@ -11,8 +11,8 @@ use crate::{
         etcd::{Member, Membership},
     },
     ui::{
+        comparison::Matrix,
         model::{Answered, BEATS, Beat, CertKind, Etcd, Model, Nodes},
-        xray::Matrix,
     },
 };
 

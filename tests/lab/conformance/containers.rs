@@ -8,7 +8,7 @@ use banister::{
     remote::{
         Do, Io, Look, Op, Put,
         op::{JoinPhase, UnitVerb},
-        processes::Program,
+        script::processes::Program,
     },
 };
 use tokio::io::{AsyncBufReadExt as _, BufReader};
@@ -143,7 +143,9 @@ async fn followed(twin: &mut Twin) {
 /// The path is the runtime's.
 async fn first_line(side: &Side) -> String {
     let (into, out_of) = tokio::io::duplex(64 << 10);
-    let (looking, op, host) = (side.looking(), follow("kube-scheduler"), HostName::new("master01"));
+    let looking = side.looking();
+    let op = follow("kube-scheduler");
+    let host = HostName::new("master01");
     let io = Io { stdout: Some(Box::pin(into)), ..Io::default() };
     let mut lines = BufReader::new(out_of).lines();
     let line = tokio::select! {

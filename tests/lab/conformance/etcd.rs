@@ -48,7 +48,8 @@ async fn stored_members(twin: &mut Twin) {
     twin.both("the member in a data directory", |side| async move {
         let host = HostName::new("master02");
         let out = side.looking().ok(&host, &look("/var/lib/etcd")).await.expect("an answer");
-        let (stored, seen) = (StoredMember::parse(&out.text()), side.etcd.look().await.expect("members"));
+        let stored = StoredMember::parse(&out.text());
+        let seen = side.etcd.look().await.expect("members");
         assert_eq!(stored, seen.on(&host).map(|own| StoredMember { cluster: seen.cluster_id, member: own.id }));
         stored.is_some().to_string()
     })
@@ -253,9 +254,12 @@ async fn client(side: &Side, host: &str) -> Client {
     let node = &side.cluster.masters.keep[0];
     let pair = banister::cluster::EtcdPair::Client;
     let tls = banister::remote::etcd::client_of(&side.cluster, &side.looking(), node, pair).await.expect("a pair");
-    let (remote, via) = (side.remote.clone(), HostName::new(host));
+    let remote = side.remote.clone();
+    let via = HostName::new(host);
     let connector = tower::service_fn(move |_: Uri| {
-        let (remote, tls, via) = (remote.clone(), tls.clone(), via.clone());
+        let remote = remote.clone();
+        let tls = tls.clone();
+        let via = via.clone();
         async move { opened(&remote, &tls, &via, address).await.map(TokioIo::new) }
     });
     let channel = Endpoint::from_static("http://etcd").connect_with_connector(connector).await.expect("a connection");

@@ -2,7 +2,7 @@
 
 use banister::remote::{
     Do, Look, Op,
-    lock::{Holder, Over, PATH},
+    script::lock::{Holder, Over, PATH},
 };
 
 use super::{
@@ -61,10 +61,8 @@ async fn names_and_users(twin: &mut Twin) {
     twin.op("the first one again", host, name("debian-41")).await;
     twin.op("its name", host, read()).await;
 
-    let (add, remove) = (
-        || Do::AddUser { name: "conformance".into(), home: "/var/lib/conformance".into() },
-        || Do::RemoveUser { name: "conformance".into() },
-    );
+    let add = || Do::AddUser { name: "conformance".into(), home: "/var/lib/conformance".into() };
+    let remove = || Do::RemoveUser { name: "conformance".into() };
     twin.op("a scratch directory", host, make_dir(at(""), 0o755, "root")).await;
     twin.op("for a user to come", host, write(at("mine"), "x", 0o600, "conformance", None)).await;
     twin.op("a user", host, add()).await;
@@ -79,11 +77,9 @@ async fn names_and_users(twin: &mut Twin) {
 
 async fn walls(twin: &mut Twin) {
     let ports = || vec![22, 2379, 6443];
-    let (missing, open, close) = (
-        || Look::PortsMissing { ports: ports() },
-        || Do::OpenPorts { ports: vec![2379, 6443] },
-        || Do::ClosePorts { ports: vec![2379, 6443] },
-    );
+    let missing = || Look::PortsMissing { ports: ports() };
+    let open = || Do::OpenPorts { ports: vec![2379, 6443] };
+    let close = || Do::ClosePorts { ports: vec![2379, 6443] };
     let state = || Look::UnitState { unit: "firewalld".into() };
     let on = |firewalld| Do::FirewallOn { firewalld, ufw: false, selinux: false };
     // firewalld's own default zone lets ssh in as a service, not as a port.

@@ -175,13 +175,15 @@ async fn objects(twin: &mut Twin) {
     })
     .await;
     twin.both("put with an old version", |side| {
-        let (path, mut map) = (path.clone(), map.clone());
+        let path = path.clone();
+        let mut map = map.clone();
         map["metadata"]["resourceVersion"] = "1".into();
         async move { said(side.kube().put(&path, &bytes(&map)).await, ok) }
     })
     .await;
     twin.both("put with its version, and with none", |side| {
-        let (path, mut map) = (path.clone(), map.clone());
+        let path = path.clone();
+        let mut map = map.clone();
         async move {
             let mut out = String::new();
             for versioned in [true, false] {
@@ -199,7 +201,8 @@ async fn objects(twin: &mut Twin) {
     twin.both("deleted, and once more", |side| {
         let path = path.clone();
         async move {
-            let (first, again) = (side.kube().delete(&path).await, side.kube().delete(&path).await);
+            let first = side.kube().delete(&path).await;
+            let again = side.kube().delete(&path).await;
             format!(
                 "{} {} {}",
                 said(first, ok),
@@ -211,7 +214,9 @@ async fn objects(twin: &mut Twin) {
     .await;
     for method in [Method::GET, Method::DELETE, Method::PUT, Method::PATCH] {
         twin.both(&format!("{method} of no ConfigMap"), |side| {
-            let (method, path, map) = (method.clone(), format!("{MAPS}/no-such"), map.clone());
+            let method = method.clone();
+            let path = format!("{MAPS}/no-such");
+            let map = map.clone();
             let mut named = map;
             named["metadata"]["name"] = "no-such".into();
             async move {
@@ -236,7 +241,8 @@ async fn secrets(twin: &mut Twin) {
         )
     };
     twin.both("a Secret's life", |side| {
-        let (path, secret) = (path.clone(), bytes(&secret));
+        let path = path.clone();
+        let secret = bytes(&secret);
         async move {
             let mut out = said(side.kube().secret(&path).await, shows) + "\n";
             out += &(said(side.kube().post(SECRETS, &secret).await, ok) + "\n");

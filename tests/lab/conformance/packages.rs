@@ -2,7 +2,7 @@
 
 use banister::remote::{
     Do, Look,
-    package::{Manager, Package},
+    script::package::{Manager, Package},
 };
 
 use super::{norm::Norm, twin::Twin};

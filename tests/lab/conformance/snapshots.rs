@@ -79,8 +79,10 @@ async fn judged(twin: &mut Twin) {
 }
 
 fn tls_test(side: &Side, change: impl FnOnce(&mut PathBuf, &mut String)) -> Do {
-    let (etcd, address) = (&side.cluster.etcd, side.cluster.masters.keep[0].address);
-    let (mut bin, mut user) = (PathBuf::from(BIN), etcd.user.clone());
+    let etcd = &side.cluster.etcd;
+    let address = side.cluster.masters.keep[0].address;
+    let mut bin = PathBuf::from(BIN);
+    let mut user = etcd.user.clone();
     change(&mut bin, &mut user);
     Do::TlsTestEtcd {
         bin,
@@ -131,12 +133,14 @@ async fn tls_tested(twin: &mut Twin) {
 async fn run_tls_test(side: &Side, op: Do) -> String {
     // Standard input that stays open.
     let (keep, input) = tokio::io::duplex(16);
-    let (host, io) = (HostName::new(HOST), Io { stdin: Some(Box::pin(input)), ..Io::default() });
+    let host = HostName::new(HOST);
+    let io = Io { stdin: Some(Box::pin(input)), ..Io::default() };
     let looking = async {
         let node = &side.cluster.masters.keep[0];
         let client = client_of(&side.cluster, &side.looking(), node, EtcdPair::Client).await.expect("a pair");
         let served = |port| {
-            let (client, remote) = (client.clone(), side.looking());
+            let client = client.clone();
+            let remote = side.looking();
             async move {
                 let port = Target { address: node.address, port };
                 match handshake::check_served(&remote, &client, &node.name, port, None).await {

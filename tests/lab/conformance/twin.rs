@@ -13,8 +13,8 @@ use banister::{
         Do, Io, Look, Looking, NoOperator, Op, Put, Reader, SharedRemote,
         etcd::{EtcdAccess, EtcdApi, client_of},
         kube::{ApiAt, KubeApi},
-        package::{Manager, Package},
         run_ok,
+        script::package::{Manager, Package},
         ssh::{Environment, SshRemote},
     },
 };
@@ -179,7 +179,8 @@ impl Side {
                     let own = norms.iter().filter(|n| n.of_stderr() == stderr || (stderr && **n == Norm::Journal));
                     own.fold(text.to_owned(), |t, n| n.of(&t))
                 };
-                let (out, err) = (take(&out.text(), false), (out.status, take(&out.stderr, true)));
+                let err = (out.status, take(&out.stderr, true));
+                let out = take(&out.text(), false);
                 format!("status {}\n{out}--\n{}", err.0, err.1)
             }
         }
@@ -254,7 +255,9 @@ impl Twin {
         self.seen.insert(word(&op));
         let case = format!("{host}: {case} [{}]", word(&op));
         let ask = |side: Side| {
-            let (op, norms, host) = (op.clone(), norms.to_owned(), host.to_owned());
+            let op = op.clone();
+            let norms = norms.to_owned();
+            let host = host.to_owned();
             let input = input.map(<[u8]>::to_vec);
             async move { side.run(&host, op, input.as_deref(), &norms).await }
         };
@@ -267,7 +270,9 @@ impl Twin {
         self.seen.insert(word(&op));
         let case = format!("{host}: {case} [{}]", word(&op));
         let ask = |side: Side| {
-            let (op, norms, host) = (op.clone(), norms.to_owned(), host.to_owned());
+            let op = op.clone();
+            let norms = norms.to_owned();
+            let host = host.to_owned();
             async move { until(rest, || side.run(&host, op.clone(), None, &norms)).await }
         };
         self.both(&case, ask).await;

@@ -103,7 +103,9 @@ async fn followed(twin: &mut Twin) {
 
 async fn follow(side: &Side) -> String {
     let (into, out_of) = tokio::io::duplex(64 << 10);
-    let (looking, op, host) = (side.looking(), Look::FollowLog { unit: UNIT.into(), lines: 1 }, HostName::new(HOST));
+    let looking = side.looking();
+    let op = Look::FollowLog { unit: UNIT.into(), lines: 1 };
+    let host = HostName::new(HOST);
     let io = Io { stdout: Some(Box::pin(into)), ..Io::default() };
     let mut lines = BufReader::new(out_of).lines();
     let reading = async {

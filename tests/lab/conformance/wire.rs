@@ -62,7 +62,8 @@ pub async fn all(twin: &mut Twin) {
         }
     }
     twin.both("a certificate asked for as another's", |side| async move {
-        let (own, other) = (address(&side, "master01"), address(&side, "master05"));
+        let own = address(&side, "master01");
+        let other = address(&side, "master05");
         probe(&side, WHO[0], Target { address: own, port: 2379 }, other).await
     })
     .await;
@@ -70,7 +71,8 @@ pub async fn all(twin: &mut Twin) {
         let mut told = String::new();
         for pair in [EtcdPair::Server, EtcdPair::Client, EtcdPair::Peer] {
             for port in [2379, 2380] {
-                let (from, to) = (&side.cluster.masters.keep[1], &side.cluster.masters.keep[2]);
+                let from = &side.cluster.masters.keep[1];
+                let to = &side.cluster.masters.keep[2];
                 let client = banister::remote::etcd::client_of(&side.cluster, &side.looking(), from, pair).await;
                 let asked = match client {
                     Ok(client) => banister::actions::handshake::ask(&side.looking(), &client, from, to, port).await,

@@ -137,7 +137,8 @@ fn everything_at_once(scene: &Scene) {
 /// is killed, the next run on the same machine continues at once.
 fn two_operators(scene: &Scene) {
     say("two operators at once");
-    let (other, mut seen) = (Desk::new(), None);
+    let other = Desk::new();
+    let mut seen = None;
     let killed = scene.desk.until(&[&ADD[..], &["all"]].concat(), &scene.file, |line| {
         if seen.is_none() && line.ends_with(" etcd.install@master04: running") {
             seen = Some(other.add(&scene.file, "all"));
@@ -216,7 +217,8 @@ fn not_approved(scene: &Scene, approve: &str, at: &str) {
 /// The power goes in the middle of a join, right after the cluster was changed.
 fn killed_in_a_join(scene: &Scene, new_master: &str) {
     say("killed during a join");
-    let (step, mut adding) = (format!("etcd.join@{new_master}: action "), false);
+    let step = format!("etcd.join@{new_master}: action ");
+    let mut adding = false;
     let before = scene.lab.members().0.len();
     let killed = scene.desk.until(&[&ADD[..], &["all"]].concat(), &scene.file, |line| {
         let mine = line.contains(&step);

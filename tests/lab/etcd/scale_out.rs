@@ -12,7 +12,8 @@ use crate::{
 };
 
 fn adds(etcd: &str) {
-    let (lab, desk) = (Lab::up(etcd), Desk::new());
+    let lab = Lab::up(etcd);
+    let desk = Desk::new();
     let (code, found) = Operator::of(&lab).check(&format!("root@{}", lab.masters[0].address), &[]);
     assert_eq!(code, Some(0), "{found:#?}");
     let before = Processes::of(&lab, &lab.masters);

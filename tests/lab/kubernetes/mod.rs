@@ -20,7 +20,8 @@ use crate::{
 
 #[test]
 fn three_masters_become_five_lose_two_for_a_while_and_become_three_again() {
-    let (lab, desk) = (Lab::kubernetes(3, 2, 4), Desk::new());
+    let lab = Lab::kubernetes(3, 2, 4);
+    let desk = Desk::new();
     let pristine = settings(&lab);
     let proxies = workers::files(&lab);
     wizard::adds_two_masters(&lab, &desk);
@@ -36,7 +37,8 @@ fn three_masters_become_five_lose_two_for_a_while_and_become_three_again() {
 #[ignore = "repeats the scale-out; tests/lab/run --all-faults runs it"]
 #[test]
 fn after_an_undo_a_scale_out_with_faults_ends_like_the_first() {
-    let (lab, desk) = (Lab::kubernetes(3, 2, 2), Desk::new());
+    let lab = Lab::kubernetes(3, 2, 2);
+    let desk = Desk::new();
     let pristine = settings(&lab);
     desk.add_all(&lab.cluster_file(), "all").with_code(0);
     lab.check(5);

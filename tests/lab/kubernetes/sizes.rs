@@ -12,7 +12,8 @@ use crate::{
 #[test]
 #[ignore = "10 minutes; tests/lab/run --all-faults"]
 fn one_becomes_three_and_three_become_six() {
-    let (lab, desk) = (Lab::kubernetes(1, 5, 2), Desk::new());
+    let lab = Lab::kubernetes(1, 5, 2);
+    let desk = Desk::new();
     for (masters, join) in [(1, 2), (3, 3)] {
         let file = lab.cluster_file_of(masters + join, "");
         let writer = Writer::start(&lab);
@@ -31,7 +32,8 @@ fn one_becomes_three_and_three_become_six() {
 #[test]
 #[ignore = "10 minutes; tests/lab/run --all-faults"]
 fn beside_the_runbooks_commands() {
-    let (lab, desk) = (Lab::kubernetes(3, 2, 2), Desk::new());
+    let lab = Lab::kubernetes(3, 2, 2);
+    let desk = Desk::new();
     let writer = Writer::start(&lab);
     let mut etcd_added = None;
     let ran = desk.until(&[&ADD_ALL[..], &["all"]].concat(), &lab.cluster_file(), |line| {

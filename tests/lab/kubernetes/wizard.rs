@@ -21,7 +21,10 @@ const READS: Duration = Duration::from_secs(1);
 
 /// Answers every question with `y` until the run is over. Returns the numbers of all questions and of those with a name.
 fn answer_all(terminal: &Terminal) -> (usize, usize) {
-    let (mut all, mut names, mut again, mut last) = (0, 0, 0, None);
+    let mut all = 0;
+    let mut names = 0;
+    let mut again = 0;
+    let mut last = None;
     let question = |screen: &str| {
         Some((screen.lines().find(|line| line.starts_with(" y  "))?.to_owned(), screen.contains("has changed since")))
     };
@@ -66,7 +69,8 @@ pub fn adds_two_masters(lab: &Lab, desk: &Desk) {
     let modules = ["node01", "node02"].map(|w| lab.on(w, "grep --count load_module /opt/nginx/nginx.conf; true"));
     assert_eq!(modules, ["1\n", "0\n"], "one proxy has its module from the file, one from its container's arguments");
     let before = Processes::of(lab, &lab.masters);
-    let (writer, reader) = (Writer::start(lab), Reader::start(lab, "node01"));
+    let writer = Writer::start(lab);
+    let reader = Reader::start(lab, "node01");
     let took = by_keys(desk, &lab.cluster_file());
     reader.end();
     let written = writer.end();

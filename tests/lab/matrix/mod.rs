@@ -109,7 +109,8 @@ impl ScaleOut {
         static KUBERNETES: OnceLock<Undisturbed> = OnceLock::new();
         let known = if self == Self::Etcd { &ETCD } else { &KUBERNETES };
         known.get_or_init(|| {
-            let (lab, desk) = (self.lab(), Desk::new());
+            let lab = self.lab();
+            let desk = Desk::new();
             let ran = self.add(&lab, &desk).with_code(0);
             let act = |line: &str| {
                 let (step, said) = line.split_once("] ")?.1.split_once(": ")?;
@@ -162,10 +163,12 @@ impl ScaleOut {
     /// only once.
     fn survives_everywhere(self, maker: Maker) {
         let Undisturbed { shape, actions } = self.undisturbed();
-        let (lab, desk) = (self.lab(), Desk::new());
+        let lab = self.lab();
+        let desk = Desk::new();
         let writer = Writer::start(&lab);
         let hosts = ["master01", "master02", "master03", "master04", "master05"];
-        let (mut hits, mut done) = (0, "");
+        let mut hits = 0;
+        let mut done = "";
         // What is done to etcd is struck at without Kubernetes, in less time.
         let mine = |step: &str| self == Self::Etcd || !step.starts_with("etcd.");
         let actions: Vec<_> = actions.iter().filter(|(step, _)| mine(step)).collect();
@@ -196,7 +199,8 @@ impl ScaleOut {
 #[test]
 fn one_run_with_every_kind_of_fault_ends_as_an_undisturbed_one() {
     let undisturbed = ScaleOut::Etcd.undisturbed();
-    let (lab, desk) = (ScaleOut::Etcd.lab(), Desk::new());
+    let lab = ScaleOut::Etcd.lab();
+    let desk = Desk::new();
     let writer = Writer::start(&lab);
     ScaleOut::Etcd.strikes(&lab, &desk, FIXED);
     ScaleOut::Etcd.finished(&lab, &desk, writer, &undisturbed.shape);

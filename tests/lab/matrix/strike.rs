@@ -77,7 +77,8 @@ fn full(dir: &str) -> String {
 /// strike at. `grow` is the command, up to the risk.
 fn struck(lab: &Lab, desk: &Desk, add: &[&str], step: &str, at: At, fault: Fault) -> (bool, Ran) {
     let arguments = [add, &["all", "--on-failure", "stop"]].concat();
-    let (mut hit, mut thaw) = (false, None);
+    let mut hit = false;
+    let mut thaw = None;
     let (running, ended) = mpsc::channel::<()>();
     let mut ended = Some(ended);
     let limit = if let NoRoomForJournal(kib) = fault { Some(kib) } else { None };

@@ -18,7 +18,7 @@ use banister::{
         questions::Style,
     },
     practice::{Options, Practice, Scenario, build, files::sha256},
-    remote::lock::Lock,
+    remote::script::lock::Lock,
     ui::Goal,
 };
 use tempfile::TempDir;
@@ -38,7 +38,8 @@ pub enum Kind {
 /// A cluster `prod` with masters at `NET.1` and the following addresses. The last one is new if `adds`.
 pub fn cluster(kind: Kind, net: &str, masters: u8, adds: bool) -> Practice {
     let list: Vec<_> = (1..=masters).map(|n| format!("{{ name: master0{n}, address: {net}.{n} }}")).collect();
-    let (list, new) = (list.join(", "), if adds { format!("master0{masters}") } else { String::new() });
+    let list = list.join(", ");
+    let new = if adds { format!("master0{masters}") } else { String::new() };
     let kind = match kind {
         Kind::HandBuilt => format!("etcd: 3.4.23\nhosts: {{ master0{masters}: {{ firewalld: {adds} }} }}"),
         Kind::Kubeadm => "etcd: 3.6.15\nlayout: static-pods".to_owned(),

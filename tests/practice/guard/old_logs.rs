@@ -56,7 +56,8 @@ fn touch(practice: &Practice, host: &str, path: &str, hours: i64) {
 fn their_undo_works_and_keeps_the_data_of_the_member() {
     in_still_time(async {
         for (format, kind) in [(1, HandBuilt), (2, Kubeadm), (3, Kubeadm)] {
-            let (practice, jump_host) = (cluster(kind, "10.0.0", 2, true), JumpHost::new());
+            let practice = cluster(kind, "10.0.0", 2, true);
+            let jump_host = JumpHost::new();
             done(&jump_host, &practice, Goal::Apply).await;
             make_old(&jump_host, format, |_, _| ());
             done(&jump_host, &practice, Goal::Undo).await;
@@ -99,7 +100,8 @@ fn they_delete_no_file_that_is_older_than_the_run() {
 #[test]
 fn they_restore_no_certificate_beside_another_key() {
     in_still_time(async {
-        let (practice, jump_host) = (cluster(Kubeadm, "10.0.0", 1, false), JumpHost::new());
+        let practice = cluster(Kubeadm, "10.0.0", 1, false);
+        let jump_host = JumpHost::new();
         done(&jump_host, &practice, Goal::Renew(None)).await;
         make_old(&jump_host, 3, |_, _| ());
         practice.with(|world| others::kubeadm_certs_renew(world, &HostName::new("master01")));
@@ -110,7 +112,8 @@ fn they_restore_no_certificate_beside_another_key() {
 #[test]
 fn a_later_edit_is_shown_and_only_a_person_can_approve_its_loss() {
     in_still_time(async {
-        let (practice, jump_host) = (cluster(HandBuilt, "10.0.0", 2, true), JumpHost::new());
+        let practice = cluster(HandBuilt, "10.0.0", 2, true);
+        let jump_host = JumpHost::new();
         let file = "node01:/opt/nginx/nginx.conf";
         let before = practice.read_text(file).unwrap();
         done(&jump_host, &practice, Goal::Apply).await;

@@ -17,8 +17,8 @@ use banister::{
     remote::{
         Content, Do, Put,
         kube::ApiAt,
-        lock::Lock,
         op::{Owner, UnitVerb},
+        script::lock::Lock,
     },
 };
 
@@ -114,8 +114,8 @@ fn rule_1_no_host_or_node_of_another_cluster_changes() {
 #[test]
 fn rule_2_a_member_keeps_what_it_needs_and_does_not_stop() {
     in_still_time(async {
-        let (loses, stops) =
-            ("master02 is a member of etcd, and would lose", "master02 is a voter, and its etcd would stop");
+        let loses = "master02 is a member of etcd, and would lose";
+        let stops = "master02 is a voter, and its etcd would stop";
         let aside = |dir: &str| Do::SetAside { dir: dir.into(), to: "/root/aside".into() };
         let pods = desk(Kubeadm, 3);
         for (reason, op) in [
@@ -239,7 +239,8 @@ fn rule_3_a_file_that_has_changed_since_the_plan_is_not_written() {
 fn rule_4_no_data_and_no_only_key_is_deleted() {
     in_still_time(async {
         let desk = desk(Kubeadm, 2);
-        let (key, alone) = ("/etc/kubernetes/pki/apiserver-kubelet-client.key", "has a private key without a copy");
+        let alone = "has a private key without a copy";
+        let key = "/etc/kubernetes/pki/apiserver-kubelet-client.key";
         // The simulated masters have the same keys, real ones do not.
         for file in [key, "/etc/kubernetes/scheduler.conf", "/var/lib/kubelet/pki/kubelet-client-current.pem"]
             .map(|path| format!("master02:{path}"))
@@ -257,7 +258,8 @@ fn rule_4_no_data_and_no_only_key_is_deleted() {
 
         // The other master has the first key, and the step copies the second.
         let ran = run(&desk, move |plan| {
-            let (from, to) = (vec![key.into()], "/root/copy/keys".into());
+            let from = vec![key.into()];
+            let to = "/root/copy/keys".into();
             plan.run(&host("master02"), remove("/etc/kubernetes/pki/front-proxy-ca.key"));
             plan.run(&host("master02"), Do::BackupTrees { from, except: "/none".into(), to });
             plan.run(&host("master02"), remove(key));

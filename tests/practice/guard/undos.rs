@@ -43,7 +43,8 @@ fn an_add_that_another_machine_has_finished_is_not_undone() {
 #[test]
 fn the_firewall_does_not_return_to_a_host_that_has_become_a_voter() {
     in_still_time(async {
-        let (practice, first) = (cluster(HandBuilt, "10.0.0", 2, true), JumpHost::new());
+        let practice = cluster(HandBuilt, "10.0.0", 2, true);
+        let first = JumpHost::new();
         let operator = Approver { stops_at: Some("etcd.install"), ..Approver::flags(Risk::Quorum) };
         first.run_with(&practice, Goal::Apply, Arc::new(operator)).await;
         done(&JumpHost::new(), &practice, Goal::Apply).await;
@@ -54,7 +55,8 @@ fn the_firewall_does_not_return_to_a_host_that_has_become_a_voter() {
 #[test]
 fn a_master_that_serves_keeps_the_programs_that_a_stopped_run_gave_it() {
     in_still_time(async {
-        let (practice, second) = (cluster(HandBuilt, "10.0.0", 2, true), JumpHost::new());
+        let practice = cluster(HandBuilt, "10.0.0", 2, true);
+        let second = JumpHost::new();
         let until = |step| Arc::new(Approver { stops_at: Some(step), ..Approver::flags(Risk::Quorum) });
         let first = JumpHost::new();
         first.run_with(&practice, Goal::Apply, until("kube.packages")).await;
@@ -67,7 +69,8 @@ fn a_master_that_serves_keeps_the_programs_that_a_stopped_run_gave_it() {
 #[test]
 fn a_node_that_has_registered_again_is_not_deleted() {
     in_still_time(async {
-        let (practice, jump_host) = (cluster(Kubeadm, "10.0.0", 2, true), JumpHost::new());
+        let practice = cluster(Kubeadm, "10.0.0", 2, true);
+        let jump_host = JumpHost::new();
         done(&jump_host, &practice, Goal::Apply).await;
         // As if the host had joined again an hour later.
         practice.with(|world| {
@@ -81,7 +84,8 @@ fn a_node_that_has_registered_again_is_not_deleted() {
 #[test]
 fn an_undo_does_not_need_the_master_that_the_run_has_used() {
     in_still_time(async {
-        let (practice, jump_host) = (cluster(Kubeadm, "10.0.0", 4, true), JumpHost::new());
+        let practice = cluster(Kubeadm, "10.0.0", 4, true);
+        let jump_host = JumpHost::new();
         done(&jump_host, &practice, Goal::Apply).await;
         practice.with(|world| others::kubeadm_reset(world, &HostName::new("master01")));
         tokio::time::sleep(std::time::Duration::from_secs(1)).await;
@@ -108,7 +112,8 @@ fn the_run_log_of_another_cluster_with_the_same_names_is_refused() {
 #[test]
 fn of_two_clusters_with_one_name_each_undoes_its_own_change() {
     in_still_time(async {
-        let (jump_host, clusters) = (JumpHost::new(), [1, 2].map(|_| cluster(Kubeadm, "10.0.0", 1, false)));
+        let jump_host = JumpHost::new();
+        let clusters = [1, 2].map(|_| cluster(Kubeadm, "10.0.0", 1, false));
         let certificate = |practice: &Practice| practice.read_text("master01:/etc/kubernetes/pki/apiserver.crt");
         let before = clusters.each_ref().map(certificate);
         for practice in &clusters {
@@ -124,7 +129,8 @@ fn of_two_clusters_with_one_name_each_undoes_its_own_change() {
 #[test]
 fn a_renewal_is_not_undone_on_any_host_after_new_keys_on_one() {
     in_still_time(async {
-        let (practice, jump_host) = (cluster(Kubeadm, "10.0.0", 3, false), JumpHost::new());
+        let practice = cluster(Kubeadm, "10.0.0", 3, false);
+        let jump_host = JumpHost::new();
         done(&jump_host, &practice, Goal::Renew(None)).await;
         practice.with(|world| others::kubeadm_certs_renew(world, &HostName::new("master03")));
         jump_host.assert_undo_is_blocked(&practice, "server.crt on master03 is not as banister left it (rule 3").await;
@@ -134,7 +140,8 @@ fn a_renewal_is_not_undone_on_any_host_after_new_keys_on_one() {
 #[test]
 fn an_edit_since_the_run_blocks_the_undo_until_it_is_reversed() {
     in_still_time(async {
-        let (practice, jump_host) = (cluster(HandBuilt, "10.0.0", 2, true), JumpHost::new());
+        let practice = cluster(HandBuilt, "10.0.0", 2, true);
+        let jump_host = JumpHost::new();
         done(&jump_host, &practice, Goal::Apply).await;
         // The undo would reach the first one late, and delete the second one with its directory.
         for file in ["master01:/etc/etcd/etcd.conf", "master02:/etc/kubernetes/admin.conf"] {

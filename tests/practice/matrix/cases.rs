@@ -14,7 +14,7 @@ use banister::{
         run_log::{Line, Record},
     },
     inspect::Checked,
-    remote::lock,
+    remote::script::lock,
     steps::begun,
 };
 use etcd_client::proto::PbRangeRequest;
@@ -109,7 +109,8 @@ pub async fn case(stage: &Stage, strike: Strike, at: usize) -> Result<Ended, Str
     if written.is_empty() || written != keys(&desk, "/seed") {
         wrong.push("an acknowledged write is lost".into());
     }
-    let (taken, left) = (striker.acknowledged.lock().unwrap().len(), keys(&desk, "/live").len());
+    let taken = striker.acknowledged.lock().unwrap().len();
+    let left = keys(&desk, "/live").len();
     if taken != left {
         wrong.push(format!("{left} of {taken} writes made meanwhile are there"));
     }
@@ -198,7 +199,8 @@ async fn settled(desk: &Desk) -> Result<Checked, String> {
 
 /// Keys in etcd with this prefix, with their revisions.
 fn keys(desk: &Desk, below: &str) -> Vec<String> {
-    let (key, range_end) = (format!("{below}/").into(), format!("{below}0").into());
+    let key = format!("{below}/").into();
+    let range_end = format!("{below}0").into();
     let request = PbRangeRequest { key, range_end, ..PbRangeRequest::default() };
     desk.practice.with(|w| {
         let cluster = w.etcd.clusters.values().max_by_key(|c| c.members.len());

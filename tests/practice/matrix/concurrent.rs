@@ -8,9 +8,12 @@ use banister::{
     engine::{Phase, confirm::Choice, event::Outcome},
     practice::{
         Fault, Practice,
-        tap::{Change, Reply, Tap},
+        hook::{Change, Reply, Tap},
     },
-    remote::{Do, Io, container::parked, processes::Program},
+    remote::{
+        Do, Io,
+        script::{container::parked, processes::Program},
+    },
 };
 
 use tokio::sync::Mutex;
@@ -46,7 +49,8 @@ fn another_package_manager_is_waited_for_and_named_if_it_does_not_end() {
 #[test]
 fn a_manifest_comes_back_by_itself_when_the_run_dies_while_it_is_renamed() {
     in_still_time(async {
-        let (desk, host) = (Desk::new("etcd-3.4"), HostName::new("master02"));
+        let desk = Desk::new("etcd-3.4");
+        let host = HostName::new("master02");
         let manifest = desk.cluster().kube.manifests.join("kube-apiserver.json");
         let there = |path: &Path| desk.host("master02", |h| h.files.entry(path).is_some());
         let op = Do::RestartPod { manifest: manifest.clone(), program: Program::Apiserver, seconds: 60 }.into();

@@ -67,7 +67,8 @@ async fn with_members_down(stage: &Stage, down: &[&str]) -> Result<bool, String>
 fn every_step_is_refused_while_a_member_is_down_and_none_can_be_spared() {
     for (scenario, all_phases) in [("etcd-3.4", true), ("etcd-3.3", false)] {
         let stages = walked(scenario);
-        let (mut refused, mut wrong) = (0, Vec::new());
+        let mut refused = 0;
+        let mut wrong = Vec::new();
         for stage in stages.iter().filter(|stage| all_phases || of_etcd(stage)) {
             match in_still_time(with_members_down(stage, &[DOWN])) {
                 Ok(yes) => refused += usize::from(yes),
@@ -82,7 +83,8 @@ fn every_step_is_refused_while_a_member_is_down_and_none_can_be_spared() {
 /// In the Kubernetes phases, two of the five voters are down.
 #[test]
 fn with_two_of_five_down_nothing_of_kubernetes_is_changed_either() {
-    let (mut refused, mut wrong) = (0, Vec::new());
+    let mut refused = 0;
+    let mut wrong = Vec::new();
     for stage in walked("etcd-3.4").iter().filter(|s| !of_etcd(s)) {
         match in_still_time(with_members_down(stage, &[DOWN, SECOND])) {
             Ok(yes) => refused += usize::from(yes),
@@ -118,7 +120,8 @@ fn an_undo_waits_until_the_member_that_is_down_is_repaired() {
     in_still_time(async {
         let desk = Desk::new("etcd-3.3");
         assert_eq!(desk.add().await.outcome, Outcome::Done);
-        let (fault, other) = (stop(&desk, DOWN), stop(&desk, SECOND));
+        let fault = stop(&desk, DOWN);
+        let other = stop(&desk, SECOND);
         let before = desk.state();
         let ran = desk.undo_step().await;
         assert_eq!(ran.outcome, Outcome::Refused, "{}", ran.why);

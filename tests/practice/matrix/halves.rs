@@ -59,7 +59,8 @@ fn a_member_that_was_added_and_not_started() {
 fn a_member_that_runs_and_no_boot_would_start() {
     for scenario in ["etcd-3.4", "etcd-3.3"] {
         goes_on(scenario, "etcd.conf", |world, _, desk| {
-            let (unit, host) = (desk.cluster().etcd.unit.clone(), HostName::new("master04"));
+            let unit = desk.cluster().etcd.unit.clone();
+            let host = HostName::new("master04");
             assert_eq!(systemctl(world, &host, UnitVerb::Disable, &unit).0, 0);
         });
     }
@@ -69,7 +70,8 @@ fn a_member_that_runs_and_no_boot_would_start() {
 fn a_member_that_runs_is_not_taken_out_because_its_unit_cannot_be_enabled() {
     let stage = walked("etcd-3.4").iter().find(|s| s.step == "etcd.conf").unwrap();
     in_still_time(async {
-        let (desk, host) = (stage.desk(), HostName::new("master04"));
+        let desk = stage.desk();
+        let host = HostName::new("master04");
         desk.practice.with(|w| {
             assert_eq!(systemctl(w, &host, UnitVerb::Disable, &desk.cluster().etcd.unit).0, 0);
             Fault::ReadOnly { host: host.to_string() }.strike(w, desk.cluster());
@@ -115,7 +117,7 @@ fn a_manifest_that_was_replaced_while_kubelet_has_not_looked() {
 fn a_manifest_that_waits_under_its_dot_name() {
     goes_on("etcd-3.4", "apiserver.rollout@master03", |world, _, desk| {
         let manifest = desk.cluster().kube.manifests.join("kube-apiserver.json");
-        let parked = banister::remote::container::parked(&manifest);
+        let parked = banister::remote::script::container::parked(&manifest);
         world.hosts.get_mut(&HostName::new("master03")).unwrap().files.rename(&manifest, &parked).unwrap();
     });
 }

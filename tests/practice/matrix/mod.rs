@@ -35,7 +35,7 @@ use banister::{
     cluster::Cluster,
     engine::{Phase, confirm::Choice, event::Outcome},
     inspect::Observed,
-    practice::{Practice, tap::Change, world::World},
+    practice::{Practice, hook::Change, world::World},
 };
 
 use super::harness::{Desk, SPEED};
@@ -85,7 +85,8 @@ async fn walk(scenario: &str) -> Vec<Stage> {
     for (index, step) in steps.iter().enumerate() {
         let (world, now) = desk.practice.with(World::kept);
         let before = desk.state();
-        let (scribe, lines) = (Arc::new(Scribe::default()), desk.run_log().len());
+        let scribe = Arc::new(Scribe::default());
+        let lines = desk.run_log().len();
         desk.practice.set_tap(Some(scribe.clone()));
         let one = std::slice::from_ref(step);
         let ran = desk.run_through(&cx.etcd, one, &cx.stamp, Choice::Stop, Phase::Workers).await;
@@ -144,7 +145,9 @@ fn cases_of(scenario: &str, strikes: &[Strike], each: usize, of: impl Fn(&Stage)
     }
     // Of several words one has to be in it.
     cases.retain(|case| only.as_ref().is_none_or(|o| o.split(',').any(|word| name(case).contains(word))));
-    let (next, wrong, seen) = (AtomicUsize::new(0), Mutex::new(Vec::new()), Mutex::new(BTreeSet::new()));
+    let next = AtomicUsize::new(0);
+    let wrong = Mutex::new(Vec::new());
+    let seen = Mutex::new(BTreeSet::new());
     let threads = std::thread::available_parallelism().map_or(2, std::num::NonZero::get);
     std::thread::scope(|scope| {
         for _ in 0..threads {

@@ -14,8 +14,8 @@ use banister::{
     engine::confirm::Choice,
     practice::{
         Fault, Practice,
+        hook::{Change, Reply, Tap},
         host::Power,
-        tap::{Change, Reply, Tap},
         world::World,
     },
 };
@@ -265,7 +265,8 @@ impl Striker {
 
     /// Restores power or resumes the host after this time.
     fn back_up(&self, host: &HostName, later: Duration) {
-        let (practice, host) = (self.practice.clone(), host.clone());
+        let practice = self.practice.clone();
+        let host = host.clone();
         tokio::spawn(async move {
             practice.with(|w| w.clock).sleep(later).await;
             practice.with(|w| w.power(&host, Power::Up));

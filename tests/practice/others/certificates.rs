@@ -38,7 +38,8 @@ pub fn pairs(host: &Host) -> Vec<Pair> {
         let name = key_path.to_str()?;
         let of_kubeadm = name.strip_suffix(".key").map(|stem| format!("{stem}.crt"));
         let cert_path = PathBuf::from(of_kubeadm.or_else(|| Some(format!("{}.pem", name.strip_suffix("-key.pem")?)))?);
-        let (cert, key) = (host.files.read(&cert_path).ok()?, host.files.read(key_path).ok()?);
+        let cert = host.files.read(&cert_path).ok()?;
+        let key = host.files.read(key_path).ok()?;
         Some(Pair { cert_path, key_path: key_path.clone(), cert, key })
     };
     host.files.below(Path::new("/etc")).filter_map(|(path, _)| pair(path)).collect()
@@ -128,7 +129,8 @@ pub fn kubeadm_certs_renew(world: &mut World, name: &HostName) {
 /// A kubeconfig with a new certificate and key inside.
 fn with_new_client(text: &str, authorities: &[Authority]) -> Option<String> {
     let value = |key: &str| text.split_once(key)?.1.split_whitespace().next();
-    let (cert, key) = (value("client-certificate-data:")?, value("client-key-data:")?);
+    let cert = value("client-certificate-data:")?;
+    let key = value("client-key-data:")?;
     let new = Leaf::read(&STANDARD.decode(cert).ok()?, authorities)?.with_new_key();
     Some(text.replace(cert, &STANDARD.encode(new.cert)).replace(key, &STANDARD.encode(new.key)))
 }

@@ -24,10 +24,10 @@ use banister::{
     },
     practice::{
         Practice,
-        tap::{Change, Reply, Tap},
+        hook::{Change, Reply, Tap},
     },
-    remote::lock::Lock,
-    steps::balancer,
+    remote::script::lock::Lock,
+    steps::clients::balancer,
     ui::Goal,
 };
 use tokio::sync::{Notify, mpsc};

@@ -44,7 +44,8 @@ impl Dice {
 pub fn story(seed: u64) -> Story {
     let mut dice = Dice(seed);
     let shape = shape(&mut dice);
-    let (length, has_second) = (5 + dice.below(11), dice.percent(25));
+    let length = 5 + dice.below(11);
+    let has_second = dice.percent(25);
     let guesses = [Which::First, Which::Second].map(|which| Guess::new(shape, which));
     let mut author = Author { dice, shape, has_second, guesses, can_undo: Vec::new() };
     Story { shape, events: (0..length).map(|_| author.event()).collect() }
@@ -135,7 +136,8 @@ impl Author {
     fn event(&mut self) -> Event {
         let which = if self.has_second && self.dice.percent(35) { Which::Second } else { Which::First };
         let kind = self.kind(which);
-        let (member, outsider) = (self.host(which, true), self.host(which, false));
+        let member = self.host(which, true);
+        let outsider = self.host(which, false);
         let guess = &mut self.guesses[which as usize];
         let change = match kind {
             Kind::Apply => {
@@ -209,8 +211,10 @@ impl Author {
     }
 
     fn edits(&mut self, which: Which) -> Vec<Edit> {
-        let (add, another) = (Edit::Add(self.host(which, false)), Edit::Add(self.host(which, false)));
-        let (member, guess) = (self.host(which, true), &self.guesses[which as usize]);
+        let add = Edit::Add(self.host(which, false));
+        let another = Edit::Add(self.host(which, false));
+        let member = self.host(which, true);
+        let guess = &self.guesses[which as usize];
         let remove = Edit::Remove(guess.dead.last().copied().filter(|_| self.dice.percent(80)).unwrap_or(member));
         let size = guess.members.len();
         let has_room = usize::from(size < self.shape.hosts().count());
@@ -279,7 +283,8 @@ impl Author {
             Verb::Renew(_) => (5, 12 + 12 * self.shape.masters),
             Verb::Undo => (3 * scale, 16 * scale),
         };
-        let (question, operation) = (self.dice.below(questions), self.dice.below(operations));
+        let question = self.dice.below(questions);
+        let operation = self.dice.below(operations);
         let phase = self.dice.one_of(&[Phase::Etcd, Phase::Kubernetes, Phase::Certificate, Phase::Start]).unwrap();
         let applies = usize::from(matches!(verb, Verb::Apply(_)));
         self.dice.weighted(&[

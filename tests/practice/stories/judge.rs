@@ -176,7 +176,9 @@ impl Health {
 fn services(world: &mut World, name: &HostName) -> BTreeSet<Service> {
     let reaches_api = kubelet::reached_by(world, name).is_some();
     let world = &*world;
-    let (host, etcd, now) = (&world.hosts[name], etcd(world), world.clock.now());
+    let host = &world.hosts[name];
+    let etcd = etcd(world);
+    let now = world.clock.now();
     let is_valid = |pem: &[u8]| CertInfo::from_pem(pem).is_ok_and(|cert| cert.valid_at(host.epoch_ms() / 1000));
 
     let member = world.etcd.processes.iter().find(|process| process.host == *name && process.cluster == etcd.id);
@@ -184,7 +186,8 @@ fn services(world: &mut World, name: &HostName) -> BTreeSet<Service> {
     let has_certificates = member.is_some_and(|process| {
         let pairs = [&process.config.client, &process.config.peer];
         pairs.iter().all(|pair| {
-            let (cert, key) = (host.files.read(&pair.cert), host.files.read(&pair.key));
+            let cert = host.files.read(&pair.cert);
+            let key = host.files.read(&pair.key);
             key.is_ok() && cert.is_ok_and(|pem| is_valid(&pem))
         })
     });

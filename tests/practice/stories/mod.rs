@@ -42,7 +42,8 @@ const SHRUNK: usize = 2;
 
 /// Does the work for each item, on all processors. The results are in the order of the items.
 fn on_all_processors<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
-    let (next, results) = (AtomicUsize::new(0), Mutex::new(BTreeMap::new()));
+    let next = AtomicUsize::new(0);
+    let results = Mutex::new(BTreeMap::new());
     let worker = || {
         let taken = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
         for index in taken.take_while(|index| *index < items.len()) {
@@ -107,8 +108,8 @@ fn failures(all: &BTreeMap<u64, Played>) -> String {
 
 fn play_seeds(usual_count: u64) {
     let number = |variable: &str| std::env::var(variable).ok().map(|text| text.parse::<u64>().expect(variable));
-    let (first, count) =
-        (number("BANISTER_STORIES_FROM").unwrap_or(0), number("BANISTER_STORIES").unwrap_or(usual_count));
+    let first = number("BANISTER_STORIES_FROM").unwrap_or(0);
+    let count = number("BANISTER_STORIES").unwrap_or(usual_count);
     let seeds: Vec<_> = (first..first + count).collect();
     let began = Instant::now();
     let all = on_all_processors(&seeds, |seed| {

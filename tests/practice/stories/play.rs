@@ -13,7 +13,7 @@ use banister::{
     app::{Home, Session},
     cluster::HostName,
     practice::{Practice, world::World},
-    remote::lock,
+    remote::script::lock,
 };
 use regex::{Captures, Regex};
 use tempfile::TempDir;
@@ -98,7 +98,8 @@ impl Stage {
     async fn new(story: &Story) -> Self {
         let mut sites = BTreeMap::new();
         for which in story.events.iter().filter_map(Event::cluster).collect::<BTreeSet<_>>() {
-            let (shape, practice) = (story.shape, story.shape.build(which));
+            let shape = story.shape;
+            let practice = story.shape.build(which);
             let founders = practice.with(|world| judge::members(world));
             let site = Site { shape, practice, file: File::new(shape, which), founders, known_to: BTreeSet::new() };
             site.rest().await;
@@ -116,7 +117,8 @@ impl Stage {
 
     async fn command(&mut self, which: Which, command: &Command) -> (Told, Option<Wrong>) {
         self.date += PAUSE;
-        let (home, site) = (self.home(command.from), self.sites.get_mut(&which).unwrap());
+        let home = self.home(command.from);
+        let site = self.sites.get_mut(&which).unwrap();
         let members = site.practice.with(|world| judge::members(world));
         site.founders.retain(|host| members.contains(host));
         if let Verb::Apply(edits) = &command.verb {

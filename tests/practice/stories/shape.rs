@@ -122,8 +122,10 @@ impl Shape {
 
 /// Puts a DNS name into the URLs of a host's member, in etcd and in its settings.
 fn use_dns_name(world: &mut World, name: &HostName, urls: Urls) {
-    let (address, dns) = (world.hosts[name].address, format!("{name}.internal"));
-    let (peer, client) = (format!("https://{dns}:2380"), format!("https://{dns}:2379"));
+    let address = world.hosts[name].address;
+    let dns = format!("{name}.internal");
+    let peer = format!("https://{dns}:2380");
+    let client = format!("https://{dns}:2379");
     let process = world.etcd.processes.iter_mut().find(|process| process.host == *name).unwrap();
     let member = world.etcd.clusters.get_mut(&process.cluster).unwrap().members.get_mut(&process.member).unwrap();
     (member.peer_urls, process.config.advertise_peer) = (vec![peer.clone()], vec![peer.clone()]);

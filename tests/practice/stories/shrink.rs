@@ -11,7 +11,8 @@ use super::{
 pub fn shrink(mut shortest: Played) -> Played {
     let broken = |played: &Played| played.wrong.as_ref().map(|wrong| wrong.broken);
     // What has just failed rarely works after one more change, so a round continues where it is.
-    let (mut at, mut has_shrunk) = (0, false);
+    let mut at = 0;
+    let mut has_shrunk = false;
     loop {
         let Some(candidate) = simpler(&shortest.story).into_iter().nth(at) else {
             if !has_shrunk {

@@ -1,0 +1,166 @@
+//! `banister practice`: runs the same steps on a simulated cluster in memory.
+
+use std::{path::Path, sync::Arc};
+
+use tokio::sync::mpsc;
+
+use super::no_tui::{ByFlags, print_lines};
+use crate::{
+    app::{
+        Code, Flags, Task, bad_input,
+        cli::{OnFailure, PracticeArgs, RenewArgs, ReportArgs},
+        history, run_steps,
+        session::{Hosts, Session},
+        tui::Visit,
+    },
+    cluster::Cluster,
+    engine::{Phase, Risk, event::Outcome},
+    practice::{self, Options, Practice, Scenario, ScenarioError},
+    remote::NoOperator,
+    training::drill::Drill,
+    ui::{Goal, Theme},
+};
+
+/// Speed of the simulated clock with `--fast`.
+const FAST: u32 = 100;
+
+/// Speed of the simulated clock while `--undo` prepares the cluster.
+const OUT_OF_SIGHT: u32 = 1000;
+
+/// Builds the scenario and runs the steps. Returns the exit code.
+pub async fn run(args: &PracticeArgs, theme: Theme) -> Code {
+    if args.list {
+        list();
+        return Ok(0);
+    }
+    let speed = if args.fast { FAST } else { 1 };
+    let options = Options { speed, workers: args.workers, seed: args.seed };
+    let (drill, practice) = build(&args.scenario, options).map_err(bad_input)?;
+    if args.run.no_tui.no_tui {
+        let (name, about) = match &drill {
+            Some(drill) => (&drill.name, drill.story.get().trim().trim_end_matches(['.', '。']).to_owned()),
+            None => (&args.scenario, about(&args.scenario)),
+        };
+        print_lines([tr!("[practice] {name}: {about}; all hosts are simulated", name, about)]);
+    }
+    let cluster = practice.cluster.clone();
+    let hosts = Hosts::Practice(practice.clone());
+    let mut task = task_of(&args.scenario, args.run.stop_after.unwrap_or(Phase::LAST));
+    if args.undo {
+        print_lines([trs!("[practice] adding the new masters first, so that you can undo it")]);
+        add_masters(&practice, &hosts, task, speed).await.map_err(|why| {
+            eprintln!("banister: {}", tr!("cannot add masters to the practice cluster: {why}", why));
+            Outcome::Failed.code()
+        })?;
+        task = Task::UNDO;
+    }
+    let Some(flags) = args.run.no_tui.flags(args.run.on_failure, false) else {
+        let visit = Visit::of(hosts, (args.undo || args.run.stop_after.is_some()).then_some(task));
+        let visit = Visit { walk: args.quiz.then(|| args.scenario.clone()), drill: drill.map(Arc::new), ..visit };
+        return crate::app::show(visit, args.run.extras(theme)).await;
+    };
+    let code = run_steps(&hosts, task, Some(flags), args.run.extras(theme)).await;
+    tell_report(&cluster, &args.scenario, code == Ok(0) && task.goal == Goal::Apply);
+    code
+}
+
+/// A scenario that sets the lifetime of its certificates is about renewing them.
+fn task_of(scenario: &str, through: Phase) -> Task {
+    match Scenario::find(scenario) {
+        Ok(Scenario { certificates_last: Some(_), .. }) => Task { goal: Goal::Renew(None), through },
+        _ => Task { goal: Goal::Apply, through },
+    }
+}
+
+/// Renews the certificates of a simulated cluster.
+pub async fn renew(scenario: &Scenario, args: &RenewArgs, theme: Theme) -> Code {
+    let practice = practice::build(scenario, Options::default()).map_err(bad_input)?;
+    let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
+    run_steps(&Hosts::Practice(practice), args.task(), flags, args.run.extras(theme)).await
+}
+
+/// A guided walk or a drill of the first screen.
+pub fn lesson(name: &str, is_walk: bool) -> Result<Visit, String> {
+    let (drill, practice) = build(name, Options::default()).map_err(|e| e.to_string())?;
+    Ok(Visit {
+        walk: is_walk.then(|| name.into()),
+        drill: drill.map(Arc::new),
+        ..Visit::of(Hosts::Practice(practice), None)
+    })
+}
+
+/// Writes the report and prints its path. If masters were `added`, also prints the command for the undo.
+fn tell_report(cluster: &Cluster, scenario: &str, added: bool) {
+    match history::write_report(cluster) {
+        Ok(Some(path)) => {
+            print_lines([tr!("[practice] report: {path}", path = path.display())]);
+            if added {
+                let again = format!("banister practice {scenario} --undo");
+                print_lines([tr!("[practice] to practice the undo: {command}", command = again)]);
+            }
+        }
+        Ok(None) => {}
+        Err(e) => eprintln!("banister: {}", tr!("cannot write the report: {why}", why = e)),
+    }
+}
+
+/// Builds the cluster of a scenario or a drill.
+fn build(name: &str, options: Options) -> Result<(Option<Drill>, Practice), ScenarioError> {
+    if let Some(drill) = Drill::find(name)? {
+        let practice = drill.build(options)?;
+        return Ok((Some(drill), practice));
+    }
+    let scenario = Scenario::find(name).map_err(|e| match e {
+        ScenarioError::Unknown { name, known } => {
+            let drills: Vec<_> = Drill::names().collect();
+            ScenarioError::Unknown { name, known: format!("{known}, {}", drills.join(", ")) }
+        }
+        other => other,
+    })?;
+    Ok((None, practice::build(&scenario, options)?))
+}
+
+/// Description of a built-in scenario.
+fn about(scenario: &str) -> String {
+    Scenario::find(scenario).map(|s| s.about.get().to_owned()).unwrap_or_default()
+}
+
+/// Prints the scenarios, then the drills with their difficulty.
+fn list() {
+    print_lines([tr!("Scenarios:")]);
+    print_lines(Scenario::names().map(|name| format!("  {name:20} {}", about(name))));
+    print_lines([tr!("Drills (* easy, *** hard):")]);
+    for drill in Drill::names().filter_map(|name| Drill::find(name).ok().flatten()) {
+        let level = "*".repeat(usize::from(drill.level));
+        print_lines([format!("  {:20} {level:3} {}", drill.name, drill.title.get())]);
+    }
+}
+
+/// Built-in scenario with the name given as FILE. `None` if there is a file with that name.
+pub fn named(file: &Path) -> Option<Scenario> {
+    let name = file.to_str().filter(|_| !file.exists())?;
+    Scenario::names().find(|known| *known == name).and_then(|name| Scenario::find(name).ok())
+}
+
+/// Prints the report of the latest practice run of a scenario.
+pub fn report(scenario: &Scenario, args: &ReportArgs) -> Code {
+    let cluster = practice::cluster_of(scenario, Options::default()).map_err(bad_input)?;
+    history::print(&cluster, args)
+}
+
+/// Adds the masters without a screen. Writes a run log, like every run.
+async fn add_masters(practice: &Practice, hosts: &Hosts, task: Task, speed: u32) -> Result<(), String> {
+    practice.with(|w| w.clock.set_speed(OUT_OF_SIGHT));
+    let session = Session::new(hosts, Arc::new(NoOperator), None);
+    let checked = session.check().await;
+    if let Some(finding) = Session::for_task(checked.clone(), task).observed.blocking().first() {
+        return Err(format!("{}. {}", finding.what, finding.fix));
+    }
+    let flags = Flags { approve: Risk::Quorum, on_failure: OnFailure::Stop, take_over: false };
+    let operator = Arc::new(ByFlags { flags, two_person_approval: false });
+    let (events, _unread) = mpsc::unbounded_channel();
+    let run = session.prepare(session.steps(&checked, task).await?, task, operator, events, Arc::default())?;
+    let (outcome, why) = run.go(0).await;
+    practice.with(|w| w.clock.set_speed(speed));
+    if outcome == Outcome::Done { Ok(()) } else { Err(why) }
+}

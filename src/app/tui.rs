@@ -1,0 +1,382 @@
+//! The loop of the screens. It turns keys, engine events, check results and signals into messages for the model, and runs
+//! the effects that the model returns.
+
+mod asked;
+pub mod clipboard;
+pub mod drill;
+pub mod edit;
+pub mod input;
+pub mod live;
+pub mod screen;
+pub mod two_person_approval;
+pub mod welcome;
+mod work;
+
+use std::{
+    collections::VecDeque,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Instant,
+};
+
+use rustix::process::{Signal, getpid, kill_process};
+use secrecy::SecretString;
+use tokio::{
+    sync::{
+        mpsc::{self, UnboundedReceiver},
+        oneshot,
+    },
+    task::JoinSet,
+    time::sleep,
+};
+
+pub(super) use asked::AtScreen;
+
+use self::work::Ready;
+use self::{
+    drill::Trainee,
+    live::{Live, forward},
+    screen::Taken,
+    two_person_approval::TwoPersonApproval,
+};
+use super::{
+    Task,
+    commands::no_tui::print_lines,
+    session::{Hosts, Session},
+};
+use crate::{
+    cluster::HostName,
+    engine::{
+        Confirmed,
+        confirm::{Choice, ConfirmRequest, Failure},
+        event::{Event, Outcome, StepState},
+        questions::Style,
+    },
+    inspect::Checked,
+    remote::ssh,
+    training::drill::Drill,
+    ui::{Ask, ConnectState, DrillWish, Effect, Model, Msg, Now, Pace, Secret, Setup, update, view},
+    watch::LogMsg,
+};
+
+/// What the screens show. Without hosts or an address, that is the first screen.
+#[derive(Clone, Default)]
+pub(super) struct Visit {
+    pub hosts: Option<Hosts>,
+    /// Leads to the hosts.
+    pub address: Option<String>,
+    /// Its plan opens instead of the cluster view.
+    pub task: Option<Task>,
+    pub notes: Vec<String>,
+    /// Name of the guided walk.
+    pub walk: Option<String>,
+    pub drill: Option<Arc<Drill>>,
+}
+
+impl Visit {
+    pub fn of(hosts: Hosts, task: Option<Task>) -> Self {
+        Self { hosts: Some(hosts), task, ..Self::default() }
+    }
+}
+
+/// Shows the screens, then restores the terminal. Returns the exit code.
+pub(super) async fn run(mut visit: Visit, mut taken: Taken) -> u8 {
+    loop {
+        let (mut wizard, inbox) = Wizard::new(visit, &mut taken);
+        match wizard.run(inbox).await {
+            Leave::For(next) => visit = *next,
+            Leave::Quit => {
+                let outcome = wizard.outcome;
+                let farewell = wizard.model.farewell();
+                drop(wizard);
+                taken.give_back();
+                print_lines(farewell);
+                return outcome.code();
+            }
+        }
+    }
+}
+
+enum Leave {
+    Quit,
+    For(Box<Visit>),
+}
+
+/// Messages from banister's own tasks. If a message has a sender, the answer goes there.
+pub(super) enum Inner {
+    Msg(Msg),
+    /// An address has led to a cluster.
+    Found(Box<Visit>),
+    Checked(Checked),
+    Planned(Box<Ready>),
+    Confirm(ConfirmRequest, oneshot::Sender<Option<Confirmed>>),
+    Failed(Failure, oneshot::Sender<Choice>),
+    /// Asks to accept host keys, or to take over the cluster lock.
+    Accept(Ask, oneshot::Sender<bool>),
+    /// Asks for hidden input, such as a password.
+    Secret(Ask, oneshot::Sender<Option<SecretString>>),
+    Over(Outcome, String),
+}
+
+/// Sends an answer, if its question is still open.
+fn answer<T>(reply: Option<oneshot::Sender<T>>, value: T) {
+    if let Some(reply) = reply {
+        let _ = reply.send(value);
+    }
+}
+
+/// Where the answers to the open questions go.
+#[derive(Default)]
+struct Replies {
+    confirm: Option<(ConfirmRequest, oneshot::Sender<Option<Confirmed>>)>,
+    failed: Option<oneshot::Sender<Choice>>,
+    accepts: VecDeque<oneshot::Sender<bool>>,
+    secrets: VecDeque<oneshot::Sender<Option<SecretString>>>,
+}
+
+struct Wizard<'t> {
+    taken: &'t mut Taken,
+    visit: Visit,
+    session: Option<Session>,
+    model: Model,
+    began: Instant,
+    asker: Arc<AtScreen>,
+    replies: Replies,
+    /// The check or the planning that runs now. A new one ends it.
+    job: JoinSet<()>,
+    /// The last check, and when it ended.
+    checked: Option<(Checked, Instant)>,
+    /// The run of the plan page.
+    ready: Option<Box<Ready>>,
+    events: Option<UnboundedReceiver<Event>>,
+    stop: Arc<AtomicBool>,
+    live: Live,
+    trainee: Option<Trainee>,
+    /// Set if quorum changes need the approval of a second person.
+    approver: Option<TwoPersonApproval>,
+    /// For the exit code.
+    outcome: Outcome,
+    leave: Option<Leave>,
+}
+
+impl<'t> Wizard<'t> {
+    fn new(visit: Visit, taken: &'t mut Taken) -> (Self, UnboundedReceiver<Inner>) {
+        let (to, inbox) = mpsc::unbounded_channel();
+        let began = Instant::now();
+        let practice = visit.hosts.as_ref().is_some_and(Hosts::practice);
+        let notes = visit.notes.clone();
+        let mut model =
+            Model::new(Setup { theme: taken.extras.theme, now: now(began), size: taken.size(), practice, notes });
+        let mut style = Style::Groups;
+        if visit.walk.is_some() {
+            (model, style) = (model.guided(), Style::EachStep);
+        }
+        let mut trainee = None;
+        if let (Some(drill), Some(Hosts::Practice(practice))) = (&visit.drill, &visit.hosts) {
+            model = model.with_drill(drill.clone());
+            trainee = Some(Trainee::new(drill.clone(), practice.clone(), to.clone()));
+        }
+        let outcome = if visit.task.is_some() { Outcome::Stopped } else { Outcome::Done };
+        let asker = Arc::new(AtScreen { to, style, two_person_approval: AtomicBool::default() });
+        let (session, replies, job, checked, ready, events, stop, live, approver, leave) = Default::default();
+        (
+            Self {
+                taken,
+                visit,
+                session,
+                model,
+                began,
+                asker,
+                replies,
+                job,
+                checked,
+                ready,
+                events,
+                stop,
+                live,
+                trainee,
+                approver,
+                outcome,
+                leave,
+            },
+            inbox,
+        )
+    }
+
+    async fn run(&mut self, mut inbox: UnboundedReceiver<Inner>) -> Leave {
+        self.check();
+        self.draw();
+        let mut pace = Pace::new(self.began.elapsed());
+        let mut ticked = Instant::now();
+        loop {
+            let frame = pace.due().map(|at| at.saturating_sub(self.began.elapsed()));
+            let mut at_once = true;
+            let mut time = None;
+            // The order matters: log lines must not delay keys or frames, and a question comes after the events before it.
+            let next = tokio::select! {
+                biased;
+                msg = self.taken.inputs.next() => {
+                    time = matches!(msg, Msg::Key(_)).then_some(self.taken.inputs.read_at);
+                    ticked = Instant::now();
+                    Some(Inner::Msg(msg))
+                }
+                () = tokio::time::sleep_until((ticked + self.model.next_tick()).into()) => {
+                    ticked = Instant::now();
+                    None
+                }
+                () = sleep(frame.unwrap_or_default()), if frame.is_some() => None,
+                Some(event) = async { self.events.as_mut()?.recv().await } => {
+                    at_once = false;
+                    Some(Inner::Msg(Msg::Engine(event)))
+                }
+                Some(inner) = inbox.recv() => {
+                    at_once = false;
+                    Some(inner)
+                }
+                Some(lines) = next_lines(&mut self.live.logs) => {
+                    at_once = false;
+                    Some(Inner::Msg(Msg::Journal(lines)))
+                }
+            };
+            self.tell(Msg::Tick(Now { at: time.unwrap_or_else(Instant::now) - self.began, ..now(self.began) }));
+            let is_live = matches!(next, Some(Inner::Msg(Msg::Journal(_) | Msg::Etcd(..) | Msg::Nodes(..))));
+            if let Some(inner) = next {
+                self.inner(inner);
+            }
+            if let Some(leave) = self.leave.take() {
+                return leave;
+            }
+            if !(is_live && self.model.rests()) && pace.changed(at_once, self.began.elapsed()) {
+                self.draw();
+                pace.drew(self.began.elapsed());
+            }
+        }
+    }
+
+    fn draw(&mut self) {
+        if !self.taken.inputs.gone {
+            // Drawing fails if the terminal was closed just now.
+            let _ = self.taken.screen.draw(|frame| view(&self.model, frame));
+        }
+    }
+
+    fn inner(&mut self, inner: Inner) {
+        match inner {
+            // The model may answer these at once, so it gets them below, when the engine is ready for that.
+            Inner::Msg(Msg::Engine(Event::Asking(_) | Event::Failed(_) | Event::Finished(..))) => {}
+            Inner::Msg(msg) => {
+                // The step may have changed files, certificates or units.
+                if matches!(msg, Msg::Engine(Event::State(_, StepState::Done(_) | StepState::Failed(_)))) {
+                    self.live.nudge();
+                }
+                self.tell(msg);
+            }
+            Inner::Found(visit) => self.leave = Some(Leave::For(visit)),
+            Inner::Checked(checked) => self.show(checked),
+            Inner::Planned(ready) => self.planned(ready),
+            Inner::Confirm(request, reply) => {
+                self.replies.confirm = Some((request.clone(), reply));
+                self.tell(Msg::Engine(Event::Asking(request)));
+            }
+            Inner::Failed(failure, reply) => {
+                self.replies.failed = Some(reply);
+                self.find_cause();
+                self.tell(Msg::Engine(Event::Failed(failure)));
+            }
+            Inner::Accept(ask, reply) => {
+                self.replies.accepts.push_back(reply);
+                self.tell(Msg::Ask(ask));
+            }
+            Inner::Secret(ask, reply) => {
+                self.replies.secrets.push_back(reply);
+                self.tell(Msg::Ask(ask));
+            }
+            Inner::Over(outcome, summary) => self.finish(outcome, summary),
+        }
+    }
+
+    /// Sends a message to the model and runs the effects.
+    fn tell(&mut self, msg: Msg) {
+        for effect in update(&mut self.model, msg) {
+            self.effect(effect);
+        }
+    }
+
+    fn effect(&mut self, effect: Effect) {
+        match effect {
+            Effect::Approve { step, typed, further } => self.approve(&step, &typed, further),
+            Effect::Decline => answer(self.replies.confirm.take().map(|(_, reply)| reply), None),
+            Effect::Choose(choice) => answer(self.replies.failed.take(), choice),
+            Effect::Accept(yes) => answer(self.replies.accepts.pop_front(), yes),
+            Effect::Secret(secret) => answer(self.replies.secrets.pop_front(), secret.map(Secret::into_inner)),
+            Effect::Open(place) => match welcome::open(place, self.taken.extras.has_lang) {
+                Ok(visit) => self.leave = Some(Leave::For(Box::new(visit))),
+                Err(why) => self.tell(Msg::Problem(why)),
+            },
+            Effect::Check => self.check(),
+            Effect::Plan(intent) => self.plan(&intent).unwrap_or_else(|why| self.tell(Msg::Problem(why))),
+            Effect::Start => self.start(),
+            Effect::StopSoon => self.stop.store(true, Ordering::SeqCst),
+            Effect::Quit => self.leave = Some(Leave::Quit),
+            Effect::Suspend => {
+                let _ = self.lend(|| kill_process(getpid(), Signal::TSTP));
+            }
+            Effect::Copy(text) => self.tell(Msg::Say(clipboard::copy(&text))),
+            Effect::Bell => screen::signal("\x07"),
+            Effect::Title(title) => screen::set_title(&title),
+            Effect::Score(points) => {
+                let lesson = self.visit.drill.as_ref().map(|drill| &drill.name).or(self.visit.walk.as_ref());
+                if let Some(name) = lesson {
+                    welcome::keep_score(name, points);
+                }
+            }
+            Effect::Drill(DrillWish::Repair(at)) => self.trainee.iter().for_each(|trainee| trainee.repair(at)),
+            Effect::Drill(DrillWish::Edit(at)) => {
+                if let Some(Err(why)) = self.trainee.clone().map(|trainee| self.lend(|| trainee.edit(at))) {
+                    self.tell(Msg::Say(why));
+                }
+            }
+        }
+    }
+
+    fn lend<T>(&mut self, other: impl FnOnce() -> T) -> T {
+        let result = self.taken.lend(other);
+        let (columns, rows) = self.taken.size();
+        self.tell(Msg::Resize(columns, rows));
+        result
+    }
+
+    /// The connections to these hosts: those that are open, if the cluster file is the same.
+    fn session_for(&self, hosts: &Hosts) -> Session {
+        let open = self.session.clone().filter(|session| session.cluster == *hosts.cluster());
+        open.unwrap_or_else(|| {
+            let (progress, task) = forward(&self.asker.to, connect_msg);
+            tokio::spawn(task);
+            Session::new(hosts, self.asker.clone(), Some(progress))
+        })
+    }
+}
+
+/// Next batch of log lines. `None` if no logs are followed.
+async fn next_lines(logs: &mut Option<mpsc::Receiver<LogMsg>>) -> Option<LogMsg> {
+    logs.as_mut()?.recv().await
+}
+
+/// State of a connection, as shown on the screen.
+fn connect_msg((host, state): (HostName, ssh::ConnectState)) -> Msg {
+    let state = match state {
+        ssh::ConnectState::Connecting => ConnectState::Connecting,
+        ssh::ConnectState::HostKey { .. } => ConnectState::Asking,
+        ssh::ConnectState::Up(_) => ConnectState::Connected,
+        ssh::ConnectState::Failed(e) => ConnectState::Failed(e.to_string()),
+    };
+    Msg::Connect(host, state)
+}
+
+/// Current time, for a screen that started at `began`.
+fn now(began: Instant) -> Now {
+    let now = jiff::Zoned::now();
+    Now { at: began.elapsed(), clock: now.datetime(), epoch: now.timestamp().as_second() }
+}

@@ -1,0 +1,96 @@
+//! Reads the cluster file again, and changes it for an action of the cluster view.
+
+use std::{
+    fs,
+    io::{self, Write as _},
+    os::unix::fs::{MetadataExt as _, fchown},
+    sync::Arc,
+};
+
+use crate::{
+    app::session::Hosts,
+    cluster::{
+        HostName,
+        file::{self, Edit},
+    },
+    engine::plan::FileDiff,
+};
+
+pub fn read_again(hosts: &Hosts) -> Result<Hosts, String> {
+    match hosts {
+        Hosts::Real(cluster) if cluster.path.is_file() => {
+            Ok(Hosts::Real(Arc::new(file::load(&cluster.path).map_err(|e| e.to_string())?)))
+        }
+        _ => Ok(hosts.clone()),
+    }
+}
+
+/// The hosts after the edit, and the change of their file. Writes nothing.
+pub fn preview(hosts: &Hosts, edit: &Edit) -> Result<(Hosts, Option<FileDiff>), String> {
+    if *edit == Edit::default() {
+        return Ok((read_again(hosts)?, None));
+    }
+    let path = hosts.cluster().path.clone();
+    let fail = || {
+        tr!("banister cannot edit {file}: change `masters:` in a cluster file, then apply it", file = path.display())
+    };
+    let before =
+        if hosts.practice() { file::write(hosts.cluster()) } else { fs::read_to_string(&path).map_err(|_| fail())? };
+    let after = edit.apply(&before).ok_or_else(fail)?;
+    let edited = file::parse(&after, &path, std::env::home_dir().as_deref()).map_err(|e| e.to_string())?;
+    Ok(match hosts.clone() {
+        Hosts::Real(_) => (
+            Hosts::Real(Arc::new(edited)),
+            Some(FileDiff { host: HostName::new(""), path, before: Some(before), after, whole: None }),
+        ),
+        Hosts::Practice(mut practice) => {
+            Arc::make_mut(&mut practice.cluster).masters = edited.masters;
+            (Hosts::Practice(practice), None)
+        }
+    })
+}
+
+/// Replaces the file at once, with the same mode and owner, unless it has changed since the preview.
+pub fn save(change: &FileDiff) -> Result<(), String> {
+    let file = change.path.display();
+    if fs::read_to_string(&change.path).ok() != change.before {
+        return Err(tr!("{file} has changed since the plan was made: stop, then choose the action again", file));
+    }
+    let replace = || -> io::Result<()> {
+        let path = change.path.canonicalize()?;
+        let old = path.metadata()?;
+        let mut new = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(&path))?;
+        new.write_all(change.after.as_bytes())?;
+        fchown(&new, Some(old.uid()), Some(old.gid()))?;
+        new.as_file().set_permissions(old.permissions())?;
+        new.as_file().sync_all()?;
+        Ok(new.persist(path).map(drop)?)
+    };
+    replace().map_err(|why| tr!("{path}: {why}; check free space and permissions", path = file, why))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    use super::*;
+
+    #[test]
+    fn the_file_changes_only_when_it_is_saved_and_never_loses_an_edit_by_hand() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("prod.yaml");
+        let text = "cluster: prod\nmasters:\n  - { name: m1, address: 10.0.0.1 }\n";
+        fs::write(&path, text).unwrap();
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o640)).unwrap();
+        let hosts = Hosts::Real(Arc::new(file::load(&path).unwrap()));
+        assert!(preview(&hosts, &Edit::adding("m2 10.0.0.1", None).unwrap()).is_err(), "the address is taken");
+        let change = preview(&hosts, &Edit::adding("m2 10.0.0.2", None).unwrap()).unwrap().1.unwrap();
+        assert_eq!(fs::read_to_string(&path).unwrap(), text);
+        fs::write(&path, format!("{text}# by hand\n")).unwrap();
+        assert!(save(&change).unwrap_err().contains("has changed"));
+        fs::write(&path, text).unwrap();
+        save(&change).unwrap();
+        assert_eq!(read_again(&hosts).unwrap().cluster().masters.keep.len(), 2);
+        assert_eq!(path.metadata().unwrap().mode() & 0o777, 0o640);
+    }
+}

@@ -1,0 +1,225 @@
+//! The work behind the screens: check, plan and run.
+
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::{Duration, Instant},
+};
+
+use tokio::{sync::mpsc, task::JoinSet};
+
+use super::{Inner, Wizard};
+use crate::{
+    app::{
+        Task, address, history,
+        session::{Hosts, Session, Steps},
+        tui::{edit, two_person_approval::TwoPersonApproval, welcome},
+    },
+    cluster::Cluster,
+    engine::{
+        Confirmed, Event, Phase, Risk, StepId,
+        event::Outcome,
+        questions::{Ahead, foresee},
+    },
+    inspect::{Checked, Finding, Severity},
+    ui::{History, Intent, Msg, Outline},
+};
+
+/// A check of this age is repeated before a plan is made from it.
+const FRESH: Duration = Duration::from_secs(2);
+
+/// A run that has its plan.
+pub(in crate::app) struct Ready {
+    hosts: Hosts,
+    session: Session,
+    /// With the findings as `banister check` has them.
+    checked: Checked,
+    task: Task,
+    /// `None` if it is blocked.
+    steps: Option<Steps>,
+    outline: Outline,
+}
+
+impl Wizard<'_> {
+    fn work(&mut self, job: impl Future<Output = Option<Inner>> + Send + 'static) {
+        let to = self.asker.to.clone();
+        self.job = JoinSet::new();
+        self.job.spawn(async move {
+            if let Some(done) = job.await {
+                let _ = to.send(done);
+            }
+        });
+    }
+
+    /// Reads the cluster file and all hosts.
+    pub fn check(&mut self) {
+        match (&self.visit.hosts, self.visit.address.clone()) {
+            (Some(hosts), _) => match edit::read_again(hosts) {
+                Ok(hosts) => {
+                    let session = self.session_for(&hosts);
+                    self.tell(Msg::Checking(hosts.cluster().clone()));
+                    self.use_hosts(hosts, session.clone());
+                    self.work(async move { Some(Inner::Checked(session.check().await)) });
+                }
+                Err(why) => self.tell(Msg::Problem(why)),
+            },
+            (None, Some(address)) => {
+                self.tell(Msg::Checking(Arc::new(Cluster { name: address.clone(), ..Cluster::default() })));
+                let asker = self.asker.clone();
+                self.work(async move {
+                    let found = address::visit(&address, asker).await;
+                    Some(found.map_or_else(|why| Inner::Msg(Msg::Problem(why)), |visit| Inner::Found(Box::new(visit))))
+                });
+            }
+            (None, None) => self.tell(Msg::Start(welcome::read())),
+        }
+    }
+
+    fn use_hosts(&mut self, hosts: Hosts, session: Session) {
+        if (self.taken.extras.two_person_approval || hosts.cluster().two_person_approval) && self.approver.is_none() {
+            self.asker.two_person_approval.store(true, Ordering::SeqCst);
+            self.approver = Some(TwoPersonApproval::pair(self.asker.clone()));
+        }
+        (self.visit.hosts, self.session) = (Some(hosts), Some(session));
+    }
+
+    /// Shows the result of a check, and follows this cluster on the live pages.
+    pub fn show(&mut self, checked: Checked) {
+        let (Some(hosts), Some(session)) = (&self.visit.hosts, &self.session) else { return };
+        // A simulated cluster is new: only the runs of this visit count.
+        let history = if hosts.practice() && self.events.is_none() {
+            History::default()
+        } else {
+            history::summary(&checked.cluster)
+        };
+        if !hosts.practice() {
+            welcome::keep_check(&checked);
+        }
+        if let Some(sources) = self.live.follow(&checked, &session.looking(), self.began, &self.asker.to) {
+            self.tell(Msg::Sources(sources));
+        }
+        self.tell(Msg::Checked(checked.cluster.clone(), checked.observed.clone(), history));
+        let is_first = self.checked.replace((checked, Instant::now())).is_none();
+        if let Some(task) = self.visit.task.filter(|_| is_first) {
+            self.tell(Msg::Intend(task.goal.into()));
+        }
+    }
+
+    pub fn plan(&mut self, intent: &Intent) -> Result<(), String> {
+        let Some(open) = &self.visit.hosts else { return Ok(()) };
+        let (hosts, file) = edit::preview(open, &intent.edit)?;
+        let given = self.visit.task.filter(|task| task.goal == intent.goal);
+        let task = given.unwrap_or(Task { goal: intent.goal, through: Phase::LAST });
+        let known = self.checked.clone().filter(|(_, at)| at.elapsed() < FRESH && hosts.cluster() == open.cluster());
+        let session = self.session_for(&hosts);
+        let to = self.asker.to.clone();
+        let style = self.asker.style;
+        self.work(async move {
+            let checked = match known {
+                Some((checked, _)) => checked,
+                None => session.check().await,
+            };
+            let for_task = Session::for_task(checked.clone(), task);
+            let cluster = checked.cluster.clone();
+            let findings = for_task.observed.findings.clone();
+            let outline = Outline { cluster, findings, steps: Vec::new(), file };
+            let mut ready = Ready { hosts, session, checked, task, steps: None, outline };
+            if for_task.observed.blocking().is_empty() {
+                let steps = match ready.session.steps(&for_task, task).await {
+                    Ok(steps) => steps,
+                    Err(why) => return Some(Inner::Msg(Msg::Problem(why))),
+                };
+                let progress = |done| drop(to.send(Inner::Msg(Msg::Planning(done, steps.list.len()))));
+                progress(0);
+                ready.outline.steps = foresee(&steps.list, style, &progress).await;
+                ready.steps = Some(steps);
+            }
+            Some(Inner::Planned(Box::new(ready)))
+        });
+        Ok(())
+    }
+
+    pub fn planned(&mut self, ready: Box<Ready>) {
+        self.outcome = match ready.steps {
+            None => Outcome::Refused,
+            Some(_) if ready.outline.steps.iter().all(|step| step.question.is_none()) => Outcome::Done,
+            Some(_) => Outcome::Stopped,
+        };
+        self.tell(Msg::Outline(Box::new(ready.outline.clone())));
+        self.ready = Some(ready);
+    }
+
+    pub fn start(&mut self) {
+        let Some(ready) = &mut self.ready else { return };
+        let done = ready.outline.steps.iter().take_while(|step| matches!(step.ahead, Ahead::Done(_))).count();
+        let Some(steps) = ready.steps.take() else { return };
+        let hosts = ready.hosts.clone();
+        let session = ready.session.clone();
+        let checked = ready.checked.clone();
+        let task = ready.task;
+        self.use_hosts(hosts, session.clone());
+        self.show(checked);
+        let (events, arriving) = mpsc::unbounded_channel();
+        (self.events, self.stop) = (Some(arriving), Arc::default());
+        let run = session.prepare(steps, task, self.asker.clone(), events, self.stop.clone());
+        let to = self.asker.to.clone();
+        tokio::spawn(async move {
+            let (outcome, summary) = match run {
+                Ok(run) => run.go(done).await,
+                Err(why) => (Outcome::Failed, why),
+            };
+            let _ = to.send(Inner::Over(outcome, summary));
+        });
+    }
+
+    pub fn approve(&mut self, step: &StepId, typed: &str, further: bool) {
+        let Some((request, reply)) = self.replies.confirm.take() else { return };
+        // Before the first change of a host: a stopped run continues from the cluster file.
+        if let Some(file) = self.ready.as_mut().map(|ready| &mut ready.outline.file) {
+            if let Some(Err(why)) = file.as_ref().map(edit::save) {
+                self.inner(Inner::Confirm(request, reply));
+                return self.tell(Msg::Say(why));
+            }
+            *file = None;
+        }
+        let confirmed = Confirmed::by_operator(&request, typed).filter(|_| request.step == *step);
+        let approver = self.approver.clone().filter(|_| request.risk == Risk::Quorum);
+        // The engine waits for both people.
+        tokio::spawn(async move {
+            let confirmed = match (confirmed, approver) {
+                (Some(confirmed), Some(approver)) => {
+                    approver.second(&request.step).await.map(|second| confirmed.with_second(&second))
+                }
+                (confirmed, _) => confirmed.map(|confirmed| confirmed.with_further(further)),
+            };
+            let _ = reply.send(confirmed);
+        });
+    }
+
+    /// Checks the hosts after a failure: a full disk explains more than the error of a command.
+    pub fn find_cause(&mut self) {
+        let (Some(session), Some((before, _))) = (self.session.clone(), self.checked.clone()) else { return };
+        self.work(async move {
+            let is_new = |now: &Finding| {
+                before
+                    .observed
+                    .findings
+                    .iter()
+                    .all(|old| (old.code, &old.host, old.severity) != (now.code, &now.host, now.severity))
+            };
+            let is_cause =
+                |now: &&Finding| now.severity == Severity::Block && now.code.word().starts_with("host.") && is_new(now);
+            session.check().await.observed.findings.iter().find(is_cause).cloned().map(Msg::Cause).map(Inner::Msg)
+        });
+    }
+
+    pub fn finish(&mut self, outcome: Outcome, summary: String) {
+        self.outcome = outcome;
+        self.tell(Msg::Engine(Event::Finished(outcome, summary)));
+        match self.visit.hosts.as_ref().map(|hosts| history::write_report(hosts.cluster())) {
+            Some(Ok(Some(path))) => self.tell(Msg::Report(path)),
+            Some(Err(why)) => self.tell(Msg::Say(tr!("cannot write the report: {why}", why))),
+            _ => {}
+        }
+        self.check();
+    }
+}

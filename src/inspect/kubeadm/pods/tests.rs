@@ -1,0 +1,50 @@
+//! Compares the predicted pods with those that the real kubeadm has created.
+
+use super::*;
+use crate::inspect::findings::fixture::Base;
+
+const DEFAULT: &str = include_str!("../../../../tests/fixtures/kubeadm/default.yaml");
+const EXTRAS: &str = include_str!("../../../../tests/fixtures/kubeadm/extras.yaml");
+
+/// Differences of all pods in a file from its settings, which are its first document.
+fn found(file: &str) -> Vec<String> {
+    let mut documents = file.split("\n---\n");
+    let settings = Settings::parse(documents.next().unwrap()).unwrap();
+    let pods: Vec<_> = documents.map(|text| StaticPod::parse(text).unwrap()).collect();
+    assert_eq!(pods.len(), 4);
+    let cluster = Base::healthy().cluster;
+    let planned = |pod: &StaticPod| settings.pod(&pod.component, &cluster, &cluster.masters.add[0], Some("3.6.8-0"));
+    pods.iter().flat_map(|pod| settings.differences(pod, planned(pod))).collect()
+}
+
+#[test]
+fn the_manifests_of_kubeadm_match_their_settings() {
+    assert_eq!(found(DEFAULT), [""; 0]);
+    assert_eq!(found(EXTRAS), [""; 0]);
+}
+
+#[test]
+fn defaults_of_other_versions_are_no_difference() {
+    let flex = "/usr/libexec/kubernetes/kubelet-plugins/volume/exec";
+    let older = DEFAULT
+        .replace("--feature-gates=InitialCorruptCheck=true", "--experimental-initial-corrupt-check=true")
+        .replace("--watch-progress", "--experimental-watch-progress")
+        .replace("/etc/ssl/certs", flex);
+    assert_eq!(found(&older), [""; 0]);
+    let later = DEFAULT.replace("v1.36.3", "v1.37.0").replace("    - --snapshot-count=10000\n", "");
+    assert_eq!(found(&later), [""; 0]);
+}
+
+#[test]
+fn each_change_by_hand_is_named_without_its_value() {
+    for (from, to, expected) in [
+        ("    - kube-apiserver\n", "    - kube-apiserver\n    - --oidc-client-id=secret\n", "--oidc-client-id"),
+        ("    - --enable-bootstrap-token-auth=true\n", "", "--enable-bootstrap-token-auth"),
+        ("InitialCorruptCheck=true", "InitialCorruptCheck=false", "--feature-gates"),
+        ("scheduler: {}", "scheduler: {extraArgs: {v: '4'}}", "--v"),
+        ("path: /var/lib/etcd", "path: /mnt/etcd", "mount /var/lib/etcd"),
+        ("etcd:3.6.8-0", "etcd:3.6.9-0", "image registry.k8s.io/etcd:3.6.8-0 instead of registry.k8s.io/etcd:3.6.9-0"),
+    ] {
+        assert_eq!(found(&DEFAULT.replace(from, to)), [expected]);
+    }
+}

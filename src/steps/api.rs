@@ -1,0 +1,52 @@
+//! Connects steps to the Kubernetes API.
+
+use crate::{
+    actions::kube::Calico,
+    remote::kube::{ApiAt, KubeLook},
+    steps::prelude::*,
+};
+
+impl Ctx {
+    pub fn api_at(&self, master: &Node) -> ApiAt {
+        let port = self.cluster.kube.api_port;
+        let kubeconfig = self.cluster.kube.admin_conf.clone();
+        ApiAt { host: master.name.to_string(), address: master.address, port, kubeconfig }
+    }
+
+    /// Connects to the first existing master with a healthy apiserver.
+    pub async fn kube(&self) -> Result<(ApiAt, KubeLook)> {
+        let mut errors = Vec::new();
+        // With the source master again at the end, the list is never empty.
+        for master in self.answering().chain([self.source()]) {
+            let at = self.api_at(master);
+            let answer = match KubeLook::open(&self.remote, &at).await {
+                Ok(api) => api.ready().await.map(|()| api),
+                Err(e) => Err(e),
+            };
+            match answer {
+                Ok(api) => return Ok((at, api)),
+                Err(e) => errors.push(e),
+            }
+        }
+        Err(errors.remove(0).into())
+    }
+
+    pub fn calico(&self) -> Calico {
+        Calico::from(&self.cluster.kube.calico)
+    }
+
+    /// Node name and host name of every host that answered the preflight check.
+    pub fn node_hosts(&self) -> Vec<(String, HostName)> {
+        let hosts = self.cluster.hosts().filter(|n| self.observed.host(&n.name).is_some());
+        hosts.map(|n| (self.cluster.node_name(n), n.name.clone())).collect()
+    }
+}
+
+/// Joins items as `a, b and c`.
+pub fn listed<T: ToString>(all: impl IntoIterator<Item = T>) -> String {
+    let all: Vec<_> = all.into_iter().map(|t| t.to_string()).collect();
+    match all.split_last() {
+        Some((last, rest)) if !rest.is_empty() => tr!("{rest} and {last}", rest = rest.join(", "), last),
+        _ => all.concat(),
+    }
+}

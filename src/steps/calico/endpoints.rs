@@ -1,0 +1,248 @@
+//! Updates Calico's list of etcd members: in its ConfigMap, in its manifest, and in the settings of calicoctl and the CNI
+//! plugin.
+
+use crate::{
+    actions::kube::{ENTRY, KubeUndo, SaveObject, SetEndpoints},
+    cluster::Role,
+    formats::{
+        EditError, manifest,
+        new_master::{masked, with_every_member},
+    },
+    remote::{SecretBytes, kube::ApiAt},
+    steps::{
+        context::cannot_edit,
+        etcd::members::{stale_urls, with_all_members},
+        prelude::*,
+    },
+};
+
+pub const SECRET: About = About::new("calico.secret", Phase::Start, Risk::Reversible);
+pub const ENDPOINTS: About = About::new("calico.endpoints", Phase::Start, Risk::Reversible);
+
+/// Message of each Calico step if there is nothing to do.
+pub const NONE: &str = mark!("no Calico that stores its data in etcd");
+
+/// Directories with the settings of calicoctl and the CNI plugin.
+const SETTINGS: [&str; 2] = ["/etc/calico", "/etc/cni"];
+
+/// Saves an object as it was before `step` first changed it, and adds the undo. Returns the path of the backup.
+pub fn save(plan: &mut Plan, cx: &Ctx, at: &ApiAt, step: &About, kind: &str, name: &str, object: String) -> PathBuf {
+    let what = format!("{kind} {name}");
+    let file = cx.kept(step.kind, format!("{name}.json").as_ref());
+    plan.undo(UndoAction::Kube(KubeUndo::RestoreObject {
+        at: at.clone(),
+        object: object.clone(),
+        what: what.clone(),
+        backup: file.clone(),
+    }));
+    let namespace = cx.calico().namespace;
+    plan.add(SaveObject { at: at.clone(), object, what, namespace, file: file.clone() });
+    file
+}
+
+pub fn restart_pods(cx: &Ctx, at: &ApiAt) -> UndoAction {
+    let hosts = cx.node_hosts().into_iter().map(|(node, host)| (node, host.to_string())).collect();
+    UndoAction::Kube(KubeUndo::RollPods { at: at.clone(), calico: cx.calico(), hosts })
+}
+
+/// Adds missing members to the ConfigMap and to Calico's files on each master.
+pub struct UpdateEndpoints;
+
+pub struct Seen {
+    at: ApiAt,
+    /// The member list in the ConfigMap; `None` if there is none.
+    list: Option<String>,
+    stale: Vec<StaleFile>,
+}
+
+/// A file on a master that lacks members.
+struct StaleFile {
+    host: HostName,
+    path: PathBuf,
+    /// Current and new text, as shown to the operator.
+    before: String,
+    shown: String,
+    after: SecretBytes,
+}
+
+async fn find_stale_files(cx: &Ctx) -> Result<Vec<StaleFile>> {
+    let mut stale = Vec::new();
+    for node in cx.with_new() {
+        stale.extend(check_manifest(cx, node).await?);
+    }
+    for node in cx.with_new() {
+        stale.extend(check_settings(cx, node).await?);
+    }
+    // Without Calico's installer, nothing rewrites these files on workers. Sooner or later, all masters in them would be gone.
+    if !stale_urls(&cx.cluster).is_empty() {
+        for some in cx.cluster.workers.chunks(crate::inspect::collect::SIDE_BY_SIDE) {
+            stale.extend(
+                futures::future::try_join_all(some.iter().map(|node| check_settings(cx, node)))
+                    .await?
+                    .into_iter()
+                    .flatten(),
+            );
+        }
+    }
+    Ok(stale)
+}
+
+/// Checks the settings of calicoctl and the CNI plugin on one host.
+async fn check_settings(cx: &Ctx, node: &Node) -> Result<Vec<StaleFile>> {
+    let host = &node.name;
+    let who = cx.who(node);
+    let mut words = stale_urls(&cx.cluster);
+    if node.role != Role::Worker {
+        words.extend(cx.cluster.masters.keep.iter().map(|n| n.address.to_string()));
+    }
+    let op = Look::FindMentions { roots: SETTINGS.map(PathBuf::from).to_vec(), except: Vec::new(), words };
+    let mut stale = Vec::new();
+    for path in cx.remote.ok(host, &op).await?.text().lines().map(PathBuf::from) {
+        let secret = cx.remote.read_secret(host, &path).await?;
+        let Ok(text) = std::str::from_utf8(secret.expose()) else { continue };
+        let after = match with_every_member(text, &who, &who.new_master) {
+            // Neither JSON nor YAML, so it is not a settings file of Calico.
+            Err(EditError::Unreadable(_)) => continue,
+            after => after.map_err(cannot_edit(host, &path))?,
+        };
+        let after = stale_urls(&cx.cluster).iter().fold(after, |text, url| without_url(cx, &text, url));
+        if after != text {
+            let before = masked(text);
+            let shown = masked(&after);
+            stale.push(StaleFile { host: host.clone(), path, before, shown, after: SecretBytes::new(after.into()) });
+        }
+    }
+    Ok(stale)
+}
+
+/// Takes a URL out of the lists in a text. Members that the text lacks take its place.
+fn without_url(cx: &Ctx, text: &str, url: &str) -> String {
+    let members = cx.cluster.masters.keep.iter().map(|node| cx.cluster.client_url(node));
+    match members.filter(|member| !text.contains(member)).collect::<Vec<_>>().join(",").as_str() {
+        "" => text.replace(&format!("{url},"), "").replace(&format!(",{url}"), ""),
+        missing => text.replace(url, missing),
+    }
+}
+
+/// Checks the manifest of Secret and ConfigMap on one master, if it exists.
+async fn check_manifest(cx: &Ctx, node: &Node) -> Result<Option<StaleFile>> {
+    let host = &node.name;
+    let path = &cx.cluster.kube.calico.manifest;
+    if cx.stat_one(host, path).await?.kind != FileKind::File {
+        return Ok(None);
+    }
+    // The file can also contain the Secret, so neither the diff nor an error may show that part.
+    let secret = cx.remote.read_secret(host, path).await?;
+    let odd = |why: &str| ActionError::NotVerified(format!("{host}: {} {why}", path.display()));
+    let text =
+        std::str::from_utf8(secret.expose()).map_err(|_| odd(trs!("is not UTF-8 text; fix it, then run again")))?;
+    let entry =
+        manifest::config_entry(text, ENTRY).map_err(|_| odd(trs!("is not valid YAML; fix it, then run again")))?;
+    let Some(list) = entry else { return Ok(None) };
+    let endpoints = with_all_members(&cx.cluster, &list);
+    if endpoints == list {
+        return Ok(None);
+    }
+    let after = manifest::set_config_entry(text, ENTRY, &endpoints).map_err(|_| {
+        odd(trs!("has etcd_endpoints in a form that banister cannot edit; add the new members by hand"))
+    })?;
+    let before = hide_secrets(text);
+    let shown = hide_secrets(&after);
+    let host = host.clone();
+    let path = path.clone();
+    let after = SecretBytes::new(after.into());
+    Ok(Some(StaleFile { host, path, before, shown, after }))
+}
+
+/// The text for a diff. Hides everything that looks like an encoded value of a Secret.
+fn hide_secrets(text: &str) -> String {
+    let is_encoded = |value: &str| {
+        value.len() >= 40 && value.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '+' | '/' | '='))
+    };
+    let hide = |line: &str| {
+        // A value that spans several lines, or unencoded PEM.
+        if is_encoded(line.trim()) {
+            return trs!("    (secret line)").to_owned();
+        }
+        let Some((key, value)) = line.split_once(':') else { return line.to_owned() };
+        let value = value.trim().trim_matches(['"', '\'']);
+        if !is_encoded(value) {
+            return line.to_owned();
+        }
+        tr!("{key}: (secret, {length} characters)", key, length = value.len())
+    };
+    let ending = if text.ends_with('\n') { "\n" } else { "" };
+    text.lines().map(hide).collect::<Vec<_>>().join("\n") + ending
+}
+
+impl ClusterStep for UpdateEndpoints {
+    const ABOUT: &'static About = &ENDPOINTS;
+    type Seen = Seen;
+
+    async fn read(&self, cx: &Ctx) -> Result<Seen> {
+        let (at, api) = cx.kube().await?;
+        let config = api.find(&cx.calico().configmap_path()).await?;
+        let list = config.and_then(|c| c["data"][ENTRY].as_str().map(str::to_owned));
+        let stale = if list.is_some() { find_stale_files(cx).await? } else { Vec::new() };
+        Ok(Seen { at, list, stale })
+    }
+
+    fn probe(&self, cx: &Ctx, seen: &Seen) -> Probe {
+        let Some(list) = &seen.list else { return Probe::Done(crate::lang::words(NONE).into()) };
+        let config_map = (with_all_members(&cx.cluster, list) != *list).then(|| trs!("the ConfigMap").to_owned());
+        let files = seen.stale.iter().map(|f| format!("{}:{}", f.host, f.path.display()));
+        let stale: Vec<_> = config_map.into_iter().chain(files).collect();
+        if !stale.is_empty() {
+            return Probe::Todo(tr!(
+                "the list of members is out of date in {stale}",
+                stale = crate::steps::api::listed(stale)
+            ));
+        }
+        Probe::Done(tr!(
+            "ConfigMap {configmap} and Calico's files on the masters list all {members} members",
+            configmap = cx.calico().configmap,
+            members = cx.cluster.masters.target().count()
+        ))
+    }
+
+    async fn preview(&self, cx: &Ctx, Seen { at, list, stale }: Seen, plan: &mut Plan) -> Result<()> {
+        let calico = cx.calico();
+        plan.note(trs!("Secret values in these files are hidden in the diff and do not change"));
+        let list = list.unwrap_or_default();
+        let endpoints = with_all_members(&cx.cluster, &list);
+        if endpoints != list {
+            save(plan, cx, &at, &ENDPOINTS, "configmap", &calico.configmap, calico.configmap_path());
+            plan.undo(restart_pods(cx, &at));
+            plan.view.diffs.push(FileDiff {
+                host: cx.source().name.clone(),
+                path: format!("ConfigMap {}/{}: {ENTRY}", calico.namespace, calico.configmap).into(),
+                before: Some(list.replace(',', ",\n")),
+                after: endpoints.replace(',', ",\n"),
+                whole: None,
+            });
+            plan.add(SetEndpoints { at, calico, endpoints });
+        }
+        for StaleFile { host, path, before, shown, after } in stale {
+            let state = cx.stat_one(&host, &path).await?;
+            plan.write_file(&host, &state, Content::Secret(after), cx.kept(ENDPOINTS.kind, &path));
+            plan.view.diffs.push(FileDiff { host, path, before: Some(before), after: shown, whole: None });
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_value_of_a_secret_is_shown() {
+        let key = "LS0tLS1CRUdJTiBSU0EgUFJJVkFURSBLRVktLS0tLQpNSUlFcEFJQkFBS0NBUUVB";
+        let text =
+            format!("data:\n  etcd-key: {key}\n  etcd_endpoints: \"https://10.0.0.1:2379\"\n  folded: |\n    {key}\n");
+        let shown = hide_secrets(&text);
+        assert!(!shown.contains("LS0tLS1"), "{shown}");
+        assert!(shown.contains("etcd-key: (secret, 64 characters)"));
+        assert!(shown.contains("  etcd_endpoints: \"https://10.0.0.1:2379\"\n"));
+    }
+}

@@ -1,0 +1,5 @@
+//! Calico's connection to etcd: its list of members, its client certificate, and the pods that use them.
+
+pub mod endpoints;
+pub mod pods;
+pub mod secret;

@@ -1,0 +1,134 @@
+//! Restarts Calico's pods, so that they use the new Secret and ConfigMap.
+
+use crate::{
+    actions::kube::{Pods, RollPods, stale_pods},
+    remote::kube::{ApiAt, KubeLook, Pod},
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("calico.pods", Phase::Start, Risk::Disruptive);
+
+/// Time limit for one pod to become Ready.
+const POD: Duration = Duration::from_mins(3);
+
+pub struct RestartPods;
+
+/// Unless the masters change, the pods restart for a renewed certificate. The old one can be why they are not Ready.
+fn repairs(cx: &Ctx) -> bool {
+    cx.cluster.masters.add.is_empty() && cx.cluster.masters.remove.is_empty()
+}
+
+/// Note about pods that could not be checked on their hosts.
+fn describe_unseen(pods: &Pods) -> Option<String> {
+    (!pods.unseen.is_empty()).then(|| {
+        tr!(
+            "{unseen}: no access to the host, so only pod age was checked",
+            unseen = crate::steps::api::listed(&pods.unseen)
+        )
+    })
+}
+
+impl ClusterStep for RestartPods {
+    const ABOUT: &'static About = &ABOUT;
+    /// Calico's pods; `None` if there is no Calico that stores its data in etcd.
+    type Seen = (ApiAt, KubeLook, Option<Pods>);
+
+    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+        let (at, api) = cx.kube().await?;
+        let pods = stale_pods(&cx.remote, &api, &cx.calico(), &cx.node_hosts()).await?;
+        Ok((at, api, pods))
+    }
+
+    fn follows(&self, _: &Ctx, (_, _, pods): &Self::Seen) -> bool {
+        pods.is_some()
+    }
+
+    fn probe(&self, _: &Ctx, (_, _, pods): &Self::Seen) -> Probe {
+        let Some(pods) = pods else { return Probe::Done(crate::lang::words(super::endpoints::NONE).into()) };
+        let all = pods.stale.len() + pods.fresh.len();
+        if !pods.stale.is_empty() {
+            return Probe::Todo(tr!("{stale} of {all} pods still use the old settings", stale = pods.stale.len(), all));
+        }
+        let late = pods.fresh.iter().filter(|p| !p.ready).count();
+        if late > 0 {
+            return Probe::Todo(tr!("{late} of {all} pods are not Ready yet", late, all));
+        }
+        let remark = describe_unseen(pods).map(|unseen| format!(" ({unseen})")).unwrap_or_default();
+        Probe::Done(tr!("all {fresh} pods use the endpoints in the ConfigMap{remark}", fresh = all, remark))
+    }
+
+    async fn preview(&self, cx: &Ctx, (at, _, pods): Self::Seen, plan: &mut Plan) -> Result<()> {
+        let pods = pods.unwrap_or_default();
+        // Before the earlier steps have run, no pod may be out of date yet. Then the usual time is the better estimate.
+        if !pods.stale.is_empty() {
+            plan.view.expected = Duration::from_secs(5 * pods.batches().len() as u64);
+        }
+        plan.view.unavailable = Some(
+            trs!(
+                "Calico on at most a tenth of the nodes at a time: running pods keep their network, new pods there wait"
+            )
+            .into(),
+        );
+        plan.view.notes.extend(describe_unseen(&pods));
+        let names = pods.stale.into_iter().map(|p| p.name).collect();
+        plan.add(RollPods {
+            at,
+            calico: cx.calico(),
+            hosts: cx.node_hosts(),
+            pods: names,
+            repairs: repairs(cx),
+            deadline: POD,
+        });
+        Ok(())
+    }
+
+    async fn safety_check(&self, cx: &Ctx) -> Result<Vec<Finding>> {
+        let (_, _, pods) = self.read(cx).await?;
+        // If no pod needs a restart, the step only waits.
+        let Some(pods) = pods.filter(|p| !p.stale.is_empty()) else { return Ok(Vec::new()) };
+        // These do not block: pods of new masters, and pods that are terminating or starting after an interrupted run.
+        // The step waits for them before it restarts another pod.
+        let new: Vec<_> = cx.cluster.masters.add.iter().map(|n| cx.cluster.node_name(n)).collect();
+        let now = jiff::Timestamp::now().as_second();
+        let patience = i64::try_from(POD.as_secs()).unwrap_or(i64::MAX);
+        let coming = |p: &Pod| p.ending || now.saturating_sub(p.created) < patience;
+        let stale = pods.stale.iter().filter(|_| !repairs(cx));
+        let broken = stale.chain(&pods.fresh).filter(|p| !p.ready && !new.contains(&p.node) && !coming(p));
+        let finding = |pod: &Pod| {
+            Finding::block(
+                None,
+                tr!("{name} on {node} is not Ready ({state})", name = pod.name, node = pod.node, state = pod.state),
+                trs!("restarting more pods now would affect the network on more nodes"),
+                tr!(
+                    "check it with `kubectl -n {namespace} describe pod {name}`, fix it, then run again",
+                    namespace = cx.cluster.kube.calico.namespace,
+                    name = pod.name
+                ),
+            )
+        };
+        Ok(broken.map(finding).collect())
+    }
+
+    async fn verify(&self, cx: &Ctx, (_, api, pods): Self::Seen, _: String) -> Result<Vec<String>> {
+        let pods = pods.unwrap_or_default();
+        let calico = &cx.cluster.kube.calico;
+        let set = api.daemon_set(&calico.namespace, &calico.daemonset).await?;
+        let (desired, ready) = set.map(|s| (s.desired, s.ready)).unwrap_or_default();
+        let here = pods.fresh.iter().filter(|p| p.ready).count() as u64;
+        if here < desired {
+            return fail(tr!(
+                "only {here} of {desired} pods are Ready; check the others with `kubectl describe pod`",
+                here,
+                desired
+            ));
+        }
+        let mut results = vec![tr!(
+            "{here} of {desired} pods are Ready and use the endpoints in the ConfigMap (the DaemonSet reports {ready})",
+            here,
+            desired,
+            ready
+        )];
+        results.extend(describe_unseen(&pods));
+        Ok(results)
+    }
+}

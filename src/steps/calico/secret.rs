@@ -1,0 +1,188 @@
+//! Renews the etcd client certificate in Calico's Secret. Its subject and key never change: each Calico pod mounts the
+//! Secret, so the key of another client must not get there.
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+
+use super::endpoints::{NONE, SECRET, restart_pods, save};
+use crate::{
+    actions::kube::{CERT_ENTRY, NewCert, SetSecret},
+    cluster::EtcdPair,
+    inspect::SOON_DAYS,
+    pki::{CertInfo, SanDiff, is_signed_by},
+    remote::kube::ApiAt,
+    steps::{
+        certs::{
+            due::{Signing, signing_for_copy},
+            renew::{describe, lifetime_days},
+        },
+        prelude::*,
+    },
+};
+
+/// Updates the certificate in the Secret.
+#[derive(Clone, Copy)]
+pub enum UpdateSecret {
+    /// It is due if it expires soon.
+    ForNewMasters,
+    /// It is due like all other certificates.
+    ForRenewal,
+}
+
+pub enum Found {
+    /// There is no such Secret, or no certificate in it.
+    Nothing,
+    NotDue(CertInfo),
+    /// Calico shares subject and key with etcd's client certificate on the masters, so the Secret follows that file.
+    Shared {
+        held: CertInfo,
+        file: Box<CertInfo>,
+    },
+    Due {
+        held: CertInfo,
+        signing: Signing,
+    },
+    /// Why it cannot be renewed.
+    Left(Finding),
+}
+
+fn client_file(cx: &Ctx) -> PathBuf {
+    cx.etcd_on(&cx.source().name).cert(EtcdPair::Client)
+}
+
+fn place(cx: &Ctx) -> String {
+    tr!("Secret {secret}: {names}", secret = cx.calico().secret, names = CERT_ENTRY)
+}
+
+/// etcd's client certificate on the masters, if it can take the place of `held`.
+async fn read_shared(cx: &Ctx, held: &CertInfo, now: i64) -> Result<Option<CertInfo>> {
+    let host = &cx.source().name;
+    let Some(pem) = cx.remote.find_secret(host, &client_file(cx)).await? else { return Ok(None) };
+    let Some(ca) = cx.remote.find_secret(host, &cx.etcd_on(host).ca()).await? else { return Ok(None) };
+    let is_worse = |file: &CertInfo| file.days_left(now) < SOON_DAYS && file.not_after < held.not_after;
+    let file = CertInfo::from_pem(pem.expose()).ok().filter(|_| is_signed_by(pem.expose(), ca.expose()));
+    Ok(file.filter(|file| file.has_identity_of(held) && !is_worse(file)))
+}
+
+/// Whether this procedure has renewed the certificate: then the backup of the Secret has another one.
+async fn is_renewed(cx: &Ctx, held: &CertInfo) -> Result<bool> {
+    let path = cx.kept(SECRET.kind, format!("{}.json", cx.calico().secret).as_ref());
+    let cert_in = |backup: &[u8]| {
+        let secret: serde_json::Value = serde_json::from_slice(backup).ok()?;
+        CertInfo::from_pem(&STANDARD.decode(secret["data"][CERT_ENTRY].as_str()?).ok()?).ok()
+    };
+    for master in cx.answering() {
+        let old = cx.remote.find_secret(&master.name, &path).await?.and_then(|backup| cert_in(backup.expose()));
+        if old.is_some_and(|old| old.fingerprint != held.fingerprint) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+impl UpdateSecret {
+    async fn judge(self, cx: &Ctx, held: CertInfo) -> Result<Found> {
+        let now = jiff::Timestamp::now().as_second();
+        if let Some(file) = read_shared(cx, &held, now).await? {
+            return Ok(Found::Shared { held, file: file.into() });
+        }
+        let within = match self {
+            Self::ForNewMasters => Some(SOON_DAYS),
+            Self::ForRenewal => cx.renew_within.map(i64::from),
+        };
+        let is_urgent = held.days_left(now) < within.unwrap_or(SOON_DAYS);
+        if !(is_urgent || within.is_none()) || is_renewed(cx, &held).await? {
+            return Ok(Found::NotDue(held));
+        }
+        Ok(match signing_for_copy(cx, &held, is_urgent, place(cx)) {
+            Ok(signing) => Found::Due { held, signing },
+            Err(finding) if is_urgent => Found::Left(*finding),
+            Err(_) => Found::NotDue(held),
+        })
+    }
+}
+
+impl ClusterStep for UpdateSecret {
+    const ABOUT: &'static About = &SECRET;
+    type Seen = (ApiAt, Found);
+
+    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+        let (at, api) = cx.kube().await?;
+        let secret = api.secret(&cx.calico().secret_path()).await?;
+        let pem = secret.and_then(|mut secret| secret.data.remove(CERT_ENTRY)).filter(|pem| !pem.is_empty());
+        let found = match pem.map(|pem| CertInfo::from_pem(pem.expose())) {
+            None => Found::Nothing,
+            Some(Ok(held)) => self.judge(cx, held).await?,
+            Some(Err(why)) => Found::Left(Finding::block(
+                None,
+                tr!("{path} cannot be read: {why}", path = place(cx), why),
+                trs!("Calico needs this certificate for etcd"),
+                trs!("put Calico's certificate for the key in `etcd-key` there, then run again"),
+            )),
+        };
+        Ok((at, found))
+    }
+
+    fn follows(&self, _: &Ctx, (_, found): &Self::Seen) -> bool {
+        matches!(found, Found::Shared { .. })
+    }
+
+    fn probe(&self, cx: &Ctx, (_, found): &Self::Seen) -> Probe {
+        let secret = cx.calico().secret;
+        match found {
+            Found::Nothing => Probe::Done(crate::lang::words(NONE).into()),
+            Found::Shared { held, file } if held.fingerprint == file.fingerprint => Probe::Done(tr!(
+                "Secret {secret} has etcd's client certificate of {name}",
+                secret,
+                name = cx.source().name
+            )),
+            Found::Shared { .. } | Found::Due { .. } => {
+                Probe::Todo(tr!("out of date in the Secret: {which}", which = CERT_ENTRY))
+            }
+            Found::NotDue(held) => {
+                let day = crate::pki::day(held.not_after);
+                Probe::Done(tr!("the certificate in Secret {secret} is valid until {day}", secret, day))
+            }
+            // The other steps do not need it. The last step of a renewal reports it as a blocker.
+            Found::Left(Finding { what, why, fix, .. }) => {
+                Probe::Done(tr!("not everything is renewed: {what}; {why}; {fix}", what, why, fix))
+            }
+        }
+    }
+
+    async fn preview(&self, cx: &Ctx, (at, found): Self::Seen, plan: &mut Plan) -> Result<()> {
+        let host = cx.source().name.clone();
+        let path = PathBuf::from(place(cx));
+        let (held, new, change) = match found {
+            Found::Nothing | Found::NotDue(_) | Found::Left(_) => return Ok(()),
+            Found::Shared { held, file } => {
+                let serials = tr!(
+                    "{subject}: the serial changes from {serial} to {new}",
+                    subject = held.subject,
+                    serial = held.serial,
+                    new = file.serial
+                );
+                let notes = vec![serials, trs!("the private key stays the same").into()];
+                let sans = SanDiff::between(&held.sans, &file.sans);
+                let replaces = Some(held.fingerprint.clone());
+                let new = NewCert::File { host: host.clone(), path: client_file(cx) };
+                (held, new, CertChange { host, path, replaces, sans, compared: Vec::new(), notes })
+            }
+            Found::Due { held, signing } => {
+                let change = describe(cx, host, path, &held, signing.ca_expires);
+                let new = NewCert::Signed { ca: signing.ca, lifetime_days: lifetime_days(cx, &held) };
+                (held, new, change)
+            }
+        };
+        let calico = cx.calico();
+        let backup = save(plan, cx, &at, &SECRET, "secret", &calico.secret, calico.secret_path());
+        plan.note(tr!(
+            "{file} on {host} will contain a private key; only root can read it",
+            file = backup.display(),
+            host = at.host
+        ));
+        plan.view.certs.push(change);
+        plan.undo(restart_pods(cx, &at));
+        plan.add(SetSecret { at, calico, replaces: held.fingerprint, new });
+        Ok(())
+    }
+}

@@ -1,0 +1,276 @@
+//! Finds the certificates that are due, the CA of each, and the reasons why some cannot be renewed.
+
+use std::collections::BTreeMap;
+
+use futures::future::try_join_all;
+
+use super::{
+    hosts::now,
+    identity::{Identities, Refusal, is_short_lived},
+    self_signed,
+};
+use crate::{
+    actions::{issue::Ca, renew::renewed},
+    cluster::Role,
+    inspect::{HostSeen, SOON_DAYS, kubelet::Serving},
+    pki::{CertInfo, day},
+    remote::Looking,
+    steps::prelude::*,
+};
+
+pub struct Due {
+    pub host: HostName,
+    pub file: FileState,
+    pub cert: CertInfo,
+    pub signing: Signing,
+}
+
+/// The CA that renews a certificate.
+pub struct Signing {
+    pub ca: Ca,
+    /// No certificate outlives its CA.
+    pub ca_expires: i64,
+}
+
+#[derive(Default)]
+pub struct Certificates {
+    pub due: Vec<Due>,
+    /// Why others cannot be renewed.
+    pub left: Vec<Finding>,
+    /// Whether the cluster cannot work without those. Then renewing the rest does not help.
+    pub is_hopeless: bool,
+    /// Remarks about files that cannot be renewed, but are not urgent or not in use, such as the kubeconfig of an earlier
+    /// cluster.
+    pub skipped: Vec<String>,
+    /// Days left of each certificate that is not due.
+    pub valid: Vec<i64>,
+}
+
+struct Issuer<'a> {
+    cert: &'a CertInfo,
+    host: &'a HostName,
+    /// `None` if the key is not on this host.
+    signer: Option<Ca>,
+    /// Whether it is the CA of etcd or of Kubernetes.
+    is_main: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Obstacle {
+    /// The CA expires, or has expired, at this time.
+    CaExpires(i64),
+    NoKey,
+    ExternalCa,
+    Refused(Refusal),
+    /// Everyone can write the file, or it has a form that banister cannot edit.
+    File,
+    /// A kubelet has signed it, and would not make a new one, because its settings name the file.
+    SelfSigned,
+}
+
+impl Obstacle {
+    fn explain(self, issuer: &str, places: &[String]) -> Finding {
+        let replace = trs!(
+            "replace the CA first: all hosts need a bundle of the old and the new CA certificate, and two restarts of all components"
+        );
+        let (what, fix) = match self {
+            Self::CaExpires(at) if at < now() => (tr!("the CA {issuer} has expired", issuer), replace),
+            Self::CaExpires(at) => (tr!("the CA {issuer} expires on {day}", issuer, day = day(at)), replace),
+            Self::NoKey => (
+                tr!("no host that answers has the key of the CA {issuer}", issuer),
+                trs!(
+                    "start the host that has the key, or copy it from a backup or the installer's machine next to the CA certificate on a master; if an external CA has the key, get the certificates there"
+                ),
+            ),
+            Self::ExternalCa => (
+                tr!("{issuer} is an external CA", issuer),
+                trs!(
+                    "create requests with `openssl x509 -x509toreq -copy_extensions copyall -in CERT -signkey KEY`, let this CA sign them, and replace the files; then run again for the restarts"
+                ),
+            ),
+            Self::Refused(Refusal::NotOfNode) => (
+                trs!("a worker uses a certificate that is not that of its node").into(),
+                trs!(
+                    "check how it got there; then give the node a certificate for `system:node:NAME`, or renew this one by hand"
+                ),
+            ),
+            Self::Refused(Refusal::ShortLived) => (
+                trs!("a short-lived certificate does not belong to the control plane").into(),
+                trs!("get a new one from the person or program that has issued it"),
+            ),
+            Self::File => (
+                trs!("banister cannot replace the certificate in a file").into(),
+                trs!(
+                    "check its content, run `chmod o-w` on it, and write `client-certificate-data` once and in one line"
+                ),
+            ),
+            Self::SelfSigned => (
+                trs!("kubelet's settings name its self-signed certificate, so it does not make a new one").into(),
+                trs!(
+                    "replace certificate and key by hand, or take `tlsCertFile`, `tlsPrivateKeyFile` and their flags out of kubelet's settings; then run again"
+                ),
+            ),
+        };
+        let count = places.len();
+        let place = &places[0];
+        let why = tr!("certificates that cannot be renewed: {count}, for example {place}", count, place);
+        Finding::block(None, what, why, fix)
+    }
+
+    /// Remark about files that the cluster does not need now.
+    fn remark(self, files: &[String]) -> String {
+        let files = join(files);
+        match self {
+            Self::CaExpires(_) | Self::NoKey | Self::ExternalCa | Self::SelfSigned => {
+                tr!("not renewed, because no host has their CA key: {files}", files)
+            }
+            Self::Refused(Refusal::NotOfNode) => {
+                tr!("not renewed, because they are on a worker and not those of its node: {files}", files)
+            }
+            Self::Refused(Refusal::ShortLived) => {
+                tr!("not renewed, because they were issued for a short time: {files}", files)
+            }
+            Self::File => {
+                tr!("not renewed, because everyone can write them, or banister cannot edit them: {files}", files)
+            }
+        }
+    }
+}
+
+/// All copies of the CA certificates. A worker does not decide which CAs the cluster has.
+fn find_issuers<'a>(cx: &Ctx, hosts: impl Iterator<Item = (&'a Node, &'a HostSeen)>) -> Vec<Issuer<'a>> {
+    let kube = &cx.cluster.kube;
+    let mut found = Vec::new();
+    for (node, seen) in hosts.filter(|(node, _)| node.role != Role::Worker) {
+        for (path, cert) in seen.readable_certificates().filter(|(_, cert)| cert.is_ca) {
+            let stem = path.file_stem().unwrap_or_default().display();
+            let beside = [".key", "-key.pem"].map(|end| path.with_file_name(format!("{stem}{end}")));
+            let elsewhere = (*path == kube.ca()).then(|| kube.issuing_ca_key());
+            let key = beside.into_iter().chain(elsewhere).find(|key| seen.ca_keys.contains(key));
+            let signer = key.map(|key| Ca { host: node.name.clone(), cert: path.clone(), key });
+            let is_main = [kube.ca(), cx.cluster.etcd.ca()].contains(path);
+            found.push(Issuer { cert, host: &node.name, signer, is_main });
+        }
+    }
+    found
+}
+
+/// The copies of the CA that has signed a certificate. The best one for this host comes last.
+fn issuers_of<'a, 'b>(all: &'a [Issuer<'b>], cert: &CertInfo, host: &HostName) -> Vec<&'a Issuer<'b>> {
+    // One signature check for each key is enough.
+    let mut signed = BTreeMap::new();
+    let mut has_signed = |ca: &'b CertInfo| *signed.entry(&ca.key_fingerprint).or_insert_with(|| cert.is_from(ca));
+    let mut own: Vec<_> = all.iter().filter(|ca| ca.cert.subject == cert.issuer && has_signed(ca.cert)).collect();
+    own.sort_by_key(|ca| (ca.cert.valid_at(now()), ca.signer.is_some(), ca.host == host));
+    own
+}
+
+/// The CA that can renew a certificate that is not in a file, or the reason why there is none.
+pub(in crate::steps) fn signing_for_copy(
+    cx: &Ctx,
+    cert: &CertInfo,
+    is_urgent: bool,
+    place: String,
+) -> Result<Signing, Box<Finding>> {
+    let issuers = find_issuers(cx, cx.cluster.hosts().filter_map(|node| Some((node, cx.observed.host(&node.name)?))));
+    let signing = match choose_ca(issuers_of(&issuers, cert, &cx.source().name).pop(), cert, is_urgent) {
+        Ok(_) if is_short_lived(cert) => Err(Obstacle::Refused(Refusal::ShortLived)),
+        signing => signing,
+    };
+    signing.map_err(|obstacle| obstacle.explain(&cert.issuer, &[place]).into())
+}
+
+fn choose_ca(issuer: Option<&Issuer<'_>>, cert: &CertInfo, is_urgent: bool) -> Result<Signing, Obstacle> {
+    let issuer = issuer.ok_or(Obstacle::ExternalCa)?;
+    let ends = issuer.cert.not_after;
+    match &issuer.signer {
+        _ if ends < now() || (is_urgent && ends <= cert.not_after) => Err(Obstacle::CaExpires(ends)),
+        Some(ca) => Ok(Signing { ca: ca.clone(), ca_expires: ends }),
+        None if issuer.cert.subject == issuer.cert.issuer => Err(Obstacle::NoKey),
+        None => Err(Obstacle::ExternalCa),
+    }
+}
+
+/// A certificate that a CA has signed.
+struct Leaf<'a> {
+    cert: &'a CertInfo,
+    file: FileState,
+    /// Whether this procedure has renewed it.
+    is_renewed: bool,
+    /// Whether banister can put a new one into the file. A failure there would stop the renewal on all hosts.
+    is_replaceable: bool,
+    /// Whether it is self-signed, and kubelet's settings name it.
+    is_named_self_signed: bool,
+}
+
+async fn read_leaves<'a>(cx: &Ctx, remote: &Looking, node: &Node, seen: &'a HostSeen) -> Result<Vec<Leaf<'a>>> {
+    let serving = self_signed::serving(cx, remote, node, seen).await?;
+    let is_made_again = |path: &PathBuf| matches!(&serving, Serving::Makes(file) if file == path);
+    let leaves = seen.readable_certificates().filter(|(path, cert)| !cert.is_ca && !is_made_again(path));
+    let leaves: BTreeMap<_, _> = leaves.collect();
+    let files = cx.stat_renewed(&node.name, leaves.keys().map(|path| (*path).clone()).collect()).await?;
+    // A link to one of the other files changes together with it.
+    let is_alias = |file: &FileState| file.link && files.iter().any(|(to, _)| !to.link && to.sha256 == file.sha256);
+    let mut found = Vec::new();
+    for (cert, (file, is_renewed)) in leaves.into_values().zip(&files) {
+        if is_alias(file) {
+            continue;
+        }
+        let content = remote.find_secret(&node.name, &file.path).await?;
+        let is_editable = content.is_some_and(|content| renewed(&content, |_| Ok(String::new())).is_ok());
+        found.push(Leaf {
+            cert,
+            file: file.clone(),
+            is_renewed: *is_renewed,
+            is_replaceable: is_editable && !file.is_open_to_all(),
+            is_named_self_signed: matches!(&serving, Serving::Reads(path) if *path == file.path),
+        });
+    }
+    Ok(found)
+}
+
+/// `remote` has read the `hosts`, and remembers their files.
+pub async fn sort_out(cx: &Ctx, remote: &Looking, hosts: &[(&Node, HostSeen)]) -> Result<Certificates> {
+    let leaves = try_join_all(hosts.iter().map(|(node, seen)| read_leaves(cx, remote, node, seen))).await?;
+    let issuers = find_issuers(cx, hosts.iter().map(|(node, seen)| (*node, seen)));
+    let identities = Identities::of(cx, hosts);
+    let now = now();
+    let mut found = Certificates::default();
+    let mut left: BTreeMap<(Obstacle, &str), Vec<String>> = BTreeMap::new();
+    let mut skipped: BTreeMap<Obstacle, Vec<String>> = BTreeMap::new();
+    for ((node, seen), leaves) in hosts.iter().zip(leaves) {
+        for Leaf { cert, file, is_renewed, is_replaceable, is_named_self_signed } in leaves {
+            let own = issuers_of(&issuers, cert, &node.name);
+            let issuer = own.last().copied();
+            let is_main = own.iter().any(|ca| ca.is_main);
+            let has_ca_expired = issuer.is_some_and(|ca| ca.cert.not_after < now);
+            let days = cert.days_left(now);
+            let is_urgent = has_ca_expired || days < cx.renew_within.map_or(SOON_DAYS, i64::from);
+            let is_due = !is_renewed && (is_urgent || cx.renew_within.is_none());
+            let refusal = identities.refusal(cx, node, seen, &file.path, cert).map(Obstacle::Refused);
+            let of_file = refusal.or((!is_replaceable).then_some(Obstacle::File)).filter(|_| issuer.is_some());
+            let of_file = of_file.or(is_named_self_signed.then_some(Obstacle::SelfSigned));
+            let is_used = is_named_self_signed || seen.uses(&file.path);
+            // After a reboot, no component may run that names the file.
+            let may_be_used = of_file.is_none() && (is_main || (issuer.is_some() && !has_ca_expired));
+            let place = format!("{}:{}", node.name, file.path.display());
+            match of_file.map_or_else(|| choose_ca(issuer, cert, is_urgent), Err) {
+                Ok(signing) if is_due => {
+                    found.due.push(Due { host: node.name.clone(), file, cert: cert.clone(), signing });
+                }
+                Err(obstacle) if is_urgent && (is_used || may_be_used) => {
+                    found.is_hopeless |=
+                        of_file.is_none() && is_main && (has_ca_expired || (days < 0 && cx.is_outage()));
+                    // Each kubelet has another issuer.
+                    let issuer = if of_file.is_some() { "" } else { cert.issuer.as_str() };
+                    left.entry((obstacle, issuer)).or_default().push(place);
+                }
+                Err(obstacle) if is_due => skipped.entry(obstacle).or_default().push(place),
+                _ => found.valid.push(days),
+            }
+        }
+    }
+    found.left = left.iter().map(|((obstacle, issuer), places)| obstacle.explain(issuer, places)).collect();
+    found.skipped = skipped.iter().map(|(obstacle, places)| obstacle.remark(places)).collect();
+    Ok(found)
+}

@@ -1,0 +1,75 @@
+//! Finds the processes that still use old certificates: they read them only at their start, and are older than the files.
+//! It does not matter which program has renewed the files.
+
+use super::self_signed::is_made_by_kubelet;
+use crate::{
+    actions::restart::Restart,
+    inspect::{Component, HostSeen, Runs, certificates_of, is_rotated},
+    remote::{
+        Looking,
+        op::UnitVerb,
+        script::{package::parse_programs, processes::Program},
+    },
+    steps::prelude::*,
+};
+
+/// Time for a static pod to end. A kubelet that has just started can wait 2 min for the pod's volumes first.
+const POD_ENDS: u64 = 180;
+
+/// Minor version of Kubernetes since which an apiserver reads all its certificates again by itself.
+const RELOADS_SINCE: u32 = 20;
+
+/// `None` if the component runs in a way that only its administrator knows.
+pub fn restart_of(cx: &Ctx, node: &Node, component: &Component) -> Option<Restart> {
+    let program = component.program;
+    let op = match &component.runs {
+        Runs::Unit(unit) => Do::Systemctl { verb: UnitVerb::Restart, unit: unit.clone() },
+        Runs::StaticPod(manifest) => Do::RestartPod { manifest: manifest.clone(), program, seconds: POD_ENDS },
+        _ => return None,
+    };
+    let api = (program == Program::Apiserver).then(|| cx.api_at(node));
+    Some(Restart { host: node.name.to_string(), program, op, api })
+}
+
+/// Whether the apiserver on a host reads new files by itself. It cannot be asked while it is down, but it is never older
+/// than the kubelet beside it.
+async fn reloads(remote: &Looking, host: &HostName) -> Result<bool> {
+    let out = remote.ok(host, &Look::FindPrograms { programs: vec!["kubelet".into()] }).await?;
+    let found = parse_programs(&out.text()).unwrap_or_default();
+    let minor = found.get("kubelet").and_then(|kubelet| kubelet.version.split('.').nth(1)?.parse::<u32>().ok());
+    Ok(minor.is_some_and(|minor| minor >= RELOADS_SINCE))
+}
+
+/// Files with certificates that a component reads only at its start.
+pub async fn startup_files(
+    remote: &Looking,
+    node: &Node,
+    seen: &HostSeen,
+    component: &Component,
+) -> Result<Vec<PathBuf>> {
+    let host = &node.name;
+    let program = component.program;
+    let reloads = match program {
+        Program::Etcd | Program::Containerd | Program::Dockerd | Program::Crio => return Ok(Vec::new()),
+        Program::Apiserver => reloads(remote, host).await?,
+        Program::ControllerManager | Program::Scheduler | Program::Kubelet | Program::Proxy => false,
+    };
+    let named = certificates_of(remote, host, component).await?;
+    // Configuration files can name more. Installers call them after the program.
+    let has_its_name = |path: &Path| path.file_name().is_some_and(|n| n.to_string_lossy().starts_with(program.name()));
+    let leaves = seen.readable_certificates().filter(|(path, cert)| !cert.is_ca && !is_made_by_kubelet(path, cert));
+    let used = leaves.map(|(path, _)| path).filter(|path| named.contains(path) || has_its_name(path));
+    Ok(used.filter(|path| !reloads || component.mounts_alone(path)).cloned().collect())
+}
+
+/// Whether a process started before a file changed. The time of the boot is rounded down, so a second is no difference.
+pub fn is_older(seen: &HostSeen, component: &Component, file: &FileState) -> bool {
+    file.kind == FileKind::File && component.started(&seen.facts) + 1 < file.changed
+}
+
+pub async fn is_stale(cx: &Ctx, remote: &Looking, node: &Node, seen: &HostSeen, component: &Component) -> Result<bool> {
+    let files = cx.stat_renewed(&node.name, startup_files(remote, node, seen, component).await?).await?;
+    // kubelet knows the certificates that it has written itself.
+    let mut foreign = files.iter().filter(|(file, is_renewed)| *is_renewed || !is_rotated(&file.path));
+    Ok(foreign.any(|(file, _)| is_older(seen, component, file)))
+}

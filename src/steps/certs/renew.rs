@@ -1,0 +1,152 @@
+//! Renews the certificates that are due, in place and with the same keys.
+
+use super::{
+    due::{Certificates, Due, sort_out},
+    foreign::Foreign,
+    hosts::{now, read_hosts},
+    identity::is_short_lived,
+    readers::{restart_of, startup_files},
+};
+use crate::{
+    actions::renew::{RenewCert, RenewCerts},
+    inspect::HostSeen,
+    pki::{BACKDATED, CertInfo, SanDiff, day},
+    remote::script::processes::Program,
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("certs.renew", Phase::Certificate, Risk::Reversible);
+
+const DAY: i64 = 86_400;
+
+/// Days for a certificate that would be due again at once with its old lifetime.
+const USUAL_LIFETIME: u32 = 365;
+
+pub struct Renew(pub Foreign);
+
+/// `None` keeps the lifetime of the old certificate.
+pub(in crate::steps) fn lifetime_days(cx: &Ctx, cert: &CertInfo) -> Option<u32> {
+    cx.cluster.lifetime_days.or(is_short_lived(cert).then_some(USUAL_LIFETIME))
+}
+
+pub(in crate::steps) fn describe(
+    cx: &Ctx,
+    host: HostName,
+    path: PathBuf,
+    cert: &CertInfo,
+    ca_expires: i64,
+) -> CertChange {
+    let now = now();
+    let days = lifetime_days(cx, cert);
+    let ends = now - BACKDATED + days.map_or(cert.not_after - cert.not_before, |days| i64::from(days) * DAY);
+    let expiry = |at: i64| match (at - now).div_euclid(DAY) {
+        days @ 0.. => tr!("{day}, in {days} days", day = day(at), days),
+        _ => tr!("{day}, EXPIRED", day = day(at)),
+    };
+    let same = |label: &str, value: &str| [label, value, trs!("unchanged")].map(str::to_owned);
+    let mut compared = vec![
+        [trs!("expires").into(), expiry(cert.not_after), expiry(ends.min(ca_expires))],
+        same(trs!("subject"), &cert.subject),
+        same("CA", &cert.issuer),
+        same(trs!("private key"), &cert.key_type),
+        same(trs!("usages"), &cert.usages.join(" ")),
+    ];
+    compared.retain(|[_, old, _]| !old.is_empty());
+    let mut notes = Vec::new();
+    if ends > ca_expires {
+        notes.push(tr!("expires early, on {ca_to}, because its CA expires then", ca_to = day(ca_expires)));
+    }
+    if days != cx.cluster.lifetime_days {
+        notes.push(trs!("longer lifetime than before; `lifetime_days` in the cluster file sets another one").into());
+    }
+    let sans = SanDiff::between(&cert.sans, &cert.sans);
+    CertChange { host, path, replaces: Some(cert.fingerprint.clone()), sans, compared, notes }
+}
+
+/// After the old files are restored, the processes that have read the new ones restart.
+async fn add_undo_restarts(cx: &Ctx, node: &Node, seen: &HostSeen, due: &[Due], plan: &mut Plan) -> Result<()> {
+    let restored: Vec<_> = due.iter().filter(|due| due.host == node.name && due.cert.valid_at(now())).collect();
+    if restored.is_empty() {
+        return Ok(());
+    }
+    let remote = cx.remote.once();
+    // kubelet comes last: right after its start, it takes minutes to stop a pod.
+    let mut components: Vec<_> = seen.components.iter().collect();
+    components.sort_by_key(|component| component.program == Program::Kubelet);
+    for component in components {
+        let files = startup_files(&remote, node, seen, component).await?;
+        if restored.iter().any(|due| files.contains(&due.file.path))
+            && let Some(restart) = restart_of(cx, node, component)
+        {
+            plan.undo(UndoAction::Restart { restart: restart.into(), unless: (component.pid, component.start) });
+        }
+    }
+    Ok(())
+}
+
+impl ClusterStep for Renew {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = Certificates;
+
+    async fn read(&self, cx: &Ctx) -> Result<Certificates> {
+        let remote = &cx.remote.once();
+        sort_out(cx, remote, &read_hosts(cx, remote).await?).await
+    }
+
+    fn probe(&self, _: &Ctx, seen: &Certificates) -> Probe {
+        let due = seen.due.len();
+        let all = seen.due.len() + seen.valid.len();
+        match seen.valid.iter().min() {
+            _ if seen.is_hopeless => Probe::Blocked(seen.left.clone()),
+            _ if due > 0 => Probe::Todo(tr!("{due} of {all} certificates are due", due, all)),
+            Some(days) => Probe::Done(tr!("{all} certificates are valid for at least {days} days", all, days)),
+            None if seen.left.is_empty() => Probe::Todo(trs!("no certificate can be read").into()),
+            None => Probe::Blocked(seen.left.clone()),
+        }
+    }
+
+    async fn preview(&self, cx: &Ctx, seen: Certificates, plan: &mut Plan) -> Result<()> {
+        let mut certs = Vec::new();
+        for Due { host, file, cert, signing } in &seen.due {
+            let path = file.path.clone();
+            let backup = cx.kept(ABOUT.kind, &file.path);
+            certs.push(RenewCert {
+                host: host.clone(),
+                file: file.clone(),
+                replaces: cert.fingerprint.clone(),
+                ca: signing.ca.clone(),
+                backup: backup.clone(),
+                lifetime_days: lifetime_days(cx, cert),
+            });
+            // Also for an expired one, which it does not restore: else `banister undo` would reverse an earlier procedure.
+            plan.undo(UndoAction::RestoreCert { host: host.to_string(), path, backup, until: cert.not_after });
+            plan.view.certs.push(describe(cx, host.clone(), file.path.clone(), cert, signing.ca_expires));
+        }
+        plan.add(RenewCerts(certs));
+        for node in cx.cluster.hosts() {
+            if let Some(host) = cx.observed.host(&node.name) {
+                add_undo_restarts(cx, node, host, &seen.due, plan).await?;
+            }
+        }
+        let expired = seen.due.iter().filter(|due| due.cert.not_after < now()).count();
+        if expired == seen.due.len() {
+            plan.view.undo.until = trs!("not possible: the old certificates have expired").into();
+        }
+        if expired > 0 && cx.is_outage() {
+            plan.note(tr!(
+                "the API is down, and {expired} certificates have expired: this step needs only SSH",
+                expired
+            ));
+        }
+        plan.view.notes.extend(seen.skipped);
+        let hosts = super::verify::silent_hosts(cx).into_iter().chain(self.0.finding());
+        for Finding { what, why, fix, .. } in seen.left.into_iter().chain(hosts) {
+            plan.note(tr!("not everything is renewed: {what}; {why}; {fix}", what, why, fix));
+        }
+        Ok(())
+    }
+
+    fn needs_etcd(&self, _: &Ctx) -> bool {
+        false
+    }
+}

@@ -1,0 +1,264 @@
+//! Restarts the components that still use old certificates: first those that the API and the nodes need, then the others.
+//! Without Ready nodes, a controller-manager would evict pods.
+
+use futures::future::try_join_all;
+
+use super::{
+    hosts::{now, read_hosts},
+    readers::{is_older, is_stale, restart_of},
+    self_signed::{self, DuePair, is_made_by_kubelet, kubelet_of},
+};
+use crate::{
+    actions::restart::{Condition, Restart, RestartTogether, ServedFrom},
+    cluster::Role,
+    inspect::{Component, HostSeen, Ready, SOON_DAYS},
+    remote::{Looking, Target, op::UnitVerb, script::processes::Program},
+    steps::prelude::*,
+};
+
+pub const NODES: About = About::new("certs.nodes", Phase::Start, Risk::Disruptive);
+pub const REST: About = About::new("certs.restart", Phase::Start, Risk::Disruptive);
+
+/// Restarts kubelets, and apiservers that cannot continue.
+pub struct RestartNodes;
+
+/// Restarts all other components, and checks the certificate of each port.
+pub struct RestartRest;
+
+/// A component that must restart.
+struct Stale {
+    restart: Restart,
+    /// Self-signed certificate that a kubelet makes again at this restart.
+    pair: Option<DuePair>,
+}
+
+pub struct Seen {
+    restarts: Vec<Stale>,
+    goal: Condition,
+    missing: Vec<String>,
+}
+
+impl Seen {
+    async fn new(cx: &Ctx, restarts: Vec<Stale>, goal: Condition) -> Self {
+        let missing = if restarts.is_empty() { goal.missing(&cx.remote, 0).await } else { Vec::new() };
+        Self { restarts, goal, missing }
+    }
+
+    fn probe(&self, done: &str) -> Probe {
+        let old =
+            join(self.restarts.iter().map(|Stale { restart: r, .. }| format!("{} ({})", r.program.name(), r.host)));
+        if !old.is_empty() {
+            Probe::Todo(tr!("these run with old certificates: {old}", old))
+        } else if self.missing.is_empty() {
+            Probe::Done(done.into())
+        } else {
+            Probe::Todo(self.missing.join("; "))
+        }
+    }
+
+    fn unavailable(&self, cx: &Ctx) -> Option<String> {
+        let has = |program| self.restarts.iter().any(|stale| stale.restart.program == program);
+        let api = match cx.answering().count() {
+            1 => trs!("the whole API, for about 30 s"),
+            _ => trs!("one apiserver at a time, for about 30 s"),
+        };
+        let has_controllers = has(Program::ControllerManager) || has(Program::Scheduler);
+        let parts = [
+            has(Program::Apiserver).then_some(api),
+            has(Program::Kubelet).then_some(trs!("`kubectl logs` and `exec` on each node, for some seconds")),
+            has_controllers.then_some(trs!("the scheduler and the controllers, for about 20 s")),
+        ];
+        let parts = parts.into_iter().flatten().collect::<Vec<_>>().join("; ");
+        (!parts.is_empty()).then(|| tr!("{parts}. Pods keep running", parts))
+    }
+}
+
+async fn kubelet_restart(cx: &Ctx, remote: &Looking, node: &Node, seen: &HostSeen) -> Result<Option<Stale>> {
+    let backup = self_signed::backup(cx, node).await?;
+    let pair = DuePair::find(cx, remote, node, seen, &backup).await?;
+    if let Some(kubelet) = kubelet_of(seen) {
+        let is_old =
+            pair.is_some() || is_older(seen, kubelet, &backup) || is_stale(cx, remote, node, seen, kubelet).await?;
+        return Ok(restart_of(cx, node, kubelet).filter(|_| is_old).map(|restart| Stale { restart, pair }));
+    }
+    // Its package can be installed there, but it has never been set up.
+    if node.role == Role::Etcd {
+        return Ok(None);
+    }
+    // A kubelet whose certificate has expired ends at its start. In a cluster that works, a stopped one stays stopped.
+    let unit = cx.cluster.kube.kubelet_unit();
+    let state = cx.unit(&node.name, &unit).await?;
+    let op = Do::Systemctl { verb: UnitVerb::Restart, unit };
+    let restart = Restart { host: node.name.to_string(), program: Program::Kubelet, op, api: None };
+    Ok((state.boots() && (cx.is_outage() || state.active != "inactive")).then_some(Stale { restart, pair }))
+}
+
+/// Restarts of these programs. An apiserver is included if its loopback certificate has fewer `days` left.
+async fn find_stale(
+    cx: &Ctx,
+    remote: &Looking,
+    hosts: &[(&Node, HostSeen)],
+    programs: &[Program],
+    days: i64,
+) -> Result<Vec<Stale>> {
+    let mut checks = Vec::new();
+    for program in programs {
+        for (node, seen) in hosts {
+            for component in seen.components.iter().filter(|c| c.program == *program) {
+                checks.push(async move {
+                    let is_old = component.loopback_days(&seen.facts, now()).is_some_and(|left| left < days)
+                        || is_stale(cx, remote, node, seen, component).await?;
+                    Result::<_>::Ok(restart_of(cx, node, component).filter(|_| is_old))
+                });
+            }
+        }
+    }
+    Ok(try_join_all(checks).await?.into_iter().flatten().map(|restart| Stale { restart, pair: None }).collect())
+}
+
+/// Whether a node must be Ready afterwards. It may have had another problem before. A host for etcd alone is not a node.
+fn must_be_ready(cx: &Ctx, node: &Node) -> bool {
+    let mut before = cx.observed.nodes.iter().flat_map(|seen| &seen.nodes);
+    node.role != Role::Etcd && !before.any(|n| n.address == Some(node.address) && matches!(n.ready, Ready::No(_)))
+}
+
+impl ClusterStep for RestartNodes {
+    const ABOUT: &'static About = &NODES;
+    type Seen = Seen;
+
+    async fn read(&self, cx: &Ctx) -> Result<Seen> {
+        let remote = &cx.remote.once();
+        let hosts = read_hosts(cx, remote).await?;
+        let kubelets = try_join_all(hosts.iter().map(|(node, seen)| kubelet_restart(cx, remote, node, seen)));
+        let apiservers = find_stale(cx, remote, &hosts, &[Program::Apiserver], 0);
+        let (kubelets, apiservers) = tokio::try_join!(kubelets, apiservers)?;
+        let mut nodes = Vec::new();
+        for ((node, seen), restart) in hosts.iter().zip(&kubelets) {
+            let runs = seen.components.iter().any(|c| c.program == Program::Kubelet);
+            if (runs || restart.is_some()) && must_be_ready(cx, node) {
+                nodes.push(node.address);
+            }
+        }
+        let goal = Condition::Ready { apiservers: cx.answering().map(|master| cx.api_at(master)).collect(), nodes };
+        let restarts = kubelets.into_iter().flatten().chain(apiservers).collect();
+        Ok(Seen::new(cx, restarts, goal).await)
+    }
+
+    fn probe(&self, _: &Ctx, seen: &Seen) -> Probe {
+        seen.probe(trs!("the API answers, and the nodes are Ready"))
+    }
+
+    fn follows(&self, cx: &Ctx, _: &Self::Seen) -> bool {
+        cx.has_due()
+    }
+
+    async fn preview(&self, cx: &Ctx, seen: Seen, plan: &mut Plan) -> Result<()> {
+        plan.view.unavailable = seen.unavailable(cx).filter(|_| !cx.is_outage());
+        if seen.restarts.iter().any(|stale| stale.pair.is_some()) {
+            plan.note(trs!("a kubelet with a self-signed serving certificate makes a new one, with a new key"));
+        }
+        let is_kubelet = |stale: &&Stale| stale.restart.program == Program::Kubelet;
+        let kubelets: Vec<_> = seen.restarts.iter().filter(is_kubelet).map(|stale| stale.restart.clone()).collect();
+        let nodes = kubelets.iter().filter_map(|restart| cx.cluster.node(&HostName::new(&restart.host)));
+        let names: Vec<_> =
+            nodes.filter(|node| node.role != Role::Etcd).map(|node| cx.cluster.node_name(node)).collect();
+        let mut in_turn = seen.restarts;
+        if cx.is_outage() {
+            // The API comes first. It needs no self-signed certificate, so these follow host by host.
+            if !kubelets.is_empty() {
+                plan.add(RestartTogether(kubelets));
+            }
+            in_turn.retain(|stale| stale.pair.is_some() || !is_kubelet(&stale));
+            in_turn.sort_by_key(|stale| stale.pair.is_some());
+        }
+        for Stale { restart, pair } in in_turn {
+            match pair {
+                Some(pair) => pair.replace(cx, restart, plan),
+                None => plan.add(restart),
+            }
+        }
+        plan.add(seen.goal);
+        // Without a controller-manager, a silent node stays Ready.
+        if !names.is_empty() {
+            plan.add(Condition::Leases { api: cx.api_at(cx.source()), namespace: "kube-node-lease", names });
+        }
+        Ok(())
+    }
+
+    fn needs_etcd(&self, _: &Ctx) -> bool {
+        false
+    }
+}
+
+/// Ports of a component, each with the file of its certificate.
+fn served(cx: &Ctx, node: &Node, component: &Component) -> Vec<ServedFrom> {
+    let etcd = &cx.cluster.etcd;
+    let ports: &[(u16, &str)] = match component.program {
+        Program::Apiserver => &[(cx.cluster.kube.api_port, "tls-cert-file")],
+        Program::Etcd => &[(etcd.client_port, "cert-file"), (etcd.peer_port, "peer-cert-file")],
+        _ => &[],
+    };
+    let with_file = |(port, flag): &(u16, &str)| {
+        let port = Target { address: node.address, port: *port };
+        Some(ServedFrom { host: node.name.clone(), port, file: component.file(flag)? })
+    };
+    // A second etcd, for events, has other ports.
+    ports.iter().filter(|(port, _)| component.ports.contains(port)).filter_map(with_file).collect()
+}
+
+/// kubelet's port, if its process has made the certificate. An older file can be a leftover.
+fn served_by_kubelet(node: &Node, seen: &HostSeen) -> Option<ServedFrom> {
+    let port = Target { address: node.address, port: 10250 };
+    let kubelet = kubelet_of(seen).filter(|kubelet| kubelet.ports.contains(&port.port))?;
+    let (file, cert) = seen.readable_certificates().find(|(path, cert)| is_made_by_kubelet(path, cert))?;
+    // It is valid from an hour before it was made.
+    let is_current = cert.not_before + 3600 >= kubelet.started(&seen.facts);
+    is_current.then(|| ServedFrom { host: node.name.clone(), port, file: file.clone() })
+}
+
+impl ClusterStep for RestartRest {
+    const ABOUT: &'static About = &REST;
+    type Seen = Seen;
+
+    async fn read(&self, cx: &Ctx) -> Result<Seen> {
+        let remote = &cx.remote.once();
+        let hosts = read_hosts(cx, remote).await?;
+        let programs = [Program::ControllerManager, Program::Scheduler, Program::Proxy, Program::Apiserver];
+        let restarts = find_stale(cx, remote, &hosts, &programs, SOON_DAYS).await?;
+        let mut ports = Vec::new();
+        for (node, seen) in &hosts {
+            ports.extend(seen.components.iter().flat_map(|component| served(cx, node, component)));
+            ports.extend(served_by_kubelet(node, seen));
+        }
+        Ok(Seen::new(cx, restarts, Condition::Served(ports)).await)
+    }
+
+    fn probe(&self, _: &Ctx, seen: &Seen) -> Probe {
+        seen.probe(trs!("no restart is left to do, and each port of etcd and the API serves its current certificate"))
+    }
+
+    fn follows(&self, cx: &Ctx, _: &Self::Seen) -> bool {
+        cx.has_due()
+    }
+
+    async fn preview(&self, cx: &Ctx, seen: Seen, plan: &mut Plan) -> Result<()> {
+        plan.view.unavailable = seen.unavailable(cx);
+        let mut names = Vec::new();
+        for Stale { restart, .. } in seen.restarts {
+            if matches!(restart.program, Program::ControllerManager | Program::Scheduler) {
+                names.push(restart.program.name().to_owned());
+            }
+            plan.add(restart);
+        }
+        names.dedup();
+        if !names.is_empty() {
+            plan.add(Condition::Leases { api: cx.api_at(cx.source()), namespace: "kube-system", names });
+        }
+        plan.add(seen.goal);
+        Ok(())
+    }
+
+    fn needs_etcd(&self, _: &Ctx) -> bool {
+        false
+    }
+}

@@ -1,0 +1,103 @@
+//! The serving certificate that a kubelet signs for itself. No CA can renew it, but kubelet makes a new one, with a new
+//! key, if it starts without the files.
+
+use super::{hosts::now, restart::NODES};
+use crate::{
+    actions::{restart::Restart, run::CopyFile},
+    inspect::{
+        Component, HostSeen, Runs,
+        kubelet::{Serving, read_serving},
+    },
+    pki::CertInfo,
+    remote::{Looking, op::Owner, script::processes::Program},
+    steps::prelude::*,
+};
+
+/// The kubelet of a host. Any user can start another process of this name.
+pub fn kubelet_of(seen: &HostSeen) -> Option<&Component> {
+    let all = seen.components.iter().filter(|c| c.program == Program::Kubelet);
+    all.min_by_key(|c| matches!(c.runs, Runs::Other(_)))
+}
+
+/// Whether a kubelet has made this file: the subject is `NODE@TIME`, and the issuer `NODE-ca@TIME`.
+pub fn is_made_by_kubelet(path: &Path, cert: &CertInfo) -> bool {
+    let node_in = |name: &str, mark: &str| {
+        let (node, time) = name.strip_prefix("CN=")?.rsplit_once(mark)?;
+        time.parse::<u64>().is_ok().then(|| node.to_owned())
+    };
+    let node = node_in(&cert.subject, "@");
+    path.ends_with("kubelet.crt") && node.is_some() && node == node_in(&cert.issuer, "-ca@")
+}
+
+/// What the kubelet of a host does with the certificate that it has made. [`Serving::Other`] if there is none.
+pub async fn serving(cx: &Ctx, remote: &Looking, node: &Node, seen: &HostSeen) -> Result<Serving> {
+    let made = || seen.readable_certificates().filter(|(path, cert)| is_made_by_kubelet(path, cert));
+    if made().next().is_none() {
+        return Ok(Serving::Other);
+    }
+    let serving = read_serving(remote, &node.name, kubelet_of(seen), &cx.cluster.kube.kubelet_unit_file).await?;
+    Ok(match &serving {
+        Serving::Makes(file) | Serving::Reads(file) if made().any(|(path, _)| path == file) => serving,
+        _ => Serving::Other,
+    })
+}
+
+/// Backup of the certificate. It exists once this procedure has begun to replace it.
+pub async fn backup(cx: &Ctx, node: &Node) -> Result<FileState> {
+    cx.stat_one(&node.name, &kept(cx, Path::new("kubelet.crt"))).await
+}
+
+fn backup_dir(cx: &Ctx) -> PathBuf {
+    cx.kept(NODES.kind, Path::new("kubelet"))
+}
+
+fn kept(cx: &Ctx, file: &Path) -> PathBuf {
+    backup_dir(cx).join(file.file_name().unwrap_or_default())
+}
+
+/// Key and certificate that are due.
+pub struct DuePair {
+    files: Vec<FileState>,
+    /// ID and start time of the kubelet that has read them.
+    process: (u32, u64),
+}
+
+impl DuePair {
+    pub async fn find(
+        cx: &Ctx,
+        remote: &Looking,
+        node: &Node,
+        seen: &HostSeen,
+        backup: &FileState,
+    ) -> Result<Option<Self>> {
+        let Serving::Makes(path) = serving(cx, remote, node, seen).await? else { return Ok(None) };
+        let is_due = |cert: &CertInfo| cx.renew_within.is_none_or(|days| cert.days_left(now()) < days.into());
+        if !seen.readable_certificates().any(|(file, cert)| *file == path && is_due(cert)) {
+            return Ok(None);
+        }
+        let mut files = cx.stat(&node.name, vec![path.with_extension("key"), path]).await?;
+        let is_renewed = backup.kind == FileKind::File && files.iter().all(|file| file.sha256 != backup.sha256);
+        files.retain(|file| file.kind == FileKind::File);
+        let process = kubelet_of(seen).map(|kubelet| (kubelet.pid, kubelet.start)).unwrap_or_default();
+        Ok((!is_renewed).then_some(Self { files, process }))
+    }
+
+    /// Moves the files to the backup, and restarts kubelet before anything changes on the next host.
+    pub fn replace(self, cx: &Ctx, restart: Restart, plan: &mut Plan) {
+        let host = &HostName::new(&restart.host);
+        plan.run(host, Do::MakeDir { path: backup_dir(cx), mode: 0o700, owner: Owner::root() });
+        for file in &self.files {
+            let backup = kept(cx, &file.path);
+            plan.add(CopyFile {
+                to_path: backup.clone(),
+                secret: true,
+                backup: None,
+                ..cx.copy(&NODES, host, file, host)
+            });
+            plan.undo_run(host, Do::RestoreFile { path: file.path.clone(), backup });
+        }
+        plan.run(host, Do::RemoveFiles { paths: self.files.into_iter().map(|file| file.path).collect() });
+        plan.undo(UndoAction::Restart { restart: restart.clone().into(), unless: self.process });
+        plan.add(restart);
+    }
+}

@@ -1,0 +1,89 @@
+//! Names everything that a renewal has left out, so that it does not end as if all were done.
+
+use super::{due::sort_out, foreign::Foreign, hosts::read_hosts};
+use crate::{
+    inspect::{NodeSeen, Runs, apiservers, read_nodes},
+    remote::{clean, script::processes::Program},
+    steps::{
+        calico::secret::{Found, UpdateSecret},
+        prelude::*,
+    },
+};
+
+pub const ABOUT: About = About::new("certs.verify", Phase::Start, Risk::ReadOnly);
+
+pub struct Verify(pub Foreign);
+
+pub fn silent_hosts(cx: &Ctx) -> Option<Finding> {
+    let hosts = join(cx.cluster.hosts().map(|node| &node.name).filter(|name| cx.observed.host(name).is_none()));
+    let what = tr!("left out, because they do not answer: {hosts}", hosts);
+    let fix = trs!("make them reachable over SSH, then run again");
+    (!hosts.is_empty()).then(|| Finding::block(None, what, trs!("their certificates can expire, too"), fix))
+}
+
+async fn unknown_nodes(cx: &Ctx, foreign: &Foreign) -> Option<Finding> {
+    let cluster = &cx.cluster;
+    let seen = read_nodes(&cx.remote, &apiservers(cluster), &cluster.kube.admin_conf, &mut None).await.ok()?;
+    let is_known = |n: &NodeSeen| {
+        cluster.hosts().chain(&foreign.0).any(|h| Some(h.address) == n.address || cluster.node_name(h) == n.name)
+    };
+    let nodes = join(seen.nodes.iter().filter(|node| !is_known(node)).map(|node| &node.name));
+    let what = tr!("nodes that are not in the cluster file: {nodes}", nodes);
+    let fix = trs!("run `banister renew` with the address of a master now: it finds all nodes");
+    (!nodes.is_empty()).then(|| Finding::block(None, what, trs!("their certificates can expire, too"), fix))
+}
+
+/// Names of the API services, such as that of the metrics, that do not answer.
+async fn unavailable_services(cx: &Ctx) -> Result<String> {
+    let (_, api) = cx.kube().await?;
+    let list = api.find("/apis/apiregistration.k8s.io/v1/apiservices").await?.unwrap_or_default();
+    let all = list["items"].as_array().into_iter().flatten();
+    let down = all.filter(|service| service["status"]["conditions"][0]["status"] == "False");
+    Ok(join(down.filter_map(|service| service["metadata"]["name"].as_str()).map(clean::line)))
+}
+
+impl ClusterStep for Verify {
+    const ABOUT: &'static About = &ABOUT;
+    /// Blockers, and remarks.
+    type Seen = (Vec<Finding>, Vec<String>);
+
+    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+        let remote = &cx.remote.once();
+        let hosts = read_hosts(cx, remote).await?;
+        let (certs, services, (_, secret)) = tokio::try_join!(
+            sort_out(cx, remote, &hosts),
+            unavailable_services(cx),
+            UpdateSecret::ForRenewal.read(cx)
+        )?;
+        let mut blockers = certs.left;
+        if let Found::Left(finding) = secret {
+            blockers.push(finding);
+        }
+        blockers.extend([silent_hosts(cx), self.0.finding(), unknown_nodes(cx, &self.0).await].into_iter().flatten());
+        let mut remarks = vec![tr!("certificates checked on {n} hosts", n = hosts.len())];
+        remarks.extend(certs.skipped);
+        if !services.is_empty() {
+            remarks.push(tr!("APIServices that are not available: {services}", services));
+        }
+        for (node, seen) in &hosts {
+            let unknown = seen.components.iter().filter(|c| matches!(c.runs, Runs::Container(_) | Runs::Other(_)));
+            let readers = [Program::Kubelet, Program::ControllerManager, Program::Scheduler];
+            for name in unknown.filter(|c| readers.contains(&c.program)).map(|c| c.program.name()) {
+                remarks.push(tr!(
+                    "restart {name} on {host} yourself: it is no unit or static pod",
+                    name,
+                    host = node.name
+                ));
+            }
+        }
+        Ok((blockers, remarks))
+    }
+
+    fn probe(&self, _: &Ctx, (blockers, remarks): &Self::Seen) -> Probe {
+        if blockers.is_empty() { Probe::Done(remarks.join("; ")) } else { Probe::Blocked(blockers.clone()) }
+    }
+
+    async fn preview(&self, _: &Ctx, _: Self::Seen, _: &mut Plan) -> Result<()> {
+        Ok(())
+    }
+}

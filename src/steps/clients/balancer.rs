@@ -1,0 +1,86 @@
+//! A step for the operator: banister cannot change a load balancer, but it finds out which masters answer behind it.
+
+use std::{collections::BTreeSet, net::IpAddr};
+
+use crate::{
+    actions::{
+        apiserver::own,
+        balancer::{Endpoint, WaitBalancer},
+    },
+    cluster::Role,
+    remote::{kube::ApiAt, script::processes::Program},
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("balancer.update", Phase::Workers, Risk::Reversible);
+
+pub struct Balancer;
+
+/// Number of nodes to connect from, if the masters do not use the load balancer.
+const CLIENTS: usize = 3;
+
+/// Hosts whose kubeconfig leads to the load balancer. Empty if each node has a proxy of its own, or uses one master.
+pub fn clients(cx: &Ctx) -> Vec<ApiAt> {
+    if cx.cluster.etcd.manifest.is_some() {
+        return cx.answering().map(|master| cx.api_at(master)).collect();
+    }
+    let client = |node: &Node| {
+        let seen = cx.observed.host(&node.name)?;
+        let api = seen.api.as_ref().filter(|api| !api.is_on(node.address) && !api.addresses.is_empty())?;
+        let kubeconfig = seen.components.iter().find(|c| c.program == Program::Kubelet)?.file("kubeconfig")?;
+        cx.cluster
+            .masters
+            .all()
+            .all(|master| api.addresses != [master.address])
+            .then(|| ApiAt { kubeconfig, ..cx.api_at(node) })
+    };
+    cx.answering().chain(&cx.cluster.workers).filter_map(client).take(CLIENTS).collect()
+}
+
+fn goal(cx: &Ctx, node: &Node) -> WaitBalancer {
+    let masters = cx.cluster.masters.all().map(|master| master.address).collect();
+    let endpoint = Endpoint { from: clients(cx), masters, share_certificate: cx.cluster.etcd.manifest.is_none() };
+    WaitBalancer { endpoint, master: own(&cx.cluster, node), is_wanted: node.role != Role::Removed }
+}
+
+impl HostStep for Balancer {
+    const ABOUT: &'static About = &ABOUT;
+    /// With some kinds of load balancers, a master only gets connections from certain clients.
+    const SKIPPABLE: bool = true;
+    type Seen = BTreeSet<IpAddr>;
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+        goal(cx, node).endpoint.behind(&cx.remote).await
+    }
+
+    fn probe(&self, cx: &Ctx, node: &Node, behind: &Self::Seen) -> Probe {
+        let goal = goal(cx, node);
+        let masters = join(
+            cx.cluster
+                .masters
+                .all()
+                .filter(|m| cx.cluster.takes_address(m).is_none())
+                .filter(|m| behind.contains(&m.address))
+                .map(|m| &m.name),
+        );
+        if goal.holds(behind) {
+            Probe::Done(tr!("the API's endpoint leads to {masters}", masters))
+        } else if goal.is_wanted && behind.len() == 1 {
+            // A virtual address is on one master at a time, so there is nothing to wait for.
+            Probe::Done(tr!(
+                "the API's endpoint leads only to {masters}; not verified: {what}",
+                masters,
+                what = goal.instruction()
+            ))
+        } else {
+            Probe::Todo(goal.instruction())
+        }
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, _: Self::Seen, plan: &mut Plan) -> Result<()> {
+        let goal = goal(cx, node);
+        plan.note(goal.instruction());
+        plan.add(goal);
+        Ok(())
+    }
+}

@@ -1,0 +1,124 @@
+//! Finds the kubeconfigs on the masters that lead to a removed one. Each gets the apiserver on its own host.
+
+use futures::future::try_join_all;
+
+use crate::{
+    cluster::url,
+    inspect::api_in,
+    remote::SecretBytes,
+    steps::{
+        context::{not_text, stale_spellings},
+        kubeadm::endpoint::naming_removed,
+        prelude::*,
+    },
+};
+
+pub const ABOUT: About = About::new("leave.kubeconfigs", Phase::Etcd, Risk::Reversible);
+
+pub struct Kubeconfigs;
+
+/// A kubeconfig, and the URL in it.
+pub struct Stale {
+    node: Node,
+    path: PathBuf,
+    url: String,
+}
+
+/// Adds the change of a kubeconfig's URL to the plan.
+pub(in crate::steps) async fn set_server(
+    cx: &Ctx,
+    step: &About,
+    (host, path): (&HostName, PathBuf),
+    [old, new]: [&str; 2],
+    plan: &mut Plan,
+) -> Result<()> {
+    let text = cx.remote.read_secret(host, &path).await?;
+    let text = std::str::from_utf8(text.expose()).map_err(|_| not_text(host, &path))?.replace(old, new);
+    let file = cx.stat_one(host, &path).await?;
+    let content = Content::Secret(SecretBytes::new(text.into()));
+    plan.write_file(host, &file, content, cx.kept(step.kind, &path));
+    // The other lines have keys.
+    let before = Some(format!("server: {old}\n"));
+    let after = format!("server: {new}\n");
+    plan.view.diffs.push(FileDiff { host: host.clone(), path, before, after, whole: None });
+    Ok(())
+}
+
+async fn find_stale(cx: &Ctx, node: &Node, urls: &[String]) -> Result<Vec<Stale>> {
+    let kube = &cx.cluster.kube;
+    let roots = vec![kube.dir.clone(), "/root/.kube".into()];
+    let look = Look::FindMentions { roots, except: vec![kube.pki.clone()], words: urls.to_vec() };
+    let mut stale = Vec::new();
+    for path in cx.remote.ok(&node.name, &look).await?.text().lines().map(PathBuf::from) {
+        let api = api_in(&cx.remote, &node.name, &path)
+            .await?
+            .filter(|api| urls.iter().any(|url| url == api.url.trim_end_matches('/')));
+        stale.extend(api.map(|api| Stale { node: node.clone(), path, url: api.url }));
+    }
+    Ok(stale)
+}
+
+/// Components on a host that connect to one of these URLs. A new file alone would not change that.
+async fn find_users(cx: &Ctx, node: &Node, urls: &[String], stale: &[Stale]) -> Result<Vec<Finding>> {
+    let mut findings = Vec::new();
+    for component in crate::inspect::read_components(&cx.remote, &node.name).await? {
+        let by_file =
+            || stale.iter().any(|file| file.node == *node && component.file("kubeconfig").as_ref() == Some(&file.path));
+        if component.flags.get("master").map_or_else(by_file, |url| urls.contains(url)) {
+            findings.push(Finding::block(
+                Some(&node.name),
+                tr!("{program} connects to a master that is removed", program = component.program.name()),
+                trs!("it would stop working when that master is down"),
+                trs!("set this host's own address in its `--master` or kubeconfig, restart it, then run again"),
+            ));
+        }
+    }
+    Ok(findings)
+}
+
+impl ClusterStep for Kubeconfigs {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = (Vec<Stale>, Vec<Finding>);
+
+    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+        let names = stale_spellings(&super::lists::after_adding(cx).cluster, cx.cluster.kube.api_port);
+        let urls: Vec<_> = names.iter().map(|name| format!("https://{name}")).collect();
+        let masters = cx.answering().filter(|_| !urls.is_empty()).collect::<Vec<_>>();
+        let stale: Vec<_> =
+            try_join_all(masters.iter().map(|node| find_stale(cx, node, &urls))).await?.into_iter().flatten().collect();
+        let mut findings = try_join_all(masters.iter().map(|node| find_users(cx, node, &urls, &stale))).await?.concat();
+        let maps = if cx.cluster.etcd.manifest.is_some() { join(naming_removed(cx).await?) } else { String::new() };
+        if !maps.is_empty() {
+            findings.push(Finding::block(None, tr!("these ConfigMaps lead to a master that is removed: {maps}", maps),
+trs!("kube-proxy and nodes that join find the API with them"),
+trs!("add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual IP that leads to the masters; the next run sets it everywhere")));
+        }
+        Ok((stale, findings))
+    }
+
+    fn probe(&self, _: &Ctx, (stale, findings): &Self::Seen) -> Probe {
+        if !findings.is_empty() {
+            return Probe::Blocked(findings.clone());
+        }
+        if stale.is_empty() {
+            return Probe::Done(tr!("no kubeconfig on the masters leads to a removed one"));
+        }
+        Probe::Todo(tr!(
+            "files to write: {stale}",
+            stale = join(stale.iter().map(|file| format!("{}:{}", file.node.name, file.path.display())))
+        ))
+    }
+
+    /// New masters get copies of these files.
+    fn ends_question(&self) -> bool {
+        true
+    }
+
+    async fn preview(&self, cx: &Ctx, (stale, _): Self::Seen, plan: &mut Plan) -> Result<()> {
+        for file in stale {
+            let own = url(file.node.address, cx.cluster.kube.api_port);
+            set_server(cx, &ABOUT, (&file.node.name, file.path), [&file.url, &own], plan).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,7 @@
+//! The clients of the masters: proxies on workers, the load balancer, kubeconfigs.
+
+pub mod balancer;
+pub mod kubeconfigs;
+pub mod lists;
+pub mod proxies;
+pub mod worker_proxy;

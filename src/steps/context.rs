@@ -1,0 +1,380 @@
+//! The data of a run, which all steps share.
+
+use std::sync::Arc;
+
+use super::prelude::*;
+use crate::{
+    actions::{
+        apiserver::client_of,
+        issue::{Ca, ForKey, IssueCert},
+        run::{self, CopyFile},
+    },
+    cluster::{Cluster, EtcdLayout, Stamp},
+    engine::undo::{self, Begun},
+    formats::{EditError, new_master::Who},
+    guard::{Identity, Site},
+    inspect::{Facts, Observed, UnitState, facts, parse},
+    pki::{CertInfo, San},
+    remote::{
+        Looking,
+        etcd::{EtcdError, EtcdLook, Member, Membership},
+        tls::TlsClient,
+    },
+};
+
+/// Longest lifetime without a note: a limit of the CA/Browser Forum. Apple clients reject longer ones.
+pub const LONG_LIFETIME_DAYS: i64 = 825;
+
+/// Context that all steps share. It has no way to change a host or the cluster: only the actions of an approved plan do
+/// that.
+#[derive(Clone)]
+pub struct Ctx {
+    pub cluster: Arc<Cluster>,
+    pub remote: Looking,
+    pub etcd: EtcdLook,
+    /// Result of the preflight check at the start of this run. Use it only for data that no step changes.
+    pub observed: Arc<Observed>,
+    /// Name of the backup directory for this scale-out, below [`Cluster::backup_dir`] and below `local_dir`.
+    pub stamp: String,
+    /// Directory for fetched backups on the operator's machine.
+    pub local_dir: PathBuf,
+    /// Certificates with fewer days left are renewed. `None` means all.
+    pub renew_within: Option<u16>,
+}
+
+impl Ctx {
+    /// Reads a text file; `None` if it does not exist.
+    pub async fn read_text(&self, host: &HostName, path: &Path) -> Result<Option<String>> {
+        let Some(out) = self.remote.find(host, &Look::ReadFile { path: path.to_owned() }).await? else {
+            return Ok(None);
+        };
+        String::from_utf8(out.stdout.to_vec()).map(Some).map_err(|_| not_text(host, path))
+    }
+
+    /// Like [`Ctx::read_text`], but a missing file is an error.
+    pub async fn need_text(&self, host: &HostName, path: &Path) -> Result<String> {
+        match self.read_text(host, path).await? {
+            Some(text) => Ok(text),
+            None => fail(tr!(
+                "{host}: {path} does not exist; restore it from a backup, or fix the path in the cluster file",
+                host,
+                path = path.display()
+            )),
+        }
+    }
+
+    /// Reads type, mode, owner and checksum of files. The results are in the order of `paths`.
+    pub async fn stat(&self, host: &HostName, paths: Vec<PathBuf>) -> Result<Vec<FileState>> {
+        run::stat(&self.remote, host, paths).await
+    }
+
+    pub async fn stat_one(&self, host: &HostName, path: &Path) -> Result<FileState> {
+        run::stat_one(&self.remote, host, path).await
+    }
+
+    /// Lists everything below a directory.
+    pub async fn list_tree(&self, host: &HostName, dir: &Path) -> Result<Vec<FileState>> {
+        let listed = self.remote.ok(host, &Look::ListTree { dir: dir.to_owned() }).await?;
+        parse::file_states(&listed.text()).map_err(|e| ActionError::NotVerified(format!("{host}: {e}")))
+    }
+
+    pub async fn cert(&self, host: &HostName, path: &Path) -> Result<CertInfo> {
+        let text = self.need_text(host, path).await?;
+        CertInfo::from_pem(text.as_bytes())
+            .map_err(|e| ActionError::Pki { what: format!("{host}:{}", path.display()), why: e.to_string() })
+    }
+
+    /// Reads a certificate; `None` if the file does not exist.
+    pub async fn cert_if_any(&self, host: &HostName, path: &Path) -> Result<Option<CertInfo>> {
+        match self.stat_one(host, path).await?.kind {
+            FileKind::Absent => Ok(None),
+            _ => self.cert(host, path).await.map(Some),
+        }
+    }
+
+    pub async fn unit(&self, host: &HostName, unit: &str) -> Result<UnitState> {
+        let op = Look::UnitState { unit: unit.to_owned() };
+        Ok(parse::unit_state(&self.remote.ok(host, &op).await?.text()))
+    }
+
+    /// Reads the host's current facts; `observed` can be out of date. Includes the listeners on `ports` and the free
+    /// space of the directories in `space`.
+    pub async fn facts(&self, host: &HostName, ports: &[u16], space: Vec<PathBuf>) -> Result<Facts> {
+        let asked = std::time::SystemTime::now();
+        let op = Look::Facts { ports: ports.to_vec(), space, programs: Vec::new() };
+        let out = self.remote.ok(host, &op).await?;
+        facts::parse(&out.text(), asked, std::time::SystemTime::now())
+            .map_err(|e| ActionError::NotVerified(format!("{host}: {e}")))
+    }
+
+    pub async fn hostname(&self, host: &HostName) -> Result<String> {
+        Ok(self.facts(host, &[], Vec::new()).await?.hostname)
+    }
+
+    /// TLS client for all apiservers.
+    pub async fn client(&self) -> Result<TlsClient> {
+        client_of(&self.remote, &self.source().name, &self.cluster.kube.ca(), &self.cluster.kube.admin_conf).await
+    }
+
+    /// Reads etcd's current member list and health.
+    pub async fn membership(&self) -> Result<Membership> {
+        self.etcd.look().await.map_err(|e| no_members(&e))
+    }
+
+    /// The members that a new master will find. The dead ones have left by then, and one of them can have its address.
+    pub async fn members_at_join(&self) -> Result<Membership> {
+        let mut seen = self.membership().await?;
+        seen.members.retain(|member| !self.etcd.access().dead.contains(&member.id));
+        Ok(seen)
+    }
+
+    /// Backup path for a file that `step` replaces. The backup is from before the first change in this scale-out.
+    pub fn kept(&self, step: &str, path: &Path) -> PathBuf {
+        let below = path.strip_prefix("/").unwrap_or(path);
+        self.cluster.backup_dir.join(&self.stamp).join("replaced").join(step).join(below)
+    }
+
+    /// Undo of a step that starts etcd on a new master. The data of a removed member would block the next attempt.
+    pub fn move_etcd_data(&self) -> Do {
+        undo::move_etcd_data(self.cluster.etcd.data.join("member"), &self.cluster.backup_dir.join(&self.stamp))
+    }
+
+    /// Undo of a step that replaces a file.
+    pub fn restore(&self, step: &About, path: &Path) -> Do {
+        Do::RestoreFile { path: path.to_owned(), backup: self.kept(step.kind, path) }
+    }
+
+    /// Copies a file to the same path on another host, with the same mode and owner.
+    pub fn copy(&self, step: &About, from: &HostName, file: &FileState, to: &HostName) -> CopyFile {
+        CopyFile {
+            from: from.clone(),
+            from_path: file.path.clone(),
+            secret: false,
+            size: file.size,
+            to: to.clone(),
+            to_path: file.path.clone(),
+            mode: file.mode,
+            owner: file.owner(),
+            sha256: file.sha256.clone().unwrap_or_default(),
+            backup: Some(self.kept(step.kind, &file.path)),
+        }
+    }
+
+    /// Re-issues a certificate in place, for the same key. `file` is the current one.
+    pub fn reissue(&self, step: &About, ca: Ca, host: &HostName, file: &FileState, sans: Vec<San>) -> IssueCert {
+        IssueCert {
+            ca,
+            template_host: host.clone(),
+            template: file.path.clone(),
+            host: host.clone(),
+            path: file.path.clone(),
+            mode: file.mode,
+            owner: file.owner(),
+            backup: Some(self.kept(step.kind, &file.path)),
+            sans,
+            lifetime_days: self.cluster.lifetime_days,
+            key: ForKey::Kept,
+        }
+    }
+
+    /// Lifetime of the certificate that replaces `cert`, as text.
+    pub fn lifetime(&self, cert: &CertInfo) -> String {
+        let kept = (cert.not_after - cert.not_before) / 86_400;
+        let days = self.cluster.lifetime_days.map_or(kept, i64::from);
+        let long = if days > LONG_LIFETIME_DAYS {
+            trs!("; over 825 days: to shorten it, set `certificates: { lifetime_days: … }`")
+        } else {
+            ""
+        };
+        tr!("lifetime {days} days{long}", days, long)
+    }
+
+    /// etcd's CA, on the existing master with its key. The preflight check has verified that the key matches the CA
+    /// certificate.
+    pub fn etcd_ca(&self) -> Result<Ca> {
+        let cert = self.cluster.etcd.ca();
+        let key = self.cluster.etcd.ca_key();
+        let has = |n: &&Node| {
+            self.observed.host(&n.name).and_then(|h| h.etcd.as_ref()).is_some_and(|e| e.ca_key == Some(true))
+        };
+        match self.cluster.masters.keep.iter().find(has) {
+            Some(node) => Ok(Ca { host: node.name.clone(), cert, key }),
+            None => Err(ActionError::Pki {
+                what: trs!("etcd CA key").into(),
+                why: tr!(
+                    "no existing master has {ca_key}; restore it on one of them, then run again",
+                    ca_key = key.display()
+                ),
+            }),
+        }
+    }
+
+    /// etcd's paths on a host, which can have its name in them.
+    pub fn etcd_on(&self, host: &HostName) -> &EtcdLayout {
+        let seen = self.observed.host(host).and_then(|seen| seen.etcd.as_ref());
+        seen.map_or(&self.cluster.etcd, |etcd| &etcd.layout)
+    }
+
+    /// The existing masters that answered the preflight check. It reports the others.
+    pub fn answering(&self) -> impl Iterator<Item = &Node> + Clone {
+        self.cluster.masters.keep.iter().filter(move |m| self.observed.host(&m.name).is_some())
+    }
+
+    /// The masters to remove whose host and etcd member answered the preflight check.
+    pub fn living(&self) -> impl Iterator<Item = &Node> {
+        let reached = self.cluster.masters.remove.iter().filter(|old| self.observed.host(&old.name).is_some());
+        reached.filter(|old| self.observed.member(&self.cluster, old).is_some_and(Member::healthy))
+    }
+
+    /// Makes an undo use a master that answers, where the one in its run log has died or left since.
+    pub fn through_current_master(&self, mut begun: Vec<Begun>) -> Vec<Begun> {
+        let added = Stamp::parse(&self.stamp).map(|stamp| stamp.hosts).unwrap_or_default();
+        let Some(master) = self.answering().find(|master| !added.contains(&master.name)) else { return begun };
+        for action in begun.iter_mut().flat_map(|step| &mut step.undo) {
+            if self.answering().all(|master| master.name != action.host()) {
+                *action = action.clone().through(&self.api_at(master));
+            }
+        }
+        begun
+    }
+
+    /// The same cluster for the guard.
+    pub fn site(&self, identity: Identity) -> Site {
+        let cluster = self.cluster.clone();
+        let observed = self.observed.clone();
+        Site { cluster, observed, remote: self.remote.clone(), etcd: self.etcd.clone(), identity }
+    }
+
+    /// Directory that marks the procedure as complete.
+    pub fn complete_mark(&self) -> PathBuf {
+        self.cluster.backup_dir.join(Stamp::complete(&self.stamp))
+    }
+
+    /// [`Self::answering`], then the new masters.
+    pub fn with_new(&self) -> impl Iterator<Item = &Node> + Clone {
+        self.answering().chain(&self.cluster.masters.add)
+    }
+
+    /// The existing master that files are copied from: the first one that had a healthy etcd member in the preflight
+    /// check, or else the first one that answered.
+    pub fn source(&self) -> &Node {
+        let members = self.observed.etcd.as_ref().ok();
+        let healthy = |n: &&Node| members.and_then(|seen| self.member(seen, n)).is_some_and(Member::healthy);
+        let chosen = self.answering().find(healthy).or_else(|| self.answering().next());
+        // Cannot panic: without an existing master there are no steps.
+        chosen.unwrap_or_else(|| &self.cluster.masters.keep[0])
+    }
+
+    /// Names and addresses of the source master, of `node` and of all masters.
+    pub fn who(&self, node: &Node) -> Who {
+        let masters = &self.cluster.masters;
+        let names = |n: &Node| (n.name.to_string(), self.cluster.node_name(n), n.address);
+        Who {
+            source: names(self.source()),
+            new_master: names(node),
+            existing: masters.keep.iter().map(|n| (n.name.to_string(), n.address)).collect(),
+            all: masters.target().map(|n| n.address).collect(),
+        }
+    }
+
+    /// Finding for a port that the control plane needs and another program uses.
+    pub fn port_in_use(&self, node: &Node, port: u16, program: &str) -> Finding {
+        let by = if program.is_empty() { trs!("an unknown program") } else { program };
+        Finding::block(
+            Some(&node.name),
+            tr!("port {port} is taken by {by}", port, by),
+            trs!("a component of the master needs this port to start"),
+            tr!(
+                "stop {by} on {name} (on a former worker: `docker rm -f {nginx_container}`), then run again",
+                by,
+                name = node.name,
+                nginx_container = self.cluster.kube.nginx_container
+            ),
+        )
+    }
+
+    /// Whether a member runs on this host.
+    pub fn runs_on(&self, member: &Member, node: &Node) -> bool {
+        self.observed.owner(&self.cluster, member).is_some_and(|owner| owner.name == node.name)
+    }
+
+    /// The member of a host.
+    pub fn member<'m>(&self, seen: &'m Membership, node: &Node) -> Option<&'m Member> {
+        seen.members.iter().find(|member| self.runs_on(member, node))
+    }
+
+    /// Peer URL of a host's member, or the one that it gets when it joins.
+    pub fn peer_url(&self, seen: &Membership, node: &Node) -> String {
+        let known = self.member(seen, node).and_then(|member| member.peer_urls.first());
+        known.cloned().unwrap_or_else(|| self.cluster.peer_url(node))
+    }
+
+    /// Whether a member is that of a new master.
+    pub fn is_joining(&self, member: &Member) -> bool {
+        self.cluster.masters.add.iter().any(|new| self.runs_on(member, new))
+    }
+
+    /// Whether a member is that of a master to remove.
+    pub fn is_leaving(&self, member: &Member) -> bool {
+        self.cluster.masters.remove.iter().any(|old| self.runs_on(member, old))
+    }
+
+    /// Whether etcd has no quorum only because new masters were added as voters and do not run yet.
+    pub fn waits_for_new_masters(&self, seen: &Membership) -> bool {
+        seen.waits_for(|member| self.is_joining(member))
+    }
+
+    /// Whether etcd on this node is a voter that has started.
+    pub fn is_voter(&self, seen: &Membership, node: &Node) -> bool {
+        self.member(seen, node).is_some_and(|m| m.started() && !m.learner)
+    }
+}
+
+/// Note about a certificate that is re-issued.
+pub fn key_note(cert: &CertInfo) -> String {
+    tr!("same key ({key_type}) and same subject: {subject}", key_type = cert.key_type, subject = cert.subject)
+}
+
+pub fn no_members(error: &EtcdError) -> ActionError {
+    ActionError::Etcd { host: HostName::new("cluster"), why: error.to_string() }
+}
+
+pub fn not_text(host: &HostName, path: &Path) -> ActionError {
+    ActionError::NotVerified(tr!(
+        "{host}: {path} is not UTF-8 text; fix it, then run again",
+        host,
+        path = path.display()
+    ))
+}
+
+/// Returns all values, or all findings if there are any.
+pub fn all_or_findings<T>(results: impl IntoIterator<Item = Result<T, Finding>>) -> Result<Vec<T>, Vec<Finding>> {
+    let mut values = Vec::new();
+    let mut findings = Vec::new();
+    for result in results {
+        match result {
+            Ok(value) => values.push(value),
+            Err(finding) => findings.push(finding),
+        }
+    }
+    if findings.is_empty() { Ok(values) } else { Err(findings) }
+}
+
+/// Forms in which a list can name a port of a node.
+pub fn spellings(cluster: &Cluster, node: &Node, port: u16) -> [String; 3] {
+    let address = std::net::SocketAddr::new(node.address, port).to_string();
+    [address, format!("{}:{port}", node.name.plain()), format!("{}:{port}", cluster.node_name(node))]
+}
+
+/// [`spellings`] that must go from the lists of masters. While masters are added, none does: see [`remove::lists`].
+pub fn stale_spellings(cluster: &Cluster, port: u16) -> Vec<String> {
+    let masters = &cluster.masters;
+    let used: Vec<_> = masters.keep.iter().flat_map(|node| spellings(cluster, node, port)).collect();
+    let old = masters.remove.iter().flat_map(|node| spellings(cluster, node, port));
+    old.filter(|name| masters.add.is_empty() && !used.contains(name)).collect()
+}
+
+/// Adds host and path to the reason why a file cannot be edited.
+pub fn cannot_edit(host: &HostName, path: &Path) -> impl Fn(EditError) -> ActionError {
+    move |e| ActionError::NotVerified(format!("{host}: {} {e}", path.display()))
+}

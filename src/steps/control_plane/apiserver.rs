@@ -1,0 +1,104 @@
+//! The apiserver of a master: its certificates, its port and its health.
+
+use super::manifests;
+use crate::{
+    actions::apiserver::{Unhealthy, ask_health, own},
+    actions::issue::Ca,
+    inspect::{Facts, StaticPod},
+    pki::{CertInfo, San},
+    steps::{etcd::members::required_sans, prelude::*},
+};
+
+/// Finds an existing master that can sign the apiserver's certificate: with the CA key in the issuing directory, or else
+/// with the one in the PKI directory. Returns the path of the certificate that was issued last there, too.
+pub async fn find_ca(cx: &Ctx) -> Result<(Ca, PathBuf)> {
+    let kube = &cx.cluster.kube;
+    let places = [
+        (kube.issuing_ca(), kube.issuing_ca_key(), kube.issued_cert()),
+        (kube.ca(), kube.pki.join("ca-key.pem"), kube.pki.join("apiserver.pem")),
+    ];
+    for (cert, key, issued) in places {
+        if let Some(node) = first_with(cx, &[cert.clone(), key.clone()]).await? {
+            return Ok((Ca { host: node.name.clone(), cert, key }, issued));
+        }
+    }
+    Err(ActionError::Pki {
+        what: trs!("cluster CA key").into(),
+        why: tr!(
+            "no existing master has {issuing_ca} and {issuing_ca_key}; restore both on one of them, or fix `layout.kubernetes.issue_dir`",
+            issuing_ca = kube.issuing_ca().display(),
+            issuing_ca_key = kube.issuing_ca_key().display()
+        ),
+    })
+}
+
+/// Path on the host of the certificate that the apiserver serves, according to its manifest and mounts.
+pub async fn cert_path(cx: &Ctx, host: &HostName) -> Result<PathBuf> {
+    let found = manifests::read(cx, host).await?.apiserver;
+    let pod = StaticPod::parse(&found.text)
+        .map_err(|why| ActionError::NotVerified(format!("{host}: {}: {why}", found.path.display())))?;
+    Ok(pod.file("tls-cert-file").unwrap_or_else(|| cx.cluster.kube.pki.join("apiserver.pem")))
+}
+
+/// Certificates for the apiserver of one master.
+pub struct Certs {
+    pub ca: Ca,
+    /// The one that was issued last, if there is one, and its path on the host of the CA.
+    pub issued: Option<CertInfo>,
+    pub issued_path: PathBuf,
+    /// The one that the apiserver uses, and its path.
+    pub in_use: CertInfo,
+    pub in_use_path: PathBuf,
+}
+
+impl Certs {
+    pub async fn read(cx: &Ctx, host: &HostName) -> Result<Self> {
+        let (ca, issued_path) = find_ca(cx).await?;
+        let issued = cx.cert_if_any(&ca.host, &issued_path).await?;
+        let in_use_path = cert_path(cx, host).await?;
+        let in_use = cx.cert(host, &in_use_path).await?;
+        Ok(Self { ca, issued, issued_path, in_use, in_use_path })
+    }
+
+    /// Whether the issued certificate, if any, is for the key in use.
+    pub fn same_key(&self) -> bool {
+        self.issued.as_ref().is_none_or(|i| i.key_fingerprint == self.in_use.key_fingerprint)
+    }
+}
+
+/// The first existing master that has all these files.
+pub async fn first_with<'a>(cx: &'a Ctx, paths: &[PathBuf]) -> Result<Option<&'a Node>> {
+    let states = futures::future::try_join_all(cx.answering().map(|m| cx.stat(&m.name, paths.to_vec()))).await?;
+    let has_all = |files: &Vec<FileState>| files.iter().all(|f| f.kind == FileKind::File);
+    Ok(cx.answering().zip(&states).find(|(_, files)| has_all(files)).map(|(m, _)| m))
+}
+
+/// Required SANs that `has` lacks.
+pub fn lacking(cx: &Ctx, has: &[San]) -> Vec<San> {
+    required_sans(&cx.cluster, has).into_iter().filter(|s| !has.contains(s)).collect()
+}
+
+/// The masters whose apiserver is not healthy, with the reasons.
+pub async fn find_down<'a>(
+    cx: &Ctx,
+    masters: impl IntoIterator<Item = &'a Node>,
+) -> Result<Vec<(&'a Node, Unhealthy)>> {
+    let masters: Vec<_> = masters.into_iter().collect();
+    let client = cx.client().await?;
+    let asks = masters.iter().map(|n| ask_health(&cx.remote, &client, &n.name, own(&cx.cluster, n)));
+    let answers = futures::future::join_all(asks).await;
+    Ok(masters.into_iter().zip(answers).filter_map(|(n, answer)| Some((n, answer.err()?))).collect())
+}
+
+/// Masters on which an nginx uses the apiserver's port. It can be the proxy of a former worker, and prevents the
+/// apiserver from starting.
+pub async fn port_taken(cx: &Ctx) -> Result<Vec<Finding>> {
+    let ports = [cx.cluster.kube.api_port];
+    let looks = cx.with_new().map(|n| cx.facts(&n.name, &ports, Vec::new()));
+    let facts = futures::future::try_join_all(looks).await?;
+    let finding = |(node, facts): (&Node, Facts)| {
+        let (port, program) = facts.listeners.into_iter().find(|(_, program)| program.contains("nginx"))?;
+        Some(cx.port_in_use(node, port, &program))
+    };
+    Ok(cx.with_new().zip(facts).filter_map(finding).collect())
+}

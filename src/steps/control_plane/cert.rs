@@ -1,0 +1,82 @@
+//! Signs a new apiserver certificate in the issuing directory: with the same key, plus the new masters' SANs.
+
+use super::apiserver::{Certs, lacking};
+use crate::{
+    actions::issue::IssueCert,
+    pki::{San, SanDiff, with_added},
+    steps::{context::key_note, prelude::*},
+};
+
+pub const ABOUT: About = About::new("apiserver.cert", Phase::Certificate, Risk::Reversible);
+
+pub struct Sign;
+
+fn issued_sans(certs: &Certs) -> &[San] {
+    certs.issued.as_ref().map_or(&[], |issued| issued.sans.as_slice())
+}
+
+impl ClusterStep for Sign {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = Certs;
+
+    async fn read(&self, cx: &Ctx) -> Result<Certs> {
+        Certs::read(cx, &cx.source().name).await
+    }
+
+    fn probe(&self, cx: &Ctx, seen: &Certs) -> Probe {
+        let host = &seen.ca.host;
+        let cert = seen.issued_path.display();
+        if !seen.same_key() {
+            return Probe::Blocked(vec![Finding::block(
+                Some(host),
+                tr!("{host}:{cert} does not match the key in use", host, cert),
+                trs!("an apiserver does not start if its certificate and key do not match"),
+                tr!(
+                    "replace it with the certificate and key in use ({name}:{in_use_path}), then run again",
+                    name = cx.source().name,
+                    in_use_path = seen.in_use_path.display()
+                ),
+            )]);
+        }
+        let missing = lacking(cx, issued_sans(seen));
+        if seen.issued.is_none() || !missing.is_empty() {
+            return Probe::Todo(tr!("{cert} lacks SANs: {names}", cert, names = join(missing)));
+        }
+        Probe::Done(tr!(
+            "{host}:{cert} has {sans} SANs and matches the key in use",
+            host,
+            cert,
+            sans = issued_sans(seen).len()
+        ))
+    }
+
+    async fn preview(&self, cx: &Ctx, seen: Certs, plan: &mut Plan) -> Result<()> {
+        let source = &cx.source().name;
+        let host = seen.ca.host.clone();
+        let old = with_added(&seen.in_use.sans, issued_sans(&seen));
+        let sans = with_added(&old, &lacking(cx, &old));
+        let (on, model) = if seen.issued.is_some() { (&host, &seen.issued_path) } else { (source, &seen.in_use_path) };
+        let state = FileState { path: seen.issued_path.clone(), ..cx.stat_one(on, model).await? };
+        let signer = tr!("signed by {host}:{ca_key}", host, ca_key = seen.ca.key.display());
+        plan.undo_run(&host, cx.restore(&ABOUT, &state.path));
+        plan.view.certs.push(CertChange {
+            host: host.clone(),
+            path: state.path.clone(),
+            replaces: Some(seen.in_use.fingerprint.clone()),
+            sans: SanDiff::between(&seen.in_use.sans, &sans),
+            compared: Vec::new(),
+            notes: vec![key_note(&seen.in_use), cx.lifetime(&seen.in_use), signer],
+        });
+        plan.add(IssueCert {
+            template_host: source.clone(),
+            template: seen.in_use_path,
+            ..cx.reissue(&ABOUT, seen.ca, &host, &state, sans)
+        });
+        plan.note(trs!("apiservers get it in later steps"));
+        Ok(())
+    }
+
+    async fn verify(&self, _: &Ctx, _: Certs, found: String) -> Result<Vec<String>> {
+        Ok(vec![found, trs!("checked against the CA before it was written").into()])
+    }
+}

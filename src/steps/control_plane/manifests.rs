@@ -1,0 +1,143 @@
+//! Finds the apiserver's manifest on a master, and files next to it that kubelet would use as well.
+
+use std::collections::BTreeMap;
+
+use serde_yaml::Value;
+
+use crate::{formats::yaml, remote::script::container::parked, steps::prelude::*};
+
+const POD: &str = "kube-apiserver";
+
+pub struct Manifest {
+    pub path: PathBuf,
+    pub text: String,
+    /// Whether an interrupted run left the file under its hidden name, which kubelet ignores.
+    pub parked: bool,
+}
+
+/// The manifests directory of a master.
+pub struct Dir {
+    pub apiserver: Manifest,
+    /// Files that could start a second pod or replace the right one.
+    pub stray: Vec<Finding>,
+}
+
+/// Reads the manifests directory. kubelet uses every file whose name does not begin with a dot.
+pub async fn read(cx: &Ctx, host: &HostName) -> Result<Dir> {
+    let dir = &cx.cluster.kube.manifests;
+    let states = cx.list_tree(host, dir).await?;
+    let files = states.into_iter().filter(|s| s.path.parent() == Some(dir) && s.kind != FileKind::Dir);
+    let (hidden, used): (Vec<PathBuf>, Vec<PathBuf>) = files.map(|s| s.path).partition(|p| name_of(p).starts_with('.'));
+    let texts = futures::future::try_join_all(used.iter().map(|p| cx.need_text(host, p))).await?;
+    let mut texts: BTreeMap<PathBuf, String> = used.into_iter().zip(texts).collect();
+    let stray = stray(host, &texts);
+    if let Some((path, text)) = chosen(&texts).and_then(|path| texts.remove_entry(&path)) {
+        return Ok(Dir { apiserver: Manifest { path, text, parked: false }, stray });
+    }
+    for there in hidden {
+        let Some(path) = unparked(&there) else { continue };
+        let text = cx.need_text(host, &there).await?;
+        if pod_name(&text).is_some_and(|n| is_apiserver(&n)) {
+            return Ok(Dir { apiserver: Manifest { path, text, parked: true }, stray });
+        }
+    }
+    fail(tr!(
+        "{host}: no manifest of {pod} in {dir}; restore it from a backup, or fix `layout.kubernetes.manifests`",
+        host,
+        pod = POD,
+        dir = dir.display()
+    ))
+}
+
+fn name_of(path: &Path) -> String {
+    path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default()
+}
+
+/// Normal path of a parked manifest; `None` for any other file.
+fn unparked(there: &Path) -> Option<PathBuf> {
+    let name = name_of(there);
+    let name = name.strip_prefix('.')?.strip_suffix(".banister-parked")?;
+    let path = there.with_file_name(name);
+    (parked(&path) == there).then_some(path)
+}
+
+fn is_apiserver(pod: &str) -> bool {
+    pod.contains(POD) || pod == "apiserver"
+}
+
+/// The apiserver's manifest. If there are several, the one with the most usual name; `stray` reports the others.
+fn chosen(texts: &BTreeMap<PathBuf, String>) -> Option<PathBuf> {
+    let ours = texts.iter().filter(|(_, t)| pod_name(t).is_some_and(|n| is_apiserver(&n)));
+    ours.map(|(p, _)| p.clone()).min_by_key(|p| (!usual(p), p.file_stem().is_none_or(|s| s != POD), name_of(p).len()))
+}
+
+/// Whether the file has an extension that manifests usually have.
+fn usual(path: &Path) -> bool {
+    path.extension().is_some_and(|e| ["json", "yaml", "yml", "manifest"].iter().any(|u| e == *u))
+}
+
+fn stray(host: &HostName, texts: &BTreeMap<PathBuf, String>) -> Vec<Finding> {
+    let pods: Vec<_> = texts.iter().map(|(path, text)| (path, pod_name(text).unwrap_or_default())).collect();
+    let finding = |(path, pod): &(&PathBuf, String)| {
+        let alike = pods.iter().filter(|(other, name)| usual(other) && !name.is_empty() && name == pod).count();
+        let why = if !usual(path) {
+            trs!("kubelet uses every file there as a manifest, so a copy can replace the right one").to_owned()
+        } else if alike > 1 {
+            tr!("{paths} files define the pod {pod}, and kubelet may use any of them", paths = alike, pod)
+        } else {
+            return None;
+        };
+        Some(Finding::block(
+            Some(host),
+            tr!("{host}: {path} must not be in the manifests directory", host, path = path.display()),
+            why,
+            trs!("move it to another directory, then run again"),
+        ))
+    };
+    pods.iter().filter_map(finding).collect()
+}
+
+/// `metadata.name` of a pod.
+fn pod_name(text: &str) -> Option<String> {
+    let pod: Value = yaml::parse(text).ok()?;
+    Some(pod.get("metadata")?.get("name")?.as_str()?.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn files(all: &[(&str, &str)]) -> BTreeMap<PathBuf, String> {
+        let pod = |name: &str| format!("{{\n\t\"kind\": \"Pod\",\n\t\"metadata\": {{\"name\": \"{name}\"}} }}");
+        all.iter().map(|(f, n)| (PathBuf::from(format!("/m/{f}")), pod(n))).collect()
+    }
+
+    #[test]
+    fn three_manifests_are_in_order_and_other_pods_are_welcome() {
+        let texts = files(&[
+            ("kube-apiserver.json", "kube-apiserver"),
+            ("kube-scheduler.json", "kube-scheduler"),
+            ("haproxy.yaml", "haproxy"),
+        ]);
+        assert_eq!(stray(&HostName::new("m"), &texts), []);
+        assert_eq!(chosen(&texts), Some("/m/kube-apiserver.json".into()));
+    }
+
+    #[test]
+    fn a_copy_under_any_name_is_stray() {
+        let named = |all: &[(&str, &str)]| -> Vec<String> {
+            stray(&HostName::new("m"), &files(all)).into_iter().map(|f| f.what).collect()
+        };
+        let bak = named(&[("kube-apiserver.json", "kube-apiserver"), ("kube-apiserver.json.bak", "kube-apiserver")]);
+        assert_eq!(bak, ["m: /m/kube-apiserver.json.bak must not be in the manifests directory"]);
+        let twice = named(&[("kube-apiserver.json", "kube-apiserver"), ("old.yaml", "kube-apiserver")]);
+        assert_eq!(twice.len(), 2, "nobody knows which of the two is meant: {twice:?}");
+    }
+
+    #[test]
+    fn a_parked_manifest_is_known_by_its_name() {
+        let path = PathBuf::from("/m/kube-apiserver.json");
+        assert_eq!(unparked(&parked(&path)), Some(path));
+        assert_eq!(unparked(Path::new("/m/.kube-apiserver.json.swp")), None);
+    }
+}

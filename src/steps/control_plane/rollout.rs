@@ -1,0 +1,313 @@
+//! Updates one apiserver at a time. The certificate and the list of etcd members change together, so that it restarts
+//! only once.
+
+use super::{
+    apiserver::{Certs, find_down, lacking},
+    manifests::{self, Dir},
+};
+use crate::{
+    actions::{
+        apiserver::{Goal, RestartApiserver, Unhealthy, WaitApiserver, WaitUntilUsed, own, processes},
+        run::CopyFile,
+    },
+    cluster::Cluster,
+    formats::{EditError, manifest},
+    pki::SanDiff,
+    remote::{Put, script::container::parked},
+    steps::{
+        context::cannot_edit,
+        etcd::members::{required_sans, with_all_members},
+        prelude::*,
+        safety::check_voter,
+    },
+};
+
+pub const ABOUT: About = About::new("apiserver.rollout", Phase::Certificate, Risk::Disruptive);
+
+/// Time limit for a new process to become healthy. Old kubelets read the manifests only every 20 s.
+const NEW_PROCESS: Duration = Duration::from_mins(5);
+
+/// Time for an apiserver with the right files to reach the expected state by itself, before it is restarted.
+const PATIENCE: Duration = Duration::from_secs(45);
+
+pub struct Rollout;
+
+/// Current and expected state of a master.
+pub struct Seen {
+    dir: Dir,
+    /// New text of the manifest.
+    after: String,
+    /// Flags that the process must have. The first one is `--etcd-servers`.
+    flags: Vec<Flag>,
+    /// `None` without new masters: then the certificate stays.
+    certs: Option<Certs>,
+    /// Required state of the process, and the current one: the first part that is missing, if any.
+    goal: Goal,
+    running: Result<String, String>,
+}
+
+/// A flag with its current and its expected value.
+struct Flag {
+    name: &'static str,
+    old: String,
+    new: String,
+}
+
+/// Whether the certificate on the master must be replaced: it lacks SANs, or a new one was issued for its key.
+fn is_stale(cx: &Ctx, certs: &Certs) -> bool {
+    let newer = certs.issued.as_ref().filter(|i| certs.same_key() && i.fingerprint != certs.in_use.fingerprint);
+    newer.is_some_and(|i| lacking(cx, &i.sans).is_empty()) || !lacking(cx, &certs.in_use.sans).is_empty()
+}
+
+/// Adds the new certificate to the plan: a copy of the issued one if both are for the same key, or else one that is
+/// signed for this master's own key.
+async fn replace_cert(cx: &Ctx, node: &Node, certs: &Certs, plan: &mut Plan) -> Result<()> {
+    let host = &node.name;
+    let path = &certs.in_use_path;
+    let state = cx.stat_one(host, path).await?;
+    let (sans, note) = if let Some(issued) = certs.issued.as_ref().filter(|_| certs.same_key()) {
+        let from = &certs.ca.host;
+        let copy = cx.copy(&ABOUT, from, &cx.stat_one(from, &certs.issued_path).await?, host);
+        // A plan can be made before the certificate is signed. The checksum is then empty, so that no file is accepted.
+        let signed = lacking(cx, &issued.sans).is_empty();
+        plan.add(CopyFile {
+            to_path: path.clone(),
+            mode: state.mode,
+            owner: state.owner(),
+            sha256: if signed { copy.sha256 } else { String::new() },
+            backup: Some(cx.kept(ABOUT.kind, path)),
+            ..copy
+        });
+        let cert = certs.issued_path.display();
+        (issued.sans.clone(), tr!("copy of the new certificate, {host}:{cert}", host = from, cert))
+    } else {
+        let sans = required_sans(&cx.cluster, &certs.in_use.sans);
+        plan.add(cx.reissue(&ABOUT, certs.ca.clone(), host, &state, sans.clone()));
+        (sans, trs!("signed for this master's own key").to_owned())
+    };
+    plan.undo_run(host, cx.restore(&ABOUT, path));
+    let sans = SanDiff::between(&certs.in_use.sans, &sans);
+    plan.view.certs.push(CertChange {
+        host: host.clone(),
+        path: path.clone(),
+        replaces: Some(certs.in_use.fingerprint.clone()),
+        sans,
+        compared: Vec::new(),
+        notes: vec![note],
+    });
+    Ok(())
+}
+
+/// Adds the new manifest to the plan.
+async fn replace_manifest(cx: &Ctx, node: &Node, seen: &Seen, plan: &mut Plan) -> Result<()> {
+    let host = &node.name;
+    let file = &seen.dir.apiserver;
+    let kube = &cx.cluster.kube;
+    let there = if file.parked { parked(&file.path) } else { file.path.clone() };
+    let state = cx.stat_one(host, &there).await?;
+    let path = file.path.clone();
+    let backup = cx.kept(ABOUT.kind, &file.path);
+    plan.undo(UndoAction::RestoreManifest {
+        host: host.to_string(),
+        path: path.clone(),
+        backup: backup.clone(),
+        flags: seen.flags.iter().map(|f| (f.name.to_owned(), f.old.clone())).collect(),
+        address: node.address,
+        port: kube.api_port,
+        ca: kube.ca(),
+        admin_conf: kube.admin_conf.clone(),
+    });
+    let content = Content::Text(seen.after.clone());
+    let mode = state.mode;
+    let owner = state.owner();
+    plan.run(host, Put::WriteFile { path: path.clone(), content, mode, owner, backup: Some(backup) });
+    let before = Some(file.text.clone());
+    let after = seen.after.clone();
+    plan.view.diffs.push(FileDiff { host: host.clone(), path, before, after, whole: None });
+    Ok(())
+}
+
+fn unavailable(cx: &Ctx, node: &Node) -> String {
+    let others = join(cx.answering().map(|n| &n.name).filter(|name| **name != node.name));
+    if others.is_empty() {
+        return tr!(
+            "the Kubernetes API: {name} is the only master. Pods keep running, but you cannot schedule or change anything until the apiserver is back",
+            name = node.name
+        );
+    }
+    tr!("the apiserver on {name}; the API stays available through {others}", name = node.name, others)
+}
+
+/// A manifest with all etcd members and the right number of apiservers, and these flags.
+fn edit_manifest(cluster: &Cluster, text: &str) -> Result<(String, Vec<Flag>), EditError> {
+    let old = manifest::flag(text, "etcd-servers")?.ok_or_else(|| EditError::Missing("--etcd-servers".into()))?;
+    let mut flags = vec![Flag { name: "etcd-servers", new: with_all_members(cluster, &old), old }];
+    if let Some(old) = manifest::flag(text, "apiserver-count")? {
+        flags.push(Flag { name: "apiserver-count", old, new: cluster.masters.target().count().to_string() });
+    }
+    let mut out = text.to_owned();
+    for flag in flags.iter().filter(|f| f.old != f.new) {
+        out = manifest::set_flag(&out, flag.name, &flag.new)?;
+    }
+    Ok((out, flags))
+}
+
+impl HostStep for Rollout {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = Seen;
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+        let host = &node.name;
+        let dir = manifests::read(cx, host).await?;
+        let (after, flags) =
+            edit_manifest(&cx.cluster, &dir.apiserver.text).map_err(cannot_edit(host, &dir.apiserver.path))?;
+        let certs = if cx.cluster.masters.add.is_empty() { None } else { Some(Certs::read(cx, host).await?) };
+        let goal = Goal {
+            host: host.clone(),
+            port: own(&cx.cluster, node),
+            client: cx.client().await?,
+            flags: flags.iter().map(|f| (f.name.to_owned(), f.new.clone())).collect(),
+            cert: certs.as_ref().map(|certs| certs.in_use_path.clone()),
+            not: None,
+        };
+        let running = goal.check(&cx.remote).await;
+        Ok(Seen { dir, after, flags, certs, goal, running })
+    }
+
+    fn probe(&self, cx: &Ctx, _: &Node, seen: &Seen) -> Probe {
+        let file = &seen.dir.apiserver;
+        if !seen.dir.stray.is_empty() {
+            return Probe::Blocked(seen.dir.stray.clone());
+        }
+        if seen.certs.iter().any(|certs| is_stale(cx, certs)) || file.parked || seen.after != file.text {
+            let missing = join(seen.certs.iter().flat_map(|certs| lacking(cx, &certs.in_use.sans)));
+            let names = if missing.is_empty() { trs!("SANs complete").into() } else { tr!("lacks {missing}", missing) };
+            return Probe::Todo(tr!(
+                "certificate: {names}; manifest: {members} etcd servers",
+                names,
+                members = seen.flags[0].old.split(',').count()
+            ));
+        }
+        match &seen.running {
+            Ok(result) => Probe::Done(result.clone()),
+            Err(missing) => {
+                Probe::Todo(tr!("its files are up to date, the running apiserver is not: {missing}", missing))
+            }
+        }
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+        let host = &node.name;
+        let file = &seen.dir.apiserver;
+        if file.parked {
+            plan.run(host, Do::UnparkManifest { manifest: file.path.clone() });
+        }
+        if let Some(certs) = seen.certs.as_ref().filter(|certs| is_stale(cx, certs)) {
+            replace_cert(cx, node, certs, plan).await?;
+        }
+        // After an unfinished change, two processes can run. The one that listens on the port will be replaced.
+        let running = processes(&cx.remote, host).await?;
+        let old = running.iter().find(|p| p.ports.contains(&seen.goal.port.port)).map(|p| (p.pid, p.start));
+        let changed = seen.after != file.text;
+        if changed && cx.answering().skip(1).eq([node]) {
+            plan.add(WaitUntilUsed);
+        }
+        if changed {
+            replace_manifest(cx, node, &seen, plan).await?;
+        } else if !file.parked {
+            let goal = seen.goal.clone();
+            let manifest = file.path.clone();
+            plan.add(RestartApiserver { goal, manifest, patience: PATIENCE, deadline: NEW_PROCESS });
+        }
+        let goal = Goal { not: old.filter(|_| changed), ..seen.goal };
+        plan.add(WaitApiserver { goal, deadline: NEW_PROCESS });
+        plan.view.unavailable = Some(unavailable(cx, node));
+        plan.note(trs!("kubelet starts the new apiserver; the old one finishes open requests but accepts no new ones"));
+        plan.note(trs!(
+            "a client that connects to the new apiserver while it starts must wait, often for some seconds"
+        ));
+        let servers = &seen.flags[0];
+        if servers.new == servers.old && !servers.old.contains(',') {
+            plan.note(tr!(
+                "--etcd-servers stays {flags}: this apiserver uses only the etcd on its own host",
+                flags = servers.new
+            ));
+        }
+        Ok(())
+    }
+
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        let seen = cx.membership().await?;
+        let mut findings: Vec<_> = cx.cluster.masters.add.iter().filter_map(|n| check_voter(cx, n, &seen)).collect();
+        findings.extend(find_second_failure(node, &find_down(cx, cx.answering()).await?));
+        Ok(findings)
+    }
+
+    async fn verify(&self, _: &Ctx, node: &Node, seen: Seen, found: String) -> Result<Vec<String>> {
+        let running = tr!(
+            "{name}: the apiserver runs with {members} etcd servers, /readyz is ok",
+            name = node.name,
+            members = seen.flags[0].new.split(',').count()
+        );
+        Ok(vec![found, running])
+    }
+}
+
+/// Findings for the masters whose apiserver is `down`, with the reasons. If that of `node` is one of them, the others do
+/// not block its replacement: what is down already can't be taken down, and one must be the first to be fixed. An
+/// apiserver that only refuses our certificate is not down.
+fn find_second_failure(node: &Node, down: &[(&Node, Unhealthy)]) -> Vec<Finding> {
+    if down.iter().any(|(other, seen)| other.name == node.name && !seen.refused) {
+        return Vec::new();
+    }
+    down.iter().map(|(other, seen)| second_failure(other, seen)).collect()
+}
+
+pub(in crate::steps) fn second_failure(other: &Node, seen: &Unhealthy) -> Finding {
+    Finding::block(
+        Some(&other.name),
+        tr!("the apiserver on {name} is not healthy: {why}", name = other.name, why = seen.why),
+        trs!("two apiservers would be down at the same time"),
+        tr!(
+            "fix the apiserver on {name} (check kubelet's journal and the container log), then run again",
+            name = other.name
+        ),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn cluster() -> Cluster {
+        let text = "cluster: c\ndomain: x.y\nmasters: [{name: m1, address: 10.0.0.1}, {name: m2, address: 10.0.0.2}, {name: m3, address: 10.0.0.3}]\n";
+        crate::cluster::file::parse(text, Path::new("c.yaml"), None).unwrap()
+    }
+
+    #[test]
+    fn the_count_of_apiservers_follows_where_it_is_used() {
+        let text = r#"{"spec":{"containers":[{"command":["kube-apiserver","--apiserver-count=2","--etcd-servers=https://10.0.0.1:2379,https://10.0.0.2:2379"]}]}}"#;
+        let (out, flags) = edit_manifest(&cluster(), text).unwrap();
+        assert!(out.contains("--apiserver-count=3") && out.contains("https://10.0.0.3:2379\""));
+        assert_eq!((flags[1].name, flags[1].old.as_str()), ("apiserver-count", "2"));
+        assert_eq!(edit_manifest(&cluster(), &out).unwrap().0, out);
+        let without = text.replace("--etcd-servers", "--x");
+        assert!(matches!(edit_manifest(&cluster(), &without), Err(EditError::Missing(_))));
+    }
+
+    #[test]
+    fn others_that_are_down_block_only_an_apiserver_that_serves() {
+        let masters = cluster().masters.keep;
+        for (down, refused, blocked) in [
+            (vec![], false, 0),
+            (vec![1, 2], false, 2),
+            (vec![0], false, 0),
+            (vec![0, 1, 2], false, 0),
+            (vec![0, 1, 2], true, 3),
+        ] {
+            let unhealthy = Unhealthy { why: "HTTP 401".into(), refused };
+            let down: Vec<_> = down.into_iter().map(|n: usize| (&masters[n], unhealthy.clone())).collect();
+            assert_eq!(find_second_failure(&masters[0], &down).len(), blocked, "{down:?}");
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! Stops the control plane of a master before its member leaves: an apiserver without etcd accepts requests and fails them.
+
+use crate::{
+    actions::restart::Condition,
+    inspect::{Runs, read_components},
+    remote::script::processes::Program,
+    steps::{
+        etcd::remove::{aside, is_ours},
+        host::retire::Retire,
+        prelude::*,
+    },
+};
+
+pub const ABOUT: About = About::new("master.stop", Phase::Workers, Risk::Disruptive);
+
+pub struct Stop;
+
+impl HostStep for Stop {
+    const ABOUT: &'static About = &ABOUT;
+    /// Manifests of its control plane, and whether its apiserver runs.
+    type Seen = (Vec<PathBuf>, bool);
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+        let components = read_components(&cx.remote, &node.name).await?;
+        let runs = |program| components.iter().any(|component| component.program == program);
+        // Without a kubelet, a manifest has no effect. Then the next step ends the containers.
+        if !runs(Program::Kubelet) || !is_ours(cx, node).await? {
+            return Ok((Vec::new(), false));
+        }
+        let is_used = |path: &PathBuf| {
+            components.iter().any(|c| c.program != Program::Etcd && c.runs == Runs::StaticPod(path.clone()))
+        };
+        // One that starts or crashes has no process now.
+        let is_named = |path: &PathBuf| {
+            ["apiserver", "controller-manager", "scheduler"].iter().any(|word| path.to_string_lossy().contains(word))
+        };
+        let files = cx
+            .list_tree(&node.name, &cx.cluster.kube.manifests)
+            .await?
+            .into_iter()
+            .filter(|file| file.kind == FileKind::File);
+        Ok((
+            files.map(|file| file.path).filter(|path| is_used(path) || is_named(path)).collect(),
+            runs(Program::Apiserver),
+        ))
+    }
+
+    fn probe(&self, _: &Ctx, _: &Node, (manifests, runs): &Self::Seen) -> Probe {
+        if *runs || !manifests.is_empty() {
+            Probe::Todo(tr!("its control plane still runs"))
+        } else {
+            Probe::Done(tr!("kubelet runs no control plane there"))
+        }
+    }
+
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        let mut findings = Retire.safety_check(cx, node).await?;
+        for (other, seen) in super::apiserver::find_down(cx, cx.answering()).await? {
+            findings.push(super::rollout::second_failure(other, &seen));
+        }
+        Ok(findings)
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, (paths, _): Self::Seen, plan: &mut Plan) -> Result<()> {
+        let host = &node.name;
+        let to = aside(cx).join("manifests");
+        if !paths.is_empty() {
+            for path in &paths {
+                plan.undo_run(
+                    host,
+                    Do::RestoreFile { path: path.clone(), backup: to.join(path.strip_prefix("/").unwrap_or(path)) },
+                );
+            }
+            // Otherwise, the next run would make no new backup.
+            plan.undo_run(host, Do::RemoveTree { path: to.clone() });
+            plan.run(host, Do::BackupTrees { from: paths.clone(), except: cx.cluster.etcd.data.clone(), to });
+            plan.run(host, Do::RemoveFiles { paths });
+        }
+        plan.add(Condition::ApiserverEnded(host.clone()));
+        plan.view.unavailable = Some(tr!("the API on {host}; its clients connect to the other masters", host));
+        Ok(())
+    }
+}

@@ -1,0 +1,156 @@
+//! Rewrites files that mention the source master for the new master, then searches the new master for other mentions.
+
+use super::{
+    copied::{self, Existing},
+    derived_file::{Made, describe},
+    host_checks,
+};
+use crate::{
+    formats::{
+        EditError,
+        new_master::{Mention, Who, is_environment, mentions, plain_for_new_master, structured_for_new_master},
+    },
+    steps::{context::cannot_edit, prelude::*},
+};
+
+pub const ABOUT: About = About::new("kube.addresses", Phase::Kubernetes, Risk::Reversible);
+
+pub struct Addresses;
+
+pub struct Seen {
+    made: Vec<Made>,
+    /// Mentions of the source master in other files on the new master.
+    elsewhere: Vec<(PathBuf, Mention)>,
+    running: bool,
+}
+
+impl Seen {
+    fn stale(&self) -> impl Iterator<Item = &Made> {
+        self.made.iter().filter(|m| !m.right() && !m.by_hand)
+    }
+
+    fn unexplained(&self) -> Vec<String> {
+        let others = self.elsewhere.iter().filter(|(_, m)| m.explained.is_none()).map(|(path, m)| describe(path, m));
+        self.made.iter().flat_map(Made::unexplained).chain(others).collect()
+    }
+
+    fn explained(&self) -> Vec<String> {
+        let made = self.made.iter().flat_map(|f| f.mentions.iter().map(|m| (&f.source.path, m)));
+        let all = made.chain(self.elsewhere.iter().map(|(p, m)| (p, m)));
+        all.filter_map(|(p, m)| Some(format!("{}:{}: {}, {}", p.display(), m.line, m.what, m.explained?))).collect()
+    }
+}
+
+/// Text for the new master. Changes values in JSON and YAML, and flags and variables in environment files. Other files
+/// stay as they are, so each mention of the source master in them needs a known reason.
+fn for_new_master(file: &Existing, who: &Who) -> Result<String, EditError> {
+    match structured_for_new_master(file.text(), who) {
+        Err(EditError::Unreadable(_)) if is_environment(file.text()) => Ok(plain_for_new_master(file.text(), who)),
+        Err(EditError::Unreadable(_)) => Ok(file.text().to_owned()),
+        made => made,
+    }
+}
+
+/// Findings for mentions without a known reason.
+fn blockers(cx: &Ctx, node: &Node, seen: &Seen) -> Vec<Finding> {
+    let finding = |what: String| {
+        Finding::block(
+            Some(&node.name),
+            what,
+            trs!("its purpose is unknown, and the new master may fail when the other one is down"),
+            tr!(
+                "fix the file on {name}, or write the one on {new_master} by hand without this; then run again",
+                name = cx.source().name,
+                new_master = node.name
+            ),
+        )
+    };
+    seen.unexplained().into_iter().map(finding).collect()
+}
+
+impl HostStep for Addresses {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = Seen;
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+        let who = cx.who(node);
+        let running = host_checks::kubelet_runs(cx, node).await?;
+        // A master that leaves goes from the lists on one master after the other, so their files differ for a while.
+        let is_node =
+            cx.observed.nodes.iter().flat_map(|seen| &seen.nodes).any(|seen| seen.address == Some(node.address));
+        if running && is_node && !cx.cluster.masters.remove.is_empty() {
+            return Ok(Seen { made: Vec::new(), elsewhere: Vec::new(), running });
+        }
+        let special = copied::find_special(cx, node).await?;
+        // Once kubelet runs, Calico's agent rewrites its own files.
+        let ours = |path: &PathBuf| !running || path.starts_with(&cx.cluster.kube.dir);
+        let mut made = Vec::new();
+        for file in special.named.iter().filter(|f| ours(&f.path)) {
+            let text = for_new_master(file, &who).map_err(cannot_edit(&cx.source().name, &file.path))?;
+            made.push(Made::read(cx, node, &who, file, text).await?);
+        }
+        let mut paths = copied::find_mentions(cx, &node.name).await?;
+        let known: Vec<_> = special.named.iter().chain(&special.kubelet).map(|f| &f.path).collect();
+        paths.retain(|path| !known.contains(&path) && ours(path));
+        let mut elsewhere = Vec::new();
+        for file in copied::read_all(cx, &node.name, paths).await? {
+            elsewhere.extend(mentions(file.text(), &who).into_iter().map(|m| (file.path.clone(), m)));
+        }
+        Ok(Seen { made, elsewhere, running })
+    }
+
+    fn probe(&self, cx: &Ctx, node: &Node, seen: &Seen) -> Probe {
+        let blockers = blockers(cx, node, seen);
+        if !blockers.is_empty() {
+            return Probe::Blocked(blockers);
+        }
+        let stale = join(seen.stale().map(|m| m.source.path.display()));
+        if stale.is_empty() {
+            let count = seen.made.len();
+            return Probe::Done(tr!("{n_files} files are correct for {name}", n_files = count, name = node.name));
+        }
+        if seen.running {
+            return Probe::Blocked(vec![host_checks::must_stop(cx, node)]);
+        }
+        Probe::Todo(tr!("files to write: {stale}", stale))
+    }
+
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        let mut findings = host_checks::check_stopped(cx, node).await?;
+        findings.extend(blockers(cx, node, &self.read(cx, node).await?));
+        Ok(findings)
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+        let source = &cx.source().name;
+        for made in seen.stale() {
+            made.write(plan, cx, node, &ABOUT);
+        }
+        if seen.stale().any(Made::absent) {
+            plan.note(tr!(
+                "for files that are new on {name}, the diff is against the file on {source}",
+                name = node.name,
+                source
+            ));
+        }
+        let explained = seen.explained();
+        plan.note(tr!(
+            "{explained} mentions of {name} are correct and stay:",
+            explained = explained.len(),
+            name = source
+        ));
+        plan.view.notes.extend(explained);
+        Ok(())
+    }
+
+    async fn verify(&self, cx: &Ctx, _: &Node, seen: Seen, found: String) -> Result<Vec<String>> {
+        Ok(vec![
+            found,
+            tr!(
+                "{explained} mentions of {name} are left, all of them correct",
+                explained = seen.explained().len(),
+                name = cx.source().name
+            ),
+        ])
+    }
+}

@@ -1,0 +1,72 @@
+//! Safety checks on a new master, right before a step changes Kubernetes files there.
+
+use super::copied::KUBELET;
+use crate::steps::prelude::*;
+
+/// Whether kubelet runs or is about to start: systemd restarts a failed one again and again.
+pub async fn kubelet_runs(cx: &Ctx, node: &Node) -> Result<bool> {
+    Ok(runs(&cx.unit(&node.name, &cx.cluster.kube.kubelet_unit()).await?.active))
+}
+
+fn runs(active: &str) -> bool {
+    matches!(active, "active" | "activating" | "reloading")
+}
+
+/// Whether kubelet runs or starts at boot although there are no Kubernetes files yet, as some packages set it up. It
+/// must be stopped before files are copied: after a reboot it would use an incomplete set of files.
+pub async fn is_idle(cx: &Ctx, node: &Node) -> Result<bool> {
+    let unit = cx.unit(&node.name, KUBELET).await?;
+    if unit.enabled != "enabled" && !runs(&unit.active) {
+        return Ok(false);
+    }
+    let files = cx.list_tree(&node.name, &cx.cluster.kube.dir).await?;
+    Ok(files.iter().all(|f| f.kind == FileKind::Dir))
+}
+
+/// Blocks while kubelet runs, because it could start manifests that are not complete yet.
+pub async fn check_stopped(cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+    Ok(if kubelet_runs(cx, node).await? { vec![must_stop(cx, node)] } else { Vec::new() })
+}
+
+/// Finding for a kubelet that runs too early.
+pub fn must_stop(cx: &Ctx, node: &Node) -> Finding {
+    Finding::block(
+        Some(&node.name),
+        tr!("kubelet runs on {name}", name = node.name),
+        trs!("it could start incomplete manifests while files are being replaced"),
+        tr!(
+            "if {name} is already a complete master, run `mkdir {mark}` on it; if not, run `systemctl stop kubelet` on {name}; then run again",
+            name = node.name,
+            mark = cx.complete_mark().display()
+        ),
+    )
+}
+
+/// Blocks if kubelet runs, if one of the ports is in use, or if swap is on here but not on the source master. `idle`
+/// allows a kubelet without files, which the step will stop.
+pub async fn check_ready(cx: &Ctx, node: &Node, idle: bool) -> Result<Vec<Finding>> {
+    let mut findings = if idle { Vec::new() } else { check_stopped(cx, node).await? };
+    if !findings.is_empty() {
+        return Ok(findings);
+    }
+    // kubelet, controller-manager, scheduler and apiserver.
+    let ports = [10250, 10257, 10259, cx.cluster.kube.api_port];
+    let listeners = cx.facts(&node.name, &ports, Vec::new()).await?.listeners;
+    let others = listeners.into_iter().filter(|(_, by)| !idle || by != KUBELET);
+    findings.extend(others.map(|(port, by)| cx.port_in_use(node, port, &by)));
+    if has_swap(cx, node).await? && !has_swap(cx, cx.source()).await? {
+        findings.push(Finding::block(
+            Some(&node.name),
+            trs!("swap is on"),
+            trs!("by default, kubelet does not start while swap is on; the existing masters have no swap"),
+            tr!("run `swapoff -a` on {name} and remove swap from /etc/fstab, then run again", name = node.name),
+        ));
+    }
+    Ok(findings)
+}
+
+async fn has_swap(cx: &Ctx, node: &Node) -> Result<bool> {
+    // The first line is a header.
+    let text = cx.read_text(&node.name, Path::new("/proc/swaps")).await?;
+    Ok(text.is_some_and(|t| t.lines().count() > 1))
+}

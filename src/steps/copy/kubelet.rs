@@ -1,0 +1,146 @@
+//! Writes kubelet's unit and environment files with the new master's node name. Phase 5 starts kubelet.
+
+use super::{copied, derived_file::Made, host_checks};
+use crate::{
+    formats::{kubelet_env, new_master::plain_for_new_master},
+    inspect::kubelet::{NAME_FLAG, Named, named},
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("kube.kubelet", Phase::Kubernetes, Risk::Reversible);
+
+pub struct Kubelet;
+
+pub struct Seen {
+    made: Vec<Made>,
+    loaded: bool,
+    running: bool,
+    /// Source of the node name, as shown to the operator.
+    named_by: &'static str,
+    blockers: Vec<Finding>,
+}
+
+impl HostStep for Kubelet {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = Seen;
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+        let who = cx.who(node);
+        let source = &cx.source().name;
+        let name = cx.cluster.node_name(node);
+        let special = copied::find_special(cx, node).await?;
+        let mut blockers = Vec::new();
+        let mut block = |what: String, why: &str, fix: String| {
+            blockers.push(Finding::block(Some(&node.name), what, why, fix));
+        };
+        let (by_flag, on_source) = match named(&cx.remote, source, &cx.cluster.kube.kubelet_unit_file).await? {
+            Named::Flag(name) => (true, name),
+            Named::Hostname | Named::NoUnit => (false, cx.hostname(source).await?),
+        };
+        if on_source != who.source.1 {
+            block(
+                tr!(
+                    "kubelet on {source} registers as {on_source}, but the cluster file says {by_file}",
+                    source,
+                    on_source,
+                    by_file = who.source.1
+                ),
+                trs!("the new master would get the wrong node name, and its certificates depend on that name"),
+                trs!("set `domain` in the cluster file so that NAME.DOMAIN matches `kubectl get nodes`").into(),
+            );
+        }
+        let add_flag = !by_flag && cx.hostname(&node.name).await? != name;
+        let mut texts: Vec<_> = special.kubelet.iter().map(|f| plain_for_new_master(f.text(), &who)).collect();
+        if add_flag && !texts.iter_mut().any(|t| kubelet_env::append(t, &format!("--{NAME_FLAG}={name}"))) {
+            block(
+                tr!(
+                    "the hostname is not {new_master}, and no variable of kubelet's unit can set the node name",
+                    new_master = name
+                ),
+                trs!("kubelet would register under the hostname"),
+                tr!("add --{flag} to kubelet's arguments on {source}, then run again", flag = NAME_FLAG, source),
+            );
+        }
+        let mut made = Vec::new();
+        for (file, text) in special.kubelet.iter().zip(texts) {
+            made.push(Made::read(cx, node, &who, file, text).await?);
+        }
+        for what in made.iter().flat_map(Made::unexplained) {
+            block(
+                what,
+                trs!("kubelet would use the name or address of another master"),
+                tr!(
+                    "fix the file on {source}, or write the one on {new_master} by hand; then run again",
+                    source,
+                    new_master = node.name
+                ),
+            );
+        }
+        for path in &special.identities {
+            if cx.stat_one(&node.name, path).await?.kind == FileKind::Absent {
+                block(
+                    tr!(
+                        "{path} contains {source}'s node certificate, so it is not copied",
+                        path = path.display(),
+                        source
+                    ),
+                    trs!("with another node's certificate, kubelet would act as that node"),
+                    tr!(
+                        "create this file with a certificate for system:node:{new_master}, then run again",
+                        new_master = name
+                    ),
+                );
+            }
+        }
+        Ok(Seen {
+            made,
+            loaded: cx.unit(&node.name, &cx.cluster.kube.kubelet_unit()).await?.load == "loaded",
+            running: host_checks::kubelet_runs(cx, node).await?,
+            named_by: if by_flag || add_flag { "--hostname-override" } else { trs!("the hostname") },
+            blockers,
+        })
+    }
+
+    fn probe(&self, cx: &Ctx, node: &Node, seen: &Seen) -> Probe {
+        let stale = seen.made.iter().filter(|m| !m.right()).map(|m| m.source.path.display().to_string());
+        let lacking = join(stale.chain((!seen.loaded).then(|| trs!("the unit is not loaded").into())));
+        let name = cx.cluster.node_name(node);
+        match (seen.blockers.is_empty(), lacking.is_empty(), seen.running) {
+            (false, ..) => Probe::Blocked(seen.blockers.clone()),
+            (true, true, true) => Probe::Done(tr!("kubelet runs as node {name}", name)),
+            (true, true, false) => Probe::Done(tr!("unit and environment files are correct for {name}", name)),
+            (true, false, true) => Probe::Blocked(vec![host_checks::must_stop(cx, node)]),
+            (true, false, false) => Probe::Todo(tr!("missing or different: {lacking}", lacking)),
+        }
+    }
+
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        host_checks::check_ready(cx, node, false).await
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+        for made in seen.made.iter().filter(|m| !m.right()) {
+            made.write(plan, cx, node, &ABOUT);
+        }
+        plan.run(&node.name, Do::DaemonReload);
+        plan.undo_run(&node.name, Do::DaemonReload);
+        plan.note(tr!(
+            "kubelet will register as {node} (from {named_by}); phase 5 starts it",
+            node = cx.cluster.node_name(node),
+            named_by = seen.named_by
+        ));
+        Ok(())
+    }
+
+    async fn verify(&self, cx: &Ctx, node: &Node, seen: Seen, _: String) -> Result<Vec<String>> {
+        Ok(vec![
+            tr!("kubelet's unit is loaded, and {n_files} files are correct", n_files = seen.made.len()),
+            tr!(
+                "its node name is {node} (from {named_by})",
+                node = cx.cluster.node_name(node),
+                named_by = seen.named_by
+            ),
+            if seen.running { trs!("kubelet runs") } else { trs!("kubelet does not run yet") }.into(),
+        ])
+    }
+}

@@ -1,0 +1,15 @@
+//! Installs Kubernetes on a new master with copies of the source master's files. [`trees`] leaves out files that mention the
+//! source master, and [`addresses`] and [`kubelet`] write them for the new master. So a kubelet that is started too early
+//! cannot run another master's manifests.
+
+pub mod addresses;
+pub mod copied;
+pub mod derived_file;
+pub mod host_checks;
+pub mod kubelet;
+pub mod packages;
+pub mod pki;
+pub mod start;
+pub mod start_checks;
+pub mod trees;
+pub mod units;

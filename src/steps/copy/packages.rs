@@ -1,0 +1,327 @@
+//! Installs docker, kubelet and kubectl in the versions of the existing masters, with the package manager or as copies.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{copied::KUBELET, host_checks};
+use crate::{
+    actions::run::CopyFile,
+    cluster::PackageChoice,
+    formats::new_master::masked,
+    remote::{
+        op::UnitVerb,
+        script::package::{Manager, Package, Program, Programs, parse_programs},
+    },
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("kube.packages", Phase::Kubernetes, Risk::Reversible);
+
+/// Programs of a master. The new master needs those that the source master has.
+const PROGRAMS: [&str; 6] = ["dockerd", "docker", "containerd", "runc", "kubelet", "kubectl"];
+
+/// Further programs to copy together with docker.
+const HELPERS: [&str; 6] =
+    ["containerd-shim", "containerd-shim-runc-v1", "containerd-shim-runc-v2", "ctr", "docker-init", "docker-proxy"];
+
+/// Units to copy together with docker, and the directories to search for them.
+const UNITS: [&str; 3] = ["docker.service", "docker.socket", "containerd.service"];
+const UNIT_DIRS: [&str; 3] = ["/etc/systemd/system", "/lib/systemd/system", "/usr/lib/systemd/system"];
+
+/// docker's settings. They must match kubelet's, for example the cgroup driver.
+const DOCKER_CONFIG: &str = "/etc/docker/daemon.json";
+
+pub struct Packages;
+
+/// Method to install a program.
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Way {
+    Install(Manager, Package),
+    Copy,
+    /// Not possible: the reason, and how to fix it.
+    Not(String, String),
+}
+
+pub struct Seen {
+    theirs: Programs,
+    mine: Programs,
+    /// Programs that are missing or have another version, and how to install them.
+    wrong: Vec<(Program, Way)>,
+    /// docker's settings if they differ: the source master's text, and the current one if any.
+    settings: Option<(String, Option<String>)>,
+    /// Whether kubelet runs or starts at boot without any Kubernetes files.
+    idle: bool,
+}
+
+fn choose_way(
+    choice: PackageChoice,
+    theirs: &Program,
+    mine: Option<&Program>,
+    manager: Option<Manager>,
+    source: &HostName,
+) -> Way {
+    let package = theirs.package.clone().map(|(name, version)| Package { name, version });
+    let other_way = trs!("set `packages: copy`, or install it by hand and set `packages: preinstalled`");
+    match (choice, package, manager) {
+        (PackageChoice::Preinstalled, ..) => {
+            let has = mine
+                .map_or_else(|| trs!("it is missing").to_owned(), |m| tr!("it is `{version}`", version = m.version));
+            Way::Not(
+                tr!("{name} must be preinstalled, but {has}", name = theirs.name, has),
+                tr!("install `{version}`, or change `packages` in the cluster file", version = theirs.version),
+            )
+        }
+        (PackageChoice::Copy, ..) | (PackageChoice::Auto, None, _) => Way::Copy,
+        (_, None, _) => Way::Not(
+            tr!(
+                "{name} does not come from a package on {source}, so the package version is unknown",
+                name = theirs.name,
+                source
+            ),
+            other_way.into(),
+        ),
+        (_, Some(package), Some(manager)) => Way::Install(manager, package),
+        (_, Some(_), None) => Way::Not(trs!("no package manager found (apt-get, dnf or yum)").into(), other_way.into()),
+    }
+}
+
+async fn find_programs(cx: &Ctx, host: &HostName) -> Result<Programs> {
+    let programs = PROGRAMS.iter().chain(&HELPERS).map(|p| (*p).to_owned()).collect();
+    let out = cx.remote.ok(host, &Look::FindPrograms { programs }).await?;
+    parse_programs(&out.text())
+        .ok_or_else(|| ActionError::NotVerified(tr!("{host}: the answer is incomplete; run again", host)))
+}
+
+impl Seen {
+    fn lacking(&self) -> String {
+        let wrong = self.wrong.iter().map(|(p, _)| match self.mine.get(&p.name) {
+            Some(mine) => tr!(
+                "{name} is `{version}`, expected `{wanted}`",
+                name = p.name,
+                version = mine.version,
+                wanted = p.version
+            ),
+            None => format!("{} (`{}`)", p.name, p.version),
+        });
+        let settings = self.settings.iter().map(|_| DOCKER_CONFIG.to_owned());
+        let idle = self.idle.then(|| trs!("kubelet is running or enabled, but its files are missing").to_owned());
+        join(wrong.chain(settings).chain(idle))
+    }
+
+    fn blockers(&self, node: &Node) -> Vec<Finding> {
+        let not = self.wrong.iter().filter_map(|(_, way)| match way {
+            Way::Not(what, fix) => Some((what, fix)),
+            _ => None,
+        });
+        let why = trs!("a new master must run the same versions as the others");
+        let not: BTreeMap<_, _> = not.collect();
+        not.into_iter().map(|(what, fix)| Finding::block(Some(&node.name), what, why, fix)).collect()
+    }
+
+    fn notes(&self, source: &HostName) -> Vec<String> {
+        let how = |(p, way): &(Program, Way)| match way {
+            Way::Install(manager, package) => tr!(
+                "{name}: install {package} {version} with {manager}",
+                name = p.name,
+                package = package.name,
+                version = package.version,
+                manager = manager.word()
+            ),
+            Way::Copy => {
+                tr!("{name}: copy {path} from {source}", name = p.name, path = p.path.display(), source)
+            }
+            Way::Not(why, _) => format!("{}: {why}", p.name),
+        };
+        let mut notes: Vec<_> = self.wrong.iter().map(how).collect();
+        if !notes.is_empty() {
+            notes.push(
+                trs!("to install them another way, set `packages` to `repository`, `copy` or `preinstalled`").into(),
+            );
+        }
+        notes
+    }
+}
+
+/// Copy actions for the files that are missing or different on the new master. With docker, its helpers and units are
+/// copied too.
+async fn find_copies(cx: &Ctx, node: &Node, seen: &Seen) -> Result<Vec<CopyFile>> {
+    let copied: Vec<_> = seen.wrong.iter().filter(|(_, way)| *way == Way::Copy).map(|(p, _)| p).collect();
+    // Links on the source master are resolved.
+    let both = |p: &Program| (p.real.clone(), p.path.clone());
+    let mut paths: Vec<_> = copied.iter().map(|p| both(p)).collect();
+    if copied.iter().any(|p| matches!(p.name.as_str(), "dockerd" | "containerd")) {
+        let helpers = HELPERS.iter().filter(|name| seen.mine.get(name).is_none());
+        paths.extend(helpers.filter_map(|name| seen.theirs.get(name)).map(both));
+        let units = UNITS.iter().flat_map(|unit| UNIT_DIRS.map(|dir| Path::new(dir).join(unit)));
+        paths.extend(units.map(|path| (path.clone(), path)));
+    }
+    if paths.is_empty() {
+        return Ok(Vec::new());
+    }
+    let (from, to): (Vec<_>, Vec<_>) = paths.into_iter().unzip();
+    let source = &cx.source().name;
+    let theirs = cx.stat(source, from).await?;
+    let mine = cx.stat(&node.name, to).await?;
+    let differing = theirs.iter().zip(mine).filter(|(t, m)| t.sha256.is_some() && t.sha256 != m.sha256);
+    let copy = |(theirs, mine): (&FileState, FileState)| CopyFile {
+        backup: Some(cx.kept(ABOUT.kind, &mine.path)),
+        to_path: mine.path,
+        ..cx.copy(&ABOUT, source, theirs, &node.name)
+    };
+    Ok(differing.map(copy).collect())
+}
+
+impl HostStep for Packages {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = Seen;
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+        let source = &cx.source().name;
+        let (theirs, mine) = tokio::try_join!(find_programs(cx, source), find_programs(cx, &node.name))?;
+        for needed in ["dockerd", "kubelet"] {
+            if theirs.get(needed).is_none_or(|p| p.version.is_empty()) {
+                return fail(tr!(
+                    "{source}: {needed} is missing or reports no version; banister only supports masters with docker",
+                    source,
+                    needed
+                ));
+            }
+        }
+        let way = |t: &Program| choose_way(cx.cluster.packages, t, mine.get(&t.name), mine.manager, source);
+        let expected = PROGRAMS.iter().filter_map(|name| theirs.get(name));
+        let wrong = expected.filter(|t| mine.get(&t.name).is_none_or(|m| m.version != t.version));
+        let wrong = wrong.map(|t| (t.clone(), way(t))).collect();
+        let path = Path::new(DOCKER_CONFIG);
+        let settings = match cx.read_text(source, path).await? {
+            Some(text) => {
+                let now = cx.read_text(&node.name, path).await?;
+                (now.as_ref() != Some(&text)).then_some((text, now))
+            }
+            None => None,
+        };
+        let idle = host_checks::is_idle(cx, node).await?;
+        Ok(Seen { theirs, mine, wrong, settings, idle })
+    }
+
+    fn probe(&self, _: &Ctx, node: &Node, seen: &Seen) -> Probe {
+        let lacking = seen.lacking();
+        let blockers = seen.blockers(node);
+        if !blockers.is_empty() {
+            return Probe::Blocked(blockers);
+        }
+        if !lacking.is_empty() {
+            return Probe::Todo(tr!("missing or different: {lacking}", lacking));
+        }
+        Probe::Done(tr!(
+            "docker, kubelet and kubectl have the same versions as the existing masters ({version})",
+            version = seen.theirs.get("kubelet").map_or("", |p| p.version.as_str())
+        ))
+    }
+
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        host_checks::check_ready(cx, node, host_checks::is_idle(cx, node).await?).await
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+        let host = &node.name;
+        let source = &cx.source().name;
+        plan.view.notes = seen.notes(source);
+        let installs = seen.wrong.iter().filter_map(|(program, way)| match way {
+            Way::Install(_, package) => Some((program, package)),
+            _ => None,
+        });
+        let brings_kubelet = installs.clone().any(|(program, _)| program.name == KUBELET);
+        let packages: BTreeSet<_> = installs.map(|(_, package)| package.clone()).collect();
+        if let Some(manager) = seen.mine.manager
+            && !packages.is_empty()
+        {
+            let there = |name: &str| seen.mine.found.iter().any(|p| p.package.as_ref().is_some_and(|(n, _)| n == name));
+            let (old, new): (Vec<_>, Vec<_>) = packages.iter().map(|p| p.name.clone()).partition(|n| there(n));
+            if !old.is_empty() {
+                plan.note(tr!(
+                    "{old}: another version is installed now, and an undo does not restore it",
+                    old = join(old)
+                ));
+            }
+            plan.run(host, Do::InstallPackages { manager, packages: packages.into_iter().collect() });
+            if !new.is_empty() {
+                plan.undo_run(host, Do::RemovePackages { manager, packages: new });
+            }
+        }
+        if seen.idle || brings_kubelet {
+            for verb in [UnitVerb::Stop, UnitVerb::Disable] {
+                plan.run(host, Do::Systemctl { verb, unit: KUBELET.into() });
+            }
+            plan.note(trs!("kubelet stays stopped until phase 5, so that it cannot start with incomplete files"));
+        }
+        for copy in find_copies(cx, node, &seen).await? {
+            plan.undo_run(host, cx.restore(&ABOUT, &copy.to_path));
+            plan.add(copy);
+        }
+        if let Some((text, now)) = seen.settings {
+            let path = Path::new(DOCKER_CONFIG);
+            let dir = PathBuf::from("/etc/docker");
+            let state = cx.stat_one(source, path).await?;
+            let no_dir = cx.stat_one(host, &dir).await?.kind == FileKind::Absent;
+            if no_dir {
+                plan.run(host, Do::MakeDir { path: dir.clone(), mode: 0o755, owner: state.owner() });
+            }
+            plan.write_file(host, &state, Content::Text(text.clone()), cx.kept(ABOUT.kind, path));
+            if no_dir {
+                plan.undo_run(host, Do::RemoveEmptyDir { path: dir });
+            }
+            let before = now.map(|t| masked(&t));
+            let after = masked(&text);
+            let whole = Some(FileDiff::sum(text.as_bytes()));
+            plan.view.diffs.push(FileDiff { host: host.clone(), path: state.path, before, after, whole });
+            plan.note(trs!("docker reads the new settings when phase 5 starts it"));
+        }
+        plan.run(host, Do::DaemonReload);
+        Ok(())
+    }
+
+    async fn verify(&self, cx: &Ctx, node: &Node, seen: Seen, _: String) -> Result<Vec<String>> {
+        if host_checks::kubelet_runs(cx, node).await? {
+            return fail(tr!(
+                "{name}: kubelet is running; run `systemctl disable --now kubelet` on {name}, then run again",
+                name = node.name
+            ));
+        }
+        let results = PROGRAMS.iter().filter_map(|name| seen.mine.get(name));
+        Ok(results
+            .map(|p| tr!("{name}: {version}, as on the existing masters", name = p.name, version = p.version))
+            .collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn program(package: Option<&str>) -> Program {
+        Program {
+            name: "kubelet".into(),
+            path: "/usr/bin/kubelet".into(),
+            real: "/opt/kubelet".into(),
+            version: "Kubernetes v1.20.2".into(),
+            package: package.map(|p| (p.to_owned(), "1.20.2-0".to_owned())),
+        }
+    }
+
+    #[test]
+    fn the_way_follows_the_choice_and_what_the_existing_ones_have() {
+        let source = HostName::new("m1");
+        let decided = |choice, package, manager| choose_way(choice, &program(package), None, manager, &source);
+        let package = || Package { name: "kubelet".into(), version: "1.20.2-0".into() };
+        let dnf = Some(Manager::Dnf);
+        assert_eq!(decided(PackageChoice::Auto, None, dnf), Way::Copy);
+        assert_eq!(decided(PackageChoice::Auto, Some("kubelet"), dnf), Way::Install(Manager::Dnf, package()));
+        assert_eq!(decided(PackageChoice::Copy, Some("kubelet"), dnf), Way::Copy);
+        for (choice, name, manager) in [
+            (PackageChoice::Preinstalled, Some("kubelet"), dnf),
+            (PackageChoice::Repository, None, dnf),
+            (PackageChoice::Auto, Some("kubelet"), None),
+        ] {
+            assert!(matches!(decided(choice, name, manager), Way::Not(..)), "{choice:?}");
+        }
+    }
+}

@@ -1,0 +1,172 @@
+//! Starts the container runtime and kubelet on all new masters in parallel, and waits until they are up.
+
+use super::{start_checks, units};
+use crate::{
+    actions::kube::{Chains, KubeUndo, Starting, WaitMasters},
+    remote::{
+        kube::{ApiAt, KubeLook, Route},
+        op::UnitVerb,
+    },
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("kube.start", Phase::Start, Risk::Reversible);
+
+/// Time limit for all new masters to serve the API and be Ready.
+const DEADLINE: Duration = Duration::from_mins(5);
+
+pub struct StartMasters;
+
+pub struct Seen {
+    at: ApiAt,
+    api: KubeLook,
+    /// Unit of the container runtime.
+    runtime: String,
+    /// Ports on which the source master's control plane listens. The new masters must listen on them too.
+    listeners: Vec<(u16, String)>,
+    /// New masters that are not up, each with the first thing that is missing.
+    down: Vec<(Node, String)>,
+}
+
+/// First thing that is missing on a new master; `None` if it is up.
+pub(in crate::steps) async fn find_missing(
+    cx: &Ctx,
+    new_master: &Node,
+    api: &KubeLook,
+    runtime: &str,
+    expected: &[(u16, String)],
+) -> Result<Option<String>> {
+    for unit in [runtime, &cx.cluster.kube.kubelet_unit()] {
+        let state = cx.unit(&new_master.name, unit).await?;
+        if state.active != "active" || !state.boots() {
+            return Ok(Some(tr!(
+                "{unit} is {active} and {enabled}",
+                unit,
+                active = word(&state.active),
+                enabled = word(&state.enabled)
+            )));
+        }
+    }
+    let own = units::listeners(cx, &new_master.name).await?;
+    if let Some((port, program)) = expected.iter().find(|(port, _)| !own.iter().any(|(p, _)| p == port)) {
+        return Ok(Some(tr!("{program} does not listen on port {port}", program, port)));
+    }
+    let api = api.at(Route::master(&new_master.name, new_master.address, cx.cluster.kube.api_port));
+    if let Err(e) = api.ready().await {
+        return Ok(Some(e.to_string()));
+    }
+    let name = cx.cluster.node_name(new_master);
+    Ok(match api.node(&name).await? {
+        None => Some(tr!("node {name} is not registered", name)),
+        Some(node) => node.ready.err().map(|why| tr!("node {name} is not Ready: {why}", name, why)),
+    })
+}
+
+fn word(state: &str) -> &str {
+    if state.is_empty() { trs!("not installed") } else { state }
+}
+
+/// Adds the undo for one new master: stops kubelet, its remaining pods and the runtime, then deletes the node.
+async fn add_undo(cx: &Ctx, plan: &mut Plan, new_master: &Node, seen: &Seen) -> Result<()> {
+    let host = &new_master.name;
+    plan.undo_run(host, Do::StopUnit { unit: cx.cluster.kube.kubelet_unit() });
+    plan.undo(UndoAction::Kube(KubeUndo::StopPods { host: host.to_string() }));
+    // Leave a runtime that already starts at boot. Whether it runs says nothing, because even a read can start it through
+    // its socket.
+    if cx.unit(host, &seen.runtime).await?.enabled != "enabled" {
+        plan.undo_run(host, Do::StopUnit { unit: seen.runtime.clone() });
+    }
+    let at = seen.at.clone();
+    let node = cx.cluster.node_name(new_master);
+    plan.undo(UndoAction::Kube(KubeUndo::DeleteNode { at, node }));
+    Ok(())
+}
+
+impl ClusterStep for StartMasters {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = Seen;
+
+    async fn read(&self, cx: &Ctx) -> Result<Seen> {
+        let ((at, api), runtime, listeners) =
+            tokio::try_join!(cx.kube(), units::runtime(cx), units::listeners(cx, &cx.source().name))?;
+        let new = &cx.cluster.masters.add;
+        let looks = new.iter().map(|node| find_missing(cx, node, &api, &runtime, &listeners));
+        let missing = futures::future::try_join_all(looks).await?;
+        let down = new.iter().zip(missing).filter_map(|(node, missing)| Some((node.clone(), missing?))).collect();
+        Ok(Seen { at, api, runtime, listeners, down })
+    }
+
+    /// The labels that a node needs are known when it exists.
+    fn ends_question(&self) -> bool {
+        true
+    }
+
+    fn probe(&self, cx: &Ctx, seen: &Seen) -> Probe {
+        if seen.down.is_empty() {
+            let hosts = crate::steps::api::listed(cx.cluster.masters.add.iter().map(|n| &n.name));
+            return Probe::Done(tr!("{hosts}: control plane running, node Ready", hosts));
+        }
+        let missing: Vec<_> = seen.down.iter().map(|(node, missing)| format!("{}: {missing}", node.name)).collect();
+        Probe::Todo(missing.join("; "))
+    }
+
+    async fn preview(&self, cx: &Ctx, seen: Seen, plan: &mut Plan) -> Result<()> {
+        let runtime = &seen.runtime;
+        let kubelet = cx.cluster.kube.kubelet_unit();
+        let down: Vec<&Node> = seen.down.iter().map(|(node, _)| node).collect();
+        let mut ops = vec![Do::DaemonReload];
+        for unit in [runtime, &kubelet] {
+            ops.extend([UnitVerb::Enable, UnitVerb::Start].map(|verb| Do::Systemctl { verb, unit: unit.clone() }));
+        }
+        plan.view.unavailable = Some(trs!("nothing: no client uses the new masters yet").into());
+        let ports = seen.listeners.iter().map(|(port, program)| tr!("{program} on {port}", program, port));
+        plan.note(tr!(
+            "a new master is up when it has {ports} (as on {name}), answers /readyz, and its node is Ready",
+            ports = join(ports),
+            name = cx.source().name
+        ));
+        for new_master in &down {
+            add_undo(cx, plan, new_master, &seen).await?;
+        }
+        plan.add(Chains {
+            title: tr!(
+                "enable and start {runtime} and {kubelet} on {names}",
+                runtime,
+                kubelet,
+                names = crate::steps::api::listed(down.iter().map(|n| &n.name))
+            ),
+            chains: down.iter().map(|n| (n.name.clone(), ops.clone())).collect(),
+        });
+        let starting = |node: &&Node| Starting {
+            host: node.name.clone(),
+            address: node.address,
+            node: cx.cluster.node_name(node),
+            listeners: seen.listeners.clone(),
+            kubelet: kubelet.clone(),
+        };
+        plan.add(WaitMasters { at: seen.at.clone(), masters: down.iter().map(starting).collect(), deadline: DEADLINE });
+        Ok(())
+    }
+
+    async fn safety_check(&self, cx: &Ctx) -> Result<Vec<Finding>> {
+        let (seen, members) = tokio::try_join!(self.read(cx), cx.membership())?;
+        let looks = seen.down.iter().map(|(node, _)| start_checks::check_start(cx, node, &members, &seen.api));
+        Ok(futures::future::try_join_all(looks).await?.concat())
+    }
+
+    async fn verify(&self, cx: &Ctx, seen: Seen, _: String) -> Result<Vec<String>> {
+        let mut results = Vec::new();
+        for new_master in &cx.cluster.masters.add {
+            let name = cx.cluster.node_name(new_master);
+            let version = seen.api.node(&name).await?.map(|n| n.version).unwrap_or_default();
+            results.push(tr!(
+                "{host}: /readyz is ok at {address}, node {name} is Ready ({version})",
+                host = new_master.name,
+                address = new_master.address,
+                name,
+                version
+            ));
+        }
+        Ok(results)
+    }
+}

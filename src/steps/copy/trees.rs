@@ -1,0 +1,202 @@
+//! Copies directories from the source master through this machine, and writes Calico's name for the node.
+
+use super::{copied, host_checks};
+use crate::{
+    actions::tree::{CopyTree, listing},
+    remote::script::tree::Listing,
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("kube.trees", Phase::Kubernetes, Risk::Reversible);
+/// Used instead of `ABOUT.kind` in the backup path of Calico's nodename file; `preview` says why.
+const KEPT_NODENAME: &str = "kube.nodename";
+
+/// Free space needed in addition to the copies, in bytes.
+const MARGIN: u64 = 64 << 20;
+
+/// Maximum number of paths in a message.
+const NAMED: usize = 4;
+
+pub struct Trees;
+
+/// A directory of the source master, compared with the new master's.
+struct Tree {
+    root: PathBuf,
+    source: Listing,
+    /// Paths that differ on the new master.
+    wrong: Vec<PathBuf>,
+}
+
+pub struct Seen {
+    trees: Vec<Tree>,
+    except: Vec<PathBuf>,
+    running: bool,
+    /// Calico's nodename file on the source master, if any, and whether the new master's is right.
+    nodename: Option<(FileState, bool)>,
+}
+
+impl Tree {
+    fn size(&self) -> u64 {
+        self.source.values().map(|e| e.size).sum()
+    }
+
+    fn describe_wrong(&self) -> String {
+        match self.wrong.first() {
+            Some(first) if first.as_os_str().is_empty() => self.root.display().to_string(),
+            _ => tr!(
+                "{root} ({wrong} in total: {value})",
+                root = self.root.display(),
+                wrong = self.wrong.len(),
+                value = join(self.wrong.iter().take(NAMED).map(|p| p.display()))
+            ),
+        }
+    }
+}
+
+impl Seen {
+    fn wrong(&self) -> impl DoubleEndedIterator<Item = &Tree> {
+        self.trees.iter().filter(|t| !t.wrong.is_empty())
+    }
+}
+
+/// Paths that differ from the source master. Once kubelet runs, it and Calico write to /var/lib, /etc/cni and /opt/cni, so
+/// only the existence of these directories is checked.
+fn find_wrong(cx: &Ctx, root: &Path, source: &Listing, mine: &Listing, running: bool) -> Vec<PathBuf> {
+    let settings = root.starts_with(&cx.cluster.kube.dir) || root.starts_with("/etc/calico");
+    if running && !settings {
+        return if mine.is_empty() { vec![PathBuf::new()] } else { Vec::new() };
+    }
+    let differs = |path: &&PathBuf| !mine.get(*path).is_some_and(|m| source[*path].same(m));
+    let mut wrong: Vec<_> = source.keys().filter(differs).cloned().collect();
+    // Extra files here would be used as manifests or networks.
+    if !running && root.starts_with("/etc") {
+        wrong.extend(mine.keys().filter(|p| !source.contains_key(*p)).cloned());
+    }
+    wrong
+}
+
+impl HostStep for Trees {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = Seen;
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+        let except = copied::find_special(cx, node).await?.left_out(cx);
+        let running = host_checks::kubelet_runs(cx, node).await?;
+        let mut trees = Vec::new();
+        for root in copied::roots(cx) {
+            let op = Look::ListEntries { dir: root.clone(), except: except.clone() };
+            let (source, mine) =
+                tokio::try_join!(listing(&cx.remote, &cx.source().name, &op), listing(&cx.remote, &node.name, &op))?;
+            if !source.is_empty() {
+                let wrong = find_wrong(cx, &root, &source, &mine, running);
+                trees.push(Tree { root, source, wrong });
+            }
+        }
+        let path = Path::new(copied::NODENAME);
+        let theirs = cx.stat_one(&cx.source().name, path).await?;
+        let nodename = if theirs.kind == FileKind::Absent {
+            None
+        } else {
+            let right = cx.read_text(&node.name, path).await? == Some(cx.cluster.node_name(node));
+            Some((theirs, right))
+        };
+        Ok(Seen { trees, except, running, nodename })
+    }
+
+    fn probe(&self, cx: &Ctx, node: &Node, seen: &Seen) -> Probe {
+        let nodename = seen.nodename.iter().filter(|(_, right)| !right).map(|(f, _)| f.path.display().to_string());
+        let lacking = seen.wrong().map(Tree::describe_wrong).chain(nodename).collect::<Vec<_>>().join("; ");
+        match (lacking.is_empty(), seen.running) {
+            (true, false) => {
+                Probe::Done(tr!("{trees} directories match {name}", trees = seen.trees.len(), name = cx.source().name))
+            }
+            (true, true) => Probe::Done(trs!("the directories exist, and kubelet uses them").into()),
+            (false, false) => Probe::Todo(tr!("missing or different: {lacking}", lacking)),
+            (false, true) => Probe::Blocked(vec![host_checks::must_stop(cx, node)]),
+        }
+    }
+
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        let mut findings = host_checks::check_stopped(cx, node).await?;
+        let seen = self.read(cx, node).await?;
+        let needed: u64 = seen.wrong().map(Tree::size).sum();
+        let space = seen.trees.iter().map(|t| t.root.clone()).collect();
+        let facts = cx.facts(&node.name, &[], space).await?;
+        if let Some((dir, free)) = facts.free.iter().min_by_key(|(_, free)| **free)
+            && *free < needed + MARGIN
+        {
+            findings.push(Finding::block(
+                Some(&node.name),
+                tr!(
+                    "not enough space at {dir}: {free} MiB free, {needed} MiB to copy",
+                    free = free >> 20,
+                    dir = dir.display(),
+                    needed = needed >> 20
+                ),
+                trs!("a full disk can also stop other programs"),
+                tr!("free up space on {name}, then run again", name = node.name),
+            ));
+        }
+        Ok(findings)
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+        let host = &node.name;
+        let source = &cx.source().name;
+        for tree in seen.wrong() {
+            plan.add(CopyTree {
+                from: source.clone(),
+                to: host.clone(),
+                root: tree.root.clone(),
+                except: seen.except.iter().filter(|p| p.starts_with(&tree.root)).cloned().collect(),
+                size: tree.size(),
+                entries: tree.source.len(),
+                kept: cx.kept(ABOUT.kind, &tree.root),
+            });
+        }
+        let name = Path::new(copied::NODENAME);
+        // If the directory of the file is replaced as a whole, the file must be written again.
+        let replaced = seen.wrong().any(|t| name.starts_with(&t.root));
+        // First in the undo, because the restored directory can contain a nodename file of its own.
+        if let Some((theirs, right)) = &seen.nodename
+            && (replaced || !right)
+        {
+            // This backup must not be inside the directory's own backup path. If there was no old directory, an undo
+            // would take that path for one and restore it.
+            let backup = cx.kept(KEPT_NODENAME, name);
+            plan.write_file(host, theirs, Content::Text(cx.cluster.node_name(node)), backup);
+        }
+        for tree in seen.wrong().rev() {
+            let kept = cx.kept(ABOUT.kind, &tree.root);
+            plan.undo_run(host, Do::RestoreTree { path: tree.root.clone(), kept });
+        }
+        let never = copied::never(cx);
+        let made = seen.except.iter().filter(|p| !never.contains(p));
+        plan.note(tr!("never copied: {never}", never = join(never.iter().map(|p| p.display()))));
+        plan.note(tr!(
+            "the next steps write these files for {new_master}, because they mention {name}: {which}",
+            name = source,
+            new_master = host,
+            which = join(made.map(|p| p.display()))
+        ));
+        Ok(())
+    }
+
+    async fn verify(&self, cx: &Ctx, node: &Node, seen: Seen, _: String) -> Result<Vec<String>> {
+        let result = |tree: &Tree| {
+            tr!(
+                "{root}: {entries} entries match {source} (owner, mode, sha256)",
+                root = tree.root.display(),
+                entries = tree.source.len(),
+                source = cx.source().name
+            )
+        };
+        let mut results: Vec<_> = seen.trees.iter().map(result).collect();
+        results.push(tr!(
+            "{copied} contains {node}, without a newline",
+            copied = copied::NODENAME,
+            node = cx.cluster.node_name(node)
+        ));
+        Ok(results)
+    }
+}

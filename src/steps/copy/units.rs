@@ -1,0 +1,73 @@
+//! Units and ports of a master: container runtime, kubelet, and the control plane's listeners.
+
+use crate::{
+    inspect::kubelet::{Named, named},
+    steps::prelude::*,
+};
+
+/// Units of container runtimes, the most likely one first.
+const RUNTIMES: [&str; 4] = ["docker", "containerd", "crio", "cri-o"];
+
+/// Unit of the container runtime: the one that the source master's kubelet unit names, or else one that runs there.
+pub(in crate::steps) async fn runtime(cx: &Ctx) -> Result<String> {
+    let host = &cx.source().name;
+    let text = cx.read_text(host, &cx.cluster.kube.kubelet_unit_file).await?.unwrap_or_default();
+    if let Some(named) = named_runtime(&text) {
+        return Ok(named.into());
+    }
+    for unit in RUNTIMES {
+        if cx.unit(host, unit).await?.active == "active" {
+            return Ok(unit.into());
+        }
+    }
+    fail(tr!(
+        "{host}: no container runtime is running ({known}); start the one that kubelet uses, then run again",
+        host,
+        known = join(RUNTIMES)
+    ))
+}
+
+/// The runtime that a unit file requires or starts after.
+fn named_runtime(unit: &str) -> Option<&'static str> {
+    let words = |key: &str| {
+        let lines = unit.lines().filter_map(move |l| l.trim().strip_prefix(key)?.trim_start().strip_prefix('='));
+        lines.flat_map(str::split_whitespace).map(|w| w.trim_end_matches(".service")).collect::<Vec<_>>()
+    };
+    let all = ["Requires", "BindsTo", "Wants", "After"].map(words).concat();
+    RUNTIMES.into_iter().find(|r| all.contains(r))
+}
+
+/// Control plane ports that are in use on a host, with their programs.
+pub(in crate::steps) async fn listeners(cx: &Ctx, host: &HostName) -> Result<Vec<(u16, String)>> {
+    // controller-manager and scheduler have two ports each: the old HTTP port, and the HTTPS port that exists since
+    // Kubernetes 1.12 and 1.13.
+    let ports = [cx.cluster.kube.api_port, 10250, 10251, 10252, 10257, 10259];
+    Ok(cx.facts(host, &ports, Vec::new()).await?.listeners)
+}
+
+/// Name under which a host's kubelet registers: `--hostname-override`, or else the hostname.
+pub async fn kubelet_name(cx: &Ctx, host: &HostName) -> Result<String> {
+    let unit = &cx.cluster.kube.kubelet_unit_file;
+    match named(&cx.remote, host, unit).await? {
+        Named::Flag(name) => Ok(name),
+        // kubelet converts it to lowercase.
+        Named::Hostname => Ok(cx.hostname(host).await?.to_lowercase()),
+        Named::NoUnit => fail(tr!(
+            "{host}: {unit} does not exist; run again to repeat phase 3, or set `layout.kubernetes.kubelet_unit_file` to the right path",
+            host,
+            unit = unit.display()
+        )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_runtime_is_the_one_kubelet_needs() {
+        assert_eq!(named_runtime("[Unit]\nAfter=docker.service\nRequires=docker.service\n"), Some("docker"));
+        assert_eq!(named_runtime("[Unit]\nWants = network-online.target containerd.service\n"), Some("containerd"));
+        assert_eq!(named_runtime("[Unit]\nAfter=network.target\n"), None);
+    }
+}

@@ -1,0 +1,153 @@
+//! etcd's version, and the addresses that its certificates and lists of members need.
+
+use crate::{
+    actions::handshake::check_served,
+    cluster::{Cluster, EtcdPair},
+    pki::{San, with_added},
+    remote::{
+        Target,
+        etcd::{Membership, Version, client_of},
+    },
+    steps::{
+        context::{spellings, stale_spellings},
+        prelude::*,
+    },
+};
+
+/// Lowest etcd version of all members, from the preflight check.
+pub fn version(cx: &Ctx) -> Option<Version> {
+    cx.observed.etcd.as_ref().ok().and_then(Membership::lowest_version)
+}
+
+/// Whether every member supports learners. An unknown version counts as no, because etcd 3.3 adds a voter instead
+/// without an error.
+pub fn learners(cx: &Ctx) -> bool {
+    version(cx).is_some_and(Version::has_learners)
+}
+
+/// SANs that a certificate must have: its current ones and the address of every master. If it contains host names of
+/// existing masters, the new masters' names are added in the same form.
+pub fn required_sans(cluster: &Cluster, old: &[San]) -> Vec<San> {
+    let mut add: Vec<San> = cluster.masters.target().map(|n| San::Ip(n.address)).collect();
+    let has = |name: String| old.contains(&San::Dns(name));
+    if cluster.masters.keep.iter().any(|m| has(m.name.to_string())) {
+        add.extend(cluster.masters.add.iter().map(|n| San::Dns(n.name.to_string())));
+    }
+    if cluster.masters.keep.iter().any(|m| has(cluster.node_name(m))) {
+        add.extend(cluster.masters.add.iter().map(|n| San::Dns(cluster.node_name(n))));
+    }
+    with_added(old, &add)
+}
+
+/// [`required_sans`] for one of etcd's certificates. A client certificate without SANs needs none, because no connection
+/// is made to a client.
+pub fn pair_sans(cluster: &Cluster, pair: EtcdPair, old: &[San]) -> Vec<San> {
+    if pair == EtcdPair::Client && old.is_empty() { Vec::new() } else { required_sans(cluster, old) }
+}
+
+/// Checks that both ports of a node's etcd serve the certificates in its files.
+pub async fn verify_served(cx: &Ctx, node: &Node) -> Result<Vec<String>> {
+    let etcd = &cx.cluster.etcd;
+    let name = &node.name;
+    let ports = [
+        (etcd.client_port, etcd.cert(EtcdPair::Server), EtcdPair::Client),
+        (etcd.peer_port, etcd.cert(EtcdPair::Peer), EtcdPair::Peer),
+    ];
+    let mut results = Vec::new();
+    for (port, file, client) in ports {
+        let client = client_of(&cx.cluster, &cx.remote, node, client).await?;
+        let target = Target { address: node.address, port };
+        match check_served(&cx.remote, &client, name, target, Some(&file)).await {
+            Ok(cert) => results.push(tr!(
+                "{name}: the certificate on port {port} has all {sans} SANs",
+                name,
+                port,
+                sans = cert.sans.len()
+            )),
+            Err(why) => return fail(tr!("{name}: port {port}: {why_not}", name, port, why_not = why)),
+        }
+    }
+    Ok(results)
+}
+
+/// `--initial-cluster` after `joining` have joined. Members keep their names, and new ones are named after their hosts.
+/// Sorted as in the cluster file, because etcd sorts by ID.
+pub fn initial_cluster<'a>(
+    cx: &Ctx,
+    seen: &Membership,
+    joining: impl IntoIterator<Item = &'a Node>,
+) -> Vec<(String, String)> {
+    let mut members = seen.initial_cluster();
+    for node in joining {
+        let url = cx.peer_url(seen, node);
+        if !members.iter().any(|(_, known)| *known == url) {
+            members.push((node.name.to_string(), url));
+        }
+    }
+    let order: Vec<_> = cx.cluster.masters.target().map(|n| cx.peer_url(seen, n)).collect();
+    members.sort_by_key(|(_, url)| order.iter().position(|known| known == url));
+    members
+}
+
+pub fn stale_urls(cluster: &Cluster) -> Vec<String> {
+    stale_spellings(cluster, cluster.etcd.client_port).iter().map(|name| format!("https://{name}")).collect()
+}
+
+/// A list of etcd's client URLs without the stale ones, plus the missing masters in the same form. A list with only the local
+/// etcd stays as it is.
+pub fn with_all_members(cluster: &Cluster, list: &str) -> String {
+    let listed: Vec<&str> = list.split(',').map(|s| s.trim().trim_end_matches('/')).collect();
+    let own_only = |s: &&str| s.contains("//127.0.0.1:") || s.contains("//[::1]:") || s.contains("//localhost:");
+    if listed.iter().all(own_only) {
+        return list.to_owned();
+    }
+    let spelled = |n: &Node| spellings(cluster, n, cluster.etcd.client_port).map(|s| format!("https://{s}"));
+    let form = |n: &Node| spelled(n).iter().position(|s| listed.contains(&s.as_str()));
+    let usual = cluster.masters.keep.iter().find_map(form).unwrap_or(0);
+    let missing = cluster.masters.target().filter(|n| form(n).is_none()).map(|n| spelled(n)[usual].clone());
+    let stale = stale_urls(cluster);
+    let stays = |url: &&str| !url.is_empty() && stale.iter().all(|old| old != url.trim().trim_end_matches('/'));
+    list.trim().split(',').filter(stays).map(str::to_owned).chain(missing).collect::<Vec<_>>().join(",")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn members_are_added_in_the_form_of_those_that_are_listed() {
+        let text = "cluster: c\ndomain: x.y\nmasters: [{name: m1, address: 10.0.0.1}, {name: m2, address: 10.0.0.2}, {name: m3, address: 10.0.0.3}]\n";
+        let cluster = crate::cluster::file::parse(text, Path::new("c.yaml"), None).unwrap();
+        let a = "https://10.0.0.1:2379";
+        let b = "https://10.0.0.2:2379";
+        let c = "https://10.0.0.3:2379";
+        for (list, all) in [
+            (format!("{b},{a}"), format!("{b},{a},{c}")),
+            (format!("{a},{b},{c}"), format!("{a},{b},{c}")),
+            (format!("https://x:2379, {b}/"), format!("https://x:2379, {b}/,{a},{c}")),
+            (a.into(), format!("{a},{b},{c}")),
+            (String::new(), format!("{a},{b},{c}")),
+            ("https://m1:2379,https://m2:2379".into(), "https://m1:2379,https://m2:2379,https://m3:2379".into()),
+            ("https://127.0.0.1:2379".into(), "https://127.0.0.1:2379".into()),
+        ] {
+            assert_eq!(with_all_members(&cluster, &list), all);
+        }
+    }
+
+    #[test]
+    fn new_masters_are_named_the_way_the_existing_ones_are() {
+        let text = "cluster: c\ndomain: example.com\nmasters: [{name: m1, address: 10.0.0.1}, {name: m2, address: 10.0.0.2}]\n";
+        let cluster = crate::cluster::file::parse(text, Path::new("c.yaml"), None).unwrap();
+        let cluster = cluster.adding(|n| n.name.as_str() == "m2");
+        let ip = |s: &str| San::Ip(s.parse().unwrap());
+        let dns = |s: &str| San::Dns(s.to_owned());
+        assert_eq!(
+            required_sans(&cluster, &[ip("10.0.0.1"), ip("127.0.0.1")]),
+            [ip("10.0.0.1"), ip("127.0.0.1"), ip("10.0.0.2")]
+        );
+        assert_eq!(
+            required_sans(&cluster, &[dns("m1"), dns("m1.example.com")]),
+            [dns("m1"), dns("m1.example.com"), ip("10.0.0.1"), ip("10.0.0.2"), dns("m2"), dns("m2.example.com")]
+        );
+    }
+}

@@ -1,0 +1,94 @@
+//! Takes removed members out of `--initial-cluster` in etcd's static pod. kubelet restarts the pod for that, and its apiserver
+//! has no etcd during that time. So the cluster file must allow it.
+
+use crate::{
+    actions::{etcd::MoveLeaderAway, restart::Condition},
+    formats::manifest,
+    steps::{
+        context::cannot_edit,
+        control_plane::{apiserver::find_down, rollout::second_failure},
+        prelude::*,
+        safety::unhealthy,
+    },
+};
+
+pub const ABOUT: About = About::new("leave.etcd-pod", Phase::Workers, Risk::Disruptive);
+
+const FLAG: &str = "initial-cluster";
+
+/// Has the path of the manifest.
+pub struct UpdatePod(pub PathBuf);
+
+pub struct Stale {
+    before: String,
+    after: String,
+    goal: Condition,
+}
+
+impl HostStep for UpdatePod {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = Option<Stale>;
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+        let host = &node.name;
+        let cannot_edit = cannot_edit(&node.name, &self.0);
+        let Some(before) = cx.read_text(host, &self.0).await? else { return Ok(None) };
+        let Some(old) = manifest::flag(&before, FLAG).map_err(&cannot_edit)? else { return Ok(None) };
+        let mut staying = cx.membership().await?;
+        staying.members.retain(|member| !cx.is_leaving(member));
+        let members: Vec<_> = staying.initial_cluster().iter().map(|(name, url)| format!("{name}={url}")).collect();
+        let (after, list) = if old.split(',').all(|entry| members.iter().any(|member| member == entry)) {
+            (before.clone(), old)
+        } else {
+            let list = members.join(",");
+            (manifest::set_flag(&before, FLAG, &list).map_err(&cannot_edit)?, list)
+        };
+        let goal = Condition::EtcdRestarted { api: cx.api_at(node), list };
+        let is_stale = before != after || !goal.missing(&cx.remote, 0).await.is_empty();
+        Ok(is_stale.then_some(Stale { before, after, goal }))
+    }
+
+    fn probe(&self, cx: &Ctx, node: &Node, stale: &Self::Seen) -> Probe {
+        if stale.is_none() {
+            return Probe::Done(tr!("--initial-cluster has no removed member"));
+        }
+        if cx.cluster.masters.target().count() < 3 {
+            return Probe::Blocked(vec![Finding::block(
+                Some(&node.name),
+                trs!("a restart of etcd needs at least three masters"),
+                trs!("with fewer, etcd has no quorum during the restart"),
+                trs!("remove `restart_etcd` from the cluster file, or add a master"),
+            )]);
+        }
+        Probe::Todo(tr!("--initial-cluster is out of date on {hosts}", hosts = node.name))
+    }
+
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        let others: Vec<_> = cx.answering().filter(|other| *other != node).collect();
+        Ok(find_down(cx, others).await?.iter().map(|(other, seen)| second_failure(other, seen)).collect())
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, stale: Self::Seen, plan: &mut Plan) -> Result<()> {
+        let (host, Some(Stale { before, after, goal })) = (&node.name, stale) else { return Ok(()) };
+        if before != after {
+            plan.add(MoveLeaderAway { host: host.clone() });
+            plan.restarts_etcd(host);
+            plan.edit_file(host, &cx.stat_one(host, &self.0).await?, before, after, cx.kept(ABOUT.kind, &self.0));
+            // An undo would restart all members without a wait, for a list that is wrong.
+            plan.undo.clear();
+            plan.view.undo.actions.clear();
+        }
+        plan.add(goal);
+        plan.view.unavailable =
+            Some(tr!("etcd and the API on {host}, for about a minute; requests to it can fail", host));
+        Ok(())
+    }
+
+    async fn verify(&self, cx: &Ctx, node: &Node, _: Self::Seen, found: String) -> Result<Vec<String>> {
+        let seen = cx.membership().await?;
+        match cx.member(&seen, node).filter(|member| !member.healthy()) {
+            Some(member) => fail(unhealthy(member)),
+            None => Ok(vec![found, seen.voters().sentence()]),
+        }
+    }
+}

@@ -1,0 +1,183 @@
+//! Removes a dead master: its etcd member first, so that it no longer counts for quorum, then its node.
+
+use crate::{
+    actions::{etcd::RemoveMember, kube::DeleteNode},
+    engine::plan::QuorumChange,
+    inspect::{Leaving, NodeOf, NodeSeen, findings::unclear_nodes, nodes::nodes_in},
+    remote::{
+        etcd::{Member, Membership},
+        kube::ApiAt,
+    },
+    steps::{context::no_members, kubeadm::files::Files, prelude::*},
+};
+
+pub const ABOUT: About = About::new("master.remove", Phase::Etcd, Risk::Quorum);
+
+pub struct Remove;
+
+/// The parts of a master that the cluster still has.
+pub struct Seen {
+    pub members: Membership,
+    pub member: Option<Member>,
+    pub at: ApiAt,
+    /// A finding if it is unclear which node is its own.
+    pub node: Result<Option<NodeSeen>, Finding>,
+}
+
+/// Directory for the files of a removed master, on its own host.
+pub fn aside(cx: &Ctx) -> PathBuf {
+    cx.cluster.backup_dir.join(&cx.stamp).join("removed")
+}
+
+/// Whether a host has the files of a master of this cluster. The address can belong to another machine by now, or to a worker.
+pub async fn is_ours(cx: &Ctx, node: &Node) -> Result<bool> {
+    if !cx.observed.host(&node.name).is_some_and(|seen| seen.has_master_files) {
+        return Ok(false);
+    }
+    let kube = &cx.cluster.kube;
+    let ca = cx.cluster.kube.ca();
+    let (ours, theirs, dir) = tokio::try_join!(
+        cx.stat_one(&cx.source().name, &ca),
+        cx.stat_one(&node.name, &ca),
+        cx.list_tree(&node.name, &kube.dir)
+    )?;
+    Ok(theirs.kind == FileKind::File
+        && theirs.sha256 == ours.sha256
+        && dir.iter().any(|file| file.kind == FileKind::File))
+}
+
+/// Blocks if a member that did not answer the preflight check does now: the steps for a dead master move no clients away.
+pub async fn check_still_down(cx: &Ctx, node: &Node) -> Result<Option<Finding>> {
+    let down = cx.observed.member(&cx.cluster, node).filter(|member| !member.healthy());
+    let Some(down) = down else { return Ok(None) };
+    let members = cx.etcd.look_patiently().await.map_err(|e| no_members(&e))?;
+    Ok(members.by_id(down.id).is_some_and(Member::healthy).then(|| {
+        let fix = trs!("run again, so that its clients and pods move first");
+        Finding { fix: fix.into(), ..not_dead(node) }
+    }))
+}
+
+pub fn not_dead(node: &Node) -> Finding {
+    Finding::block(
+        Some(&node.name),
+        trs!("its etcd answers, so it is not dead"),
+        trs!("its apiserver can still serve clients, and would fail without etcd"),
+        trs!("power the host off, then run again"),
+    )
+}
+
+impl Seen {
+    pub async fn read(cx: &Ctx, host: &Node) -> Result<Self> {
+        let cluster = &cx.cluster;
+        let (members, (at, api)) = tokio::try_join!(cx.membership(), cx.kube())?;
+        let leaving = Leaving {
+            cluster,
+            host,
+            seen: cx.observed.host(&host.name),
+            member: cx.observed.member(cluster, host),
+            is_succeeded: cluster.takes_name(host).is_some_and(|new| cx.is_voter(&members, new)),
+        };
+        let node = match leaving.node(&nodes_in(&api.get("/api/v1/nodes").await?)) {
+            NodeOf::Absent => Ok(None),
+            NodeOf::Found(node) => Ok(Some(node.clone())),
+            NodeOf::Unclear(nodes) => Err(unclear_nodes(host, &nodes)),
+        };
+        Ok(Self { member: cx.member(&members, host).cloned(), members, at, node })
+    }
+
+    pub fn probe(&self) -> Probe {
+        match (&self.member, &self.node) {
+            (_, Err(unclear)) => Probe::Blocked(vec![unclear.clone()]),
+            (Some(_), _) => Probe::Todo(trs!("still a member of etcd").into()),
+            (None, Ok(Some(_))) => Probe::Todo(trs!("no member of etcd any more, but its node exists").into()),
+            (None, Ok(None)) => Probe::Done(trs!("neither a member of etcd nor a node").into()),
+        }
+    }
+
+    pub fn remove_member(&self, cx: &Ctx, plan: &mut Plan) {
+        let Some(member) = &self.member else { return };
+        let mut rest = self.members.clone();
+        rest.members.retain(|other| other.id != member.id);
+        plan.view.quorum =
+            Some(QuorumChange { before: self.members.voters(), during: rest.voters(), after: rest.voters() });
+        plan.add(RemoveMember {
+            id: Some(member.id),
+            name: member.name.clone(),
+            peer_url: member.peer_urls.join(", "),
+        });
+        plan.note(tr!(
+            "take {host} out of the inventory of your installer, and out of each load balancer and DNS name",
+            host = member.name
+        ));
+        if cx.cluster.etcd.manifest.is_some() && !cx.cluster.restart_etcd {
+            plan.note(trs!("etcd's static pods keep the old member in --initial-cluster, which etcd ignores; `restart_etcd: true` in the cluster file removes it"));
+        }
+    }
+
+    pub fn delete_node(self, plan: &mut Plan) {
+        if let Ok(Some(node)) = self.node {
+            plan.add(DeleteNode { at: self.at, node: node.name });
+        }
+    }
+
+    pub fn verify(&self, cx: &Ctx, found: String) -> Result<Vec<String>> {
+        let staying = self.members.members.iter().filter(|member| !cx.is_leaving(member));
+        let unhealthy = join(staying.filter(|m| !m.healthy()).map(|m| &m.name));
+        if !unhealthy.is_empty() {
+            return fail(tr!("not healthy: {unhealthy}; check their journals", unhealthy));
+        }
+        Ok(vec![found, self.members.voters().sentence()])
+    }
+}
+
+impl HostStep for Remove {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = Seen;
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+        Seen::read(cx, node).await
+    }
+
+    fn probe(&self, _: &Ctx, node: &Node, seen: &Seen) -> Probe {
+        if seen.member.as_ref().is_some_and(Member::healthy) {
+            Probe::Blocked(vec![not_dead(node)])
+        } else {
+            seen.probe()
+        }
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+        seen.remove_member(cx, plan);
+        seen.delete_node(plan);
+        plan.note(tr!(
+            "approve this only if {host} is powered off: a host that does not answer can still run",
+            host = node.name
+        ));
+        plan.note(tr!(
+            "if {host} returns, its etcd ends by itself, but its kubelet and apiserver can start: erase its disk first, or apply this file again, which stops them",
+            host = node.name
+        ));
+        Ok(())
+    }
+
+    /// The removal has no undo, so the reasons against its successors count now.
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        let mut findings = Vec::from_iter(check_still_down(cx, node).await?);
+        for new in cx
+            .cluster
+            .masters
+            .add
+            .iter()
+            .filter(|new| cx.cluster.etcd.manifest.is_some() && !cx.cluster.unfinished.contains(&new.name))
+        {
+            if let Probe::Blocked(reasons) = Files.probe(cx, new, &Files.read(cx, new).await?) {
+                findings.extend(reasons);
+            }
+        }
+        Ok(findings)
+    }
+
+    async fn verify(&self, cx: &Ctx, _: &Node, seen: Seen, found: String) -> Result<Vec<String>> {
+        seen.verify(cx, found)
+    }
+}

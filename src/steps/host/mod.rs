@@ -1,0 +1,4 @@
+//! A host as a whole: prepared before it becomes a master, and cleaned when it leaves.
+
+pub mod prepare;
+pub mod retire;

@@ -1,0 +1,79 @@
+//! Prepares a new master's firewall, SELinux and hostname.
+
+use crate::{cluster::FirewallChoice, inspect::Facts, steps::prelude::*};
+
+pub const ABOUT: About = About::new("etcd.host", Phase::Etcd, Risk::Reversible);
+
+pub struct PrepareHost;
+
+/// Settings that still have to change.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Changes {
+    firewall_off: bool,
+    ports: Vec<u16>,
+    hostname: bool,
+}
+
+impl HostStep for PrepareHost {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = (Facts, Changes);
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+        // With a port, facts include the firewalls.
+        let facts = cx.facts(&node.name, &[cx.cluster.etcd.peer_port], Vec::new()).await?;
+        let cluster = &cx.cluster;
+        let hostname = cluster.set_hostname && facts.hostname != node.name.as_str();
+        let mut changes = Changes { hostname, ..Changes::default() };
+        match cluster.firewall {
+            FirewallChoice::Disable => {
+                changes.firewall_off =
+                    facts.firewalld == "active" || facts.ufw == "active" || facts.selinux == "Enforcing";
+            }
+            FirewallChoice::OpenPorts => {
+                // etcd's client and peer port, the apiserver's and kubelet's.
+                let ports = vec![cluster.etcd.client_port, cluster.etcd.peer_port, cluster.kube.api_port, 10250];
+                let out = cx.remote.ok(&node.name, &Look::PortsMissing { ports }).await?;
+                changes.ports = out.text().lines().filter_map(|l| l.trim().parse().ok()).collect();
+            }
+            FirewallChoice::Keep => {}
+        }
+        Ok((facts, changes))
+    }
+
+    fn probe(&self, _: &Ctx, _: &Node, (facts, changes): &Self::Seen) -> Probe {
+        if *changes != Changes::default() {
+            return Probe::Todo(trs!("firewall, SELinux or hostname differ from the cluster file").into());
+        }
+        Probe::Done(tr!(
+            "hostname {hostname}, firewalld {firewalld}, ufw {ufw}, SELinux {selinux}",
+            hostname = facts.hostname,
+            firewalld = facts.firewalld,
+            ufw = facts.ufw,
+            selinux = facts.selinux
+        ))
+    }
+
+    async fn preview(&self, _: &Ctx, node: &Node, (facts, changes): Self::Seen, plan: &mut Plan) -> Result<()> {
+        let host = &node.name;
+        if changes.firewall_off {
+            plan.run(host, Do::FirewallOff);
+            let firewalld = facts.firewalld == "active";
+            let ufw = facts.ufw == "active";
+            plan.undo_run(host, Do::FirewallOn { firewalld, ufw, selinux: facts.selinux == "Enforcing" });
+            plan.note(trs!(
+                "to keep the firewall and open the ports instead, set `firewall: open-ports` in the cluster file"
+            ));
+        }
+        if !changes.ports.is_empty() {
+            plan.run(host, Do::OpenPorts { ports: changes.ports.clone() });
+            plan.undo_run(host, Do::ClosePorts { ports: changes.ports });
+        }
+        if changes.hostname {
+            plan.run(host, Do::SetHostname { name: host.to_string() });
+            if !facts.hostname.is_empty() {
+                plan.undo_run(host, Do::SetHostname { name: facts.hostname });
+            }
+        }
+        Ok(())
+    }
+}

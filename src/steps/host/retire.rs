@@ -1,0 +1,119 @@
+//! Removes a master whose host answers. Its member leaves while it still runs. Also cleans a removed master that has returned.
+
+use std::collections::BTreeSet;
+
+use crate::{
+    actions::etcd::MoveLeaderAway,
+    inspect::read_components,
+    remote::{etcd::Member, script::processes::Program},
+    steps::{
+        etcd::remove::{Seen, aside, check_still_down, is_ours},
+        prelude::*,
+        safety::unhealthy,
+    },
+};
+
+pub const ABOUT: About = About::new("master.retire", Phase::Workers, Risk::Quorum);
+
+/// Keys in the certificate directory that cannot be made again.
+const KEYS: [&str; 4] = ["ca.key", "front-proxy-ca.key", "etcd/ca.key", "sa.key"];
+
+pub struct Retire;
+
+fn key_paths(cx: &Ctx) -> Vec<PathBuf> {
+    let cluster = &cx.cluster;
+    let found =
+        cluster.masters.all().filter_map(|node| cx.observed.host(&node.name)).flat_map(|seen| seen.ca_keys.clone());
+    let usual = KEYS.iter().map(|name| cluster.kube.pki.join(name)).chain([cluster.etcd.ca_key()]);
+    usual.chain(found).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+impl HostStep for Retire {
+    const ABOUT: &'static About = &ABOUT;
+    /// Also whether the host still has the cluster's files.
+    type Seen = (Seen, bool);
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+        tokio::try_join!(Seen::read(cx, node), is_ours(cx, node))
+    }
+
+    fn probe(&self, _: &Ctx, _: &Node, (seen, has_files): &Self::Seen) -> Probe {
+        match seen.probe() {
+            Probe::Done(_) if *has_files => Probe::Todo(tr!("it still has the files of a master")),
+            probe => probe,
+        }
+    }
+
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        let members = cx.membership().await?;
+        let mut findings = Vec::from_iter(check_still_down(cx, node).await?);
+        // Without a member that is down, etcd is safer than with it.
+        let votes = cx.member(&members, node).is_some_and(Member::healthy);
+        for member in members.members.iter().filter(|m| votes && !m.healthy()) {
+            let why = trs!("if another voter fails during this step, etcd loses quorum");
+            findings.push(Finding::block(None, unhealthy(member), why, trs!("fix the unhealthy member first")));
+        }
+        let mut only_here = cx.stat(&node.name, key_paths(cx)).await?;
+        for master in cx.answering() {
+            let there = cx.stat(&master.name, key_paths(cx)).await?;
+            only_here.retain(|key| key.kind == FileKind::File && there.iter().all(|other| other.sha256 != key.sha256));
+        }
+        findings.extend(only_here.iter().map(|key| {
+            Finding::block(
+                Some(&node.name),
+                tr!("no master that stays has the same {path}", path = key.path.display()),
+                trs!("this step deletes the key, and it can be the only copy"),
+                trs!(
+                    "check that this host belongs to the cluster, copy the key to a master that stays, then run again"
+                ),
+            )
+        }));
+        Ok(findings)
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, (seen, has_files): Self::Seen, plan: &mut Plan) -> Result<()> {
+        let host = &node.name;
+        let kube = &cx.cluster.kube;
+        let etcd = cx.etcd_on(&node.name);
+        let aside = aside(cx);
+        if seen.member.as_ref().is_some_and(Member::healthy) {
+            plan.add(MoveLeaderAway { host: host.clone() });
+        }
+        seen.remove_member(cx, plan);
+        if has_files {
+            if cx.cluster.etcd.manifest.is_none() {
+                plan.run(host, Do::StopUnit { unit: etcd.unit.clone() });
+            }
+            plan.run(host, Do::StopUnit { unit: kube.kubelet_unit() });
+            plan.run(host, Do::StopPods);
+            plan.run(host, Do::SetAside { dir: etcd.data.clone(), to: aside.join("etcd") });
+            plan.run(host, Do::SetAside { dir: "/var/lib/kubelet/pki".into(), to: aside.join("kubelet") });
+            plan.run(host, Do::RemoveFiles { paths: key_paths(cx) });
+            // Last, because these files show that work is left.
+            plan.run(host, Do::SetAside { dir: kube.dir.clone(), to: aside.join("kubernetes") });
+            let dir = cx.cluster.backup_dir.display();
+            plan.note(tr!(
+                "{dir} on {host} keeps etcd's data and credentials: wipe the host before you give it away",
+                dir,
+                host
+            ));
+        }
+        seen.delete_node(plan);
+        if plan.view.quorum.is_some_and(|quorum| quorum.after.total == 2) {
+            plan.note(trs!(
+                "two voters are less available than one: if either fails, the API stops. Do not stay at two"
+            ));
+        }
+        Ok(())
+    }
+
+    async fn verify(&self, cx: &Ctx, node: &Node, (seen, _): Self::Seen, found: String) -> Result<Vec<String>> {
+        let running = read_components(&cx.remote, &node.name).await?.into_iter().map(|component| component.program);
+        let programs =
+            join(running.filter(|program| [Program::Etcd, Program::Apiserver].contains(program)).map(Program::name));
+        if !programs.is_empty() {
+            return fail(tr!("{host} still runs {programs}; stop them by hand", host = node.name, programs));
+        }
+        seen.verify(cx, found)
+    }
+}

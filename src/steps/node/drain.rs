@@ -1,0 +1,77 @@
+//! Moves the pods away from a master that is removed. Its kubelet needs the apiserver and etcd on the same host for that.
+
+use crate::{
+    actions::kube::{DrainNode, Evictable, KubeUndo},
+    inspect::{NodeSeen, Ready},
+    remote::kube::ApiAt,
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("master.drain", Phase::Workers, Risk::Disruptive);
+
+pub struct Drain;
+
+pub struct Seen {
+    at: ApiAt,
+    /// Name of its node. Empty if that is not Ready.
+    node: String,
+    gets_pods: bool,
+    pods: Vec<Evictable>,
+}
+
+fn names<'a>(pods: impl Iterator<Item = &'a Evictable>) -> String {
+    join(pods.map(|pod| format!("{}/{}", pod.namespace, pod.name)))
+}
+
+impl HostStep for Drain {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = Seen;
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+        let (crate::steps::etcd::remove::Seen { node, .. }, (at, api)) =
+            tokio::try_join!(crate::steps::etcd::remove::Seen::read(cx, node), cx.kube())?;
+        // Without a kubelet, no eviction ends. Then the pods go together with the node.
+        Ok(match node.map_err(|unclear| ActionError::Blocked(vec![unclear]))?.filter(|node| node.ready == Ready::Yes) {
+            Some(NodeSeen { name, unschedulable, .. }) => {
+                Seen { at, gets_pods: !unschedulable, pods: Evictable::on(&api, &name).await?, node: name }
+            }
+            None => Seen { at, node: String::new(), gets_pods: false, pods: Vec::new() },
+        })
+    }
+
+    fn probe(&self, _: &Ctx, node: &Node, seen: &Seen) -> Probe {
+        let pods = names(seen.pods.iter().filter(|pod| !pod.has_owner));
+        if !pods.is_empty() {
+            Probe::Blocked(vec![Finding::block(
+                Some(&node.name),
+                tr!("pods without a controller: {pods}", pods),
+                trs!("they would not start again on another node"),
+                trs!("create them elsewhere, delete them with `kubectl delete pod`, then run again"),
+            )])
+        } else if seen.gets_pods || !seen.pods.is_empty() {
+            Probe::Todo(trs!("its node is not drained yet").into())
+        } else {
+            Probe::Done(trs!("no pod has to move").into())
+        }
+    }
+
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        crate::steps::host::retire::Retire.safety_check(cx, node).await
+    }
+
+    async fn preview(&self, _: &Ctx, _: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+        let at = seen.at;
+        let node = seen.node;
+        let pods = names(seen.pods.iter());
+        if !pods.is_empty() {
+            plan.view.unavailable =
+                Some(tr!("these pods, until they run elsewhere; emptyDir data is lost: {pods}", pods));
+        }
+        plan.add(DrainNode { at: at.clone(), node: node.clone() });
+        let labels = Vec::new();
+        let taints = Vec::new();
+        let cordon = Some(!seen.gets_pods);
+        plan.undo(UndoAction::Kube(KubeUndo::Unmark { at, node, labels, taints, cordon }));
+        Ok(())
+    }
+}

@@ -1,0 +1,138 @@
+//! Gives a new master's node the labels, taints and cordon of the existing masters.
+
+use std::collections::BTreeMap;
+
+use crate::{
+    actions::kube::{KubeUndo, MarkNode, Marks},
+    remote::kube::{self, ApiAt, Taint},
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("kube.node", Phase::Start, Risk::Reversible);
+
+/// Prefixes of labels that each node gets by itself, for example from kubelet or the cloud provider.
+const OWN_LABELS: [&str; 6] = [
+    "kubernetes.io/",
+    "beta.kubernetes.io/",
+    "node.kubernetes.io/",
+    "topology.kubernetes.io/",
+    "failure-domain.beta.kubernetes.io/",
+    "projectcalico.org/",
+];
+
+/// Labels, taints and cordon that all existing masters share, and a note if only some are cordoned.
+fn shared(peers: &[kube::Node]) -> (Marks, Option<String>) {
+    let Some((first, rest)) = peers.split_first() else { return (Marks::default(), None) };
+    let own = |key: &str| OWN_LABELS.iter().any(|prefix| key.starts_with(prefix));
+    let on_all = |k: &String, v: &String| rest.iter().all(|p| p.labels.get(k) == Some(v));
+    let labels: BTreeMap<_, _> =
+        first.labels.iter().filter(|(k, v)| !own(k) && on_all(k, v)).map(|(k, v)| (k.clone(), v.clone())).collect();
+    // Kubernetes sets node.kubernetes.io/… taints from the state of a node, for example when it is cordoned.
+    let lasting = |t: &&Taint| !t.key.starts_with("node.kubernetes.io/");
+    let taints = first.taints.iter().filter(lasting).filter(|t| rest.iter().all(|p| p.taints.contains(t))).cloned();
+    let alike = rest.iter().all(|p| p.unschedulable == first.unschedulable);
+    let remark =
+        (!alike).then(|| trs!("only some existing masters are cordoned, so the cordon does not change").to_owned());
+    let marks = Marks { labels, taints: taints.collect(), unschedulable: alike.then_some(first.unschedulable) };
+    (marks, remark)
+}
+
+pub struct Mark;
+
+pub struct Seen {
+    at: ApiAt,
+    /// Marks that the node needs, and a remark.
+    marks: Marks,
+    remark: Option<String>,
+    node: Option<kube::Node>,
+}
+
+impl HostStep for Mark {
+    const ABOUT: &'static About = &ABOUT;
+    type Seen = Seen;
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+        let (at, api) = cx.kube().await?;
+        let nodes = api.nodes().await?;
+        let find = |node: &Node| nodes.iter().find(|n| n.name == cx.cluster.node_name(node)).cloned();
+        let mut peers = Vec::new();
+        for master in &cx.cluster.masters.keep {
+            let by_address = || nodes.iter().find(|n| n.addresses.contains(&master.address.to_string())).cloned();
+            let Some(peer) = find(master).or_else(by_address) else {
+                return fail(tr!(
+                    "{host}: node {name} does not exist; compare `domain` in the cluster file with `kubectl get nodes`",
+                    host = master.name,
+                    name = cx.cluster.node_name(master)
+                ));
+            };
+            peers.push(peer);
+        }
+        let (marks, remark) = shared(&peers);
+        Ok(Seen { at, marks, remark, node: find(node) })
+    }
+
+    fn probe(&self, cx: &Ctx, node: &Node, Seen { marks, node: seen, .. }: &Seen) -> Probe {
+        let Some(seen) = seen else {
+            return Probe::Todo(tr!("{name} is not registered yet", name = cx.cluster.node_name(node)));
+        };
+        let missing = marks.missing(seen);
+        if missing.is_empty() {
+            return Probe::Done(tr!("same as on the existing masters: {words}", words = marks.words()));
+        }
+        Probe::Todo(tr!("missing: {words}", words = missing.words()))
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+        let at = seen.at;
+        let name = cx.cluster.node_name(node);
+        let (marks, cordoned) = match seen.node {
+            Some(node) => (seen.marks.missing(&node), Some(node.unschedulable)),
+            None => (seen.marks, None),
+        };
+        plan.undo(UndoAction::Kube(KubeUndo::Unmark {
+            at: at.clone(),
+            node: name.clone(),
+            labels: marks.labels.keys().cloned().collect(),
+            taints: marks.taints.clone(),
+            cordon: marks.unschedulable.and(cordoned),
+        }));
+        plan.add(MarkNode { at, node: name, marks });
+        plan.view.notes.extend(seen.remark);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn peer(labels: &[(&str, &str)], taints: &[&str], unschedulable: bool) -> kube::Node {
+        let taint = |key: &&str| Taint { key: (*key).into(), value: String::new(), effect: "NoSchedule".into() };
+        kube::Node {
+            name: "n".into(),
+            labels: labels.iter().map(|(k, v)| ((*k).into(), (*v).into())).collect(),
+            taints: taints.iter().map(taint).collect(),
+            unschedulable,
+            ready: Ok(()),
+            addresses: vec![],
+            version: String::new(),
+        }
+    }
+
+    #[test]
+    fn only_what_all_existing_masters_share_is_given() {
+        let role = "node-role.kubernetes.io/master";
+        let one = peer(
+            &[(role, ""), ("kubernetes.io/hostname", "m1"), ("rack", "a"), ("kubernetes.io/os", "linux")],
+            &[role, "node.kubernetes.io/unschedulable"],
+            true,
+        );
+        let two = peer(&[(role, ""), ("rack", "b")], &[role], true);
+        let (marks, remark) = shared(&[one.clone(), two]);
+        assert_eq!(marks.labels, [(role.to_owned(), String::new())].into());
+        assert_eq!(marks.taints.iter().map(|t| t.key.as_str()).collect::<Vec<_>>(), [role]);
+        assert_eq!((marks.unschedulable, remark), (Some(true), None));
+        let (mixed, remark) = shared(&[one, peer(&[], &[], false)]);
+        assert!(mixed.labels.is_empty() && mixed.unschedulable.is_none() && remark.is_some());
+    }
+}

@@ -1,0 +1,4 @@
+//! The Node object of a master.
+
+pub mod drain;
+pub mod mark;
