@@ -22,4 +22,4 @@ pub use ledger::ledger;
 pub use plan::{Plan, PlanView};
 pub use run::Engine;
 pub use run_log::RunLog;
-pub use step::{About, Phase, Probe, Risk, Step, StepId};
+pub use step::{About, EtcdNeed, Phase, Probe, Risk, Step, StepId};

@@ -83,6 +83,19 @@ impl Phase {
     }
 }
 
+/// What a kind of step needs of etcd. It chooses the check of etcd's quorum that runs before the step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EtcdNeed {
+    /// The step runs without quorum: it only reads, or it can repair etcd.
+    NotNeeded,
+    /// etcd must be able to lose a voter during the step.
+    CanLoseOne,
+    /// The step can make the member on its host fail. No member that is down is excused.
+    TouchesMember,
+    /// The step adds, starts or promotes the member on its host. All others must be healthy voters.
+    AddsMember,
+}
+
 /// Fixed facts about a kind of step.
 #[derive(Debug, PartialEq, Eq)]
 pub struct About {
@@ -91,11 +104,17 @@ pub struct About {
     pub phase: Phase,
     /// Highest possible risk. That of the current plan may be lower.
     pub risk: Risk,
+    pub etcd: EtcdNeed,
 }
 
 impl About {
-    pub const fn new(kind: &'static str, phase: Phase, risk: Risk) -> Self {
-        Self { kind, phase, risk }
+    pub const fn new(kind: &'static str, phase: Phase, risk: Risk, etcd: EtcdNeed) -> Self {
+        Self { kind, phase, risk, etcd }
+    }
+
+    /// The same work for another purpose, with the same risk and the same need of etcd.
+    pub const fn renamed(&self, kind: &'static str, phase: Phase) -> Self {
+        Self::new(kind, phase, self.risk, self.etcd)
     }
 }
 

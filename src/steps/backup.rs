@@ -15,9 +15,9 @@ use crate::{
     },
 };
 
-pub const FILES: About = About::new("backup.files", Phase::Backup, Risk::Reversible);
+pub const FILES: About = About::new("backup.files", Phase::Backup, Risk::Reversible, EtcdNeed::CanLoseOne);
 
-pub const SNAPSHOT: About = About::new("backup.snapshot", Phase::Backup, Risk::Reversible);
+pub const SNAPSHOT: About = About::new("backup.snapshot", Phase::Backup, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Maximum age of a snapshot. An older one lacks too many of the latest writes.
 const FRESH: Duration = Duration::from_hours(1);
@@ -37,12 +37,12 @@ fn files_dir(cx: &Ctx) -> PathBuf {
     cx.cluster.backup_dir.join(&cx.stamp).join("files")
 }
 
-impl ClusterStep for Files {
+impl StepOn<Cluster> for Files {
     const ABOUT: &'static About = &FILES;
     /// Existing masters without a complete backup; `None` if none is needed.
-    type Seen = Option<Vec<HostName>>;
+    type State = Option<Vec<HostName>>;
 
-    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         if !cx.cluster.masters.add.is_empty() && all_joined(cx, &cx.membership().await?) {
             return Ok(None);
         }
@@ -53,7 +53,7 @@ impl ClusterStep for Files {
         Ok(Some(missing.map(|(m, _)| m.name.clone()).collect()))
     }
 
-    fn probe(&self, cx: &Ctx, missing: &Self::Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Cluster, missing: &Self::State) -> Probe {
         match missing {
             None => Probe::Done(crate::lang::words(NOT_NEEDED).into()),
             Some(hosts) if hosts.is_empty() => {
@@ -69,7 +69,7 @@ impl ClusterStep for Files {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, missing: Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, missing: Self::State, plan: &mut Plan) -> Result<()> {
         let etcd = &cx.cluster.etcd;
         let kube = &cx.cluster.kube;
         let to = files_dir(cx);
@@ -85,8 +85,8 @@ impl ClusterStep for Files {
         Ok(())
     }
 
-    fn needs_etcd(&self, cx: &Ctx) -> bool {
-        !cx.cluster.masters.add.is_empty()
+    fn etcd_need(&self, cx: &Ctx) -> EtcdNeed {
+        if cx.cluster.masters.add.is_empty() { EtcdNeed::NotNeeded } else { FILES.etcd }
     }
 }
 
@@ -151,15 +151,15 @@ async fn tools(cx: &Ctx, host: &HostName) -> Result<PathBuf> {
     Ok(found.map_or_else(|| etcd.bin.clone(), |c| format!("/proc/{}/root{}", c.pid, etcd.bin.display()).into()))
 }
 
-impl ClusterStep for Snapshot {
+impl StepOn<Cluster> for Snapshot {
     const ABOUT: &'static About = &SNAPSHOT;
-    type Seen = (Membership, Option<Found>);
+    type State = (Membership, Option<Found>);
 
-    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         Ok((cx.membership().await?, find_snapshot(cx).await))
     }
 
-    fn probe(&self, cx: &Ctx, (members, snapshot): &Self::Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Cluster, (members, snapshot): &Self::State) -> Probe {
         if all_joined(cx, members) {
             return Probe::Done(crate::lang::words(NOT_NEEDED).into());
         }
@@ -178,7 +178,7 @@ impl ClusterStep for Snapshot {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, seen: Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         let (node, at_least) = choose_member(cx, &seen.0)?;
         let etcd = cx.etcd_on(&node.name);
         let host = &node.name;

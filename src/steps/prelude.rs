@@ -5,15 +5,12 @@ pub use std::{
     time::Duration,
 };
 
-pub use super::{
-    Ctx,
-    step::{ClusterStep, HostStep},
-};
+pub use super::{Ctx, step::StepOn};
 pub use crate::{
     actions::{ActionError, UndoAction, fail},
-    cluster::{HostName, Node},
+    cluster::{Cluster, HostName, Node},
     engine::{
-        About, Phase, Plan, Probe, Risk,
+        About, EtcdNeed, Phase, Plan, Probe, Risk,
         plan::{CertChange, FileDiff},
     },
     inspect::{FileKind, FileState, Finding},

@@ -6,92 +6,109 @@ use crate::{
     remote::etcd::{Member, Membership},
 };
 
-/// The planned change. It decides how strict the check is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Change<'a> {
-    /// A change to a host or the cluster. etcd must be able to lose a voter during it.
-    Other,
-    /// A change to this member, which can make it fail.
-    Touch(&'a Node),
-    /// This new master is added, started or promoted. Its own unfinished state does not block.
-    Add(&'a Node),
-}
-
-/// Reads etcd's current state and returns the findings that block the change.
-pub async fn quorum(cx: &Ctx, change: Change<'_>) -> Result<Vec<Finding>> {
+/// Reads etcd's current state and returns the findings that block a step. `node` is its host, if it has a single one.
+pub async fn check_quorum(cx: &Ctx, need: EtcdNeed, node: Option<&Node>) -> Result<Vec<Finding>> {
+    if need == EtcdNeed::NotNeeded {
+        return Ok(Vec::new());
+    }
     let seen = cx.membership().await?;
     let mut findings = differing_lists(&seen);
-    let mut block = |what: String, why: &str, fix: String| findings.push(Finding::block(None, what, why, fix));
-    for alarm in &seen.alarms {
-        block(
+    findings.extend(check_alarms(&seen));
+    // Quorum is lost only because the new masters do not run yet. Continuing the run restores it.
+    if need != EtcdNeed::TouchesMember && cx.waits_for_new_masters(&seen) {
+        return Ok(findings);
+    }
+    findings.extend(check_leader(&seen));
+    if need == EtcdNeed::AddsMember {
+        // The unfinished state of the new member does not block.
+        let others = seen.members.iter().filter(|member| !node.is_some_and(|node| cx.runs_on(member, node)));
+        findings.extend(others.filter_map(check_healthy_voter));
+    } else {
+        findings.extend(check_spare_voter(cx, &seen, need, node));
+    }
+    Ok(findings)
+}
+
+fn check_alarms(seen: &Membership) -> impl Iterator<Item = Finding> {
+    seen.alarms.iter().map(|alarm| {
+        Finding::block(
+            None,
             tr!("alarm {kind} is on", kind = alarm.kind),
             trs!("etcd refuses writes while an alarm is on"),
-            trs!("fix the cause, run `etcdctl alarm disarm`, then run again").into(),
-        );
+            trs!("fix the cause, run `etcdctl alarm disarm`, then run again"),
+        )
+    })
+}
+
+fn check_leader(seen: &Membership) -> Option<Finding> {
+    if seen.leader().is_some() {
+        return None;
     }
-    // Quorum is lost only because the new masters do not run yet. Continuing the run restores it.
-    if !matches!(change, Change::Touch(_)) && cx.waits_for_new_masters(&seen) {
-        return Ok(findings);
+    Some(Finding::block(
+        None,
+        trs!("the members do not agree on a leader"),
+        trs!("without a leader, etcd accepts no writes and no new members"),
+        trs!("wait until the election ends, or fix the network between the members; then run again"),
+    ))
+}
+
+/// Blocks the addition of another member unless this one is a healthy voter.
+fn check_healthy_voter(member: &Member) -> Option<Finding> {
+    let name = name_of(member);
+    if !member.healthy() {
+        let fix = if member.started() {
+            tr!("fix {name} (check its journal), or remove it if its host is gone for good; then run again", name)
+        } else {
+            tr!("{first}, then run again", first = fix(member))
+        };
+        let why = trs!("adding a member while another is down leaves etcd one failure away from losing quorum");
+        return Some(Finding::block(None, unhealthy(member), why, fix));
     }
-    if seen.leader().is_none() {
-        block(
-            trs!("the members do not agree on a leader").into(),
-            trs!("without a leader, etcd accepts no writes and no new members"),
-            trs!("wait until the election ends, or fix the network between the members; then run again").into(),
-        );
+    if !member.learner {
+        return None;
     }
-    if let Change::Add(new_master) = change {
-        for member in seen.members.iter().filter(|m| !cx.runs_on(m, new_master)) {
-            let name = name_of(member);
-            if !member.healthy() {
-                let fix = if member.started() {
-                    tr!(
-                        "fix {name} (check its journal), or remove it if its host is gone for good; then run again",
-                        name
-                    )
-                } else {
-                    tr!("{first}, then run again", first = fix(member))
-                };
-                let why = trs!("adding a member while another is down leaves etcd one failure away from losing quorum");
-                block(unhealthy(member), why, fix);
-            } else if member.learner {
-                block(
-                    tr!("{name} is still a learner", name),
-                    trs!("members join one at a time: this one must be a voter before the next one is added"),
-                    tr!("promote {name} or remove it, then run again", name),
-                );
-            }
-        }
-        return Ok(findings);
-    }
+    Some(Finding::block(
+        None,
+        tr!("{name} is still a learner", name),
+        trs!("members join one at a time: this one must be a voter before the next one is added"),
+        tr!("promote {name} or remove it, then run again", name),
+    ))
+}
+
+/// Blocks unless etcd can lose a voter.
+fn check_spare_voter(cx: &Ctx, seen: &Membership, need: EtcdNeed, node: Option<&Node>) -> Option<Finding> {
     let voters = seen.voters();
     let down: Vec<_> = seen.members.iter().filter(|m| !m.learner && !m.healthy()).collect();
     // One or two voters can never lose one. If that blocked, you could not add masters to such a cluster.
     let spare = voters.margin() >= 1 || (voters.total <= 2 && voters.healthy == voters.total);
     // Only continuing the run fixes new voters that do not run yet, and dead masters that it removes.
-    let own_work = matches!(change, Change::Other)
+    let own_work = need == EtcdNeed::CanLoseOne
         && voters.margin() >= 0
         && !down.is_empty()
         && down.iter().all(|m| cx.is_joining(m) || cx.is_leaving(m));
-    if !spare && !own_work {
-        let first = if down.is_empty() {
-            trs!("fix the unhealthy member first").to_owned()
-        } else {
-            down.into_iter().map(fix).collect::<Vec<_>>().join("; ")
-        };
-        let (why, fix) = match change {
-            Change::Touch(node) => (
-                trs!("if this member fails during the step, etcd loses quorum"),
-                tr!("{first}, then run again to continue with {host}", first, host = node.name),
-            ),
-            _ => (
-                trs!("if another voter fails during this step, etcd loses quorum"),
-                tr!("{first}, then run again", first),
-            ),
-        };
-        block(tr!("etcd cannot lose another voter: {now}", now = voters.sentence()), why, fix);
+    if spare || own_work {
+        return None;
     }
-    Ok(findings)
+    let what = tr!("etcd cannot lose another voter: {now}", now = voters.sentence());
+    let first = if down.is_empty() {
+        trs!("fix the unhealthy member first").to_owned()
+    } else {
+        down.into_iter().map(fix).collect::<Vec<_>>().join("; ")
+    };
+    Some(match node {
+        Some(node) if need == EtcdNeed::TouchesMember => Finding::block(
+            None,
+            what,
+            trs!("if this member fails during the step, etcd loses quorum"),
+            tr!("{first}, then run again to continue with {host}", first, host = node.name),
+        ),
+        _ => Finding::block(
+            None,
+            what,
+            trs!("if another voter fails during this step, etcd loses quorum"),
+            tr!("{first}, then run again", first),
+        ),
+    })
 }
 
 /// Blocks unless etcd on a new master is a healthy voter: an apiserver needs one, and a learner rejects its reads.

@@ -15,7 +15,7 @@ use crate::{
     steps::{control_plane::apiserver::cert_path, prelude::*, safety::unhealthy},
 };
 
-pub const ABOUT: About = About::new("verify.final", Phase::Workers, Risk::ReadOnly);
+pub const ABOUT: About = About::new("verify.final", Phase::Workers, Risk::ReadOnly, EtcdNeed::NotNeeded);
 
 /// Maximum number of workers that are listed by name. More than that are only counted.
 const NAMED: usize = 8;
@@ -116,11 +116,11 @@ fn through_proxies(names: &[String], all: usize, servers: usize) -> Vec<String> 
     names.iter().map(one).collect()
 }
 
-impl ClusterStep for Verify {
+impl StepOn<Cluster> for Verify {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Answers;
+    type State = Answers;
 
-    async fn read(&self, cx: &Ctx) -> Result<Answers> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Answers> {
         let mut answers = Answers::default();
         ask_etcd(cx, &mut answers).await?;
         let client = cx.client().await?;
@@ -138,7 +138,7 @@ impl ClusterStep for Verify {
         Ok(answers)
     }
 
-    fn probe(&self, _: &Ctx, answers: &Answers) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, answers: &Answers) -> Probe {
         // This step only reads, so it is done if nothing is wrong.
         if answers.wrong.is_empty() {
             return Probe::Done(answers.results.join("; "));
@@ -146,7 +146,7 @@ impl ClusterStep for Verify {
         Probe::Todo(answers.wrong.join("; "))
     }
 
-    async fn preview(&self, cx: &Ctx, answers: Answers, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, answers: Answers, plan: &mut Plan) -> Result<()> {
         if let Some(unlisted) = unlisted(cx) {
             plan.add(unlisted);
         }
@@ -154,7 +154,7 @@ impl ClusterStep for Verify {
         Ok(())
     }
 
-    async fn verify(&self, _: &Ctx, answers: Answers, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, _: &Ctx, _: &Cluster, answers: Answers, _: String) -> Result<Vec<String>> {
         Ok(answers.results)
     }
 }

@@ -16,8 +16,8 @@ use crate::{
     },
 };
 
-pub const SECRET: About = About::new("calico.secret", Phase::Start, Risk::Reversible);
-pub const ENDPOINTS: About = About::new("calico.endpoints", Phase::Start, Risk::Reversible);
+pub const SECRET: About = About::new("calico.secret", Phase::Start, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ENDPOINTS: About = About::new("calico.endpoints", Phase::Start, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Message of each Calico step if there is nothing to do.
 pub const NONE: &str = mark!("no Calico that stores its data in etcd");
@@ -175,11 +175,11 @@ fn hide_secrets(text: &str) -> String {
     text.lines().map(hide).collect::<Vec<_>>().join("\n") + ending
 }
 
-impl ClusterStep for UpdateEndpoints {
+impl StepOn<Cluster> for UpdateEndpoints {
     const ABOUT: &'static About = &ENDPOINTS;
-    type Seen = Seen;
+    type State = Seen;
 
-    async fn read(&self, cx: &Ctx) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Seen> {
         let (at, api) = cx.kube().await?;
         let config = api.find(&cx.calico().configmap_path()).await?;
         let list = config.and_then(|c| c["data"][ENTRY].as_str().map(str::to_owned));
@@ -187,7 +187,7 @@ impl ClusterStep for UpdateEndpoints {
         Ok(Seen { at, list, stale })
     }
 
-    fn probe(&self, cx: &Ctx, seen: &Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Seen) -> Probe {
         let Some(list) = &seen.list else { return Probe::Done(crate::lang::words(NONE).into()) };
         let config_map = (with_all_members(&cx.cluster, list) != *list).then(|| trs!("the ConfigMap").to_owned());
         let files = seen.stale.iter().map(|f| format!("{}:{}", f.host, f.path.display()));
@@ -205,7 +205,7 @@ impl ClusterStep for UpdateEndpoints {
         ))
     }
 
-    async fn preview(&self, cx: &Ctx, Seen { at, list, stale }: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, Seen { at, list, stale }: Seen, plan: &mut Plan) -> Result<()> {
         let calico = cx.calico();
         plan.note(trs!("Secret values in these files are hidden in the diff and do not change"));
         let list = list.unwrap_or_default();

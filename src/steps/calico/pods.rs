@@ -6,7 +6,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("calico.pods", Phase::Start, Risk::Disruptive);
+pub const ABOUT: About = About::new("calico.pods", Phase::Start, Risk::Disruptive, EtcdNeed::CanLoseOne);
 
 /// Time limit for one pod to become Ready.
 const POD: Duration = Duration::from_mins(3);
@@ -28,22 +28,22 @@ fn describe_unseen(pods: &Pods) -> Option<String> {
     })
 }
 
-impl ClusterStep for RestartPods {
+impl StepOn<Cluster> for RestartPods {
     const ABOUT: &'static About = &ABOUT;
     /// Calico's pods; `None` if there is no Calico that stores its data in etcd.
-    type Seen = (ApiAt, KubeLook, Option<Pods>);
+    type State = (ApiAt, KubeLook, Option<Pods>);
 
-    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let (at, api) = cx.kube().await?;
         let pods = stale_pods(&cx.remote, &api, &cx.calico(), &cx.node_hosts()).await?;
         Ok((at, api, pods))
     }
 
-    fn follows(&self, _: &Ctx, (_, _, pods): &Self::Seen) -> bool {
+    fn follows(&self, _: &Ctx, (_, _, pods): &Self::State) -> bool {
         pods.is_some()
     }
 
-    fn probe(&self, _: &Ctx, (_, _, pods): &Self::Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, (_, _, pods): &Self::State) -> Probe {
         let Some(pods) = pods else { return Probe::Done(crate::lang::words(super::endpoints::NONE).into()) };
         let all = pods.stale.len() + pods.fresh.len();
         if !pods.stale.is_empty() {
@@ -57,7 +57,7 @@ impl ClusterStep for RestartPods {
         Probe::Done(tr!("all {fresh} pods use the endpoints in the ConfigMap{remark}", fresh = all, remark))
     }
 
-    async fn preview(&self, cx: &Ctx, (at, _, pods): Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, (at, _, pods): Self::State, plan: &mut Plan) -> Result<()> {
         let pods = pods.unwrap_or_default();
         // Before the earlier steps have run, no pod may be out of date yet. Then the usual time is the better estimate.
         if !pods.stale.is_empty() {
@@ -82,8 +82,8 @@ impl ClusterStep for RestartPods {
         Ok(())
     }
 
-    async fn safety_check(&self, cx: &Ctx) -> Result<Vec<Finding>> {
-        let (_, _, pods) = self.read(cx).await?;
+    async fn safety_check(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
+        let (_, _, pods) = self.read(cx, cluster).await?;
         // If no pod needs a restart, the step only waits.
         let Some(pods) = pods.filter(|p| !p.stale.is_empty()) else { return Ok(Vec::new()) };
         // These do not block: pods of new masters, and pods that are terminating or starting after an interrupted run.
@@ -109,7 +109,7 @@ impl ClusterStep for RestartPods {
         Ok(broken.map(finding).collect())
     }
 
-    async fn verify(&self, cx: &Ctx, (_, api, pods): Self::Seen, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, _: &Cluster, (_, api, pods): Self::State, _: String) -> Result<Vec<String>> {
         let pods = pods.unwrap_or_default();
         let calico = &cx.cluster.kube.calico;
         let set = api.daemon_set(&calico.namespace, &calico.daemonset).await?;

@@ -101,11 +101,11 @@ impl UpdateSecret {
     }
 }
 
-impl ClusterStep for UpdateSecret {
+impl StepOn<Cluster> for UpdateSecret {
     const ABOUT: &'static About = &SECRET;
-    type Seen = (ApiAt, Found);
+    type State = (ApiAt, Found);
 
-    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let (at, api) = cx.kube().await?;
         let secret = api.secret(&cx.calico().secret_path()).await?;
         let pem = secret.and_then(|mut secret| secret.data.remove(CERT_ENTRY)).filter(|pem| !pem.is_empty());
@@ -122,11 +122,11 @@ impl ClusterStep for UpdateSecret {
         Ok((at, found))
     }
 
-    fn follows(&self, _: &Ctx, (_, found): &Self::Seen) -> bool {
+    fn follows(&self, _: &Ctx, (_, found): &Self::State) -> bool {
         matches!(found, Found::Shared { .. })
     }
 
-    fn probe(&self, cx: &Ctx, (_, found): &Self::Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Cluster, (_, found): &Self::State) -> Probe {
         let secret = cx.calico().secret;
         match found {
             Found::Nothing => Probe::Done(crate::lang::words(NONE).into()),
@@ -149,7 +149,7 @@ impl ClusterStep for UpdateSecret {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, (at, found): Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, (at, found): Self::State, plan: &mut Plan) -> Result<()> {
         let host = cx.source().name.clone();
         let path = PathBuf::from(place(cx));
         let (held, new, change) = match found {

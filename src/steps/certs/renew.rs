@@ -15,7 +15,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("certs.renew", Phase::Certificate, Risk::Reversible);
+pub const ABOUT: About = About::new("certs.renew", Phase::Certificate, Risk::Reversible, EtcdNeed::NotNeeded);
 
 const DAY: i64 = 86_400;
 
@@ -84,16 +84,16 @@ async fn add_undo_restarts(cx: &Ctx, node: &Node, seen: &HostSeen, due: &[Due], 
     Ok(())
 }
 
-impl ClusterStep for Renew {
+impl StepOn<Cluster> for Renew {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Certificates;
+    type State = Certificates;
 
-    async fn read(&self, cx: &Ctx) -> Result<Certificates> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Certificates> {
         let remote = &cx.remote.once();
         sort_out(cx, remote, &read_hosts(cx, remote).await?).await
     }
 
-    fn probe(&self, _: &Ctx, seen: &Certificates) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Certificates) -> Probe {
         let due = seen.due.len();
         let all = seen.due.len() + seen.valid.len();
         match seen.valid.iter().min() {
@@ -105,7 +105,7 @@ impl ClusterStep for Renew {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, seen: Certificates, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Certificates, plan: &mut Plan) -> Result<()> {
         let mut certs = Vec::new();
         for Due { host, file, cert, signing } in &seen.due {
             let path = file.path.clone();
@@ -144,9 +144,5 @@ impl ClusterStep for Renew {
             plan.note(tr!("not everything is renewed: {what}; {why}; {fix}", what, why, fix));
         }
         Ok(())
-    }
-
-    fn needs_etcd(&self, _: &Ctx) -> bool {
-        false
     }
 }

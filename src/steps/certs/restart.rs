@@ -16,8 +16,8 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const NODES: About = About::new("certs.nodes", Phase::Start, Risk::Disruptive);
-pub const REST: About = About::new("certs.restart", Phase::Start, Risk::Disruptive);
+pub const NODES: About = About::new("certs.nodes", Phase::Start, Risk::Disruptive, EtcdNeed::NotNeeded);
+pub const REST: About = About::new("certs.restart", Phase::Start, Risk::Disruptive, EtcdNeed::NotNeeded);
 
 /// Restarts kubelets, and apiservers that cannot continue.
 pub struct RestartNodes;
@@ -122,11 +122,11 @@ fn must_be_ready(cx: &Ctx, node: &Node) -> bool {
     node.role != Role::Etcd && !before.any(|n| n.address == Some(node.address) && matches!(n.ready, Ready::No(_)))
 }
 
-impl ClusterStep for RestartNodes {
+impl StepOn<Cluster> for RestartNodes {
     const ABOUT: &'static About = &NODES;
-    type Seen = Seen;
+    type State = Seen;
 
-    async fn read(&self, cx: &Ctx) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Seen> {
         let remote = &cx.remote.once();
         let hosts = read_hosts(cx, remote).await?;
         let kubelets = try_join_all(hosts.iter().map(|(node, seen)| kubelet_restart(cx, remote, node, seen)));
@@ -144,15 +144,15 @@ impl ClusterStep for RestartNodes {
         Ok(Seen::new(cx, restarts, goal).await)
     }
 
-    fn probe(&self, _: &Ctx, seen: &Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Seen) -> Probe {
         seen.probe(trs!("the API answers, and the nodes are Ready"))
     }
 
-    fn follows(&self, cx: &Ctx, _: &Self::Seen) -> bool {
+    fn follows(&self, cx: &Ctx, _: &Self::State) -> bool {
         cx.has_due()
     }
 
-    async fn preview(&self, cx: &Ctx, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Seen, plan: &mut Plan) -> Result<()> {
         plan.view.unavailable = seen.unavailable(cx).filter(|_| !cx.is_outage());
         if seen.restarts.iter().any(|stale| stale.pair.is_some()) {
             plan.note(trs!("a kubelet with a self-signed serving certificate makes a new one, with a new key"));
@@ -184,10 +184,6 @@ impl ClusterStep for RestartNodes {
         }
         Ok(())
     }
-
-    fn needs_etcd(&self, _: &Ctx) -> bool {
-        false
-    }
 }
 
 /// Ports of a component, each with the file of its certificate.
@@ -216,11 +212,11 @@ fn served_by_kubelet(node: &Node, seen: &HostSeen) -> Option<ServedFrom> {
     is_current.then(|| ServedFrom { host: node.name.clone(), port, file: file.clone() })
 }
 
-impl ClusterStep for RestartRest {
+impl StepOn<Cluster> for RestartRest {
     const ABOUT: &'static About = &REST;
-    type Seen = Seen;
+    type State = Seen;
 
-    async fn read(&self, cx: &Ctx) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Seen> {
         let remote = &cx.remote.once();
         let hosts = read_hosts(cx, remote).await?;
         let programs = [Program::ControllerManager, Program::Scheduler, Program::Proxy, Program::Apiserver];
@@ -233,15 +229,15 @@ impl ClusterStep for RestartRest {
         Ok(Seen::new(cx, restarts, Condition::Served(ports)).await)
     }
 
-    fn probe(&self, _: &Ctx, seen: &Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Seen) -> Probe {
         seen.probe(trs!("no restart is left to do, and each port of etcd and the API serves its current certificate"))
     }
 
-    fn follows(&self, cx: &Ctx, _: &Self::Seen) -> bool {
+    fn follows(&self, cx: &Ctx, _: &Self::State) -> bool {
         cx.has_due()
     }
 
-    async fn preview(&self, cx: &Ctx, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Seen, plan: &mut Plan) -> Result<()> {
         plan.view.unavailable = seen.unavailable(cx);
         let mut names = Vec::new();
         for Stale { restart, .. } in seen.restarts {
@@ -256,9 +252,5 @@ impl ClusterStep for RestartRest {
         }
         plan.add(seen.goal);
         Ok(())
-    }
-
-    fn needs_etcd(&self, _: &Ctx) -> bool {
-        false
     }
 }

@@ -10,7 +10,7 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("certs.verify", Phase::Start, Risk::ReadOnly);
+pub const ABOUT: About = About::new("certs.verify", Phase::Start, Risk::ReadOnly, EtcdNeed::NotNeeded);
 
 pub struct Verify(pub Foreign);
 
@@ -42,18 +42,18 @@ async fn unavailable_services(cx: &Ctx) -> Result<String> {
     Ok(join(down.filter_map(|service| service["metadata"]["name"].as_str()).map(clean::line)))
 }
 
-impl ClusterStep for Verify {
+impl StepOn<Cluster> for Verify {
     const ABOUT: &'static About = &ABOUT;
     /// Blockers, and remarks.
-    type Seen = (Vec<Finding>, Vec<String>);
+    type State = (Vec<Finding>, Vec<String>);
 
-    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let remote = &cx.remote.once();
         let hosts = read_hosts(cx, remote).await?;
         let (certs, services, (_, secret)) = tokio::try_join!(
             sort_out(cx, remote, &hosts),
             unavailable_services(cx),
-            UpdateSecret::ForRenewal.read(cx)
+            UpdateSecret::ForRenewal.read(cx, &cx.cluster)
         )?;
         let mut blockers = certs.left;
         if let Found::Left(finding) = secret {
@@ -79,11 +79,11 @@ impl ClusterStep for Verify {
         Ok((blockers, remarks))
     }
 
-    fn probe(&self, _: &Ctx, (blockers, remarks): &Self::Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, (blockers, remarks): &Self::State) -> Probe {
         if blockers.is_empty() { Probe::Done(remarks.join("; ")) } else { Probe::Blocked(blockers.clone()) }
     }
 
-    async fn preview(&self, _: &Ctx, _: Self::Seen, _: &mut Plan) -> Result<()> {
+    async fn preview(&self, _: &Ctx, _: &Cluster, _: Self::State, _: &mut Plan) -> Result<()> {
         Ok(())
     }
 }

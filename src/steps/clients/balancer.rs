@@ -12,7 +12,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("balancer.update", Phase::Workers, Risk::Reversible);
+pub const ABOUT: About = About::new("balancer.update", Phase::Workers, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct Balancer;
 
@@ -43,17 +43,17 @@ fn goal(cx: &Ctx, node: &Node) -> WaitBalancer {
     WaitBalancer { endpoint, master: own(&cx.cluster, node), is_wanted: node.role != Role::Removed }
 }
 
-impl HostStep for Balancer {
+impl StepOn<Node> for Balancer {
     const ABOUT: &'static About = &ABOUT;
     /// With some kinds of load balancers, a master only gets connections from certain clients.
     const SKIPPABLE: bool = true;
-    type Seen = BTreeSet<IpAddr>;
+    type State = BTreeSet<IpAddr>;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         goal(cx, node).endpoint.behind(&cx.remote).await
     }
 
-    fn probe(&self, cx: &Ctx, node: &Node, behind: &Self::Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, node: &Node, behind: &Self::State) -> Probe {
         let goal = goal(cx, node);
         let masters = join(
             cx.cluster
@@ -77,7 +77,7 @@ impl HostStep for Balancer {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, _: Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, _: Self::State, plan: &mut Plan) -> Result<()> {
         let goal = goal(cx, node);
         plan.note(goal.instruction());
         plan.add(goal);

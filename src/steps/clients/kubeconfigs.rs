@@ -13,7 +13,7 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("leave.kubeconfigs", Phase::Etcd, Risk::Reversible);
+pub const ABOUT: About = About::new("leave.kubeconfigs", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct Kubeconfigs;
 
@@ -76,11 +76,11 @@ async fn find_users(cx: &Ctx, node: &Node, urls: &[String], stale: &[Stale]) -> 
     Ok(findings)
 }
 
-impl ClusterStep for Kubeconfigs {
+impl StepOn<Cluster> for Kubeconfigs {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = (Vec<Stale>, Vec<Finding>);
+    type State = (Vec<Stale>, Vec<Finding>);
 
-    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let names = stale_spellings(&super::lists::after_adding(cx).cluster, cx.cluster.kube.api_port);
         let urls: Vec<_> = names.iter().map(|name| format!("https://{name}")).collect();
         let masters = cx.answering().filter(|_| !urls.is_empty()).collect::<Vec<_>>();
@@ -96,7 +96,7 @@ trs!("add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual 
         Ok((stale, findings))
     }
 
-    fn probe(&self, _: &Ctx, (stale, findings): &Self::Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, (stale, findings): &Self::State) -> Probe {
         if !findings.is_empty() {
             return Probe::Blocked(findings.clone());
         }
@@ -110,11 +110,11 @@ trs!("add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual 
     }
 
     /// New masters get copies of these files.
-    fn ends_question(&self) -> bool {
+    fn ends_question(&self, _: &Ctx, _: &Cluster) -> bool {
         true
     }
 
-    async fn preview(&self, cx: &Ctx, (stale, _): Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, (stale, _): Self::State, plan: &mut Plan) -> Result<()> {
         for file in stale {
             let own = url(file.node.address, cx.cluster.kube.api_port);
             set_server(cx, &ABOUT, (&file.node.name, file.path), [&file.url, &own], plan).await?;

@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use crate::{
-    cluster::{Change, Cluster},
-    steps::prelude::*,
+    cluster::Change,
+    steps::{calico, control_plane, etcd, prelude::*},
 };
 
 /// Start of the kinds of these steps.
@@ -20,10 +20,10 @@ pub struct Kinds {
 
 const fn kinds(phase: Phase, [proxies, apiserver, calico, pods]: [&'static str; 4]) -> Kinds {
     Kinds {
-        proxies: About::new(proxies, phase, Risk::Disruptive),
-        apiserver: About::new(apiserver, phase, Risk::Disruptive),
-        calico: About::new(calico, phase, Risk::Reversible),
-        pods: About::new(pods, phase, Risk::Disruptive),
+        proxies: super::proxies::ABOUT.renamed(proxies, phase),
+        apiserver: control_plane::rollout::ABOUT.renamed(apiserver, phase),
+        calico: calico::endpoints::ENDPOINTS.renamed(calico, phase),
+        pods: calico::pods::ABOUT.renamed(pods, phase),
     }
 }
 
@@ -32,7 +32,7 @@ pub const EARLY: Kinds =
     kinds(Phase::Etcd, ["leave.dead-proxies", "leave.dead-apiserver", "leave.dead-calico", "leave.dead-calico-pods"]);
 pub const LATE: Kinds =
     kinds(Phase::Workers, ["leave.proxies", "leave.apiserver", "leave.calico", "leave.calico-pods"]);
-pub const CONF: About = About::new("leave.etcd-conf", Phase::Workers, Risk::Reversible);
+pub const CONF: About = etcd::conf::ABOUT.renamed("leave.etcd-conf", Phase::Workers);
 
 /// The same files change several times, and each change has its own directory for `backups`.
 fn with_cluster(cx: &Ctx, cluster: Cluster, backups: &str) -> Arc<Ctx> {

@@ -17,7 +17,7 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("workers.nginx", Phase::Workers, Risk::Disruptive);
+pub const ABOUT: About = About::new("workers.nginx", Phase::Workers, Risk::Disruptive, EtcdNeed::CanLoseOne);
 
 /// Time limit for the API to answer through a restarted proxy.
 const ANSWERS: Duration = Duration::from_secs(30);
@@ -88,17 +88,17 @@ fn show_diffs(plan: &mut Plan, path: &Path, todo: &[Seen]) {
     }
 }
 
-impl ClusterStep for Proxies {
+impl StepOn<Cluster> for Proxies {
     const ABOUT: &'static About = &ABOUT;
     /// State of every worker, or the findings that block the step.
-    type Seen = Result<Vec<Seen>, Vec<Finding>>;
+    type State = Result<Vec<Seen>, Vec<Finding>>;
 
-    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let workers = read_all(cx, &cx.client().await?).await.into_iter();
         Ok(all_or_findings(workers.map(|(node, seen)| seen.map_err(|e| blocker(&node, &e)))))
     }
 
-    fn probe(&self, _: &Ctx, seen: &Self::Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
         let seen = match seen {
             Ok(seen) if seen.is_empty() => return Probe::Done(trs!("no worker has a proxy for the API").into()),
             Ok(seen) => seen,
@@ -117,7 +117,7 @@ impl ClusterStep for Proxies {
         ))
     }
 
-    async fn preview(&self, cx: &Ctx, seen: Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         let mut todo = seen.map_err(ActionError::Blocked)?;
         todo.retain(|s| !s.done());
         let kube = &cx.cluster.kube;
@@ -155,7 +155,7 @@ impl ClusterStep for Proxies {
         Ok(())
     }
 
-    async fn safety_check(&self, cx: &Ctx) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
         let down = find_down(cx, cx.answering()).await?;
         if down.len() < cx.answering().count() {
             return Ok(Vec::new());
@@ -169,7 +169,7 @@ impl ClusterStep for Proxies {
         )])
     }
 
-    async fn verify(&self, cx: &Ctx, _: Self::Seen, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, _: &Cluster, _: Self::State, _: String) -> Result<Vec<String>> {
         let seen = proxied(cx).len();
         Ok(vec![
             tr!("{seen} of {seen} workers: the proxy uses the new file", seen),

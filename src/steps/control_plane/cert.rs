@@ -7,7 +7,7 @@ use crate::{
     steps::{context::key_note, prelude::*},
 };
 
-pub const ABOUT: About = About::new("apiserver.cert", Phase::Certificate, Risk::Reversible);
+pub const ABOUT: About = About::new("apiserver.cert", Phase::Certificate, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct Sign;
 
@@ -15,15 +15,15 @@ fn issued_sans(certs: &Certs) -> &[San] {
     certs.issued.as_ref().map_or(&[], |issued| issued.sans.as_slice())
 }
 
-impl ClusterStep for Sign {
+impl StepOn<Cluster> for Sign {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Certs;
+    type State = Certs;
 
-    async fn read(&self, cx: &Ctx) -> Result<Certs> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Certs> {
         Certs::read(cx, &cx.source().name).await
     }
 
-    fn probe(&self, cx: &Ctx, seen: &Certs) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Certs) -> Probe {
         let host = &seen.ca.host;
         let cert = seen.issued_path.display();
         if !seen.same_key() {
@@ -50,7 +50,7 @@ impl ClusterStep for Sign {
         ))
     }
 
-    async fn preview(&self, cx: &Ctx, seen: Certs, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Certs, plan: &mut Plan) -> Result<()> {
         let source = &cx.source().name;
         let host = seen.ca.host.clone();
         let old = with_added(&seen.in_use.sans, issued_sans(&seen));
@@ -76,7 +76,7 @@ impl ClusterStep for Sign {
         Ok(())
     }
 
-    async fn verify(&self, _: &Ctx, _: Certs, found: String) -> Result<Vec<String>> {
+    async fn verify(&self, _: &Ctx, _: &Cluster, _: Certs, found: String) -> Result<Vec<String>> {
         Ok(vec![found, trs!("checked against the CA before it was written").into()])
     }
 }

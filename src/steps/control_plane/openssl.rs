@@ -6,7 +6,7 @@ use crate::{
     steps::{context::cannot_edit, prelude::*},
 };
 
-pub const ABOUT: About = About::new("apiserver.openssl", Phase::Certificate, Risk::Reversible);
+pub const ABOUT: About = About::new("apiserver.openssl", Phase::Certificate, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct OpensslConf;
 
@@ -18,12 +18,12 @@ pub struct Seen {
     missing: String,
 }
 
-impl ClusterStep for OpensslConf {
+impl StepOn<Cluster> for OpensslConf {
     const ABOUT: &'static About = &ABOUT;
     /// The file before and after the change; `None` if no existing master has one.
-    type Seen = Option<Seen>;
+    type State = Option<Seen>;
 
-    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let path = cx.cluster.kube.openssl_conf();
         let Some(node) = first_with(cx, std::slice::from_ref(&path)).await? else { return Ok(None) };
         let before = cx.need_text(&node.name, &path).await?;
@@ -33,7 +33,7 @@ impl ClusterStep for OpensslConf {
         Ok(Some(Seen { host: node.name.clone(), before, after, missing: join(missing) }))
     }
 
-    fn probe(&self, cx: &Ctx, seen: &Self::Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
         let file = cx.cluster.kube.openssl_conf();
         let path = file.display();
         match seen {
@@ -47,7 +47,7 @@ impl ClusterStep for OpensslConf {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, seen: Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         let path = cx.cluster.kube.openssl_conf();
         let Some(seen) = seen else {
             return fail(tr!("no existing master has {path} any more; run again", path = path.display()));
@@ -57,7 +57,7 @@ impl ClusterStep for OpensslConf {
         Ok(())
     }
 
-    async fn safety_check(&self, cx: &Ctx) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
         // This step does not need the port. An early finding leaves time to fix it.
         port_taken(cx).await
     }

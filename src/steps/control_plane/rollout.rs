@@ -10,7 +10,6 @@ use crate::{
         apiserver::{Goal, RestartApiserver, Unhealthy, WaitApiserver, WaitUntilUsed, own, processes},
         run::CopyFile,
     },
-    cluster::Cluster,
     formats::{EditError, manifest},
     pki::SanDiff,
     remote::{Put, script::container::parked},
@@ -22,7 +21,7 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("apiserver.rollout", Phase::Certificate, Risk::Disruptive);
+pub const ABOUT: About = About::new("apiserver.rollout", Phase::Certificate, Risk::Disruptive, EtcdNeed::TouchesMember);
 
 /// Time limit for a new process to become healthy. Old kubelets read the manifests only every 20 s.
 const NEW_PROCESS: Duration = Duration::from_mins(5);
@@ -152,9 +151,9 @@ fn edit_manifest(cluster: &Cluster, text: &str) -> Result<(String, Vec<Flag>), E
     Ok((out, flags))
 }
 
-impl HostStep for Rollout {
+impl StepOn<Node> for Rollout {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Seen;
+    type State = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         let host = &node.name;

@@ -11,16 +11,16 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("master.stop", Phase::Workers, Risk::Disruptive);
+pub const ABOUT: About = About::new("master.stop", Phase::Workers, Risk::Disruptive, EtcdNeed::CanLoseOne);
 
 pub struct Stop;
 
-impl HostStep for Stop {
+impl StepOn<Node> for Stop {
     const ABOUT: &'static About = &ABOUT;
     /// Manifests of its control plane, and whether its apiserver runs.
-    type Seen = (Vec<PathBuf>, bool);
+    type State = (Vec<PathBuf>, bool);
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let components = read_components(&cx.remote, &node.name).await?;
         let runs = |program| components.iter().any(|component| component.program == program);
         // Without a kubelet, a manifest has no effect. Then the next step ends the containers.
@@ -45,7 +45,7 @@ impl HostStep for Stop {
         ))
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, (manifests, runs): &Self::Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Node, (manifests, runs): &Self::State) -> Probe {
         if *runs || !manifests.is_empty() {
             Probe::Todo(tr!("its control plane still runs"))
         } else {
@@ -61,7 +61,7 @@ impl HostStep for Stop {
         Ok(findings)
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, (paths, _): Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, (paths, _): Self::State, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
         let to = aside(cx).join("manifests");
         if !paths.is_empty() {

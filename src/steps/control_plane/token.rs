@@ -8,7 +8,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kube.token", Phase::Start, Risk::ReadOnly);
+pub const ABOUT: About = About::new("kube.token", Phase::Start, Risk::ReadOnly, EtcdNeed::NotNeeded);
 
 /// Time limit for a new apiserver to load the service accounts.
 const DEADLINE: Duration = Duration::from_mins(1);
@@ -19,17 +19,17 @@ fn masters(cx: &Ctx) -> Vec<(HostName, IpAddr)> {
     cx.with_new().map(|n| (n.name.clone(), n.address)).collect()
 }
 
-impl ClusterStep for TestTokens {
+impl StepOn<Cluster> for TestTokens {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = (ApiAt, Tokens);
+    type State = (ApiAt, Tokens);
 
-    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let (at, _) = cx.kube().await?;
         let tokens = ask_tokens(&cx.remote, &at, &masters(cx)).await?;
         Ok((at, tokens))
     }
 
-    fn probe(&self, _: &Ctx, (_, seen): &Self::Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, (_, seen): &Self::State) -> Probe {
         if !seen.all_taken() {
             return Probe::Todo(seen.why_not());
         }
@@ -43,7 +43,7 @@ impl ClusterStep for TestTokens {
         ))
     }
 
-    async fn preview(&self, cx: &Ctx, (at, _): Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, (at, _): Self::State, plan: &mut Plan) -> Result<()> {
         plan.note(trs!("new tokens expire after 10 min; all tokens are sent only to the masters in the cluster file"));
         plan.add(AskTokens { at, masters: masters(cx), deadline: DEADLINE });
         Ok(())

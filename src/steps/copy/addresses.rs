@@ -13,7 +13,7 @@ use crate::{
     steps::{context::cannot_edit, prelude::*},
 };
 
-pub const ABOUT: About = About::new("kube.addresses", Phase::Kubernetes, Risk::Reversible);
+pub const ABOUT: About = About::new("kube.addresses", Phase::Kubernetes, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct Addresses;
 
@@ -68,9 +68,9 @@ fn blockers(cx: &Ctx, node: &Node, seen: &Seen) -> Vec<Finding> {
     seen.unexplained().into_iter().map(finding).collect()
 }
 
-impl HostStep for Addresses {
+impl StepOn<Node> for Addresses {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Seen;
+    type State = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         let who = cx.who(node);

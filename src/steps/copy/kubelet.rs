@@ -7,7 +7,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kube.kubelet", Phase::Kubernetes, Risk::Reversible);
+pub const ABOUT: About = About::new("kube.kubelet", Phase::Kubernetes, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct Kubelet;
 
@@ -20,9 +20,9 @@ pub struct Seen {
     blockers: Vec<Finding>,
 }
 
-impl HostStep for Kubelet {
+impl StepOn<Node> for Kubelet {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Seen;
+    type State = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         let who = cx.who(node);

@@ -14,7 +14,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kube.packages", Phase::Kubernetes, Risk::Reversible);
+pub const ABOUT: About = About::new("kube.packages", Phase::Kubernetes, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Programs of a master. The new master needs those that the source master has.
 const PROGRAMS: [&str; 6] = ["dockerd", "docker", "containerd", "runc", "kubelet", "kubectl"];
@@ -170,9 +170,9 @@ async fn find_copies(cx: &Ctx, node: &Node, seen: &Seen) -> Result<Vec<CopyFile>
     Ok(differing.map(copy).collect())
 }
 
-impl HostStep for Packages {
+impl StepOn<Node> for Packages {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Seen;
+    type State = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         let source = &cx.source().name;

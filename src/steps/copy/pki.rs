@@ -5,7 +5,7 @@ use crate::{
     steps::{control_plane::shared_keys, prelude::*},
 };
 
-pub const ABOUT: About = About::new("kube.pki", Phase::Start, Risk::Reversible);
+pub const ABOUT: About = About::new("kube.pki", Phase::Start, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct CopyPki;
 
@@ -115,18 +115,18 @@ fn copy(cx: &Ctx, node: &Node, file: &Compared) -> CopyFile {
     }
 }
 
-impl HostStep for CopyPki {
+impl StepOn<Node> for CopyPki {
     const ABOUT: &'static About = &ABOUT;
     /// Findings if the existing masters have different files, and the files that the new master needs.
-    type Seen = (Vec<Finding>, Vec<Compared>);
+    type State = (Vec<Finding>, Vec<Compared>);
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let existing: Vec<_> = cx.answering().collect();
         let findings = shared_keys::compare(cx, &existing).await?.err().unwrap_or_default();
         Ok((findings, compare(cx, node).await?))
     }
 
-    fn probe(&self, cx: &Ctx, _: &Node, (findings, files): &Self::Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Node, (findings, files): &Self::State) -> Probe {
         if !findings.is_empty() {
             return Probe::Blocked(findings.clone());
         }
@@ -138,7 +138,7 @@ impl HostStep for CopyPki {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, (_, files): Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, (_, files): Self::State, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
         let wrong = files.into_iter().filter(|f| f.wrong.is_some());
         let (dirs, files): (Vec<_>, Vec<_>) = wrong.partition(|f| f.theirs.kind == FileKind::Dir);
@@ -167,7 +167,7 @@ impl HostStep for CopyPki {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, node: &Node, (_, files): Self::Seen, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, node: &Node, (_, files): Self::State, _: String) -> Result<Vec<String>> {
         let masters: Vec<_> = cx.answering().chain([node]).collect();
         let mut results = vec![tr!(
             "{name}: {wanted} files match {source}",

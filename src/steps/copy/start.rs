@@ -10,7 +10,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kube.start", Phase::Start, Risk::Reversible);
+pub const ABOUT: About = About::new("kube.start", Phase::Start, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Time limit for all new masters to serve the API and be Ready.
 const DEADLINE: Duration = Duration::from_mins(5);
@@ -82,11 +82,11 @@ async fn add_undo(cx: &Ctx, plan: &mut Plan, new_master: &Node, seen: &Seen) -> 
     Ok(())
 }
 
-impl ClusterStep for StartMasters {
+impl StepOn<Cluster> for StartMasters {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Seen;
+    type State = Seen;
 
-    async fn read(&self, cx: &Ctx) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Seen> {
         let ((at, api), runtime, listeners) =
             tokio::try_join!(cx.kube(), units::runtime(cx), units::listeners(cx, &cx.source().name))?;
         let new = &cx.cluster.masters.add;
@@ -97,11 +97,11 @@ impl ClusterStep for StartMasters {
     }
 
     /// The labels that a node needs are known when it exists.
-    fn ends_question(&self) -> bool {
+    fn ends_question(&self, _: &Ctx, _: &Cluster) -> bool {
         true
     }
 
-    fn probe(&self, cx: &Ctx, seen: &Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Seen) -> Probe {
         if seen.down.is_empty() {
             let hosts = crate::steps::api::listed(cx.cluster.masters.add.iter().map(|n| &n.name));
             return Probe::Done(tr!("{hosts}: control plane running, node Ready", hosts));
@@ -110,7 +110,7 @@ impl ClusterStep for StartMasters {
         Probe::Todo(missing.join("; "))
     }
 
-    async fn preview(&self, cx: &Ctx, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Seen, plan: &mut Plan) -> Result<()> {
         let runtime = &seen.runtime;
         let kubelet = cx.cluster.kube.kubelet_unit();
         let down: Vec<&Node> = seen.down.iter().map(|(node, _)| node).collect();
@@ -148,13 +148,13 @@ impl ClusterStep for StartMasters {
         Ok(())
     }
 
-    async fn safety_check(&self, cx: &Ctx) -> Result<Vec<Finding>> {
-        let (seen, members) = tokio::try_join!(self.read(cx), cx.membership())?;
+    async fn safety_check(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
+        let (seen, members) = tokio::try_join!(self.read(cx, cluster), cx.membership())?;
         let looks = seen.down.iter().map(|(node, _)| start_checks::check_start(cx, node, &members, &seen.api));
         Ok(futures::future::try_join_all(looks).await?.concat())
     }
 
-    async fn verify(&self, cx: &Ctx, seen: Seen, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, _: &Cluster, seen: Seen, _: String) -> Result<Vec<String>> {
         let mut results = Vec::new();
         for new_master in &cx.cluster.masters.add {
             let name = cx.cluster.node_name(new_master);

@@ -7,7 +7,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kube.trees", Phase::Kubernetes, Risk::Reversible);
+pub const ABOUT: About = About::new("kube.trees", Phase::Kubernetes, Risk::Reversible, EtcdNeed::CanLoseOne);
 /// Used instead of `ABOUT.kind` in the backup path of Calico's nodename file; `preview` says why.
 const KEPT_NODENAME: &str = "kube.nodename";
 
@@ -75,9 +75,9 @@ fn find_wrong(cx: &Ctx, root: &Path, source: &Listing, mine: &Listing, running: 
     wrong
 }
 
-impl HostStep for Trees {
+impl StepOn<Node> for Trees {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Seen;
+    type State = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         let except = copied::find_special(cx, node).await?.left_out(cx);

@@ -15,7 +15,7 @@ use crate::{
     steps::{context::key_note, prelude::*},
 };
 
-pub const ABOUT: About = About::new("etcd.certs", Phase::Etcd, Risk::Reversible);
+pub const ABOUT: About = About::new("etcd.certs", Phase::Etcd, Risk::Reversible, EtcdNeed::TouchesMember);
 
 #[derive(Default)]
 pub struct Reissue {
@@ -79,11 +79,11 @@ fn rereads(version: Option<Version>, addresses_only: bool) -> bool {
     version >= since
 }
 
-impl HostStep for Reissue {
+impl StepOn<Node> for Reissue {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Vec<Lacking>;
+    type State = Vec<Lacking>;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let mut lacking = Vec::new();
         for pair in EtcdPair::ALL {
             let now = cx.cert(&node.name, &cx.cluster.etcd.cert(pair)).await?;
@@ -100,7 +100,7 @@ impl HostStep for Reissue {
         node == cx.source()
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, lacking: &Self::Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Node, lacking: &Self::State) -> Probe {
         if lacking.is_empty() {
             return Probe::Done(trs!("its certificates have all masters' addresses").into());
         }
@@ -108,7 +108,7 @@ impl HostStep for Reissue {
         Probe::Todo(tr!("{which}: the new masters' addresses are missing", which))
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, lacking: Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, lacking: Self::State, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
         let unit = &cx.cluster.etcd.unit;
         let addresses_only = lacking.iter().all(|l| l.now.sans.iter().all(|s| matches!(s, San::Ip(_))));
@@ -145,7 +145,7 @@ impl HostStep for Reissue {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, node: &Node, _: Self::Seen, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, node: &Node, _: Self::State, _: String) -> Result<Vec<String>> {
         let mut results = verify_served(cx, node).await?;
         let pid = *locked(&self.pid);
         if let Some(before) = pid {

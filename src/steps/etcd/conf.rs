@@ -8,7 +8,7 @@ use crate::{
     steps::{context::cannot_edit, prelude::*},
 };
 
-pub const ABOUT: About = About::new("etcd.conf", Phase::Etcd, Risk::Reversible);
+pub const ABOUT: About = About::new("etcd.conf", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct UpdateConf;
 
@@ -19,11 +19,11 @@ pub struct Stale {
     after: String,
 }
 
-impl ClusterStep for UpdateConf {
+impl StepOn<Cluster> for UpdateConf {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Vec<Stale>;
+    type State = Vec<Stale>;
 
-    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let path = &cx.cluster.etcd.config;
         let members = super::members::initial_cluster(cx, &cx.membership().await?, &cx.cluster.masters.add);
         let mut stale = Vec::new();
@@ -40,11 +40,11 @@ impl ClusterStep for UpdateConf {
         Ok(stale)
     }
 
-    fn follows(&self, cx: &Ctx, _: &Self::Seen) -> bool {
+    fn follows(&self, cx: &Ctx, _: &Self::State) -> bool {
         cx.cluster.masters.remove.iter().any(|node| cx.observed.member(&cx.cluster, node).is_some())
     }
 
-    fn probe(&self, _: &Ctx, stale: &Self::Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, stale: &Self::State) -> Probe {
         if stale.is_empty() {
             return Probe::Done(trs!("every etcd.conf lists all members").into());
         }
@@ -52,7 +52,7 @@ impl ClusterStep for UpdateConf {
         Probe::Todo(tr!("--initial-cluster is out of date on {hosts}", hosts))
     }
 
-    async fn preview(&self, cx: &Ctx, stale: Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, stale: Self::State, plan: &mut Plan) -> Result<()> {
         let path = &cx.cluster.etcd.config;
         for Stale { host, before, after } in stale {
             let state = cx.stat_one(&host, path).await?;
@@ -62,7 +62,7 @@ impl ClusterStep for UpdateConf {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, _: Self::Seen, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, _: &Cluster, _: Self::State, _: String) -> Result<Vec<String>> {
         let seen = cx.membership().await?;
         let unhealthy: Vec<_> = seen.members.iter().filter(|m| !m.healthy()).map(|m| &m.name).collect();
         if !unhealthy.is_empty() {

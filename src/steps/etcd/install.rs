@@ -17,7 +17,7 @@ use crate::{
     steps::{context::cannot_edit, prelude::*},
 };
 
-pub const ABOUT: About = About::new("etcd.install", Phase::Etcd, Risk::Reversible);
+pub const ABOUT: About = About::new("etcd.install", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Maximum size of a release tarball, in bytes.
 const MAX_TARBALL: u64 = 512 << 20;
@@ -91,9 +91,9 @@ async fn read_binaries(cx: &Ctx, node: &Node) -> Result<Vec<Binary>> {
     ))
 }
 
-impl HostStep for Install {
+impl StepOn<Node> for Install {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Seen;
+    type State = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         let host = &node.name;

@@ -15,7 +15,7 @@ use crate::{
     steps::{context::cannot_edit, prelude::*},
 };
 
-pub const ABOUT: About = About::new("etcd.join", Phase::Etcd, Risk::Quorum);
+pub const ABOUT: About = About::new("etcd.join", Phase::Etcd, Risk::Quorum, EtcdNeed::AddsMember);
 
 /// Time limit for a new member to fetch the database and catch up.
 const CATCH_UP: Duration = Duration::from_mins(10);
@@ -55,20 +55,20 @@ fn quorum_change(seen: &Membership, learner: bool, is_member: bool) -> QuorumCha
     QuorumChange { before, during: added(0), after: added(1) }
 }
 
-impl HostStep for Join {
+impl StepOn<Node> for Join {
     const ABOUT: &'static About = &ABOUT;
     /// etcd's members, and its unit on the new master.
-    type Seen = (Membership, UnitState);
+    type State = (Membership, UnitState);
 
     fn risk(&self, cx: &Ctx) -> Risk {
         if learners(cx) { Risk::Reversible } else { Risk::Quorum }
     }
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         Ok((cx.members_at_join().await?, cx.unit(&node.name, &cx.cluster.etcd.unit).await?))
     }
 
-    fn probe(&self, cx: &Ctx, node: &Node, (members, unit): &Self::Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, node: &Node, (members, unit): &Self::State) -> Probe {
         match cx.member(members, node) {
             None => Probe::Todo(trs!("not a member yet").into()),
             Some(m) if !m.started() => Probe::Todo(trs!("added, but not started yet").into()),
@@ -82,7 +82,7 @@ impl HostStep for Join {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, (members, unit): Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, (members, unit): Self::State, plan: &mut Plan) -> Result<()> {
         let etcd = &cx.cluster.etcd;
         let host = &node.name;
         let peer_url = cx.peer_url(&members, node);
@@ -142,7 +142,7 @@ impl HostStep for Join {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, node: &Node, (members, _): Self::Seen, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, node: &Node, (members, _): Self::State, _: String) -> Result<Vec<String>> {
         let mut results = verify_served(cx, node).await?;
         if let Some(member) = cx.member(&members, node) {
             let role = if member.learner { "learner" } else { "voter" };

@@ -2,7 +2,7 @@
 
 use crate::{
     actions::handshake::check_served,
-    cluster::{Cluster, EtcdPair},
+    cluster::EtcdPair,
     pki::{San, with_added},
     remote::{
         Target,

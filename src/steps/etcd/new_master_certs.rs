@@ -15,7 +15,7 @@ use crate::{
     steps::{context::key_note, prelude::*},
 };
 
-pub const ABOUT: About = About::new("etcd.new-master-certs", Phase::Etcd, Risk::Reversible);
+pub const ABOUT: About = About::new("etcd.new-master-certs", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct NewMasterCerts;
 
@@ -127,12 +127,12 @@ async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Res
     Ok(())
 }
 
-impl HostStep for NewMasterCerts {
+impl StepOn<Node> for NewMasterCerts {
     const ABOUT: &'static About = &ABOUT;
     /// Problems with the files on the new master.
-    type Seen = Vec<String>;
+    type State = Vec<String>;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let path = cx.cluster.etcd.ca();
         let ca = cx.cert(&cx.source().name, &path).await?;
         let mut problems = Vec::new();
@@ -149,7 +149,7 @@ impl HostStep for NewMasterCerts {
         Ok(problems)
     }
 
-    fn probe(&self, cx: &Ctx, node: &Node, problems: &Self::Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, node: &Node, problems: &Self::State) -> Probe {
         if !problems.is_empty() {
             return Probe::Todo(problems.join("; "));
         }
@@ -160,7 +160,7 @@ impl HostStep for NewMasterCerts {
         ))
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, _: Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, _: Self::State, plan: &mut Plan) -> Result<()> {
         let etcd = &cx.cluster.etcd;
         let states = cx.stat(&cx.source().name, vec![etcd.pki.clone(), etcd.ca()]).await?;
         let owner = Owner::both(&etcd.user);

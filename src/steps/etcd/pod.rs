@@ -12,7 +12,7 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("leave.etcd-pod", Phase::Workers, Risk::Disruptive);
+pub const ABOUT: About = About::new("leave.etcd-pod", Phase::Workers, Risk::Disruptive, EtcdNeed::TouchesMember);
 
 const FLAG: &str = "initial-cluster";
 
@@ -25,11 +25,11 @@ pub struct Stale {
     goal: Condition,
 }
 
-impl HostStep for UpdatePod {
+impl StepOn<Node> for UpdatePod {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Option<Stale>;
+    type State = Option<Stale>;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let host = &node.name;
         let cannot_edit = cannot_edit(&node.name, &self.0);
         let Some(before) = cx.read_text(host, &self.0).await? else { return Ok(None) };
@@ -48,7 +48,7 @@ impl HostStep for UpdatePod {
         Ok(is_stale.then_some(Stale { before, after, goal }))
     }
 
-    fn probe(&self, cx: &Ctx, node: &Node, stale: &Self::Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, node: &Node, stale: &Self::State) -> Probe {
         if stale.is_none() {
             return Probe::Done(tr!("--initial-cluster has no removed member"));
         }
@@ -68,7 +68,7 @@ impl HostStep for UpdatePod {
         Ok(find_down(cx, others).await?.iter().map(|(other, seen)| second_failure(other, seen)).collect())
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, stale: Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, stale: Self::State, plan: &mut Plan) -> Result<()> {
         let (host, Some(Stale { before, after, goal })) = (&node.name, stale) else { return Ok(()) };
         if before != after {
             plan.add(MoveLeaderAway { host: host.clone() });
@@ -84,7 +84,7 @@ impl HostStep for UpdatePod {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, node: &Node, _: Self::Seen, found: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, node: &Node, _: Self::State, found: String) -> Result<Vec<String>> {
         let seen = cx.membership().await?;
         match cx.member(&seen, node).filter(|member| !member.healthy()) {
             Some(member) => fail(unhealthy(member)),

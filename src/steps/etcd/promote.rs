@@ -8,13 +8,13 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("etcd.promote", Phase::Etcd, Risk::Quorum);
+pub const ABOUT: About = About::new("etcd.promote", Phase::Etcd, Risk::Quorum, EtcdNeed::AddsMember);
 
 pub struct Promote;
 
-impl HostStep for Promote {
+impl StepOn<Node> for Promote {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Membership;
+    type State = Membership;
 
     async fn read(&self, cx: &Ctx, _: &Node) -> Result<Membership> {
         cx.members_at_join().await

@@ -11,7 +11,7 @@ use crate::{
     steps::{context::no_members, kubeadm::files::Files, prelude::*},
 };
 
-pub const ABOUT: About = About::new("master.remove", Phase::Etcd, Risk::Quorum);
+pub const ABOUT: About = About::new("master.remove", Phase::Etcd, Risk::Quorum, EtcdNeed::CanLoseOne);
 
 pub struct Remove;
 
@@ -130,9 +130,9 @@ impl Seen {
     }
 }
 
-impl HostStep for Remove {
+impl StepOn<Node> for Remove {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Seen;
+    type State = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         Seen::read(cx, node).await

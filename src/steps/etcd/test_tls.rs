@@ -12,23 +12,23 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("etcd.test-tls", Phase::Etcd, Risk::Reversible);
+pub const ABOUT: About = About::new("etcd.test-tls", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 #[derive(Default)]
 pub struct TestTls {
     results: Arc<Mutex<Vec<String>>>,
 }
 
-impl HostStep for TestTls {
+impl StepOn<Node> for TestTls {
     const ABOUT: &'static About = &ABOUT;
     /// etcd's members, and its unit on the new master.
-    type Seen = (Membership, UnitState);
+    type State = (Membership, UnitState);
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         Ok((cx.members_at_join().await?, cx.unit(&node.name, &cx.cluster.etcd.unit).await?))
     }
 
-    fn probe(&self, cx: &Ctx, node: &Node, (members, unit): &Self::Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, node: &Node, (members, unit): &Self::State) -> Probe {
         match cx.member(members, node) {
             Some(m) if m.started() => Probe::Done(trs!("already a member: its TLS connections work").into()),
             Some(_) if unit.active == "active" => {
@@ -40,7 +40,7 @@ impl HostStep for TestTls {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, (members, _): Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, (members, _): Self::State, plan: &mut Plan) -> Result<()> {
         // Members on hosts outside the cluster file cannot be tested. The preflight check blocks them.
         let others = cx.with_new().filter(|n| n.name != node.name);
         plan.add(RunTlsTest {
@@ -55,7 +55,7 @@ impl HostStep for TestTls {
         Ok(())
     }
 
-    async fn verify(&self, _: &Ctx, _: &Node, _: Self::Seen, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, _: &Ctx, _: &Node, _: Self::State, _: String) -> Result<Vec<String>> {
         Ok(locked(&self.results).clone())
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::{cluster::FirewallChoice, inspect::Facts, steps::prelude::*};
 
-pub const ABOUT: About = About::new("etcd.host", Phase::Etcd, Risk::Reversible);
+pub const ABOUT: About = About::new("etcd.host", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct PrepareHost;
 
@@ -14,11 +14,11 @@ pub struct Changes {
     hostname: bool,
 }
 
-impl HostStep for PrepareHost {
+impl StepOn<Node> for PrepareHost {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = (Facts, Changes);
+    type State = (Facts, Changes);
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         // With a port, facts include the firewalls.
         let facts = cx.facts(&node.name, &[cx.cluster.etcd.peer_port], Vec::new()).await?;
         let cluster = &cx.cluster;
@@ -40,7 +40,7 @@ impl HostStep for PrepareHost {
         Ok((facts, changes))
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, (facts, changes): &Self::Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Node, (facts, changes): &Self::State) -> Probe {
         if *changes != Changes::default() {
             return Probe::Todo(trs!("firewall, SELinux or hostname differ from the cluster file").into());
         }
@@ -53,7 +53,7 @@ impl HostStep for PrepareHost {
         ))
     }
 
-    async fn preview(&self, _: &Ctx, node: &Node, (facts, changes): Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, _: &Ctx, node: &Node, (facts, changes): Self::State, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
         if changes.firewall_off {
             plan.run(host, Do::FirewallOff);

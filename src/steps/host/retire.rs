@@ -13,7 +13,7 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("master.retire", Phase::Workers, Risk::Quorum);
+pub const ABOUT: About = About::new("master.retire", Phase::Workers, Risk::Quorum, EtcdNeed::CanLoseOne);
 
 /// Keys in the certificate directory that cannot be made again.
 const KEYS: [&str; 4] = ["ca.key", "front-proxy-ca.key", "etcd/ca.key", "sa.key"];
@@ -28,16 +28,16 @@ fn key_paths(cx: &Ctx) -> Vec<PathBuf> {
     usual.chain(found).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-impl HostStep for Retire {
+impl StepOn<Node> for Retire {
     const ABOUT: &'static About = &ABOUT;
     /// Also whether the host still has the cluster's files.
-    type Seen = (Seen, bool);
+    type State = (Seen, bool);
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         tokio::try_join!(Seen::read(cx, node), is_ours(cx, node))
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, (seen, has_files): &Self::Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Node, (seen, has_files): &Self::State) -> Probe {
         match seen.probe() {
             Probe::Done(_) if *has_files => Probe::Todo(tr!("it still has the files of a master")),
             probe => probe,
@@ -71,7 +71,7 @@ impl HostStep for Retire {
         Ok(findings)
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, (seen, has_files): Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, (seen, has_files): Self::State, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
         let kube = &cx.cluster.kube;
         let etcd = cx.etcd_on(&node.name);
@@ -107,7 +107,7 @@ impl HostStep for Retire {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, node: &Node, (seen, _): Self::Seen, found: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, node: &Node, (seen, _): Self::State, found: String) -> Result<Vec<String>> {
         let running = read_components(&cx.remote, &node.name).await?.into_iter().map(|component| component.program);
         let programs =
             join(running.filter(|program| [Program::Etcd, Program::Apiserver].contains(program)).map(Program::name));

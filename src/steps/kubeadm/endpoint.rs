@@ -22,7 +22,7 @@ use crate::{
     steps::{clients::kubeconfigs::set_server, context::key_note, control_plane::apiserver::cert_path, prelude::*},
 };
 
-pub const ABOUT: About = About::new("kubeadm.endpoint", Phase::Etcd, Risk::Disruptive);
+pub const ABOUT: About = About::new("kubeadm.endpoint", Phase::Etcd, Risk::Disruptive, EtcdNeed::CanLoseOne);
 
 const PROXY: &str = "/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy";
 
@@ -172,16 +172,16 @@ async fn plan_config_map(
     Ok(())
 }
 
-impl ClusterStep for SetEndpoint {
+impl StepOn<Cluster> for SetEndpoint {
     const ABOUT: &'static About = &ABOUT;
     /// Also the config maps that name a removed master.
-    type Seen = (Option<Settings>, Vec<&'static str>);
+    type State = (Option<Settings>, Vec<&'static str>);
 
-    async fn read(&self, cx: &Ctx) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         tokio::try_join!(cx.kubeadm_settings(), naming_removed(cx))
     }
 
-    fn probe(&self, _: &Ctx, (seen, stale): &Self::Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, (seen, stale): &Self::State) -> Probe {
         let Some(Settings { endpoint, .. }) = seen else {
             let what = trs!("this cluster has no ConfigMap kubeadm-config");
             let why = trs!("only kubeadm has this setting");
@@ -196,12 +196,12 @@ impl ClusterStep for SetEndpoint {
         if *endpoint == Some(self.address()) && stale.is_empty() { Probe::Done(now) } else { Probe::Todo(now) }
     }
 
-    async fn safety_check(&self, cx: &Ctx) -> Result<Vec<Finding>> {
+    async fn safety_check(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
         let checks: Vec<_> = cx.with_new().chain(&cx.cluster.workers).map(|node| self.check_from(cx, node)).collect();
         Ok(try_join_all(checks).await?.into_iter().flatten().collect())
     }
 
-    async fn preview(&self, cx: &Ctx, _: Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, _: Self::State, plan: &mut Plan) -> Result<()> {
         let api = cx.kube().await?;
         let address = self.address();
         let mut names = Vec::new();

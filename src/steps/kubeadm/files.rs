@@ -10,7 +10,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kubeadm.files", Phase::Kubernetes, Risk::Reversible);
+pub const ABOUT: About = About::new("kubeadm.files", Phase::Kubernetes, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Certificates that kubeadm creates for each master, in the certificate directory and without their extensions.
 const OWN: [&str; 7] = [
@@ -85,9 +85,9 @@ async fn find_source(cx: &Ctx) -> Result<Option<(HostName, Vec<FileState>)>> {
     Ok(None)
 }
 
-impl HostStep for Files {
+impl StepOn<Node> for Files {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Seen;
+    type State = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         let host = &node.name;

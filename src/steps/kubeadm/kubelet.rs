@@ -12,7 +12,7 @@ use crate::{
     steps::{control_plane::shared_keys::find_pod, prelude::*},
 };
 
-pub const ABOUT: About = About::new("kubeadm.kubelet", Phase::Start, Risk::Reversible);
+pub const ABOUT: About = About::new("kubeadm.kubelet", Phase::Start, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Files that kubeadm and kubelet write.
 const FILES: [&str; 6] = [
@@ -82,12 +82,12 @@ async fn plan_undo(cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<()> {
     Ok(())
 }
 
-impl HostStep for Kubelet {
+impl StepOn<Node> for Kubelet {
     const ABOUT: &'static About = &ABOUT;
     /// kubelet's unit, and its kubeconfig.
-    type Seen = (UnitState, FileState);
+    type State = (UnitState, FileState);
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let kube = &cx.cluster.kube;
         let host = &node.name;
         let unit = kube.kubelet_unit();
@@ -95,7 +95,7 @@ impl HostStep for Kubelet {
         tokio::try_join!(cx.unit(host, &unit), cx.stat_one(host, &config))
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, (unit, config): &Self::Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Node, (unit, config): &Self::State) -> Probe {
         if config.kind != FileKind::File {
             return Probe::Todo(tr!("{path} is missing", path = config.path.display()));
         }
@@ -109,7 +109,7 @@ impl HostStep for Kubelet {
         if cx.has_joined(node).await? { Ok(Vec::new()) } else { compare_pods(cx, node).await }
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, (unit, config): Self::Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, (unit, config): Self::State, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
         let runs = unit.active == "active";
         let systemctl = |verb| Do::Systemctl { verb, unit: cx.cluster.kube.kubelet_unit() };

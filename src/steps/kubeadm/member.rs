@@ -9,16 +9,16 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kubeadm.etcd", Phase::Start, Risk::Quorum);
+pub const ABOUT: About = About::new("kubeadm.etcd", Phase::Start, Risk::Quorum, EtcdNeed::AddsMember);
 
 /// Time for the new voter to answer.
 const ANSWERS: Duration = Duration::from_mins(2);
 
 pub struct JoinEtcd;
 
-impl HostStep for JoinEtcd {
+impl StepOn<Node> for JoinEtcd {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Membership;
+    type State = Membership;
 
     async fn read(&self, cx: &Ctx, _: &Node) -> Result<Membership> {
         cx.members_at_join().await

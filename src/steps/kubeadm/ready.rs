@@ -16,7 +16,7 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("kubeadm.ready", Phase::Start, Risk::Reversible);
+pub const ABOUT: About = About::new("kubeadm.ready", Phase::Start, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 const LABEL: &str = "node-role.kubernetes.io/control-plane";
 
@@ -39,9 +39,9 @@ async fn find_unmarked(cx: &Ctx, node: &Node, api: &KubeLook) -> Result<Option<S
     Ok((!is_marked).then(|| tr!("node {name} is not marked as a master", name)))
 }
 
-impl HostStep for Ready {
+impl StepOn<Node> for Ready {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Seen;
+    type State = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         let ((at, api), runtime, listeners) =

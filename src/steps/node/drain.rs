@@ -7,7 +7,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("master.drain", Phase::Workers, Risk::Disruptive);
+pub const ABOUT: About = About::new("master.drain", Phase::Workers, Risk::Disruptive, EtcdNeed::CanLoseOne);
 
 pub struct Drain;
 
@@ -23,9 +23,9 @@ fn names<'a>(pods: impl Iterator<Item = &'a Evictable>) -> String {
     join(pods.map(|pod| format!("{}/{}", pod.namespace, pod.name)))
 }
 
-impl HostStep for Drain {
+impl StepOn<Node> for Drain {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Seen;
+    type State = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         let (crate::steps::etcd::remove::Seen { node, .. }, (at, api)) =

@@ -8,7 +8,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kube.node", Phase::Start, Risk::Reversible);
+pub const ABOUT: About = About::new("kube.node", Phase::Start, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Prefixes of labels that each node gets by itself, for example from kubelet or the cloud provider.
 const OWN_LABELS: [&str; 6] = [
@@ -47,9 +47,9 @@ pub struct Seen {
     node: Option<kube::Node>,
 }
 
-impl HostStep for Mark {
+impl StepOn<Node> for Mark {
     const ABOUT: &'static About = &ABOUT;
-    type Seen = Seen;
+    type State = Seen;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         let (at, api) = cx.kube().await?;

@@ -7,7 +7,7 @@ use banister::{
     actions::{Action, ActionContext, ActionError, Shown, kube::DeleteNode, run::run_op},
     cluster::HostName,
     engine::{
-        About, Confirmed, Operator, Phase, Plan, Probe, Risk, Step,
+        About, Confirmed, EtcdNeed, Operator, Phase, Plan, Probe, Risk, Step,
         confirm::{Choice, ConfirmRequest, Failure},
         event::Outcome,
         step::SharedStep,
@@ -31,7 +31,7 @@ use crate::{
     matrix::in_still_time,
 };
 
-const ABOUT: About = About::new("etcd.host", Phase::Etcd, Risk::Reversible);
+const ABOUT: About = About::new("etcd.host", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 struct Careless<F>(F);
 
