@@ -10,7 +10,7 @@
 //! 3. `trs!("done")` returns a `&'static str`. The text has no placeholders. In a constant, write `mark!("done")`, and
 //!    translate it with [`words`] where it is shown.
 //! 4. Add the Chinese text to a file in `assets/lang/zh` as `"English text": "中文"`, with the same placeholders. The key
-//!    of a plural is its second text. `cargo test --test sources` lists missing, different and unused texts.
+//!    of a plural is its second text. `cargo test --test main sources` lists missing, different and unused texts.
 //! 5. In thiserror: `#[error("{}", tr!("{host}: no answer; look at it", host))]`. Fields are available by name,
 //!    and those of a tuple as `_0`.
 //! 6. Do not translate keys of run logs, JSON and files, commands, or output of a host. Never compare translated text.

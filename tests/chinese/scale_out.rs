@@ -6,7 +6,7 @@ use banister::engine::{
     plan::PlanView,
 };
 
-use crate::{chinese, harness::Desk};
+use crate::{in_chinese, support::harness::Desk};
 
 /// All texts of a plan except commands and files.
 fn words(plan: &PlanView) -> Vec<String> {
@@ -34,7 +34,7 @@ fn english_is_told_from_commands() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn whatever_a_run_shows_is_chinese() {
-    chinese();
+    in_chinese();
     let desk = Desk::new("etcd-3.4");
     let findings = desk.look().await.observed.findings.clone();
     let mut shown: Vec<String> = findings.into_iter().flat_map(|f| [f.what, f.why, f.fix]).collect();

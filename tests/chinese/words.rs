@@ -11,7 +11,7 @@ use banister::{
 };
 use unicode_width::UnicodeWidthStr as _;
 
-use crate::chinese;
+use crate::in_chinese;
 
 fn han(text: &str) -> bool {
     text.chars().any(|c| ('\u{4e00}'..='\u{9fff}').contains(&c))
@@ -19,7 +19,7 @@ fn han(text: &str) -> bool {
 
 #[test]
 fn every_step_has_its_chinese_words_and_they_fit() {
-    chinese();
+    in_chinese();
     for kind in KINDS.map(|a| a.kind) {
         let english = &texts::entry(kind).en;
         let words = texts::text(kind);
@@ -34,7 +34,7 @@ fn every_step_has_its_chinese_words_and_they_fit() {
 
 #[test]
 fn errors_are_chinese_and_keep_what_they_name() {
-    chinese();
+    in_chinese();
     let lost = RemoteError::Lost { host: HostName::new("master04"), what: "systemctl start etcd.service".into() };
     assert_eq!(
         lost.to_string(),
@@ -48,7 +48,7 @@ fn errors_are_chinese_and_keep_what_they_name() {
 
 #[test]
 fn counts_have_no_plural() {
-    chinese();
+    in_chinese();
     let voters = |total| Voters { total, healthy: total, learners: 1 };
     assert_eq!(voters(1).sentence(), "1 个 voter，quorum 1，可容忍 0 个故障，1 个 learner");
     assert_eq!(voters(3).sentence(), "3 个 voter，quorum 2，可容忍 1 个故障，1 个 learner");

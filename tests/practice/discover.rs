@@ -9,7 +9,7 @@ use banister::{
     remote::script::processes::Program,
 };
 
-use super::harness::Desk;
+use crate::support::harness::Desk;
 
 async fn discover_from(desk: &Desk, host: &str) -> Result<Discovered, NotDiscovered> {
     let node = desk.cluster().node(&HostName::new(host)).unwrap().clone();

@@ -14,7 +14,7 @@ use banister::{
 };
 use tokio::sync::mpsc;
 
-use super::harness::{Desk, Ran, SPEED};
+use crate::support::harness::{Desk, Ran, SPEED};
 
 fn drill(name: &str) -> Drill {
     Drill::find(name).unwrap().unwrap()

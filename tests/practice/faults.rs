@@ -19,10 +19,8 @@ use banister::{
 };
 use tokio::sync::mpsc;
 
-use super::{
-    harness::{Desk, LAST, differences},
-    matrix::in_still_time,
-};
+use super::matrix::in_still_time;
+use crate::support::harness::{Desk, LAST, differences};
 
 fn on(host: &str) -> String {
     host.to_owned()

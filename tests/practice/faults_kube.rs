@@ -19,7 +19,7 @@ use banister::{
 };
 use tokio::sync::OnceCell;
 
-use super::harness::{Desk, differences};
+use crate::support::harness::{Desk, differences};
 
 static UNDISTURBED: OnceCell<BTreeMap<String, String>> = OnceCell::const_new();
 
@@ -265,7 +265,7 @@ impl Step for Away {
 
 /// Adds masters while node01 is unreachable for the first checks of the workers' step. Returns the result and the
 /// number of checks.
-async fn away(desk: &Desk, times: usize) -> (super::harness::Ran, usize) {
+async fn away(desk: &Desk, times: usize) -> (crate::support::harness::Ran, usize) {
     let (cx, mut steps) = desk.steps().await;
     let step = steps.iter_mut().find(|s| s.id().kind == "workers.nginx").unwrap();
     let practice = desk.practice.clone();

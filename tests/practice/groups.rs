@@ -14,7 +14,7 @@ use banister::{
     remote::script::lock::{self, Lock},
 };
 
-use super::harness::Desk;
+use crate::support::harness::Desk;
 
 /// Answers each question with `Y`, with `y` or not at all.
 struct Person<F>(F, Mutex<Vec<ConfirmRequest>>);

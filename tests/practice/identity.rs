@@ -13,10 +13,10 @@ use banister::{
 };
 
 use super::{
-    harness::{Desk, SPEED, differences},
     matrix::in_still_time,
     remove::{apply, assert_order, edit_file, without},
 };
+use crate::support::harness::{Desk, SPEED, differences};
 
 /// A healthy cluster of kubeadm. Its file removes master03.
 fn removing_the_third() -> Scenario {
@@ -235,7 +235,7 @@ fn a_master_that_joined_by_hand_is_a_master_and_gets_only_the_remaining_steps() 
     in_still_time(async {
         let mut desk = Desk::of(&removing_the_third(), SPEED);
         edit_file(&mut desk, |text| text.replace(", remove: true", ""));
-        desk.practice.with(|world| crate::others::balance(world, &HostName::new("master03"), true));
+        desk.practice.with(|world| crate::practice::others::balance(world, &HostName::new("master03"), true));
         leave_unfinished(&desk, "master03");
         edit_node(&desk, "master03", |node| {
             node.labels.insert("node-role.kubernetes.io/control-plane".into(), String::new());

@@ -13,7 +13,8 @@ use banister::{
     remote::op::Owner,
 };
 
-use super::{harness::Desk, matrix::in_still_time};
+use super::matrix::in_still_time;
+use crate::support::harness::Desk;
 
 const OTHER_CA: &str = include_str!("../fixtures/pki/ca.crt");
 const CONFIG_MAP: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";

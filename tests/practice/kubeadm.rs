@@ -5,10 +5,8 @@ use banister::{
     practice::{Fault, Scenario, files::Kind, kube::objects::Object},
 };
 
-use super::{
-    harness::{Desk, SPEED},
-    matrix::in_still_time,
-};
+use super::matrix::in_still_time;
+use crate::support::harness::{Desk, SPEED};
 
 #[test]
 fn a_new_master_joins_and_leaves_again() {

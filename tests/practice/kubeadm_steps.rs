@@ -20,10 +20,10 @@ use banister::{
 use tokio::sync::Notify;
 
 use super::{
-    harness::{Desk, Ran, SPEED, differences},
     joining::{add_flag, edit_settings, lay, promote_worker},
     matrix::in_still_time,
 };
+use crate::support::harness::{Desk, Ran, SPEED, differences};
 
 const AUDIT_LOG: &str = "/var/log/audit.log";
 

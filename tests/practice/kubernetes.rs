@@ -10,7 +10,7 @@ use banister::{
     remote::script::processes::Program,
 };
 
-use super::harness::{Desk, Ran, differences};
+use crate::support::harness::{Desk, Ran, differences};
 
 /// The failed step and its error, for a test's message.
 fn told(ran: &Ran) -> String {

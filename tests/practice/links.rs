@@ -7,7 +7,7 @@ use banister::{
     practice::{files::Kind, host::Host},
 };
 
-use super::harness::{Desk, differences};
+use crate::support::harness::{Desk, differences};
 
 /// Moves a file or directory below /srv and puts a link in its place.
 fn behind_link(host: &mut Host, path: &Path) -> PathBuf {

@@ -29,10 +29,8 @@ use tokio::sync::mpsc;
 
 use tokio::time::Instant;
 
-use super::{
-    harness::{Desk, LAST, differences},
-    matrix::in_still_time,
-};
+use super::matrix::in_still_time;
+use crate::support::harness::{Desk, LAST, differences};
 
 const FIRST: &str = "master01";
 

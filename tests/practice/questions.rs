@@ -7,7 +7,7 @@ use banister::{
     training::quiz::{Facts, pick},
 };
 
-use super::harness::Desk;
+use crate::support::harness::Desk;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_step_that_asks_has_a_question_and_what_is_worked_out_is_right() {

@@ -12,10 +12,8 @@ use banister::{
     practice::{Fault, Scenario, host::Power},
 };
 
-use super::{
-    harness::{Desk, SPEED, differences},
-    matrix::in_still_time,
-};
+use super::matrix::in_still_time;
+use crate::support::harness::{Desk, SPEED, differences};
 
 const FIRST: &str = "10.10.33.37";
 const FOURTH: &str = "10.10.33.40";

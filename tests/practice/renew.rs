@@ -11,10 +11,8 @@ use banister::{
     procedures::RENEW,
 };
 
-use super::{
-    harness::{Desk, Ran},
-    matrix::in_still_time,
-};
+use super::matrix::in_still_time;
+use crate::support::harness::{Desk, Ran};
 
 /// The certificates of all hosts but the CAs, by host and path.
 async fn certificates(desk: &Desk) -> BTreeMap<String, CertInfo> {

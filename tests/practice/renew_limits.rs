@@ -17,7 +17,7 @@ use banister::{
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, Issuer, KeyPair};
 
-use super::harness::{Desk, Ran};
+use crate::support::harness::{Desk, Ran};
 
 const SELF_SIGNED: [&str; 2] = ["/var/lib/kubelet/pki/kubelet.crt", "/var/lib/kubelet/pki/kubelet.key"];
 const SECRET: &str = "/api/v1/namespaces/kube-system/secrets/calico-etcd-secrets";

@@ -20,7 +20,7 @@ use hyper_util::rt::TokioIo;
 use tonic::transport::{Endpoint, Uri};
 use tower::service_fn;
 
-use super::harness::{Desk, SPEED, differences};
+use crate::support::harness::{Desk, SPEED, differences};
 
 const FIVE: Voters = Voters { total: 5, healthy: 5, learners: 0 };
 

@@ -14,7 +14,7 @@ use banister::{
     remote::op::Owner,
 };
 
-use super::harness::{Desk, Ran};
+use crate::support::harness::{Desk, Ran};
 
 fn lay(host: &mut Host, path: &str, text: &str) {
     let kind = Kind::File(text.to_owned().into());

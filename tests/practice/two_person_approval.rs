@@ -16,7 +16,7 @@ use banister::{
 };
 use tokio::sync::mpsc;
 
-use super::harness::Desk;
+use crate::support::harness::Desk;
 
 /// Approves everything. Asks for the second person's approval as the screen does, or skips it.
 struct AtScreen {

@@ -21,10 +21,8 @@ use banister::{
     remote::op::UnitVerb,
 };
 
-use super::{
-    harness::{Desk, SPEED, differences},
-    matrix::in_still_time,
-};
+use super::matrix::in_still_time;
+use crate::support::harness::{Desk, SPEED, differences};
 
 /// One master without learners gets a second one, whose etcd does not start.
 const SINGLE: &str = "

@@ -14,7 +14,7 @@ use banister::{
 };
 use tokio::sync::{mpsc, watch as channel};
 
-use super::harness::Desk;
+use crate::support::harness::Desk;
 
 /// Most time anything is waited for.
 const PATIENCE: Duration = Duration::from_mins(1);

@@ -4,7 +4,7 @@ use std::{os::unix::fs::PermissionsExt as _, path::Path};
 
 use banister::cast::{Player, read};
 
-use crate::terminal::{Terminal, banister};
+use crate::support::terminal::{Terminal, banister};
 
 /// The screen a recording ends with, taken in by an emulator of the test's own.
 fn last_screen(file: &Path) -> String {

@@ -3,8 +3,8 @@
 use std::net::TcpListener;
 
 use crate::{
-    screens::at_preflight,
-    terminal::{Terminal, banister, closed_port, cluster_file, walker},
+    pty::screens::at_preflight,
+    support::terminal::{Terminal, banister, closed_port, cluster_file, walker},
 };
 
 /// Refused by a gate, as the README says.

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::terminal::{Terminal, banister, closed_port, cluster_file};
+use crate::support::terminal::{Terminal, banister, closed_port, cluster_file};
 
 /// Stopped by the operator, as the README says.
 const STOPPED: u32 = 3;

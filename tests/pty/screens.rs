@@ -1,6 +1,6 @@
 //! The screen between start and end.
 
-use crate::terminal::{Terminal, banister, closed_port, cluster_file};
+use crate::support::terminal::{Terminal, banister, closed_port, cluster_file};
 
 /// The wizard with unreachable hosts, at the preflight check.
 pub fn at_preflight(size: (u16, u16), env: &[(&str, &str)]) -> (Terminal, tempfile::TempDir) {

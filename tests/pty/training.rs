@@ -1,6 +1,6 @@
 //! A drill and a quiz from the command line to the end, and the two terminals of a two-person approval.
 
-use crate::terminal::{Terminal, banister};
+use crate::support::terminal::{Terminal, banister};
 
 /// Presses the digit that stands before words on the screen.
 fn choose(terminal: &mut Terminal, words: &str) {

@@ -7,7 +7,7 @@ use std::{
 
 use banister::pki::sha256_hex;
 
-use crate::files;
+use crate::sources::tree::files;
 
 /// SHA-256 of the files in `proto/etcd` from which the descriptors were made.
 const MADE_FROM: &str = "fb04673e08bb50ecf14e705fd6b5eb00a0da1b4a9336f3a4a8041b95458ed5d2";

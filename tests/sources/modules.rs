@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
-use crate::{files_ending, root};
+use crate::sources::tree::{files_ending, root};
 
 const ORDER: &[&str] = &[
     "lang",

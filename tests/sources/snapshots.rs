@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::{files_ending, root};
+use crate::sources::tree::{files_ending, root};
 
 /// Snapshots whose name is in no source file.
 fn unnamed<'a>(snapshots: &BTreeSet<&'a str>, sources: &[String]) -> Vec<&'a str> {
@@ -14,7 +14,7 @@ fn unnamed<'a>(snapshots: &BTreeSet<&'a str>, sources: &[String]) -> Vec<&'a str
 #[test]
 fn every_snapshot_is_named_by_a_test() {
     let root = root();
-    let sources: Vec<_> = ["src", "tests", "examples"].iter().flat_map(|d| files_ending(&root.join(d), "rs")).collect();
+    let sources: Vec<_> = ["src", "tests"].iter().flat_map(|d| files_ending(&root.join(d), "rs")).collect();
     let sources: Vec<_> = sources.iter().map(|f| std::fs::read_to_string(f).unwrap()).collect();
     let snapshots = files_ending(&root.join("snapshots"), "snap");
     let snapshots: BTreeSet<_> = snapshots.iter().map(|f| f.file_stem().unwrap().to_str().unwrap()).collect();

@@ -2,7 +2,10 @@
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
-use crate::{catalog::placeholders, files_ending, root};
+use crate::sources::{
+    catalog::placeholders,
+    tree::{files_ending, root},
+};
 
 /// A text that needs a Chinese translation.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{
+use crate::sources::{
     catalog::{chinese, placeholders},
-    files, root,
     texts::{Text, texts},
+    tree::{files, root},
 };
 
 /// Files with translations of texts that are not in `tr!`. Other tests compare them with their English texts.

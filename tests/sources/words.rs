@@ -4,7 +4,10 @@ use std::{path::Path, sync::LazyLock};
 
 use regex::Regex;
 
-use crate::{files, root, texts::texts};
+use crate::sources::{
+    texts::texts,
+    tree::{files, root},
+};
 
 /// Pattern, and what to write instead. Upper and lower case count as the same.
 const BANNED: &[(&str, &str)] = &[
@@ -85,7 +88,7 @@ fn nothing_has_to_be_translated() {
             source.lines().filter(|l| comment(l)).map(|l| l.trim_start().trim_start_matches(['/', '!', ' '])).collect();
         banned(&name, &comments.join(" "), &mut found);
         let tokens: proc_macro2::TokenStream = source.parse().unwrap();
-        for identifier in crate::texts::identifiers(tokens) {
+        for identifier in super::texts::identifiers(tokens) {
             let spaced = humps.replace_all(&identifier, "${1}_$2").to_lowercase();
             if spaced.split('_').any(|p| part.is_match(p)) {
                 found.push(format!("{name}: {identifier}"));

@@ -27,10 +27,9 @@ use tokio::{
     time::timeout,
 };
 
-use crate::{
-    Desk, Person,
+use crate::ssh::{
     host::{Character, Host},
-    marked, one_host,
+    setup::{Desk, Person, marked, one_host},
 };
 
 const SIZE: usize = 50 << 20;
@@ -138,8 +137,8 @@ async fn a_reader_that_stands_still_holds_up_nobody_else() {
     for _ in 0..5 {
         let io = Io { stdout: Some(Box::pin(tokio::io::sink())), ..Io::default() };
         let streamed = remote.run(&m1, &nothing, io);
-        assert_eq!(timeout(crate::SOON, streamed).await.unwrap().unwrap().status, 0);
-        timeout(crate::SOON, run_ok(&remote, &m1, &marked("/dev/null"))).await.unwrap().unwrap();
+        assert_eq!(timeout(crate::ssh::setup::SOON, streamed).await.unwrap().unwrap().status, 0);
+        timeout(crate::ssh::setup::SOON, run_ok(&remote, &m1, &marked("/dev/null"))).await.unwrap().unwrap();
     }
     assert!(!stuck.is_finished());
     stuck.abort();
@@ -181,7 +180,7 @@ async fn a_transfer_that_stands_still_ends_and_names_the_host() {
         (receive(Path::new("/t/full"), ""), full),
         (receive(Path::new("/t/busy"), ""), busy),
     ] {
-        let e = timeout(crate::SOON, remote.run(&m1, &op, io)).await.expect("it ends").unwrap_err();
+        let e = timeout(crate::ssh::setup::SOON, remote.run(&m1, &op, io)).await.expect("it ends").unwrap_err();
         assert!(matches!(&e, RemoteError::Stalled { host, seconds: 1, .. } if *host == m1), "{e}");
         assert!(e.outcome_unknown());
     }
@@ -240,7 +239,7 @@ async fn copied(source: &str, target: &str) -> String {
         sha256: String::new(),
         backup: None,
     };
-    timeout(crate::SOON, copy.run(&cx)).await.expect("it ends").unwrap_err().to_string()
+    timeout(crate::ssh::setup::SOON, copy.run(&cx)).await.expect("it ends").unwrap_err().to_string()
 }
 
 #[tokio::test]

@@ -21,7 +21,7 @@ use tokio::{
     process::Command,
 };
 
-use crate::wire::Wire;
+use crate::ssh::wire::Wire;
 
 /// Properties of a test host.
 pub(crate) struct Character {

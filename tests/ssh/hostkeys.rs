@@ -3,9 +3,9 @@
 use banister::remote::{NoOperator, RemoteError, ssh::SshRemote};
 use russh::keys::HashAlg;
 
-use crate::{
-    Desk, Person,
+use crate::ssh::{
     host::{Host, new_key},
+    setup::{Desk, Person},
 };
 
 fn error(

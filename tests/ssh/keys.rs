@@ -13,7 +13,10 @@ use russh::keys::{
 use secrecy::SecretString;
 use tokio::net::{UnixListener, UnixStream};
 
-use crate::{Desk, Person, host::Host, host::new_key};
+use crate::ssh::{
+    host::{Host, new_key},
+    setup::{Desk, Person},
+};
 
 #[derive(Clone)]
 struct Willing;

@@ -9,10 +9,9 @@ use banister::{
 };
 use russh::keys::{key::safe_rng, pkcs8};
 
-use crate::{
-    Desk, Person, SOON,
+use crate::ssh::{
     host::{Host, new_key},
-    marked, one_host,
+    setup::{Desk, Person, SOON, marked, one_host},
 };
 
 #[tokio::test]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use banister::remote::{Io, Remote, RemoteError, run_ok};
 use tokio::{io::AsyncReadExt, time::timeout};
 
-use crate::{SOON, marked, one_host};
+use crate::ssh::setup::{SOON, marked, one_host};
 
 /// A script that says when it has started, then waits.
 fn started_then_waits(dir: &tempfile::TempDir) -> (std::path::PathBuf, String) {

@@ -7,7 +7,7 @@ use banister::{
     remote::Look,
 };
 
-use crate::{copying::acting, one_host};
+use crate::ssh::{copying::acting, setup::one_host};
 
 /// Set in the process that a test measures.
 const MEASURED: &str = "BANISTER_TEST_MEASURED";
@@ -33,7 +33,7 @@ async fn in_at_most(megabytes: u64, test: &str, work: impl Future<Output = ()>) 
 
 #[tokio::test]
 async fn a_large_snapshot_is_fetched_in_pieces() {
-    in_at_most(100, "memory::a_large_snapshot_is_fetched_in_pieces", async {
+    in_at_most(100, "ssh::memory::a_large_snapshot_is_fetched_in_pieces", async {
         let (desk, _host, m1, remote) = one_host(|_| {}).await;
         let path = desk.path("snapshot.db");
         let local = desk.path("fetched/snapshot.db");
@@ -48,7 +48,7 @@ async fn a_large_snapshot_is_fetched_in_pieces() {
 /// Both directories are compared at the same time.
 #[tokio::test]
 async fn two_directories_with_100_000_files_each_are_compared() {
-    in_at_most(300, "memory::two_directories_with_100_000_files_each_are_compared", async {
+    in_at_most(300, "ssh::memory::two_directories_with_100_000_files_each_are_compared", async {
         let (desk, _host, m1, remote) = one_host(|_| {}).await;
         // Long paths, as below /var/lib/kubelet.
         let dir = desk.path("kubelet").join("d".repeat(75)).join("e".repeat(75));

@@ -17,7 +17,7 @@ use tokio::{
     time::timeout,
 };
 
-use crate::SOON;
+use crate::ssh::setup::SOON;
 
 /// `banister check` of a cluster whose only answering host is at that address.
 fn preflight(program: &Path, dir: &Path, at: SocketAddr) -> Command {

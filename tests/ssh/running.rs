@@ -8,7 +8,7 @@ use tokio::{
     time::timeout,
 };
 
-use crate::{SOON, marked, one_host};
+use crate::ssh::setup::{SOON, marked, one_host};
 
 #[tokio::test]
 async fn output_and_status_come_back_as_they_were() {

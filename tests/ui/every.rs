@@ -6,9 +6,11 @@ use banister::{lang::words, ui::Theme};
 use unicode_width::UnicodeWidthStr as _;
 
 use crate::{
-    fixtures::{SCENES, scene},
     language,
-    look::{draw, settings, text},
+    support::{
+        fixtures::{SCENES, scene},
+        look::{draw, settings, text},
+    },
 };
 
 const SIZES: [(u16, u16); 3] = [(80, 24), (120, 40), (200, 60)];

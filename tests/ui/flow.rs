@@ -8,8 +8,8 @@ use banister::{
 };
 
 use crate::{
-    fixtures::{cluster, degraded, host, observed},
-    screens::at,
+    support::fixtures::{cluster, degraded, host, observed},
+    ui::screens::at,
 };
 
 #[test]
@@ -41,7 +41,7 @@ fn a_dead_master_is_replaced_first_and_the_other_actions_say_so() {
 #[test]
 fn the_cluster_view_has_the_findings_of_the_json_in_their_order() {
     let size = (119, 80);
-    let page = crate::look::text(&crate::look::draw(&at("cluster-blocked").model, size));
+    let page = crate::support::look::text(&crate::support::look::draw(&at("cluster-blocked").model, size));
     let json = banister::inspect::json::as_json(&cluster(), &observed(true));
     let all = page.split_once("All findings").unwrap().1;
     let places: Vec<_> =

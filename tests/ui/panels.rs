@@ -10,8 +10,11 @@ use banister::{
 };
 
 use crate::{
-    fixtures::{START, cluster, degraded, healthy, host, live, observed},
-    screens::at,
+    support::{
+        fixtures::{START, cluster, degraded, healthy, host, observed},
+        live,
+    },
+    ui::screens::at,
 };
 
 #[test]

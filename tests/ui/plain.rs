@@ -11,7 +11,7 @@ use banister::{
     ui::plain::{self, Plain},
 };
 
-use crate::{
+use crate::support::{
     fixtures::{failure, join, join_plan, observed, question, steps},
     look::settings,
 };

@@ -11,8 +11,8 @@ use banister::{
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use crate::{
-    fixtures::{SCENES, failure, join, question},
-    screens::at,
+    support::fixtures::{SCENES, failure, join, question},
+    ui::screens::at,
 };
 
 fn approval(typed: &str, further: bool) -> [Effect; 1] {

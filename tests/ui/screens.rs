@@ -6,7 +6,7 @@ use banister::ui::{
 };
 use ratatui::style::Color;
 
-use crate::{
+use crate::support::{
     fixtures::{SCENES, Seat, scene, seat},
     look::{draw, text},
 };

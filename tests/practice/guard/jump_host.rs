@@ -24,7 +24,7 @@ use banister::{
 use tempfile::TempDir;
 use tokio::sync::mpsc;
 
-use crate::harness::{Ran, SPEED};
+use crate::support::harness::{Ran, SPEED};
 
 /// Makes each command later than the one before, so that their run logs and backups have other names.
 static SECONDS: AtomicI64 = AtomicI64::new(0);
@@ -137,6 +137,6 @@ impl JumpHost {
         let ran = self.run(practice, Goal::Undo).await;
         assert_eq!(ran.outcome.code(), 4, "{}", ran.why);
         assert!(format!("{:?}", ran.events).contains(reason), "{reason} is missing in {:#?}", ran.events.last());
-        assert_eq!(crate::harness::differences(&before, &everything(practice)), [""; 0]);
+        assert_eq!(crate::support::harness::differences(&before, &everything(practice)), [""; 0]);
     }
 }

@@ -18,7 +18,7 @@ use super::{
     },
     undos::{done, stopped_add},
 };
-use crate::{matrix::in_still_time, others};
+use crate::practice::{matrix::in_still_time, others};
 
 /// Rewrites the run logs as an older banister would have written them. `edit` can change each undo.
 fn make_old(jump_host: &JumpHost, format: u32, edit: impl Fn(&str, &mut Vec<Value>)) {

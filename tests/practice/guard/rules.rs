@@ -27,8 +27,8 @@ use super::jump_host::{
     cluster, everything,
 };
 use crate::{
-    harness::{Desk, Ran, differences},
-    matrix::in_still_time,
+    practice::matrix::in_still_time,
+    support::harness::{Desk, Ran, differences},
 };
 
 const ABOUT: About = About::new("etcd.host", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);

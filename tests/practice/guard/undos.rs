@@ -14,7 +14,7 @@ use super::jump_host::{
     Kind::{HandBuilt, Kubeadm},
     cluster, everything,
 };
-use crate::{matrix::in_still_time, others};
+use crate::practice::{matrix::in_still_time, others};
 
 /// A jump host whose add has stopped at the question about quorum.
 pub async fn stopped_add(practice: &Practice) -> JumpHost {

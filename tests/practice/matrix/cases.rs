@@ -21,10 +21,10 @@ use etcd_client::proto::PbRangeRequest;
 use tokio::sync::mpsc;
 
 use super::{
-    super::harness::{Agreeable, Desk, differences},
     Stage,
     strike::{Ended, Strike, Striker},
 };
+use crate::support::harness::{Agreeable, Desk, differences};
 
 /// How long what was repaired is given to be found healthy, by the operator's clock.
 const SETTLES: Duration = Duration::from_mins(1);

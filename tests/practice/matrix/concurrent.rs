@@ -18,7 +18,8 @@ use banister::{
 
 use tokio::sync::Mutex;
 
-use super::{super::harness::Desk, Stage, in_still_time, walked};
+use super::{Stage, in_still_time, walked};
+use crate::support::harness::Desk;
 
 fn stage(step: &str) -> &'static Stage {
     walked("etcd-3.4").iter().find(|s| s.step == step).unwrap()

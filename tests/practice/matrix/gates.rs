@@ -9,12 +9,8 @@ use banister::{
     practice::{Fault, etcd::model::Etcd, world::World},
 };
 
-use super::{
-    super::harness::{Desk, differences},
-    Stage, in_still_time, of_etcd,
-    strike::Scribe,
-    walked,
-};
+use super::{Stage, in_still_time, of_etcd, strike::Scribe, walked};
+use crate::support::harness::{Desk, differences};
 
 const DOWN: &str = "master03";
 const SECOND: &str = "master02";

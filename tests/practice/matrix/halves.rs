@@ -10,10 +10,8 @@ use banister::{
     remote::op::UnitVerb,
 };
 
-use super::{
-    super::harness::{Desk, differences},
-    Stage, in_still_time, of_etcd, walked,
-};
+use super::{Stage, in_still_time, of_etcd, walked};
+use crate::support::harness::{Desk, differences};
 
 /// Makes the half-done state out of the world before a step and the one right after it, and runs.
 fn goes_on(scenario: &'static str, step: &str, half: impl FnOnce(&mut World, &World, &Desk)) {

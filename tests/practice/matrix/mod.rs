@@ -11,7 +11,7 @@
 //! machine.
 //!
 //! `cargo test` runs a fixed sample: every fault at some operations, and each at other ones.
-//! For all cases, use `cargo test --test practice -- --ignored every_case`. `BANISTER_MATRIX=WORD,WORD` selects
+//! For all cases, use `cargo test --test main -- --ignored every_case`. `BANISTER_MATRIX=WORD,WORD` selects
 //! the cases with one of these words in their name.
 
 mod cases;
@@ -38,7 +38,7 @@ use banister::{
     practice::{Practice, hook::Change, world::World},
 };
 
-use super::harness::{Desk, SPEED};
+use crate::support::harness::{Desk, SPEED};
 use strike::{Scribe, Strike};
 
 /// A step of the undisturbed walk.

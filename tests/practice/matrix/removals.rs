@@ -12,7 +12,7 @@ pub fn scenario(name: &str) -> Option<Scenario> {
         scenario.cluster.insert("restart_etcd".into(), true.into());
         return Some(scenario);
     }
-    name.strip_suffix("-first").map(|state| crate::remove::scenario(state == "dead"))
+    name.strip_suffix("-first").map(|state| crate::practice::remove::scenario(state == "dead"))
 }
 
 fn is_tested(stage: &Stage) -> bool {

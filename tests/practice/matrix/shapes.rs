@@ -7,12 +7,8 @@ use banister::{
     practice::Scenario,
 };
 
-use super::{
-    super::harness::{Desk, SPEED, differences},
-    cases_of, in_still_time,
-    strike::Strike,
-    walked,
-};
+use super::{cases_of, in_still_time, strike::Strike, walked};
+use crate::support::harness::{Desk, SPEED, differences};
 
 /// Existing and new masters, and etcd's version.
 const SHAPES: [&str; 4] = ["1+1 3.3.25", "1+2 3.4.23", "2+2 3.4.23", "4+1 3.3.25"];

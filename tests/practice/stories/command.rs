@@ -36,7 +36,7 @@ use super::{
     events::{Command, End, Verb},
     judge::{self, Broken, Vitals, Wrong},
 };
-use crate::others;
+use crate::practice::others;
 
 /// No command takes so long, even if several waits time out.
 const ENDLESS: Duration = Duration::from_hours(3);

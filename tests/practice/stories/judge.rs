@@ -19,7 +19,7 @@ use banister::{
     },
 };
 
-use crate::others;
+use crate::practice::others;
 
 /// The promise that a story has broken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

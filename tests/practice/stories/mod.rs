@@ -5,7 +5,7 @@
 //! its data. No command may leave a certificate beside another key, and exit code 0 means that nothing is worse.
 //!
 //! `cargo test` plays the first seeds. For 5,000, use
-//! `cargo test --release --test practice -- --ignored --nocapture many_stories`.
+//! `cargo test --release --test main -- --ignored --nocapture many_stories`.
 //! `BANISTER_STORIES_FROM` is another first seed, and `BANISTER_STORIES` another number. Up to 20 are printed in full.
 
 mod command;

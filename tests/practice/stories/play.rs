@@ -24,7 +24,7 @@ use super::{
     judge::{self, Broken, Health, Wrong},
     shape::{File, Listed, Shape},
 };
-use crate::{
+use crate::practice::{
     matrix::in_still_time,
     others::{self, Rewritten, YEAR},
 };

@@ -14,7 +14,7 @@ use banister::{
 };
 
 use super::events::{Edit, Master, Which};
-use crate::{harness::SPEED, others};
+use crate::{practice::others, support::harness::SPEED};
 
 /// Hosts that are no masters at first.
 pub const SPARE: usize = 2;

@@ -4,10 +4,11 @@
 //! here and F11 on another thread, to test that the terminal is restored. `NO_COLOR` and the locale apply. `--
 //! --pictures` updates the README's pictures.
 
-#[path = "../tests/ui/fixtures.rs"]
-mod fixtures;
-#[path = "../tests/ui/pictures.rs"]
-mod pictures;
+mod support {
+    pub mod fixtures;
+    pub mod live;
+    pub mod pictures;
+}
 
 use std::{
     error::Error,
@@ -18,6 +19,8 @@ use std::{
 use banister::ui::{Effect, Msg, Now, Theme, terminal::Guard, update, view};
 use crossterm::event::{self, Event, KeyCode};
 use ratatui::{Terminal, backend::TestBackend};
+
+use crate::support::{fixtures, pictures};
 
 fn main() -> Result<(), Box<dyn Error>> {
     let mut args: Vec<String> = std::env::args().skip(1).collect();

@@ -2,10 +2,6 @@
 //!
 //! The loop is the wizard's: the same channel, the same order, the same pace.
 
-#[path = "../tests/ui/fixtures.rs"]
-#[expect(dead_code, reason = "the tests use more of it")]
-mod fixtures;
-
 use std::{
     io::Sink,
     sync::{Arc, Mutex},
@@ -16,10 +12,12 @@ use banister::{
     ui::{Model, Msg, Pace, Theme, update, view},
     watch::{LogLine, LogMsg},
 };
-use criterion::{Criterion, criterion_group, criterion_main};
 use crossterm::event::KeyCode;
 use ratatui::{Terminal, TerminalOptions, Viewport, backend::CrosstermBackend, layout::Rect};
 use tokio::sync::mpsc;
+
+use super::samples::report;
+use crate::support::fixtures;
 
 const SIZE: (u16, u16) = (200, 60);
 
@@ -31,6 +29,8 @@ const BATCHES: usize = 500;
 
 /// Interval between key presses, shorter than the repeat rate of a held key.
 const KEYS_EVERY: Duration = Duration::from_millis(20);
+
+const KEYS: usize = 750;
 
 /// Batches that may wait, as in the program.
 const WAITING: usize = 16;
@@ -110,7 +110,7 @@ async fn due(at: Option<Duration>, began: Instant) {
     }
 }
 
-fn flood(c: &mut Criterion) {
+pub fn flood() {
     let Ok(runtime) = tokio::runtime::Builder::new_multi_thread().enable_all().build() else {
         panic!("no runtime: the bench can't run");
     };
@@ -124,29 +124,7 @@ fn flood(c: &mut Criterion) {
     let sent = Arc::new(Mutex::new(0));
     runtime.spawn(pour(to, sent.clone()));
     let began = Instant::now();
-    let mut all: Vec<Duration> = Vec::new();
-    let mut group = c.benchmark_group("key to frame");
-    group.sample_size(10).measurement_time(Duration::from_secs(15));
-    group.bench_function("50,000 lines a second", |b| {
-        b.iter_custom(|iterations| {
-            let count = usize::try_from(iterations).unwrap_or(1);
-            let waits = runtime.block_on(press(count, &mut model, &mut terminal, &mut lines));
-            all.extend(&waits);
-            waits.iter().sum()
-        });
-    });
-    group.finish();
-    all.sort();
-    let at = |percent: usize| all.get(all.len() * percent / 100).copied().unwrap_or_default();
+    let waits = runtime.block_on(press(KEYS, &mut model, &mut terminal, &mut lines));
     let rate = sent.lock().map_or(0, |n| *n) as u128 * 1000 / began.elapsed().as_millis().max(1);
-    println!(
-        "{} keys: median {:?}, 99 of 100 under {:?}, worst {:?}; {rate} lines a second came in",
-        all.len(),
-        at(50),
-        at(99),
-        all.last().copied().unwrap_or_default()
-    );
+    report(&format!("key to frame, with {rate} lines a second"), waits);
 }
-
-criterion_group!(benches, flood);
-criterion_main!(benches);

@@ -2,27 +2,27 @@
 
 #![cfg(test)]
 
-#[path = "../ui/every.rs"]
-mod every;
-#[path = "../ui/fixtures.rs"]
-mod fixtures;
-#[path = "../practice/harness.rs"]
-#[expect(dead_code, reason = "the practice tests use all of it")]
-mod harness;
-#[path = "../ui/look.rs"]
-mod look;
-mod scale_out;
-mod words;
+mod chinese;
+#[expect(dead_code, reason = "the tests in English use all of it")]
+mod support {
+    pub mod fixtures;
+    pub mod harness;
+    pub mod live;
+    pub mod look;
+}
+mod ui {
+    mod every;
+}
 
 use banister::lang::{self, Lang};
 
 /// The language is chosen before anything is shown, as the program does.
-pub fn chinese() {
+pub fn in_chinese() {
     lang::choose(Lang::Chinese);
 }
 
 /// Returns the directory of the snapshots.
 fn language() -> &'static str {
-    chinese();
+    in_chinese();
     "zh"
 }

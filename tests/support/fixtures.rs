@@ -1,8 +1,5 @@
 //! Scenes of a run, each reached by messages alone, as the program itself would.
 
-#[path = "live.rs"]
-pub mod live;
-
 use std::{sync::Arc, time::Duration};
 
 use banister::actions::Shown;
@@ -34,6 +31,8 @@ use banister::{
     },
 };
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+
+use super::live;
 
 /// Names of all scenes.
 pub const SCENES: &[&str] = &[

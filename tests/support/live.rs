@@ -12,7 +12,7 @@ use banister::{
     watch::{Follow, LogLine, LogMsg, Port, PortSeen, ServedCert, Source},
 };
 
-use super::{START, feed, host, observed};
+use super::fixtures::{START, feed, host, observed};
 
 fn ip(last: u8) -> San {
     San::Ip([10, 10, 33, last].into())

@@ -1,7 +1,5 @@
 //! Whole scale-outs on the practice cluster: the real steps and engine with simulated hosts.
 
-#![cfg(test)]
-
 mod discover;
 mod docs;
 mod drills;
@@ -10,7 +8,6 @@ mod faults_kube;
 mod full_disk;
 mod groups;
 mod guard;
-mod harness;
 mod identity;
 mod joining;
 mod kubeadm;

@@ -1,15 +1,4 @@
 //! CPU and memory of the idle program, and memory after an hour of logs. Limits: 0.5 % of a core, 60 MB.
-//!
-//! The values are read from the system, because criterion measures functions, not running programs.
-
-#![expect(clippy::unwrap_used, reason = "a benchmark that cannot set up its terminal has failed")]
-
-#[path = "../tests/ui/fixtures.rs"]
-#[expect(dead_code, reason = "the tests use more of it")]
-mod fixtures;
-#[path = "../tests/pty/terminal.rs"]
-#[expect(dead_code, reason = "the tests use more of it")]
-mod terminal;
 
 use std::{fs, time::Duration};
 
@@ -17,7 +6,11 @@ use banister::{
     ui::{Msg, Theme, update},
     watch::{LogLine, LogMsg},
 };
-use terminal::{Terminal, banister};
+
+use crate::support::{
+    fixtures,
+    terminal::{Terminal, banister},
+};
 
 /// How long the idle program is measured.
 const WATCHED: Duration = Duration::from_secs(30);
@@ -25,19 +18,8 @@ const WATCHED: Duration = Duration::from_secs(30);
 /// Lines of all hosts together in an hour: a thousand a second.
 const LINES: usize = 3_600_000;
 
-fn main() {
-    // As `cargo bench` passes it on; anything else is a name to pick.
-    let picked = |name: &str| std::env::args().skip(1).filter(|a| !a.starts_with('-')).all(|a| name.contains(&a));
-    if picked("idle") {
-        idle();
-    }
-    if picked("memory") {
-        memory();
-    }
-}
-
 /// The wizard with a practice cluster and all pollers, waiting at a question.
-fn idle() {
+pub fn idle() {
     let mut terminal = Terminal::start(&banister(), &["practice", "etcd-3.4"], (200, 60), &[]);
     terminal.start_run();
     let pid = terminal.pid();
@@ -64,7 +46,7 @@ fn resident(pid: u32) -> String {
 }
 
 /// An hour of lines through the model: what is kept is bounded.
-fn memory() {
+pub fn memory() {
     let mut model = fixtures::scene("logs", (200, 60), Theme::default());
     let me = std::process::id();
     let before = resident(me);

@@ -1,14 +1,12 @@
 //! How long a whole frame takes, from the model to the bytes for the terminal. Goal: under 1 ms at 200×60.
 
-#[path = "../tests/ui/fixtures.rs"]
-#[expect(dead_code, reason = "the tests use more of it")]
-mod fixtures;
-
 use std::io::Sink;
 
 use banister::ui::{Model, Msg, Theme, view};
-use criterion::{BenchmarkId, Criterion, criterion_group, criterion_main};
 use ratatui::{Terminal, TerminalOptions, Viewport, backend::CrosstermBackend, layout::Rect};
+
+use super::samples::{measure, timed};
+use crate::support::{fixtures, live};
 
 const SIZE: (u16, u16) = (200, 60);
 
@@ -26,27 +24,21 @@ fn terminal() -> Terminal<CrosstermBackend<Sink>> {
 /// A scene, with as many lines in the journals as are kept.
 fn model(scene: &str) -> Model {
     let mut model = fixtures::scene(scene, SIZE, Theme::default());
-    let all = fixtures::live::lines().into_iter().cycle();
+    let all = live::lines().into_iter().cycle();
     let per_batch = 20;
     fixtures::feed(&mut model, all.take(LINES / per_batch).map(Msg::Journal));
     model
 }
 
-fn frames(c: &mut Criterion) {
-    let mut group = c.benchmark_group("frame 200x60");
+pub fn frames() {
     for scene in ["cluster", "plan", "running", "question-group", "steps", "logs", "masters", "certificates"] {
         let model = model(scene);
         let mut terminal = terminal();
-        group.bench_with_input(BenchmarkId::from_parameter(scene), &model, |b, model| {
-            b.iter(|| {
-                // Draws and sends every cell: the most expensive frame.
-                let _ = terminal.clear();
-                terminal.draw(|frame| view(model, frame)).map(|_| ())
-            });
-        });
+        // Draws and sends every cell: the most expensive frame.
+        let mut draw = || {
+            terminal.clear().unwrap();
+            terminal.draw(|frame| view(&model, frame)).unwrap();
+        };
+        measure(&format!("frame 200x60, {scene}"), 2000, || timed(&mut draw));
     }
-    group.finish();
 }
-
-criterion_group!(benches, frames);
-criterion_main!(benches);

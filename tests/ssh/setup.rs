@@ -1,17 +1,4 @@
-//! The SSH remote against hosts in this process: real russh servers on loopback that run scripts as the current user.
-
-#![cfg(test)]
-
-mod copying;
-mod host;
-mod hostkeys;
-mod keys;
-mod logins;
-mod losses;
-mod memory;
-mod program;
-mod running;
-mod wire;
+//! The operator's side of a test: a home directory, a cluster file and a person who answers.
 
 use std::{
     path::{Path, PathBuf},
@@ -33,7 +20,7 @@ use banister::{
 use russh::keys::{PrivateKey, ssh_key::LineEnding};
 use secrecy::SecretString;
 
-use host::{Character, Host, new_key};
+use super::host::{Character, Host, new_key};
 
 /// Long enough for a busy machine, short enough for a test that hangs to fail.
 pub(crate) const SOON: Duration = Duration::from_secs(20);

@@ -1,0 +1,4 @@
+//! Tests that run only in Chinese.
+
+mod scale_out;
+mod words;

@@ -1,0 +1,13 @@
+//! The SSH remote against hosts in this process: real russh servers on loopback that run scripts as the current user.
+
+mod copying;
+mod host;
+mod hostkeys;
+mod keys;
+mod logins;
+mod losses;
+mod memory;
+mod program;
+mod running;
+mod setup;
+mod wire;

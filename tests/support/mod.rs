@@ -1,0 +1,8 @@
+//! What several groups of tests share.
+
+pub mod fixtures;
+pub mod harness;
+pub mod live;
+pub mod look;
+pub mod pictures;
+pub mod terminal;

@@ -1,0 +1,12 @@
+//! The benchmarks.
+
+mod flood;
+mod frame;
+mod rest;
+mod samples;
+mod start;
+
+pub use flood::flood;
+pub use frame::frames;
+pub use rest::{idle, memory};
+pub use start::{scale_out, start};
