@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::{SAMPLE, SMALL, errors, lines, read, refusal};
+use super::samples::{SAMPLE, SMALL, errors, lines, read, refusal};
 use crate::{
     cluster::file::{MAX_BYTES, load},
     lang::is_hidden,

@@ -2,59 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{FileErrors, parse};
-use crate::cluster::{BinarySource, Cluster, EtcdLayout, FirewallChoice, KubeLayout, Role};
-
-mod hostile;
-
-const SAMPLE: &str = "\
-cluster: prod
-domain: example.com                       # a node's Kubernetes name is NAME.DOMAIN
-ssh: { user: root, port: 22, identity_file: ~/.ssh/id_ed25519, known_hosts: ~/.ssh/known_hosts }
-masters:
-  - { name: master01, address: 10.10.33.37 }
-  - { name: master02, address: 10.10.33.38 }
-  - { name: master03, address: 10.10.33.39 }
-  # New ones.
-  - { name: master04, address: 10.10.33.40 }
-  - { name: master05, address: 10.10.33.41 }
-workers:
-  - { name: node01, address: 10.10.33.51 }
-";
-
-/// The required keys. Tests append other keys.
-const SMALL: &str = "\
-cluster: prod
-masters:
-  - { name: a1, address: 10.0.0.1 }
-  - { name: a2, address: 10.0.0.2 }
-  - { name: a3, address: 10.0.0.3 }
-  # New ones.
-  - { name: a4, address: 10.0.0.4 }
-  - { name: a5, address: 10.0.0.5 }
-";
-
-fn read(text: &str) -> Result<Cluster, FileErrors> {
-    parse(text, Path::new("cluster.yaml"), Some(Path::new("/home/ops")))
-}
-
-fn errors(text: &str) -> String {
-    read(text).expect_err("the file should have been refused").to_string()
-}
-
-/// Problems of `SMALL` with `more` appended. `more` starts on line 9.
-fn refusal(more: &str) -> String {
-    errors(&format!("{SMALL}{more}"))
-}
-
-fn with(more: &str) -> Cluster {
-    read(&format!("{SMALL}{more}")).unwrap()
-}
-
-/// One line per item.
-fn lines<T>(items: impl IntoIterator<Item = T>, line: impl Fn(T) -> String) -> String {
-    items.into_iter().map(|item| line(item) + "\n").collect::<Vec<_>>().concat()
-}
+use super::samples::{SAMPLE, SMALL, errors, lines, read, refusal, with};
+use crate::cluster::{
+    BinarySource, EtcdLayout, FirewallChoice, KubeLayout, Role,
+    file::{build, hosts, layout, parse},
+};
 
 #[test]
 fn the_sample_reads_with_the_runbooks_layout() {
@@ -409,7 +361,7 @@ fn node_names_longer_than_kubernetes_takes_are_refused() {
 
 #[test]
 fn the_readmes_sample_is_a_cluster_file() {
-    let readme = include_str!("../../../README.md");
+    let readme = include_str!("../../../../README.md");
     let sample = readme.split("```yaml\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
     let cluster =
         parse(&format!("\n{sample}").replace("\n   ", "\n"), Path::new("README.md"), Some(Path::new("/home/ops")))
@@ -419,15 +371,15 @@ fn the_readmes_sample_is_a_cluster_file() {
 
 #[test]
 fn every_key_is_documented() {
-    let reference = include_str!("../../../assets/cluster-file.md");
+    let reference = include_str!("../../../../assets/cluster-file.md");
     let groups = [
-        ("", super::build::TOP),
-        ("", super::hosts::HOST),
-        ("", super::hosts::SSH),
-        ("etcd.", super::layout::ETCD),
-        ("kubernetes.", super::layout::KUBERNETES),
-        ("kubernetes.calico.", super::layout::CALICO),
-        ("etcd_binaries.", super::layout::BINARIES),
+        ("", build::TOP),
+        ("", hosts::HOST),
+        ("", hosts::SSH),
+        ("etcd.", layout::ETCD),
+        ("kubernetes.", layout::KUBERNETES),
+        ("kubernetes.calico.", layout::CALICO),
+        ("etcd_binaries.", layout::BINARIES),
         ("", "backup_dir, certificates.lifetime_days"),
     ];
     let keys = groups.iter().flat_map(|(place, keys)| keys.split(", ").map(move |key| format!("{place}{key}")));

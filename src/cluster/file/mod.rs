@@ -1,0 +1,26 @@
+//! Reads the cluster file and reports all problems at once.
+//!
+//! The modules in order: `load` (the text), `tree` (YAML with line numbers), `fields` (known keys, types), `check` (single
+//! values), `build` (the schema), `cross` (duplicates and contradictions). Only a syntax error stops the checks early.
+
+mod build;
+mod check;
+mod cross;
+mod edit;
+mod fields;
+mod hosts;
+mod layout;
+mod load;
+mod problem;
+mod reader;
+#[cfg(test)]
+mod tests;
+mod tree;
+mod write;
+
+pub use edit::Edit;
+pub use load::{MAX_BYTES, load, parse};
+pub use problem::{FileErrors, Problem};
+use problem::{MAX_PROBLEMS, quoted};
+use reader::Reader;
+pub use write::write;

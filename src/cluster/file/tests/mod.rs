@@ -1,0 +1,5 @@
+//! Tests of the cluster file.
+
+mod hostile;
+mod keys;
+mod samples;
