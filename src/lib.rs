@@ -1,3 +1,6 @@
+//! banister is a program. Its modules are public only for its own tests and benchmarks: any commit can change them.
+//! `docs/compatibility.md` lists what does stay the same.
+//!
 #![doc = include_str!("README.md")]
 
 // First: its macros are used by the modules below.
@@ -12,6 +15,7 @@ pub mod engine;
 pub mod formats;
 pub mod guard;
 pub mod inspect;
+pub mod old_names;
 pub mod pki;
 pub mod practice;
 pub mod procedures;

@@ -9,7 +9,7 @@ use futures::future::join_all;
 
 use super::{
     Code,
-    cli::{Output, ReportArgs},
+    cli::{Output, ReportArgs, old_json},
     commands::no_tui::print_lines,
     paths,
 };
@@ -248,6 +248,7 @@ pub(super) fn print(cluster: &Cluster, args: &ReportArgs) -> Code {
         return Err(Outcome::Failed.code());
     };
     let text = match args.output {
+        Output::Json if args.has_old_keys => old_json(&report),
         Output::Json => serde_json::to_string_pretty(&report).unwrap_or_default(),
         Output::Markdown => report.markdown(),
     };

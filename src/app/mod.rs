@@ -7,13 +7,10 @@ use std::{
     sync::Arc,
 };
 
-use clap::{CommandFactory as _, FromArgMatches as _};
-
 mod address;
 mod cli;
 mod commands;
 mod debug;
-mod help;
 mod history;
 mod paths;
 mod session;
@@ -52,10 +49,7 @@ pub fn main() -> ExitCode {
     if let Err(e) = color_eyre::install() {
         eprintln!("banister: {e}");
     }
-    // For invalid usage, clap itself exits with 2, the documented code.
-    lang::choose(help::asked(std::env::args()).unwrap_or_else(|| lang::from_locale(|v| std::env::var(v).ok())));
-    let matches = help::in_language(Cli::command()).get_matches();
-    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|e| e.exit());
+    let cli = cli::read();
     let log = match debug::start(cli.debug) {
         Ok(log) => log,
         Err(e) => return ExitCode::from(bad_input(e)),

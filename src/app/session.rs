@@ -103,7 +103,7 @@ impl Run {
         let before: usize = self.engine.earlier.iter().map(|step| step.undo.len()).sum();
         let (outcome, why) = self.engine.run_after(done, &self.steps, self.task.through).await;
         let complete = match self.task.goal {
-            Goal::Undo if changes_masters(&self.cx.stamp) => {
+            Goal::Undo if changes_masters(&self.cx) => {
                 complete_after_undo(before, self.undone().map(|undone| before.saturating_sub(undone)))
             }
             // Only a scale-out that was unfinished gets the mark.
@@ -127,8 +127,8 @@ impl Run {
 }
 
 /// Whether this procedure adds or removes masters. Others need no mark on the hosts.
-fn changes_masters(stamp: &str) -> bool {
-    Stamp::parse(stamp).is_some_and(|stamp| !stamp.hosts.is_empty())
+fn changes_masters(cx: &Ctx) -> bool {
+    Stamp::of_cluster(&cx.stamp, &cx.cluster).is_some_and(|stamp| !stamp.hosts.is_empty())
 }
 
 /// Whether a scale-out counts as complete after an undo, so that the next run does not continue it. `None` if the undo
@@ -283,7 +283,10 @@ impl Session {
         run_log.write(run).and_then(|()| run_log.write(preflight_record(&cx.observed))).map_err(in_words)?;
         let run = format!("{} {name}", cx.cluster.name);
         // An undo must work when the masters that it removes are down.
-        let removed = Stamp::parse(&cx.stamp).filter(|_| task.goal == Goal::Undo).map(|s| s.hosts).unwrap_or_default();
+        let removed = Stamp::of_cluster(&cx.stamp, &cx.cluster)
+            .filter(|_| task.goal == Goal::Undo)
+            .map(|s| s.hosts)
+            .unwrap_or_default();
         let locked = cx.cluster.by_address().filter(|n| !removed.contains(&n.name));
         let claim = |n: &Node| Claim::new(self.remote.clone(), n.name.clone(), &operator_name(), &run);
         let engine = Engine {

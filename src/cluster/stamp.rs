@@ -3,7 +3,8 @@
 
 use std::{collections::BTreeSet, fmt};
 
-use super::HostName;
+use super::{Cluster, HostName};
+use crate::pki::sha256_hex;
 
 const PREFIX: &str = "banister-";
 const COMPLETE: &str = ".complete";
@@ -33,6 +34,23 @@ impl Stamp {
         Some(Self { at, procedure, hosts })
     }
 
+    /// Like [`Self::parse`], but also finds procedure and hosts of a name in the first released form, such as
+    /// `banister-20261123T180000Z-3f9a1c`. That has only a checksum of the masters, so it needs their cluster file.
+    pub fn of_cluster(name: &str, cluster: &Cluster) -> Option<Self> {
+        let stamp = Self::parse(name)?;
+        let masters: Vec<_> = cluster.masters.target().map(|node| node.name.as_str()).collect();
+        let matches = |first_new: &usize| {
+            let (existing, new) = masters.split_at(*first_new);
+            sha256_hex(format!("{}+{}", existing.join(","), new.join(",")).as_bytes())[..6] == stamp.procedure
+        };
+        let Some(first_new) = (1..masters.len()).find(matches) else { return Some(stamp) };
+        Some(Self {
+            at: stamp.at,
+            procedure: ADD.into(),
+            hosts: masters[first_new..].iter().map(HostName::new).collect(),
+        })
+    }
+
     /// Directory next to the backups that marks the procedure as complete.
     pub fn complete(name: &str) -> String {
         format!("{name}{COMPLETE}")
@@ -48,10 +66,23 @@ impl fmt::Display for Stamp {
 }
 
 /// The latest procedure for a host, and whether it is complete. `names` are the entries of backup directories.
-pub fn latest<'a>(names: &'a BTreeSet<String>, host: &'a HostName) -> Option<(Stamp, bool)> {
+pub fn latest(names: &BTreeSet<String>, host: &HostName) -> Option<(Stamp, bool)> {
+    latest_by(names, host, Stamp::parse)
+}
+
+/// Whether the latest procedure for a master adds it, and is not complete.
+pub fn is_adding(names: &BTreeSet<String>, host: &HostName, cluster: &Cluster) -> bool {
+    let latest = latest_by(names, host, |name| Stamp::of_cluster(name, cluster));
+    latest.is_some_and(|(stamp, is_complete)| stamp.procedure == ADD && !is_complete)
+}
+
+fn latest_by<'a>(
+    names: &'a BTreeSet<String>,
+    host: &HostName,
+    parse: impl Fn(&str) -> Option<Stamp>,
+) -> Option<(Stamp, bool)> {
     let of_mark = |n: &'a String| n.strip_suffix(COMPLETE).unwrap_or(n);
-    let stamps =
-        names.iter().map(of_mark).filter_map(|n| Some((Stamp::parse(n)?, names.contains(&Stamp::complete(n)))));
+    let stamps = names.iter().map(of_mark).filter_map(|n| Some((parse(n)?, names.contains(&Stamp::complete(n)))));
     stamps.filter(|(s, _)| s.hosts.contains(host)).max_by_key(|(s, _)| s.at)
 }
 
@@ -71,6 +102,25 @@ mod tests {
         for other in ["x", "banister-yesterday-add-m4", &Stamp::complete(name), &Stamp::complete(renew)] {
             assert_eq!(Stamp::parse(other), None, "{other}");
         }
+    }
+
+    #[test]
+    fn the_cluster_file_tells_the_hosts_of_a_name_with_a_checksum() {
+        let cluster = |last: &str| {
+            let text = format!(
+                "cluster: c\nmasters: [{{ name: a, address: 10.0.0.1 }}, {{ name: b, address: 10.0.0.2 }}, {{ name: {last}, address: 10.0.0.3 }}]"
+            );
+            crate::cluster::file::parse(&text, "c.yaml".as_ref(), None).unwrap()
+        };
+        let name = "banister-20261123T180000Z-830da1";
+        let mut names = BTreeSet::from([name.to_owned()]);
+        let adding = |names: &BTreeSet<String>, last| {
+            ["a", "b", "c"].map(|host| is_adding(names, &HostName::new(host), &cluster(last)))
+        };
+        assert_eq!(adding(&names, "c"), [false, true, true]);
+        assert_eq!(adding(&names, "d"), [false; 3], "another cluster file");
+        names.insert(Stamp::complete(name));
+        assert_eq!(adding(&names, "c"), [false; 3]);
     }
 
     #[test]

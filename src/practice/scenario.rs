@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 use serde::{Deserialize, de::DeserializeOwned};
 
 use super::{faults::Fault, kube::layout::KubeParts};
-use crate::{cluster::Role, lang::Words};
+use crate::{cluster::Role, lang::Words, old_names};
 
 /// Built-in scenarios by name. The first one is the default.
 const BUILT_IN: [(&str, &str); 9] = [
@@ -185,10 +185,16 @@ impl Scenario {
         BUILT_IN.iter().map(|(name, _)| *name)
     }
 
+    /// `None` if no built-in scenario has this name.
+    pub fn built_in(name: &str) -> Option<Result<Self, ScenarioError>> {
+        let (name, text) = BUILT_IN.iter().find(|(known, _)| *known == old_names::SCENARIOS.today(name))?;
+        Some(Self::parse(name, text))
+    }
+
     /// Finds a built-in scenario by name, or reads a scenario file.
     pub fn find(name: &str) -> Result<Self, ScenarioError> {
-        if let Some((name, text)) = BUILT_IN.iter().find(|(known, _)| *known == name) {
-            return Self::parse(name, text);
+        if let Some(scenario) = Self::built_in(name) {
+            return scenario;
         }
         if !name.contains(['/', '.']) {
             let known = Self::names().collect::<Vec<_>>().join(", ");
@@ -200,7 +206,11 @@ impl Scenario {
     }
 
     pub fn parse(name: &str, text: &str) -> Result<Self, ScenarioError> {
-        Ok(Self { name: name.to_owned(), ..read_yaml(name, text)? })
+        let mut scenario = Self { name: name.to_owned(), ..read_yaml(name, text)? };
+        // The old list of new masters also says that they are not part of the cluster yet.
+        let joining = scenario.cluster.get(old_names::JOIN.old).and_then(serde_yaml::Value::as_sequence);
+        scenario.new.extend(joining.into_iter().flatten().filter_map(|host| Some(host["name"].as_str()?.to_owned())));
+        Ok(scenario)
     }
 }
 

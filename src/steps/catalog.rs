@@ -1,10 +1,13 @@
 //! All kinds of steps, and which of them an undo reverses.
 
 use super::{backup, calico, certs, clients, control_plane, copy, etcd, host, kubeadm, node, verify};
-use crate::engine::{
-    About, Phase,
-    run_log::{Line, Record},
-    undo::{self, Begun},
+use crate::{
+    engine::{
+        About, Phase,
+        run_log::{Line, Record},
+        undo::{self, Begun},
+    },
+    old_names,
 };
 
 /// All kinds of steps. Old run logs can name any of them.
@@ -64,12 +67,7 @@ pub const KINDS: [&About; 51] = [
 
 /// Facts about a kind of step. `word` comes from a run log, so it can be an old name.
 pub fn about(word: &str) -> Option<&'static About> {
-    let kind = match word {
-        "etcd.rehearse" => "etcd.test-tls",
-        "etcd.joiner-certs" => "etcd.new-master-certs",
-        "proof.final" => "verify.final",
-        word => word,
-    };
+    let kind = old_names::STEP_KINDS.today(word);
     KINDS.into_iter().find(|a| a.kind == kind)
 }
 

@@ -228,7 +228,7 @@ impl Ctx {
 
     /// Makes an undo use a master that answers, where the one in its run log has died or left since.
     pub fn through_current_master(&self, mut begun: Vec<Begun>) -> Vec<Begun> {
-        let added = Stamp::parse(&self.stamp).map(|stamp| stamp.hosts).unwrap_or_default();
+        let added = Stamp::of_cluster(&self.stamp, &self.cluster).map(|stamp| stamp.hosts).unwrap_or_default();
         let Some(master) = self.answering().find(|master| !added.contains(&master.name)) else { return begun };
         for action in begun.iter_mut().flat_map(|step| &mut step.undo) {
             if self.answering().all(|master| master.name != action.host()) {

@@ -4,6 +4,7 @@ use super::{begun, prelude::*};
 use crate::{
     cluster::{Cluster, Stamp, stamp},
     engine::run_log::{Line, Record},
+    old_names,
     remote::{Io, Looking, SharedRemote, op::Owner, run_ok},
 };
 
@@ -47,12 +48,14 @@ pub fn unfinished<'a>(procedure: &str, last: &str, cluster: &Cluster, lines: &'a
     let mut ended = false;
     for line in lines {
         match &line.record {
-            Record::Outcome { step, error: None, .. } | Record::Found { step, .. } => ended |= *step == last,
+            Record::Outcome { step, error: None, .. } | Record::Found { step, .. } => {
+                ended |= old_names::STEP_KINDS.today(step) == last
+            }
             Record::ActionUndone { .. } => ended = false,
             _ => {}
         }
     }
-    let same = Stamp::parse(stamp).is_some_and(|s| same(&s, &fresh(procedure, cluster, s.at)));
+    let same = Stamp::of_cluster(stamp, cluster).is_some_and(|s| same(&s, &fresh(procedure, cluster, s.at)));
     (same && !ended && (!begun(lines).is_empty() || super::last_removal(lines).is_some())).then_some(stamp)
 }
 

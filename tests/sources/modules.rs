@@ -8,6 +8,7 @@ use crate::sources::tree::{files_ending, root};
 
 const ORDER: &[&str] = &[
     "lang",
+    "old_names",
     "pki",
     "cluster",
     "formats",

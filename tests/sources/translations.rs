@@ -9,7 +9,7 @@ use crate::sources::{
 };
 
 /// Files with translations of texts that are not in `tr!`. Other tests compare them with their English texts.
-const ELSEWHERE: [&str; 1] = ["cli"]; // src/app/cli.rs, against clap's own texts
+const ELSEWHERE: [&str; 1] = ["cli"]; // src/app/cli/args.rs, against clap's own texts
 
 #[test]
 fn the_sources_keep_to_the_rules_of_texts() {

@@ -77,3 +77,4 @@
 "Add masters to a cluster of kubeadm": "为 kubeadm 集群添加 master"
 "Replace a dead master": "替换故障的 master"
 "Monday morning, nothing answers: renew certificates": "周一早上，全都无应答：续期证书"
+"banister: these names still work, but have new ones: {names}": "banister：以下名称仍然可用，但已有新名称：{names}"

@@ -139,7 +139,7 @@ fn list() {
 /// Built-in scenario with the name given as FILE. `None` if there is a file with that name.
 pub fn named(file: &Path) -> Option<Scenario> {
     let name = file.to_str().filter(|_| !file.exists())?;
-    Scenario::names().find(|known| *known == name).and_then(|name| Scenario::find(name).ok())
+    Scenario::built_in(name)?.ok()
 }
 
 /// Prints the report of the latest practice run of a scenario.

@@ -27,9 +27,9 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         reader.report(host.line, what, trs!("move it into the `ssh` settings of that host"));
     }
     let ssh = hosts::ssh(ssh);
-    let masters = hosts::list(&mut fields, Role::Existing);
-    let etcd_hosts = hosts::list(&mut fields, Role::Etcd);
-    let workers = hosts::list(&mut fields, Role::Worker);
+    let masters = hosts::masters(&mut fields);
+    let etcd_hosts = hosts::list(&mut fields, "etcd", Role::Etcd);
+    let workers = hosts::list(&mut fields, "workers", Role::Worker);
 
     let mut layout = fields.mapping("layout", "backup_dir, etcd, kubernetes");
     let mut backup_dir = PathBuf::from("/root/backup");

@@ -2,11 +2,7 @@
 
 use std::{collections::HashMap, hash::Hash, net::IpAddr, path::Path};
 
-use super::{
-    Reader,
-    fields::Spot,
-    hosts::{Host, list_key},
-};
+use super::{Reader, fields::Spot, hosts::Host};
 use crate::cluster::{EtcdLayout, KubeLayout, Notice, Role, SshSettings};
 
 /// Reports hosts with the same name, address or SSH target.
@@ -39,8 +35,13 @@ fn earlier<'h, K: Hash + Eq>(seen: &mut HashMap<K, &'h Host>, key: K, host: &'h 
     (!std::ptr::eq(first, host)).then_some(first)
 }
 
-/// SSH target: host, port and bastion.
-type Login = (String, u16, Option<String>);
+/// Where SSH connects to.
+#[derive(PartialEq, Eq, Hash)]
+struct Login {
+    target: String,
+    port: u16,
+    jump: Option<String>,
+}
 
 fn login(host: &Host, all: &SshSettings) -> Option<Login> {
     let target = match &host.ssh.host {
@@ -48,14 +49,14 @@ fn login(host: &Host, all: &SshSettings) -> Option<Login> {
         None => host.address.as_ref()?.value.to_string(),
     };
     let port = host.ssh.port.or(all.port).unwrap_or(22);
-    Some((target, port, host.ssh.jump.clone().or_else(|| all.jump.clone())))
+    Some(Login { target, port, jump: host.ssh.jump.clone().or_else(|| all.jump.clone()) })
 }
 
 /// Reports a host with the same name and address as an earlier one.
 fn report_same_host(reader: &Reader<'_>, host: &Host, first: &Host) {
     let label = host.label();
     let line = first.line;
-    let role = list_key(first.role);
+    let role = first.list;
     if first.role == Role::Existing && host.role == Role::Worker {
         let what = tr!("{label} is a master (line {line}), so it cannot be a worker", label, line);
         let fix = trs!("remove it from `workers`: a master's apiserver uses the port of a worker's proxy");
@@ -69,7 +70,7 @@ fn report_same_host(reader: &Reader<'_>, host: &Host, first: &Host) {
 fn report_same_name(reader: &Reader<'_>, host: &Host, first: &Host) {
     let Some(name) = &host.name else { return };
     let line = first.line;
-    let role = list_key(first.role);
+    let role = first.list;
     let what = tr!("the name `{name}` is already used on line {line} (`{role}`)", name = name.value, line, role);
     reader.report(name.line, what, trs!("give each host a unique name"));
 }
@@ -81,7 +82,7 @@ fn report_same_address(reader: &Reader<'_>, host: &Host, first: &Host) {
         label = host.label(),
         other = first.label(),
         line = first.line,
-        role = list_key(first.role),
+        role = first.list,
         ip = address.value
     );
     reader.report(address.line, what, trs!("write each host's own address"));

@@ -1,11 +1,11 @@
-//! Changes `masters:` in the text of a cluster file. Comments and all other lines stay as they are.
+//! Changes the masters in the text of a cluster file. Comments and all other lines stay as they are.
 
-use std::net::IpAddr;
+use std::{cmp::Reverse, net::IpAddr, ops::Range};
 
 use saphyr_parser::{Event, Parser};
 
 use super::check;
-use crate::cluster::HostName;
+use crate::{cluster::HostName, old_names};
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Edit {
@@ -13,11 +13,32 @@ pub struct Edit {
     pub remove: Option<HostName>,
 }
 
-/// A value in an entry of `masters:`. The numbers are positions in the text.
+/// A list of hosts. The numbers here and below are positions in the text.
+struct List {
+    entries: Vec<Entry>,
+    end: usize,
+}
+
+struct Entry {
+    start: usize,
+    /// Only those with a single value.
+    fields: Vec<Field>,
+}
+
 struct Field {
-    entry: usize,
-    key: (String, usize),
-    value: (String, usize),
+    key: Scalar,
+    value: Scalar,
+}
+
+struct Scalar {
+    text: String,
+    at: usize,
+}
+
+/// New text for a part of the old one.
+struct Replacement {
+    range: Range<usize>,
+    text: String,
 }
 
 impl Edit {
@@ -31,51 +52,83 @@ impl Edit {
 
     /// The new text, which the caller must parse. `None` if the file does not have the master to remove.
     pub fn apply(&self, text: &str) -> Option<String> {
-        let (fields, end) = masters(text)?;
-        let line_start = |at: usize| text[..at].rfind('\n').map_or(0, |newline| newline + 1);
-        let newline = if text.contains("\r\n") { "\r\n" } else { "\n" };
-        let entries = self.add.iter().map(|(name, address)| format!("{{ name: {name}, address: \"{address}\" }}"));
-        let mut new = text.to_owned();
-        if text[end..].starts_with(']') {
-            let at = text[..end].rfind('}')? + 1;
-            new.insert_str(at, &entries.flat_map(|entry| [", ".to_owned(), entry]).collect::<String>());
-        } else {
-            let dash = text[..fields.first()?.entry].rfind('-')?;
-            let start = format!("{newline}{} ", &text[line_start(dash)..=dash]);
-            // Comments after the last entry are about the next key.
-            let mut at = text[..end].trim_end().len();
-            while text[line_start(at)..].trim_start().starts_with('#') {
-                at = text[..line_start(at)].trim_end().len();
-            }
-            new.insert_str(at, &entries.flat_map(|entry| [start.clone(), entry]).collect::<String>());
+        let masters = list(text, "masters")?;
+        let mut replacements = vec![self.append_to(&masters, text)?];
+        if let Some(host) = &self.remove {
+            let joining = list(text, old_names::JOIN.old).map(|list| list.entries).unwrap_or_default();
+            let named = masters.entries.iter().chain(&joining).filter(|entry| entry.has("name", host.plain()));
+            // An old master and the one that has replaced it can have the same name.
+            let is_old = host.plain() != host.as_str();
+            let entry = named.max_by_key(|entry| entry.has("remove", "true") == is_old)?;
+            replacements.push(entry.mark_as_removed(text)?);
         }
-        let Some(host) = &self.remove else { return Some(new) };
-        let is_removed =
-            |name: &Field| fields.iter().any(|f| f.entry == name.entry && f.key.0 == "remove" && f.value.0 == "true");
-        let named = fields.iter().filter(|field| field.key.0 == "name" && field.value.0 == host.plain());
-        // An old master and the one that has replaced it can have the same name.
-        let name = named.max_by_key(|name| is_removed(name) == (host.plain() != host.as_str()))?;
-        match fields.iter().find(|field| field.entry == name.entry && field.key.0 == "remove") {
-            Some(Field { value: (old, at), .. }) => {
-                new = format!("{}{}", &new[..*at], new[*at..].replacen(old, "true", 1));
-            }
-            None if text[name.entry..].starts_with('{') => new.insert_str(name.key.1, "remove: true, "),
-            None => {
-                let indent = " ".repeat(name.key.1 - line_start(name.key.1));
-                new.insert_str(name.key.1, &format!("remove: true{newline}{indent}"));
-            }
+        // From the end, so that the other positions stay valid.
+        replacements.sort_by_key(|replacement| Reverse(replacement.range.start));
+        let mut new = text.to_owned();
+        for Replacement { range, text } in replacements {
+            new.replace_range(range, &text);
         }
         Some(new)
     }
+
+    fn append_to(&self, list: &List, text: &str) -> Option<Replacement> {
+        let insert = |at: usize, separator: &str| {
+            let entry =
+                |(name, address): &(HostName, IpAddr)| format!("{separator}{{ name: {name}, address: \"{address}\" }}");
+            Replacement { range: at..at, text: self.add.iter().map(entry).collect::<Vec<_>>().concat() }
+        };
+        if text[list.end..].starts_with(']') {
+            return Some(insert(text[..list.end].rfind('}')? + 1, ", "));
+        }
+        let dash = text[..list.entries.first()?.start].rfind('-')?;
+        // Comments after the last entry are about the next key.
+        let mut at = text[..list.end].trim_end().len();
+        while text[line_start(text, at)..].trim_start().starts_with('#') {
+            at = text[..line_start(text, at)].trim_end().len();
+        }
+        Some(insert(at, &format!("{}{} ", newline(text), &text[line_start(text, dash)..=dash])))
+    }
 }
 
-/// The plain values of all masters, and the position at which their list ends.
-fn masters(text: &str) -> Option<(Vec<Field>, usize)> {
-    let mut fields = Vec::new();
+impl Entry {
+    fn field(&self, key: &str) -> Option<&Field> {
+        self.fields.iter().find(|field| field.key.text == key)
+    }
+
+    fn has(&self, key: &str, value: &str) -> bool {
+        self.field(key).is_some_and(|field| field.value.text == value)
+    }
+
+    fn mark_as_removed(&self, text: &str) -> Option<Replacement> {
+        if let Some(Field { value, .. }) = self.field("remove") {
+            // The value can be in quotes.
+            let start = value.at + text[value.at..].find(&value.text)?;
+            return Some(Replacement { range: start..start + value.text.len(), text: "true".into() });
+        }
+        let at = self.field("name")?.key.at;
+        let separator = if text[self.start..].starts_with('{') {
+            ", ".to_owned()
+        } else {
+            newline(text).to_owned() + &" ".repeat(at - line_start(text, at))
+        };
+        Some(Replacement { range: at..at, text: format!("remove: true{separator}") })
+    }
+}
+
+fn line_start(text: &str, at: usize) -> usize {
+    text[..at].rfind('\n').map_or(0, |newline| newline + 1)
+}
+
+fn newline(text: &str) -> &'static str {
+    if text.contains("\r\n") { "\r\n" } else { "\n" }
+}
+
+/// Finds the list under a key of the top level.
+fn list(text: &str, name: &str) -> Option<List> {
+    let mut entries: Vec<Entry> = Vec::new();
     let mut depth = 0;
-    let mut entry = 0;
-    let mut key = None::<(String, usize)>;
-    let mut inside = false;
+    let mut key = None::<Scalar>;
+    let mut is_inside = false;
     let body = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut parser = Parser::new_from_str(body);
     while let Some(Ok((event, span))) = parser.next_event() {
@@ -83,20 +136,28 @@ fn masters(text: &str) -> Option<(Vec<Field>, usize)> {
         let column = body[line..].chars().take(span.start.col()).map(char::len_utf8).sum::<usize>();
         let at = text.len() - body.len() + line + column;
         match event {
-            Event::Scalar(value, ..) => match key.take() {
-                Some(key) if inside && depth == 3 => fields.push(Field { entry, key, value: (value.into(), at) }),
-                Some(_) => {}
-                None => key = Some((value.into(), at)),
-            },
-            Event::SequenceStart(..) | Event::MappingStart(..) => {
-                inside |= key.take().is_some_and(|(key, _)| depth == 1 && key == "masters");
-                depth += 1;
-                if depth == 3 {
-                    entry = at;
+            Event::Scalar(value, ..) => {
+                let scalar = Scalar { text: value.into(), at };
+                match key.take() {
+                    Some(key) if is_inside && depth == 3 => {
+                        entries.last_mut()?.fields.push(Field { key, value: scalar })
+                    }
+                    Some(_) => {}
+                    None => key = Some(scalar),
                 }
             }
-            Event::SequenceEnd if inside && depth == 2 => return Some((fields, at)),
-            Event::SequenceEnd | Event::MappingEnd => (depth, key) = (depth - 1, None),
+            Event::SequenceStart(..) | Event::MappingStart(..) => {
+                is_inside |= key.take().is_some_and(|key| depth == 1 && key.text == name);
+                depth += 1;
+                if is_inside && depth == 3 {
+                    entries.push(Entry { start: at, fields: Vec::new() });
+                }
+            }
+            Event::SequenceEnd if is_inside && depth == 2 => return Some(List { entries, end: at }),
+            Event::SequenceEnd | Event::MappingEnd => {
+                depth -= 1;
+                key = None;
+            }
             _ => {}
         }
     }

@@ -8,7 +8,7 @@ use super::{
     quoted,
     tree::{Entry, Kind, Value},
 };
-use crate::lang::is_hidden;
+use crate::{lang::is_hidden, old_names};
 
 pub(super) struct Spot<T> {
     pub(super) line: usize,
@@ -21,10 +21,17 @@ pub(super) struct Fields<'r> {
     /// Dotted path, such as `layout.etcd`; empty for the top level.
     place: String,
     pub(super) line: usize,
+    /// By today's name of the key.
     entries: BTreeMap<String, Spot<Value>>,
+    /// How the file spells each key; see [`old_names::KEYS`].
+    spellings: BTreeMap<String, String>,
 }
 
 impl<'r> Fields<'r> {
+    fn empty(reader: &'r Reader<'r>, place: String, line: usize) -> Self {
+        Self { reader, place, line, entries: BTreeMap::new(), spellings: BTreeMap::new() }
+    }
+
     /// Opens a mapping and reports unknown and duplicate keys. `None` if the value is not a mapping (reported). `known`
     /// lists the valid keys, separated by `, `.
     pub(super) fn open(reader: &'r Reader<'r>, value: Value, place: &str, known: &str) -> Option<Self> {
@@ -39,8 +46,15 @@ impl<'r> Fields<'r> {
                 return None;
             }
         };
-        let mut fields = Self { reader, place: place.into(), line: value.line, entries: BTreeMap::new() };
-        let is_known = |entry: &Entry| known.split(", ").any(|key| key == entry.key);
+        let mut fields = Self::empty(reader, place.into(), value.line);
+        let is_known = |entry: &Entry| {
+            let today = if entry.key == old_names::JOIN.old {
+                old_names::JOIN.today
+            } else {
+                old_names::KEYS.today(&entry.key)
+            };
+            known.split(", ").any(|key| key == today)
+        };
         let (right, unknown): (Vec<_>, Vec<_>) = entries.into_iter().partition(is_known);
         for entry in right {
             fields.put(entry);
@@ -57,16 +71,29 @@ impl<'r> Fields<'r> {
         let place = self.path(key);
         let value = self.take(key).map(|spot| spot.value).filter(|value| !matches!(value.kind, Kind::Null));
         let fields = value.and_then(|value| Self::open(self.reader, value, &place, known));
-        fields.unwrap_or(Self { reader: self.reader, place, line: 0, entries: BTreeMap::new() })
+        fields.unwrap_or_else(|| Self::empty(self.reader, place, 0))
     }
 
-    fn put(&mut self, Entry { key, line, value }: Entry) {
+    fn put(&mut self, Entry { key: spelling, line, value }: Entry) {
+        let key = old_names::KEYS.today(&spelling).to_owned();
         if let Some(first) = self.entries.get(&key) {
-            let what = tr!("{key} is already set on line {line}", key = self.label(&key), line = first.line);
+            let other = self.label(&key);
+            let label = format!("`{}`", self.path(&spelling));
+            let what = if label == other {
+                tr!("{key} is already set on line {line}", key = label, line = first.line)
+            } else {
+                tr!(
+                    "{key} is another name of {other}, which is set on line {line}",
+                    key = label,
+                    other,
+                    line = first.line
+                )
+            };
             self.reader.report(line, what, trs!("remove one of the two"));
             return;
         }
         self.reader.lines.borrow_mut().insert(self.path(&key), line);
+        self.spellings.insert(key.clone(), spelling);
         self.entries.insert(key, Spot { line, value });
     }
 
@@ -100,9 +127,9 @@ impl<'r> Fields<'r> {
         if self.place.is_empty() { key.to_owned() } else { format!("{}.{key}", self.place) }
     }
 
-    /// Name of a key in messages: its path in backticks.
+    /// Name of a key in messages: its path in backticks, spelled as in the file.
     pub(super) fn label(&self, key: &str) -> String {
-        format!("`{}`", self.path(key))
+        format!("`{}`", self.path(self.spellings.get(key).map_or(key, String::as_str)))
     }
 
     /// Line of a key. `None` if it is missing or already removed.

@@ -7,8 +7,12 @@ use super::{
     fields::{Fields, Spot, kind_word},
     tree::{Kind, Value},
 };
-use crate::cluster::{HostName, Node, Role, SshSettings};
+use crate::{
+    cluster::{HostName, Node, Role, SshSettings},
+    old_names,
+};
 
+const MASTERS: &str = "masters";
 pub(super) const HOST: &str = "name, address, comment, ssh";
 const MASTER: &str = "name, address, comment, ssh, remove";
 pub(super) const SSH: &str = "host, user, port, identity_file, known_hosts, proxy_jump, sudo";
@@ -16,6 +20,8 @@ pub(super) const SSH: &str = "host, user, port, identity_file, known_hosts, prox
 /// A host of the file. Invalid values are `None`.
 pub(super) struct Host {
     pub(super) role: Role,
+    /// Key of the list that it is in.
+    pub(super) list: &'static str,
     pub(super) line: usize,
     pub(super) name: Option<Spot<HostName>>,
     pub(super) address: Option<Spot<IpAddr>>,
@@ -48,19 +54,17 @@ impl Host {
     }
 }
 
-pub(super) const fn list_key(role: Role) -> &'static str {
-    match role {
-        Role::Existing | Role::New | Role::Removed => "masters",
-        Role::Etcd => "etcd",
-        Role::Worker => "workers",
-    }
+/// Reads the masters, which are required. Those under the old key for new masters come last.
+pub(super) fn masters(root: &mut Fields<'_>) -> Vec<Host> {
+    let mut hosts = list(root, MASTERS, Role::Existing);
+    hosts.extend(list(root, old_names::JOIN.old, Role::Existing));
+    hosts
 }
 
-/// Reads one of the two lists of hosts. `masters` is required. An empty list counts as missing.
-pub(super) fn list(root: &mut Fields<'_>, role: Role) -> Vec<Host> {
+/// Reads a list of hosts. An empty list counts as missing.
+pub(super) fn list(root: &mut Fields<'_>, key: &'static str, role: Role) -> Vec<Host> {
     let reader = root.reader;
-    let key = list_key(role);
-    let is_required = role == Role::Existing;
+    let is_required = key == MASTERS;
     let add = trs!("list all masters, each as `- { name: …, address: … }`");
     let Some(Spot { line, value }) = root.take(key) else {
         if is_required {
@@ -70,7 +74,7 @@ pub(super) fn list(root: &mut Fields<'_>, role: Role) -> Vec<Host> {
     };
     match value.kind {
         Kind::List(items) if !items.is_empty() => {
-            return items.into_iter().filter_map(|item| host(reader, item, role)).collect();
+            return items.into_iter().filter_map(|item| host(reader, item, key, role)).collect();
         }
         Kind::List(_) | Kind::Null if is_required => reader.report(line, tr!("`{key}` has no hosts", key), add),
         Kind::List(_) | Kind::Null | Kind::Reported => {}
@@ -83,8 +87,7 @@ pub(super) fn list(root: &mut Fields<'_>, role: Role) -> Vec<Host> {
     Vec::new()
 }
 
-fn host(reader: &Reader<'_>, item: Value, role: Role) -> Option<Host> {
-    let key = list_key(role);
+fn host(reader: &Reader<'_>, item: Value, key: &'static str, role: Role) -> Option<Host> {
     if let Kind::Text(_) | Kind::Null = item.kind {
         let what = tr!("an entry of `{key}` has no name and address", key);
         reader.report(item.line, what, trs!("write `- { name: …, address: … }`"));
@@ -99,7 +102,7 @@ fn host(reader: &Reader<'_>, item: Value, role: Role) -> Option<Host> {
     let role = if is_removed { Role::Removed } else { role };
     let settings = fields.mapping("ssh", SSH);
     let ssh_host_line = settings.line_of("host");
-    Some(Host { role, line, name, address, comment, ssh: ssh(settings), ssh_host_line })
+    Some(Host { role, list: key, line, name, address, comment, ssh: ssh(settings), ssh_host_line })
 }
 
 /// Reads an `ssh` mapping.

@@ -1,4 +1,4 @@
-//! Translates the help of the command line. clap creates it in English, from the doc comments of [`super::cli`].
+//! Translates the help of the command line. clap creates it in English, from the doc comments of [`super::args`].
 
 use clap::{ArgAction, Command};
 
@@ -79,7 +79,7 @@ mod tests {
 
     #[test]
     fn every_text_of_the_help_has_its_chinese_and_none_is_left_over() {
-        let mut command = super::super::cli::Cli::command();
+        let mut command = crate::app::cli::Cli::command();
         command.build();
         let mut english = BTreeSet::new();
         texts(&command, &mut english);
@@ -95,8 +95,8 @@ mod tests {
     fn the_language_is_found_before_clap_reads() {
         let told = |args: &[&str]| asked(args.iter().map(|a| (*a).to_owned()));
         assert_eq!(told(&["banister", "--lang", "zh", "--help"]), Some(Lang::Chinese));
-        assert_eq!(told(&["banister", "run", "--lang=en", "x"]), Some(Lang::English));
-        assert_eq!(told(&["banister", "run", "--lang"]), None);
+        assert_eq!(told(&["banister", "apply", "--lang=en", "x"]), Some(Lang::English));
+        assert_eq!(told(&["banister", "apply", "--lang"]), None);
         assert_eq!(told(&["banister", "--", "--lang", "zh"]), None);
         assert_eq!(told(&["banister", "--lang", "fr"]), None);
     }

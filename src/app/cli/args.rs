@@ -1,24 +1,25 @@
-//! The command line.
+//! The commands and flags. Their doc comments are the help.
 
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
-use super::{Extras, Task};
 use crate::{
+    app::{Extras, Task},
     engine::{Phase, Risk},
     inspect::Severity,
     lang::{self, Lang},
+    old_names,
     ui::{
         Goal, Theme,
         theme::{Background, Colors, Signs},
     },
 };
 
-/// Adds and replaces masters of a running Kubernetes cluster, or renews its certificates, over SSH.
+/// Checks a running Kubernetes cluster, adds, replaces and removes masters, and renews certificates, over SSH.
 #[derive(Debug, Parser)]
 #[command(version, about, after_help = EXIT_CODES)]
-pub(super) struct Cli {
+pub struct Cli {
     /// Without a command: a start screen with your cluster files, unfinished runs and practice
     #[command(subcommand)]
     pub command: Option<Command>,
@@ -34,7 +35,7 @@ pub(super) struct Cli {
 }
 
 #[derive(Debug, Clone, Copy, Args)]
-pub(super) struct Looks {
+pub struct Looks {
     #[arg(
         long,
         global = true,
@@ -49,7 +50,7 @@ pub(super) struct Looks {
 impl Looks {
     /// These flags count before the environment.
     pub fn theme(self) -> Theme {
-        let theme = Theme::detect(|name| std::env::var(name).ok());
+        let theme = Theme::detect(variable);
         // Chinese was asked for or is the locale's: the terminal shows more than ASCII, whatever else the locale says.
         let more = theme.signs == Signs::Ascii && lang::current() == Lang::Chinese;
         Theme {
@@ -60,11 +61,21 @@ impl Looks {
     }
 }
 
+/// An environment variable. If it is not set, its old name counts.
+fn variable(name: &str) -> Option<String> {
+    let read = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
+    if name != old_names::COLOR_VARIABLE.today {
+        return read(name);
+    }
+    let value = read(name).or_else(|| read(old_names::COLOR_VARIABLE.old))?;
+    Some(old_names::COLORS.today(&value).into())
+}
+
 const EXIT_CODES: &str = "Exit codes: 0 done; 1 a step failed; 2 bad input or usage; 3 stopped early: you declined, or --auto-approve \
     did not cover a step; 4 blocked by a preflight or safety check.";
 
 #[derive(Debug, Subcommand)]
-pub(super) enum Command {
+pub enum Command {
     /// Practice on a simulated cluster, with the same screens and steps
     Practice(PracticeArgs),
     /// Check every host and etcd; changes nothing
@@ -81,19 +92,19 @@ pub(super) enum Command {
         #[arg(long, value_name = "FILE")]
         save: Option<PathBuf>,
     },
-    /// Show every command, diff and undo; changes nothing
+    /// Show the commands, diffs and undo of `apply`; changes nothing
     Plan {
-        /// Cluster file
+        /// Cluster file or saved cluster
         file: PathBuf,
         /// Last phase to show
         #[arg(long, value_name = "PHASE")]
         stop_after: Option<Phase>,
     },
-    /// Add the new masters of the cluster file, one approved step at a time
+    /// Add, replace and remove masters, so that the cluster matches its file
     Apply(ApplyArgs),
     /// Renew certificates on all hosts, also when everything has expired
     Renew(RenewArgs),
-    /// Undo the latest change, the last step first
+    /// Undo the latest change, the last step first; a removed master stays removed
     Undo(UndoArgs),
     /// Show who did what, when and where, and what can still be undone
     Report(ReportArgs),
@@ -105,7 +116,7 @@ pub(super) enum Command {
 
 /// How to run without a screen.
 #[derive(Debug, Clone, Copy, Default, Args)]
-pub(super) struct NoTui {
+pub struct NoTui {
     /// Print plain lines instead of full-screen panels; needs no terminal
     #[arg(long)]
     pub no_tui: bool,
@@ -116,7 +127,7 @@ pub(super) struct NoTui {
 
 /// Options of a run, on real or simulated hosts.
 #[derive(Debug, Default, Args)]
-pub(super) struct RunArgs {
+pub struct RunArgs {
     /// Last phase to run
     #[arg(long, value_name = "PHASE")]
     pub stop_after: Option<Phase>,
@@ -134,7 +145,7 @@ pub(super) struct RunArgs {
 }
 
 impl RunArgs {
-    pub(super) fn extras(&self, theme: Theme) -> Extras {
+    pub(in crate::app) fn extras(&self, theme: Theme) -> Extras {
         let two_person_approval = self.two_person_approval;
         Extras { record: self.record.clone(), theme, two_person_approval, ..Extras::default() }
     }
@@ -142,7 +153,7 @@ impl RunArgs {
 
 #[derive(Debug, Default, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "flags of a command line")]
-pub(super) struct PracticeArgs {
+pub struct PracticeArgs {
     /// Scenario or drill (see --list), or a file
     #[arg(default_value = "etcd-3.4")]
     pub scenario: String,
@@ -154,7 +165,7 @@ pub(super) struct PracticeArgs {
     pub quiz: bool,
     #[command(flatten)]
     pub run: RunArgs,
-    /// Practice undoing: the simulated cluster already has its new masters
+    /// Practice undoing: the scenario's change is already made
     #[arg(long, conflicts_with = "stop_after")]
     pub undo: bool,
     /// Run the simulation faster than real time
@@ -170,15 +181,15 @@ pub(super) struct PracticeArgs {
 
 impl PracticeArgs {
     /// For `undo SCENARIO`.
-    pub(super) fn undo(scenario: String, args: &UndoArgs) -> Self {
+    pub(in crate::app) fn undo(scenario: String, args: &UndoArgs) -> Self {
         let run = RunArgs { no_tui: args.no_tui, on_failure: OnFailure::Stop, ..RunArgs::default() };
         Self { scenario, run, undo: true, ..Self::default() }
     }
 }
 
 #[derive(Debug, Args)]
-pub(super) struct UndoArgs {
-    /// Cluster file, or a scenario of `practice --list`
+pub struct UndoArgs {
+    /// Cluster file, saved cluster, address of one of its masters, or a scenario of `practice --list`
     pub file: PathBuf,
     #[command(flatten)]
     pub no_tui: NoTui,
@@ -188,23 +199,26 @@ pub(super) struct UndoArgs {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct ReportArgs {
-    /// Cluster file, or a scenario of `practice --list`
+pub struct ReportArgs {
+    /// Cluster file, saved cluster, address of one of its masters, or a scenario of `practice --list`
     pub file: PathBuf,
     /// Output format
     #[arg(long, short, default_value = "markdown")]
     pub output: Output,
+    /// Whether the JSON was asked for with [`old_names::REPORT_JSON`].
+    #[arg(skip)]
+    pub has_old_keys: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(super) enum Output {
+pub enum Output {
     Markdown,
     Json,
 }
 
 /// Lowest severity of a finding with which a check fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(super) enum FailOn {
+pub enum FailOn {
     Warning,
     Blocker,
 }
@@ -220,14 +234,14 @@ impl From<FailOn> for Severity {
 
 /// Output of a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(super) enum Format {
+pub enum Format {
     Text,
     Json,
 }
 
 #[derive(Debug, Args)]
-pub(super) struct ApplyArgs {
-    /// Cluster file
+pub struct ApplyArgs {
+    /// Cluster file or saved cluster
     pub file: PathBuf,
     #[command(flatten)]
     pub run: RunArgs,
@@ -240,13 +254,13 @@ pub(super) struct ApplyArgs {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct RenewArgs {
-    /// Cluster file, saved cluster, or address of one of its masters
+pub struct RenewArgs {
+    /// Cluster file, saved cluster, address of one of its masters, or a scenario of `practice --list`
     pub file: PathBuf,
     /// Renew certificates that expire within this number of days
     #[arg(long, value_name = "DAYS", default_value = "30d", value_parser = days)]
     pub within: u16,
-    /// Renew all certificates
+    /// Renew regardless of the expiry date; a CA is never renewed
     #[arg(long, conflicts_with = "within")]
     pub all: bool,
     #[command(flatten)]
@@ -257,21 +271,21 @@ pub(super) struct RenewArgs {
 }
 
 impl RenewArgs {
-    pub(super) fn task(&self) -> Task {
+    pub(in crate::app) fn task(&self) -> Task {
         let through = self.run.stop_after.unwrap_or(Phase::LAST);
         Task { goal: Goal::Renew((!self.all).then_some(self.within)), through }
     }
 }
 
 #[derive(Debug, Args)]
-pub(super) struct ApproverArgs {
+pub struct ApproverArgs {
     /// Your name for the report [default: user@host]
     #[arg(long)]
     pub name: Option<String>,
 }
 
 #[derive(Debug, Args)]
-pub(super) struct ReplayArgs {
+pub struct ReplayArgs {
     /// Recording (asciicast v2)
     pub file: PathBuf,
     /// Playback speed, such as 2 or 0.5
@@ -292,7 +306,7 @@ fn positive(text: &str) -> Result<f64, String> {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
-pub(super) enum OnFailure {
+pub enum OnFailure {
     /// Undo this step, then stop
     #[default]
     Undo,

@@ -1,0 +1,25 @@
+//! Reads the arguments of this process.
+
+use clap::{CommandFactory as _, FromArgMatches as _};
+
+use super::{Cli, Command, help, old_arguments};
+use crate::{lang, old_names};
+
+/// Also chooses the language. For help or invalid usage, clap ends the process; for invalid usage with 2, the documented code.
+pub fn read() -> Cli {
+    let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
+    lang::choose(help::asked(words).unwrap_or_else(|| lang::from_locale(|name| std::env::var(name).ok())));
+    let arguments = old_arguments::translate(std::env::args_os(), Cli::command());
+    let matches = help::in_language(Cli::command()).get_matches_from(arguments.words);
+    let mut cli = Cli::from_arg_matches(&matches).unwrap_or_else(|e| e.exit());
+    if let Some(Command::Report(report)) = &mut cli.command {
+        report.has_old_keys = arguments.renamed.contains(&old_names::REPORT_JSON);
+    }
+    // Today's flag gives other keys, so it is not only another spelling.
+    let respelled = arguments.renamed.iter().filter(|name| **name != old_names::REPORT_JSON);
+    let names: Vec<_> = respelled.map(|name| format!("{} -> {}", name.old, name.today)).collect();
+    if !names.is_empty() {
+        eprintln!("{}", tr!("banister: these names still work, but have new ones: {names}", names = names.join(", ")));
+    }
+    cli
+}
