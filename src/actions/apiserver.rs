@@ -1,4 +1,4 @@
-//! Checks and restarts apiservers. A new apiserver is verified by its process, its flags, its health and the
+//! Checks apiservers. A new apiserver is verified by its process, its flags, its health and the
 //! certificate that it serves, never by an exit code.
 
 use std::{
@@ -7,20 +7,23 @@ use std::{
     time::Duration,
 };
 
-use super::{Action, ActionContext, ActionError, Shown, handshake::check_served, run::run_op, wait::Wait};
+use tokio::time::Instant;
+
+use super::{
+    Action, ActionContext, ActionError, Observer, Shown,
+    handshake::check_served,
+    wait::{Check, Condition, Timer, poll},
+};
 use crate::{
     cluster::{Cluster, HostName, Node},
     guard::Impact,
     remote::{
-        Do, Io, Look, Looking, Target, clean,
+        Io, Look, Looking, Target, clean,
         kube::{Health, read_kubeconfig},
         script::processes::{Process, Program, parse_processes},
         tls::{ClientIdentity, Roots, TlsClient},
     },
 };
-
-/// Maximum time between two checks.
-const LOOK_EVERY: Duration = Duration::from_millis(150);
 
 /// Maximum time for one request.
 const ASK_WITHIN: Duration = Duration::from_secs(3);
@@ -96,9 +99,9 @@ pub async fn processes(remote: &Looking, host: &HostName) -> Result<Vec<Process>
     Ok(parse_processes(&out.text()))
 }
 
-/// Apiserver of a master, and its required state.
+/// The apiserver of a master is healthy, and runs with the required flags and certificate.
 #[derive(Debug, Clone)]
-pub struct Goal {
+pub struct ApiserverUpdated {
     pub host: HostName,
     pub port: Target,
     /// From [`client_of`].
@@ -111,9 +114,9 @@ pub struct Goal {
     pub not: Option<(u32, u64)>,
 }
 
-impl Goal {
+impl ApiserverUpdated {
     /// Checks process, health and certificate. The error is the first part that is missing.
-    pub async fn check(&self, remote: &Looking) -> Result<String, String> {
+    pub async fn verify(&self, remote: &Looking) -> Result<String, String> {
         let host = &self.host;
         let port = self.port;
         let processes = processes(remote, host).await.map_err(|e| e.to_string())?;
@@ -147,73 +150,68 @@ impl Goal {
             sans = cert.sans.len()
         ))
     }
+}
 
-    /// Waits until the apiserver has this state. Reports each change.
-    async fn wait(&self, cx: &ActionContext, most: Duration) -> Result<(), ActionError> {
-        let remote = cx.looking();
-        let wait = Wait::new(most, LOOK_EVERY);
-        let mut last = String::new();
-        loop {
-            let now = match self.check(&remote).await {
-                Ok(result) => {
-                    cx.say(tr!("{result} (after {seconds} s)", result, seconds = wait.elapsed().as_secs()));
-                    return Ok(());
-                }
-                Err(missing) => format!("{}: {missing}", self.host),
-            };
-            if now != last {
-                cx.say(&now);
-            }
-            wait.next(cx, &now).await?;
-            last = now;
-        }
-    }
+/// Start of a wait for an apiserver, and the last state that it has reported.
+#[derive(Debug)]
+pub struct Reported {
+    started: Instant,
+    last: String,
+}
 
-    /// [`Self::wait`] for a new process. If it does not come, shows the last log lines of kubelet about the apiserver.
-    pub(super) async fn wait_for_start(&self, cx: &ActionContext, most: Duration) -> Result<(), ActionError> {
-        let reached = self.wait(cx, most).await;
-        if reached.is_err() {
-            let op = Look::UnitLog { unit: "kubelet".into(), lines: 60 };
-            let Ok(out) = cx.looking().run(&self.host, &op, Io::default()).await else { return reached };
-            let text = clean::text(&out.text());
-            let about: Vec<_> = text.lines().filter(|l| l.contains("apiserver")).collect();
-            for line in about.iter().skip(about.len().saturating_sub(12)) {
-                cx.say(*line);
-            }
-        }
-        reached
+impl Default for Reported {
+    fn default() -> Self {
+        Self { started: Instant::now(), last: String::new() }
     }
 }
 
-/// Waits until kubelet has started a new, healthy apiserver from the changed manifest, with the right certificate.
-#[derive(Debug, Clone)]
-pub struct WaitApiserver {
-    pub goal: Goal,
-    pub deadline: Duration,
-}
+impl Condition for ApiserverUpdated {
+    const PAUSE: Duration = Duration::from_millis(150);
+    type Memory = Reported;
 
-impl Action for WaitApiserver {
-    fn impacts(&self) -> Vec<Impact> {
-        Vec::new()
-    }
-
-    fn shown(&self) -> Shown {
-        let Goal { host, port, flags, .. } = &self.goal;
-        let flags = flags.iter().map(|(f, v)| format!("#   --{f}={v}")).collect::<Vec<_>>().join("\n");
+    fn shown(&self, limit: Duration) -> Shown {
+        let flags = self.flags.iter().map(|(f, v)| format!("#   --{f}={v}")).collect::<Vec<_>>().join("\n");
         Shown {
-            host: Some(host.clone()),
-            title: tr!("wait for a new, healthy apiserver (at most {seconds} s)", seconds = self.deadline.as_secs()),
+            host: Some(self.host.clone()),
+            title: tr!("wait for a new, healthy apiserver (at most {seconds} s)", seconds = limit.as_secs()),
             commands: tr!(
                 "# repeat until the process that listens is new and has these flags:\n{flags}\n# then, from {name}, GET https://{node}/readyz with the cluster's CA, and compare the certificate with the file",
                 flags,
-                name = host,
-                node = port
+                name = self.host,
+                node = self.port
             ),
         }
     }
 
-    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        self.goal.wait_for_start(cx, self.deadline).await
+    /// Reports each change of the state.
+    async fn check(&self, observer: &Observer, reported: &mut Reported) -> Result<Vec<String>, ActionError> {
+        let now = match self.verify(&observer.remote).await {
+            Ok(result) => {
+                observer.say(tr!(
+                    "{result} (after {seconds} s)",
+                    result,
+                    seconds = reported.started.elapsed().as_secs()
+                ));
+                return Ok(Vec::new());
+            }
+            Err(missing) => format!("{}: {missing}", self.host),
+        };
+        if now != reported.last {
+            observer.say(&now);
+            reported.last.clone_from(&now);
+        }
+        Ok(vec![now])
+    }
+
+    /// Shows the last log lines of kubelet about the apiserver.
+    async fn explain(&self, observer: &Observer) {
+        let op = Look::UnitLog { unit: "kubelet".into(), lines: 60 };
+        let Ok(out) = observer.remote.run(&self.host, &op, Io::default()).await else { return };
+        let text = clean::text(&out.text());
+        let about: Vec<_> = text.lines().filter(|line| line.contains("apiserver")).collect();
+        for line in about.iter().skip(about.len().saturating_sub(12)) {
+            observer.say(line);
+        }
     }
 }
 
@@ -236,54 +234,7 @@ impl Action for WaitUntilUsed {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let wait = Wait::new(2 * SKIPPED, Duration::from_secs(1));
-        while wait.elapsed() < SKIPPED {
-            wait.next(cx, &self.shown().title).await?;
-        }
-        Ok(())
-    }
-}
-
-/// Restarts an apiserver that is older than its manifest or its certificate, unless it reaches the required state by
-/// itself. kubelet does the restart; banister changes no container directly.
-#[derive(Debug, Clone)]
-pub struct RestartApiserver {
-    pub goal: Goal,
-    pub manifest: PathBuf,
-    /// Time to wait before the restart. kubelet may already be restarting it, and some versions reload a certificate.
-    pub patience: Duration,
-    /// Maximum time for the old process to end.
-    pub deadline: Duration,
-}
-
-impl RestartApiserver {
-    fn op(&self) -> Do {
-        let manifest = self.manifest.clone();
-        let seconds = self.deadline.as_secs();
-        Do::RestartPod { manifest, program: Program::Apiserver, seconds }
-    }
-}
-
-impl Action for RestartApiserver {
-    fn impacts(&self) -> Vec<Impact> {
-        Impact::of(&self.goal.host, [self.op()])
-    }
-
-    fn shown(&self) -> Shown {
-        Shown {
-            host: Some(self.goal.host.clone()),
-            title: tr!(
-                "restart the apiserver through kubelet, unless it is up to date within {seconds} s",
-                seconds = self.patience.as_secs()
-            ),
-            commands: self.op().script(),
-        }
-    }
-
-    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        if self.goal.wait(cx, self.patience).await.is_ok() {
-            return Ok(());
-        }
-        run_op(cx, &self.goal.host, &self.op().into()).await
+        let timer = Timer::start(2 * SKIPPED, Duration::from_secs(1));
+        poll(cx, timer, || async { Ok(Check::unless((timer.elapsed() < SKIPPED).then(|| self.shown().title))) }).await
     }
 }

@@ -8,10 +8,9 @@ use std::{
 
 use futures::future::join_all;
 
-use super::{Action, ActionContext, ActionError, Shown, wait::Wait};
+use super::{ActionError, Observer, Shown, wait::Condition};
 use crate::{
     cluster::HostName,
-    guard::Impact,
     inspect::{api_in, kubelet::host_in},
     pki::San,
     remote::{
@@ -24,8 +23,6 @@ use crate::{
 /// Connections from each master. They are open at the same time, because a load balancer can choose the master with the
 /// fewest connections.
 const CONNECTIONS: usize = 12;
-
-const DEADLINE: Duration = Duration::from_mins(5);
 
 #[derive(Debug, Clone)]
 pub struct Endpoint {
@@ -76,15 +73,15 @@ impl Endpoint {
     }
 }
 
-/// Waits until the operator has added a master to the load balancer, or has taken it out.
+/// The operator has added a master to the load balancer, or has taken it out.
 #[derive(Debug, Clone)]
-pub struct WaitBalancer {
+pub struct BalancerUpdated {
     pub endpoint: Endpoint,
     pub master: Target,
     pub is_wanted: bool,
 }
 
-impl WaitBalancer {
+impl BalancerUpdated {
     pub fn holds(&self, behind: &BTreeSet<IpAddr>) -> bool {
         !behind.is_empty() && behind.contains(&self.master.address) == self.is_wanted
     }
@@ -98,22 +95,18 @@ impl WaitBalancer {
     }
 }
 
-impl Action for WaitBalancer {
-    fn impacts(&self) -> Vec<Impact> {
-        Vec::new()
-    }
+impl Condition for BalancerUpdated {
+    const PAUSE: Duration = Duration::from_secs(2);
+    type Memory = ();
 
-    fn shown(&self) -> Shown {
+    fn shown(&self, limit: Duration) -> Shown {
         let title =
-            tr!("wait for you (at most {seconds} s): {what}", seconds = DEADLINE.as_secs(), what = self.instruction());
+            tr!("wait for you (at most {seconds} s): {what}", seconds = limit.as_secs(), what = self.instruction());
         Shown { host: None, title, commands: String::new() }
     }
 
-    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let wait = Wait::new(DEADLINE, Duration::from_secs(2));
-        while !self.holds(&self.endpoint.behind(&cx.looking()).await?) {
-            wait.next(cx, &self.instruction()).await?;
-        }
-        Ok(())
+    async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
+        let behind = self.endpoint.behind(&observer.remote).await?;
+        Ok(if self.holds(&behind) { Vec::new() } else { vec![self.instruction()] })
     }
 }

@@ -4,13 +4,13 @@ use std::{fmt, sync::Arc};
 
 use tokio::sync::mpsc::{self, UnboundedSender};
 
-use super::{ActionError, ActionProgress, Lease};
+use super::{ActionError, ActionProgress, Lease, wait::Condition};
 use crate::{
     cluster::HostName,
     guard::Admit,
     remote::{
         Io, Look, Looking, Op, Output, SharedRemote, clean,
-        etcd::EtcdApi,
+        etcd::{EtcdApi, EtcdLook},
         kube::{ApiAt, KubeApi, KubeError},
     },
 };
@@ -71,6 +71,42 @@ impl ActionContext {
         Self { progress: mpsc::unbounded_channel().0, ..self.clone() }
     }
 
+    /// The part of this context that only reads and reports.
+    pub fn observer(&self) -> Observer {
+        Observer {
+            remote: self.looking(),
+            etcd: EtcdLook::from(self.etcd.clone()),
+            progress: self.progress.clone(),
+            prefix: self.prefix.clone(),
+        }
+    }
+
+    /// Sends a remark.
+    pub fn say(&self, line: impl fmt::Display) {
+        self.observer().say(line);
+    }
+}
+
+/// Everything that a [`Condition`] can use: it reads and reports, but changes nothing.
+pub struct Observer {
+    pub remote: Looking,
+    pub etcd: EtcdLook,
+    progress: UnboundedSender<ActionProgress>,
+    prefix: String,
+}
+
+impl Observer {
+    /// An observer for probes. It reports nothing.
+    pub fn silent(remote: &Looking, etcd: &EtcdLook) -> Self {
+        let progress = mpsc::unbounded_channel().0;
+        Self { remote: remote.clone(), etcd: etcd.clone(), progress, prefix: String::new() }
+    }
+
+    /// Checks a condition once, and lists everything that does not hold.
+    pub async fn missing<C: Condition>(&self, condition: &C) -> Result<Vec<String>, ActionError> {
+        condition.check(self, &mut C::Memory::default()).await
+    }
+
     /// Sends a remark. Ignores a closed channel.
     pub fn say(&self, line: impl fmt::Display) {
         let _ = self.progress.send(ActionProgress::Line(format!("{}{line}", self.prefix)));
@@ -78,7 +114,7 @@ impl ActionContext {
 
     /// Shows the output of a command, such as the last lines of a log. Ignores errors: it only helps to find a cause.
     pub async fn show(&self, host: &HostName, op: &Look) {
-        if let Ok(out) = self.looking().run(host, op, Io::default()).await {
+        if let Ok(out) = self.remote.run(host, op, Io::default()).await {
             clean::text(&out.text()).lines().for_each(|line| self.say(line));
         }
     }

@@ -2,9 +2,12 @@
 
 use std::{net::IpAddr, path::PathBuf};
 
-use futures::TryFutureExt as _;
-
-use super::{Action, ActionContext, ActionError, Shown, apiserver::client_of, fail, run::side_by_side};
+use super::{
+    Action, ActionContext, ActionError, Shown,
+    apiserver::client_of,
+    batch::{Job, in_parallel},
+    fail,
+};
 use crate::{
     cluster::HostName,
     guard::Impact,
@@ -86,8 +89,9 @@ impl Action for TestEndpoint {
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let remote = cx.looking();
         let client = client_of(&remote, &self.master, &self.ca, &self.admin_conf).await?;
-        let tests = self.from.iter().map(|host| self.test_from(&remote, host, &client).map_ok(|()| host.to_string()));
+        let tests =
+            self.from.iter().map(|host| Job { name: host.to_string(), work: self.test_from(&remote, host, &client) });
         let tests = tests.collect();
-        side_by_side(cx, SIDE_BY_SIDE, tests).await
+        in_parallel(cx, SIDE_BY_SIDE, tests).await
     }
 }

@@ -1,10 +1,11 @@
-//! Actions on etcd's members. After an error, they read the member list again before they retry.
+//! Actions on etcd's members. After an error, they read the member list again before they retry. This order is a
+//! safety rule, so add, promote and remove each have a loop that shows it.
 
 use std::{fmt, time::Duration};
 
 use super::{
-    Action, ActionContext, ActionError, Shown,
-    wait::{Wait, check_unit},
+    Action, ActionContext, ActionError, Observer, Shown,
+    wait::{Condition, Timer, check_unit},
 };
 use crate::{
     cluster::{HostName, quorum},
@@ -13,10 +14,13 @@ use crate::{
 };
 
 /// Maximum time between two checks.
-const LOOK_EVERY: Duration = Duration::from_millis(400);
+const PAUSE: Duration = Duration::from_millis(400);
 
 /// Maximum time until etcd accepts a new member, or removes one.
 const SETTLES: Duration = Duration::from_secs(30);
+
+/// After this number of restarts by systemd, a member counts as failed.
+const TOO_MANY_RESTARTS: u32 = 3;
 
 /// Adds an etcd member: a learner if all members support learners, otherwise a voter.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,7 +58,7 @@ impl Action for MemberAdd {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let wait = Wait::new(SETTLES, LOOK_EVERY);
+        let timer = Timer::start(SETTLES, PAUSE);
         loop {
             if read_members(cx).await?.by_peer_url(&self.peer_url).is_some() {
                 cx.say(tr!("{peer_url} is a member", peer_url = self.peer_url));
@@ -69,7 +73,7 @@ impl Action for MemberAdd {
                 Ok(_) => return Ok(()),
                 // The change may have succeeded even if the answer was lost. Only the member list, read again above,
                 // shows that.
-                Err(e) if e.outcome_unknown() || settles(&e) => wait.next(cx, &e.to_string()).await?,
+                Err(e) if e.outcome_unknown() || settles(&e) => timer.pause(cx, &e.to_string()).await?,
                 Err(e) => return Err(failed(&self.host, e)),
             }
         }
@@ -111,7 +115,7 @@ impl Action for MemberPromote {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let wait = Wait::new(self.deadline, LOOK_EVERY);
+        let timer = Timer::start(self.deadline, PAUSE);
         loop {
             let seen = read_members(cx).await?;
             let Some(member) = seen.by_peer_url(&self.peer_url) else {
@@ -128,7 +132,7 @@ impl Action for MemberPromote {
             match cx.etcd.promote(member.id).await {
                 Ok(()) => return Ok(()),
                 Err(e) if matches!(e, EtcdError::NotInSync { .. }) || e.outcome_unknown() || settles(&e) => {
-                    wait.next(cx, &tr!("learner {host} is not promoted yet: {e}", host = self.host, e)).await?;
+                    timer.pause(cx, &tr!("learner {host} is not promoted yet: {e}", host = self.host, e)).await?;
                 }
                 Err(e) => return Err(failed(&self.host, e)),
             }
@@ -136,23 +140,23 @@ impl Action for MemberPromote {
     }
 }
 
-/// Waits until a member is healthy and has caught up with the leader. Stops early if its systemd unit keeps failing.
+/// A member is healthy and has caught up with the leader. A wait stops early if its systemd unit keeps failing.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct WaitMember {
+pub struct MemberInSync {
     pub host: HostName,
     pub unit: String,
     pub peer_url: String,
     /// Whether it must also be a voter.
     pub voter: bool,
-    pub deadline: Duration,
 }
 
-impl Action for WaitMember {
-    fn impacts(&self) -> Vec<Impact> {
-        Vec::new()
-    }
+impl Condition for MemberInSync {
+    const PAUSE: Duration = PAUSE;
 
-    fn shown(&self) -> Shown {
+    /// Revision of the leader at the start of the wait. On a busy cluster, the current revision always moves on.
+    type Memory = Option<i64>;
+
+    fn shown(&self, limit: Duration) -> Shown {
         let what = if self.voter { trs!("is a healthy voter") } else { trs!("is running and in sync") };
         Shown {
             host: Some(self.host.clone()),
@@ -160,34 +164,28 @@ impl Action for WaitMember {
                 "wait until member {host} {what} (at most {seconds} s)",
                 host = self.host,
                 what,
-                seconds = self.deadline.as_secs()
+                seconds = limit.as_secs()
             ),
             commands: String::new(),
         }
     }
 
-    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let wait = Wait::new(self.deadline, LOOK_EVERY);
-        // Revision of the leader at the start of the wait. On a busy cluster, the current revision always moves on.
-        let mut goal = None;
-        loop {
-            let now = match read_members(cx).await {
-                Ok(seen) => match self.judge(&seen, &mut goal) {
-                    Ok(done) => {
-                        cx.say(done);
-                        return Ok(());
-                    }
-                    Err(now) => now,
-                },
-                Err(e) => e.to_string(),
-            };
-            check_unit(cx, &self.host, &self.unit, 3).await?;
-            wait.next(cx, &format!("{}: {now}", self.host)).await?;
+    async fn check(&self, observer: &Observer, goal: &mut Option<i64>) -> Result<Vec<String>, ActionError> {
+        let members = observer.etcd.look().await.map_err(|e| unreadable(&e).to_string());
+        match members.and_then(|members| self.judge(&members, goal)) {
+            Ok(done) => {
+                observer.say(done);
+                Ok(Vec::new())
+            }
+            Err(now) => {
+                check_unit(observer, &self.host, &self.unit, TOO_MANY_RESTARTS).await?;
+                Ok(vec![format!("{}: {now}", self.host)])
+            }
         }
     }
 }
 
-impl WaitMember {
+impl MemberInSync {
     /// Returns `Ok` with the observed state if the member is ready, or `Err` with the missing part.
     fn judge(&self, seen: &Membership, goal: &mut Option<i64>) -> Result<String, String> {
         if goal.is_none() {
@@ -304,13 +302,13 @@ async fn remove(
     name: &str,
     find: impl Fn(&Membership) -> Option<&Member>,
 ) -> Result<(), ActionError> {
-    let wait = Wait::new(SETTLES, LOOK_EVERY);
+    let timer = Timer::start(SETTLES, PAUSE);
     let host = HostName::new(name);
     loop {
         let seen = match read_members(cx).await {
             Ok(seen) => seen,
             Err(e) => {
-                wait.next(cx, &e.to_string()).await?;
+                timer.pause(cx, &e.to_string()).await?;
                 continue;
             }
         };
@@ -322,7 +320,7 @@ async fn remove(
         }
         match cx.etcd.remove(member.id).await {
             Ok(()) => return Ok(()),
-            Err(e) if e.outcome_unknown() || settles(&e) => wait.next(cx, &e.to_string()).await?,
+            Err(e) if e.outcome_unknown() || settles(&e) => timer.pause(cx, &e.to_string()).await?,
             Err(e) => return Err(failed(&host, e)),
         }
     }
@@ -330,7 +328,11 @@ async fn remove(
 
 /// Reads the member list and the status of each member.
 async fn read_members(cx: &ActionContext) -> Result<Membership, ActionError> {
-    cx.etcd.look().await.map_err(|e| failed(&HostName::new("cluster"), e))
+    cx.etcd.look().await.map_err(|e| unreadable(&e))
+}
+
+fn unreadable(error: &EtcdError) -> ActionError {
+    failed(&HostName::new("cluster"), error)
 }
 
 fn failed(host: &HostName, why: impl fmt::Display) -> ActionError {

@@ -3,6 +3,8 @@
 
 pub mod apiserver;
 pub mod balancer;
+pub mod batch;
+pub mod conditions;
 mod context;
 pub mod endpoint;
 pub mod etcd;
@@ -32,14 +34,8 @@ use crate::{
     inspect::{Code, Finding},
     remote::{Do, RemoteError, kube::KubeError},
 };
-pub use context::ActionContext;
+pub use context::{ActionContext, Observer};
 pub use lock::Lease;
-
-/// Splits what is changed on many hosts into batches: a single one first, then `size` at a time.
-pub fn batches<T>(todo: &[T], size: usize) -> Vec<&[T]> {
-    let (first, rest) = todo.split_at(todo.len().min(1));
-    first.chunks(1).chain(rest.chunks(size.max(1))).collect()
-}
 
 /// Error of an action, a check or a verification. The message ends with the fix.
 #[derive(Debug, Clone, thiserror::Error, PartialEq, Eq)]
@@ -228,18 +224,4 @@ pub enum UndoAction {
         #[serde(flatten)]
         op: Do,
     },
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn one_worker_goes_first_and_so_many_at_a_time_after_it() {
-        let sizes = |todo, batch| batches(&vec![0; todo], batch).iter().map(|b| b.len()).collect::<Vec<_>>();
-        assert_eq!(sizes(2, 1), [1, 1]);
-        assert_eq!(sizes(25, 3), [1, 3, 3, 3, 3, 3, 3, 3, 3]);
-        assert_eq!(sizes(5, 10), [1, 4], "a second run goes on, the first one again alone");
-        assert!(sizes(0, 9).is_empty());
-    }
 }

@@ -8,11 +8,12 @@ use std::{
 };
 
 use super::{
-    Action, ActionContext, ActionError, Shown,
+    ActionContext, ActionError, Shown,
     apiserver::{loopback, ready},
+    batch::{Failed, PerHost},
     fail,
     run::run_op,
-    wait::Wait,
+    wait::{Check, Timer, poll},
 };
 use crate::{
     cluster::{Cluster, HostName},
@@ -26,33 +27,19 @@ use crate::{
 };
 
 /// Maximum time between two checks.
-const LOOK_EVERY: Duration = Duration::from_millis(150);
+const PAUSE: Duration = Duration::from_millis(150);
 
 /// Maximum time until a restarted container runs again.
 const RESTARTS: Duration = Duration::from_secs(30);
 
-/// Change on one worker.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Proxy {
-    pub host: HostName,
-    /// Current text of the file.
-    pub before: String,
-    /// New text. The same as the current one if only the container needs a restart.
-    pub after: String,
-    pub mode: u32,
-    pub owner: Owner,
-}
-
-/// Updates a few workers in parallel. A failure does not stop the others. A worker that fails gets its old
-/// configuration again.
-#[derive(Debug, Clone)]
-pub struct ProxyBatch {
+/// Settings that the updates of all workers share.
+#[derive(Debug)]
+pub struct ProxySettings {
     pub cluster: Arc<Cluster>,
     /// For requests to the API.
     pub client: TlsClient,
-    /// Number of the first worker in this batch, counted from 1, and number of all workers.
-    pub count: (usize, usize),
-    pub workers: Vec<Proxy>,
+    /// Number of all workers, including those that are up to date.
+    pub workers: usize,
     /// Backup path for the old file, the same on each worker.
     pub backup: PathBuf,
     /// Maximum time until the API answers through a restarted proxy.
@@ -61,50 +48,137 @@ pub struct ProxyBatch {
     pub reloads: bool,
 }
 
-impl ProxyBatch {
-    fn write(&self, worker: &Proxy, text: &str, backup: Option<PathBuf>) -> Op {
-        let path = self.cluster.kube.nginx_conf.clone();
-        let content = Content::Text(text.to_owned());
-        Put::WriteFile { path, content, mode: worker.mode, owner: worker.owner.clone(), backup }.into()
+/// Updates the proxy of one worker. If that fails, the worker gets its old configuration again.
+#[derive(Debug, Clone)]
+pub struct UpdateProxy {
+    pub settings: Arc<ProxySettings>,
+    pub host: HostName,
+    /// Number of this worker among all, counted from 1. Those that are up to date come first.
+    pub number: usize,
+    /// Current text of the file.
+    pub before: String,
+    /// New text. The same as the current one if only the container needs a restart.
+    pub after: String,
+    pub mode: u32,
+    pub owner: Owner,
+}
+
+impl UpdateProxy {
+    fn file(&self) -> &Path {
+        &self.settings.cluster.kube.nginx_conf
     }
 
-    fn ops(&self, worker: &Proxy) -> Vec<Op> {
-        let file = self.cluster.kube.nginx_conf.clone();
-        let container = self.cluster.kube.nginx_container.clone();
-        let restart = Do::RestartContainer { container: container.clone() }.into();
-        if worker.before == worker.after {
+    fn container(&self) -> &str {
+        &self.settings.cluster.kube.nginx_container
+    }
+
+    fn write(&self, text: &str, backup: Option<PathBuf>) -> Op {
+        let content = Content::Text(text.to_owned());
+        Put::WriteFile { path: self.file().into(), content, mode: self.mode, owner: self.owner.clone(), backup }.into()
+    }
+
+    fn ops(&self) -> Vec<Op> {
+        let restart = Do::RestartContainer { container: self.container().into() }.into();
+        if self.before == self.after {
             return vec![restart];
         }
-        let test =
-            Put::TestNginx { container: container.clone(), file: file.clone(), content: worker.after.clone() }.into();
-        let backup = self.backup.clone();
-        if !self.reloads {
-            return vec![test, self.write(worker, &worker.after, Some(backup)), restart];
+        let test = Put::TestNginx {
+            container: self.container().into(),
+            file: self.file().into(),
+            content: self.after.clone(),
+        };
+        let backup = self.settings.backup.clone();
+        if !self.settings.reloads {
+            return vec![test.into(), self.write(&self.after, Some(backup)), restart];
         }
-        let content = Content::Text(worker.after.clone());
-        let mode = worker.mode;
-        let owner = worker.owner.clone();
-        vec![test, Put::ReloadNginx { container, path: file, content, mode, owner, backup }.into()]
+        let reload = Put::ReloadNginx {
+            container: self.container().into(),
+            path: self.file().into(),
+            content: Content::Text(self.after.clone()),
+            mode: self.mode,
+            owner: self.owner.clone(),
+            backup,
+        };
+        vec![test.into(), reload.into()]
     }
 
-    async fn update(&self, cx: &ActionContext, worker: &Proxy) -> Result<(), ActionError> {
-        let host = &worker.host;
-        let named = cx.naming(&worker.host);
+    /// Restores the file as it was before this action. The backup may be older, from an earlier run.
+    async fn restore(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        run_op(&cx.naming(&self.host), &self.host, &self.write(&self.before, None)).await?;
+        restart_if_stale(cx, &self.host, self.file(), self.container()).await
+    }
+
+    /// Waits until the container uses the new file, and the API answers through it.
+    async fn wait_for_api(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let ProxySettings { cluster, client, deadline, .. } = &*self.settings;
+        let host = &self.host;
+        let sha = sha256_hex(self.after.as_bytes());
+        let remote = cx.looking();
+        poll(cx, Timer::start(*deadline, PAUSE), || async {
+            let missing = match behind(&remote, host, self.file(), self.container(), &sha).await? {
+                Some(behind) => Some(behind),
+                None => ready(&remote, client, host, loopback(cluster)).await.err(),
+            };
+            Ok(Check::unless(missing.map(|missing| format!("{host}: {missing}"))))
+        })
+        .await?;
+        cx.say(tr!("{host}: proxy uses the new file, API answers through it", host));
+        Ok(())
+    }
+}
+
+impl PerHost for UpdateProxy {
+    fn host(&self) -> HostName {
+        self.host.clone()
+    }
+
+    fn impacts(&self) -> Vec<Impact> {
+        Impact::of(&self.host, self.ops())
+    }
+
+    fn shown(batch: &[Self]) -> Shown {
+        let Some(first) = batch.first() else { return Shown::default() };
+        let names = batch.iter().map(|worker| worker.host.as_str()).collect::<Vec<_>>().join(", ");
+        let all = first.settings.workers;
+        let range = match batch {
+            [_, .., last] => tr!("{first} to {last}", first = first.number, last = last.number),
+            _ => first.number.to_string(),
+        };
+        // The commands for all workers are the same except for a checksum, so show them once.
+        let scripts = first.ops().iter().map(Op::script).collect::<Vec<_>>().join("\n\n");
+        Shown {
+            host: (batch.len() == 1).then(|| first.host.clone()),
+            title: if first.settings.reloads {
+                tr!("worker {range} of {all}: test, replace, reload, verify ({names})", range, all, names)
+            } else {
+                tr!("worker {range} of {all}: test, replace, restart, verify ({names})", range, all, names)
+            },
+            commands: tr!(
+                "# on each worker, in parallel; shown for {host}\n{scripts}\n\n# then check the file in the container, and GET https://{cluster}/readyz on the worker with the cluster's CA;\n# if this fails, restore the old file on that worker and restart its proxy",
+                host = first.host,
+                scripts,
+                cluster = loopback(&first.settings.cluster)
+            ),
+        }
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let host = &self.host;
+        let named = cx.naming(host);
         let mut touched = false;
         let done = async {
-            for op in self.ops(worker) {
+            for op in self.ops() {
                 touched |= !matches!(op, Op::Put(Put::TestNginx { .. }));
                 run_op(&named, host, &op).await?;
             }
-            self.wait_for_api(cx, worker).await
+            self.wait_for_api(cx).await
         };
         let Err(error) = done.await else { return Ok(()) };
         if touched {
-            let container = self.cluster.kube.nginx_container.clone();
-            named.show(host, &Look::ContainerLog { container, lines: 8 }).await;
+            named.observer().show(host, &Look::ContainerLog { container: self.container().into(), lines: 8 }).await;
         }
-        if touched && worker.before != worker.after {
-            cx.say(match self.restore(cx, worker).await {
+        if touched && self.before != self.after {
+            cx.say(match self.restore(cx).await {
                 Ok(()) => tr!("{host}: old configuration restored", host),
                 Err(e) => tr!("{host}: could not restore the old configuration: {e}", host, e),
             });
@@ -112,71 +186,12 @@ impl ProxyBatch {
         Err(error)
     }
 
-    /// Restores the file as it was before this action. The backup may be older, from an earlier run.
-    async fn restore(&self, cx: &ActionContext, worker: &Proxy) -> Result<(), ActionError> {
-        let kube = &self.cluster.kube;
-        let host = &worker.host;
-        run_op(&cx.naming(host), host, &self.write(worker, &worker.before, None)).await?;
-        restart_if_stale(cx, host, &kube.nginx_conf, &kube.nginx_container).await
-    }
-
-    /// Waits until the container uses the new file, and the API answers through it.
-    async fn wait_for_api(&self, cx: &ActionContext, worker: &Proxy) -> Result<(), ActionError> {
-        let kube = &self.cluster.kube;
-        let host = &worker.host;
-        let sha = sha256_hex(worker.after.as_bytes());
-        let remote = cx.looking();
-        let wait = Wait::new(self.deadline, LOOK_EVERY);
-        loop {
-            let missing = match behind(&remote, host, &kube.nginx_conf, &kube.nginx_container, &sha).await? {
-                Some(behind) => Some(behind),
-                None => ready(&remote, &self.client, host, loopback(&self.cluster)).await.err(),
-            };
-            let Some(missing) = missing else {
-                cx.say(tr!("{host}: proxy uses the new file, API answers through it", host));
-                return Ok(());
-            };
-            wait.next(cx, &format!("{host}: {missing}")).await?;
+    fn conclude(batch: &[Self], cx: &ActionContext, failures: Vec<Failed>) -> Result<(), ActionError> {
+        if let Some(last) = batch.last() {
+            cx.say(tr!("{done} of {of} workers done", done = last.number - failures.len(), of = last.settings.workers));
         }
-    }
-}
-
-impl Action for ProxyBatch {
-    fn impacts(&self) -> Vec<Impact> {
-        self.workers.iter().flat_map(|worker| Impact::of(&worker.host, self.ops(worker))).collect()
-    }
-
-    fn shown(&self) -> Shown {
-        let names = self.workers.iter().map(|w| w.host.to_string()).collect::<Vec<_>>().join(", ");
-        let (first, all) = self.count;
-        let range = match self.workers.len() {
-            1 => first.to_string(),
-            n => tr!("{first} to {last}", first, last = first + n - 1),
-        };
-        // The commands for all workers are the same except for a checksum, so show them once.
-        let commands = self.workers.first().map(|w| {
-            let scripts = self.ops(w).iter().map(Op::script).collect::<Vec<_>>().join("\n\n");
-            tr!("# on each worker, in parallel; shown for {host}\n{scripts}\n\n# then check the file in the container, and GET https://{cluster}/readyz on the worker with the cluster's CA;\n# if this fails, restore the old file on that worker and restart its proxy", host = w.host, scripts, cluster = loopback(&self.cluster))
-        });
-        Shown {
-            host: (self.workers.len() == 1).then(|| self.workers[0].host.clone()),
-            title: if self.reloads {
-                tr!("worker {range} of {all}: test, replace, reload, verify ({names})", range, all, names)
-            } else {
-                tr!("worker {range} of {all}: test, replace, restart, verify ({names})", range, all, names)
-            },
-            commands: commands.unwrap_or_default(),
-        }
-    }
-
-    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let all = self.workers.iter().map(|w| self.update(cx, w));
-        let results = futures::future::join_all(all).await;
-        let done = self.count.0 - 1 + results.iter().filter(|r| r.is_ok()).count();
-        cx.say(tr!("{done} of {of} workers done", done, of = self.count.1));
-        let failed = self.workers.iter().zip(results).filter_map(|(w, result)| Some((w.host.as_str(), result.err()?)));
-        let (names, errors): (Vec<&str>, Vec<ActionError>) = failed.unzip();
-        match errors.into_iter().next() {
+        let names: Vec<_> = failures.iter().map(|failed| failed.name.clone()).collect();
+        match failures.into_iter().next().map(|failed| failed.error) {
             None => Ok(()),
             Some(e) if names.len() == 1 || e.is_refusal() => Err(e),
             Some(e) => fail(tr!("{failed} failed; first error: {e}", failed = names.join(", "), e)),
@@ -224,11 +239,11 @@ pub(super) async fn restart_if_stale(
         return Ok(());
     }
     run_op(cx, host, &Do::RestartContainer { container: container.to_owned() }.into()).await?;
-    let wait = Wait::new(RESTARTS, LOOK_EVERY);
-    while let Some(now) = behind(&remote, host, file, container, &sha).await? {
-        wait.next(cx, &format!("{host}: {now}")).await?;
-    }
-    Ok(())
+    poll(cx, Timer::start(RESTARTS, PAUSE), || async {
+        let missing = behind(&remote, host, file, container, &sha).await?;
+        Ok(Check::unless(missing.map(|missing| format!("{host}: {missing}"))))
+    })
+    .await
 }
 
 #[cfg(test)]

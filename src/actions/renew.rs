@@ -9,9 +9,11 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use futures::future::try_join_all;
 
 use super::{
-    Action, ActionContext, ActionError, Shown, fail,
+    Action, ActionContext, ActionError, Shown,
+    batch::{Job, in_parallel},
+    fail,
     issue::{Ca, Signer},
-    run::{run_op, side_by_side},
+    run::run_op,
 };
 use crate::{
     cluster::HostName,
@@ -80,8 +82,8 @@ impl Action for RenewCerts {
         // A host runs one change at a time, and refuses those that wait too long.
         let mut hosts = Vec::new();
         for certs in self.0.chunk_by(|a, b| a.host == b.host) {
-            hosts.push(async move {
-                let host = &certs[0].host;
+            let host = &certs[0].host;
+            let work = async move {
                 let remote = remote.once();
                 let looks = certs.iter().map(|cert| Look::ReadSecret { path: cert.file.path.clone() }).collect();
                 remote.prepare(host, looks).await;
@@ -89,10 +91,11 @@ impl Action for RenewCerts {
                     let old = remote.read_secret(host, &cert.file.path).await?;
                     cert.renew(cx, &old, &signers[&cert.ca]).await?;
                 }
-                Ok(host.to_string())
-            });
+                Ok(())
+            };
+            hosts.push(Job { name: host.to_string(), work });
         }
-        side_by_side(cx, AT_ONCE, hosts).await
+        in_parallel(cx, AT_ONCE, hosts).await
     }
 }
 

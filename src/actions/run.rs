@@ -7,13 +7,17 @@ use std::{
     time::Duration,
 };
 
-use futures::{StreamExt as _, future::select};
+use futures::future::select;
 use tokio::{
     io::{AsyncWrite, AsyncWriteExt, BufReader, DuplexStream},
     sync::mpsc::UnboundedSender,
 };
 
-use super::{Action, ActionContext, ActionError, ActionProgress, Shown, fail};
+use super::{
+    Action, ActionContext, ActionError, ActionProgress, Shown,
+    batch::{Job, in_parallel},
+    fail,
+};
 use crate::{
     cluster::HostName,
     guard::Impact,
@@ -258,34 +262,11 @@ impl Action for CopyFiles {
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         // The files are small, so report the number of copied files instead of bytes.
         let quiet = &cx.quiet();
-        let copies = self.files.iter().map(|file| async move {
-            file.run(quiet).await?;
-            Ok(file.to_path.display().to_string())
-        });
-        side_by_side(cx, COPIES, copies.collect()).await
+        let copies =
+            self.files.iter().map(|file| Job { name: file.to_path.display().to_string(), work: file.run(quiet) });
+        let copies = copies.collect();
+        in_parallel(cx, COPIES, copies).await
     }
-}
-
-/// Runs changes of which each returns its name, at most `most` at the same time. Lets all of them finish, so that a failure
-/// does not interrupt the others.
-pub(super) async fn side_by_side<F>(cx: &ActionContext, most: usize, changes: Vec<F>) -> Result<(), ActionError>
-where
-    F: Future<Output = Result<String, ActionError>> + Send,
-{
-    let all = changes.len();
-    let mut done = 0;
-    let mut result = Ok(());
-    let mut changes = futures::stream::iter(changes).buffer_unordered(most);
-    while let Some(changed) = changes.next().await {
-        match changed {
-            Ok(name) => {
-                done += 1;
-                cx.say(tr!("{so_far} of {all}: {name}", so_far = done, all, name));
-            }
-            Err(error) => result = result.and(Err(error)),
-        }
-    }
-    result
 }
 
 /// Sends a file from the operator's machine to a host. The file is already in memory and checked.

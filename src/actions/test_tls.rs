@@ -8,7 +8,11 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use super::{Action, ActionContext, ActionError, Shown, fail, handshake, run::stat_one, wait::Wait};
+use super::{
+    Action, ActionContext, ActionError, Shown, fail, handshake,
+    run::stat_one,
+    wait::{Check, Timer, poll},
+};
 use crate::{
     cluster::{Cluster, EtcdPair, Node, url},
     guard::Impact,
@@ -20,7 +24,7 @@ use crate::{
 const LISTENS: Duration = Duration::from_secs(30);
 
 /// Maximum time between two checks.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const PAUSE: Duration = Duration::from_millis(200);
 
 /// Directory of the temporary etcd. Other users can create files in `/var/tmp`, but not here.
 const SCRATCH: &str = "/var/lib/banister-tls-test";
@@ -61,13 +65,17 @@ impl RunTlsTest {
     /// Waits until the temporary etcd answers on the new master itself, then tests all connections.
     async fn try_all(&self, cx: &ActionContext) -> Result<Vec<String>, ActionError> {
         let etcd = &self.cluster.etcd;
-        let wait = Wait::new(LISTENS, LOOK_EVERY);
+        let timer = Timer::start(LISTENS, PAUSE);
         let remote = cx.looking();
         let own = client_of(&self.cluster, &remote, &self.new_master, EtcdPair::Peer).await?;
-        while let Err(why) = handshake::ask(&remote, &own, &self.new_master, &self.new_master, etcd.peer_port).await {
-            let what = tr!("the temporary etcd on {name} does not answer yet: {why}", name = self.new_master.name, why);
-            wait.next(cx, &what).await?;
-        }
+        poll(cx, timer, || async {
+            let name = &self.new_master.name;
+            Ok(match handshake::ask(&remote, &own, &self.new_master, &self.new_master, etcd.peer_port).await {
+                Ok(()) => Check::Done(()),
+                Err(why) => Check::NotYet(tr!("the temporary etcd on {name} does not answer yet: {why}", name, why)),
+            })
+        })
+        .await?;
         let mut good = Vec::new();
         let mut bad = Vec::new();
         for member in &self.members {
@@ -182,24 +190,23 @@ impl RunTlsTest {
     /// Waits until the temporary etcd has released its ports, which the real etcd needs next, and until its directory
     /// is removed, because the next step may be a reboot.
     async fn gone(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let wait = Wait::new(LISTENS, LOOK_EVERY);
+        let timer = Timer::start(LISTENS, PAUSE);
         let ports = vec![self.cluster.etcd.peer_port, self.cluster.etcd.client_port];
         let remote = cx.looking();
         let op = Look::Facts { ports, space: Vec::new(), programs: Vec::new() };
-        loop {
+        poll(cx, timer, || async {
             let name = &self.new_master.name;
             let asked = SystemTime::now();
             let out = remote.ok(name, &op).await?;
             let facts = facts::parse(&out.text(), asked, SystemTime::now());
-            let what = if facts.is_ok_and(|f| f.listeners.is_empty()) {
-                if stat_one(&remote, name, Path::new(SCRATCH)).await?.kind == FileKind::Absent {
-                    return Ok(());
-                }
-                tr!("{path} on {name} is not removed yet", path = SCRATCH, name)
-            } else {
-                tr!("the temporary etcd on {name} still uses its ports", name)
-            };
-            wait.next(cx, &what).await?;
-        }
+            if !facts.is_ok_and(|facts| facts.listeners.is_empty()) {
+                return Ok(Check::NotYet(tr!("the temporary etcd on {name} still uses its ports", name)));
+            }
+            if stat_one(&remote, name, Path::new(SCRATCH)).await?.kind != FileKind::Absent {
+                return Ok(Check::NotYet(tr!("{path} on {name} is not removed yet", path = SCRATCH, name)));
+            }
+            Ok(Check::Done(()))
+        })
+        .await
     }
 }

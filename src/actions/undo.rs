@@ -7,12 +7,12 @@ use std::{
 
 use super::{
     Action, ActionContext, ActionError, Shown, UndoAction,
-    apiserver::{Goal, client_of},
+    apiserver::{ApiserverUpdated, client_of},
     etcd::{RemoveMember, remove_member},
     kube::KubeUndo,
     proxy::restart_if_stale,
     run::run_op,
-    wait::wait_until_idle,
+    wait::{Wait, wait_until_idle},
 };
 use crate::{
     cluster::HostName,
@@ -161,8 +161,8 @@ impl Action for UndoAction {
                 }
                 let client = client_of(&cx.looking(), &host, ca, admin_conf).await?;
                 let port = Target { address: *address, port: *port };
-                let goal = Goal { host, port, client, flags: flags.clone(), cert: None, not: None };
-                goal.wait_for_start(cx, APISERVER_BACK).await
+                let condition = ApiserverUpdated { host, port, client, flags: flags.clone(), cert: None, not: None };
+                Wait { condition, limit: APISERVER_BACK }.run(cx).await
             }
             Self::RestoreProxy { path, backup, container, .. } => {
                 // An earlier undo may have restored the file, but not restarted the container.

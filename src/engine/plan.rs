@@ -9,7 +9,14 @@ use super::{
     texts,
 };
 use crate::{
-    actions::{Action, AnyAction, Shown, UndoAction, run::RunOp},
+    actions::{
+        Action, AnyAction, Shown, UndoAction,
+        apiserver::ApiserverUpdated,
+        batch::{Batch, PerHost, batches},
+        restart::{Daemon, RestartUnless},
+        run::RunOp,
+        wait::{Condition, Wait},
+    },
     cluster::{HostName, Voters},
     inspect::FileState,
     pki::SanDiff,
@@ -45,6 +52,50 @@ impl Plan {
     /// Adds an operation on a host.
     pub fn run(&mut self, host: &HostName, op: impl Into<Op>) {
         self.add(RunOp { host: host.clone(), op: op.into() });
+    }
+
+    /// Waits until a condition holds. The plan fails if that takes longer than `limit`.
+    pub fn wait(&mut self, condition: impl Condition + 'static, limit: Duration) {
+        self.add(Wait { condition, limit });
+    }
+
+    /// Changes all these hosts in parallel. Only for hosts that serve no client.
+    pub fn in_parallel(&mut self, changes: Vec<impl PerHost + 'static>) {
+        if !changes.is_empty() {
+            self.add(Batch(changes));
+        }
+    }
+
+    /// Changes the first host alone, then `size` hosts at a time. After a failure, no further batch starts.
+    pub fn in_batches(&mut self, size: usize, changes: &[impl PerHost + Clone + 'static]) {
+        for batch in batches(changes, size) {
+            self.add(Batch(batch.to_vec()));
+        }
+    }
+
+    /// Starts a daemon. Does not wait for its process.
+    pub fn start(&mut self, daemon: &Daemon) {
+        self.run(&daemon.host, daemon.start_op());
+    }
+
+    /// Stops a daemon, so that it also stays down after a reboot.
+    pub fn stop(&mut self, daemon: &Daemon) {
+        self.run(&daemon.host, daemon.stop_op());
+    }
+
+    /// Restarts a daemon, and waits until its new process listens.
+    pub fn restart(&mut self, daemon: &Daemon) {
+        self.add(daemon.restart());
+    }
+
+    /// Restarts a daemon, for a plan whose next action has a better way to wait for it.
+    pub fn restart_without_wait(&mut self, daemon: &Daemon) {
+        self.run(&daemon.host, daemon.restart_op());
+    }
+
+    /// Like [`Self::restart_without_wait`], unless the apiserver gets up to date by itself within `patience`.
+    pub fn restart_unless(&mut self, daemon: &Daemon, updated: ApiserverUpdated, patience: Duration) {
+        self.add(RestartUnless { daemon: daemon.clone(), updated, patience });
     }
 
     /// Adds an undo action. They run in this order.

@@ -2,11 +2,17 @@
 
 use crate::{
     actions::kube::Calico,
+    actions::{Observer, wait::Condition},
     remote::kube::{ApiAt, KubeLook},
     steps::prelude::*,
 };
 
 impl Ctx {
+    /// Checks a condition once, and lists everything that does not hold.
+    pub async fn missing(&self, condition: &impl Condition) -> Result<Vec<String>> {
+        Observer::silent(&self.remote, &self.etcd).missing(condition).await
+    }
+
     pub fn api_at(&self, master: &Node) -> ApiAt {
         let port = self.cluster.kube.api_port;
         let kubeconfig = self.cluster.kube.admin_conf.clone();
@@ -39,14 +45,5 @@ impl Ctx {
     pub fn node_hosts(&self) -> Vec<(String, HostName)> {
         let hosts = self.cluster.hosts().filter(|n| self.observed.host(&n.name).is_some());
         hosts.map(|n| (self.cluster.node_name(n), n.name.clone())).collect()
-    }
-}
-
-/// Joins items as `a, b and c`.
-pub fn listed<T: ToString>(all: impl IntoIterator<Item = T>) -> String {
-    let all: Vec<_> = all.into_iter().map(|t| t.to_string()).collect();
-    match all.split_last() {
-        Some((last, rest)) if !rest.is_empty() => tr!("{rest} and {last}", rest = rest.join(", "), last),
-        _ => all.concat(),
     }
 }

@@ -9,6 +9,7 @@ pub mod clients;
 mod context;
 pub mod control_plane;
 pub mod copy;
+mod daemons;
 pub mod etcd;
 pub mod host;
 pub mod kubeadm;

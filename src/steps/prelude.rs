@@ -14,6 +14,7 @@ pub use crate::{
         plan::{CertChange, FileDiff},
     },
     inspect::{FileKind, FileState, Finding},
+    lang::listed,
     remote::{Content, Do, Look},
 };
 

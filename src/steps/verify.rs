@@ -6,8 +6,8 @@ use super::clients::worker_proxy::{proxied, read_all};
 use crate::{
     actions::{
         apiserver::{own, ready},
+        conditions::{MastersUnlisted, SETTLES},
         handshake::check_served,
-        restart::Condition,
     },
     cluster::tolerated,
     pki::San,
@@ -96,10 +96,10 @@ async fn ask_workers(cx: &Ctx, client: &TlsClient, answers: &mut Answers) {
     }
 }
 
-fn unlisted(cx: &Ctx) -> Option<Condition> {
+fn unlisted(cx: &Ctx) -> Option<MastersUnlisted> {
     let gone = cx.cluster.masters.remove.iter().filter(|old| cx.cluster.takes_address(old).is_none());
     let masters: Vec<_> = gone.map(|old| old.address).collect();
-    (!masters.is_empty()).then(|| Condition::Unlisted { api: cx.api_at(cx.source()), masters })
+    (!masters.is_empty()).then(|| MastersUnlisted { api: cx.api_at(cx.source()), masters })
 }
 
 /// Results for workers whose proxies have `servers` masters each. `all` is the number of all workers.
@@ -127,7 +127,7 @@ impl StepOn<Cluster> for Verify {
         ask_apiservers(cx, &client, &mut answers).await;
         ask_workers(cx, &client, &mut answers).await;
         if let Some(unlisted) = unlisted(cx) {
-            answers.wrong.extend(unlisted.missing(&cx.remote, 0).await);
+            answers.wrong.extend(cx.missing(&unlisted).await?);
         }
         let masters = cx.cluster.masters.target().count();
         answers.results.push(tr!(
@@ -148,7 +148,7 @@ impl StepOn<Cluster> for Verify {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, answers: Answers, plan: &mut Plan) -> Result<()> {
         if let Some(unlisted) = unlisted(cx) {
-            plan.add(unlisted);
+            plan.wait(unlisted, SETTLES);
         }
         plan.view.notes = [answers.results, answers.wrong].concat();
         Ok(())

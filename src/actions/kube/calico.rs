@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
+    sync::Mutex,
     time::Duration,
 };
 
@@ -13,11 +14,13 @@ use serde_json::{Value, json};
 use super::shown;
 use crate::{
     actions::{
-        Action, ActionContext, ActionError, Shown, batches, fail,
+        Action, ActionContext, ActionError, Shown,
+        batch::batches,
+        fail,
         issue::Ca,
         renew::{renewed, sign_again},
         run::{run_op, stat_one},
-        wait::Wait,
+        wait::{Check, Timer, poll},
     },
     cluster::{CalicoLayout, HostName},
     guard::Impact,
@@ -25,6 +28,7 @@ use crate::{
     remote::{
         Content, Do, Look, Looking, Put, SecretBytes,
         kube::{ApiAt, KubeApi, KubeError, KubeLook, Pod, bytes, changed_at, encoded},
+        locked,
         op::{Effect, Owner},
         script::shell::{q, qp},
     },
@@ -44,7 +48,7 @@ pub const CERT_ENTRY: &str = "etcd-cert";
 const CRASHES: u64 = 2;
 
 /// Maximum time between two checks for the new pod.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const PAUSE: Duration = Duration::from_millis(200);
 
 /// Maximum clock difference between two apiservers, in seconds. The preflight check blocks a larger one.
 const SKEW: i64 = 30;
@@ -414,7 +418,7 @@ impl Action for RollPods {
                 api.delete_pod(&self.calico.namespace, pod).await?;
             }
             for pod in batch {
-                self.replaced(cx, &api, &selector, pod).await?;
+                poll(cx, Timer::start(self.deadline, PAUSE), || self.check_replaced(cx, &api, &selector, pod)).await?;
             }
         }
         Ok(())
@@ -424,20 +428,23 @@ impl Action for RollPods {
 impl RollPods {
     /// Waits until every pod is Ready, and returns all pods. A pod on a new node needs some time.
     async fn all_ready(&self, cx: &ActionContext, api: &KubeApi) -> Result<Option<Pods>, ActionError> {
-        let wait = Wait::new(self.deadline, Duration::from_millis(500));
-        let mut before: BTreeMap<String, u64> = BTreeMap::new();
-        loop {
-            let Some(pods) = stale_pods(&cx.looking(), api, &self.calico, &self.hosts).await? else { return Ok(None) };
-            let stale = pods.stale.iter().filter(|_| !self.repairs);
-            let Some(late) = stale.chain(&pods.fresh).find(|p| !p.ready) else { return Ok(Some(pods)) };
+        let first_restarts: Mutex<BTreeMap<String, u64>> = Mutex::default();
+        poll(cx, Timer::start(self.deadline, Duration::from_millis(500)), || async {
+            let Some(pods) = stale_pods(&cx.looking(), api, &self.calico, &self.hosts).await? else {
+                return Ok(Check::Done(None));
+            };
+            let stale = if self.repairs { &[] } else { pods.stale.as_slice() };
+            let Some(late) = stale.iter().chain(&pods.fresh).find(|pod| !pod.ready) else {
+                return Ok(Check::Done(Some(pods)));
+            };
             // Count only new restarts: the causes of earlier ones may be fixed.
-            let before = *before.entry(late.uid.clone()).or_insert(late.restarts);
+            let before = *locked(&first_restarts).entry(late.uid.clone()).or_insert(late.restarts);
             if crashes(late, before) {
                 return Err(self.why_it_ends(api, late).await);
             }
-            let now = tr!("{node}: {name} is {state}", node = late.node, name = late.name, state = late.state);
-            wait.next(cx, &now).await?;
-        }
+            Ok(Check::NotYet(describe(late)))
+        })
+        .await
     }
 
     /// Creates the error for a pod that keeps crashing. More waiting does not help there.
@@ -460,25 +467,33 @@ impl RollPods {
         ))
     }
 
-    async fn replaced(&self, cx: &ActionContext, api: &KubeApi, selector: &str, old: &Pod) -> Result<(), ActionError> {
-        let wait = Wait::new(self.deadline, LOOK_EVERY);
-        loop {
-            let now = match api.pods_on(&self.calico.namespace, selector, &old.node).await {
-                Ok(here) => match here.iter().find(|p| p.uid != old.uid) {
-                    Some(new) if new.ready && here.len() == 1 => {
-                        cx.say(tr!("{node}: {name} is Ready", node = new.node, name = new.name));
-                        return Ok(());
-                    }
-                    Some(new) if crashes(new, 0) => return Err(self.why_it_ends(api, new).await),
-                    Some(new) => tr!("{node}: {name} is {state}", node = new.node, name = new.name, state = new.state),
-                    None => tr!("{node}: no new pod yet", node = old.node),
-                },
-                Err(e @ KubeError::Refused { .. }) => return Err(e.into()),
-                Err(e) => e.to_string(),
-            };
-            wait.next(cx, &now).await?;
+    /// Checks whether a new pod is Ready on the node of `old`, and is the only one there.
+    async fn check_replaced(
+        &self,
+        cx: &ActionContext,
+        api: &KubeApi,
+        selector: &str,
+        old: &Pod,
+    ) -> Result<Check, ActionError> {
+        let here = match api.pods_on(&self.calico.namespace, selector, &old.node).await {
+            Ok(here) => here,
+            Err(e @ KubeError::Refused { .. }) => return Err(e.into()),
+            Err(e) => return Ok(Check::NotYet(e.to_string())),
+        };
+        match here.iter().find(|pod| pod.uid != old.uid) {
+            Some(new) if new.ready && here.len() == 1 => {
+                cx.say(tr!("{node}: {name} is Ready", node = new.node, name = new.name));
+                Ok(Check::Done(()))
+            }
+            Some(new) if crashes(new, 0) => Err(self.why_it_ends(api, new).await),
+            Some(new) => Ok(Check::NotYet(describe(new))),
+            None => Ok(Check::NotYet(tr!("{node}: no new pod yet", node = old.node))),
         }
     }
+}
+
+fn describe(pod: &Pod) -> String {
+    tr!("{node}: {name} is {state}", node = pod.node, name = pod.name, state = pod.state)
 }
 
 /// Whether a pod keeps crashing, with at least `CRASHES` restarts more than `before`.

@@ -6,11 +6,14 @@ use serde_json::{Value, json};
 
 use super::{node::cordon, shown};
 use crate::{
-    actions::{Action, ActionContext, ActionError, Shown, wait::Wait},
+    actions::{
+        Action, ActionContext, ActionError, Shown,
+        wait::{Check, Timer, poll},
+    },
     guard::Impact,
     remote::{
         clean,
-        kube::{ApiAt, KubeError, KubeLook, bytes, encoded},
+        kube::{ApiAt, KubeApi, KubeError, KubeLook, bytes, encoded},
         script::shell::q,
     },
 };
@@ -65,22 +68,26 @@ impl Action for DrainNode {
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let api = cx.api(&self.at).await?;
         cordon(&api, &self.node).await?;
-        let wait = Wait::new(DEADLINE, Duration::from_secs(2));
-        loop {
-            let pods = Evictable::on(&api, &self.node).await?;
-            let Some(first) = pods.first() else { return Ok(()) };
-            let mut state = tr!("pod {name} still runs", name = first.name);
-            for Evictable { namespace, name, .. } in pods.iter().filter(|pod| pod.has_owner) {
-                let path = format!("/api/v1/namespaces/{}/pods/{}/eviction", encoded(namespace), encoded(name));
-                // Without `apiVersion`, the server takes its own: policy/v1 exists only since Kubernetes 1.22.
-                let eviction = json!({ "metadata": { "name": name } });
-                match api.post(&path, &bytes(&eviction)).await {
-                    Ok(_) | Err(KubeError::Refused { status: 404, .. }) => {}
-                    Err(KubeError::Refused { status: 429, message, .. }) => state = format!("{name}: {message}"),
-                    Err(error) => return Err(error.into()),
-                }
+        poll(cx, Timer::start(DEADLINE, Duration::from_secs(2)), || self.evict(&api)).await
+    }
+}
+
+impl DrainNode {
+    /// Asks the API to evict each pod that is still there.
+    async fn evict(&self, api: &KubeApi) -> Result<Check, ActionError> {
+        let pods = Evictable::on(api, &self.node).await?;
+        let Some(first) = pods.first() else { return Ok(Check::Done(())) };
+        let mut state = tr!("pod {name} still runs", name = first.name);
+        for Evictable { namespace, name, .. } in pods.iter().filter(|pod| pod.has_owner) {
+            let path = format!("/api/v1/namespaces/{}/pods/{}/eviction", encoded(namespace), encoded(name));
+            // Without `apiVersion`, the server takes its own: policy/v1 exists only since Kubernetes 1.22.
+            let eviction = json!({ "metadata": { "name": name } });
+            match api.post(&path, &bytes(&eviction)).await {
+                Ok(_) | Err(KubeError::Refused { status: 404, .. }) => {}
+                Err(KubeError::Refused { status: 429, message, .. }) => state = format!("{name}: {message}"),
+                Err(error) => return Err(error.into()),
             }
-            wait.next(cx, &state).await?;
         }
+        Ok(Check::NotYet(state))
     }
 }

@@ -2,6 +2,7 @@
 
 use std::{
     net::IpAddr,
+    sync::Mutex,
     time::{Duration, SystemTime},
 };
 
@@ -9,57 +10,79 @@ use super::{node, shown};
 use crate::{
     actions::{
         Action, ActionContext, ActionError, Shown,
+        batch::PerHost,
         run::run_op,
-        wait::{Wait, check_unit},
+        wait::{Check, Timer, check_unit, poll},
     },
     cluster::HostName,
     guard::Impact,
     inspect::facts,
+    lang::listed,
     remote::{
         Do, Look,
         kube::{ApiAt, KubeApi, Route},
+        locked,
+        op::UnitVerb,
         script::shell,
     },
 };
 
 /// Maximum time between two checks.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const PAUSE: Duration = Duration::from_millis(500);
 
 /// After this number of restarts by systemd, kubelet counts as failed.
 const TOO_MANY_RESTARTS: u32 = 5;
 
-/// Runs operations on several hosts in parallel. The operations of one host run in order.
+/// Enables and starts the container runtime of a new master, then its kubelet.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Chains {
-    pub title: String,
-    /// Operations per host.
-    pub chains: Vec<(HostName, Vec<Do>)>,
+pub struct StartMaster {
+    pub host: HostName,
+    /// systemd unit of the container runtime.
+    pub runtime: String,
+    /// systemd unit of kubelet.
+    pub kubelet: String,
 }
 
-impl Action for Chains {
-    fn impacts(&self) -> Vec<Impact> {
-        self.chains.iter().flat_map(|(host, ops)| Impact::of(host, ops.clone())).collect()
+impl StartMaster {
+    fn ops(&self) -> Vec<Do> {
+        let mut ops = vec![Do::DaemonReload];
+        for unit in [&self.runtime, &self.kubelet] {
+            ops.extend([UnitVerb::Enable, UnitVerb::Start].map(|verb| Do::Systemctl { verb, unit: unit.clone() }));
+        }
+        ops
     }
 
-    fn shown(&self) -> Shown {
-        let chain = |(host, ops): &(HostName, Vec<Do>)| {
-            let lines: Vec<_> = ops.iter().map(Do::script).collect();
-            tr!("# on {host}:\n{script}", host, script = lines.join("\n"))
-        };
-        let commands = self.chains.iter().map(chain).collect::<Vec<_>>().join("\n");
-        Shown { host: None, title: self.title.clone(), commands }
+    fn commands(&self) -> String {
+        let lines: Vec<_> = self.ops().iter().map(Do::script).collect();
+        tr!("# on {host}:\n{script}", host = self.host, script = lines.join("\n"))
+    }
+}
+
+impl PerHost for StartMaster {
+    fn host(&self) -> HostName {
+        self.host.clone()
+    }
+
+    fn impacts(&self) -> Vec<Impact> {
+        Impact::of(&self.host, self.ops())
+    }
+
+    fn shown(batch: &[Self]) -> Shown {
+        let Some(Self { runtime, kubelet, .. }) = batch.first() else { return Shown::default() };
+        let names = listed(batch.iter().map(|master| &master.host));
+        Shown {
+            host: None,
+            title: tr!("enable and start {runtime} and {kubelet} on {names}", runtime, kubelet, names),
+            commands: batch.iter().map(Self::commands).collect::<Vec<_>>().join("\n"),
+        }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let chains = self.chains.iter().map(|(host, ops)| async move {
-            let named = cx.naming(host);
-            for op in ops {
-                run_op(&named, host, &op.clone().into()).await?;
-            }
-            Ok::<_, ActionError>(())
-        });
-        // Let all hosts finish, so that a failure does not interrupt an operation on another host.
-        futures::future::join_all(chains).await.into_iter().collect()
+        let named = cx.naming(&self.host);
+        for op in self.ops() {
+            run_op(&named, &self.host, &op.into()).await?;
+        }
+        Ok(())
     }
 }
 
@@ -107,49 +130,51 @@ impl Action for WaitMasters {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let wait = Wait::new(self.deadline, LOOK_EVERY);
+        let timer = Timer::start(self.deadline, PAUSE);
         let api = cx.api(&self.at).await?;
-        let mut waiting: Vec<&Starting> = self.masters.iter().collect();
-        loop {
-            let checks = futures::future::join_all(waiting.iter().map(|m| m.check(cx, &api))).await;
-            let mut missing = Vec::new();
-            let mut left = Vec::new();
-            for (master, check) in waiting.into_iter().zip(checks) {
-                match check? {
-                    Ok(()) => {
-                        cx.say(tr!("{host}: healthy, node {node} is Ready", host = master.host, node = master.node));
-                    }
-                    Err(now) => {
-                        missing.push(format!("{}: {now}", master.host));
-                        left.push(master);
-                    }
-                }
-            }
-            if left.is_empty() {
-                return Ok(());
-            }
-            if let Err(late) = wait.next(cx, &missing.join("; ")).await {
-                for master in left {
-                    let log = Look::UnitLog { unit: master.kubelet.clone(), lines: 15 };
-                    cx.naming(&master.host).show(&master.host, &log).await;
-                }
-                return Err(late);
-            }
-            waiting = left;
+        let late: Mutex<Vec<&Starting>> = Mutex::new(self.masters.iter().collect());
+        let result = poll(cx, timer, || check_late(cx, &api, &late)).await;
+        // The list is empty after a check that has failed: that one shows its own cause.
+        let late = std::mem::take(&mut *locked(&late));
+        for master in late {
+            let log = Look::UnitLog { unit: master.kubelet.clone(), lines: 15 };
+            cx.naming(&master.host).observer().show(&master.host, &log).await;
         }
+        result
     }
 }
 
+/// Takes the masters from `late` and checks them. Puts back those that only need more time.
+async fn check_late(cx: &ActionContext, api: &KubeApi, late: &Mutex<Vec<&Starting>>) -> Result<Check, ActionError> {
+    let masters = std::mem::take(&mut *locked(late));
+    let checks = futures::future::join_all(masters.iter().map(|master| master.check(cx, api))).await;
+    let mut missing = Vec::new();
+    let mut left = Vec::new();
+    for (master, check) in masters.into_iter().zip(checks) {
+        match check? {
+            Check::Done(()) => {
+                cx.say(tr!("{host}: healthy, node {node} is Ready", host = master.host, node = master.node))
+            }
+            Check::NotYet(now) => {
+                missing.push(format!("{}: {now}", master.host));
+                left.push(master);
+            }
+        }
+    }
+    *locked(late) = left;
+    Ok(if missing.is_empty() { Check::Done(()) } else { Check::NotYet(missing.join("; ")) })
+}
+
 impl Starting {
-    /// Checks the master once. `Ok(Err(…))` holds the missing part. An error means that more waiting does not help.
-    async fn check(&self, cx: &ActionContext, api: &KubeApi) -> Result<Result<(), String>, ActionError> {
-        check_unit(&cx.naming(&self.host), &self.host, &self.kubelet, TOO_MANY_RESTARTS).await?;
+    /// Checks the master once. An error means that more waiting does not help.
+    async fn check(&self, cx: &ActionContext, api: &KubeApi) -> Result<Check, ActionError> {
+        check_unit(&cx.naming(&self.host).observer(), &self.host, &self.kubelet, TOO_MANY_RESTARTS).await?;
         let silent = self.silent(cx).await?;
         if !silent.is_empty() {
-            return Ok(Err(tr!("not listening yet: {words}", words = silent.join(", "))));
+            return Ok(Check::NotYet(tr!("not listening yet: {words}", words = silent.join(", "))));
         }
         let own = api.at(Route::master(&self.host, self.address, api.route().target.port));
-        Ok(self.check_node(&own).await)
+        Ok(Check::unless(self.check_node(&own).await.err()))
     }
 
     /// Names the programs of the control plane that don't listen yet.

@@ -10,10 +10,10 @@ mod undo;
 
 pub use calico::{CERT_ENTRY, Calico, ENTRY, NewCert, Pods, RollPods, SaveObject, SetEndpoints, SetSecret, stale_pods};
 pub use drain::{DrainNode, Evictable};
-pub use masters::{Chains, Starting, WaitMasters};
+pub use masters::{StartMaster, Starting, WaitMasters};
 pub use node::{DeleteNode, MarkNode, Marks};
 pub use patch::PatchObject;
-pub use tokens::{AskTokens, Refusal, Tokens, ask_tokens};
+pub use tokens::{Refusal, Tokens, TokensAccepted, ask_tokens};
 pub use undo::KubeUndo;
 
 use super::Shown;

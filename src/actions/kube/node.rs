@@ -6,7 +6,10 @@ use serde_json::{Map, Value, json};
 
 use super::shown;
 use crate::{
-    actions::{Action, ActionContext, ActionError, Shown, fail, wait::Wait},
+    actions::{
+        Action, ActionContext, ActionError, Shown, fail,
+        wait::{Check, Timer, poll},
+    },
     guard::Impact,
     remote::{
         clean,
@@ -127,17 +130,20 @@ impl Action for MarkNode {
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let api = cx.api(&self.at).await?;
-        let wait = Wait::new(DEADLINE, Duration::from_millis(500));
-        while change(cx, &api, &self.node, |node, raw| self.marks.missing(node).patch(raw)).await? {
-            let node = api.node(&self.node).await?;
-            let lasts = node.is_some_and(|node| self.marks.missing(&node).is_empty() && !awaits_controller(&node));
-            if lasts || wait.elapsed() > CONTROLLER {
-                return Ok(());
+        let timer = Timer::start(DEADLINE, Duration::from_millis(500));
+        let name = &self.node;
+        poll(cx, timer, || async {
+            if !change(cx, &api, name, |node, raw| self.marks.missing(node).patch(raw)).await? {
+                return fail(tr!("node {node} is not registered; start its kubelet first", node = name));
             }
-            wait.next(cx, &tr!("node {node}: the controller-manager has not updated its taints yet", node = self.node))
-                .await?;
-        }
-        fail(tr!("node {node} is not registered; start its kubelet first", node = self.node))
+            let node = api.node(name).await?;
+            let lasts = node.is_some_and(|node| self.marks.missing(&node).is_empty() && !awaits_controller(&node));
+            if lasts || timer.elapsed() > CONTROLLER {
+                return Ok(Check::Done(()));
+            }
+            Ok(Check::NotYet(tr!("node {node}: the controller-manager has not updated its taints yet", node = name)))
+        })
+        .await
     }
 }
 
@@ -155,16 +161,16 @@ pub(super) async fn change<F>(cx: &ActionContext, api: &KubeApi, name: &str, pat
 where
     F: Fn(&Node, &Value) -> Option<Value>,
 {
-    let wait = Wait::new(DEADLINE, Duration::from_millis(100));
-    loop {
-        let Some(raw) = api.find(&Node::path(name)).await? else { return Ok(false) };
-        let Some(patch) = Node::read(&raw).and_then(|node| patch(&node, &raw)) else { return Ok(true) };
+    poll(cx, Timer::start(DEADLINE, Duration::from_millis(100)), || async {
+        let Some(raw) = api.find(&Node::path(name)).await? else { return Ok(Check::Done(false)) };
+        let Some(patch) = Node::read(&raw).and_then(|node| patch(&node, &raw)) else { return Ok(Check::Done(true)) };
         match api.merge(&Node::path(name), &bytes(&patch)).await {
-            Ok(_) => return Ok(true),
-            Err(e) if e.is_conflict() || e.outcome_unknown() => wait.next(cx, &e.to_string()).await?,
-            Err(e) => return Err(e.into()),
+            Ok(_) => Ok(Check::Done(true)),
+            Err(e) if e.is_conflict() || e.outcome_unknown() => Ok(Check::NotYet(e.to_string())),
+            Err(e) => Err(e.into()),
         }
-    }
+    })
+    .await
 }
 
 pub(super) async fn cordon(api: &KubeApi, name: &str) -> Result<(), KubeError> {

@@ -5,9 +5,8 @@ use std::{net::IpAddr, time::Duration};
 use futures::{StreamExt as _, stream};
 
 use crate::{
-    actions::{Action, ActionContext, ActionError, Shown, wait::Wait},
+    actions::{ActionError, Observer, Shown, wait::Condition},
     cluster::HostName,
-    guard::Impact,
     remote::{
         Looking, SecretBytes,
         kube::{ApiAt, KubeError, KubeLook, Route},
@@ -15,7 +14,7 @@ use crate::{
 };
 
 /// Maximum number of parallel requests.
-const SIDE_BY_SIDE: usize = 8;
+const AT_ONCE: usize = 8;
 
 /// Namespace of the tested tokens. It exists in every cluster.
 const NAMESPACE: &str = "kube-system";
@@ -91,7 +90,7 @@ pub async fn ask_tokens(remote: &Looking, at: &ApiAt, masters: &[(HostName, IpAd
         let api = api.at(route.clone());
         async move { (route, whose, api.takes_token(token).await) }
     });
-    let answers: Vec<_> = answers.buffered(SIDE_BY_SIDE).collect().await;
+    let answers: Vec<_> = answers.buffered(AT_ONCE).collect().await;
     for (route, whose, answer) in answers {
         match answer {
             Ok(()) => {}
@@ -105,20 +104,17 @@ pub async fn ask_tokens(remote: &Looking, at: &ApiAt, masters: &[(HostName, IpAd
     Ok(result)
 }
 
-/// Waits until every apiserver accepts every token. A new apiserver needs a moment to load the accounts.
+/// Every apiserver accepts every token. A new apiserver needs a moment to load the accounts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct AskTokens {
+pub struct TokensAccepted {
     pub at: ApiAt,
     pub masters: Vec<(HostName, IpAddr)>,
-    pub deadline: Duration,
 }
 
-impl Action for AskTokens {
-    fn impacts(&self) -> Vec<Impact> {
-        Vec::new()
-    }
+impl Condition for TokensAccepted {
+    type Memory = ();
 
-    fn shown(&self) -> Shown {
+    fn shown(&self, _: Duration) -> Shown {
         let Some((name, address)) = self.masters.last() else { return Shown::default() };
         let at = std::net::SocketAddr::new(*address, self.at.port);
         let config = crate::remote::script::shell::qp(&self.at.kubeconfig);
@@ -132,19 +128,16 @@ impl Action for AskTokens {
         }
     }
 
-    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let wait = Wait::new(self.deadline, Duration::from_millis(500));
-        loop {
-            let seen = ask_tokens(&cx.looking(), &self.at, &self.masters).await?;
-            if seen.all_taken() {
-                cx.say(tr!(
-                    "{shown} tokens, each accepted by all {masters} apiservers",
-                    shown = seen.shown.len(),
-                    masters = seen.masters
-                ));
-                return Ok(());
-            }
-            wait.next(cx, &seen.why_not()).await?;
+    async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
+        let tokens = ask_tokens(&observer.remote, &self.at, &self.masters).await?;
+        if !tokens.all_taken() {
+            return Ok(vec![tokens.why_not()]);
         }
+        observer.say(tr!(
+            "{shown} tokens, each accepted by all {masters} apiservers",
+            shown = tokens.shown.len(),
+            masters = tokens.masters
+        ));
+        Ok(Vec::new())
     }
 }

@@ -1,4 +1,4 @@
-//! Runs a batch on fake hosts. Checks which operations run, in which order, and which files are restored.
+//! Updates a fake worker. Checks which operations run, in which order, and which files are restored.
 
 use std::{collections::BTreeMap, sync::Mutex};
 
@@ -59,19 +59,25 @@ impl Remote for Paper {
     }
 }
 
-fn batch(client: TlsClient) -> ProxyBatch {
+fn update(client: TlsClient) -> UpdateProxy {
     let text = "cluster: c\nmasters: [{name: m1, address: 10.0.0.1}, {name: m2, address: 10.0.0.2}]\nworkers: [{name: w1, address: 10.0.0.3}]\n";
     let cluster = crate::cluster::file::parse(text, Path::new("c.yaml"), None).unwrap();
-    let host = HostName::new("w1");
-    let owner = Owner::root();
-    ProxyBatch {
+    let settings = ProxySettings {
         cluster: Arc::new(cluster),
         client,
-        count: (1, 1),
-        workers: vec![Proxy { host, before: OLD.into(), after: "new".into(), mode: 0o644, owner }],
+        workers: 1,
         backup: "/b/nginx.conf".into(),
         deadline: Duration::ZERO,
         reloads: false,
+    };
+    UpdateProxy {
+        settings: Arc::new(settings),
+        host: HostName::new("w1"),
+        number: 1,
+        before: OLD.into(),
+        after: "new".into(),
+        mode: 0o644,
+        owner: Owner::root(),
     }
 }
 
@@ -103,7 +109,7 @@ async fn a_worker_that_fails_has_its_old_file_again_on_the_host_and_in_the_conta
         };
         let etcd = Arc::new(EtcdApi::new(remote.clone(), access));
         let cx = ActionContext::new(remote, Arc::new(Unguarded), etcd, Lease::default(), mpsc::unbounded_channel().0);
-        let error = batch(tls).run(&cx).await.unwrap_err();
+        let error = update(tls).run(&cx).await.unwrap_err();
         assert!(error.to_string().contains(why), "{error}");
         assert_eq!(*locked(&worker.ran), expected);
         assert_eq!((&**locked(&worker.file), &**locked(&worker.seen)), (OLD, OLD), "{why}");

@@ -193,10 +193,7 @@ impl StepOn<Cluster> for UpdateEndpoints {
         let files = seen.stale.iter().map(|f| format!("{}:{}", f.host, f.path.display()));
         let stale: Vec<_> = config_map.into_iter().chain(files).collect();
         if !stale.is_empty() {
-            return Probe::Todo(tr!(
-                "the list of members is out of date in {stale}",
-                stale = crate::steps::api::listed(stale)
-            ));
+            return Probe::Todo(tr!("the list of members is out of date in {stale}", stale = listed(stale)));
         }
         Probe::Done(tr!(
             "ConfigMap {configmap} and Calico's files on the masters list all {members} members",

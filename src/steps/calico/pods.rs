@@ -20,12 +20,8 @@ fn repairs(cx: &Ctx) -> bool {
 
 /// Note about pods that could not be checked on their hosts.
 fn describe_unseen(pods: &Pods) -> Option<String> {
-    (!pods.unseen.is_empty()).then(|| {
-        tr!(
-            "{unseen}: no access to the host, so only pod age was checked",
-            unseen = crate::steps::api::listed(&pods.unseen)
-        )
-    })
+    (!pods.unseen.is_empty())
+        .then(|| tr!("{unseen}: no access to the host, so only pod age was checked", unseen = listed(&pods.unseen)))
 }
 
 impl StepOn<Cluster> for RestartPods {

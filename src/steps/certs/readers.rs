@@ -3,33 +3,16 @@
 
 use super::self_signed::is_made_by_kubelet;
 use crate::{
-    actions::restart::Restart,
-    inspect::{Component, HostSeen, Runs, certificates_of, is_rotated},
+    inspect::{Component, HostSeen, certificates_of, is_rotated},
     remote::{
         Looking,
-        op::UnitVerb,
         script::{package::parse_programs, processes::Program},
     },
     steps::prelude::*,
 };
 
-/// Time for a static pod to end. A kubelet that has just started can wait 2 min for the pod's volumes first.
-const POD_ENDS: u64 = 180;
-
 /// Minor version of Kubernetes since which an apiserver reads all its certificates again by itself.
 const RELOADS_SINCE: u32 = 20;
-
-/// `None` if the component runs in a way that only its administrator knows.
-pub fn restart_of(cx: &Ctx, node: &Node, component: &Component) -> Option<Restart> {
-    let program = component.program;
-    let op = match &component.runs {
-        Runs::Unit(unit) => Do::Systemctl { verb: UnitVerb::Restart, unit: unit.clone() },
-        Runs::StaticPod(manifest) => Do::RestartPod { manifest: manifest.clone(), program, seconds: POD_ENDS },
-        _ => return None,
-    };
-    let api = (program == Program::Apiserver).then(|| cx.api_at(node));
-    Some(Restart { host: node.name.to_string(), program, op, api })
-}
 
 /// Whether the apiserver on a host reads new files by itself. It cannot be asked while it is down, but it is never older
 /// than the kubelet beside it.

@@ -5,7 +5,7 @@ use super::{
     foreign::Foreign,
     hosts::{now, read_hosts},
     identity::is_short_lived,
-    readers::{restart_of, startup_files},
+    readers::startup_files,
 };
 use crate::{
     actions::renew::{RenewCert, RenewCerts},
@@ -76,9 +76,12 @@ async fn add_undo_restarts(cx: &Ctx, node: &Node, seen: &HostSeen, due: &[Due], 
     for component in components {
         let files = startup_files(&remote, node, seen, component).await?;
         if restored.iter().any(|due| files.contains(&due.file.path))
-            && let Some(restart) = restart_of(cx, node, component)
+            && let Some(daemon) = cx.daemon(node, component)
         {
-            plan.undo(UndoAction::Restart { restart: restart.into(), unless: (component.pid, component.start) });
+            plan.undo(UndoAction::Restart {
+                restart: daemon.restart().into(),
+                unless: (component.pid, component.start),
+            });
         }
     }
     Ok(())

@@ -5,14 +5,18 @@ use futures::future::try_join_all;
 
 use super::{
     hosts::{now, read_hosts},
-    readers::{is_older, is_stale, restart_of},
+    readers::{is_older, is_stale},
     self_signed::{self, DuePair, is_made_by_kubelet, kubelet_of},
 };
 use crate::{
-    actions::restart::{Condition, Restart, RestartTogether, ServedFrom},
+    actions::{
+        conditions::{CertsServed, LeasesRenewed, NodesReady, SETTLES, ServedFrom},
+        restart::{Daemon, RestartIdleKubelet},
+        wait::Condition,
+    },
     cluster::Role,
     inspect::{Component, HostSeen, Ready, SOON_DAYS},
-    remote::{Looking, Target, op::UnitVerb, script::processes::Program},
+    remote::{Looking, Target, script::processes::Program},
     steps::prelude::*,
 };
 
@@ -27,26 +31,28 @@ pub struct RestartRest;
 
 /// A component that must restart.
 struct Stale {
-    restart: Restart,
+    daemon: Daemon,
     /// Self-signed certificate that a kubelet makes again at this restart.
     pair: Option<DuePair>,
 }
 
-pub struct Seen {
+/// The components that must restart, and the state that the cluster must have afterwards.
+pub struct Pending<C> {
     restarts: Vec<Stale>,
-    goal: Condition,
+    goal: C,
     missing: Vec<String>,
 }
 
-impl Seen {
-    async fn new(cx: &Ctx, restarts: Vec<Stale>, goal: Condition) -> Self {
-        let missing = if restarts.is_empty() { goal.missing(&cx.remote, 0).await } else { Vec::new() };
-        Self { restarts, goal, missing }
+impl<C: Condition> Pending<C> {
+    async fn new(cx: &Ctx, restarts: Vec<Stale>, goal: C) -> Result<Self> {
+        let missing = if restarts.is_empty() { cx.missing(&goal).await? } else { Vec::new() };
+        Ok(Self { restarts, goal, missing })
     }
 
     fn probe(&self, done: &str) -> Probe {
-        let old =
-            join(self.restarts.iter().map(|Stale { restart: r, .. }| format!("{} ({})", r.program.name(), r.host)));
+        let old = join(
+            self.restarts.iter().map(|Stale { daemon, .. }| format!("{} ({})", daemon.program.name(), daemon.host)),
+        );
         if !old.is_empty() {
             Probe::Todo(tr!("these run with old certificates: {old}", old))
         } else if self.missing.is_empty() {
@@ -57,7 +63,7 @@ impl Seen {
     }
 
     fn unavailable(&self, cx: &Ctx) -> Option<String> {
-        let has = |program| self.restarts.iter().any(|stale| stale.restart.program == program);
+        let has = |program| self.restarts.iter().any(|stale| stale.daemon.program == program);
         let api = match cx.answering().count() {
             1 => trs!("the whole API, for about 30 s"),
             _ => trs!("one apiserver at a time, for about 30 s"),
@@ -79,18 +85,17 @@ async fn kubelet_restart(cx: &Ctx, remote: &Looking, node: &Node, seen: &HostSee
     if let Some(kubelet) = kubelet_of(seen) {
         let is_old =
             pair.is_some() || is_older(seen, kubelet, &backup) || is_stale(cx, remote, node, seen, kubelet).await?;
-        return Ok(restart_of(cx, node, kubelet).filter(|_| is_old).map(|restart| Stale { restart, pair }));
+        let daemon = if is_old { cx.daemon(node, kubelet) } else { None };
+        return Ok(daemon.map(|daemon| Stale { daemon, pair }));
     }
     // Its package can be installed there, but it has never been set up.
     if node.role == Role::Etcd {
         return Ok(None);
     }
     // A kubelet whose certificate has expired ends at its start. In a cluster that works, a stopped one stays stopped.
-    let unit = cx.cluster.kube.kubelet_unit();
-    let state = cx.unit(&node.name, &unit).await?;
-    let op = Do::Systemctl { verb: UnitVerb::Restart, unit };
-    let restart = Restart { host: node.name.to_string(), program: Program::Kubelet, op, api: None };
-    Ok((state.boots() && (cx.is_outage() || state.active != "inactive")).then_some(Stale { restart, pair }))
+    let state = cx.unit(&node.name, &cx.cluster.kube.kubelet_unit()).await?;
+    let must_run = state.boots() && (cx.is_outage() || state.active != "inactive");
+    Ok(must_run.then(|| Stale { daemon: cx.kubelet(&node.name), pair }))
 }
 
 /// Restarts of these programs. An apiserver is included if its loopback certificate has fewer `days` left.
@@ -108,12 +113,12 @@ async fn find_stale(
                 checks.push(async move {
                     let is_old = component.loopback_days(&seen.facts, now()).is_some_and(|left| left < days)
                         || is_stale(cx, remote, node, seen, component).await?;
-                    Result::<_>::Ok(restart_of(cx, node, component).filter(|_| is_old))
+                    Result::<_>::Ok(if is_old { cx.daemon(node, component) } else { None })
                 });
             }
         }
     }
-    Ok(try_join_all(checks).await?.into_iter().flatten().map(|restart| Stale { restart, pair: None }).collect())
+    Ok(try_join_all(checks).await?.into_iter().flatten().map(|daemon| Stale { daemon, pair: None }).collect())
 }
 
 /// Whether a node must be Ready afterwards. It may have had another problem before. A host for etcd alone is not a node.
@@ -124,9 +129,9 @@ fn must_be_ready(cx: &Ctx, node: &Node) -> bool {
 
 impl StepOn<Cluster> for RestartNodes {
     const ABOUT: &'static About = &NODES;
-    type State = Seen;
+    type State = Pending<NodesReady>;
 
-    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let remote = &cx.remote.once();
         let hosts = read_hosts(cx, remote).await?;
         let kubelets = try_join_all(hosts.iter().map(|(node, seen)| kubelet_restart(cx, remote, node, seen)));
@@ -139,12 +144,12 @@ impl StepOn<Cluster> for RestartNodes {
                 nodes.push(node.address);
             }
         }
-        let goal = Condition::Ready { apiservers: cx.answering().map(|master| cx.api_at(master)).collect(), nodes };
+        let goal = NodesReady { apiservers: cx.answering().map(|master| cx.api_at(master)).collect(), nodes };
         let restarts = kubelets.into_iter().flatten().chain(apiservers).collect();
-        Ok(Seen::new(cx, restarts, goal).await)
+        Pending::new(cx, restarts, goal).await
     }
 
-    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
         seen.probe(trs!("the API answers, and the nodes are Ready"))
     }
 
@@ -152,35 +157,33 @@ impl StepOn<Cluster> for RestartNodes {
         cx.has_due()
     }
 
-    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         plan.view.unavailable = seen.unavailable(cx).filter(|_| !cx.is_outage());
         if seen.restarts.iter().any(|stale| stale.pair.is_some()) {
             plan.note(trs!("a kubelet with a self-signed serving certificate makes a new one, with a new key"));
         }
-        let is_kubelet = |stale: &&Stale| stale.restart.program == Program::Kubelet;
-        let kubelets: Vec<_> = seen.restarts.iter().filter(is_kubelet).map(|stale| stale.restart.clone()).collect();
-        let nodes = kubelets.iter().filter_map(|restart| cx.cluster.node(&HostName::new(&restart.host)));
+        let is_kubelet = |stale: &&Stale| stale.daemon.program == Program::Kubelet;
+        let kubelets: Vec<_> = seen.restarts.iter().filter(is_kubelet).map(|stale| stale.daemon.clone()).collect();
+        let nodes = kubelets.iter().filter_map(|kubelet| cx.cluster.node(&kubelet.host));
         let names: Vec<_> =
             nodes.filter(|node| node.role != Role::Etcd).map(|node| cx.cluster.node_name(node)).collect();
         let mut in_turn = seen.restarts;
         if cx.is_outage() {
             // The API comes first. It needs no self-signed certificate, so these follow host by host.
-            if !kubelets.is_empty() {
-                plan.add(RestartTogether(kubelets));
-            }
+            plan.in_parallel(kubelets.iter().map(|kubelet| RestartIdleKubelet(kubelet.restart())).collect());
             in_turn.retain(|stale| stale.pair.is_some() || !is_kubelet(&stale));
             in_turn.sort_by_key(|stale| stale.pair.is_some());
         }
-        for Stale { restart, pair } in in_turn {
+        for Stale { daemon, pair } in in_turn {
             match pair {
-                Some(pair) => pair.replace(cx, restart, plan),
-                None => plan.add(restart),
+                Some(pair) => pair.replace(cx, &daemon, plan),
+                None => plan.restart(&daemon),
             }
         }
-        plan.add(seen.goal);
+        plan.wait(seen.goal, SETTLES);
         // Without a controller-manager, a silent node stays Ready.
         if !names.is_empty() {
-            plan.add(Condition::Leases { api: cx.api_at(cx.source()), namespace: "kube-node-lease", names });
+            plan.wait(LeasesRenewed { api: cx.api_at(cx.source()), namespace: "kube-node-lease", names }, SETTLES);
         }
         Ok(())
     }
@@ -214,9 +217,9 @@ fn served_by_kubelet(node: &Node, seen: &HostSeen) -> Option<ServedFrom> {
 
 impl StepOn<Cluster> for RestartRest {
     const ABOUT: &'static About = &REST;
-    type State = Seen;
+    type State = Pending<CertsServed>;
 
-    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let remote = &cx.remote.once();
         let hosts = read_hosts(cx, remote).await?;
         let programs = [Program::ControllerManager, Program::Scheduler, Program::Proxy, Program::Apiserver];
@@ -226,10 +229,10 @@ impl StepOn<Cluster> for RestartRest {
             ports.extend(seen.components.iter().flat_map(|component| served(cx, node, component)));
             ports.extend(served_by_kubelet(node, seen));
         }
-        Ok(Seen::new(cx, restarts, Condition::Served(ports)).await)
+        Pending::new(cx, restarts, CertsServed(ports)).await
     }
 
-    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
         seen.probe(trs!("no restart is left to do, and each port of etcd and the API serves its current certificate"))
     }
 
@@ -237,20 +240,20 @@ impl StepOn<Cluster> for RestartRest {
         cx.has_due()
     }
 
-    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         plan.view.unavailable = seen.unavailable(cx);
         let mut names = Vec::new();
-        for Stale { restart, .. } in seen.restarts {
-            if matches!(restart.program, Program::ControllerManager | Program::Scheduler) {
-                names.push(restart.program.name().to_owned());
+        for Stale { daemon, .. } in seen.restarts {
+            if matches!(daemon.program, Program::ControllerManager | Program::Scheduler) {
+                names.push(daemon.program.name().to_owned());
             }
-            plan.add(restart);
+            plan.restart(&daemon);
         }
         names.dedup();
         if !names.is_empty() {
-            plan.add(Condition::Leases { api: cx.api_at(cx.source()), namespace: "kube-system", names });
+            plan.wait(LeasesRenewed { api: cx.api_at(cx.source()), namespace: "kube-system", names }, SETTLES);
         }
-        plan.add(seen.goal);
+        plan.wait(seen.goal, SETTLES);
         Ok(())
     }
 }

@@ -3,7 +3,7 @@
 
 use super::{hosts::now, restart::NODES};
 use crate::{
-    actions::{restart::Restart, run::CopyFile},
+    actions::{restart::Daemon, run::CopyFile},
     inspect::{
         Component, HostSeen, Runs,
         kubelet::{Serving, read_serving},
@@ -83,8 +83,8 @@ impl DuePair {
     }
 
     /// Moves the files to the backup, and restarts kubelet before anything changes on the next host.
-    pub fn replace(self, cx: &Ctx, restart: Restart, plan: &mut Plan) {
-        let host = &HostName::new(&restart.host);
+    pub fn replace(self, cx: &Ctx, kubelet: &Daemon, plan: &mut Plan) {
+        let host = &kubelet.host;
         plan.run(host, Do::MakeDir { path: backup_dir(cx), mode: 0o700, owner: Owner::root() });
         for file in &self.files {
             let backup = kept(cx, &file.path);
@@ -97,7 +97,7 @@ impl DuePair {
             plan.undo_run(host, Do::RestoreFile { path: file.path.clone(), backup });
         }
         plan.run(host, Do::RemoveFiles { paths: self.files.into_iter().map(|file| file.path).collect() });
-        plan.undo(UndoAction::Restart { restart: restart.clone().into(), unless: self.process });
-        plan.add(restart);
+        plan.undo(UndoAction::Restart { restart: kubelet.restart().into(), unless: self.process });
+        plan.restart(kubelet);
     }
 }

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, net::IpAddr};
 use crate::{
     actions::{
         apiserver::own,
-        balancer::{Endpoint, WaitBalancer},
+        balancer::{BalancerUpdated, Endpoint},
     },
     cluster::Role,
     remote::{kube::ApiAt, script::processes::Program},
@@ -15,6 +15,9 @@ use crate::{
 pub const ABOUT: About = About::new("balancer.update", Phase::Workers, Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct Balancer;
+
+/// Time for the operator to change the load balancer.
+const DEADLINE: Duration = Duration::from_mins(5);
 
 /// Number of nodes to connect from, if the masters do not use the load balancer.
 const CLIENTS: usize = 3;
@@ -37,10 +40,10 @@ pub fn clients(cx: &Ctx) -> Vec<ApiAt> {
     cx.answering().chain(&cx.cluster.workers).filter_map(client).take(CLIENTS).collect()
 }
 
-fn goal(cx: &Ctx, node: &Node) -> WaitBalancer {
+fn goal(cx: &Ctx, node: &Node) -> BalancerUpdated {
     let masters = cx.cluster.masters.all().map(|master| master.address).collect();
     let endpoint = Endpoint { from: clients(cx), masters, share_certificate: cx.cluster.etcd.manifest.is_none() };
-    WaitBalancer { endpoint, master: own(&cx.cluster, node), is_wanted: node.role != Role::Removed }
+    BalancerUpdated { endpoint, master: own(&cx.cluster, node), is_wanted: node.role != Role::Removed }
 }
 
 impl StepOn<Node> for Balancer {
@@ -80,7 +83,7 @@ impl StepOn<Node> for Balancer {
     async fn preview(&self, cx: &Ctx, node: &Node, _: Self::State, plan: &mut Plan) -> Result<()> {
         let goal = goal(cx, node);
         plan.note(goal.instruction());
-        plan.add(goal);
+        plan.wait(goal, DEADLINE);
         Ok(())
     }
 }

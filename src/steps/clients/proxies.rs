@@ -1,14 +1,11 @@
 //! Adds the new masters to the proxy of every worker, a few workers at a time. nginx tests each file first, and the
 //! first failure stops the step.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use super::worker_proxy::{Seen, proxied, read_all};
 use crate::{
-    actions::{
-        batches,
-        proxy::{Proxy, ProxyBatch},
-    },
+    actions::proxy::{ProxySettings, UpdateProxy},
     remote::tls::TlsClient,
     steps::{
         context::all_or_findings,
@@ -42,26 +39,25 @@ fn reloads(cx: &Ctx, todo: &[Seen]) -> bool {
 /// Adds the actions for the workers `todo`.
 fn update(cx: &Ctx, client: &TlsClient, plan: &mut Plan, todo: &[Seen]) {
     let all = proxied(cx).len();
-    let mut done = all - todo.len();
-    for batch in batches(todo, cx.cluster.worker_batch.unwrap_or(all.div_ceil(10))) {
-        let workers = batch.iter().map(|s| Proxy {
-            host: s.node.name.clone(),
-            before: s.before.clone(),
-            after: s.after.clone(),
-            mode: s.file.mode,
-            owner: s.file.owner(),
-        });
-        plan.add(ProxyBatch {
-            cluster: cx.cluster.clone(),
-            client: client.clone(),
-            count: (done + 1, all),
-            workers: workers.collect(),
-            backup: cx.kept(ABOUT.kind, &cx.cluster.kube.nginx_conf),
-            deadline: ANSWERS,
-            reloads: reloads(cx, todo),
-        });
-        done += batch.len();
-    }
+    let settings = Arc::new(ProxySettings {
+        cluster: cx.cluster.clone(),
+        client: client.clone(),
+        workers: all,
+        backup: cx.kept(ABOUT.kind, &cx.cluster.kube.nginx_conf),
+        deadline: ANSWERS,
+        reloads: reloads(cx, todo),
+    });
+    let up_to_date = all - todo.len();
+    let updates = todo.iter().zip(up_to_date + 1..).map(|(worker, number)| UpdateProxy {
+        settings: settings.clone(),
+        host: worker.node.name.clone(),
+        number,
+        before: worker.before.clone(),
+        after: worker.after.clone(),
+        mode: worker.file.mode,
+        owner: worker.file.owner(),
+    });
+    plan.in_batches(cx.cluster.worker_batch.unwrap_or(all.div_ceil(10)), &updates.collect::<Vec<_>>());
 }
 
 /// Adds the diffs. Workers with the same file share one.

@@ -7,12 +7,16 @@ use super::{
 };
 use crate::{
     actions::{
-        apiserver::{Goal, RestartApiserver, Unhealthy, WaitApiserver, WaitUntilUsed, own, processes},
+        apiserver::{ApiserverUpdated, Unhealthy, WaitUntilUsed, own, processes},
+        restart::Daemon,
         run::CopyFile,
     },
     formats::{EditError, manifest},
     pki::SanDiff,
-    remote::{Put, script::container::parked},
+    remote::{
+        Put,
+        script::{container::parked, processes::Program},
+    },
     steps::{
         context::cannot_edit,
         etcd::members::{required_sans, with_all_members},
@@ -41,7 +45,7 @@ pub struct Seen {
     /// `None` without new masters: then the certificate stays.
     certs: Option<Certs>,
     /// Required state of the process, and the current one: the first part that is missing, if any.
-    goal: Goal,
+    goal: ApiserverUpdated,
     running: Result<String, String>,
 }
 
@@ -161,7 +165,7 @@ impl StepOn<Node> for Rollout {
         let (after, flags) =
             edit_manifest(&cx.cluster, &dir.apiserver.text).map_err(cannot_edit(host, &dir.apiserver.path))?;
         let certs = if cx.cluster.masters.add.is_empty() { None } else { Some(Certs::read(cx, host).await?) };
-        let goal = Goal {
+        let goal = ApiserverUpdated {
             host: host.clone(),
             port: own(&cx.cluster, node),
             client: cx.client().await?,
@@ -169,7 +173,7 @@ impl StepOn<Node> for Rollout {
             cert: certs.as_ref().map(|certs| certs.in_use_path.clone()),
             not: None,
         };
-        let running = goal.check(&cx.remote).await;
+        let running = goal.verify(&cx.remote).await;
         Ok(Seen { dir, after, flags, certs, goal, running })
     }
 
@@ -198,8 +202,9 @@ impl StepOn<Node> for Rollout {
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
         let file = &seen.dir.apiserver;
+        let apiserver = Daemon::static_pod(host, Program::Apiserver, file.path.clone(), NEW_PROCESS);
         if file.parked {
-            plan.run(host, Do::UnparkManifest { manifest: file.path.clone() });
+            plan.start(&apiserver);
         }
         if let Some(certs) = seen.certs.as_ref().filter(|certs| is_stale(cx, certs)) {
             replace_cert(cx, node, certs, plan).await?;
@@ -214,12 +219,10 @@ impl StepOn<Node> for Rollout {
         if changed {
             replace_manifest(cx, node, &seen, plan).await?;
         } else if !file.parked {
-            let goal = seen.goal.clone();
-            let manifest = file.path.clone();
-            plan.add(RestartApiserver { goal, manifest, patience: PATIENCE, deadline: NEW_PROCESS });
+            plan.restart_unless(&apiserver, seen.goal.clone(), PATIENCE);
         }
-        let goal = Goal { not: old.filter(|_| changed), ..seen.goal };
-        plan.add(WaitApiserver { goal, deadline: NEW_PROCESS });
+        let goal = ApiserverUpdated { not: old.filter(|_| changed), ..seen.goal };
+        plan.wait(goal, NEW_PROCESS);
         plan.view.unavailable = Some(unavailable(cx, node));
         plan.note(trs!("kubelet starts the new apiserver; the old one finishes open requests but accepts no new ones"));
         plan.note(trs!(

@@ -121,7 +121,7 @@ fn compare_prints(file: &SharedFile, prints: &[(&HostName, Option<String>)]) -> 
     let hosts: Vec<_> = wrong.iter().map(|(host, _)| *host).collect();
     Err(Finding::block(
         Some(hosts[0]),
-        tr!("{what} ({path}) {how} on {hosts}", what, path, how, hosts = crate::steps::api::listed(&hosts)),
+        tr!("{what} ({path}) {how} on {hosts}", what, path, how, hosts = listed(&hosts)),
         trs!(
             "masters with different keys reject each other's tokens and certificates, so clients get intermittent errors"
         ),

@@ -1,7 +1,7 @@
 //! Stops the control plane of a master before its member leaves: an apiserver without etcd accepts requests and fails them.
 
 use crate::{
-    actions::restart::Condition,
+    actions::conditions::{ApiserverEnded, SETTLES},
     inspect::{Runs, read_components},
     remote::script::processes::Program,
     steps::{
@@ -76,7 +76,7 @@ impl StepOn<Node> for Stop {
             plan.run(host, Do::BackupTrees { from: paths.clone(), except: cx.cluster.etcd.data.clone(), to });
             plan.run(host, Do::RemoveFiles { paths });
         }
-        plan.add(Condition::ApiserverEnded(host.clone()));
+        plan.wait(ApiserverEnded(host.clone()), SETTLES);
         plan.view.unavailable = Some(tr!("the API on {host}; its clients connect to the other masters", host));
         Ok(())
     }

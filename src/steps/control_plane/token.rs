@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use crate::{
-    actions::kube::{AskTokens, Tokens, ask_tokens},
+    actions::kube::{Tokens, TokensAccepted, ask_tokens},
     remote::kube::ApiAt,
     steps::prelude::*,
 };
@@ -45,7 +45,7 @@ impl StepOn<Cluster> for TestTokens {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, (at, _): Self::State, plan: &mut Plan) -> Result<()> {
         plan.note(trs!("new tokens expire after 10 min; all tokens are sent only to the masters in the cluster file"));
-        plan.add(AskTokens { at, masters: masters(cx), deadline: DEADLINE });
+        plan.wait(TokensAccepted { at, masters: masters(cx) }, DEADLINE);
         Ok(())
     }
 }

@@ -2,11 +2,8 @@
 
 use super::{start_checks, units};
 use crate::{
-    actions::kube::{Chains, KubeUndo, Starting, WaitMasters},
-    remote::{
-        kube::{ApiAt, KubeLook, Route},
-        op::UnitVerb,
-    },
+    actions::kube::{KubeUndo, StartMaster, Starting, WaitMasters},
+    remote::kube::{ApiAt, KubeLook, Route},
     steps::prelude::*,
 };
 
@@ -69,7 +66,7 @@ fn word(state: &str) -> &str {
 /// Adds the undo for one new master: stops kubelet, its remaining pods and the runtime, then deletes the node.
 async fn add_undo(cx: &Ctx, plan: &mut Plan, new_master: &Node, seen: &Seen) -> Result<()> {
     let host = &new_master.name;
-    plan.undo_run(host, Do::StopUnit { unit: cx.cluster.kube.kubelet_unit() });
+    plan.undo_run(host, cx.kubelet(host).stop_op());
     plan.undo(UndoAction::Kube(KubeUndo::StopPods { host: host.to_string() }));
     // Leave a runtime that already starts at boot. Whether it runs says nothing, because even a read can start it through
     // its socket.
@@ -103,7 +100,7 @@ impl StepOn<Cluster> for StartMasters {
 
     fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Seen) -> Probe {
         if seen.down.is_empty() {
-            let hosts = crate::steps::api::listed(cx.cluster.masters.add.iter().map(|n| &n.name));
+            let hosts = listed(cx.cluster.masters.add.iter().map(|n| &n.name));
             return Probe::Done(tr!("{hosts}: control plane running, node Ready", hosts));
         }
         let missing: Vec<_> = seen.down.iter().map(|(node, missing)| format!("{}: {missing}", node.name)).collect();
@@ -114,10 +111,6 @@ impl StepOn<Cluster> for StartMasters {
         let runtime = &seen.runtime;
         let kubelet = cx.cluster.kube.kubelet_unit();
         let down: Vec<&Node> = seen.down.iter().map(|(node, _)| node).collect();
-        let mut ops = vec![Do::DaemonReload];
-        for unit in [runtime, &kubelet] {
-            ops.extend([UnitVerb::Enable, UnitVerb::Start].map(|verb| Do::Systemctl { verb, unit: unit.clone() }));
-        }
         plan.view.unavailable = Some(trs!("nothing: no client uses the new masters yet").into());
         let ports = seen.listeners.iter().map(|(port, program)| tr!("{program} on {port}", program, port));
         plan.note(tr!(
@@ -128,15 +121,9 @@ impl StepOn<Cluster> for StartMasters {
         for new_master in &down {
             add_undo(cx, plan, new_master, &seen).await?;
         }
-        plan.add(Chains {
-            title: tr!(
-                "enable and start {runtime} and {kubelet} on {names}",
-                runtime,
-                kubelet,
-                names = crate::steps::api::listed(down.iter().map(|n| &n.name))
-            ),
-            chains: down.iter().map(|n| (n.name.clone(), ops.clone())).collect(),
-        });
+        let start =
+            |node: &&Node| StartMaster { host: node.name.clone(), runtime: runtime.clone(), kubelet: kubelet.clone() };
+        plan.in_parallel(down.iter().map(start).collect());
         let starting = |node: &&Node| Starting {
             host: node.name.clone(),
             address: node.address,

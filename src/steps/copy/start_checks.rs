@@ -38,16 +38,12 @@ async fn check_manifests(cx: &Ctx, new_master: &Node) -> Result<Vec<Finding>> {
         );
     }
     let servers = apiserver.flags.get("etcd-servers").map_or("", String::as_str);
-    let listed: BTreeSet<_> = servers.split(',').map(|s| s.trim().trim_end_matches('/')).collect();
+    let known: BTreeSet<_> = servers.split(',').map(|s| s.trim().trim_end_matches('/')).collect();
     let members = cx.cluster.masters.target().map(|n| cx.cluster.client_url(n));
-    let missing: Vec<_> = members.filter(|url| !listed.contains(url.as_str())).collect();
+    let missing: Vec<_> = members.filter(|url| !known.contains(url.as_str())).collect();
     if !missing.is_empty() {
         block(
-            tr!(
-                "--etcd-servers of {host}'s apiserver lacks {missing}",
-                host,
-                missing = crate::steps::api::listed(missing)
-            ),
+            tr!("--etcd-servers of {host}'s apiserver lacks {missing}", host, missing = listed(missing)),
             trs!("it could lose etcd while etcd still has quorum"),
         );
     }

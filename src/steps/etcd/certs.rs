@@ -6,12 +6,13 @@ use std::sync::Mutex;
 use super::members::{pair_sans, verify_served, version};
 use crate::{
     actions::{
-        etcd::{MoveLeaderAway, WaitMember},
+        etcd::{MemberInSync, MoveLeaderAway},
+        restart::Daemon,
         run::CopyFile,
     },
     cluster::EtcdPair,
     pki::{CertInfo, San, SanDiff},
-    remote::{etcd::Version, locked, op::UnitVerb},
+    remote::{etcd::Version, locked, script::processes::Program},
     steps::{context::key_note, prelude::*},
 };
 
@@ -127,14 +128,9 @@ impl StepOn<Node> for Reissue {
                 name = host
             ));
             plan.add(MoveLeaderAway { host: host.clone() });
-            plan.run(host, Do::Systemctl { verb: UnitVerb::Restart, unit: unit.clone() });
-            plan.add(WaitMember {
-                host: host.clone(),
-                unit: unit.clone(),
-                peer_url,
-                voter: true,
-                deadline: Duration::from_mins(2),
-            });
+            plan.restart_without_wait(&Daemon::unit(host, Program::Etcd, unit));
+            let in_sync = MemberInSync { host: host.clone(), unit: unit.clone(), peer_url, voter: true };
+            plan.wait(in_sync, Duration::from_mins(2));
         } else {
             plan.note(tr!(
                 "etcd on {name} keeps running (process {pid}): it reads certificates again at each TLS handshake",

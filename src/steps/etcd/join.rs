@@ -2,7 +2,10 @@
 
 use super::members::{initial_cluster, learners, verify_served};
 use crate::{
-    actions::etcd::{MemberAdd, WaitMember},
+    actions::{
+        etcd::{MemberAdd, MemberInSync},
+        restart::Daemon,
+    },
     cluster::Voters,
     engine::plan::QuorumChange,
     formats::etcd_conf,
@@ -11,6 +14,7 @@ use crate::{
         Put,
         etcd::{Member, Membership},
         op::{Owner, UnitVerb},
+        script::processes::Program,
     },
     steps::{context::cannot_edit, prelude::*},
 };
@@ -40,7 +44,7 @@ fn add_undo(cx: &Ctx, node: &Node, peer_url: String, plan: &mut Plan) {
     let host = &node.name;
     // Remove the member first: a stopped voter that is still listed reduces the failure tolerance.
     plan.undo(UndoAction::MemberRemove { host: cx.source().name.to_string(), name: host.to_string(), peer_url });
-    plan.undo_run(host, Do::StopUnit { unit: etcd.unit.clone() });
+    plan.undo_run(host, Daemon::unit(host, Program::Etcd, &etcd.unit).stop_op());
     plan.undo_run(host, cx.move_etcd_data());
     plan.undo_run(host, cx.restore(&ABOUT, &etcd.config));
 }
@@ -88,7 +92,7 @@ impl StepOn<Node> for Join {
         let peer_url = cx.peer_url(&members, node);
         let learner = learners(cx);
         let member = cx.member(&members, node);
-        let systemctl = |verb| Do::Systemctl { verb, unit: etcd.unit.clone() };
+        let enable = Do::Systemctl { verb: UnitVerb::Enable, unit: etcd.unit.clone() };
         plan.view.quorum = Some(quorum_change(&members, learner, member.is_some()));
         // A healthy member is not restarted, only enabled. There is no undo, so that a failure here cannot remove the
         // member.
@@ -96,7 +100,7 @@ impl StepOn<Node> for Join {
             plan.view.risk = Risk::Reversible;
             plan.view.undo.until = trs!("not needed: only a unit is enabled").into();
             plan.view.undo.cost = trs!("none: no member changes").into();
-            plan.run(host, systemctl(UnitVerb::Enable));
+            plan.run(host, enable);
             plan.note(trs!("the member is healthy: its unit is enabled, and nothing restarts"));
             return Ok(());
         }
@@ -118,16 +122,17 @@ impl StepOn<Node> for Join {
         if member.is_none() {
             plan.add(MemberAdd { host: host.clone(), peer_url: peer_url.clone(), learner });
         }
-        plan.run(host, systemctl(UnitVerb::Enable));
-        // A running etcd may still use the old file, so restart it.
-        plan.run(host, systemctl(if unit.active == "inactive" { UnitVerb::Start } else { UnitVerb::Restart }));
-        plan.add(WaitMember {
-            host: host.clone(),
-            unit: etcd.unit.clone(),
-            peer_url: peer_url.clone(),
-            voter: !learner,
-            deadline: CATCH_UP,
-        });
+        plan.run(host, enable);
+        let daemon = Daemon::unit(host, Program::Etcd, &etcd.unit);
+        if unit.active == "inactive" {
+            plan.start(&daemon);
+        } else {
+            // A running etcd may still use the old file.
+            plan.restart_without_wait(&daemon);
+        }
+        let in_sync =
+            MemberInSync { host: host.clone(), unit: etcd.unit.clone(), peer_url: peer_url.clone(), voter: !learner };
+        plan.wait(in_sync, CATCH_UP);
         add_undo(cx, node, peer_url, plan);
         if learner {
             plan.note(trs!("a learner has no vote: quorum does not change while it catches up"));

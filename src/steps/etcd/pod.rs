@@ -2,7 +2,10 @@
 //! has no etcd during that time. So the cluster file must allow it.
 
 use crate::{
-    actions::{etcd::MoveLeaderAway, restart::Condition},
+    actions::{
+        conditions::{EtcdRestarted, SETTLES},
+        etcd::MoveLeaderAway,
+    },
     formats::manifest,
     steps::{
         context::cannot_edit,
@@ -22,7 +25,7 @@ pub struct UpdatePod(pub PathBuf);
 pub struct Stale {
     before: String,
     after: String,
-    goal: Condition,
+    goal: EtcdRestarted,
 }
 
 impl StepOn<Node> for UpdatePod {
@@ -43,8 +46,8 @@ impl StepOn<Node> for UpdatePod {
             let list = members.join(",");
             (manifest::set_flag(&before, FLAG, &list).map_err(&cannot_edit)?, list)
         };
-        let goal = Condition::EtcdRestarted { api: cx.api_at(node), list };
-        let is_stale = before != after || !goal.missing(&cx.remote, 0).await.is_empty();
+        let goal = EtcdRestarted { api: cx.api_at(node), initial_cluster: list };
+        let is_stale = before != after || !cx.missing(&goal).await?.is_empty();
         Ok(is_stale.then_some(Stale { before, after, goal }))
     }
 
@@ -78,7 +81,7 @@ impl StepOn<Node> for UpdatePod {
             plan.undo.clear();
             plan.view.undo.actions.clear();
         }
-        plan.add(goal);
+        plan.wait(goal, SETTLES);
         plan.view.unavailable =
             Some(tr!("etcd and the API on {host}, for about a minute; requests to it can fail", host));
         Ok(())

@@ -1,7 +1,7 @@
 //! Promotes a learner that has caught up to voter.
 
 use crate::{
-    actions::etcd::{MemberPromote, WaitMember},
+    actions::etcd::{MemberInSync, MemberPromote},
     cluster::Voters,
     engine::plan::QuorumChange,
     remote::etcd::{Member, Membership},
@@ -40,13 +40,8 @@ impl StepOn<Node> for Promote {
         // No undo here: a voter cannot become a learner again. The undo of the join step removes the member.
         plan.view.quorum = Some(QuorumChange { before, during: after, after });
         plan.add(MemberPromote { host: host.clone(), peer_url: peer_url.clone(), deadline: Duration::from_mins(2) });
-        plan.add(WaitMember {
-            host,
-            unit: cx.cluster.etcd.unit.clone(),
-            peer_url,
-            voter: true,
-            deadline: Duration::from_mins(1),
-        });
+        let in_sync = MemberInSync { host, unit: cx.cluster.etcd.unit.clone(), peer_url, voter: true };
+        plan.wait(in_sync, Duration::from_mins(1));
         Ok(())
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    actions::etcd::MoveLeaderAway,
+    actions::{etcd::MoveLeaderAway, restart::Daemon},
     inspect::read_components,
     remote::{etcd::Member, script::processes::Program},
     steps::{
@@ -82,9 +82,9 @@ impl StepOn<Node> for Retire {
         seen.remove_member(cx, plan);
         if has_files {
             if cx.cluster.etcd.manifest.is_none() {
-                plan.run(host, Do::StopUnit { unit: etcd.unit.clone() });
+                plan.stop(&Daemon::unit(host, Program::Etcd, &etcd.unit));
             }
-            plan.run(host, Do::StopUnit { unit: kube.kubelet_unit() });
+            plan.stop(&cx.kubelet(host));
             plan.run(host, Do::StopPods);
             plan.run(host, Do::SetAside { dir: etcd.data.clone(), to: aside.join("etcd") });
             plan.run(host, Do::SetAside { dir: "/var/lib/kubelet/pki".into(), to: aside.join("kubelet") });

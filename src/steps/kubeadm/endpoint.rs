@@ -7,16 +7,15 @@ use serde_json::json;
 use crate::{
     actions::{
         apiserver::own,
+        conditions::{CertsServed, LeasesRenewed, SETTLES, ServedFrom},
         endpoint::{TestEndpoint, served_to},
         issue::Ca,
         kube::{KubeUndo, PatchObject, SaveObject},
-        restart::{Condition, Restart, ServedFrom},
     },
     inspect::{api_in, kubeadm::Settings, kubelet::host_in},
     pki::{San, SanDiff, with_added},
     remote::{
         kube::{ApiAt, KubeLook},
-        op::UnitVerb,
         script::processes::Program,
     },
     steps::{clients::kubeconfigs::set_server, context::key_note, control_plane::apiserver::cert_path, prelude::*},
@@ -121,7 +120,7 @@ impl SetEndpoint {
                 });
             }
         }
-        plan.add(Condition::Served(ports));
+        plan.wait(CertsServed(ports), SETTLES);
         Ok(())
     }
 
@@ -141,9 +140,9 @@ impl SetEndpoint {
             }
         }
         if restarts {
-            let op = Do::Systemctl { verb: UnitVerb::Restart, unit: cx.cluster.kube.kubelet_unit() };
-            plan.undo_run(host, op.clone());
-            plan.add(Restart { host: host.to_string(), program: Program::Kubelet, op, api: None });
+            let kubelet = cx.kubelet(host);
+            plan.undo_run(host, kubelet.restart_op());
+            plan.restart(&kubelet);
         }
         Ok(restarts)
     }
@@ -220,7 +219,7 @@ impl StepOn<Cluster> for SetEndpoint {
                 names.push(cx.cluster.node_name(node));
             }
         }
-        plan.add(Condition::Leases { api: api.0.clone(), namespace: "kube-node-lease", names });
+        plan.wait(LeasesRenewed { api: api.0.clone(), namespace: "kube-node-lease", names }, SETTLES);
         let url = format!("https://{address}");
         plan_config_map(cx, &api, INFO, &url, plan).await?;
         plan_config_map(cx, &api, PROXY_CONFIG, &url, plan).await?;

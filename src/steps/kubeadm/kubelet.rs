@@ -58,7 +58,7 @@ async fn plan_undo(cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<()> {
     let host = &node.name;
     let kube = &cx.cluster.kube;
     let name = cx.cluster.node_name(node);
-    plan.undo_run(host, Do::StopUnit { unit: kube.kubelet_unit() });
+    plan.undo_run(host, cx.kubelet(host).stop_op());
     plan.undo(UndoAction::Kube(KubeUndo::StopPods { host: host.to_string() }));
     let (at, api) = cx.kube().await?;
     // The node of a master that this one replaces is gone when this step runs.
@@ -126,7 +126,7 @@ impl StepOn<Node> for Kubelet {
         if !is_node {
             cx.kubeadm_join(node, &[JoinPhase::StartKubelet], plan).await?;
         } else if !runs {
-            plan.run(host, systemctl(UnitVerb::Start));
+            plan.start(&cx.kubelet(host));
         }
         // A member's etcd needs its kubelet, so that has no undo.
         if is_node && !has_joined {

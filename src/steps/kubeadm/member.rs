@@ -1,7 +1,7 @@
 //! Joins a new master to etcd with kubeadm, which adds a learner, starts it, and promotes it when it has caught up.
 
 use crate::{
-    actions::etcd::WaitMember,
+    actions::etcd::MemberInSync,
     cluster::Voters,
     engine::plan::QuorumChange,
     remote::etcd::{Member, Membership},
@@ -47,13 +47,13 @@ impl StepOn<Node> for JoinEtcd {
             after: Voters { total: before.total + more, healthy: before.healthy + more, learners: 0 },
         });
         cx.kubeadm_join(node, &[JoinPhase::JoinEtcd], plan).await?;
-        plan.add(WaitMember {
+        let in_sync = MemberInSync {
             host: host.clone(),
             unit: cx.cluster.kube.kubelet_unit(),
             peer_url: peer_url.clone(),
             voter: true,
-            deadline: ANSWERS,
-        });
+        };
+        plan.wait(in_sync, ANSWERS);
         plan.undo(UndoAction::MemberRemove { host: cx.source().name.to_string(), name: host.to_string(), peer_url });
         plan.undo_run(host, Do::RemoveFiles { paths: etcd.manifest.iter().cloned().collect() });
         plan.undo_run(host, cx.move_etcd_data());

@@ -2,14 +2,11 @@
 
 use crate::{
     actions::{
+        conditions::{ApiserverHealthy, SETTLES},
         kube::{Starting, WaitMasters},
-        restart::Condition,
     },
+    remote::kube::{ApiAt, KubeLook},
     remote::op::JoinPhase,
-    remote::{
-        kube::{ApiAt, KubeLook},
-        op::UnitVerb,
-    },
     steps::{
         copy::{start::find_missing, units},
         prelude::*,
@@ -72,9 +69,9 @@ impl StepOn<Node> for Ready {
             plan.run(&node.name, Do::RemoveTree { path: cx.join_dir() });
             return Ok(());
         }
-        plan.add(Condition::Serves(cx.api_at(node)));
+        plan.wait(ApiserverHealthy(cx.api_at(node)), SETTLES);
         for phase in [JoinPhase::WaitForKubelet, JoinPhase::MarkNode] {
-            plan.run(&node.name, Do::Systemctl { verb: UnitVerb::Restart, unit: cx.cluster.kube.kubelet_unit() });
+            plan.restart_without_wait(&cx.kubelet(&node.name));
             cx.kubeadm_join(node, &[phase], plan).await?;
         }
         plan.note(trs!(

@@ -1,0 +1,285 @@
+//! States that the cluster must reach after a restart, or after a master has joined or left.
+
+use std::{net::IpAddr, path::PathBuf, time::Duration};
+
+use futures::future::join_all;
+
+use super::{ActionError, Observer, Shown, apiserver::processes, fail, wait::Condition};
+use crate::{
+    cluster::HostName,
+    inspect::{Ready, read_components, read_nodes},
+    pki::CertInfo,
+    remote::{
+        Looking, Route, Target,
+        kube::{ApiAt, KubeError, KubeLook},
+        script::processes::Program,
+        tls::{Roots, TlsClient},
+    },
+};
+
+/// Usual time limit for these conditions. An apiserver reads a new certificate within a minute.
+pub const SETTLES: Duration = Duration::from_mins(5);
+
+fn shown(title: String, commands: String) -> Shown {
+    Shown { host: None, title, commands }
+}
+
+/// A failed check as the one thing that is missing: the cluster can still recover from it.
+fn missing_if_failed(result: Result<(), impl ToString>) -> Vec<String> {
+    result.err().iter().map(ToString::to_string).collect()
+}
+
+pub(super) async fn check_health(remote: &Looking, api: &ApiAt) -> Result<(), KubeError> {
+    KubeLook::open(remote, api).await?.ready().await
+}
+
+/// This new apiserver is healthy.
+#[derive(Debug, Clone)]
+pub struct ApiserverHealthy(pub ApiAt);
+
+impl Condition for ApiserverHealthy {
+    type Memory = ();
+
+    fn shown(&self, limit: Duration) -> Shown {
+        shown(tr!("wait for a new, healthy apiserver (at most {seconds} s)", seconds = limit.as_secs()), String::new())
+    }
+
+    async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
+        Ok(missing_if_failed(check_health(&observer.remote, &self.0).await))
+    }
+}
+
+/// The apiserver on this host has answered its last request.
+#[derive(Debug, Clone)]
+pub struct ApiserverEnded(pub HostName);
+
+impl Condition for ApiserverEnded {
+    type Memory = ();
+
+    fn shown(&self, limit: Duration) -> Shown {
+        let seconds = limit.as_secs();
+        let title = tr!("wait until the apiserver on {host} has ended (at most {seconds} s)", host = self.0, seconds);
+        shown(title, String::new())
+    }
+
+    async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
+        Ok(match processes(&observer.remote, &self.0).await {
+            Ok(all) => {
+                all.iter().map(|p| tr!("the old apiserver process {pid} is still running", pid = p.pid)).collect()
+            }
+            Err(why) => vec![why.to_string()],
+        })
+    }
+}
+
+/// etcd on the host of this apiserver runs with this `--initial-cluster`, and the apiserver is healthy again.
+#[derive(Debug, Clone)]
+pub struct EtcdRestarted {
+    pub api: ApiAt,
+    pub initial_cluster: String,
+}
+
+impl EtcdRestarted {
+    async fn verify(&self, remote: &Looking) -> Result<(), ActionError> {
+        let components = read_components(remote, &HostName::new(&self.api.host)).await?;
+        let mut listening = components.iter().filter(|c| c.program == Program::Etcd && !c.ports.is_empty());
+        if !listening.any(|etcd| etcd.flags.get("initial-cluster") == Some(&self.initial_cluster)) {
+            return fail(tr!("{host}: {name} has not started yet", host = self.api.host, name = "etcd"));
+        }
+        Ok(check_health(remote, &self.api).await?)
+    }
+}
+
+impl Condition for EtcdRestarted {
+    type Memory = ();
+
+    fn shown(&self, limit: Duration) -> Shown {
+        let seconds = limit.as_secs();
+        let title = tr!("wait until etcd on {host} has restarted (at most {seconds} s)", host = self.api.host, seconds);
+        shown(title, String::new())
+    }
+
+    async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
+        Ok(missing_if_failed(self.verify(&observer.remote).await))
+    }
+}
+
+/// The apiservers are healthy, and the nodes with these addresses are Ready.
+#[derive(Debug, Clone)]
+pub struct NodesReady {
+    pub apiservers: Vec<ApiAt>,
+    pub nodes: Vec<IpAddr>,
+}
+
+impl Condition for NodesReady {
+    type Memory = ();
+
+    fn shown(&self, limit: Duration) -> Shown {
+        let nodes = self.nodes.len();
+        shown(
+            tr!("wait until {nodes} nodes are Ready (at most {seconds} s)", nodes, seconds = limit.as_secs()),
+            tr!("# repeat until the API answers and reports {nodes} nodes as Ready", nodes),
+        )
+    }
+
+    async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
+        let remote = &observer.remote;
+        let health = join_all(self.apiservers.iter().map(|api| check_health(remote, api))).await;
+        let down: Vec<_> = health.into_iter().flat_map(missing_if_failed).collect();
+        if !down.is_empty() {
+            return Ok(down);
+        }
+        let Some(api) = self.apiservers.first() else { return Ok(Vec::new()) };
+        let route = Route::master(&HostName::new(&api.host), api.address, api.port);
+        let all = match read_nodes(remote, &[route], &api.kubeconfig, &mut None).await {
+            Ok(seen) => seen.nodes,
+            Err(tried) => return Ok(tried.into_iter().map(|(_, why)| why).collect()),
+        };
+        let own = all.iter().filter(|node| node.address.is_some_and(|at| self.nodes.contains(&at)));
+        let late = own.filter(|node| node.ready != Ready::Yes);
+        Ok(late.map(|node| tr!("node {name} is not Ready", name = node.name)).collect())
+    }
+}
+
+/// The holders renew these Leases, so the API accepts their certificates. Old versions of Kubernetes have none.
+#[derive(Debug, Clone)]
+pub struct LeasesRenewed {
+    pub api: ApiAt,
+    pub namespace: &'static str,
+    pub names: Vec<String>,
+}
+
+impl Condition for LeasesRenewed {
+    /// Time of the first check, in seconds since the epoch.
+    type Memory = Option<i64>;
+
+    fn shown(&self, limit: Duration) -> Shown {
+        shown(
+            tr!("wait until the new processes renew their Leases (at most {seconds} s)", seconds = limit.as_secs()),
+            format!("kubectl -n {} get lease -o yaml {}", self.namespace, self.names.join(" ")),
+        )
+    }
+
+    async fn check(&self, observer: &Observer, since: &mut Option<i64>) -> Result<Vec<String>, ActionError> {
+        let since = *since.get_or_insert_with(|| jiff::Timestamp::now().as_second());
+        let path = format!("/apis/coordination.k8s.io/v1/namespaces/{}/leases", self.namespace);
+        Ok(match read_object(&observer.remote, &self.api, &path).await {
+            Ok(list) => not_renewed(&list, &self.names, since),
+            Err(why) => vec![why.to_string()],
+        })
+    }
+}
+
+/// An object of the API; `null` if there is none.
+async fn read_object(remote: &Looking, api: &ApiAt, path: &str) -> Result<serde_json::Value, KubeError> {
+    Ok(KubeLook::open(remote, api).await?.find(path).await?.unwrap_or_default())
+}
+
+/// Those of the Leases in a list that were not renewed after `since`.
+fn not_renewed(list: &serde_json::Value, names: &[String], since: i64) -> Vec<String> {
+    let late = |lease: &serde_json::Value| {
+        let name = names.iter().find(|name| lease["metadata"]["name"] == **name)?;
+        let renewed: jiff::Timestamp = lease["spec"]["renewTime"].as_str()?.parse().ok()?;
+        (renewed.as_second() < since).then(|| tr!("{name} has not renewed its Lease yet", name))
+    };
+    list["items"].as_array().into_iter().flatten().filter_map(late).collect()
+}
+
+/// The Service `kubernetes` sends no pod to these masters.
+#[derive(Debug, Clone)]
+pub struct MastersUnlisted {
+    pub api: ApiAt,
+    pub masters: Vec<IpAddr>,
+}
+
+impl Condition for MastersUnlisted {
+    type Memory = ();
+
+    fn shown(&self, limit: Duration) -> Shown {
+        let seconds = limit.as_secs();
+        shown(
+            tr!("wait until the Service kubernetes has no removed master (at most {seconds} s)", seconds),
+            "kubectl -n default get endpoints kubernetes".into(),
+        )
+    }
+
+    async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
+        let path = "/api/v1/namespaces/default/endpoints/kubernetes";
+        let endpoints = match read_object(&observer.remote, &self.api, path).await {
+            Ok(endpoints) => endpoints,
+            Err(why) => return Ok(vec![why.to_string()]),
+        };
+        let listed = endpoints["subsets"][0]["addresses"].as_array().into_iter().flatten();
+        let addresses = listed.filter_map(|one| one["ip"].as_str()?.parse().ok());
+        let old = addresses.filter(|address| self.masters.contains(address));
+        Ok(old.map(|address| tr!("the Service kubernetes still leads to {address}", address)).collect())
+    }
+}
+
+/// A port, and the file with the certificate that it must serve.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ServedFrom {
+    pub host: HostName,
+    pub port: Target,
+    pub file: PathBuf,
+}
+
+impl ServedFrom {
+    /// The reason why another certificate is served, or none.
+    async fn check(&self, remote: &Looking) -> Option<String> {
+        let host = &self.host;
+        let port = self.port.port;
+        let served = async {
+            let file = remote.read_secret(host, &self.file).await.map_err(|e| e.to_string())?;
+            let stream = remote.dial(host, self.port).await.map_err(|e| e.to_string())?;
+            // Only compared: whether the certificate is trusted does not matter here.
+            let client = TlsClient::new(Roots::from_pem(file.expose()).map_err(|e| e.to_string())?);
+            let seen = client.probe(stream, self.port.address).await.map_err(|e| e.to_string())?;
+            Ok(CertInfo::from_pem(file.expose()).is_ok_and(|cert| cert.fingerprint == seen.cert.fingerprint))
+        };
+        match served.await {
+            Ok(true) => None,
+            Ok(false) => Some(tr!("{host}: port {port} still serves the old certificate", host, port)),
+            Err::<_, String>(why) => Some(tr!("{host}: port {port}: {why}", host, port, why)),
+        }
+    }
+}
+
+/// Each of these ports serves the certificate in its file.
+#[derive(Debug, Clone)]
+pub struct CertsServed(pub Vec<ServedFrom>);
+
+impl Condition for CertsServed {
+    type Memory = ();
+
+    fn shown(&self, limit: Duration) -> Shown {
+        let port = |p: &ServedFrom| format!("#   {}:{} {}", p.host, p.port.port, p.file.display());
+        let list = self.0.iter().map(port).collect::<Vec<_>>().join("\n");
+        let seconds = limit.as_secs();
+        shown(
+            tr!("wait until {n} ports serve their new certificates (at most {seconds} s)", n = self.0.len(), seconds),
+            tr!("# repeat until these ports serve the certificates in these files:\n{list}", list),
+        )
+    }
+
+    async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
+        let checks = self.0.iter().map(|port| port.check(&observer.remote));
+        Ok(join_all(checks).await.into_iter().flatten().collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_a_lease_from_after_the_restart_counts() {
+        let lease = |name, time| json!({ "metadata": { "name": name }, "spec": { "renewTime": time } });
+        let old = "1970-01-01T00:00:09.500000Z";
+        let new = "1970-01-01T00:00:11.000000Z";
+        let list = json!({ "items": [lease("a", old), lease("b", new), lease("other", old)] });
+        assert_eq!(not_renewed(&list, &["a".into(), "b".into()], 10), ["a has not renewed its Lease yet"]);
+    }
+}
