@@ -2,7 +2,7 @@
 //!
 //! `cargo run --example screens -- 80x24 [SCENE…]` prints; `-- --walk SCENE` reads keys, but starts nothing. F12 panics
 //! here and F11 on another thread, to test that the terminal is restored. `NO_COLOR` and the locale apply. `--
-//! --pictures` updates the README's pictures.
+//! --pictures` updates the pictures in the docs.
 
 mod support {
     pub mod fixtures;

@@ -44,7 +44,7 @@ fn bad_input(error: impl Display) -> u8 {
     BAD_INPUT
 }
 
-/// Runs the program and returns its exit code (documented in the README).
+/// Runs the program and returns its exit code (see `docs/files.md`).
 pub fn main() -> ExitCode {
     if let Err(e) = color_eyre::install() {
         eprintln!("banister: {e}");

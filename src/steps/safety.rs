@@ -35,7 +35,7 @@ fn check_alarms(seen: &Membership) -> impl Iterator<Item = Finding> {
             None,
             tr!("alarm {kind} is on", kind = alarm.kind),
             trs!("etcd refuses writes while an alarm is on"),
-            trs!("fix the cause, run `etcdctl alarm disarm`, then run again"),
+            trs!("run `banister check`, fix the alarm as it says, then run again"),
         )
     })
 }

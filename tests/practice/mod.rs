@@ -1,7 +1,6 @@
 //! Whole scale-outs on the practice cluster: the real steps and engine with simulated hosts.
 
 mod discover;
-mod docs;
 mod drills;
 mod faults;
 mod faults_kube;

@@ -7,7 +7,7 @@ use crate::{
     support::terminal::{Terminal, banister, closed_port, cluster_file, walker},
 };
 
-/// Refused by a gate, as the README says.
+/// Refused by a gate, as `docs/files.md` says.
 const REFUSED: u32 = 4;
 
 #[test]

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use crate::support::terminal::{Terminal, banister, closed_port, cluster_file};
 
-/// Stopped by the operator, as the README says.
+/// Stopped by the operator, as `docs/files.md` says.
 const STOPPED: u32 = 3;
 
 #[test]

@@ -1,8 +1,9 @@
-//! Rules for the project's own files: modules, words, translations, snapshots.
+//! Rules for the project's own files: modules, words, translations, snapshots, docs.
 
 mod catalog;
 mod choice;
 mod descriptors;
+mod docs;
 mod modules;
 mod snapshots;
 mod texts;

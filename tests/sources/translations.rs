@@ -79,7 +79,7 @@ fn a_concept_has_one_word_in_chinese() {
             ));
         }
     }
-    for path in files(&root().join("assets")) {
+    for path in [files(&root().join("assets")), files(&root().join("docs"))].concat() {
         let text = std::fs::read_to_string(&path).unwrap_or_default();
         for (number, line) in text.lines().enumerate().filter(|(_, l)| l.contains("撤回")) {
             wrong.push(format!("{}:{}: to undo is 撤销, not 撤回: {line}", path.display(), number + 1));

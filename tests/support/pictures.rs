@@ -1,4 +1,4 @@
-//! Pictures of the screen for the README, made from the same scenes as the snapshots.
+//! Pictures of the screen for the docs, made from the same scenes as the snapshots.
 //!
 //! `cargo run --example screens -- --pictures` updates them. A test fails if they are outdated.
 
@@ -37,7 +37,7 @@ const INK: &str = "#d5d8da";
 
 /// Where each lies, and its text.
 pub fn pictures() -> Vec<(PathBuf, String)> {
-    let dir = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/assets/pictures"));
+    let dir = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/pictures"));
     let theme = Theme { colors: Colors::True, background: Background::Dark, signs: Signs::All };
     let picture = |(name, scenes, size): (&str, &[&str], (u16, u16))| {
         let frame = |name: &&str| {

@@ -178,7 +178,7 @@
 "no existing master has {ca_key}; restore it on one of them, then run again": "现有 master 上没有 {ca_key}；在其中一台上恢复，然后重新运行"
 "{host}: {path} does not exist; restore it from a backup, or fix the path in the cluster file": "{host}：{path} 不存在；从备份恢复，或修正集群文件中的路径"
 "etcd refuses writes while an alarm is on": "有告警时 etcd 会拒绝写入"
-"fix the cause, run `etcdctl alarm disarm`, then run again": "排除原因，运行 `etcdctl alarm disarm`，然后重新运行"
+"run `banister check`, fix the alarm as it says, then run again": "运行 `banister check`，按提示处理告警，然后重新运行"
 "without a leader, etcd accepts no writes and no new members": "没有 leader 时，etcd 无法写入，也无法添加成员"
 "wait until the election ends, or fix the network between the members; then run again": "等待选举结束，或修复成员之间的网络；然后重新运行"
 "member {name} is not healthy: {why}": "成员 {name} 不健康：{why}"

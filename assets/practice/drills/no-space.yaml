@@ -39,14 +39,15 @@ commands:
     - |-
       master01$ etcdctl compact REVISION
       master01$ etcdctl defrag --cluster
+      master01$ etcdctl alarm list
       master01$ etcdctl alarm disarm
 hints:
   - { en: "Only writes fail. Does etcd itself report a reason?", zh: "只有写入失败。etcd 自己报告了原因吗？" }
   - { en: "`etcdctl alarm list` shows it, and so does the etcd page.", zh: "`etcdctl alarm list` 会显示原因，etcd 页也会。" }
 debrief:
   happened:
-    en: "A faulty controller wrote events until the quota was used up. The alarm stays on after a restart."
-    zh: "一个有故障的控制器不断写入 event，直到配额用完。重启后告警仍然存在。"
+    en: "A faulty controller wrote events until the quota was used up. The alarm stays on after a restart. `etcdctl alarm disarm` clears all alarms, so first make sure that none is CORRUPT."
+    zh: "一个有故障的控制器不断写入 event，直到配额用完。重启后告警仍然存在。`etcdctl alarm disarm` 会解除所有告警，执行前先确认没有 CORRUPT。"
   prevents:
     en: "Turn on automatic compaction, limit the number of events, and set an alert for the size of the database."
     zh: "启用自动压缩，限制 event 的数量，并对数据库大小设置告警。"

@@ -144,7 +144,7 @@ impl Action for WaitMasters {
     }
 }
 
-/// Takes the masters from `late` and checks them. Puts back those that only need more time.
+/// Takes the masters from `late` and checks them. Restores those that only need more time.
 async fn check_late(cx: &ActionContext, api: &KubeApi, late: &Mutex<Vec<&Starting>>) -> Result<Check, ActionError> {
     let masters = std::mem::take(&mut *locked(late));
     let checks = futures::future::join_all(masters.iter().map(|master| master.check(cx, api))).await;

@@ -29,7 +29,7 @@ pub fn parse(text: &str, path: &Path, home: Option<&Path>) -> Result<Cluster, Fi
         Some(cluster) if problems.is_empty() => return Ok(cluster),
         // Every `None` should come with a problem. If one is missing, this must still be an error.
         None if problems.is_empty() => {
-            let fix = trs!("compare it with the sample in the README");
+            let fix = trs!("compare it with the sample in docs/masters.md");
             problems.push(Problem::new(None, trs!("the file cannot be parsed"), fix));
         }
         _ => {}
@@ -64,7 +64,7 @@ fn read(path: &Path) -> Result<String, Problem> {
 fn unreadable(error: &io::Error) -> Problem {
     let (what, fix) = match error.kind() {
         io::ErrorKind::NotFound => {
-            (trs!("file not found"), trs!("check the path, or start from the sample in the README"))
+            (trs!("file not found"), trs!("check the path, or start from the sample in docs/masters.md"))
         }
         io::ErrorKind::PermissionDenied => (trs!("no permission to read the file"), trs!("check its owner and mode")),
         io::ErrorKind::IsADirectory => (trs!("this is a directory"), trs!("add the name of the cluster file")),

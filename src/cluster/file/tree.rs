@@ -52,7 +52,7 @@ pub(super) fn read(text: &str, reader: &Reader<'_>) -> Option<Value> {
     }
     let root = builder.root.filter(|root| !matches!(root.kind, Kind::Null));
     if root.is_none() && reader.problems.borrow().is_empty() {
-        reader.report_whole(trs!("the file is empty"), trs!("start from the sample in the README"));
+        reader.report_whole(trs!("the file is empty"), trs!("start from the sample in docs/masters.md"));
     }
     root
 }
@@ -131,7 +131,7 @@ impl Builder<'_> {
 
     fn start(&mut self, tag: Option<&Tag>, line: usize, kind: Kind) -> Option<()> {
         if self.open.len() >= MAX_DEPTH {
-            let fix = trs!("compare it with the sample in the README");
+            let fix = trs!("compare it with the sample in docs/masters.md");
             self.reader.report(line, trs!("the values are nested too deep here"), fix);
             return None;
         }

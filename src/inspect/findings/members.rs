@@ -277,12 +277,14 @@ fn check_alarms(view: &View<'_>, etcd: &Membership) {
         let member = etcd.members.iter().find(|m| m.id == alarm.member);
         let fix = match alarm.kind.as_str() {
             "NOSPACE" => trs!(
-                "Run `etcdctl compact`, then `etcdctl defrag` on one member at a time, then `etcdctl alarm disarm`."
+                "Run `etcdctl compact`, then `etcdctl defrag` on one member at a time. Run `etcdctl alarm disarm` only if `etcdctl alarm list` shows no CORRUPT: it clears all alarms."
             ),
             "CORRUPT" => trs!(
                 "Do not add masters. Back up the data directories, find the member whose data differs, and replace it. Then run `etcdctl alarm disarm`."
             ),
-            _ => trs!("Look it up in etcd's documentation and fix the cause. Then run `etcdctl alarm disarm`."),
+            _ => trs!(
+                "Look it up in etcd's documentation and fix the cause. Run `etcdctl alarm disarm` only if `etcdctl alarm list` shows no CORRUPT: it clears all alarms."
+            ),
         };
         view.on(member.and_then(|m| owner(view.cluster, m))).block(
             Code::EtcdAlarm,

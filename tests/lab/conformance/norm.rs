@@ -59,7 +59,7 @@ impl Norm {
         Self::Json,
     ];
 
-    /// The first cell of its line in `assets/practice/differences.md`.
+    /// The first cell of its line in `docs/simulation.md`.
     const fn line(self) -> &'static str {
         match self {
             Self::Stat | Self::Listing => "times of files, sizes of directories",
@@ -243,10 +243,10 @@ fn made(word: &str) -> Option<String> {
 
 #[test]
 fn whatever_is_taken_out_has_its_line_with_a_reason() {
-    let text = include_str!("../../../assets/practice/differences.md");
+    let text = include_str!("../../../docs/simulation.md");
     for norm in Norm::ALL {
         let line = text.lines().find(|l| l.starts_with(&format!("| {} |", norm.line())));
-        let line = line.unwrap_or_else(|| panic!("{norm:?}: differences.md has no line `{}`", norm.line()));
+        let line = line.unwrap_or_else(|| panic!("{norm:?}: simulation.md has no line `{}`", norm.line()));
         let reason = line.trim_end_matches('|').rsplit('|').next().unwrap_or_default().trim();
         assert!(!reason.is_empty(), "no reason: {line}");
     }

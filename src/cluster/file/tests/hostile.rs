@@ -48,7 +48,7 @@ fn what_steers_a_terminal_is_never_echoed() {
 fn files_that_cannot_be_read() {
     let dir = tempfile::tempdir().unwrap();
     let said = |path: &Path| load(path).unwrap_err().to_string().replace(&dir.path().display().to_string(), "DIR");
-    insta::assert_snapshot!(said(&dir.path().join("none.yaml")), @"DIR/none.yaml: file not found; check the path, or start from the sample in the README");
+    insta::assert_snapshot!(said(&dir.path().join("none.yaml")), @"DIR/none.yaml: file not found; check the path, or start from the sample in docs/masters.md");
     insta::assert_snapshot!(said(dir.path()), @"DIR: this is a directory; add the name of the cluster file");
     let path = dir.path().join("c.yaml");
     std::fs::write(&path, b"cluster: prod\ndomain: \xff\n").unwrap();

@@ -164,9 +164,9 @@ fn syntax_errors_name_the_line_and_what_to_look_for() {
 
 #[test]
 fn files_that_are_no_cluster_file_at_all() {
-    insta::assert_snapshot!(errors(""), @"cluster.yaml: the file is empty; start from the sample in the README");
-    insta::assert_snapshot!(errors("# nothing yet\n"), @"cluster.yaml: the file is empty; start from the sample in the README");
-    insta::assert_snapshot!(errors("---\n~\n"), @"cluster.yaml: the file is empty; start from the sample in the README");
+    insta::assert_snapshot!(errors(""), @"cluster.yaml: the file is empty; start from the sample in docs/masters.md");
+    insta::assert_snapshot!(errors("# nothing yet\n"), @"cluster.yaml: the file is empty; start from the sample in docs/masters.md");
+    insta::assert_snapshot!(errors("---\n~\n"), @"cluster.yaml: the file is empty; start from the sample in docs/masters.md");
     insta::assert_snapshot!(errors("- a\n- b\n"), @"cluster.yaml:1: the file must be a mapping, not a list; write `key: value` lines; valid keys: cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd");
     insta::assert_snapshot!(errors("just text\n"), @"cluster.yaml:1: the file must be a mapping, not a single value; write `key: value` lines; valid keys: cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd");
     insta::assert_snapshot!(errors("---\na: 1\n---\nb: 2\n"), @"cluster.yaml:3: a second YAML document starts here; write one cluster per file, without `---`");
@@ -360,18 +360,16 @@ fn node_names_longer_than_kubernetes_takes_are_refused() {
 }
 
 #[test]
-fn the_readmes_sample_is_a_cluster_file() {
-    let readme = include_str!("../../../../README.md");
-    let sample = readme.split("```yaml\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
-    let cluster =
-        parse(&format!("\n{sample}").replace("\n   ", "\n"), Path::new("README.md"), Some(Path::new("/home/ops")))
-            .unwrap();
+fn the_sample_in_the_docs_is_a_cluster_file() {
+    let page = include_str!("../../../../docs/masters.md");
+    let sample = page.split("```yaml\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
+    let cluster = parse(sample, Path::new("masters.md"), Some(Path::new("/home/ops"))).unwrap();
     assert_eq!((cluster.masters.keep.len(), cluster.workers.len()), (5, 1));
 }
 
 #[test]
 fn every_key_is_documented() {
-    let reference = include_str!("../../../../assets/cluster-file.md");
+    let reference = include_str!("../../../../docs/cluster-file.md");
     let groups = [
         ("", build::TOP),
         ("", hosts::HOST),

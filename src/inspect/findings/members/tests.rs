@@ -127,6 +127,7 @@ fn every_alarm_blocks_with_its_own_fix() {
         let found = base.only(Block, &format!("alarm {kind} is on"));
         assert_eq!(found.host, Some(HostName::new("master02")));
         assert!(found.fix.contains(fix) && found.fix.contains("alarm disarm"));
+        assert!(kind == "CORRUPT" || found.fix.contains("shows no CORRUPT"), "`alarm disarm` clears all alarms");
     }
 }
 
