@@ -18,9 +18,9 @@ use crate::{
     cluster::{Cluster, HostName, Node},
     guard::Impact,
     remote::{
-        Io, Look, Looking, Target, clean,
+        Reader, Target, clean,
         kube::{Health, read_kubeconfig},
-        script::processes::{Process, Program, parse_processes},
+        script::processes::{Process, Program},
         tls::{ClientIdentity, Roots, TlsClient},
     },
 };
@@ -31,12 +31,12 @@ const ASK_WITHIN: Duration = Duration::from_secs(3);
 /// Creates a TLS client that trusts the cluster's CA, with the files of a master. It uses the client certificate from
 /// admin.conf, if that can be read: some clusters don't allow anonymous requests to `/readyz`.
 pub async fn client_of(
-    remote: &Looking,
+    remote: &Reader,
     host: &HostName,
     ca: &Path,
     admin_conf: &Path,
 ) -> Result<TlsClient, ActionError> {
-    let pem = remote.ok(host, &Look::ReadFile { path: ca.to_owned() }).await?.stdout;
+    let pem = remote.on(host).need_bytes(ca).await?;
     let roots = Roots::from_pem(&pem)
         .map_err(|e| ActionError::Pki { what: format!("{host}:{}", ca.display()), why: e.to_string() })?;
     let client = TlsClient::new(roots).with_deadline(ASK_WITHIN);
@@ -47,7 +47,7 @@ pub async fn client_of(
 }
 
 /// Client certificate and key from admin.conf, if they are valid now.
-async fn identity(remote: &Looking, host: &HostName, admin_conf: &Path) -> Option<ClientIdentity> {
+async fn identity(remote: &Reader, host: &HostName, admin_conf: &Path) -> Option<ClientIdentity> {
     let (client, _) = read_kubeconfig(remote, host, admin_conf).await.ok()?;
     let identity = client.identity()?;
     identity.check_valid_at(jiff::Timestamp::now().as_second()).is_ok().then(|| identity.clone())
@@ -62,12 +62,12 @@ pub struct Unhealthy {
 }
 
 /// Asks for [`Health`] over a connection from the host `via`. Any answer other than `ok` is an error.
-pub async fn ready(remote: &Looking, client: &TlsClient, via: &HostName, to: Target) -> Result<(), String> {
+pub async fn ready(remote: &Reader, client: &TlsClient, via: &HostName, to: Target) -> Result<(), String> {
     ask_health(remote, client, via, to).await.map_err(|unhealthy| unhealthy.why)
 }
 
 /// Like [`ready`], but tells whether the apiserver refused the request.
-pub async fn ask_health(remote: &Looking, client: &TlsClient, via: &HostName, to: Target) -> Result<(), Unhealthy> {
+pub async fn ask_health(remote: &Reader, client: &TlsClient, via: &HostName, to: Target) -> Result<(), Unhealthy> {
     let get = |path| async move {
         let stream = remote.dial(via, to).await.map_err(|e| e.to_string())?;
         client.https_get(stream, to, path).await.map_err(|e| e.to_string())
@@ -94,9 +94,8 @@ pub fn loopback(cluster: &Cluster) -> Target {
 }
 
 /// Lists the apiserver processes of a host.
-pub async fn processes(remote: &Looking, host: &HostName) -> Result<Vec<Process>, ActionError> {
-    let out = remote.ok(host, &Look::Components { programs: vec![Program::Apiserver] }).await?;
-    Ok(parse_processes(&out.text()))
+pub async fn processes(remote: &Reader, host: &HostName) -> Result<Vec<Process>, ActionError> {
+    Ok(remote.on(host).processes(&[Program::Apiserver]).await?)
 }
 
 /// The apiserver of a master is healthy, and runs with the required flags and certificate.
@@ -116,7 +115,7 @@ pub struct ApiserverUpdated {
 
 impl ApiserverUpdated {
     /// Checks process, health and certificate. The error is the first part that is missing.
-    pub async fn verify(&self, remote: &Looking) -> Result<String, String> {
+    pub async fn verify(&self, remote: &Reader) -> Result<String, String> {
         let host = &self.host;
         let port = self.port;
         let processes = processes(remote, host).await.map_err(|e| e.to_string())?;
@@ -205,9 +204,7 @@ impl Condition for ApiserverUpdated {
 
     /// Shows the last log lines of kubelet about the apiserver.
     async fn explain(&self, observer: &Observer) {
-        let op = Look::UnitLog { unit: "kubelet".into(), lines: 60 };
-        let Ok(out) = observer.remote.run(&self.host, &op, Io::default()).await else { return };
-        let text = clean::text(&out.text());
+        let Ok(text) = observer.remote.on(&self.host).unit_log("kubelet", 60).await else { return };
         let about: Vec<_> = text.lines().filter(|line| line.contains("apiserver")).collect();
         for line in about.iter().skip(about.len().saturating_sub(12)) {
             observer.say(line);

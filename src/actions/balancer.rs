@@ -14,7 +14,7 @@ use crate::{
     inspect::{api_in, kubelet::host_in},
     pki::San,
     remote::{
-        BoxStream, Looking, Target,
+        BoxStream, Reader, Target,
         kube::{ApiAt, read_kubeconfig},
         tls::TlsClient,
     },
@@ -35,7 +35,7 @@ pub struct Endpoint {
 
 impl Endpoint {
     /// Addresses of the masters that answer.
-    pub async fn behind(&self, remote: &Looking) -> Result<BTreeSet<IpAddr>, ActionError> {
+    pub async fn behind(&self, remote: &Reader) -> Result<BTreeSet<IpAddr>, ActionError> {
         let mut found = BTreeSet::new();
         let mut open = Vec::new();
         for at in &self.from {

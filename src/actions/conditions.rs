@@ -10,7 +10,7 @@ use crate::{
     inspect::{Ready, read_components, read_nodes},
     pki::CertInfo,
     remote::{
-        Looking, Route, Target,
+        Reader, Route, Target,
         kube::{ApiAt, KubeError, KubeLook},
         script::processes::Program,
         tls::{Roots, TlsClient},
@@ -29,7 +29,7 @@ fn missing_if_failed(result: Result<(), impl ToString>) -> Vec<String> {
     result.err().iter().map(ToString::to_string).collect()
 }
 
-pub(super) async fn check_health(remote: &Looking, api: &ApiAt) -> Result<(), KubeError> {
+pub(super) async fn check_health(remote: &Reader, api: &ApiAt) -> Result<(), KubeError> {
     KubeLook::open(remote, api).await?.ready().await
 }
 
@@ -80,7 +80,7 @@ pub struct EtcdRestarted {
 }
 
 impl EtcdRestarted {
-    async fn verify(&self, remote: &Looking) -> Result<(), ActionError> {
+    async fn verify(&self, remote: &Reader) -> Result<(), ActionError> {
         let components = read_components(remote, &HostName::new(&self.api.host)).await?;
         let mut listening = components.iter().filter(|c| c.program == Program::Etcd && !c.ports.is_empty());
         if !listening.any(|etcd| etcd.flags.get("initial-cluster") == Some(&self.initial_cluster)) {
@@ -171,7 +171,7 @@ impl Condition for LeasesRenewed {
 }
 
 /// An object of the API; `null` if there is none.
-async fn read_object(remote: &Looking, api: &ApiAt, path: &str) -> Result<serde_json::Value, KubeError> {
+async fn read_object(remote: &Reader, api: &ApiAt, path: &str) -> Result<serde_json::Value, KubeError> {
     Ok(KubeLook::open(remote, api).await?.find(path).await?.unwrap_or_default())
 }
 
@@ -226,11 +226,11 @@ pub struct ServedFrom {
 
 impl ServedFrom {
     /// The reason why another certificate is served, or none.
-    async fn check(&self, remote: &Looking) -> Option<String> {
+    async fn check(&self, remote: &Reader) -> Option<String> {
         let host = &self.host;
         let port = self.port.port;
         let served = async {
-            let file = remote.read_secret(host, &self.file).await.map_err(|e| e.to_string())?;
+            let file = remote.on(host).need_secret(&self.file).await.map_err(|e| e.to_string())?;
             let stream = remote.dial(host, self.port).await.map_err(|e| e.to_string())?;
             // Only compared: whether the certificate is trusted does not matter here.
             let client = TlsClient::new(Roots::from_pem(file.expose()).map_err(|e| e.to_string())?);

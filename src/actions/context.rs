@@ -9,7 +9,7 @@ use crate::{
     cluster::HostName,
     guard::Admit,
     remote::{
-        Io, Look, Looking, Op, Output, SharedRemote, clean,
+        Io, Op, Output, Reader, RemoteError, SharedRemote,
         etcd::{EtcdApi, EtcdLook},
         kube::{ApiAt, KubeApi, KubeError},
     },
@@ -55,8 +55,8 @@ impl ActionContext {
     }
 
     /// The hosts, for functions that only read.
-    pub fn looking(&self) -> Looking {
-        Looking::new(self.remote.clone())
+    pub fn reader(&self) -> Reader {
+        Reader::new(self.remote.clone())
     }
 
     /// The same context for one of several hosts that work in parallel. Each line then starts with its name.
@@ -74,7 +74,7 @@ impl ActionContext {
     /// The part of this context that only reads and reports.
     pub fn observer(&self) -> Observer {
         Observer {
-            remote: self.looking(),
+            remote: self.reader(),
             etcd: EtcdLook::from(self.etcd.clone()),
             progress: self.progress.clone(),
             prefix: self.prefix.clone(),
@@ -89,7 +89,7 @@ impl ActionContext {
 
 /// Everything that a [`Condition`] can use: it reads and reports, but changes nothing.
 pub struct Observer {
-    pub remote: Looking,
+    pub remote: Reader,
     pub etcd: EtcdLook,
     progress: UnboundedSender<ActionProgress>,
     prefix: String,
@@ -97,7 +97,7 @@ pub struct Observer {
 
 impl Observer {
     /// An observer for probes. It reports nothing.
-    pub fn silent(remote: &Looking, etcd: &EtcdLook) -> Self {
+    pub fn silent(remote: &Reader, etcd: &EtcdLook) -> Self {
         let progress = mpsc::unbounded_channel().0;
         Self { remote: remote.clone(), etcd: etcd.clone(), progress, prefix: String::new() }
     }
@@ -112,10 +112,10 @@ impl Observer {
         let _ = self.progress.send(ActionProgress::Line(format!("{}{line}", self.prefix)));
     }
 
-    /// Shows the output of a command, such as the last lines of a log. Ignores errors: it only helps to find a cause.
-    pub async fn show(&self, host: &HostName, op: &Look) {
-        if let Ok(out) = self.remote.run(host, op, Io::default()).await {
-            clean::text(&out.text()).lines().for_each(|line| self.say(line));
+    /// Shows the last lines of a log. Ignores an error: the log only helps to find a cause.
+    pub fn show_log(&self, log: Result<String, RemoteError>) {
+        for line in log.unwrap_or_default().lines() {
+            self.say(line);
         }
     }
 }

@@ -13,21 +13,20 @@ use crate::{
     guard::Impact,
     inspect::collect::SIDE_BY_SIDE,
     remote::{
-        Look, Looking, Target,
+        Reader, Target,
         tls::{Served, TlsClient},
     },
 };
 
 /// The certificates that a host gets for a name, from each of its addresses that answers.
 pub async fn served_to(
-    remote: &Looking,
+    remote: &Reader,
     host: &HostName,
     client: &TlsClient,
     name: &str,
     port: u16,
 ) -> Result<Vec<(IpAddr, Served)>, ActionError> {
-    let found = remote.ok(host, &Look::Resolve { name: name.to_owned() }).await?;
-    let addresses: Vec<IpAddr> = found.text().lines().filter_map(|line| line.parse().ok()).collect();
+    let addresses = remote.on(host).resolve(name).await?;
     let client = client.clone().with_name(name);
     let mut all = Vec::new();
     for address in addresses {
@@ -57,7 +56,7 @@ impl TestEndpoint {
         format!("{}:{}", self.name, self.port)
     }
 
-    async fn test_from(&self, remote: &Looking, host: &HostName, client: &TlsClient) -> Result<(), ActionError> {
+    async fn test_from(&self, remote: &Reader, host: &HostName, client: &TlsClient) -> Result<(), ActionError> {
         let all = served_to(remote, host, client, &self.name, self.port).await?;
         let endpoint = self.endpoint();
         if all.is_empty() {
@@ -87,7 +86,7 @@ impl Action for TestEndpoint {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let remote = cx.looking();
+        let remote = cx.reader();
         let client = client_of(&remote, &self.master, &self.ca, &self.admin_conf).await?;
         let tests =
             self.from.iter().map(|host| Job { name: host.to_string(), work: self.test_from(&remote, host, &client) });

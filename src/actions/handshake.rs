@@ -5,13 +5,13 @@ use std::path::Path;
 use crate::{
     cluster::{HostName, Node},
     pki::CertInfo,
-    remote::{Look, Looking, Target, tls::TlsClient},
+    remote::{Reader, Target, tls::TlsClient},
 };
 
 /// Requests `/version` from etcd on `to`, over a connection from the host `from`, so that etcd sees the address of
 /// `from`. Only an answer verifies both directions: with TLS 1.3, the client does not know earlier if etcd rejects its
 /// certificate.
-pub async fn ask(remote: &Looking, client: &TlsClient, from: &Node, to: &Node, port: u16) -> Result<(), String> {
+pub async fn ask(remote: &Reader, client: &TlsClient, from: &Node, to: &Node, port: u16) -> Result<(), String> {
     let target = Target { address: to.address, port };
     let stream = remote.dial(&from.name, target).await.map_err(|e| e.to_string())?;
     match client.https_get(stream, target, "/version").await {
@@ -24,7 +24,7 @@ pub async fn ask(remote: &Looking, client: &TlsClient, from: &Node, to: &Node, p
 /// Checks that a port of a host serves a valid certificate, and the one in `file` if that is given. Its SANs are not
 /// compared: after a renewal, the old certificate has the same ones. Returns the certificate.
 pub async fn check_served(
-    remote: &Looking,
+    remote: &Reader,
     client: &TlsClient,
     host: &HostName,
     port: Target,
@@ -36,8 +36,8 @@ pub async fn check_served(
         return Err(seen.why_not());
     }
     let Some(file) = file else { return Ok(seen.cert) };
-    let text = remote.ok(host, &Look::ReadFile { path: file.to_owned() }).await.map_err(|e| e.to_string())?;
-    if CertInfo::from_pem(&text.stdout).is_ok_and(|cert| cert.fingerprint == seen.cert.fingerprint) {
+    let pem = remote.on(host).need_bytes(file).await.map_err(|e| e.to_string())?;
+    if CertInfo::from_pem(&pem).is_ok_and(|cert| cert.fingerprint == seen.cert.fingerprint) {
         return Ok(seen.cert);
     }
     Err(tr!(
@@ -84,7 +84,7 @@ mod tests {
         let [old, new] = [(); 2].map(|()| ca.leaf(&Ask::default()));
         let port = Target { address: "10.10.33.37".parse().unwrap(), port: 6443 };
         for (served, expected) in [(&new, true), (&old, false)] {
-            let remote = Looking::new(Arc::new(Host { file: new.clone(), served: served.clone() }));
+            let remote = Reader::new(Arc::new(Host { file: new.clone(), served: served.clone() }));
             let client = TlsClient::new(ca.roots());
             let file = Path::new("/pki/server.crt");
             let seen = check_served(&remote, &client, &HostName::new("m1"), port, Some(file)).await;

@@ -10,7 +10,7 @@ use crate::{
     guard::Impact,
     pki::{CertInfo, PrivateKey, Reissue, San, reissue},
     remote::{
-        Content, Look, Looking, Op, Put, SecretBytes,
+        Content, Op, Put, Reader, SecretBytes,
         op::{Effect, Owner},
     },
 };
@@ -30,9 +30,9 @@ pub struct Signer {
 }
 
 impl Ca {
-    pub async fn read(&self, remote: &Looking) -> Result<Signer, ActionError> {
-        let cert = remote.ok(&self.host, &Look::ReadFile { path: self.cert.clone() }).await?.stdout;
-        let key = remote.read_secret(&self.host, &self.key).await?;
+    pub async fn read(&self, remote: &Reader) -> Result<Signer, ActionError> {
+        let cert = remote.on(&self.host).need_bytes(&self.cert).await?;
+        let key = remote.on(&self.host).need_secret(&self.key).await?;
         let key = PrivateKey::from_pem(key.expose()).map_err(|e| ActionError::Pki {
             what: format!("{}:{} ({})", self.host, self.key.display(), trs!("CA key")),
             why: e.to_string(),
@@ -113,9 +113,8 @@ impl Action for IssueCert {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let template = Look::ReadFile { path: self.template.clone() };
-        let pem = cx.looking().ok(&self.template_host, &template).await?.stdout;
-        let ca = self.ca.read(&cx.looking()).await?;
+        let pem = cx.reader().on(&self.template_host).need_bytes(&self.template).await?;
+        let ca = self.ca.read(&cx.reader()).await?;
         let template = CertInfo::from_pem(&pem).map_err(|e| self.pki(trs!("current certificate"), &e.to_string()))?;
         let fresh = match self.key {
             ForKey::Kept => None,

@@ -23,7 +23,11 @@ pub mod tree;
 mod undo;
 pub mod wait;
 
-use std::{fmt, net::IpAddr, path::PathBuf};
+use std::{
+    fmt,
+    net::IpAddr,
+    path::{Path, PathBuf},
+};
 
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -32,7 +36,7 @@ use crate::{
     cluster::HostName,
     guard::{GuardError, Impact},
     inspect::{Code, Finding},
-    remote::{Do, RemoteError, kube::KubeError},
+    remote::{Do, FileError, RemoteError, kube::KubeError},
 };
 pub use context::{ActionContext, Observer};
 pub use lock::Lease;
@@ -41,7 +45,7 @@ pub use lock::Lease;
 #[derive(Debug, Clone, thiserror::Error, PartialEq, Eq)]
 pub enum ActionError {
     #[error(transparent)]
-    Remote(#[from] RemoteError),
+    Remote(RemoteError),
     /// etcd refused a request or did not answer.
     #[error("{}", tr!("etcd on {host}: {why}", host, why))]
     Etcd {
@@ -83,11 +87,41 @@ impl ActionError {
     }
 }
 
+impl From<RemoteError> for ActionError {
+    fn from(error: RemoteError) -> Self {
+        match error {
+            RemoteError::File(error) => error.into(),
+            error => Self::Remote(error),
+        }
+    }
+}
+
+impl From<FileError> for ActionError {
+    fn from(error: FileError) -> Self {
+        match error {
+            FileError::OpenToAll { host, paths } => {
+                Self::Blocked(paths.iter().map(|path| everyone_can_write(&host, path)).collect())
+            }
+            error => Self::NotVerified(error.to_string()),
+        }
+    }
+}
+
+fn everyone_can_write(host: &HostName, path: &Path) -> Finding {
+    let path = path.display();
+    Finding::block(
+        Some(host),
+        tr!("everyone can write {path} on {host}", path, host),
+        trs!("any local user could change it and become root"),
+        tr!("check its content, run `chmod o-w {path}` on {host}, then run again", path, host),
+    )
+}
+
 impl From<GuardError> for ActionError {
     fn from(error: GuardError) -> Self {
         match error {
             GuardError::Refused(findings) => Self::Blocked(findings),
-            GuardError::Remote(error) => Self::Remote(error),
+            GuardError::Remote(error) => error.into(),
             GuardError::Kube(error) => Self::Kube(error),
         }
     }

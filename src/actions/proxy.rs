@@ -19,9 +19,8 @@ use crate::{
     cluster::{Cluster, HostName},
     guard::Impact,
     remote::{
-        Content, Do, Look, Looking, Op, Put,
+        Content, Do, Op, Put, Reader,
         op::{Owner, sha256_hex},
-        script::container::Seen,
         tls::TlsClient,
     },
 };
@@ -113,7 +112,7 @@ impl UpdateProxy {
         let ProxySettings { cluster, client, deadline, .. } = &*self.settings;
         let host = &self.host;
         let sha = sha256_hex(self.after.as_bytes());
-        let remote = cx.looking();
+        let remote = cx.reader();
         poll(cx, Timer::start(*deadline, PAUSE), || async {
             let missing = match behind(&remote, host, self.file(), self.container(), &sha).await? {
                 Some(behind) => Some(behind),
@@ -175,7 +174,7 @@ impl PerHost for UpdateProxy {
         };
         let Err(error) = done.await else { return Ok(()) };
         if touched {
-            named.observer().show(host, &Look::ContainerLog { container: self.container().into(), lines: 8 }).await;
+            named.observer().show_log(cx.reader().on(host).container_log(self.container(), 8).await);
         }
         if touched && self.before != self.after {
             cx.say(match self.restore(cx).await {
@@ -201,13 +200,13 @@ impl PerHost for UpdateProxy {
 
 /// Returns the reason why a container does not use the current file of the host; `None` if it does.
 pub async fn behind(
-    remote: &Looking,
+    remote: &Reader,
     host: &HostName,
     file: &Path,
     container: &str,
     sha256: &str,
 ) -> Result<Option<String>, ActionError> {
-    let seen = look(remote, host, file, container).await?;
+    let seen = remote.on(host).container(container, file).await?;
     Ok(match (seen.state.as_str(), &seen.inside, &seen.sha256) {
         ("running", None, _) => {
             Some(tr!("container {container} does not have {file} mounted", container, file = file.display()))
@@ -220,12 +219,6 @@ pub async fn behind(
     })
 }
 
-/// Reads the state of a container, and the checksum of a file as the container sees it.
-pub async fn look(remote: &Looking, host: &HostName, file: &Path, container: &str) -> Result<Seen, ActionError> {
-    let op = Look::ContainerState { container: container.to_owned(), file: file.to_owned() };
-    Ok(Seen::parse(&remote.ok(host, &op).await?.text()))
-}
-
 /// Restarts a container that does not see the current file.
 pub(super) async fn restart_if_stale(
     cx: &ActionContext,
@@ -233,8 +226,8 @@ pub(super) async fn restart_if_stale(
     file: &Path,
     container: &str,
 ) -> Result<(), ActionError> {
-    let remote = cx.looking();
-    let sha = sha256_hex(&remote.ok(host, &Look::ReadFile { path: file.to_owned() }).await?.stdout);
+    let remote = cx.reader();
+    let sha = sha256_hex(&remote.on(host).need_bytes(file).await?);
     if behind(&remote, host, file, container, &sha).await?.is_none() {
         return Ok(());
     }

@@ -18,10 +18,10 @@ use super::{
 use crate::{
     cluster::HostName,
     guard::Impact,
-    inspect::{Client, FileState, client_in},
+    inspect::{Client, client_in},
     pki::{CertInfo, Reissue, reissue},
     remote::{
-        Content, Look, Put, SecretBytes,
+        Content, FileState, Put, SecretBytes,
         op::{Effect, sha256_hex},
     },
 };
@@ -75,7 +75,7 @@ impl Action for RenewCerts {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let remote = &cx.looking();
+        let remote = &cx.reader();
         let cas = self.0.iter().map(|cert| &cert.ca).collect::<BTreeSet<_>>();
         let signers = try_join_all(cas.iter().map(|ca| ca.read(remote))).await?;
         let signers: &BTreeMap<_, _> = &cas.into_iter().zip(signers).collect();
@@ -84,11 +84,11 @@ impl Action for RenewCerts {
         for certs in self.0.chunk_by(|a, b| a.host == b.host) {
             let host = &certs[0].host;
             let work = async move {
-                let remote = remote.once();
-                let looks = certs.iter().map(|cert| Look::ReadSecret { path: cert.file.path.clone() }).collect();
-                remote.prepare(host, looks).await;
+                let remote = remote.cached();
+                let paths: Vec<_> = certs.iter().map(|cert| cert.file.path.clone()).collect();
+                remote.on(host).prepare_secrets(paths).await;
                 for cert in certs {
-                    let old = remote.read_secret(host, &cert.file.path).await?;
+                    let old = remote.on(host).need_secret(&cert.file.path).await?;
                     cert.renew(cx, &old, &signers[&cert.ca]).await?;
                 }
                 Ok(())

@@ -18,12 +18,12 @@ use crate::{
     guard::Impact,
     inspect::{Component, Runs},
     remote::{
-        Do, Look,
+        Do,
         kube::ApiAt,
         op::UnitVerb,
         script::{
             container::parked,
-            processes::{Process, Program, parse_processes},
+            processes::{Process, Program},
         },
     },
 };
@@ -128,8 +128,7 @@ pub struct Restart {
 
 impl Restart {
     pub(super) async fn processes(&self, cx: &ActionContext) -> Result<Vec<Process>, ActionError> {
-        let look = Look::Components { programs: vec![self.program] };
-        Ok(parse_processes(&cx.looking().ok(&HostName::new(&self.host), &look).await?.text()))
+        Ok(cx.reader().on(&HostName::new(&self.host)).processes(&[self.program]).await?)
     }
 
     async fn check_started(&self, cx: &ActionContext, old: &[Process]) -> Result<Check, ActionError> {
@@ -161,7 +160,7 @@ impl Action for Restart {
         poll(cx, timer, || self.check_started(cx, &old)).await?;
         let Some(api) = &self.api else { return Ok(()) };
         poll(cx, timer, || async {
-            let health = check_health(&cx.looking(), api).await;
+            let health = check_health(&cx.reader(), api).await;
             Ok(Check::unless(health.err().map(|why| why.to_string())))
         })
         .await

@@ -4,7 +4,6 @@ use std::{
     path::{Path, PathBuf},
     pin::{Pin, pin},
     task::{Context, Poll},
-    time::Duration,
 };
 
 use futures::future::select;
@@ -21,9 +20,8 @@ use super::{
 use crate::{
     cluster::HostName,
     guard::Impact,
-    inspect::{FileState, Finding, parse},
     remote::{
-        Io, Look, Looking, Op, Put,
+        Io, Look, Op, Put,
         lines::lines,
         op::{Owner, sha256_of},
     },
@@ -66,79 +64,6 @@ pub async fn run_op(cx: &ActionContext, host: &HostName, op: &Op) -> Result<(), 
     output?.checked(host, op)?;
     Ok(())
 }
-
-/// Reads the state of files, in the given order. A file that everyone can write is a blocker: any user may have changed
-/// it already, and other files would get the same mode.
-pub async fn stat(remote: &Looking, host: &HostName, paths: Vec<PathBuf>) -> Result<Vec<FileState>, ActionError> {
-    stat_within(remote, host, paths, None).await
-}
-
-async fn stat_within(
-    remote: &Looking,
-    host: &HostName,
-    paths: Vec<PathBuf>,
-    deadline: Option<Duration>,
-) -> Result<Vec<FileState>, ActionError> {
-    let states = stat_any_mode(remote, host, paths, deadline).await?;
-    let open = states.iter().filter(|s| s.is_open_to_all());
-    let findings: Vec<_> = open.map(|s| everyone_can_write(host, &s.path)).collect();
-    if findings.is_empty() { Ok(states) } else { Err(ActionError::Blocked(findings)) }
-}
-
-/// Like [`stat`], for a caller that leaves out the files that everyone can write.
-pub async fn stat_any_mode(
-    remote: &Looking,
-    host: &HostName,
-    paths: Vec<PathBuf>,
-    deadline: Option<Duration>,
-) -> Result<Vec<FileState>, ActionError> {
-    let op = Look::Stat { paths: paths.clone() };
-    let out = remote.run(host, &op, Io { deadline, ..Io::default() }).await?.checked(host, &op.into())?;
-    let mut states = parse::file_states(&out.text()).map_err(|e| ActionError::NotVerified(format!("{host}: {e}")))?;
-    if states.len() != paths.len() {
-        return fail(tr!(
-            "{host}: stat returned only {got} of {wanted} paths; run again",
-            host,
-            got = states.len(),
-            wanted = paths.len()
-        ));
-    }
-    // The host must not choose which file is written later.
-    states.iter_mut().zip(paths).for_each(|(state, path)| state.path = path);
-    Ok(states)
-}
-
-fn everyone_can_write(host: &HostName, path: &Path) -> Finding {
-    let path = path.display();
-    Finding::block(
-        Some(host),
-        tr!("everyone can write {path} on {host}", path, host),
-        trs!("any local user could change it and become root"),
-        tr!("check its content, run `chmod o-w {path}` on {host}, then run again", path, host),
-    )
-}
-
-/// [`stat`] for one path.
-pub async fn stat_one(remote: &Looking, host: &HostName, path: &Path) -> Result<FileState, ActionError> {
-    Ok(stat(remote, host, vec![path.to_owned()]).await?.remove(0))
-}
-
-/// [`stat`] for one file that may be large, with enough time for its checksum. If the size is known, the deadline is
-/// shorter, so that a hanging host is noticed sooner.
-pub async fn stat_large(
-    remote: &Looking,
-    host: &HostName,
-    path: &Path,
-    size: Option<u64>,
-) -> Result<FileState, ActionError> {
-    let deadline = size.map_or(CHECKSUM, |size| CHECKSUM.min(Duration::from_secs(20 + size / SLOWEST)));
-    Ok(stat_within(remote, host, vec![path.to_owned()], Some(deadline)).await?.remove(0))
-}
-
-/// Maximum time for the checksum of one file.
-const CHECKSUM: Duration = Duration::from_mins(10);
-/// Minimum speed of a host when it computes a checksum, in bytes per second.
-const SLOWEST: u64 = 10_000_000;
 
 /// Copies a file between two hosts through the operator's machine, without writing it to disk there.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -336,7 +261,7 @@ impl Action for FetchFile {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let state = stat_large(&cx.looking(), &self.from, &self.path, None).await?;
+        let state = cx.reader().on(&self.from).stat_large(&self.path, None).await?;
         let Some(sha) = state.sha256 else {
             return fail(tr!("{source}: {path} is not a file", source = self.from, path = self.path.display()));
         };

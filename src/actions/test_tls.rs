@@ -5,19 +5,17 @@
 use std::{
     path::Path,
     sync::{Arc, Mutex},
-    time::{Duration, SystemTime},
+    time::Duration,
 };
 
 use super::{
     Action, ActionContext, ActionError, Shown, fail, handshake,
-    run::stat_one,
     wait::{Check, Timer, poll},
 };
 use crate::{
     cluster::{Cluster, EtcdPair, Node, url},
     guard::Impact,
-    inspect::{FileKind, facts},
-    remote::{Do, Io, Look, Op, etcd::client_of, lines::lines, locked},
+    remote::{Do, FileKind, Io, Op, RemoteError, etcd::client_of, lines::lines, locked},
 };
 
 /// Maximum time until the temporary etcd listens.
@@ -66,7 +64,7 @@ impl RunTlsTest {
     async fn try_all(&self, cx: &ActionContext) -> Result<Vec<String>, ActionError> {
         let etcd = &self.cluster.etcd;
         let timer = Timer::start(LISTENS, PAUSE);
-        let remote = cx.looking();
+        let remote = cx.reader();
         let own = client_of(&self.cluster, &remote, &self.new_master, EtcdPair::Peer).await?;
         poll(cx, timer, || async {
             let name = &self.new_master.name;
@@ -191,18 +189,19 @@ impl RunTlsTest {
     /// is removed, because the next step may be a reboot.
     async fn gone(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let timer = Timer::start(LISTENS, PAUSE);
-        let ports = vec![self.cluster.etcd.peer_port, self.cluster.etcd.client_port];
-        let remote = cx.looking();
-        let op = Look::Facts { ports, space: Vec::new(), programs: Vec::new() };
+        let ports = [self.cluster.etcd.peer_port, self.cluster.etcd.client_port];
+        let remote = cx.reader();
         poll(cx, timer, || async {
             let name = &self.new_master.name;
-            let asked = SystemTime::now();
-            let out = remote.ok(name, &op).await?;
-            let facts = facts::parse(&out.text(), asked, SystemTime::now());
-            if !facts.is_ok_and(|facts| facts.listeners.is_empty()) {
+            let is_free = match remote.on(name).facts(&ports, Vec::new()).await {
+                // An answer that cannot be parsed: ask again.
+                Err(RemoteError::Unexpected { .. }) => false,
+                facts => facts?.listeners.is_empty(),
+            };
+            if !is_free {
                 return Ok(Check::NotYet(tr!("the temporary etcd on {name} still uses its ports", name)));
             }
-            if stat_one(&remote, name, Path::new(SCRATCH)).await?.kind != FileKind::Absent {
+            if remote.on(name).stat(Path::new(SCRATCH)).await?.kind != FileKind::Absent {
                 return Ok(Check::NotYet(tr!("{path} on {name} is not removed yet", path = SCRATCH, name)));
             }
             Ok(Check::Done(()))

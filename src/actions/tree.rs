@@ -10,8 +10,8 @@ use crate::{
     cluster::HostName,
     guard::Impact,
     remote::{
-        Do, Look, Looking, Op, Put,
-        script::tree::{Listing, parse_listing, staging},
+        Do, Look, Op, Put,
+        script::tree::{Listing, staging},
     },
 };
 
@@ -80,11 +80,14 @@ impl Action for CopyTree {
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         // The files may be larger by now, and tar adds headers.
         let most = self.size.saturating_mul(2).saturating_add((self.entries as u64 + 4096) << 14);
-        let ([pack, unpack, place], [list, list_staged]) = self.ops();
+        let ([pack, unpack, place], _) = self.ops();
         stream(cx, (&self.from, &pack), (&self.to, &unpack), self.size, most).await?;
-        let remote = cx.looking();
-        let (theirs, mine) =
-            tokio::try_join!(listing(&remote, &self.from, &list), listing(&remote, &self.to, &list_staged))?;
+        let remote = cx.reader();
+        let staged = staging(&self.root);
+        let (theirs, mine) = tokio::try_join!(
+            remote.on(&self.from).listing(&self.root, &self.except),
+            remote.on(&self.to).listing(&staged, &[])
+        )?;
         let differing = differences(&theirs, &mine);
         if !differing.is_empty() {
             let named: Vec<_> = differing.iter().take(NAMED).map(|p| self.root.join(p).display().to_string()).collect();
@@ -104,18 +107,6 @@ impl Action for CopyTree {
         cx.say(tr!("{n_entries} entries, identical to {source}", n_entries = theirs.len(), source = self.from));
         Ok(())
     }
-}
-
-/// Reads the entries of a directory with [`Look::ListEntries`].
-pub async fn listing(remote: &Looking, host: &HostName, op: &Look) -> Result<Listing, ActionError> {
-    let out = remote.ok(host, op).await?;
-    parse_listing(&out.text()).ok_or_else(|| {
-        ActionError::NotVerified(tr!(
-            "{host}: could not parse the output of \"{summary}\"; run again",
-            host,
-            summary = op.summary()
-        ))
-    })
 }
 
 /// Returns the paths that differ. Compares times only for files: the time of a directory changes when a file is created

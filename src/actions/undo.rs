@@ -159,7 +159,7 @@ impl Action for UndoAction {
                 if !self.restore(cx, path, backup).await? {
                     return Ok(());
                 }
-                let client = client_of(&cx.looking(), &host, ca, admin_conf).await?;
+                let client = client_of(&cx.reader(), &host, ca, admin_conf).await?;
                 let port = Target { address: *address, port: *port };
                 let condition = ApiserverUpdated { host, port, client, flags: flags.clone(), cert: None, not: None };
                 Wait { condition, limit: APISERVER_BACK }.run(cx).await

@@ -6,12 +6,7 @@ use std::{fmt, time::Duration};
 use tokio::{sync::Mutex, time::Instant};
 
 use super::{Action, ActionContext, ActionError, ActionProgress, Observer, Shown, fail};
-use crate::{
-    cluster::HostName,
-    guard::Impact,
-    inspect::parse,
-    remote::{Io, Look, RemoteError},
-};
+use crate::{cluster::HostName, guard::Impact, remote::RemoteError};
 
 /// Maximum time for a command to end after its connection was lost. The slowest operation may take this long.
 const ENDS: Duration = Duration::from_mins(30);
@@ -147,8 +142,8 @@ impl<C: Condition> Action for Wait<C> {
 /// check or an undo before its end would work with a state that is about to change.
 pub async fn wait_until_idle(cx: &ActionContext, host: &HostName) -> Result<(), ActionError> {
     poll(cx, Timer::start(ENDS, Duration::from_secs(1)), || async {
-        match cx.looking().ok(host, &Look::Idle).await {
-            Ok(_) => Ok(Check::Done(())),
+        match cx.reader().on(host).need_idle().await {
+            Ok(()) => Ok(Check::Done(())),
             Err(RemoteError::Busy { running, .. }) => {
                 Ok(Check::NotYet(tr!("{host}: waiting for \"{action}\" to end", host, action = running)))
             }
@@ -160,13 +155,11 @@ pub async fn wait_until_idle(cx: &ActionContext, host: &HostName) -> Result<(), 
 
 /// Fails if a systemd unit has failed, or if systemd has restarted it `restarts` times. Shows its last log lines then.
 pub async fn check_unit(observer: &Observer, host: &HostName, unit: &str, restarts: u32) -> Result<(), ActionError> {
-    let op = Look::UnitState { unit: unit.to_owned() };
-    let Ok(out) = observer.remote.run(host, &op, Io::default()).await else { return Ok(()) };
-    let state = parse::unit_state(&out.text());
+    let Ok(state) = observer.remote.on(host).unit(unit).await else { return Ok(()) };
     if state.active != "failed" && state.restarts < restarts {
         return Ok(());
     }
-    observer.show(host, &Look::UnitLog { unit: unit.to_owned(), lines: 15 }).await;
+    observer.show_log(observer.remote.on(host).unit_log(unit, 15).await);
     fail(tr!(
         "{host}: {unit}.service does not stay up ({active}, {restarts} restarts); check its last log lines in the output",
         host,

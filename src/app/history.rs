@@ -25,7 +25,7 @@ use crate::{
     guard::Identity,
     inspect::SOON_DAYS,
     procedures::{Procedure, RENEW},
-    remote::{Look, Looking},
+    remote::{Look, Reader},
     steps,
     ui::{Goal, History},
 };
@@ -130,7 +130,7 @@ pub(super) struct Logs {
 
 impl Logs {
     /// Sorts them by the live cluster.
-    pub async fn read(dir: &Path, cluster: &Cluster, now: &Identity, remote: &Looking) -> Result<Self, String> {
+    pub async fn read(dir: &Path, cluster: &Cluster, now: &Identity, remote: &Reader) -> Result<Self, String> {
         let all = scale_outs(dir, &cluster.backup_dir)?;
         let mut backups = BTreeSet::new();
         if all.iter().any(|run| run.identity.is_none() && run.has_changes()) {

@@ -29,7 +29,7 @@ use crate::{
     practice::Practice,
     procedures::{ADD, RENEW},
     remote::{
-        Asker, Looking, SharedRemote, clean,
+        Asker, Reader, SharedRemote, clean,
         etcd::EtcdApi,
         ssh::{ConnectState, Connected, Environment, SshRemote},
     },
@@ -183,8 +183,8 @@ impl Session {
         self.ssh.as_ref()?.way_to(host).await
     }
 
-    pub fn looking(&self) -> Looking {
-        Looking::new(self.remote.clone())
+    pub fn reader(&self) -> Reader {
+        Reader::new(self.remote.clone())
     }
 
     /// Connects to all hosts in parallel, then runs the preflight check on them and on etcd. Changes nothing.
@@ -195,7 +195,7 @@ impl Session {
     /// Like [`Self::check`], and calls `progress` for each host that was read.
     pub async fn check_with(&self, progress: &(dyn Fn(&HostName) + Sync)) -> Checked {
         self.connect().await;
-        check_with(&self.cluster, &self.looking(), progress).await
+        check_with(&self.cluster, &self.reader(), progress).await
     }
 
     /// Gives each finding the severity that it has for the task. None blocks an undo, because that can fix the cluster.
@@ -221,7 +221,7 @@ impl Session {
             return Err(trs!("no master in the cluster file is part of this cluster").into());
         }
         let procedure = if renews { &RENEW } else { &ADD };
-        let remote = self.looking();
+        let remote = self.reader();
         let now = self.now();
         let identity = Identity::read(&checked.cluster, &checked.observed, &remote).await;
         let logs = Logs::read(&self.home.run_logs(cluster), cluster, &identity, &remote).await?;
@@ -244,7 +244,7 @@ impl Session {
         let earlier = earlier.map(ScaleOut::begun).unwrap_or_default();
         let cx = Arc::new(Ctx {
             cluster: cluster.clone(),
-            remote: self.looking(),
+            remote: self.reader(),
             etcd: etcd.clone(),
             observed: checked.observed.clone(),
             stamp,

@@ -18,9 +18,8 @@ use crate::{
         wait::{Condition, Wait},
     },
     cluster::{HostName, Voters},
-    inspect::FileState,
     pki::SanDiff,
-    remote::{Content, Do, Op, Put, op::sha256_hex},
+    remote::{Content, Do, FileState, Op, Put, op::sha256_hex},
 };
 
 /// Actions of a step and how to undo them. `view` is built from the same actions, so the screen shows exactly these.

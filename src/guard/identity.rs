@@ -14,7 +14,7 @@ use crate::{
     cluster::{Cluster, HostName},
     inspect::{CertOnDisk, Finding, Observed, read_components},
     pki::{CertInfo, pem_to_der},
-    remote::{Look, Looking, RemoteError, etcd::Member, script::processes::Program},
+    remote::{Reader, RemoteError, etcd::Member, script::processes::Program},
 };
 
 /// A host of any other cluster most likely has its CA here.
@@ -38,13 +38,12 @@ fn ca_files(cluster: &Cluster, observed: &Observed, host: &HostName) -> [PathBuf
 }
 
 /// The keys in each file. A missing file has none.
-async fn read_keys(remote: &Looking, host: &HostName, files: &[PathBuf; 3]) -> Result<Vec<Keys>, RemoteError> {
-    let remote = remote.once();
-    let looks = files.clone().map(|path| Look::ReadFile { path });
-    remote.prepare(host, looks.to_vec()).await;
+async fn read_keys(remote: &Reader, host: &HostName, files: &[PathBuf; 3]) -> Result<Vec<Keys>, RemoteError> {
+    let remote = remote.cached();
+    remote.on(host).prepare_files(files.clone()).await;
     let mut all = Vec::new();
-    for look in &looks {
-        let pem = remote.find(host, look).await?.map(|out| out.stdout).unwrap_or_default();
+    for path in files {
+        let pem = remote.on(host).bytes(path).await?.unwrap_or_default();
         let certs = pem_to_der(&pem).unwrap_or_default();
         all.push(certs.iter().filter_map(|der| Some(CertInfo::from_der(der).ok()?.key_fingerprint)).collect());
     }
@@ -58,7 +57,7 @@ fn most_common<'k>(files: &[&'k Keys]) -> Option<&'k Keys> {
 
 impl Identity {
     /// Of each CA file, the content that most masters have counts.
-    pub async fn read(cluster: &Cluster, observed: &Observed, remote: &Looking) -> Self {
+    pub async fn read(cluster: &Cluster, observed: &Observed, remote: &Reader) -> Self {
         let members = observed.etcd.as_ref().ok();
         let mut hosts: Vec<_> = cluster.masters.keep.iter().chain(&cluster.etcd_hosts).map(|node| &node.name).collect();
         hosts.retain(|host| observed.host(host).is_some());

@@ -6,14 +6,14 @@ use super::{Identity, Impact};
 use crate::{
     cluster::{Cluster, EtcdLayout, HostName, Node, Stamp},
     inspect::Observed,
-    remote::{Looking, etcd::EtcdLook, op::Effect},
+    remote::{Reader, etcd::EtcdLook, op::Effect},
 };
 
 pub struct Site {
     pub cluster: Arc<Cluster>,
     /// Only for facts that no step changes, such as paths and clocks.
     pub observed: Arc<Observed>,
-    pub remote: Looking,
+    pub remote: Reader,
     pub etcd: EtcdLook,
     pub identity: Identity,
 }

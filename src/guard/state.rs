@@ -14,10 +14,10 @@ use serde_json::Value;
 use super::{GuardError, Impact, Site};
 use crate::{
     cluster::HostName,
-    inspect::{FileKind, FileState, collect::SIDE_BY_SIDE, parse},
+    inspect::collect::SIDE_BY_SIDE,
     pki::sha256_hex,
     remote::{
-        Io, Look, RemoteError, clean,
+        FileKind, FileState, RemoteError, clean,
         kube::{KubeLook, Node, changed_at},
     },
 };
@@ -128,19 +128,6 @@ pub(super) fn data_sum(object: &Value) -> String {
 }
 
 impl Site {
-    async fn file_states(&self, host: &HostName, look: Look) -> Result<Vec<FileState>, RemoteError> {
-        let io = Io { deadline: Some(CHECKSUMS), ..Io::default() };
-        let out = self.remote.run(host, &look, io).await?.checked(host, &look.clone().into())?;
-        let unexpected = |why| RemoteError::Unexpected { host: host.clone(), what: look.summary(), why };
-        let states = parse::file_states(&out.text()).map_err(unexpected)?;
-        match &look {
-            Look::Stat { paths } if paths.len() != states.len() => {
-                Err(unexpected(trs!("the answer is incomplete").into()))
-            }
-            _ => Ok(states),
-        }
-    }
-
     fn state_of(&self, host: &HostName, file: FileState) -> State {
         if file.kind == FileKind::Absent {
             return State::default();
@@ -156,15 +143,16 @@ impl Site {
         if paths.is_empty() {
             return Ok(states);
         }
-        let found = self.file_states(host, Look::Stat { paths: paths.iter().cloned().collect() }).await?;
+        let reader = self.remote.on(host).within(CHECKSUMS);
+        let found = reader.stat_any_mode(paths.iter().cloned().collect()).await?;
         for (path, file) in paths.into_iter().zip(found) {
             let thing = Thing::file(host, &path);
             let mut state = self.state_of(host, file);
             if state.is_dir && thing.is_live() {
-                let names = self.remote.ok(host, &Look::ListDir { dir: path }).await?.stdout;
+                let names = self.remote.on(host).names(&path).await?;
                 state.sum.take_if(|_| names.is_empty());
             } else if state.is_dir {
-                let mut files = self.file_states(host, Look::ListTree { dir: path.clone() }).await?;
+                let mut files = reader.tree(&path).await?;
                 files.retain(|file| file.kind != FileKind::Dir && file.path.starts_with(&path));
                 state.sum.take_if(|_| files.is_empty());
                 states.extend(files.into_iter().map(|file| (Thing::file(host, &file.path), self.state_of(host, file))));

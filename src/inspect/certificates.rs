@@ -18,13 +18,13 @@ use crate::{
     cluster::{Cluster, HostName, Node},
     formats::yaml,
     pki::CertInfo,
-    remote::{Look, Looking, RemoteError, SecretBytes},
+    remote::{Look, Reader, RemoteError, SecretBytes},
 };
 
 /// Last part of the flags that name a certificate.
 const CERTIFICATES: [&str; 5] = ["cert-file", "certfile", "client-certificate", "ca-file", "cafile"];
 
-/// First questions of [`read_certificates`], for [`Looking::prepare`].
+/// First questions of [`read_certificates`], for [`Reader::prepare`].
 pub(super) fn certificate_looks(components: &[Component]) -> Vec<Look> {
     let all = files(components, &CERTIFICATES).into_iter().chain(files(components, &["kubeconfig"]));
     all.map(|path| Look::ReadSecret { path }).collect()
@@ -42,7 +42,7 @@ pub(super) fn ca_keys(cluster: &Cluster, components: &[Component]) -> Vec<PathBu
 
 /// Reads them, each file once. Kubeconfigs and some certificate files also contain a key, which is not kept.
 pub(super) async fn read_certificates(
-    remote: &Looking,
+    remote: &Reader,
     host: &HostName,
     components: &[Component],
 ) -> Result<Vec<CertOnDisk>, RemoteError> {
@@ -50,7 +50,7 @@ pub(super) async fn read_certificates(
     let configs = files(components, &["kubeconfig"]);
     let mut named = Vec::new();
     for path in &configs {
-        let text = remote.find_secret(host, path).await?;
+        let text = remote.on(host).secret(path).await?;
         named.extend(text.iter().flat_map(|text| named_in(path, text.expose())));
     }
     remote.prepare(host, named).await;
@@ -72,7 +72,7 @@ fn named_in(path: &Path, config: &[u8]) -> Vec<Look> {
 
 /// Files with the certificates that a component uses.
 pub async fn certificates_of(
-    remote: &Looking,
+    remote: &Reader,
     host: &HostName,
     component: &Component,
 ) -> Result<Vec<PathBuf>, RemoteError> {
@@ -105,7 +105,7 @@ pub fn is_rotated(path: &Path) -> bool {
 
 /// Files in [`dirs`] that can be certificates or kubeconfigs, and those that can be keys of CAs.
 pub(super) async fn candidates(
-    remote: &Looking,
+    remote: &Reader,
     node: &Node,
     cluster: &Cluster,
 ) -> Result<(Vec<PathBuf>, Vec<PathBuf>), RemoteError> {
@@ -138,7 +138,7 @@ fn has_extension(name: &str, known: [&str; 2]) -> bool {
 
 /// Reads those of the files that are not known yet and have a certificate.
 pub(super) async fn read_others(
-    remote: &Looking,
+    remote: &Reader,
     host: &HostName,
     files: &[PathBuf],
     known: &[CertOnDisk],
@@ -158,16 +158,16 @@ pub(super) async fn read_others(
     Ok(found)
 }
 
-async fn read_file(remote: &Looking, host: &HostName, path: &Path) -> Result<CertOnDisk, RemoteError> {
-    let text = remote.find_secret(host, path).await?;
+async fn read_file(remote: &Reader, host: &HostName, path: &Path) -> Result<CertOnDisk, RemoteError> {
+    let text = remote.on(host).secret(path).await?;
     let cert = text.ok_or_else(|| trs!("the file does not exist").to_owned());
     let cert = cert.and_then(|text| CertInfo::from_pem(text.expose()).map_err(|e| e.to_string()));
     Ok(CertOnDisk { path: path.to_owned(), cert, key_matches: None, issued_by_ca: None })
 }
 
 /// Client certificate of a kubeconfig: inside it, or in a file that it names, such as the one that kubelet renews.
-async fn read_kubeconfig(remote: &Looking, host: &HostName, path: &Path) -> Result<Option<CertOnDisk>, RemoteError> {
-    let Some(config) = remote.find_secret(host, path).await? else { return Ok(None) };
+async fn read_kubeconfig(remote: &Reader, host: &HostName, path: &Path) -> Result<Option<CertOnDisk>, RemoteError> {
+    let Some(config) = remote.on(host).secret(path).await? else { return Ok(None) };
     let cert = match client_in(config.expose()) {
         Ok(Some(Client::Inside(pem))) => CertInfo::from_pem(pem.expose()).map_err(|e| e.to_string()),
         Ok(Some(Client::File(file))) => return read_file(remote, host, &beside(path, &file)).await.map(Some),

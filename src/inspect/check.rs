@@ -14,14 +14,14 @@ use super::{
     discover::read_layout,
     entries,
     owner::{member_of, owner},
-    parse,
 };
 use crate::{
     cluster::{Cluster, EtcdLayout, EtcdPair, HostName, KubeLayout, Node, stamp},
     pki::CertInfo,
     remote::{
-        Io, Look, Looking,
+        Io, Look, Reader,
         etcd::{EtcdAccess, EtcdLook, Membership, client_of},
+        script::unit,
     },
 };
 
@@ -36,21 +36,21 @@ pub struct Checked {
 }
 
 /// Reads all hosts and etcd in parallel, and changes nothing. Never fails: a host that cannot be read is a finding.
-pub async fn check(file: &Cluster, remote: &Looking) -> Checked {
+pub async fn check(file: &Cluster, remote: &Reader) -> Checked {
     check_with(file, remote, &|_| ()).await
 }
 
 /// Like [`check`], and calls `progress` for each host that was read.
-pub async fn check_with(file: &Cluster, remote: &Looking, progress: &(dyn Fn(&HostName) + Sync)) -> Checked {
+pub async fn check_with(file: &Cluster, remote: &Reader, progress: &(dyn Fn(&HostName) + Sync)) -> Checked {
     let (replaced, others): (Vec<_>, Vec<_>) =
         file.masters.remove.iter().partition(|old| file.takes_address(old).is_some());
-    let once = &remote.once_without(replaced.into_iter().map(entries::gone).collect());
+    let once = &remote.cached_without(replaced.into_iter().map(entries::gone).collect());
     // The wait for a dead host runs beside all the rest.
     let early = join_all(others.iter().map(|node| once.prepare(&node.name, usual_looks(file, node))));
     tokio::join!(early, Box::pin(compare(file, remote, once, progress))).1
 }
 
-async fn compare(file: &Cluster, remote: &Looking, once: &Looking, progress: &(dyn Fn(&HostName) + Sync)) -> Checked {
+async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn Fn(&HostName) + Sync)) -> Checked {
     prepare(file, once).await;
     let (mut identity, mut members) = members(file, once).await;
     let mut file = file.clone();
@@ -102,8 +102,8 @@ async fn compare(file: &Cluster, remote: &Looking, once: &Looking, progress: &(d
 /// and has not asked the removed masters on their own hosts.
 async fn final_members(
     cluster: &Cluster,
-    remote: &Looking,
-    once: &Looking,
+    remote: &Reader,
+    once: &Reader,
     mut access: EtcdAccess,
     first: Result<Membership, String>,
 ) -> (EtcdAccess, Result<Membership, String>) {
@@ -133,7 +133,7 @@ async fn final_members(
 }
 
 /// Takes the unconfirmed masters out of the cluster, unless etcd lists them or their hosts have its data and its CA.
-async fn drop_unconfirmed(file: &mut Cluster, remote: &Looking, members: Option<&Membership>) -> Vec<Finding> {
+async fn drop_unconfirmed(file: &mut Cluster, remote: &Reader, members: Option<&Membership>) -> Vec<Finding> {
     let ca = async |node: &Node| {
         let out = remote.ok(&node.name, &Look::ReadFile { path: file.kube.ca() }).await.ok()?;
         Some(CertInfo::from_pem(&out.stdout).ok()?.key_fingerprint)
@@ -157,12 +157,12 @@ async fn drop_unconfirmed(file: &mut Cluster, remote: &Looking, members: Option<
 }
 
 /// Reads what is needed from each master in any case.
-async fn prepare(file: &Cluster, remote: &Looking) {
+async fn prepare(file: &Cluster, remote: &Reader) {
     join_all(file.masters.target().map(|node| remote.prepare(&node.name, usual_looks(file, node)))).await;
 }
 
 /// Layouts of the first master on which the control plane runs.
-async fn layout(file: &Cluster, remote: &Looking) -> Option<(EtcdLayout, KubeLayout)> {
+async fn layout(file: &Cluster, remote: &Reader) -> Option<(EtcdLayout, KubeLayout)> {
     let found = join_all(file.masters.target().map(|node| read_layout(remote, &node.name))).await;
     found.into_iter().find_map(|layout| layout.ok().flatten())
 }
@@ -170,7 +170,7 @@ async fn layout(file: &Cluster, remote: &Looking) -> Option<(EtcdLayout, KubeLay
 /// Reads the member list with the client certificates of the masters in turn. A host can still run the etcd of another
 /// cluster, so the list with most of these masters counts. Also returns the access with it, or else with any valid
 /// certificate.
-async fn members(file: &Cluster, remote: &Looking) -> (Option<EtcdAccess>, Result<Membership, String>) {
+async fn members(file: &Cluster, remote: &Reader) -> (Option<EtcdAccess>, Result<Membership, String>) {
     let masters: Vec<&Node> = file.masters.target().collect();
     let members: Vec<&Node> = file.members().collect();
     let clients: Vec<_> =
@@ -230,7 +230,7 @@ struct Part {
 /// Tells the existing masters from the new ones. Existing are the voters of etcd, or without a member list the masters with
 /// etcd's data. In doubt, a master counts as existing, because the steps for new masters replace files. But one that a
 /// procedure is still adding, by banister or by hand, stays new until its control plane is started.
-async fn with_roles(file: Cluster, remote: &Looking, members: Option<&Membership>) -> Cluster {
+async fn with_roles(file: Cluster, remote: &Reader, members: Option<&Membership>) -> Cluster {
     let parts = join_all(file.masters.target().map(|node| part(&file, remote, node))).await;
     let backups: BTreeSet<String> = parts.iter().flat_map(|p| &p.backups).cloned().collect();
     let adding = |host: &HostName| stamp::is_adding(&backups, host, &file);
@@ -252,7 +252,7 @@ async fn with_roles(file: Cluster, remote: &Looking, members: Option<&Membership
     Cluster { unfinished, ..file.adding(|node| !existing.contains(&&node.name)) }
 }
 
-async fn part(file: &Cluster, remote: &Looking, node: &Node) -> Part {
+async fn part(file: &Cluster, remote: &Reader, node: &Node) -> Part {
     let names = async |dir| {
         let out = remote.run(&node.name, &Look::ListDir { dir }, Io::default()).await.ok()?;
         Some(out.text().lines().map(str::to_owned).collect::<Vec<_>>())
@@ -265,7 +265,7 @@ async fn part(file: &Cluster, remote: &Looking, node: &Node) -> Part {
         remote.run(&node.name, &kubelet, Io::default()),
     )
     .await;
-    let starts = kubelet.is_ok_and(|out| parse::unit_state(&out.text()).enabled == "enabled");
+    let starts = kubelet.is_ok_and(|out| unit::parse(&out.text()).enabled == "enabled");
     let is_listed = manifests.is_some();
     let apiserver = manifests.is_none_or(|all| all.iter().any(|n| n.contains("apiserver")));
     let etcd_data = data.map(|all| all.iter().any(|n| n == "member"));

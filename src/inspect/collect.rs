@@ -6,25 +6,23 @@ use bytes::Bytes;
 use futures::{StreamExt as _, stream};
 
 use super::{
-    CertOnDisk, EtcdOnHost, Facts, FileKind, FileState, HostObserved, HostSeen, Observed,
+    CertOnDisk, EtcdOnHost, HostObserved, HostSeen, Observed,
     certificates::{self, ca_keys, certificate_looks, read_certificates},
     components::read_components,
     discover::read_layout,
-    facts,
     findings::findings,
     joining::{self, Joining},
     kube::{StaticPod, inspect_kube},
     kubelet::{self, ApiOfNode, Named},
     nodes::{Ready, apiservers, read_nodes},
-    parse,
 };
 use crate::{
     cluster::{Cluster, EtcdLayout, EtcdPair, HostName, Node, Role},
     pki::{self, CertInfo, PrivateKey},
     remote::{
-        Asked, Io, Look, Looking, RemoteError, SecretBytes,
+        Asked, Facts, FileKind, FileState, Io, Look, Reader, RemoteError, SecretBytes,
         etcd::Membership,
-        script::{container, processes::Program, shell::NOT_THERE},
+        script::{container, etcd_version, facts, processes::Program, shell::NOT_THERE, stat, unit},
     },
 };
 
@@ -34,7 +32,7 @@ pub const SIDE_BY_SIDE: usize = 16;
 /// Reads all hosts, etcd and the nodes in parallel and derives the findings. Calls `progress` for each host that was read.
 pub async fn preflight(
     cluster: &Cluster,
-    remote: &Looking,
+    remote: &Reader,
     etcd: impl Future<Output = Result<Membership, String>> + Send,
     progress: &(dyn Fn(&HostName) + Sync),
 ) -> Observed {
@@ -50,7 +48,7 @@ pub async fn preflight(
 }
 
 /// Compares the proxy with its file on the workers that are not Ready. Asking docker on all of them would take long.
-async fn read_proxies(cluster: &Cluster, remote: &Looking, observed: &mut Observed) {
+async fn read_proxies(cluster: &Cluster, remote: &Reader, observed: &mut Observed) {
     let lost: Vec<_> =
         observed.nodes.iter().flat_map(|seen| &seen.nodes).filter(|node| node.ready != Ready::Yes).collect();
     let mut looks = Vec::new();
@@ -65,7 +63,7 @@ async fn read_proxies(cluster: &Cluster, remote: &Looking, observed: &mut Observ
                 .text(Look::ContainerState { container: cluster.kube.nginx_container.clone(), file })
                 .await
                 .ok()??;
-            seen.proxy_is_stale = container::Seen::parse(&state).sha256? != on_host;
+            seen.proxy_is_stale = container::ContainerState::parse(&state).sha256? != on_host;
             Some(())
         });
     }
@@ -75,7 +73,7 @@ async fn read_proxies(cluster: &Cluster, remote: &Looking, observed: &mut Observ
 /// Reads all hosts in parallel, and calls `progress` for each one.
 pub async fn inspect_hosts(
     cluster: &Cluster,
-    remote: &Looking,
+    remote: &Reader,
     progress: &(dyn Fn(&HostName) + Sync),
 ) -> Vec<HostObserved> {
     // Created before the stream: a closure in it that borrows the node would make the whole future `!Send`.
@@ -84,7 +82,7 @@ pub async fn inspect_hosts(
 }
 
 /// Reads one host: its facts, and on masters also etcd and kubelet's node name.
-pub async fn inspect_host(cluster: &Cluster, node: &Node, remote: &Looking) -> HostObserved {
+pub async fn inspect_host(cluster: &Cluster, node: &Node, remote: &Reader) -> HostObserved {
     let seen = HostReader { cluster, node, remote }.host().await;
     HostObserved { name: node.name.clone(), role: node.role, seen }
 }
@@ -108,7 +106,7 @@ pub fn facts_op(cluster: &Cluster, node: &Node) -> Look {
     Look::Facts { ports, space, programs }
 }
 
-/// Everything that [`inspect_host`] most likely reads besides facts, for [`Looking::prepare`]: a wrong guess costs little.
+/// Everything that [`inspect_host`] most likely reads besides facts, for [`Reader::prepare`]: a wrong guess costs little.
 pub(super) fn usual_looks(cluster: &Cluster, node: &Node) -> Vec<Look> {
     let etcd = &cluster.etcd;
     let kube = &cluster.kube;
@@ -179,7 +177,7 @@ impl Answer {
 }
 
 /// Runs an operation. Only a lost connection is an error; a failed command is an answer.
-pub(super) async fn ask(remote: &Looking, host: &HostName, op: &Look) -> Result<Answer, RemoteError> {
+pub(super) async fn ask(remote: &Reader, host: &HostName, op: &Look) -> Result<Answer, RemoteError> {
     let out = remote.run(host, op, Io::default()).await?;
     Ok(match out.status {
         0 => Answer::There(out.stdout),
@@ -196,7 +194,7 @@ pub(super) async fn ask(remote: &Looking, host: &HostName, op: &Look) -> Result<
 pub(super) struct HostReader<'a> {
     pub cluster: &'a Cluster,
     pub node: &'a Node,
-    pub remote: &'a Looking,
+    pub remote: &'a Reader,
 }
 
 impl HostReader<'_> {
@@ -302,7 +300,7 @@ impl HostReader<'_> {
     async fn file_states(&self, op: Look) -> Result<Vec<FileState>, RemoteError> {
         let answer = self.ask(&op).await?;
         let text = String::from_utf8_lossy(answer.bytes().unwrap_or_default());
-        parse::file_states(&text).map_err(|why| self.unexpected(&op, why))
+        stat::parse(&text).map_err(|why| self.unexpected(&op, why))
     }
 
     /// etcd's files, first where the cluster has them. If they are not there, how etcd runs on this host tells where.
@@ -331,12 +329,12 @@ impl HostReader<'_> {
         let [server, peer, client] = EtcdPair::ALL.map(|pair| self.pair(layout, pair, ca_pem));
         let (ca_key, server, peer, client) = tokio::try_join!(self.key_of(layout.ca_key()), server, peer, client)?;
         let ca = on_disk(layout.ca(), &ca, &ca_key, ca_pem);
-        let version = version.and_then(|text| parse::etcd_version(&text)).map(|v| v.to_string());
+        let version = version.and_then(|text| etcd_version::parse(&text)).map(|v| v.to_string());
         let pod = config.as_deref().filter(|_| layout.manifest.is_some()).and_then(|text| StaticPod::parse(text).ok());
         Ok(EtcdOnHost {
             layout: layout.clone(),
             version: version.or(pod.map(|pod| pod.version)),
-            unit: unit.map(|text| parse::unit_state(&text)).unwrap_or_default(),
+            unit: unit.map(|text| unit::parse(&text)).unwrap_or_default(),
             config,
             unit_text,
             data_entries: facts.entries.get(&layout.data).copied(),

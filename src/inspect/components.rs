@@ -9,7 +9,6 @@ use std::{
 use serde_json::Value;
 
 use super::{
-    Facts,
     collect::ask,
     kube::{Manifests, StaticPod, on_host, read_manifests},
 };
@@ -17,7 +16,7 @@ use crate::{
     cluster::{HostName, KubeLayout},
     formats::{etcd_conf, flags::flags, yaml},
     remote::{
-        Look, Looking, RemoteError,
+        Facts, Look, Reader, RemoteError,
         script::processes::{Process, Program, parse_processes},
     },
 };
@@ -167,7 +166,7 @@ impl Component {
 }
 
 /// Reads the running components of a host.
-pub async fn read_components(remote: &Looking, host: &HostName) -> Result<Vec<Component>, RemoteError> {
+pub async fn read_components(remote: &Reader, host: &HostName) -> Result<Vec<Component>, RemoteError> {
     let out = remote.ok(host, &Look::Components { programs: Program::ALL.into() }).await?;
     let mut components: Vec<_> = parse_processes(&out.text()).into_iter().map(Component::from).collect();
     if components.iter().any(Component::can_be_static)
@@ -185,7 +184,7 @@ pub async fn read_components(remote: &Looking, host: &HostName) -> Result<Vec<Co
 
 /// Directory of the static pods, from kubelet's flags or its configuration file. A flag wins.
 pub(super) async fn manifests_dir(
-    remote: &Looking,
+    remote: &Reader,
     host: &HostName,
     components: &[Component],
 ) -> Result<Option<PathBuf>, RemoteError> {

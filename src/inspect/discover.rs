@@ -7,10 +7,10 @@ use std::{
     time::SystemTime,
 };
 
-use super::{Code, Facts, Finding, Severity, facts, kubelet::api_in, nodes::get_as_kubectl};
+use super::{Code, Finding, Severity, kubelet::api_in, nodes::get_as_kubectl};
 use crate::{
     cluster::{Change, Cluster, HostName, Node, Role, SshSettings},
-    remote::{Look, Looking, RemoteError, clean},
+    remote::{Facts, Look, Reader, RemoteError, clean, script::facts},
 };
 
 pub(super) mod hosts;
@@ -58,11 +58,11 @@ pub fn provisional(name: &str, master: Node, ssh: SshSettings) -> Cluster {
 
 /// Finds the cluster of the first master in `start`. Logs in to no other host. The address of this master may be
 /// unspecified if `ssh.host` is set.
-pub async fn discover(start: &Cluster, remote: &Looking) -> Result<Discovered, NotDiscovered> {
+pub async fn discover(start: &Cluster, remote: &Reader) -> Result<Discovered, NotDiscovered> {
     let given = start.masters.keep.first();
     let given = given.ok_or_else(|| NotDiscovered::NoKubernetes { host: HostName::new(&start.name) })?;
     let host = &given.name;
-    let remote = &remote.once();
+    let remote = &remote.cached();
     let parts = Parts::read(remote, host).await?;
     if parts.etcd.is_none() && parts.apiserver.is_none() {
         return Err(not_a_master(remote, host, parts.kubelet.as_ref()).await?);
@@ -170,7 +170,7 @@ fn list(items: impl IntoIterator<Item = impl ToString>) -> String {
     items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
 }
 
-async fn read_facts(remote: &Looking, host: &HostName) -> Result<Facts, RemoteError> {
+async fn read_facts(remote: &Reader, host: &HostName) -> Result<Facts, RemoteError> {
     let look = Look::Facts { ports: Vec::new(), space: Vec::new(), programs: Vec::new() };
     let asked_at = SystemTime::now();
     let out = remote.ok(host, &look).await?;
@@ -200,7 +200,7 @@ fn own_ssh(given: &Node, facts: &Facts) -> SshSettings {
 }
 
 /// Finds out what a host without a control plane is. Asks the API for the masters with kubelet's own credential.
-async fn not_a_master(remote: &Looking, host: &HostName, kubelet: Option<&Part>) -> Result<NotDiscovered, RemoteError> {
+async fn not_a_master(remote: &Reader, host: &HostName, kubelet: Option<&Part>) -> Result<NotDiscovered, RemoteError> {
     let nowhere = NotDiscovered::NoKubernetes { host: host.clone() };
     let Some(path) = kubelet.and_then(|kubelet| kubelet.file("kubeconfig")) else { return Ok(nowhere) };
     let Some(api) = api_in(remote, host, path).await? else { return Ok(nowhere) };

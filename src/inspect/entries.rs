@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     cluster::{Cluster, HostName, Node, Role, SshSettings},
-    remote::{Looking, RemoteError, etcd::Membership},
+    remote::{Reader, RemoteError, etcd::Membership},
 };
 
 /// The answer for a removed master whose address leads to its replacement.
@@ -30,7 +30,7 @@ pub(super) fn in_use(old: &Node, new: &Node) -> Finding {
 }
 
 /// Healthy voters on hosts that the file does not list. They count as existing masters, because each change must include them.
-pub(super) async fn unlisted(file: &Cluster, remote: &Looking, members: Option<&Membership>) -> Vec<Node> {
+pub(super) async fn unlisted(file: &Cluster, remote: &Reader, members: Option<&Membership>) -> Vec<Node> {
     let is_ours =
         |seen: &&Membership| file.etcd_hosts.is_empty() && seen.members.iter().any(|m| owner(file, m).is_some());
     let Some(mut seen) = members.filter(is_ours).cloned() else { return Vec::new() };

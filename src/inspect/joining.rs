@@ -10,22 +10,23 @@ use futures::future::join_all;
 use serde_json::Value;
 
 use super::{
-    FileKind, Observed,
+    Observed,
     kubeadm::{SHARED, Settings},
-    parse, read_components,
+    read_components,
 };
 use crate::{
     cluster::{Cluster, HostName, Node},
     formats::yaml,
     pki::{CertInfo, pem_to_der},
     remote::{
-        Look, Looking, RemoteError, clean,
+        FileKind, Look, Reader, RemoteError, clean,
         etcd::Member,
         kube::KubeLook,
         op::JoinPhase,
         script::{
             package::{Programs, parse_programs},
             processes::Program,
+            stat,
         },
     },
 };
@@ -72,7 +73,7 @@ pub struct Kubeadm {
 }
 
 /// `api` is the apiserver that has listed the nodes.
-pub(super) async fn read(cluster: &Cluster, remote: &Looking, observed: &Observed, api: Option<&KubeLook>) -> Joining {
+pub(super) async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed, api: Option<&KubeLook>) -> Joining {
     let is_reached = |node: &&Node| observed.host(&node.name).is_some();
     let new = cluster.masters.add.iter().filter(is_reached);
     let new: Vec<_> = new.filter(|node| observed.member(cluster, node).is_none()).collect();
@@ -89,20 +90,20 @@ pub(super) async fn read(cluster: &Cluster, remote: &Looking, observed: &Observe
         (Some(_), None) => Some(Err(trs!("no apiserver answers").into())),
     };
     let known = settings.as_ref().and_then(|read| read.as_ref().ok()?.as_ref());
-    let reader = Reader { cluster, remote, existing, settings: known };
+    let reader = JoinReader { cluster, remote, existing, settings: known };
     let hosts = join_all(new.iter().map(|node| reader.new_master(&node.name))).await;
     Joining { hosts: new.iter().map(|node| node.name.clone()).zip(hosts).collect(), settings }
 }
 
-struct Reader<'a> {
+struct JoinReader<'a> {
     cluster: &'a Cluster,
-    remote: &'a Looking,
+    remote: &'a Reader,
     /// Masters that stay and answer; at least one.
     existing: Vec<&'a Node>,
     settings: Option<&'a Settings>,
 }
 
-impl Reader<'_> {
+impl JoinReader<'_> {
     async fn new_master(&self, host: &HostName) -> Result<NewMaster, RemoteError> {
         let kube = &self.cluster.kube;
         let components = read_components(self.remote, host).await?;
@@ -120,7 +121,7 @@ impl Reader<'_> {
             trusted.push((self.ca_keys(host, &path).await?, path));
         }
         for path in kubeconfigs {
-            let Some(text) = self.remote.find_secret(host, &path).await? else { continue };
+            let Some(text) = self.remote.on(host).secret(&path).await? else { continue };
             is_node = true;
             trusted.push((self.trusted_by(host, text.expose()).await?, path));
         }
@@ -151,7 +152,7 @@ impl Reader<'_> {
 
     /// Fingerprints of the keys of all certificates in a file; none if it does not exist.
     async fn ca_keys(&self, host: &HostName, path: &Path) -> Result<BTreeSet<String>, RemoteError> {
-        Ok(self.remote.find_secret(host, path).await?.map(|pem| keys_in(pem.expose())).unwrap_or_default())
+        Ok(self.remote.on(host).secret(path).await?.map(|pem| keys_in(pem.expose())).unwrap_or_default())
     }
 
     /// [`Self::ca_keys`] of the CAs that a kubeconfig contains or names.
@@ -202,7 +203,7 @@ impl Reader<'_> {
     /// sha256 of those of these files that exist.
     async fn checksums(&self, host: &HostName, paths: Vec<PathBuf>) -> Result<BTreeMap<PathBuf, String>, RemoteError> {
         let look = Look::Stat { paths };
-        let states = parse::file_states(&self.remote.ok(host, &look).await?.text());
+        let states = stat::parse(&self.remote.ok(host, &look).await?.text());
         let states = states.map_err(|why| RemoteError::Unexpected { host: host.clone(), what: look.summary(), why })?;
         let files = states.into_iter().filter(|state| state.kind == FileKind::File);
         Ok(files.filter_map(|file| Some((file.path, file.sha256?))).collect())

@@ -16,7 +16,7 @@ use crate::{
     cluster::{Cluster, HostName, Node},
     formats::{flags::flags, yaml},
     pki::{CertInfo, PrivateKey},
-    remote::{Look, Looking, RemoteError, SecretBytes, clean, op::sha256_hex},
+    remote::{Look, Reader, RemoteError, SecretBytes, clean, op::sha256_hex},
 };
 
 /// Maximum number of files that are read from the manifests directory.
@@ -99,7 +99,7 @@ impl KubeOnHost {
 ///
 /// # Errors
 /// Only if the connection to the host is lost. Unreadable files are part of the result.
-pub async fn inspect_kube(cluster: &Cluster, node: &Node, remote: &Looking) -> Result<Option<KubeOnHost>, RemoteError> {
+pub async fn inspect_kube(cluster: &Cluster, node: &Node, remote: &Reader) -> Result<Option<KubeOnHost>, RemoteError> {
     let look = HostReader { cluster, node, remote };
     let manifests = read_manifests(remote, &node.name, &cluster.kube.manifests).await?;
     if manifests.is_empty() {
@@ -120,7 +120,7 @@ pub async fn inspect_kube(cluster: &Cluster, node: &Node, remote: &Looking) -> R
 }
 
 /// Reads the manifests in a directory; none if it does not exist.
-pub(super) async fn read_manifests(remote: &Looking, host: &HostName, dir: &Path) -> Result<Manifests, RemoteError> {
+pub(super) async fn read_manifests(remote: &Reader, host: &HostName, dir: &Path) -> Result<Manifests, RemoteError> {
     let mut manifests = Manifests::new();
     let list = Look::ListDir { dir: dir.to_owned() };
     let Answer::There(names) = ask(remote, host, &list).await? else { return Ok(manifests) };

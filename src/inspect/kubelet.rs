@@ -12,7 +12,7 @@ use super::{Component, Runs};
 use crate::{
     cluster::HostName,
     formats::yaml,
-    remote::{Look, Looking, RemoteError, clean, script::processes::Program},
+    remote::{Look, Reader, RemoteError, clean, script::processes::Program},
 };
 
 /// Flag with the node name. Without it, kubelet uses the hostname.
@@ -34,13 +34,13 @@ pub enum Named {
 }
 
 /// Reads the node name from the files that start kubelet.
-pub async fn named(remote: &Looking, host: &HostName, unit: &Path) -> Result<Named, RemoteError> {
+pub async fn named(remote: &Reader, host: &HostName, unit: &Path) -> Result<Named, RemoteError> {
     let Some(texts) = start_files(remote, host, unit).await? else { return Ok(Named::NoUnit) };
     Ok(texts.iter().rev().find_map(|t| flag_in(t, NAME_FLAG)).map_or(Named::Hostname, Named::Flag))
 }
 
 /// Texts of a unit, its drop-ins and its environment files. `None` if there is no such unit.
-async fn start_files(remote: &Looking, host: &HostName, unit: &Path) -> Result<Option<Vec<String>>, RemoteError> {
+async fn start_files(remote: &Reader, host: &HostName, unit: &Path) -> Result<Option<Vec<String>>, RemoteError> {
     let Some(text) = text(remote, host, unit).await? else { return Ok(None) };
     let mut texts = vec![text];
     for path in drop_ins(remote, host, unit).await? {
@@ -65,7 +65,7 @@ pub enum Serving {
 
 /// Reads the settings of the `running` process, and those for the next start of its `unit`.
 pub async fn read_serving(
-    remote: &Looking,
+    remote: &Reader,
     host: &HostName,
     running: Option<&Component>,
     unit: &Path,
@@ -103,14 +103,14 @@ pub async fn read_serving(
     })
 }
 
-async fn text(remote: &Looking, host: &HostName, path: &Path) -> Result<Option<String>, RemoteError> {
+async fn text(remote: &Reader, host: &HostName, path: &Path) -> Result<Option<String>, RemoteError> {
     let found = remote.find(host, &Look::ReadFile { path: path.to_owned() }).await?;
     Ok(found.map(|out| out.text().into_owned()))
 }
 
 /// Drop-ins of a unit, sorted by name as systemd reads them: from the directory next to the unit and from `/etc`, which
 /// wins if both have the same name.
-pub async fn drop_ins(remote: &Looking, host: &HostName, unit: &Path) -> Result<Vec<PathBuf>, RemoteError> {
+pub async fn drop_ins(remote: &Reader, host: &HostName, unit: &Path) -> Result<Vec<PathBuf>, RemoteError> {
     let mut found = BTreeMap::new();
     for dir in drop_in_dirs(unit) {
         let names = remote.ok(host, &Look::ListDir { dir: dir.clone() }).await?;
@@ -160,7 +160,7 @@ impl ApiOfNode {
 
 /// `None` if no kubelet runs there, or its kubeconfig cannot be read.
 pub(super) async fn read_api(
-    remote: &Looking,
+    remote: &Reader,
     host: &HostName,
     components: &[Component],
 ) -> Result<Option<ApiOfNode>, RemoteError> {
@@ -170,8 +170,8 @@ pub(super) async fn read_api(
 }
 
 /// How the users of a kubeconfig reach the API. `None` if there is no such file or no URL in it.
-pub async fn api_in(remote: &Looking, host: &HostName, kubeconfig: &Path) -> Result<Option<ApiOfNode>, RemoteError> {
-    let Some(url) = remote.find_secret(host, kubeconfig).await?.and_then(|text| server_in(text.expose())) else {
+pub async fn api_in(remote: &Reader, host: &HostName, kubeconfig: &Path) -> Result<Option<ApiOfNode>, RemoteError> {
+    let Some(url) = remote.on(host).secret(kubeconfig).await?.and_then(|text| server_in(text.expose())) else {
         return Ok(None);
     };
     let addresses = match host_in(&url).parse() {

@@ -1,16 +1,15 @@
 //! The preflight check: reads all hosts in parallel into one [`Observed`], and changes nothing. [`collect`] asks the
-//! hosts, [`facts`] and [`parse`] parse their answers, [`findings`] derives the findings, and [`show`] and [`json`]
+//! hosts, [`findings`] derives the findings, and [`show`] and [`json`]
 //! format them.
 
-use std::{collections::BTreeMap, iter, net::IpAddr, path::PathBuf};
+use std::{collections::BTreeMap, iter, path::PathBuf};
 
 use crate::{
     cluster::{Cluster, EtcdLayout, HostName, Node, Role},
     pki::CertInfo,
     remote::{
-        RemoteError,
+        Facts, FileState, RemoteError, UnitState,
         etcd::{Member, Membership},
-        op::Owner,
     },
 };
 
@@ -20,7 +19,6 @@ pub mod collect;
 pub mod components;
 pub mod discover;
 mod entries;
-pub mod facts;
 pub mod findings;
 pub mod joining;
 pub mod json;
@@ -29,7 +27,6 @@ pub mod kubeadm;
 pub mod kubelet;
 pub mod nodes;
 mod owner;
-pub mod parse;
 pub mod show;
 
 pub(crate) use certificates::{Client, certificates_of, client_in, is_rotated};
@@ -128,73 +125,6 @@ impl Finding {
     }
 }
 
-/// State of a systemd unit, from `systemctl show` and `is-enabled`.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct UnitState {
-    /// `loaded`, `not-found`, …
-    pub load: String,
-    /// `active`, `inactive`, `failed`, …
-    pub active: String,
-    /// `enabled`, `disabled`, …
-    pub enabled: String,
-    /// Main process ID; 0 if there is none.
-    pub main_pid: u32,
-    /// Number of automatic restarts by systemd.
-    pub restarts: u32,
-}
-
-impl UnitState {
-    /// Whether the unit starts at every boot: through a permanent link, or because something else pulls it in
-    /// (systemctl(1), `is-enabled`).
-    pub fn boots(&self) -> bool {
-        matches!(self.enabled.as_str(), "enabled" | "static" | "alias" | "indirect" | "generated")
-    }
-
-    /// `enabled` as shown to the operator.
-    pub fn enabled_word(&self) -> &str {
-        if self.enabled.is_empty() { trs!("not enabled") } else { &self.enabled }
-    }
-}
-
-/// A file or directory on a host.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FileState {
-    pub path: PathBuf,
-    /// If the path is a link, this and all fields below describe its target.
-    pub kind: FileKind,
-    pub link: bool,
-    pub mode: u32,
-    pub user: String,
-    pub group: String,
-    /// In bytes.
-    pub size: u64,
-    /// Time of the last change of its content, in seconds since the epoch.
-    pub changed: i64,
-    /// sha256 of a regular file's content, in lowercase hex.
-    pub sha256: Option<String>,
-}
-
-impl FileState {
-    /// Whether it is a file that everyone can write.
-    pub fn is_open_to_all(&self) -> bool {
-        self.kind == FileKind::File && self.mode & 0o002 != 0
-    }
-
-    pub fn owner(&self) -> Owner {
-        Owner { user: self.user.clone(), group: self.group.clone() }
-    }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FileKind {
-    Absent,
-    File,
-    Dir,
-    /// A symbolic link without a target.
-    Link,
-    Other,
-}
-
 /// A certificate file on a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CertOnDisk {
@@ -205,44 +135,6 @@ pub struct CertOnDisk {
     pub key_matches: Option<bool>,
     /// Whether the CA certificate on the same host signed it; `None` if one of them could not be read.
     pub issued_by_ca: Option<bool>,
-}
-
-/// Result of `Look::Facts` on one host.
-#[derive(Debug, Clone, PartialEq, Default)]
-pub struct Facts {
-    /// `PRETTY_NAME` of os-release.
-    pub os: String,
-    /// Output of `uname -m`.
-    pub arch: String,
-    /// Host clock minus operator clock in milliseconds, corrected by half of the round trip.
-    pub clock_offset_ms: i64,
-    /// How wrong the offset can be: half of the round trip.
-    pub clock_error_ms: u64,
-    /// Static hostname.
-    pub hostname: String,
-    pub machine_id: String,
-    /// Time of the last boot, in seconds since the epoch. 0 if unknown.
-    pub boot: i64,
-    /// Addresses of the interfaces, without loopback.
-    pub addresses: Vec<IpAddr>,
-    /// Free space in bytes, by requested directory.
-    pub free: BTreeMap<PathBuf, u64>,
-    /// Requested directories that cannot be written.
-    pub read_only: Vec<PathBuf>,
-    /// Number of entries, by requested directory that exists.
-    pub entries: BTreeMap<PathBuf, usize>,
-    /// `active`, `inactive` or `absent`.
-    pub firewalld: String,
-    /// `active`, `inactive` or `absent`.
-    pub ufw: String,
-    /// `Enforcing`, `Permissive`, `Disabled` or `absent`.
-    pub selinux: String,
-    /// Port and program of each listener on the requested ports. The program is empty if it is unknown.
-    pub listeners: Vec<(u16, String)>,
-    /// Paths of the programs that were found, by name.
-    pub programs: BTreeMap<String, PathBuf>,
-    /// Effective user ID of the operations.
-    pub uid: u32,
 }
 
 /// Files and unit of etcd on one host.

@@ -10,7 +10,7 @@ use super::kubelet::{api_in, host_in};
 use crate::{
     cluster::{Cluster, HostName},
     remote::{
-        Looking, Route, clean,
+        Reader, Route, clean,
         kube::{KubeLook, read_kubeconfig},
     },
 };
@@ -91,7 +91,7 @@ pub fn apiservers(cluster: &Cluster) -> Vec<Route> {
 /// own timeout. The kubeconfig is read on the host that the connection comes from. If no apiserver answers, it is read
 /// again next time, because the certificates may have been replaced.
 pub async fn read_nodes(
-    remote: &Looking,
+    remote: &Reader,
     apiservers: &[Route],
     kubeconfig: &Path,
     last: &mut Option<KubeLook>,
@@ -119,7 +119,7 @@ pub async fn read_nodes(
 }
 
 /// Asks the API as kubectl does on this host: at the URL in the kubeconfig, which can be that of a load balancer.
-pub async fn get_as_kubectl(remote: &Looking, host: &HostName, kubeconfig: &Path, path: &str) -> Result<Value, String> {
+pub async fn get_as_kubectl(remote: &Reader, host: &HostName, kubeconfig: &Path, path: &str) -> Result<Value, String> {
     let api = api_in(remote, host, kubeconfig).await.map_err(|e| e.to_string())?;
     let api = api.ok_or_else(|| tr!("{path} has no URL of the API", path = kubeconfig.display()))?;
     let (tls, bearer) = read_kubeconfig(remote, host, kubeconfig).await.map_err(|e| e.to_string())?;
@@ -135,7 +135,7 @@ pub async fn get_as_kubectl(remote: &Looking, host: &HostName, kubeconfig: &Path
     Err(format!("{}: {}", api.url, reasons.join("; ")))
 }
 
-pub async fn read_nodes_as_kubectl(remote: &Looking, host: &HostName, config: &Path) -> Result<Vec<NodeSeen>, String> {
+pub async fn read_nodes_as_kubectl(remote: &Reader, host: &HostName, config: &Path) -> Result<Vec<NodeSeen>, String> {
     Ok(nodes_in(&get_as_kubectl(remote, host, config, "/api/v1/nodes").await?))
 }
 
@@ -145,7 +145,7 @@ pub fn nodes_in(list: &Value) -> Vec<NodeSeen> {
 }
 
 async fn ask<'d>(
-    remote: &Looking,
+    remote: &Reader,
     route: &'d Route,
     kubeconfig: &Path,
     client: Option<&KubeLook>,

@@ -10,12 +10,12 @@ use std::{
 use async_trait::async_trait;
 
 use super::{
-    Asked, BoxStream, Io, Look, Looking, Op, Output, Remote, RemoteError, SecretBytes, SharedRemote, Target, locked,
+    Asked, BoxStream, Io, Look, Op, Output, Reader, Remote, RemoteError, SecretBytes, SharedRemote, Target, locked,
     script::shell,
 };
 use crate::{cluster::HostName, pki::hex};
 
-struct Once {
+struct Cache {
     remote: SharedRemote,
     unreachable: Mutex<HashMap<HostName, RemoteError>>,
     answers: Mutex<HashMap<HostName, Vec<(Look, Answer)>>>,
@@ -28,33 +28,38 @@ struct Once {
 /// Exit status and output. Wiped at the end of the check, because it can contain a private key.
 type Answer = (u32, SecretBytes);
 
-impl Looking {
+impl Reader {
     /// The same hosts for a single check, which remembers their answers. Later, they can change or be back.
     #[must_use]
-    pub fn once(&self) -> Self {
-        self.once_without(HashMap::new())
+    pub fn cached(&self) -> Self {
+        self.cached_without(HashMap::new())
     }
 
-    /// Like [`Self::once`]. These hosts are never asked, and answer with their error.
+    /// Like [`Self::cached`]. These hosts are never asked, and answer with their error.
     #[must_use]
-    pub fn once_without(&self, gone: HashMap<HostName, RemoteError>) -> Self {
-        let (answers, names, turns) = Default::default();
-        Self(Arc::new(Once { remote: self.0.clone(), unreachable: Mutex::new(gone), answers, names, turns }))
+    pub fn cached_without(&self, gone: HashMap<HostName, RemoteError>) -> Self {
+        Self::new(Arc::new(Cache {
+            remote: self.remote.clone(),
+            unreachable: Mutex::new(gone),
+            answers: Mutex::default(),
+            names: Mutex::default(),
+            turns: Mutex::default(),
+        }))
     }
 
     /// See [`Remote::add_host`].
     pub fn add_host(&self, node: &crate::cluster::Node) {
-        self.0.add_host(node);
+        self.remote.add_host(node);
     }
 
     /// Asks several questions in one command, if this is a remote for a single check. Then [`Self::run`] has the answers.
     /// Returns `None` if nothing was asked, or after an error: then the questions themselves report it.
     pub async fn prepare(&self, host: &HostName, looks: Vec<Look>) -> Option<Asked> {
-        self.0.prepare(host, looks).await
+        self.remote.prepare(host, looks).await
     }
 }
 
-impl Once {
+impl Cache {
     fn known(&self, host: &HostName) -> Result<(), RemoteError> {
         locked(&self.unreachable).get(host).map_or(Ok(()), |error| Err(error.clone()))
     }
@@ -81,7 +86,7 @@ impl Once {
 }
 
 /// Whether the answer stays the same for the time of a check. Facts have the time of day, so they are kept only if the
-/// caller of [`Looking::prepare`] knows when they were read.
+/// caller of [`Reader::prepare`] knows when they were read.
 fn is_steady(look: &Look) -> bool {
     matches!(
         look,
@@ -98,7 +103,7 @@ fn is_steady(look: &Look) -> bool {
 }
 
 #[async_trait]
-impl Remote for Once {
+impl Remote for Cache {
     async fn run(&self, host: &HostName, op: &Op, io: Io) -> Result<Output, RemoteError> {
         let look = if let Op::Look(look) = op { Some(look).filter(|_| io.stdout.is_none()) } else { None };
         if let Some((status, stdout)) = look.and_then(|look| self.answer(host, look)) {
@@ -178,32 +183,32 @@ mod tests {
     #[tokio::test]
     async fn several_questions_need_one_command_and_each_one_is_asked_once() {
         let hosts = Arc::new(Hosts::default());
-        let once = Looking::new(hosts.clone()).once();
+        let cached = Reader::new(hosts.clone()).cached();
         let m2 = HostName::new("m2");
         let read = |path: &str| Look::ReadFile { path: path.into() };
-        once.prepare(&m2, vec![read("/a"), read("/b"), Look::Idle]).await;
+        cached.prepare(&m2, vec![read("/a"), read("/b"), Look::Idle]).await;
         for (path, status) in [("/a", 0), ("/b", 44), ("/a", 0)] {
-            let out = once.run(&m2, &read(path), Io::default()).await.unwrap();
+            let out = cached.run(&m2, &read(path), Io::default()).await.unwrap();
             assert_eq!((out.status, out.text()), (status, if status == 0 { "\n/a\n".into() } else { "".into() }));
         }
         assert_eq!(hosts.0.load(Ordering::Relaxed), 1);
-        once.ok(&m2, &read("/c")).await.unwrap();
-        once.ok(&m2, &read("/c")).await.unwrap();
+        cached.ok(&m2, &read("/c")).await.unwrap();
+        cached.ok(&m2, &read("/c")).await.unwrap();
         assert_eq!(hosts.0.load(Ordering::Relaxed), 2);
     }
 
     #[tokio::test]
     async fn a_dead_host_is_tried_once_and_others_each_time() {
         let hosts = Arc::new(Hosts::default());
-        let all = Looking::new(hosts.clone());
-        let once = all.once();
+        let all = Reader::new(hosts.clone());
+        let cached = all.cached();
         for _ in 0..3 {
-            let dead = once.ok(&HostName::new("m1"), &Look::Idle).await;
+            let dead = cached.ok(&HostName::new("m1"), &Look::Idle).await;
             assert!(matches!(dead, Err(RemoteError::Unreachable { .. })), "{dead:?}");
-            once.ok(&HostName::new("m2"), &Look::Idle).await.unwrap();
+            cached.ok(&HostName::new("m2"), &Look::Idle).await.unwrap();
         }
         assert_eq!(hosts.0.load(Ordering::Relaxed), 4);
-        all.once().ok(&HostName::new("m1"), &Look::Idle).await.unwrap_err();
+        all.cached().ok(&HostName::new("m1"), &Look::Idle).await.unwrap_err();
         assert_eq!(hosts.0.load(Ordering::Relaxed), 5, "the next check tries again");
     }
 }

@@ -2,10 +2,7 @@
 
 use super::prelude::*;
 use crate::{
-    actions::{
-        run::{FetchFile, stat_large},
-        snapshot::VerifySnapshot,
-    },
+    actions::{run::FetchFile, snapshot::VerifySnapshot},
     cluster::EtcdPair,
     inspect::{Component, Runs, read_components},
     remote::{
@@ -48,7 +45,7 @@ impl StepOn<Cluster> for Files {
         }
         // Only a complete backup contains this file.
         let sums = files_dir(cx).join("SHA256SUMS");
-        let states = futures::future::try_join_all(cx.answering().map(|m| cx.stat_one(&m.name, &sums))).await?;
+        let states = futures::future::try_join_all(cx.answering().map(|m| cx.on(&m.name).stat(&sums))).await?;
         let missing = cx.answering().zip(states).filter(|(_, s)| s.kind != FileKind::File);
         Ok(Some(missing.map(|(m, _)| m.name.clone()).collect()))
     }
@@ -117,7 +114,7 @@ async fn find_snapshot(cx: &Ctx) -> Option<Found> {
         }
         let Ok(sha256) = sha256_of(&file).await else { continue };
         let path = snapshot_in(&cx.cluster.backup_dir, cx, &master.name);
-        let there = stat_large(&cx.remote, &master.name, &path, Some(found.len())).await;
+        let there = cx.on(&master.name).stat_large(&path, Some(found.len())).await;
         if there.is_ok_and(|s| s.sha256.as_ref() == Some(&sha256)) {
             return Some(Found { host: master.name.clone(), file, sha256 });
         }

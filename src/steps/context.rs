@@ -7,16 +7,16 @@ use crate::{
     actions::{
         apiserver::client_of,
         issue::{Ca, ForKey, IssueCert},
-        run::{self, CopyFile},
+        run::CopyFile,
     },
     cluster::{Cluster, EtcdLayout, Stamp},
     engine::undo::{self, Begun},
     formats::{EditError, new_master::Who},
     guard::{Identity, Site},
-    inspect::{Facts, Observed, UnitState, facts, parse},
+    inspect::Observed,
     pki::{CertInfo, San},
     remote::{
-        Looking,
+        HostReader, Reader,
         etcd::{EtcdError, EtcdLook, Member, Membership},
         tls::TlsClient,
     },
@@ -30,7 +30,7 @@ pub const LONG_LIFETIME_DAYS: i64 = 825;
 #[derive(Clone)]
 pub struct Ctx {
     pub cluster: Arc<Cluster>,
-    pub remote: Looking,
+    pub remote: Reader,
     pub etcd: EtcdLook,
     /// Result of the preflight check at the start of this run. Use it only for data that no step changes.
     pub observed: Arc<Observed>,
@@ -43,72 +43,9 @@ pub struct Ctx {
 }
 
 impl Ctx {
-    /// Reads a text file; `None` if it does not exist.
-    pub async fn read_text(&self, host: &HostName, path: &Path) -> Result<Option<String>> {
-        let Some(out) = self.remote.find(host, &Look::ReadFile { path: path.to_owned() }).await? else {
-            return Ok(None);
-        };
-        String::from_utf8(out.stdout.to_vec()).map(Some).map_err(|_| not_text(host, path))
-    }
-
-    /// Like [`Ctx::read_text`], but a missing file is an error.
-    pub async fn need_text(&self, host: &HostName, path: &Path) -> Result<String> {
-        match self.read_text(host, path).await? {
-            Some(text) => Ok(text),
-            None => fail(tr!(
-                "{host}: {path} does not exist; restore it from a backup, or fix the path in the cluster file",
-                host,
-                path = path.display()
-            )),
-        }
-    }
-
-    /// Reads type, mode, owner and checksum of files. The results are in the order of `paths`.
-    pub async fn stat(&self, host: &HostName, paths: Vec<PathBuf>) -> Result<Vec<FileState>> {
-        run::stat(&self.remote, host, paths).await
-    }
-
-    pub async fn stat_one(&self, host: &HostName, path: &Path) -> Result<FileState> {
-        run::stat_one(&self.remote, host, path).await
-    }
-
-    /// Lists everything below a directory.
-    pub async fn list_tree(&self, host: &HostName, dir: &Path) -> Result<Vec<FileState>> {
-        let listed = self.remote.ok(host, &Look::ListTree { dir: dir.to_owned() }).await?;
-        parse::file_states(&listed.text()).map_err(|e| ActionError::NotVerified(format!("{host}: {e}")))
-    }
-
-    pub async fn cert(&self, host: &HostName, path: &Path) -> Result<CertInfo> {
-        let text = self.need_text(host, path).await?;
-        CertInfo::from_pem(text.as_bytes())
-            .map_err(|e| ActionError::Pki { what: format!("{host}:{}", path.display()), why: e.to_string() })
-    }
-
-    /// Reads a certificate; `None` if the file does not exist.
-    pub async fn cert_if_any(&self, host: &HostName, path: &Path) -> Result<Option<CertInfo>> {
-        match self.stat_one(host, path).await?.kind {
-            FileKind::Absent => Ok(None),
-            _ => self.cert(host, path).await.map(Some),
-        }
-    }
-
-    pub async fn unit(&self, host: &HostName, unit: &str) -> Result<UnitState> {
-        let op = Look::UnitState { unit: unit.to_owned() };
-        Ok(parse::unit_state(&self.remote.ok(host, &op).await?.text()))
-    }
-
-    /// Reads the host's current facts; `observed` can be out of date. Includes the listeners on `ports` and the free
-    /// space of the directories in `space`.
-    pub async fn facts(&self, host: &HostName, ports: &[u16], space: Vec<PathBuf>) -> Result<Facts> {
-        let asked = std::time::SystemTime::now();
-        let op = Look::Facts { ports: ports.to_vec(), space, programs: Vec::new() };
-        let out = self.remote.ok(host, &op).await?;
-        facts::parse(&out.text(), asked, std::time::SystemTime::now())
-            .map_err(|e| ActionError::NotVerified(format!("{host}: {e}")))
-    }
-
-    pub async fn hostname(&self, host: &HostName) -> Result<String> {
-        Ok(self.facts(host, &[], Vec::new()).await?.hostname)
+    /// Reads from a host.
+    pub fn on<'a>(&'a self, host: &'a HostName) -> HostReader<'a> {
+        self.remote.on(host)
     }
 
     /// TLS client for all apiservers.
@@ -337,14 +274,6 @@ pub fn key_note(cert: &CertInfo) -> String {
 
 pub fn no_members(error: &EtcdError) -> ActionError {
     ActionError::Etcd { host: HostName::new("cluster"), why: error.to_string() }
-}
-
-pub fn not_text(host: &HostName, path: &Path) -> ActionError {
-    ActionError::NotVerified(tr!(
-        "{host}: {path} is not UTF-8 text; fix it, then run again",
-        host,
-        path = path.display()
-    ))
 }
 
 /// Returns all values, or all findings if there are any.

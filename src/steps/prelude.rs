@@ -13,9 +13,9 @@ pub use crate::{
         About, EtcdNeed, Phase, Plan, Probe, Risk,
         plan::{CertChange, FileDiff},
     },
-    inspect::{FileKind, FileState, Finding},
+    inspect::Finding,
     lang::listed,
-    remote::{Content, Do, Look},
+    remote::{Content, Do, FileKind, FileState},
 };
 
 pub type Result<T, E = ActionError> = std::result::Result<T, E>;

@@ -5,14 +5,14 @@ use crate::{
     cluster::{Cluster, Stamp, stamp},
     engine::run_log::{Line, Record},
     old_names,
-    remote::{Io, Looking, SharedRemote, op::Owner, run_ok},
+    remote::{Io, Look, Reader, SharedRemote, op::Owner, run_ok},
 };
 
 /// Maximum age of a directory that another machine has begun.
 const REUSE: Duration = Duration::from_hours(24);
 
 /// Name for a run that begins `now`: that of a recent run of this procedure for the same masters, or else a new one.
-pub async fn choose(procedure: &str, cluster: &Cluster, remote: &Looking, now: jiff::Timestamp) -> String {
+pub async fn choose(procedure: &str, cluster: &Cluster, remote: &Reader, now: jiff::Timestamp) -> String {
     let new = fresh(procedure, cluster, now);
     let op = Look::ListDir { dir: cluster.backup_dir.clone() };
     for master in &cluster.masters.keep {

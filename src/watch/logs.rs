@@ -10,7 +10,7 @@ use tokio::{
 
 use crate::{
     cluster::HostName,
-    remote::{Io, Look, Looking, clean, script::shell::NOT_THERE},
+    remote::{Io, Look, Reader, clean, script::shell::NOT_THERE},
 };
 
 /// Number of old lines to read at the start.
@@ -79,7 +79,7 @@ pub enum LogMsg {
 
 /// Follows all sources until the receiver is closed. The channel is bounded: if lines arrive too fast, the hosts wait.
 /// The static pods of a host share one SSH channel, because sshd allows only a few by default.
-pub async fn logs(remote: Looking, sources: Vec<Source>, out: Sender<LogMsg>) {
+pub async fn logs(remote: Reader, sources: Vec<Source>, out: Sender<LogMsg>) {
     let mut all = tokio::task::JoinSet::new();
     // Indexes and components by host.
     let mut pods: BTreeMap<HostName, (Vec<usize>, Vec<String>)> = BTreeMap::new();
@@ -102,7 +102,7 @@ pub async fn logs(remote: Looking, sources: Vec<Source>, out: Sender<LogMsg>) {
 
 /// Output of one operation: the lines of one unit, or of all static pods on a host.
 struct Stream {
-    remote: Looking,
+    remote: Reader,
     host: HostName,
     op: Look,
     /// Index of each source.
@@ -394,7 +394,7 @@ mod tests {
     async fn a_journal_that_ends_is_followed_again_and_no_line_comes_twice() {
         let (out, mut arriving) = mpsc::channel(4);
         let source = Source::unit(&HostName::new("m1"), "etcd");
-        let remote = Looking::new(Arc::new(Flaky { follows: AtomicUsize::new(0) }));
+        let remote = Reader::new(Arc::new(Flaky { follows: AtomicUsize::new(0) }));
         let following = tokio::spawn(logs(remote, vec![source], out));
         let mut lines = Vec::new();
         let mut problems = 0;

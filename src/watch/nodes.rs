@@ -7,13 +7,13 @@ use tokio::sync::mpsc::UnboundedSender;
 use crate::{
     cluster::Cluster,
     inspect::{NodesLook, apiservers, read_nodes},
-    remote::Looking,
+    remote::Reader,
 };
 
 const NODES_EVERY: Duration = Duration::from_secs(5);
 
 /// Polls the nodes until the receiver is closed.
-pub async fn nodes(cluster: Arc<Cluster>, remote: Looking, out: UnboundedSender<NodesLook>) {
+pub async fn nodes(cluster: Arc<Cluster>, remote: Reader, out: UnboundedSender<NodesLook>) {
     let mut beat = tokio::time::interval(NODES_EVERY);
     beat.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let apiservers = apiservers(&cluster);

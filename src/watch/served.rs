@@ -8,7 +8,7 @@ use super::Nudge;
 use crate::{
     cluster::{Cluster, EtcdPair, HostName, Node},
     pki::CertInfo,
-    remote::{Looking, Target, etcd::client_of, kube::read_kubeconfig},
+    remote::{Reader, Target, etcd::client_of, kube::read_kubeconfig},
 };
 
 /// Interval between two checks of a port. The handshake is cheap, but reading the certificate and key for it is not.
@@ -55,7 +55,7 @@ pub struct ServedCert {
 
 /// Checks each port of each master in its own task: at intervals, and at once after a nudge. Ends when the receiver is
 /// closed.
-pub async fn served(cluster: Arc<Cluster>, remote: Looking, nudge: Nudge, out: UnboundedSender<PortSeen>) {
+pub async fn served(cluster: Arc<Cluster>, remote: Reader, nudge: Nudge, out: UnboundedSender<PortSeen>) {
     let mut all = tokio::task::JoinSet::new();
     for node in cluster.masters.target() {
         for port in Port::ALL {
@@ -67,7 +67,7 @@ pub async fn served(cluster: Arc<Cluster>, remote: Looking, nudge: Nudge, out: U
 
 async fn poll(
     cluster: Arc<Cluster>,
-    remote: Looking,
+    remote: Reader,
     node: Node,
     port: Port,
     mut nudge: Nudge,
@@ -89,7 +89,7 @@ async fn poll(
 
 async fn handshake(
     cluster: &Cluster,
-    remote: &Looking,
+    remote: &Reader,
     node: &Node,
     port: Port,
 ) -> Result<ServedCert, Box<dyn std::error::Error + Send + Sync>> {

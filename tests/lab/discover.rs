@@ -10,7 +10,7 @@ use banister::{
     inspect::{discover, provisional},
     practice::{Options, Scenario, build},
     remote::{
-        Looking, NoOperator, SharedRemote,
+        NoOperator, Reader, SharedRemote,
         ssh::{Environment, SshRemote},
     },
 };
@@ -161,7 +161,7 @@ fn discovered(lab: &Lab, scenario: &str) -> [Cluster; 2] {
     let start = provisional("lab", file.masters.keep[1].clone(), file.ssh.clone());
     let found = tokio::runtime::Runtime::new().expect("a runtime").block_on(async {
         let remotes: [SharedRemote; 2] = [Arc::new(ssh), Arc::new(practice)];
-        join_all(remotes.map(Looking::new).iter().map(|remote| discover(&start, remote))).await
+        join_all(remotes.map(Reader::new).iter().map(|remote| discover(&start, remote))).await
     });
     <[_; 2]>::try_from(found).expect("two").map(|found| found.expect("a cluster").cluster)
 }

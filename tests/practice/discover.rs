@@ -13,7 +13,7 @@ use crate::support::harness::Desk;
 
 async fn discover_from(desk: &Desk, host: &str) -> Result<Discovered, NotDiscovered> {
     let node = desk.cluster().node(&HostName::new(host)).unwrap().clone();
-    discover(&provisional(&desk.cluster().name, node, SshSettings::default()), &desk.looking()).await
+    discover(&provisional(&desk.cluster().name, node, SshSettings::default()), &desk.reader()).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -58,7 +58,7 @@ async fn each_layout_is_read_and_has_nothing_to_warn_of() {
         assert_eq!(found.cluster.etcd.config, PathBuf::from(config), "{scenario}");
         assert_eq!(found.cluster.etcd.cert(EtcdPair::Client), PathBuf::from(client), "{scenario}");
 
-        let checked = check(&found.cluster, &desk.looking()).await;
+        let checked = check(&found.cluster, &desk.reader()).await;
         let loud: Vec<_> = checked.observed.findings.iter().filter(|f| f.severity > Severity::Info).collect();
         assert!(loud.is_empty(), "{scenario}: {loud:#?}");
         assert!(checked.observed.nodes.as_ref().unwrap().nodes.iter().all(|node| node.ready == Ready::Yes));

@@ -54,7 +54,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// The masters as the panel compares them.
 async fn compared(desk: &Desk) -> Matrix {
     let cluster = desk.cluster();
-    let remote = desk.looking();
+    let remote = desk.reader();
     let mut hosts: Vec<HostObserved> = Vec::new();
     for node in cluster.masters.target() {
         let mut host = inspect_host(cluster, node, &remote).await;
@@ -83,7 +83,7 @@ async fn not_shown(sign: &Sign, desk: &Desk) -> Option<String> {
             let pod = of.starts_with("kube-");
             let source = if pod { Source::pod(&name, of) } else { Source::unit(&name, of) };
             let (to, mut arriving) = mpsc::channel(16);
-            let following = tokio::spawn(watch::logs(desk.looking(), vec![source], to));
+            let following = tokio::spawn(watch::logs(desk.reader(), vec![source], to));
             let mut all = Vec::new();
             let said = async {
                 while let Some(msg) = arriving.recv().await {
@@ -105,7 +105,7 @@ async fn not_shown(sign: &Sign, desk: &Desk) -> Option<String> {
         Sign::Node { host } => {
             let node = desk.cluster().node_name(desk.cluster().node(&HostName::new(host)).unwrap());
             let (to, mut arriving) = mpsc::unbounded_channel();
-            let looking = tokio::spawn(watch::nodes(desk.cluster().clone(), desk.looking(), to));
+            let looking = tokio::spawn(watch::nodes(desk.cluster().clone(), desk.reader(), to));
             let look = tokio::time::timeout(PATIENCE, arriving.recv()).await.unwrap().unwrap();
             looking.abort();
             let nodes = look.map(|l| l.nodes).map_err(|e| format!("{e:?}"));

@@ -8,7 +8,7 @@ use banister::{
     engine::{Phase, confirm::Choice, event::Outcome},
     inspect::{Checked, Code, Severity, check, discover, provisional},
     practice::{Fault, Scenario, host::Power, kube::objects::NodeObject},
-    remote::{BoxStream, Io, Looking, Op, Output, Remote, RemoteError, SharedRemote, Target},
+    remote::{BoxStream, Io, Op, Output, Reader, Remote, RemoteError, SharedRemote, Target},
     steps::stamp,
 };
 
@@ -174,7 +174,7 @@ impl Remote for Far {
 }
 
 async fn check_from_far(desk: &Desk, is_closed: bool) -> Checked {
-    check(desk.cluster(), &Looking::new(Arc::new(Far { hosts: desk.remote(), is_closed }))).await
+    check(desk.cluster(), &Reader::new(Arc::new(Far { hosts: desk.remote(), is_closed }))).await
 }
 
 #[test]
@@ -268,9 +268,9 @@ fn members_in_a_config_map_add_no_master_in_an_outage() {
         desk.practice.write_text("master01:/var/lib/etcd/member/snap/db", &text).unwrap();
 
         let start = provisional("c", desk.cluster().masters.keep[0].clone(), SshSettings::default());
-        let found = discover(&start, &desk.looking()).await.unwrap().cluster;
+        let found = discover(&start, &desk.reader()).await.unwrap().cluster;
         assert!(false_ones.iter().all(|(name, _)| found.unconfirmed.contains(&HostName::new(name))));
-        let checked = check(&found, &desk.looking()).await;
+        let checked = check(&found, &desk.reader()).await;
         let masters: Vec<_> = checked.cluster.masters.all().map(|node| node.name.as_str()).collect();
         assert_eq!(masters, real.map(|(name, _)| name));
         assert_eq!(checked.observed.findings.iter().filter(|f| f.code == Code::MasterUnconfirmed).count(), 4);

@@ -92,7 +92,7 @@ async fn five_masters_with_everything_and_back_to_three() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_components_of_a_master_are_found_as_they_run() {
     let desk = Desk::new("etcd-3.4");
-    let found = read_components(&desk.looking(), &HostName::new("master01")).await.unwrap();
+    let found = read_components(&desk.reader(), &HostName::new("master01")).await.unwrap();
     let mut lines: Vec<_> = found.iter().map(|c| format!("{} {:?}", c.program.name(), c.runs)).collect();
     lines.sort_unstable();
     let expected = [
@@ -115,7 +115,7 @@ async fn an_apiserver_that_is_alive_but_not_ready_is_not_healthy() {
 
     let desk = Desk::new("kubeadm");
     let cluster = &desk.look().await.cluster;
-    let remote = desk.looking();
+    let remote = desk.reader();
     let master = &cluster.masters.keep[0];
     let kube = &cluster.kube;
     let client = apiserver::client_of(&remote, &master.name, &kube.ca(), &kube.admin_conf).await.unwrap();

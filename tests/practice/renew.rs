@@ -18,7 +18,7 @@ use crate::support::harness::{Desk, Ran};
 async fn certificates(desk: &Desk) -> BTreeMap<String, CertInfo> {
     let cluster = desk.cluster().as_it_is();
     let mut all = BTreeMap::new();
-    for host in inspect_hosts(&cluster, &desk.looking(), &|_| ()).await {
+    for host in inspect_hosts(&cluster, &desk.reader(), &|_| ()).await {
         let seen = host.seen.unwrap();
         for on_disk in seen.certificates.iter().chain(&seen.other_certificates) {
             let cert = on_disk.cert.clone().unwrap();

@@ -27,7 +27,7 @@ const FIVE: Voters = Voters { total: 5, healthy: 5, learners: 0 };
 /// Writes to the first member until it is told to stop; the keys that were acknowledged.
 async fn write_until(desk: Arc<Desk>, stop: Arc<AtomicBool>) -> Vec<String> {
     let first = desk.cluster().masters.keep[0].clone();
-    let tls = client_of(desk.cluster(), &desk.looking(), &first, EtcdPair::Client).await.unwrap();
+    let tls = client_of(desk.cluster(), &desk.reader(), &first, EtcdPair::Client).await.unwrap();
     let stream = desk.practice.dial(&first.name, Target { address: first.address, port: 2379 }).await.unwrap();
     let (stream, _) = tls.connect(stream, first.address, &[b"h2"]).await.unwrap();
     let mut stream = Some(TokioIo::new(stream));

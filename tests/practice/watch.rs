@@ -34,7 +34,7 @@ async fn port(from: &mut mpsc::UnboundedReceiver<PortSeen>, host: &str, port: Po
 }
 
 async fn read(desk: &Desk, host: &str, path: &Path) -> Vec<u8> {
-    desk.looking().ok(&HostName::new(host), &Look::ReadFile { path: path.to_owned() }).await.unwrap().stdout.to_vec()
+    desk.reader().ok(&HostName::new(host), &Look::ReadFile { path: path.to_owned() }).await.unwrap().stdout.to_vec()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -44,7 +44,7 @@ async fn what_a_port_serves_is_seen_anew_after_a_nudge_and_a_frozen_host_holds_u
     desk.host("master03", |h| h.power = Power::Hung);
     let (nudge, nudged) = channel::channel(0);
     let (to, mut arriving) = mpsc::unbounded_channel();
-    let looking = tokio::spawn(watch::served(desk.cluster().clone(), desk.looking(), nudged, to));
+    let looking = tokio::spawn(watch::served(desk.cluster().clone(), desk.reader(), nudged, to));
     let layout = &desk.cluster().etcd;
     let on_disk = async |host: &str| {
         CertInfo::from_pem(&read(&desk, host, &layout.cert(EtcdPair::Server)).await).unwrap().fingerprint
@@ -86,7 +86,7 @@ async fn units_and_static_pods_of_a_host_are_followed_as_they_come_and_go() {
     let sources =
         vec![Source::unit(&host, "etcd"), Source::pod(&host, "kube-apiserver"), Source::pod(&host, "kube-scheduler")];
     let (to, mut arriving) = mpsc::channel(4);
-    let following = tokio::spawn(watch::logs(desk.looking(), sources, to));
+    let following = tokio::spawn(watch::logs(desk.reader(), sources, to));
     let mut next = async || tokio::time::timeout(PATIENCE, arriving.recv()).await.unwrap().unwrap();
     // No container runs yet: that is no problem, and the unit is followed all the same.
     desk.host("master04", |h| h.log("etcd", "began\u{1b}[2J"));
@@ -131,7 +131,7 @@ async fn units_and_static_pods_of_a_host_are_followed_as_they_come_and_go() {
 async fn nodes_are_asked_of_another_master_when_the_one_asked_before_is_gone() {
     let desk = Desk::new("etcd-3.4");
     let (to, mut arriving) = mpsc::unbounded_channel();
-    let looking = tokio::spawn(watch::nodes(desk.cluster().clone(), desk.looking(), to));
+    let looking = tokio::spawn(watch::nodes(desk.cluster().clone(), desk.reader(), to));
     let first = next(&mut arriving).await.unwrap();
     let names: Vec<&str> = first.nodes.iter().map(|n| n.name.as_str()).collect();
     for master in &desk.cluster().masters.keep {

@@ -35,7 +35,7 @@ const DOING: &[&str] = &[
     "remote::shell",
     "remote::ssh",
     "remote::tls",
-    "remote::Looking",
+    "remote::Reader",
     "remote::Op",
     "remote::Look",
     "remote::Do",

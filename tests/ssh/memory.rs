@@ -2,10 +2,7 @@
 
 use std::process::Command;
 
-use banister::{
-    actions::{Action, run::FetchFile, tree::listing},
-    remote::Look,
-};
+use banister::actions::{Action, run::FetchFile};
 
 use crate::ssh::{copying::acting, setup::one_host};
 
@@ -56,9 +53,9 @@ async fn two_directories_with_100_000_files_each_are_compared() {
         for n in 0..100_000 {
             std::fs::File::create(dir.join(n.to_string())).unwrap();
         }
-        let list = Look::ListEntries { dir: desk.path("kubelet"), except: Vec::new() };
-        let remote = acting(remote).looking();
-        let (a, b) = tokio::try_join!(listing(&remote, &m1, &list), listing(&remote, &m1, &list)).unwrap();
+        let root = desk.path("kubelet");
+        let remote = acting(remote).reader();
+        let (a, b) = tokio::try_join!(remote.on(&m1).listing(&root, &[]), remote.on(&m1).listing(&root, &[])).unwrap();
         assert_eq!((a.len(), a == b), (100_003, true));
     })
     .await;

@@ -2,9 +2,8 @@
 
 use std::{sync::Arc, time::Duration};
 
-use banister::actions::Shown;
 use banister::{
-    actions::ActionProgress,
+    actions::{ActionProgress, Shown},
     cluster::{
         BinarySource, Change, Cluster, EtcdLayout, FirewallChoice, HostName, KubeLayout, Node, Notice, PackageChoice,
         Role, SshSettings, Voters,
@@ -16,12 +15,10 @@ use banister::{
         plan::{CertChange, FileDiff, QuorumChange, UndoCard},
         questions::{Ahead, Foreseen, Planned},
     },
-    inspect::{
-        Code, EtcdOnHost, Facts, Finding, HostObserved, HostSeen, Observed, Severity, UnitState, joining::Joining,
-    },
+    inspect::{Code, EtcdOnHost, Finding, HostObserved, HostSeen, Observed, Severity, joining::Joining},
     pki::{San, SanDiff},
     remote::{
-        RemoteError, UnknownKey,
+        Facts, RemoteError, UnitState, UnknownKey,
         etcd::{Alarm, Member, MemberStatus, Membership},
     },
     training::drill::Drill,

@@ -32,7 +32,7 @@ use banister::{
     },
     procedures::{ADD, RENEW},
     remote::{
-        Looking, SharedRemote,
+        Reader, SharedRemote,
         etcd::{EtcdApi, EtcdLook, Membership},
         script::lock,
     },
@@ -164,8 +164,8 @@ impl Desk {
         Arc::new(self.practice.clone())
     }
 
-    pub fn looking(&self) -> Looking {
-        Looking::new(self.remote())
+    pub fn reader(&self) -> Reader {
+        Reader::new(self.remote())
     }
 
     /// Client for etcd's API, or the reason why there is none.
@@ -175,14 +175,14 @@ impl Desk {
     }
 
     pub async fn look(&self) -> Checked {
-        let checked = check(self.cluster(), &self.looking()).await;
+        let checked = check(self.cluster(), &self.reader()).await;
         self.remember(&checked).await;
         checked
     }
 
     /// Keeps a check for the guard of the next run.
     async fn remember(&self, checked: &Checked) {
-        let identity = Identity::read(&checked.cluster, &checked.observed, &self.looking()).await;
+        let identity = Identity::read(&checked.cluster, &checked.observed, &self.reader()).await;
         *self.checked.lock().unwrap() = Some((checked.clone(), identity));
     }
 
@@ -211,11 +211,11 @@ impl Desk {
         let cluster = Arc::new(checked.cluster.resuming());
         let stamp = match stamp::unfinished(ADD.id, ADD.last, &cluster, &run_log) {
             Some(stamp) => stamp.to_owned(),
-            None => stamp::choose(ADD.id, &cluster, &self.looking(), now).await,
+            None => stamp::choose(ADD.id, &cluster, &self.reader(), now).await,
         };
         let cx = Arc::new(Ctx {
             cluster,
-            remote: self.looking(),
+            remote: self.reader(),
             etcd: checked.etcd.unwrap(),
             observed: checked.observed,
             stamp,
@@ -240,7 +240,7 @@ impl Desk {
         let checked = self.look().await;
         Arc::new(Ctx {
             cluster: Arc::new(checked.cluster.as_it_is()),
-            remote: self.looking(),
+            remote: self.reader(),
             etcd: checked.etcd.unwrap(),
             observed: checked.observed,
             stamp: stamp.into(),
@@ -291,7 +291,7 @@ impl Desk {
         let claim = |host: &Node| Claim::new(self.remote(), host.name.clone(), "test@desk", &format!("run {runs}"));
         let lock = Lease::of(self.cluster().by_address().map(claim));
         let (Checked { cluster, observed, .. }, identity) = self.checked.lock().unwrap().clone().unwrap();
-        let site = Site { cluster, observed, remote: self.looking(), etcd: etcd.clone(), identity };
+        let site = Site { cluster, observed, remote: self.reader(), etcd: etcd.clone(), identity };
         Engine {
             guard: Arc::new(Guard::new(site, banister::engine::ledger(&self.run_log()))),
             remote: self.remote(),

@@ -4,10 +4,9 @@ use std::{collections::BTreeMap, time::Duration};
 
 use banister::{
     cluster::EtcdPair,
-    inspect::{
-        CertOnDisk, EtcdOnHost, HostObserved, KubeOnHost, NodeSeen, NodesSeen, Ready, Shared, StaticPod, UnitState,
-    },
+    inspect::{CertOnDisk, EtcdOnHost, HostObserved, KubeOnHost, NodeSeen, NodesSeen, Ready, Shared, StaticPod},
     pki::{CertInfo, San},
+    remote::UnitState,
     ui::{Model, Msg},
     watch::{Follow, LogLine, LogMsg, Port, PortSeen, ServedCert, Source},
 };

@@ -21,7 +21,6 @@
 "{path} on {host}": "{host} 上的 {path}"
 "node {name}": "节点 {name}"
 "the member at {peer_url}": "位于 {peer_url} 的成员"
-"the answer is incomplete": "应答不完整"
 "the user {user}": "用户 {user}"
 "its hostname": "它的主机名"
 "its packages": "它的软件包"

@@ -270,6 +270,7 @@
 "restore {root} from {kept}": "从 {kept} 恢复 {root}"
 "search {roots} for {words}": "在 {roots} 中搜索 {words}"
 "{pair} certificate and key in {pki}": "{pki} 中的 {pair} 证书和密钥"
+"the answer is incomplete; run again": "应答不完整；重新运行"
 "does not exist; restore it from a backup": "不存在；从备份恢复"
 "wait until the learner has caught up": "等 learner 追上后再试"
 "resolve {name}": "解析 {name}"

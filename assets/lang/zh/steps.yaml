@@ -150,7 +150,6 @@
 "{name} does not come from a package on {source}, so the package version is unknown": "{source} 上的 {name} 不属于任何软件包，因此软件包版本未知"
 "set `packages: copy`, or install it by hand and set `packages: preinstalled`": "设置 `packages: copy`，或手工安装并设置 `packages: preinstalled`"
 "no package manager found (apt-get, dnf or yum)": "没有找到软件包管理器（apt-get、dnf 或 yum）"
-"{host}: the answer is incomplete; run again": "{host}：应答不完整；重新运行"
 "{source}: {needed} is missing or reports no version; banister only supports masters with docker": "{source}：缺少 {needed}，或无法获取它的版本；banister 只支持使用 docker 的 master"
 "{name} is `{version}`, expected `{wanted}`": "{name} 是 `{version}`，应为 `{wanted}`"
 "kubelet is running or enabled, but its files are missing": "kubelet 正在运行或已启用，但缺少它的文件"

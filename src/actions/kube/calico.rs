@@ -19,14 +19,14 @@ use crate::{
         fail,
         issue::Ca,
         renew::{renewed, sign_again},
-        run::{run_op, stat_one},
+        run::run_op,
         wait::{Check, Timer, poll},
     },
     cluster::{CalicoLayout, HostName},
     guard::Impact,
     pki::CertInfo,
     remote::{
-        Content, Do, Look, Looking, Put, SecretBytes,
+        Content, Do, Put, Reader, SecretBytes,
         kube::{ApiAt, KubeApi, KubeError, KubeLook, Pod, bytes, changed_at, encoded},
         locked,
         op::{Effect, Owner},
@@ -121,7 +121,7 @@ impl Action for SaveObject {
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let host = HostName::new(&self.at.host);
-        if stat_one(&cx.looking(), &host, &self.file).await?.sha256.is_some() {
+        if cx.reader().on(&host).stat(&self.file).await?.sha256.is_some() {
             cx.say(tr!("{host}: {file} already exists and is kept", host, file = self.file.display()));
             return Ok(());
         }
@@ -161,7 +161,7 @@ fn unreadable(what: &str) -> ActionError {
 /// Restores an object from the file of [`SaveObject`]. Returns `false` if there is no file.
 pub(super) async fn restore(cx: &ActionContext, at: &ApiAt, object: &str, file: &Path) -> Result<bool, ActionError> {
     let host = HostName::new(&at.host);
-    let Some(kept) = cx.looking().find_secret(&host, file).await? else { return Ok(false) };
+    let Some(kept) = cx.reader().on(&host).secret(file).await? else { return Ok(false) };
     let mut kept: Value = serde_json::from_slice(kept.expose()).map_err(|_| unreadable(&file.display().to_string()))?;
     let api = cx.api(at).await?;
     match api.raw(object).await? {
@@ -205,9 +205,9 @@ impl SetSecret {
     async fn new_cert(&self, cx: &ActionContext, old: &SecretBytes) -> Result<SecretBytes, ActionError> {
         let name = tr!("Secret {secret}: {names}", secret = self.calico.secret, names = CERT_ENTRY);
         let new = match &self.new {
-            NewCert::File { host, path } => cx.looking().read_secret(host, path).await?,
+            NewCert::File { host, path } => cx.reader().on(host).need_secret(path).await?,
             NewCert::Signed { ca, lifetime_days } => {
-                let ca = ca.read(&cx.looking()).await?;
+                let ca = ca.read(&cx.reader()).await?;
                 let new = renewed(old, |cert| sign_again(cert, &self.replaces, &ca, *lifetime_days));
                 new.map_err(|why| ActionError::Pki { what: name.clone(), why })?
             }
@@ -329,7 +329,7 @@ impl Pods {
 
 /// Checks every pod of the DaemonSet. Returns `None` if there is no such DaemonSet, ConfigMap or entry.
 pub async fn stale_pods(
-    remote: &Looking,
+    remote: &Reader,
     api: &KubeLook,
     calico: &Calico,
     hosts: &[(String, HostName)],
@@ -360,7 +360,7 @@ pub async fn stale_pods(
 
 /// Reads the endpoints from the environment of a pod's agent; `None` if that is not possible.
 async fn started_with(
-    remote: &Looking,
+    remote: &Reader,
     calico: &Calico,
     hosts: &[(String, HostName)],
     pod: &Pod,
@@ -368,8 +368,7 @@ async fn started_with(
     let Some((_, host)) = hosts.iter().find(|(node, _)| *node == pod.node) else { return Ok(None) };
     let agent = pod.containers.get(&calico.daemonset).or_else(|| pod.containers.values().next());
     let Some(container) = agent else { return Ok(None) };
-    let op = Look::ContainerEnv { container: container.clone(), variable: VARIABLE.into() };
-    Ok(remote.find(host, &op).await?.map(|out| out.text().trim().to_owned()))
+    Ok(remote.on(host).container_env(container, VARIABLE).await?)
 }
 
 /// Replaces the stale pods: the first one alone, then a tenth of all pods at a time. Each new pod must be Ready before the
@@ -430,7 +429,7 @@ impl RollPods {
     async fn all_ready(&self, cx: &ActionContext, api: &KubeApi) -> Result<Option<Pods>, ActionError> {
         let first_restarts: Mutex<BTreeMap<String, u64>> = Mutex::default();
         poll(cx, Timer::start(self.deadline, Duration::from_millis(500)), || async {
-            let Some(pods) = stale_pods(&cx.looking(), api, &self.calico, &self.hosts).await? else {
+            let Some(pods) = stale_pods(&cx.reader(), api, &self.calico, &self.hosts).await? else {
                 return Ok(Check::Done(None));
             };
             let stale = if self.repairs { &[] } else { pods.stale.as_slice() };

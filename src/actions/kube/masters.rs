@@ -1,10 +1,6 @@
 //! Starts new masters in parallel. This is safe, because they don't serve any clients yet.
 
-use std::{
-    net::IpAddr,
-    sync::Mutex,
-    time::{Duration, SystemTime},
-};
+use std::{net::IpAddr, sync::Mutex, time::Duration};
 
 use super::{node, shown};
 use crate::{
@@ -16,10 +12,9 @@ use crate::{
     },
     cluster::HostName,
     guard::Impact,
-    inspect::facts,
     lang::listed,
     remote::{
-        Do, Look,
+        Do,
         kube::{ApiAt, KubeApi, Route},
         locked,
         op::UnitVerb,
@@ -137,8 +132,8 @@ impl Action for WaitMasters {
         // The list is empty after a check that has failed: that one shows its own cause.
         let late = std::mem::take(&mut *locked(&late));
         for master in late {
-            let log = Look::UnitLog { unit: master.kubelet.clone(), lines: 15 };
-            cx.naming(&master.host).observer().show(&master.host, &log).await;
+            let log = cx.reader().on(&master.host).unit_log(&master.kubelet, 15).await;
+            cx.naming(&master.host).observer().show_log(log);
         }
         result
     }
@@ -179,12 +174,8 @@ impl Starting {
 
     /// Names the programs of the control plane that don't listen yet.
     async fn silent(&self, cx: &ActionContext) -> Result<Vec<String>, ActionError> {
-        let ports = self.listeners.iter().map(|(port, _)| *port).collect();
-        let op = Look::Facts { ports, space: Vec::new(), programs: Vec::new() };
-        let asked = SystemTime::now();
-        let out = cx.looking().ok(&self.host, &op).await?;
-        let facts = facts::parse(&out.text(), asked, SystemTime::now())
-            .map_err(|e| ActionError::NotVerified(format!("{}: {e}", self.host)))?;
+        let ports: Vec<_> = self.listeners.iter().map(|(port, _)| *port).collect();
+        let facts = cx.reader().on(&self.host).facts(&ports, Vec::new()).await?;
         let silent = self.listeners.iter().filter(|(port, _)| !facts.listeners.iter().any(|(p, _)| p == port));
         Ok(silent.map(|(port, program)| format!("{program} ({port})")).collect())
     }

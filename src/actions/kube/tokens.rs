@@ -8,7 +8,7 @@ use crate::{
     actions::{ActionError, Observer, Shown, wait::Condition},
     cluster::HostName,
     remote::{
-        Looking, SecretBytes,
+        Reader, SecretBytes,
         kube::{ApiAt, KubeError, KubeLook, Route},
     },
 };
@@ -63,7 +63,7 @@ impl Tokens {
 
 /// Tests each token on every master, without any other credentials. Uses up to two tokens from Secrets, and a new one
 /// from each master that can sign tokens. Connections are verified with the cluster's CA.
-pub async fn ask_tokens(remote: &Looking, at: &ApiAt, masters: &[(HostName, IpAddr)]) -> Result<Tokens, KubeError> {
+pub async fn ask_tokens(remote: &Reader, at: &ApiAt, masters: &[(HostName, IpAddr)]) -> Result<Tokens, KubeError> {
     let api = KubeLook::open(remote, at).await?;
     let routes: Vec<_> = masters.iter().map(|(name, address)| Route::master(name, *address, at.port)).collect();
     let stored = api.stored_tokens(NAMESPACE, 2).await?.into_iter();

@@ -16,7 +16,7 @@ use super::Inner;
 use crate::{
     inspect::check,
     practice::Practice,
-    remote::Looking,
+    remote::Reader,
     training::drill::Drill,
     ui::{DrillMsg, Msg},
 };
@@ -82,7 +82,7 @@ impl Trainee {
 
     /// Checks until the fault is fixed, at most as often as given, and tells the screen.
     async fn judge(self, repair: Option<usize>, refused: Option<String>, checks: u32) {
-        let hosts = Looking::new(Arc::new(self.practice.clone()));
+        let hosts = Reader::new(Arc::new(self.practice.clone()));
         for left in (0..checks).rev() {
             let checked = check(&self.practice.cluster, &hosts).await;
             let cured = self.drill.cleared(&checked.observed, &self.practice);

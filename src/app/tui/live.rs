@@ -15,7 +15,7 @@ use super::Inner;
 use crate::{
     cluster::{Cluster, Node, Role},
     inspect::{Checked, HostObserved, inspect_host, inspect_kube},
-    remote::{Looking, RemoteError},
+    remote::{Reader, RemoteError},
     ui::Msg,
     watch::{self, LogMsg, Nudge, Source},
 };
@@ -67,7 +67,7 @@ impl Live {
     pub fn follow(
         &mut self,
         checked: &Checked,
-        remote: &Looking,
+        remote: &Reader,
         began: Instant,
         to: &UnboundedSender<Inner>,
     ) -> Option<Vec<Source>> {
@@ -133,7 +133,7 @@ fn sources(cluster: &Cluster) -> Vec<Source> {
 /// did not read Kubernetes.
 async fn poll_master(
     cluster: Arc<Cluster>,
-    remote: Looking,
+    remote: Reader,
     node: Node,
     mut nudge: Nudge,
     to: UnboundedSender<HostObserved>,
@@ -153,8 +153,8 @@ async fn poll_master(
     }
 }
 
-async fn inspect(cluster: &Cluster, remote: &Looking, node: &Node) -> HostObserved {
-    let remote = &remote.once();
+async fn inspect(cluster: &Cluster, remote: &Reader, node: &Node) -> HostObserved {
+    let remote = &remote.cached();
     let (mut host, kube) = tokio::join!(inspect_host(cluster, node, remote), inspect_kube(cluster, node, remote));
     match (&mut host.seen, kube) {
         (Ok(seen), Ok(kube)) => seen.kube = kube,

@@ -94,7 +94,7 @@ impl Wizard<'_> {
         if !hosts.practice() {
             welcome::keep_check(&checked);
         }
-        if let Some(sources) = self.live.follow(&checked, &session.looking(), self.began, &self.asker.to) {
+        if let Some(sources) = self.live.follow(&checked, &session.reader(), self.began, &self.asker.to) {
             self.tell(Msg::Sources(sources));
         }
         self.tell(Msg::Checked(checked.cluster.clone(), checked.observed.clone(), history));

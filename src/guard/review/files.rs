@@ -101,7 +101,7 @@ impl Review<'_> {
                 _ => None,
             });
             for candidate in backup.into_iter().chain([&key]) {
-                if let Some(pem) = self.remote.find_secret(host, candidate).await? {
+                if let Some(pem) = self.remote.on(host).secret(candidate).await? {
                     return Ok(!PrivateKey::from_pem(pem.expose()).is_ok_and(|key| key.matches(&old)));
                 }
             }

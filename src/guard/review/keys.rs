@@ -6,7 +6,7 @@ use super::{Review, voters::overlap};
 use crate::{
     cluster::HostName,
     guard::{GuardError, Impact, Rule, Thing, ledger::Verdict, state::State},
-    remote::{Look, SecretBytes, op::Effect},
+    remote::{SecretBytes, op::Effect},
 };
 
 /// Marks of a key in a PEM file and in a kubeconfig.
@@ -56,8 +56,7 @@ impl Review<'_> {
 
     async fn check_data(&mut self, host: &HostName, path: &Path) -> Result<(), GuardError> {
         let data = self.site.etcd_on(host).data.clone();
-        if overlap(&data.join("member"), path) && self.remote.find(host, &Look::StoredMember { data }).await?.is_some()
-        {
+        if overlap(&data.join("member"), path) && self.remote.on(host).etcd_data(&data).await?.is_some() {
             self.refuse(Rule::NothingDestroyed.broken(
                 Some(host),
                 &tr!("{thing} has etcd's data, and would be deleted", thing = Thing::file(host, path)),
@@ -76,8 +75,8 @@ impl Review<'_> {
             }
             if now.is_dir {
                 let words = MARKS.map(str::to_owned).into();
-                let look = Look::FindMentions { roots: vec![path.clone()], except: Vec::new(), words };
-                let keys = self.remote.ok(host, &look).await?.text().lines().map(Into::into).collect();
+                let keys =
+                    self.remote.on(host).mentions(vec![path.clone()], Vec::new(), words).await?.into_iter().collect();
                 for (key, now) in self.site.read_files(host, keys).await? {
                     if let Thing::File { path, .. } = &key {
                         self.need_copy(host, path, &now).await?;

@@ -43,7 +43,7 @@ impl Review<'_> {
         let verdict = match impact {
             _ if !self.terms.is_undo => return Ok(()),
             Impact::RestoresObject { at, backup, .. } => {
-                let Some(file) = self.remote.find_secret(&HostName::new(&at.host), backup).await? else {
+                let Some(file) = self.remote.on(&HostName::new(&at.host)).secret(backup).await? else {
                     return Ok(());
                 };
                 let old = serde_json::from_slice(file.expose()).ok();

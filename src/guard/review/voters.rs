@@ -8,7 +8,6 @@ use crate::{
     guard::{GuardError, MemberKey, Rule, Thing},
     inspect::read_components,
     remote::{
-        Look,
         etcd::{Member, Membership, wal::StoredMember},
         op::{Effect, Service},
         script::processes::Program,
@@ -97,9 +96,8 @@ impl Review<'_> {
     /// The member of a host: the one in its data directory, or else the one at its address. An error if the host has data,
     /// and the member list cannot be read.
     async fn member_on(&mut self, host: &HostName) -> Result<Result<Option<Member>, String>, GuardError> {
-        let look = Look::StoredMember { data: self.site.etcd_on(host).data.clone() };
-        let data = self.remote.find(host, &look).await?;
-        let stored = data.as_ref().and_then(|out| StoredMember::parse(&out.text()));
+        let data = self.remote.on(host).etcd_data(&self.site.etcd_on(host).data).await?;
+        let stored = data.as_ref().and_then(|data| data.member);
         let seen = match self.membership().await {
             Ok(seen) => seen,
             Err(why) => return Ok(if data.is_some() { Err(why) } else { Ok(None) }),

@@ -14,7 +14,7 @@ use crate::{
         state::{State, States},
     },
     inspect::{Finding, collect::SIDE_BY_SIDE},
-    remote::{Looking, RemoteError, SecretBytes, etcd::Membership, op::Effect},
+    remote::{Reader, RemoteError, SecretBytes, etcd::Membership, op::Effect},
 };
 
 /// The step that the impacts are part of.
@@ -51,7 +51,7 @@ pub(in crate::guard) struct Review<'a> {
     /// Whether the impacts are about to happen. Otherwise, those before each one have not happened yet.
     pub(super) is_now: bool,
     /// Asks each question only once.
-    pub(super) remote: Looking,
+    pub(super) remote: Reader,
     pub(super) members: Option<Result<Membership, String>>,
     pub(super) judged: Judged,
 }
@@ -73,7 +73,7 @@ fn paths_of(effect: &Effect) -> Vec<PathBuf> {
 
 impl<'a> Review<'a> {
     pub fn new(site: &'a Site, ledger: &'a Ledger, terms: &'a Terms, is_now: bool) -> Self {
-        Self { site, ledger, terms, is_now, remote: site.remote.once(), members: None, judged: Judged::default() }
+        Self { site, ledger, terms, is_now, remote: site.remote.cached(), members: None, judged: Judged::default() }
     }
 
     /// `unchecked` are the hosts whose CA has to be read.
@@ -182,7 +182,7 @@ impl<'a> Review<'a> {
     /// Content of a file that is small enough for a key or for settings.
     pub(super) async fn small_file(&self, host: &HostName, path: &Path) -> Result<Option<SecretBytes>, RemoteError> {
         let state = self.state(host, path);
-        if state.is_dir || state.size > SMALL { Ok(None) } else { self.remote.find_secret(host, path).await }
+        if state.is_dir || state.size > SMALL { Ok(None) } else { self.remote.on(host).secret(path).await }
     }
 }
 

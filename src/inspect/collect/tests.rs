@@ -99,7 +99,7 @@ const PKI: &[(&str, &str)] = &[
 
 async fn etcd_on_master01(hosts: Hosts) -> EtcdOnHost {
     let cluster = base::cluster();
-    inspect_host(&cluster, &cluster.masters.keep[0], &Looking::new(Arc::new(hosts))).await.seen.unwrap().etcd.unwrap()
+    inspect_host(&cluster, &cluster.masters.keep[0], &Reader::new(Arc::new(hosts))).await.seen.unwrap().etcd.unwrap()
 }
 
 #[tokio::test]
@@ -143,7 +143,7 @@ async fn an_encrypted_key_and_a_broken_certificate_are_told_apart_from_missing_o
 #[tokio::test]
 async fn all_hosts_are_asked_side_by_side_and_reported_together() {
     let hosts = Arc::new(Hosts { down: vec!["master02", "node01"], ..Hosts::with(PKI) });
-    let remote = Looking::new(hosts.clone());
+    let remote = Reader::new(hosts.clone());
     // Spawned, as in the wizard, because the future must be `Send`.
     let looking = tokio::spawn(async move {
         preflight(&base::cluster(), &remote, async { Err("no member answered".into()) }, &|_| ()).await
@@ -163,7 +163,7 @@ async fn all_hosts_are_asked_side_by_side_and_reported_together() {
 async fn a_check_needs_few_commands_on_a_host() {
     let hosts = Arc::new(Hosts::with(PKI));
     let cluster = base::cluster();
-    let once = Looking::new(hosts.clone()).once();
+    let once = Reader::new(hosts.clone()).cached();
     for node in cluster.hosts() {
         inspect_host(&cluster, node, &once).await.seen.unwrap();
     }
@@ -176,6 +176,6 @@ async fn a_check_needs_few_commands_on_a_host() {
 async fn a_host_that_answers_nonsense_is_not_taken_for_seen() {
     let cluster = base::cluster();
     let hosts = Hosts { cut_off: true, ..Hosts::default() };
-    let error = inspect_host(&cluster, &cluster.workers[0], &Looking::new(Arc::new(hosts))).await.seen.unwrap_err();
+    let error = inspect_host(&cluster, &cluster.workers[0], &Reader::new(Arc::new(hosts))).await.seen.unwrap_err();
     assert!(error.to_string().contains("incomplete"), "{error}");
 }

@@ -50,7 +50,7 @@ fn process(cgroup: &str, command: &str, env: &[&str]) -> String {
 /// Each component on one line: its program, how it runs, and the file that a flag names.
 async fn read(processes: &[String], files: &'static [(&'static str, &'static str)]) -> Vec<String> {
     let host = Host { processes: processes.concat(), files };
-    let found = read_components(&Looking::new(Arc::new(host)), &HostName::new("m1")).await.unwrap();
+    let found = read_components(&Reader::new(Arc::new(host)), &HostName::new("m1")).await.unwrap();
     let line = |component: &Component| {
         let flag = match component.program {
             Program::Etcd => "cert-file",

@@ -15,7 +15,7 @@ use crate::{
         nodes::{self, read_nodes_as_kubectl},
     },
     remote::{
-        Look, Looking, Route, clean,
+        Look, Reader, Route, clean,
         etcd::{EtcdAccess, EtcdLook, Membership},
         tls::{ClientIdentity, Roots, TlsClient},
     },
@@ -26,7 +26,7 @@ type Members = BTreeMap<IpAddr, String>;
 
 /// Reads the member list: from etcd on this host at `own`, or else from the servers that its apiserver uses.
 pub(super) async fn read_members(
-    remote: &Looking,
+    remote: &Reader,
     host: &HostName,
     parts: &Parts,
     own: (IpAddr, u16),
@@ -72,19 +72,19 @@ pub(super) async fn read_members(
 }
 
 /// Reads the CA, the certificate and the key that these flags name.
-async fn read_client(remote: &Looking, host: &HostName, part: &Part, flags: [&str; 3]) -> Result<TlsClient, String> {
+async fn read_client(remote: &Reader, host: &HostName, part: &Part, flags: [&str; 3]) -> Result<TlsClient, String> {
     let [Some(ca), Some(cert), Some(key)] = flags.map(|flag| part.file(flag)) else {
         return Err(tr!("the flags {flags} do not name a client certificate", flags = flags.join(", ")));
     };
     let ca = read(remote, host, ca).await?;
     let cert = read(remote, host, cert).await?;
-    let key = remote.read_secret(host, key).await.map_err(|e| e.to_string())?;
+    let key = remote.on(host).need_secret(key).await.map_err(|e| e.to_string())?;
     let roots = Roots::from_pem(&ca).map_err(|e| e.to_string())?;
     let identity = ClientIdentity::from_pem(&cert, &key).map_err(|e| e.to_string())?;
     Ok(TlsClient::new(roots).with_identity(identity))
 }
 
-async fn read(remote: &Looking, host: &HostName, path: &Path) -> Result<Vec<u8>, String> {
+async fn read(remote: &Reader, host: &HostName, path: &Path) -> Result<Vec<u8>, String> {
     let out = remote.ok(host, &Look::ReadFile { path: path.to_owned() }).await;
     out.map(|out| out.stdout.to_vec()).map_err(|e| e.to_string())
 }
@@ -115,7 +115,7 @@ pub(super) fn configured_members(parts: &Parts) -> Members {
 /// Reads the nodes from the apiserver on this host at `own`, or else from those of the other masters, or else through the
 /// load balancer: while etcd on this host is down, it can be the only way to masters that are not known yet.
 pub(super) async fn read_nodes(
-    remote: &Looking,
+    remote: &Reader,
     host: &HostName,
     parts: &Parts,
     kube: &KubeLayout,

@@ -6,8 +6,8 @@ use super::{parts::Parts, warning};
 use crate::{
     cluster::{EtcdLayout, HostName, KubeLayout},
     formats::etcd_conf,
-    inspect::{FileKind, Finding, Runs, kubelet, parse},
-    remote::{Look, Looking, RemoteError},
+    inspect::{Finding, Runs, kubelet},
+    remote::{FileKind, Look, Reader, RemoteError, script::stat},
 };
 
 /// Directories of unit files. If several contain a unit, systemd uses the first one.
@@ -21,7 +21,7 @@ const UNIT_DIRS: [&str; 5] = [
 
 /// Reads the layout of one host.
 pub(super) struct LayoutReader<'a> {
-    pub remote: &'a Looking,
+    pub remote: &'a Reader,
     pub host: &'a HostName,
     pub parts: &'a Parts,
     /// Parts that the layout types cannot express.
@@ -30,7 +30,7 @@ pub(super) struct LayoutReader<'a> {
 
 /// Layouts of a host, from how its components run. `None` if neither etcd nor an apiserver is there.
 pub(in crate::inspect) async fn read_layout(
-    remote: &Looking,
+    remote: &Reader,
     host: &HostName,
 ) -> Result<Option<(EtcdLayout, KubeLayout)>, RemoteError> {
     let parts = Parts::read(remote, host).await?;
@@ -156,7 +156,7 @@ impl LayoutReader<'_> {
     async fn first_file(&self, paths: Vec<PathBuf>) -> Result<Option<PathBuf>, RemoteError> {
         let look = Look::Stat { paths };
         let out = self.remote.ok(self.host, &look).await?;
-        let files = parse::file_states(&out.text()).map_err(|why| {
+        let files = stat::parse(&out.text()).map_err(|why| {
             let host = self.host.clone();
             let what = look.summary();
             RemoteError::Unexpected { host, what, why }

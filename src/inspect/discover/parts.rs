@@ -13,7 +13,7 @@ use crate::{
         components::{manifests_dir, read_components},
         kube::{Manifests, read_manifests},
     },
-    remote::{Looking, RemoteError, script::processes::Program},
+    remote::{Reader, RemoteError, script::processes::Program},
 };
 
 /// How a component was started, or would be started by its manifest.
@@ -59,7 +59,7 @@ pub(super) struct Parts {
 }
 
 impl Parts {
-    pub async fn read(remote: &Looking, host: &HostName) -> Result<Self, RemoteError> {
+    pub async fn read(remote: &Reader, host: &HostName) -> Result<Self, RemoteError> {
         let components = read_components(remote, host).await?;
         let dir = manifests_dir(remote, host, &components).await?.unwrap_or_default();
         let manifests = if dir.is_absolute() { read_manifests(remote, host, &dir).await? } else { Manifests::new() };

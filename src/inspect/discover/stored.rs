@@ -10,7 +10,7 @@ use super::parts::urls;
 use crate::{
     cluster::HostName,
     inspect::NodeSeen,
-    remote::{Look, Looking, clean},
+    remote::{Look, Reader, clean},
 };
 
 #[derive(Debug, Default)]
@@ -20,7 +20,7 @@ pub(super) struct Stored {
 }
 
 /// Empty if the file cannot be read.
-pub(super) async fn read(remote: &Looking, host: &HostName, data: &Path) -> Stored {
+pub(super) async fn read(remote: &Reader, host: &HostName, data: &Path) -> Stored {
     let found = remote.ok(host, &Look::StoredHosts { database: data.join("member/snap/db") }).await;
     found.map(|out| parse(&out.stdout)).unwrap_or_default()
 }

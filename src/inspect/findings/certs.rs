@@ -8,8 +8,9 @@ use std::{
 use super::{Code, View, names};
 use crate::{
     cluster::{EtcdPair, Node, Role},
-    inspect::{CertOnDisk, EtcdOnHost, FileKind, HostSeen, SOON_DAYS, Severity, is_rotated},
+    inspect::{CertOnDisk, EtcdOnHost, HostSeen, SOON_DAYS, Severity, is_rotated},
     pki::CertInfo,
+    remote::FileKind,
 };
 
 /// Seconds before its expiry from which a certificate is a warning, and from which it is a blocker.

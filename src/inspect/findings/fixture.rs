@@ -5,12 +5,12 @@ use std::{net::IpAddr, time::Duration};
 use crate::{
     cluster::{Cluster, EtcdLayout, EtcdPair, HostName, Node, Role, file},
     inspect::{
-        CertOnDisk, EtcdOnHost, Facts, FileKind, FileState, Finding, HostObserved, HostSeen, NodeSeen, NodesLook,
-        NodesSeen, Observed, Ready, Severity, UnitState, collect::facts_op, findings::findings, joining::Joining,
+        CertOnDisk, EtcdOnHost, Finding, HostObserved, HostSeen, NodeSeen, NodesLook, NodesSeen, Observed, Ready,
+        Severity, collect::facts_op, findings::findings, joining::Joining,
     },
     pki::{CertInfo, San},
     remote::{
-        Look, RemoteError,
+        Facts, FileKind, FileState, Look, RemoteError, UnitState,
         etcd::{Member, MemberStatus, Membership},
     },
 };

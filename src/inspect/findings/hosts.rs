@@ -3,10 +3,10 @@
 use super::{Code, View};
 use crate::{
     cluster::{BinarySource, FirewallChoice, Node, Role},
-    inspect::{Facts, HostSeen, Severity, collect::needed_programs, show::bytes},
+    inspect::{HostSeen, Severity, collect::needed_programs, show::bytes},
     lang::{self, Lang},
     remote::{
-        RemoteError,
+        Facts, RemoteError,
         etcd::{Member, Membership, Version},
     },
 };
@@ -93,6 +93,7 @@ fn unread(error: &RemoteError) -> Code {
         RemoteError::Busy { .. }
         | RemoteError::Failed { .. }
         | RemoteError::Dial { .. }
+        | RemoteError::File(_)
         | RemoteError::Unexpected { .. } => Code::HostUnreadable,
     }
 }
@@ -159,7 +160,10 @@ fn advice(error: &RemoteError) -> String {
         | RemoteError::Busy { .. } => {
             trs!("Run the preflight check again. If it fails again, check the host's load, disk and network.")
         }
-        RemoteError::Failed { .. } | RemoteError::Dial { .. } | RemoteError::Unexpected { .. } => trs!(
+        RemoteError::Failed { .. }
+        | RemoteError::Dial { .. }
+        | RemoteError::File(_)
+        | RemoteError::Unexpected { .. } => trs!(
             "Log in as the same user and check that it can run commands as root. If it needs sudo, set `sudo: true` under `ssh` in the cluster file."
         ),
     };

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use super::{Code, View, names};
 use crate::{
     cluster::{Node, Role},
-    inspect::{Facts, Severity},
+    inspect::Severity,
+    remote::Facts,
 };
 
 pub(super) fn check(view: &View<'_>) {

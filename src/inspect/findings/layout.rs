@@ -369,7 +369,7 @@ mod tests {
     use Severity::{Block, Info, Warn};
 
     use super::*;
-    use crate::inspect::{UnitState, findings::fixture::Base};
+    use crate::{inspect::findings::fixture::Base, remote::UnitState};
 
     #[test]
     fn an_existing_masters_unit_has_to_run_and_to_be_enabled() {

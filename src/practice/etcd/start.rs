@@ -16,7 +16,6 @@ use super::{
 };
 use crate::{
     cluster::HostName,
-    inspect::parse,
     pki::is_signed_by,
     practice::{
         files::{Entry, Errno, Kind},
@@ -28,6 +27,7 @@ use crate::{
     remote::{
         etcd::{Version, wal::StoredMember},
         op::Owner,
+        script::etcd_version,
     },
 };
 
@@ -60,7 +60,7 @@ fn version(world: &World, launch: &Launch) -> Version {
         return Version::parse(tag).unwrap_or(Version(3, 6, 0));
     }
     let text = world.hosts.get(&launch.host).and_then(|h| h.files.text(&launch.program)).unwrap_or_default();
-    parse::etcd_version(&text).unwrap_or(Version(3, 4, 0))
+    etcd_version::parse(&text).unwrap_or(Version(3, 4, 0))
 }
 
 /// Starts an etcd with these settings.

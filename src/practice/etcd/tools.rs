@@ -16,7 +16,6 @@ use super::{
 };
 use crate::{
     cluster::HostName,
-    inspect::parse,
     practice::{
         host::{Host, Power},
         ops::{Done, sh},
@@ -26,6 +25,7 @@ use crate::{
         Do, SecretBytes, Target,
         etcd::Version,
         op::{EtcdctlAccess, Owner},
+        script::etcd_version,
         tls::{ClientIdentity, Roots, TlsClient},
     },
 };
@@ -140,7 +140,7 @@ pub fn snapshot_status(host: &Host, bin: &Path, path: &Path) -> Result<Done, Don
 /// Status of a database. If `summed` is set, the errors are those of a restore, which also needs a correct SHA-256.
 fn status(host: &Host, bin: &Path, path: &Path, summed: bool) -> Result<String, Done> {
     // A restore with etcdctl 3.3 has an exit status for each kind of error. Later versions always use 1.
-    let version = parse::etcd_version(&host.files.text(bin.join("etcdctl")).unwrap_or_default());
+    let version = etcd_version::parse(&host.files.text(bin.join("etcdctl")).unwrap_or_default());
     let has_codes = summed && version.is_some_and(|v| !v.has_learners());
     let failed = |status, why: String| Done::failed(if has_codes { status } else { 1 }, format!("Error: {why}\n"));
     let verb = if summed { "open" } else { "stat" };

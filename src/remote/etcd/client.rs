@@ -24,7 +24,7 @@ use super::{
 use crate::{
     cluster::{Cluster, EtcdPair, HostName, Node},
     remote::{
-        Looking, RemoteError, Route, SharedRemote, locked,
+        Reader, RemoteError, Route, SharedRemote, locked,
         tls::{ClientFiles, TlsClient, TlsError, now},
     },
 };
@@ -39,7 +39,7 @@ const SECOND: Duration = Duration::from_secs(1);
 /// Creates a TLS client with a node's own CA file and one of its certificates.
 pub async fn client_of(
     cluster: &Cluster,
-    remote: &Looking,
+    remote: &Reader,
     node: &Node,
     pair: EtcdPair,
 ) -> Result<TlsClient, RemoteError> {
@@ -77,7 +77,7 @@ impl EtcdAccess {
 
 /// Client for etcd's API. Keeps its connections, and reconnects after a failure. Share it behind an `Arc`.
 pub struct EtcdApi {
-    remote: Looking,
+    remote: Reader,
     pub(super) access: EtcdAccess,
     pub(super) answer_within: Duration,
     pub(super) change_within: Duration,
@@ -94,8 +94,8 @@ pub struct EtcdLook(Arc<EtcdApi>);
 
 impl EtcdLook {
     /// Does not connect yet.
-    pub fn new(remote: &Looking, access: EtcdAccess) -> Self {
-        Self(Arc::new(EtcdApi::new(remote.0.clone(), access)))
+    pub fn new(remote: &Reader, access: EtcdAccess) -> Self {
+        Self(Arc::new(EtcdApi::new(remote.remote.clone(), access)))
     }
 
     pub fn access(&self) -> &EtcdAccess {
@@ -128,7 +128,7 @@ impl EtcdApi {
     /// Does not connect yet.
     pub fn new(remote: SharedRemote, access: EtcdAccess) -> Self {
         Self {
-            remote: Looking::new(remote),
+            remote: Reader::new(remote),
             tls: Mutex::new(access.tls.clone()),
             access,
             answer_within: ANSWER_WITHIN,

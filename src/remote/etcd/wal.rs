@@ -25,6 +25,13 @@ pub(in crate::remote) fn script(data: &Path) -> String {
     )
 }
 
+/// A data directory that has data.
+#[derive(Debug)]
+pub struct StoredData {
+    /// `None` if the write-ahead log cannot be parsed.
+    pub member: Option<StoredMember>,
+}
+
 impl StoredMember {
     /// Parses the output of the script.
     pub fn parse(hex: &str) -> Option<Self> {

@@ -10,7 +10,7 @@ use crate::{
     cluster::HostName,
     formats::yaml::{self, YamlError},
     remote::{
-        Looking, SecretBytes,
+        Reader, SecretBytes,
         tls::{ClientIdentity, Roots, TlsClient},
     },
 };
@@ -61,8 +61,8 @@ pub type Credential = (TlsClient, Option<SecretBytes>);
 
 /// Reads a kubeconfig on a host, with the files that it names there. Returns the credential of the current context.
 /// Without a current context, uses the only cluster and the only user of the file.
-pub async fn read_kubeconfig(remote: &Looking, host: &HostName, path: &Path) -> Result<Credential, KubeError> {
-    let reader = Reader { remote, host, path };
+pub async fn read_kubeconfig(remote: &Reader, host: &HostName, path: &Path) -> Result<Credential, KubeError> {
+    let reader = Sources { remote, host, path };
     let invalid = |why: &str| reader.error(path, why);
     let text = reader.secret(path).await?;
     let file: File = std::str::from_utf8(text.expose())
@@ -103,13 +103,13 @@ pub async fn read_kubeconfig(remote: &Looking, host: &HostName, path: &Path) -> 
 }
 
 /// Reads the parts of the kubeconfig at `path`.
-struct Reader<'a> {
-    remote: &'a Looking,
+struct Sources<'a> {
+    remote: &'a Reader,
     host: &'a HostName,
     path: &'a Path,
 }
 
-impl Reader<'_> {
+impl Sources<'_> {
     /// Returns a value that the kubeconfig contains in base64, or the file that it names instead. A relative path starts
     /// at the directory of the kubeconfig.
     async fn load(&self, data: Option<&String>, file: Option<&PathBuf>) -> Result<Option<SecretBytes>, KubeError> {
@@ -123,7 +123,7 @@ impl Reader<'_> {
     }
 
     async fn secret(&self, path: &Path) -> Result<SecretBytes, KubeError> {
-        let found = self.remote.find_secret(self.host, path).await?;
+        let found = self.remote.on(self.host).secret(path).await?;
         found.ok_or_else(|| self.error(path, trs!("file not found; restore it from a backup or another master")))
     }
 

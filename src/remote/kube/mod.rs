@@ -9,7 +9,7 @@ use serde_json::Value;
 
 pub use super::Route;
 use super::{
-    Looking, SecretBytes, SharedRemote,
+    Reader, SecretBytes, SharedRemote,
     tls::{HttpRequest, Method, TlsClient, TlsError},
 };
 use crate::cluster::HostName;
@@ -52,7 +52,7 @@ pub type Body<'a> = Option<(&'static str, &'a SecretBytes)>;
 /// besides GET is [`Self::fresh_token`], which leaves nothing behind. Cheap to clone.
 #[derive(Clone)]
 pub struct KubeLook {
-    remote: Looking,
+    remote: Reader,
     route: Route,
     tls: TlsClient,
     bearer: Option<SecretBytes>,
@@ -60,14 +60,14 @@ pub struct KubeLook {
 
 impl KubeLook {
     /// Reads the kubeconfig on the master. Does not connect yet.
-    pub async fn open(remote: &Looking, at: &ApiAt) -> Result<Self, KubeError> {
+    pub async fn open(remote: &Reader, at: &ApiAt) -> Result<Self, KubeError> {
         let host = HostName::new(&at.host);
         let (tls, bearer) = read_kubeconfig(remote, &host, &at.kubeconfig).await?;
         Ok(Self::new(remote.clone(), Route::master(&host, at.address, at.port), tls, bearer))
     }
 
     /// Creates a client with credentials that were already read.
-    pub fn new(remote: Looking, route: Route, tls: TlsClient, bearer: Option<SecretBytes>) -> Self {
+    pub fn new(remote: Reader, route: Route, tls: TlsClient, bearer: Option<SecretBytes>) -> Self {
         Self { remote, route, tls: tls.with_deadline(DEADLINE), bearer }
     }
 
@@ -181,12 +181,12 @@ impl Deref for KubeApi {
 impl KubeApi {
     /// See [`KubeLook::open`].
     pub async fn open(remote: &SharedRemote, at: &ApiAt) -> Result<Self, KubeError> {
-        KubeLook::open(&Looking::new(remote.clone()), at).await.map(Self)
+        KubeLook::open(&Reader::new(remote.clone()), at).await.map(Self)
     }
 
     /// See [`KubeLook::new`].
     pub fn new(remote: SharedRemote, route: Route, tls: TlsClient, bearer: Option<SecretBytes>) -> Self {
-        Self(KubeLook::new(Looking::new(remote), route, tls, bearer))
+        Self(KubeLook::new(Reader::new(remote), route, tls, bearer))
     }
 
     /// See [`KubeLook::at`].

@@ -115,7 +115,7 @@ fn status(code: u16, message: &str) -> (u16, String) {
 
 async fn read(files: &[(&str, &[u8])]) -> Result<(), KubeError> {
     let ca = TestCa::new("kubernetes");
-    let remote = Looking::new(Arc::new(Host {
+    let remote = Reader::new(Arc::new(Host {
         files: files.iter().map(|(p, b)| (PathBuf::from(p), b.to_vec())).collect(),
         server: acceptor(&ca.leaf(&Ask::default()), None, &TLS13),
         answers: Arc::new(|_| (200, String::new())),

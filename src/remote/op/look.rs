@@ -65,7 +65,7 @@ pub enum Look {
     /// [`parse_processes`](crate::remote::script::processes::parse_processes) parses the output.
     Components { programs: Vec<Program> },
     /// Prints the state of a container and its view of a host file that is mounted into it;
-    /// [`Seen::parse`](crate::remote::script::container::Seen::parse) parses the output.
+    /// [`ContainerState::parse`](crate::remote::ContainerState::parse) parses the output.
     ContainerState { container: String, file: PathBuf },
     /// Prints the value of an environment variable of a container. Exits with status 44 if the container or the
     /// variable does not exist. The id of the container has no prefix of the runtime (`docker://`).

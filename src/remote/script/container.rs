@@ -197,7 +197,7 @@ pub fn env(container: &str, variable: &str) -> String {
 
 /// State of a container and its view of a host file.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Seen {
+pub struct ContainerState {
     /// `running`, `exited`, …, or `absent`.
     pub state: String,
     /// Time of the last start, in docker's format.
@@ -208,7 +208,7 @@ pub struct Seen {
     pub sha256: Option<String>,
 }
 
-impl Seen {
+impl ContainerState {
     /// Parses the output of [`Look::ContainerState`](crate::remote::Look::ContainerState).
     pub fn parse(text: &str) -> Self {
         let mut seen = Self::default();
@@ -245,12 +245,13 @@ mod tests {
     #[test]
     fn a_container_that_sees_another_file_is_told() {
         let sha = "a".repeat(64);
-        let seen =
-            Seen::parse(&format!("state running\nstarted 2026-01-01T00:00:00Z\nsees {sha} /etc/nginx/my nginx.conf\n"));
+        let seen = ContainerState::parse(&format!(
+            "state running\nstarted 2026-01-01T00:00:00Z\nsees {sha} /etc/nginx/my nginx.conf\n"
+        ));
         assert_eq!((seen.inside.as_deref(), seen.sha256), (Some("/etc/nginx/my nginx.conf"), Some(sha)));
-        let gone = Seen::parse("state exited\nsees - /etc/nginx/nginx.conf\n");
+        let gone = ContainerState::parse("state exited\nsees - /etc/nginx/nginx.conf\n");
         assert_eq!((gone.state.as_str(), gone.sha256), ("exited", None));
-        assert_eq!(Seen::parse("state absent\n").inside, None);
+        assert_eq!(ContainerState::parse("state absent\n").inside, None);
     }
 
     /// Runs the test with a fake `docker`, whose only container has this path and these arguments. Returns the

@@ -1,6 +1,6 @@
 //! Script for [`Look::Facts`](crate::remote::Look::Facts): collects facts about a host in one round trip.
 //!
-//! The script prints `key=value` lines; `inspect::facts` parses them. Keys may repeat:
+//! The script prints `key=value` lines; [`parse`] parses them. Keys may repeat:
 //!
 //! | key | value | from |
 //! |---|---|---|
@@ -25,7 +25,54 @@
 //! The script also runs under dash and busybox, changes nothing and resolves no names. If `timeout` exists, every tool
 //! that connects to a daemon gets at most 5 s.
 
-use std::{fmt::Write as _, path::PathBuf};
+use std::{
+    collections::{BTreeMap, HashSet},
+    fmt::Write as _,
+    net::{IpAddr, Ipv6Addr},
+    path::PathBuf,
+    time::{SystemTime, UNIX_EPOCH},
+};
+
+use super::shell::bad_line;
+use crate::remote::clean;
+
+/// Facts about one host.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct Facts {
+    /// `PRETTY_NAME` of os-release.
+    pub os: String,
+    /// Output of `uname -m`.
+    pub arch: String,
+    /// Host clock minus operator clock in milliseconds, corrected by half of the round trip.
+    pub clock_offset_ms: i64,
+    /// How wrong the offset can be: half of the round trip.
+    pub clock_error_ms: u64,
+    /// Static hostname.
+    pub hostname: String,
+    pub machine_id: String,
+    /// Time of the last boot, in seconds since the epoch. 0 if unknown.
+    pub boot: i64,
+    /// Addresses of the interfaces, without loopback.
+    pub addresses: Vec<IpAddr>,
+    /// Free space in bytes, by requested directory.
+    pub free: BTreeMap<PathBuf, u64>,
+    /// Requested directories that cannot be written.
+    pub read_only: Vec<PathBuf>,
+    /// Number of entries, by requested directory that exists.
+    pub entries: BTreeMap<PathBuf, usize>,
+    /// `active`, `inactive` or `absent`.
+    pub firewalld: String,
+    /// `active`, `inactive` or `absent`.
+    pub ufw: String,
+    /// `Enforcing`, `Permissive`, `Disabled` or `absent`.
+    pub selinux: String,
+    /// Port and program of each listener on the requested ports. The program is empty if it is unknown.
+    pub listeners: Vec<(u16, String)>,
+    /// Paths of the programs that were found, by name.
+    pub programs: BTreeMap<String, PathBuf>,
+    /// Effective user ID of the operations.
+    pub uid: u32,
+}
 
 /// Part without parameters. Runs in a subshell with empty standard input; [`TAIL`] closes the subshell.
 const HEAD: &str = r#"(
@@ -167,82 +214,112 @@ fi
     FIREWALLS.to_owned() + &found
 }
 
-#[cfg(test)]
-mod tests {
-    use std::{net::TcpListener, process::Command};
+/// Maximum size of an answer, in bytes: enough for 200,000 addresses.
+const LARGEST: usize = 4 << 20;
 
-    use super::*;
-
-    fn run(shell: &[&str], script: &str) -> String {
-        let out = Command::new(shell[0]).args(&shell[1..]).arg("-c").arg(script).output().unwrap();
-        assert_eq!(String::from_utf8_lossy(&out.stderr), "");
-        assert!(out.status.success());
-        String::from_utf8(out.stdout).unwrap()
+/// Parses the output of one [`Look::Facts`](crate::remote::Look::Facts) and removes control characters. Both times are from
+/// the operator's clock. Output without its last line, its clock or its user ID is an error.
+pub fn parse(stdout: &str, asked_at: SystemTime, answered_at: SystemTime) -> Result<Facts, String> {
+    if stdout.len() > LARGEST {
+        return Err(tr!(
+            "the answer is larger than {size} MiB; check the host for an unusual number of IP addresses",
+            size = LARGEST >> 20
+        ));
     }
-
-    fn values<'a>(out: &'a str, key: &str) -> Vec<&'a str> {
-        out.lines().filter_map(|l| l.split_once('=')).filter(|(k, _)| *k == key).map(|(_, v)| v).collect()
+    if stdout.lines().next_back().is_none_or(|l| l.trim() != "end=1") {
+        return Err(tr!("the answer is incomplete; run again, and check the host for a full disk or killed processes"));
     }
-
-    #[test]
-    fn every_key_is_answered_on_this_machine() {
-        let dir = tempfile::tempdir().unwrap();
-        std::fs::write(dir.path().join("one"), "").unwrap();
-        let odd = dir.path().join("it's $HOME; a \"dir\"");
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = listener.local_addr().unwrap().port();
-        let script = script(
-            &[port],
-            &[dir.path().into(), odd.clone()],
-            &["sh".into(), "no-such-program".into(), "/bin/sh".into()],
-        );
-        let out = run(&["sh"], &script);
-        assert_eq!(out.lines().last(), Some("end=1"), "{out}");
-        for key in ["uid", "arch", "hostname", "firewalld", "ufw", "selinux"] {
-            assert_eq!(values(&out, key).len(), 1, "{key} in {out}");
+    let mut facts = Facts::default();
+    let mut clocks = Vec::new();
+    let mut uid = None;
+    let mut addresses = HashSet::new();
+    let mut listeners = HashSet::new();
+    for raw in stdout.lines() {
+        let Some((key, value)) = raw.split_once('=') else { continue };
+        let value = clean::line(value.trim_end());
+        match key {
+            "clock" => {
+                clocks.push(clock_ms(&value).ok_or_else(|| bad_line(raw, trs!("time is not a number")))?);
+            }
+            "uid" => uid = value.parse().ok(),
+            "os" => facts.os = unquoted(&value),
+            "arch" => facts.arch = value,
+            "hostname" => facts.hostname = value,
+            "machine_id" => facts.machine_id = value,
+            "boot" => facts.boot = value.parse().unwrap_or_default(),
+            "addr" | "addr6" => {
+                facts.addresses.extend(address(&value).filter(|a| !a.is_loopback() && addresses.insert(*a)));
+            }
+            "readonly" => facts.read_only.push(value.into()),
+            "free" => facts.free.extend(counted(&value).map(|(path, kib): (_, u64)| (path, kib.saturating_mul(1024)))),
+            "entries" => facts.entries.extend(counted(&value)),
+            "firewalld" => facts.firewalld = value,
+            "ufw" => facts.ufw = value,
+            "selinux" => facts.selinux = value,
+            "listen" => {
+                let (port, program) = value.split_once(' ').unwrap_or((&value, ""));
+                let port = port.parse().map_err(|_| bad_line(raw, trs!("port is not a number")))?;
+                let listener = (port, program.to_owned());
+                if listeners.insert(listener.clone()) {
+                    facts.listeners.push(listener);
+                }
+            }
+            "program" => {
+                facts.programs.extend(value.split_once(' ').map(|(name, path)| (name.to_owned(), PathBuf::from(path))));
+            }
+            _ => {}
         }
-        assert_eq!(values(&out, "clock").len(), 2);
-        let free = values(&out, "free");
-        assert_eq!(free.len(), 2);
-        for (line, path) in free.iter().zip([dir.path(), &odd]) {
-            let (kib, shown) = line.split_once(' ').unwrap();
-            assert!(kib.parse::<u64>().is_ok(), "{line}");
-            assert_eq!(shown, path.to_str().unwrap());
-        }
-        assert_eq!(values(&out, "entries"), [format!("1 {}", dir.path().display())]);
-        let programs = values(&out, "program");
-        assert_eq!(programs.len(), 2, "{programs:?}");
-        assert!(programs[0].starts_with("sh /") && programs[1] == "/bin/sh /bin/sh");
-        assert!(values(&out, "listen")[0].starts_with(&format!("{port} ")), "{out}");
     }
-
-    #[test]
-    fn a_port_is_found_without_any_tool() {
-        // `ss` fails here, so the script reads `/proc/net/tcp`.
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = listener.local_addr().unwrap().port();
-        let hidden = listeners(&[port, 1]);
-        let tools = "bn_soon() { return 127; }\nbn_have() { return 1; }\nbn_line() { :; }";
-        let out = run(&["sh"], &format!("{tools}\n{hidden}"));
-        assert_eq!(out.lines().last(), Some(&*format!("listen={port} ")));
-    }
-
-    #[test]
-    fn it_ends_even_where_there_is_not_one_tool() {
-        // A loop that waits for the output of a missing tool would hang here.
-        let bare = script(&[2379], &["/no/such/dir".into(), "relative".into()], &["tar".into()])
-            .replace("PATH=$PATH:", "PATH=/nonexistent; export PATH; : ");
-        let out = Command::new("sh").args(["-c", &bare]).output().unwrap();
-        let text = String::from_utf8(out.stdout).unwrap();
-        assert!(values(&text, "program").is_empty(), "the tools were not hidden: {text}");
-        assert_eq!(values(&text, "free"), [" /no/such/dir", " relative"]);
-        assert_eq!(text.lines().last(), Some("end=1"));
-    }
-
-    #[test]
-    fn without_ports_there_is_no_empty_case() {
-        let out = run(&["sh"], &script(&[], &[], &[]));
-        assert!(values(&out, "listen").is_empty());
-        assert_eq!(out.lines().last(), Some("end=1"));
-    }
+    let missing =
+        |what: &str| tr!("the answer does not contain {what}; check that `id` and `date` work on the host", what);
+    facts.uid = uid.ok_or_else(|| missing(trs!("the user ID")))?;
+    facts.clock_offset_ms = offset(&clocks, asked_at, answered_at).ok_or_else(|| missing(trs!("the clock")))?;
+    let took = clocks.iter().max().zip(clocks.iter().min()).map_or(0, |(last, first)| last - first);
+    let waited = epoch_ms(answered_at).saturating_sub(epoch_ms(asked_at));
+    facts.clock_error_ms = waited.saturating_sub(took).unsigned_abs() / 2;
+    Ok(facts)
 }
+
+/// Middle of the host's times minus the middle of the operator's. Assumes that both directions take the same time, so
+/// the error is at most half of the round trip.
+fn offset(clocks: &[i64], asked_at: SystemTime, answered_at: SystemTime) -> Option<i64> {
+    let middle = |ms: &[i64]| {
+        let sum: i128 = ms.iter().copied().map(i128::from).sum();
+        i64::try_from(sum / i128::try_from(ms.len()).ok().filter(|n| *n > 0)?).ok()
+    };
+    middle(clocks)?.checked_sub(middle(&[epoch_ms(asked_at), epoch_ms(answered_at)])?)
+}
+
+fn epoch_ms(at: SystemTime) -> i64 {
+    at.duration_since(UNIX_EPOCH).ok().and_then(|d| i64::try_from(d.as_millis()).ok()).unwrap_or(0)
+}
+
+/// Parses `SECONDS.NANOSECONDS`. If `date` has no nanoseconds (busybox prints `%N`), uses the middle of the second.
+fn clock_ms(text: &str) -> Option<i64> {
+    let (seconds, fraction) = text.split_once('.').unwrap_or((text, ""));
+    let nanos = (fraction.len() == 9).then(|| fraction.parse::<u32>().ok()).flatten();
+    seconds.parse::<i64>().ok()?.checked_mul(1000)?.checked_add(nanos.map_or(500, |n| i64::from(n / 1_000_000)))
+}
+
+/// Removes the single or double quotes that os-release values can have (os-release(5)).
+fn unquoted(value: &str) -> String {
+    let inner = |q| value.strip_prefix(q).and_then(|v: &str| v.strip_suffix(q));
+    inner('"').or_else(|| inner('\'')).unwrap_or(value).to_owned()
+}
+
+/// Parses an address as text, or as the 32 hex digits in `/proc/net/if_inet6`.
+fn address(text: &str) -> Option<IpAddr> {
+    text.parse().ok().or_else(|| {
+        let hex = (text.len() == 32).then(|| u128::from_str_radix(text, 16).ok()).flatten()?;
+        Some(Ipv6Addr::from_bits(hex).into())
+    })
+}
+
+/// Parses a number and the path that it belongs to.
+fn counted<T: std::str::FromStr>(value: &str) -> Option<(PathBuf, T)> {
+    let (number, path) = value.trim_start().split_once(' ')?;
+    Some((PathBuf::from(path), number.parse().ok()?))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,4 +1,4 @@
-//! Shell scripts that read, write, back up and restore files. Some directories belong to other users, who can put links
+//! Shell scripts that write, back up and restore files. Some directories belong to other users, who can put links
 //! there or swap a file while a script runs as root. So only links that root owns count, and new files are written in a
 //! new directory that root owns, next to the target, and then renamed.
 
@@ -36,29 +36,6 @@ fresh() {
   ours . || stop "$d/$t does not belong to root"
   trap 'cd ..; rm -rf -- "$t"' EXIT
 }"#;
-
-/// `st PATH` prints the line that [`Look::Stat`](crate::remote::Look::Stat) describes. Returns 1 if the path does not exist, or is
-/// removed during the check.
-const STAT_LINE: &str = r#"st() {
-  o=-L
-  if [ -f "$1" ]; then t=file; elif [ -d "$1" ]; then t=dir; elif [ -e "$1" ]; then t=other
-  elif [ -L "$1" ]; then t=link; o=; else return 1; fi
-  h=-; [ $t != file ] || h=$(sha256sum < "$1" | cut -c1-64)
-  if [ -L "$1" ] && [ $t != link ]; then t=link:$t; fi
-  s=$(stat $o -c '%a %U %G %s %Y' -- "$1") || { if [ -e "$1" ] || [ -L "$1" ]; then exit 1; else return 1; fi; }
-  printf '%s %s %s %s\n' $t "$s" "$h" "$1"
-}"#;
-
-pub fn stat(paths: &[PathBuf]) -> String {
-    format!("{STAT_LINE}\nfor p in {}; do st \"$p\" || printf 'absent - - - - - - %s\\n' \"$p\"; done", qps(paths))
-}
-
-pub fn list_tree(dir: &Path) -> String {
-    format!(
-        "{STAT_LINE}\n[ -d {d} ] || exit 0\nfind -H {d} -mindepth 1 ! -name '*\n*' | sort | while IFS= read -r p; do st \"$p\" || :; done",
-        d = qp(dir)
-    )
-}
 
 pub fn make_dir(path: &Path, mode: u32, owner: &Owner) -> String {
     let p = qp(path);

@@ -1,12 +1,15 @@
 //! The shell script of each operation, with the parser of its output.
 
 pub mod container;
+pub mod etcd_version;
 pub mod facts;
 pub mod files;
 pub mod lock;
 pub mod package;
 pub mod processes;
 pub mod shell;
+pub mod stat;
 #[cfg(test)]
 pub mod testing;
 pub mod tree;
+pub mod unit;

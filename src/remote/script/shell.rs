@@ -4,8 +4,9 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{container, facts, files, lock, package, processes, tree};
+use super::{container, etcd_version, facts, files, lock, package, processes, stat, tree, unit};
 use crate::remote::{
+    clean,
     etcd::wal,
     op::{Do, EtcdctlAccess, JoinPhase, Look, Op, Put},
 };
@@ -32,6 +33,16 @@ pub fn split<'a>(mut output: &'a [u8], mark: &str) -> Vec<(u32, &'a [u8])> {
         output = after.get(line + 1..).unwrap_or_default();
     }
     found
+}
+
+/// Error about a line of a host's answer.
+pub(super) fn bad_line(raw: &str, why: &str) -> String {
+    let shown: String = clean::line(raw).chars().take(120).collect();
+    tr!(
+        "line {shown} cannot be parsed: {why}; run the same command on the host and compare",
+        shown = format_args!("{shown:?}"),
+        why
+    )
 }
 
 /// Quotes a word for the shell if necessary.
@@ -66,19 +77,13 @@ impl Look {
             Self::ReadFile { path } | Self::ReadSecret { path } => {
                 format!("[ -e {p} ] || exit {NOT_THERE}\ncat -- {p}", p = qp(path))
             }
-            Self::Stat { paths } => files::stat(paths),
-            Self::ListTree { dir } => files::list_tree(dir),
+            Self::Stat { paths } => stat::stat(paths),
+            Self::ListTree { dir } => stat::list_tree(dir),
             Self::ListDir { dir } => format!("[ ! -d {d} ] || ls -1A -- {d}", d = qp(dir)),
             Self::ListEntries { dir, except } => tree::list(dir, except),
             Self::FindMentions { roots, except, words } => tree::mentions(roots, except, words),
             Self::PackTree { path, except } => tree::pack(path, except),
-            // `systemctl show` has a `UnitFileState` too, but an old one: it misses links that were removed by hand or
-            // with a disk.
-            Self::UnitState { unit } => format!(
-                "systemctl show {u}.service -p LoadState,ActiveState,SubState,MainPID,NRestarts,Result &&\n\
-                 echo \"UnitFileState=$(systemctl is-enabled {u}.service 2>/dev/null)\"",
-                u = q(unit)
-            ),
+            Self::UnitState { unit } => unit::state(unit),
             Self::UnitLog { unit, lines } => {
                 format!("journalctl -u {}.service -n {lines} --no-pager -o short-iso 2>/dev/null", q(unit))
             }
@@ -90,9 +95,7 @@ impl Look {
             Self::PortsMissing { ports } => ports_missing(ports),
             Self::FindPrograms { programs } => package::find(programs),
             Self::KubeadmPhases { version } => kubeadm_phases(version),
-            Self::EtcdVersion { bin } => {
-                format!("[ -x {b} ] || exit {NOT_THERE}\n{b} --version", b = qp(&bin.join("etcd")))
-            }
+            Self::EtcdVersion { bin } => etcd_version::script(bin),
             Self::SnapshotStatus { bin, path } => {
                 format!("{}\n\"$tool\" snapshot status {} -w json", snapshot_tool(bin), qp(path))
             }

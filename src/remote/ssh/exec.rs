@@ -19,7 +19,7 @@ use tokio::{
     time::timeout,
 };
 
-use crate::remote::{Output, Reader, SecretBytes, Writer, clean};
+use crate::remote::{Output, SecretBytes, Stdin, Stdout, clean};
 
 use super::session::Closing;
 
@@ -43,11 +43,11 @@ pub(super) struct Job {
     pub command: String,
     /// Data that comes first on standard input: a sudo password, the operation's own content.
     pub first: Vec<SecretBytes>,
-    pub stdin: Option<Reader>,
+    pub stdin: Option<Stdin>,
     /// Keep standard input open until the job ends, because the script watches it.
     pub keep_open: bool,
     /// `None` captures the output.
-    pub stdout: Option<Writer>,
+    pub stdout: Option<Stdout>,
     /// Maximum size of captured output, in bytes.
     pub most: usize,
     /// Set for a bulk stream, which has its own session: time limit for the host to send or receive the next bytes. On
@@ -105,7 +105,7 @@ pub(super) async fn run(channel: Channel<Msg>, job: Job) -> Result<Output, Fault
 async fn feed(
     write: &ChannelWriteHalf<Msg>,
     first: Vec<SecretBytes>,
-    stdin: Option<Reader>,
+    stdin: Option<Stdin>,
     keep_open: bool,
     still: Option<Duration>,
 ) -> Result<(), Fault> {
@@ -179,12 +179,12 @@ const HELD_OPEN: &str =
 /// Destination of standard output.
 enum Sink {
     Capture(BytesMut, usize),
-    Writer(Writer),
+    Writer(Stdout),
     Queue { chunks: mpsc::UnboundedSender<Bytes>, unread: Arc<AtomicUsize>, writing: JoinHandle<std::io::Result<()>> },
 }
 
 impl Sink {
-    fn new(stdout: Option<Writer>, most: usize, shared_session: bool) -> Self {
+    fn new(stdout: Option<Stdout>, most: usize, shared_session: bool) -> Self {
         match stdout {
             None => Self::Capture(BytesMut::new(), most),
             Some(writer) if !shared_session => Self::Writer(writer),

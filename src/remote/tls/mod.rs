@@ -11,7 +11,7 @@ use rustls::{
 };
 use tokio_rustls::{TlsConnector, client::TlsStream};
 
-use super::{BoxStream, Look, Looking, RemoteError, SecretBytes};
+use super::{BoxStream, Look, Reader, RemoteError, SecretBytes};
 use crate::{
     cluster::HostName,
     pki::{CertInfo, PkiError, PrivateKey, pem_to_der},
@@ -137,10 +137,10 @@ pub(super) struct ClientFiles {
 }
 
 impl ClientFiles {
-    pub async fn read(self, remote: &Looking) -> Result<TlsClient, RemoteError> {
+    pub async fn read(self, remote: &Reader) -> Result<TlsClient, RemoteError> {
         let ca = remote.ok(&self.host, &Look::ReadFile { path: self.ca.clone() }).await?.stdout;
         let cert = remote.ok(&self.host, &Look::ReadFile { path: self.cert.clone() }).await?.stdout;
-        let key = remote.read_secret(&self.host, &self.key).await?;
+        let key = remote.on(&self.host).need_secret(&self.key).await?;
         let parse = || -> Result<_, TlsError> { Ok((Roots::from_pem(&ca)?, ClientIdentity::from_pem(&cert, &key)?)) };
         let host = self.host.clone();
         let what = self.what.clone();

@@ -95,10 +95,10 @@ async fn check_settings(cx: &Ctx, node: &Node) -> Result<Vec<StaleFile>> {
     if node.role != Role::Worker {
         words.extend(cx.cluster.masters.keep.iter().map(|n| n.address.to_string()));
     }
-    let op = Look::FindMentions { roots: SETTINGS.map(PathBuf::from).to_vec(), except: Vec::new(), words };
+    let found = cx.on(host).mentions(SETTINGS.map(PathBuf::from).to_vec(), Vec::new(), words).await?;
     let mut stale = Vec::new();
-    for path in cx.remote.ok(host, &op).await?.text().lines().map(PathBuf::from) {
-        let secret = cx.remote.read_secret(host, &path).await?;
+    for path in found {
+        let secret = cx.on(host).need_secret(&path).await?;
         let Ok(text) = std::str::from_utf8(secret.expose()) else { continue };
         let after = match with_every_member(text, &who, &who.new_master) {
             // Neither JSON nor YAML, so it is not a settings file of Calico.
@@ -128,11 +128,11 @@ fn without_url(cx: &Ctx, text: &str, url: &str) -> String {
 async fn check_manifest(cx: &Ctx, node: &Node) -> Result<Option<StaleFile>> {
     let host = &node.name;
     let path = &cx.cluster.kube.calico.manifest;
-    if cx.stat_one(host, path).await?.kind != FileKind::File {
+    if cx.on(host).stat(path).await?.kind != FileKind::File {
         return Ok(None);
     }
     // The file can also contain the Secret, so neither the diff nor an error may show that part.
-    let secret = cx.remote.read_secret(host, path).await?;
+    let secret = cx.on(host).need_secret(path).await?;
     let odd = |why: &str| ActionError::NotVerified(format!("{host}: {} {why}", path.display()));
     let text =
         std::str::from_utf8(secret.expose()).map_err(|_| odd(trs!("is not UTF-8 text; fix it, then run again")))?;
@@ -220,7 +220,7 @@ impl StepOn<Cluster> for UpdateEndpoints {
             plan.add(SetEndpoints { at, calico, endpoints });
         }
         for StaleFile { host, path, before, shown, after } in stale {
-            let state = cx.stat_one(&host, &path).await?;
+            let state = cx.on(&host).stat(&path).await?;
             plan.write_file(&host, &state, Content::Secret(after), cx.kept(ENDPOINTS.kind, &path));
             plan.view.diffs.push(FileDiff { host, path, before: Some(before), after: shown, whole: None });
         }

@@ -56,8 +56,8 @@ fn place(cx: &Ctx) -> String {
 /// etcd's client certificate on the masters, if it can take the place of `held`.
 async fn read_shared(cx: &Ctx, held: &CertInfo, now: i64) -> Result<Option<CertInfo>> {
     let host = &cx.source().name;
-    let Some(pem) = cx.remote.find_secret(host, &client_file(cx)).await? else { return Ok(None) };
-    let Some(ca) = cx.remote.find_secret(host, &cx.etcd_on(host).ca()).await? else { return Ok(None) };
+    let Some(pem) = cx.on(host).secret(&client_file(cx)).await? else { return Ok(None) };
+    let Some(ca) = cx.on(host).secret(&cx.etcd_on(host).ca()).await? else { return Ok(None) };
     let is_worse = |file: &CertInfo| file.days_left(now) < SOON_DAYS && file.not_after < held.not_after;
     let file = CertInfo::from_pem(pem.expose()).ok().filter(|_| is_signed_by(pem.expose(), ca.expose()));
     Ok(file.filter(|file| file.has_identity_of(held) && !is_worse(file)))
@@ -71,7 +71,7 @@ async fn is_renewed(cx: &Ctx, held: &CertInfo) -> Result<bool> {
         CertInfo::from_pem(&STANDARD.decode(secret["data"][CERT_ENTRY].as_str()?).ok()?).ok()
     };
     for master in cx.answering() {
-        let old = cx.remote.find_secret(&master.name, &path).await?.and_then(|backup| cert_in(backup.expose()));
+        let old = cx.on(&master.name).secret(&path).await?.and_then(|backup| cert_in(backup.expose()));
         if old.is_some_and(|old| old.fingerprint != held.fingerprint) {
             return Ok(true);
         }

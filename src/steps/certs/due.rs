@@ -14,7 +14,7 @@ use crate::{
     cluster::Role,
     inspect::{HostSeen, SOON_DAYS, kubelet::Serving},
     pki::{CertInfo, day},
-    remote::Looking,
+    remote::Reader,
     steps::prelude::*,
 };
 
@@ -203,7 +203,7 @@ struct Leaf<'a> {
     is_named_self_signed: bool,
 }
 
-async fn read_leaves<'a>(cx: &Ctx, remote: &Looking, node: &Node, seen: &'a HostSeen) -> Result<Vec<Leaf<'a>>> {
+async fn read_leaves<'a>(cx: &Ctx, remote: &Reader, node: &Node, seen: &'a HostSeen) -> Result<Vec<Leaf<'a>>> {
     let serving = self_signed::serving(cx, remote, node, seen).await?;
     let is_made_again = |path: &PathBuf| matches!(&serving, Serving::Makes(file) if file == path);
     let leaves = seen.readable_certificates().filter(|(path, cert)| !cert.is_ca && !is_made_again(path));
@@ -216,7 +216,7 @@ async fn read_leaves<'a>(cx: &Ctx, remote: &Looking, node: &Node, seen: &'a Host
         if is_alias(file) {
             continue;
         }
-        let content = remote.find_secret(&node.name, &file.path).await?;
+        let content = remote.on(&node.name).secret(&file.path).await?;
         let is_editable = content.is_some_and(|content| renewed(&content, |_| Ok(String::new())).is_ok());
         found.push(Leaf {
             cert,
@@ -230,7 +230,7 @@ async fn read_leaves<'a>(cx: &Ctx, remote: &Looking, node: &Node, seen: &'a Host
 }
 
 /// `remote` has read the `hosts`, and remembers their files.
-pub async fn sort_out(cx: &Ctx, remote: &Looking, hosts: &[(&Node, HostSeen)]) -> Result<Certificates> {
+pub async fn sort_out(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSeen)]) -> Result<Certificates> {
     let leaves = try_join_all(hosts.iter().map(|(node, seen)| read_leaves(cx, remote, node, seen))).await?;
     let issuers = find_issuers(cx, hosts.iter().map(|(node, seen)| (*node, seen)));
     let identities = Identities::of(cx, hosts);

@@ -4,14 +4,13 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use crate::steps::prelude::*;
 use crate::{
-    actions::run::stat_any_mode,
     cluster::Role,
     inspect::{Code, HostSeen, collect::SIDE_BY_SIDE, inspect_host},
-    remote::Looking,
+    remote::Reader,
 };
 
 /// The hosts that answered the preflight check, as they are now.
-pub async fn read_hosts<'c>(cx: &'c Ctx, remote: &Looking) -> Result<Vec<(&'c Node, HostSeen)>> {
+pub async fn read_hosts<'c>(cx: &'c Ctx, remote: &Reader) -> Result<Vec<(&'c Node, HostSeen)>> {
     let mut reads = Vec::new();
     for node in cx.cluster.hosts().filter(|node| cx.observed.host(&node.name).is_some()) {
         reads.push(async move {
@@ -52,7 +51,7 @@ impl Ctx {
         }
         let backups = paths.iter().map(|path| self.kept(super::renew::ABOUT.kind, path));
         let all = paths.iter().cloned().chain(backups).collect();
-        let mut files = stat_any_mode(&self.remote, host, all, None).await?;
+        let mut files = self.remote.on(host).stat_any_mode(all).await?;
         let backups = files.split_off(paths.len().min(files.len()));
         let with_flag = |(file, backup): (FileState, FileState)| {
             let is_renewed = backup.kind == FileKind::File && backup.sha256 != file.sha256;

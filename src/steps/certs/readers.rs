@@ -4,10 +4,7 @@
 use super::self_signed::is_made_by_kubelet;
 use crate::{
     inspect::{Component, HostSeen, certificates_of, is_rotated},
-    remote::{
-        Looking,
-        script::{package::parse_programs, processes::Program},
-    },
+    remote::{Reader, script::processes::Program},
     steps::prelude::*,
 };
 
@@ -16,16 +13,15 @@ const RELOADS_SINCE: u32 = 20;
 
 /// Whether the apiserver on a host reads new files by itself. It cannot be asked while it is down, but it is never older
 /// than the kubelet beside it.
-async fn reloads(remote: &Looking, host: &HostName) -> Result<bool> {
-    let out = remote.ok(host, &Look::FindPrograms { programs: vec!["kubelet".into()] }).await?;
-    let found = parse_programs(&out.text()).unwrap_or_default();
+async fn reloads(remote: &Reader, host: &HostName) -> Result<bool> {
+    let found = remote.on(host).programs(&["kubelet"]).await?;
     let minor = found.get("kubelet").and_then(|kubelet| kubelet.version.split('.').nth(1)?.parse::<u32>().ok());
     Ok(minor.is_some_and(|minor| minor >= RELOADS_SINCE))
 }
 
 /// Files with certificates that a component reads only at its start.
 pub async fn startup_files(
-    remote: &Looking,
+    remote: &Reader,
     node: &Node,
     seen: &HostSeen,
     component: &Component,
@@ -50,7 +46,7 @@ pub fn is_older(seen: &HostSeen, component: &Component, file: &FileState) -> boo
     file.kind == FileKind::File && component.started(&seen.facts) + 1 < file.changed
 }
 
-pub async fn is_stale(cx: &Ctx, remote: &Looking, node: &Node, seen: &HostSeen, component: &Component) -> Result<bool> {
+pub async fn is_stale(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen, component: &Component) -> Result<bool> {
     let files = cx.stat_renewed(&node.name, startup_files(remote, node, seen, component).await?).await?;
     // kubelet knows the certificates that it has written itself.
     let mut foreign = files.iter().filter(|(file, is_renewed)| *is_renewed || !is_rotated(&file.path));

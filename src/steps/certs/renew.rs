@@ -69,7 +69,7 @@ async fn add_undo_restarts(cx: &Ctx, node: &Node, seen: &HostSeen, due: &[Due], 
     if restored.is_empty() {
         return Ok(());
     }
-    let remote = cx.remote.once();
+    let remote = cx.remote.cached();
     // kubelet comes last: right after its start, it takes minutes to stop a pod.
     let mut components: Vec<_> = seen.components.iter().collect();
     components.sort_by_key(|component| component.program == Program::Kubelet);
@@ -92,7 +92,7 @@ impl StepOn<Cluster> for Renew {
     type State = Certificates;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Certificates> {
-        let remote = &cx.remote.once();
+        let remote = &cx.remote.cached();
         sort_out(cx, remote, &read_hosts(cx, remote).await?).await
     }
 

@@ -16,7 +16,7 @@ use crate::{
     },
     cluster::Role,
     inspect::{Component, HostSeen, Ready, SOON_DAYS},
-    remote::{Looking, Target, script::processes::Program},
+    remote::{Reader, Target, script::processes::Program},
     steps::prelude::*,
 };
 
@@ -79,7 +79,7 @@ impl<C: Condition> Pending<C> {
     }
 }
 
-async fn kubelet_restart(cx: &Ctx, remote: &Looking, node: &Node, seen: &HostSeen) -> Result<Option<Stale>> {
+async fn kubelet_restart(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen) -> Result<Option<Stale>> {
     let backup = self_signed::backup(cx, node).await?;
     let pair = DuePair::find(cx, remote, node, seen, &backup).await?;
     if let Some(kubelet) = kubelet_of(seen) {
@@ -93,7 +93,7 @@ async fn kubelet_restart(cx: &Ctx, remote: &Looking, node: &Node, seen: &HostSee
         return Ok(None);
     }
     // A kubelet whose certificate has expired ends at its start. In a cluster that works, a stopped one stays stopped.
-    let state = cx.unit(&node.name, &cx.cluster.kube.kubelet_unit()).await?;
+    let state = cx.on(&node.name).unit(&cx.cluster.kube.kubelet_unit()).await?;
     let must_run = state.boots() && (cx.is_outage() || state.active != "inactive");
     Ok(must_run.then(|| Stale { daemon: cx.kubelet(&node.name), pair }))
 }
@@ -101,7 +101,7 @@ async fn kubelet_restart(cx: &Ctx, remote: &Looking, node: &Node, seen: &HostSee
 /// Restarts of these programs. An apiserver is included if its loopback certificate has fewer `days` left.
 async fn find_stale(
     cx: &Ctx,
-    remote: &Looking,
+    remote: &Reader,
     hosts: &[(&Node, HostSeen)],
     programs: &[Program],
     days: i64,
@@ -132,7 +132,7 @@ impl StepOn<Cluster> for RestartNodes {
     type State = Pending<NodesReady>;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        let remote = &cx.remote.once();
+        let remote = &cx.remote.cached();
         let hosts = read_hosts(cx, remote).await?;
         let kubelets = try_join_all(hosts.iter().map(|(node, seen)| kubelet_restart(cx, remote, node, seen)));
         let apiservers = find_stale(cx, remote, &hosts, &[Program::Apiserver], 0);
@@ -220,7 +220,7 @@ impl StepOn<Cluster> for RestartRest {
     type State = Pending<CertsServed>;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        let remote = &cx.remote.once();
+        let remote = &cx.remote.cached();
         let hosts = read_hosts(cx, remote).await?;
         let programs = [Program::ControllerManager, Program::Scheduler, Program::Proxy, Program::Apiserver];
         let restarts = find_stale(cx, remote, &hosts, &programs, SOON_DAYS).await?;

@@ -9,7 +9,7 @@ use crate::{
         kubelet::{Serving, read_serving},
     },
     pki::CertInfo,
-    remote::{Looking, op::Owner, script::processes::Program},
+    remote::{Reader, op::Owner, script::processes::Program},
     steps::prelude::*,
 };
 
@@ -30,7 +30,7 @@ pub fn is_made_by_kubelet(path: &Path, cert: &CertInfo) -> bool {
 }
 
 /// What the kubelet of a host does with the certificate that it has made. [`Serving::Other`] if there is none.
-pub async fn serving(cx: &Ctx, remote: &Looking, node: &Node, seen: &HostSeen) -> Result<Serving> {
+pub async fn serving(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen) -> Result<Serving> {
     let made = || seen.readable_certificates().filter(|(path, cert)| is_made_by_kubelet(path, cert));
     if made().next().is_none() {
         return Ok(Serving::Other);
@@ -44,7 +44,7 @@ pub async fn serving(cx: &Ctx, remote: &Looking, node: &Node, seen: &HostSeen) -
 
 /// Backup of the certificate. It exists once this procedure has begun to replace it.
 pub async fn backup(cx: &Ctx, node: &Node) -> Result<FileState> {
-    cx.stat_one(&node.name, &kept(cx, Path::new("kubelet.crt"))).await
+    Ok(cx.on(&node.name).stat(&kept(cx, Path::new("kubelet.crt"))).await?)
 }
 
 fn backup_dir(cx: &Ctx) -> PathBuf {
@@ -65,7 +65,7 @@ pub struct DuePair {
 impl DuePair {
     pub async fn find(
         cx: &Ctx,
-        remote: &Looking,
+        remote: &Reader,
         node: &Node,
         seen: &HostSeen,
         backup: &FileState,
@@ -75,7 +75,7 @@ impl DuePair {
         if !seen.readable_certificates().any(|(file, cert)| *file == path && is_due(cert)) {
             return Ok(None);
         }
-        let mut files = cx.stat(&node.name, vec![path.with_extension("key"), path]).await?;
+        let mut files = cx.on(&node.name).stat_all(vec![path.with_extension("key"), path]).await?;
         let is_renewed = backup.kind == FileKind::File && files.iter().all(|file| file.sha256 != backup.sha256);
         files.retain(|file| file.kind == FileKind::File);
         let process = kubelet_of(seen).map(|kubelet| (kubelet.pid, kubelet.start)).unwrap_or_default();

@@ -48,7 +48,7 @@ impl StepOn<Cluster> for Verify {
     type State = (Vec<Finding>, Vec<String>);
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        let remote = &cx.remote.once();
+        let remote = &cx.remote.cached();
         let hosts = read_hosts(cx, remote).await?;
         let (certs, services, (_, secret)) = tokio::try_join!(
             sort_out(cx, remote, &hosts),

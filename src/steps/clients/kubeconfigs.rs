@@ -5,12 +5,8 @@ use futures::future::try_join_all;
 use crate::{
     cluster::url,
     inspect::api_in,
-    remote::SecretBytes,
-    steps::{
-        context::{not_text, stale_spellings},
-        kubeadm::endpoint::naming_removed,
-        prelude::*,
-    },
+    remote::{FileError, SecretBytes},
+    steps::{context::stale_spellings, kubeadm::endpoint::naming_removed, prelude::*},
 };
 
 pub const ABOUT: About = About::new("leave.kubeconfigs", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -32,9 +28,11 @@ pub(in crate::steps) async fn set_server(
     [old, new]: [&str; 2],
     plan: &mut Plan,
 ) -> Result<()> {
-    let text = cx.remote.read_secret(host, &path).await?;
-    let text = std::str::from_utf8(text.expose()).map_err(|_| not_text(host, &path))?.replace(old, new);
-    let file = cx.stat_one(host, &path).await?;
+    let text = cx.on(host).need_secret(&path).await?;
+    let text = std::str::from_utf8(text.expose())
+        .map_err(|_| FileError::NotText { host: host.clone(), path: path.clone() })?
+        .replace(old, new);
+    let file = cx.on(host).stat(&path).await?;
     let content = Content::Secret(SecretBytes::new(text.into()));
     plan.write_file(host, &file, content, cx.kept(step.kind, &path));
     // The other lines have keys.
@@ -47,9 +45,9 @@ pub(in crate::steps) async fn set_server(
 async fn find_stale(cx: &Ctx, node: &Node, urls: &[String]) -> Result<Vec<Stale>> {
     let kube = &cx.cluster.kube;
     let roots = vec![kube.dir.clone(), "/root/.kube".into()];
-    let look = Look::FindMentions { roots, except: vec![kube.pki.clone()], words: urls.to_vec() };
+    let found = cx.on(&node.name).mentions(roots, vec![kube.pki.clone()], urls.to_vec()).await?;
     let mut stale = Vec::new();
-    for path in cx.remote.ok(&node.name, &look).await?.text().lines().map(PathBuf::from) {
+    for path in found {
         let api = api_in(&cx.remote, &node.name, &path)
             .await?
             .filter(|api| urls.iter().any(|url| url == api.url.trim_end_matches('/')));

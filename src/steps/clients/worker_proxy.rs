@@ -60,8 +60,8 @@ pub async fn read(cx: &Ctx, client: &TlsClient, worker: &Node) -> Result<Seen> {
     let host = &worker.name;
     let path = &cluster.kube.nginx_conf;
     let container = &cluster.kube.nginx_container;
-    let before = cx.need_text(host, path).await?;
-    let file = cx.stat_one(host, path).await?;
+    let before = cx.on(host).need_text(path).await?;
+    let file = cx.on(host).stat(path).await?;
     let port = cluster.kube.api_port;
     let spelled = |nodes: &[Node]| nodes.iter().map(|n| spellings(cluster, n, port).to_vec()).collect::<Vec<_>>();
     let existing = spelled(&cluster.masters.keep);
@@ -70,7 +70,7 @@ pub async fn read(cx: &Ctx, client: &TlsClient, worker: &Node) -> Result<Seen> {
     let after = nginx_conf::without_servers(&after, &existing, &stale_spellings(cluster, port))
         .map_err(cannot_edit(host, path))?;
     let servers = nginx_conf::server_counts(&before, &existing).map_err(cannot_edit(host, path))?;
-    let seen = proxy::look(&cx.remote, host, path, container).await?;
+    let seen = cx.on(host).container(container, path).await?;
     if seen.inside.is_none() {
         let why = match seen.state.as_str() {
             "absent" => tr!("container {container} does not exist", container),

@@ -2,10 +2,13 @@
 
 use super::manifests;
 use crate::{
-    actions::apiserver::{Unhealthy, ask_health, own},
-    actions::issue::Ca,
-    inspect::{Facts, StaticPod},
+    actions::{
+        apiserver::{Unhealthy, ask_health, own},
+        issue::Ca,
+    },
+    inspect::StaticPod,
     pki::{CertInfo, San},
+    remote::Facts,
     steps::{etcd::members::required_sans, prelude::*},
 };
 
@@ -54,9 +57,9 @@ pub struct Certs {
 impl Certs {
     pub async fn read(cx: &Ctx, host: &HostName) -> Result<Self> {
         let (ca, issued_path) = find_ca(cx).await?;
-        let issued = cx.cert_if_any(&ca.host, &issued_path).await?;
+        let issued = cx.on(&ca.host).cert(&issued_path).await?;
         let in_use_path = cert_path(cx, host).await?;
-        let in_use = cx.cert(host, &in_use_path).await?;
+        let in_use = cx.on(host).need_cert(&in_use_path).await?;
         Ok(Self { ca, issued, issued_path, in_use, in_use_path })
     }
 
@@ -68,7 +71,7 @@ impl Certs {
 
 /// The first existing master that has all these files.
 pub async fn first_with<'a>(cx: &'a Ctx, paths: &[PathBuf]) -> Result<Option<&'a Node>> {
-    let states = futures::future::try_join_all(cx.answering().map(|m| cx.stat(&m.name, paths.to_vec()))).await?;
+    let states = futures::future::try_join_all(cx.answering().map(|m| cx.on(&m.name).stat_all(paths.to_vec()))).await?;
     let has_all = |files: &Vec<FileState>| files.iter().all(|f| f.kind == FileKind::File);
     Ok(cx.answering().zip(&states).find(|(_, files)| has_all(files)).map(|(m, _)| m))
 }
@@ -94,7 +97,7 @@ pub async fn find_down<'a>(
 /// apiserver from starting.
 pub async fn port_taken(cx: &Ctx) -> Result<Vec<Finding>> {
     let ports = [cx.cluster.kube.api_port];
-    let looks = cx.with_new().map(|n| cx.facts(&n.name, &ports, Vec::new()));
+    let looks = cx.with_new().map(|n| cx.on(&n.name).facts(&ports, Vec::new()));
     let facts = futures::future::try_join_all(looks).await?;
     let finding = |(node, facts): (&Node, Facts)| {
         let (port, program) = facts.listeners.into_iter().find(|(_, program)| program.contains("nginx"))?;

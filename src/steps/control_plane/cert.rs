@@ -56,7 +56,7 @@ impl StepOn<Cluster> for Sign {
         let old = with_added(&seen.in_use.sans, issued_sans(&seen));
         let sans = with_added(&old, &lacking(cx, &old));
         let (on, model) = if seen.issued.is_some() { (&host, &seen.issued_path) } else { (source, &seen.in_use_path) };
-        let state = FileState { path: seen.issued_path.clone(), ..cx.stat_one(on, model).await? };
+        let state = FileState { path: seen.issued_path.clone(), ..cx.on(on).stat(model).await? };
         let signer = tr!("signed by {host}:{ca_key}", host, ca_key = seen.ca.key.display());
         plan.undo_run(&host, cx.restore(&ABOUT, &state.path));
         plan.view.certs.push(CertChange {

@@ -25,10 +25,10 @@ pub struct Dir {
 /// Reads the manifests directory. kubelet uses every file whose name does not begin with a dot.
 pub async fn read(cx: &Ctx, host: &HostName) -> Result<Dir> {
     let dir = &cx.cluster.kube.manifests;
-    let states = cx.list_tree(host, dir).await?;
+    let states = cx.on(host).tree(dir).await?;
     let files = states.into_iter().filter(|s| s.path.parent() == Some(dir) && s.kind != FileKind::Dir);
     let (hidden, used): (Vec<PathBuf>, Vec<PathBuf>) = files.map(|s| s.path).partition(|p| name_of(p).starts_with('.'));
-    let texts = futures::future::try_join_all(used.iter().map(|p| cx.need_text(host, p))).await?;
+    let texts = futures::future::try_join_all(used.iter().map(|p| cx.on(host).need_text(p))).await?;
     let mut texts: BTreeMap<PathBuf, String> = used.into_iter().zip(texts).collect();
     let stray = stray(host, &texts);
     if let Some((path, text)) = chosen(&texts).and_then(|path| texts.remove_entry(&path)) {
@@ -36,7 +36,7 @@ pub async fn read(cx: &Ctx, host: &HostName) -> Result<Dir> {
     }
     for there in hidden {
         let Some(path) = unparked(&there) else { continue };
-        let text = cx.need_text(host, &there).await?;
+        let text = cx.on(host).need_text(&there).await?;
         if pod_name(&text).is_some_and(|n| is_apiserver(&n)) {
             return Ok(Dir { apiserver: Manifest { path, text, parked: true }, stray });
         }

@@ -26,7 +26,7 @@ impl StepOn<Cluster> for OpensslConf {
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let path = cx.cluster.kube.openssl_conf();
         let Some(node) = first_with(cx, std::slice::from_ref(&path)).await? else { return Ok(None) };
-        let before = cx.need_text(&node.name, &path).await?;
+        let before = cx.on(&node.name).need_text(&path).await?;
         let cannot_edit = cannot_edit(&node.name, &path);
         let missing = lacking(cx, &openssl_conf::names(&before).map_err(&cannot_edit)?);
         let after = openssl_conf::with_names(&before, &missing).map_err(&cannot_edit)?;
@@ -52,7 +52,7 @@ impl StepOn<Cluster> for OpensslConf {
         let Some(seen) = seen else {
             return fail(tr!("no existing master has {path} any more; run again", path = path.display()));
         };
-        let state = cx.stat_one(&seen.host, &path).await?;
+        let state = cx.on(&seen.host).stat(&path).await?;
         plan.edit_file(&seen.host, &state, seen.before, seen.after, cx.kept(ABOUT.kind, &path));
         Ok(())
     }

@@ -67,10 +67,10 @@ fn is_stale(cx: &Ctx, certs: &Certs) -> bool {
 async fn replace_cert(cx: &Ctx, node: &Node, certs: &Certs, plan: &mut Plan) -> Result<()> {
     let host = &node.name;
     let path = &certs.in_use_path;
-    let state = cx.stat_one(host, path).await?;
+    let state = cx.on(host).stat(path).await?;
     let (sans, note) = if let Some(issued) = certs.issued.as_ref().filter(|_| certs.same_key()) {
         let from = &certs.ca.host;
-        let copy = cx.copy(&ABOUT, from, &cx.stat_one(from, &certs.issued_path).await?, host);
+        let copy = cx.copy(&ABOUT, from, &cx.on(from).stat(&certs.issued_path).await?, host);
         // A plan can be made before the certificate is signed. The checksum is then empty, so that no file is accepted.
         let signed = lacking(cx, &issued.sans).is_empty();
         plan.add(CopyFile {
@@ -107,7 +107,7 @@ async fn replace_manifest(cx: &Ctx, node: &Node, seen: &Seen, plan: &mut Plan) -
     let file = &seen.dir.apiserver;
     let kube = &cx.cluster.kube;
     let there = if file.parked { parked(&file.path) } else { file.path.clone() };
-    let state = cx.stat_one(host, &there).await?;
+    let state = cx.on(host).stat(&there).await?;
     let path = file.path.clone();
     let backup = cx.kept(ABOUT.kind, &file.path);
     plan.undo(UndoAction::RestoreManifest {

@@ -35,7 +35,7 @@ const FLAGS: [(&str, &str, &str, bool); 9] = [
 pub(in crate::steps) async fn find_pod(cx: &Ctx, host: &HostName, component: &str) -> Result<Option<StaticPod>> {
     for ending in ["json", "yaml", "yml", "manifest"] {
         let path = cx.cluster.kube.manifests.join(format!("{component}.{ending}"));
-        let Some(text) = cx.read_text(host, &path).await? else { continue };
+        let Some(text) = cx.on(host).text(&path).await? else { continue };
         return StaticPod::parse(&text).map(Some).or_else(|why| {
             fail(tr!("{host}: {path}: {why}; fix it, then run again", host, path = path.display(), why))
         });
@@ -69,7 +69,7 @@ pub async fn find_shared(cx: &Ctx) -> Result<Vec<SharedFile>> {
 
 /// Fingerprint of a file on a host. Follows links. `None` if the file does not exist.
 async fn read_fingerprint(cx: &Ctx, host: &HostName, file: &SharedFile) -> Result<Option<String>> {
-    let Some(bytes) = cx.remote.find_secret(host, &file.path).await? else { return Ok(None) };
+    let Some(bytes) = cx.on(host).secret(&file.path).await? else { return Ok(None) };
     fingerprint(bytes.expose(), file.whole).map(Some).ok_or_else(|| ActionError::Pki {
         what: format!("{host}: {} ({})", file.path.display(), file.what),
         why: trs!("not a readable certificate or key; compare it with the file on the other masters").into(),

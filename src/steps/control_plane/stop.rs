@@ -35,7 +35,8 @@ impl StepOn<Node> for Stop {
             ["apiserver", "controller-manager", "scheduler"].iter().any(|word| path.to_string_lossy().contains(word))
         };
         let files = cx
-            .list_tree(&node.name, &cx.cluster.kube.manifests)
+            .on(&node.name)
+            .tree(&cx.cluster.kube.manifests)
             .await?
             .into_iter()
             .filter(|file| file.kind == FileKind::File);

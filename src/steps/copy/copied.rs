@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use crate::{
     formats::new_master::mentions,
     inspect::kubelet,
-    remote::SecretBytes,
-    steps::{context::not_text, prelude::*},
+    remote::{FileError, SecretBytes},
+    steps::prelude::*,
 };
 
 /// Name of the program, and of the unit in its package.
@@ -107,8 +107,7 @@ pub async fn find_mentions(cx: &Ctx, host: &HostName) -> Result<BTreeSet<PathBuf
 
 /// Paths of the text files on a host that contain one of `words`.
 async fn search(cx: &Ctx, host: &HostName, roots: Vec<PathBuf>, words: Vec<String>) -> Result<BTreeSet<PathBuf>> {
-    let op = Look::FindMentions { roots, except: never(cx), words };
-    Ok(cx.remote.ok(host, &op).await?.text().lines().map(PathBuf::from).collect())
+    Ok(cx.on(host).mentions(roots, never(cx), words).await?.into_iter().collect())
 }
 
 pub async fn read_all(cx: &Ctx, host: &HostName, paths: BTreeSet<PathBuf>) -> Result<Vec<Existing>> {
@@ -121,9 +120,9 @@ pub async fn read_all(cx: &Ctx, host: &HostName, paths: BTreeSet<PathBuf>) -> Re
 
 /// Reads a text file into memory only, because it can contain keys. `None` if it does not exist.
 pub async fn read(cx: &Ctx, host: &HostName, path: &Path) -> Result<Option<Existing>> {
-    let Some(text) = cx.remote.find_secret(host, path).await? else { return Ok(None) };
+    let Some(text) = cx.on(host).secret(path).await? else { return Ok(None) };
     if std::str::from_utf8(text.expose()).is_err() {
-        return Err(not_text(host, path));
+        return Err(FileError::NotText { host: host.clone(), path: path.to_owned() }.into());
     }
     Ok(Some(Existing { path: path.to_owned(), text }))
 }

@@ -32,12 +32,12 @@ impl Made {
         let unexplained = |text: &str| mentions(text, who).iter().any(|m| m.explained.is_none());
         let by_hand = unexplained(&text) && now.as_ref().is_some_and(|now| !unexplained(now.text()));
         Ok(Self {
-            source: cx.stat_one(&cx.source().name, &existing.path).await?,
+            source: cx.on(&cx.source().name).stat(&existing.path).await?,
             source_shown: masked(existing.text()),
             mentions: mentions(&text, who),
             text: SecretBytes::new(text.into_bytes()),
             now,
-            now_state: cx.stat_one(&new_master.name, &existing.path).await?,
+            now_state: cx.on(&new_master.name).stat(&existing.path).await?,
             by_hand,
         })
     }

@@ -5,7 +5,7 @@ use crate::steps::prelude::*;
 
 /// Whether kubelet runs or is about to start: systemd restarts a failed one again and again.
 pub async fn kubelet_runs(cx: &Ctx, node: &Node) -> Result<bool> {
-    Ok(runs(&cx.unit(&node.name, &cx.cluster.kube.kubelet_unit()).await?.active))
+    Ok(runs(&cx.on(&node.name).unit(&cx.cluster.kube.kubelet_unit()).await?.active))
 }
 
 fn runs(active: &str) -> bool {
@@ -15,11 +15,11 @@ fn runs(active: &str) -> bool {
 /// Whether kubelet runs or starts at boot although there are no Kubernetes files yet, as some packages set it up. It
 /// must be stopped before files are copied: after a reboot it would use an incomplete set of files.
 pub async fn is_idle(cx: &Ctx, node: &Node) -> Result<bool> {
-    let unit = cx.unit(&node.name, KUBELET).await?;
+    let unit = cx.on(&node.name).unit(KUBELET).await?;
     if unit.enabled != "enabled" && !runs(&unit.active) {
         return Ok(false);
     }
-    let files = cx.list_tree(&node.name, &cx.cluster.kube.dir).await?;
+    let files = cx.on(&node.name).tree(&cx.cluster.kube.dir).await?;
     Ok(files.iter().all(|f| f.kind == FileKind::Dir))
 }
 
@@ -51,7 +51,7 @@ pub async fn check_ready(cx: &Ctx, node: &Node, idle: bool) -> Result<Vec<Findin
     }
     // kubelet, controller-manager, scheduler and apiserver.
     let ports = [10250, 10257, 10259, cx.cluster.kube.api_port];
-    let listeners = cx.facts(&node.name, &ports, Vec::new()).await?.listeners;
+    let listeners = cx.on(&node.name).facts(&ports, Vec::new()).await?.listeners;
     let others = listeners.into_iter().filter(|(_, by)| !idle || by != KUBELET);
     findings.extend(others.map(|(port, by)| cx.port_in_use(node, port, &by)));
     if has_swap(cx, node).await? && !has_swap(cx, cx.source()).await? {
@@ -67,6 +67,6 @@ pub async fn check_ready(cx: &Ctx, node: &Node, idle: bool) -> Result<Vec<Findin
 
 async fn has_swap(cx: &Ctx, node: &Node) -> Result<bool> {
     // The first line is a header.
-    let text = cx.read_text(&node.name, Path::new("/proc/swaps")).await?;
+    let text = cx.on(&node.name).text(Path::new("/proc/swaps")).await?;
     Ok(text.is_some_and(|t| t.lines().count() > 1))
 }

@@ -35,7 +35,7 @@ impl StepOn<Node> for Kubelet {
         };
         let (by_flag, on_source) = match named(&cx.remote, source, &cx.cluster.kube.kubelet_unit_file).await? {
             Named::Flag(name) => (true, name),
-            Named::Hostname | Named::NoUnit => (false, cx.hostname(source).await?),
+            Named::Hostname | Named::NoUnit => (false, cx.on(source).hostname().await?),
         };
         if on_source != who.source.1 {
             block(
@@ -49,7 +49,7 @@ impl StepOn<Node> for Kubelet {
                 trs!("set `domain` in the cluster file so that NAME.DOMAIN matches `kubectl get nodes`").into(),
             );
         }
-        let add_flag = !by_flag && cx.hostname(&node.name).await? != name;
+        let add_flag = !by_flag && cx.on(&node.name).hostname().await? != name;
         let mut texts: Vec<_> = special.kubelet.iter().map(|f| plain_for_new_master(f.text(), &who)).collect();
         if add_flag && !texts.iter_mut().any(|t| kubelet_env::append(t, &format!("--{NAME_FLAG}={name}"))) {
             block(
@@ -77,7 +77,7 @@ impl StepOn<Node> for Kubelet {
             );
         }
         for path in &special.identities {
-            if cx.stat_one(&node.name, path).await?.kind == FileKind::Absent {
+            if cx.on(&node.name).stat(path).await?.kind == FileKind::Absent {
                 block(
                     tr!(
                         "{path} contains {source}'s node certificate, so it is not copied",
@@ -94,7 +94,7 @@ impl StepOn<Node> for Kubelet {
         }
         Ok(Seen {
             made,
-            loaded: cx.unit(&node.name, &cx.cluster.kube.kubelet_unit()).await?.load == "loaded",
+            loaded: cx.on(&node.name).unit(&cx.cluster.kube.kubelet_unit()).await?.load == "loaded",
             running: host_checks::kubelet_runs(cx, node).await?,
             named_by: if by_flag || add_flag { "--hostname-override" } else { trs!("the hostname") },
             blockers,

@@ -9,7 +9,7 @@ use crate::{
     formats::new_master::masked,
     remote::{
         op::UnitVerb,
-        script::package::{Manager, Package, Program, Programs, parse_programs},
+        script::package::{Manager, Package, Program, Programs},
     },
     steps::prelude::*,
 };
@@ -85,10 +85,7 @@ fn choose_way(
 }
 
 async fn find_programs(cx: &Ctx, host: &HostName) -> Result<Programs> {
-    let programs = PROGRAMS.iter().chain(&HELPERS).map(|p| (*p).to_owned()).collect();
-    let out = cx.remote.ok(host, &Look::FindPrograms { programs }).await?;
-    parse_programs(&out.text())
-        .ok_or_else(|| ActionError::NotVerified(tr!("{host}: the answer is incomplete; run again", host)))
+    Ok(cx.on(host).programs(&[&PROGRAMS[..], &HELPERS].concat()).await?)
 }
 
 impl Seen {
@@ -159,8 +156,8 @@ async fn find_copies(cx: &Ctx, node: &Node, seen: &Seen) -> Result<Vec<CopyFile>
     }
     let (from, to): (Vec<_>, Vec<_>) = paths.into_iter().unzip();
     let source = &cx.source().name;
-    let theirs = cx.stat(source, from).await?;
-    let mine = cx.stat(&node.name, to).await?;
+    let theirs = cx.on(source).stat_all(from).await?;
+    let mine = cx.on(&node.name).stat_all(to).await?;
     let differing = theirs.iter().zip(mine).filter(|(t, m)| t.sha256.is_some() && t.sha256 != m.sha256);
     let copy = |(theirs, mine): (&FileState, FileState)| CopyFile {
         backup: Some(cx.kept(ABOUT.kind, &mine.path)),
@@ -191,9 +188,9 @@ impl StepOn<Node> for Packages {
         let wrong = expected.filter(|t| mine.get(&t.name).is_none_or(|m| m.version != t.version));
         let wrong = wrong.map(|t| (t.clone(), way(t))).collect();
         let path = Path::new(DOCKER_CONFIG);
-        let settings = match cx.read_text(source, path).await? {
+        let settings = match cx.on(source).text(path).await? {
             Some(text) => {
-                let now = cx.read_text(&node.name, path).await?;
+                let now = cx.on(&node.name).text(path).await?;
                 (now.as_ref() != Some(&text)).then_some((text, now))
             }
             None => None,
@@ -260,8 +257,8 @@ impl StepOn<Node> for Packages {
         if let Some((text, now)) = seen.settings {
             let path = Path::new(DOCKER_CONFIG);
             let dir = PathBuf::from("/etc/docker");
-            let state = cx.stat_one(source, path).await?;
-            let no_dir = cx.stat_one(host, &dir).await?.kind == FileKind::Absent;
+            let state = cx.on(source).stat(path).await?;
+            let no_dir = cx.on(host).stat(&dir).await?.kind == FileKind::Absent;
             if no_dir {
                 plan.run(host, Do::MakeDir { path: dir.clone(), mode: 0o755, owner: state.owner() });
             }

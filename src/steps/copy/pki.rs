@@ -64,7 +64,7 @@ fn find_difference(theirs: &FileState, mode: u32, mine: &FileState) -> Option<St
 async fn compare(cx: &Ctx, node: &Node) -> Result<Vec<Compared>> {
     let source = &cx.source().name;
     let pki = &cx.cluster.kube.pki;
-    let listed = cx.list_tree(source, pki).await?;
+    let listed = cx.on(source).tree(pki).await?;
     if listed.is_empty() {
         return fail(tr!(
             "{source}: {pki} is empty or missing; set `layout.kubernetes.pki` to the right directory",
@@ -72,13 +72,13 @@ async fn compare(cx: &Ctx, node: &Node) -> Result<Vec<Compared>> {
             pki = pki.display()
         ));
     }
-    let mut theirs = vec![cx.stat_one(source, pki).await?];
+    let mut theirs = vec![cx.on(source).stat(pki).await?];
     theirs.extend(listed);
     let shared = shared_keys::find_shared(cx).await?.into_iter().map(|f| f.path);
     let outside: Vec<_> = shared.filter(|path| !path.starts_with(pki)).collect();
     if !outside.is_empty() {
         // A link to a file is copied as a regular file.
-        let files = cx.stat(source, outside).await?.into_iter().filter(|s| s.sha256.is_some());
+        let files = cx.on(source).stat_all(outside).await?.into_iter().filter(|s| s.sha256.is_some());
         theirs.extend(files.map(|s| FileState { kind: FileKind::File, ..s }));
     }
     // The list does not contain files behind a link to a directory, so reject such a link.
@@ -94,7 +94,7 @@ async fn compare(cx: &Ctx, node: &Node) -> Result<Vec<Compared>> {
             path = odd.path.display()
         ));
     }
-    let mine = cx.stat(&node.name, theirs.iter().map(|s| s.path.clone()).collect()).await?;
+    let mine = cx.on(&node.name).stat_all(theirs.iter().map(|s| s.path.clone()).collect()).await?;
     let compared = theirs.into_iter().zip(mine).map(|(theirs, mine)| {
         let mode = mode_for_new_master(&theirs);
         Compared { wrong: find_difference(&theirs, mode, &mine), mode, theirs }

@@ -34,7 +34,7 @@ pub(in crate::steps) async fn find_missing(
     expected: &[(u16, String)],
 ) -> Result<Option<String>> {
     for unit in [runtime, &cx.cluster.kube.kubelet_unit()] {
-        let state = cx.unit(&new_master.name, unit).await?;
+        let state = cx.on(&new_master.name).unit(unit).await?;
         if state.active != "active" || !state.boots() {
             return Ok(Some(tr!(
                 "{unit} is {active} and {enabled}",
@@ -70,7 +70,7 @@ async fn add_undo(cx: &Ctx, plan: &mut Plan, new_master: &Node, seen: &Seen) -> 
     plan.undo(UndoAction::Kube(KubeUndo::StopPods { host: host.to_string() }));
     // Leave a runtime that already starts at boot. Whether it runs says nothing, because even a read can start it through
     // its socket.
-    if cx.unit(host, &seen.runtime).await?.enabled != "enabled" {
+    if cx.on(host).unit(&seen.runtime).await?.enabled != "enabled" {
         plan.undo_run(host, Do::StopUnit { unit: seen.runtime.clone() });
     }
     let at = seen.at.clone();

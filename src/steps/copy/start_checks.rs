@@ -116,7 +116,7 @@ async fn check_certificates(cx: &Ctx, new_master: &Node) -> Result<Option<Findin
     }
     let pod = shared_keys::find_pod(cx, host, "kube-apiserver").await?;
     let Some(path) = pod.and_then(|p| p.file("tls-cert-file")) else { return Ok(None) };
-    let cert = cx.cert(host, &path).await?;
+    let cert = cx.on(host).need_cert(&path).await?;
     Ok((!cert.sans.contains(&San::Ip(new_master.address))).then(|| {
         Finding::block(
             Some(host),

@@ -1,11 +1,7 @@
 //! Copies directories from the source master through this machine, and writes Calico's name for the node.
 
 use super::{copied, host_checks};
-use crate::{
-    actions::tree::{CopyTree, listing},
-    remote::script::tree::Listing,
-    steps::prelude::*,
-};
+use crate::{actions::tree::CopyTree, remote::script::tree::Listing, steps::prelude::*};
 
 pub const ABOUT: About = About::new("kube.trees", Phase::Kubernetes, Risk::Reversible, EtcdNeed::CanLoseOne);
 /// Used instead of `ABOUT.kind` in the backup path of Calico's nodename file; `preview` says why.
@@ -84,20 +80,21 @@ impl StepOn<Node> for Trees {
         let running = host_checks::kubelet_runs(cx, node).await?;
         let mut trees = Vec::new();
         for root in copied::roots(cx) {
-            let op = Look::ListEntries { dir: root.clone(), except: except.clone() };
-            let (source, mine) =
-                tokio::try_join!(listing(&cx.remote, &cx.source().name, &op), listing(&cx.remote, &node.name, &op))?;
+            let (source, mine) = tokio::try_join!(
+                cx.on(&cx.source().name).listing(&root, &except),
+                cx.on(&node.name).listing(&root, &except)
+            )?;
             if !source.is_empty() {
                 let wrong = find_wrong(cx, &root, &source, &mine, running);
                 trees.push(Tree { root, source, wrong });
             }
         }
         let path = Path::new(copied::NODENAME);
-        let theirs = cx.stat_one(&cx.source().name, path).await?;
+        let theirs = cx.on(&cx.source().name).stat(path).await?;
         let nodename = if theirs.kind == FileKind::Absent {
             None
         } else {
-            let right = cx.read_text(&node.name, path).await? == Some(cx.cluster.node_name(node));
+            let right = cx.on(&node.name).text(path).await? == Some(cx.cluster.node_name(node));
             Some((theirs, right))
         };
         Ok(Seen { trees, except, running, nodename })
@@ -121,7 +118,7 @@ impl StepOn<Node> for Trees {
         let seen = self.read(cx, node).await?;
         let needed: u64 = seen.wrong().map(Tree::size).sum();
         let space = seen.trees.iter().map(|t| t.root.clone()).collect();
-        let facts = cx.facts(&node.name, &[], space).await?;
+        let facts = cx.on(&node.name).facts(&[], space).await?;
         if let Some((dir, free)) = facts.free.iter().min_by_key(|(_, free)| **free)
             && *free < needed + MARGIN
         {

@@ -11,12 +11,12 @@ const RUNTIMES: [&str; 4] = ["docker", "containerd", "crio", "cri-o"];
 /// Unit of the container runtime: the one that the source master's kubelet unit names, or else one that runs there.
 pub(in crate::steps) async fn runtime(cx: &Ctx) -> Result<String> {
     let host = &cx.source().name;
-    let text = cx.read_text(host, &cx.cluster.kube.kubelet_unit_file).await?.unwrap_or_default();
+    let text = cx.on(host).text(&cx.cluster.kube.kubelet_unit_file).await?.unwrap_or_default();
     if let Some(named) = named_runtime(&text) {
         return Ok(named.into());
     }
     for unit in RUNTIMES {
-        if cx.unit(host, unit).await?.active == "active" {
+        if cx.on(host).unit(unit).await?.active == "active" {
             return Ok(unit.into());
         }
     }
@@ -42,7 +42,7 @@ pub(in crate::steps) async fn listeners(cx: &Ctx, host: &HostName) -> Result<Vec
     // controller-manager and scheduler have two ports each: the old HTTP port, and the HTTPS port that exists since
     // Kubernetes 1.12 and 1.13.
     let ports = [cx.cluster.kube.api_port, 10250, 10251, 10252, 10257, 10259];
-    Ok(cx.facts(host, &ports, Vec::new()).await?.listeners)
+    Ok(cx.on(host).facts(&ports, Vec::new()).await?.listeners)
 }
 
 /// Name under which a host's kubelet registers: `--hostname-override`, or else the hostname.
@@ -51,7 +51,7 @@ pub async fn kubelet_name(cx: &Ctx, host: &HostName) -> Result<String> {
     match named(&cx.remote, host, unit).await? {
         Named::Flag(name) => Ok(name),
         // kubelet converts it to lowercase.
-        Named::Hostname => Ok(cx.hostname(host).await?.to_lowercase()),
+        Named::Hostname => Ok(cx.on(host).hostname().await?.to_lowercase()),
         Named::NoUnit => fail(tr!(
             "{host}: {unit} does not exist; run again to repeat phase 3, or set `layout.kubernetes.kubelet_unit_file` to the right path",
             host,

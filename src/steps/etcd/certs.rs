@@ -35,7 +35,7 @@ pub struct Lacking {
 /// An existing master whose certificate for the same key has all SANs. This host then gets a copy of it.
 async fn find_twin<'a>(cx: &'a Ctx, node: &Node, lacking: &Lacking, path: &Path) -> Result<Option<&'a Node>> {
     for other in cx.answering().filter(|m| m.name != node.name) {
-        let theirs = cx.cert(&other.name, path).await?;
+        let theirs = cx.on(&other.name).need_cert(path).await?;
         let fits = theirs.key_fingerprint == lacking.now.key_fingerprint
             && theirs.issuer == lacking.now.issuer
             && lacking.sans.iter().all(|s| theirs.sans.contains(s))
@@ -51,11 +51,11 @@ async fn find_twin<'a>(cx: &'a Ctx, node: &Node, lacking: &Lacking, path: &Path)
 async fn replace(cx: &Ctx, node: &Node, lacking: Lacking, plan: &mut Plan) -> Result<()> {
     let host = &node.name;
     let path = cx.cluster.etcd.cert(lacking.pair);
-    let state = cx.stat_one(host, &path).await?;
+    let state = cx.on(host).stat(&path).await?;
     let mut notes = vec![key_note(&lacking.now)];
     let sans = SanDiff::between(&lacking.now.sans, &lacking.sans);
     if let Some(twin) = find_twin(cx, node, &lacking, &path).await? {
-        let theirs = cx.stat_one(&twin.name, &path).await?;
+        let theirs = cx.on(&twin.name).stat(&path).await?;
         notes.push(tr!("same certificate as on {name}", name = twin.name));
         plan.add(CopyFile { mode: state.mode, owner: state.owner(), ..cx.copy(&ABOUT, &twin.name, &theirs, host) });
     } else {
@@ -87,7 +87,7 @@ impl StepOn<Node> for Reissue {
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let mut lacking = Vec::new();
         for pair in EtcdPair::ALL {
-            let now = cx.cert(&node.name, &cx.cluster.etcd.cert(pair)).await?;
+            let now = cx.on(&node.name).need_cert(&cx.cluster.etcd.cert(pair)).await?;
             let sans = pair_sans(&cx.cluster, pair, &now.sans);
             if sans.iter().any(|s| !now.sans.contains(s)) {
                 lacking.push(Lacking { pair, now, sans });
@@ -117,7 +117,7 @@ impl StepOn<Node> for Reissue {
         for one in lacking {
             replace(cx, node, one, plan).await?;
         }
-        let pid = cx.unit(host, unit).await?.main_pid;
+        let pid = cx.on(host).unit(unit).await?.main_pid;
         *locked(&self.pid) = (!restart).then_some(pid);
         if restart {
             let seen = cx.membership().await?;
@@ -145,7 +145,7 @@ impl StepOn<Node> for Reissue {
         let mut results = verify_served(cx, node).await?;
         let pid = *locked(&self.pid);
         if let Some(before) = pid {
-            let now = cx.unit(&node.name, &cx.cluster.etcd.unit).await?.main_pid;
+            let now = cx.on(&node.name).unit(&cx.cluster.etcd.unit).await?.main_pid;
             if now != before {
                 return fail(tr!(
                     "{name}: etcd restarted during this step (process {before}, now {now}); check its journal",

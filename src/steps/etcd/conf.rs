@@ -29,7 +29,7 @@ impl StepOn<Cluster> for UpdateConf {
         let mut stale = Vec::new();
         for node in cx.with_new() {
             // A new master without this file gets it when it joins.
-            let Some(before) = cx.read_text(&node.name, path).await? else { continue };
+            let Some(before) = cx.on(&node.name).text(path).await? else { continue };
             let cannot_edit = cannot_edit(&node.name, path);
             let Some(listed) = etcd_conf::initial_cluster(&before).map_err(&cannot_edit)? else { continue };
             if listed.iter().collect::<BTreeSet<_>>() != members.iter().collect::<BTreeSet<_>>() {
@@ -55,7 +55,7 @@ impl StepOn<Cluster> for UpdateConf {
     async fn preview(&self, cx: &Ctx, _: &Cluster, stale: Self::State, plan: &mut Plan) -> Result<()> {
         let path = &cx.cluster.etcd.config;
         for Stale { host, before, after } in stale {
-            let state = cx.stat_one(&host, path).await?;
+            let state = cx.on(&host).stat(path).await?;
             plan.edit_file(&host, &state, before, after, cx.kept(ABOUT.kind, path));
         }
         plan.note(trs!("etcd is not restarted: it ignores this flag once it has data"));

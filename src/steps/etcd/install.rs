@@ -8,7 +8,6 @@ use crate::{
     actions::run::{CopyFile, SendFile},
     cluster::BinarySource,
     formats::{EditError, etcd_conf::leftover},
-    inspect::parse,
     remote::{
         Put,
         etcd::Version,
@@ -55,7 +54,7 @@ async fn read_binaries(cx: &Ctx, node: &Node) -> Result<Vec<Binary>> {
     let binaries: Vec<_> = match &cx.cluster.binaries {
         BinarySource::Existing => {
             let paths = ["etcd", "etcdctl", "etcdutl"].map(|b| bin.join(b)).to_vec();
-            let files = cx.stat(source, paths).await?.into_iter();
+            let files = cx.on(source).stat_all(paths).await?.into_iter();
             let binary = |file: FileState| {
                 let copy = CopyFile { mode, owner: Owner::root(), ..cx.copy(&ABOUT, source, &file, &node.name) };
                 Some(Binary { path: file.path, sha256: file.sha256?, install: Transfer::Copy(copy) })
@@ -100,22 +99,22 @@ impl StepOn<Node> for Install {
         let source = cx.source();
         let etcd = &cx.cluster.etcd;
         let binaries = read_binaries(cx, node).await?;
-        let unit = cx.need_text(&source.name, &etcd.unit_file).await?;
+        let unit = cx.on(&source.name).need_text(&etcd.unit_file).await?;
         for needle in [source.address.to_string(), source.name.to_string()] {
             if let Some(line) = leftover(&unit, &needle, None) {
                 return Err(cannot_edit(&source.name, &etcd.unit_file)(EditError::Leftover { line, needle }));
             }
         }
-        let there = cx.stat(host, binaries.iter().map(|b| b.path.clone()).collect()).await?;
+        let there = cx.on(host).stat_all(binaries.iter().map(|b| b.path.clone()).collect()).await?;
         let differs = |(binary, there): &(Binary, FileState)| there.sha256.as_ref() != Some(&binary.sha256);
         let dirs = vec![etcd.dir.clone(), etcd.pki.clone(), etcd.data.clone()];
-        let theirs = cx.stat(&source.name, dirs.clone()).await?;
-        let mine = cx.stat(host, dirs).await?;
+        let theirs = cx.on(&source.name).stat_all(dirs.clone()).await?;
+        let mine = cx.on(host).stat_all(dirs).await?;
         Ok(Seen {
             binaries: binaries.into_iter().zip(there).filter(differs).collect(),
-            unit_now: cx.read_text(host, &etcd.unit_file).await?,
+            unit_now: cx.on(host).text(&etcd.unit_file).await?,
             unit,
-            unit_state: cx.stat_one(&source.name, &etcd.unit_file).await?,
+            unit_state: cx.on(&source.name).stat(&etcd.unit_file).await?,
             dirs: theirs.into_iter().zip(mine).filter(|(theirs, _)| theirs.kind == FileKind::Dir).collect(),
         })
     }
@@ -168,16 +167,14 @@ impl StepOn<Node> for Install {
         if !made.is_empty() {
             plan.undo_run(host, Do::RemoveFiles { paths: made });
         }
-        let users = cx.remote.ok(host, &Look::ReadFile { path: "/etc/passwd".into() }).await?;
-        if !users.text().lines().any(|l| l.split(':').next() == Some(&etcd.user)) {
+        if !cx.on(host).has_user(&etcd.user).await? {
             plan.undo_run(host, Do::RemoveUser { name: etcd.user.clone() });
         }
         Ok(())
     }
 
     async fn verify(&self, cx: &Ctx, node: &Node, _: Seen, _: String) -> Result<Vec<String>> {
-        let op = Look::EtcdVersion { bin: cx.cluster.etcd.bin.clone() };
-        let mine = parse::etcd_version(&cx.remote.ok(&node.name, &op).await?.text());
+        let mine = cx.on(&node.name).etcd_version(&cx.cluster.etcd.bin).await?;
         let theirs = super::members::version(cx);
         let shown = |v: Option<Version>| v.map_or_else(|| trs!("an unknown version").into(), |v| v.to_string());
         if mine.is_none() || mine != theirs {

@@ -9,9 +9,8 @@ use crate::{
     cluster::Voters,
     engine::plan::QuorumChange,
     formats::etcd_conf,
-    inspect::UnitState,
     remote::{
-        Put,
+        Put, UnitState,
         etcd::{Member, Membership},
         op::{Owner, UnitVerb},
         script::processes::Program,
@@ -31,7 +30,7 @@ async fn make_conf(cx: &Ctx, node: &Node, seen: &Membership) -> Result<String> {
     let source = cx.source();
     let path = &cx.cluster.etcd.config;
     let peer_url = cx.peer_url(seen, node);
-    let text = cx.need_text(&source.name, path).await?;
+    let text = cx.on(&source.name).need_text(path).await?;
     let members = initial_cluster(cx, seen, [node]);
     let own = members.iter().find(|(_, url)| *url == peer_url);
     let new_master = (own.map_or(node.name.as_str(), |(name, _)| name), node.address);
@@ -69,7 +68,7 @@ impl StepOn<Node> for Join {
     }
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
-        Ok((cx.members_at_join().await?, cx.unit(&node.name, &cx.cluster.etcd.unit).await?))
+        Ok((cx.members_at_join().await?, cx.on(&node.name).unit(&cx.cluster.etcd.unit).await?))
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, (members, unit): &Self::State) -> Probe {
@@ -106,8 +105,8 @@ impl StepOn<Node> for Join {
         }
         plan.view.risk = self.risk(cx);
         let conf = make_conf(cx, node, &members).await?;
-        let before = cx.read_text(host, &etcd.config).await?;
-        let theirs = cx.stat_one(&cx.source().name, &etcd.config).await?;
+        let before = cx.on(host).text(&etcd.config).await?;
+        let theirs = cx.on(&cx.source().name).stat(&etcd.config).await?;
         if before.as_ref() != Some(&conf) {
             let path = etcd.config.clone();
             let content = Content::Text(conf.clone());

@@ -31,13 +31,13 @@ fn is_shared(cx: &Ctx, pair: EtcdPair) -> bool {
 async fn find_problem(cx: &Ctx, node: &Node, ca: &CertInfo, pair: EtcdPair) -> Result<Option<String>> {
     let etcd = &cx.cluster.etcd;
     let host = &node.name;
-    let Some(cert) = cx.cert_if_any(host, &etcd.cert(pair)).await? else {
+    let Some(cert) = cx.on(host).cert(&etcd.cert(pair)).await? else {
         return Ok(Some(tr!("{pair}: no certificate", pair)));
     };
     if cert.issuer != ca.subject {
         return Ok(Some(tr!("{pair}: issued by another CA ({issuer})", pair, issuer = cert.issuer)));
     }
-    let existing = cx.cert(&cx.source().name, &etcd.cert(pair)).await?;
+    let existing = cx.on(&cx.source().name).need_cert(&etcd.cert(pair)).await?;
     if pair_sans(&cx.cluster, pair, &existing.sans).iter().any(|s| !cert.sans.contains(s)) {
         return Ok(Some(tr!("{pair}: SANs are missing", pair)));
     }
@@ -51,7 +51,7 @@ async fn find_problem(cx: &Ctx, node: &Node, ca: &CertInfo, pair: EtcdPair) -> R
 async fn find_key_problem(cx: &Ctx, node: &Node, pair: EtcdPair, cert: &CertInfo) -> Result<Option<String>> {
     let etcd = &cx.cluster.etcd;
     let host = &node.name;
-    let state = cx.stat_one(host, &etcd.key(pair)).await?;
+    let state = cx.on(host).stat(&etcd.key(pair)).await?;
     if state.kind == FileKind::Absent {
         return Ok(Some(tr!("{pair}: no key", pair)));
     }
@@ -64,7 +64,7 @@ async fn find_key_problem(cx: &Ctx, node: &Node, pair: EtcdPair, cert: &CertInfo
             wanted = etcd.user
         )));
     }
-    let key = cx.remote.read_secret(host, &etcd.key(pair)).await?;
+    let key = cx.on(host).need_secret(&etcd.key(pair)).await?;
     let fits = PrivateKey::from_pem(key.expose()).is_ok_and(|k| k.matches(cert));
     Ok((!fits).then(|| tr!("{pair}: key and certificate do not match", pair)))
 }
@@ -98,12 +98,12 @@ async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Res
     let host = &node.name;
     let path = cx.cluster.etcd.cert(pair);
     let key = cx.cluster.etcd.key(pair);
-    let template = cx.cert(source, &path).await?;
-    let own = cx.cert_if_any(host, &path).await?;
+    let template = cx.on(source).need_cert(&path).await?;
+    let own = cx.on(host).cert(&path).await?;
     let old = own.as_ref().map(|c| c.sans.clone()).unwrap_or_default();
     let new = pair_sans(&cx.cluster, pair, &template.sans);
     let sans = SanDiff::between(&old, &new);
-    let states = cx.stat(source, vec![path.clone(), key.clone()]).await?;
+    let states = cx.on(source).stat_all(vec![path.clone(), key.clone()]).await?;
     let mut notes = vec![format!("{}; {}", template.subject, template.key_type)];
     if is_shared(cx, pair) {
         notes.push(tr!("same certificate and key as on all existing masters, from {source}", source));
@@ -112,7 +112,7 @@ async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Res
         plan.undo_run(host, cx.restore(&ABOUT, &key));
     } else if let Some(own) = with_usable_key(cx, node, pair, own, &template).await? {
         notes = vec![key_note(&own)];
-        plan.add(cx.reissue(&ABOUT, cx.etcd_ca()?, host, &cx.stat_one(host, &path).await?, new));
+        plan.add(cx.reissue(&ABOUT, cx.etcd_ca()?, host, &cx.on(host).stat(&path).await?, new));
     } else {
         notes.push(trs!("new key of the same type, with a certificate from the same CA").into());
         plan.add(IssueCert {
@@ -134,9 +134,9 @@ impl StepOn<Node> for NewMasterCerts {
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let path = cx.cluster.etcd.ca();
-        let ca = cx.cert(&cx.source().name, &path).await?;
+        let ca = cx.on(&cx.source().name).need_cert(&path).await?;
         let mut problems = Vec::new();
-        match cx.cert_if_any(&node.name, &path).await? {
+        match cx.on(&node.name).cert(&path).await? {
             None => problems.push(trs!("ca: no certificate").to_owned()),
             Some(mine) if mine.fingerprint != ca.fingerprint => {
                 problems.push(trs!("ca: another CA's certificate").to_owned());
@@ -162,7 +162,7 @@ impl StepOn<Node> for NewMasterCerts {
 
     async fn preview(&self, cx: &Ctx, node: &Node, _: Self::State, plan: &mut Plan) -> Result<()> {
         let etcd = &cx.cluster.etcd;
-        let states = cx.stat(&cx.source().name, vec![etcd.pki.clone(), etcd.ca()]).await?;
+        let states = cx.on(&cx.source().name).stat_all(vec![etcd.pki.clone(), etcd.ca()]).await?;
         let owner = Owner::both(&etcd.user);
         plan.run(&node.name, Do::MakeDir { path: etcd.pki.clone(), mode: states[0].mode, owner });
         plan.add(copy(cx, node, &states[1], false));

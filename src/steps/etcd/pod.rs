@@ -35,7 +35,7 @@ impl StepOn<Node> for UpdatePod {
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let host = &node.name;
         let cannot_edit = cannot_edit(&node.name, &self.0);
-        let Some(before) = cx.read_text(host, &self.0).await? else { return Ok(None) };
+        let Some(before) = cx.on(host).text(&self.0).await? else { return Ok(None) };
         let Some(old) = manifest::flag(&before, FLAG).map_err(&cannot_edit)? else { return Ok(None) };
         let mut staying = cx.membership().await?;
         staying.members.retain(|member| !cx.is_leaving(member));
@@ -76,7 +76,7 @@ impl StepOn<Node> for UpdatePod {
         if before != after {
             plan.add(MoveLeaderAway { host: host.clone() });
             plan.restarts_etcd(host);
-            plan.edit_file(host, &cx.stat_one(host, &self.0).await?, before, after, cx.kept(ABOUT.kind, &self.0));
+            plan.edit_file(host, &cx.on(host).stat(&self.0).await?, before, after, cx.kept(ABOUT.kind, &self.0));
             // An undo would restart all members without a wait, for a list that is wrong.
             plan.undo.clear();
             plan.view.undo.actions.clear();

@@ -37,9 +37,9 @@ pub async fn is_ours(cx: &Ctx, node: &Node) -> Result<bool> {
     let kube = &cx.cluster.kube;
     let ca = cx.cluster.kube.ca();
     let (ours, theirs, dir) = tokio::try_join!(
-        cx.stat_one(&cx.source().name, &ca),
-        cx.stat_one(&node.name, &ca),
-        cx.list_tree(&node.name, &kube.dir)
+        cx.on(&cx.source().name).stat(&ca),
+        cx.on(&node.name).stat(&ca),
+        cx.on(&node.name).tree(&kube.dir)
     )?;
     Ok(theirs.kind == FileKind::File
         && theirs.sha256 == ours.sha256

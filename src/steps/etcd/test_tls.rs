@@ -4,8 +4,8 @@ use std::sync::{Arc, Mutex};
 
 use crate::{
     actions::test_tls::RunTlsTest,
-    inspect::UnitState,
     remote::{
+        UnitState,
         etcd::{Member, Membership},
         locked,
     },
@@ -25,7 +25,7 @@ impl StepOn<Node> for TestTls {
     type State = (Membership, UnitState);
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
-        Ok((cx.members_at_join().await?, cx.unit(&node.name, &cx.cluster.etcd.unit).await?))
+        Ok((cx.members_at_join().await?, cx.on(&node.name).unit(&cx.cluster.etcd.unit).await?))
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, (members, unit): &Self::State) -> Probe {

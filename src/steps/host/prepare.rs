@@ -1,6 +1,6 @@
 //! Prepares a new master's firewall, SELinux and hostname.
 
-use crate::{cluster::FirewallChoice, inspect::Facts, steps::prelude::*};
+use crate::{cluster::FirewallChoice, remote::Facts, steps::prelude::*};
 
 pub const ABOUT: About = About::new("etcd.host", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
 
@@ -20,7 +20,7 @@ impl StepOn<Node> for PrepareHost {
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         // With a port, facts include the firewalls.
-        let facts = cx.facts(&node.name, &[cx.cluster.etcd.peer_port], Vec::new()).await?;
+        let facts = cx.on(&node.name).facts(&[cx.cluster.etcd.peer_port], Vec::new()).await?;
         let cluster = &cx.cluster;
         let hostname = cluster.set_hostname && facts.hostname != node.name.as_str();
         let mut changes = Changes { hostname, ..Changes::default() };
@@ -32,8 +32,7 @@ impl StepOn<Node> for PrepareHost {
             FirewallChoice::OpenPorts => {
                 // etcd's client and peer port, the apiserver's and kubelet's.
                 let ports = vec![cluster.etcd.client_port, cluster.etcd.peer_port, cluster.kube.api_port, 10250];
-                let out = cx.remote.ok(&node.name, &Look::PortsMissing { ports }).await?;
-                changes.ports = out.text().lines().filter_map(|l| l.trim().parse().ok()).collect();
+                changes.ports = cx.on(&node.name).closed_ports(ports).await?;
             }
             FirewallChoice::Keep => {}
         }

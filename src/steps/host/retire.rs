@@ -53,9 +53,9 @@ impl StepOn<Node> for Retire {
             let why = trs!("if another voter fails during this step, etcd loses quorum");
             findings.push(Finding::block(None, unhealthy(member), why, trs!("fix the unhealthy member first")));
         }
-        let mut only_here = cx.stat(&node.name, key_paths(cx)).await?;
+        let mut only_here = cx.on(&node.name).stat_all(key_paths(cx)).await?;
         for master in cx.answering() {
-            let there = cx.stat(&master.name, key_paths(cx)).await?;
+            let there = cx.on(&master.name).stat_all(key_paths(cx)).await?;
             only_here.retain(|key| key.kind == FileKind::File && there.iter().all(|other| other.sha256 != key.sha256));
         }
         findings.extend(only_here.iter().map(|key| {

@@ -80,7 +80,7 @@ impl SetEndpoint {
     async fn check_from(&self, cx: &Ctx, node: &Node) -> Result<Option<Finding>> {
         let host = &node.name;
         let client = cx.client().await?;
-        let ca = cx.cert(&cx.source().name, &cx.cluster.kube.ca()).await?;
+        let ca = cx.on(&cx.source().name).need_cert(&cx.cluster.kube.ca()).await?;
         let served = served_to(&cx.remote, host, &client, &self.host, self.port).await?;
         if served.iter().any(|(_, served)| served.cert.is_from(&ca)) {
             return Ok(None);
@@ -101,13 +101,13 @@ impl SetEndpoint {
         for master in serving(cx) {
             let host = &master.name;
             let path = cert_path(cx, &master.name).await?;
-            let cert = cx.cert(host, &path).await?;
+            let cert = cx.on(host).need_cert(&path).await?;
             ports.push(ServedFrom { host: host.clone(), port: own(&cx.cluster, master), file: path.clone() });
             let wanted = with_added(&cert.sans, &san);
             let sans = SanDiff::between(&cert.sans, &wanted);
             if !sans.is_same() {
                 let ca = Ca { host: host.clone(), cert: kube.ca(), key: kube.pki.join("ca.key") };
-                plan.add(cx.reissue(&ABOUT, ca, host, &cx.stat_one(host, &path).await?, wanted));
+                plan.add(cx.reissue(&ABOUT, ca, host, &cx.on(host).stat(&path).await?, wanted));
                 let host = host.clone();
                 let notes = vec![key_note(&cert)];
                 plan.view.certs.push(CertChange {

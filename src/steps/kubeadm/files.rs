@@ -77,7 +77,7 @@ fn named_by_flags(cx: &Ctx, host: &HostName) -> BTreeSet<PathBuf> {
 async fn find_source(cx: &Ctx) -> Result<Option<(HostName, Vec<FileState>)>> {
     let paths: Vec<_> = SHARED.iter().map(|name| cx.cluster.kube.pki.join(name)).collect();
     for master in cx.answering() {
-        let files = cx.stat(&master.name, paths.clone()).await?;
+        let files = cx.on(&master.name).stat_all(paths.clone()).await?;
         if files.iter().all(|file| file.kind == FileKind::File) {
             return Ok(Some((master.name.clone(), files)));
         }
@@ -106,9 +106,9 @@ impl StepOn<Node> for Files {
                 trs!("restore the missing files on one master, then run again"),
             )));
         };
-        let named = cx.stat(&from, named_by_flags(cx, &from).into_iter().collect()).await?;
+        let named = cx.on(&from).stat_all(named_by_flags(cx, &from).into_iter().collect()).await?;
         theirs.extend(named.into_iter().filter(|file| file.kind == FileKind::File));
-        let mine = cx.stat(host, theirs.iter().map(|file| file.path.clone()).collect()).await?;
+        let mine = cx.on(host).stat_all(theirs.iter().map(|file| file.path.clone()).collect()).await?;
         let files: Vec<Pair> = theirs.into_iter().zip(mine).collect();
         let foreign = files
             .iter()
@@ -148,7 +148,7 @@ impl StepOn<Node> for Files {
         files.retain(|(theirs, mine)| theirs.sha256 != mine.sha256);
         let dirs: BTreeSet<_> = files.iter().filter_map(|(theirs, _)| theirs.path.parent()).collect();
         let dirs = cx.absent(host, dirs.into_iter().map(Path::to_owned).collect()).await?;
-        for dir in cx.stat(&from, dirs.clone()).await? {
+        for dir in cx.on(&from).stat_all(dirs.clone()).await? {
             plan.run(host, Do::MakeDir { path: dir.path.clone(), mode: dir.mode, owner: dir.owner() });
         }
         let copies = files.iter().map(|(theirs, _)| CopyFile { secret: true, ..cx.copy(&ABOUT, &from, theirs, host) });

@@ -40,7 +40,7 @@ impl Ctx {
 
     /// Those of these paths that do not exist. An undo may remove only them.
     pub async fn absent(&self, host: &HostName, paths: Vec<PathBuf>) -> Result<Vec<PathBuf>> {
-        let states = self.stat(host, paths).await?.into_iter();
+        let states = self.on(host).stat_all(paths).await?.into_iter();
         Ok(states.filter(|state| state.kind == FileKind::Absent).map(|state| state.path).collect())
     }
 
@@ -51,7 +51,7 @@ impl Ctx {
         };
         let source = &self.source().name;
         let kubeconfig = self.join_dir().join("admin.conf");
-        let theirs = self.stat_one(source, &self.cluster.kube.admin_conf).await?;
+        let theirs = self.on(source).stat(&self.cluster.kube.admin_conf).await?;
         let config = join_configuration(self, node, &settings, &kubeconfig).await?;
         plan.add(Join {
             host: node.name.clone(),
@@ -110,7 +110,7 @@ pub async fn runtime_socket(cx: &Ctx, kubelet: &Component) -> Result<Option<Stri
         return Ok(Some(socket.clone()));
     }
     let Some(path) = kubelet.file("config") else { return Ok(None) };
-    let text = cx.read_text(&cx.source().name, &path).await?.unwrap_or_default();
+    let text = cx.on(&cx.source().name).text(&path).await?.unwrap_or_default();
     let config = yaml::parse::<Value>(&text).unwrap_or_default();
     Ok(config["containerRuntimeEndpoint"].as_str().filter(|socket| !socket.is_empty()).map(str::to_owned))
 }

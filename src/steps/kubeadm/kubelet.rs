@@ -3,12 +3,11 @@
 use super::files::manifest;
 use crate::{
     actions::kube::KubeUndo,
-    inspect::{
+    inspect::kubeadm::{CONTROL_PLANE, differences},
+    remote::{
         UnitState,
-        kubeadm::{CONTROL_PLANE, differences},
+        op::{JoinPhase, UnitVerb},
     },
-    remote::op::JoinPhase,
-    remote::op::UnitVerb,
     steps::{control_plane::shared_keys::find_pod, prelude::*},
 };
 
@@ -92,7 +91,7 @@ impl StepOn<Node> for Kubelet {
         let host = &node.name;
         let unit = kube.kubelet_unit();
         let config = kube.dir.join("kubelet.conf");
-        tokio::try_join!(cx.unit(host, &unit), cx.stat_one(host, &config))
+        Ok(tokio::try_join!(cx.on(host).unit(&unit), cx.on(host).stat(&config))?)
     }
 
     fn probe(&self, _: &Ctx, _: &Node, (unit, config): &Self::State) -> Probe {

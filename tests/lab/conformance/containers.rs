@@ -47,7 +47,7 @@ async fn components(side: &Side, host: &str) -> String {
         let flags = Some(flags).filter(|_| matches!(program, Program::Etcd | Program::Apiserver));
         format!("{} {runs:?} {ports:?} {flags:?}", program.name())
     };
-    match read_components(&side.looking(), &HostName::new(host)).await {
+    match read_components(&side.reader(), &HostName::new(host)).await {
         Ok(found) => {
             let mut lines: Vec<_> = found.iter().map(line).collect();
             lines.sort_unstable();
@@ -90,7 +90,7 @@ async fn tried(twin: &mut Twin) {
     let mut good = String::new();
     for side in [&twin.lab, &twin.practice] {
         let read = Look::ReadFile { path: CONF.into() };
-        let out = side.looking().ok(&HostName::new("node01"), &read).await.expect("nginx.conf");
+        let out = side.reader().ok(&HostName::new("node01"), &read).await.expect("nginx.conf");
         good = out.text().into_owned();
     }
     let op = |name: &str, file: &str, content: &str| Put::TestNginx {
@@ -143,7 +143,7 @@ async fn followed(twin: &mut Twin) {
 /// The path is the runtime's.
 async fn first_line(side: &Side) -> String {
     let (into, out_of) = tokio::io::duplex(64 << 10);
-    let looking = side.looking();
+    let looking = side.reader();
     let op = follow("kube-scheduler");
     let host = HostName::new("master01");
     let io = Io { stdout: Some(Box::pin(into)), ..Io::default() };

@@ -47,7 +47,7 @@ async fn stored_members(twin: &mut Twin) {
     twin.op("no data", "master01", look("/var/lib/none")).await;
     twin.both("the member in a data directory", |side| async move {
         let host = HostName::new("master02");
-        let out = side.looking().ok(&host, &look("/var/lib/etcd")).await.expect("an answer");
+        let out = side.reader().ok(&host, &look("/var/lib/etcd")).await.expect("an answer");
         let stored = StoredMember::parse(&out.text());
         let seen = side.etcd.look().await.expect("members");
         assert_eq!(stored, seen.on(&host).map(|own| StoredMember { cluster: seen.cluster_id, member: own.id }));
@@ -253,7 +253,7 @@ async fn client(side: &Side, host: &str) -> Client {
     let address = side.cluster.node(&HostName::new(host)).expect("a host").address;
     let node = &side.cluster.masters.keep[0];
     let pair = banister::cluster::EtcdPair::Client;
-    let tls = banister::remote::etcd::client_of(&side.cluster, &side.looking(), node, pair).await.expect("a pair");
+    let tls = banister::remote::etcd::client_of(&side.cluster, &side.reader(), node, pair).await.expect("a pair");
     let remote = side.remote.clone();
     let via = HostName::new(host);
     let connector = tower::service_fn(move |_: Uri| {

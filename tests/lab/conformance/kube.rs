@@ -418,7 +418,7 @@ async fn refused(twin: &mut Twin) {
 }
 
 async fn roots(side: &Side, path: &str) -> TlsClient {
-    let ca = side.looking().ok(&HostName::new("master01"), &Look::ReadFile { path: path.into() }).await.expect(path);
+    let ca = side.reader().ok(&HostName::new("master01"), &Look::ReadFile { path: path.into() }).await.expect(path);
     TlsClient::new(Roots::from_pem(&ca.stdout).expect("a CA"))
 }
 

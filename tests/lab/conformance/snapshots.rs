@@ -137,10 +137,10 @@ async fn run_tls_test(side: &Side, op: Do) -> String {
     let io = Io { stdin: Some(Box::pin(input)), ..Io::default() };
     let looking = async {
         let node = &side.cluster.masters.keep[0];
-        let client = client_of(&side.cluster, &side.looking(), node, EtcdPair::Client).await.expect("a pair");
+        let client = client_of(&side.cluster, &side.reader(), node, EtcdPair::Client).await.expect("a pair");
         let served = |port| {
             let client = client.clone();
-            let remote = side.looking();
+            let remote = side.reader();
             async move {
                 let port = Target { address: node.address, port };
                 match handshake::check_served(&remote, &client, &node.name, port, None).await {

@@ -46,7 +46,7 @@ async fn mentions(twin: &mut Twin) {
 }
 
 async fn packed(side: &Side, op: &Look) -> Vec<u8> {
-    let out = side.looking().run(&HostName::new(HOST), op, Io::default()).await.expect("a stream");
+    let out = side.reader().run(&HostName::new(HOST), op, Io::default()).await.expect("a stream");
     assert_eq!(out.status, 0, "{}", out.stderr);
     out.stdout.to_vec()
 }

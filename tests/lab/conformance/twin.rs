@@ -10,7 +10,7 @@ use banister::{
         world::World,
     },
     remote::{
-        Do, Io, Look, Looking, NoOperator, Op, Put, Reader, SharedRemote,
+        Do, Io, Look, NoOperator, Op, Put, Reader, SharedRemote, Stdin,
         etcd::{EtcdAccess, EtcdApi, client_of},
         kube::{ApiAt, KubeApi},
         run_ok,
@@ -135,7 +135,7 @@ operations! {
 impl Side {
     async fn of(cluster: &Arc<Cluster>, remote: SharedRemote, kube: bool) -> Self {
         let first = &cluster.masters.keep[0];
-        let tls = client_of(cluster, &Looking::new(remote.clone()), first, EtcdPair::Client)
+        let tls = client_of(cluster, &Reader::new(remote.clone()), first, EtcdPair::Client)
             .await
             .expect("etcd's client pair");
         let access = EtcdAccess {
@@ -158,8 +158,8 @@ impl Side {
         Self { cluster: cluster.clone(), remote, etcd, kube }
     }
 
-    pub fn looking(&self) -> Looking {
-        Looking::new(self.remote.clone())
+    pub fn reader(&self) -> Reader {
+        Reader::new(self.remote.clone())
     }
 
     /// Kubernetes' API; only cases of a lab that has it ask for it.
@@ -169,7 +169,7 @@ impl Side {
 
     /// An operation's answer: status, standard output and standard error, or why there is none.
     pub async fn run(&self, host: &str, op: impl Into<Op>, input: Option<&[u8]>, norms: &[Norm]) -> String {
-        let stdin = input.map(|i| -> Reader { Box::pin(std::io::Cursor::new(i.to_vec())) });
+        let stdin = input.map(|i| -> Stdin { Box::pin(std::io::Cursor::new(i.to_vec())) });
         let io = Io { stdin, deadline: Some(REST), ..Io::default() };
         let done = self.remote.run(&HostName::new(host), &op.into(), io).await;
         match done {

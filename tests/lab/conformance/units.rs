@@ -103,7 +103,7 @@ async fn followed(twin: &mut Twin) {
 
 async fn follow(side: &Side) -> String {
     let (into, out_of) = tokio::io::duplex(64 << 10);
-    let looking = side.looking();
+    let looking = side.reader();
     let op = Look::FollowLog { unit: UNIT.into(), lines: 1 };
     let host = HostName::new(HOST);
     let io = Io { stdout: Some(Box::pin(into)), ..Io::default() };

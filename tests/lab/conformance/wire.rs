@@ -37,8 +37,9 @@ const WHO: [Who; 6] = [
 impl Who {
     async fn client(self, side: &Side) -> TlsClient {
         let host = HostName::new("master01");
-        let read =
-            async |path: &str| side.looking().read_secret(&host, Path::new(path)).await.expect(path).expose().to_vec();
+        let read = async |path: &str| {
+            side.reader().on(&host).need_secret(Path::new(path)).await.expect(path).expose().to_vec()
+        };
         let client = TlsClient::new(Roots::from_pem(&read(self.ca).await).expect("a CA"));
         let Some((cert, key)) = self.pair else { return client };
         let pair = ClientIdentity::from_pem(&read(cert).await, &SecretBytes::new(read(key).await));
@@ -73,9 +74,9 @@ pub async fn all(twin: &mut Twin) {
             for port in [2379, 2380] {
                 let from = &side.cluster.masters.keep[1];
                 let to = &side.cluster.masters.keep[2];
-                let client = banister::remote::etcd::client_of(&side.cluster, &side.looking(), from, pair).await;
+                let client = banister::remote::etcd::client_of(&side.cluster, &side.reader(), from, pair).await;
                 let asked = match client {
-                    Ok(client) => banister::actions::handshake::ask(&side.looking(), &client, from, to, port).await,
+                    Ok(client) => banister::actions::handshake::ask(&side.reader(), &client, from, to, port).await,
                     Err(e) => Err(e.to_string()),
                 };
                 let _ = writeln!(told, "{pair} {port} {asked:?}");

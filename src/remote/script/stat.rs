@@ -1,26 +1,80 @@
-//! Parses the output of read-only operations, and removes control characters because the text comes from a host.
+//! Type, mode, owner and checksum of files: the scripts that list them, and their parser.
 
-use super::{FileKind, FileState, UnitState};
-use crate::remote::{clean, etcd::Version};
+use std::path::{Path, PathBuf};
 
-/// Error about a line of a host's answer.
-pub(super) fn bad_line(raw: &str, why: &str) -> String {
-    let shown: String = clean::line(raw).chars().take(120).collect();
-    tr!(
-        "line {shown} cannot be parsed: {why}; run the same command on the host and compare",
-        shown = format_args!("{shown:?}"),
-        why
+use super::shell::{bad_line, qp, qps};
+use crate::remote::{clean, op::Owner};
+
+/// A file or directory on a host.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FileState {
+    pub path: PathBuf,
+    /// If the path is a link, this and all fields below describe its target.
+    pub kind: FileKind,
+    pub link: bool,
+    pub mode: u32,
+    pub user: String,
+    pub group: String,
+    /// In bytes.
+    pub size: u64,
+    /// Time of the last change of its content, in seconds since the epoch.
+    pub changed: i64,
+    /// sha256 of a regular file's content, in lowercase hex.
+    pub sha256: Option<String>,
+}
+
+impl FileState {
+    /// Whether it is a file that everyone can write.
+    pub fn is_open_to_all(&self) -> bool {
+        self.kind == FileKind::File && self.mode & 0o002 != 0
+    }
+
+    pub fn owner(&self) -> Owner {
+        Owner { user: self.user.clone(), group: self.group.clone() }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FileKind {
+    Absent,
+    File,
+    Dir,
+    /// A symbolic link without a target.
+    Link,
+    Other,
+}
+
+/// `st PATH` prints the line that [`Look::Stat`](crate::remote::Look::Stat) describes. Returns 1 if the path does not exist, or is
+/// removed during the check.
+const STAT_LINE: &str = r#"st() {
+  o=-L
+  if [ -f "$1" ]; then t=file; elif [ -d "$1" ]; then t=dir; elif [ -e "$1" ]; then t=other
+  elif [ -L "$1" ]; then t=link; o=; else return 1; fi
+  h=-; [ $t != file ] || h=$(sha256sum < "$1" | cut -c1-64)
+  if [ -L "$1" ] && [ $t != link ]; then t=link:$t; fi
+  s=$(stat $o -c '%a %U %G %s %Y' -- "$1") || { if [ -e "$1" ] || [ -L "$1" ]; then exit 1; else return 1; fi; }
+  printf '%s %s %s %s\n' $t "$s" "$h" "$1"
+}"#;
+
+pub fn stat(paths: &[PathBuf]) -> String {
+    format!("{STAT_LINE}\nfor p in {}; do st \"$p\" || printf 'absent - - - - - - %s\\n' \"$p\"; done", qps(paths))
+}
+
+pub fn list_tree(dir: &Path) -> String {
+    format!(
+        "{STAT_LINE}\n[ -d {d} ] || exit 0\nfind -H {d} -mindepth 1 ! -name '*\n*' | sort | while IFS= read -r p; do st \"$p\" || :; done",
+        d = qp(dir)
     )
 }
 
 /// Parses the output of [`Look::Stat`](crate::remote::Look::Stat) and [`Look::ListTree`](crate::remote::Look::ListTree). Each
 /// line is `type mode user group size mtime sha256 path`, with `-` for a field that does not apply. The mode is octal,
 /// and the path can contain spaces.
-pub fn file_states(stdout: &str) -> Result<Vec<FileState>, String> {
-    stdout.lines().filter(|l| !l.is_empty()).map(file_state).collect()
+pub fn parse(stdout: &str) -> Result<Vec<FileState>, String> {
+    stdout.lines().filter(|l| !l.is_empty()).map(parse_line).collect()
 }
 
-fn file_state(raw: &str) -> Result<FileState, String> {
+fn parse_line(raw: &str) -> Result<FileState, String> {
     let bad = |why| bad_line(raw, why);
     let fields: Vec<&str> = raw.splitn(8, ' ').collect();
     let [kind, mode, user, group, size, changed, sha256, path] =
@@ -51,35 +105,8 @@ fn file_state(raw: &str) -> Result<FileState, String> {
     Ok(FileState { path: path.into(), kind, link, mode, user, group, size, changed, sha256 })
 }
 
-/// Parses the output of [`Look::UnitState`](crate::remote::Look::UnitState). Missing values stay empty or 0: `NRestarts`
-/// exists since systemd 235.
-pub fn unit_state(stdout: &str) -> UnitState {
-    let mut unit = UnitState::default();
-    for (key, value) in stdout.lines().filter_map(|l| l.split_once('=')) {
-        let value = clean::line(value.trim());
-        match key.trim() {
-            "LoadState" => unit.load = value,
-            "ActiveState" => unit.active = value,
-            // `is-enabled` prints this since systemd 253 if there is no unit file.
-            "UnitFileState" if value == "not-found" => {}
-            "UnitFileState" => unit.enabled = value,
-            "MainPID" => unit.main_pid = value.parse().unwrap_or(0),
-            "NRestarts" => unit.restarts = value.parse().unwrap_or(0),
-            _ => {}
-        }
-    }
-    unit
-}
-
-/// Parses `etcd --version` (`etcd Version: 3.4.23`), the output of [`Look::EtcdVersion`](crate::remote::Look::EtcdVersion).
-pub fn etcd_version(stdout: &str) -> Option<Version> {
-    stdout.lines().find_map(|l| l.split_once("etcd Version:")).and_then(|(_, v)| Version::parse(v))
-}
-
 #[cfg(test)]
 mod tests {
-    use std::path::PathBuf;
-
     use super::*;
 
     const SUM: &str = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
@@ -92,7 +119,7 @@ mod tests {
              absent - - - - - - /nope\n\
              link:dir 755 root root 4096 1 - /etc/etcd\n"
         );
-        let files = file_states(&text).unwrap();
+        let files = parse(&text).unwrap();
         let file = &files[0];
         assert_eq!((file.kind, file.link, file.mode, file.size), (FileKind::File, false, 0o600, 1679));
         assert_eq!((file.user.as_str(), file.group.as_str(), file.sha256.as_deref()), ("etcd", "etcd", Some(SUM)));
@@ -101,7 +128,7 @@ mod tests {
         assert_eq!(files[1].path, PathBuf::from("/tmp/with a blank"));
         assert_eq!((files[2].kind, files[2].size, files[2].user.as_str()), (FileKind::Absent, 0, ""));
         assert_eq!((files[3].kind, files[3].link), (FileKind::Dir, true));
-        assert_eq!(file_states("").unwrap(), []);
+        assert_eq!(parse("").unwrap(), []);
     }
 
     #[test]
@@ -114,31 +141,10 @@ mod tests {
             ("file 600 a b 1 1 -", "too few"),
             ("file 600 a b 1 1 - ", "no path"),
         ] {
-            let error = file_states(line).unwrap_err();
+            let error = parse(line).unwrap_err();
             assert!(error.contains(why), "{line}: {error}");
         }
-        let error = file_states("\u{1b}]0;owned\u{7}bad").unwrap_err();
+        let error = parse("\u{1b}]0;owned\u{7}bad").unwrap_err();
         assert!(error.contains("\"bad\"") && !error.contains('\u{1b}'), "{error}");
-    }
-
-    #[test]
-    fn systemctl_show_becomes_a_unit_state() {
-        let text =
-            "LoadState=loaded\nActiveState=active\nMainPID=742\nNRestarts=2\nUnitFileState=enabled\nResult=success\n";
-        let load = "loaded".into();
-        let active = "active".into();
-        let enabled = "enabled".into();
-        assert_eq!(unit_state(text), UnitState { load, active, enabled, main_pid: 742, restarts: 2 });
-        assert_eq!(unit_state("LoadState=not-found\nMainPID=\n").main_pid, 0);
-        assert_eq!(unit_state("LoadState=not-found\nUnitFileState=not-found\n").enabled, "");
-    }
-
-    #[test]
-    fn the_version_line_is_found_in_etcds_output() {
-        let text =
-            "etcd Version: 3.4.23\nGit SHA: Not provided (use ./build instead of go build)\nGo Version: go1.19.5\n";
-        assert_eq!(etcd_version(text), Some(Version(3, 4, 23)));
-        assert_eq!(etcd_version("etcd Version: 3.6.0-rc.1\n"), Some(Version(3, 6, 0)));
-        assert_eq!(etcd_version("bash: etcd: command not found"), None);
     }
 }
