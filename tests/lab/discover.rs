@@ -19,7 +19,7 @@ use serde_json::Value;
 
 use super::{
     banister::{BINARY, Desk},
-    hosts::{Lab, say, text, wait_for},
+    hosts::{Host, Lab, say, text, wait_for},
     terminal::Terminal,
 };
 
@@ -106,44 +106,41 @@ impl Operator {
     }
 }
 
-#[test]
-fn a_cluster_of_kubeadm() {
-    let lab = Lab::kubeadm();
-    let operator = Operator::of(&lab);
+/// Each host leads to the same healthy cluster of kubeadm.
+pub fn finds_the_cluster_from_each_host(lab: &Lab, operator: &Operator) {
     let healthy = (Some(0), Vec::new());
     for host in lab.nodes() {
         assert_eq!(operator.check(&format!("ops@{}:2222", host.address), &[]), healthy, "from {}", host.name);
     }
-    let first = format!("ops@{}:2222", lab.masters[0].address);
-    assert_eq!(operator.check(&first, &["--save", "prod"]), healthy);
     assert_eq!(operator.check("prod", &[]), healthy, "the saved cluster");
-    let [real, practice] = discovered(&lab, "kubeadm");
+    let [real, practice] = discovered(lab, "kubeadm");
     assert_eq!(real, practice, "the scenario has the same paths, ports and names");
-    through_a_bastion_with_one_password(&lab, &operator);
+    through_a_bastion_with_one_password(lab, operator);
+}
 
-    // The API behind the load balancer knows the masters that etcd on this host no longer names.
-    lab.on("master02", "mv /etc/kubernetes/manifests/etcd.yaml /root");
-    let second = format!("ops@{}:2222", lab.masters[1].address);
+/// The API behind the load balancer knows the masters that etcd on this host no longer names.
+pub fn finds_the_cluster_from_a_master_without_etcd(lab: &Lab, operator: &Operator, master: &Host) {
+    lab.on(&master.name, "mv /etc/kubernetes/manifests/etcd.yaml /root");
+    let address = format!("ops@{}:2222", master.address);
     wait_for("etcd's end", Duration::from_mins(2), || {
-        let (code, found) = operator.check(&second, &[]);
-        let is_down = found.iter().any(|f| f == "blocker etcd.member-down master02");
+        let (code, found) = operator.check(&address, &[]);
+        let is_down = found.contains(&format!("blocker etcd.member-down {}", master.name));
         if code == Some(4) && is_down && !found.iter().any(|f| f.contains("cluster.layout")) {
             Ok(())
         } else {
             Err(format!("{found:#?}"))
         }
     });
+}
 
-    lab.lab(["kill", "master02"]);
-    let dead = |host: &str| format!("blocker host.no-answer {host}");
-    assert_eq!(operator.check(&first, &[]), (Some(4), vec![dead("master02")]));
-    super::masters::replace(&lab, &operator, &lab.masters[1]);
-
-    // Without quorum, etcd still names its members.
-    lab.lab(["kill", "master04"]);
-    lab.lab(["kill", "master03"]);
-    let (code, found) = operator.check(&first, &[]);
-    assert_eq!((code, &found[..2]), (Some(4), &[dead("master03"), dead("master04")][..]), "{found:#?}");
+/// Kills a master, and returns the blockers that the first master then leads to. The dead host comes first.
+pub fn blockers_after_the_death_of(lab: &Lab, operator: &Operator, master: &Host) -> Vec<String> {
+    lab.lab(["kill", &master.name]);
+    let (code, mut found) = operator.check(&format!("ops@{}:2222", lab.masters[0].address), &[]);
+    assert_eq!(code, Some(4), "{found:#?}");
+    assert_eq!(found.first(), Some(&format!("blocker host.no-answer {}", master.name)), "{found:#?}");
+    found.retain(|finding| finding.starts_with("blocker"));
+    found
 }
 
 /// What the second master of the lab leads to, and that of a simulated cluster with the same names and addresses.
@@ -154,7 +151,8 @@ fn discovered(lab: &Lab, scenario: &str) -> [Cluster; 2] {
         let node = |n: &Node| BTreeMap::from([("name", n.name.to_string()), ("address", n.address.to_string())]);
         serde_yaml::to_value(nodes.map(node).collect::<Vec<_>>()).expect("YAML")
     };
-    scenario.cluster.insert("masters".into(), hosts(&mut file.masters.all()));
+    let masters = lab.masters.len() + scenario.new.len();
+    scenario.cluster.insert("masters".into(), hosts(&mut file.masters.all().take(masters)));
     scenario.cluster.insert("workers".into(), hosts(&mut file.workers.iter()));
     let practice = build(&scenario, Options::default()).expect("a practice cluster");
     let ssh = SshRemote::new(&file, Arc::new(NoOperator), None, Environment::of_process("/dev/null".into()));
@@ -245,6 +243,7 @@ systemctl enable --now etcd
 "#;
 
 #[test]
+#[ignore = "another layout; tests/lab/run --all-faults"]
 fn a_single_master_and_then_etcd_elsewhere() {
     let lab = Lab::single_master();
     let operator = Operator::of(&lab);
@@ -280,13 +279,12 @@ fn a_single_master_and_then_etcd_elsewhere() {
     assert_eq!(operator.check(&address, &[]), (Some(0), Vec::new()));
 }
 
-#[test]
-fn settings_in_variables_and_files_named_after_the_host() {
-    let lab = Lab::kubernetes(3, 0, 1);
+/// Gives etcd of the hand-built cluster the files that kubespray makes, then checks the cluster and renews its certificates.
+pub fn finds_settings_in_variables_and_files_named_after_the_host(lab: &Lab) {
     for master in &lab.masters {
         lab.on(&master.name, OTHER_FILES);
     }
-    let operator = Operator::of(&lab);
+    let operator = Operator::of(lab);
     let address = format!("root@{}", lab.masters[1].address);
     wait_for("a check without a blocker", Duration::from_mins(2), || {
         let (code, found) = operator.check(&address, &[]);
@@ -294,7 +292,7 @@ fn settings_in_variables_and_files_named_after_the_host() {
         if code == Some(0) && blockers.is_empty() { Ok(()) } else { Err(format!("{found:#?}")) }
     });
 
-    let [real, practice] = discovered(&lab, "kubespray");
+    let [real, practice] = discovered(lab, "kubespray");
     assert_eq!(real.etcd, practice.etcd, "etcd's files have the same places as in the scenario");
 
     let renew = ["renew", "--all", "--stop-after", "certificate", "--no-tui", "--auto-approve", "reversible"];

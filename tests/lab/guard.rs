@@ -1,16 +1,6 @@
-//! One story on one cluster of kubeadm, with the situations in which a command could make it worse.
+//! Situations in which a command could make a cluster of kubeadm worse. They are parts of its story.
 
-use serde_json::Value;
-
-use super::{
-    discover::Operator,
-    hosts::Lab,
-    masters::{APPLY, LEFT, add, apply_and_edit, assert_done, operator, remove},
-    renew::{KUBECTL, succeeds},
-    writer::Writer,
-};
-
-const UNDO: [&str; 4] = ["undo", "--no-tui", "--auto-approve", "all"];
+use super::{discover::Operator, hosts::Lab, masters::{LEFT, UNDO, add, apply_and_edit, assert_done, make_busy, remove}, reader::Reader, renew::succeeds};
 
 /// kubelet then makes no pair of its own, and does not start without these files.
 const NAME_THE_PAIR: &str = r"cd /var/lib/kubelet
@@ -29,7 +19,7 @@ fn assert_undo_is_blocked(lab: &Lab, operator: &Operator, reason: &str) {
     assert_eq!((files(lab), lab.members()), before);
 }
 
-fn a_renewal_keeps_the_pair_that_kubelet_needs(lab: &Lab, operator: &Operator) {
+pub fn a_renewal_keeps_the_pair_that_kubelet_needs(lab: &Lab, operator: &Operator) {
     lab.on("node01", NAME_THE_PAIR);
     let pair = || lab.on("node01", "cd /var/lib/kubelet/pki; sha256sum kubelet.crt kubelet.key");
     let before = pair();
@@ -41,7 +31,7 @@ fn a_renewal_keeps_the_pair_that_kubelet_needs(lab: &Lab, operator: &Operator) {
     succeeds(lab, &format!(": </dev/tcp/{}/10250", lab.workers[0].address));
 }
 
-fn no_old_certificate_returns_to_a_new_key(lab: &Lab, operator: &Operator) {
+pub fn no_old_certificate_returns_to_a_new_key(lab: &Lab, operator: &Operator) {
     for master in &lab.masters {
         lab.on(&master.name, "kubeadm certs renew all");
     }
@@ -49,7 +39,7 @@ fn no_old_certificate_returns_to_a_new_key(lab: &Lab, operator: &Operator) {
     assert_eq!(operator.check("prod", &[]).0, Some(0));
 }
 
-fn an_add_that_another_machine_has_finished_is_not_undone(lab: &Lab, first: &Operator, second: &Operator) {
+pub fn an_add_that_another_machine_has_finished_is_not_undone(lab: &Lab, first: &Operator, second: &Operator) {
     let new = &lab.new_masters[0];
     for operator in [first, second] {
         add(operator, new);
@@ -62,44 +52,23 @@ fn an_add_that_another_machine_has_finished_is_not_undone(lab: &Lab, first: &Ope
     assert_eq!(lab.members().0, ["master01", "master02", "master03", "master04"]);
 }
 
-fn a_member_with_a_dns_name_leaves_with_its_host(lab: &Lab, operator: &Operator) {
+pub fn a_living_master_with_a_dns_name_leaves_unnoticed(lab: &Lab, operator: &Operator) {
     let old = &lab.masters[1];
+    make_busy(lab, &[&lab.masters[0], &lab.masters[2], &lab.new_masters[0]]);
     let list = lab.lab(["etcdctl", "member", "list"]);
     let id = list.lines().find(|line| line.contains(&old.name)).and_then(|line| line.split(',').next());
     lab.lab(["etcdctl", "member", "update", id.expect("its member"), "--peer-urls=https://master02:2380"]);
     remove(operator, old);
+    let client = Reader::writing(lab, "node01");
     apply_and_edit(lab, operator, &old.name, [&format!("server {}:6443;", old.address), ""])
         .saying("backup.snapshot: done")
         .saying("master.drain@master02: done")
+        .saying("default/moved-")
         .saying("master.retire@master02: done");
+    client.assert_written("master04");
+    assert_eq!(client.end(), Vec::<String>::new(), "requests that failed");
     assert_eq!(lab.members().0, ["master01", "master03", "master04"]);
     assert_eq!(lab.on(&old.name, LEFT), "");
     lab.on(&old.name, "ls /root/backup/*/removed/etcd/member/snap/db");
     assert_done(lab, operator, &["master01", "master03", "master04"]);
-}
-
-#[test]
-fn no_command_makes_the_cluster_worse() {
-    let lab = Lab::kubeadm();
-    let names = lab.on("master01", "grep master02 /etc/hosts");
-    lab.on("master04", &format!("echo '{}' >>/etc/hosts", names.trim()));
-    let first = operator(&lab);
-    let second = operator(&lab);
-    let writer = Writer::start(&lab);
-    a_renewal_keeps_the_pair_that_kubelet_needs(&lab, &first);
-    no_old_certificate_returns_to_a_new_key(&lab, &first);
-    an_add_that_another_machine_has_finished_is_not_undone(&lab, &first, &second);
-    first.desk.run(&APPLY, "prod".as_ref()).with_code(0);
-    a_member_with_a_dns_name_leaves_with_its_host(&lab, &first);
-    succeeds(&lab, &format!("[ $({KUBECTL} get nodes | grep -cw Ready) = 4 ]"));
-    writer.end().assert_on_each(&lab, &[&lab.masters[0], &lab.masters[2], &lab.new_masters[0]]);
-
-    let report = first.desk.run(&["report", "-o", "json"], "prod".as_ref()).with_code(0);
-    let report: Value = serde_json::from_str(&report.said).expect("JSON");
-    let runs = report["runs"].as_array().expect("runs");
-    let steps: Vec<_> =
-        runs.iter().flat_map(|run| run["steps"].as_array().expect("steps")).map(|s| &s["step"]).collect();
-    for step in ["certs.renew", "kubeadm.kubelet@master04", "master.retire@master02"] {
-        assert!(steps.contains(&&Value::from(step)), "{step} is missing in {steps:?}");
-    }
 }

@@ -10,6 +10,7 @@ mod discover;
 mod etcd;
 mod guard;
 mod hosts;
+mod kubeadm;
 mod kubernetes;
 mod masters;
 mod matrix;

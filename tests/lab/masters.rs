@@ -18,6 +18,8 @@ use super::{
 
 pub const APPLY: [&str; 4] = ["apply", "--no-tui", "--auto-approve", "all"];
 
+pub const UNDO: [&str; 4] = ["undo", "--no-tui", "--auto-approve", "all"];
+
 const REPLACE: [&str; 6] = ["apply", "--no-tui", "--auto-approve", "all", "--powered-off", "master01"];
 
 /// Prints what is left of a master.
@@ -26,7 +28,6 @@ pub const LEFT: &str = "ls -A /etc/kubernetes; pidof etcd kubelet kube-apiserver
 const KUBEADM_AGREES: &str =
     "kubeadm certs check-expiration && kubeadm upgrade node --dry-run --ignore-preflight-errors all";
 
-/// Gives master02 a pod, and makes it the leader of etcd.
 const MAKE_BUSY: &str = r#"set -e
 $k taint node master02 node-role.kubernetes.io/control-plane-
 $k cordon node01
@@ -55,7 +56,7 @@ pub fn remove(operator: &Operator, Host { name, .. }: &Host) {
 }
 
 /// Edits the file in place, because the container has mounted it.
-fn edit_balancer(lab: &Lab, from: &str, to: &str) {
+pub fn edit_balancer(lab: &Lab, from: &str, to: &str) {
     let path = lab.state().join("kube/balancer.conf");
     let text = std::fs::read_to_string(&path).expect("its settings");
     std::fs::write(path, text.replace(from, to)).expect("a file");
@@ -82,16 +83,24 @@ pub fn apply_and_edit(lab: &Lab, operator: &Operator, off: &str, [from, to]: [&s
         .with_code(0)
 }
 
-/// The first empty host replaces a master of kubeadm that was killed.
-pub fn replace(lab: &Lab, operator: &Operator, dead: &Host) {
-    let new = &lab.new_masters[0];
+/// An empty host replaces a master of kubeadm that was killed.
+pub fn replace(lab: &Lab, operator: &Operator, dead: &Host, new: &Host) {
     remove(operator, dead);
     add(operator, new);
     operator.desk.run(&APPLY, "prod".as_ref()).with_code(4).saying(&format!("add --powered-off {}", dead.name));
     apply_and_edit(lab, operator, &dead.name, [&dead.address.to_string(), &new.address.to_string()])
-        .saying("balancer.update@master04: done");
-    let staying = lab.masters.iter().filter(|master| *master != dead).chain([new]);
-    assert_done(lab, operator, &staying.map(|master| master.name.as_str()).collect::<Vec<_>>());
+        .saying(&format!("balancer.update@{}: done", new.name));
+}
+
+/// Gives master02 of kubeadm a pod, and makes it the leader of etcd.
+pub fn make_busy(lab: &Lab, other_masters: &[&Host]) {
+    let endpoints: Vec<_> = other_masters.iter().map(|master| format!("{}:2379", master.address)).collect();
+    lab.on("master02", &format!("k='{KUBECTL}' image={PAUSE} endpoints={}\n{MAKE_BUSY}", endpoints.join(",")));
+}
+
+/// Takes the entries of removed masters out of the cluster file.
+pub fn delete_old_entries(operator: &Operator) {
+    operator.edit("prod", |text| text.split_inclusive('\n').filter(|line| !line.contains("remove: true")).collect());
 }
 
 /// Kills ten runs, each at a random time in one of its first `actions` actions.
@@ -270,7 +279,7 @@ fn three_masters_of_kubeadm_become_five_despite_crashes_and_kubeadm_adds_a_sixth
         (lab.members(), new.iter().map(|host| lab.on(&host.name, &state)).collect::<Vec<_>>())
     };
     let undisturbed = apply();
-    operator.desk.run(&["undo", "--no-tui", "--auto-approve", "all"], "prod".as_ref()).with_code(0);
+    operator.desk.run(&UNDO, "prod".as_ref()).with_code(0);
     assert_eq!(lab.members().0.len(), 3);
     crash_ten_times(&operator, &APPLY, 2);
     assert_eq!(apply(), undisturbed);
@@ -307,7 +316,7 @@ fn a_master_of_kubeadm_gets_the_old_name_and_address() {
 }
 
 #[test]
-#[ignore = "too long for CI on a bare machine; tests/lab/run --all-faults runs it"]
+#[ignore = "7 minutes; tests/lab/run --all-faults"]
 fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
     let lab = Lab::kubeadm();
     let ([dead, living, staying], [new]) = (&lab.masters[..], &lab.new_masters[..]) else { panic!("other hosts") };
@@ -316,7 +325,8 @@ fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
     lab.lab(["kill", &dead.name]);
     writer.goes_on(10);
     let client = Reader::writing(&lab, "node01");
-    replace(&lab, &operator, dead);
+    replace(&lab, &operator, dead, new);
+    assert_done(&lab, &operator, &["master02", "master03", "master04"]);
     lab.on(&new.name, KUBEADM_AGREES);
     client.assert_written(&new.name);
     client.end();
@@ -331,12 +341,9 @@ fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
     operator.desk.run(&APPLY, "prod".as_ref()).with_code(0).saying("master.retire@master01: done");
     assert_done(&lab, &operator, &["master02", "master03", "master04"]);
 
-    operator.edit("prod", |text| text.split_inclusive('\n').filter(|line| !line.contains("remove: true")).collect());
+    delete_old_entries(&operator);
     remove(&operator, living);
-    lab.on(
-        &living.name,
-        &format!("k='{KUBECTL}' image={PAUSE} endpoints={}:2379,{}:2379\n{MAKE_BUSY}", staying.address, new.address),
-    );
+    make_busy(&lab, &[staying, new]);
     let reader = Reader::writing(&lab, "node01");
     let removed = apply_and_edit(&lab, &operator, &dead.name, [&format!("server {}:6443;", living.address), ""]);
     reader.assert_written(&new.name);
@@ -348,7 +355,7 @@ fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
 }
 
 #[test]
-#[ignore = "too long for CI on a bare machine; tests/lab/run --all-faults runs it"]
+#[ignore = "7 minutes; tests/lab/run --all-faults"]
 fn one_master_without_an_endpoint_becomes_three_despite_crashes_and_one_again() {
     let lab = Lab::fresh(&["--kubeadm", "--no-endpoint", "--bare", "2", "--workers", "1"]);
     let operator = operator(&lab);
@@ -387,7 +394,7 @@ fn one_master_without_an_endpoint_becomes_three_despite_crashes_and_one_again() 
     }
     succeeds(&lab, &format!("[ $({KUBECTL} get configmaps -A -o yaml | grep -c api.example.com:6443) = 3 ]"));
 
-    operator.desk.run(&["undo", "--no-tui", "--auto-approve", "all"], "prod".as_ref()).with_code(0);
+    operator.desk.run(&UNDO, "prod".as_ref()).with_code(0);
     assert_eq!(lab.members(), (vec!["master01".to_owned()], 0));
     assert_eq!(files(), before);
     writer.end().assert_on_each(&lab, &[&lab.masters[0]]);

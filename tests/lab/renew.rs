@@ -140,18 +140,17 @@ fn while_clients_work(lab: &Lab, operator: &Operator, address: &str) {
     assert_eq!(operator.check(address, &[]).0, Some(0));
 }
 
-#[test]
-fn kubeadm_while_valid_and_after_expiry_and_a_reboot() {
-    let lab = Lab::kubeadm();
+/// Renews the certificates of a cluster of kubeadm twice: while they are valid, and after they have expired.
+pub fn while_valid_and_after_expiry_and_a_reboot(lab: &Lab) {
     // No flag of the first master names another host.
-    let operator = Operator::of(&lab);
+    let operator = Operator::of(lab);
     let address = format!("ops@{}:2222", lab.masters[0].address);
     lab.on("master01", "install -D -o ops -m 600 /etc/kubernetes/admin.conf /home/ops/.kube/config");
-    start_pod(&lab, "first");
-    let pod = first_pod(&lab);
-    while_clients_work(&lab, &operator, &address);
+    start_pod(lab, "first");
+    let pod = first_pod(lab);
+    while_clients_work(lab, &operator, &address);
 
-    expire(&lab);
+    expire(lab);
     // No kubelet starts any more, and so nothing else does.
     for host in lab.nodes() {
         lab.lab(["kill", &host.name]);
@@ -160,20 +159,20 @@ fn kubeadm_while_valid_and_after_expiry_and_a_reboot() {
         lab.lab(["start", &host.name]);
     }
     for host in lab.nodes() {
-        succeeds(&lab, &format!(": </dev/tcp/{}/2222", host.address));
+        succeeds(lab, &format!(": </dev/tcp/{}/2222", host.address));
     }
     let (code, found) = operator.check(&address, &[]);
     assert_eq!((code, found.first().map(String::as_str)), (Some(4), Some("blocker cert.expired ")), "{found:#?}");
     renew(&operator, &address, "--within=30", None);
-    assert_everything_runs(&lab, &operator, &address, "kube-proxy");
-    assert_eq!(first_pod(&lab), pod, "it was not evicted");
+    assert_everything_runs(lab, &operator, &address, "kube-proxy");
+    assert_eq!(first_pod(lab), pod, "it was not evicted");
     let days = lab.on("master01", "kubeadm certs check-expiration | grep --count 364d");
     assert_eq!(days.trim(), "11", "kubeadm sees the same certificates");
-    succeeds(&lab, "runuser -u ops -- kubectl --kubeconfig /home/ops/.kube/config get nodes");
+    succeeds(lab, "runuser -u ops -- kubectl --kubeconfig /home/ops/.kube/config get nodes");
 }
 
 #[test]
-#[ignore = "too long for CI on a bare machine; tests/lab/run --all-faults runs it"]
+#[ignore = "another cluster; tests/lab/run --all-faults"]
 fn hand_built_after_expiry_and_a_crash_of_banister() {
     let lab = Lab::kubernetes(3, 0, 1);
     let operator = Operator::of(&lab);

@@ -1,16 +1,17 @@
-//! All phases on real Kubernetes.
+//! The story of a hand-built cluster.
 
 mod outage;
 mod report;
 mod secrets;
+mod screens;
 mod sizes;
-mod wizard;
 mod workers;
 
 use std::collections::BTreeMap;
 
 use crate::{
     banister::Desk,
+    discover,
     hosts::{Lab, say},
     matrix::{KUBERNETES, ScaleOut},
     reader::Reader,
@@ -24,7 +25,7 @@ fn three_masters_become_five_lose_two_for_a_while_and_become_three_again() {
     let desk = Desk::new();
     let pristine = settings(&lab);
     let proxies = workers::files(&lab);
-    wizard::adds_two_masters(&lab, &desk);
+    screens::adds_two_masters(&lab, &desk);
     know_the_new_member(&lab);
     report::names_all_and_no_secret(&lab, &desk);
     assert_desk_is_tidy(&desk, &[]);
@@ -32,6 +33,7 @@ fn three_masters_become_five_lose_two_for_a_while_and_become_three_again() {
     workers::past_bad_ones(&lab, &proxies);
     outage::two_of_five_down(&lab);
     is_undone(&lab, &desk, Writer::start(&lab), &pristine);
+    discover::finds_settings_in_variables_and_files_named_after_the_host(&lab);
 }
 
 #[ignore = "repeats the scale-out; tests/lab/run --all-faults runs it"]

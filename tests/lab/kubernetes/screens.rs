@@ -1,4 +1,4 @@
-//! All phases in the wizard at 80×24, with keys only.
+//! All phases on the screens at 80×24, with keys only.
 
 use std::{
     path::Path,
@@ -16,7 +16,7 @@ use crate::{
     writer::Writer,
 };
 
-/// How long a person takes to read a question: longer than the wizard's guard against a `y` typed too early.
+/// How long a person takes to read a question: longer than the screen's guard against a `y` typed too early.
 const READS: Duration = Duration::from_secs(1);
 
 /// Answers every question with `y` until the run is over. Returns the numbers of all questions and of those with a name.
@@ -63,7 +63,7 @@ fn answer_all(terminal: &Terminal) -> (usize, usize) {
     }
 }
 
-/// From three masters to five in the wizard, while a client writes to etcd and another one reads the API through a worker's
+/// From three masters to five on the screens, while a client writes to etcd and another one reads the API through a worker's
 /// proxy.
 pub fn adds_two_masters(lab: &Lab, desk: &Desk) {
     let modules = ["node01", "node02"].map(|w| lab.on(w, "grep --count load_module /opt/nginx/nginx.conf; true"));
@@ -77,7 +77,7 @@ pub fn adds_two_masters(lab: &Lab, desk: &Desk) {
     lab.check(5);
     assert_eq!(before, Processes::of(lab, &lab.masters), "etcd was restarted on an existing master");
     written.assert_on_each(lab, &lab.all_masters());
-    Figures::of(took, &written, None).report("the wizard by keys");
+    Figures::of(took, &written, None).report("the screens, by keys");
 }
 
 /// Runs all phases with keys in a terminal, checks that the terminal is restored, and returns the duration.
