@@ -20,7 +20,7 @@ use crate::{
 const KUBELET_PORT: u16 = 10250;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Part {
+enum Service {
     Member(u64),
     EtcdPort(u16),
     /// A port of the apiserver or of kubelet.
@@ -30,7 +30,7 @@ enum Part {
 }
 
 /// A part of the cluster, and its host if that is known.
-type Place = (Part, Option<HostName>);
+type Place = (Service, Option<HostName>);
 
 /// For each part its description, and whether it works. No answer is a failure.
 #[derive(Default)]
@@ -57,10 +57,10 @@ impl Ended {
         let is_among = |hosts: &BTreeSet<HostName>| host.as_ref().is_some_and(|host| hosts.contains(host));
         is_among(&self.hosts)
             || match part {
-                Part::Member(id) => self.members.contains(id),
-                Part::EtcdPort(_) => false,
-                Part::KubePort(_) | Part::Apiserver => is_among(&self.kubelets),
-                Part::Node(name) => is_among(&self.kubelets) || self.nodes.contains(name),
+                Service::Member(id) => self.members.contains(id),
+                Service::EtcdPort(_) => false,
+                Service::KubePort(_) | Service::Apiserver => is_among(&self.kubelets),
+                Service::Node(name) => is_among(&self.kubelets) || self.nodes.contains(name),
             }
     }
 }
@@ -93,17 +93,17 @@ impl Site {
         for node in self.masters().chain(etcd_hosts) {
             let etcd = self.etcd_on(&node.name);
             let parts = [
-                Part::EtcdPort(etcd.client_port),
-                Part::EtcdPort(etcd.peer_port),
-                Part::KubePort(cluster.kube.api_port),
-                Part::KubePort(KUBELET_PORT),
-                Part::Apiserver,
+                Service::EtcdPort(etcd.client_port),
+                Service::EtcdPort(etcd.peer_port),
+                Service::KubePort(cluster.kube.api_port),
+                Service::KubePort(KUBELET_PORT),
+                Service::Apiserver,
             ];
             for place in parts.map(|part| (part, Some(node.name.clone()))).into_iter().filter(|p| !ended.includes(p)) {
                 checks.push(async move {
                     let host = &node.name;
                     let state = match place.0 {
-                        Part::EtcdPort(port) | Part::KubePort(port) => {
+                        Service::EtcdPort(port) | Service::KubePort(port) => {
                             (tr!("port {port} on {host}", port, host), self.handshake(node, port).await)
                         }
                         _ => (tr!("the apiserver on {host}", host), self.is_ready(node).await),
@@ -117,7 +117,7 @@ impl Site {
 
     pub(super) async fn read_health(&self, ended: &Ended) -> Health {
         let kube = &self.cluster.kube;
-        let serving = self.masters().filter(|master| !ended.includes(&(Part::Apiserver, Some(master.name.clone()))));
+        let serving = self.masters().filter(|master| !ended.includes(&(Service::Apiserver, Some(master.name.clone()))));
         let routes: Vec<_> = serving.map(|master| Route::master(&master.name, master.address, kube.api_port)).collect();
         let etcd = EtcdLook::new(&self.remote, self.etcd.access().clone());
         let mut last = None;
@@ -130,7 +130,7 @@ impl Site {
         match members {
             Ok(seen) => health.parts.extend(seen.members.iter().map(|member| {
                 let state = if member.in_quorum() { Ok(()) } else { Err(member.why_unhealthy()) };
-                ((Part::Member(member.id), None), (tr!("member {name}", name = member.name), state))
+                ((Service::Member(member.id), None), (tr!("member {name}", name = member.name), state))
             })),
             Err(error) => health.no_members = Some(error.to_string()),
         }
@@ -141,7 +141,7 @@ impl Site {
                     Ready::Yes => Ok(()),
                     Ready::No(why) | Ready::Unknown(why) => Err(why),
                 };
-                ((Part::Node(node.name.clone()), host), (tr!("node {name}", name = node.name), state))
+                ((Service::Node(node.name.clone()), host), (tr!("node {name}", name = node.name), state))
             })),
             Err(tried) => health.no_nodes = tried.into_iter().next().map(|(_, why)| why),
         }
@@ -155,7 +155,7 @@ impl Health {
         let mut findings = Vec::new();
         for (place, (part, _)) in self.parts.iter().filter(|(place, (_, then))| then.is_ok() && !ended.includes(place))
         {
-            let unread = if let Part::Member(_) = place.0 { &now.no_members } else { &now.no_nodes };
+            let unread = if let Service::Member(_) = place.0 { &now.no_members } else { &now.no_nodes };
             let why = match now.parts.get(place) {
                 Some((_, Ok(()))) => continue,
                 Some((_, Err(why))) => why,

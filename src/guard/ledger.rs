@@ -150,7 +150,7 @@ impl Ledger {
     /// Judges an undo that deletes a thing.
     pub(super) fn may_delete(&self, thing: &Thing, now: &State) -> Verdict {
         // After banister has replaced its directory, the old file is in that backup.
-        let found = self.found.get(thing).filter(|_| !self.has_left(thing, None));
+        let found = if self.has_left(thing, None) { None } else { self.found.get(thing) };
         let found = found.map(Vec::as_slice).unwrap_or_default();
         let existed = match found {
             _ if now.sum.is_none() => return Verdict::Ours,

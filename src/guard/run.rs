@@ -145,7 +145,9 @@ impl Guard {
         }
         GuardError::unless_empty(refusals)?;
         // An undo continues on the hosts that answer. Its operations on the others are judged if they can run at all.
-        if let Some(error) = unread.into_iter().next().filter(|_| !is_undo) {
+        if let Some(error) = unread.into_iter().next()
+            && !is_undo
+        {
             return Err(error);
         }
         for (thing, sum) in shown {
@@ -155,7 +157,10 @@ impl Guard {
     }
 
     fn watched(&self, step: &Reviewed) -> Vec<Impact> {
-        let all = step.terms.impacts.iter().chain(&step.undo).filter(|_| !step.terms.is_undo);
+        if step.terms.is_undo {
+            return Vec::new();
+        }
+        let all = step.terms.impacts.iter().chain(&step.undo);
         all.filter(|impact| self.site.matters(impact) && impact.thing().is_some()).cloned().collect()
     }
 

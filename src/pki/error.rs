@@ -46,3 +46,5 @@ pub enum PkiError {
         "{}", tr!("the new certificate is wrong: {what}; nothing was written; this is a bug in banister", what))]
     Unproven { what: &'static str },
 }
+
+pub(super) type Result<T, E = PkiError> = std::result::Result<T, E>;

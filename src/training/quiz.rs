@@ -330,7 +330,8 @@ impl Facts<'_> {
             let words: Vec<&str> = line.split(|c: char| !(c.is_alphanumeric() || "-._".contains(c))).collect();
             let has = |any: &[&str]| words.iter().any(|w| any.contains(w));
             let named = |service: &&str| words.iter().any(|w| w.trim_end_matches(".service") == *service);
-            known.into_iter().find(named).filter(|_| has(&["restart", "start"]) && has(&["systemctl", "docker"]))
+            let starts = has(&["restart", "start"]) && has(&["systemctl", "docker"]);
+            if starts { known.into_iter().find(named) } else { None }
         };
         let lines = self.plan.actions.iter().flat_map(|a| a.commands.lines());
         let restarted = distinct(lines.filter_map(service).map(str::to_owned));

@@ -56,10 +56,12 @@ pub fn top(model: &Model, width: u16) -> Lines {
 /// What the page is about, and how far it is.
 fn describe(model: &Model) -> (String, String) {
     let run = &model.run;
-    if let Some(drill) = model.training.drill.as_ref().filter(|_| model.page == Page::Task) {
+    if let Some(drill) = model.training.drill.as_ref()
+        && model.page == Page::Task
+    {
         return (drill.drill.title.get().into(), tr!("{points} of 100 points", points = drill.points()));
     }
-    let question = run.steps.get(run.current).and_then(|step| step.question).filter(|_| run.asking.is_some());
+    let question = if run.asking.is_some() { run.steps.get(run.current).and_then(|step| step.question) } else { None };
     let place = match (model.stage, question) {
         (Stage::Start | Stage::Connecting | Stage::Cluster, _) => return (layout(model), String::new()),
         (Stage::Plan, _) => tr!("PLAN"),

@@ -40,7 +40,9 @@ pub fn of_step(
         return [std::mem::take(&mut lines.all), Vec::new()];
     };
     let plan = &prepared.view;
-    if let Some(change) = plan.quorum.filter(|_| plan.risk == Risk::Quorum) {
+    if let Some(change) = plan.quorum
+        && plan.risk == Risk::Quorum
+    {
         let during = (change.during != change.after).then(|| (tr!("during"), change.during));
         add_voters(
             [Some((tr!("now"), change.before)), during, Some((tr!("afterwards"), change.after))].into_iter().flatten(),

@@ -116,7 +116,7 @@ impl Action {
 
 /// The character of a key without Ctrl or Alt.
 pub fn typed(key: &KeyEvent) -> Option<char> {
-    key.code.as_char().filter(|_| (key.modifiers - KeyModifiers::SHIFT).is_empty())
+    if (key.modifiers - KeyModifiers::SHIFT).is_empty() { key.code.as_char() } else { None }
 }
 
 /// Chinese input methods can send `ｙ` for `y`.

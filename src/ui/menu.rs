@@ -113,7 +113,9 @@ pub fn add(model: &Model, lines: &mut Lines) -> Range<usize> {
         } else {
             own.marked(span(lead + &text::fit(&item.label, column), tone), column + 6, &item.note, item.tone);
         }
-        if let Some(first) = own.all.first_mut().filter(|_| !item.aside.is_empty()) {
+        if let Some(first) = own.all.first_mut()
+            && !item.aside.is_empty()
+        {
             first.push_span(span(text::pad_left(&item.aside, lines.width.saturating_sub(first.width())), Tone::Dim));
         }
         lines.all.extend(own.all);

@@ -1,5 +1,5 @@
 //! Terminal user interface. [`update`] is the only code that changes the [`Model`], and [`view`] only draws it. Neither
-//! does any I/O or reads a clock: `app/wizard.rs` carries out the [`Effect`]s. Only [`terminal`] does I/O.
+//! does any I/O or reads a clock: `app::tui` carries out the [`Effect`]s. Only [`terminal`] does I/O.
 //!
 //! ```text
 //! keys, ticks, engine events ─▶ Msg ─▶ update(&mut Model) ─▶ Vec<Effect> ─▶ app

@@ -117,7 +117,8 @@ impl Model {
 
     /// The quiz that comes before the open question.
     pub(super) fn quiz(&self) -> Option<&Quiz> {
-        self.training.walk.as_ref()?.open.as_ref().filter(|_| self.run.asking.is_some())
+        self.run.asking.as_ref()?;
+        self.training.walk.as_ref()?.open.as_ref()
     }
 }
 

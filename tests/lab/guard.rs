@@ -1,6 +1,12 @@
 //! Situations in which a command could make a cluster of kubeadm worse. They are parts of its story.
 
-use super::{discover::Operator, hosts::Lab, masters::{LEFT, UNDO, add, apply_and_edit, assert_done, make_busy, remove}, reader::Reader, renew::succeeds};
+use super::{
+    discover::Operator,
+    hosts::Lab,
+    masters::{LEFT, UNDO, add, apply_and_edit, assert_done, make_busy, remove},
+    reader::Reader,
+    renew::succeeds,
+};
 
 /// kubelet then makes no pair of its own, and does not start without these files.
 const NAME_THE_PAIR: &str = r"cd /var/lib/kubelet

@@ -26,7 +26,7 @@ pub fn texts() -> (Vec<Text>, Vec<String>) {
     for file in files_ending(&src, "rs") {
         let name = file.strip_prefix(&src).unwrap().to_string_lossy().into_owned();
         // The macros are made and tried there.
-        if name != "lang/mod.rs" {
+        if name != "lang/macros.rs" {
             read(&name, &std::fs::read_to_string(&file).unwrap(), &mut found, &mut wrong);
         }
     }

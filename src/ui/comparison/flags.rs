@@ -5,7 +5,10 @@ use std::{
     net::IpAddr,
 };
 
-use super::{Row, compared, words};
+use super::{
+    Row,
+    matrix::{compared, words},
+};
 use crate::{
     cluster::{Cluster, HostName},
     inspect::HostSeen,

@@ -1,6 +1,6 @@
 //! The cluster view: the root cause first, then the masters, all findings, and the actions.
 
-use super::{Sheet, add_headline};
+use super::{Sheet, sheet::add_headline};
 use crate::{
     cluster::{Node, Role},
     inspect::{Observed, Ready, Severity},

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use super::{Sheet, add_headline};
+use super::{Sheet, sheet::add_headline};
 use crate::{
     cluster::{Node, Role},
     engine::{Risk, event::StepState},

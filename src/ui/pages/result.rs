@@ -50,7 +50,9 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         sheet.commands.push(command.into());
     }
     lines.fact(trs!("score"), &crate::ui::training::farewell(model).unwrap_or_default(), Tone::Strong);
-    if let Some(failure) = run.failure.as_ref().filter(|_| *outcome != Outcome::Done) {
+    if let Some(failure) = run.failure.as_ref()
+        && *outcome != Outcome::Done
+    {
         lines.blank();
         run::add_failure(model, failure, sheet);
     }

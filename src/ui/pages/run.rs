@@ -21,7 +21,9 @@ use crate::{
 
 pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let run = &model.run;
-    if let Some(failure) = run.failure.as_ref().filter(|_| run.choosing) {
+    if let Some(failure) = run.failure.as_ref()
+        && run.choosing
+    {
         return fill_failed(model, failure, sheet);
     }
     add_last_result(run, &mut sheet.head);
@@ -96,7 +98,7 @@ fn fill_running<'m>(model: &'m Model, step: &'m StepRow, sheet: &mut Sheet<'m>) 
         _ => format!("{} {seconds} s", trs!("checking")),
     };
     lines.spread(&format!("▶ {}", step.info.title), Tone::Active, span(state, Tone::Plain));
-    let action = step.action.as_ref().filter(|_| step.state == StepState::Running);
+    let action = if step.state == StepState::Running { step.action.as_ref() } else { None };
     let title = action.and_then(|(at, _)| Some(step.view()?.actions.get(*at)?.line())).unwrap_or_default();
     let (doing, progress) = match action.and_then(|(_, progress)| progress.as_ref()) {
         Some(ActionProgress::Bytes { done, total }) => {
@@ -175,7 +177,7 @@ fn fill_failed<'m>(model: &'m Model, failure: &'m Failure, sheet: &mut Sheet<'m>
 
 /// Adds the cause first: a new problem of a host, or else the first error in the output.
 pub(super) fn add_failure<'m>(model: &'m Model, failure: &'m Failure, sheet: &mut Sheet<'m>) {
-    let mut found = model.run.cause.as_ref().filter(|_| !model.holds_back());
+    let mut found = if model.holds_back() { None } else { model.run.cause.as_ref() };
     for finding in found.take_if(|_| !failure.refused.is_empty()).into_iter().chain(&failure.refused) {
         sheet.add_finding(finding, true);
     }

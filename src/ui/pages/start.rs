@@ -57,7 +57,7 @@ fn lessons(all: &[Lesson], place: fn(String) -> Place) -> Vec<Item> {
 }
 
 fn cluster(model: &Model, known: &Known) -> Item {
-    let (sign, tone) = known.state.0.map_or(('✓', Tone::Good), super::sign);
+    let (sign, tone) = known.state.0.map_or(('✓', Tone::Good), super::sheet::sign);
     let stopped = known.history.stopped.map(|(goal, done)| {
         tr!("stopped run: {title}; steps done: {done}; Enter continues", title = offers::title(goal), done)
     });

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ratatui::text::Line;
 
-use super::{add_sans, old};
+use super::panel::{add_sans, old};
 use crate::{
     cluster::{EtcdPair, HostName, Node},
     inspect::{CertOnDisk, HostSeen, show},

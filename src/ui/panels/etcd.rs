@@ -27,7 +27,7 @@ const ANSWERS: usize = 20;
 
 pub fn status(model: &Model) -> Vec<Span<'static>> {
     let (asked, at) = model.etcd.last.as_ref().map(|(m, at)| (&m.asked, *at)).unzip();
-    super::status(model, asked, at, STALE)
+    super::panel::status(model, asked, at, STALE)
 }
 
 pub fn lines(model: &Model, lines: &mut Lines) {

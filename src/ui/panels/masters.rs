@@ -8,7 +8,7 @@
 
 use ratatui::text::Line;
 
-use super::old;
+use super::panel::old;
 use crate::{
     cluster::HostName,
     remote::clean,

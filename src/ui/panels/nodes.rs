@@ -28,7 +28,7 @@ const AGE: usize = 8;
 
 pub fn status(model: &Model) -> Vec<Span<'static>> {
     let (asked, at) = model.nodes.last.as_ref().map(|(seen, at)| (&seen.asked, *at)).unzip();
-    super::status(model, asked, at, NODES_STALE)
+    super::panel::status(model, asked, at, NODES_STALE)
 }
 
 pub fn lines(model: &Model, lines: &mut Lines) {
@@ -132,6 +132,6 @@ pub fn summary(model: &Model) -> Span<'static> {
     let workers = format!("{}/{}", ready.saturating_sub(up), seen.nodes.len().saturating_sub(masters.len()));
     let words =
         tr!("Ready: {masters} masters, {workers} workers", masters = format!("{up}/{}", masters.len()), workers);
-    super::old(model, *at, NODES_STALE)
+    super::panel::old(model, *at, NODES_STALE)
         .unwrap_or_else(|| span(words, if ready < seen.nodes.len() { Tone::Warn } else { Tone::Dim }))
 }

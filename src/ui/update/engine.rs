@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{answers, enter};
+use super::{answers, dispatch::enter};
 use crate::{
     actions::ActionProgress,
     engine::{Event, PlanView, StepId, confirm::Choice, event::StepState},

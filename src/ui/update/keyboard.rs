@@ -2,7 +2,10 @@
 
 use crossterm::event::{KeyCode, KeyEvent};
 
-use super::{answers, enter, plan, turn};
+use super::{
+    answers,
+    dispatch::{enter, plan, turn},
+};
 use crate::{
     cluster::file::Edit,
     engine::confirm::Choice,

@@ -2,8 +2,8 @@
 
 mod outage;
 mod report;
-mod secrets;
 mod screens;
+mod secrets;
 mod sizes;
 mod workers;
 

@@ -1,15 +1,9 @@
-//! The only code that changes the model: it applies a message and returns effects.
-
-mod answers;
-mod engine;
-mod keyboard;
-mod live;
-
-pub use keyboard::LEAVE;
+//! Applies a message to the model, or hands it to the part that knows it.
 
 use std::{sync::Arc, time::Duration};
 
-use super::{
+use super::{answers, engine, keyboard, live};
+use crate::ui::{
     message::{ConnectState, Effect, Intent, Msg},
     model::{Model, Page, Run, Stage, Stopping},
     pages, training,
@@ -111,18 +105,18 @@ fn call_operator(model: &mut Model) {
 }
 
 /// Opens the first page of a stage, at its top.
-fn enter(model: &mut Model, stage: Stage) {
+pub(super) fn enter(model: &mut Model, stage: Stage) {
     (model.stage, model.problem, model.field, model.said) = (stage, None, None, None);
     model.scroll.clear();
     turn(model, Page::Main);
 }
 
-fn turn(model: &mut Model, page: Page) {
+pub(super) fn turn(model: &mut Model, page: Page) {
     (model.page, model.list, model.selected, model.search.1) = (page, None, None, None);
     model.journal.scroll(isize::MAX);
 }
 
-fn plan(model: &mut Model, intent: Intent) {
+pub(super) fn plan(model: &mut Model, intent: Intent) {
     model.effects.push(Effect::Plan(intent.clone()));
     (model.run, model.checking) = (Run { intent, ..Run::default() }, false);
     enter(model, Stage::Plan);

@@ -1,6 +1,4 @@
-//! Master comparison: the values that must be the same on all masters, and the consequence of a difference.
-
-mod flags;
+//! One row for each value, with a cell for each master.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -9,7 +7,8 @@ use std::{
 
 use serde::Deserialize;
 
-use super::text;
+use super::flags;
+use crate::ui::text;
 use crate::{
     cluster::{Cluster, EtcdPair, HostName},
     formats::etcd_conf,
@@ -26,15 +25,16 @@ const DIGITS: usize = 8;
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Words {
-    label: String,
-    symptom: String,
+pub(super) struct Words {
+    pub label: String,
+    pub symptom: String,
 }
 
 /// Texts in English and Chinese. If a file cannot be parsed, its texts are empty, so that a run does not end because of
 /// them. A test checks that both parse.
 static TEXTS: LazyLock<[BTreeMap<String, Words>; 2]> = LazyLock::new(|| {
-    let files = [include_str!("../../assets/comparison.en.yaml"), include_str!("../../assets/comparison.zh.yaml")];
+    let files =
+        [include_str!("../../../assets/comparison.en.yaml"), include_str!("../../../assets/comparison.zh.yaml")];
     files.map(|file| serde_yaml::from_str(file).unwrap_or_default())
 });
 
@@ -43,12 +43,12 @@ static TEXTS: LazyLock<[BTreeMap<String, Words>; 2]> = LazyLock::new(|| {
 pub struct Matrix {
     /// In the order of the cluster file.
     pub hosts: Vec<HostName>,
-    pub parts: Vec<Part>,
+    pub parts: Vec<Section>,
 }
 
 /// Group of related rows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Part {
+pub struct Section {
     pub title: &'static str,
     pub rows: Vec<Row>,
     /// Number of flags that are the same on all masters. They have no row.
@@ -90,7 +90,7 @@ impl Matrix {
             .collect();
         let seen: Vec<Option<&HostSeen>> = masters.iter().map(|(_, seen)| *seen).collect();
         let system = row("system", &seen, |s| Some(s.facts.os.clone()).filter(|os| !os.is_empty()));
-        let host = Part { title: trs!("host"), rows: vec![system, clock(&seen)], alike: 0 };
+        let host = Section { title: trs!("host"), rows: vec![system, clock(&seen)], alike: 0 };
         let (flag_rows, alike) =
             flags::rows(cluster, &masters, |s| Some(etcd_conf::flags(s.etcd.as_ref()?.config.as_deref()?)));
         let mut rows = etcd(&seen);
@@ -100,7 +100,7 @@ impl Matrix {
                 .into_iter()
                 .filter(|row| cluster.etcd.manifest.is_none() || !row.label.starts_with("--initial-cluster")),
         );
-        let mut parts = vec![host, Part { title: "etcd", rows, alike }];
+        let mut parts = vec![host, Section { title: "etcd", rows, alike }];
         if seen.iter().flatten().any(|s| s.kube.is_some()) || !nodes.is_empty() {
             let kubelets = masters.iter().map(|(name, _)| {
                 let node = cluster.node_name(cluster.node(name)?);
@@ -109,12 +109,12 @@ impl Matrix {
             let words = words("kubelet");
             let mut rows = vec![compared(words.label, kubelets, words.symptom)];
             rows.extend(kubernetes(&seen));
-            parts.push(Part { title: "Kubernetes", rows, alike: 0 });
+            parts.push(Section { title: "Kubernetes", rows, alike: 0 });
             for (component, title) in COMPONENTS {
                 let (rows, alike) =
                     flags::rows(cluster, &masters, |s| Some(s.kube.as_ref()?.pod(component)?.flags.clone()));
                 if !rows.is_empty() || alike > 0 {
-                    parts.push(Part { title: lang::words(title), rows, alike });
+                    parts.push(Section { title: lang::words(title), rows, alike });
                 }
             }
         }
@@ -239,7 +239,7 @@ fn signed(seen: &HostSeen) -> Option<String> {
         .then(|| if not.is_empty() { trs!("all").to_owned() } else { tr!("not {not}", not = not.join(", ")) })
 }
 
-fn words(key: &str) -> Words {
+pub(super) fn words(key: &str) -> Words {
     let known = TEXTS[lang::current() as usize].get(key).cloned();
     known.unwrap_or_else(|| Words { label: key.to_owned(), symptom: String::new() })
 }
@@ -252,7 +252,7 @@ fn row(key: &str, seen: &[Option<&HostSeen>], of: impl Fn(&HostSeen) -> Option<S
 }
 
 /// Marks the cells that differ from the most common value. Hosts without a value are not compared.
-fn compared(label: String, values: impl IntoIterator<Item = Option<String>>, symptom: String) -> Row {
+pub(super) fn compared(label: String, values: impl IntoIterator<Item = Option<String>>, symptom: String) -> Row {
     let values: Vec<_> = values.into_iter().collect();
     let mut counts: Vec<(&String, usize)> = Vec::new();
     for value in values.iter().flatten() {

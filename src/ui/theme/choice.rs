@@ -1,13 +1,9 @@
-//! Colors and signs that the terminal can show, with fallbacks for terminals without color or Unicode.
-//!
-//! Panels draw with all signs and with the 16 colors of the terminal's own palette, on its own foreground and
-//! background, so light and dark both work. [`Theme::finish`] is the only place that replaces what this terminal cannot
-//! show, and that uses better colors if the background is known. Color is never the only sign of anything.
+//! What this terminal can show, and the replacements for the rest.
 
 use clap::ValueEnum;
 use ratatui::buffer::Buffer;
 
-mod palette;
+use super::palette;
 
 /// Colors that may be used: the values of `--color` and `BANISTER_COLOR`, with their help.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
@@ -70,9 +66,9 @@ impl Signs {
     fn shown(self, sign: char) -> Option<char> {
         match self {
             Self::All => None,
+            Self::Console if CONSOLE.contains(sign) => None,
             // Keep letters: consoles with their own terminal emulator can show them.
-            Self::Console => stand_in(sign).filter(|_| !CONSOLE.contains(sign)),
-            Self::Letters => stand_in(sign),
+            Self::Console | Self::Letters => stand_in(sign),
             Self::Ascii => Some(stand_in(sign).unwrap_or('?')),
         }
     }

@@ -1,8 +1,4 @@
-//! State of the whole screen. Only [`super::update`] changes it.
-
-mod live;
-
-pub(super) use live::{Answered, Beat, CertKind, Etcd, Masters, Nodes};
+//! The model, and the state of its pages and of a run.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -11,7 +7,8 @@ use std::{
     time::Duration,
 };
 
-use super::{
+use super::{CertKind, Etcd, Masters, Nodes};
+use crate::ui::{
     journal::Journal,
     keys::Action,
     menu::List,
@@ -43,7 +40,7 @@ pub const NODES_STALE: Duration = Duration::from_secs(20);
 /// Masters, certificates and ports are polled once a minute.
 pub const SLOW_STALE: Duration = Duration::from_secs(150);
 /// Number of etcd checks in the history. They cover 2 minutes.
-pub(super) const BEATS: usize = 60;
+pub const BEATS: usize = 60;
 /// Time that a message stays on the screen.
 const SAID: Duration = Duration::from_secs(15);
 
@@ -156,51 +153,51 @@ pub struct Timing {
 
 #[derive(Debug, Clone, Default)]
 pub struct Model {
-    pub(super) theme: Theme,
-    pub(super) practice: bool,
-    pub(super) now: Now,
-    pub(super) size: (u16, u16),
-    pub(super) stage: Stage,
-    pub(super) page: Page,
+    pub(in crate::ui) theme: Theme,
+    pub(in crate::ui) practice: bool,
+    pub(in crate::ui) now: Now,
+    pub(in crate::ui) size: (u16, u16),
+    pub(in crate::ui) stage: Stage,
+    pub(in crate::ui) page: Page,
     /// First visible line of each page.
-    pub(super) scroll: BTreeMap<Page, usize>,
+    pub(in crate::ui) scroll: BTreeMap<Page, usize>,
     /// First visible master in the master comparison.
-    pub(super) masters_from: usize,
-    pub(super) list: Option<List>,
+    pub(in crate::ui) masters_from: usize,
+    pub(in crate::ui) list: Option<List>,
     /// `None` until the operator moves the selection of the menu.
-    pub(super) selected: Option<usize>,
-    pub(super) field: Option<(Field, String)>,
+    pub(in crate::ui) selected: Option<usize>,
+    pub(in crate::ui) field: Option<(Field, String)>,
     /// Words of the search in lower case, and the line of the current match.
-    pub(super) search: (Vec<String>, Option<usize>),
+    pub(in crate::ui) search: (Vec<String>, Option<usize>),
 
-    pub(super) start: Start,
-    pub(super) cluster: Arc<Cluster>,
-    pub(super) hosts: BTreeMap<HostName, ConnectState>,
-    pub(super) checking: bool,
-    pub(super) observed: Option<(Arc<Observed>, Duration)>,
-    pub(super) history: History,
-    pub(super) notes: Vec<String>,
-    pub(super) problem: Option<String>,
-    pub(super) run: Run,
-    pub(super) training: Training,
+    pub(in crate::ui) start: Start,
+    pub(in crate::ui) cluster: Arc<Cluster>,
+    pub(in crate::ui) hosts: BTreeMap<HostName, ConnectState>,
+    pub(in crate::ui) checking: bool,
+    pub(in crate::ui) observed: Option<(Arc<Observed>, Duration)>,
+    pub(in crate::ui) history: History,
+    pub(in crate::ui) notes: Vec<String>,
+    pub(in crate::ui) problem: Option<String>,
+    pub(in crate::ui) run: Run,
+    pub(in crate::ui) training: Training,
 
-    pub(super) etcd: Etcd,
-    pub(super) masters: Masters,
-    pub(super) nodes: Nodes,
+    pub(in crate::ui) etcd: Etcd,
+    pub(in crate::ui) masters: Masters,
+    pub(in crate::ui) nodes: Nodes,
     /// SANs of each certificate when it was first read.
-    pub(super) names_at_start: BTreeMap<(HostName, CertKind), Vec<San>>,
-    pub(super) journal: Journal,
+    pub(in crate::ui) names_at_start: BTreeMap<(HostName, CertKind), Vec<San>>,
+    pub(in crate::ui) journal: Journal,
 
-    pub(super) asks: VecDeque<Ask>,
-    pub(super) answered: usize,
-    pub(super) timing: Timing,
+    pub(in crate::ui) asks: VecDeque<Ask>,
+    pub(in crate::ui) answered: usize,
+    pub(in crate::ui) timing: Timing,
     /// Title of the terminal, and the time of the second bell.
-    pub(super) attention: (String, Option<Duration>),
+    pub(in crate::ui) attention: (String, Option<Duration>),
     /// Message of a panic.
-    pub(super) fatal: Option<String>,
-    pub(super) said: Option<(String, Duration)>,
-    /// Effects of the current message. [`super::update`] returns them.
-    pub(super) effects: Vec<Effect>,
+    pub(in crate::ui) fatal: Option<String>,
+    pub(in crate::ui) said: Option<(String, Duration)>,
+    /// Effects of the current message. [`crate::ui::update`] returns them.
+    pub(in crate::ui) effects: Vec<Effect>,
 }
 
 impl Model {
@@ -210,11 +207,11 @@ impl Model {
 
     /// Lines for the shell after the terminal is restored: the result of the run or the training.
     pub fn farewell(&self) -> Vec<String> {
-        [super::training::farewell(self), super::pages::result::farewell(self)].into_iter().flatten().collect()
+        [crate::ui::training::farewell(self), crate::ui::pages::result::farewell(self)].into_iter().flatten().collect()
     }
 
     /// Whether the engine is working, so that quitting would interrupt it.
-    pub(super) fn busy(&self) -> bool {
+    pub(in crate::ui) fn busy(&self) -> bool {
         self.stage == Stage::Run && self.run.asking.is_none() && !self.run.choosing && self.asks.is_empty()
     }
 
@@ -237,11 +234,11 @@ impl Model {
             && self.timing.keys[0].is_none_or(|at| self.age(at) > Duration::from_secs(5))
     }
 
-    pub(super) fn too_small(&self) -> bool {
+    pub(in crate::ui) fn too_small(&self) -> bool {
         self.size.0 < SMALLEST.0 || self.size.1 < SMALLEST.1
     }
 
-    pub(super) fn pages(&self) -> Vec<Page> {
+    pub(in crate::ui) fn pages(&self) -> Vec<Page> {
         let live = [Page::Etcd, Page::Nodes, Page::Certs, Page::Masters, Page::Logs];
         let task = self.training.drill.as_ref().map(|_| Page::Task).into_iter();
         match self.stage {
@@ -253,7 +250,7 @@ impl Model {
     }
 
     /// The question that is visible now.
-    pub(super) fn question(&self) -> Option<Question> {
+    pub(in crate::ui) fn question(&self) -> Option<Question> {
         if self.run.stopping == Stopping::Asked {
             return Some(Question::Stop);
         }
@@ -263,33 +260,36 @@ impl Model {
         if !self.asks.is_empty() {
             return Some(Question::Ask(self.answered));
         }
+        if self.page != Page::Main || self.quiz().is_some() {
+            return None;
+        }
         let step = self.run.asking.as_ref().map(|request| Question::Step(request.step.clone()));
-        self.run.chosen.map(Question::Choice).or(step).filter(|_| self.page == Page::Main && self.quiz().is_none())
+        self.run.chosen.map(Question::Choice).or(step)
     }
 
-    pub(super) fn is_typing(&self, field: &Field) -> bool {
+    pub(in crate::ui) fn is_typing(&self, field: &Field) -> bool {
         self.field.as_ref().is_some_and(|(open, _)| open == field)
     }
 
-    pub(super) fn voters(&self) -> Option<Voters> {
+    pub(in crate::ui) fn voters(&self) -> Option<Voters> {
         self.etcd.last.as_ref().map(|(membership, _)| membership.voters())
     }
 
-    pub(super) fn age(&self, since: Duration) -> Duration {
+    pub(in crate::ui) fn age(&self, since: Duration) -> Duration {
         self.now.at.saturating_sub(since)
     }
 
     /// The last message, if it is recent.
-    pub(super) fn remark(&self) -> Option<&str> {
+    pub(in crate::ui) fn remark(&self) -> Option<&str> {
         self.said.as_ref().filter(|(_, at)| self.age(*at) < SAID).map(|(text, _)| text.as_str())
     }
 
-    pub(super) fn say(&mut self, text: &str) {
+    pub(in crate::ui) fn say(&mut self, text: &str) {
         self.said = Some((clean::line(text), self.now.at));
     }
 
     /// Whether an answer counts now.
-    pub(super) fn settled(&self) -> bool {
+    pub(in crate::ui) fn settled(&self) -> bool {
         self.age(self.timing.quiet_since) >= GUARD
     }
 }
