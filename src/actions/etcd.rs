@@ -117,8 +117,8 @@ impl Action for MemberPromote {
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let timer = Timer::start(self.deadline, PAUSE);
         loop {
-            let seen = read_members(cx).await?;
-            let Some(member) = seen.by_peer_url(&self.peer_url) else {
+            let membership = read_members(cx).await?;
+            let Some(member) = membership.by_peer_url(&self.peer_url) else {
                 return Err(failed(&self.host, trs!("it is no longer a member; find out why it was removed")));
             };
             if !member.learner {
@@ -187,11 +187,11 @@ impl Condition for MemberInSync {
 
 impl MemberInSync {
     /// Returns `Ok` with the observed state if the member is ready, or `Err` with the missing part.
-    fn judge(&self, seen: &Membership, goal: &mut Option<i64>) -> Result<String, String> {
+    fn judge(&self, membership: &Membership, goal: &mut Option<i64>) -> Result<String, String> {
         if goal.is_none() {
-            *goal = leader_revision(seen);
+            *goal = leader_revision(membership);
         }
-        let member = seen.by_peer_url(&self.peer_url).ok_or(trs!("not in the member list"))?;
+        let member = membership.by_peer_url(&self.peer_url).ok_or(trs!("not in the member list"))?;
         if !member.started() {
             return Err(trs!("has not joined yet").into());
         }
@@ -238,12 +238,12 @@ impl Action for MoveLeaderAway {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let seen = read_members(cx).await?;
-        let Some(mine) = seen.on(&self.host).filter(|m| seen.leader() == Some(m.id)) else {
+        let membership = read_members(cx).await?;
+        let Some(mine) = membership.on(&self.host).filter(|m| membership.leader() == Some(m.id)) else {
             cx.say(tr!("{host} is not the leader", host = self.host));
             return Ok(());
         };
-        let to = seen
+        let to = membership
             .members
             .iter()
             .filter(|m| m.id != mine.id && !m.learner && m.healthy())
@@ -285,7 +285,7 @@ impl Action for RemoveMember {
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         match self.id {
-            Some(id) => remove(cx, &self.name, |seen| seen.by_id(id)).await,
+            Some(id) => remove(cx, &self.name, |membership| membership.by_id(id)).await,
             None => remove_member(cx, &self.peer_url, &self.name).await,
         }
     }
@@ -293,7 +293,7 @@ impl Action for RemoveMember {
 
 /// Removes the member with this peer URL, if there is one.
 pub async fn remove_member(cx: &ActionContext, peer_url: &str, name: &str) -> Result<(), ActionError> {
-    remove(cx, name, |seen| seen.by_peer_url(peer_url)).await
+    remove(cx, name, |membership| membership.by_peer_url(peer_url)).await
 }
 
 /// Fails if too few healthy voters would remain for quorum.
@@ -305,15 +305,15 @@ async fn remove(
     let timer = Timer::start(SETTLES, PAUSE);
     let host = HostName::new(name);
     loop {
-        let seen = match read_members(cx).await {
-            Ok(seen) => seen,
+        let membership = match read_members(cx).await {
+            Ok(membership) => membership,
             Err(e) => {
                 timer.pause(cx, &e.to_string()).await?;
                 continue;
             }
         };
-        let Some(member) = find(&seen) else { return Ok(()) };
-        let left = seen.members.iter().filter(|m| !m.learner && m.id != member.id);
+        let Some(member) = find(&membership) else { return Ok(()) };
+        let left = membership.members.iter().filter(|m| !m.learner && m.id != member.id);
         let healthy = left.clone().filter(|m| m.healthy()).count();
         if !member.learner && healthy < quorum(left.count()) {
             return Err(failed(&host, trs!("removing it would lose quorum; fix another voter first")));
@@ -340,8 +340,13 @@ fn failed(host: &HostName, why: impl fmt::Display) -> ActionError {
 }
 
 /// Revision of the leader, or the highest known one if the leader did not answer.
-fn leader_revision(seen: &Membership) -> Option<i64> {
-    let leader = seen.leader()?;
+fn leader_revision(membership: &Membership) -> Option<i64> {
+    let leader = membership.leader()?;
     let of = |m: &Member| m.status.as_ref().ok().map(|s| s.revision);
-    seen.members.iter().find(|m| m.id == leader).and_then(of).or_else(|| seen.members.iter().filter_map(of).max())
+    membership
+        .members
+        .iter()
+        .find(|m| m.id == leader)
+        .and_then(of)
+        .or_else(|| membership.members.iter().filter_map(of).max())
 }

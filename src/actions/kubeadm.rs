@@ -1,9 +1,6 @@
 //! Runs phases of `kubeadm join`.
 
-use super::{
-    Action, ActionContext, ActionError, Shown,
-    run::{CopyFile, run_op},
-};
+use super::{Action, ActionContext, ActionError, Shown, copy::CopyFile, run::run_op};
 use crate::{
     cluster::HostName,
     guard::Impact,

@@ -319,8 +319,10 @@ fn stat(pid: &str) -> Option<(char, String)> {
 /// Whether a run is certainly dead: it ran on this machine since the last boot, and its process has ended.
 fn is_dead(holder: &Holder) -> bool {
     let own = machine("self");
-    let (own, theirs): (Vec<&str>, Vec<&str>) = (own.split(' ').collect(), holder.machine.split(' ').collect());
-    let ([boot, table, _], [their_boot, their_table, began]) = (&own[..], &theirs[..]) else { return false };
+    let own: Vec<_> = own.split(' ').collect();
+    let theirs: Vec<_> = holder.machine.split(' ').collect();
+    let [boot, table, _] = &own[..] else { return false };
+    let [their_boot, their_table, began] = &theirs[..] else { return false };
     if own.iter().chain(&theirs).any(|part| part.is_empty()) || (boot, table) != (their_boot, their_table) {
         return false;
     }

@@ -139,19 +139,19 @@ impl Action for RunTlsTest {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let tried = match self.lone(cx).await? {
+        let tried = match self.test_with_etcd(cx).await? {
             Ok(tried) => tried,
             // The command of an earlier run may arrive only now: after a broken connection, the kernel sends it again
             // until the host is back. Then two temporary etcds use the same ports and directory. The old one ends with
             // the connection of its run.
             Err(ended) => {
                 cx.say(ended);
-                self.gone(cx).await?;
-                self.lone(cx).await??
+                self.wait_until_gone(cx).await?;
+                self.test_with_etcd(cx).await??
             }
         };
         let tried = tried?;
-        self.gone(cx).await?;
+        self.wait_until_gone(cx).await?;
         *locked(&self.results) = tried;
         Ok(())
     }
@@ -162,14 +162,14 @@ type Tried = Result<Vec<String>, ActionError>;
 
 impl RunTlsTest {
     /// Runs the temporary etcd during the tests. The inner error is the reason why it ended too early.
-    async fn lone(&self, cx: &ActionContext) -> Result<Result<Tried, ActionError>, ActionError> {
+    async fn test_with_etcd(&self, cx: &ActionContext) -> Result<Result<Tried, ActionError>, ActionError> {
         let op = Op::Do(self.op());
         let (lines, mut arriving) = lines();
         // Ends with its channel: after the tests, this future is dropped.
-        let lone = cx.run(&self.new_master.name, &op, Io { lines: Some(lines), ..Io::default() });
+        let etcd = cx.run(&self.new_master.name, &op, Io { lines: Some(lines), ..Io::default() });
         tokio::select! {
             tried = self.try_all(cx) => Ok(Ok(tried)),
-            ended = lone => {
+            ended = etcd => {
                 let mut last = None;
                 while let Some(line) = arriving.next().await {
                     cx.say(&line);
@@ -187,7 +187,7 @@ impl RunTlsTest {
 
     /// Waits until the temporary etcd has released its ports, which the real etcd needs next, and until its directory
     /// is removed, because the next step may be a reboot.
-    async fn gone(&self, cx: &ActionContext) -> Result<(), ActionError> {
+    async fn wait_until_gone(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let timer = Timer::start(LISTENS, PAUSE);
         let ports = [self.cluster.etcd.peer_port, self.cluster.etcd.client_port];
         let remote = cx.reader();

@@ -2,10 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{
-    Action, ActionContext, ActionError, Shown, fail,
-    run::{run_op, stream},
-};
+use super::{Action, ActionContext, ActionError, Shown, copy::stream, fail, run::run_op};
 use crate::{
     cluster::HostName,
     guard::Impact,

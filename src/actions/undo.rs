@@ -1,16 +1,20 @@
-//! Shows and runs an [`UndoAction`].
+//! Undo actions: their form in the run log, and how they are shown and run.
 
 use std::{
+    net::IpAddr,
     path::{Path, PathBuf},
     time::Duration,
 };
 
+use serde::{Deserialize, Serialize};
+
 use super::{
-    Action, ActionContext, ActionError, Shown, UndoAction,
+    Action, ActionContext, ActionError, Shown,
     apiserver::{ApiserverUpdated, client_of},
     etcd::{RemoveMember, remove_member},
     kube::KubeUndo,
     proxy::restart_if_stale,
+    restart::Restart,
     run::run_op,
     wait::{Wait, wait_until_idle},
 };
@@ -22,6 +26,65 @@ use crate::{
 
 /// Maximum time for kubelet to restart an apiserver.
 const APISERVER_BACK: Duration = Duration::from_mins(5);
+
+/// Undo of a single change: an operation, or one of the few actions that wait or call an API. Holds no file content, so
+/// that no secret gets into the run log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "undo", rename_all = "kebab-case")]
+pub enum UndoAction {
+    /// Removes an etcd member, unless etcd would lose quorum.
+    MemberRemove {
+        /// Member that gets the request. Never the one to remove.
+        host: String,
+        /// Name of the member, for display only.
+        name: String,
+        /// Peer URL that identifies the member.
+        peer_url: String,
+    },
+    Kube(KubeUndo),
+    /// Restores the manifest of an apiserver, and waits until the apiserver runs with its old flags. Does not wait if
+    /// the manifest was never changed.
+    RestoreManifest {
+        host: String,
+        path: PathBuf,
+        backup: PathBuf,
+        /// Old flags with their values.
+        flags: Vec<(String, String)>,
+        address: IpAddr,
+        port: u16,
+        /// CA certificate of the cluster on this host.
+        ca: PathBuf,
+        admin_conf: PathBuf,
+    },
+    /// Restores a certificate, unless it has expired since.
+    RestoreCert {
+        host: String,
+        path: PathBuf,
+        backup: PathBuf,
+        /// When the old certificate expires, in seconds since the epoch.
+        until: i64,
+    },
+    /// Restarts a component, so that it reads the restored files.
+    Restart {
+        restart: Box<Restart>,
+        /// ID and start time of the process from before the change, which needs no restart.
+        unless: (u32, u64),
+    },
+    /// Restores the configuration of a proxy, and restarts its container if that still sees another file.
+    RestoreProxy {
+        host: String,
+        path: PathBuf,
+        backup: PathBuf,
+        container: String,
+    },
+    /// Runs an operation. Its own tag is the one of this enum; serde needs such a variant to be the last one.
+    #[serde(untagged)]
+    Run {
+        host: String,
+        #[serde(flatten)]
+        op: Do,
+    },
+}
 
 impl UndoAction {
     pub fn run(host: &HostName, op: Do) -> Self {

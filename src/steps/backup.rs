@@ -2,7 +2,7 @@
 
 use super::prelude::*;
 use crate::{
-    actions::{run::FetchFile, snapshot::VerifySnapshot},
+    actions::{copy::FetchFile, snapshot::VerifySnapshot},
     cluster::EtcdPair,
     inspect::{Component, Runs, read_components},
     remote::{

@@ -6,8 +6,8 @@ use super::prelude::*;
 use crate::{
     actions::{
         apiserver::client_of,
+        copy::CopyFile,
         issue::{Ca, ForKey, IssueCert},
-        run::CopyFile,
     },
     cluster::{Cluster, EtcdLayout, Stamp},
     engine::undo::{self, Begun},

@@ -48,6 +48,7 @@ const DOING: &[&str] = &[
     "actions::Action",
     "actions::ActionContext",
     "actions::run",
+    "actions::copy",
     "actions::etcd",
     "engine::Engine",
     "engine::RunLog",

@@ -10,7 +10,7 @@ use std::{
 };
 
 use banister::{
-    actions::{Action, ActionContext, run::CopyFile},
+    actions::{Action, ActionContext, copy::CopyFile},
     cluster::HostName,
     guard::{Admit, GuardError},
     remote::{

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use banister::actions::{Action, run::FetchFile};
+use banister::actions::{Action, copy::FetchFile};
 
 use crate::ssh::{copying::acting, setup::one_host};
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{node::cordon, shown};
+use super::{kubectl::shown, node::cordon};
 use crate::{
     actions::{
         Action, ActionContext, ActionError, Shown,

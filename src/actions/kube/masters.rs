@@ -2,7 +2,7 @@
 
 use std::{net::IpAddr, sync::Mutex, time::Duration};
 
-use super::{node, shown};
+use super::{kubectl::shown, node};
 use crate::{
     actions::{
         Action, ActionContext, ActionError, Shown,

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use serde_json::{Map, Value, json};
 
-use super::shown;
+use super::kubectl::shown;
 use crate::{
     actions::{
         Action, ActionContext, ActionError, Shown, fail,

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::shown;
+use super::kubectl::shown;
 use crate::{
     actions::{Action, ActionContext, ActionError, Shown},
     guard::Impact,

@@ -5,7 +5,7 @@ use std::{path::PathBuf, time::Duration};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Calico, DeleteNode, RollPods, calico, node, shown};
+use super::{Calico, DeleteNode, RollPods, kubectl::shown, node, save};
 use crate::{
     actions::{Action as _, ActionContext, ActionError, Shown, UndoAction, run::run_op},
     cluster::HostName,
@@ -125,7 +125,7 @@ impl KubeUndo {
                 Ok(())
             }
             Self::RestoreObject { at, object, what, backup } => {
-                if !calico::restore(cx, at, object, backup).await? {
+                if !save::restore(cx, at, object, backup).await? {
                     cx.say(tr!("{what} was never changed", what));
                 }
                 Ok(())

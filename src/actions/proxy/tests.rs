@@ -22,7 +22,7 @@ const OLD: &str = "old";
 
 /// Fake worker: its file, and the one that its container sees. An operation fails if its summary contains `fails`. The
 /// worker accepts no connections.
-struct Paper {
+struct FakeWorker {
     fails: &'static str,
     file: Mutex<String>,
     seen: Mutex<String>,
@@ -30,7 +30,7 @@ struct Paper {
 }
 
 #[async_trait]
-impl Remote for Paper {
+impl Remote for FakeWorker {
     async fn run(&self, _: &HostName, op: &Op, _: Io) -> Result<Output, RemoteError> {
         let mut out = Output::default();
         if !matches!(op, Op::Look(_)) {
@@ -55,7 +55,7 @@ impl Remote for Paper {
     }
 
     async fn dial(&self, via: &HostName, to: Target) -> Result<BoxStream, RemoteError> {
-        Err(RemoteError::Dial { host: via.clone(), target: to.to_string(), why: "paper".into() })
+        Err(RemoteError::Dial { host: via.clone(), target: to.to_string(), why: "no connection".into() })
     }
 }
 
@@ -91,11 +91,11 @@ async fn a_worker_that_fails_has_its_old_file_again_on_the_host_and_in_the_conta
         // The container still sees the old file, so it does not need another restart.
         (restart, "docker restart", vec![test, write, restart, write]),
         // The API does not answer through the proxy.
-        ("", "paper", vec![test, write, restart, write, restart]),
+        ("", "no connection", vec![test, write, restart, write, restart]),
     ] {
         let file = Mutex::new(OLD.to_owned());
         let seen = Mutex::new(OLD.to_owned());
-        let worker = Arc::new(Paper { fails, file, seen, ran: Mutex::default() });
+        let worker = Arc::new(FakeWorker { fails, file, seen, ran: Mutex::default() });
         let remote: SharedRemote = worker.clone();
         let tls = TlsClient::new(Roots::from_pem(CA).unwrap());
         let access = EtcdAccess {

@@ -3,7 +3,7 @@
 
 use super::{hosts::now, restart::NODES};
 use crate::{
-    actions::{restart::Daemon, run::CopyFile},
+    actions::{copy::CopyFile, restart::Daemon},
     inspect::{
         Component, HostSeen, Runs,
         kubelet::{Serving, read_serving},

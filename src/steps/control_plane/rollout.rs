@@ -8,8 +8,8 @@ use super::{
 use crate::{
     actions::{
         apiserver::{ApiserverUpdated, Unhealthy, WaitUntilUsed, own, processes},
+        copy::CopyFile,
         restart::Daemon,
-        run::CopyFile,
     },
     formats::{EditError, manifest},
     pki::SanDiff,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{copied::KUBELET, host_checks};
 use crate::{
-    actions::run::CopyFile,
+    actions::copy::CopyFile,
     cluster::PackageChoice,
     formats::new_master::masked,
     remote::{

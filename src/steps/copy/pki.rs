@@ -1,7 +1,7 @@
 //! Copies the cluster's certificates and keys to a new master, and verifies that all masters have the same ones.
 
 use crate::{
-    actions::run::{CopyFile, CopyFiles},
+    actions::copy::{CopyFile, CopyFiles},
     steps::{control_plane::shared_keys, prelude::*},
 };
 

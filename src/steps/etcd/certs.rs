@@ -6,9 +6,9 @@ use std::sync::Mutex;
 use super::members::{pair_sans, verify_served, version};
 use crate::{
     actions::{
+        copy::CopyFile,
         etcd::{MemberInSync, MoveLeaderAway},
         restart::Daemon,
-        run::CopyFile,
     },
     cluster::EtcdPair,
     pki::{CertInfo, San, SanDiff},

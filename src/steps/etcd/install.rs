@@ -5,7 +5,7 @@ use std::io::Read;
 use bytes::Bytes;
 
 use crate::{
-    actions::run::{CopyFile, SendFile},
+    actions::copy::{CopyFile, SendFile},
     cluster::BinarySource,
     formats::{EditError, etcd_conf::leftover},
     remote::{

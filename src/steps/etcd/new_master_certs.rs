@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use super::members::pair_sans;
 use crate::{
     actions::{
+        copy::CopyFile,
         issue::{ForKey, IssueCert},
-        run::CopyFile,
     },
     cluster::EtcdPair,
     pki::{CertInfo, PrivateKey, SanDiff},

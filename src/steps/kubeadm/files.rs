@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    actions::run::{CopyFile, CopyFiles},
+    actions::copy::{CopyFile, CopyFiles},
     cluster::KubeLayout,
     inspect::kubeadm::{CONTROL_PLANE, SHARED},
     remote::op::JoinPhase,

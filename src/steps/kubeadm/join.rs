@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::files;
 use crate::{
-    actions::{kubeadm::Join, run::CopyFile},
+    actions::{copy::CopyFile, kubeadm::Join},
     formats::yaml,
     inspect::{Component, kubeadm::Settings},
     remote::{

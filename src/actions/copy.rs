@@ -1,0 +1,314 @@
+//! Copies files between hosts, and to and from the operator's machine.
+
+use std::{
+    path::{Path, PathBuf},
+    pin::{Pin, pin},
+    task::{Context, Poll},
+};
+
+use futures::future::select;
+use tokio::{
+    io::{AsyncWrite, AsyncWriteExt, BufReader, DuplexStream},
+    sync::mpsc::UnboundedSender,
+};
+
+use super::{
+    Action, ActionContext, ActionError, ActionProgress, Shown,
+    batch::{Job, in_parallel},
+    fail,
+};
+use crate::{
+    cluster::HostName,
+    guard::Impact,
+    remote::{
+        Io, Look, Op, Put,
+        op::{Owner, sha256_of},
+    },
+};
+
+/// Copies a file between two hosts through the operator's machine, without writing it to disk there.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CopyFile {
+    pub from: HostName,
+    pub from_path: PathBuf,
+    /// Whether it is a private key.
+    pub secret: bool,
+    /// Size in bytes.
+    pub size: u64,
+    pub to: HostName,
+    pub to_path: PathBuf,
+    pub mode: u32,
+    pub owner: Owner,
+    /// sha256 of the source, in lower-case hex.
+    pub sha256: String,
+    /// Backup path for the old file on the target.
+    pub backup: Option<PathBuf>,
+}
+
+impl CopyFile {
+    fn ops(&self) -> (Op, Op) {
+        let path = self.from_path.clone();
+        let read = if self.secret { Look::ReadSecret { path } } else { Look::ReadFile { path } };
+        let write = Put::ReceiveFile {
+            path: self.to_path.clone(),
+            mode: self.mode,
+            owner: self.owner.clone(),
+            sha256: self.sha256.clone(),
+            backup: self.backup.clone(),
+        };
+        (read.into(), write.into())
+    }
+}
+
+impl Action for CopyFile {
+    fn impacts(&self) -> Vec<Impact> {
+        Impact::of(&self.to, [self.ops().1])
+    }
+
+    fn shown(&self) -> Shown {
+        let (read, write) = self.ops();
+        Shown {
+            host: Some(self.to.clone()),
+            title: tr!(
+                "copy {from_path} from {source} to {to_path} ({mode} {owner})",
+                from_path = self.from_path.display(),
+                source = self.from,
+                to_path = self.to_path.display(),
+                mode = format_args!("{:04o}", self.mode),
+                owner = self.owner
+            ),
+            commands: tr!(
+                "# on {source}:\n{script}\n# send the output to {to}:\n{into}",
+                source = self.from,
+                script = read.script(),
+                to = self.to,
+                into = write.script()
+            ),
+        }
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let (read, write) = self.ops();
+        stream(cx, (&self.from, &read), (&self.to, &write), self.size, self.size).await
+    }
+}
+
+/// Sends the output of an operation on one host to an operation on another host. `size` is the expected number of
+/// bytes, `most` the limit.
+pub(super) async fn stream(
+    cx: &ActionContext,
+    (from, read): (&HostName, &Op),
+    (to, write): (&HostName, &Op),
+    size: u64,
+    most: u64,
+) -> Result<(), ActionError> {
+    let (writer, reader) = pipe(cx, size, most);
+    let source = pin!(async {
+        let io = Io { stdout: Some(Box::pin(writer)), ..Io::default() };
+        cx.run_ok(from, read, io).await
+    });
+    let sink = pin!(async {
+        let io = Io { stdin: Some(Box::pin(reader)), ..Io::default() };
+        cx.run_ok(to, write, io).await
+    });
+    // If one side fails, the other one fails because of it. So the first failure names the right host. Both run to the
+    // end.
+    let (first, other) = select(sink, source).await.factor_first();
+    let second = other.await;
+    first.and(second)?;
+    Ok(())
+}
+
+/// Copies files between hosts, a few in parallel.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CopyFiles {
+    /// Short description of the files.
+    pub title: String,
+    /// No two files may have the same target.
+    pub files: Vec<CopyFile>,
+}
+
+/// Number of files to copy in parallel. Each needs a session on both hosts.
+const COPIES: usize = 4;
+
+impl Action for CopyFiles {
+    fn impacts(&self) -> Vec<Impact> {
+        self.files.iter().flat_map(CopyFile::impacts).collect()
+    }
+
+    fn shown(&self) -> Shown {
+        let shown: Vec<_> = self.files.iter().map(Action::shown).collect();
+        Shown {
+            host: shown.first().and_then(|s| s.host.clone()),
+            title: tr!("copy {title}", title = self.title),
+            commands: shown.into_iter().map(|s| s.commands).collect::<Vec<_>>().join("\n"),
+        }
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        // The files are small, so report the number of copied files instead of bytes.
+        let quiet = &cx.quiet();
+        let copies =
+            self.files.iter().map(|file| Job { name: file.to_path.display().to_string(), work: file.run(quiet) });
+        let copies = copies.collect();
+        in_parallel(cx, COPIES, copies).await
+    }
+}
+
+/// Sends a file from the operator's machine to a host. The file is already in memory and checked.
+#[derive(Debug, Clone)]
+pub struct SendFile {
+    /// Origin of the file, for display only.
+    pub source: String,
+    pub bytes: bytes::Bytes,
+    pub to: HostName,
+    /// Operation that writes the file.
+    pub op: Put,
+}
+
+impl Action for SendFile {
+    fn impacts(&self) -> Vec<Impact> {
+        Impact::of(&self.to, [self.op.clone()])
+    }
+
+    fn shown(&self) -> Shown {
+        Shown {
+            host: Some(self.to.clone()),
+            title: tr!("{summary} from {source}", summary = self.op.summary(), source = self.source),
+            commands: self.op.script(),
+        }
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let op = self.op.clone().into();
+        let size = self.bytes.len() as u64;
+        let (mut writer, reader) = pipe(cx, size, size);
+        // The host reports a failed transfer, so this side's error does not matter.
+        let send = async move { writer.write_all(&self.bytes).await };
+        let io = Io { stdin: Some(Box::pin(reader)), ..Io::default() };
+        let (ran, _) = tokio::join!(cx.run(&self.to, &op, io), send);
+        ran?.checked(&self.to, &op)?;
+        Ok(())
+    }
+}
+
+/// Fetches a file from a host to the operator's machine (mode 0600). The file gets its name only after its sha256
+/// matches.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FetchFile {
+    pub from: HostName,
+    pub path: PathBuf,
+    /// File on the operator's machine. Its directory is created if needed (0700).
+    pub local: PathBuf,
+}
+
+impl Action for FetchFile {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
+    fn shown(&self) -> Shown {
+        let read = Look::ReadFile { path: self.path.clone() };
+        Shown {
+            host: None,
+            title: tr!(
+                "fetch {path} from {source} to {local} (0600)",
+                path = self.path.display(),
+                source = self.from,
+                local = self.local.display()
+            ),
+            commands: tr!("# on {source}:\n{script}", source = self.from, script = read.script()),
+        }
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let state = cx.reader().on(&self.from).stat_large(&self.path, None).await?;
+        let Some(sha) = state.sha256 else {
+            return fail(tr!("{source}: {path} is not a file", source = self.from, path = self.path.display()));
+        };
+        let partial = self.local.with_added_extension("partial");
+        let result = match self.receive(cx, &partial, state.size).await {
+            Ok(got) if got == sha => {
+                return tokio::fs::rename(&partial, &self.local).await.map_err(|e| local(&self.local, &e));
+            }
+            Ok(_) => fail(tr!(
+                "the copy of {path} from {source} has a different sha256; run again",
+                path = self.path.display(),
+                source = self.from
+            )),
+            Err(e) => Err(e),
+        };
+        let _ = tokio::fs::remove_file(&partial).await;
+        result
+    }
+}
+
+impl FetchFile {
+    /// Writes the file to `partial` and returns its sha256.
+    async fn receive(&self, cx: &ActionContext, partial: &Path, size: u64) -> Result<String, ActionError> {
+        let dir = self.local.parent().unwrap_or(Path::new("."));
+        tokio::fs::DirBuilder::new().recursive(true).mode(0o700).create(dir).await.map_err(|e| local(dir, &e))?;
+        let _ = tokio::fs::remove_file(partial).await;
+        let mut options = tokio::fs::OpenOptions::new();
+        options.write(true).create_new(true).mode(0o600);
+        let mut file = options.open(partial).await.map_err(|e| local(partial, &e))?;
+        let read = Op::Look(Look::ReadFile { path: self.path.clone() });
+        let (writer, reader) = pipe(cx, size, size);
+        let io = Io { stdout: Some(Box::pin(writer)), ..Io::default() };
+        let store = async {
+            tokio::io::copy_buf(&mut BufReader::with_capacity(64 << 10, reader), &mut file).await?;
+            // Some write errors appear only at the flush.
+            file.flush().await?;
+            file.sync_all().await?;
+            sha256_of(partial).await
+        };
+        let (ran, stored) = tokio::join!(cx.run(&self.from, &read, io), store);
+        let stored = stored.map_err(|e| local(partial, &e))?;
+        ran?.checked(&self.from, &read)?;
+        Ok(stored)
+    }
+}
+
+fn local(path: &Path, error: &std::io::Error) -> ActionError {
+    ActionError::Local {
+        path: path.to_owned(),
+        why: tr!("{error}; free up space or use another directory, then run again", error),
+    }
+}
+
+/// Pipe for a transfer of about `size` bytes, and not more than `most`.
+fn pipe(cx: &ActionContext, size: u64, most: u64) -> (Counted, DuplexStream) {
+    let (inner, reader) = tokio::io::duplex(256 << 10);
+    (Counted { inner, done: 0, total: size, most, progress: cx.progress.clone() }, reader)
+}
+
+/// Writing end of a pipe. Reports the number of bytes. Fails above the limit, because a host may send data without end.
+struct Counted {
+    inner: DuplexStream,
+    done: u64,
+    total: u64,
+    most: u64,
+    progress: UnboundedSender<ActionProgress>,
+}
+
+impl AsyncWrite for Counted {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<std::io::Result<usize>> {
+        if self.done + buf.len() as u64 > self.most {
+            let why =
+                tr!("received more than the expected {most} bytes; if the file changed, run again", most = self.most);
+            return Poll::Ready(Err(std::io::Error::other(why)));
+        }
+        let written = std::task::ready!(Pin::new(&mut self.inner).poll_write(cx, buf))?;
+        self.done += written as u64;
+        let _ = self.progress.send(ActionProgress::Bytes { done: self.done, total: self.total });
+        Poll::Ready(Ok(written))
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<std::io::Result<()>> {
+        Pin::new(&mut self.inner).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<std::io::Result<()>> {
+        Pin::new(&mut self.inner).poll_shutdown(cx)
+    }
+}

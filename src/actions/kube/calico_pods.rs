@@ -1,0 +1,227 @@
+//! Finds the pods of the Calico agent that use old settings, and replaces them.
+
+use std::{collections::BTreeMap, sync::Mutex, time::Duration};
+
+use super::{
+    calico::{Calico, ENTRY, gone},
+    kubectl::shown,
+};
+use crate::{
+    actions::{
+        Action, ActionContext, ActionError, Shown,
+        batch::batches,
+        wait::{Check, Timer, poll},
+    },
+    cluster::HostName,
+    guard::Impact,
+    remote::{
+        Reader,
+        kube::{ApiAt, KubeApi, KubeError, KubeLook, Pod, changed_at},
+        locked,
+        script::shell::q,
+    },
+};
+
+/// Environment variable of the Calico agent with the etcd endpoints.
+const VARIABLE: &str = "ETCD_ENDPOINTS";
+
+/// After this number of restarts, a pod in `CrashLoopBackOff` counts as failed. kubelet restarts it at once, and again
+/// after 10 s. Anything that was only late at the start of the pod is there by then.
+const CRASHES: u64 = 2;
+
+/// Maximum time between two checks for the new pod.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// Maximum clock difference between two apiservers, in seconds. The preflight check blocks a larger one.
+const SKEW: i64 = 30;
+
+/// Pods of the Calico agent.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Pods {
+    /// Started with other endpoints than in the ConfigMap, or before the Secret was changed.
+    pub stale: Vec<Pod>,
+    /// Started with the current endpoints and Secret.
+    pub fresh: Vec<Pod>,
+    /// Nodes whose pod could not be checked, because they are not in the cluster file.
+    pub unseen: Vec<String>,
+}
+
+impl Pods {
+    /// The stale pods in the order and number in which they are replaced.
+    pub fn batches(&self) -> Vec<&[Pod]> {
+        batches(&self.stale, (self.stale.len() + self.fresh.len()).div_ceil(10))
+    }
+}
+
+/// Checks every pod of the DaemonSet. Returns `None` if there is no such DaemonSet, ConfigMap or entry.
+pub async fn stale_pods(
+    remote: &Reader,
+    api: &KubeLook,
+    calico: &Calico,
+    hosts: &[(String, HostName)],
+) -> Result<Option<Pods>, ActionError> {
+    let set = api.daemon_set(&calico.namespace, &calico.daemonset).await?;
+    let (Some(set), Some(config)) = (set, api.find(&calico.configmap_path()).await?) else { return Ok(None) };
+    let Some(wanted) = config["data"][ENTRY].as_str() else { return Ok(None) };
+    let secret = api.secret(&calico.secret_path()).await?.and_then(|s| s.changed);
+    let changed = secret.max(changed_at(&config));
+    let pods = api.pods(&calico.namespace, &set.selector).await?;
+    let reads = pods.iter().map(|pod| started_with(remote, calico, hosts, pod));
+    let mut sorted = Pods::default();
+    for (pod, endpoints) in pods.iter().zip(futures::future::join_all(reads).await) {
+        let old = |at: Option<i64>| at.is_some_and(|at| pod.created + SKEW < at);
+        let endpoints = endpoints?;
+        if !hosts.iter().any(|(node, _)| *node == pod.node) {
+            // The pod of a deleted node stays for a minute, and no other one replaces it.
+            if !pod.node.is_empty() && api.node(&pod.node).await?.is_none() {
+                continue;
+            }
+            sorted.unseen.push(pod.node.clone());
+        }
+        let stale = endpoints.map_or_else(|| old(changed), |own| own != wanted || old(secret));
+        if stale { sorted.stale.push(pod.clone()) } else { sorted.fresh.push(pod.clone()) }
+    }
+    Ok(Some(sorted))
+}
+
+/// Reads the endpoints from the environment of a pod's agent; `None` if that is not possible.
+async fn started_with(
+    remote: &Reader,
+    calico: &Calico,
+    hosts: &[(String, HostName)],
+    pod: &Pod,
+) -> Result<Option<String>, ActionError> {
+    let Some((_, host)) = hosts.iter().find(|(node, _)| *node == pod.node) else { return Ok(None) };
+    let agent = pod.containers.get(&calico.daemonset).or_else(|| pod.containers.values().next());
+    let Some(container) = agent else { return Ok(None) };
+    Ok(remote.on(host).container_env(container, VARIABLE).await?)
+}
+
+/// Replaces the stale pods: the first one alone, then a tenth of all pods at a time. Each new pod must be Ready before the
+/// next ones are replaced.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RollPods {
+    pub at: ApiAt,
+    pub calico: Calico,
+    /// Node name and host of each node.
+    pub hosts: Vec<(String, HostName)>,
+    /// Pod names, for display only. The action checks again which pods are stale.
+    pub pods: Vec<String>,
+    /// Whether old pods that are not Ready are replaced, too: their certificate can have expired.
+    pub repairs: bool,
+    /// Maximum time per pod.
+    pub deadline: Duration,
+}
+
+impl Action for RollPods {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
+    fn shown(&self) -> Shown {
+        let namespace = &self.calico.namespace;
+        shown(
+            &self.at,
+            tr!(
+                "restart {pods} pods of {daemonset}, at most a tenth of all at a time, and wait until each is Ready (at most {seconds} s)",
+                pods = self.pods.len(),
+                daemonset = self.calico.daemonset,
+                seconds = self.deadline.as_secs()
+            ),
+            self.pods.iter().map(|pod| format!("-n {namespace} delete pod {}", q(pod))),
+        )
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let api = cx.api(&self.at).await?;
+        let Some(pods) = self.all_ready(cx, &api).await? else { return Ok(()) };
+        let set = api.daemon_set(&self.calico.namespace, &self.calico.daemonset).await?;
+        let selector = set.ok_or_else(|| gone(&self.calico.daemonset))?.selector;
+        for batch in pods.batches() {
+            for pod in batch {
+                cx.lock.still().await?;
+                api.delete_pod(&self.calico.namespace, pod).await?;
+            }
+            for pod in batch {
+                poll(cx, Timer::start(self.deadline, PAUSE), || self.check_replaced(cx, &api, &selector, pod)).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl RollPods {
+    /// Waits until every pod is Ready, and returns all pods. A pod on a new node needs some time.
+    async fn all_ready(&self, cx: &ActionContext, api: &KubeApi) -> Result<Option<Pods>, ActionError> {
+        let first_restarts: Mutex<BTreeMap<String, u64>> = Mutex::default();
+        poll(cx, Timer::start(self.deadline, Duration::from_millis(500)), || async {
+            let Some(pods) = stale_pods(&cx.reader(), api, &self.calico, &self.hosts).await? else {
+                return Ok(Check::Done(None));
+            };
+            let stale = if self.repairs { &[] } else { pods.stale.as_slice() };
+            let Some(late) = stale.iter().chain(&pods.fresh).find(|pod| !pod.ready) else {
+                return Ok(Check::Done(Some(pods)));
+            };
+            // Count only new restarts: the causes of earlier ones may be fixed.
+            let before = *locked(&first_restarts).entry(late.uid.clone()).or_insert(late.restarts);
+            if crashes(late, before) {
+                return Err(self.crash_error(api, late).await);
+            }
+            Ok(Check::NotYet(describe(late)))
+        })
+        .await
+    }
+
+    /// Creates the error for a pod that keeps crashing. More waiting does not help there.
+    async fn crash_error(&self, api: &KubeApi, pod: &Pod) -> ActionError {
+        let namespace = &self.calico.namespace;
+        // The log comes from the node's kubelet, which may not answer. The error names the `kubectl` command for it.
+        let log = api.pod_log(namespace, &pod.name, 20).await.unwrap_or_default();
+        let said = log
+            .lines()
+            .rfind(|l| !l.trim().is_empty())
+            .map_or_else(String::new, |line| tr!("; last log line: {line}", line = line.trim()));
+        ActionError::NotVerified(tr!(
+            "{node}: {name} is in {state} after {restarts} restarts{said}; find the cause with kubectl -n {namespace} logs {name}, fix it, then delete the pod",
+            node = pod.node,
+            name = pod.name,
+            state = pod.state,
+            restarts = pod.restarts,
+            said,
+            namespace
+        ))
+    }
+
+    /// Checks whether a new pod is Ready on the node of `old`, and is the only one there.
+    async fn check_replaced(
+        &self,
+        cx: &ActionContext,
+        api: &KubeApi,
+        selector: &str,
+        old: &Pod,
+    ) -> Result<Check, ActionError> {
+        let here = match api.pods_on(&self.calico.namespace, selector, &old.node).await {
+            Ok(here) => here,
+            Err(e @ KubeError::Refused { .. }) => return Err(e.into()),
+            Err(e) => return Ok(Check::NotYet(e.to_string())),
+        };
+        match here.iter().find(|pod| pod.uid != old.uid) {
+            Some(new) if new.ready && here.len() == 1 => {
+                cx.say(tr!("{node}: {name} is Ready", node = new.node, name = new.name));
+                Ok(Check::Done(()))
+            }
+            Some(new) if crashes(new, 0) => Err(self.crash_error(api, new).await),
+            Some(new) => Ok(Check::NotYet(describe(new))),
+            None => Ok(Check::NotYet(tr!("{node}: no new pod yet", node = old.node))),
+        }
+    }
+}
+
+fn describe(pod: &Pod) -> String {
+    tr!("{node}: {name} is {state}", node = pod.node, name = pod.name, state = pod.state)
+}
+
+/// Whether a pod keeps crashing, with at least `CRASHES` restarts more than `before`.
+fn crashes(pod: &Pod, before: u64) -> bool {
+    pod.state == "CrashLoopBackOff" && pod.restarts >= before + CRASHES
+}
