@@ -13,8 +13,8 @@ use std::{
 use tokio::net::lookup_host;
 
 use super::{
-    bad_input,
     commands::no_tui::asker,
+    exit::bad_input,
     paths,
     session::{Hosts, Session},
     tui::{Visit, welcome::yaml_files},

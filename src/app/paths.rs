@@ -7,7 +7,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::cluster::Cluster;
+use crate::{
+    cluster::Cluster,
+    procedures::{
+        RunLogDir,
+        history::{self, Summary},
+    },
+};
 
 /// The directories that runs write to on the operator's machine.
 #[derive(Debug, Clone)]
@@ -35,6 +41,11 @@ impl Home {
 /// Run logs: `$XDG_STATE_HOME/banister/CLUSTER`.
 pub(super) fn run_logs(cluster: &Cluster) -> PathBuf {
     Home::of_process().run_logs(cluster)
+}
+
+/// What the run logs of a cluster tell.
+pub(super) fn history(cluster: &Cluster) -> Summary {
+    history::summary(&RunLogDir(run_logs(cluster)), cluster)
 }
 
 pub(super) fn all_run_logs() -> PathBuf {

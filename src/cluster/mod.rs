@@ -4,14 +4,14 @@ use std::{fmt, net::IpAddr, path::PathBuf, sync::Arc};
 
 use crate::lang::Lang;
 
+pub mod backup_name;
 mod change;
 pub mod file;
 mod layout;
-pub mod stamp;
 
+pub use backup_name::BackupName;
 pub use change::Change;
 pub use layout::{CalicoLayout, EtcdLayout, EtcdPair, KubeLayout};
-pub use stamp::Stamp;
 
 /// Short name of a host, such as `master04`: a valid DNS label, unique in the file.
 ///

@@ -4,8 +4,9 @@ use std::{sync::Arc, time::Duration};
 
 use super::{
     confirm::{ConfirmRequest, Failure},
+    phase::{Phase, PhasedStep},
     plan::PlanView,
-    step::{Phase, Risk, Step, StepId},
+    step::{Risk, StepId},
 };
 use crate::{actions::ActionProgress, inspect::Finding};
 
@@ -20,8 +21,8 @@ pub struct StepInfo {
 }
 
 impl StepInfo {
-    pub fn of(step: &dyn Step) -> Self {
-        Self { id: step.id(), phase: step.about().phase, title: step.title(), risk: step.risk() }
+    pub fn of(step: &PhasedStep) -> Self {
+        Self { id: step.id(), phase: step.phase, title: step.title(), risk: step.risk() }
     }
 }
 
@@ -55,6 +56,10 @@ pub enum Outcome {
 }
 
 impl Outcome {
+    pub fn because(self, why: impl Into<String>) -> Ending {
+        Ending { outcome: self, why: why.into() }
+    }
+
     /// Exit code of the process.
     pub const fn code(self) -> u8 {
         match self {
@@ -64,6 +69,14 @@ impl Outcome {
             Self::Refused => 4,
         }
     }
+}
+
+/// How a run has ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Ending {
+    pub outcome: Outcome,
+    /// The reason, or a summary.
+    pub why: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -7,8 +7,9 @@ use tokio::time::timeout;
 
 use super::{
     event::StepInfo,
+    phase::PhasedStep,
     plan::PlanView,
-    step::{Probe, Risk, SharedStep, StepId},
+    step::{Probe, Risk, StepId},
     texts, undo,
 };
 
@@ -52,7 +53,7 @@ pub struct Foreseen {
     pub question: Option<usize>,
 }
 
-async fn preview_ahead(step: &SharedStep) -> Ahead {
+async fn preview_ahead(step: &PhasedStep) -> Ahead {
     let look = async {
         match step.probe().await.ok()? {
             Probe::Done(seen) => Some(Ahead::Done(seen)),
@@ -67,7 +68,7 @@ async fn preview_ahead(step: &SharedStep) -> Ahead {
     timeout(PATIENCE, look).await.ok().flatten().unwrap_or(Ahead::Unknown)
 }
 
-async fn preview_all(steps: &[SharedStep], progress: &(dyn Fn(usize) + Sync)) -> Vec<Ahead> {
+async fn preview_all(steps: &[PhasedStep], progress: &(dyn Fn(usize) + Sync)) -> Vec<Ahead> {
     let looks: Vec<_> = steps.iter().map(preview_ahead).collect();
     let mut looks = stream::iter(looks).buffered(AT_ONCE);
     let mut all = Vec::new();
@@ -79,13 +80,13 @@ async fn preview_all(steps: &[SharedStep], progress: &(dyn Fn(usize) + Sync)) ->
 }
 
 /// Plans all steps as far as that is possible now, and numbers their questions. Changes nothing.
-pub async fn foresee(steps: &[SharedStep], style: Style, progress: &(dyn Fn(usize) + Sync)) -> Vec<Foreseen> {
+pub async fn foresee(steps: &[PhasedStep], style: Style, progress: &(dyn Fn(usize) + Sync)) -> Vec<Foreseen> {
     let mut all = Vec::new();
     let mut questions = 0;
     // Phase of the last question, if it can cover more steps.
     let mut open = None;
     for (step, mut ahead) in steps.iter().zip(preview_all(steps, progress).await) {
-        let mut info = StepInfo::of(&**step);
+        let mut info = StepInfo::of(step);
         match &ahead {
             Ahead::Done(_) if questions > 0 && step.follows() => ahead = Ahead::Unknown,
             Ahead::Planned(plan) => info.risk = plan.risk,
@@ -97,16 +98,18 @@ pub async fn foresee(steps: &[SharedStep], style: Style, progress: &(dyn Fn(usiz
             questions += 1;
             open = Some(info.phase);
         }
-        open = open.filter(|_| shares && !step.ends_question());
+        if !shares || step.ends_question() {
+            open = None;
+        }
         all.push(Foreseen { info, ahead, question: asks.then_some(questions) });
     }
     all
 }
 
 /// The later steps that share the question of `step`, and the further ones that the operator can approve with it.
-pub(super) async fn covered(step: &SharedStep, risk: Risk, later: &[SharedStep]) -> (Vec<Planned>, Vec<Planned>) {
+pub(super) async fn covered(step: &PhasedStep, risk: Risk, later: &[PhasedStep]) -> (Vec<Planned>, Vec<Planned>) {
     let is_undo = undo::undone(&step.log_name()).is_some();
-    let belongs = |next: &SharedStep| match risk {
+    let belongs = |next: &PhasedStep| match risk {
         Risk::Reversible => next.risk() <= risk,
         // Each undo counts as a restart, also that of a step that only wrote files.
         Risk::Disruptive => {
@@ -128,7 +131,7 @@ pub(super) async fn covered(step: &SharedStep, risk: Risk, later: &[SharedStep])
             _ if next.risk() == Risk::ReadOnly => continue,
             _ => break,
         };
-        let shares = risk == Risk::Reversible && next.about().phase == step.about().phase && further.is_empty();
+        let shares = risk == Risk::Reversible && next.phase == step.phase && further.is_empty();
         if shares { &mut with } else { &mut further }.push(Planned { step: next.id(), plan });
     }
     (with, further)

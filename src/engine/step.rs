@@ -1,4 +1,4 @@
-//! The [`Step`] trait, and the risk, phase, id and probe result of a step.
+//! The [`Step`] trait, and the risk, id and probe result of a step.
 
 use std::{fmt, sync::Arc};
 
@@ -40,49 +40,6 @@ impl fmt::Display for Risk {
     }
 }
 
-/// Phase of a procedure. The comments are the help of `--stop-after`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ValueEnum)]
-#[serde(rename_all = "kebab-case")]
-pub enum Phase {
-    /// 1: back up the existing masters
-    #[value(alias = "1")]
-    Backup,
-    /// 2: etcd on the new masters
-    #[value(alias = "2")]
-    Etcd,
-    /// 3: Kubernetes on the new masters
-    #[value(alias = "3")]
-    Kubernetes,
-    /// 4: the apiserver's certificate
-    #[value(alias = "4")]
-    Certificate,
-    /// 5: start the new masters
-    #[value(alias = "5")]
-    Start,
-    /// 6: the workers' proxies
-    #[value(alias = "6")]
-    Workers,
-}
-
-impl Phase {
-    pub const LAST: Self = Self::Workers;
-
-    pub const fn number(self) -> u8 {
-        self as u8 + 1
-    }
-
-    pub fn title(self) -> &'static str {
-        match self {
-            Self::Backup => trs!("Back up"),
-            Self::Etcd => "etcd",
-            Self::Kubernetes => "Kubernetes",
-            Self::Certificate => trs!("Certificates"),
-            Self::Start => trs!("Start"),
-            Self::Workers => trs!("Clients"),
-        }
-    }
-}
-
 /// What a kind of step needs of etcd. It chooses the check of etcd's quorum that runs before the step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EtcdNeed {
@@ -101,20 +58,19 @@ pub enum EtcdNeed {
 pub struct About {
     /// Such as `etcd.join`: the name in run logs, and the key of its [texts].
     pub kind: &'static str,
-    pub phase: Phase,
     /// Highest possible risk. That of the current plan may be lower.
     pub risk: Risk,
     pub etcd: EtcdNeed,
 }
 
 impl About {
-    pub const fn new(kind: &'static str, phase: Phase, risk: Risk, etcd: EtcdNeed) -> Self {
-        Self { kind, phase, risk, etcd }
+    pub const fn new(kind: &'static str, risk: Risk, etcd: EtcdNeed) -> Self {
+        Self { kind, risk, etcd }
     }
 
     /// The same work for another purpose, with the same risk and the same need of etcd.
-    pub const fn renamed(&self, kind: &'static str, phase: Phase) -> Self {
-        Self::new(kind, phase, self.risk, self.etcd)
+    pub const fn renamed(&self, kind: &'static str) -> Self {
+        Self::new(kind, self.risk, self.etcd)
     }
 }
 

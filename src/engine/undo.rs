@@ -14,7 +14,7 @@ use async_trait::async_trait;
 use super::{
     plan::Plan,
     run_log::{Line, Record},
-    step::{About, Phase, Probe, Risk, SharedStep, Step},
+    step::{About, Probe, Risk, SharedStep, Step},
     texts,
 };
 use crate::{
@@ -42,7 +42,7 @@ pub struct Begun {
     pub undo: Vec<UndoAction>,
 }
 
-/// Finds the steps that can be undone, latest first. `lines` are the records of all runs of a scale-out, oldest first.
+/// Finds the steps that can be undone, latest first. `lines` are the records of all runs of a procedure, oldest first.
 ///
 /// A step that ran twice (a retry, a resumed run) appears once. The undo actions of the later run come first, then
 /// those of the earlier run: only the earlier run saw the host before any change.
@@ -126,12 +126,11 @@ pub fn undone(name: &str) -> Option<&str> {
     name.strip_prefix(PREFIX)
 }
 
-/// Creates the steps of an undo. `about` returns the facts about a kind of step. Backups are never undone: they do no
-/// harm, and the undo of other steps restores files from them.
+/// Creates the steps of an undo. `about` returns the facts about a kind of step.
 pub fn steps(begun: &[Begun], etcd: &EtcdLook, about: impl Fn(&str) -> Option<&'static About>) -> Vec<SharedStep> {
     let undo = |begun: &Begun| -> Option<SharedStep> {
         let (kind, host) = begun.step.split_once('@').unwrap_or((begun.step.as_str(), ""));
-        let about = about(kind).filter(|a| a.phase != Phase::Backup)?;
+        let about = about(kind)?;
         let host = (!host.is_empty()).then(|| HostName::new(host));
         Some(Arc::new(UndoStep { about, host, begun: begun.clone(), etcd: etcd.clone() }))
     };

@@ -4,7 +4,7 @@ use std::{net::IpAddr, path::Path, sync::Arc};
 
 use super::{Identity, Impact};
 use crate::{
-    cluster::{Cluster, EtcdLayout, HostName, Node, Stamp},
+    cluster::{BackupName, Cluster, EtcdLayout, HostName, Node},
     inspect::Observed,
     remote::{Reader, etcd::EtcdLook, op::Effect},
 };
@@ -46,7 +46,7 @@ impl Site {
     /// Whether a path is in one of banister's own backup directories.
     pub(super) fn is_scratch(&self, path: &Path) -> bool {
         let dir = path.strip_prefix(&self.cluster.backup_dir).ok().and_then(|below| below.iter().next());
-        dir.is_some_and(|name| Stamp::parse(&name.to_string_lossy()).is_some())
+        dir.is_some_and(|name| BackupName::parse(&name.to_string_lossy()).is_some())
     }
 
     /// Whether an impact needs a review beyond rule 1.

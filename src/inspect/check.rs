@@ -16,7 +16,7 @@ use super::{
     owner::{member_of, owner},
 };
 use crate::{
-    cluster::{Cluster, EtcdLayout, EtcdPair, HostName, KubeLayout, Node, stamp},
+    cluster::{Cluster, EtcdLayout, EtcdPair, HostName, KubeLayout, Node, backup_name},
     pki::CertInfo,
     remote::{
         Io, Look, Reader,
@@ -233,7 +233,7 @@ struct Part {
 async fn with_roles(file: Cluster, remote: &Reader, members: Option<&Membership>) -> Cluster {
     let parts = join_all(file.masters.target().map(|node| part(&file, remote, node))).await;
     let backups: BTreeSet<String> = parts.iter().flat_map(|p| &p.backups).cloned().collect();
-    let adding = |host: &HostName| stamp::is_adding(&backups, host, &file);
+    let adding = |host: &HostName| backup_name::is_adding(&backups, host, &file);
     let any_kubernetes = parts.iter().any(|p| p.reached && p.kubernetes);
     // A member whose host has another address in the cluster file.
     let misplaced = members.is_some_and(|seen| seen.members.iter().any(|m| m.started() && owner(&file, m).is_none()));

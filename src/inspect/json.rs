@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{CertOnDisk, Component, Finding, HostObserved, NodeSeen, Observed, Ready, Severity};
 use crate::{
-    cluster::{Cluster, HostName, Role, quorum, stamp},
+    cluster::{Cluster, HostName, Role, quorum},
     remote::{clean, etcd::Membership},
 };
 
@@ -12,9 +12,8 @@ use crate::{
 const VERSION: u32 = 1;
 
 /// The findings are the same as on the screen, in the same order. Texts have the current language, so choose English
-/// before the check.
-pub fn as_json(cluster: &Cluster, observed: &Observed) -> Value {
-    let blocker = observed.findings.iter().find(|f| f.severity == Severity::Block);
+/// before the check. `actions` tell which procedures are possible.
+pub fn as_json(cluster: &Cluster, observed: &Observed, actions: &[Value]) -> Value {
     json!({
         "version": VERSION,
         "cluster": cluster.name,
@@ -22,7 +21,7 @@ pub fn as_json(cluster: &Cluster, observed: &Observed) -> Value {
         "etcd": observed.etcd.as_ref().ok().map(etcd),
         "hosts": observed.hosts.iter().map(|seen| host(cluster, observed, seen)).collect::<Vec<_>>(),
         "findings": observed.findings.iter().map(finding).collect::<Vec<_>>(),
-        "actions": [{ "id": stamp::ADD, "possible": blocker.is_none(), "why": blocker.map(|f| clean::text(&f.what)) }],
+        "actions": actions,
     })
 }
 
@@ -103,7 +102,7 @@ mod tests {
 
     fn of(change: impl FnOnce(&mut Base)) -> Value {
         let base = Base::with(change);
-        as_json(&base.cluster, &base.observed())
+        as_json(&base.cluster, &base.observed(), &[])
     }
 
     fn dead(base: &mut Base) {
@@ -141,10 +140,6 @@ mod tests {
             let host = &json["hosts"][2];
             assert_eq!((&host["name"], &host["ready"]), (&json!("master03"), &json!(true)));
             assert_eq!(host["answers"], json!(first[2] != "master03"));
-            let possible = first[1] != "blocker";
-            let action = &json["actions"][0];
-            assert_eq!((&action["id"], &action["possible"]), (&json!("add"), &json!(possible)));
-            assert_eq!(action["why"].is_null(), possible);
         }
     }
 }

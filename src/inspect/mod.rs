@@ -88,20 +88,6 @@ impl Finding {
         Self { code, severity, host: host.cloned(), what, why, fix, causes }
     }
 
-    /// A dead master blocks a renewal, so certificates that are still valid must not block its replacement.
-    pub fn severity_for_masters(&self) -> Severity {
-        if self.code == Code::CertExpiresSoon { Severity::Warn } else { self.severity }
-    }
-
-    /// New certificates get their dates from this machine's clock, and each host checks them with its own. Other findings can
-    /// be the result of expired certificates, or have nothing to do with them.
-    pub fn severity_for_renewal(&self) -> Severity {
-        match self.code {
-            Code::OwnClock | Code::HostClock => Severity::Block,
-            _ => self.severity.min(Severity::Warn),
-        }
-    }
-
     /// Host and description, in one clean line.
     pub fn headline(&self) -> String {
         let host = self.host.as_ref().map(|host| format!("{host}: ")).unwrap_or_default();

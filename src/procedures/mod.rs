@@ -1,35 +1,25 @@
-//! Procedures: lists of steps, in the order in which they run.
+//! Procedures: what banister can do to a cluster. Each one has its own file with its steps and all of its rules, and
+//! [`prepare`] makes a run of it.
 
-use std::sync::Arc;
-
-use crate::{
-    cluster::stamp,
-    engine::step::SharedStep,
-    inspect::{Finding, Severity},
-    steps::{Ctx, calico, verify},
-};
-
-mod add;
+mod backup_dir;
+pub mod catalog;
+mod edits;
+mod goal;
+pub mod history;
+mod masters;
+pub mod offer;
+mod phases;
+mod procedure;
 mod renew;
+mod run;
+mod run_logs;
+mod undo;
 
-/// A change of the cluster.
-pub struct Procedure {
-    /// Its name in run logs and backup directories.
-    pub id: &'static str,
-    /// Kind of the step after which it is complete.
-    pub last: &'static str,
-    /// The steps for this cluster. Finished ones are included: each step recognizes that itself.
-    pub steps: fn(&Arc<Ctx>) -> Vec<SharedStep>,
-    /// How severe a finding of the preflight check is for this procedure.
-    pub severity: fn(&Finding) -> Severity,
-}
-
-pub const ADD: Procedure =
-    Procedure { id: stamp::ADD, last: verify::ABOUT.kind, steps: add::steps, severity: Finding::severity_for_masters };
-
-pub const RENEW: Procedure = Procedure {
-    id: "renew",
-    last: calico::pods::ABOUT.kind,
-    steps: renew::steps,
-    severity: Finding::severity_for_renewal,
-};
+pub use goal::Goal;
+pub use masters::Masters;
+pub use phases::KindsOfPhase;
+pub use procedure::Procedure;
+pub use renew::Renew;
+pub use run::{Prepared, Task, Workplace, operator_name, prepare};
+pub use run_logs::{RunLogDir, RunLogs};
+pub use undo::Undo;

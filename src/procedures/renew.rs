@@ -3,8 +3,15 @@
 
 use std::sync::Arc;
 
+use super::{
+    KindsOfPhase, Procedure,
+    history::{History, Runs},
+    offer::{Next, Offer, Situation, Verdict},
+};
 use crate::{
-    engine::step::SharedStep,
+    cluster::{BackupName, Cluster},
+    engine::{Phase, SharedStep, undo::Begun},
+    inspect::{Code, Finding, HostSeen, SOON_DAYS, Severity, is_rotated},
     steps::{
         Ctx, backup, calico,
         certs::{self, foreign::Foreign},
@@ -12,25 +19,130 @@ use crate::{
     },
 };
 
-pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
-    let foreign = Foreign::find(cx);
-    let masters = cx.cluster.masters.keep.len();
-    let cx = &Arc::new(foreign.leave_out(cx));
-    let is_due = cx.has_due();
-    // An etcd on hosts of its own has its own backups.
-    let snapshot = || (is_due && cx.cluster.etcd_hosts.is_empty()).then(|| on_cluster(cx, backup::Snapshot));
-    let all_answer = cx.answering().count() == masters;
-    let steps = [
-        is_due.then(|| on_cluster(cx, backup::Files)),
+const PHASES: &[KindsOfPhase] = &[
+    KindsOfPhase { phase: Phase::BACKUP, kinds: &[&backup::FILES, &backup::SNAPSHOT] },
+    KindsOfPhase { phase: Phase::CERTIFICATE, kinds: &[&certs::renew::ABOUT] },
+    KindsOfPhase {
+        phase: Phase::START,
+        kinds: &[
+            &certs::restart::NODES,
+            &certs::restart::REST,
+            &calico::endpoints::SECRET,
+            &calico::pods::ABOUT,
+            &certs::verify::ABOUT,
+        ],
+    },
+];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Renew {
+    /// Certificates with fewer days left are renewed. `None` means all.
+    pub within: Option<u16>,
+}
+
+impl Renew {
+    pub const ALL: Self = Self { within: None };
+}
+
+/// The certificates that the preflight check warns about.
+impl Default for Renew {
+    fn default() -> Self {
+        Self { within: u16::try_from(SOON_DAYS).ok() }
+    }
+}
+
+impl Procedure for Renew {
+    fn id(&self) -> &'static str {
+        "renew"
+    }
+
+    fn title(&self) -> &'static str {
+        trs!("Renew certificates")
+    }
+
+    fn phases(&self) -> &'static [KindsOfPhase] {
+        PHASES
+    }
+
+    fn steps(&self, cx: &Arc<Ctx>, _: &[Begun]) -> Vec<SharedStep> {
+        let all = Ctx { renew_within: self.within, ..(**cx).clone() };
+        let foreign = Foreign::find(&all);
+        let cx = &Arc::new(foreign.leave_out(&all));
+        // An etcd on hosts of its own has its own backups.
+        let needs_snapshot = cx.has_due() && cx.cluster.etcd_hosts.is_empty();
+        let all_answer = cx.answering().count() == all.cluster.masters.keep.len();
+
+        let mut steps = Vec::new();
+        if cx.has_due() {
+            steps.push(on_cluster(cx, backup::Files));
+        }
         // Its safety check blocks while etcd cannot lose a member. With expired certificates, the repair comes first.
-        snapshot().filter(|_| !cx.has_expired()),
-        Some(on_cluster(cx, certs::renew::Renew(foreign.clone()))),
-        Some(on_cluster(cx, certs::restart::RestartNodes)),
-        Some(on_cluster(cx, certs::restart::RestartRest)),
-        Some(on_cluster(cx, calico::secret::UpdateSecret::ForRenewal)),
-        Some(on_cluster(cx, calico::pods::RestartPods)),
-        snapshot().filter(|_| cx.has_expired() && all_answer),
-        Some(on_cluster(cx, certs::verify::Verify(foreign))),
-    ];
-    steps.into_iter().flatten().collect()
+        if needs_snapshot && !cx.has_expired() {
+            steps.push(on_cluster(cx, backup::Snapshot));
+        }
+        steps.push(on_cluster(cx, certs::renew::Renew(foreign.clone())));
+        steps.push(on_cluster(cx, certs::restart::RestartNodes));
+        steps.push(on_cluster(cx, certs::restart::RestartRest));
+        steps.push(on_cluster(cx, calico::secret::UpdateSecret::ForRenewal));
+        steps.push(on_cluster(cx, calico::pods::RestartPods));
+        if needs_snapshot && cx.has_expired() && all_answer {
+            steps.push(on_cluster(cx, backup::Snapshot));
+        }
+        steps.push(on_cluster(cx, certs::verify::Verify(foreign)));
+        steps
+    }
+
+    /// New certificates get their dates from this machine's clock, and each host checks them with its own. Other findings can
+    /// be the result of expired certificates, or have nothing to do with them.
+    fn severity(&self, finding: &Finding) -> Severity {
+        match finding.code {
+            Code::OwnClock | Code::HostClock => Severity::Block,
+            _ => finding.severity.min(Severity::Warn),
+        }
+    }
+
+    fn offer(&self, now: &Situation) -> Offer {
+        Offer { title: self.title(), verdict: self.verdict(now) }
+    }
+
+    /// The backups of a renewal from long ago have other certificates than those to replace now.
+    fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs> {
+        let runs = history.unfinished(new, &calico::pods::ABOUT)?;
+        BackupName::parse(&runs.backup_name)?.is_recent(new.at).then_some(runs)
+    }
+
+    fn cluster(&self, checked: &Cluster) -> Cluster {
+        checked.as_it_is()
+    }
+
+    fn fixes(&self, finding: &Finding) -> bool {
+        matches!(finding.code, Code::CertExpired | Code::CertExpiresSoon)
+    }
+}
+
+impl Renew {
+    fn verdict(self, now: &Situation) -> Verdict {
+        let Some(days) = days_left(now) else { return Verdict::No(tr!("blocked: fix the first finding above")) };
+        // With expired certificates, a living master can look dead.
+        let by_dead = if days < 0 { None } else { now.blocked_by_dead() };
+        if let Some(verdict) = now.blocked(&self).or(by_dead).or_else(|| now.stopped(&self)) {
+            return verdict;
+        }
+        match days {
+            ..0 => Verdict::Recommended { note: tr!("some have expired"), next: Next::plan(self) },
+            0..SOON_DAYS => Verdict::Recommended { note: tr!("{days} days left", days), next: Next::plan(self) },
+            _ => Verdict::Possible {
+                note: tr!("not due: {days} days left; renews all", days),
+                next: Next::plan(Self::ALL),
+            },
+        }
+    }
+}
+
+/// Days until the first certificate expires that needs a renewal then. `None` if no certificate could be read.
+fn days_left(now: &Situation) -> Option<i64> {
+    let hosts = now.observed.hosts.iter().filter_map(|host| host.seen.as_ref().ok());
+    let all = hosts.flat_map(HostSeen::readable_certificates);
+    let own = all.filter(|(path, cert)| !cert.is_ca && (!is_rotated(path) || !cert.valid_at(now.time)));
+    own.map(|(_, cert)| cert.days_left(now.time)).min()
 }

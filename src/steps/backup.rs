@@ -12,9 +12,9 @@ use crate::{
     },
 };
 
-pub const FILES: About = About::new("backup.files", Phase::Backup, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const FILES: About = About::new("backup.files", Risk::Reversible, EtcdNeed::CanLoseOne);
 
-pub const SNAPSHOT: About = About::new("backup.snapshot", Phase::Backup, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const SNAPSHOT: About = About::new("backup.snapshot", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Maximum age of a snapshot. An older one lacks too many of the latest writes.
 const FRESH: Duration = Duration::from_hours(1);
@@ -31,7 +31,7 @@ fn all_joined(cx: &Ctx, seen: &Membership) -> bool {
 pub struct Files;
 
 fn files_dir(cx: &Ctx) -> PathBuf {
-    cx.cluster.backup_dir.join(&cx.stamp).join("files")
+    cx.cluster.backup_dir.join(&cx.backup_name).join("files")
 }
 
 impl StepOn<Cluster> for Files {
@@ -92,7 +92,7 @@ pub struct Snapshot;
 
 /// Path of a snapshot below the backup directory on the host, and below that on this machine.
 fn snapshot_in(dir: &Path, cx: &Ctx, host: &HostName) -> PathBuf {
-    dir.join(&cx.stamp).join(format!("etcd-{host}.db"))
+    dir.join(&cx.backup_name).join(format!("etcd-{host}.db"))
 }
 
 /// A fresh snapshot that is the same on its host and on this machine.

@@ -9,8 +9,8 @@ use crate::{
         copy::CopyFile,
         issue::{Ca, ForKey, IssueCert},
     },
-    cluster::{Cluster, EtcdLayout, Stamp},
-    engine::undo::{self, Begun},
+    cluster::{BackupName, Cluster, EtcdLayout},
+    engine::undo,
     formats::{EditError, new_master::Who},
     guard::{Identity, Site},
     inspect::Observed,
@@ -35,7 +35,7 @@ pub struct Ctx {
     /// Result of the preflight check at the start of this run. Use it only for data that no step changes.
     pub observed: Arc<Observed>,
     /// Name of the backup directory for this scale-out, below [`Cluster::backup_dir`] and below `local_dir`.
-    pub stamp: String,
+    pub backup_name: String,
     /// Directory for fetched backups on the operator's machine.
     pub local_dir: PathBuf,
     /// Certificates with fewer days left are renewed. `None` means all.
@@ -68,12 +68,12 @@ impl Ctx {
     /// Backup path for a file that `step` replaces. The backup is from before the first change in this scale-out.
     pub fn kept(&self, step: &str, path: &Path) -> PathBuf {
         let below = path.strip_prefix("/").unwrap_or(path);
-        self.cluster.backup_dir.join(&self.stamp).join("replaced").join(step).join(below)
+        self.cluster.backup_dir.join(&self.backup_name).join("replaced").join(step).join(below)
     }
 
     /// Undo of a step that starts etcd on a new master. The data of a removed member would block the next attempt.
     pub fn move_etcd_data(&self) -> Do {
-        undo::move_etcd_data(self.cluster.etcd.data.join("member"), &self.cluster.backup_dir.join(&self.stamp))
+        undo::move_etcd_data(self.cluster.etcd.data.join("member"), &self.cluster.backup_dir.join(&self.backup_name))
     }
 
     /// Undo of a step that replaces a file.
@@ -163,18 +163,6 @@ impl Ctx {
         reached.filter(|old| self.observed.member(&self.cluster, old).is_some_and(Member::healthy))
     }
 
-    /// Makes an undo use a master that answers, where the one in its run log has died or left since.
-    pub fn through_current_master(&self, mut begun: Vec<Begun>) -> Vec<Begun> {
-        let added = Stamp::of_cluster(&self.stamp, &self.cluster).map(|stamp| stamp.hosts).unwrap_or_default();
-        let Some(master) = self.answering().find(|master| !added.contains(&master.name)) else { return begun };
-        for action in begun.iter_mut().flat_map(|step| &mut step.undo) {
-            if self.answering().all(|master| master.name != action.host()) {
-                *action = action.clone().through(&self.api_at(master));
-            }
-        }
-        begun
-    }
-
     /// The same cluster for the guard.
     pub fn site(&self, identity: Identity) -> Site {
         let cluster = self.cluster.clone();
@@ -184,7 +172,7 @@ impl Ctx {
 
     /// Directory that marks the procedure as complete.
     pub fn complete_mark(&self) -> PathBuf {
-        self.cluster.backup_dir.join(Stamp::complete(&self.stamp))
+        self.cluster.backup_dir.join(BackupName::complete(&self.backup_name))
     }
 
     /// [`Self::answering`], then the new masters.

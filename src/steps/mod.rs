@@ -3,7 +3,6 @@
 mod api;
 pub mod backup;
 pub mod calico;
-mod catalog;
 pub mod certs;
 pub mod clients;
 mod context;
@@ -16,9 +15,7 @@ pub mod kubeadm;
 pub mod node;
 mod prelude;
 mod safety;
-pub mod stamp;
 pub mod step;
 pub mod verify;
 
-pub use catalog::{KINDS, about, begun, last_removal};
 pub use context::Ctx;

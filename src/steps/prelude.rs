@@ -10,7 +10,7 @@ pub use crate::{
     actions::{ActionError, UndoAction, fail},
     cluster::{Cluster, HostName, Node},
     engine::{
-        About, EtcdNeed, Phase, Plan, Probe, Risk,
+        About, EtcdNeed, Plan, Probe, Risk,
         plan::{CertChange, FileDiff},
     },
     inspect::Finding,

@@ -15,7 +15,7 @@ use crate::{
     steps::{control_plane::apiserver::cert_path, prelude::*, safety::unhealthy},
 };
 
-pub const ABOUT: About = About::new("verify.final", Phase::Workers, Risk::ReadOnly, EtcdNeed::NotNeeded);
+pub const ABOUT: About = About::new("verify.final", Risk::ReadOnly, EtcdNeed::NotNeeded);
 
 /// Maximum number of workers that are listed by name. More than that are only counted.
 const NAMED: usize = 8;

@@ -5,20 +5,20 @@ use std::ops::Range;
 use super::{
     draw::{Lines, Tone, span},
     keys::{Action, HELP},
-    message::{Intent, Place},
+    message::Place,
     model::{Field, Model, Page, Stage},
     offers, pages, text,
     training::{self, Move},
 };
-use crate::lang;
+use crate::{lang, procedures::offer::Intent};
 
 /// A menu that another one opens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum List {
     Walks,
     Drills,
-    Replace,
-    Remove,
+    /// The hosts of the offer at this place in the menu.
+    Hosts(usize),
     Files,
 }
 

@@ -1,6 +1,6 @@
 //! Messages that change the model, and the effects that it asks for.
 //!
-//! [`super::update`] applies a [`Msg`] to the model and returns a list of [`Effect`]s. `app/wizard.rs` carries them
+//! [`super::update`] applies a [`Msg`] to the model and returns a list of [`Effect`]s. `app::tui` carries them
 //! out.
 
 use std::{fmt, path::PathBuf, sync::Arc, time::Duration};
@@ -9,9 +9,10 @@ use crossterm::event::KeyEvent;
 use secrecy::{ExposeSecret, SecretString};
 
 use crate::{
-    cluster::{Cluster, HostName, file::Edit},
+    cluster::{Cluster, HostName},
     engine::{Event, StepId, confirm::Choice, plan::FileDiff, questions::Foreseen},
     inspect::{Finding, HostObserved, NodesLook, Observed, Severity},
+    procedures::{Goal, history::Summary, offer::Intent},
     remote::{UnknownKey, etcd::Membership, script::lock::Lock},
     watch::{LogMsg, PortSeen, Source},
 };
@@ -66,7 +67,7 @@ pub struct Known {
     pub state: (Option<Severity>, String),
     /// Time of the last check, in seconds since the epoch.
     pub checked: Option<i64>,
-    pub history: History,
+    pub history: Summary,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -75,15 +76,6 @@ pub struct Lesson {
     pub title: String,
     /// Best score so far.
     pub points: Option<usize>,
-}
-
-/// What the run logs of a cluster tell.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct History {
-    /// Number of steps that an undo reverses.
-    pub undoable: usize,
-    /// The last run if it ended early, with the number of its finished steps.
-    pub stopped: Option<(Goal, usize)>,
 }
 
 /// Where the operator goes next.
@@ -95,30 +87,6 @@ pub enum Place {
     Address(String),
     Walk(String),
     Drill(String),
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Goal {
-    /// Make the masters as the cluster file lists them.
-    #[default]
-    Apply,
-    /// Renew the certificates with fewer days left, or all of them.
-    Renew(Option<u16>),
-    /// Undo the latest run that changed something.
-    Undo,
-}
-
-/// An action of the cluster view, with its change of the cluster file.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Intent {
-    pub goal: Goal,
-    pub edit: Edit,
-}
-
-impl From<Goal> for Intent {
-    fn from(goal: Goal) -> Self {
-        Self { goal, edit: Edit::default() }
-    }
 }
 
 /// Content of the plan page.
@@ -170,7 +138,7 @@ pub enum Msg {
     /// The hosts of this cluster file are being read.
     Checking(Arc<Cluster>),
     /// The cluster file as compared with the live cluster, and the result of the check.
-    Checked(Arc<Cluster>, Arc<Observed>, History),
+    Checked(Arc<Cluster>, Arc<Observed>, Summary),
     /// Opens the plan page, as if the operator had chosen this action.
     Intend(Intent),
     /// Numbers of the planned steps and of all steps.
@@ -194,7 +162,7 @@ pub enum Msg {
     Fatal(String),
 }
 
-/// Task for `app/wizard.rs`.
+/// Task for `app::tui`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
     /// Approves the open question, with or without its `further` steps. The typed text is empty if none is needed.

@@ -32,8 +32,7 @@ mod update;
 mod view;
 
 pub use message::{
-    Ask, ConnectState, DrillMsg, DrillWish, Effect, Goal, History, Intent, Known, Lesson, Msg, Now, Outline, Place,
-    Secret, Start,
+    Ask, ConnectState, DrillMsg, DrillWish, Effect, Known, Lesson, Msg, Now, Outline, Place, Secret, Start,
 };
 pub use model::{Model, SMALLEST, Setup};
 pub use pace::Pace;

@@ -19,19 +19,19 @@ use crate::{
     actions::{ActionProgress, Shown},
     cluster::Voters,
     engine::{
-        Event, StepId,
+        Event, Phase, StepId,
         confirm::{ConfirmRequest, Failure},
         event::{Outcome, StepState},
         plan::{CertChange, PlanView, QuorumChange},
     },
     inspect::{Finding, Observed, Severity, show},
     remote::clean,
-    steps,
 };
 
-/// Plans from earlier events, which are needed to format later ones.
+/// Phases and plans from earlier events, which are needed to format later ones.
 #[derive(Debug, Clone, Default)]
 pub struct Plain {
+    phases: HashMap<StepId, Phase>,
     plans: HashMap<StepId, Arc<PlanView>>,
 }
 
@@ -40,35 +40,38 @@ impl Plain {
     /// report of a wait, so the caller must throttle them.
     pub fn lines(&mut self, event: &Event) -> Vec<String> {
         match event {
-            Event::Steps(steps) => vec![tr!("[run] {steps}", steps = tr!("{n} step" | "{n} steps" % steps.len()))],
-            Event::State(id, state) => format_state(id, state),
+            Event::Steps(steps) => {
+                self.phases = steps.iter().map(|step| (step.id.clone(), step.phase)).collect();
+                vec![tr!("[run] {steps}", steps = tr!("{n} step" | "{n} steps" % steps.len()))]
+            }
+            Event::State(id, state) => self.format_state(id, state),
             Event::Preview(id, plan) => {
                 self.plans.insert(id.clone(), Arc::clone(plan));
                 Vec::new()
             }
             Event::Asking(request) => {
                 self.plans.insert(request.step.clone(), Arc::clone(&request.plan));
-                format_question(request)
+                self.format_question(request)
             }
-            Event::Confirmed(id, by) => step(id, &tr!("approved by {by}", by)),
+            Event::Confirmed(id, by) => self.step(id, &tr!("approved by {by}", by)),
             Event::ActionStarted(id, index) => {
                 let actions = self.actions(id);
                 let words = actions.get(*index).map(Shown::line).unwrap_or_default();
                 let number = index + 1;
                 let of = actions.len();
-                step(id, &tr!("action {number}/{of} {words}", number, of, words))
+                self.step(id, &tr!("action {number}/{of} {words}", number, of, words))
             }
-            Event::ActionProgress(id, _, progress) => step(id, &format_progress(progress)),
+            Event::ActionProgress(id, _, progress) => self.step(id, &format_progress(progress)),
             Event::ActionDone(id, index, took) => {
                 let number = index + 1;
                 let of = self.actions(id).len();
                 let took = text::duration(*took);
-                step(id, &tr!("action {number}/{of} done in {took}", number, of, took))
+                self.step(id, &tr!("action {number}/{of} done in {took}", number, of, took))
             }
             Event::Verified(id, results) => {
-                results.iter().flat_map(|result| step(id, &tr!("verified: {result}", result))).collect()
+                results.iter().flat_map(|result| self.step(id, &tr!("verified: {result}", result))).collect()
             }
-            Event::Failed(failure) => format_failure(failure),
+            Event::Failed(failure) => self.format_failure(failure),
             Event::Note(line) => prefixed("[run]", &tr!("note: {line}", line)),
             Event::Refused(findings) => findings.iter().flat_map(|f| finding(trs!("[run] blocked:"), f)).collect(),
             Event::Finished(outcome, summary) => {
@@ -88,57 +91,57 @@ impl Plain {
     fn actions(&self, id: &StepId) -> &[Shown] {
         self.plans.get(id).map_or(&[], |plan| plan.actions.as_slice())
     }
-}
 
-/// Formats each line of a text as `[phase 2] etcd.join@master04: TEXT`.
-fn step(id: &StepId, content: &str) -> Vec<String> {
-    let phase = steps::about(id.kind).map_or_else(|| "[run]".to_owned(), |a| format!("[phase {}]", a.phase.number()));
-    prefixed(&format!("{phase} {id}:"), content)
-}
-
-fn format_state(id: &StepId, state: &StepState) -> Vec<String> {
-    let words = match state {
-        // The next event contains the question.
-        StepState::Waiting | StepState::Asking => return Vec::new(),
-        StepState::Probing => trs!("checking").to_owned(),
-        StepState::AlreadyDone(seen) => tr!("already done: {seen}", seen),
-        StepState::Running => trs!("running").to_owned(),
-        StepState::Verifying => trs!("verifying").to_owned(),
-        StepState::Done(took) => tr!("done in {took}", took = text::duration(*took)),
-        StepState::Failed(why) => tr!("failed: {why}", why),
-        StepState::Undone => trs!("undone").to_owned(),
-        StepState::Skipped => trs!("skipped, left as it is").to_owned(),
-    };
-    step(id, &words)
-}
-
-fn format_question(request: &ConfirmRequest) -> Vec<String> {
-    let plan = &request.plan;
-    let actions = tr!("{n} action" | "{n} actions" % plan.actions.len());
-    let risk = request.risk;
-    let title = &request.title;
-    let mut texts = vec![tr!("needs approval ({risk}): {title}, {actions}", risk, title, actions)];
-    texts.extend(plan.unavailable.iter().map(|down| tr!("unavailable during this step: {down}", down)));
-    texts.extend(plan.quorum.iter().flat_map(quorum_lines));
-    texts.iter().flat_map(|text| step(&request.step, text)).collect()
-}
-
-fn format_failure(failure: &Failure) -> Vec<String> {
-    let id = &failure.step;
-    let mut texts = vec![
-        tr!("FAILED at: {doing}", doing = failure.doing),
-        tr!("error: {error}", error = failure.error),
-        tr!("state: {left}", left = failure.left),
-    ];
-    texts.extend(failure.output.iter().map(|line| tr!("output: {line}", line)));
-    let mut lines: Vec<String> = texts.iter().flat_map(|text| step(id, text)).collect();
-    lines.extend(failure.refused.iter().flat_map(|refusal| finding(&tr!("{id} blocked:", id), refusal)));
-    if let Some(undo) = &failure.undo {
-        let actions = tr!("{n} action" | "{n} actions" % undo.actions.len());
-        let words = tr!("undo possible ({actions}), until: {until}", actions, until = undo.until);
-        lines.extend(step(id, &words));
+    /// Formats each line of a text as `[phase 2] etcd.join@master04: TEXT`.
+    fn step(&self, id: &StepId, content: &str) -> Vec<String> {
+        let phase = self.phases.get(id).map_or_else(|| "[run]".to_owned(), |phase| format!("[phase {}]", phase.number));
+        prefixed(&format!("{phase} {id}:"), content)
     }
-    lines
+
+    fn format_state(&self, id: &StepId, state: &StepState) -> Vec<String> {
+        let words = match state {
+            // The next event contains the question.
+            StepState::Waiting | StepState::Asking => return Vec::new(),
+            StepState::Probing => trs!("checking").to_owned(),
+            StepState::AlreadyDone(seen) => tr!("already done: {seen}", seen),
+            StepState::Running => trs!("running").to_owned(),
+            StepState::Verifying => trs!("verifying").to_owned(),
+            StepState::Done(took) => tr!("done in {took}", took = text::duration(*took)),
+            StepState::Failed(why) => tr!("failed: {why}", why),
+            StepState::Undone => trs!("undone").to_owned(),
+            StepState::Skipped => trs!("skipped, left as it is").to_owned(),
+        };
+        self.step(id, &words)
+    }
+
+    fn format_question(&self, request: &ConfirmRequest) -> Vec<String> {
+        let plan = &request.plan;
+        let actions = tr!("{n} action" | "{n} actions" % plan.actions.len());
+        let risk = request.risk;
+        let title = &request.title;
+        let mut texts = vec![tr!("needs approval ({risk}): {title}, {actions}", risk, title, actions)];
+        texts.extend(plan.unavailable.iter().map(|down| tr!("unavailable during this step: {down}", down)));
+        texts.extend(plan.quorum.iter().flat_map(quorum_lines));
+        texts.iter().flat_map(|text| self.step(&request.step, text)).collect()
+    }
+
+    fn format_failure(&self, failure: &Failure) -> Vec<String> {
+        let id = &failure.step;
+        let mut texts = vec![
+            tr!("FAILED at: {doing}", doing = failure.doing),
+            tr!("error: {error}", error = failure.error),
+            tr!("state: {left}", left = failure.left),
+        ];
+        texts.extend(failure.output.iter().map(|line| tr!("output: {line}", line)));
+        let mut lines: Vec<String> = texts.iter().flat_map(|text| self.step(id, text)).collect();
+        lines.extend(failure.refused.iter().flat_map(|refusal| finding(&tr!("{id} blocked:", id), refusal)));
+        if let Some(undo) = &failure.undo {
+            let actions = tr!("{n} action" | "{n} actions" % undo.actions.len());
+            let words = tr!("undo possible ({actions}), until: {until}", actions, until = undo.until);
+            lines.extend(self.step(id, &words));
+        }
+        lines
+    }
 }
 
 /// Cleans a text and puts the prefix before each line.
@@ -324,7 +327,8 @@ mod tests {
     fn what_hosts_say_can_neither_move_the_cursor_nor_fake_another_line() {
         let id = StepId { kind: "etcd.join", host: None };
         let line = ActionProgress::Line("x\u{1b}[2J\n[run] done: all\ry".into());
-        let lines = Plain::default().lines(&Event::ActionProgress(id, 0, line));
+        let mut plain = Plain { phases: [(id.clone(), Phase::ETCD)].into(), ..Plain::default() };
+        let lines = plain.lines(&Event::ActionProgress(id, 0, line));
         assert!(lines.iter().all(|l| l.starts_with("[phase 2] etcd.join:")), "{lines:?}");
         assert!(!lines.concat().contains('\u{1b}'));
     }

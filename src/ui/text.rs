@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
-use crate::{cluster::Node, lang};
+use crate::lang;
 
 /// Width in columns.
 pub fn width(text: &str) -> usize {
@@ -122,10 +122,6 @@ pub fn age(seconds: u64) -> String {
         7_200..172_800 => tr!("{n} h", n = seconds / 3600),
         _ => tr!("{n} d", n = seconds / 86_400),
     }
-}
-
-pub fn names<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> String {
-    nodes.into_iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(", ")
 }
 
 /// Formats a short duration as `0.8 ms`, `12 ms` or `1.2 s`.

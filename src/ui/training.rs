@@ -135,7 +135,7 @@ pub fn pose(model: &mut Model) {
         steps: &steps,
         at: model.run.current,
     };
-    let posed = quiz::pick(&facts, &walk.asked).filter(|_| model.run.intent.goal != super::Goal::Undo);
+    let posed = if model.run.intent.goal.is_undo() { None } else { quiz::pick(&facts, &walk.asked) };
     if let Some(posed) = &posed {
         *walk.asked.entry(posed.id.clone()).or_default() += 1;
     }

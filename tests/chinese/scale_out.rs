@@ -6,7 +6,7 @@ use banister::engine::{
     plan::PlanView,
 };
 
-use crate::{in_chinese, support::harness::Desk};
+use crate::{in_chinese, support::harness::TestCluster};
 
 /// All texts of a plan except commands and files.
 fn words(plan: &PlanView) -> Vec<String> {
@@ -35,12 +35,12 @@ fn english_is_told_from_commands() {
 #[tokio::test(flavor = "multi_thread")]
 async fn whatever_a_run_shows_is_chinese() {
     in_chinese();
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let findings = desk.look().await.observed.findings.clone();
     let mut shown: Vec<String> = findings.into_iter().flat_map(|f| [f.what, f.why, f.fix]).collect();
-    let mut ran = desk.add_through(Phase::Workers).await;
+    let mut ran = desk.add_through(Phase::WORKERS).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
-    ran.events.extend(desk.add_through(Phase::Workers).await.events);
+    ran.events.extend(desk.add_through(Phase::WORKERS).await.events);
     for event in ran.events {
         shown.extend(match event {
             Event::Preview(_, plan) => words(&plan),

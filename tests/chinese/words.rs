@@ -6,8 +6,8 @@ use banister::{
     cluster::{HostName, Voters, file},
     engine::texts,
     pki::PkiError,
+    procedures::catalog,
     remote::RemoteError,
-    steps::KINDS,
 };
 use unicode_width::UnicodeWidthStr as _;
 
@@ -20,7 +20,7 @@ fn han(text: &str) -> bool {
 #[test]
 fn every_step_has_its_chinese_words_and_they_fit() {
     in_chinese();
-    for kind in KINDS.map(|a| a.kind) {
+    for kind in catalog::kinds().iter().map(|about| about.kind) {
         let english = &texts::entry(kind).en;
         let words = texts::text(kind);
         let title = texts::title(kind, Some(&HostName::new("master04")));

@@ -9,9 +9,9 @@ use banister::{
     remote::script::processes::Program,
 };
 
-use crate::support::harness::Desk;
+use crate::support::harness::TestCluster;
 
-async fn discover_from(desk: &Desk, host: &str) -> Result<Discovered, NotDiscovered> {
+async fn discover_from(desk: &TestCluster, host: &str) -> Result<Discovered, NotDiscovered> {
     let node = desk.cluster().node(&HostName::new(host)).unwrap().clone();
     discover(&provisional(&desk.cluster().name, node, SshSettings::default()), &desk.reader()).await
 }
@@ -19,7 +19,7 @@ async fn discover_from(desk: &Desk, host: &str) -> Result<Discovered, NotDiscove
 #[tokio::test(flavor = "multi_thread")]
 async fn each_master_leads_to_the_cluster_of_the_scenario_file() {
     for scenario in Scenario::names().filter(|name| name.starts_with("etcd-")) {
-        let desk = Desk::new(scenario);
+        let desk = TestCluster::new(scenario);
         let mut expected = Cluster { path: PathBuf::new(), notices: Vec::new(), ..Cluster::clone(desk.cluster()) };
         expected.masters.add.clear();
         expected.unconfirmed = expected.workers.iter().map(|node| node.name.clone()).collect();
@@ -49,7 +49,7 @@ async fn each_layout_is_read_and_has_nothing_to_warn_of() {
         ),
         ("kubeasz", "/etc/systemd/system/etcd.service", "/etc/kubernetes/ssl/kubernetes.pem", "kube-apiserver.service"),
     ] {
-        let desk = Desk::new(scenario);
+        let desk = TestCluster::new(scenario);
         let found = discover_from(&desk, "master01").await.unwrap();
         assert!(found.findings.is_empty(), "{scenario}: {:#?}", found.findings);
         let hosts =
@@ -70,7 +70,7 @@ async fn each_layout_is_read_and_has_nothing_to_warn_of() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn other_hosts_say_what_they_are() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let worker = discover_from(&desk, "node01").await.unwrap_err();
     assert!(matches!(&worker, NotDiscovered::Worker { api, .. } if api.starts_with("https://")), "{worker}");
     let empty = discover_from(&desk, "master04").await.unwrap_err();

@@ -5,6 +5,7 @@ use std::time::Duration;
 use banister::{
     actions::ActionProgress,
     cluster::HostName,
+    engine::Ending,
     engine::{Event, Phase, confirm::Choice, event::Outcome},
     inspect::{HostObserved, Ready, inspect_host, inspect_kube},
     practice::{Options, Scenario, attempts::Attempt, checks::Check},
@@ -14,21 +15,21 @@ use banister::{
 };
 use tokio::sync::mpsc;
 
-use crate::support::harness::{Desk, Ran, SPEED};
+use crate::support::harness::{Ran, SPEED, TestCluster};
 
 fn drill(name: &str) -> Drill {
     Drill::find(name).unwrap().unwrap()
 }
 
-fn begun(drill: &Drill) -> Desk {
+fn begun(drill: &Drill) -> TestCluster {
     let practice = drill.build(Options { speed: SPEED, ..Options::default() }).unwrap();
-    let mut desk = Desk::of(&Scenario::find(&drill.scenario).unwrap(), SPEED);
+    let mut desk = TestCluster::of(&Scenario::find(&drill.scenario).unwrap(), SPEED);
     desk.practice = practice;
     desk
 }
 
 /// Looks until the drill's fault is no longer seen, for a while.
-async fn cleared(drill: &Drill, desk: &Desk, looks: u32) -> bool {
+async fn cleared(drill: &Drill, desk: &TestCluster, looks: u32) -> bool {
     for _ in 0..looks {
         if drill.cleared(&desk.look().await.observed, &desk.practice) {
             return true;
@@ -39,7 +40,7 @@ async fn cleared(drill: &Drill, desk: &Desk, looks: u32) -> bool {
 }
 
 /// Whether the fault shows, and as what else; `None` when it does.
-async fn hidden(drill: &Drill, desk: &Desk) -> Option<String> {
+async fn hidden(drill: &Drill, desk: &TestCluster) -> Option<String> {
     for sign in std::iter::once(&drill.sign).chain(&drill.also) {
         if let Some(seen) = not_shown(sign, desk).await {
             return Some(format!("{sign:?}: {seen}"));
@@ -52,7 +53,7 @@ async fn hidden(drill: &Drill, desk: &Desk) -> Option<String> {
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The masters as the panel compares them.
-async fn compared(desk: &Desk) -> Matrix {
+async fn compared(desk: &TestCluster) -> Matrix {
     let cluster = desk.cluster();
     let remote = desk.reader();
     let mut hosts: Vec<HostObserved> = Vec::new();
@@ -66,7 +67,7 @@ async fn compared(desk: &Desk) -> Matrix {
     Matrix::new(cluster, &hosts.iter().collect::<Vec<_>>(), &[])
 }
 
-async fn not_shown(sign: &Sign, desk: &Desk) -> Option<String> {
+async fn not_shown(sign: &Sign, desk: &TestCluster) -> Option<String> {
     match sign {
         Sign::Compared { row, host } => {
             let matrix = compared(desk).await;
@@ -131,14 +132,14 @@ async fn not_shown(sign: &Sign, desk: &Desk) -> Option<String> {
                         && format!("{}\n{}", f.error, f.output.join("\n")).contains(says.as_str())
                 })
             };
-            let ran = added(desk, Phase::Etcd, shows).await;
+            let ran = added(desk, Phase::ETCD, shows).await;
             (ran.outcome == Outcome::Done || !shows(&ran))
                 .then(|| format!("{:?} {} {:#?}", ran.outcome, ran.why, ran.failures()))
         }
         Sign::Waits { step } => {
-            let (cx, steps) = desk.steps().await;
+            let (prepared, steps) = desk.steps().await;
             let (events, mut arriving) = mpsc::unbounded_channel();
-            let mut engine = desk.engine(&cx.etcd, &cx.stamp, Choice::Stop, events);
+            let mut engine = desk.engine(&prepared, Choice::Stop, events);
             let seen = async {
                 while let Some(event) = arriving.recv().await {
                     if let Event::ActionProgress(id, _, ActionProgress::Waiting { what, .. }) = event
@@ -151,7 +152,7 @@ async fn not_shown(sign: &Sign, desk: &Desk) -> Option<String> {
                 false
             };
             let hidden = tokio::select! {
-                (_, why) = engine.run(&steps, Phase::Workers) => Some(why),
+                Ending { why, .. } = engine.run(&steps) => Some(why),
                 seen = seen => (!seen).then(|| "the run ended".to_owned()),
             };
             // The run was cut off, so the next one finds an expired lock and takes it over.
@@ -166,11 +167,11 @@ async fn not_shown(sign: &Sign, desk: &Desk) -> Option<String> {
 fn through(drill: &Drill) -> Phase {
     let kubernetes =
         matches!(drill.sign, Sign::Compared { .. } | Sign::Log { .. } | Sign::Node { .. } | Sign::Member { .. });
-    if kubernetes { Phase::Workers } else { Phase::Etcd }
+    if kubernetes { Phase::WORKERS } else { Phase::ETCD }
 }
 
 /// Adds masters, and tries again until a member that was just fixed is healthy, or the run fails as `expected`.
-async fn added(desk: &Desk, through: Phase, expected: impl Fn(&Ran) -> bool) -> Ran {
+async fn added(desk: &TestCluster, through: Phase, expected: impl Fn(&Ran) -> bool) -> Ran {
     let mut ran = desk.add_through(through).await;
     for _ in 0..50 {
         if ran.outcome == Outcome::Done
@@ -334,7 +335,7 @@ async fn of_a_stray_copy_the_old_flags_run() {
 
 #[test]
 fn a_check_of_something_that_is_not_there_does_not_hold() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let host = || "master09".to_owned();
     for check in [
         Check::Writable { host: host() },

@@ -10,6 +10,8 @@ use std::{
 use async_trait::async_trait;
 use banister::{
     actions::ActionProgress,
+    engine::Ending,
+    engine::phase::up_to,
     engine::{Event, confirm::Choice, event::Outcome},
     inspect::Severity,
     practice::{
@@ -20,29 +22,29 @@ use banister::{
 use tokio::sync::mpsc;
 
 use super::matrix::in_still_time;
-use crate::support::harness::{Desk, LAST, differences};
+use crate::support::harness::{LAST, TestCluster, differences};
 
 fn on(host: &str) -> String {
     host.to_owned()
 }
 
-fn strike(desk: &Desk, fault: &Fault) {
+fn strike(desk: &TestCluster, fault: &Fault) {
     desk.practice.with(|w| fault.strike(w, &desk.practice.cluster));
 }
 
-fn fix(desk: &Desk, fault: &Fault) {
+fn fix(desk: &TestCluster, fault: &Fault) {
     desk.practice.with(|w| fault.fix(w, &desk.practice.cluster));
 }
 
 /// Result of a scale-out without faults.
 async fn undisturbed() -> BTreeMap<String, String> {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let ran = desk.add().await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
     desk.state()
 }
 
-async fn finishes(desk: &Desk, fault: &Fault) {
+async fn finishes(desk: &TestCluster, fault: &Fault) {
     fix(desk, fault);
     let mut ran = desk.add().await;
     for _ in 0..50 {
@@ -59,7 +61,7 @@ async fn finishes(desk: &Desk, fault: &Fault) {
 
 /// The preflight check blocks the scale-out before any change.
 async fn stops(fault: Fault, sees: &str) {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     strike(&desk, &fault);
     let before = desk.state();
     let blocking = desk.blocking().await;
@@ -75,11 +77,11 @@ async fn stops(fault: Fault, sees: &str) {
 
 /// A step fails; what it says, and how the hosts differ from before, is given to `judge`.
 async fn fails(fault: Fault, step: &str, sees: &str) -> Vec<String> {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let before = desk.state();
-    let (cx, steps) = desk.steps().await;
+    let (prepared, steps) = desk.steps().await;
     strike(&desk, &fault);
-    let ran = desk.run(&cx.etcd, &steps, &cx.stamp, Choice::Stop).await;
+    let ran = desk.run(&prepared, &steps, Choice::Stop).await;
     assert_ne!(ran.outcome, Outcome::Done, "{fault:?} went unnoticed");
     let failures = ran.failures();
     let last = failures.last().unwrap_or_else(|| panic!("{fault:?}: {}", ran.why));
@@ -126,14 +128,14 @@ impl Tap for Counter {
 fn ssh_drops() {
     in_still_time(async {
         // A lost read is often simply repeated, so an undisturbed run tells which operations are changes.
-        let desk = Desk::new("etcd-3.4");
-        let (cx, steps) = desk.steps().await;
+        let desk = TestCluster::new("etcd-3.4");
+        let (prepared, steps) = desk.steps().await;
         let counter = Arc::new(Counter { practice: desk.practice.clone(), changes: Mutex::default() });
         desk.practice.set_tap(Some(counter.clone()));
         for host in ["master01", "master04"] {
             strike(&desk, &Fault::SshDrops { host: on(host), after: u32::MAX });
         }
-        desk.run(&cx.etcd, &steps, &cx.stamp, Choice::Stop).await;
+        desk.run(&prepared, &steps, Choice::Stop).await;
         let changes = counter.changes.lock().unwrap().clone();
         for (name, change, step) in
             [("master04", 0, "etcd."), ("master04", 4, "etcd."), ("master01", 0, "backup.files")]
@@ -159,7 +161,7 @@ async fn read_only() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn wrong_port() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let fault = Fault::WrongPort { host: on("master01") };
     strike(&desk, &fault);
     let findings = desk.look().await.observed.findings.clone();
@@ -212,10 +214,10 @@ async fn unit_fails() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failed_join_can_be_taken_back_at_once() {
-    let desk = Desk::new("etcd-3.4");
-    let (cx, steps) = desk.steps().await;
+    let desk = TestCluster::new("etcd-3.4");
+    let (prepared, steps) = desk.steps().await;
     strike(&desk, &Fault::UnitFails { host: on("master04") });
-    let ran = desk.run(&cx.etcd, &steps, &cx.stamp, Choice::Undo).await;
+    let ran = desk.run(&prepared, &steps, Choice::Undo).await;
     assert!(ran.why.contains("was undone"), "{}", ran.why);
     assert_eq!(desk.members().await.members.len(), 3);
     desk.host("master04", |h| {
@@ -226,12 +228,12 @@ async fn a_failed_join_can_be_taken_back_at_once() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn learner_stuck() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let fault = Fault::LearnerStuck;
-    let (cx, steps) = desk.steps().await;
+    let (prepared, steps) = desk.steps().await;
     strike(&desk, &fault);
     let (events, mut arriving) = mpsc::unbounded_channel();
-    let mut engine = desk.engine(&cx.etcd, &cx.stamp, Choice::Stop, events);
+    let mut engine = desk.engine(&prepared, Choice::Stop, events);
     let seen = async {
         while let Some(event) = arriving.recv().await {
             if let Event::ActionProgress(id, _, ActionProgress::Waiting { what, .. }) = event
@@ -244,7 +246,7 @@ async fn learner_stuck() {
         String::new()
     };
     let what = tokio::select! {
-        (_, why) = engine.run(&steps, LAST) => panic!("{why}"),
+        Ending { why, .. } = engine.run(up_to(&steps, LAST)) => panic!("{why}"),
         what = seen => what,
     };
     assert!(what.contains(", waiting for "), "how far it is, and how far it has to be: {what}");
@@ -285,7 +287,7 @@ async fn member_added_and_never_started() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn second_member_added_before_the_first_has_started() {
-    let desk = Desk::new("etcd-3.3");
+    let desk = TestCluster::new("etcd-3.3");
     let faults = ["master04", "master05"].map(|host| Fault::MemberAdded { host: on(host) });
     for f in &faults {
         strike(&desk, f);
@@ -312,7 +314,7 @@ async fn no_space() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn slow_host() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let fault = Fault::SlowHost { host: on("master05"), ms: 4000 };
     strike(&desk, &fault);
     assert_eq!(desk.add().await.outcome, Outcome::Done, "slow is not broken");
@@ -321,7 +323,7 @@ async fn slow_host() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn hostile_output() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     for host in ["master01", "master04"] {
         strike(&desk, &Fault::HostileOutput { host: on(host) });
     }

@@ -19,15 +19,15 @@ use banister::{
 };
 use tokio::sync::OnceCell;
 
-use crate::support::harness::{Desk, differences};
+use crate::support::harness::{TestCluster, differences};
 
 static UNDISTURBED: OnceCell<BTreeMap<String, String>> = OnceCell::const_new();
 
 /// Result of a scale-out without faults, all phases.
 async fn undisturbed() -> &'static BTreeMap<String, String> {
     let add = || async {
-        let desk = Desk::new("etcd-3.4");
-        let ran = desk.add_through(Phase::Workers).await;
+        let desk = TestCluster::new("etcd-3.4");
+        let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         desk.rest().await;
         desk.state()
@@ -35,15 +35,15 @@ async fn undisturbed() -> &'static BTreeMap<String, String> {
     UNDISTURBED.get_or_init(add).await
 }
 
-async fn finishes(desk: &Desk, fault: &impl std::fmt::Debug) {
-    let mut ran = desk.add_through(Phase::Workers).await;
+async fn finishes(desk: &TestCluster, fault: &impl std::fmt::Debug) {
+    let mut ran = desk.add_through(Phase::WORKERS).await;
     for _ in 0..50 {
         // What was started again just now has to answer first.
         if ran.outcome == Outcome::Done {
             break;
         }
         tokio::time::sleep(Duration::from_millis(20)).await;
-        ran = desk.add_through(Phase::Workers).await;
+        ran = desk.add_through(Phase::WORKERS).await;
     }
     assert_eq!(ran.outcome, Outcome::Done, "{fault:?}: {}", ran.why);
     desk.rest().await;
@@ -52,11 +52,11 @@ async fn finishes(desk: &Desk, fault: &impl std::fmt::Debug) {
 
 /// A step fails or is blocked with these texts. After the fix, the next run finishes. `judge` gets the cluster as the
 /// failed run left it.
-async fn fails(fault: Fault, step: &str, sees: &[&str], judge: impl FnOnce(&Desk)) {
-    let desk = Desk::new("etcd-3.4");
-    let (cx, steps) = desk.steps().await;
+async fn fails(fault: Fault, step: &str, sees: &[&str], judge: impl FnOnce(&TestCluster)) {
+    let desk = TestCluster::new("etcd-3.4");
+    let (prepared, steps) = desk.steps().await;
     desk.practice.with(|w| fault.strike(w, &desk.practice.cluster));
-    let ran = desk.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Stop, Phase::Workers).await;
+    let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;
     assert_ne!(ran.outcome, Outcome::Done, "{fault:?} went unnoticed");
     let failures = ran.failures();
     let last = failures.last().unwrap_or_else(|| panic!("{fault:?}: {}", ran.why));
@@ -70,7 +70,7 @@ async fn fails(fault: Fault, step: &str, sees: &[&str], judge: impl FnOnce(&Desk
     finishes(&desk, &fault).await;
 }
 
-fn apiservers(desk: &Desk) -> usize {
+fn apiservers(desk: &TestCluster) -> usize {
     desk.practice.with(|w| w.kube.processes.iter().filter(|p| p.is_apiserver() && !p.is_ending()).count())
 }
 
@@ -87,7 +87,7 @@ async fn kubelet_name_wrong() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn kubelet_name_of_an_existing_master_wrong() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let fault = Fault::KubeletName { host: "master02".into() };
     desk.practice.with(|w| fault.strike(w, &desk.practice.cluster));
     let findings = desk.look().await.observed.findings.clone();
@@ -168,7 +168,7 @@ async fn what_the_run_itself_fixes() {
         Fault::FreshCa { host: on("master04") },
         Fault::NodenameNewline { host: on("master05") },
     ];
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     for fault in &faults {
         let before = desk.state();
         desk.practice.with(|w| fault.strike(w, &desk.practice.cluster));
@@ -265,20 +265,20 @@ impl Step for Away {
 
 /// Adds masters while node01 is unreachable for the first checks of the workers' step. Returns the result and the
 /// number of checks.
-async fn away(desk: &Desk, times: usize) -> (crate::support::harness::Ran, usize) {
-    let (cx, mut steps) = desk.steps().await;
+async fn away(desk: &TestCluster, times: usize) -> (crate::support::harness::Ran, usize) {
+    let (prepared, mut steps) = desk.steps().await;
     let step = steps.iter_mut().find(|s| s.id().kind == "workers.nginx").unwrap();
     let practice = desk.practice.clone();
     let looks = AtomicUsize::new(0);
-    let away = Arc::new(Away { step: step.clone(), practice, looks, times });
-    *step = away.clone();
-    let ran = desk.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Undo, Phase::Workers).await;
+    let away = Arc::new(Away { step: step.step.clone(), practice, looks, times });
+    step.step = away.clone();
+    let ran = desk.run_through(&prepared, &steps, Choice::Undo, Phase::WORKERS).await;
     (ran, away.looks.load(Ordering::SeqCst))
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_worker_that_is_away_for_a_moment_after_the_work_is_no_reason_to_take_it_back() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let (ran, looks) = away(&desk, 1).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
     assert!(ran.failures().is_empty(), "{:?}", ran.failures());
@@ -291,7 +291,7 @@ async fn a_worker_that_is_away_for_a_moment_after_the_work_is_no_reason_to_take_
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_worker_that_stays_away_after_the_work_fails_it() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let (ran, looks) = away(&desk, usize::MAX).await;
     assert_eq!(ran.outcome, Outcome::Failed, "{}", ran.why);
     let failures = ran.failures();

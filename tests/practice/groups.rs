@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use async_trait::async_trait;
 use banister::{
     engine::{
-        Confirmed, Operator, Phase,
+        Confirmed, Operator,
         confirm::{Choice, ConfirmRequest, Failure},
         event::Outcome,
         questions::{Style, foresee},
@@ -14,7 +14,7 @@ use banister::{
     remote::script::lock::{self, Lock},
 };
 
-use crate::support::harness::Desk;
+use crate::support::harness::TestCluster;
 
 /// Answers each question with `Y`, with `y` or not at all.
 struct Person<F>(F, Mutex<Vec<ConfirmRequest>>);
@@ -43,14 +43,14 @@ impl<F: Fn(&ConfirmRequest) -> Option<bool> + Send + Sync> Operator for Person<F
 }
 
 async fn run(
-    desk: &Desk,
+    desk: &TestCluster,
     answer: impl Fn(&ConfirmRequest) -> Option<bool> + Send + Sync + 'static,
 ) -> (Outcome, Vec<ConfirmRequest>) {
-    let (cx, steps) = desk.steps().await;
+    let (prepared, steps) = desk.steps().await;
     let person = Arc::new(Person(answer, Mutex::default()));
-    let mut engine = desk.engine(&cx.etcd, &cx.stamp, Choice::Stop, tokio::sync::mpsc::unbounded_channel().0);
+    let mut engine = desk.engine(&prepared, Choice::Stop, tokio::sync::mpsc::unbounded_channel().0);
     engine.operator = person.clone();
-    (engine.run(&steps, Phase::LAST).await.0, person.1.lock().unwrap().clone())
+    (engine.run(&steps).await.outcome, person.1.lock().unwrap().clone())
 }
 
 /// How the plans changed after their approval.
@@ -65,7 +65,7 @@ fn changes(asked: &[ConfirmRequest]) -> String {
 }
 
 async fn asks_as_planned(scenario: &str) {
-    let desk = Desk::new(scenario);
+    let desk = TestCluster::new(scenario);
     let mut planned = foresee(&desk.steps().await.1, Style::Groups, &|_| ()).await;
     planned.retain(|step| step.question.is_some());
     planned.dedup_by_key(|step| step.question);
@@ -92,7 +92,7 @@ async fn kubeadm_adds_and_replaces_with_the_questions_of_the_plan() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn capital_y_ends_before_a_restart_and_a_file_changed_by_hand_asks_again() {
-    let desk = Desk::new("etcd-3.3");
+    let desk = TestCluster::new("etcd-3.3");
     let practice = desk.practice.clone();
     let file = format!("master01:{}", desk.cluster().kube.openssl_conf().display());
     let (_, asked) = run(&desk, move |request| {
@@ -112,7 +112,7 @@ async fn capital_y_ends_before_a_restart_and_a_file_changed_by_hand_asks_again()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn not_even_the_lock_is_written_before_the_first_approval() {
-    let desk = Arc::new(Desk::new("etcd-3.4"));
+    let desk = Arc::new(TestCluster::new("etcd-3.4"));
     let before = desk.state();
     let same = desk.clone();
     let (_, asked) = run(&desk, move |request| {

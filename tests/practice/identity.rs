@@ -9,14 +9,13 @@ use banister::{
     inspect::{Checked, Code, Severity, check, discover, provisional},
     practice::{Fault, Scenario, host::Power, kube::objects::NodeObject},
     remote::{BoxStream, Io, Op, Output, Reader, Remote, RemoteError, SharedRemote, Target},
-    steps::stamp,
 };
 
 use super::{
     matrix::in_still_time,
     remove::{apply, assert_order, edit_file, without},
 };
-use crate::support::harness::{Desk, SPEED, differences};
+use crate::support::harness::{SPEED, TestCluster, differences};
 
 /// A healthy cluster of kubeadm. Its file removes master03.
 fn removing_the_third() -> Scenario {
@@ -25,14 +24,14 @@ fn removing_the_third() -> Scenario {
     scenario
 }
 
-fn desk_of(scenario: &Scenario) -> Desk {
-    let desk = Desk::of(scenario, SPEED);
+fn desk_of(scenario: &Scenario) -> TestCluster {
+    let desk = TestCluster::of(scenario, SPEED);
     // A cordoned node without pods needs no drain.
     edit_node(&desk, "master03", |node| node.unschedulable = false);
     desk
 }
 
-fn edit_node(desk: &Desk, name: &str, edit: impl Fn(&mut NodeObject)) {
+fn edit_node(desk: &TestCluster, name: &str, edit: impl Fn(&mut NodeObject)) {
     desk.practice.with(|world| {
         for store in world.kube.stores.values_mut() {
             let Some(mut node) = store.nodes.remove(name) else { continue };
@@ -45,11 +44,11 @@ fn edit_node(desk: &Desk, name: &str, edit: impl Fn(&mut NodeObject)) {
     });
 }
 
-async fn node_names(desk: &Desk) -> Vec<String> {
+async fn node_names(desk: &TestCluster) -> Vec<String> {
     desk.look().await.observed.nodes.as_ref().unwrap().nodes.iter().map(|node| node.name.clone()).collect()
 }
 
-fn give_dns_names(desk: &Desk) {
+fn give_dns_names(desk: &TestCluster) {
     desk.practice.with(|world| {
         for member in world.etcd.clusters.values_mut().flat_map(|cluster| cluster.members.values_mut()) {
             let url = |port| vec![format!("https://{}.internal:{port}", member.name)];
@@ -79,7 +78,7 @@ fn a_master_with_dns_names_in_its_urls_loses_its_member() {
 #[test]
 fn a_dead_master_with_dns_names_in_its_urls_loses_its_member() {
     in_still_time(async {
-        let desk = Desk::new("dead-master");
+        let desk = TestCluster::new("dead-master");
         give_dns_names(&desk);
         apply(&desk).await;
         assert_eq!(desk.members().await.voters().sentence(), "3 voters, quorum 2, can lose 1");
@@ -99,13 +98,13 @@ fn a_node_with_another_name_is_drained_and_deleted() {
 }
 
 /// The check blocks, and so do the steps without it.
-async fn assert_unclear(desk: &Desk, node: &str) {
+async fn assert_unclear(desk: &TestCluster, node: &str) {
     let before = desk.state();
     let checked = desk.look().await;
     let blocking = checked.observed.blocking();
     assert!(blocking.iter().any(|f| f.code == Code::NodeUnclear && f.what.contains(node)), "{blocking:#?}");
-    let (cx, steps) = desk.steps_for(checked).await;
-    let ran = desk.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Stop, Phase::LAST).await;
+    let (prepared, steps) = desk.steps_for(checked).await;
+    let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;
     assert_eq!(ran.outcome, Outcome::Refused, "{}", ran.why);
     assert_eq!(differences(&before, &desk.state()), [""; 0]);
 }
@@ -114,7 +113,7 @@ async fn assert_unclear(desk: &Desk, node: &str) {
 fn an_old_entry_does_not_remove_a_worker_with_its_name_or_address() {
     for entry in ["node02, address: 10.10.33.52", "node02, address: 10.10.33.99", "master09, address: 10.10.33.52"] {
         in_still_time(async {
-            let mut desk = Desk::of(&removing_the_third(), SPEED);
+            let mut desk = TestCluster::of(&removing_the_third(), SPEED);
             edit_file(&mut desk, |text| {
                 let text = without(&text.replace(", remove: true", ""), "node02");
                 text.replace("workers:", &format!("  - {{ name: {entry}, remove: true }}\nworkers:"))
@@ -128,7 +127,7 @@ fn an_old_entry_does_not_remove_a_worker_with_its_name_or_address() {
 #[test]
 fn a_worker_without_a_node_is_not_wiped_for_an_old_entry() {
     in_still_time(async {
-        let mut desk = Desk::of(&removing_the_third(), SPEED);
+        let mut desk = TestCluster::of(&removing_the_third(), SPEED);
         edit_file(&mut desk, |text| {
             let entry = "  - { name: node02, address: 10.10.33.52, remove: true }\nworkers:";
             without(&text.replace(", remove: true", ""), "node02").replace("workers:", entry)
@@ -145,7 +144,7 @@ fn a_master_whose_etcd_is_down_is_drained() {
     in_still_time(async {
         let mut scenario = super::remove::scenario(false);
         scenario.faults.push(Fault::MemberDown { host: "master01".into() });
-        let mut desk = Desk::of(&scenario, SPEED);
+        let mut desk = TestCluster::of(&scenario, SPEED);
         edit_file(&mut desk, |text| without(text, "master04"));
         edit_node(&desk, "master01.example.com", |node| node.unschedulable = false);
         assert_order(&apply(&desk).await, &["master.drain@master01", "master.stop@master01"]);
@@ -173,18 +172,18 @@ impl Remote for Far {
     }
 }
 
-async fn check_from_far(desk: &Desk, is_closed: bool) -> Checked {
+async fn check_from_far(desk: &TestCluster, is_closed: bool) -> Checked {
     check(desk.cluster(), &Reader::new(Arc::new(Far { hosts: desk.remote(), is_closed }))).await
 }
 
 #[test]
 fn a_master_that_returns_after_the_check_is_not_removed_as_dead() {
     in_still_time(async {
-        let desk = Desk::new("dead-master");
-        let (cx, steps) = desk.steps_for(check_from_far(&desk, false).await).await;
+        let desk = TestCluster::new("dead-master");
+        let (prepared, steps) = desk.steps_for(check_from_far(&desk, false).await).await;
         desk.practice.with(|world| world.power(&HostName::new("master03"), Power::Up));
         desk.rest().await;
-        let ran = desk.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Stop, Phase::LAST).await;
+        let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;
         assert!(ran.why.contains("its etcd answers, so it is not dead"), "{}", ran.why);
         assert_eq!(desk.members().await.voters().sentence(), "3 voters, quorum 2, can lose 1");
     });
@@ -194,8 +193,8 @@ fn a_master_that_returns_after_the_check_is_not_removed_as_dead() {
 fn a_master_whose_client_port_only_its_own_host_reaches_is_alive() {
     in_still_time(async {
         let desk = desk_of(&removing_the_third());
-        let (cx, _) = desk.steps_for(check_from_far(&desk, true).await).await;
-        assert_eq!(cx.living().map(|node| node.name.as_str()).collect::<Vec<_>>(), ["master03"]);
+        let (prepared, _) = desk.steps_for(check_from_far(&desk, true).await).await;
+        assert_eq!(prepared.cx.living().map(|node| node.name.as_str()).collect::<Vec<_>>(), ["master03"]);
     });
 }
 
@@ -203,7 +202,7 @@ fn a_master_whose_client_port_only_its_own_host_reaches_is_alive() {
 fn a_resumed_replacement_takes_a_snapshot_before_the_removal() {
     in_still_time(async {
         let desk = desk_of(&Scenario { faults: Vec::new(), ..Scenario::find("dead-master").unwrap() });
-        assert_eq!(desk.add_through(Phase::Start).await.outcome, Outcome::Done);
+        assert_eq!(desk.add_through(Phase::START).await.outcome, Outcome::Done);
         // An old snapshot counts as little as a missing one.
         std::fs::remove_dir_all(desk.home.path().join("backups")).unwrap();
         assert_order(&apply(&desk).await, &["backup.snapshot", "master.retire@master03"]);
@@ -211,7 +210,7 @@ fn a_resumed_replacement_takes_a_snapshot_before_the_removal() {
 }
 
 /// Leaves what a scale-out leaves that ended before its last step.
-fn leave_unfinished(desk: &Desk, hosts: &str) {
+fn leave_unfinished(desk: &TestCluster, hosts: &str) {
     let backup = format!("/root/backup/banister-20260101T000000Z-add-{hosts}");
     desk.host("master01", |host| host.files.make_dirs(backup.as_ref(), 0o700)).unwrap();
 }
@@ -219,7 +218,7 @@ fn leave_unfinished(desk: &Desk, hosts: &str) {
 #[test]
 fn masters_of_an_unfinished_scale_out_are_renewed() {
     in_still_time(async {
-        let desk = Desk::new("all-expired");
+        let desk = TestCluster::new("all-expired");
         leave_unfinished(&desk, "master02+master03");
         assert_eq!(desk.look().await.cluster.unfinished.len(), 2);
         let ran = desk.renew(Some(30)).await;
@@ -233,7 +232,7 @@ fn masters_of_an_unfinished_scale_out_are_renewed() {
 #[test]
 fn a_master_that_joined_by_hand_is_a_master_and_gets_only_the_remaining_steps() {
     in_still_time(async {
-        let mut desk = Desk::of(&removing_the_third(), SPEED);
+        let mut desk = TestCluster::of(&removing_the_third(), SPEED);
         edit_file(&mut desk, |text| text.replace(", remove: true", ""));
         desk.practice.with(|world| crate::practice::others::balance(world, &HostName::new("master03"), true));
         leave_unfinished(&desk, "master03");
@@ -245,11 +244,9 @@ fn a_master_that_joined_by_hand_is_a_master_and_gets_only_the_remaining_steps() 
         assert!(checked.cluster.masters.target().all(|node| node.role == Role::Existing));
         assert!(checked.observed.findings.iter().any(|f| f.code == Code::MasterUnfinished));
 
-        let (cx, _) = desk.steps().await;
         let done = apply(&desk).await;
         assert!(done.contains(&"kube.node@master03".into()), "{done:?}");
         assert!(done.iter().all(|step| !step.starts_with("kubeadm.") && !step.starts_with("etcd.")), "{done:?}");
-        stamp::mark(&desk.remote(), &cx, true).await;
         assert_eq!(desk.look().await.cluster.unfinished, []);
     });
 }
@@ -257,7 +254,7 @@ fn a_master_that_joined_by_hand_is_a_master_and_gets_only_the_remaining_steps() 
 #[test]
 fn members_in_a_config_map_add_no_master_in_an_outage() {
     in_still_time(async {
-        let desk = Desk::new("all-expired");
+        let desk = TestCluster::new("all-expired");
         let member = |name: &str, last: u8| {
             format!("{{\"id\":{last},\"peerURLs\":[\"https://10.10.33.{last}:2380\"],\"name\":\"{name}\"}}\n")
         };

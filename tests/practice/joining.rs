@@ -10,23 +10,24 @@ use banister::{
         files::{Entry, Kind},
         kube::objects::NodeObject,
     },
+    procedures::{Masters, Procedure as _, Renew},
     remote::op::Owner,
 };
 
 use super::matrix::in_still_time;
-use crate::support::harness::Desk;
+use crate::support::harness::TestCluster;
 
 const OTHER_CA: &str = include_str!("../fixtures/pki/ca.crt");
 const CONFIG_MAP: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
 const MASTERS: [&str; 3] = ["master01", "master02", "master03"];
 
 /// Writes a file, and creates its directory.
-pub fn lay(desk: &Desk, host: &str, path: &str, text: &str) {
+pub fn lay(desk: &TestCluster, host: &str, path: &str, text: &str) {
     let entry = Entry { kind: Kind::File(text.to_owned().into()), mode: 0o600, owner: Owner::root(), mtime: 0 };
     desk.host(host, |host| host.files.lay(path.as_ref(), entry));
 }
 
-fn edit(desk: &Desk, hosts: &[&str], path: &str, from: &str, to: &str) {
+fn edit(desk: &TestCluster, hosts: &[&str], path: &str, from: &str, to: &str) {
     for file in hosts.iter().map(|host| format!("{host}:{path}")) {
         let text = desk.practice.read_text(&file).unwrap();
         assert!(text.contains(from), "{file} lacks {from}");
@@ -35,14 +36,14 @@ fn edit(desk: &Desk, hosts: &[&str], path: &str, from: &str, to: &str) {
 }
 
 /// Adds a flag to the manifests of the existing masters.
-pub fn add_flag(desk: &Desk, component: &str, flag: &str) {
+pub fn add_flag(desk: &TestCluster, component: &str, flag: &str) {
     let path = format!("/etc/kubernetes/manifests/{component}.yaml");
     let first = format!("    - {component}\n");
     edit(desk, &MASTERS, &path, &first, &format!("{first}    - {flag}\n"));
 }
 
 /// Edits the text of kubeadm's settings.
-pub fn edit_settings(desk: &Desk, edit: impl Fn(&str) -> String) {
+pub fn edit_settings(desk: &TestCluster, edit: impl Fn(&str) -> String) {
     desk.practice.with(|world| {
         for object in world.kube.stores.values_mut().filter_map(|store| store.objects.get_mut(CONFIG_MAP)) {
             let text = &mut object.value["data"]["ClusterConfiguration"];
@@ -52,7 +53,7 @@ pub fn edit_settings(desk: &Desk, edit: impl Fn(&str) -> String) {
 }
 
 /// Lists node01 in `masters`, in place of the new ones.
-pub fn promote_worker(desk: &mut Desk) {
+pub fn promote_worker(desk: &mut TestCluster) {
     let cluster = Arc::make_mut(&mut desk.practice.cluster);
     let mut worker = cluster.workers.remove(0);
     worker.role = Role::New;
@@ -60,18 +61,18 @@ pub fn promote_worker(desk: &mut Desk) {
 }
 
 /// Asserts that there is one blocker, which does not stop a renewal. Returns its description and its fix.
-async fn blocker(desk: &Desk, code: Code) -> String {
+async fn blocker(desk: &TestCluster, code: Code) -> String {
     let found = desk.blocking().await;
     let [only] = found.as_slice() else { panic!("{found:#?}") };
     assert_eq!(only.code, code, "{only:#?}");
-    assert_eq!((only.severity_for_masters(), only.severity_for_renewal()), (Severity::Block, Severity::Warn));
+    assert_eq!((Masters.severity(only), Renew::ALL.severity(only)), (Severity::Block, Severity::Warn));
     format!("{}; {}", only.what, only.fix)
 }
 
 #[test]
 fn a_kubeadm_without_all_phases_blocks_before_the_dead_master_is_removed() {
     in_still_time(async {
-        let desk = Desk::new("dead-master");
+        let desk = TestCluster::new("dead-master");
         for program in ["/usr/bin/kubeadm", "/usr/bin/kubelet"] {
             edit(&desk, &["master01", "master02", "master04"], program, "v1.36.3", "v1.34.3");
         }
@@ -83,7 +84,7 @@ fn a_kubeadm_without_all_phases_blocks_before_the_dead_master_is_removed() {
 #[test]
 fn kubeadm_and_kubelet_must_have_the_versions_of_the_masters() {
     in_still_time(async {
-        let desk = Desk::new("kubeadm");
+        let desk = TestCluster::new("kubeadm");
         edit(&desk, &["master04"], "/usr/bin/kubeadm", "v1.36.3", "v1.35.1");
         desk.practice.remove_file("master04:/usr/bin/kubelet").unwrap();
         let said = blocker(&desk, Code::KubeadmPrograms).await;
@@ -94,7 +95,7 @@ fn kubeadm_and_kubelet_must_have_the_versions_of_the_masters() {
 #[test]
 fn a_cluster_without_an_endpoint_blocks_unless_the_file_sets_one() {
     in_still_time(async {
-        let mut desk = Desk::new("kubeadm");
+        let mut desk = TestCluster::new("kubeadm");
         edit_settings(&desk, |text| text.replace("controlPlaneEndpoint: api.example.com:6443\n", ""));
         assert!(blocker(&desk, Code::KubeadmEndpoint).await.contains("add `endpoint: NAME:6443` to the cluster file"));
         Arc::make_mut(&mut desk.practice.cluster).endpoint = Some(("api.example.com".into(), 6443));
@@ -109,7 +110,7 @@ fn a_flag_that_is_only_in_the_manifests_blocks_until_kubeadm_knows_it() {
         ("etcd", "etcd: { local: EXTRA }", "quota-backend-bytes", "8589934592"),
     ] {
         in_still_time(async {
-            let desk = Desk::new("kubeadm");
+            let desk = TestCluster::new("kubeadm");
             add_flag(&desk, component, &format!("--{flag}={value}"));
             desk.rest().await;
             let said = blocker(&desk, Code::KubeadmPodDiffers).await;
@@ -117,7 +118,7 @@ fn a_flag_that_is_only_in_the_manifests_blocks_until_kubeadm_knows_it() {
 
             let extra = format!("{{ extraArgs: [{{ name: {flag}, value: '{value}' }}] }}");
             edit_settings(&desk, |text| format!("{text}{}\n", section.replace("EXTRA", &extra)));
-            let ran = desk.add_through(Phase::LAST).await;
+            let ran = desk.add_through(Phase::WORKERS).await;
             assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         });
     }
@@ -126,7 +127,7 @@ fn a_flag_that_is_only_in_the_manifests_blocks_until_kubeadm_knows_it() {
 #[test]
 fn manifests_that_differ_block_only_a_new_master() {
     in_still_time(async {
-        let mut desk = Desk::new("kubeadm");
+        let mut desk = TestCluster::new("kubeadm");
         add_flag(&desk, "kube-scheduler", "--v=4");
         Arc::make_mut(&mut desk.practice.cluster).masters.add.clear();
         assert_eq!(desk.blocking().await, []);
@@ -144,7 +145,7 @@ fn a_node_of_another_cluster_blocks() {
         ("etcd-3.4", &[("/etc/kubernetes/kubelet.conf", kubeconfig), ("/srv/ca", OTHER_CA)]),
     ] {
         in_still_time(async {
-            let desk = Desk::new(scenario);
+            let desk = TestCluster::new(scenario);
             for (path, text) in files {
                 lay(&desk, "master04", path, text);
             }
@@ -158,7 +159,7 @@ fn a_node_of_another_cluster_blocks() {
 fn a_new_master_cannot_have_the_name_of_another_node() {
     for (scenario, name) in [("kubeadm", "master04"), ("etcd-3.4", "master04.example.com")] {
         in_still_time(async {
-            let desk = Desk::new(scenario);
+            let desk = TestCluster::new(scenario);
             let node = NodeObject::new(name, &HostName::new("other"), [10, 10, 33, 99].into(), "v1.36.3", 0);
             desk.practice.with(|world| {
                 world.kube.stores.values_mut().next().unwrap().put_node(node);
@@ -172,7 +173,7 @@ fn a_new_master_cannot_have_the_name_of_another_node() {
 #[test]
 fn a_worker_must_leave_before_it_becomes_a_master() {
     in_still_time(async {
-        let mut desk = Desk::new("kubeadm");
+        let mut desk = TestCluster::new("kubeadm");
         promote_worker(&mut desk);
         let said = blocker(&desk, Code::NodeIsWorker).await;
         assert!(said.contains("`kubectl drain node01") && said.contains("`kubeadm reset`"), "{said}");

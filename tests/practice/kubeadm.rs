@@ -6,16 +6,16 @@ use banister::{
 };
 
 use super::matrix::in_still_time;
-use crate::support::harness::{Desk, SPEED};
+use crate::support::harness::{SPEED, TestCluster};
 
 #[test]
 fn a_new_master_joins_and_leaves_again() {
     in_still_time(async {
-        let desk = Desk::new("kubeadm");
-        let ran = desk.add_through(Phase::LAST).await;
+        let desk = TestCluster::new("kubeadm");
+        let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}\n{:?}", ran.why, ran.failures());
         assert_eq!(desk.members().await.voters().sentence(), "4 voters, quorum 3, can lose 1");
-        let again = desk.add_through(Phase::LAST).await;
+        let again = desk.add_through(Phase::WORKERS).await;
         assert_eq!((again.outcome, again.done()), (Outcome::Done, Vec::new()), "{}", again.why);
 
         let back = desk.undo_step().await;
@@ -32,8 +32,8 @@ fn a_new_master_joins_and_leaves_again() {
 #[test]
 fn a_new_master_replaces_a_dead_one() {
     in_still_time(async {
-        let desk = Desk::new("dead-master");
-        let ran = desk.add_through(Phase::LAST).await;
+        let desk = TestCluster::new("dead-master");
+        let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}\n{:?}", ran.why, ran.failures());
         let steps = ran.done();
         let at = |step: &str| steps.iter().position(|done| done == step).expect(step);
@@ -42,14 +42,14 @@ fn a_new_master_replaces_a_dead_one() {
         let checked = desk.look().await;
         let nodes = &checked.observed.nodes.as_ref().unwrap().nodes;
         assert!(nodes.iter().all(|node| node.name != "master03") && nodes.len() == 5, "{nodes:?}");
-        let again = desk.add_through(Phase::LAST).await;
+        let again = desk.add_through(Phase::WORKERS).await;
         assert_eq!((again.outcome, again.done()), (Outcome::Done, Vec::new()), "{}", again.why);
     });
 }
 
 /// master04 replaces master03, which works.
-fn with_living_master() -> Desk {
-    Desk::of(&Scenario { faults: Vec::new(), ..Scenario::find("dead-master").unwrap() }, SPEED)
+fn with_living_master() -> TestCluster {
+    TestCluster::of(&Scenario { faults: Vec::new(), ..Scenario::find("dead-master").unwrap() }, SPEED)
 }
 
 #[test]
@@ -60,16 +60,16 @@ fn a_living_master_leaves_last_and_only_when_it_has_no_clients() {
         let endpoint =
             |address| desk.practice.write_text("master01:/etc/hosts", &format!("{address} api.example.com\n"));
         endpoint("10.10.33.39").unwrap();
-        let ran = desk.add_through(Phase::LAST).await;
+        let ran = desk.add_through(Phase::WORKERS).await;
         assert!(ran.why.contains("take 10.10.33.39:6443 out of the load balancer"), "{}", ran.why);
         assert_eq!(desk.members().await.voters().sentence(), "4 voters, quorum 3, can lose 1");
 
         endpoint("10.10.33.40").unwrap();
-        let ran = desk.add_through(Phase::LAST).await;
+        let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         assert_eq!(desk.members().await.voters().sentence(), "3 voters, quorum 2, can lose 1");
         assert!(desk.practice.read_text("master03:/etc/kubernetes/pki/ca.key").is_err());
-        assert_eq!(desk.add_through(Phase::LAST).await.done(), Vec::<String>::new());
+        assert_eq!(desk.add_through(Phase::WORKERS).await.done(), Vec::<String>::new());
     });
 }
 
@@ -78,7 +78,7 @@ fn a_master_with_the_only_copy_of_a_key_stays() {
     in_still_time(async {
         let desk = with_living_master();
         desk.practice.write_text("master03:/etc/kubernetes/pki/front-proxy-ca.key", "another key").unwrap();
-        let ran = desk.add_through(Phase::LAST).await;
+        let ran = desk.add_through(Phase::WORKERS).await;
         assert!(ran.why.contains("no master that stays has the same"), "{}", ran.why);
         assert_eq!(desk.members().await.voters().total, 4);
     });
@@ -92,8 +92,8 @@ fn two_dead_masters_of_five_leave() {
         let fifth = serde_yaml::from_str("{ name: master05, address: 10.10.33.41, remove: true }").unwrap();
         scenario.cluster["masters"].as_sequence_mut().unwrap().push(fifth);
         scenario.faults.push(Fault::HostDown { host: "master05".into() });
-        let desk = Desk::of(&scenario, SPEED);
-        let ran = desk.add_through(Phase::LAST).await;
+        let desk = TestCluster::of(&scenario, SPEED);
+        let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         assert_eq!(desk.members().await.voters().sentence(), "3 voters, quorum 2, can lose 1");
     });
@@ -102,14 +102,14 @@ fn two_dead_masters_of_five_leave() {
 #[test]
 fn a_key_that_only_the_dead_master_had_blocks_before_it_is_removed() {
     in_still_time(async {
-        let desk = Desk::new("dead-master");
+        let desk = TestCluster::new("dead-master");
         let remove = |key: &str| {
             for host in ["master01", "master02"] {
                 desk.practice.remove_file(&format!("{host}:/etc/kubernetes/pki/{key}")).unwrap();
             }
         };
         remove("front-proxy-ca.key");
-        assert_eq!(desk.add_through(Phase::LAST).await.outcome, Outcome::Refused);
+        assert_eq!(desk.add_through(Phase::WORKERS).await.outcome, Outcome::Refused);
         assert_eq!(desk.members().await.voters().total, 3);
         remove("ca.key");
         assert!(desk.blocking().await.iter().any(|f| f.what.contains("the only copy may be on master03")));
@@ -119,7 +119,7 @@ fn a_key_that_only_the_dead_master_had_blocks_before_it_is_removed() {
 #[test]
 fn an_endpoint_that_leads_only_to_the_dead_master_blocks() {
     in_still_time(async {
-        let desk = Desk::new("dead-master");
+        let desk = TestCluster::new("dead-master");
         desk.practice.write_text("node01:/etc/hosts", "10.10.33.39 api.example.com\n").unwrap();
         assert!(desk.blocking().await.iter().any(|f| f.what.contains("only through master03: node01")));
     });
@@ -137,8 +137,8 @@ fn etcd_restarts_for_its_list_only_on_request_and_with_quorum() {
                 scenario.new.clear();
                 scenario.cluster["masters"].as_sequence_mut().unwrap().pop();
             }
-            let desk = Desk::of(&scenario, SPEED);
-            let ran = desk.add_through(Phase::LAST).await;
+            let desk = TestCluster::of(&scenario, SPEED);
+            let ran = desk.add_through(Phase::WORKERS).await;
             assert_eq!(ran.outcome, outcome, "{}", ran.why);
             let is_listed =
                 desk.look().await.observed.findings.iter().any(|f| f.what.contains("etcd.yaml lists master03"));
@@ -147,7 +147,7 @@ fn etcd_restarts_for_its_list_only_on_request_and_with_quorum() {
     }
 }
 
-async fn edit(desk: &Desk, file: &str, from: &str, to: &str) {
+async fn edit(desk: &TestCluster, file: &str, from: &str, to: &str) {
     desk.practice.write_text(file, &desk.practice.read_text(file).unwrap().replace(from, to)).unwrap();
     desk.rest().await;
 }
@@ -155,11 +155,11 @@ async fn edit(desk: &Desk, file: &str, from: &str, to: &str) {
 #[test]
 fn an_apiserver_with_a_list_of_members_gets_the_new_one_for_the_dead_one() {
     in_still_time(async {
-        let desk = Desk::new("dead-master");
+        let desk = TestCluster::new("dead-master");
         let file = "master02:/etc/kubernetes/manifests/kube-apiserver.yaml";
         let list = |last| format!("https://10.10.33.37:2379,https://10.10.33.38:2379,https://10.10.33.{last}:2379\n");
         edit(&desk, file, "https://127.0.0.1:2379\n", &list(39)).await;
-        let ran = desk.add_through(Phase::LAST).await;
+        let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         assert!(desk.practice.read_text(file).unwrap().contains(&list(40)));
     });
@@ -179,7 +179,7 @@ fn a_component_or_config_map_that_needs_the_removed_master_blocks() {
                 );
             }
         });
-        let said = format!("{:?}", desk.add_through(Phase::LAST).await.failures());
+        let said = format!("{:?}", desk.add_through(Phase::WORKERS).await.failures());
         assert!(
             said.contains("kube-scheduler connects to a master") && said.contains("is removed: kube-proxy"),
             "{said}"

@@ -23,23 +23,23 @@ use super::{
     joining::{add_flag, edit_settings, lay, promote_worker},
     matrix::in_still_time,
 };
-use crate::support::harness::{Desk, Ran, SPEED, differences};
+use crate::support::harness::{Ran, SPEED, TestCluster, differences};
 
 const AUDIT_LOG: &str = "/var/log/audit.log";
 
 /// Runs one step, whatever the preflight check has found.
-async fn run_step(desk: &Desk, id: &str, choice: Choice) -> Ran {
-    let (cx, mut steps) = desk.steps_for(desk.look().await).await;
+async fn run_step(desk: &TestCluster, id: &str, choice: Choice) -> Ran {
+    let (prepared, mut steps) = desk.steps_for(desk.look().await).await;
     steps.retain(|step| step.id().to_string() == id);
     assert_eq!(steps.len(), 1, "{id}");
-    desk.run_through(&cx.etcd, &steps, &cx.stamp, choice, Phase::LAST).await
+    desk.run_through(&prepared, &steps, choice, Phase::WORKERS).await
 }
 
 /// Runs the steps before this one.
-async fn run_until(desk: &Desk, id: &str) {
-    let (cx, steps) = desk.steps().await;
+async fn run_until(desk: &TestCluster, id: &str) {
+    let (prepared, steps) = desk.steps().await;
     let steps: Vec<_> = steps.into_iter().take_while(|step| step.id().to_string() != id).collect();
-    let ran = desk.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Stop, Phase::LAST).await;
+    let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
 }
 
@@ -62,7 +62,7 @@ impl Tap for Audit {
 #[test]
 fn a_new_master_gets_the_audit_policy_but_not_the_log() {
     in_still_time(async {
-        let desk = Desk::new("kubeadm");
+        let desk = TestCluster::new("kubeadm");
         let policy = "/etc/kubernetes/pki/audit.yaml";
         for host in ["master01", "master02", "master03"] {
             lay(&desk, host, AUDIT_LOG, "");
@@ -75,7 +75,7 @@ fn a_new_master_gets_the_audit_policy_but_not_the_log() {
         edit_settings(&desk, |text| format!("{text}apiServer: {{ extraArgs: [{args}] }}\n"));
         desk.rest().await;
         desk.practice.set_tap(Some(Arc::new(Audit(desk.practice.clone(), Mutex::default()))));
-        let ran = desk.add_through(Phase::LAST).await;
+        let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         assert_eq!(desk.practice.read_text(&format!("master04:{policy}")).unwrap(), "kind: Policy");
         assert!(desk.practice.read_text(&format!("master04:{AUDIT_LOG}")).is_err());
@@ -85,7 +85,7 @@ fn a_new_master_gets_the_audit_policy_but_not_the_log() {
 #[test]
 fn the_steps_and_their_undo_leave_a_member_its_files_and_pods() {
     in_still_time(async {
-        let desk = Desk::new("kubeadm");
+        let desk = TestCluster::new("kubeadm");
         run_until(&desk, "verify.final").await;
         // As on another machine, which knows nothing of the join.
         desk.paper.lines.lock().unwrap().clear();
@@ -93,9 +93,9 @@ fn the_steps_and_their_undo_leave_a_member_its_files_and_pods() {
         desk.practice.with(|world| units::systemctl(world, &HostName::new("master04"), UnitVerb::Disable, "kubelet"));
         desk.rest().await;
         let before = desk.state();
-        let (cx, mut steps) = desk.steps().await;
+        let (prepared, mut steps) = desk.steps().await;
         steps.retain(|step| ["kubeadm.files", "kubeadm.kubelet"].contains(&step.about().kind));
-        let ran = desk.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Stop, Phase::LAST).await;
+        let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;
         assert_eq!(ran.done(), ["kubeadm.kubelet@master04"], "{}", ran.why);
         let undone = desk.undo_step().await;
         assert_eq!(undone.outcome, Outcome::Done, "{}", undone.why);
@@ -108,7 +108,7 @@ fn the_steps_and_their_undo_leave_a_member_its_files_and_pods() {
 #[test]
 fn an_undo_leaves_the_files_that_a_host_had_before() {
     in_still_time(async {
-        let mut desk = Desk::new("kubeadm");
+        let mut desk = TestCluster::new("kubeadm");
         promote_worker(&mut desk);
         let before = desk.state();
         let ran = run_step(&desk, "kubeadm.files@node01", Choice::Undo).await;
@@ -116,7 +116,7 @@ fn an_undo_leaves_the_files_that_a_host_had_before() {
         assert_eq!(differences(&before, &desk.state()), [""; 0]);
     });
     in_still_time(async {
-        let desk = Desk::new("kubeadm");
+        let desk = TestCluster::new("kubeadm");
         let files =
             ["/etc/kubernetes/pki/oidc.txt", "/var/lib/kubelet/pki/own.txt", "/var/lib/kubelet/instance-config.yaml"];
         for path in files {
@@ -134,17 +134,17 @@ fn an_undo_leaves_the_files_that_a_host_had_before() {
 #[test]
 fn kubelet_does_not_start_with_other_manifests_than_the_masters() {
     in_still_time(async {
-        let desk = Desk::new("kubeadm");
+        let desk = TestCluster::new("kubeadm");
         run_until(&desk, "kubeadm.kubelet@master04").await;
         let file = "master04:/etc/kubernetes/manifests/kube-apiserver.yaml";
         let text = desk.practice.read_text(file).unwrap().replace("Node,RBAC", "AlwaysAllow");
         desk.practice.write_text(file, &text).unwrap();
-        let ran = desk.add_through(Phase::LAST).await;
+        let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!((ran.outcome, ran.done()), (Outcome::Refused, Vec::new()), "{}", ran.why);
         assert!(ran.why.contains("kube-apiserver differs from that on master01: --authorization-mode"), "{}", ran.why);
 
         desk.practice.remove_file(file).unwrap();
-        let ran = desk.add_through(Phase::LAST).await;
+        let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
     });
 }
@@ -166,12 +166,12 @@ impl Tap for Kill {
 }
 
 /// Adds master04, and kills the run at the end of a phase.
-async fn killed_in(phase: &'static str) -> Desk {
-    let desk = Desk::new("kubeadm");
+async fn killed_in(phase: &'static str) -> TestCluster {
+    let desk = TestCluster::new("kubeadm");
     let kill = Arc::new(Kill(phase, Notify::new()));
     desk.practice.set_tap(Some(kill.clone()));
     tokio::select! {
-        ran = desk.add_through(Phase::LAST) => panic!("{}", ran.why),
+        ran = desk.add_through(Phase::WORKERS) => panic!("{}", ran.why),
         () = kill.1.notified() => {}
     }
     desk.practice.set_tap(None);
@@ -181,7 +181,7 @@ async fn killed_in(phase: &'static str) -> Desk {
     desk
 }
 
-fn copies_of_admin_conf(desk: &Desk) -> Vec<PathBuf> {
+fn copies_of_admin_conf(desk: &TestCluster) -> Vec<PathBuf> {
     desk.host("master04", |host| {
         let paths = host.files.below("/root/backup".as_ref()).map(|(path, _)| path.clone());
         paths.filter(|path| path.ends_with("join/admin.conf")).collect()
@@ -197,17 +197,17 @@ fn the_kubeconfig_of_a_killed_phase_goes_with_the_undo_or_the_next_run() {
     });
     in_still_time(async {
         let desk = killed_in("mark-control-plane").await;
-        let ran = desk.add_through(Phase::LAST).await;
+        let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         assert_eq!(copies_of_admin_conf(&desk), Vec::<PathBuf>::new());
     });
 }
 
 /// master03 leaves, and the new endpoint leads only to it.
-fn with_endpoint_on_leaving_master() -> Desk {
+fn with_endpoint_on_leaving_master() -> TestCluster {
     let mut scenario = Scenario { faults: Vec::new(), ..Scenario::find("dead-master").unwrap() };
     scenario.cluster.insert("endpoint".into(), "vip.example.com:6443".into());
-    let desk = Desk::of(&scenario, SPEED);
+    let desk = TestCluster::of(&scenario, SPEED);
     for host in desk.cluster().hosts() {
         let file = format!("{}:/etc/hosts", host.name);
         let text = desk.practice.read_text(&file).unwrap();
@@ -234,11 +234,11 @@ fn no_kubelet_gets_an_endpoint_whose_certificate_it_would_reject() {
         // master03 is not re-issued, because it was down during the preflight check.
         let down = Fault::HostDown { host: "master03".into() };
         desk.practice.with(|world| down.strike(world, desk.cluster()));
-        let (cx, mut steps) = desk.steps_for(desk.look().await).await;
+        let (prepared, mut steps) = desk.steps_for(desk.look().await).await;
         desk.practice.with(|world| down.fix(world, desk.cluster()));
         desk.rest().await;
         steps.retain(|step| step.about().kind == "kubeadm.endpoint");
-        let ran = desk.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Stop, Phase::LAST).await;
+        let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;
         assert!(ran.why.contains("leads to 10.10.33.39, which kubelet would reject"), "{}", ran.why);
         assert!(desk.practice.read_text("node01:/etc/kubernetes/kubelet.conf").unwrap().contains("api.example.com"));
     });

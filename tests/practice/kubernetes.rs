@@ -10,7 +10,7 @@ use banister::{
     remote::script::processes::Program,
 };
 
-use crate::support::harness::{Desk, Ran, differences};
+use crate::support::harness::{Ran, TestCluster, differences};
 
 /// The failed step and its error, for a test's message.
 fn told(ran: &Ran) -> String {
@@ -33,10 +33,10 @@ fn sums(world: &World) -> BTreeMap<String, String> {
 #[tokio::test(flavor = "multi_thread")]
 async fn five_masters_with_everything_and_back_to_three() {
     let began = Instant::now();
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let before = desk.state();
     let bytes = desk.practice.with(|w| sums(w));
-    let ran = desk.add_through(Phase::Workers).await;
+    let ran = desk.add_through(Phase::WORKERS).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", told(&ran));
     println!("grown after {:?}: {} steps", began.elapsed(), ran.done().len());
 
@@ -71,7 +71,7 @@ async fn five_masters_with_everything_and_back_to_three() {
 
     desk.rest().await;
     let added = desk.state();
-    let again = desk.add_through(Phase::Workers).await;
+    let again = desk.add_through(Phase::WORKERS).await;
     assert_eq!(again.done(), Vec::<String>::new(), "a second run has nothing to do");
     assert!(again.why.starts_with("nothing to do"), "{}", told(&again));
     assert_eq!(differences(&added, &desk.state()), Vec::<String>::new());
@@ -91,7 +91,7 @@ async fn five_masters_with_everything_and_back_to_three() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_components_of_a_master_are_found_as_they_run() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let found = read_components(&desk.reader(), &HostName::new("master01")).await.unwrap();
     let mut lines: Vec<_> = found.iter().map(|c| format!("{} {:?}", c.program.name(), c.runs)).collect();
     lines.sort_unstable();
@@ -113,7 +113,7 @@ async fn the_components_of_a_master_are_found_as_they_run() {
 async fn an_apiserver_that_is_alive_but_not_ready_is_not_healthy() {
     use banister::{actions::apiserver, remote::kube::KubeLook};
 
-    let desk = Desk::new("kubeadm");
+    let desk = TestCluster::new("kubeadm");
     let cluster = &desk.look().await.cluster;
     let remote = desk.reader();
     let master = &cluster.masters.keep[0];

@@ -7,7 +7,7 @@ use banister::{
     practice::{files::Kind, host::Host},
 };
 
-use crate::support::harness::{Desk, differences};
+use crate::support::harness::{TestCluster, differences};
 
 /// Moves a file or directory below /srv and puts a link in its place.
 fn behind_link(host: &mut Host, path: &Path) -> PathBuf {
@@ -20,7 +20,7 @@ fn behind_link(host: &mut Host, path: &Path) -> PathBuf {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn links_stay_and_their_targets_are_changed_and_restored() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let etcd = desk.cluster().etcd.clone();
     let kube = desk.cluster().kube.clone();
     let worker = desk.cluster().workers[0].name.to_string();
@@ -33,7 +33,7 @@ async fn links_stay_and_their_targets_are_changed_and_restored() {
     ];
     let real = links.map(|(host, path)| desk.host(host, |h| behind_link(h, path)));
     let before = desk.state();
-    let ran = desk.add_through(Phase::Workers).await;
+    let ran = desk.add_through(Phase::WORKERS).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
     let is_link = |host: &str, path: &Path| {
         desk.host(host, |h| matches!(h.files.entry(path).map(|e| &e.kind), Some(Kind::Link(_))))
@@ -55,7 +55,7 @@ async fn links_stay_and_their_targets_are_changed_and_restored() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_file_that_everyone_can_write_stops_the_step() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let unit = desk.cluster().etcd.unit_file.clone();
     desk.host("master01", |h| {
         let mut entry = h.files.entry(&unit).unwrap().clone();

@@ -13,6 +13,8 @@ use async_trait::async_trait;
 use banister::{
     actions::{Lease, lock::Claim},
     cluster::{Cluster, HostName, Node},
+    engine::Ending,
+    engine::phase::up_to,
     engine::{Phase, confirm::Choice, event::Outcome, run_log::Record},
     practice::{
         Practice,
@@ -30,7 +32,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::matrix::in_still_time;
-use crate::support::harness::{Desk, LAST, differences};
+use crate::support::harness::{LAST, TestCluster, differences};
 
 const FIRST: &str = "master01";
 
@@ -45,14 +47,14 @@ fn lay(practice: &Practice, ends: u64) {
     });
 }
 
-fn lock(desk: &Desk) -> Option<String> {
+fn lock(desk: &TestCluster) -> Option<String> {
     desk.host(FIRST, |h| h.files.text(PATH))
 }
 
 #[test]
 fn a_second_operator_is_told_who_works_there_and_changes_nothing() {
     in_still_time(async {
-        let desk = Desk::new("etcd-3.4");
+        let desk = TestCluster::new("etcd-3.4");
         lay(&desk.practice, u64::MAX >> 1);
         let before = desk.state();
         let ran = desk.add().await;
@@ -67,7 +69,7 @@ fn a_second_operator_is_told_who_works_there_and_changes_nothing() {
 #[test]
 fn a_lock_whose_lease_has_run_out_is_taken_over_only_with_a_yes() {
     in_still_time(async {
-        let desk = Desk::new("etcd-3.4");
+        let desk = TestCluster::new("etcd-3.4");
         lay(&desk.practice, 1);
         *desk.take_over.lock().unwrap() = false;
         let ran = desk.add().await;
@@ -110,7 +112,7 @@ impl Tap for Thief {
 #[test]
 fn a_run_whose_lock_was_taken_over_does_nothing_more_not_even_an_undo() {
     in_still_time(async {
-        let desk = Desk::new("etcd-3.4");
+        let desk = TestCluster::new("etcd-3.4");
         // In the middle of a step of several operations, whichever it is.
         let thief = Arc::new(Thief { practice: desk.practice.clone(), at: 12, seen: AtomicUsize::new(0) });
         desk.practice.set_tap(Some(thief.clone()));
@@ -125,7 +127,7 @@ fn a_run_whose_lock_was_taken_over_does_nothing_more_not_even_an_undo() {
 #[test]
 fn of_two_runs_at_once_one_changes_everything_and_the_other_nothing() {
     in_still_time(async {
-        let desk = Desk::new("etcd-3.4");
+        let desk = TestCluster::new("etcd-3.4");
         let (one, other) = tokio::join!(desk.add(), desk.add());
         let mut outcomes = [one.outcome, other.outcome];
         outcomes.sort_by_key(|o| o.code());
@@ -161,10 +163,10 @@ impl Tap for WhileRolling {
 #[test]
 fn an_action_that_runs_when_the_lock_is_lost_changes_nothing_more() {
     in_still_time(async {
-        let desk = Desk::new("etcd-3.4");
+        let desk = TestCluster::new("etcd-3.4");
         let rolling = Arc::new(WhileRolling { practice: desk.practice.clone(), deleted: Mutex::default() });
         desk.practice.set_tap(Some(rolling.clone()));
-        let ran = desk.add_through(Phase::Workers).await;
+        let ran = desk.add_through(Phase::WORKERS).await;
         assert!(ran.why.contains("another run took over the cluster lock: li@jump02"), "{}", ran.why);
         assert_eq!(ran.failures()[0].step.kind, "calico.pods");
         let deleted = rolling.deleted.lock().unwrap();
@@ -178,7 +180,7 @@ fn an_action_that_runs_when_the_lock_is_lost_changes_nothing_more() {
 #[test]
 fn a_lock_that_cannot_be_renewed_stops_the_run_and_a_reboot_takes_none_away() {
     in_still_time(async {
-        let desk = Desk::new("etcd-3.4");
+        let desk = TestCluster::new("etcd-3.4");
         let first = desk.cluster().masters.keep[0].name.clone();
         let claim = Claim::new(desk.remote(), first.clone(), "ann@jump01", "ours");
         let mut lease = Lease::of([claim]);
@@ -201,7 +203,7 @@ fn a_lock_that_cannot_be_renewed_stops_the_run_and_a_reboot_takes_none_away() {
 #[test]
 fn a_lock_is_kept_while_the_operator_thinks() {
     in_still_time(async {
-        let desk = Desk::new("etcd-3.4");
+        let desk = TestCluster::new("etcd-3.4");
         let first = desk.cluster().masters.keep[0].name.clone();
         let mut lease = Lease::of([Claim::new(desk.remote(), first, "ann@jump01", "ours")]);
         lease.take(|_| async { false }).await.unwrap();
@@ -214,7 +216,7 @@ fn a_lock_is_kept_while_the_operator_thinks() {
     });
 }
 
-fn lease(desk: &Desk, run: &str) -> Lease {
+fn lease(desk: &TestCluster, run: &str) -> Lease {
     let claim = |host: &Node| Claim::new(desk.remote(), host.name.clone(), "ann@jump01", run);
     Lease::of(desk.cluster().by_address().map(claim))
 }
@@ -223,7 +225,7 @@ fn lease(desk: &Desk, run: &str) -> Lease {
 #[test]
 fn two_runs_meet_whatever_the_order_of_their_files_and_whichever_master_is_down() {
     in_still_time(async {
-        let desk = Desk::new("etcd-3.4");
+        let desk = TestCluster::new("etcd-3.4");
         let first = desk.cluster().masters.keep[0].name.clone();
         let mut turned = (**desk.cluster()).clone();
         turned.masters.keep.reverse();
@@ -250,7 +252,7 @@ struct JumpHost {
 
 impl JumpHost {
     /// One that reaches the masters whose bit is set.
-    fn reaching(desk: &Desk, masters: usize) -> SharedRemote {
+    fn reaching(desk: &TestCluster, masters: usize) -> SharedRemote {
         let reached = |(at, node): (usize, &Node)| (masters >> at & 1 == 1).then(|| node.name.clone());
         let reaches = desk.cluster().masters.keep.iter().enumerate().filter_map(reached).collect();
         Arc::new(Self { practice: desk.practice.clone(), reaches })
@@ -279,14 +281,14 @@ impl Remote for JumpHost {
     }
 }
 
-fn lease_from(desk: &Desk, remote: &SharedRemote, run: &str) -> Lease {
+fn lease_from(desk: &TestCluster, remote: &SharedRemote, run: &str) -> Lease {
     Lease::of(desk.cluster().by_address().map(|host| Claim::new(remote.clone(), host.name.clone(), "ann@jump01", run)))
 }
 
 #[test]
 fn of_two_jump_hosts_that_reach_different_masters_one_at_most_gets_the_lock() {
     in_still_time(async {
-        let desk = Desk::new("etcd-3.4");
+        let desk = TestCluster::new("etcd-3.4");
         for (a, b) in (0..8).flat_map(|a| (0..8).map(move |b| (a, b))) {
             let [ours, theirs] = [a, b].map(|masters| JumpHost::reaching(&desk, masters));
             let mut ours = lease_from(&desk, &ours, "ours");
@@ -306,18 +308,18 @@ fn of_two_jump_hosts_that_reach_different_masters_one_at_most_gets_the_lock() {
 #[test]
 fn a_run_that_reaches_too_few_masters_for_the_lock_changes_nothing_and_names_one_that_is_away() {
     in_still_time(async {
-        let desk = Desk::new("etcd-3.4");
-        let (cx, steps) = desk.steps().await;
+        let desk = TestCluster::new("etcd-3.4");
+        let (prepared, steps) = desk.steps().await;
         let before = desk.state();
-        let mut engine = desk.engine(&cx.etcd, &cx.stamp, Choice::Stop, mpsc::unbounded_channel().0);
+        let mut engine = desk.engine(&prepared, Choice::Stop, mpsc::unbounded_channel().0);
         engine.lock = lease_from(&desk, &JumpHost::reaching(&desk, 0b100), "ours");
-        let (outcome, why) = engine.run(&steps, Phase::Workers).await;
+        let Ending { outcome, why } = engine.run(&steps).await;
         assert_eq!(outcome, Outcome::Refused, "{why}");
         assert!(why.contains("on only 1 of 3 existing masters") && why.contains("master01"), "{why}");
         assert_eq!(differences(&before, &desk.state()), Vec::<String>::new());
         // One master that is away is no obstacle.
         engine.lock = lease_from(&desk, &JumpHost::reaching(&desk, 0b101), "ours");
-        let (outcome, why) = engine.run(&steps, LAST).await;
+        let Ending { outcome, why } = engine.run(up_to(&steps, LAST)).await;
         assert_eq!(outcome, Outcome::Done, "{why}");
     });
 }
@@ -325,7 +327,7 @@ fn a_run_that_reaches_too_few_masters_for_the_lock_changes_nothing_and_names_one
 #[test]
 fn a_run_stops_once_more_than_half_of_the_masters_cannot_renew_its_lock() {
     in_still_time(async {
-        let desk = Desk::new("etcd-3.4");
+        let desk = TestCluster::new("etcd-3.4");
         let mut ours = lease(&desk, "ours");
         ours.take(|_| async { false }).await.unwrap();
         let away = ["master01", "master02"].map(HostName::new);

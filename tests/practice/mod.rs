@@ -17,6 +17,7 @@ mod lock;
 mod matrix;
 mod memory;
 mod others;
+mod procedures;
 mod questions;
 mod remove;
 mod renew;

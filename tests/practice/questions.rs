@@ -7,15 +7,15 @@ use banister::{
     training::quiz::{Facts, pick},
 };
 
-use crate::support::harness::Desk;
+use crate::support::harness::TestCluster;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_step_that_asks_has_a_question_and_what_is_worked_out_is_right() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let members = desk.members().await;
-    let (cx, steps) = desk.steps().await;
+    let (prepared, steps) = desk.steps().await;
     let titles: Vec<String> = steps.iter().map(|s| s.title()).collect();
-    let ran = desk.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Stop, Phase::Workers).await;
+    let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
     let mut kinds = BTreeSet::new();
     let mut answers: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();

@@ -13,7 +13,7 @@ use banister::{
 };
 
 use super::matrix::in_still_time;
-use crate::support::harness::{Desk, SPEED, differences};
+use crate::support::harness::{SPEED, TestCluster, differences};
 
 const FIRST: &str = "10.10.33.37";
 const FOURTH: &str = "10.10.33.40";
@@ -26,8 +26,8 @@ pub fn scenario(is_dead: bool) -> Scenario {
     scenario
 }
 
-pub async fn apply(desk: &Desk) -> Vec<String> {
-    let ran = desk.add_through(Phase::LAST).await;
+pub async fn apply(desk: &TestCluster) -> Vec<String> {
+    let ran = desk.add_through(Phase::WORKERS).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
     desk.rest().await;
     ran.done()
@@ -39,7 +39,7 @@ pub fn assert_order(steps: &[String], expected: &[&str]) {
 }
 
 /// Files, processes and objects outside master01 that have one of its ports.
-fn naming_the_first(desk: &Desk) -> Vec<String> {
+fn naming_the_first(desk: &TestCluster) -> Vec<String> {
     let names = |text: &str| text.contains(&format!("{FIRST}:"));
     let found = desk
         .state()
@@ -48,7 +48,7 @@ fn naming_the_first(desk: &Desk) -> Vec<String> {
     found.map(|(key, _)| key).filter(|key| !key.contains("master01")).collect()
 }
 
-pub fn edit_file(desk: &mut Desk, edit: impl Fn(&str) -> String) {
+pub fn edit_file(desk: &mut TestCluster, edit: impl Fn(&str) -> String) {
     let text = edit(&file::write(desk.cluster()));
     Arc::make_mut(&mut desk.practice.cluster).masters = file::parse(&text, "file".as_ref(), None).unwrap().masters;
 }
@@ -60,7 +60,7 @@ pub fn without(text: &str, word: &str) -> String {
 #[test]
 fn a_dead_master_leaves_all_lists_and_no_undo_or_return_brings_it_back() {
     in_still_time(async {
-        let desk = Desk::of(&scenario(true), SPEED);
+        let desk = TestCluster::of(&scenario(true), SPEED);
         let admin = "master03:/etc/kubernetes/admin.conf";
         desk.practice
             .write_text(admin, &desk.practice.read_text("master01:/etc/kubernetes/admin.conf").unwrap())
@@ -95,12 +95,12 @@ fn a_dead_master_leaves_all_lists_and_no_undo_or_return_brings_it_back() {
 #[test]
 fn a_living_master_can_come_back_until_its_member_is_removed() {
     in_still_time(async {
-        let mut desk = Desk::of(&scenario(false), SPEED);
+        let mut desk = TestCluster::of(&scenario(false), SPEED);
         edit_file(&mut desk, |text| without(text, "master04"));
         let before = desk.state();
-        let (cx, steps) = desk.steps().await;
+        let (prepared, steps) = desk.steps().await;
         let steps: Vec<_> = steps.into_iter().take_while(|step| step.id().kind != "master.retire").collect();
-        let ran = desk.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Stop, Phase::LAST).await;
+        let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         assert_order(&ran.done(), &["leave.proxies", "leave.apiserver", "leave.calico-pods", "master.stop"]);
         let back = desk.undo_step().await;
@@ -119,8 +119,8 @@ fn a_living_master_can_come_back_until_its_member_is_removed() {
 }
 
 /// The empty machine has this name and address.
-fn replaced_by(name: &str, address: &str) -> Desk {
-    let mut desk = Desk::of(&scenario(true), SPEED);
+fn replaced_by(name: &str, address: &str) -> TestCluster {
+    let mut desk = TestCluster::of(&scenario(true), SPEED);
     desk.practice.with(|world| {
         let mut host = world.hosts.remove(&HostName::new("master04")).unwrap();
         world.hosts.remove(&HostName::new("master01"));
@@ -156,7 +156,7 @@ fn a_new_master_takes_the_old_name_or_address_and_the_old_entry_never_removes_it
 #[test]
 fn the_name_of_a_living_master_cannot_be_taken() {
     in_still_time(async {
-        let mut desk = Desk::of(&scenario(false), SPEED);
+        let mut desk = TestCluster::of(&scenario(false), SPEED);
         edit_file(&mut desk, |text| text.replace("master04", "master01"));
         assert!(desk.blocking().await.iter().any(|finding| finding.code == Code::ClusterOrder));
     });
@@ -165,7 +165,7 @@ fn the_name_of_a_living_master_cannot_be_taken() {
 #[test]
 fn in_one_run_a_dead_master_leaves_first_and_a_living_one_last() {
     in_still_time(async {
-        let mut desk = Desk::of(&scenario(true), SPEED);
+        let mut desk = TestCluster::of(&scenario(true), SPEED);
         edit_file(&mut desk, |text| text.replace("master02,", "master02, remove: true,"));
         assert_eq!(desk.blocking().await, []);
         assert_order(
@@ -187,7 +187,7 @@ fn in_one_run_a_dead_master_leaves_first_and_a_living_one_last() {
 #[test]
 fn a_master_that_is_only_missing_from_the_file_stays_with_a_warning() {
     in_still_time(async {
-        let mut desk = Desk::of(&scenario(false), SPEED);
+        let mut desk = TestCluster::of(&scenario(false), SPEED);
         edit_file(&mut desk, |text| without(text, "master01"));
         assert_eq!(
             desk.look().await.observed.findings[0].headline(),

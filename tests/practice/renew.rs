@@ -8,14 +8,14 @@ use banister::{
     inspect::{Code, Severity, inspect_hosts},
     pki::CertInfo,
     practice::{Fault, attempts::Attempt},
-    procedures::RENEW,
+    procedures::{Procedure as _, Renew},
 };
 
 use super::matrix::in_still_time;
-use crate::support::harness::{Desk, Ran};
+use crate::support::harness::{Ran, TestCluster};
 
 /// The certificates of all hosts but the CAs, by host and path.
-async fn certificates(desk: &Desk) -> BTreeMap<String, CertInfo> {
+async fn certificates(desk: &TestCluster) -> BTreeMap<String, CertInfo> {
     let cluster = desk.cluster().as_it_is();
     let mut all = BTreeMap::new();
     for host in inspect_hosts(&cluster, &desk.reader(), &|_| ()).await {
@@ -34,7 +34,7 @@ async fn certificates(desk: &Desk) -> BTreeMap<String, CertInfo> {
 fn all_certificates_are_new_and_have_the_same_keys_and_names() {
     in_still_time(async {
         for scenario in ["kubeadm", "kubespray", "kubekey", "kubeasz", "etcd-3.4"] {
-            let desk = Desk::new(scenario);
+            let desk = TestCluster::new(scenario);
             let before = certificates(&desk).await;
             let ran = desk.renew(None).await;
             assert_eq!(ran.outcome, Outcome::Done, "{scenario}: {}\n{:?}", ran.why, ran.failures());
@@ -63,7 +63,7 @@ fn all_certificates_are_new_and_have_the_same_keys_and_names() {
 #[test]
 fn a_cluster_whose_certificates_have_all_expired_works_again() {
     in_still_time(async {
-        let desk = Desk::new("all-expired");
+        let desk = TestCluster::new("all-expired");
         let checked = desk.look().await;
         assert!(checked.observed.etcd.is_err() && checked.observed.nodes.is_err(), "{:#?}", checked.observed.etcd);
         let ran = desk.renew(Some(30)).await;
@@ -81,7 +81,7 @@ fn a_cluster_whose_certificates_have_all_expired_works_again() {
 #[test]
 fn without_the_key_of_its_ca_a_certificate_is_explained() {
     in_still_time(async {
-        let desk = Desk::new("all-expired");
+        let desk = TestCluster::new("all-expired");
         for host in ["master01", "master02", "master03"] {
             desk.host(host, |h| {
                 for key in ["ca.key", "front-proxy-ca.key", "etcd/ca.key"] {
@@ -98,8 +98,8 @@ fn without_the_key_of_its_ca_a_certificate_is_explained() {
 #[test]
 fn the_kubeconfig_of_an_earlier_cluster_is_left_alone() {
     in_still_time(async {
-        let desk = Desk::new("all-expired");
-        let old = Desk::new("all-expired");
+        let desk = TestCluster::new("all-expired");
+        let old = TestCluster::new("all-expired");
         // Its CA has the same name.
         let config = old.host("master01", |h| h.files.entry(Path::new("/etc/kubernetes/admin.conf")).unwrap().clone());
         let path = Path::new("/root/.kube/config");
@@ -116,7 +116,7 @@ fn the_kubeconfig_of_an_earlier_cluster_is_left_alone() {
 #[test]
 fn an_undo_after_the_old_certificates_have_expired_keeps_the_new_ones() {
     in_still_time(async {
-        let desk = Desk::new("kubeadm");
+        let desk = TestCluster::new("kubeadm");
         assert_eq!(desk.renew(None).await.outcome, Outcome::Done);
         let renewed = certificates(&desk).await;
         // As if the undo came after that day.
@@ -142,7 +142,7 @@ fn planned(ran: &Ran) -> String {
     plans.flat_map(|plan| &plan.actions).map(|action| action.line() + "\n").collect()
 }
 
-fn remove_on_masters(desk: &Desk, path: &str) {
+fn remove_on_masters(desk: &TestCluster, path: &str) {
     for master in &desk.cluster().masters.keep {
         desk.practice.remove_file(&format!("{}:{path}", master.name)).unwrap();
     }
@@ -151,7 +151,7 @@ fn remove_on_masters(desk: &Desk, path: &str) {
 #[test]
 fn without_a_certificate_that_is_due_nothing_changes() {
     in_still_time(async {
-        let ran = Desk::new("kubeadm").renew(Some(30)).await;
+        let ran = TestCluster::new("kubeadm").renew(Some(30)).await;
         assert_eq!((ran.outcome, planned(&ran)), (Outcome::Done, String::new()), "{}", ran.why);
     });
 }
@@ -159,8 +159,8 @@ fn without_a_certificate_that_is_due_nothing_changes() {
 #[test]
 fn old_processes_restart_also_if_another_run_has_renewed_the_files() {
     in_still_time(async {
-        let desk = Desk::new("all-expired");
-        desk.renew_through(Some(30), "banister-20261221T100000Z-renew", Phase::Certificate).await;
+        let desk = TestCluster::new("all-expired");
+        desk.renew_through(Some(30), "2026-12-21T10:00:00Z", Phase::CERTIFICATE).await;
         let ran = desk.renew(Some(30)).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         let restarts = |program| planned(&ran).lines().filter(|line| line.contains(program)).count();
@@ -171,7 +171,7 @@ fn old_processes_restart_also_if_another_run_has_renewed_the_files() {
 #[test]
 fn an_apiserver_restarts_if_its_version_may_not_read_new_files() {
     in_still_time(async {
-        let desk = Desk::new("all-expired");
+        let desk = TestCluster::new("all-expired");
         let program = desk.host("master02", |h| h.files.read("/usr/bin/kubelet".as_ref()).unwrap());
         let older = String::from_utf8_lossy(&program).replace("v1.36.3", "v1.16.3");
         desk.practice.write_text("master02:/usr/bin/kubelet", &older).unwrap();
@@ -186,7 +186,7 @@ fn an_apiserver_restarts_if_its_version_may_not_read_new_files() {
 #[test]
 fn a_limit_above_the_lifetime_renews_once() {
     in_still_time(async {
-        let ran = Desk::new("all-expired").renew(Some(400)).await;
+        let ran = TestCluster::new("all-expired").renew(Some(400)).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
     });
 }
@@ -194,14 +194,14 @@ fn a_limit_above_the_lifetime_renews_once() {
 #[test]
 fn a_ca_key_on_a_single_host_is_enough() {
     in_still_time(async {
-        let desk = Desk::new("etcd-3.4");
+        let desk = TestCluster::new("etcd-3.4");
         for host in ["master02", "master03"] {
             desk.practice.remove_file(&format!("{host}:/etc/etcd/ssl/ca.key")).unwrap();
         }
         // It is still in the directory where the runbook signs.
         remove_on_masters(&desk, "/etc/kubernetes/pki/ca-key.pem");
         let before = certificates(&desk).await;
-        desk.renew_through(None, "banister-20261221T100000Z-renew", Phase::Certificate).await;
+        desk.renew_through(None, "2026-12-21T10:00:00Z", Phase::CERTIFICATE).await;
         let after = certificates(&desk).await;
         for place in ["master03:/etc/kubernetes/pki/apiserver.pem", "master03:/etc/etcd/ssl/peer.crt"] {
             assert_ne!(before[place].serial, after[place].serial, "{place}");
@@ -212,7 +212,7 @@ fn a_ca_key_on_a_single_host_is_enough() {
 #[test]
 fn a_run_that_leaves_something_out_repairs_the_rest_and_does_not_report_success() {
     in_still_time(async {
-        let desk = Desk::new("all-expired");
+        let desk = TestCluster::new("all-expired");
         remove_on_masters(&desk, "/etc/kubernetes/pki/front-proxy-ca.key");
         desk.practice.attempt(&Attempt::Strike { of: Fault::HostDown { host: "node02".into() } }).unwrap();
         let foreign = include_str!("../fixtures/pki/expired.crt");
@@ -229,7 +229,7 @@ fn a_run_that_leaves_something_out_repairs_the_rest_and_does_not_report_success(
 #[test]
 fn with_an_expired_ca_no_certificate_changes() {
     in_still_time(async {
-        let desk = Desk::new("all-expired");
+        let desk = TestCluster::new("all-expired");
         let key = desk.practice.read_text("master01:/etc/kubernetes/pki/ca.key").unwrap();
         let mut ca = rcgen::CertificateParams::default();
         ca.distinguished_name.push(rcgen::DnType::CommonName, "kubernetes-ca");
@@ -250,12 +250,12 @@ fn with_an_expired_ca_no_certificate_changes() {
 fn a_wrong_clock_blocks_on_a_worker_and_on_this_machine() {
     in_still_time(async {
         for (hosts, expected) in [("node01", Code::HostClock), ("", Code::OwnClock)] {
-            let desk = Desk::new("all-expired");
+            let desk = TestCluster::new("all-expired");
             for node in desk.cluster().hosts().filter(|node| node.name.as_str().starts_with(hosts)) {
                 desk.host(node.name.as_str(), |host| host.clock_ms = 86_400_000);
             }
             let observed = desk.look().await.observed;
-            let blockers = observed.findings.iter().filter(|f| (RENEW.severity)(f) == Severity::Block);
+            let blockers = observed.findings.iter().filter(|f| Renew::ALL.severity(f) == Severity::Block);
             assert_eq!(blockers.map(|f| f.code).collect::<Vec<_>>(), [expected]);
         }
     });

@@ -11,23 +11,22 @@ use banister::{
         kube::serving,
         pki::{authority, params},
     },
-    procedures::RENEW,
     remote::op::Owner,
 };
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, Issuer, KeyPair};
 
-use crate::support::harness::{Desk, Ran};
+use crate::support::harness::{RENEWAL_DATE, Ran, TestCluster};
 
 const SELF_SIGNED: [&str; 2] = ["/var/lib/kubelet/pki/kubelet.crt", "/var/lib/kubelet/pki/kubelet.key"];
 const SECRET: &str = "/api/v1/namespaces/kube-system/secrets/calico-etcd-secrets";
 
-fn put(desk: &Desk, host: &str, path: &str, text: &str) {
+fn put(desk: &TestCluster, host: &str, path: &str, text: &str) {
     let entry = Entry { kind: Kind::File(text.to_owned().into()), mode: 0o600, owner: Owner::root(), mtime: 0 };
     desk.host(host, |h| h.files.lay(Path::new(path), entry));
 }
 
-fn text(desk: &Desk, host: &str, path: &str) -> String {
+fn text(desk: &TestCluster, host: &str, path: &str) -> String {
     desk.host(host, |h| h.files.text(path)).unwrap_or_else(|| panic!("{host}:{path} is gone"))
 }
 
@@ -44,7 +43,7 @@ fn client(ca: &Issuer<'_, KeyPair>, group: &str, user: &str, age: i64, lasts: i6
 }
 
 /// The CA with these files on the first master.
-fn ca(desk: &Desk, cert: &str, key: &str) -> Issuer<'static, KeyPair> {
+fn ca(desk: &TestCluster, cert: &str, key: &str) -> Issuer<'static, KeyPair> {
     let der = pem_to_der(text(desk, "master01", cert).as_bytes()).unwrap().remove(0);
     let (_, parsed) = x509_parser::parse_x509_certificate(&der).unwrap();
     let mut params = CertificateParams::default();
@@ -56,7 +55,7 @@ fn ca(desk: &Desk, cert: &str, key: &str) -> Issuer<'static, KeyPair> {
     Issuer::new(params, KeyPair::from_pem(&text(desk, "master01", key)).unwrap())
 }
 
-fn kubeadm_ca(desk: &Desk) -> Issuer<'static, KeyPair> {
+fn kubeadm_ca(desk: &TestCluster) -> Issuer<'static, KeyPair> {
     ca(desk, "/etc/kubernetes/pki/ca.crt", "/etc/kubernetes/pki/ca.key")
 }
 
@@ -81,7 +80,7 @@ fn assert_left(ran: &Ran, what: &str, place: &str) {
 
 #[tokio::test(start_paused = true)]
 async fn only_the_identities_of_a_node_and_of_the_control_plane_are_revived() {
-    let desk = Desk::new("all-expired");
+    let desk = TestCluster::new("all-expired");
     let ca = kubeadm_ca(&desk);
     let expired = |group, user, lasts| client(&ca, group, user, 400, lasts)[0].clone();
     let of_etcd = text(&desk, "master01", "/etc/kubernetes/pki/apiserver-etcd-client.crt");
@@ -97,7 +96,7 @@ async fn only_the_identities_of_a_node_and_of_the_control_plane_are_revived() {
     for (host, path, pem, _) in &files {
         put(&desk, host, path, pem);
     }
-    let ran = desk.renew_through(Some(30), "banister-20261222T100000Z-renew", Phase::Certificate).await;
+    let ran = desk.renew_through(Some(30), RENEWAL_DATE, Phase::CERTIFICATE).await;
     let notes = plan_of(&ran, "certs.renew").notes.join("\n");
     for (host, path, pem, is_renewed) in &files {
         assert_eq!(text(&desk, host, path) != *pem, *is_renewed, "{host}:{path}: {}", ran.why);
@@ -107,7 +106,7 @@ async fn only_the_identities_of_a_node_and_of_the_control_plane_are_revived() {
 
 #[tokio::test(start_paused = true)]
 async fn a_kubelet_with_a_certificate_that_is_not_its_own_is_reported() {
-    let desk = Desk::new("all-expired");
+    let desk = TestCluster::new("all-expired");
     let path = "/var/lib/kubelet/pki/kubelet-client-current.pem";
     let pem = client(&kubeadm_ca(&desk), "system:masters", "alice", 360, 365).concat();
     put(&desk, "node01", path, &pem);
@@ -118,10 +117,10 @@ async fn a_kubelet_with_a_certificate_that_is_not_its_own_is_reported() {
 
 #[tokio::test(start_paused = true)]
 async fn an_approval_does_not_cover_another_certificate_in_the_same_file() {
-    let desk = Desk::new("all-expired");
+    let desk = TestCluster::new("all-expired");
     let ca = kubeadm_ca(&desk);
     let lay = |user| put(&desk, "master01", "/etc/kubernetes/pki/user.crt", &client(&ca, "dev", user, 400, 365)[0]);
-    let steps = (RENEW.steps)(&desk.renewal(Some(30), "banister-20261222T100000Z-renew").await);
+    let steps = desk.renewal(Some(30), RENEWAL_DATE).await.steps;
     let step = steps.iter().find(|step| step.about().kind == "certs.renew").unwrap();
     lay("alice");
     let shown = step.preview().await.unwrap().view;
@@ -132,7 +131,7 @@ async fn an_approval_does_not_cover_another_certificate_in_the_same_file() {
 
 #[tokio::test(start_paused = true)]
 async fn stray_files_do_not_stop_the_renewal_of_the_others() {
-    let desk = Desk::new("all-expired");
+    let desk = TestCluster::new("all-expired");
     // It has the name of the cluster's CA, and its certificates do not name its key.
     let earlier = authority(params(&[(DnType::CommonName, "kubernetes-ca")], 400, 3650)).unwrap();
     let [stray, _] = client(&earlier, "system:nodes", "system:node:node01", 400, 365);
@@ -161,8 +160,8 @@ async fn stray_files_do_not_stop_the_renewal_of_the_others() {
 
 #[tokio::test(start_paused = true)]
 async fn hosts_of_another_cluster_are_named_and_not_changed() {
-    let desk = Desk::new("all-expired");
-    let other = Desk::new("all-expired");
+    let desk = TestCluster::new("all-expired");
+    let other = TestCluster::new("all-expired");
     let foreign = ["master03", "node02"];
     for host in foreign {
         let files = other.host(host, |h| h.files.clone());
@@ -184,7 +183,7 @@ async fn hosts_of_another_cluster_are_named_and_not_changed() {
 }
 
 /// Gives a kubelet a self-signed serving certificate that expires in 5 days. Returns the content of its files.
-fn sign_itself(desk: &Desk, host: &str) -> [String; 2] {
+fn sign_itself(desk: &TestCluster, host: &str) -> [String; 2] {
     desk.host(host, |h| serving::sign_itself(h, 360)).unwrap();
     desk.practice.with(|w| w.kube.serving_kubelets.insert(HostName::new(host)));
     SELF_SIGNED.map(|path| text(desk, host, path))
@@ -192,7 +191,7 @@ fn sign_itself(desk: &Desk, host: &str) -> [String; 2] {
 
 #[tokio::test(start_paused = true)]
 async fn self_signed_certificates_are_replaced_host_by_host_and_an_undo_restores_them() {
-    let desk = Desk::new("kubeadm");
+    let desk = TestCluster::new("kubeadm");
     let hosts = ["node01", "node02"];
     let before = hosts.map(|host| sign_itself(&desk, host));
     let now = || hosts.map(|host| SELF_SIGNED.map(|path| text(&desk, host, path)));
@@ -208,7 +207,7 @@ async fn self_signed_certificates_are_replaced_host_by_host_and_an_undo_restores
 
 #[tokio::test(start_paused = true)]
 async fn files_that_no_kubelet_makes_again_stay() {
-    let desk = Desk::new("kubeadm");
+    let desk = TestCluster::new("kubeadm");
     let config = "/var/lib/kubelet/config.yaml";
     let named = format!("tlsCertFile: {}\ntlsPrivateKeyFile: {}\n", SELF_SIGNED[0], SELF_SIGNED[1]);
     put(&desk, "node01", config, &(text(&desk, "node01", config) + &named));
@@ -226,7 +225,7 @@ async fn files_that_no_kubelet_makes_again_stay() {
 
 #[tokio::test(start_paused = true)]
 async fn the_settings_of_a_kubelet_that_does_not_run_come_from_its_unit() {
-    let desk = Desk::new("all-expired");
+    let desk = TestCluster::new("all-expired");
     let flags = format!("KUBELET_KUBEADM_ARGS=\"--tls-cert-file={}\"\n", SELF_SIGNED[0]);
     put(&desk, "node01", "/var/lib/kubelet/kubeadm-flags.env", &flags);
     let hosts = ["node01", "node02"];
@@ -239,7 +238,7 @@ async fn the_settings_of_a_kubelet_that_does_not_run_come_from_its_unit() {
     assert_ne!(text(&desk, "node02", SELF_SIGNED[0]), before[1][0]);
 }
 
-fn secret(desk: &Desk) -> BTreeMap<String, String> {
+fn secret(desk: &TestCluster) -> BTreeMap<String, String> {
     let data = desk.practice.with(|w| w.kube.stores.values().next().unwrap().objects[SECRET].value["data"].clone());
     let decoded = |value: &serde_json::Value| STANDARD.decode(value.as_str().unwrap()).unwrap();
     data.as_object()
@@ -250,8 +249,8 @@ fn secret(desk: &Desk) -> BTreeMap<String, String> {
 }
 
 /// A cluster whose Calico has its own certificate, of this age in days.
-fn with_own_calico(age: i64) -> Desk {
-    let desk = Desk::new("etcd-3.4");
+fn with_own_calico(age: i64) -> TestCluster {
+    let desk = TestCluster::new("etcd-3.4");
     let pair = client(&ca(&desk, "/etc/etcd/ssl/ca.crt", "/etc/etcd/ssl/ca.key"), "k8s", "calico", age, 365);
     desk.practice.with(|w| {
         let object = w.kube.stores.values_mut().next().unwrap().objects.get_mut(SECRET).unwrap();
@@ -268,7 +267,7 @@ async fn calicos_own_certificate_stays_while_it_is_not_due() {
     let before = secret(&desk);
     let ran = desk.renew(Some(30)).await;
     assert_eq!((ran.outcome, ran.done()), (Outcome::Done, Vec::new()), "{}", ran.why);
-    assert_done(&desk.add_through(Phase::Start).await);
+    assert_done(&desk.add_through(Phase::START).await);
     assert!(secret(&desk) == before);
 }
 
@@ -292,7 +291,7 @@ async fn calicos_own_certificate_is_renewed_once_for_its_own_key() {
 
 #[tokio::test(start_paused = true)]
 async fn no_finding_advises_to_remove_a_ca_key_that_components_read() {
-    let findings = Desk::new("kubeasz").look().await.observed.findings.clone();
+    let findings = TestCluster::new("kubeasz").look().await.observed.findings.clone();
     let copies = findings.iter().find(|f| f.code == banister::inspect::Code::CaKeyCopies).unwrap();
     assert!(copies.fix.starts_with("No action needed") && !copies.fix.contains("remove"), "{}", copies.fix);
 }

@@ -13,19 +13,18 @@ use banister::{
     engine::{Phase, Probe, confirm::Choice, event::Outcome},
     practice::{Fault, Scenario, files::Kind},
     remote::{Do, Remote as _, Target, etcd::client_of, run_ok},
-    steps::stamp,
 };
 use etcd_client::{Channel, Client, proto::PbRangeRequest};
 use hyper_util::rt::TokioIo;
 use tonic::transport::{Endpoint, Uri};
 use tower::service_fn;
 
-use crate::support::harness::{Desk, SPEED, differences};
+use crate::support::harness::{SPEED, TestCluster, differences};
 
 const FIVE: Voters = Voters { total: 5, healthy: 5, learners: 0 };
 
 /// Writes to the first member until it is told to stop; the keys that were acknowledged.
-async fn write_until(desk: Arc<Desk>, stop: Arc<AtomicBool>) -> Vec<String> {
+async fn write_until(desk: Arc<TestCluster>, stop: Arc<AtomicBool>) -> Vec<String> {
     let first = desk.cluster().masters.keep[0].clone();
     let tls = client_of(desk.cluster(), &desk.reader(), &first, EtcdPair::Client).await.unwrap();
     let stream = desk.practice.dial(&first.name, Target { address: first.address, port: 2379 }).await.unwrap();
@@ -49,8 +48,8 @@ async fn write_until(desk: Arc<Desk>, stop: Arc<AtomicBool>) -> Vec<String> {
 
 async fn adds(scenario: &str, version: &str) {
     let began = Instant::now();
-    let desk = Arc::new(Desk::new(scenario));
-    let pids = |desk: &Desk| ["master01", "master02", "master03"].map(|m| desk.host(m, |h| h.units["etcd"].pid));
+    let desk = Arc::new(TestCluster::new(scenario));
+    let pids = |desk: &TestCluster| ["master01", "master02", "master03"].map(|m| desk.host(m, |h| h.units["etcd"].pid));
     let before = pids(&desk);
     let stop = Arc::new(AtomicBool::new(false));
     let writer = tokio::spawn(write_until(desk.clone(), stop.clone()));
@@ -112,7 +111,7 @@ async fn members_keep_their_own_names_in_every_list() {
         for (host, member) in [("master01", "etcd-a"), ("master02", "infra1"), ("master03", "default")] {
             scenario.hosts.entry(host.to_owned()).or_default().member = Some(member.to_owned());
         }
-        let desk = Desk::of(&scenario, SPEED);
+        let desk = TestCluster::of(&scenario, SPEED);
         let ran = desk.add().await;
         assert_eq!(ran.outcome, Outcome::Done, "{name}: {}\n{:?}", ran.why, ran.failures());
         let names = ["etcd-a", "infra1", "default", "master04", "master05"];
@@ -133,7 +132,7 @@ async fn members_with_dns_names_in_their_urls_keep_them() {
     for (host, member) in [("master01", "infra1"), ("master02", "infra2"), ("master03", "infra3")] {
         scenario.hosts.entry(host.to_owned()).or_default().member = Some(member.to_owned());
     }
-    let desk = Desk::of(&scenario, SPEED);
+    let desk = TestCluster::of(&scenario, SPEED);
     let url = |member: &str, port| format!("https://{member}.internal:{port}");
     desk.practice.with(|w| {
         for member in w.etcd.clusters.values_mut().flat_map(|c| c.members.values_mut()) {
@@ -161,7 +160,7 @@ async fn members_with_dns_names_in_their_urls_keep_them() {
 #[tokio::test(flavor = "multi_thread")]
 async fn taken_back_everything_is_as_it_was() {
     for scenario in ["etcd-3.4", "etcd-3.3"] {
-        let desk = Desk::new(scenario);
+        let desk = TestCluster::new(scenario);
         let before = desk.state();
         assert_eq!(desk.add().await.outcome, Outcome::Done);
         let back = desk.undo_step().await;
@@ -181,7 +180,7 @@ async fn taken_back_everything_is_as_it_was() {
 async fn undo_removes_only_the_user_that_was_made_for_it() {
     let mut scenario = Scenario::find("etcd-3.4").unwrap();
     scenario.hosts.clear();
-    let desk = Desk::of(&scenario, SPEED);
+    let desk = TestCluster::of(&scenario, SPEED);
     let user = Do::AddUser { name: "etcd".into(), home: "/home/etcd".into() };
     run_ok(&desk.practice, &HostName::new("master04"), &user.into()).await.unwrap();
     let users = || ["master04", "master05"].map(|m| desk.host(m, |h| h.users.contains("etcd")));
@@ -195,24 +194,25 @@ async fn undo_removes_only_the_user_that_was_made_for_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_snapshot_of_two_hours_ago_is_no_backup() {
-    let desk = Desk::new("etcd-3.4");
-    assert_eq!(desk.add_through(Phase::Backup).await.done(), ["backup.files", "backup.snapshot"]);
-    assert_eq!(desk.add_through(Phase::Backup).await.done(), Vec::<String>::new());
-    let (cx, _) = desk.steps().await;
-    let mut files = std::fs::read_dir(cx.local_dir.join(&cx.stamp)).unwrap().map(|e| e.unwrap().path());
+    let desk = TestCluster::new("etcd-3.4");
+    assert_eq!(desk.add_through(Phase::BACKUP).await.done(), ["backup.files", "backup.snapshot"]);
+    assert_eq!(desk.add_through(Phase::BACKUP).await.done(), Vec::<String>::new());
+    let (prepared, _) = desk.steps().await;
+    let mut files =
+        std::fs::read_dir(prepared.cx.local_dir.join(&prepared.cx.backup_name)).unwrap().map(|e| e.unwrap().path());
     let snapshot = files.next().unwrap();
     let more = files.next();
     assert_eq!(more, None);
     let file = std::fs::File::options().write(true).open(&snapshot).unwrap();
     file.set_modified(std::time::SystemTime::now() - Duration::from_hours(2)).unwrap();
-    assert_eq!(desk.add_through(Phase::Backup).await.done(), ["backup.snapshot"]);
-    assert_eq!(desk.add_through(Phase::Backup).await.done(), Vec::<String>::new());
+    assert_eq!(desk.add_through(Phase::BACKUP).await.done(), ["backup.snapshot"]);
+    assert_eq!(desk.add_through(Phase::BACKUP).await.done(), Vec::<String>::new());
 }
 
 /// The preflight check reports a dead master. Steps copy from another one, and ask only those that answer.
 #[tokio::test(flavor = "multi_thread")]
 async fn no_step_needs_a_master_that_is_dead() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let fault = Fault::HostDown { host: "master01".into() };
     desk.practice.with(|w| fault.strike(w, &desk.practice.cluster));
     let (_, steps) = desk.steps_for(desk.look().await).await;
@@ -229,17 +229,16 @@ async fn no_step_needs_a_master_that_is_dead() {
 /// being added.
 #[tokio::test(flavor = "multi_thread")]
 async fn masters_count_as_new_until_everything_is_done() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let new = async || {
         desk.look().await.cluster.resuming().masters.add.iter().map(|n| n.name.to_string()).collect::<Vec<_>>()
     };
     assert_eq!(new().await, ["master04", "master05"]);
-    assert_eq!(desk.add_through(Phase::Start).await.outcome, Outcome::Done);
+    assert_eq!(desk.add_through(Phase::START).await.outcome, Outcome::Done);
     assert_eq!(new().await, ["master04", "master05"], "the workers do not use them yet");
-    let (cx, steps) = desk.steps().await;
-    let ran = desk.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Stop, Phase::LAST).await;
+    let (prepared, steps) = desk.steps().await;
+    let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
-    stamp::mark(&desk.remote(), &cx, true).await;
     assert_eq!(new().await, Vec::<String>::new());
     // The usual way to stop an apiserver, and backups that were deleted.
     desk.practice.with(|w| {
@@ -250,9 +249,12 @@ async fn masters_count_as_new_until_everything_is_done() {
         }
     });
     assert_eq!(new().await, Vec::<String>::new(), "a master that serves is never a new one");
-    stamp::mark(&desk.remote(), &cx, false).await;
+    let mark = prepared.cx.complete_mark();
+    for host in ["master04", "master05"] {
+        desk.host(host, |host| host.files.remove(&mark)).unwrap();
+    }
     assert_eq!(new().await, ["master04", "master05"], "an undo has begun");
-    stamp::mark(&desk.remote(), &cx, true).await;
+    desk.host("master04", |host| host.files.make_dirs(&mark, 0o700)).unwrap();
     for step in desk.steps().await.1 {
         assert!(matches!(step.probe().await, Ok(Probe::Done(_))), "{}", step.id());
     }

@@ -14,7 +14,7 @@ use banister::{
     remote::op::Owner,
 };
 
-use crate::support::harness::{Desk, Ran};
+use crate::support::harness::{Ran, TestCluster};
 
 fn lay(host: &mut Host, path: &str, text: &str) {
     let kind = Kind::File(text.to_owned().into());
@@ -22,17 +22,17 @@ fn lay(host: &mut Host, path: &str, text: &str) {
 }
 
 /// Everything that a run showed, and what it recorded.
-fn said(desk: &Desk, ran: &Ran) -> [String; 2] {
+fn said(desk: &TestCluster, ran: &Ran) -> [String; 2] {
     [format!("{} {:?}", ran.why, ran.events), serde_json::to_string(&desk.run_log()).unwrap()]
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_message_names_a_files_line_and_nothing_else_of_it() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     desk.host("master01", |h| {
         lay(h, "/var/lib/kubelet/config.json", r#"{"auths":{"10.10.33.37:5000":{"auth":"c2VjcmV0"}}}"#);
     });
-    let ran = desk.add_through(Phase::Kubernetes).await;
+    let ran = desk.add_through(Phase::KUBERNETES).await;
     assert_eq!(ran.outcome, Outcome::Refused, "{}", ran.why);
     let [shown, recorded] = said(&desk, &ran);
     assert!(shown.contains("/var/lib/kubelet/config.json:1 still mentions 10.10.33.37"), "{}", ran.why);
@@ -41,7 +41,7 @@ async fn a_message_names_a_files_line_and_nothing_else_of_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_journal_has_edited_words_and_checksums_of_new_files() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     desk.host("master01", |h| {
         lay(h, "/etc/docker/daemon.json", r#"{"proxies":{"http-proxy":"http://ops:hunter2@10.0.0.9:3128"}}"#);
         let conf = h.files.text("/etc/etcd/etcd.conf").unwrap();
@@ -51,7 +51,7 @@ async fn the_journal_has_edited_words_and_checksums_of_new_files() {
         pod["metadata"]["annotations"] = serde_json::json!({ "proxy": "http://ops:hunter4@10.0.0.9:3128" });
         lay(h, MANIFEST, &pod.to_string());
     });
-    let ran = desk.add_through(Phase::Certificate).await;
+    let ran = desk.add_through(Phase::CERTIFICATE).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
     let [shown, recorded] = said(&desk, &ran);
     assert!(!shown.contains("hunter2") && !["hunter2", "hunter3", "hunter4"].iter().any(|h| recorded.contains(h)));
@@ -62,7 +62,7 @@ async fn the_journal_has_edited_words_and_checksums_of_new_files() {
 
 /// Findings that block the step for the cluster's keys, after a change on every master.
 async fn blocked(change: impl Fn(&mut Host, bool)) -> Vec<Finding> {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let (_, steps) = desk.steps().await;
     for master in ["master01", "master02", "master03"] {
         desk.host(master, |h| change(h, master == "master02"));
@@ -122,7 +122,7 @@ async fn an_encryption_config_that_is_found_nowhere_blocks() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_apiservers_certificate_is_found_under_another_path_in_the_pod() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let (_, steps) = desk.steps().await;
     let cert = "/etc/kubernetes/pki/apiserver.pem";
     desk.host("master01", |h| {

@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use banister::{
+    engine::Ending,
+    engine::phase::up_to,
     engine::{
         Confirmed, Operator, Phase, Risk,
         approval::{Pairing, number},
@@ -16,7 +18,7 @@ use banister::{
 };
 use tokio::sync::mpsc;
 
-use crate::support::harness::Desk;
+use crate::support::harness::TestCluster;
 
 /// Approves everything. Asks for the second person's approval as the screen does, or skips it.
 struct AtScreen {
@@ -54,18 +56,18 @@ impl Operator for AtScreen {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_goes_past_a_point_of_no_return_alone_and_both_names_are_on_record() {
-    let desk = Desk::new("etcd-3.4");
-    let (cx, steps) = desk.steps().await;
-    let mut engine = desk.engine(&cx.etcd, &cx.stamp, Choice::Stop, mpsc::unbounded_channel().0);
+    let desk = TestCluster::new("etcd-3.4");
+    let (prepared, steps) = desk.steps().await;
+    let mut engine = desk.engine(&prepared, Choice::Stop, mpsc::unbounded_channel().0);
     engine.operator = Arc::new(AtScreen { second: None });
-    let (outcome, why) = engine.run(&steps, Phase::Etcd).await;
+    let Ending { outcome, why } = engine.run(up_to(&steps, Phase::ETCD)).await;
     assert_eq!(outcome, Outcome::Stopped, "{why}");
     assert!(why.contains("etcd.promote@master04"), "everything up to there was done: {why}");
     assert_eq!(desk.members().await.voters().total, 3, "nobody was promoted");
 
-    let mut engine = desk.engine(&cx.etcd, &cx.stamp, Choice::Stop, mpsc::unbounded_channel().0);
+    let mut engine = desk.engine(&prepared, Choice::Stop, mpsc::unbounded_channel().0);
     engine.operator = Arc::new(AtScreen { second: Some(Pairing::new("wang@laptop").unwrap()) });
-    let (outcome, why) = engine.run(&steps, Phase::Etcd).await;
+    let Ending { outcome, why } = engine.run(up_to(&steps, Phase::ETCD)).await;
     assert_eq!(outcome, Outcome::Done, "{why}");
     let lines = desk.run_log();
     let by = |kind: &str| {
@@ -77,6 +79,6 @@ async fn nobody_goes_past_a_point_of_no_return_alone_and_both_names_are_on_recor
     };
     assert_eq!(by("etcd.promote@master04"), "--auto-approve and wang@laptop (two-person approval)");
     assert_eq!(by("etcd.join@master05"), "--auto-approve", "what can be taken back wants one person");
-    let report = report(&lines, String::new(), banister::steps::begun).markdown();
+    let report = report(&lines, String::new(), banister::procedures::history::begun).markdown();
     assert!(report.contains("approved by --auto-approve and wang@laptop (two-person approval)"), "{report}");
 }

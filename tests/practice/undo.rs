@@ -22,7 +22,7 @@ use banister::{
 };
 
 use super::matrix::in_still_time;
-use crate::support::harness::{Desk, SPEED, differences};
+use crate::support::harness::{SPEED, TestCluster, differences};
 
 /// One master without learners gets a second one, whose etcd does not start.
 const SINGLE: &str = "
@@ -62,16 +62,16 @@ cluster:
 hosts: { master04: { firewalld: true }, master05: { firewalld: true } }
 ";
 
-fn desk(scenario: &str) -> Desk {
-    Desk::of(&Scenario::parse("x", scenario).unwrap(), SPEED)
+fn desk(scenario: &str) -> TestCluster {
+    TestCluster::of(&Scenario::parse("x", scenario).unwrap(), SPEED)
 }
 
-fn fix(desk: &Desk, fault: &Fault) {
+fn fix(desk: &TestCluster, fault: &Fault) {
     desk.practice.with(|w| fault.fix(w, &desk.practice.cluster));
 }
 
 /// A member that was just started has to be found healthy before anything else is done.
-async fn added(desk: &Desk) {
+async fn added(desk: &TestCluster) {
     let mut ran = desk.add().await;
     for _ in 0..10 {
         if ran.outcome == Outcome::Done {
@@ -116,7 +116,7 @@ fn a_member_that_quorum_needs_is_not_undone_and_the_next_run_starts_it() {
     });
 }
 
-fn proxies(desk: &Desk) -> Vec<String> {
+fn proxies(desk: &TestCluster) -> Vec<String> {
     let text = |n: u8| desk.host(&format!("node0{n}"), |h| h.files.text("/opt/nginx/nginx.conf").unwrap());
     (1..=4).map(text).collect()
 }
@@ -131,14 +131,14 @@ fn an_undo_after_a_retry_restores_what_the_first_try_changed() {
             desk.practice.with(|w| fault.strike(w, &desk.practice.cluster));
             let refused = proxies(&desk)[2].clone();
             if later {
-                let ran = desk.add_through(Phase::Workers).await;
+                let ran = desk.add_through(Phase::WORKERS).await;
                 assert!(ran.why.contains("node03"), "{}", ran.why);
             } else {
                 desk.retries.store(1, Ordering::SeqCst);
             }
             assert_eq!(proxies(&desk)[0] != before[0], later);
-            let (cx, steps) = desk.steps().await;
-            let ran = desk.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Undo, Phase::Workers).await;
+            let (prepared, steps) = desk.steps().await;
+            let ran = desk.run_through(&prepared, &steps, Choice::Undo, Phase::WORKERS).await;
             assert!(ran.why.contains("was undone"), "{}", ran.why);
             let shown = format!("{:?}", ran.failures().last().unwrap().undo);
             assert!(["node01", "node02"].iter().all(|host| shown.contains(host)), "{shown}");
@@ -172,8 +172,8 @@ fn what_an_undo_could_not_do_is_named_and_done_by_the_next_one() {
         let fault = Fault::NginxRefused { host: "node03".into() };
         desk.practice.with(|w| fault.strike(w, &desk.practice.cluster));
         desk.practice.set_tap(Some(Arc::new(Leaves(desk.practice.clone()))));
-        let (cx, steps) = desk.steps().await;
-        let ran = desk.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Undo, Phase::Workers).await;
+        let (prepared, steps) = desk.steps().await;
+        let ran = desk.run_through(&prepared, &steps, Choice::Undo, Phase::WORKERS).await;
         for said in ["undo of workers.nginx is incomplete", "node01", "run banister undo"] {
             assert!(ran.why.contains(said), "{said}: {}", ran.why);
         }
@@ -220,7 +220,7 @@ impl Tap for Late {
 #[test]
 fn an_undo_and_a_retry_wait_for_a_command_whose_answer_was_lost() {
     in_still_time(async {
-        let undisturbed = Desk::new("etcd-3.4");
+        let undisturbed = TestCluster::new("etcd-3.4");
         let before = undisturbed.state();
         assert_eq!(undisturbed.add().await.outcome, Outcome::Done);
         let after = undisturbed.state();
@@ -231,7 +231,7 @@ fn an_undo_and_a_retry_wait_for_a_command_whose_answer_was_lost() {
             (Choice::Stop, "write /etc/systemd"),
         ] {
             // At the pace of the operator's own deadlines.
-            let desk = Desk::of(&Scenario::find("etcd-3.4").unwrap(), 1);
+            let desk = TestCluster::of(&Scenario::find("etcd-3.4").unwrap(), 1);
             let late = Late { practice: desk.practice.clone(), what, struck: AtomicBool::new(false) };
             desk.practice.set_tap(Some(Arc::new(late)));
             let ran = desk.add_choosing(choice).await;

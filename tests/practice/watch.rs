@@ -14,7 +14,7 @@ use banister::{
 };
 use tokio::sync::{mpsc, watch as channel};
 
-use crate::support::harness::Desk;
+use crate::support::harness::TestCluster;
 
 /// Most time anything is waited for.
 const PATIENCE: Duration = Duration::from_mins(1);
@@ -33,14 +33,14 @@ async fn port(from: &mut mpsc::UnboundedReceiver<PortSeen>, host: &str, port: Po
     }
 }
 
-async fn read(desk: &Desk, host: &str, path: &Path) -> Vec<u8> {
+async fn read(desk: &TestCluster, host: &str, path: &Path) -> Vec<u8> {
     desk.reader().ok(&HostName::new(host), &Look::ReadFile { path: path.to_owned() }).await.unwrap().stdout.to_vec()
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_port_serves_is_seen_anew_after_a_nudge_and_a_frozen_host_holds_up_nobody() {
     // In real time: a host that is frozen says nothing for twenty seconds.
-    let desk = Desk::of(&Scenario::find("etcd-3.4").unwrap(), 1);
+    let desk = TestCluster::of(&Scenario::find("etcd-3.4").unwrap(), 1);
     desk.host("master03", |h| h.power = Power::Hung);
     let (nudge, nudged) = channel::channel(0);
     let (to, mut arriving) = mpsc::unbounded_channel();
@@ -81,7 +81,7 @@ async fn what_a_port_serves_is_seen_anew_after_a_nudge_and_a_frozen_host_holds_u
 
 #[tokio::test(flavor = "multi_thread")]
 async fn units_and_static_pods_of_a_host_are_followed_as_they_come_and_go() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let host = HostName::new("master04");
     let sources =
         vec![Source::unit(&host, "etcd"), Source::pod(&host, "kube-apiserver"), Source::pod(&host, "kube-scheduler")];
@@ -129,7 +129,7 @@ async fn units_and_static_pods_of_a_host_are_followed_as_they_come_and_go() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_are_asked_of_another_master_when_the_one_asked_before_is_gone() {
-    let desk = Desk::new("etcd-3.4");
+    let desk = TestCluster::new("etcd-3.4");
     let (to, mut arriving) = mpsc::unbounded_channel();
     let looking = tokio::spawn(watch::nodes(desk.cluster().clone(), desk.reader(), to));
     let first = next(&mut arriving).await.unwrap();

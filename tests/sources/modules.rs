@@ -58,7 +58,13 @@ const DOING: &[&str] = &[
     "engine::run",
     "pki::issue",
     "steps::Ctx",
-    "procedures",
+    "procedures::prepare",
+    "procedures::Prepared",
+    "procedures::Workplace",
+    "procedures::RunLogs",
+    "procedures::RunLogDir",
+    "procedures::history::History",
+    "engine::PhasedStep",
 ];
 
 /// A path from the crate's root, with its line.

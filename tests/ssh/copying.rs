@@ -29,7 +29,7 @@ use tokio::{
 
 use crate::ssh::{
     host::{Character, Host},
-    setup::{Desk, Person, marked, one_host},
+    setup::{Person, TestCluster, marked, one_host},
 };
 
 const SIZE: usize = 50 << 20;
@@ -218,7 +218,7 @@ impl Admit for Unguarded {
 
 /// Why a large file was not copied from m1 to m2, which run these scripts for it.
 async fn copied(source: &str, target: &str) -> String {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let mut hosts = Vec::new();
     for (name, script) in [("m1", source), ("m2", target)] {
         let host = Host::start(Character { table: vec![("/t/file", script.to_owned())], ..desk.character() }).await;

@@ -5,7 +5,7 @@ use russh::keys::HashAlg;
 
 use crate::ssh::{
     host::{Host, new_key},
-    setup::{Desk, Person},
+    setup::{Person, TestCluster},
 };
 
 fn error(
@@ -16,7 +16,7 @@ fn error(
 
 #[tokio::test]
 async fn an_unknown_key_is_refused_where_nobody_can_be_asked() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let host = Host::start(desk.character()).await;
     desk.add("m1", &host);
     let remote = SshRemote::new(&desk.cluster, std::sync::Arc::new(NoOperator), None, desk.env.clone());
@@ -29,7 +29,7 @@ async fn an_unknown_key_is_refused_where_nobody_can_be_asked() {
 
 #[tokio::test]
 async fn an_accepted_key_goes_to_banisters_own_file_and_is_never_asked_about_again() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let host = Host::start(desk.character()).await;
     desk.add("m1", &host);
     // The author of the cluster file could log in here with the host's key.
@@ -52,13 +52,13 @@ async fn an_accepted_key_goes_to_banisters_own_file_and_is_never_asked_about_aga
 }
 
 /// Replaces the ssh client: `ssh -G` prints these settings.
-fn settings(desk: &mut Desk, printed: &str) {
+fn settings(desk: &mut TestCluster, printed: &str) {
     desk.env.ssh_client = Some(["sh", "-c", &format!("printf '{printed}'")].map(Into::into).into());
 }
 
 #[tokio::test]
 async fn without_a_known_hosts_file_of_the_operator_the_machines_is_not_written_to() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let host = Host::start(desk.character()).await;
     desk.add("m1", &host);
     let machine = desk.path("ssh_known_hosts");
@@ -73,7 +73,7 @@ async fn without_a_known_hosts_file_of_the_operator_the_machines_is_not_written_
 
 #[tokio::test]
 async fn the_operators_rule_for_unknown_keys_is_kept() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let host = Host::start(desk.character()).await;
     desk.add("m1", &host);
     settings(&mut desk, "stricthostkeychecking true\\n");
@@ -100,7 +100,7 @@ async fn the_operators_rule_for_unknown_keys_is_kept() {
 
 #[tokio::test]
 async fn a_changed_key_is_never_asked_about() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let host = Host::start(desk.character()).await;
     desk.add("m1", &host);
     desk.record("# other hosts come first");
@@ -114,7 +114,7 @@ async fn a_changed_key_is_never_asked_about() {
 
 #[tokio::test]
 async fn a_revoked_key_is_refused_though_it_is_recorded_too() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let host = Host::start(desk.character()).await;
     desk.add("m1", &host);
     desk.know(&host);
@@ -126,7 +126,7 @@ async fn a_revoked_key_is_refused_though_it_is_recorded_too() {
 
 #[tokio::test]
 async fn a_hashed_record_made_by_ssh_keygen_is_found() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let host = Host::start(desk.character()).await;
     desk.add("m1", &host);
     desk.know(&host);
@@ -140,7 +140,7 @@ async fn a_hashed_record_made_by_ssh_keygen_is_found() {
 
 #[tokio::test]
 async fn an_authority_line_is_refused_with_the_reason() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let host = Host::start(desk.character()).await;
     desk.add("m1", &host);
     desk.record(&format!("@cert-authority * {}", new_key().public_key().to_openssh().unwrap()));
@@ -167,7 +167,7 @@ impl banister::remote::Asker for OneAtATime {
 
 #[tokio::test]
 async fn several_unknown_hosts_come_in_one_question() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let mut hosts = Vec::new();
     for n in 0..3 {
         let host = Host::start(desk.character()).await;

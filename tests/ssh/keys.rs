@@ -15,7 +15,7 @@ use tokio::net::{UnixListener, UnixStream};
 
 use crate::ssh::{
     host::{Host, new_key},
-    setup::{Desk, Person},
+    setup::{Person, TestCluster},
 };
 
 #[derive(Clone)]
@@ -28,7 +28,7 @@ impl server::Agent for Willing {
 }
 
 /// An agent that holds these keys.
-async fn agent(desk: &mut Desk, keys: &[PrivateKey]) {
+async fn agent(desk: &mut TestCluster, keys: &[PrivateKey]) {
     let socket = desk.path("agent");
     let listener = UnixListener::bind(&socket).unwrap();
     let incoming = futures::stream::unfold(listener, |listener| async move {
@@ -45,7 +45,7 @@ async fn agent(desk: &mut Desk, keys: &[PrivateKey]) {
 
 #[tokio::test]
 async fn the_agent_logs_in_several_hosts_at_once() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     desk.cluster.ssh.identity = None;
     let keys = [new_key(), desk.key.clone()];
     agent(&mut desk, &keys).await;
@@ -66,7 +66,7 @@ async fn the_agent_logs_in_several_hosts_at_once() {
 
 #[tokio::test]
 async fn a_locked_key_that_the_agent_holds_needs_no_passphrase() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     desk.write_key("key", &desk.key.encrypt(&mut safe_rng(), "open sesame").unwrap());
     let key = desk.key.clone();
     agent(&mut desk, &[key]).await;
@@ -81,7 +81,7 @@ async fn a_locked_key_that_the_agent_holds_needs_no_passphrase() {
 
 #[tokio::test]
 async fn an_agent_that_is_not_there_is_mentioned_and_the_file_used() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     desk.env.agent = Some(desk.path("no-agent"));
     let host = Host::start(desk.character()).await;
     desk.add("m1", &host);
@@ -96,7 +96,7 @@ async fn an_agent_that_is_not_there_is_mentioned_and_the_file_used() {
 
 #[tokio::test]
 async fn rsa_keys_sign_with_sha2() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let rsa = decode_secret_key(include_str!("../fixtures/ssh/rsa-pkcs1.pem"), None).unwrap();
     desk.write_key("key", &rsa);
     let mut character = desk.character();
@@ -133,7 +133,7 @@ impl Asker for Slow {
 #[tokio::test]
 async fn a_host_that_hangs_up_while_a_person_types_is_dialled_again_with_the_answer() {
     for (locked, question, answer) in [(true, None, "open sesame"), (false, Some(("Code:", "123456")), "123456")] {
-        let mut desk = Desk::new();
+        let mut desk = TestCluster::new();
         if locked {
             desk.write_key("key", &desk.key.encrypt(&mut safe_rng(), answer).unwrap());
         }

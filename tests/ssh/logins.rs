@@ -11,7 +11,7 @@ use russh::keys::{key::safe_rng, pkcs8};
 
 use crate::ssh::{
     host::{Host, new_key},
-    setup::{Desk, Person, SOON, marked, one_host},
+    setup::{Person, SOON, TestCluster, marked, one_host},
 };
 
 #[tokio::test]
@@ -25,7 +25,7 @@ async fn a_key_file_logs_in_and_says_so() {
 
 #[tokio::test]
 async fn a_passphrase_is_asked_once_for_all_hosts_and_redials() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let locked = desk.key.encrypt(&mut safe_rng(), "open sesame").unwrap();
     desk.write_key("key", &locked);
     let mut hosts = Vec::new();
@@ -45,7 +45,7 @@ async fn a_passphrase_is_asked_once_for_all_hosts_and_redials() {
 
 #[tokio::test]
 async fn no_passphrase_is_asked_for_a_key_the_host_does_not_want() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     desk.write_key("key", &desk.key.encrypt(&mut safe_rng(), "open sesame").unwrap());
     let mut character = desk.character();
     character.keys = vec![new_key().public_key().clone()];
@@ -60,7 +60,7 @@ async fn no_passphrase_is_asked_for_a_key_the_host_does_not_want() {
 
 #[tokio::test]
 async fn an_encrypted_pkcs8_key_opens_too() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let der = pkcs8::encode_pkcs8_encrypted(b"sesame", 1000, &desk.key).unwrap();
     let base64 = base64::Engine::encode(&base64::engine::general_purpose::STANDARD, der);
     let body: Vec<_> = base64.as_bytes().chunks(64).map(|l| std::str::from_utf8(l).unwrap()).collect();
@@ -77,7 +77,7 @@ async fn an_encrypted_pkcs8_key_opens_too() {
 
 #[tokio::test]
 async fn a_refused_login_lists_what_was_tried_and_asks_nobody_for_what_is_not_accepted() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     std::fs::write(desk.path(".ssh/id_ed25519"), "-----BEGIN DSA PRIVATE KEY-----\nx\n").unwrap();
     let mut character = desk.character();
     character.keys = vec![new_key().public_key().clone()];
@@ -94,7 +94,7 @@ async fn a_refused_login_lists_what_was_tried_and_asks_nobody_for_what_is_not_ac
 
 #[tokio::test]
 async fn two_factors_and_the_answer_is_remembered_for_the_redial() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let mut character = desk.character();
     character.question = Some(("Code: \u{1b}[2J", "123456"));
     let host = Host::start(character).await;
@@ -111,7 +111,7 @@ async fn two_factors_and_the_answer_is_remembered_for_the_redial() {
 
 #[tokio::test]
 async fn one_unreachable_host_is_reported_with_the_others() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let up = Host::start(desk.character()).await;
     desk.add("up1", &up);
     // A port that was just free, without a listener.
@@ -136,7 +136,7 @@ read -r password; [ \"$password\" = hunter2 ] || { echo 'sudo: 1 incorrect passw
 while [ \"$1\" != -- ]; do shift; done; shift; exec env SUDO=1 \"$@\"";
 const ROOT_BY_SUDO: &str = "if [ -n \"$SUDO\" ]; then echo 0; else echo 1000; fi";
 
-async fn ops_host(desk: &mut Desk, sudo: &'static str) -> Host {
+async fn ops_host(desk: &mut TestCluster, sudo: &'static str) -> Host {
     let mut character = desk.character();
     (character.sudo, character.id) = (sudo, ROOT_BY_SUDO);
     let host = Host::start(character).await;
@@ -148,7 +148,7 @@ async fn ops_host(desk: &mut Desk, sudo: &'static str) -> Host {
 
 #[tokio::test]
 async fn a_user_who_is_not_root_is_told_about_sudo() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let _host = ops_host(&mut desk, SUDO).await;
     let (remote, _) = desk.remote(Person::default());
     let e = remote.connect_all().await.remove(0).1.unwrap_err().to_string();
@@ -157,7 +157,7 @@ async fn a_user_who_is_not_root_is_told_about_sudo() {
 
 #[tokio::test]
 async fn sudo_without_a_password_asks_nobody() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let host = ops_host(&mut desk, SUDO).await;
     desk.cluster.ssh.sudo = Some(true);
     let (remote, person) = desk.remote(Person::default());
@@ -171,7 +171,7 @@ async fn sudo_without_a_password_asks_nobody() {
 
 #[tokio::test]
 async fn a_sudo_password_is_asked_once_and_stays_out_of_argv_and_content() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let host = ops_host(&mut desk, SUDO_PASSWORD).await;
     desk.cluster.ssh.sudo = Some(true);
     let (remote, person) = desk.remote(Person { secrets: vec![("sudo password", "hunter2")], ..Person::default() });
@@ -189,7 +189,7 @@ async fn a_sudo_password_is_asked_once_and_stays_out_of_argv_and_content() {
 
 #[tokio::test]
 async fn unconfirmed_hosts_get_a_sudo_password_only_after_a_question_that_names_them() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let host = ops_host(&mut desk, SUDO_PASSWORD).await;
     desk.cluster.ssh.sudo = Some(true);
     desk.cluster.unconfirmed = vec![desk.add("m8", &host), desk.add("m9", &host)];
@@ -201,7 +201,7 @@ async fn unconfirmed_hosts_get_a_sudo_password_only_after_a_question_that_names_
 
 #[tokio::test]
 async fn a_refusal_stands_until_somebody_connects_again() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let host = ops_host(&mut desk, SUDO_PASSWORD).await;
     desk.cluster.ssh.sudo = Some(true);
     let (remote, person) = desk.remote(Person { secrets: vec![("sudo password", "wrong")], ..Person::default() });
@@ -218,7 +218,7 @@ async fn a_refusal_stands_until_somebody_connects_again() {
 
 #[tokio::test]
 async fn a_bastion_is_checked_the_same_way_and_shared() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let bastion = Host::start(desk.character()).await;
     let one = Host::start(desk.character()).await;
     let two = Host::start(desk.character()).await;
@@ -255,7 +255,7 @@ async fn a_bastion_is_checked_the_same_way_and_shared() {
 
 #[tokio::test]
 async fn a_nodes_own_settings_hold_for_it_alone() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let other = new_key();
     desk.write_key("other", &other);
     let mut character = desk.character();
@@ -277,7 +277,7 @@ async fn a_nodes_own_settings_hold_for_it_alone() {
 
 #[tokio::test]
 async fn progress_is_told_for_the_first_login_and_for_a_redial() {
-    let mut desk = Desk::new();
+    let mut desk = TestCluster::new();
     let host = Host::start(desk.character()).await;
     let name = desk.add("m1", &host);
     desk.know(&host);

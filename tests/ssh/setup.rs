@@ -54,14 +54,14 @@ impl Asker for Person {
 }
 
 /// The operator's machine: a home with a key, and the cluster file.
-pub(crate) struct Desk {
+pub(crate) struct TestCluster {
     pub(crate) home: tempfile::TempDir,
     pub(crate) cluster: Cluster,
     pub(crate) key: PrivateKey,
     pub(crate) env: Environment,
 }
 
-impl Desk {
+impl TestCluster {
     pub(crate) fn new() -> Self {
         let home = tempfile::tempdir().unwrap();
         std::fs::create_dir(home.path().join(".ssh")).unwrap();
@@ -165,8 +165,8 @@ impl Desk {
 }
 
 /// One known host and a remote that knows it.
-pub(crate) async fn one_host(change: impl FnOnce(&mut Character)) -> (Desk, Host, HostName, SshRemote) {
-    let mut desk = Desk::new();
+pub(crate) async fn one_host(change: impl FnOnce(&mut Character)) -> (TestCluster, Host, HostName, SshRemote) {
+    let mut desk = TestCluster::new();
     let mut character = desk.character();
     change(&mut character);
     let host = Host::start(character).await;

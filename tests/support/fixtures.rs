@@ -17,15 +17,15 @@ use banister::{
     },
     inspect::{Code, EtcdOnHost, Finding, HostObserved, HostSeen, Observed, Severity, joining::Joining},
     pki::{San, SanDiff},
+    procedures::Masters,
+    procedures::history::Summary,
+    procedures::{catalog, history::Stopped, offer::Intent},
     remote::{
         Facts, RemoteError, UnitState, UnknownKey,
         etcd::{Alarm, Member, MemberStatus, Membership},
     },
     training::drill::Drill,
-    ui::{
-        Ask, ConnectState, Effect, Goal, History, Known, Lesson, Model, Msg, Now, Outline, Secret, Setup, Start, Theme,
-        update,
-    },
+    ui::{Ask, ConnectState, Effect, Known, Lesson, Model, Msg, Now, Outline, Secret, Setup, Start, Theme, update},
 };
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
@@ -165,12 +165,12 @@ pub fn steps() -> Vec<StepInfo> {
     let all = "backup.files backup.snapshot etcd.host@master04 etcd.install@master04 etcd.certs@master01 etcd.test-tls@master04 \
         etcd.join@master04 etcd.conf kube.packages@master04 apiserver.rollout@master01 verify.final";
     let step = |name: &str| {
-        let about = banister::steps::about(name.split('@').next()?)?;
+        let about = catalog::about(name.split('@').next()?)?;
         let id = id(about.kind, name.split('@').nth(1));
         Some(StepInfo {
             title: banister::engine::texts::title(id.kind, id.host.as_ref()),
             id,
-            phase: about.phase,
+            phase: catalog::phase(about.kind)?,
             risk: about.risk,
         })
     };
@@ -444,7 +444,7 @@ impl Seat {
         if let (Ok(etcd), true) = (&mut observed.etcd, blocked) {
             etcd.members[2].status = Err("no route to host".into());
         }
-        self.connecting().send(Msg::Checked(Arc::new(cluster()), Arc::new(observed), History::default()))
+        self.connecting().send(Msg::Checked(Arc::new(cluster()), Arc::new(observed), Summary::default()))
     }
 
     fn planned(&mut self, blocked: bool) -> &mut Self {
@@ -455,7 +455,7 @@ impl Seat {
         };
         let steps = steps().into_iter().zip([1, 1, 2, 2, 2, 3, 4, 5, 6, 7, 0]).filter(|_| !blocked).map(step).collect();
         let outline = Outline { cluster: Arc::new(cluster()), findings: observed(blocked).findings, steps, file: None };
-        self.checked(blocked).send(Msg::Intend(Goal::Apply.into())).send(Msg::Outline(Box::new(outline)))
+        self.checked(blocked).send(Msg::Intend(Intent::of(Masters))).send(Msg::Outline(Box::new(outline)))
     }
 
     fn done(&mut self, count: usize) -> &mut Self {
@@ -507,12 +507,12 @@ fn start() -> Start {
         name: name.into(),
         state: (worst, words.into()),
         checked: Some(START - 300),
-        history: History { undoable: 9, stopped },
+        history: Summary { undoable: 9, stopped },
     };
     let lesson = |name: &str, points| Lesson { name: name.into(), title: name.into(), points };
     Start {
         clusters: vec![
-            known("prod", None, "3 voters, quorum 2, can lose 1", Some((Goal::Apply, 9))),
+            known("prod", None, "3 voters, quorum 2, can lose 1", Some(Stopped { goal: Masters.into(), done: 9 })),
             known("测试集群", Some(Severity::Block), "master03: no route to host", None),
         ],
         walks: vec![lesson("etcd-3.4", None)],

@@ -2,27 +2,24 @@
 
 use std::{
     collections::BTreeMap,
-    path::{Path, PathBuf},
+    path::Path,
     sync::{
         Arc, Mutex,
-        atomic::{AtomicBool, AtomicUsize, Ordering},
+        atomic::{AtomicUsize, Ordering},
     },
     time::Duration,
 };
 
 use async_trait::async_trait;
 use banister::{
-    actions::{Lease, lock::Claim},
-    cluster::{Cluster, HostName, Node},
+    cluster::{Cluster, HostName},
     engine::{
-        Confirmed, Engine, Event, Operator, Phase, Risk, RunLog,
+        Confirmed, Ending, Engine, Event, Operator, Phase, PhasedStep, Risk, RunLog,
         confirm::{Choice, ConfirmRequest, Failure},
         event::Outcome,
+        phase::up_to,
         run_log::{Line, LogSink, Record},
-        step::SharedStep,
-        undo,
     },
-    guard::{Guard, Identity, Site},
     inspect::{Checked, Finding, check},
     pki::CertInfo,
     practice::{
@@ -30,13 +27,12 @@ use banister::{
         files::{Kind, sha256},
         world::World,
     },
-    procedures::{ADD, RENEW},
+    procedures::{self, Goal, Masters, Prepared, Renew, RunLogs, Task, Undo, Workplace},
     remote::{
         Reader, SharedRemote,
-        etcd::{EtcdApi, EtcdLook, Membership},
+        etcd::{EtcdLook, Membership},
         script::lock,
     },
-    steps::{self, Ctx, stamp},
 };
 use base64::Engine as _;
 use tempfile::TempDir;
@@ -46,10 +42,12 @@ use tokio::sync::mpsc;
 pub const SPEED: u32 = 1000;
 
 /// Last phase in the tests of etcd. Only some tests and the fault matrix run all phases.
-pub const LAST: Phase = Phase::Etcd;
+pub const LAST: Phase = Phase::ETCD;
+
+pub const RENEWAL_DATE: &str = "2026-12-22T10:00:00Z";
 
 /// A practice cluster with an operator's machine beside it.
-pub struct Desk {
+pub struct TestCluster {
     pub practice: Practice,
     pub home: TempDir,
     pub paper: Paper,
@@ -59,9 +57,6 @@ pub struct Desk {
     pub retries: AtomicUsize,
     /// How much later than now it is.
     pub later: Mutex<Duration>,
-    runs: Mutex<usize>,
-    /// Result of the latest preflight check.
-    checked: Mutex<Option<(Checked, Identity)>>,
 }
 
 /// Run logs in memory, with space for this number of further lines.
@@ -77,6 +72,17 @@ impl LogSink for Paper {
         left.map_err(|_| std::io::Error::from(std::io::ErrorKind::StorageFull))?;
         self.lines.lock().unwrap().push(serde_json::from_slice(line).unwrap());
         Ok(())
+    }
+}
+
+impl RunLogs for Paper {
+    fn read(&self) -> Result<Vec<Vec<Line>>, String> {
+        let lines = self.lines.lock().unwrap();
+        Ok(lines.chunk_by(|_, next| !matches!(next.record, Record::Run { .. })).map(<[Line]>::to_vec).collect())
+    }
+
+    fn create(&self, name: &str) -> Result<RunLog, String> {
+        Ok(RunLog::on(Box::new(self.clone()), Path::new(name)))
     }
 }
 
@@ -131,7 +137,7 @@ impl Operator for Agreeable {
     }
 }
 
-impl Desk {
+impl TestCluster {
     /// A scenario of the program.
     pub fn new(scenario: &str) -> Self {
         Self::of(&Scenario::find(scenario).unwrap(), SPEED)
@@ -151,8 +157,6 @@ impl Desk {
             take_over: Mutex::new(true),
             retries: AtomicUsize::new(0),
             later: Mutex::default(),
-            runs: Mutex::new(0),
-            checked: Mutex::default(),
         }
     }
 
@@ -175,15 +179,7 @@ impl Desk {
     }
 
     pub async fn look(&self) -> Checked {
-        let checked = check(self.cluster(), &self.reader()).await;
-        self.remember(&checked).await;
-        checked
-    }
-
-    /// Keeps a check for the guard of the next run.
-    async fn remember(&self, checked: &Checked) {
-        let identity = Identity::read(&checked.cluster, &checked.observed, &self.reader()).await;
-        *self.checked.lock().unwrap() = Some((checked.clone(), identity));
+        check(self.cluster(), &self.reader()).await
     }
 
     /// Blockers that the preflight check finds.
@@ -195,8 +191,27 @@ impl Desk {
         self.etcd().await.unwrap().look().await.unwrap()
     }
 
-    /// Steps that add masters, and their context.
-    pub async fn steps(&self) -> (Arc<Ctx>, Vec<SharedStep>) {
+    /// Prepares a procedure as the program does at this time, whatever the preflight check has found.
+    async fn prepare_at(&self, goal: Goal, checked: Checked, date: jiff::Timestamp) -> Prepared {
+        let workplace = Workplace {
+            remote: self.remote(),
+            run_logs: Arc::new(self.paper.clone()),
+            backups: self.home.path().join("backups"),
+            date: Some(date),
+        };
+        let checked = goal.judge(checked);
+        Box::pin(procedures::prepare(&Task::whole(goal), &checked, workplace)).await.unwrap()
+    }
+
+    /// Each run begins in another second, because the names of backup directories have no finer time.
+    pub async fn prepare(&self, goal: impl Into<Goal>, checked: Checked) -> Prepared {
+        let runs = Duration::from_secs(self.paper.read().unwrap().len() as u64);
+        let date = jiff::Timestamp::now() + *self.later.lock().unwrap() + runs;
+        self.prepare_at(goal.into(), checked, date).await
+    }
+
+    /// Prepares the change of the masters, which nothing may block. Also returns its steps, for the test to choose from.
+    pub async fn steps(&self) -> (Prepared, Vec<PhasedStep>) {
         let looked = self.look().await;
         let blocking = looked.observed.blocking();
         assert!(blocking.is_empty(), "{blocking:#?}");
@@ -204,68 +219,36 @@ impl Desk {
     }
 
     /// The same, for what was seen.
-    pub async fn steps_for(&self, checked: Checked) -> (Arc<Ctx>, Vec<SharedStep>) {
-        self.remember(&checked).await;
-        let now = jiff::Timestamp::now() + *self.later.lock().unwrap();
-        let run_log = self.run_log();
-        let cluster = Arc::new(checked.cluster.resuming());
-        let stamp = match stamp::unfinished(ADD.id, ADD.last, &cluster, &run_log) {
-            Some(stamp) => stamp.to_owned(),
-            None => stamp::choose(ADD.id, &cluster, &self.reader(), now).await,
-        };
-        let cx = Arc::new(Ctx {
-            cluster,
-            remote: self.reader(),
-            etcd: checked.etcd.unwrap(),
-            observed: checked.observed,
-            stamp,
-            local_dir: self.home.path().join("backups"),
-            renew_within: None,
-        });
-        (cx.clone(), (ADD.steps)(&cx))
+    pub async fn steps_for(&self, checked: Checked) -> (Prepared, Vec<PhasedStep>) {
+        let prepared = self.prepare(Masters, checked).await;
+        let steps = prepared.steps.clone();
+        (prepared, steps)
     }
 
-    /// Renews the certificates with fewer days left, or all.
+    /// Renews the certificates with fewer days left, or all. Each call has the same backup directory.
     pub async fn renew(&self, within: Option<u16>) -> Ran {
-        self.renew_through(within, "banister-20261222T100000Z-renew", Phase::LAST).await
+        self.renew_through(within, RENEWAL_DATE, Phase::WORKERS).await
     }
 
-    pub async fn renew_through(&self, within: Option<u16>, stamp: &str, through: Phase) -> Ran {
-        let cx = self.renewal(within, stamp).await;
-        self.run_through(&cx.etcd, &(RENEW.steps)(&cx), &cx.stamp, Choice::Stop, through).await
+    pub async fn renew_through(&self, within: Option<u16>, date: &str, through: Phase) -> Ran {
+        let prepared = self.renewal(within, date).await;
+        self.run_through(&prepared, &prepared.steps, Choice::Stop, through).await
     }
 
-    /// Context for the steps of a renewal.
-    pub async fn renewal(&self, within: Option<u16>, stamp: &str) -> Arc<Ctx> {
-        let checked = self.look().await;
-        Arc::new(Ctx {
-            cluster: Arc::new(checked.cluster.as_it_is()),
-            remote: self.reader(),
-            etcd: checked.etcd.unwrap(),
-            observed: checked.observed,
-            stamp: stamp.into(),
-            local_dir: self.home.path().join("backups"),
-            renew_within: within,
-        })
+    pub async fn renewal(&self, within: Option<u16>, date: &str) -> Prepared {
+        self.prepare_at(Renew { within }.into(), self.look().await, date.parse().unwrap()).await
     }
 
-    /// A run of those steps with a journal of its own.
-    pub async fn run(&self, etcd: &EtcdLook, steps: &[SharedStep], stamp: &str, choice: Choice) -> Ran {
-        self.run_through(etcd, steps, stamp, choice, LAST).await
+    /// A run of those steps with a run log of its own.
+    pub async fn run(&self, prepared: &Prepared, steps: &[PhasedStep], choice: Choice) -> Ran {
+        self.run_through(prepared, steps, choice, LAST).await
     }
 
     /// Like [`Self::run`], but ends after this phase.
-    pub async fn run_through(
-        &self,
-        etcd: &EtcdLook,
-        steps: &[SharedStep],
-        stamp: &str,
-        choice: Choice,
-        through: Phase,
-    ) -> Ran {
+    pub async fn run_through(&self, prepared: &Prepared, steps: &[PhasedStep], choice: Choice, through: Phase) -> Ran {
         let (events, mut arriving) = mpsc::unbounded_channel();
-        let mut engine = self.engine(etcd, stamp, choice, events);
-        let (outcome, why) = engine.run(steps, through).await;
+        let mut engine = self.engine(prepared, choice, events);
+        let Ending { outcome, why } = engine.run(up_to(steps, through)).await;
         drop(engine);
         let mut all = Vec::new();
         while let Some(event) = arriving.recv().await {
@@ -274,40 +257,11 @@ impl Desk {
         Ran { outcome, why, events: all }
     }
 
-    pub fn engine(&self, etcd: &EtcdLook, stamp: &str, choice: Choice, events: mpsc::UnboundedSender<Event>) -> Engine {
-        let mut runs = self.runs.lock().unwrap();
-        *runs += 1;
-        let mut run_log = RunLog::on(Box::new(self.paper.clone()), Path::new("journal"));
-        let run = Record::Run {
-            cluster: self.cluster().name.clone(),
-            file: PathBuf::from("practice"),
-            operator: "test".into(),
-            banister: "0".into(),
-            stamp: stamp.into(),
-        };
-        // Where there is no room for the first line either, the first step finds out.
-        let _ = run_log.write(run);
-        let stop = Arc::new(AtomicBool::new(false));
-        let claim = |host: &Node| Claim::new(self.remote(), host.name.clone(), "test@desk", &format!("run {runs}"));
-        let lock = Lease::of(self.cluster().by_address().map(claim));
-        let (Checked { cluster, observed, .. }, identity) = self.checked.lock().unwrap().clone().unwrap();
-        let site = Site { cluster, observed, remote: self.reader(), etcd: etcd.clone(), identity };
-        Engine {
-            guard: Arc::new(Guard::new(site, banister::engine::ledger(&self.run_log()))),
-            remote: self.remote(),
-            etcd: Arc::new(EtcdApi::new(self.remote(), etcd.access().clone())),
-            operator: Arc::new(Agreeable {
-                take_over: *self.take_over.lock().unwrap(),
-                ..Agreeable::choosing(
-                    &[vec![Choice::Retry; self.retries.swap(0, Ordering::SeqCst)], vec![choice]].concat(),
-                )
-            }),
-            events,
-            run_log,
-            lock,
-            stop,
-            earlier: undo::begun(&self.run_log()),
-        }
+    pub fn engine(&self, prepared: &Prepared, choice: Choice, events: mpsc::UnboundedSender<Event>) -> Engine {
+        let retries = vec![Choice::Retry; self.retries.swap(0, Ordering::SeqCst)];
+        let choices = [retries, vec![choice]].concat();
+        let operator = Agreeable { take_over: *self.take_over.lock().unwrap(), ..Agreeable::choosing(&choices) };
+        prepared.engine(Arc::new(operator), events, Arc::default()).unwrap()
     }
 
     /// Adds masters. A failed step stays as it is.
@@ -316,8 +270,8 @@ impl Desk {
     }
 
     pub async fn add_choosing(&self, choice: Choice) -> Ran {
-        let (cx, steps) = self.steps().await;
-        self.run(&cx.etcd, &steps, &cx.stamp, choice).await
+        let (prepared, steps) = self.steps().await;
+        self.run(&prepared, &steps, choice).await
     }
 
     /// Lets the cluster lock expire.
@@ -335,8 +289,8 @@ impl Desk {
 
     /// Adds masters up to this phase.
     pub async fn add_through(&self, through: Phase) -> Ran {
-        let (cx, steps) = self.steps().await;
-        self.run_through(&cx.etcd, &steps, &cx.stamp, Choice::Stop, through).await
+        let (prepared, steps) = self.steps().await;
+        self.run_through(&prepared, &steps, Choice::Stop, through).await
     }
 
     /// Every line of every journal so far.
@@ -344,12 +298,10 @@ impl Desk {
         self.paper.lines.lock().unwrap().clone()
     }
 
-    /// Undoes everything.
+    /// Undoes the last change.
     pub async fn undo_step(&self) -> Ran {
-        let begun = steps::begun(&self.run_log());
-        let etcd = self.etcd().await.unwrap();
-        let steps = undo::steps(&begun, &etcd, steps::about);
-        self.run_through(&etcd, &steps, "undo", Choice::Stop, Phase::Workers).await
+        let prepared = self.prepare(Undo, self.look().await).await;
+        self.run_through(&prepared, &prepared.steps, Choice::Stop, Phase::WORKERS).await
     }
 
     /// Waits until what was started has come up and what was ended is gone: half a minute of practice time.

@@ -4,7 +4,10 @@ use std::sync::Arc;
 
 use banister::{
     cluster::file::Edit,
-    ui::{DrillMsg, Effect, Goal, History, Intent, Msg, Place},
+    procedures::Masters,
+    procedures::history::Summary,
+    procedures::offer::Intent,
+    ui::{DrillMsg, Effect, Msg, Place},
 };
 
 use crate::{
@@ -14,7 +17,7 @@ use crate::{
 
 #[test]
 fn the_first_screen_continues_a_run_connects_and_has_the_total_score() {
-    assert_eq!(at("start").types("\r").did(), [Effect::Open(Place::File("prod.yaml".into(), Some(Goal::Apply)))]);
+    assert_eq!(at("start").types("\r").did(), [Effect::Open(Place::File("prod.yaml".into(), Some(Masters.into())))]);
     assert_eq!(
         at("start").types("3").send(Msg::Paste("10.0.0.1\n".into())).types("\r").did(),
         [Effect::Open(Place::Address("10.0.0.1".into()))]
@@ -31,18 +34,18 @@ fn a_dead_master_is_replaced_first_and_the_other_actions_say_so() {
     let mut observed = observed(true);
     (cluster.etcd.manifest, observed.etcd) = (Some("etcd.yaml".into()), Ok(degraded()));
     let mut seat = at("cluster");
-    seat.send(Msg::Checked(Arc::new(cluster), Arc::new(observed), History::default()));
+    seat.send(Msg::Checked(Arc::new(cluster), Arc::new(observed), Summary::default()));
     assert_eq!(seat.types("2").shows("Add masters: blocked: start or replace master03 first").did(), []);
     seat.shows("recommended: master03").types("\rmaster06\r").shows("a short name and an IP address");
     let edit = Edit::adding("master06 10.0.0.6", Some(host("master03"))).unwrap();
-    assert_eq!(seat.types(" 10.0.0.6\r").did(), [Effect::Plan(Intent { goal: Goal::Apply, edit })]);
+    assert_eq!(seat.types(" 10.0.0.6\r").did(), [Effect::Plan(Intent { goal: Masters.into(), edit })]);
 }
 
 #[test]
 fn the_cluster_view_has_the_findings_of_the_json_in_their_order() {
     let size = (119, 80);
     let page = crate::support::look::text(&crate::support::look::draw(&at("cluster-blocked").model, size));
-    let json = banister::inspect::json::as_json(&cluster(), &observed(true));
+    let json = banister::inspect::json::as_json(&cluster(), &observed(true), &[]);
     let all = page.split_once("All findings").unwrap().1;
     let places: Vec<_> =
         json["findings"].as_array().unwrap().iter().map(|f| all.find(f["what"].as_str().unwrap()).unwrap()).collect();

@@ -5,7 +5,8 @@ use std::{sync::Arc, time::Duration};
 use banister::{
     cluster::Node,
     inspect::HostObserved,
-    ui::{History, Msg},
+    procedures::history::Summary,
+    ui::Msg,
     watch::{LogLine, LogMsg, Source},
 };
 
@@ -45,7 +46,7 @@ fn the_arrow_keys_reach_masters_that_do_not_fit() {
         observed.hosts.push(HostObserved { name, ..live::masters(false).swap_remove(0) });
     }
     let mut seat = at("cluster");
-    seat.send(Msg::Checked(Arc::new(cluster), Arc::new(observed), History::default())).types("\t\t\t\t");
+    seat.send(Msg::Checked(Arc::new(cluster), Arc::new(observed), Summary::default())).types("\t\t\t\t");
     seat.shows("← 0 more, 2 more →").types("→→→").shows("← 2 more, 0 more →").shows("master07");
 }
 

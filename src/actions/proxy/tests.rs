@@ -10,7 +10,7 @@ use crate::{
     actions::Lease,
     guard::{Admit, GuardError},
     remote::{
-        BoxStream, Io, Output, Remote, RemoteError, SharedRemote, Target,
+        BoxStream, Io, Look, Output, Remote, RemoteError, SharedRemote, Target,
         etcd::{EtcdAccess, EtcdApi},
         locked,
         tls::Roots,

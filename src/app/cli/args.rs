@@ -2,16 +2,20 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::{
+    Args, Parser, Subcommand, ValueEnum,
+    builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
+};
 
 use crate::{
-    app::{Extras, Task},
+    app::options::Extras,
     engine::{Phase, Risk},
     inspect::Severity,
     lang::{self, Lang},
     old_names,
+    procedures::{Renew, Task},
     ui::{
-        Goal, Theme,
+        Theme,
         theme::{Background, Colors, Signs},
     },
 };
@@ -97,7 +101,7 @@ pub enum Command {
         /// Cluster file or saved cluster
         file: PathBuf,
         /// Last phase to show
-        #[arg(long, value_name = "PHASE")]
+        #[arg(long, value_name = "PHASE", value_parser = phases(&Phase::SHARED))]
         stop_after: Option<Phase>,
     },
     /// Add, replace and remove masters, so that the cluster matches its file
@@ -129,7 +133,7 @@ pub struct NoTui {
 #[derive(Debug, Default, Args)]
 pub struct RunArgs {
     /// Last phase to run
-    #[arg(long, value_name = "PHASE")]
+    #[arg(long, value_name = "PHASE", value_parser = phases(&Phase::SHARED))]
     pub stop_after: Option<Phase>,
     #[command(flatten)]
     pub no_tui: NoTui,
@@ -272,8 +276,8 @@ pub struct RenewArgs {
 
 impl RenewArgs {
     pub(in crate::app) fn task(&self) -> Task {
-        let through = self.run.stop_after.unwrap_or(Phase::LAST);
-        Task { goal: Goal::Renew((!self.all).then_some(self.within)), through }
+        let renew = if self.all { Renew::ALL } else { Renew { within: Some(self.within) } };
+        Task { goal: renew.into(), stop_after: self.run.stop_after }
     }
 }
 
@@ -294,6 +298,16 @@ pub struct ReplayArgs {
     /// Longest pause, in seconds
     #[arg(long, value_name = "SECONDS", value_parser = positive)]
     pub idle_time_limit: Option<f64>,
+}
+
+/// Accepts one of these phases, by name or by number.
+fn phases(all: &'static [Phase]) -> impl TypedValueParser<Value = Phase> {
+    // clap takes only static texts.
+    let number = |phase: &Phase| ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"][usize::from(phase.number)];
+    let value = |phase: &Phase| PossibleValue::new(phase.name).alias(number(phase)).help(phase.help);
+    PossibleValuesParser::new(all.iter().map(value)).try_map(move |text| {
+        all.iter().find(|phase| text == phase.name || text == number(phase)).copied().ok_or("no such phase")
+    })
 }
 
 fn days(text: &str) -> Result<u16, String> {

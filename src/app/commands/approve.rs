@@ -4,11 +4,11 @@
 use std::io::{BufRead, Write};
 
 use crate::{
-    app::{Code, cli::ApproverArgs, session::operator_name},
+    app::{cli::ApproverArgs, exit::Code},
     cluster::HostName,
     engine::{approval::Pairing, texts},
+    procedures::{catalog, operator_name},
     remote::clean,
-    steps,
 };
 
 /// Text width; it fits in any terminal.
@@ -47,9 +47,8 @@ fn talk(pairing: &Pairing, input: &mut impl BufRead, output: &mut impl Write) {
             continue;
         };
         let (name, host) = step.split_once('@').map_or((step, None), |(k, h)| (k, Some(HostName::new(h))));
-        let Some(about) =
-            steps::about(name).filter(|_| number.len() == 5 && number.bytes().all(|b| b.is_ascii_digit()))
-        else {
+        let is_number = number.len() == 5 && number.bytes().all(|b| b.is_ascii_digit());
+        let (Some(about), true) = (catalog::about(name), is_number) else {
             say(tr!(
                 "Unknown step, or the number does not have 5 digits. Do not approve a step that is not described here."
             ));

@@ -1,7 +1,10 @@
 //! The commands that print lines, and those that start the screens.
 
 pub mod approve;
+mod check;
+pub mod dispatch;
 pub mod no_tui;
-pub mod plan;
+mod plan;
 pub mod practice;
-pub mod replay;
+mod replay;
+pub mod report;

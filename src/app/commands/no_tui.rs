@@ -19,8 +19,8 @@ use tokio::{
 use crate::{
     actions::ActionProgress,
     app::{
-        Flags, Task,
         cli::OnFailure,
+        options::Flags,
         session::{Hosts, Session},
         tty::Tty,
     },
@@ -31,6 +31,7 @@ use crate::{
         event::Outcome,
     },
     inspect::Checked,
+    procedures::Task,
     remote::{Asker, NoOperator, RemoteError, clean, script::lock::Lock, ssh::ConnectState},
     ui::plain::{self, Plain},
 };
@@ -42,9 +43,9 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 const PROGRESS_HOSTS: usize = 20;
 
 /// Runs the steps and prints plain lines to standard output.
-pub async fn run(hosts: &Hosts, task: Task, flags: Flags, powered_off: &[String]) -> Outcome {
+pub async fn run(hosts: &Hosts, task: &Task, flags: Flags, powered_off: &[String]) -> Outcome {
     let (session, checked) = check(hosts).await;
-    let checked = Session::for_task(checked, task);
+    let checked = task.goal.judge(checked);
     print_lines(plain::preflight(&checked.observed));
     let blocking = checked.observed.blocking().len();
     if blocking > 0 || checked.etcd.is_none() {
@@ -52,43 +53,36 @@ pub async fn run(hosts: &Hosts, task: Task, flags: Flags, powered_off: &[String]
         print_lines([tr!("[run] blocked by {count}; nothing was changed", count)]);
         return Outcome::Refused;
     }
-    let removes = task.goal == crate::ui::Goal::Apply && !hosts.practice();
-    if let Some(host) = can_still_run(&checked, powered_off).filter(|_| removes) {
+    let must_be_off = if hosts.practice() { Vec::new() } else { task.goal.must_be_off(&checked) };
+    if let Some(host) = must_be_off.iter().find(|host| powered_off.iter().all(|off| off != host.plain())) {
         print_lines([tr!(
             "{host} may still run, even if it does not answer: power it off, then add --powered-off {host}",
             host = host.plain()
         )]);
         return Outcome::Refused;
     }
-    let (events, arriving) = mpsc::unbounded_channel();
-    let stop = Arc::new(AtomicBool::new(false));
-    let operator = Arc::new(ByFlags { flags, two_person_approval: hosts.cluster().two_person_approval });
-    let run = match session
-        .steps(&checked, task)
-        .await
-        .and_then(|steps| session.prepare(steps, task, operator, events, stop.clone()))
-    {
-        Ok(run) => run,
-        Err(e) => {
-            print_lines([tr!("[run] failed: {e}", e)]);
-            return Outcome::Failed;
-        }
-    };
-    print_lines([tr!("[run] run log: {path}", path = run.run_log().display())]);
-    let printer = tokio::spawn(print_events(arriving));
-    let signals = tokio::spawn(stop_on_signal(stop));
-    let (outcome, _) = run.go(0).await;
-    signals.abort();
-    let _ = printer.await;
-    outcome
+    let operator = ByFlags { flags, two_person_approval: hosts.cluster().two_person_approval };
+    run_checked(&session, task, &checked, operator).await.unwrap_or_else(|e| {
+        print_lines([tr!("[run] failed: {e}", e)]);
+        Outcome::Failed
+    })
 }
 
-/// The first member to remove whose host does not answer and is not known to be off.
-fn can_still_run<'c>(Checked { cluster, observed, .. }: &'c Checked, powered_off: &[String]) -> Option<&'c HostName> {
-    let members = cluster.masters.remove.iter().filter(|node| observed.member(cluster, node).is_some());
-    members
-        .map(|node| &node.name)
-        .find(|name| observed.host(name).is_none() && powered_off.iter().all(|off| off != name.plain()))
+/// Runs a task that nothing blocks. Fails if the run cannot start.
+async fn run_checked(session: &Session, task: &Task, checked: &Checked, operator: ByFlags) -> Result<Outcome, String> {
+    let (events, arriving) = mpsc::unbounded_channel();
+    let stop = Arc::new(AtomicBool::new(false));
+    let prepared = session.prepare(task, checked).await?;
+    let mut engine = prepared.engine(Arc::new(operator), events, stop.clone())?;
+    print_lines([tr!("[run] run log: {path}", path = engine.run_log.path().display())]);
+    let printer = tokio::spawn(print_events(arriving));
+    let signals = tokio::spawn(stop_on_signal(stop));
+    let ending = engine.run(&prepared.steps).await;
+    signals.abort();
+    // The printer ends when nothing can send events any more.
+    drop(engine);
+    let _ = printer.await;
+    Ok(ending.outcome)
 }
 
 /// Connects to the hosts, runs the preflight check and prints the progress.

@@ -1,58 +1,23 @@
-//! `banister plan` and `banister check`. Both are read-only.
+//! `banister plan`. It changes nothing.
 
-use super::no_tui::{asker, check, print_lines};
+use super::no_tui::{check, print_lines};
 use crate::{
-    app::{
-        Task,
-        session::{Hosts, Session},
-    },
-    engine::{Phase, Probe, event::Outcome},
-    inspect::{
-        Checked, Severity,
-        json::as_json,
-        show::{self, show},
-    },
-    remote::clean,
+    app::session::Hosts,
+    engine::{Outcome, Probe},
+    procedures::Task,
     ui::plain,
 };
 
-/// Runs the preflight check and prints the result.
-pub async fn preflight(hosts: &Hosts, fail_on: Severity) -> Outcome {
-    let (_, checked) = check(hosts).await;
-    crate::app::tui::welcome::keep_check(&checked);
-    let now = jiff::Timestamp::now().as_second();
-    let width = crossterm::terminal::size().map_or(show::DEFAULT_WIDTH, |(columns, _)| usize::from(columns));
-    let text = show(&checked.cluster, &checked.observed, now, width.max(show::DEFAULT_WIDTH));
-    print_lines(text.lines());
-    outcome(&checked, fail_on)
-}
-
-/// Whether a finding is at least this severe.
-fn outcome(checked: &Checked, fail_on: Severity) -> Outcome {
-    let fails = checked.observed.findings.iter().any(|finding| finding.severity >= fail_on);
-    if fails { Outcome::Refused } else { Outcome::Done }
-}
-
-/// Runs the preflight check and prints the result as JSON, in one line. Everything else goes to standard error.
-pub async fn preflight_json(hosts: &Hosts, fail_on: Severity) -> Outcome {
-    for notice in &hosts.cluster().notices {
-        eprintln!("{}", clean::line(&notice.text));
-    }
-    let checked = Session::new(hosts, asker(), None).check().await;
-    print_lines([as_json(&checked.cluster, &checked.observed).to_string()]);
-    outcome(&checked, fail_on)
-}
-
 /// Prints each step with its current operations, diffs and undo.
-pub async fn plan(hosts: &Hosts, through: Phase) -> Outcome {
+pub async fn plan(hosts: &Hosts, task: &Task) -> Outcome {
     let (session, checked) = check(hosts).await;
-    let checked = Session::for_task(checked, Task::apply(Some(through)));
+    let checked = task.goal.judge(checked);
     print_lines(plain::preflight(&checked.observed));
     if checked.etcd.is_none() {
         return Outcome::Refused;
     }
-    let steps = match session.steps(&checked, Task::apply(Some(through))).await {
-        Ok(steps) => steps.list,
+    let steps = match session.prepare(task, &checked).await {
+        Ok(prepared) => prepared.steps,
         Err(e) => {
             print_lines([tr!("[plan] failed: {e}", e)]);
             return Outcome::Failed;

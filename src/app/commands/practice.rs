@@ -4,21 +4,26 @@ use std::{path::Path, sync::Arc};
 
 use tokio::sync::mpsc;
 
-use super::no_tui::{ByFlags, print_lines};
+use super::{
+    dispatch::run_steps,
+    no_tui::{ByFlags, print_lines},
+    report,
+};
 use crate::{
     app::{
-        Code, Flags, Task, bad_input,
         cli::{OnFailure, PracticeArgs, RenewArgs, ReportArgs},
-        history, run_steps,
+        exit::{Code, bad_input},
+        options::Flags,
         session::{Hosts, Session},
-        tui::Visit,
+        tui::{self, Visit},
     },
     cluster::Cluster,
-    engine::{Phase, Risk, event::Outcome},
+    engine::{Ending, Outcome, Risk},
     practice::{self, Options, Practice, Scenario, ScenarioError},
+    procedures::{Goal, Masters, Renew, Task, Undo},
     remote::NoOperator,
     training::drill::Drill,
-    ui::{Goal, Theme},
+    ui::Theme,
 };
 
 /// Speed of the simulated clock with `--fast`.
@@ -45,30 +50,31 @@ pub async fn run(args: &PracticeArgs, theme: Theme) -> Code {
     }
     let cluster = practice.cluster.clone();
     let hosts = Hosts::Practice(practice.clone());
-    let mut task = task_of(&args.scenario, args.run.stop_after.unwrap_or(Phase::LAST));
+    let mut task = Task { goal: goal_of(&args.scenario), stop_after: args.run.stop_after };
     if args.undo {
         print_lines([trs!("[practice] adding the new masters first, so that you can undo it")]);
-        add_masters(&practice, &hosts, task, speed).await.map_err(|why| {
+        add_masters(&practice, &hosts, &task, speed).await.map_err(|why| {
             eprintln!("banister: {}", tr!("cannot add masters to the practice cluster: {why}", why));
             Outcome::Failed.code()
         })?;
-        task = Task::UNDO;
+        task = Task::whole(Undo);
     }
     let Some(flags) = args.run.no_tui.flags(args.run.on_failure, false) else {
         let visit = Visit::of(hosts, (args.undo || args.run.stop_after.is_some()).then_some(task));
         let visit = Visit { walk: args.quiz.then(|| args.scenario.clone()), drill: drill.map(Arc::new), ..visit };
-        return crate::app::show(visit, args.run.extras(theme)).await;
+        return tui::show(visit, args.run.extras(theme)).await;
     };
+    let adds = task.goal == Masters.into();
     let code = run_steps(&hosts, task, Some(flags), args.run.extras(theme)).await;
-    tell_report(&cluster, &args.scenario, code == Ok(0) && task.goal == Goal::Apply);
+    tell_report(&cluster, &args.scenario, code == Ok(0) && adds);
     code
 }
 
 /// A scenario that sets the lifetime of its certificates is about renewing them.
-fn task_of(scenario: &str, through: Phase) -> Task {
+fn goal_of(scenario: &str) -> Goal {
     match Scenario::find(scenario) {
-        Ok(Scenario { certificates_last: Some(_), .. }) => Task { goal: Goal::Renew(None), through },
-        _ => Task { goal: Goal::Apply, through },
+        Ok(Scenario { certificates_last: Some(_), .. }) => Renew::ALL.into(),
+        _ => Masters.into(),
     }
 }
 
@@ -91,7 +97,7 @@ pub fn lesson(name: &str, is_walk: bool) -> Result<Visit, String> {
 
 /// Writes the report and prints its path. If masters were `added`, also prints the command for the undo.
 fn tell_report(cluster: &Cluster, scenario: &str, added: bool) {
-    match history::write_report(cluster) {
+    match report::write(cluster) {
         Ok(Some(path)) => {
             print_lines([tr!("[practice] report: {path}", path = path.display())]);
             if added {
@@ -138,29 +144,31 @@ fn list() {
 
 /// Built-in scenario with the name given as FILE. `None` if there is a file with that name.
 pub fn named(file: &Path) -> Option<Scenario> {
-    let name = file.to_str().filter(|_| !file.exists())?;
-    Scenario::built_in(name)?.ok()
+    if file.exists() {
+        return None;
+    }
+    Scenario::built_in(file.to_str()?)?.ok()
 }
 
 /// Prints the report of the latest practice run of a scenario.
 pub fn report(scenario: &Scenario, args: &ReportArgs) -> Code {
     let cluster = practice::cluster_of(scenario, Options::default()).map_err(bad_input)?;
-    history::print(&cluster, args)
+    report::print(&cluster, args)
 }
 
 /// Adds the masters without a screen. Writes a run log, like every run.
-async fn add_masters(practice: &Practice, hosts: &Hosts, task: Task, speed: u32) -> Result<(), String> {
+async fn add_masters(practice: &Practice, hosts: &Hosts, task: &Task, speed: u32) -> Result<(), String> {
     practice.with(|w| w.clock.set_speed(OUT_OF_SIGHT));
     let session = Session::new(hosts, Arc::new(NoOperator), None);
     let checked = session.check().await;
-    if let Some(finding) = Session::for_task(checked.clone(), task).observed.blocking().first() {
+    if let Some(finding) = task.goal.judge(checked.clone()).observed.blocking().first() {
         return Err(format!("{}. {}", finding.what, finding.fix));
     }
     let flags = Flags { approve: Risk::Quorum, on_failure: OnFailure::Stop, take_over: false };
     let operator = Arc::new(ByFlags { flags, two_person_approval: false });
     let (events, _unread) = mpsc::unbounded_channel();
-    let run = session.prepare(session.steps(&checked, task).await?, task, operator, events, Arc::default())?;
-    let (outcome, why) = run.go(0).await;
+    let prepared = session.prepare(task, &checked).await?;
+    let Ending { outcome, why } = prepared.engine(operator, events, Arc::default())?.run(&prepared.steps).await;
     practice.with(|w| w.clock.set_speed(speed));
     if outcome == Outcome::Done { Ok(()) } else { Err(why) }
 }

@@ -6,7 +6,12 @@ use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 use tokio::time::sleep;
 
 use crate::{
-    app::{Code, Extras, bad_input, cli::ReplayArgs, tui::screen::Taken},
+    app::{
+        cli::ReplayArgs,
+        exit::{Code, bad_input},
+        options::Extras,
+        tui::screen::Taken,
+    },
     cast::{self, Player},
     ui::{Msg, terminal::Screen},
 };

@@ -7,7 +7,7 @@ use tokio::sync::mpsc;
 
 use super::input::{Inputs, LENT};
 use crate::{
-    app::{Extras, bad_input},
+    app::{exit::bad_input, options::Extras},
     cast::Recorder,
     lang::{self, Lang},
     ui::{

@@ -9,13 +9,20 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::Visit;
 use crate::{
-    app::{Task, commands::practice, history, load, paths, session::Hosts},
+    app::{
+        commands::{dispatch::load, practice},
+        paths,
+        session::Hosts,
+    },
     cluster::{Cluster, file},
-    engine::Phase,
     inspect::{Checked, Severity},
+    procedures::{
+        RunLogDir, Task,
+        history::{self, Summary},
+    },
     remote::clean,
     training::drill::Drill,
-    ui::{History, Known, Lesson, Place, Start},
+    ui::{Known, Lesson, Place, Start},
 };
 
 /// Maximum number of files to read per directory, because it can be any directory.
@@ -89,7 +96,7 @@ pub fn open(place: Place, has_lang: bool) -> Result<Visit, String> {
         Place::Address(address) => Ok(Visit { address: Some(address), ..Visit::default() }),
         Place::File(path, goal) => {
             let cluster = load(&path, has_lang).map_err(|e| e.to_string())?;
-            Ok(Visit::of(Hosts::Real(cluster), goal.map(|goal| Task { goal, through: Phase::LAST })))
+            Ok(Visit::of(Hosts::Real(cluster), goal.map(Task::whole)))
         }
         Place::Walk(name) => practice::lesson(&name, true),
         Place::Drill(name) => practice::lesson(&name, false),
@@ -118,16 +125,16 @@ fn known(path: PathBuf) -> Option<Known> {
     let (state, checked, history) = match read {
         Ok(cluster) => match recall(&last_check(&cluster)) {
             Some(LastCheck { at, worst, summary }) => {
-                ((worst, clean::line(&summary)), Some(at), history::summary(&cluster))
+                ((worst, clean::line(&summary)), Some(at), paths::history(&cluster))
             }
-            None => ((Some(Severity::Info), tr!("not checked yet")), None, history::summary(&cluster)),
+            None => ((Some(Severity::Info), tr!("not checked yet")), None, paths::history(&cluster)),
         },
         Err(errors) => {
             // Any directory can contain other YAML files.
             let first = errors.problems.first().filter(|_| looks_like_one(&path))?;
             let problem = format!("{}; {}", first.what, first.fix);
             let problem = first.line.map(|line| tr!("line {line}: {problem}", line, problem)).unwrap_or(problem);
-            ((Some(Severity::Block), problem), None, History::default())
+            ((Some(Severity::Block), problem), None, Summary::default())
         }
     };
     Some(Known { path, name, state, checked, history })
@@ -145,7 +152,7 @@ pub fn yaml_files(dir: &Path) -> Vec<PathBuf> {
 /// Existing cluster files that the run logs on this machine name.
 fn named_by_run_logs(run_logs: &Path) -> Vec<PathBuf> {
     let Ok(entries) = std::fs::read_dir(run_logs) else { return Vec::new() };
-    let file = |dir: PathBuf| history::file_of(&dir).filter(|f| f.is_absolute() && f.is_file());
+    let file = |dir: PathBuf| history::cluster_file(&RunLogDir(dir)).filter(|f| f.is_absolute() && f.is_file());
     let mut files: Vec<PathBuf> = entries.filter_map(|e| file(e.ok()?.path())).collect();
     files.sort();
     files

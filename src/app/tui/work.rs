@@ -7,39 +7,41 @@ use std::{
 
 use tokio::{sync::mpsc, task::JoinSet};
 
-use super::{Inner, Wizard};
+use super::{Inner, event_loop::Tui};
 use crate::{
     app::{
-        Task, address, history,
-        session::{Hosts, Session, Steps},
+        address,
+        commands::report,
+        paths,
+        session::{Hosts, Session},
         tui::{edit, two_person_approval::TwoPersonApproval, welcome},
     },
     cluster::Cluster,
     engine::{
-        Confirmed, Event, Phase, Risk, StepId,
+        Confirmed, Ending, Event, Risk, StepId,
         event::Outcome,
         questions::{Ahead, foresee},
     },
     inspect::{Checked, Finding, Severity},
-    ui::{History, Intent, Msg, Outline},
+    procedures::{Prepared, Task, history::Summary, offer::Intent},
+    ui::{Msg, Outline},
 };
 
 /// A check of this age is repeated before a plan is made from it.
 const FRESH: Duration = Duration::from_secs(2);
 
 /// A run that has its plan.
-pub(in crate::app) struct Ready {
+pub(super) struct Ready {
     hosts: Hosts,
     session: Session,
     /// With the findings as `banister check` has them.
     checked: Checked,
-    task: Task,
     /// `None` if it is blocked.
-    steps: Option<Steps>,
+    prepared: Option<Prepared>,
     outline: Outline,
 }
 
-impl Wizard<'_> {
+impl Tui<'_> {
     fn work(&mut self, job: impl Future<Output = Option<Inner>> + Send + 'static) {
         let to = self.asker.to.clone();
         self.job = JoinSet::new();
@@ -79,7 +81,8 @@ impl Wizard<'_> {
             self.asker.two_person_approval.store(true, Ordering::SeqCst);
             self.approver = Some(TwoPersonApproval::pair(self.asker.clone()));
         }
-        (self.visit.hosts, self.session) = (Some(hosts), Some(session));
+        self.visit.hosts = Some(hosts);
+        self.session = Some(session);
     }
 
     /// Shows the result of a check, and follows this cluster on the live pages.
@@ -87,9 +90,9 @@ impl Wizard<'_> {
         let (Some(hosts), Some(session)) = (&self.visit.hosts, &self.session) else { return };
         // A simulated cluster is new: only the runs of this visit count.
         let history = if hosts.practice() && self.events.is_none() {
-            History::default()
+            Summary::default()
         } else {
-            history::summary(&checked.cluster)
+            paths::history(&checked.cluster)
         };
         if !hosts.practice() {
             welcome::keep_check(&checked);
@@ -99,16 +102,16 @@ impl Wizard<'_> {
         }
         self.tell(Msg::Checked(checked.cluster.clone(), checked.observed.clone(), history));
         let is_first = self.checked.replace((checked, Instant::now())).is_none();
-        if let Some(task) = self.visit.task.filter(|_| is_first) {
-            self.tell(Msg::Intend(task.goal.into()));
+        if is_first && let Some(task) = &self.visit.task {
+            self.tell(Msg::Intend(Intent::of(task.goal.clone())));
         }
     }
 
     pub fn plan(&mut self, intent: &Intent) -> Result<(), String> {
         let Some(open) = &self.visit.hosts else { return Ok(()) };
         let (hosts, file) = edit::preview(open, &intent.edit)?;
-        let given = self.visit.task.filter(|task| task.goal == intent.goal);
-        let task = given.unwrap_or(Task { goal: intent.goal, through: Phase::LAST });
+        let given = self.visit.task.clone().filter(|task| task.goal == intent.goal);
+        let task = given.unwrap_or_else(|| Task::whole(intent.goal.clone()));
         let known = self.checked.clone().filter(|(_, at)| at.elapsed() < FRESH && hosts.cluster() == open.cluster());
         let session = self.session_for(&hosts);
         let to = self.asker.to.clone();
@@ -118,20 +121,20 @@ impl Wizard<'_> {
                 Some((checked, _)) => checked,
                 None => session.check().await,
             };
-            let for_task = Session::for_task(checked.clone(), task);
+            let for_task = task.goal.judge(checked.clone());
             let cluster = checked.cluster.clone();
             let findings = for_task.observed.findings.clone();
             let outline = Outline { cluster, findings, steps: Vec::new(), file };
-            let mut ready = Ready { hosts, session, checked, task, steps: None, outline };
+            let mut ready = Ready { hosts, session, checked, prepared: None, outline };
             if for_task.observed.blocking().is_empty() {
-                let steps = match ready.session.steps(&for_task, task).await {
-                    Ok(steps) => steps,
+                let prepared = match ready.session.prepare(&task, &for_task).await {
+                    Ok(prepared) => prepared,
                     Err(why) => return Some(Inner::Msg(Msg::Problem(why))),
                 };
-                let progress = |done| drop(to.send(Inner::Msg(Msg::Planning(done, steps.list.len()))));
+                let progress = |done| drop(to.send(Inner::Msg(Msg::Planning(done, prepared.steps.len()))));
                 progress(0);
-                ready.outline.steps = foresee(&steps.list, style, &progress).await;
-                ready.steps = Some(steps);
+                ready.outline.steps = foresee(&prepared.steps, style, &progress).await;
+                ready.prepared = Some(prepared);
             }
             Some(Inner::Planned(Box::new(ready)))
         });
@@ -139,7 +142,7 @@ impl Wizard<'_> {
     }
 
     pub fn planned(&mut self, ready: Box<Ready>) {
-        self.outcome = match ready.steps {
+        self.outcome = match ready.prepared {
             None => Outcome::Refused,
             Some(_) if ready.outline.steps.iter().all(|step| step.question.is_none()) => Outcome::Done,
             Some(_) => Outcome::Stopped,
@@ -151,23 +154,23 @@ impl Wizard<'_> {
     pub fn start(&mut self) {
         let Some(ready) = &mut self.ready else { return };
         let done = ready.outline.steps.iter().take_while(|step| matches!(step.ahead, Ahead::Done(_))).count();
-        let Some(steps) = ready.steps.take() else { return };
+        let Some(prepared) = ready.prepared.take() else { return };
         let hosts = ready.hosts.clone();
         let session = ready.session.clone();
         let checked = ready.checked.clone();
-        let task = ready.task;
-        self.use_hosts(hosts, session.clone());
+        self.use_hosts(hosts, session);
         self.show(checked);
         let (events, arriving) = mpsc::unbounded_channel();
-        (self.events, self.stop) = (Some(arriving), Arc::default());
-        let run = session.prepare(steps, task, self.asker.clone(), events, self.stop.clone());
+        self.events = Some(arriving);
+        self.stop = Arc::default();
+        let engine = prepared.engine(self.asker.clone(), events, self.stop.clone());
         let to = self.asker.to.clone();
         tokio::spawn(async move {
-            let (outcome, summary) = match run {
-                Ok(run) => run.go(done).await,
-                Err(why) => (Outcome::Failed, why),
+            let ending = match engine {
+                Ok(mut engine) => engine.run_after(done, &prepared.steps).await,
+                Err(why) => Outcome::Failed.because(why),
             };
-            let _ = to.send(Inner::Over(outcome, summary));
+            let _ = to.send(Inner::Over(ending));
         });
     }
 
@@ -181,8 +184,8 @@ impl Wizard<'_> {
             }
             *file = None;
         }
-        let confirmed = Confirmed::by_operator(&request, typed).filter(|_| request.step == *step);
-        let approver = self.approver.clone().filter(|_| request.risk == Risk::Quorum);
+        let confirmed = if request.step == *step { Confirmed::by_operator(&request, typed) } else { None };
+        let approver = if request.risk == Risk::Quorum { self.approver.clone() } else { None };
         // The engine waits for both people.
         tokio::spawn(async move {
             let confirmed = match (confirmed, approver) {
@@ -212,10 +215,10 @@ impl Wizard<'_> {
         });
     }
 
-    pub fn finish(&mut self, outcome: Outcome, summary: String) {
+    pub fn finish(&mut self, Ending { outcome, why }: Ending) {
         self.outcome = outcome;
-        self.tell(Msg::Engine(Event::Finished(outcome, summary)));
-        match self.visit.hosts.as_ref().map(|hosts| history::write_report(hosts.cluster())) {
+        self.tell(Msg::Engine(Event::Finished(outcome, why)));
+        match self.visit.hosts.as_ref().map(|hosts| report::write(hosts.cluster())) {
             Some(Ok(Some(path))) => self.tell(Msg::Report(path)),
             Some(Err(why)) => self.tell(Msg::Say(tr!("cannot write the report: {why}", why))),
             _ => {}

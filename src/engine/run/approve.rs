@@ -3,16 +3,15 @@
 use std::sync::Arc;
 
 use crate::engine::{
-    Confirmed, Engine, Event, PlanView, Risk, StepId,
+    Confirmed, Engine, Event, PhasedStep, PlanView, Risk, StepId,
     confirm::ConfirmRequest,
     event::StepState,
     questions::{Style, covered},
-    step::SharedStep,
 };
 
 /// How far a run is.
 pub(super) struct Progress<'s> {
-    steps: &'s [SharedStep],
+    steps: &'s [PhasedStep],
     /// Index of the current step.
     pub at: usize,
     pub locked: bool,
@@ -21,7 +20,7 @@ pub(super) struct Progress<'s> {
 }
 
 impl<'s> Progress<'s> {
-    pub fn new(steps: &'s [SharedStep], locked: bool) -> Self {
+    pub fn new(steps: &'s [PhasedStep], locked: bool) -> Self {
         Self { steps, at: 0, locked, approved: Vec::new() }
     }
 
@@ -33,8 +32,11 @@ impl<'s> Progress<'s> {
     /// asks even if it only reads.
     pub fn approval(&mut self, step: &StepId, plan: &PlanView) -> Option<Confirmed> {
         let at = self.approved.iter().position(|(confirmed, shown)| confirmed.step() == step && shown.covers(plan));
-        at.map(|at| self.approved.remove(at).0)
-            .or_else(|| Confirmed::read_only(step, plan.risk).filter(|_| self.locked))
+        match at {
+            Some(at) => Some(self.approved.remove(at).0),
+            None if self.locked => Confirmed::read_only(step, plan.risk),
+            None => None,
+        }
     }
 }
 
@@ -42,7 +44,7 @@ impl Engine {
     /// Asks the operator. The answer replaces all earlier approvals.
     pub(super) async fn ask(
         &self,
-        step: &SharedStep,
+        step: &PhasedStep,
         plan: Arc<PlanView>,
         run: &mut Progress<'_>,
     ) -> Option<Confirmed> {

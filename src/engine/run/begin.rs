@@ -2,15 +2,14 @@
 
 use std::{collections::BTreeSet, sync::atomic::Ordering, time::Duration};
 
-use super::End;
 use crate::{
     actions::{ActionProgress, wait::wait_until_idle},
     cluster::HostName,
-    engine::{Engine, Event, event::Outcome, run_log::Record, step::SharedStep},
+    engine::{Ending, Engine, Event, Outcome, PhasedStep, run_log::Record},
 };
 
 impl Engine {
-    pub(super) async fn begin(&mut self, steps: &[SharedStep], with_lock: bool) -> Result<(), End> {
+    pub(super) async fn begin(&mut self, steps: &[PhasedStep], with_lock: bool) -> Result<(), Ending> {
         if with_lock {
             self.take_lock().await?;
         }
@@ -19,19 +18,19 @@ impl Engine {
     }
 
     /// Acquires the cluster lock.
-    async fn take_lock(&mut self) -> Result<(), End> {
+    pub(super) async fn take_lock(&mut self) -> Result<(), Ending> {
         let operator = self.operator.clone();
         let may = |lock| {
             let operator = operator.clone();
             async move { operator.take_over(lock).await }
         };
         let replaced = self.lock.take(may).await;
-        let replaced = replaced.map_err(|e| (Outcome::Refused, tr!("{e}; nothing was changed", e)))?;
+        let replaced = replaced.map_err(|e| Outcome::Refused.because(tr!("{e}; nothing was changed", e)))?;
         let Some((lock, how)) = replaced else { return Ok(()) };
         let who = lock.holder.who;
         let since = lock.since;
         let record = Record::Lock { holder: who.clone(), since: since.clone(), how: how.into() };
-        self.run_log.write(record).map_err(|e| (Outcome::Failed, e.to_string()))?;
+        self.run_log.write(record).map_err(|e| Outcome::Failed.because(e.to_string()))?;
         let note = tr!("the cluster lock of {who} (since {since}) was {how}", who, since, how);
         self.send(Event::Note(note));
         Ok(())

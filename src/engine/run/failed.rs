@@ -1,6 +1,9 @@
 //! Undoes a step that has just failed.
 
-use super::{Attempt, StepError, guarded::summary};
+use super::{
+    attempt::{Attempt, StepError},
+    guarded::summary,
+};
 use crate::{
     actions::ActionError,
     engine::{Confirmed, Engine, event::StepState, step::SharedStep},

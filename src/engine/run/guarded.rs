@@ -2,11 +2,13 @@
 
 use std::{sync::Mutex, time::Duration};
 
-use super::End;
 use crate::{
     actions::{Action as _, ActionError, UndoAction},
     cluster::HostName,
-    engine::{Engine, Event, Plan, event::Outcome, plan::FileDiff, questions::Style, step::SharedStep, undo::undone},
+    engine::{
+        Ending, Engine, Event, Outcome, PhasedStep, Plan, plan::FileDiff, questions::Style, step::SharedStep,
+        undo::undone,
+    },
     guard::{Doubt, Impact, Proposal, Purpose, Reviewed, Thing},
     inspect::Finding,
     pki::sha256_hex,
@@ -67,7 +69,7 @@ impl Engine {
     }
 
     /// Reviews all steps of an undo as one plan: half an undo can be worse than none.
-    pub(super) async fn review_undo(&self, steps: &[SharedStep]) -> Result<(), End> {
+    pub(super) async fn review_undo(&self, steps: &[PhasedStep]) -> Result<(), Ending> {
         let Some(first) = steps.first().filter(|first| is_undo(first)) else { return Ok(()) };
         let review = async {
             let mut whole = first.preview().await?;
@@ -77,7 +79,7 @@ impl Engine {
             self.review(first, &mut whole, true).await
         };
         let Err(error) = review.await else { return Ok(()) };
-        Err((self.report_refusal(&error), tr!("nothing was undone: {why}", why = summary(&error))))
+        Err(self.report_refusal(&error).because(tr!("nothing was undone: {why}", why = summary(&error))))
     }
 
     /// Fails if anything stays worse than before the run.

@@ -16,8 +16,8 @@ use crate::{
     },
 };
 
-pub const SECRET: About = About::new("calico.secret", Phase::Start, Risk::Reversible, EtcdNeed::CanLoseOne);
-pub const ENDPOINTS: About = About::new("calico.endpoints", Phase::Start, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const SECRET: About = About::new("calico.secret", Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ENDPOINTS: About = About::new("calico.endpoints", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Message of each Calico step if there is nothing to do.
 pub const NONE: &str = mark!("no Calico that stores its data in etcd");

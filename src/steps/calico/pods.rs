@@ -6,7 +6,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("calico.pods", Phase::Start, Risk::Disruptive, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("calico.pods", Risk::Disruptive, EtcdNeed::CanLoseOne);
 
 /// Time limit for one pod to become Ready.
 const POD: Duration = Duration::from_mins(3);

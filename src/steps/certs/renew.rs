@@ -15,7 +15,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("certs.renew", Phase::Certificate, Risk::Reversible, EtcdNeed::NotNeeded);
+pub const ABOUT: About = About::new("certs.renew", Risk::Reversible, EtcdNeed::NotNeeded);
 
 const DAY: i64 = 86_400;
 

@@ -20,8 +20,8 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const NODES: About = About::new("certs.nodes", Phase::Start, Risk::Disruptive, EtcdNeed::NotNeeded);
-pub const REST: About = About::new("certs.restart", Phase::Start, Risk::Disruptive, EtcdNeed::NotNeeded);
+pub const NODES: About = About::new("certs.nodes", Risk::Disruptive, EtcdNeed::NotNeeded);
+pub const REST: About = About::new("certs.restart", Risk::Disruptive, EtcdNeed::NotNeeded);
 
 /// Restarts kubelets, and apiservers that cannot continue.
 pub struct RestartNodes;

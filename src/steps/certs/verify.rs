@@ -10,7 +10,7 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("certs.verify", Phase::Start, Risk::ReadOnly, EtcdNeed::NotNeeded);
+pub const ABOUT: About = About::new("certs.verify", Risk::ReadOnly, EtcdNeed::NotNeeded);
 
 pub struct Verify(pub Foreign);
 

@@ -12,7 +12,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("balancer.update", Phase::Workers, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("balancer.update", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct Balancer;
 

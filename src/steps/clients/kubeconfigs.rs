@@ -9,7 +9,7 @@ use crate::{
     steps::{context::stale_spellings, kubeadm::endpoint::naming_removed, prelude::*},
 };
 
-pub const ABOUT: About = About::new("leave.kubeconfigs", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("leave.kubeconfigs", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct Kubeconfigs;
 

@@ -18,26 +18,25 @@ pub struct Kinds {
     pub pods: About,
 }
 
-const fn kinds(phase: Phase, [proxies, apiserver, calico, pods]: [&'static str; 4]) -> Kinds {
+const fn kinds([proxies, apiserver, calico, pods]: [&'static str; 4]) -> Kinds {
     Kinds {
-        proxies: super::proxies::ABOUT.renamed(proxies, phase),
-        apiserver: control_plane::rollout::ABOUT.renamed(apiserver, phase),
-        calico: calico::endpoints::ENDPOINTS.renamed(calico, phase),
-        pods: calico::pods::ABOUT.renamed(pods, phase),
+        proxies: super::proxies::ABOUT.renamed(proxies),
+        apiserver: control_plane::rollout::ABOUT.renamed(apiserver),
+        calico: calico::endpoints::ENDPOINTS.renamed(calico),
+        pods: calico::pods::ABOUT.renamed(pods),
     }
 }
 
 /// For dead masters, before new ones join. A run can have both sets.
 pub const EARLY: Kinds =
-    kinds(Phase::Etcd, ["leave.dead-proxies", "leave.dead-apiserver", "leave.dead-calico", "leave.dead-calico-pods"]);
-pub const LATE: Kinds =
-    kinds(Phase::Workers, ["leave.proxies", "leave.apiserver", "leave.calico", "leave.calico-pods"]);
-pub const CONF: About = etcd::conf::ABOUT.renamed("leave.etcd-conf", Phase::Workers);
+    kinds(["leave.dead-proxies", "leave.dead-apiserver", "leave.dead-calico", "leave.dead-calico-pods"]);
+pub const LATE: Kinds = kinds(["leave.proxies", "leave.apiserver", "leave.calico", "leave.calico-pods"]);
+pub const CONF: About = etcd::conf::ABOUT.renamed("leave.etcd-conf");
 
 /// The same files change several times, and each change has its own directory for `backups`.
 fn with_cluster(cx: &Ctx, cluster: Cluster, backups: &str) -> Arc<Ctx> {
     let cluster = Arc::new(cluster.adding(|_| false));
-    Arc::new(Ctx { cluster, stamp: format!("{}/{backups}", cx.stamp), ..cx.clone() })
+    Arc::new(Ctx { cluster, backup_name: format!("{}/{backups}", cx.backup_name), ..cx.clone() })
 }
 
 /// The `living` masters still serve then.

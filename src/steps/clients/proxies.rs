@@ -14,7 +14,7 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("workers.nginx", Phase::Workers, Risk::Disruptive, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("workers.nginx", Risk::Disruptive, EtcdNeed::CanLoseOne);
 
 /// Time limit for the API to answer through a restarted proxy.
 const ANSWERS: Duration = Duration::from_secs(30);

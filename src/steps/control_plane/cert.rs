@@ -7,7 +7,7 @@ use crate::{
     steps::{context::key_note, prelude::*},
 };
 
-pub const ABOUT: About = About::new("apiserver.cert", Phase::Certificate, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("apiserver.cert", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct Sign;
 

@@ -6,7 +6,7 @@ use crate::{
     steps::{context::cannot_edit, prelude::*},
 };
 
-pub const ABOUT: About = About::new("apiserver.openssl", Phase::Certificate, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("apiserver.openssl", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct OpensslConf;
 

@@ -25,7 +25,7 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("apiserver.rollout", Phase::Certificate, Risk::Disruptive, EtcdNeed::TouchesMember);
+pub const ABOUT: About = About::new("apiserver.rollout", Risk::Disruptive, EtcdNeed::TouchesMember);
 
 /// Time limit for a new process to become healthy. Old kubelets read the manifests only every 20 s.
 const NEW_PROCESS: Duration = Duration::from_mins(5);

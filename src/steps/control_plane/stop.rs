@@ -11,7 +11,7 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("master.stop", Phase::Workers, Risk::Disruptive, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("master.stop", Risk::Disruptive, EtcdNeed::CanLoseOne);
 
 pub struct Stop;
 

@@ -8,7 +8,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kube.token", Phase::Start, Risk::ReadOnly, EtcdNeed::NotNeeded);
+pub const ABOUT: About = About::new("kube.token", Risk::ReadOnly, EtcdNeed::NotNeeded);
 
 /// Time limit for a new apiserver to load the service accounts.
 const DEADLINE: Duration = Duration::from_mins(1);

@@ -13,7 +13,7 @@ use crate::{
     steps::{context::cannot_edit, prelude::*},
 };
 
-pub const ABOUT: About = About::new("kube.addresses", Phase::Kubernetes, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("kube.addresses", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct Addresses;
 

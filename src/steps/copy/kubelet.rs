@@ -7,7 +7,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kube.kubelet", Phase::Kubernetes, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("kube.kubelet", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct Kubelet;
 

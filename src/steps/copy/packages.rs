@@ -14,7 +14,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kube.packages", Phase::Kubernetes, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("kube.packages", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Programs of a master. The new master needs those that the source master has.
 const PROGRAMS: [&str; 6] = ["dockerd", "docker", "containerd", "runc", "kubelet", "kubectl"];

@@ -5,7 +5,7 @@ use crate::{
     steps::{control_plane::shared_keys, prelude::*},
 };
 
-pub const ABOUT: About = About::new("kube.pki", Phase::Start, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("kube.pki", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct CopyPki;
 

@@ -7,7 +7,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kube.start", Phase::Start, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("kube.start", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Time limit for all new masters to serve the API and be Ready.
 const DEADLINE: Duration = Duration::from_mins(5);

@@ -3,7 +3,7 @@
 use super::{copied, host_checks};
 use crate::{actions::tree::CopyTree, remote::script::tree::Listing, steps::prelude::*};
 
-pub const ABOUT: About = About::new("kube.trees", Phase::Kubernetes, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("kube.trees", Risk::Reversible, EtcdNeed::CanLoseOne);
 /// Used instead of `ABOUT.kind` in the backup path of Calico's nodename file; `preview` says why.
 const KEPT_NODENAME: &str = "kube.nodename";
 

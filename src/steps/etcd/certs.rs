@@ -16,7 +16,7 @@ use crate::{
     steps::{context::key_note, prelude::*},
 };
 
-pub const ABOUT: About = About::new("etcd.certs", Phase::Etcd, Risk::Reversible, EtcdNeed::TouchesMember);
+pub const ABOUT: About = About::new("etcd.certs", Risk::Reversible, EtcdNeed::TouchesMember);
 
 #[derive(Default)]
 pub struct Reissue {

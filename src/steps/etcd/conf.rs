@@ -8,7 +8,7 @@ use crate::{
     steps::{context::cannot_edit, prelude::*},
 };
 
-pub const ABOUT: About = About::new("etcd.conf", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("etcd.conf", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct UpdateConf;
 

@@ -16,7 +16,7 @@ use crate::{
     steps::{context::cannot_edit, prelude::*},
 };
 
-pub const ABOUT: About = About::new("etcd.install", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("etcd.install", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Maximum size of a release tarball, in bytes.
 const MAX_TARBALL: u64 = 512 << 20;

@@ -18,7 +18,7 @@ use crate::{
     steps::{context::cannot_edit, prelude::*},
 };
 
-pub const ABOUT: About = About::new("etcd.join", Phase::Etcd, Risk::Quorum, EtcdNeed::AddsMember);
+pub const ABOUT: About = About::new("etcd.join", Risk::Quorum, EtcdNeed::AddsMember);
 
 /// Time limit for a new member to fetch the database and catch up.
 const CATCH_UP: Duration = Duration::from_mins(10);

@@ -15,7 +15,7 @@ use crate::{
     steps::{context::key_note, prelude::*},
 };
 
-pub const ABOUT: About = About::new("etcd.new-master-certs", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("etcd.new-master-certs", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct NewMasterCerts;
 

@@ -15,7 +15,7 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("leave.etcd-pod", Phase::Workers, Risk::Disruptive, EtcdNeed::TouchesMember);
+pub const ABOUT: About = About::new("leave.etcd-pod", Risk::Disruptive, EtcdNeed::TouchesMember);
 
 const FLAG: &str = "initial-cluster";
 

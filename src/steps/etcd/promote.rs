@@ -8,7 +8,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("etcd.promote", Phase::Etcd, Risk::Quorum, EtcdNeed::AddsMember);
+pub const ABOUT: About = About::new("etcd.promote", Risk::Quorum, EtcdNeed::AddsMember);
 
 pub struct Promote;
 

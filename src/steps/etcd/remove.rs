@@ -11,7 +11,7 @@ use crate::{
     steps::{context::no_members, kubeadm::files::Files, prelude::*},
 };
 
-pub const ABOUT: About = About::new("master.remove", Phase::Etcd, Risk::Quorum, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("master.remove", Risk::Quorum, EtcdNeed::CanLoseOne);
 
 pub struct Remove;
 
@@ -26,7 +26,7 @@ pub struct Seen {
 
 /// Directory for the files of a removed master, on its own host.
 pub fn aside(cx: &Ctx) -> PathBuf {
-    cx.cluster.backup_dir.join(&cx.stamp).join("removed")
+    cx.cluster.backup_dir.join(&cx.backup_name).join("removed")
 }
 
 /// Whether a host has the files of a master of this cluster. The address can belong to another machine by now, or to a worker.

@@ -12,7 +12,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("etcd.test-tls", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("etcd.test-tls", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 #[derive(Default)]
 pub struct TestTls {

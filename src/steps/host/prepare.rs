@@ -2,7 +2,7 @@
 
 use crate::{cluster::FirewallChoice, remote::Facts, steps::prelude::*};
 
-pub const ABOUT: About = About::new("etcd.host", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("etcd.host", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct PrepareHost;
 

@@ -13,7 +13,7 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("master.retire", Phase::Workers, Risk::Quorum, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("master.retire", Risk::Quorum, EtcdNeed::CanLoseOne);
 
 /// Keys in the certificate directory that cannot be made again.
 const KEYS: [&str; 4] = ["ca.key", "front-proxy-ca.key", "etcd/ca.key", "sa.key"];

@@ -21,7 +21,7 @@ use crate::{
     steps::{clients::kubeconfigs::set_server, context::key_note, control_plane::apiserver::cert_path, prelude::*},
 };
 
-pub const ABOUT: About = About::new("kubeadm.endpoint", Phase::Etcd, Risk::Disruptive, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("kubeadm.endpoint", Risk::Disruptive, EtcdNeed::CanLoseOne);
 
 const PROXY: &str = "/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy";
 

@@ -10,7 +10,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kubeadm.files", Phase::Kubernetes, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("kubeadm.files", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Certificates that kubeadm creates for each master, in the certificate directory and without their extensions.
 const OWN: [&str; 7] = [

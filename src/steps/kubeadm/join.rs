@@ -24,7 +24,7 @@ impl Ctx {
 
     /// Directory for kubeadm's configuration and the administrator's kubeconfig, while a phase runs.
     pub fn join_dir(&self) -> PathBuf {
-        self.cluster.backup_dir.join(&self.stamp).join("join")
+        self.cluster.backup_dir.join(&self.backup_name).join("join")
     }
 
     /// Removes the files of a phase that was interrupted. It comes last in an undo: a host that does not answer must not

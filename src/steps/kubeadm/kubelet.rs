@@ -11,7 +11,7 @@ use crate::{
     steps::{control_plane::shared_keys::find_pod, prelude::*},
 };
 
-pub const ABOUT: About = About::new("kubeadm.kubelet", Phase::Start, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("kubeadm.kubelet", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Files that kubeadm and kubelet write.
 const FILES: [&str; 6] = [

@@ -9,7 +9,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kubeadm.etcd", Phase::Start, Risk::Quorum, EtcdNeed::AddsMember);
+pub const ABOUT: About = About::new("kubeadm.etcd", Risk::Quorum, EtcdNeed::AddsMember);
 
 /// Time for the new voter to answer.
 const ANSWERS: Duration = Duration::from_mins(2);

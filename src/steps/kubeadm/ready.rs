@@ -13,7 +13,7 @@ use crate::{
     },
 };
 
-pub const ABOUT: About = About::new("kubeadm.ready", Phase::Start, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("kubeadm.ready", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 const LABEL: &str = "node-role.kubernetes.io/control-plane";
 

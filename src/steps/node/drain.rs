@@ -7,7 +7,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("master.drain", Phase::Workers, Risk::Disruptive, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("master.drain", Risk::Disruptive, EtcdNeed::CanLoseOne);
 
 pub struct Drain;
 

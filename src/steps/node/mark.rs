@@ -8,7 +8,7 @@ use crate::{
     steps::prelude::*,
 };
 
-pub const ABOUT: About = About::new("kube.node", Phase::Start, Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("kube.node", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Prefixes of labels that each node gets by itself, for example from kubelet or the cloud provider.
 const OWN_LABELS: [&str; 6] = [

@@ -63,7 +63,7 @@ fn there_are_enough_questions_and_both_languages_ask_the_same() {
     }
     // These steps only read, so there are no questions about them.
     let silent = ["kube.token", "verify.final", "certs.verify"];
-    for kind in crate::steps::KINDS.map(|a| a.kind).iter().filter(|k| !silent.contains(k)) {
+    for kind in crate::procedures::catalog::kinds().iter().map(|about| &about.kind).filter(|k| !silent.contains(k)) {
         assert!(!steps[*kind].questions.is_empty(), "no question at {kind}");
     }
 }

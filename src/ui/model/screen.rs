@@ -12,7 +12,7 @@ use crate::ui::{
     journal::Journal,
     keys::Action,
     menu::List,
-    message::{Ask, ConnectState, Effect, History, Intent, Now, Outline, Start},
+    message::{Ask, ConnectState, Effect, Now, Outline, Start},
     steps::StepRow,
     theme::Theme,
     training::Training,
@@ -26,6 +26,7 @@ use crate::{
     },
     inspect::{Finding, Observed},
     pki::San,
+    procedures::{history::Summary, offer::Intent},
     remote::clean,
 };
 
@@ -175,7 +176,7 @@ pub struct Model {
     pub(in crate::ui) hosts: BTreeMap<HostName, ConnectState>,
     pub(in crate::ui) checking: bool,
     pub(in crate::ui) observed: Option<(Arc<Observed>, Duration)>,
-    pub(in crate::ui) history: History,
+    pub(in crate::ui) history: Summary,
     pub(in crate::ui) notes: Vec<String>,
     pub(in crate::ui) problem: Option<String>,
     pub(in crate::ui) run: Run,

@@ -6,23 +6,24 @@ use super::{Sheet, sheet::add_headline};
 use crate::{
     cluster::{Node, Role},
     engine::{Risk, event::StepState},
-    inspect::{Code, Severity},
+    inspect::Severity,
     remote::etcd::Member,
     ui::{
         details,
         draw::{Lines, Tone, span},
-        message::{Goal, Outline},
+        message::Outline,
         model::{Model, Run},
-        offers,
         steps::{Diff, StepRow},
         text,
     },
 };
 
 pub fn title(run: &Run) -> String {
-    let outline = run.outline.as_ref().filter(|_| run.intent.goal == Goal::Apply);
-    let change = outline.and_then(|outline| offers::change(&outline.cluster, |node| changes(run, node)));
-    change.unwrap_or_else(|| offers::title(run.intent.goal).into())
+    let procedure = &run.intent.goal;
+    match &run.outline {
+        Some(outline) => procedure.headline(&outline.cluster, &|node| changes(run, node)),
+        None => procedure.title().into(),
+    }
 }
 
 /// Whether the plan has a question about this host.
@@ -80,11 +81,9 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
             details::add_changed(line.sign, &line.text, lines);
         }
     }
-    let renews = matches!(run.intent.goal, Goal::Renew(_));
     for finding in of(Severity::Warn).filter(|_| !model.holds_back()) {
         sheet.body.blank();
-        // This plan is their fix.
-        if renews && matches!(finding.code, Code::CertExpired | Code::CertExpiresSoon) {
+        if run.intent.goal.fixes(finding) {
             add_headline(finding, &mut sheet.body);
         } else {
             sheet.add_finding(finding, true);
@@ -126,7 +125,7 @@ fn add_quorum(model: &Model, outline: &Outline, lines: &mut Lines) {
     {
         let Some(node) = step.info.id.host.as_ref().and_then(|host| outline.cluster.node(host)) else { continue };
         let member = members.by_peer_url(&outline.cluster.peer_url(node)).filter(|member| !member.learner);
-        let stays = usize::from(node.role != Role::Removed && model.run.intent.goal != Goal::Undo);
+        let stays = usize::from(node.role != Role::Removed && !model.run.intent.goal.is_undo());
         voters.total = (voters.total + stays).saturating_sub(usize::from(member.is_some()));
         voters.healthy = (voters.healthy + stays).saturating_sub(usize::from(member.is_some_and(Member::in_quorum)));
         states.push((tr!("after step {number}, {host}", number = at + 1, host = node.name), voters));

@@ -10,7 +10,6 @@ use crate::{
     ui::{
         draw::{Lines, Tone},
         menu,
-        message::Goal,
         model::Model,
         steps::StepRow,
         text,
@@ -44,7 +43,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     if let Some(report) = &run.report {
         lines.fact(trs!("report"), &report.display().to_string(), Tone::Plain);
     }
-    if model.history.undoable > 0 && !model.practice && run.intent.goal != Goal::Undo {
+    if model.history.undoable > 0 && !model.practice && !run.intent.goal.is_undo() {
         let command = format!("banister undo {}", shell_words::quote(&file.to_string()));
         lines.fact(trs!("undo"), &command, Tone::Plain);
         sheet.commands.push(command.into());
@@ -58,11 +57,8 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     }
 
     let mut next = Vec::new();
-    if *outcome == Outcome::Done && run.intent.goal == Goal::Apply {
-        let gone = model.cluster.masters.remove.iter().filter(|node| plan::changes(run, node));
-        next.extend(
-            gone.map(|node| tr!("Wipe {host} before you use it again: it has the cluster's keys.", host = node.name)),
-        );
+    if *outcome == Outcome::Done {
+        next.extend(run.intent.goal.afterwards(&model.cluster, &|node| plan::changes(run, node)));
     }
     if run.outline.as_ref().is_some_and(|outline| outline.file.is_some())
         && run.steps.iter().any(|step| step.approved.is_some())

@@ -1,11 +1,14 @@
 //! The first screen. It shows the results of the last checks, and connects to nothing.
 
-use crate::ui::{
-    draw::Tone,
-    menu::{Does, Item, List},
-    message::{Known, Lesson, Place},
-    model::{Field, Model},
-    offers, text,
+use crate::{
+    procedures::history::Stopped,
+    ui::{
+        draw::Tone,
+        menu::{Does, Item, List},
+        message::{Known, Lesson, Place},
+        model::{Field, Model},
+        text,
+    },
 };
 
 pub fn items(model: &Model) -> Vec<Item> {
@@ -58,11 +61,11 @@ fn lessons(all: &[Lesson], place: fn(String) -> Place) -> Vec<Item> {
 
 fn cluster(model: &Model, known: &Known) -> Item {
     let (sign, tone) = known.state.0.map_or(('✓', Tone::Good), super::sheet::sign);
-    let stopped = known.history.stopped.map(|(goal, done)| {
-        tr!("stopped run: {title}; steps done: {done}; Enter continues", title = offers::title(goal), done)
+    let stopped = known.history.stopped.as_ref().map(|Stopped { goal, done }| {
+        tr!("stopped run: {title}; steps done: {done}; Enter continues", title = goal.title(), done)
     });
     let note = format!("{sign} {}\n{}", known.state.1, stopped.unwrap_or_default());
     let age = |at: i64| tr!("{age} ago", age = text::age(model.now.epoch.abs_diff(at)));
-    let does = Does::Open(Place::File(known.path.clone(), known.history.stopped.map(|(goal, _)| goal)));
+    let does = Does::Open(Place::File(known.path.clone(), known.history.stopped.clone().map(|stopped| stopped.goal)));
     Item { tone, aside: known.checked.map(age).unwrap_or_default(), ..Item::new(&known.name, note, does) }
 }

@@ -4,13 +4,14 @@ use std::{sync::Arc, time::Duration};
 
 use super::{answers, engine, keyboard, live};
 use crate::ui::{
-    message::{ConnectState, Effect, Intent, Msg},
+    message::{ConnectState, Effect, Msg},
     model::{Model, Page, Run, Stage, Stopping},
     pages, training,
 };
 use crate::{
     cluster::{HostName, Role},
     inspect::Observed,
+    procedures::offer::Intent,
     remote::clean,
 };
 

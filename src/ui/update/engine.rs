@@ -8,7 +8,7 @@ use crate::{
     engine::{Event, PlanView, StepId, confirm::Choice, event::StepState},
     ui::{
         details,
-        message::{Effect, Goal, Outline},
+        message::{Effect, Outline},
         model::{Model, Page, Stage, Stopping},
         steps::{Prepared, StepRow, clean_actions},
         training, view,
@@ -31,7 +31,7 @@ fn describe(model: &mut Model, at: usize) {
     let run = &mut model.run;
     let width = usize::from(view::text_width(model.size.0)) - 2;
     let cluster = run.outline.as_ref().map_or(&model.cluster, |outline| &outline.cluster);
-    run.steps[at].details = details::of_step(cluster, at + 1, &run.steps[at], run.intent.goal == Goal::Undo, width);
+    run.steps[at].details = details::of_step(cluster, at + 1, &run.steps[at], run.intent.goal.is_undo(), width);
 }
 
 fn planned(model: &mut Model, id: &StepId, plan: &PlanView) {

@@ -9,12 +9,13 @@ use super::{
 use crate::{
     cluster::file::Edit,
     engine::confirm::Choice,
+    procedures::{Masters, offer::Intent},
     remote::clean,
     ui::{
         journal::contains,
         keys::{self, Action},
         menu::{self, Does, Item},
-        message::{Ask, Effect, Goal, Intent, Place, Secret},
+        message::{Ask, Effect, Place, Secret},
         model::{Field, Model, Page, Stage, Stopping},
         pages, panels, training, view,
     },
@@ -217,7 +218,7 @@ fn submit(model: &mut Model) {
         Field::Address if typed.trim().is_empty() => return,
         Field::Address => return model.effects.push(Effect::Open(Place::Address(typed.trim().into()))),
         Field::NewMasters(old) => match Edit::adding(&typed, old.clone()) {
-            Some(edit) => return plan(model, Intent { goal: Goal::Apply, edit }),
+            Some(edit) => return plan(model, Intent { goal: Masters.into(), edit }),
             None => tr!("Write a short name and an IP address, such as: master04 10.0.0.14"),
         },
         Field::Name(word) if typed == *word => return answers::approve(model, typed, false),

@@ -11,15 +11,17 @@ use std::{
 
 use async_trait::async_trait;
 use banister::{
-    app::{Home, Session, Task},
+    app::{Home, Session},
     engine::{
-        Confirmed, Operator, Phase, PlanView, Risk,
+        Confirmed, Ending, Operator, PlanView, Risk,
         confirm::{Choice, ConfirmRequest, Failure},
         questions::Style,
     },
     practice::{Options, Practice, Scenario, build, files::sha256},
+    procedures::Goal,
+    procedures::Task,
+    procedures::Undo,
     remote::script::lock::Lock,
-    ui::Goal,
 };
 use tempfile::TempDir;
 use tokio::sync::mpsc;
@@ -113,28 +115,28 @@ impl JumpHost {
     }
 
     /// Approves everything.
-    pub async fn run(&self, practice: &Practice, goal: Goal) -> Ran {
+    pub async fn run(&self, practice: &Practice, goal: impl Into<Goal>) -> Ran {
         self.run_with(practice, goal, Arc::new(Approver::flags(Risk::Quorum))).await
     }
 
-    pub async fn run_with(&self, practice: &Practice, goal: Goal, operator: Arc<Approver>) -> Ran {
+    pub async fn run_with(&self, practice: &Practice, goal: impl Into<Goal>, operator: Arc<Approver>) -> Ran {
         let home = Home { state: self.0.path().join("state"), data: self.0.path().join("data") };
         let date = jiff::Timestamp::now() + jiff::SignedDuration::from_secs(SECONDS.fetch_add(1, Ordering::Relaxed));
         let session = Session::simulated(practice.cluster.clone(), Arc::new(practice.clone()), home, date);
-        let task = Task { goal, through: Phase::LAST };
-        let checked = Session::for_task(session.check().await, task);
+        let task = Task::whole(goal);
+        let checked = task.goal.judge(session.check().await);
         assert_eq!(checked.observed.blocking(), []);
         let (sender, mut arriving) = mpsc::unbounded_channel();
-        let steps = session.steps(&checked, task).await.unwrap();
-        let run = session.prepare(steps, task, operator, sender, Arc::default()).unwrap();
-        let (outcome, why) = Box::pin(run.go(0)).await;
+        let prepared = session.prepare(&task, &checked).await.unwrap();
+        let mut engine = prepared.engine(operator, sender, Arc::default()).unwrap();
+        let Ending { outcome, why } = Box::pin(engine.run(&prepared.steps)).await;
         Ran { outcome, why, events: std::iter::from_fn(|| arriving.try_recv().ok()).collect() }
     }
 
     /// Runs an undo that must be blocked for this reason, and must change nothing.
     pub async fn assert_undo_is_blocked(&self, practice: &Practice, reason: &str) {
         let before = everything(practice);
-        let ran = self.run(practice, Goal::Undo).await;
+        let ran = self.run(practice, Undo).await;
         assert_eq!(ran.outcome.code(), 4, "{}", ran.why);
         assert!(format!("{:?}", ran.events).contains(reason), "{reason} is missing in {:#?}", ran.events.last());
         assert_eq!(crate::support::harness::differences(&before, &everything(practice)), [""; 0]);

@@ -6,7 +6,9 @@ use banister::{
     cluster::HostName,
     engine::{Risk, event::Outcome, questions::Style},
     practice::{Practice, files::Entry},
-    ui::Goal,
+    procedures::Masters,
+    procedures::Renew,
+    procedures::Undo,
 };
 use serde_json::{Value, json};
 
@@ -58,13 +60,13 @@ fn their_undo_works_and_keeps_the_data_of_the_member() {
         for (format, kind) in [(1, HandBuilt), (2, Kubeadm), (3, Kubeadm)] {
             let practice = cluster(kind, "10.0.0", 2, true);
             let jump_host = JumpHost::new();
-            done(&jump_host, &practice, Goal::Apply).await;
+            done(&jump_host, &practice, Masters).await;
             make_old(&jump_host, format, |_, _| ());
-            done(&jump_host, &practice, Goal::Undo).await;
+            done(&jump_host, &practice, Undo).await;
             let after = everything(&practice);
             assert!(!after.contains_key("member master02") && !after.contains_key("master02:/var/lib/etcd/member"));
             assert!(after.keys().any(|path| path.ends_with("/removed/etcd-member/snap/db")), "format {format}");
-            assert!(jump_host.run(&practice, Goal::Undo).await.why.contains("nothing to do"));
+            assert!(jump_host.run(&practice, Undo).await.why.contains("nothing to do"));
         }
     });
 }
@@ -77,7 +79,7 @@ fn they_harm_no_voter_and_no_other_cluster() {
         make_old(&first, 3, |_, _| ());
         let other = cluster(Kubeadm, "10.0.0", 2, false);
         first.assert_undo_is_blocked(&other, "the run log names no cluster").await;
-        done(&JumpHost::new(), &practice, Goal::Apply).await;
+        done(&JumpHost::new(), &practice, Masters).await;
         first.assert_undo_is_blocked(&practice, "master02 is a member of etcd").await;
     });
 }
@@ -102,7 +104,7 @@ fn they_restore_no_certificate_beside_another_key() {
     in_still_time(async {
         let practice = cluster(Kubeadm, "10.0.0", 1, false);
         let jump_host = JumpHost::new();
-        done(&jump_host, &practice, Goal::Renew(None)).await;
+        done(&jump_host, &practice, Renew::ALL).await;
         make_old(&jump_host, 3, |_, _| ());
         practice.with(|world| others::kubeadm_certs_renew(world, &HostName::new("master01")));
         jump_host.assert_undo_is_blocked(&practice, "server.crt on master01 has another key now").await;
@@ -116,14 +118,14 @@ fn a_later_edit_is_shown_and_only_a_person_can_approve_its_loss() {
         let jump_host = JumpHost::new();
         let file = "node01:/opt/nginx/nginx.conf";
         let before = practice.read_text(file).unwrap();
-        done(&jump_host, &practice, Goal::Apply).await;
+        done(&jump_host, &practice, Masters).await;
         make_old(&jump_host, 3, |_, _| ());
         practice.write_text(file, &(practice.read_text(file).unwrap() + "# mine\n")).unwrap();
         touch(&practice, "node01", "/opt/nginx/nginx.conf", 1);
         jump_host.assert_undo_is_blocked(&practice, "run `banister undo` without --no-tui").await;
 
         let person = Arc::new(Approver { style: Style::EachStep, ..Approver::flags(Risk::Quorum) });
-        let ran = jump_host.run_with(&practice, Goal::Undo, person.clone()).await;
+        let ran = jump_host.run_with(&practice, Undo, person.clone()).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         let shown = person.shown.lock().unwrap()[0].clone();
         assert!(shown.notes.iter().any(|note| note.contains("nginx.conf on node01 was changed after the run")));

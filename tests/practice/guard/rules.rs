@@ -6,14 +6,15 @@ use async_trait::async_trait;
 use banister::{
     actions::{Action, ActionContext, ActionError, Shown, kube::DeleteNode, run::run_op},
     cluster::HostName,
+    engine::Ending,
     engine::{
-        About, Confirmed, EtcdNeed, Operator, Phase, Plan, Probe, Risk, Step,
+        About, Confirmed, EtcdNeed, Operator, Phase, PhasedStep, Plan, Probe, Risk, Step,
         confirm::{Choice, ConfirmRequest, Failure},
         event::Outcome,
-        step::SharedStep,
     },
     guard::Impact,
     practice::{Fault, Practice, host::Power, units::systemctl},
+    procedures::Masters,
     remote::{
         Content, Do, Put,
         kube::ApiAt,
@@ -28,10 +29,10 @@ use super::jump_host::{
 };
 use crate::{
     practice::matrix::in_still_time,
-    support::harness::{Desk, Ran, differences},
+    support::harness::{Ran, TestCluster, differences},
 };
 
-const ABOUT: About = About::new("etcd.host", Phase::Etcd, Risk::Reversible, EtcdNeed::CanLoseOne);
+const ABOUT: About = About::new("etcd.host", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 struct Careless<F>(F);
 
@@ -62,23 +63,26 @@ fn host(name: &str) -> HostName {
     HostName::new(name)
 }
 
-fn desk(kind: Kind, masters: u8) -> Desk {
-    Desk::at(cluster(kind, "10.0.0", masters, false))
+fn desk(kind: Kind, masters: u8) -> TestCluster {
+    TestCluster::at(cluster(kind, "10.0.0", masters, false))
 }
 
-async fn run(desk: &Desk, plan: impl Fn(&mut Plan) + Send + Sync + 'static) -> Ran {
-    let step: SharedStep = Arc::new(Careless(plan));
-    desk.run(&desk.etcd().await.unwrap(), &[step], "banister-20261226T000000Z-add", Choice::Stop).await
+async fn run(desk: &TestCluster, plan: impl Fn(&mut Plan) + Send + Sync + 'static) -> Ran {
+    desk.run(&desk.prepare(Masters, desk.look().await).await, &[careless(plan)], Choice::Stop).await
 }
 
-async fn assert_refused(desk: &Desk, reason: &str, plan: impl Fn(&mut Plan) + Send + Sync + 'static) {
+fn careless(plan: impl Fn(&mut Plan) + Send + Sync + 'static) -> PhasedStep {
+    PhasedStep { phase: Phase::ETCD, step: Arc::new(Careless(plan)) }
+}
+
+async fn assert_refused(desk: &TestCluster, reason: &str, plan: impl Fn(&mut Plan) + Send + Sync + 'static) {
     let before = everything(&desk.practice);
     let ran = run(desk, plan).await;
     assert!(ran.outcome == Outcome::Refused && ran.why.contains(reason), "{reason}: {}", ran.why);
     assert_eq!(differences(&before, &everything(&desk.practice)), [""; 0], "{reason}");
 }
 
-async fn assert_op_is_refused(desk: &Desk, reason: &str, on: &'static str, op: Do) {
+async fn assert_op_is_refused(desk: &TestCluster, reason: &str, on: &'static str, op: Do) {
     assert_refused(desk, reason, move |plan| plan.run(&host(on), op.clone())).await;
 }
 
@@ -225,11 +229,10 @@ fn rule_3_a_file_that_has_changed_since_the_plan_is_not_written() {
     in_still_time(async {
         let desk = desk(HandBuilt, 1);
         let events = tokio::sync::mpsc::unbounded_channel().0;
-        let mut engine = desk.engine(&desk.etcd().await.unwrap(), "x", Choice::Stop, events);
+        let mut engine = desk.engine(&desk.prepare(Masters, desk.look().await).await, Choice::Stop, events);
         engine.operator = Arc::new(Slow(desk.practice.clone()));
-        let step: SharedStep =
-            Arc::new(Careless(|plan: &mut Plan| plan.run(&host("node01"), write("/etc/hosts", "ours"))));
-        let (outcome, why) = engine.run(&[step], Phase::LAST).await;
+        let step = careless(|plan| plan.run(&host("node01"), write("/etc/hosts", "ours")));
+        let Ending { outcome, why } = engine.run(&[step]).await;
         assert!(outcome == Outcome::Refused && why.contains("has changed since the plan was shown (rule 3"), "{why}");
         assert_eq!(desk.practice.read_text("node01:/etc/hosts").unwrap(), "theirs");
     });

@@ -6,7 +6,10 @@ use banister::{
     cluster::HostName,
     engine::{Risk, event::Outcome},
     practice::Practice,
-    ui::Goal,
+    procedures::Goal,
+    procedures::Masters,
+    procedures::Renew,
+    procedures::Undo,
 };
 
 use super::jump_host::{
@@ -19,12 +22,12 @@ use crate::practice::{matrix::in_still_time, others};
 /// A jump host whose add has stopped at the question about quorum.
 pub async fn stopped_add(practice: &Practice) -> JumpHost {
     let first = JumpHost::new();
-    let ran = first.run_with(practice, Goal::Apply, Arc::new(Approver::flags(Risk::Reversible))).await;
+    let ran = first.run_with(practice, Masters, Arc::new(Approver::flags(Risk::Reversible))).await;
     assert_eq!(ran.outcome, Outcome::Stopped, "{}", ran.why);
     first
 }
 
-pub async fn done(jump_host: &JumpHost, practice: &Practice, goal: Goal) {
+pub async fn done(jump_host: &JumpHost, practice: &Practice, goal: impl Into<Goal>) {
     let ran = jump_host.run(practice, goal).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
 }
@@ -34,7 +37,7 @@ fn an_add_that_another_machine_has_finished_is_not_undone() {
     in_still_time(async {
         let practice = cluster(Kubeadm, "10.0.0", 2, true);
         let first = stopped_add(&practice).await;
-        done(&JumpHost::new(), &practice, Goal::Apply).await;
+        done(&JumpHost::new(), &practice, Masters).await;
         let reason = "master02 is a member of etcd, and would lose /var/lib/etcd/member (rule 2";
         first.assert_undo_is_blocked(&practice, reason).await;
     });
@@ -46,8 +49,8 @@ fn the_firewall_does_not_return_to_a_host_that_has_become_a_voter() {
         let practice = cluster(HandBuilt, "10.0.0", 2, true);
         let first = JumpHost::new();
         let operator = Approver { stops_at: Some("etcd.install"), ..Approver::flags(Risk::Quorum) };
-        first.run_with(&practice, Goal::Apply, Arc::new(operator)).await;
-        done(&JumpHost::new(), &practice, Goal::Apply).await;
+        first.run_with(&practice, Masters, Arc::new(operator)).await;
+        done(&JumpHost::new(), &practice, Masters).await;
         first.assert_undo_is_blocked(&practice, "master02 is a voter, and its etcd would stop (rule 2").await;
     });
 }
@@ -59,9 +62,9 @@ fn a_master_that_serves_keeps_the_programs_that_a_stopped_run_gave_it() {
         let second = JumpHost::new();
         let until = |step| Arc::new(Approver { stops_at: Some(step), ..Approver::flags(Risk::Quorum) });
         let first = JumpHost::new();
-        first.run_with(&practice, Goal::Apply, until("kube.packages")).await;
-        second.run_with(&practice, Goal::Apply, until("kube.trees")).await;
-        done(&first, &practice, Goal::Apply).await;
+        first.run_with(&practice, Masters, until("kube.packages")).await;
+        second.run_with(&practice, Masters, until("kube.trees")).await;
+        done(&first, &practice, Masters).await;
         second.assert_undo_is_blocked(&practice, "master02 is a master that serves").await;
     });
 }
@@ -71,7 +74,7 @@ fn a_node_that_has_registered_again_is_not_deleted() {
     in_still_time(async {
         let practice = cluster(Kubeadm, "10.0.0", 2, true);
         let jump_host = JumpHost::new();
-        done(&jump_host, &practice, Goal::Apply).await;
+        done(&jump_host, &practice, Masters).await;
         // As if the host had joined again an hour later.
         practice.with(|world| {
             let mut nodes = world.kube.stores.values_mut().flat_map(|store| store.nodes.values_mut());
@@ -86,12 +89,12 @@ fn an_undo_does_not_need_the_master_that_the_run_has_used() {
     in_still_time(async {
         let practice = cluster(Kubeadm, "10.0.0", 4, true);
         let jump_host = JumpHost::new();
-        done(&jump_host, &practice, Goal::Apply).await;
+        done(&jump_host, &practice, Masters).await;
         practice.with(|world| others::kubeadm_reset(world, &HostName::new("master01")));
         tokio::time::sleep(std::time::Duration::from_secs(1)).await;
-        done(&jump_host, &practice, Goal::Undo).await;
+        done(&jump_host, &practice, Undo).await;
         assert!(!everything(&practice).contains_key("member master04"));
-        assert!(jump_host.run(&practice, Goal::Undo).await.why.contains("nothing to do"));
+        assert!(jump_host.run(&practice, Undo).await.why.contains("nothing to do"));
     });
 }
 
@@ -105,7 +108,7 @@ fn the_run_log_of_another_cluster_with_the_same_names_is_refused() {
             let other = cluster(Kubeadm, net, 3, false);
             jump_host.assert_undo_is_blocked(&other, "the run log is of a cluster with another CA (rule 1").await;
         }
-        done(&jump_host, &practice, Goal::Undo).await;
+        done(&jump_host, &practice, Undo).await;
     });
 }
 
@@ -117,10 +120,10 @@ fn of_two_clusters_with_one_name_each_undoes_its_own_change() {
         let certificate = |practice: &Practice| practice.read_text("master01:/etc/kubernetes/pki/apiserver.crt");
         let before = clusters.each_ref().map(certificate);
         for practice in &clusters {
-            done(&jump_host, practice, Goal::Renew(None)).await;
+            done(&jump_host, practice, Renew::ALL).await;
         }
         let renewed = everything(&clusters[1]);
-        done(&jump_host, &clusters[0], Goal::Undo).await;
+        done(&jump_host, &clusters[0], Undo).await;
         assert_eq!(certificate(&clusters[0]), before[0]);
         assert_eq!(everything(&clusters[1]), renewed);
     });
@@ -131,7 +134,7 @@ fn a_renewal_is_not_undone_on_any_host_after_new_keys_on_one() {
     in_still_time(async {
         let practice = cluster(Kubeadm, "10.0.0", 3, false);
         let jump_host = JumpHost::new();
-        done(&jump_host, &practice, Goal::Renew(None)).await;
+        done(&jump_host, &practice, Renew::ALL).await;
         practice.with(|world| others::kubeadm_certs_renew(world, &HostName::new("master03")));
         jump_host.assert_undo_is_blocked(&practice, "server.crt on master03 is not as banister left it (rule 3").await;
     });
@@ -142,7 +145,7 @@ fn an_edit_since_the_run_blocks_the_undo_until_it_is_reversed() {
     in_still_time(async {
         let practice = cluster(HandBuilt, "10.0.0", 2, true);
         let jump_host = JumpHost::new();
-        done(&jump_host, &practice, Goal::Apply).await;
+        done(&jump_host, &practice, Masters).await;
         // The undo would reach the first one late, and delete the second one with its directory.
         for file in ["master01:/etc/etcd/etcd.conf", "master02:/etc/kubernetes/admin.conf"] {
             let text = practice.read_text(file).unwrap();
@@ -151,7 +154,7 @@ fn an_edit_since_the_run_blocks_the_undo_until_it_is_reversed() {
             jump_host.assert_undo_is_blocked(&practice, &format!("{path} on {host} is not as banister left it")).await;
             practice.write_text(file, &text).unwrap();
         }
-        done(&jump_host, &practice, Goal::Undo).await;
+        done(&jump_host, &practice, Undo).await;
         let kept = |path: &String| path.starts_with("master02:/root/backup/") && path.ends_with("etcd-member/snap/db");
         assert!(everything(&practice).keys().any(kept), "its data is in the backup");
     });

@@ -7,6 +7,7 @@ use std::{
 };
 
 use banister::{
+    engine::Ending,
     engine::{
         Phase,
         confirm::Choice,
@@ -14,8 +15,8 @@ use banister::{
         run_log::{Line, Record},
     },
     inspect::Checked,
+    procedures::history::begun,
     remote::script::lock,
-    steps::begun,
 };
 use etcd_client::proto::PbRangeRequest;
 use tokio::sync::mpsc;
@@ -24,7 +25,7 @@ use super::{
     Stage,
     strike::{Ended, Strike, Striker},
 };
-use crate::support::harness::{Agreeable, Desk, differences};
+use crate::support::harness::{Agreeable, TestCluster, differences};
 
 /// How long what was repaired is given to be found healthy, by the operator's clock.
 const SETTLES: Duration = Duration::from_mins(1);
@@ -69,7 +70,7 @@ pub async fn case(stage: &Stage, strike: Strike, at: usize) -> Result<Ended, Str
     let mut wrong = if back {
         taken_back(&desk, stage).await?
     } else {
-        let (cx, steps) = desk.steps_for(looked).await;
+        let (prepared, steps) = desk.steps_for(looked).await;
         // A master that has left halfway changes the order of the steps.
         let steps = match steps.iter().position(|step| step.id().to_string() == stage.step) {
             Some(index) => &steps[if strike.walks_all() { 0 } else { index }..=index + stage.until - stage.index],
@@ -77,7 +78,7 @@ pub async fn case(stage: &Stage, strike: Strike, at: usize) -> Result<Ended, Str
             None if stage.step.starts_with("kubeadm.etcd") => &[],
             None => return Err("the step is gone".into()),
         };
-        let ran = desk.run_through(&cx.etcd, steps, &cx.stamp, Choice::Stop, Phase::Workers).await;
+        let ran = desk.run_through(&prepared, steps, Choice::Stop, Phase::WORKERS).await;
         if ran.outcome != Outcome::Done {
             return Err(format!("the second run: {}", ran.why));
         }
@@ -118,7 +119,7 @@ pub async fn case(stage: &Stage, strike: Strike, at: usize) -> Result<Ended, Str
 }
 
 /// Undoes everything, and returns the differences from the state before the step.
-async fn taken_back(desk: &Desk, stage: &Stage) -> Result<Vec<String>, String> {
+async fn taken_back(desk: &TestCluster, stage: &Stage) -> Result<Vec<String>, String> {
     let ran = desk.undo_step().await;
     if ran.outcome != Outcome::Done {
         return Err(format!("the way back: {}", ran.why));
@@ -127,7 +128,7 @@ async fn taken_back(desk: &Desk, stage: &Stage) -> Result<Vec<String>, String> {
 }
 
 /// Differences from the state before the step.
-async fn as_before(desk: &Desk, stage: &Stage) -> Vec<String> {
+async fn as_before(desk: &TestCluster, stage: &Stage) -> Vec<String> {
     desk.rest().await;
     let wrong = differences(&stage.before, &desk.state())
         .into_iter()
@@ -143,18 +144,20 @@ async fn as_before(desk: &Desk, stage: &Stage) -> Vec<String> {
 }
 
 async fn disturbed(
-    desk: &Desk,
+    desk: &TestCluster,
     stage: &Stage,
     strike: Strike,
     at: usize,
     striker: &Arc<Striker>,
 ) -> Result<Ended, String> {
     let etcd = desk.etcd().await?;
-    let (cx, steps) = desk
+    let (prepared, steps) = desk
         .steps_for(Checked { cluster: stage.cluster.clone(), observed: stage.observed.clone(), etcd: Some(etcd) })
         .await;
     let (events, _unread) = mpsc::unbounded_channel();
-    let mut engine = desk.engine(&cx.etcd, &cx.stamp, Choice::Stop, events);
+    let mut engine = desk.engine(&prepared, Choice::Stop, events);
+    // A case is about one step, and its second run must find that step again.
+    engine.mark = None;
     engine.operator = Arc::new(Agreeable::choosing(strike.choices()));
     desk.practice.set_tap(Some(striker.clone()));
     if strike == Strike::NoPlaceForBackup {
@@ -167,7 +170,7 @@ async fn disturbed(
     let step = &steps[stage.index..=stage.index];
     let ended = tokio::select! {
         biased;
-        (outcome, _) = engine.run(step, Phase::Workers) => match outcome {
+        Ending { outcome, .. } = engine.run(step) => match outcome {
             Outcome::Done => Ended::Well,
             _ => Ended::Failed,
         },
@@ -181,7 +184,7 @@ async fn disturbed(
 }
 
 /// A look that nothing blocks any more.
-async fn settled(desk: &Desk) -> Result<Checked, String> {
+async fn settled(desk: &TestCluster) -> Result<Checked, String> {
     let began = tokio::time::Instant::now();
     loop {
         let looked = desk.look().await;
@@ -198,7 +201,7 @@ async fn settled(desk: &Desk) -> Result<Checked, String> {
 }
 
 /// Keys in etcd with this prefix, with their revisions.
-fn keys(desk: &Desk, below: &str) -> Vec<String> {
+fn keys(desk: &TestCluster, below: &str) -> Vec<String> {
     let key = format!("{below}/").into();
     let range_end = format!("{below}0").into();
     let request = PbRangeRequest { key, range_end, ..PbRangeRequest::default() };
@@ -210,7 +213,7 @@ fn keys(desk: &Desk, below: &str) -> Vec<String> {
 }
 
 /// Leftovers: temporary files and directories, more dated directories than `days`, a lock.
-fn left_over(desk: &Desk, days: usize) -> Vec<String> {
+fn left_over(desk: &TestCluster, days: usize) -> Vec<String> {
     let mut left = Vec::new();
     desk.practice.with(|w| {
         for (name, host) in &w.hosts {

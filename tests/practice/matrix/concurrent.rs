@@ -19,7 +19,7 @@ use banister::{
 use tokio::sync::Mutex;
 
 use super::{Stage, in_still_time, walked};
-use crate::support::harness::Desk;
+use crate::support::harness::TestCluster;
 
 fn stage(step: &str) -> &'static Stage {
     walked("etcd-3.4").iter().find(|s| s.step == step).unwrap()
@@ -30,18 +30,18 @@ fn another_package_manager_is_waited_for_and_named_if_it_does_not_end() {
     let stage = stage("kube.packages@master04");
     in_still_time(async {
         let desk = stage.desk();
-        let (cx, steps) = desk.steps_for(desk.look().await).await;
+        let (prepared, steps) = desk.steps_for(desk.look().await).await;
         let step = &steps[stage.index..=stage.index];
         let fault = Fault::PackagesLocked { host: "master04".into() };
         desk.practice.with(|w| fault.strike(w, desk.cluster()));
-        let ran = desk.run_through(&cx.etcd, step, &cx.stamp, Choice::Stop, Phase::Workers).await;
+        let ran = desk.run_through(&prepared, step, Choice::Stop, Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Failed);
         assert!(ran.why.contains("held by process 4711 (unattended-upgr)"), "{}", ran.why);
         let ends = async {
             desk.practice.with(|w| w.clock).sleep(Duration::from_mins(2)).await;
             desk.practice.with(|w| fault.fix(w, desk.cluster()));
         };
-        let run = desk.run_through(&cx.etcd, step, &cx.stamp, Choice::Stop, Phase::Workers);
+        let run = desk.run_through(&prepared, step, Choice::Stop, Phase::WORKERS);
         let (ran, ()) = tokio::join!(run, ends);
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
     });
@@ -50,7 +50,7 @@ fn another_package_manager_is_waited_for_and_named_if_it_does_not_end() {
 #[test]
 fn a_manifest_comes_back_by_itself_when_the_run_dies_while_it_is_renamed() {
     in_still_time(async {
-        let desk = Desk::new("etcd-3.4");
+        let desk = TestCluster::new("etcd-3.4");
         let host = HostName::new("master02");
         let manifest = desk.cluster().kube.manifests.join("kube-apiserver.json");
         let there = |path: &Path| desk.host("master02", |h| h.files.entry(path).is_some());
@@ -77,13 +77,13 @@ fn what_the_api_says_when_it_denies_a_change_is_shown() {
     let stage = stage("calico.secret");
     in_still_time(async {
         let desk = stage.desk();
-        let (cx, steps) = desk.steps_for(desk.look().await).await;
+        let (prepared, steps) = desk.steps_for(desk.look().await).await;
         let says =
             format!("admission webhook \"p.example.com\" denied the request: \u{1b}[2Jno{}", " reason".repeat(100));
         let fault = Fault::ApiDenies { change: "PATCH /api/v1/namespaces".into(), says };
         desk.practice.with(|w| fault.strike(w, desk.cluster()));
         let step = &steps[stage.index..=stage.index];
-        let ran = desk.run_through(&cx.etcd, step, &cx.stamp, Choice::Undo, Phase::Workers).await;
+        let ran = desk.run_through(&prepared, step, Choice::Undo, Phase::WORKERS).await;
         let error = &ran.failures()[0].error;
         assert!(
             error.contains("with 403: admission webhook \"p.example.com\" denied the request: no reason"),
@@ -127,10 +127,10 @@ fn a_taint_that_the_controller_manager_overwrites_is_set_again() {
     let stage = stage("kube.node@master04");
     in_still_time(async {
         let desk = stage.desk();
-        let (cx, steps) = desk.steps_for(desk.look().await).await;
+        let (prepared, steps) = desk.steps_for(desk.look().await).await;
         desk.practice.set_tap(Some(Arc::new(LateController(Mutex::new(Some(desk.practice.clone()))))));
         let step = &steps[stage.index..=stage.index];
-        let ran = desk.run_through(&cx.etcd, step, &cx.stamp, Choice::Stop, Phase::Workers).await;
+        let ran = desk.run_through(&prepared, step, Choice::Stop, Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         tokio::time::sleep(Duration::from_secs(2)).await;
         assert_eq!(desk.state()["node master04.example.com"], stage.after["node master04.example.com"]);

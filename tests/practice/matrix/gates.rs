@@ -10,12 +10,12 @@ use banister::{
 };
 
 use super::{Stage, in_still_time, of_etcd, strike::Scribe, walked};
-use crate::support::harness::{Desk, differences};
+use crate::support::harness::{TestCluster, differences};
 
 const DOWN: &str = "master03";
 const SECOND: &str = "master02";
 
-fn stop(desk: &Desk, host: &str) -> Fault {
+fn stop(desk: &TestCluster, host: &str) -> Fault {
     let fault = Fault::MemberDown { host: host.into() };
     desk.practice.with(|w| fault.strike(w, &desk.practice.cluster));
     fault
@@ -29,7 +29,7 @@ fn voters(etcd: &Etcd) -> usize {
 async fn with_members_down(stage: &Stage, down: &[&str]) -> Result<bool, String> {
     let desk = stage.desk();
     let etcd = desk.etcd().await?;
-    let (cx, steps) = desk
+    let (prepared, steps) = desk
         .steps_for(Checked { cluster: stage.cluster.clone(), observed: stage.observed.clone(), etcd: Some(etcd) })
         .await;
     for host in down {
@@ -40,7 +40,7 @@ async fn with_members_down(stage: &Stage, down: &[&str]) -> Result<bool, String>
     desk.practice.set_tap(Some(scribe.clone()));
     let step = &steps[stage.index];
     let one = std::slice::from_ref(step);
-    let ran = desk.run_through(&cx.etcd, one, &cx.stamp, Choice::Stop, Phase::Workers).await;
+    let ran = desk.run_through(&prepared, one, Choice::Stop, Phase::WORKERS).await;
     let spare = desk.practice.with(|w: &mut World| voters(&w.etcd)) >= 3 + 2 * down.len();
     match ran.outcome {
         Outcome::Done if spare || step.risk() == Risk::ReadOnly => Ok(false),
@@ -98,12 +98,12 @@ fn a_member_that_never_started_is_to_be_started_or_removed() {
     in_still_time(async {
         let desk = stage.desk();
         let etcd = desk.etcd().await.unwrap();
-        let (cx, steps) = desk
+        let (prepared, steps) = desk
             .steps_for(Checked { cluster: stage.cluster.clone(), observed: stage.observed.clone(), etcd: Some(etcd) })
             .await;
         let added = Fault::MemberAdded { host: "master05".into() };
         desk.practice.with(|w| added.strike(w, &desk.practice.cluster));
-        let ran = desk.run(&cx.etcd, &steps[stage.index..=stage.index], &cx.stamp, Choice::Stop).await;
+        let ran = desk.run(&prepared, &steps[stage.index..=stage.index], Choice::Stop).await;
         assert_eq!(ran.outcome, Outcome::Refused, "{}", ran.why);
         let said: String = ran.failures().iter().flat_map(|f| f.refused.clone()).map(|f| f.fix).collect();
         assert!(said.contains("start the member at https://10.10.33.41:2380"), "{said}");
@@ -114,7 +114,7 @@ fn a_member_that_never_started_is_to_be_started_or_removed() {
 #[test]
 fn an_undo_waits_until_the_member_that_is_down_is_repaired() {
     in_still_time(async {
-        let desk = Desk::new("etcd-3.3");
+        let desk = TestCluster::new("etcd-3.3");
         assert_eq!(desk.add().await.outcome, Outcome::Done);
         let fault = stop(&desk, DOWN);
         let other = stop(&desk, SECOND);
@@ -140,7 +140,7 @@ fn a_run_from_another_jump_host_goes_on_from_what_it_sees() {
     for stage in stages.iter().step_by(10) {
         in_still_time(async {
             let desk = stage.desk();
-            let ran = desk.add_through(Phase::Workers).await;
+            let ran = desk.add_through(Phase::WORKERS).await;
             assert_eq!(ran.outcome, Outcome::Done, "{}: {}", stage.step, ran.why);
             desk.rest().await;
             assert_eq!(differences(end, &desk.state()), Vec::<String>::new(), "from {}", stage.step);

@@ -11,19 +11,19 @@ use banister::{
 };
 
 use super::{Stage, in_still_time, of_etcd, walked};
-use crate::support::harness::{Desk, differences};
+use crate::support::harness::{TestCluster, differences};
 
 /// Makes the half-done state out of the world before a step and the one right after it, and runs.
-fn goes_on(scenario: &'static str, step: &str, half: impl FnOnce(&mut World, &World, &Desk)) {
+fn goes_on(scenario: &'static str, step: &str, half: impl FnOnce(&mut World, &World, &TestCluster)) {
     let stages = walked(scenario);
     let at = stages.iter().position(|s| s.step == step).unwrap_or_else(|| panic!("there is no step {step}"));
     let after: Option<&Stage> = stages.get(at + 1);
     let after = after.unwrap_or(&stages[at]).world.lock().unwrap().clone();
     // The later phases do not depend on how etcd got its members.
     let (through, end) = if of_etcd(&stages[at]) {
-        (Phase::Etcd, stages.iter().rfind(|stage| of_etcd(stage)))
+        (Phase::ETCD, stages.iter().rfind(|stage| of_etcd(stage)))
     } else {
-        (Phase::Workers, stages.last())
+        (Phase::WORKERS, stages.last())
     };
     in_still_time(async {
         let desk = stages[at].desk();

@@ -38,7 +38,7 @@ use banister::{
     practice::{Practice, hook::Change, world::World},
 };
 
-use crate::support::harness::{Desk, SPEED};
+use crate::support::harness::{SPEED, TestCluster};
 use strike::{Scribe, Strike};
 
 /// A step of the undisturbed walk.
@@ -63,8 +63,8 @@ pub struct Stage {
 
 impl Stage {
     /// A desk of its own, at the moment before the step.
-    fn desk(&self) -> Desk {
-        Desk::at(Practice::of(self.cluster.clone(), self.world.lock().unwrap().clone(), self.now))
+    fn desk(&self) -> TestCluster {
+        TestCluster::at(Practice::of(self.cluster.clone(), self.world.lock().unwrap().clone(), self.now))
     }
 }
 
@@ -76,11 +76,11 @@ pub fn in_still_time<T>(work: impl Future<Output = T>) -> T {
 
 /// Adds masters without faults and saves the state before each step.
 async fn walk(scenario: &str) -> Vec<Stage> {
-    let desk = Desk::of(&shapes::scenario(scenario), SPEED);
+    let desk = TestCluster::of(&shapes::scenario(scenario), SPEED);
     let looked = desk.look().await;
     let observed = looked.observed.clone();
     assert!(observed.blocking().is_empty(), "{:#?}", observed.blocking());
-    let (cx, steps) = desk.steps_for(looked).await;
+    let (prepared, steps) = desk.steps_for(looked).await;
     let mut stages = Vec::new();
     for (index, step) in steps.iter().enumerate() {
         let (world, now) = desk.practice.with(World::kept);
@@ -89,7 +89,7 @@ async fn walk(scenario: &str) -> Vec<Stage> {
         let lines = desk.run_log().len();
         desk.practice.set_tap(Some(scribe.clone()));
         let one = std::slice::from_ref(step);
-        let ran = desk.run_through(&cx.etcd, one, &cx.stamp, Choice::Stop, Phase::Workers).await;
+        let ran = desk.run_through(&prepared, one, Choice::Stop, Phase::WORKERS).await;
         desk.practice.set_tap(None);
         assert_eq!(ran.outcome, Outcome::Done, "{}: {}", step.id(), ran.why);
         desk.rest().await;
@@ -97,13 +97,14 @@ async fn walk(scenario: &str) -> Vec<Stage> {
             index,
             until: index,
             step: step.id().to_string(),
-            cluster: cx.cluster.clone(),
+            cluster: prepared.cx.cluster.clone(),
             observed: observed.clone(),
             world: Mutex::new(world),
             now,
             before,
             after: desk.state(),
-            changes: scribe.changes(),
+            // The mark of a complete procedure is no change of its last step.
+            changes: scribe.changes().into_iter().filter(|change| !change.what.contains(".complete")).collect(),
             lines: desk.run_log().len() - lines,
         });
     }

@@ -8,7 +8,7 @@ use banister::{
 };
 
 use super::{cases_of, in_still_time, strike::Strike, walked};
-use crate::support::harness::{Desk, SPEED, differences};
+use crate::support::harness::{SPEED, TestCluster, differences};
 
 /// Existing and new masters, and etcd's version.
 const SHAPES: [&str; 4] = ["1+1 3.3.25", "1+2 3.4.23", "2+2 3.4.23", "4+1 3.3.25"];
@@ -59,14 +59,14 @@ fn a_cluster_of_any_size_is_as_before_once_its_new_masters_are_taken_back() {
     for shape in SHAPES {
         let end = &walked(shape).last().unwrap().after;
         in_still_time(async {
-            let desk = Desk::of(&scenario(shape), SPEED);
+            let desk = TestCluster::of(&scenario(shape), SPEED);
             let before = desk.state();
-            let ran = desk.add_through(Phase::Workers).await;
+            let ran = desk.add_through(Phase::WORKERS).await;
             assert_eq!(ran.outcome, Outcome::Done, "{shape}: {}", ran.why);
             desk.rest().await;
             // One run is what its steps are, one by one.
             assert_eq!(differences(end, &desk.state()), Vec::<String>::new(), "{shape}");
-            let again = desk.add_through(Phase::Workers).await;
+            let again = desk.add_through(Phase::WORKERS).await;
             assert!(again.why.starts_with("nothing to do"), "{shape}: {}", again.why);
             let back = desk.undo_step().await;
             assert_eq!(back.outcome, Outcome::Done, "{shape}: {}", back.why);

@@ -124,7 +124,8 @@ impl Strike {
     /// How often it can strike at a step: at every operation, at every line of its journal, or at what it fetches.
     pub fn times(self, stage: &Stage) -> usize {
         match self {
-            Self::NoRoomForJournal => stage.lines,
+            // The record of the preflight check is written before the fault.
+            Self::NoRoomForJournal => stage.lines - 1,
             Self::NoPlaceForBackup => usize::from(stage.step == "backup.snapshot"),
             Self::TwoMembersStopped | Self::TwoMembersStoppedAndUndone if !stage.step.starts_with("etcd.join") => 0,
             _ => stage.changes.iter().filter(|c| self.concerns(c)).count(),

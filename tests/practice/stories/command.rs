@@ -14,10 +14,10 @@ use std::{
 use async_trait::async_trait;
 use banister::{
     actions::ActionProgress,
-    app::{Session, Task},
+    app::Session,
     cluster::Cluster,
     engine::{
-        Confirmed, Event, Operator, Phase, PlanView, Risk, StepId,
+        Confirmed, Event, Operator, PlanView, Risk, StepId,
         confirm::{Choice, ConfirmRequest, Failure},
         event::Outcome,
         questions::Style,
@@ -26,9 +26,12 @@ use banister::{
         Practice,
         hook::{Change, Reply, Tap},
     },
+    procedures::Masters,
+    procedures::Renew,
+    procedures::Task,
+    procedures::Undo,
     remote::script::lock::Lock,
     steps::clients::balancer,
-    ui::Goal,
 };
 use tokio::sync::{Notify, mpsc};
 
@@ -139,22 +142,23 @@ impl Attendant {
 
     async fn run(self: &Arc<Self>, session: &Session, events: mpsc::UnboundedSender<Event>) -> Ended {
         let goal = match self.command.verb {
-            Verb::Apply(_) => Goal::Apply,
-            Verb::Renew(within) => Goal::Renew(within),
-            Verb::Undo => Goal::Undo,
+            Verb::Apply(_) => Masters.into(),
+            Verb::Renew(within) => Renew { within }.into(),
+            Verb::Undo => Undo.into(),
         };
-        let through = if let End::AfterPhase(phase) = self.command.end { phase } else { Phase::LAST };
-        let task = Task { goal, through };
-        let checked = Session::for_task(session.check().await, task);
+        let stop_after = if let End::AfterPhase(phase) = self.command.end { Some(phase) } else { None };
+        let task = Task { goal, stop_after };
+        let checked = task.goal.judge(session.check().await);
         let blocker = checked.observed.blocking().first().map(banister::inspect::Finding::headline);
         if blocker.is_some() || checked.etcd.is_none() {
             return Ended { ending: Ending::Blocked, why: blocker.unwrap_or_else(|| "no client for etcd".into()) };
         }
-        let steps = session.steps(&checked, task).await;
-        let (outcome, why) = match steps.and_then(|s| session.prepare(s, task, self.clone(), events, Arc::default())) {
-            Ok(run) => run.go(0).await,
-            Err(why) => (Outcome::Failed, why),
+        let run = async {
+            let prepared = session.prepare(&task, &checked).await?;
+            Ok(prepared.engine(self.clone(), events, Arc::default())?.run(&prepared.steps).await)
         };
+        let banister::engine::Ending { outcome, why } =
+            run.await.unwrap_or_else(|why: String| Outcome::Failed.because(why));
         let ending = match outcome {
             Outcome::Done => Ending::Done,
             Outcome::Failed => Ending::Failed,

@@ -159,7 +159,7 @@ impl fmt::Display for Command {
             End::Never => Ok(()),
             End::AtQuestion(at) => write!(f, ", stopped at question {at}"),
             End::AtQuorumQuestion => write!(f, ", stopped at the first quorum question"),
-            End::AfterPhase(phase) => write!(f, ", stopped after phase {}", phase.number()),
+            End::AfterPhase(phase) => write!(f, ", stopped after phase {}", phase.number),
             End::KilledBefore(at) => write!(f, ", killed before operation {at}"),
             End::KilledDuring(at) => write!(f, ", killed during operation {at}"),
         }

@@ -285,7 +285,7 @@ impl Author {
         };
         let question = self.dice.below(questions);
         let operation = self.dice.below(operations);
-        let phase = self.dice.one_of(&[Phase::Etcd, Phase::Kubernetes, Phase::Certificate, Phase::Start]).unwrap();
+        let phase = self.dice.one_of(&[Phase::ETCD, Phase::KUBERNETES, Phase::CERTIFICATE, Phase::START]).unwrap();
         let applies = usize::from(matches!(verb, Verb::Apply(_)));
         self.dice.weighted(&[
             (50, End::Never),

@@ -1,17 +1,6 @@
 //! The loop of the screens. It turns keys, engine events, check results and signals into messages for the model, and runs
 //! the effects that the model returns.
 
-mod asked;
-pub mod clipboard;
-pub mod drill;
-pub mod edit;
-pub mod input;
-pub mod live;
-pub mod screen;
-pub mod two_person_approval;
-pub mod welcome;
-mod work;
-
 use std::{
     collections::VecDeque,
     sync::{
@@ -32,74 +21,31 @@ use tokio::{
     time::sleep,
 };
 
-pub(super) use asked::AtScreen;
-
-use self::work::Ready;
-use self::{
+use super::{
+    AtScreen, Visit, clipboard,
     drill::Trainee,
     live::{Live, forward},
-    screen::Taken,
+    screen::{self, Taken},
     two_person_approval::TwoPersonApproval,
-};
-use super::{
-    Task,
-    commands::no_tui::print_lines,
-    session::{Hosts, Session},
+    welcome,
+    work::Ready,
 };
 use crate::{
+    app::session::{Hosts, Session},
     cluster::HostName,
     engine::{
-        Confirmed,
+        Confirmed, Ending,
         confirm::{Choice, ConfirmRequest, Failure},
         event::{Event, Outcome, StepState},
         questions::Style,
     },
     inspect::Checked,
     remote::ssh,
-    training::drill::Drill,
     ui::{Ask, ConnectState, DrillWish, Effect, Model, Msg, Now, Pace, Secret, Setup, update, view},
     watch::LogMsg,
 };
 
-/// What the screens show. Without hosts or an address, that is the first screen.
-#[derive(Clone, Default)]
-pub(super) struct Visit {
-    pub hosts: Option<Hosts>,
-    /// Leads to the hosts.
-    pub address: Option<String>,
-    /// Its plan opens instead of the cluster view.
-    pub task: Option<Task>,
-    pub notes: Vec<String>,
-    /// Name of the guided walk.
-    pub walk: Option<String>,
-    pub drill: Option<Arc<Drill>>,
-}
-
-impl Visit {
-    pub fn of(hosts: Hosts, task: Option<Task>) -> Self {
-        Self { hosts: Some(hosts), task, ..Self::default() }
-    }
-}
-
-/// Shows the screens, then restores the terminal. Returns the exit code.
-pub(super) async fn run(mut visit: Visit, mut taken: Taken) -> u8 {
-    loop {
-        let (mut wizard, inbox) = Wizard::new(visit, &mut taken);
-        match wizard.run(inbox).await {
-            Leave::For(next) => visit = *next,
-            Leave::Quit => {
-                let outcome = wizard.outcome;
-                let farewell = wizard.model.farewell();
-                drop(wizard);
-                taken.give_back();
-                print_lines(farewell);
-                return outcome.code();
-            }
-        }
-    }
-}
-
-enum Leave {
+pub(super) enum Leave {
     Quit,
     For(Box<Visit>),
 }
@@ -117,7 +63,7 @@ pub(super) enum Inner {
     Accept(Ask, oneshot::Sender<bool>),
     /// Asks for hidden input, such as a password.
     Secret(Ask, oneshot::Sender<Option<SecretString>>),
-    Over(Outcome, String),
+    Over(Ending),
 }
 
 /// Sends an answer, if its question is still open.
@@ -129,40 +75,40 @@ fn answer<T>(reply: Option<oneshot::Sender<T>>, value: T) {
 
 /// Where the answers to the open questions go.
 #[derive(Default)]
-struct Replies {
-    confirm: Option<(ConfirmRequest, oneshot::Sender<Option<Confirmed>>)>,
+pub(super) struct Replies {
+    pub confirm: Option<(ConfirmRequest, oneshot::Sender<Option<Confirmed>>)>,
     failed: Option<oneshot::Sender<Choice>>,
     accepts: VecDeque<oneshot::Sender<bool>>,
     secrets: VecDeque<oneshot::Sender<Option<SecretString>>>,
 }
 
-struct Wizard<'t> {
-    taken: &'t mut Taken,
-    visit: Visit,
-    session: Option<Session>,
-    model: Model,
-    began: Instant,
-    asker: Arc<AtScreen>,
-    replies: Replies,
+pub(super) struct Tui<'t> {
+    pub taken: &'t mut Taken,
+    pub visit: Visit,
+    pub session: Option<Session>,
+    pub model: Model,
+    pub began: Instant,
+    pub asker: Arc<AtScreen>,
+    pub replies: Replies,
     /// The check or the planning that runs now. A new one ends it.
-    job: JoinSet<()>,
+    pub job: JoinSet<()>,
     /// The last check, and when it ended.
-    checked: Option<(Checked, Instant)>,
+    pub checked: Option<(Checked, Instant)>,
     /// The run of the plan page.
-    ready: Option<Box<Ready>>,
-    events: Option<UnboundedReceiver<Event>>,
-    stop: Arc<AtomicBool>,
-    live: Live,
+    pub ready: Option<Box<Ready>>,
+    pub events: Option<UnboundedReceiver<Event>>,
+    pub stop: Arc<AtomicBool>,
+    pub live: Live,
     trainee: Option<Trainee>,
     /// Set if quorum changes need the approval of a second person.
-    approver: Option<TwoPersonApproval>,
+    pub approver: Option<TwoPersonApproval>,
     /// For the exit code.
-    outcome: Outcome,
+    pub outcome: Outcome,
     leave: Option<Leave>,
 }
 
-impl<'t> Wizard<'t> {
-    fn new(visit: Visit, taken: &'t mut Taken) -> (Self, UnboundedReceiver<Inner>) {
+impl<'t> Tui<'t> {
+    pub fn new(visit: Visit, taken: &'t mut Taken) -> (Self, UnboundedReceiver<Inner>) {
         let (to, inbox) = mpsc::unbounded_channel();
         let began = Instant::now();
         let practice = visit.hosts.as_ref().is_some_and(Hosts::practice);
@@ -171,7 +117,8 @@ impl<'t> Wizard<'t> {
             Model::new(Setup { theme: taken.extras.theme, now: now(began), size: taken.size(), practice, notes });
         let mut style = Style::Groups;
         if visit.walk.is_some() {
-            (model, style) = (model.guided(), Style::EachStep);
+            model = model.guided();
+            style = Style::EachStep;
         }
         let mut trainee = None;
         if let (Some(drill), Some(Hosts::Practice(practice))) = (&visit.drill, &visit.hosts) {
@@ -180,32 +127,29 @@ impl<'t> Wizard<'t> {
         }
         let outcome = if visit.task.is_some() { Outcome::Stopped } else { Outcome::Done };
         let asker = Arc::new(AtScreen { to, style, two_person_approval: AtomicBool::default() });
-        let (session, replies, job, checked, ready, events, stop, live, approver, leave) = Default::default();
-        (
-            Self {
-                taken,
-                visit,
-                session,
-                model,
-                began,
-                asker,
-                replies,
-                job,
-                checked,
-                ready,
-                events,
-                stop,
-                live,
-                trainee,
-                approver,
-                outcome,
-                leave,
-            },
-            inbox,
-        )
+        let tui = Self {
+            taken,
+            visit,
+            session: None,
+            model,
+            began,
+            asker,
+            replies: Replies::default(),
+            job: JoinSet::new(),
+            checked: None,
+            ready: None,
+            events: None,
+            stop: Arc::default(),
+            live: Live::default(),
+            trainee,
+            approver: None,
+            outcome,
+            leave: None,
+        };
+        (tui, inbox)
     }
 
-    async fn run(&mut self, mut inbox: UnboundedReceiver<Inner>) -> Leave {
+    pub async fn run(&mut self, mut inbox: UnboundedReceiver<Inner>) -> Leave {
         self.check();
         self.draw();
         let mut pace = Pace::new(self.began.elapsed());
@@ -262,7 +206,7 @@ impl<'t> Wizard<'t> {
         }
     }
 
-    fn inner(&mut self, inner: Inner) {
+    pub fn inner(&mut self, inner: Inner) {
         match inner {
             // The model may answer these at once, so it gets them below, when the engine is ready for that.
             Inner::Msg(Msg::Engine(Event::Asking(_) | Event::Failed(_) | Event::Finished(..))) => {}
@@ -293,12 +237,12 @@ impl<'t> Wizard<'t> {
                 self.replies.secrets.push_back(reply);
                 self.tell(Msg::Ask(ask));
             }
-            Inner::Over(outcome, summary) => self.finish(outcome, summary),
+            Inner::Over(ending) => self.finish(ending),
         }
     }
 
     /// Sends a message to the model and runs the effects.
-    fn tell(&mut self, msg: Msg) {
+    pub fn tell(&mut self, msg: Msg) {
         for effect in update(&mut self.model, msg) {
             self.effect(effect);
         }
@@ -349,7 +293,7 @@ impl<'t> Wizard<'t> {
     }
 
     /// The connections to these hosts: those that are open, if the cluster file is the same.
-    fn session_for(&self, hosts: &Hosts) -> Session {
+    pub fn session_for(&self, hosts: &Hosts) -> Session {
         let open = self.session.clone().filter(|session| session.cluster == *hosts.cluster());
         open.unwrap_or_else(|| {
             let (progress, task) = forward(&self.asker.to, connect_msg);

@@ -3,9 +3,15 @@
 
 use std::sync::Arc;
 
+use super::{
+    KindsOfPhase, Procedure, edits,
+    history::{History, Runs},
+    offer::{Next, Offer, Situation, Verdict, names},
+};
 use crate::{
-    cluster::Node,
-    engine::step::SharedStep,
+    cluster::{BackupName, Cluster, HostName, Node, backup_name},
+    engine::{CompleteAfter, Mark, Phase, SharedStep, undo::Begun},
+    inspect::{Checked, Code, Finding, Severity},
     remote::script::processes::Program,
     steps::{
         Ctx, backup, calico,
@@ -21,8 +27,161 @@ use crate::{
     },
 };
 
-/// The steps for this cluster, in the order in which they run.
-pub fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
+const PHASES: &[KindsOfPhase] = &[
+    KindsOfPhase { phase: Phase::BACKUP, kinds: &[&backup::FILES, &backup::SNAPSHOT] },
+    KindsOfPhase {
+        phase: Phase::ETCD,
+        kinds: &[
+            &host::prepare::ABOUT,
+            &etcd::install::ABOUT,
+            &etcd::certs::ABOUT,
+            &etcd::new_master_certs::ABOUT,
+            &etcd::test_tls::ABOUT,
+            &etcd::join::ABOUT,
+            &etcd::promote::ABOUT,
+            &etcd::conf::ABOUT,
+            &kubeadm::endpoint::ABOUT,
+            &etcd::remove::ABOUT,
+            &clients::kubeconfigs::ABOUT,
+            &lists::EARLY.proxies,
+            &lists::EARLY.apiserver,
+            &lists::EARLY.calico,
+            &lists::EARLY.pods,
+        ],
+    },
+    KindsOfPhase {
+        phase: Phase::KUBERNETES,
+        kinds: &[
+            &copy::packages::ABOUT,
+            &copy::trees::ABOUT,
+            &copy::addresses::ABOUT,
+            &copy::kubelet::ABOUT,
+            &kubeadm::files::ABOUT,
+        ],
+    },
+    KindsOfPhase {
+        phase: Phase::CERTIFICATE,
+        kinds: &[&control_plane::openssl::ABOUT, &control_plane::cert::ABOUT, &control_plane::rollout::ABOUT],
+    },
+    KindsOfPhase {
+        phase: Phase::START,
+        kinds: &[
+            &copy::pki::ABOUT,
+            &calico::endpoints::SECRET,
+            &calico::endpoints::ENDPOINTS,
+            &copy::start::ABOUT,
+            &node::mark::ABOUT,
+            &control_plane::token::ABOUT,
+            &calico::pods::ABOUT,
+            &kubeadm::kubelet::ABOUT,
+            &kubeadm::member::ABOUT,
+            &kubeadm::ready::ABOUT,
+        ],
+    },
+    KindsOfPhase {
+        phase: Phase::WORKERS,
+        kinds: &[
+            &clients::proxies::ABOUT,
+            &verify::ABOUT,
+            &clients::balancer::ABOUT,
+            &node::drain::ABOUT,
+            &host::retire::ABOUT,
+            &control_plane::stop::ABOUT,
+            &lists::LATE.proxies,
+            &lists::LATE.apiserver,
+            &lists::LATE.calico,
+            &lists::LATE.pods,
+            &lists::CONF,
+            &etcd::pod::ABOUT,
+        ],
+    },
+];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Masters;
+
+impl Procedure for Masters {
+    fn id(&self) -> &'static str {
+        backup_name::ADD
+    }
+
+    fn title(&self) -> &'static str {
+        trs!("Apply the cluster file")
+    }
+
+    fn phases(&self) -> &'static [KindsOfPhase] {
+        PHASES
+    }
+
+    fn steps(&self, cx: &Arc<Ctx>, _: &[Begun]) -> Vec<SharedStep> {
+        steps(cx)
+    }
+
+    /// A dead master blocks a renewal, so certificates that are still valid must not block its replacement.
+    fn severity(&self, finding: &Finding) -> Severity {
+        if finding.code == Code::CertExpiresSoon { Severity::Warn } else { finding.severity }
+    }
+
+    fn offer(&self, now: &Situation) -> Offer {
+        let is_member = |node: &Node| now.observed.member(now.cluster, node).is_some();
+        let next = Next::plan(Self);
+        let verdict = match describe(&now.cluster.resuming(), &is_member) {
+            Some(note) => Verdict::Recommended { note, next },
+            None => Verdict::Possible { note: tr!("its masters match the cluster"), next },
+        };
+        Offer { title: self.title(), verdict: now.blocked(self).or_else(|| now.stopped(self)).unwrap_or(verdict) }
+    }
+
+    fn edits(&self, now: &Situation) -> Vec<Offer> {
+        edits::all(now)
+    }
+
+    /// Their age does not matter, because the backups are from before the first change.
+    fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs> {
+        history.unfinished(new, &verify::ABOUT)
+    }
+
+    fn must_be_off(&self, Checked { cluster, observed, .. }: &Checked) -> Vec<HostName> {
+        let members = cluster.masters.remove.iter().filter(|node| observed.member(cluster, node).is_some());
+        members.map(|node| node.name.clone()).filter(|name| observed.host(name).is_none()).collect()
+    }
+
+    fn mark(&self, cx: &Ctx, _: &[Begun]) -> Option<Mark> {
+        if cx.cluster.masters.add.is_empty() {
+            return None;
+        }
+        Some(mark(cx, CompleteAfter::Step(verify::ABOUT.kind)))
+    }
+
+    fn headline(&self, cluster: &Cluster, changes: &dyn Fn(&Node) -> bool) -> String {
+        describe(cluster, changes).unwrap_or_else(|| self.title().into())
+    }
+
+    fn afterwards(&self, cluster: &Cluster, changed: &dyn Fn(&Node) -> bool) -> Vec<String> {
+        let gone = cluster.masters.remove.iter().filter(|node| changed(node));
+        gone.map(|node| tr!("Wipe {host} before you use it again: it has the cluster's keys.", host = node.name))
+            .collect()
+    }
+}
+
+/// Without this mark, the next run treats the added masters as new ones, and continues with them.
+pub(super) fn mark(cx: &Ctx, complete: CompleteAfter) -> Mark {
+    Mark { path: cx.complete_mark(), hosts: cx.with_new().map(|node| node.name.clone()).collect(), complete }
+}
+
+/// What applying a cluster file does to its masters. An entry with `remove: true` can stay in the file after its removal.
+fn describe(cluster: &Cluster, leaves: &dyn Fn(&Node) -> bool) -> Option<String> {
+    let new = names(&cluster.masters.add);
+    let old = names(cluster.masters.remove.iter().filter(|node| leaves(node)));
+    match (new.is_empty(), old.is_empty()) {
+        (true, true) => None,
+        (false, true) => Some(tr!("Add {new}", new)),
+        (true, false) => Some(tr!("Remove {old}", old)),
+        (false, false) => Some(tr!("Replace {old} with {new}", old, new)),
+    }
+}
+
+fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     let new = &cx.cluster.masters.add;
     let old = &cx.cluster.masters.remove;
     let endpoint = cx.cluster.endpoint.clone().map(|(host, port)| on_cluster(cx, SetEndpoint { host, port }));

@@ -1,7 +1,7 @@
 //! Names of backup directories, such as `banister-20261123T180000Z-add-master04+master05`. They tell which masters a
 //! procedure changes, also to a run from another machine.
 
-use std::{collections::BTreeSet, fmt};
+use std::{collections::BTreeSet, fmt, time::Duration};
 
 use super::{Cluster, HostName};
 use crate::pki::sha256_hex;
@@ -12,8 +12,11 @@ const COMPLETE: &str = ".complete";
 pub const ADD: &str = "add";
 const TIME: &str = "%Y%m%dT%H%M%SZ";
 
+/// Maximum age of a directory that a run continues with, if only its name tells about it.
+const RECENT: Duration = Duration::from_hours(24);
+
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Stamp {
+pub struct BackupName {
     pub at: jiff::Timestamp,
     /// Its id, such as [`ADD`].
     pub procedure: String,
@@ -21,7 +24,7 @@ pub struct Stamp {
     pub hosts: Vec<HostName>,
 }
 
-impl Stamp {
+impl BackupName {
     pub fn parse(name: &str) -> Option<Self> {
         let mut parts = name.strip_prefix(PREFIX)?.splitn(3, '-');
         let at = jiff::civil::DateTime::strptime(TIME, parts.next()?).ok()?.in_tz("UTC").ok()?.timestamp();
@@ -37,18 +40,27 @@ impl Stamp {
     /// Like [`Self::parse`], but also finds procedure and hosts of a name in the first released form, such as
     /// `banister-20261123T180000Z-3f9a1c`. That has only a checksum of the masters, so it needs their cluster file.
     pub fn of_cluster(name: &str, cluster: &Cluster) -> Option<Self> {
-        let stamp = Self::parse(name)?;
+        let parsed = Self::parse(name)?;
         let masters: Vec<_> = cluster.masters.target().map(|node| node.name.as_str()).collect();
         let matches = |first_new: &usize| {
             let (existing, new) = masters.split_at(*first_new);
-            sha256_hex(format!("{}+{}", existing.join(","), new.join(",")).as_bytes())[..6] == stamp.procedure
+            sha256_hex(format!("{}+{}", existing.join(","), new.join(",")).as_bytes())[..6] == parsed.procedure
         };
-        let Some(first_new) = (1..masters.len()).find(matches) else { return Some(stamp) };
+        let Some(first_new) = (1..masters.len()).find(matches) else { return Some(parsed) };
         Some(Self {
-            at: stamp.at,
+            at: parsed.at,
             procedure: ADD.into(),
             hosts: masters[first_new..].iter().map(HostName::new).collect(),
         })
+    }
+
+    /// Whether both are of the same procedure, for the same masters.
+    pub fn has_same_work(&self, other: &Self) -> bool {
+        self.procedure == other.procedure && self.hosts == other.hosts
+    }
+
+    pub fn is_recent(&self, now: jiff::Timestamp) -> bool {
+        now.duration_since(self.at).unsigned_abs() < RECENT
     }
 
     /// Directory next to the backups that marks the procedure as complete.
@@ -57,7 +69,7 @@ impl Stamp {
     }
 }
 
-impl fmt::Display for Stamp {
+impl fmt::Display for BackupName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{PREFIX}{}-{}", self.at.strftime(TIME), self.procedure)?;
         let hosts: Vec<_> = self.hosts.iter().map(HostName::as_str).collect();
@@ -66,24 +78,24 @@ impl fmt::Display for Stamp {
 }
 
 /// The latest procedure for a host, and whether it is complete. `names` are the entries of backup directories.
-pub fn latest(names: &BTreeSet<String>, host: &HostName) -> Option<(Stamp, bool)> {
-    latest_by(names, host, Stamp::parse)
+pub fn latest(names: &BTreeSet<String>, host: &HostName) -> Option<(BackupName, bool)> {
+    latest_by(names, host, BackupName::parse)
 }
 
 /// Whether the latest procedure for a master adds it, and is not complete.
 pub fn is_adding(names: &BTreeSet<String>, host: &HostName, cluster: &Cluster) -> bool {
-    let latest = latest_by(names, host, |name| Stamp::of_cluster(name, cluster));
-    latest.is_some_and(|(stamp, is_complete)| stamp.procedure == ADD && !is_complete)
+    let latest = latest_by(names, host, |name| BackupName::of_cluster(name, cluster));
+    latest.is_some_and(|(parsed, is_complete)| parsed.procedure == ADD && !is_complete)
 }
 
 fn latest_by<'a>(
     names: &'a BTreeSet<String>,
     host: &HostName,
-    parse: impl Fn(&str) -> Option<Stamp>,
-) -> Option<(Stamp, bool)> {
+    parse: impl Fn(&str) -> Option<BackupName>,
+) -> Option<(BackupName, bool)> {
     let of_mark = |n: &'a String| n.strip_suffix(COMPLETE).unwrap_or(n);
-    let stamps = names.iter().map(of_mark).filter_map(|n| Some((parse(n)?, names.contains(&Stamp::complete(n)))));
-    stamps.filter(|(s, _)| s.hosts.contains(host)).max_by_key(|(s, _)| s.at)
+    let parsed = names.iter().map(of_mark).filter_map(|n| Some((parse(n)?, names.contains(&BackupName::complete(n)))));
+    parsed.filter(|(s, _)| s.hosts.contains(host)).max_by_key(|(s, _)| s.at)
 }
 
 #[cfg(test)]
@@ -93,14 +105,14 @@ mod tests {
     #[test]
     fn a_name_tells_time_procedure_and_hosts() {
         let name = "banister-20261123T180000Z-add-master-04+m5";
-        let stamp = Stamp::parse(name).unwrap();
-        assert_eq!((stamp.procedure.as_str(), stamp.hosts.len()), ("add", 2));
-        assert_eq!(stamp.hosts[0].as_str(), "master-04");
-        assert_eq!(stamp.to_string(), name);
+        let parsed = BackupName::parse(name).unwrap();
+        assert_eq!((parsed.procedure.as_str(), parsed.hosts.len()), ("add", 2));
+        assert_eq!(parsed.hosts[0].as_str(), "master-04");
+        assert_eq!(parsed.to_string(), name);
         let renew = "banister-20261123T180000Z-renew";
-        assert_eq!(Stamp::parse(renew).unwrap().to_string(), renew);
-        for other in ["x", "banister-yesterday-add-m4", &Stamp::complete(name), &Stamp::complete(renew)] {
-            assert_eq!(Stamp::parse(other), None, "{other}");
+        assert_eq!(BackupName::parse(renew).unwrap().to_string(), renew);
+        for other in ["x", "banister-yesterday-add-m4", &BackupName::complete(name), &BackupName::complete(renew)] {
+            assert_eq!(BackupName::parse(other), None, "{other}");
         }
     }
 
@@ -119,7 +131,7 @@ mod tests {
         };
         assert_eq!(adding(&names, "c"), [false, true, true]);
         assert_eq!(adding(&names, "d"), [false; 3], "another cluster file");
-        names.insert(Stamp::complete(name));
+        names.insert(BackupName::complete(name));
         assert_eq!(adding(&names, "c"), [false; 3]);
     }
 
@@ -128,7 +140,7 @@ mod tests {
         let mut names =
             BTreeSet::from(["banister-20261121T180000Z-add-a+b", "banister-20261122T180000Z-add-a"].map(str::to_owned));
         let complete = |names: &BTreeSet<String>, host: &str| latest(names, &HostName::new(host)).map(|(_, done)| done);
-        names.insert(Stamp::complete("banister-20261122T180000Z-add-a"));
+        names.insert(BackupName::complete("banister-20261122T180000Z-add-a"));
         assert_eq!(["a", "b", "c"].map(|h| complete(&names, h)), [Some(true), Some(false), None]);
     }
 }

@@ -1,0 +1,127 @@
+//! Finds the cluster that a command names, and runs the command.
+
+use std::{path::Path, sync::Arc};
+
+use super::{approve, check, no_tui, plan, practice, replay, report};
+use crate::{
+    app::{
+        address,
+        cli::{ApplyArgs, Cli, Command, Format, OnFailure, PracticeArgs, RenewArgs, ReportArgs, UndoArgs},
+        exit::{BAD_INPUT, Code, bad_input},
+        options::{Extras, Flags},
+        session::Hosts,
+        tui::{self, Visit, welcome},
+    },
+    cluster::{Cluster, file},
+    lang,
+    procedures::{Masters, Task, Undo},
+    ui::{Place, Theme},
+};
+
+pub async fn dispatch(cli: Cli) -> Code {
+    let theme = cli.looks.theme();
+    let command = match (cli.command, cli.cluster) {
+        (Some(command), None) => command,
+        (Some(_), Some(_)) => return Err(bad_input(trs!("write the command first, then the cluster"))),
+        (None, cluster) => {
+            let has_lang = cli.lang.is_some();
+            let visit = welcome::open(cluster.map_or(Place::Start, address::place), has_lang).map_err(bad_input)?;
+            return tui::show(visit, Extras { theme, has_lang, ..Extras::default() }).await;
+        }
+    };
+    let file = match &command {
+        Command::Practice(args) => return practice::run(args, theme).await,
+        Command::Replay(args) => return replay::run(args).await,
+        Command::Approve(args) => return approve::run(args),
+        Command::Apply(ApplyArgs { file, .. })
+        | Command::Undo(UndoArgs { file, .. })
+        | Command::Renew(RenewArgs { file, .. })
+        | Command::Report(ReportArgs { file, .. })
+        | Command::Plan { file, .. }
+        | Command::Check { file, .. } => file,
+    };
+    if let Some(scenario) = practice::named(file) {
+        match &command {
+            Command::Undo(args) => return practice::run(&PracticeArgs::undo(scenario.name, args), theme).await,
+            Command::Renew(args) => return practice::renew(&scenario, args, theme).await,
+            Command::Report(args) => return practice::report(&scenario, args),
+            _ => {}
+        }
+    }
+    // JSON is never translated.
+    let json = matches!(command, Command::Check { output: Format::Json, .. });
+    if json {
+        lang::choose(lang::Lang::English);
+    }
+    let cluster = find_cluster(&command, file, json || cli.lang.is_some()).await?;
+    run_on_cluster(command, &Hosts::Real(cluster), theme).await
+}
+
+/// Reads the cluster of `file`: a cluster file, the name of a saved cluster, or the address of a master.
+async fn find_cluster(command: &Command, file: &Path, has_lang: bool) -> Result<Arc<Cluster>, u8> {
+    let saved = address::saved(file);
+    let takes_address =
+        matches!(command, Command::Check { .. } | Command::Renew(_) | Command::Undo(_) | Command::Report(_));
+    let found = if takes_address && saved.is_none() { address::find(file).await? } else { None };
+    let save = match command {
+        Command::Check { save, .. } => save.as_ref(),
+        _ => None,
+    };
+    match (found, save) {
+        (Some(cluster), Some(path)) => {
+            address::save(&cluster, path).map_err(bad_input)?;
+            Ok(cluster)
+        }
+        (Some(cluster), None) => Ok(cluster),
+        (None, Some(_)) => Err(bad_input(trs!("--save needs the address of a master, not a cluster file"))),
+        (None, None) => load(saved.as_deref().unwrap_or(file), has_lang).map_err(|errors| {
+            eprintln!("{errors}");
+            BAD_INPUT
+        }),
+    }
+}
+
+async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme) -> Code {
+    match command {
+        Command::Apply(args) => {
+            let extras = Extras { powered_off: args.powered_off, ..args.run.extras(theme) };
+            let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
+            run_steps(hosts, Task { goal: Masters.into(), stop_after: args.run.stop_after }, flags, extras).await
+        }
+        Command::Renew(args) => {
+            let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
+            run_steps(hosts, args.task(), flags, args.run.extras(theme)).await
+        }
+        Command::Undo(args) => {
+            let flags = args.no_tui.flags(OnFailure::Stop, args.take_over_lock);
+            run_steps(hosts, Task::whole(Undo), flags, Extras { theme, ..Extras::default() }).await
+        }
+        Command::Report(args) => report::print(hosts.cluster(), &args),
+        Command::Plan { stop_after, .. } => {
+            Ok(plan::plan(hosts, &Task { goal: Masters.into(), stop_after }).await.code())
+        }
+        Command::Check { output: Format::Json, fail_on, .. } => {
+            Ok(check::print_json(hosts, fail_on.into()).await.code())
+        }
+        Command::Check { fail_on, .. } => Ok(check::print(hosts, fail_on.into()).await.code()),
+        // Handled above: these commands have no cluster file.
+        Command::Practice(_) | Command::Replay(_) | Command::Approve(_) => Err(BAD_INPUT),
+    }
+}
+
+/// Reads a cluster file. It sets the language, unless `--lang` was given.
+pub fn load(path: &Path, has_lang: bool) -> Result<Arc<Cluster>, file::FileErrors> {
+    let cluster = file::load(path)?;
+    if let (false, Some(lang)) = (has_lang, cluster.lang) {
+        lang::choose(lang);
+    }
+    Ok(Arc::new(cluster))
+}
+
+/// Runs the steps: with plain output if there are flags, otherwise on the screens.
+pub async fn run_steps(hosts: &Hosts, task: Task, flags: Option<Flags>, extras: Extras) -> Code {
+    if let Some(flags) = flags {
+        return Ok(no_tui::run(hosts, &task, flags, &extras.powered_off).await.code());
+    }
+    tui::show(Visit::of(hosts.clone(), Some(task)), extras).await
+}

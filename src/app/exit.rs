@@ -1,0 +1,15 @@
+//! Exit codes of the commands.
+
+use std::fmt::Display;
+
+/// Exit code for invalid input or usage.
+pub const BAD_INPUT: u8 = 2;
+
+/// Exit code of a command. With `Err`, the error is already printed.
+pub type Code = Result<u8, u8>;
+
+/// Prints an error and returns the exit code for invalid input.
+pub fn bad_input(error: impl Display) -> u8 {
+    eprintln!("banister: {error}");
+    BAD_INPUT
+}

@@ -1,0 +1,18 @@
+//! The screens at work: the terminal, the event loop, and the tasks behind the pages.
+
+mod asked;
+mod clipboard;
+mod drill;
+mod edit;
+mod event_loop;
+mod input;
+mod live;
+pub mod screen;
+mod two_person_approval;
+mod visit;
+pub mod welcome;
+mod work;
+
+use asked::AtScreen;
+use event_loop::Inner;
+pub(super) use visit::{Visit, show};

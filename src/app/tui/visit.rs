@@ -1,0 +1,62 @@
+//! Shows the screens for one cluster after the other.
+
+use std::sync::Arc;
+
+use super::{
+    event_loop::{Leave, Tui},
+    screen::Taken,
+};
+use crate::{
+    app::{commands::no_tui::print_lines, exit::Code, options::Extras, session::Hosts},
+    procedures::Task,
+    training::drill::Drill,
+};
+
+/// What the screens show. Without hosts or an address, that is the first screen.
+#[derive(Clone, Default)]
+pub(in crate::app) struct Visit {
+    pub hosts: Option<Hosts>,
+    /// Leads to the hosts.
+    pub address: Option<String>,
+    /// Its plan opens instead of the cluster view.
+    pub task: Option<Task>,
+    pub notes: Vec<String>,
+    /// Name of the guided walk.
+    pub walk: Option<String>,
+    pub drill: Option<Arc<Drill>>,
+}
+
+impl Visit {
+    pub fn of(hosts: Hosts, task: Option<Task>) -> Self {
+        Self { hosts: Some(hosts), task, ..Self::default() }
+    }
+}
+
+/// Takes the terminal, and shows the screens.
+pub(in crate::app) async fn show(visit: Visit, extras: Extras) -> Code {
+    let otherwise = if visit.task.is_some() || visit.hosts.as_ref().is_some_and(Hosts::practice) {
+        trs!("banister needs a terminal; run it in one, or add --no-tui --auto-approve reversible|disruptive|all")
+    } else {
+        trs!("the start screen needs a terminal; run it in one, or see banister --help")
+    };
+    let taken = Taken::take(extras, visit.hosts.as_ref().map_or("", |hosts| &hosts.cluster().name), otherwise)?;
+    Ok(Box::pin(run(visit, taken)).await)
+}
+
+/// Shows the screens, then restores the terminal. Returns the exit code.
+async fn run(mut visit: Visit, mut taken: Taken) -> u8 {
+    loop {
+        let (mut tui, inbox) = Tui::new(visit, &mut taken);
+        match tui.run(inbox).await {
+            Leave::For(next) => visit = *next,
+            Leave::Quit => {
+                let outcome = tui.outcome;
+                let farewell = tui.model.farewell();
+                drop(tui);
+                taken.give_back();
+                print_lines(farewell);
+                return outcome.code();
+            }
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! Runs the actions of an approved plan.
+
+use std::time::Instant;
+
+use super::{
+    Engine,
+    attempt::{StepError, millis},
+};
+use crate::{
+    actions::{ActionError, ActionProgress, AnyAction},
+    engine::{Event, Plan, SharedStep, failure::Stuck, run_log::Record, undo},
+};
+
+/// Maximum number of output lines in a failure.
+const LAST_LINES: usize = 20;
+
+impl Engine {
+    /// Runs the actions of a plan. The inner error names the action that failed.
+    pub(super) async fn run_actions(
+        &mut self,
+        step: &SharedStep,
+        plan: &Plan,
+        output: &mut Vec<String>,
+    ) -> Result<Result<(), (String, ActionError)>, StepError> {
+        let mut stuck = Stuck::default();
+        for (index, action) in plan.actions.iter().enumerate() {
+            let doing = action.shown().line();
+            if stuck.stops(&**action) {
+                stuck.left.push(doing);
+                continue;
+            }
+            let Err(error) = self.run_action(step, &**action, index, output).await? else { continue };
+            if action.undoes().is_none() {
+                return Ok(Err((doing, error)));
+            }
+            stuck.failed(&**action, doing, error);
+        }
+        Ok(stuck.error().map_or(Ok(()), Err))
+    }
+
+    /// Runs one action of a step. Writes a record before and after it, forwards its progress as events, and keeps its
+    /// last output lines for a failure.
+    async fn run_action(
+        &mut self,
+        step: &SharedStep,
+        action: &dyn AnyAction,
+        index: usize,
+        output: &mut Vec<String>,
+    ) -> Result<Result<(), ActionError>, StepError> {
+        let id = step.id();
+        let name = step.log_name();
+        let mut safe = self.lock.still().await;
+        if safe.is_ok() && action.changes_membership() {
+            safe = self.safety_check(step).await;
+        }
+        if safe.is_ok() {
+            safe = Box::pin(self.guard.admit_action(action.impacts())).await.map_err(Into::into);
+        }
+        if safe.is_err() {
+            return Ok(safe);
+        }
+        self.log(Record::ActionIntent { step: name.clone(), act: index })?;
+        self.send(Event::ActionStarted(id.clone(), index));
+        let began = Instant::now();
+        let (cx, mut arriving) = self.context();
+        let run = async move { action.run_boxed(&cx).await };
+        let relay = async {
+            while let Some(progress) = arriving.recv().await {
+                if let ActionProgress::Line(line) = &progress {
+                    output.push(line.clone());
+                    if output.len() > LAST_LINES {
+                        output.remove(0);
+                    }
+                }
+                self.send(Event::ActionProgress(id.clone(), index, progress));
+            }
+        };
+        let (result, ()) = tokio::join!(run, relay);
+        let error = result.as_ref().err().map(ToString::to_string);
+        self.log(Record::ActionOutcome { step: name.clone(), act: index, error, milliseconds: millis(began) })?;
+        if result.is_ok() {
+            if let (Some(undo), Some(step)) = (action.undoes(), undo::undone(&name)) {
+                self.log(Record::ActionUndone { step: step.to_owned(), undo: undo.clone() })?;
+                self.undone_actions += 1;
+            }
+            self.send(Event::ActionDone(id, index, began.elapsed()));
+        }
+        Ok(result)
+    }
+}

@@ -1,0 +1,194 @@
+//! Runs the steps in their order, and asks the operator what to do after a failure.
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
+};
+
+use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
+
+use super::{
+    Mark,
+    approve::Progress,
+    attempt::{Attempt, StepEnd, StepError},
+    guarded::{RECOVERS, summary},
+};
+use crate::{
+    actions::{ActionContext, ActionError, ActionProgress, lock::Lease},
+    engine::{
+        Ending, Event, Operator, Outcome, PhasedStep, RunLog, StepId,
+        confirm::Choice,
+        event::{StepInfo, StepState},
+        failure::{failure, unsure},
+        questions::Style,
+        run_log::Record,
+        undo::{self, Begun},
+    },
+    guard::Guard,
+    remote::{
+        SharedRemote,
+        etcd::{EtcdApi, EtcdLook},
+    },
+};
+
+/// Runs steps.
+pub struct Engine {
+    pub remote: SharedRemote,
+    pub etcd: Arc<EtcdApi>,
+    pub guard: Arc<Guard>,
+    pub operator: Arc<dyn Operator>,
+    pub events: UnboundedSender<Event>,
+    pub run_log: RunLog,
+    /// Cluster lock. Acquired before the first step, released at the end.
+    pub lock: Lease,
+    /// Set on quit, SIGTERM and SIGHUP. The current step finishes, then the run stops.
+    pub stop: Arc<AtomicBool>,
+    /// Steps of earlier runs, from [`undo::begun`]. If one of them stopped halfway, an undo of the step includes its
+    /// actions.
+    pub earlier: Vec<Begun>,
+    /// Written at the end, before the lock is released.
+    pub mark: Option<Mark>,
+    /// Number of undo actions that this run has completed.
+    pub undone_actions: usize,
+}
+
+impl Engine {
+    /// Runs the steps in order.
+    pub async fn run(&mut self, steps: &[PhasedStep]) -> Ending {
+        self.run_after(0, steps).await
+    }
+
+    /// Like [`Self::run`] after a plan page, which has found this number of steps `done`. They do not delay the first question.
+    pub async fn run_after(&mut self, done: usize, steps: &[PhasedStep]) -> Ending {
+        self.send(Event::Steps(steps.iter().map(StepInfo::of).collect()));
+        // At a screen, nothing is written before the first approval, not even the lock. Another run can change the cluster
+        // until then, so all steps are checked again with the lock.
+        let mut run = Progress::new(steps, self.operator.style() == Style::Flags);
+        run.at = if run.locked { 0 } else { done };
+        let (Ok(ending) | Err(ending)) = self.run_steps(steps, &mut run).await;
+        self.write_mark(ending.outcome, steps, run.locked).await;
+        if let Err(e) = self.lock.release().await {
+            self.send(Event::Note(tr!("could not release the cluster lock ({e}); it expires by itself", e)));
+        }
+        // The outcome stays the same if this record can't be written. The exit code reports it anyway.
+        let _ = self.run_log.write(Record::End { code: ending.outcome.code(), why: ending.why.clone() });
+        self.send(Event::Finished(ending.outcome, ending.why.clone()));
+        ending
+    }
+
+    /// Runs all steps. The error is the ending of a run that ended early.
+    async fn run_steps(&mut self, steps: &[PhasedStep], run: &mut Progress<'_>) -> Result<Ending, Ending> {
+        let mut changed = 0;
+        let cluster = Record::Cluster(self.guard.identity().clone());
+        self.run_log.write(cluster).map_err(|e| Outcome::Failed.because(e.to_string()))?;
+        self.begin(steps, run.locked).await?;
+        while let Some(step) = steps.get(run.at) {
+            if self.stop.load(Ordering::SeqCst) {
+                return Err(Outcome::Stopped.because(tr!("stopped before {id}; run again to continue", id = step.id())));
+            }
+            match self.run_step(step, run).await? {
+                StepEnd::NeedsLock => {
+                    run.at = 0;
+                    run.locked = true;
+                    self.begin(steps, true).await?;
+                }
+                end => {
+                    changed += usize::from(matches!(end, StepEnd::Done));
+                    run.at += 1;
+                }
+            }
+        }
+        if let Err(error) = self.check_ending(RECOVERS).await {
+            return Err(self.report_refusal(&error).because(tr!("all steps ran, but {why}", why = summary(&error))));
+        }
+        let why = if steps.is_empty() {
+            trs!("nothing to do").into()
+        } else if changed == 0 {
+            tr!("nothing to do: the only step was done already"
+                | "nothing to do: all {n} steps were done already" % steps.len())
+        } else {
+            tr!("{changed} of {steps} steps ran, the others were done already", changed, steps = steps.len())
+        };
+        Ok(Outcome::Done.because(why))
+    }
+
+    /// Runs one step, and repeats it as often as the operator chooses to retry.
+    async fn run_step(&mut self, step: &PhasedStep, run: &mut Progress<'_>) -> Result<StepEnd, Ending> {
+        let id = step.id();
+        let mut attempt = Attempt::new(Vec::new());
+        loop {
+            self.state(&id, StepState::Probing);
+            let (doing, error, begun) = match self.attempt(step, &mut attempt, run).await {
+                Ok(StepEnd::Stopped) => {
+                    self.state(&id, StepState::Waiting);
+                    return Err(Outcome::Stopped.because(tr!("stopped at {id}; run again to continue", id)));
+                }
+                Ok(end) => return Ok(end),
+                Err(StepError::RunLog(e)) => return Err(Outcome::Failed.because(e.to_string())),
+                Err(StepError::Failed { doing, error, begun }) => (doing, error, begun),
+            };
+            self.state(&id, StepState::Failed(error.to_string()));
+            // The operator did not approve the later steps for this case.
+            run.approved.clear();
+            let Attempt { undo, output, .. } = attempt;
+            let begun = begun || !undo.is_empty();
+            let undo_step = undo::of_failed(step, undo.clone(), &EtcdLook::from(self.etcd.clone()));
+            // If another run holds the lock now, an undo would interfere with it.
+            let against = match &error {
+                ActionError::Lock(why) => Some(why.clone()),
+                _ if undo.is_empty() => None,
+                _ => self.against(&undo_step).await,
+            };
+            let failure = failure(step, doing, &error, begun, &undo, against.as_deref(), output);
+            self.send(Event::Failed(failure.clone()));
+            let undoable = failure.undo.is_some();
+            match self.operator.failed(failure).await {
+                Choice::Retry => self.wait_until_idle(unsure(&error).into_iter().collect()).await,
+                Choice::Undo if undoable => {
+                    let outcome = if error.is_refusal() { Outcome::Refused } else { Outcome::Failed };
+                    return Err(outcome.because(self.undo(&undo_step).await));
+                }
+                Choice::Skip if step.skippable() => {
+                    self.state(&id, StepState::Skipped);
+                    self.send(Event::Note(tr!("{id} was skipped; run again to do it later", id)));
+                    return Ok(StepEnd::AlreadyDone);
+                }
+                Choice::Undo | Choice::Skip | Choice::Stop => {
+                    let refused = matches!(error, ActionError::Blocked(_));
+                    let outcome = if refused { Outcome::Refused } else { Outcome::Failed };
+                    let how = if begun { trs!("stopped halfway") } else { trs!("changed nothing") };
+                    let why = tr!("{id} {how}: {error}; fix this, then run again", id, how, error);
+                    return Err(outcome.because(why));
+                }
+            }
+            attempt = Attempt::new(undo);
+        }
+    }
+
+    /// Context for actions, and the receiver of their progress.
+    pub(super) fn context(&self) -> (ActionContext, UnboundedReceiver<ActionProgress>) {
+        let (progress, arriving) = mpsc::unbounded_channel();
+        let cx =
+            ActionContext::new(self.remote.clone(), self.guard.clone(), self.etcd.clone(), self.lock.clone(), progress);
+        (cx, arriving)
+    }
+
+    pub(super) fn log(&mut self, record: Record) -> Result<(), StepError> {
+        self.run_log.write(record).map_err(StepError::RunLog)
+    }
+
+    pub(super) fn state(&self, id: &StepId, state: StepState) {
+        self.send(Event::State(id.clone(), state));
+    }
+
+    pub(super) fn send(&self, event: Event) {
+        match &event {
+            Event::State(step, state) => tracing::debug!(%step, ?state),
+            Event::ActionStarted(step, action) => tracing::debug!(%step, action, "started"),
+            Event::Finished(outcome, why) => tracing::debug!(?outcome, why, "finished"),
+            _ => {}
+        }
+        // A closed screen must not stop the run halfway.
+        let _ = self.events.send(event);
+    }
+}

@@ -1,0 +1,13 @@
+//! Runs each step: probe, preview, safety check, confirmation, actions and verification.
+
+mod actions;
+mod approve;
+mod attempt;
+mod begin;
+mod engine;
+mod failed;
+mod guarded;
+mod mark;
+
+pub use engine::Engine;
+pub use mark::{CompleteAfter, Mark};

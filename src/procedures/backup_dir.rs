@@ -1,0 +1,19 @@
+//! Chooses the backup directory. All runs of a procedure share one, so that its backups are from before the first change.
+
+use crate::{
+    cluster::{BackupName, Cluster, backup_name},
+    remote::Reader,
+};
+
+/// The directory that another machine has begun recently for the same work, or else the `new` one.
+pub(super) async fn choose(new: BackupName, cluster: &Cluster, remote: &Reader) -> BackupName {
+    for master in &cluster.masters.keep {
+        let Ok(names) = remote.on(&master.name).names(&cluster.backup_dir).await else { continue };
+        let names = names.into_iter().collect();
+        return match new.hosts.first().and_then(|host| backup_name::latest(&names, host)) {
+            Some((begun, false)) if begun.has_same_work(&new) && begun.is_recent(new.at) => begun,
+            _ => new,
+        };
+    }
+    new
+}

@@ -1,0 +1,60 @@
+//! The list of all procedures.
+
+use std::ops::Deref;
+
+use super::Procedure;
+use crate::cluster::BackupName;
+
+macro_rules! procedures {
+    ($($name:ident,)*) => {
+        /// A procedure with its options, as plain data for the screens.
+        #[derive(Debug, Clone, PartialEq, Eq)]
+        pub enum Goal {
+            $($name(super::$name),)*
+        }
+
+        impl Goal {
+            /// Each procedure with its default options.
+            pub fn all() -> Vec<Self> {
+                vec![$(Self::$name(Default::default()),)*]
+            }
+        }
+
+        impl Deref for Goal {
+            type Target = dyn Procedure;
+
+            fn deref(&self) -> &Self::Target {
+                match self {
+                    $(Self::$name(procedure) => procedure,)*
+                }
+            }
+        }
+
+        $(impl From<super::$name> for Goal {
+            fn from(procedure: super::$name) -> Self {
+                Self::$name(procedure)
+            }
+        })*
+    };
+}
+
+// In the order of the menu.
+procedures! {
+    Renew,
+    Undo,
+    Masters,
+}
+
+impl Goal {
+    /// The procedure that has created a backup directory.
+    pub(super) fn of_backup(name: &str) -> Self {
+        let id = BackupName::parse(name).map(|name| name.procedure);
+        Self::all().into_iter().find(|goal| Some(goal.id()) == id.as_deref()).unwrap_or_default()
+    }
+}
+
+impl Default for Goal {
+    fn default() -> Self {
+        super::Masters.into()
+    }
+}

@@ -1,0 +1,92 @@
+use super::*;
+use crate::{
+    actions::UndoAction,
+    cluster::HostName,
+    engine::{Risk, RunLog},
+    procedures::RunLogDir,
+    remote::Do,
+    steps::verify,
+};
+
+fn intent(step: &str) -> Record {
+    Record::Intent {
+        step: step.into(),
+        risk: Risk::Reversible,
+        confirmed_by: "operator".into(),
+        actions: Vec::new(),
+        undo: vec![UndoAction::run(&HostName::new("m2"), Do::DaemonReload)],
+        changes: Vec::new(),
+    }
+}
+
+fn write(dir: &Path, day: u8, stamp: &str, records: Vec<Record>) {
+    let mut run_log = RunLog::create(&dir.join(format!("202611{day}T180000.000Z-1.jsonl"))).unwrap();
+    let run = Record::Run {
+        cluster: "c".into(),
+        file: "c.yaml".into(),
+        operator: "ops@jump".into(),
+        banister: "0".into(),
+        stamp: stamp.into(),
+    };
+    for record in std::iter::once(run).chain(records) {
+        run_log.write(record).unwrap();
+    }
+}
+
+#[test]
+fn the_report_has_every_change_of_its_cluster_and_none_of_another() {
+    let dir = tempfile::tempdir().unwrap();
+    let of = |ca: &str, address: &str| {
+        let hosts = [("m1".to_owned(), address.parse().unwrap())].into();
+        Record::Cluster(Identity { ca: [ca.to_owned()].into(), etcd: None, hosts })
+    };
+    write(dir.path(), 10, "in-an-old-format", vec![intent("etcd.host@m2")]);
+    write(dir.path(), 11, "replace", vec![of("ours", "10.0.0.9"), intent("master.remove@m3")]);
+    write(dir.path(), 12, "renew", vec![of("ours", "10.0.0.1"), intent("certs.renew")]);
+    write(dir.path(), 13, "elsewhere", vec![of("theirs", "10.9.0.1"), intent("etcd.host@m7")]);
+    let text = "cluster: c\nmasters: [{name: m1, address: 10.0.0.1}]\n";
+    let cluster = crate::cluster::file::parse(text, Path::new("c.yaml"), None).unwrap();
+    let report = report(&RunLogDir(dir.path().into()), &cluster, Path::new("backups")).unwrap().unwrap();
+    let steps: Vec<_> = report.runs.iter().flat_map(|run| &run.steps).map(|step| step.step.as_str()).collect();
+    assert_eq!(steps, ["etcd.host@m2", "master.remove@m3", "certs.renew"]);
+    assert_eq!((report.stamp.as_str(), report.undo.len()), ("renew", 1));
+    let markdown = report.markdown();
+    assert!(["`replace`", "### master.remove@m3", "`renew`"].iter().all(|text| markdown.contains(text)), "{markdown}");
+}
+
+#[test]
+fn a_later_run_hides_nothing_that_can_be_undone() {
+    let dir = tempfile::tempdir().unwrap();
+    let latest = || {
+        let mut all = read_runs(&RunLogDir(dir.path().into()), Path::new("/root/backup")).unwrap();
+        latest_in(&all).map(|at| all.remove(at))
+    };
+    assert!(latest().is_none());
+    write(dir.path(), 10, "old", vec![intent("etcd.host@m2"), intent("etcd.install@m2")]);
+    write(dir.path(), 12, "new", Vec::new());
+    let runs = latest().unwrap();
+    assert_eq!((&*runs.backup_name, runs.begun().len()), ("old", 2));
+    write(dir.path(), 13, "newest", vec![intent("backup.files")]);
+    assert_eq!(latest().unwrap().backup_name, "old", "a backup is never undone");
+    write(dir.path(), 14, "other", vec![intent("etcd.host@m3")]);
+    assert_eq!(latest().unwrap().backup_name, "other");
+}
+
+#[test]
+fn masters_that_were_begun_keep_their_directory_until_the_end() {
+    let continues = |name: &str, records: Vec<Record>| {
+        let lines = records.into_iter().map(|record| Line { v: 3, at: "t".into(), record }).collect();
+        let new = BackupName::parse("banister-20261210T180000Z-add-m2").unwrap();
+        Runs { backup_name: name.into(), identity: None, lines }.is_unfinished(
+            &new,
+            &verify::ABOUT,
+            &Cluster::default(),
+        )
+    };
+    let name = "banister-20261110T180000Z-add-m2";
+    assert!(continues(name, vec![intent("etcd.host@m2")]));
+    assert!(!continues("banister-20261110T180000Z-add-m3", vec![intent("etcd.host@m2")]), "other masters");
+    assert!(!continues(name, vec![intent("backup.files")]), "nothing was changed");
+    let ended = Record::Found { step: "verify.final".into(), seen: "all".into() };
+    assert!(!continues(name, vec![intent("etcd.host@m2"), ended]));
+}

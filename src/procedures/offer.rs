@@ -1,0 +1,146 @@
+//! What is possible now, and why not: the menu of the cluster view, and `actions` in the JSON of a check.
+
+use serde_json::{Value, json};
+
+use super::{Goal, Procedure, history::Summary};
+use crate::{
+    cluster::{Cluster, HostName, Node, file::Edit},
+    inspect::{Finding, Observed, Severity},
+    remote::clean,
+};
+
+/// What an offer depends on.
+pub struct Situation<'a> {
+    pub cluster: &'a Cluster,
+    pub observed: &'a Observed,
+    pub history: &'a Summary,
+    /// In seconds since the epoch.
+    pub time: i64,
+}
+
+/// A line of the menu.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Offer {
+    pub title: &'static str,
+    pub verdict: Verdict,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Verdict {
+    Recommended {
+        note: String,
+        next: Next,
+    },
+    Possible {
+        note: String,
+        next: Next,
+    },
+    /// By this finding of the preflight check.
+    Blocked(Box<Finding>),
+    /// Not possible or not needed, for this reason.
+    No(String),
+}
+
+/// What follows when the operator chooses an offer.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Next {
+    Plan(Intent),
+    /// The operator types names and addresses.
+    AskNewMasters {
+        replacing: Option<HostName>,
+    },
+    /// The operator chooses a host.
+    AskHost(Vec<HostChoice>),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HostChoice {
+    pub node: Node,
+    pub next: Next,
+}
+
+/// A procedure to plan, with its change of the cluster file.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Intent {
+    pub goal: Goal,
+    pub edit: Edit,
+}
+
+impl Intent {
+    /// With the cluster file as it is.
+    pub fn of(goal: impl Into<Goal>) -> Self {
+        Self { goal: goal.into(), edit: Edit::default() }
+    }
+}
+
+impl Offer {
+    /// `None` if it is not possible.
+    pub fn next(&self) -> Option<&Next> {
+        match &self.verdict {
+            Verdict::Recommended { next, .. } | Verdict::Possible { next, .. } => Some(next),
+            Verdict::Blocked(_) | Verdict::No(_) => None,
+        }
+    }
+}
+
+impl Next {
+    pub(super) fn plan(goal: impl Into<Goal>) -> Self {
+        Self::Plan(Intent::of(goal))
+    }
+}
+
+impl Situation<'_> {
+    /// The edits of the cluster file, then the procedures.
+    pub fn menu(&self) -> Vec<Offer> {
+        let goals = Goal::all();
+        let edits = goals.iter().flat_map(|goal| goal.edits(self));
+        edits.chain(goals.iter().map(|goal| goal.offer(self))).collect()
+    }
+
+    /// One object for each procedure, sorted by its id.
+    pub fn as_json(&self) -> Vec<Value> {
+        let mut goals = Goal::all();
+        goals.sort_by_key(|goal| goal.id());
+        let action = |goal: &Goal| {
+            let why = match goal.offer(self).verdict {
+                Verdict::Recommended { .. } | Verdict::Possible { .. } => None,
+                Verdict::Blocked(finding) => Some(clean::text(&finding.what)),
+                Verdict::No(why) => Some(clean::text(&why)),
+            };
+            json!({ "id": goal.id(), "possible": why.is_none(), "why": why })
+        };
+        goals.iter().map(action).collect()
+    }
+
+    /// Members whose host and etcd do not answer.
+    pub(super) fn dead(&self) -> Vec<&Node> {
+        let is_dead = |node: &&Node| {
+            let member = self.observed.member(self.cluster, node);
+            self.observed.host(&node.name).is_none() && member.is_some_and(|member| !member.healthy())
+        };
+        self.cluster.masters.keep.iter().chain(&self.cluster.masters.remove).filter(is_dead).collect()
+    }
+
+    /// The verdict if a master is dead.
+    pub(super) fn blocked_by_dead(&self) -> Option<Verdict> {
+        let dead = self.dead();
+        Some(Verdict::No(tr!("blocked: start or replace {host} first", host = dead.first()?.name)))
+    }
+
+    /// The verdict if a finding is a blocker for this procedure.
+    pub(super) fn blocked(&self, procedure: &dyn Procedure) -> Option<Verdict> {
+        let first = self.observed.findings.iter().find(|finding| procedure.severity(finding) == Severity::Block)?;
+        Some(Verdict::Blocked(Box::new(first.clone())))
+    }
+
+    /// The verdict if the last run was one of this procedure, and has ended early.
+    pub(super) fn stopped(&self, procedure: &dyn Procedure) -> Option<Verdict> {
+        let stopped = self.history.stopped.as_ref().filter(|stopped| stopped.goal.id() == procedure.id())?;
+        Some(Verdict::Recommended { note: tr!("continue the stopped run"), next: Next::plan(stopped.goal.clone()) })
+    }
+}
+
+/// Names of hosts, with commas.
+pub(super) fn names<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> String {
+    nodes.into_iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,108 @@
+//! What each procedure decides for itself.
+
+use std::{cmp::Reverse, sync::Arc};
+
+use super::{
+    KindsOfPhase,
+    history::{History, Runs},
+    offer::{Offer, Situation},
+};
+use crate::{
+    cluster::{BackupName, Cluster, HostName, Node},
+    engine::{Mark, Phase, SharedStep, undo::Begun},
+    inspect::{Checked, Finding, Severity},
+    steps::Ctx,
+};
+
+/// Something that banister can do to a cluster.
+pub trait Procedure: Send + Sync {
+    /// Its name in backup directories and in JSON.
+    fn id(&self) -> &'static str;
+
+    /// Its name on the screens.
+    fn title(&self) -> &'static str;
+
+    /// Its phases, each with its kinds of steps. A kind stays here as long as a stored run log can name it.
+    fn phases(&self) -> &'static [KindsOfPhase];
+
+    /// The steps for this cluster, in the order in which they run. Finished ones are included: each step recognizes that
+    /// itself. `earlier` are the steps of the runs that this one continues.
+    fn steps(&self, cx: &Arc<Ctx>, earlier: &[Begun]) -> Vec<SharedStep>;
+
+    /// How severe a finding of the preflight check is for it.
+    fn severity(&self, finding: &Finding) -> Severity;
+
+    /// Whether it is possible now, for the menu and for JSON. The plan and the safety checks decide in the end.
+    fn offer(&self, now: &Situation) -> Offer;
+
+    /// The earlier runs that a run continues. They share one backup directory.
+    fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs>;
+
+    /// The masters that it works on, from those that the preflight check has found.
+    fn cluster(&self, checked: &Cluster) -> Cluster {
+        checked.resuming()
+    }
+
+    /// Name of the backup directory, if a run that begins `now` continues no other.
+    fn backup_name(&self, cluster: &Cluster, now: jiff::Timestamp) -> BackupName {
+        let hosts = cluster.masters.add.iter().map(|node| node.name.clone()).collect();
+        BackupName { at: now, procedure: self.id().into(), hosts }
+    }
+
+    /// The hosts that get the cluster lock, sorted by address. More than half of them must answer.
+    fn lock_hosts(&self, cx: &Ctx) -> Vec<HostName> {
+        cx.cluster.by_address().map(|node| node.name.clone()).collect()
+    }
+
+    /// The hosts that do not answer, and that the operator must have powered off.
+    fn must_be_off(&self, _: &Checked) -> Vec<HostName> {
+        Vec::new()
+    }
+
+    /// The mark that tells other machines whether it is complete, if it needs one.
+    fn mark(&self, _: &Ctx, _earlier: &[Begun]) -> Option<Mark> {
+        None
+    }
+
+    /// Phase of one of its steps. `None` if [`Self::phases`] lacks the kind.
+    fn phase_of(&self, _: &Ctx, kind: &str) -> Option<Phase> {
+        KindsOfPhase::find(self.phases(), kind)
+    }
+
+    /// Whether its steps reverse those of other runs.
+    fn is_undo(&self) -> bool {
+        false
+    }
+
+    /// Lines of the menu that edit the cluster file, and then plan this procedure.
+    fn edits(&self, _: &Situation) -> Vec<Offer> {
+        Vec::new()
+    }
+
+    /// Whether it is the fix of a finding. Then its plan page shows no other.
+    fn fixes(&self, _: &Finding) -> bool {
+        false
+    }
+
+    /// Title of a plan that `changes` these hosts.
+    fn headline(&self, _: &Cluster, _changes: &dyn Fn(&Node) -> bool) -> String {
+        self.title().into()
+    }
+
+    /// What the operator must do after a successful run that has `changed` these hosts.
+    fn afterwards(&self, _: &Cluster, _changed: &dyn Fn(&Node) -> bool) -> Vec<String> {
+        Vec::new()
+    }
+}
+
+impl dyn Procedure {
+    /// Gives each finding the severity that it has for this procedure. The worst come first.
+    pub fn judge(&self, mut checked: Checked) -> Checked {
+        let findings = &mut Arc::make_mut(&mut checked.observed).findings;
+        for finding in &mut *findings {
+            finding.severity = self.severity(finding);
+        }
+        findings.sort_by_key(|finding| Reverse(finding.severity));
+        checked
+    }
+}

@@ -1,0 +1,188 @@
+//! Makes a run of a procedure. The screens, `--no-tui`, `banister plan` and the tests all use it.
+
+use std::{
+    path::PathBuf,
+    sync::{Arc, atomic::AtomicBool},
+};
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::{
+    Goal, RunLogs, backup_dir,
+    history::{History, Runs},
+};
+use crate::{
+    actions::{Lease, lock::Claim},
+    engine::{
+        Engine, Event, Operator, Phase, PhasedStep, RunLog, SharedStep, ledger, phase::up_to, run_log::Record,
+        undo::Begun,
+    },
+    guard::{Guard, Identity, Ledger},
+    inspect::{Checked, Finding, Observed, Severity},
+    remote::{Reader, SharedRemote, clean, etcd::EtcdApi},
+    steps::Ctx,
+};
+
+/// What a command is to do.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Task {
+    pub goal: Goal,
+    /// Last phase to run. `None` means all.
+    pub stop_after: Option<Phase>,
+}
+
+impl Task {
+    /// All phases of a procedure.
+    pub fn whole(goal: impl Into<Goal>) -> Self {
+        Self { goal: goal.into(), stop_after: None }
+    }
+}
+
+/// What a run uses on the operator's machine.
+#[derive(Clone)]
+pub struct Workplace {
+    pub remote: SharedRemote,
+    pub run_logs: Arc<dyn RunLogs>,
+    /// Directory for fetched backups.
+    pub backups: PathBuf,
+    /// The time in the names of backup directories and run logs, if not the current one.
+    pub date: Option<jiff::Timestamp>,
+}
+
+impl Workplace {
+    fn now(&self) -> jiff::Timestamp {
+        self.date.unwrap_or_else(jiff::Timestamp::now)
+    }
+}
+
+/// The steps of a task, and what the engine needs to run them.
+#[derive(Clone)]
+pub struct Prepared {
+    pub cx: Arc<Ctx>,
+    pub steps: Vec<PhasedStep>,
+    goal: Goal,
+    workplace: Workplace,
+    identity: Identity,
+    /// Of the runs that this one continues.
+    ledger: Ledger,
+    earlier: Vec<Begun>,
+}
+
+/// Creates the steps of a task from the results of the preflight check. Changes nothing.
+pub async fn prepare(task: &Task, checked: &Checked, workplace: Workplace) -> Result<Prepared, String> {
+    let procedure = &task.goal;
+    let cluster = Arc::new(procedure.cluster(&checked.cluster));
+    let etcd = checked.etcd.clone().ok_or_else(|| checked.observed.etcd.clone().err().unwrap_or_default())?;
+    if cluster.masters.keep.is_empty() {
+        return Err(trs!("no master in the cluster file is part of this cluster").into());
+    }
+    let remote = Reader::new(workplace.remote.clone());
+    let identity = Identity::read(&checked.cluster, &checked.observed, &remote).await;
+    let history = History::read(&*workplace.run_logs, &cluster, &identity, &remote).await?;
+    let new = procedure.backup_name(&cluster, workplace.now());
+    let backup_name = match procedure.continues(&history, &new) {
+        Some(runs) => runs.backup_name.clone(),
+        None => backup_dir::choose(new, &cluster, &remote).await.to_string(),
+    };
+
+    // The guard refuses an undo with another cluster's run logs, and says why.
+    let mistaken = if procedure.is_undo() { history.mistaken() } else { None };
+    let runs = mistaken.map(|foreign| &foreign.runs).or(history.with_backup(&backup_name));
+    let mut ledger = runs.map(|runs| ledger(&runs.lines)).unwrap_or_default();
+    if let Some(foreign) = mistaken {
+        ledger.is_foreign(foreign.why.clone());
+    }
+    let earlier = runs.map(Runs::begun).unwrap_or_default();
+
+    let cx = Arc::new(Ctx {
+        cluster,
+        remote,
+        etcd,
+        observed: checked.observed.clone(),
+        backup_name,
+        local_dir: workplace.backups.clone(),
+        renew_within: None,
+    });
+    let steps = in_phases(task, &cx, procedure.steps(&cx, &earlier))?;
+    Ok(Prepared { cx, steps, goal: procedure.clone(), workplace, identity, ledger, earlier })
+}
+
+/// Gives each step its phase, and leaves out those after the last phase of the task.
+fn in_phases(task: &Task, cx: &Ctx, steps: Vec<SharedStep>) -> Result<Vec<PhasedStep>, String> {
+    let with_phase = |step: SharedStep| match task.goal.phase_of(cx, step.about().kind) {
+        Some(phase) => Ok(PhasedStep { phase, step }),
+        None => Err(tr!("step {id} has no phase; this is a bug in banister", id = step.id())),
+    };
+    let all = steps.into_iter().map(with_phase).collect::<Result<Vec<_>, _>>()?;
+    Ok(match task.stop_after {
+        Some(last) => up_to(&all, last).to_vec(),
+        None => all,
+    })
+}
+
+impl Prepared {
+    /// Starts the run log, and creates the engine for [`Self::steps`].
+    pub fn engine(
+        &self,
+        operator: Arc<dyn Operator>,
+        events: UnboundedSender<Event>,
+        stop: Arc<AtomicBool>,
+    ) -> Result<Engine, String> {
+        let cx = &self.cx;
+        let remote = &self.workplace.remote;
+        let name = format!("{}-{}.jsonl", self.workplace.now().strftime("%Y%m%dT%H%M%S%.3fZ"), std::process::id());
+        let run = format!("{} {name}", cx.cluster.name);
+        let claim = |host| Claim::new(remote.clone(), host, &operator_name(), &run);
+        Ok(Engine {
+            remote: remote.clone(),
+            etcd: Arc::new(EtcdApi::new(remote.clone(), cx.etcd.access().clone())),
+            guard: Arc::new(Guard::new(cx.site(self.identity.clone()), self.ledger.clone())),
+            operator,
+            events,
+            run_log: self.start_run_log(&name)?,
+            lock: Lease::of(self.goal.lock_hosts(cx).into_iter().map(claim)),
+            stop,
+            earlier: self.earlier.clone(),
+            mark: self.goal.mark(cx, &self.earlier),
+            undone_actions: 0,
+        })
+    }
+
+    fn start_run_log(&self, name: &str) -> Result<RunLog, String> {
+        let cluster = &self.cx.cluster;
+        let run = Record::Run {
+            cluster: cluster.name.clone(),
+            // An absolute path, so that the file is found from any directory.
+            file: std::path::absolute(&cluster.path).unwrap_or_else(|_| cluster.path.clone()),
+            operator: operator_name(),
+            banister: env!("CARGO_PKG_VERSION").into(),
+            stamp: self.cx.backup_name.clone(),
+        };
+        let mut run_log = self.workplace.run_logs.create(name)?;
+        for record in [run, preflight_record(&self.cx.observed)] {
+            run_log.write(record).map_err(|e| e.to_string())?;
+        }
+        Ok(run_log)
+    }
+}
+
+fn preflight_record(observed: &Observed) -> Record {
+    let etcd = match &observed.etcd {
+        Ok(membership) => membership.voters().sentence(),
+        Err(why) => why.clone(),
+    };
+    let word = |severity| match severity {
+        Severity::Block => "blocking",
+        Severity::Warn => "warning",
+        Severity::Info => "note",
+    };
+    let line = |finding: &Finding| format!("{}: {}", word(finding.severity), finding.headline());
+    Record::Preflight { etcd: clean::line(&etcd), findings: observed.findings.iter().map(line).collect() }
+}
+
+/// `user@host` of the operator's machine.
+pub fn operator_name() -> String {
+    let user = std::env::var("SUDO_USER").or_else(|_| std::env::var("USER")).unwrap_or_else(|_| "unknown".into());
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    clean::line(&format!("{user}@{}", host.trim()))
+}

@@ -1,0 +1,35 @@
+//! Where the run logs of a cluster are kept.
+
+use std::{io::ErrorKind, path::PathBuf};
+
+use crate::engine::{RunLog, run_log::Line};
+
+/// The run logs under the name of one cluster.
+pub trait RunLogs: Send + Sync {
+    /// The lines of each run, oldest first. Fails if a run log cannot be read: its steps would be missing.
+    fn read(&self) -> Result<Vec<Vec<Line>>, String>;
+
+    fn create(&self, name: &str) -> Result<RunLog, String>;
+}
+
+/// A directory with one file for each run.
+#[derive(Debug, Clone)]
+pub struct RunLogDir(pub PathBuf);
+
+impl RunLogs for RunLogDir {
+    fn read(&self) -> Result<Vec<Vec<Line>>, String> {
+        let mut files: Vec<PathBuf> = match std::fs::read_dir(&self.0) {
+            Ok(entries) => entries.flatten().map(|entry| entry.path()).collect(),
+            Err(e) if e.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+            Err(e) => return Err(tr!("cannot read {dir}: {e}; fix this, then run again", dir = self.0.display(), e)),
+        };
+        files.retain(|file| file.extension().is_some_and(|extension| extension == "jsonl"));
+        // File names start with the time of the run.
+        files.sort();
+        files.iter().map(|file| RunLog::read(file).map_err(|e| e.to_string())).collect()
+    }
+
+    fn create(&self, name: &str) -> Result<RunLog, String> {
+        RunLog::create(&self.0.join(name)).map_err(|e| e.to_string())
+    }
+}

@@ -1,0 +1,102 @@
+//! Undoes the latest runs that changed something, from their run logs.
+
+use std::sync::Arc;
+
+use super::{
+    Goal, KindsOfPhase, Masters, Procedure, catalog,
+    history::{History, Runs},
+    offer::{Next, Offer, Situation, Verdict},
+};
+use crate::{
+    cluster::{BackupName, Cluster, HostName},
+    engine::{
+        CompleteAfter, Mark, Phase, SharedStep,
+        undo::{self, Begun},
+    },
+    inspect::{Finding, Severity},
+    steps::Ctx,
+};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Undo;
+
+impl Procedure for Undo {
+    fn id(&self) -> &'static str {
+        "undo"
+    }
+
+    fn title(&self) -> &'static str {
+        trs!("Undo the last change")
+    }
+
+    fn is_undo(&self) -> bool {
+        true
+    }
+
+    fn phases(&self) -> &'static [KindsOfPhase] {
+        &[]
+    }
+
+    /// The phase that the step had in its own procedure.
+    fn phase_of(&self, cx: &Ctx, kind: &str) -> Option<Phase> {
+        KindsOfPhase::find(Goal::of_backup(&cx.backup_name).phases(), kind).or_else(|| catalog::phase(kind))
+    }
+
+    fn steps(&self, cx: &Arc<Ctx>, earlier: &[Begun]) -> Vec<SharedStep> {
+        undo::steps(&through_current_master(cx, earlier.to_vec()), &cx.etcd, catalog::about)
+    }
+
+    /// No finding blocks an undo, because that can fix the cluster.
+    fn severity(&self, finding: &Finding) -> Severity {
+        finding.severity.min(Severity::Warn)
+    }
+
+    fn offer(&self, now: &Situation) -> Offer {
+        let verdict = now.stopped(self).unwrap_or_else(|| match now.history.undoable {
+            0 => Verdict::No(tr!("nothing to undo")),
+            steps => Verdict::Possible { note: tr!("{n} step" | "{n} steps" % steps), next: Next::plan(Self) },
+        });
+        Offer { title: self.title(), verdict }
+    }
+
+    fn continues<'h>(&self, history: &'h History, _: &BackupName) -> Option<&'h Runs> {
+        history.latest()
+    }
+
+    /// Without run logs, an undo has no steps and creates no directory.
+    fn backup_name(&self, cluster: &Cluster, now: jiff::Timestamp) -> BackupName {
+        Masters.backup_name(cluster, now)
+    }
+
+    /// An undo must work when the masters that it removes are down.
+    fn lock_hosts(&self, cx: &Ctx) -> Vec<HostName> {
+        let added = added_masters(cx);
+        cx.cluster.by_address().map(|node| node.name.clone()).filter(|name| !added.contains(name)).collect()
+    }
+
+    /// After a whole undo, the next run must not continue with the added masters. After half of one, it must.
+    fn mark(&self, cx: &Ctx, earlier: &[Begun]) -> Option<Mark> {
+        if added_masters(cx).is_empty() {
+            return None;
+        }
+        let actions = earlier.iter().map(|step| step.undo.len()).sum();
+        Some(super::masters::mark(cx, CompleteAfter::UndoActions(actions)))
+    }
+}
+
+/// The masters that the runs to undo have added.
+fn added_masters(cx: &Ctx) -> Vec<HostName> {
+    BackupName::of_cluster(&cx.backup_name, &cx.cluster).map(|name| name.hosts).unwrap_or_default()
+}
+
+/// Makes an undo use a master that answers, where the one in its run log has died or left since.
+fn through_current_master(cx: &Ctx, mut begun: Vec<Begun>) -> Vec<Begun> {
+    let added = added_masters(cx);
+    let Some(current) = cx.answering().find(|master| !added.contains(&master.name)) else { return begun };
+    for action in begun.iter_mut().flat_map(|step| &mut step.undo) {
+        if cx.answering().all(|master| master.name != action.host()) {
+            *action = action.clone().through(&cx.api_at(current));
+        }
+    }
+    begun
+}
