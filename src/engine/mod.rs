@@ -4,6 +4,7 @@
 pub mod approval;
 mod changes;
 pub mod confirm;
+mod edit;
 pub mod event;
 mod failure;
 mod ledger;
@@ -18,6 +19,7 @@ pub mod texts;
 pub mod undo;
 
 pub use confirm::{Confirmed, Operator};
+pub use edit::Edit;
 pub use event::{Ending, Event, Outcome};
 pub use ledger::ledger;
 pub use phase::{Phase, PhasedStep};

@@ -19,7 +19,7 @@ use crate::{
     },
     cluster::{HostName, Voters},
     pki::SanDiff,
-    remote::{Content, Do, FileState, Op, Put, op::sha256_hex},
+    remote::{Do, Op, op::sha256_hex},
 };
 
 /// Actions of a step and how to undo them. `view` is built from the same actions, so the screen shows exactly these.
@@ -117,24 +117,6 @@ impl Plan {
     /// Adds a remark for the operator.
     pub fn note(&mut self, text: impl Into<String>) {
         self.view.notes.push(text.into());
-    }
-
-    /// Writes a new text to an existing file: adds the action, its undo and its diff. `file` has the current mode and
-    /// owner, which stay.
-    pub fn edit_file(&mut self, host: &HostName, file: &FileState, before: String, after: String, backup: PathBuf) {
-        let content = Content::Text(after.clone());
-        self.write_file(host, file, content, backup);
-        let host = host.clone();
-        let path = file.path.clone();
-        self.view.diffs.push(FileDiff { host, path, before: Some(before), after, whole: None });
-    }
-
-    /// Writes a file with the path, mode and owner of `file`. Adds the action and its undo.
-    pub fn write_file(&mut self, host: &HostName, file: &FileState, content: Content, backup: PathBuf) {
-        let path = file.path.clone();
-        let owner = file.owner();
-        self.undo_run(host, Do::RestoreFile { path: path.clone(), backup: backup.clone() });
-        self.run(host, Put::WriteFile { path, content, mode: file.mode, owner, backup: Some(backup) });
     }
 }
 

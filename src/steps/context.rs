@@ -11,7 +11,7 @@ use crate::{
     },
     cluster::{BackupName, Cluster, EtcdLayout},
     engine::undo,
-    formats::{EditError, new_master::Who},
+    formats::new_master::Who,
     guard::{Identity, Site},
     inspect::Observed,
     pki::{CertInfo, San},
@@ -289,9 +289,4 @@ pub fn stale_spellings(cluster: &Cluster, port: u16) -> Vec<String> {
     let used: Vec<_> = masters.keep.iter().flat_map(|node| spellings(cluster, node, port)).collect();
     let old = masters.remove.iter().flat_map(|node| spellings(cluster, node, port));
     old.filter(|name| masters.add.is_empty() && !used.contains(name)).collect()
-}
-
-/// Adds host and path to the reason why a file cannot be edited.
-pub fn cannot_edit(host: &HostName, path: &Path) -> impl Fn(EditError) -> ActionError {
-    move |e| ActionError::NotVerified(format!("{host}: {} {e}", path.display()))
 }

@@ -9,6 +9,7 @@ mod context;
 pub mod control_plane;
 pub mod copy;
 mod daemons;
+mod edit;
 pub mod etcd;
 pub mod host;
 pub mod kubeadm;

@@ -9,10 +9,7 @@ pub use super::{Ctx, step::StepOn};
 pub use crate::{
     actions::{ActionError, UndoAction, fail},
     cluster::{Cluster, HostName, Node},
-    engine::{
-        About, EtcdNeed, Plan, Probe, Risk,
-        plan::{CertChange, FileDiff},
-    },
+    engine::{About, Edit, EtcdNeed, Plan, Probe, Risk, plan::CertChange},
     inspect::Finding,
     lang::listed,
     remote::{Content, Do, FileKind, FileState},

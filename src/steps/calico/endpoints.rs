@@ -4,13 +4,14 @@
 use crate::{
     actions::kube::{ENTRY, KubeUndo, SaveObject, SetEndpoints},
     cluster::Role,
+    engine::plan::FileDiff,
     formats::{
         EditError, manifest,
         new_master::{masked, with_every_member},
     },
     remote::{SecretBytes, kube::ApiAt},
     steps::{
-        context::cannot_edit,
+        edit::cannot_edit,
         etcd::members::{stale_urls, with_all_members},
         prelude::*,
     },
@@ -220,9 +221,8 @@ impl StepOn<Cluster> for UpdateEndpoints {
             plan.add(SetEndpoints { at, calico, endpoints });
         }
         for StaleFile { host, path, before, shown, after } in stale {
-            let state = cx.on(&host).stat(&path).await?;
-            plan.write_file(&host, &state, Content::Secret(after), cx.kept(ENDPOINTS.kind, &path));
-            plan.view.diffs.push(FileDiff { host, path, before: Some(before), after: shown, whole: None });
+            let edit = cx.overwrite(&ENDPOINTS, &host, &path, Content::Secret(after)).await?;
+            plan.write(edit.with_diff(before, shown));
         }
         Ok(())
     }

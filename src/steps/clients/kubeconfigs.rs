@@ -32,13 +32,9 @@ pub(in crate::steps) async fn set_server(
     let text = std::str::from_utf8(text.expose())
         .map_err(|_| FileError::NotText { host: host.clone(), path: path.clone() })?
         .replace(old, new);
-    let file = cx.on(host).stat(&path).await?;
-    let content = Content::Secret(SecretBytes::new(text.into()));
-    plan.write_file(host, &file, content, cx.kept(step.kind, &path));
+    let edit = cx.overwrite(step, host, &path, Content::Secret(SecretBytes::new(text.into()))).await?;
     // The other lines have keys.
-    let before = Some(format!("server: {old}\n"));
-    let after = format!("server: {new}\n");
-    plan.view.diffs.push(FileDiff { host: host.clone(), path, before, after, whole: None });
+    plan.write(edit.with_diff(format!("server: {old}\n"), format!("server: {new}\n")));
     Ok(())
 }
 

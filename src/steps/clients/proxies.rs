@@ -6,6 +6,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use super::worker_proxy::{Seen, proxied, read_all};
 use crate::{
     actions::proxy::{ProxySettings, UpdateProxy},
+    engine::plan::FileDiff,
     remote::tls::TlsClient,
     steps::{
         context::all_or_findings,

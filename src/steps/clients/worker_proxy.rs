@@ -8,7 +8,8 @@ use crate::{
     formats::nginx_conf,
     remote::{op::sha256_hex, tls::TlsClient},
     steps::{
-        context::{cannot_edit, spellings, stale_spellings},
+        context::{spellings, stale_spellings},
+        edit::cannot_edit,
         prelude::*,
     },
 };

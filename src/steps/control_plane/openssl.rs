@@ -1,59 +1,62 @@
 //! Adds the new masters to openssl.conf, so that certificates that are issued from it later contain them too.
 
 use super::apiserver::{first_with, lacking, port_taken};
-use crate::{
-    formats::openssl_conf,
-    steps::{context::cannot_edit, prelude::*},
-};
+use crate::{formats::openssl_conf, pki::San, steps::prelude::*};
 
 pub const ABOUT: About = About::new("apiserver.openssl", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct OpensslConf;
 
-pub struct Seen {
+/// The openssl.conf of one master.
+pub struct Conf {
     host: HostName,
-    before: String,
-    after: String,
     /// SANs that are missing in the file.
-    missing: String,
+    missing: Vec<San>,
+    edit: Option<Edit>,
 }
 
 impl StepOn<Cluster> for OpensslConf {
     const ABOUT: &'static About = &ABOUT;
-    /// The file before and after the change; `None` if no existing master has one.
-    type State = Option<Seen>;
+    /// `None` if no existing master has one.
+    type State = Option<Conf>;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let path = cx.cluster.kube.openssl_conf();
         let Some(node) = first_with(cx, std::slice::from_ref(&path)).await? else { return Ok(None) };
-        let before = cx.on(&node.name).need_text(&path).await?;
-        let cannot_edit = cannot_edit(&node.name, &path);
-        let missing = lacking(cx, &openssl_conf::names(&before).map_err(&cannot_edit)?);
-        let after = openssl_conf::with_names(&before, &missing).map_err(&cannot_edit)?;
-        Ok(Some(Seen { host: node.name.clone(), before, after, missing: join(missing) }))
+        let mut missing = Vec::new();
+        let add_missing = |text: &str| {
+            missing = lacking(cx, &openssl_conf::names(text)?);
+            openssl_conf::with_names(text, &missing)
+        };
+        let edit = cx.edit(&ABOUT, &node.name, &path, add_missing).await?;
+        Ok(Some(Conf { host: node.name.clone(), missing, edit }))
     }
 
-    fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Cluster, conf: &Self::State) -> Probe {
         let file = cx.cluster.kube.openssl_conf();
         let path = file.display();
-        match seen {
+        match conf {
             None => Probe::Done(tr!("no existing master has {path}: nothing to update", path)),
-            Some(seen) if seen.missing.is_empty() => {
-                Probe::Done(tr!("{host}:{path} has all masters' addresses", host = seen.host, path))
+            Some(conf) if conf.missing.is_empty() => {
+                Probe::Done(tr!("{host}:{path} has all masters' addresses", host = conf.host, path))
             }
-            Some(seen) => {
-                Probe::Todo(tr!("{host}:{path} lacks SANs: {added}", host = seen.host, path, added = seen.missing))
-            }
+            Some(conf) => Probe::Todo(tr!(
+                "{host}:{path} lacks SANs: {added}",
+                host = conf.host,
+                path,
+                added = join(&conf.missing)
+            )),
         }
     }
 
-    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, conf: Self::State, plan: &mut Plan) -> Result<()> {
         let path = cx.cluster.kube.openssl_conf();
-        let Some(seen) = seen else {
+        let Some(conf) = conf else {
             return fail(tr!("no existing master has {path} any more; run again", path = path.display()));
         };
-        let state = cx.on(&seen.host).stat(&path).await?;
-        plan.edit_file(&seen.host, &state, seen.before, seen.after, cx.kept(ABOUT.kind, &path));
+        if let Some(edit) = conf.edit {
+            plan.write(edit);
+        }
         Ok(())
     }
 

@@ -13,12 +13,9 @@ use crate::{
     },
     formats::{EditError, manifest},
     pki::SanDiff,
-    remote::{
-        Put,
-        script::{container::parked, processes::Program},
-    },
+    remote::script::{container::parked, processes::Program},
     steps::{
-        context::cannot_edit,
+        edit::cannot_edit,
         etcd::members::{required_sans, with_all_members},
         prelude::*,
         safety::check_voter,
@@ -120,13 +117,8 @@ async fn replace_manifest(cx: &Ctx, node: &Node, seen: &Seen, plan: &mut Plan) -
         ca: kube.ca(),
         admin_conf: kube.admin_conf.clone(),
     });
-    let content = Content::Text(seen.after.clone());
-    let mode = state.mode;
-    let owner = state.owner();
-    plan.run(host, Put::WriteFile { path: path.clone(), content, mode, owner, backup: Some(backup) });
-    let before = Some(file.text.clone());
-    let after = seen.after.clone();
-    plan.view.diffs.push(FileDiff { host: host.clone(), path, before, after, whole: None });
+    let edit = Edit::new(host, FileState { path, ..state }, Content::Text(seen.after.clone()), backup);
+    plan.write_without_undo(edit.with_diff(file.text.clone(), seen.after.clone()));
     Ok(())
 }
 

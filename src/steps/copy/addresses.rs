@@ -10,7 +10,7 @@ use crate::{
         EditError,
         new_master::{Mention, Who, is_environment, mentions, plain_for_new_master, structured_for_new_master},
     },
-    steps::{context::cannot_edit, prelude::*},
+    steps::{edit::cannot_edit, prelude::*},
 };
 
 pub const ABOUT: About = About::new("kube.addresses", Risk::Reversible, EtcdNeed::CanLoseOne);

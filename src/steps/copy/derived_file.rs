@@ -64,15 +64,12 @@ impl Made {
     /// Adds the file to the plan, with its undo and diff. If the new master has no such file, the diff is against the
     /// source master's.
     pub fn write(&self, plan: &mut Plan, cx: &Ctx, new_master: &Node, step: &About) {
-        let host = &new_master.name;
-        let path = self.source.path.clone();
         let after = masked(self.text());
         let secret = after != self.text() || self.source.mode.is_multiple_of(0o100);
         let content = if secret { Content::Secret(self.text.clone()) } else { Content::Text(after.clone()) };
-        plan.write_file(host, &self.source, content, cx.kept(step.kind, &path));
-        let before = Some(self.now.as_ref().map_or_else(|| self.source_shown.clone(), |now| masked(now.text())));
-        let whole = Some(FileDiff::sum(self.text.expose()));
-        plan.view.diffs.push(FileDiff { host: host.clone(), path, before, after, whole });
+        let before = self.now.as_ref().map_or_else(|| self.source_shown.clone(), |now| masked(now.text()));
+        let edit = cx.write_like(step, &new_master.name, self.source.clone(), content);
+        plan.write(edit.with_whole_diff(Some(before), after));
     }
 
     pub fn absent(&self) -> bool {

@@ -262,14 +262,11 @@ impl StepOn<Node> for Packages {
             if no_dir {
                 plan.run(host, Do::MakeDir { path: dir.clone(), mode: 0o755, owner: state.owner() });
             }
-            plan.write_file(host, &state, Content::Text(text.clone()), cx.kept(ABOUT.kind, path));
+            let edit = cx.write_like(&ABOUT, host, state, Content::Text(text.clone()));
+            plan.write(edit.with_whole_diff(now.map(|now| masked(&now)), masked(&text)));
             if no_dir {
                 plan.undo_run(host, Do::RemoveEmptyDir { path: dir });
             }
-            let before = now.map(|t| masked(&t));
-            let after = masked(&text);
-            let whole = Some(FileDiff::sum(text.as_bytes()));
-            plan.view.diffs.push(FileDiff { host: host.clone(), path: state.path, before, after, whole });
             plan.note(trs!("docker reads the new settings when phase 5 starts it"));
         }
         plan.run(host, Do::DaemonReload);

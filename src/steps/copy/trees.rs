@@ -161,7 +161,7 @@ impl StepOn<Node> for Trees {
             // This backup must not be inside the directory's own backup path. If there was no old directory, an undo
             // would take that path for one and restore it.
             let backup = cx.kept(KEPT_NODENAME, name);
-            plan.write_file(host, theirs, Content::Text(cx.cluster.node_name(node)), backup);
+            plan.write(Edit::new(host, theirs.clone(), Content::Text(cx.cluster.node_name(node)), backup));
         }
         for tree in seen.wrong().rev() {
             let kept = cx.kept(ABOUT.kind, &tree.root);

@@ -4,24 +4,25 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    formats::etcd_conf,
-    steps::{context::cannot_edit, prelude::*},
+    formats::{EditError, etcd_conf},
+    steps::prelude::*,
 };
 
 pub const ABOUT: About = About::new("etcd.conf", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct UpdateConf;
 
-/// An etcd.conf whose list differs from etcd's members.
-pub struct Stale {
-    host: HostName,
-    before: String,
-    after: String,
+/// The text with these members in its list, unless it has them already in any order, or has no list.
+fn with_members(text: &str, members: &[(String, String)]) -> Result<String, EditError> {
+    let listed = etcd_conf::initial_cluster(text)?;
+    let is_stale = listed.is_some_and(|listed| BTreeSet::from_iter(&listed) != BTreeSet::from_iter(members));
+    if is_stale { etcd_conf::with_initial_cluster(text, members) } else { Ok(text.to_owned()) }
 }
 
 impl StepOn<Cluster> for UpdateConf {
     const ABOUT: &'static About = &ABOUT;
-    type State = Vec<Stale>;
+    /// Each etcd.conf whose list differs from etcd's members.
+    type State = Vec<Edit>;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let path = &cx.cluster.etcd.config;
@@ -29,13 +30,7 @@ impl StepOn<Cluster> for UpdateConf {
         let mut stale = Vec::new();
         for node in cx.with_new() {
             // A new master without this file gets it when it joins.
-            let Some(before) = cx.on(&node.name).text(path).await? else { continue };
-            let cannot_edit = cannot_edit(&node.name, path);
-            let Some(listed) = etcd_conf::initial_cluster(&before).map_err(&cannot_edit)? else { continue };
-            if listed.iter().collect::<BTreeSet<_>>() != members.iter().collect::<BTreeSet<_>>() {
-                let after = etcd_conf::with_initial_cluster(&before, &members).map_err(&cannot_edit)?;
-                stale.push(Stale { host: node.name.clone(), before, after });
-            }
+            stale.extend(cx.edit(&ABOUT, &node.name, path, |text| with_members(text, &members)).await?);
         }
         Ok(stale)
     }
@@ -52,11 +47,9 @@ impl StepOn<Cluster> for UpdateConf {
         Probe::Todo(tr!("--initial-cluster is out of date on {hosts}", hosts))
     }
 
-    async fn preview(&self, cx: &Ctx, _: &Cluster, stale: Self::State, plan: &mut Plan) -> Result<()> {
-        let path = &cx.cluster.etcd.config;
-        for Stale { host, before, after } in stale {
-            let state = cx.on(&host).stat(path).await?;
-            plan.edit_file(&host, &state, before, after, cx.kept(ABOUT.kind, path));
+    async fn preview(&self, _: &Ctx, _: &Cluster, stale: Self::State, plan: &mut Plan) -> Result<()> {
+        for edit in stale {
+            plan.write(edit);
         }
         plan.note(trs!("etcd is not restarted: it ignores this flag once it has data"));
         Ok(())

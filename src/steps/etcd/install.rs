@@ -13,7 +13,7 @@ use crate::{
         etcd::Version,
         op::{Owner, sha256_hex},
     },
-    steps::{context::cannot_edit, prelude::*},
+    steps::{edit::cannot_edit, prelude::*},
 };
 
 pub const ABOUT: About = About::new("etcd.install", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -155,14 +155,10 @@ impl StepOn<Node> for Install {
         }
         if seen.unit_now.as_ref() != Some(&seen.unit) {
             let file = FileState { user: "root".into(), group: "root".into(), ..seen.unit_state };
-            let backup = cx.kept(ABOUT.kind, &file.path);
-            plan.write_file(host, &file, Content::Text(seen.unit.clone()), backup);
+            let edit = cx.write_like(&ABOUT, host, file, Content::Text(seen.unit.clone()));
+            plan.write(edit.with_whole_diff(seen.unit_now, seen.unit));
             plan.run(host, Do::DaemonReload);
             plan.undo_run(host, Do::DaemonReload);
-            let whole = Some(FileDiff::sum(seen.unit.as_bytes()));
-            let before = seen.unit_now;
-            let after = seen.unit;
-            plan.view.diffs.push(FileDiff { host: host.clone(), path: file.path, before, after, whole });
         }
         if !made.is_empty() {
             plan.undo_run(host, Do::RemoveFiles { paths: made });

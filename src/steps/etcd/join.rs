@@ -10,12 +10,12 @@ use crate::{
     engine::plan::QuorumChange,
     formats::etcd_conf,
     remote::{
-        Put, UnitState,
+        UnitState,
         etcd::{Member, Membership},
         op::{Owner, UnitVerb},
         script::processes::Program,
     },
-    steps::{context::cannot_edit, prelude::*},
+    steps::{edit::cannot_edit, prelude::*},
 };
 
 pub const ABOUT: About = About::new("etcd.join", Risk::Quorum, EtcdNeed::AddsMember);
@@ -108,14 +108,8 @@ impl StepOn<Node> for Join {
         let before = cx.on(host).text(&etcd.config).await?;
         let theirs = cx.on(&cx.source().name).stat(&etcd.config).await?;
         if before.as_ref() != Some(&conf) {
-            let path = etcd.config.clone();
-            let content = Content::Text(conf.clone());
-            let backup = Some(cx.kept(ABOUT.kind, &path));
-            let mode = theirs.mode;
-            let owner = theirs.owner();
-            plan.run(host, Put::WriteFile { path: path.clone(), content, mode, owner, backup });
-            let whole = Some(FileDiff::sum(conf.as_bytes()));
-            plan.view.diffs.push(FileDiff { host: host.clone(), path, before, after: conf, whole });
+            let edit = cx.write_like(&ABOUT, host, theirs, Content::Text(conf.clone()));
+            plan.write_without_undo(edit.with_whole_diff(before, conf));
         }
         plan.run(host, Do::MakeDir { path: etcd.data.clone(), mode: 0o700, owner: Owner::both(&etcd.user) });
         if member.is_none() {

@@ -8,8 +8,8 @@ use crate::{
     },
     formats::manifest,
     steps::{
-        context::cannot_edit,
         control_plane::{apiserver::find_down, rollout::second_failure},
+        edit::cannot_edit,
         prelude::*,
         safety::unhealthy,
     },
@@ -76,10 +76,9 @@ impl StepOn<Node> for UpdatePod {
         if before != after {
             plan.add(MoveLeaderAway { host: host.clone() });
             plan.restarts_etcd(host);
-            plan.edit_file(host, &cx.on(host).stat(&self.0).await?, before, after, cx.kept(ABOUT.kind, &self.0));
+            let edit = cx.overwrite(&ABOUT, host, &self.0, Content::Text(after.clone())).await?;
             // An undo would restart all members without a wait, for a list that is wrong.
-            plan.undo.clear();
-            plan.view.undo.actions.clear();
+            plan.write_without_undo(edit.with_diff(before, after));
         }
         plan.wait(goal, SETTLES);
         plan.view.unavailable =

@@ -1,0 +1,60 @@
+//! New content for a file on a host. One value gives the write, its backup, its undo and its diff.
+
+use std::path::PathBuf;
+
+use super::plan::{FileDiff, Plan};
+use crate::{
+    cluster::HostName,
+    remote::{Content, Do, FileState, Put},
+};
+
+#[derive(Debug)]
+pub struct Edit {
+    pub host: HostName,
+    /// Path, mode and owner of the new file.
+    pub file: FileState,
+    /// Where the old file is saved.
+    backup: PathBuf,
+    content: Content,
+    diff: Option<FileDiff>,
+}
+
+impl Edit {
+    pub fn new(host: &HostName, file: FileState, content: Content, backup: PathBuf) -> Self {
+        Self { host: host.clone(), file, backup, content, diff: None }
+    }
+
+    /// Shows it as an edit in place. The screen and the run log get both texts, so mask their secrets.
+    #[must_use]
+    pub fn with_diff(self, before: String, after: String) -> Self {
+        self.shown(Some(before), after, None)
+    }
+
+    /// Shows it as a file that is written as a whole. Only the screen gets the texts; the run log gets a checksum.
+    #[must_use]
+    pub fn with_whole_diff(self, before: Option<String>, after: String) -> Self {
+        let sum = FileDiff::sum(self.content.bytes());
+        self.shown(before, after, Some(sum))
+    }
+
+    fn shown(self, before: Option<String>, after: String, whole: Option<String>) -> Self {
+        let diff = FileDiff { host: self.host.clone(), path: self.file.path.clone(), before, after, whole };
+        Self { diff: Some(diff), ..self }
+    }
+}
+
+impl Plan {
+    /// Adds the write with its backup, its diff, and the undo that restores the backup.
+    pub fn write(&mut self, edit: Edit) {
+        self.undo_run(&edit.host, Do::RestoreFile { path: edit.file.path.clone(), backup: edit.backup.clone() });
+        self.write_without_undo(edit);
+    }
+
+    /// Like [`Self::write`], for a step that has another undo, or none.
+    pub fn write_without_undo(&mut self, edit: Edit) {
+        let Edit { host, file, backup, content, diff } = edit;
+        let owner = file.owner();
+        self.run(&host, Put::WriteFile { path: file.path, content, mode: file.mode, owner, backup: Some(backup) });
+        self.view.diffs.extend(diff);
+    }
+}
