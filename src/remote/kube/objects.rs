@@ -6,8 +6,8 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{JSON, KubeApi, KubeError, KubeLook, Method};
-use crate::remote::{SecretBytes, clean};
+use super::{KubeApi, KubeError, KubeLook, client::JSON};
+use crate::remote::{SecretBytes, clean, tls::Method};
 
 /// A taint without its timestamp.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

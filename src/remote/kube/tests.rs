@@ -9,15 +9,18 @@ use std::{
 use async_trait::async_trait;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use rustls::version::TLS13;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
 
 use super::*;
-use crate::remote::{
-    BoxStream, Io, Look, Op, Output, Remote, RemoteError, Target,
-    script::shell::NOT_THERE,
-    tls::testing::{Ask, TestCa, TestLeaf, acceptor, dial},
+use crate::{
+    cluster::HostName,
+    remote::{
+        BoxStream, Io, Look, Op, Output, Reader, Remote, RemoteError, SecretBytes, SharedRemote, Target,
+        script::shell::NOT_THERE,
+        tls::testing::{Ask, TestCa, TestLeaf, acceptor, dial},
+    },
 };
 
 /// A received request.

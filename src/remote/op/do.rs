@@ -4,7 +4,10 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use super::{EtcdctlAccess, JoinPhase, Owner, UnitVerb, join, list, octal};
+use super::{
+    EtcdctlAccess, JoinPhase, Owner, UnitVerb,
+    words::{join, list, octal},
+};
 use crate::remote::script::{
     lock::{Holder, Over},
     package::{Manager, Package},

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{join, list};
+use super::words::{join, list};
 use crate::remote::script::processes::Program;
 
 /// An operation that can't change a host. Steps have no other ones. A `unit` has no `.service` at the end; `except`

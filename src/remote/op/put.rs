@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Content, Owner, SecretBytes, octal};
+use super::{Content, Owner, SecretBytes, words::octal};
 use crate::remote::script::tree::staging;
 
 /// An operation with content, which can be secret. So it has no `Serialize`: it can't get into the run log.

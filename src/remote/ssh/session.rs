@@ -26,8 +26,9 @@ use tokio::{
 };
 
 use super::{
-    Connected, Ends,
+    Connected,
     handler::{Client, Noticed},
+    task::Ends,
 };
 
 /// Maximum number of parallel commands in a session: sshd allows ten channels by default (`MaxSessions`), and two stay

@@ -10,8 +10,8 @@ use hyper::{
 };
 use hyper_util::rt::TokioIo;
 
-use super::{BoxStream, ClientAuth, TlsClient, TlsError, error_chain, probe::settled, refusal};
-use crate::remote::{SecretBytes, Target, clean};
+use super::{ClientAuth, TlsClient, TlsError, error_chain, probe::settled, refusal};
+use crate::remote::{BoxStream, SecretBytes, Target, clean};
 
 /// Maximum size of an answer, in bytes.
 const MAX_BODY: usize = 8 << 20;

@@ -5,10 +5,12 @@ use std::{net::IpAddr, pin::Pin, task::Poll, time::Duration};
 use tokio::io::{AsyncRead as _, ReadBuf};
 
 use super::{
-    BoxStream, Tls, TlsClient, TlsError, failure,
-    verify::{Judge, Seen},
+    TlsClient, TlsError,
+    client::Tls,
+    error::failure,
+    verify::{Judge, Presented},
 };
-use crate::pki::CertInfo;
+use crate::{pki::CertInfo, remote::BoxStream};
 
 /// Time for a TLS 1.3 server to refuse the client certificate after the handshake.
 const SETTLE: Duration = Duration::from_secs(1);
@@ -64,7 +66,7 @@ impl TlsClient {
         let judge = Judge::new(self, false);
         let tls = self.open(&judge, stream, address, &[]).await;
         let asked = judge.asked();
-        let Some(Seen { cert, problems }) = judge.seen() else {
+        let Some(Presented { cert, problems }) = judge.seen() else {
             let nothing = TlsError::Handshake { why: trs!("the server sent no certificate").into() };
             return Err(tls.err().unwrap_or(nothing));
         };

@@ -1,5 +1,6 @@
 //! Creates a CA, certificates and TLS servers for tests.
 
+use crate::remote::{BoxStream, SecretBytes};
 use std::sync::Arc;
 
 use rcgen::{
@@ -16,7 +17,7 @@ use time::{Duration, OffsetDateTime};
 use tokio::io::DuplexStream;
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
 
-use super::{super::BoxStream, ClientIdentity, Roots, SecretBytes};
+use super::{ClientIdentity, Roots};
 
 pub struct TestCa {
     pub pem: String,

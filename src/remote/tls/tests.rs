@@ -1,6 +1,9 @@
 //! Tests real handshakes over an in-memory pipe.
 
-use std::{net::Ipv4Addr, time::Duration};
+use std::{
+    net::{IpAddr, Ipv4Addr},
+    time::Duration,
+};
 
 use rcgen::ExtendedKeyUsagePurpose;
 use rustls::version::{TLS12, TLS13};
@@ -11,7 +14,10 @@ use super::{
     testing::{Ask, TestCa, acceptor, dial},
     *,
 };
-use crate::remote::Target;
+use crate::{
+    pki::CertInfo,
+    remote::{SecretBytes, Target},
+};
 
 const ADDRESS: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 10, 33, 37));
 const TO: Target = Target { address: ADDRESS, port: 6443 };

@@ -29,7 +29,7 @@ use crate::{
 
 /// Certificate that the server sent.
 #[derive(Debug, Clone)]
-pub(super) struct Seen {
+pub(super) struct Presented {
     pub cert: Result<CertInfo, PkiError>,
     /// Each problem with its fix, in one sentence; empty if the certificate is valid.
     pub problems: Vec<String>,
@@ -46,7 +46,7 @@ pub(super) struct Judge {
     strict: bool,
     algorithms: WebPkiSupportedAlgorithms,
     asked: AtomicBool,
-    seen: OnceLock<Seen>,
+    seen: OnceLock<Presented>,
 }
 
 impl Judge {
@@ -67,7 +67,7 @@ impl Judge {
     }
 
     /// `None` until the server has sent its certificate.
-    pub fn seen(&self) -> Option<Seen> {
+    pub fn seen(&self) -> Option<Presented> {
         self.seen.get().cloned()
     }
 
@@ -195,7 +195,7 @@ impl ServerCertVerifier for Judge {
         }
         let accepted = !self.strict || problems.is_empty();
         // Each handshake has its own judge, so this is the first certificate.
-        let _ = self.seen.set(Seen { cert, problems });
+        let _ = self.seen.set(Presented { cert, problems });
         if accepted {
             Ok(ServerCertVerified::assertion())
         } else {

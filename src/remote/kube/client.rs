@@ -1,0 +1,222 @@
+//! Requests to one apiserver: [`KubeLook`] reads, and [`KubeApi`] also writes.
+
+use std::{net::IpAddr, ops::Deref, path::PathBuf, time::Duration};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::{Health, KubeError, Route, read_kubeconfig};
+use crate::{
+    cluster::HostName,
+    remote::{
+        Reader, SecretBytes, SharedRemote,
+        tls::{HttpRequest, Method, TlsClient, TlsError},
+    },
+};
+
+/// Deadline for a handshake, and again for an answer.
+const DEADLINE: Duration = Duration::from_secs(8);
+
+const MERGE_PATCH: &str = "application/merge-patch+json";
+pub(super) const JSON: &str = "application/json";
+
+/// Address of an apiserver, and the kubeconfig to use. Contains no secret, so that the run log can include it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ApiAt {
+    /// The master to connect from; its kubeconfig is read.
+    pub host: String,
+    /// Address of the master; the certificate must be valid for it.
+    pub address: IpAddr,
+    pub port: u16,
+    /// Path on that host.
+    pub kubeconfig: PathBuf,
+}
+
+/// Content type and content of a request.
+pub type Body<'a> = Option<(&'static str, &'a SecretBytes)>;
+
+/// Client for one apiserver, with one credential, that can't change anything. Steps have only this. The only request
+/// besides GET is [`Self::fresh_token`], which leaves nothing behind. Cheap to clone.
+#[derive(Clone)]
+pub struct KubeLook {
+    remote: Reader,
+    route: Route,
+    tls: TlsClient,
+    bearer: Option<SecretBytes>,
+}
+
+impl KubeLook {
+    /// Reads the kubeconfig on the master. Does not connect yet.
+    pub async fn open(remote: &Reader, at: &ApiAt) -> Result<Self, KubeError> {
+        let host = HostName::new(&at.host);
+        let (tls, bearer) = read_kubeconfig(remote, &host, &at.kubeconfig).await?;
+        Ok(Self::new(remote.clone(), Route::master(&host, at.address, at.port), tls, bearer))
+    }
+
+    /// Creates a client with credentials that were already read.
+    pub fn new(remote: Reader, route: Route, tls: TlsClient, bearer: Option<SecretBytes>) -> Self {
+        Self { remote, route, tls: tls.with_deadline(DEADLINE), bearer }
+    }
+
+    /// Uses the same credential for another apiserver.
+    #[must_use]
+    pub fn at(&self, route: Route) -> Self {
+        Self { route, ..self.clone() }
+    }
+
+    /// Uses the same apiserver with only a token, without a client certificate.
+    fn with_token(&self, token: SecretBytes) -> Self {
+        Self { tls: self.tls.without_identity(), bearer: Some(token), ..self.clone() }
+    }
+
+    pub fn route(&self) -> &Route {
+        &self.route
+    }
+
+    /// Sends a request; returns the HTTP status and the body.
+    pub(super) async fn send(
+        &self,
+        method: Method,
+        path: &str,
+        body: Body<'_>,
+    ) -> Result<(u16, SecretBytes), KubeError> {
+        let what = format!("{method} {path}");
+        let changes = method != Method::GET;
+        tracing::debug!(host = %self.route.via, what, "Kubernetes request");
+        let stream = self.remote.dial(&self.route.via, self.route.target).await?;
+        let request = HttpRequest { to: self.route.target, method, path, bearer: self.bearer.as_ref(), body };
+        match self.tls.https_send(stream, request).await {
+            Ok((status, bytes)) => Ok((status, SecretBytes::new(bytes.to_vec()))),
+            Err(error) => {
+                let unknown = changes && matches!(error, TlsError::Closed { .. } | TlsError::Timeout { .. });
+                Err(KubeError::Tls { at: self.route.via.to_string(), what, error: Box::new(error), unknown })
+            }
+        }
+    }
+
+    pub(super) async fn answer(&self, method: Method, path: &str, body: Body<'_>) -> Result<SecretBytes, KubeError> {
+        let what = format!("{method} {path}");
+        let (status, bytes) = self.send(method, path, body).await?;
+        if (200..300).contains(&status) {
+            return Ok(bytes);
+        }
+        Err(KubeError::refused(&self.route, &what, status, bytes.expose()))
+    }
+
+    pub(super) fn read(&self, path: &str, answer: &SecretBytes) -> Result<Value, KubeError> {
+        // serde's message may quote the text, which may be secret, so report only the position.
+        serde_json::from_slice(answer.expose()).map_err(|e| {
+            self.unreadable(path, tr!("line {line}, column {column}", line = e.line(), column = e.column()))
+        })
+    }
+
+    pub(super) fn unreadable(&self, path: &str, why: String) -> KubeError {
+        KubeError::Answer { at: self.route.via.to_string(), what: path.to_owned(), why }
+    }
+
+    pub async fn get(&self, path: &str) -> Result<Value, KubeError> {
+        let bytes = self.answer(Method::GET, path, None).await?;
+        self.read(path, &bytes)
+    }
+
+    /// Like [`Self::get`], but returns `None` if the object does not exist.
+    pub async fn find(&self, path: &str) -> Result<Option<Value>, KubeError> {
+        absent(self.get(path).await)
+    }
+
+    /// Returns an object unparsed, for a backup; `None` if it does not exist.
+    pub async fn raw(&self, path: &str) -> Result<Option<SecretBytes>, KubeError> {
+        absent(self.answer(Method::GET, path, None).await)
+    }
+
+    /// Checks that the apiserver is ready for requests, which includes etcd. See [`Health::ask`].
+    pub async fn ready(&self) -> Result<(), KubeError> {
+        let get = |path| async move {
+            self.send(Method::GET, path, None).await.map(|(status, body)| (status, body.expose().to_vec()))
+        };
+        let health = Health::ask(get).await?;
+        if health.is_ok() {
+            return Ok(());
+        }
+        let failed = health.failed().collect::<Vec<_>>().join("\n");
+        let said = if failed.is_empty() { &health.body } else { &failed };
+        Err(KubeError::refused(&self.route, &format!("GET {}", health.path), health.status, said.as_bytes()))
+    }
+
+    /// Checks that the apiserver accepts a token. Sends it over a verified connection, without other credentials. If
+    /// RBAC forbids the request, the token itself is still valid.
+    pub async fn takes_token(&self, token: SecretBytes) -> Result<(), KubeError> {
+        let path = "/api/v1/";
+        let (status, bytes) = self.with_token(token).send(Method::GET, path, None).await?;
+        match status {
+            200..300 | 403 => Ok(()),
+            status => {
+                let what = tr!("GET {path} with a token", path);
+                Err(KubeError::refused(&self.route, &what, status, bytes.expose()))
+            }
+        }
+    }
+}
+
+/// A [`KubeLook`] that can also change objects.
+#[derive(Clone)]
+pub struct KubeApi(KubeLook);
+
+impl Deref for KubeApi {
+    type Target = KubeLook;
+
+    fn deref(&self) -> &KubeLook {
+        &self.0
+    }
+}
+
+impl KubeApi {
+    /// See [`KubeLook::open`].
+    pub async fn open(remote: &SharedRemote, at: &ApiAt) -> Result<Self, KubeError> {
+        KubeLook::open(&Reader::new(remote.clone()), at).await.map(Self)
+    }
+
+    /// See [`KubeLook::new`].
+    pub fn new(remote: SharedRemote, route: Route, tls: TlsClient, bearer: Option<SecretBytes>) -> Self {
+        Self(KubeLook::new(Reader::new(remote), route, tls, bearer))
+    }
+
+    /// See [`KubeLook::at`].
+    #[must_use]
+    pub fn at(&self, route: Route) -> Self {
+        Self(self.0.at(route))
+    }
+
+    /// Sends any request; returns the HTTP status and the body.
+    pub async fn send(&self, method: Method, path: &str, body: Body<'_>) -> Result<(u16, SecretBytes), KubeError> {
+        self.0.send(method, path, body).await
+    }
+
+    /// Changes some fields of an object with a merge patch (RFC 7386); returns the changed object.
+    pub async fn merge(&self, path: &str, fields: &SecretBytes) -> Result<Value, KubeError> {
+        let bytes = self.answer(Method::PATCH, path, Some((MERGE_PATCH, fields))).await?;
+        self.read(path, &bytes)
+    }
+
+    pub async fn put(&self, path: &str, object: &SecretBytes) -> Result<(), KubeError> {
+        self.answer(Method::PUT, path, Some((JSON, object))).await.map(drop)
+    }
+
+    /// Creates an object; the answer may be secret.
+    pub async fn post(&self, path: &str, object: &SecretBytes) -> Result<SecretBytes, KubeError> {
+        self.answer(Method::POST, path, Some((JSON, object))).await
+    }
+
+    /// Deletes an object; succeeds if it does not exist.
+    pub async fn delete(&self, path: &str) -> Result<(), KubeError> {
+        absent(self.answer(Method::DELETE, path, None).await).map(drop)
+    }
+}
+
+fn absent<T>(answer: Result<T, KubeError>) -> Result<Option<T>, KubeError> {
+    match answer {
+        Ok(value) => Ok(Some(value)),
+        Err(KubeError::Refused { status: 404, .. }) => Ok(None),
+        Err(e) => Err(e),
+    }
+}

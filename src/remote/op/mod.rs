@@ -1,0 +1,24 @@
+//! Operations that banister can run on a host. An operation only says what to do: [`super::script::shell`] renders it as a
+//! POSIX shell script, and the practice cluster applies it to its model. The preview and the run use the same value.
+//!
+//! There are three kinds, by what they may do: [`Look`], [`Do`] and [`Put`].
+
+mod any;
+mod arguments;
+mod content;
+mod r#do;
+mod effect;
+mod look;
+mod put;
+mod words;
+
+pub use any::Op;
+pub use arguments::{EtcdctlAccess, JoinPhase, Owner, UnitVerb};
+pub use content::{Content, SecretBytes, sha256_of};
+pub use r#do::Do;
+pub use effect::{Effect, Service};
+pub use look::Look;
+pub use put::Put;
+pub(super) use words::list;
+
+pub use crate::pki::{hex, sha256_hex};
