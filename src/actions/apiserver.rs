@@ -85,12 +85,12 @@ pub async fn ask_health(remote: &Reader, client: &TlsClient, via: &HostName, to:
 
 /// Address of a node's own apiserver.
 pub fn own(cluster: &Cluster, node: &Node) -> Target {
-    Target { address: node.address, port: cluster.kube.api_port }
+    Target { address: node.address, port: cluster.ports.api }
 }
 
 /// Address of the proxy, as seen from its own host.
 pub fn loopback(cluster: &Cluster) -> Target {
-    Target { address: IpAddr::V4(Ipv4Addr::LOCALHOST), port: cluster.kube.api_port }
+    Target { address: IpAddr::V4(Ipv4Addr::LOCALHOST), port: cluster.ports.api }
 }
 
 /// Lists the apiserver processes of a host.

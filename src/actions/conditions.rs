@@ -7,10 +7,10 @@ use futures::future::join_all;
 use super::{ActionError, Observer, Shown, apiserver::processes, fail, wait::Condition};
 use crate::{
     cluster::HostName,
-    inspect::{Ready, read_components, read_nodes},
+    inspect::{Ready, read_nodes, read_running},
     pki::CertInfo,
     remote::{
-        Reader, Route, Target,
+        Reader, Target,
         kube::{ApiAt, KubeError, KubeLook},
         script::processes::Program,
         tls::{Roots, TlsClient},
@@ -81,8 +81,8 @@ pub struct EtcdRestarted {
 
 impl EtcdRestarted {
     async fn verify(&self, remote: &Reader) -> Result<(), ActionError> {
-        let components = read_components(remote, &HostName::new(&self.api.host)).await?;
-        let mut listening = components.iter().filter(|c| c.program == Program::Etcd && !c.ports.is_empty());
+        let components = read_running(remote, &HostName::new(&self.api.host)).await?;
+        let mut listening = components.iter().filter(|c| c.program == Program::Etcd && c.is_listening());
         if !listening.any(|etcd| etcd.flags.get("initial-cluster") == Some(&self.initial_cluster)) {
             return fail(tr!("{host}: {name} has not started yet", host = self.api.host, name = "etcd"));
         }
@@ -130,8 +130,7 @@ impl Condition for NodesReady {
             return Ok(down);
         }
         let Some(api) = self.apiservers.first() else { return Ok(Vec::new()) };
-        let route = Route::master(&HostName::new(&api.host), api.address, api.port);
-        let all = match read_nodes(remote, &[route], &api.kubeconfig, &mut None).await {
+        let all = match read_nodes(remote, std::slice::from_ref(api), &mut None).await {
             Ok(seen) => seen.nodes,
             Err(tried) => return Ok(tried.into_iter().map(|(_, why)| why).collect()),
         };

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     cluster::HostName,
     guard::Impact,
-    inspect::collect::SIDE_BY_SIDE,
+    inspect::SIDE_BY_SIDE,
     remote::{
         Reader, Target,
         tls::{Served, TlsClient},

@@ -39,8 +39,6 @@ pub struct ProxySettings {
     pub client: TlsClient,
     /// Number of all workers, including those that are up to date.
     pub workers: usize,
-    /// Backup path for the old file, the same on each worker.
-    pub backup: PathBuf,
     /// Maximum time until the API answers through a restarted proxy.
     pub deadline: Duration,
     /// Whether open connections stay. Otherwise the container restarts, which also ends those to a dead master.
@@ -54,6 +52,8 @@ pub struct UpdateProxy {
     pub host: HostName,
     /// Number of this worker among all, counted from 1. Those that are up to date come first.
     pub number: usize,
+    /// Backup path for the old file.
+    pub backup: PathBuf,
     /// Current text of the file.
     pub before: String,
     /// New text. The same as the current one if only the container needs a restart.
@@ -64,11 +64,11 @@ pub struct UpdateProxy {
 
 impl UpdateProxy {
     fn file(&self) -> &Path {
-        &self.settings.cluster.kube.nginx_conf
+        &self.settings.cluster.layout(&self.host).kube.nginx_conf
     }
 
     fn container(&self) -> &str {
-        &self.settings.cluster.kube.nginx_container
+        &self.settings.cluster.layout(&self.host).kube.nginx_container
     }
 
     fn write(&self, text: &str, backup: Option<PathBuf>) -> Op {
@@ -86,7 +86,7 @@ impl UpdateProxy {
             file: self.file().into(),
             content: self.after.clone(),
         };
-        let backup = self.settings.backup.clone();
+        let backup = self.backup.clone();
         if !self.settings.reloads {
             return vec![test.into(), self.write(&self.after, Some(backup)), restart];
         }

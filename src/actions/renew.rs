@@ -17,8 +17,8 @@ use super::{
 };
 use crate::{
     cluster::HostName,
+    formats::kubeconfig::{Kubeconfig, Pem, decode},
     guard::Impact,
-    inspect::{Client, client_in},
     pki::{CertInfo, Reissue, reissue},
     remote::{
         Content, FileState, Put, SecretBytes,
@@ -129,14 +129,22 @@ pub(super) fn sign_again(cert: &[u8], shown: &str, ca: &Signer, lifetime_days: O
     reissue(&wanted).map(|issued| issued.pem).map_err(|e| e.to_string())
 }
 
+/// The client certificate inside a kubeconfig. Its key can follow it.
+fn embedded_cert(kubeconfig: &SecretBytes) -> Result<Option<SecretBytes>, String> {
+    Ok(match Kubeconfig::parse(kubeconfig.expose())?.client_cert() {
+        Some(Pem::Inside(data)) => decode(data).map(SecretBytes::new),
+        Some(Pem::File(_)) | None => None,
+    })
+}
+
 /// The file with the certificate that `sign` returns for the current one. Everything else stays.
 pub fn renewed(file: &SecretBytes, sign: impl Fn(&[u8]) -> Result<String, String>) -> Result<SecretBytes, String> {
     let text = std::str::from_utf8(file.expose()).map_err(|e| e.to_string())?;
     let is_kubeconfig = !text.contains(BEGIN);
-    let inside = if is_kubeconfig { client_in(file.expose())? } else { None };
+    let inside = if is_kubeconfig { embedded_cert(file)? } else { None };
     let pem = match &inside {
-        Some(Client::Inside(pem)) => std::str::from_utf8(pem.expose()).map_err(|e| e.to_string())?,
-        _ => text,
+        Some(pem) => std::str::from_utf8(pem.expose()).map_err(|e| e.to_string())?,
+        None => text,
     };
     let certificate = pem.find(BEGIN).and_then(|from| Some((from, from + pem[from..].find(END)? + END.len())));
     let (from, to) = certificate.ok_or_else(|| tr!("no certificate in it"))?;

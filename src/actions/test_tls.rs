@@ -46,14 +46,14 @@ impl RunTlsTest {
 
     fn op(&self) -> Do {
         let address = if self.hides_from_clients() { [127, 0, 0, 1].into() } else { self.new_master.address };
-        let etcd = &self.cluster.etcd;
+        let etcd = &self.cluster.layout(&self.new_master).etcd;
         let pair = |p| (etcd.cert(p), etcd.key(p));
         Do::TlsTestEtcd {
             bin: etcd.bin.clone(),
             user: etcd.user.clone(),
             scratch: SCRATCH.into(),
             peer_url: self.cluster.peer_url(&self.new_master),
-            client_url: url(address, etcd.client_port),
+            client_url: url(address, self.cluster.ports.etcd_client),
             ca: etcd.ca(),
             peer: pair(EtcdPair::Peer),
             server: pair(EtcdPair::Server),
@@ -62,13 +62,13 @@ impl RunTlsTest {
 
     /// Waits until the temporary etcd answers on the new master itself, then tests all connections.
     async fn try_all(&self, cx: &ActionContext) -> Result<Vec<String>, ActionError> {
-        let etcd = &self.cluster.etcd;
+        let ports = self.cluster.ports;
         let timer = Timer::start(LISTENS, PAUSE);
         let remote = cx.reader();
         let own = client_of(&self.cluster, &remote, &self.new_master, EtcdPair::Peer).await?;
         poll(cx, timer, || async {
             let name = &self.new_master.name;
-            Ok(match handshake::ask(&remote, &own, &self.new_master, &self.new_master, etcd.peer_port).await {
+            Ok(match handshake::ask(&remote, &own, &self.new_master, &self.new_master, ports.etcd_peer).await {
                 Ok(()) => Check::Done(()),
                 Err(why) => Check::NotYet(tr!("the temporary etcd on {name} does not answer yet: {why}", name, why)),
             })
@@ -80,12 +80,12 @@ impl RunTlsTest {
             let peer = client_of(&self.cluster, &remote, member, EtcdPair::Peer).await?;
             let client = client_of(&self.cluster, &remote, member, EtcdPair::Client).await?;
             let ways = [
-                (member, &self.new_master, etcd.peer_port, &peer),
-                (&self.new_master, member, etcd.peer_port, &own),
-                (member, &self.new_master, etcd.client_port, &client),
+                (member, &self.new_master, ports.etcd_peer, &peer),
+                (&self.new_master, member, ports.etcd_peer, &own),
+                (member, &self.new_master, ports.etcd_client, &client),
             ];
             for (from, to, port, with) in ways {
-                if port == etcd.client_port && self.hides_from_clients() {
+                if port == ports.etcd_client && self.hides_from_clients() {
                     continue;
                 }
                 let way = format!("{} → {}:{port}", from.name, to.name);
@@ -109,18 +109,18 @@ impl Action for RunTlsTest {
 
     fn shown(&self) -> Shown {
         let master = &self.new_master;
-        let etcd = &self.cluster.etcd;
+        let ports = self.cluster.ports;
         let mut commands = self.op().script();
         for member in &self.members {
             commands += &tr!(
                 "\n# GET https://{address}:{peer}/version from {name}, with its peer certificate\n# GET https://{from_host}:{peer}/version from {member}, with its peer certificate\n# GET https://{from_client}:{client}/version from {member_client}, with its client certificate",
                 address = master.address,
-                peer = etcd.peer_port,
+                peer = ports.etcd_peer,
                 name = member.name,
                 from_host = member.address,
                 member = master.name,
                 from_client = master.address,
-                client = etcd.client_port,
+                client = ports.etcd_client,
                 member_client = member.name
             );
             if self.hides_from_clients() {
@@ -189,7 +189,7 @@ impl RunTlsTest {
     /// is removed, because the next step may be a reboot.
     async fn wait_until_gone(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let timer = Timer::start(LISTENS, PAUSE);
-        let ports = [self.cluster.etcd.peer_port, self.cluster.etcd.client_port];
+        let ports = [self.cluster.ports.etcd_peer, self.cluster.ports.etcd_client];
         let remote = cx.reader();
         poll(cx, timer, || async {
             let name = &self.new_master.name;

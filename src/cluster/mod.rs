@@ -11,7 +11,10 @@ mod layout;
 
 pub use backup_name::BackupName;
 pub use change::Change;
-pub use layout::{CalicoLayout, EtcdLayout, EtcdPair, KubeLayout};
+pub use layout::{
+    CalicoLayout, EtcdFiles, EtcdKeys, EtcdLayout, EtcdPair, EtcdRuns, Installed, KeyPair, Keys, KubeKeys, KubeLayout,
+    Layout, Layouts, Ports, is_shared_dir,
+};
 
 /// Short name of a host, such as `master04`: a valid DNS label, unique in the file.
 ///
@@ -38,6 +41,12 @@ impl HostName {
     /// The name in the cluster file and in the cluster; see [`Self::old`].
     pub fn plain(&self) -> &str {
         self.0.strip_suffix(".old").unwrap_or(&self.0)
+    }
+}
+
+impl AsRef<Self> for HostName {
+    fn as_ref(&self) -> &Self {
+        self
     }
 }
 
@@ -77,6 +86,12 @@ pub struct Node {
     pub comment: Option<String>,
     /// Settings that override those of the file for this host.
     pub ssh: SshSettings,
+}
+
+impl AsRef<HostName> for Node {
+    fn as_ref(&self) -> &HostName {
+        &self.name
+    }
 }
 
 /// SSH settings. `None` means the value from the user's own SSH config and agent (`ssh -G`).
@@ -166,8 +181,9 @@ pub struct Cluster {
     /// Hosts that only run etcd. If there are any, the masters do not run it.
     pub etcd_hosts: Vec<Node>,
     pub workers: Vec<Node>,
-    pub etcd: EtcdLayout,
-    pub kube: KubeLayout,
+    /// Read them with [`Cluster::layout`]. The preflight check finds them.
+    pub layouts: Layouts,
+    pub ports: Ports,
     /// Directory for dated backups on each existing master. Default `/root/backup`.
     pub backup_dir: PathBuf,
     pub firewall: FirewallChoice,
@@ -264,14 +280,35 @@ impl Cluster {
         }
     }
 
+    /// Paths and names on a host. Workers, and hosts that could not be read, have the usual ones.
+    pub fn layout(&self, host: &impl AsRef<HostName>) -> &Layout {
+        self.layouts.of(host.as_ref())
+    }
+
+    /// The layout of the source master, for what concerns no single host. Before the preflight check, it is that of the
+    /// cluster file.
+    pub fn usual_layout(&self) -> &Layout {
+        self.layouts.usual()
+    }
+
+    /// How etcd runs on the source master, and so on new masters.
+    pub fn etcd_runs(&self) -> EtcdRuns {
+        self.usual_layout().etcd.runs
+    }
+
+    /// How Kubernetes is installed on the source master, and so on new masters.
+    pub fn installed(&self) -> Installed {
+        self.usual_layout().kube.installed
+    }
+
     /// `https://ADDRESS:PEER_PORT`.
     pub fn peer_url(&self, node: &Node) -> String {
-        url(node.address, self.etcd.peer_port)
+        url(node.address, self.ports.etcd_peer)
     }
 
     /// `https://ADDRESS:CLIENT_PORT`.
     pub fn client_url(&self, node: &Node) -> String {
-        url(node.address, self.etcd.client_port)
+        url(node.address, self.ports.etcd_client)
     }
 
     /// Name in Kubernetes: `NAME.DOMAIN`, or only the name if there is no domain.

@@ -1,13 +1,16 @@
 //! Reads the flags on a command line, as the programs of etcd and Kubernetes do.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, net::IpAddr};
+
+/// Values of flags, by name without dashes.
+pub type Flags = BTreeMap<String, String>;
 
 /// Flags whose values add up if they are repeated. Of all others, the last value counts.
 const LISTS: [&str; 2] = ["etcd-servers", "service-account-key-file"];
 
-/// Returns the values of all flags, by name without dashes. The values of a repeated list are joined with commas.
-pub fn flags(words: &[String]) -> BTreeMap<String, String> {
-    let mut flags: BTreeMap<String, String> = BTreeMap::new();
+/// Returns all flags. The values of a repeated list are joined with commas.
+pub fn flags(words: &[String]) -> Flags {
+    let mut flags = Flags::new();
     for (name, value) in pairs(words) {
         let value = match flags.get(name) {
             Some(earlier) if LISTS.contains(&name) => format!("{earlier},{value}"),
@@ -39,9 +42,42 @@ fn without_dashes(word: &str) -> Option<&str> {
     flag.starts_with(|c: char| c.is_ascii_alphabetic()).then_some(flag)
 }
 
+/// Address and port of a URL. In `--initial-cluster`, it has a name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Url {
+    pub name: String,
+    pub address: IpAddr,
+    pub port: u16,
+}
+
+/// Parses a list such as `https://10.0.0.1:2379,https://10.0.0.2:2379` or `m1=https://10.0.0.1:2380`. Leaves out URLs
+/// with a DNS name or without a port.
+pub fn urls(list: &str) -> Vec<Url> {
+    let parse = |item: &str| {
+        let (name, url) = item.split_once('=').unwrap_or(("", item));
+        let url: hyper::Uri = url.trim().parse().ok()?;
+        let address = url.host()?.trim_matches(['[', ']']).parse().ok()?;
+        Some(Url { name: name.trim().to_owned(), address, port: url.port_u16()? })
+    };
+    list.split(',').filter_map(parse).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn urls_are_read_with_and_without_names() {
+        for (list, expected) in [
+            ("https://10.0.0.1:2379,https://[fd00::1]:2379", " 10.0.0.1 2379, fd00::1 2379"),
+            ("m1=https://10.0.0.1:2380, m2=https://10.0.0.2:2381", "m1 10.0.0.1 2380,m2 10.0.0.2 2381"),
+            ("https://etcd.example.com:2379,https://10.0.0.1", ""),
+            ("", ""),
+        ] {
+            let found: Vec<_> = urls(list).iter().map(|u| format!("{} {} {}", u.name, u.address, u.port)).collect();
+            assert_eq!(found.join(","), expected, "{list}");
+        }
+    }
 
     #[test]
     fn flags_are_read_in_every_form() {

@@ -4,12 +4,14 @@ use std::net::IpAddr;
 
 pub mod etcd_conf;
 pub mod flags;
+pub mod kubeconfig;
 pub mod kubelet_env;
 pub mod manifest;
 pub mod new_master;
 pub mod nginx_conf;
 pub mod openssl_conf;
 mod structured;
+pub mod unit;
 pub mod yaml;
 
 type Result<T, E = EditError> = std::result::Result<T, E>;

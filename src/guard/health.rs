@@ -8,13 +8,8 @@ use tokio::time::timeout;
 use super::{Rule, Site};
 use crate::{
     cluster::{HostName, Node},
-    inspect::{Finding, Ready, read_nodes},
-    remote::{
-        Route, Target,
-        etcd::EtcdLook,
-        kube::{ApiAt, KubeLook},
-        tls,
-    },
+    inspect::{Finding, Ready, api_at, read_nodes},
+    remote::{Target, etcd::EtcdLook, kube::KubeLook, tls},
 };
 
 const KUBELET_PORT: u16 = 10250;
@@ -79,10 +74,7 @@ impl Site {
     }
 
     async fn is_ready(&self, master: &Node) -> Result<(), String> {
-        let kube = &self.cluster.kube;
-        let host = master.name.to_string();
-        let kubeconfig = kube.admin_conf.clone();
-        let at = ApiAt { host, address: master.address, port: kube.api_port, kubeconfig };
+        let at = api_at(&self.cluster, master);
         async { KubeLook::open(&self.remote, &at).await?.ready().await }.await.map_err(|e| e.to_string())
     }
 
@@ -91,11 +83,10 @@ impl Site {
         let mut checks = Vec::new();
         let etcd_hosts = cluster.etcd_hosts.iter().filter(|node| self.observed.host(&node.name).is_some());
         for node in self.masters().chain(etcd_hosts) {
-            let etcd = self.etcd_on(&node.name);
             let parts = [
-                Service::EtcdPort(etcd.client_port),
-                Service::EtcdPort(etcd.peer_port),
-                Service::KubePort(cluster.kube.api_port),
+                Service::EtcdPort(cluster.ports.etcd_client),
+                Service::EtcdPort(cluster.ports.etcd_peer),
+                Service::KubePort(cluster.ports.api),
                 Service::KubePort(KUBELET_PORT),
                 Service::Apiserver,
             ];
@@ -116,16 +107,12 @@ impl Site {
     }
 
     pub(super) async fn read_health(&self, ended: &Ended) -> Health {
-        let kube = &self.cluster.kube;
         let serving = self.masters().filter(|master| !ended.includes(&(Service::Apiserver, Some(master.name.clone()))));
-        let routes: Vec<_> = serving.map(|master| Route::master(&master.name, master.address, kube.api_port)).collect();
+        let apiservers: Vec<_> = serving.map(|master| api_at(&self.cluster, master)).collect();
         let etcd = EtcdLook::new(&self.remote, self.etcd.access().clone());
         let mut last = None;
-        let (ports, members, nodes) = tokio::join!(
-            self.read_ports(ended),
-            etcd.look(),
-            read_nodes(&self.remote, &routes, &kube.admin_conf, &mut last)
-        );
+        let (ports, members, nodes) =
+            tokio::join!(self.read_ports(ended), etcd.look(), read_nodes(&self.remote, &apiservers, &mut last));
         let mut health = Health { parts: ports.into_iter().collect(), ..Health::default() };
         match members {
             Ok(seen) => health.parts.extend(seen.members.iter().map(|member| {

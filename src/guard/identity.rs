@@ -9,10 +9,10 @@ use std::{
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 
-use super::{Rule, Site, site::etcd_on};
+use super::{Rule, Site};
 use crate::{
-    cluster::{Cluster, HostName},
-    inspect::{CertOnDisk, Finding, Observed, read_components},
+    cluster::{Cluster, HostName, Installed},
+    inspect::{CertOnDisk, Finding, Observed, read_running},
     pki::{CertInfo, pem_to_der},
     remote::{Reader, RemoteError, etcd::Member, script::processes::Program},
 };
@@ -33,8 +33,9 @@ pub struct Identity {
     pub hosts: BTreeMap<String, IpAddr>,
 }
 
-fn ca_files(cluster: &Cluster, observed: &Observed, host: &HostName) -> [PathBuf; 3] {
-    [cluster.kube.ca(), etcd_on(cluster, observed, host).ca(), KUBEADM_CA.into()]
+fn ca_files(cluster: &Cluster, host: &HostName) -> [PathBuf; 3] {
+    let layout = cluster.layout(host);
+    [layout.kube.ca(), layout.etcd.ca(), KUBEADM_CA.into()]
 }
 
 /// The keys in each file. A missing file has none.
@@ -62,8 +63,7 @@ impl Identity {
         let mut hosts: Vec<_> = cluster.masters.keep.iter().chain(&cluster.etcd_hosts).map(|node| &node.name).collect();
         hosts.retain(|host| observed.host(host).is_some());
         hosts.sort_by_key(|host| !members.and_then(|seen| seen.on(host)).is_some_and(Member::in_quorum));
-        let reads =
-            hosts.iter().map(|host| async { read_keys(remote, host, &ca_files(cluster, observed, host)).await });
+        let reads = hosts.iter().map(|host| async { read_keys(remote, host, &ca_files(cluster, host)).await });
         let found: Vec<_> = join_all(reads).await.into_iter().flatten().collect();
         let mut ca = Keys::new();
         for file in 0..found.first().map_or(0, Vec::len) {
@@ -114,7 +114,7 @@ impl Site {
 
     /// Refuses a host with another cluster's CA.
     pub(super) async fn check_ca(&self, host: &HostName) -> Result<Option<Finding>, RemoteError> {
-        let files = ca_files(&self.cluster, &self.observed, host);
+        let files = ca_files(&self.cluster, host);
         let keys = read_keys(&self.remote, host, &files).await?;
         let is_foreign = |keys: &Keys| !keys.is_empty() && keys.is_disjoint(&self.identity.ca);
         let mut foreign: Vec<_> =
@@ -122,7 +122,7 @@ impl Site {
         if keys.iter().all(Keys::is_empty) {
             foreign.extend(self.foreign_ca_in_use(host));
         }
-        if foreign == [&self.cluster.kube.ca()] && self.has_unused_ca(host).await? {
+        if foreign == [&self.cluster.layout(host).kube.ca()] && self.has_unused_ca(host).await? {
             return Ok(None);
         }
         Ok(foreign.first().map(|path| {
@@ -151,11 +151,11 @@ impl Site {
     /// Whether the CA was created on this host, as the runbook says for a first master, and has no cluster. The steps for a
     /// hand-built master replace it, and keep a backup.
     async fn has_unused_ca(&self, host: &HostName) -> Result<bool, RemoteError> {
-        if self.cluster.etcd.manifest.is_some() {
+        if self.cluster.installed() == Installed::Kubeadm {
             return Ok(false);
         }
-        let keys = self.read_files(host, self.cluster.kube.ca_keys().into()).await?;
-        let components = read_components(&self.remote, host).await?;
+        let keys = self.read_files(host, self.cluster.layout(host).kube.ca_keys().into()).await?;
+        let components = read_running(&self.remote, host).await?;
         let is_used = components.iter().any(|c| [Program::Kubelet, Program::Apiserver].contains(&c.program));
         Ok(!is_used && keys.values().any(|key| key.sum.is_some()))
     }

@@ -4,7 +4,7 @@ use std::{net::IpAddr, path::Path, sync::Arc};
 
 use super::{Identity, Impact};
 use crate::{
-    cluster::{BackupName, Cluster, EtcdLayout, HostName, Node},
+    cluster::{BackupName, Cluster, HostName, Node},
     inspect::Observed,
     remote::{Reader, etcd::EtcdLook, op::Effect},
 };
@@ -18,17 +18,7 @@ pub struct Site {
     pub identity: Identity,
 }
 
-/// etcd's paths on a host.
-pub(super) fn etcd_on<'a>(cluster: &'a Cluster, observed: &'a Observed, host: &HostName) -> &'a EtcdLayout {
-    let seen = observed.host(host).and_then(|seen| seen.etcd.as_ref());
-    seen.map_or(&cluster.etcd, |etcd| &etcd.layout)
-}
-
 impl Site {
-    pub(super) fn etcd_on(&self, host: &HostName) -> &EtcdLayout {
-        etcd_on(&self.cluster, &self.observed, host)
-    }
-
     /// The masters after the change that have answered the preflight check.
     pub(super) fn masters(&self) -> impl Iterator<Item = &Node> {
         self.cluster.masters.target().filter(|node| self.observed.host(&node.name).is_some())

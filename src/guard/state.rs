@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::{GuardError, Impact, Site};
 use crate::{
     cluster::HostName,
-    inspect::collect::SIDE_BY_SIDE,
+    inspect::SIDE_BY_SIDE,
     pki::sha256_hex,
     remote::{
         FileKind, FileState, RemoteError, clean,

@@ -38,7 +38,7 @@ pub(super) async fn unlisted(file: &Cluster, remote: &Reader, members: Option<&M
     if seen.members.is_empty() {
         return Vec::new();
     }
-    let nodes = read_nodes(remote, &apiservers(file), &file.kube.admin_conf, &mut None).await;
+    let nodes = read_nodes(remote, &apiservers(file), &mut None).await;
     let mut names = Names::default();
     let mut found = Vec::new();
     for (address, member) in member_addresses(&seen).0 {

@@ -18,6 +18,7 @@ mod mistakes;
 mod nodes;
 
 pub use codes::Code;
+pub use layout::can_change_members;
 pub use members::differing_lists;
 pub use nodes::unclear_nodes;
 
@@ -26,7 +27,7 @@ use super::{
     owner::{dns_urls, member_of, owner},
 };
 use crate::{
-    cluster::{Cluster, HostName, Node, Role},
+    cluster::{Cluster, EtcdRuns, HostName, Node, Role},
     remote::etcd::{Member, Membership},
 };
 
@@ -51,7 +52,9 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     };
     // Certificates are checked by the hosts' clocks, not by the operator's, because the hosts use them.
     view.now = now.saturating_add(view.median_offset_ms().unwrap_or(0) / 1000);
-    if let Err(why) = etcd {
+    if let Some(only) = members::last_to_leave(&view, observed) {
+        members::block_last_master(&view, only);
+    } else if let Err(why) = etcd {
         let none_reached = view.current().next().is_none();
         let why = if none_reached { trs!("no existing master could be checked.") } else { why };
         view.on(None).block(
@@ -157,11 +160,11 @@ impl<'a> View<'a> {
 
     /// How to find out why etcd fails. A static pod has no journal.
     fn etcd_advice(&self, for_a_unit: &'static str) -> &'static str {
-        match self.cluster.etcd.manifest {
-            Some(_) => {
+        match self.cluster.etcd_runs() {
+            EtcdRuns::StaticPod => {
                 trs!("On the master, check `crictl ps -a --name etcd`, `crictl logs ID`, the disk and the network.")
             }
-            None => for_a_unit,
+            EtcdRuns::Unit => for_a_unit,
         }
     }
 

@@ -5,28 +5,26 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use futures::future::join_all;
-use serde_json::Value;
 
 use super::{
     Observed,
+    host::has_apiserver,
     kubeadm::{SHARED, Settings},
-    read_components,
+    read_running,
 };
 use crate::{
-    cluster::{Cluster, HostName, Node},
-    formats::yaml,
+    cluster::{Cluster, EtcdRuns, HostName, Installed, Node},
+    formats::kubeconfig::{Kubeconfig, Pem, decode},
     pki::{CertInfo, pem_to_der},
     remote::{
-        FileKind, Look, Reader, RemoteError, clean,
+        Look, Reader, RemoteError, clean,
         etcd::Member,
         kube::KubeLook,
         op::JoinPhase,
         script::{
             package::{Programs, parse_programs},
             processes::Program,
-            stat,
         },
     },
 };
@@ -84,10 +82,11 @@ pub(super) async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed
     }
     // The steps copy from the first healthy one.
     existing.sort_by_key(|node| !observed.member(cluster, node).is_some_and(Member::healthy));
-    let settings = match (&cluster.etcd.manifest, api) {
-        (None, _) => None,
-        (Some(_), Some(api)) => Some(Settings::read(api).await.map_err(|e| e.to_string())),
-        (Some(_), None) => Some(Err(trs!("no apiserver answers").into())),
+    // The settings describe a new master only if kubeadm also creates its etcd.
+    let settings = match (cluster.etcd_runs(), api) {
+        (EtcdRuns::Unit, _) => None,
+        (EtcdRuns::StaticPod, Some(api)) => Some(Settings::read(api).await.map_err(|e| e.to_string())),
+        (EtcdRuns::StaticPod, None) => Some(Err(trs!("no apiserver answers").into())),
     };
     let known = settings.as_ref().and_then(|read| read.as_ref().ok()?.as_ref());
     let reader = JoinReader { cluster, remote, existing, settings: known };
@@ -105,8 +104,8 @@ struct JoinReader<'a> {
 
 impl JoinReader<'_> {
     async fn new_master(&self, host: &HostName) -> Result<NewMaster, RemoteError> {
-        let kube = &self.cluster.kube;
-        let components = read_components(self.remote, host).await?;
+        let kube = &self.cluster.layout(host).kube;
+        let components = read_running(self.remote, host).await?;
         let kubelet = components.iter().find(|c| c.program == Program::Kubelet);
         let mut kubeconfigs = ["kubelet.conf", "bootstrap-kubelet.conf"].map(|name| kube.dir.join(name)).to_vec();
         kubeconfigs.extend(kubelet.and_then(|kubelet| kubelet.file("kubeconfig")));
@@ -126,28 +125,28 @@ impl JoinReader<'_> {
             trusted.push((self.trusted_by(host, text.expose()).await?, path));
         }
         let mut foreign = self.other_ca(trusted).await?;
-        if self.cluster.etcd.manifest.is_some() && foreign.is_none() {
+        if kube.installed == Installed::Kubeadm && foreign.is_none() {
             foreign = self.other_shared_file(host).await?;
         }
         if !is_node && kubelet.is_none() && self.has_unused_ca(host, foreign.as_deref()).await? {
             foreign = None;
         }
-        let manifests = self.remote.ok(host, &Look::ListDir { dir: kube.manifests.clone() }).await?;
+        let has_apiserver = has_apiserver(self.remote, host, &kube.manifests).await?;
         let kubeadm = match self.settings {
             Some(settings) => Some(self.kubeadm(host, settings).await?),
             None => None,
         };
-        Ok(NewMaster { foreign, is_node, has_apiserver: manifests.text().contains("apiserver"), kubeadm })
+        Ok(NewMaster { foreign, is_node, has_apiserver, kubeadm })
     }
 
     /// Whether this CA was created on the host itself, by following the runbook for a first master. Without kubeadm, the
     /// steps replace it and keep a backup.
     async fn has_unused_ca(&self, host: &HostName, ca: Option<&Path>) -> Result<bool, RemoteError> {
-        let kube = &self.cluster.kube;
-        if self.cluster.etcd.manifest.is_some() || ca != Some(&kube.ca()) {
+        let kube = &self.cluster.layout(host).kube;
+        if kube.installed == Installed::Kubeadm || ca != Some(&kube.ca()) {
             return Ok(false);
         }
-        Ok(!self.checksums(host, kube.ca_keys().into()).await?.is_empty())
+        Ok(self.checksums(host, kube.ca_keys().into()).await?.iter().any(Option::is_some))
     }
 
     /// Fingerprints of the keys of all certificates in a file; none if it does not exist.
@@ -157,13 +156,13 @@ impl JoinReader<'_> {
 
     /// [`Self::ca_keys`] of the CAs that a kubeconfig contains or names.
     async fn trusted_by(&self, host: &HostName, kubeconfig: &[u8]) -> Result<BTreeSet<String>, RemoteError> {
-        let config: Value = yaml::parse(&String::from_utf8_lossy(kubeconfig)).unwrap_or_default();
+        let config = Kubeconfig::parse(kubeconfig).unwrap_or_default();
         let mut keys = BTreeSet::new();
-        for cluster in config["clusters"].as_array().into_iter().flatten().map(|entry| &entry["cluster"]) {
-            if let Some(data) = cluster["certificate-authority-data"].as_str() {
-                keys.extend(keys_in(&STANDARD.decode(data).unwrap_or_default()));
-            } else if let Some(path) = cluster["certificate-authority"].as_str().filter(|path| path.starts_with('/')) {
-                keys.extend(self.ca_keys(host, path.as_ref()).await?);
+        for ca in config.cas() {
+            match ca {
+                Pem::Inside(data) => keys.extend(keys_in(&decode(data).unwrap_or_default())),
+                Pem::File(path) if path.is_absolute() => keys.extend(self.ca_keys(host, path).await?),
+                Pem::File(_) => {}
             }
         }
         Ok(keys)
@@ -174,7 +173,7 @@ impl JoinReader<'_> {
         for (keys, path) in trusted.into_iter().filter(|(keys, _)| !keys.is_empty()) {
             let mut ours = BTreeSet::new();
             for master in &self.existing {
-                ours.extend(self.ca_keys(&master.name, &self.cluster.kube.ca()).await?);
+                ours.extend(self.ca_keys(&master.name, &self.cluster.layout(master).kube.ca()).await?);
                 if ours.is_disjoint(&keys) {
                     ours.extend(self.ca_keys(&master.name, &path).await?);
                 }
@@ -188,25 +187,25 @@ impl JoinReader<'_> {
 
     /// The first of the files that kubeadm would keep, if the existing masters have another one.
     async fn other_shared_file(&self, host: &HostName) -> Result<Option<PathBuf>, RemoteError> {
-        let paths = SHARED.map(|name| self.cluster.kube.pki.join(name));
-        let mine = self.checksums(host, paths.to_vec()).await?;
-        let mut theirs = Vec::new();
-        for master in self.existing.iter().filter(|_| !mine.is_empty()) {
-            theirs.push(self.checksums(&master.name, paths.to_vec()).await?);
+        let shared = |host: &HostName| SHARED.map(|name| self.cluster.layout(host).kube.pki.join(name));
+        let mine = self.checksums(host, shared(host).into()).await?;
+        if mine.iter().all(Option::is_none) {
+            return Ok(None);
         }
-        Ok(paths.into_iter().find(|path| {
-            let sums: Vec<_> = theirs.iter().filter_map(|files| files.get(path)).collect();
-            mine.get(path).is_some_and(|sum| !sums.is_empty() && !sums.contains(&sum))
-        }))
+        let mut theirs = Vec::new();
+        for master in &self.existing {
+            theirs.push(self.checksums(&master.name, shared(&master.name).into()).await?);
+        }
+        let is_foreign = |file: &usize| {
+            let sums: Vec<_> = theirs.iter().filter_map(|sums| sums[*file].as_ref()).collect();
+            mine[*file].as_ref().is_some_and(|sum| !sums.is_empty() && !sums.contains(&sum))
+        };
+        Ok((0..SHARED.len()).find(is_foreign).map(|file| shared(host)[file].clone()))
     }
 
-    /// sha256 of those of these files that exist.
-    async fn checksums(&self, host: &HostName, paths: Vec<PathBuf>) -> Result<BTreeMap<PathBuf, String>, RemoteError> {
-        let look = Look::Stat { paths };
-        let states = stat::parse(&self.remote.ok(host, &look).await?.text());
-        let states = states.map_err(|why| RemoteError::Unexpected { host: host.clone(), what: look.summary(), why })?;
-        let files = states.into_iter().filter(|state| state.kind == FileKind::File);
-        Ok(files.filter_map(|file| Some((file.path, file.sha256?))).collect())
+    /// sha256 of each of these files; `None` if it does not exist.
+    async fn checksums(&self, host: &HostName, paths: Vec<PathBuf>) -> Result<Vec<Option<String>>, RemoteError> {
+        Ok(self.remote.on(host).stat_any_mode(paths).await?.into_iter().map(|file| file.sha256).collect())
     }
 
     async fn kubeadm(&self, host: &HostName, settings: &Settings) -> Result<Kubeadm, RemoteError> {

@@ -47,7 +47,7 @@ fn host(cluster: &Cluster, observed: &Observed, host: &HostObserved) -> Value {
         "ready": in_kubernetes.map(|node| node.ready == Ready::Yes),
         "kubelet": in_kubernetes.map(|node| &node.version),
         "api": seen.and_then(|seen| seen.api.as_ref()).map(|api| json!({ "url": api.url, "addresses": api.addresses })),
-        "components": seen.iter().flat_map(|seen| &seen.components).map(component).collect::<Vec<_>>(),
+        "components": seen.iter().flat_map(|seen| seen.components.running()).map(component).collect::<Vec<_>>(),
         "ca_keys": seen.iter().flat_map(|seen| &seen.ca_keys).collect::<Vec<_>>(),
         "certificates": seen.iter().flat_map(|seen| seen.certificates.iter().chain(&seen.other_certificates)).filter_map(certificate).collect::<Vec<_>>(),
     })

@@ -8,10 +8,10 @@ use tokio::time::timeout;
 
 use super::kubelet::{api_in, host_in};
 use crate::{
-    cluster::{Cluster, HostName},
+    cluster::{Cluster, HostName, Node},
     remote::{
         Reader, Route, clean,
-        kube::{KubeLook, read_kubeconfig},
+        kube::{ApiAt, KubeLook, read_kubeconfig},
     },
 };
 
@@ -78,44 +78,43 @@ impl NodeSeen {
 pub type NodesLook = Result<NodesSeen, Vec<(HostName, String)>>;
 
 /// The apiservers of the masters that are part of the cluster, each at the master's own address.
-pub fn apiservers(cluster: &Cluster) -> Vec<Route> {
-    cluster
-        .masters
-        .keep
-        .iter()
-        .map(|master| Route::master(&master.name, master.address, cluster.kube.api_port))
-        .collect()
+pub fn apiservers(cluster: &Cluster) -> Vec<ApiAt> {
+    cluster.masters.keep.iter().map(|master| api_at(cluster, master)).collect()
+}
+
+/// The apiserver of a master, with the kubeconfig on that host.
+pub fn api_at(cluster: &Cluster, master: &Node) -> ApiAt {
+    let kubeconfig = cluster.layout(master).kube.admin_conf.clone();
+    ApiAt { host: master.name.to_string(), address: master.address, port: cluster.ports.api, kubeconfig }
+}
+
+fn route(api: &ApiAt) -> Route {
+    Route::master(&HostName::new(&api.host), api.address, api.port)
 }
 
 /// Asks the apiserver that answered last. If it fails, asks the others in parallel, so that one that hangs costs only its
 /// own timeout. The kubeconfig is read on the host that the connection comes from. If no apiserver answers, it is read
 /// again next time, because the certificates may have been replaced.
-pub async fn read_nodes(
-    remote: &Reader,
-    apiservers: &[Route],
-    kubeconfig: &Path,
-    last: &mut Option<KubeLook>,
-) -> NodesLook {
+pub async fn read_nodes(remote: &Reader, apiservers: &[ApiAt], last: &mut Option<KubeLook>) -> NodesLook {
     let known = last.take();
-    let (first, rest): (Vec<&Route>, Vec<&Route>) =
-        apiservers.iter().partition(|route| known.as_ref().is_some_and(|client| client.route() == *route));
+    let (first, rest): (Vec<&ApiAt>, Vec<&ApiAt>) =
+        apiservers.iter().partition(|api| known.as_ref().is_some_and(|client| *client.route() == route(api)));
     let mut tried = Vec::new();
     for (round, client) in [(first, known.as_ref()), (rest, None)] {
-        let mut asking: FuturesUnordered<_> =
-            round.into_iter().map(|route| ask(remote, route, kubeconfig, client)).collect();
-        while let Some((route, answer)) = asking.next().await {
+        let mut asking: FuturesUnordered<_> = round.into_iter().map(|api| ask(remote, api, client)).collect();
+        while let Some((api, answer)) = asking.next().await {
             match answer {
                 Ok((client, nodes)) => {
                     *last = Some(client);
-                    return Ok(NodesSeen { asked: route.via.clone(), nodes });
+                    return Ok(NodesSeen { asked: HostName::new(&api.host), nodes });
                 }
-                Err(why) => tried.push((route, why)),
+                Err(why) => tried.push((api, why)),
             }
         }
     }
     // In the given order, not in that of the answers.
-    tried.sort_by_key(|(route, _)| apiservers.iter().position(|d| d == *route));
-    Err(tried.into_iter().map(|(route, why)| (route.via.clone(), why)).collect())
+    tried.sort_by_key(|(api, _)| apiservers.iter().position(|listed| listed == *api));
+    Err(tried.into_iter().map(|(api, why)| (HostName::new(&api.host), why)).collect())
 }
 
 /// Asks the API as kubectl does on this host: at the URL in the kubeconfig, which can be that of a load balancer.
@@ -146,16 +145,17 @@ pub fn nodes_in(list: &Value) -> Vec<NodeSeen> {
 
 async fn ask<'d>(
     remote: &Reader,
-    route: &'d Route,
-    kubeconfig: &Path,
+    api: &'d ApiAt,
     client: Option<&KubeLook>,
-) -> (&'d Route, Result<(KubeLook, Vec<NodeSeen>), String>) {
+) -> (&'d ApiAt, Result<(KubeLook, Vec<NodeSeen>), String>) {
     let answer = async {
         let client = match client {
             Some(client) => client.clone(),
             None => {
-                let (tls, bearer) = read_kubeconfig(remote, &route.via, kubeconfig).await.map_err(|e| e.to_string())?;
-                KubeLook::new(remote.clone(), route.clone(), tls, bearer)
+                let route = route(api);
+                let (tls, bearer) =
+                    read_kubeconfig(remote, &route.via, &api.kubeconfig).await.map_err(|e| e.to_string())?;
+                KubeLook::new(remote.clone(), route, tls, bearer)
             }
         };
         let list = client.get("/api/v1/nodes").await.map_err(|e| e.to_string())?;
@@ -164,7 +164,7 @@ async fn ask<'d>(
     };
     let silence =
         || Err(tr!("no answer within {deadline} s; check the kube-apiserver log there", deadline = PATIENCE.as_secs()));
-    (route, timeout(PATIENCE, answer).await.unwrap_or_else(|_| silence()))
+    (api, timeout(PATIENCE, answer).await.unwrap_or_else(|_| silence()))
 }
 
 /// Reads a node from the API's JSON. `None` if it has no name.

@@ -119,7 +119,7 @@ impl Leaving<'_> {
 
     /// Whether the machine serves as a node without the files of a master.
     fn is_worker(&self, node: &NodeSeen) -> bool {
-        let runs_kubelet = |seen: &HostSeen| seen.components.iter().any(|c| c.program == Program::Kubelet);
+        let runs_kubelet = |seen: &HostSeen| seen.components.runs(Program::Kubelet);
         node.ready == Ready::Yes && self.seen.is_some_and(runs_kubelet)
     }
 }

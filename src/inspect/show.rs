@@ -145,7 +145,7 @@ fn on_the_hosts(cluster: &Cluster, observed: &Observed) -> Rows {
         nodes.clone().find(is_it).map(|n| n.version.trim_start_matches('v').to_owned())
     };
     let unit = |etcd: &EtcdOnHost| match etcd.unit.load.as_str() {
-        _ if etcd.layout.manifest.is_some() => trs!("static pod").to_owned(),
+        _ if etcd.layout.is_pod() => trs!("static pod").to_owned(),
         "not-found" => trs!("none").to_owned(),
         _ => or_dash(format!("{} {}", etcd.unit.active, etcd.unit.enabled).trim()),
     };
@@ -195,7 +195,7 @@ fn api(cluster: &Cluster, observed: &Observed) -> Rows {
 fn components(observed: &Observed) -> Rows {
     let mut found: BTreeMap<(Program, String), Vec<&HostName>> = BTreeMap::new();
     for (host, seen) in reached(observed) {
-        for component in &seen.components {
+        for component in seen.components.running() {
             let runs = match &component.runs {
                 Runs::StaticPod(file) => {
                     tr!("static pod {file}", file = file.file_name().unwrap_or_default().display())
@@ -244,7 +244,7 @@ fn certificates(cluster: &Cluster, observed: &Observed, now: i64) -> Rows {
         for on_disk in own.chain(&seen.certificates).chain(&seen.other_certificates) {
             let Ok(cert) = &on_disk.cert else { continue };
             // Some files are named after their host.
-            let path = on_disk.path.strip_prefix(&cluster.kube.dir).unwrap_or(&on_disk.path);
+            let path = on_disk.path.strip_prefix(&cluster.usual_layout().kube.dir).unwrap_or(&on_disk.path);
             let path = path.to_string_lossy().replace(host.name.as_str(), "HOST");
             let days =
                 &mut found.entry(clean::line(&path)).or_insert_with(|| vec![None; masters.len() + 1])[column(host)];

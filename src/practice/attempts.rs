@@ -123,12 +123,12 @@ impl Attempt {
             Self::Fix { of } => of.fix(world, cluster),
             Self::Strike { of } => of.strike(world, cluster),
             Self::Etcd { host, verb: UnitVerb::Restart } => {
-                systemctl(world, host, UnitVerb::Stop, &cluster.etcd.unit)?;
+                systemctl(world, host, UnitVerb::Stop, &cluster.usual_layout().etcd.unit)?;
                 // The other members notice the stop.
                 world.settle();
-                systemctl(world, host, UnitVerb::Start, &cluster.etcd.unit)?;
+                systemctl(world, host, UnitVerb::Start, &cluster.usual_layout().etcd.unit)?;
             }
-            Self::Etcd { host, verb } => systemctl(world, host, *verb, &cluster.etcd.unit)?,
+            Self::Etcd { host, verb } => systemctl(world, host, *verb, &cluster.usual_layout().etcd.unit)?,
             Self::Unit { host, unit } => systemctl(world, host, UnitVerb::Restart, unit)?,
             Self::Agent { host } => {
                 for store in world.kube.stores.values_mut() {
@@ -139,13 +139,13 @@ impl Attempt {
             Self::ProxyReload { host } => docker::reload(world, &HostName::new(host)),
             Self::Proxy { host } => docker::restart(world, &HostName::new(host)),
             Self::MemberAdd { address } => {
-                let urls = [url(*address, cluster.etcd.peer_port)];
+                let urls = [url(*address, cluster.ports.etcd_peer)];
                 let etcd = world.etcd.clusters.values_mut().next().ok_or("etcd does not run")?;
                 let asked = ask_leader(etcd, &world.etcd.processes, now)?;
                 add(etcd, &urls, false, asked, 2).map_err(|status| status.message().to_owned())?;
             }
             Self::MemberRemove { address } => {
-                let url = url(*address, cluster.etcd.peer_port);
+                let url = url(*address, cluster.ports.etcd_peer);
                 let is_member = |m: &&model::Member| m.peer_urls.contains(&url);
                 let mut clusters = world.etcd.clusters.values_mut();
                 let found = clusters.find_map(|c| Some((c.members.values().find(is_member)?.id, c)));
@@ -179,7 +179,7 @@ fn renew(world: &mut World, cluster: &Cluster, below: &Path) -> Option<()> {
     let with_key = |path: &PathBuf| {
         Some((files.read(path).ok()?, PrivateKey::from_pem(&files.read(&path.with_extension("key")).ok()?).ok()?))
     };
-    let paths = files.below(&cluster.kube.pki).map(|(path, _)| path);
+    let paths = files.below(&cluster.usual_layout().kube.pki).map(|(path, _)| path);
     let cas: Vec<_> = paths.filter(|path| path.to_string_lossy().ends_with("ca.crt")).filter_map(with_key).collect();
     let now = epoch_ms() / 1000;
     let sign = |cert: &[u8]| {

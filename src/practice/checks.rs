@@ -55,7 +55,7 @@ impl Practice {
 impl Check {
     /// `None` if something that the check needs does not exist.
     fn holds(&self, world: &World, cluster: &Cluster) -> Option<bool> {
-        let kube = &cluster.kube;
+        let kube = &cluster.usual_layout().kube;
         let masters = &cluster.masters.keep;
         let now = world.clock.now();
         Some(match self {
@@ -115,7 +115,7 @@ fn apiserver<'a>(world: &'a World, host: &HostName) -> Option<&'a Loaded> {
 
 /// Content of a certificate or key on every master; `None` where it is missing.
 fn files(world: &World, cluster: &Cluster, name: &str) -> impl Iterator<Item = Option<Bytes>> {
-    let path = cluster.kube.pki.join(name);
+    let path = cluster.usual_layout().kube.pki.join(name);
     cluster.masters.keep.iter().map(move |m| world.hosts.get(&m.name)?.files.read(&path).ok())
 }
 

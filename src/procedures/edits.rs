@@ -4,7 +4,10 @@ use super::{
     Masters,
     offer::{HostChoice, Intent, Next, Offer, Situation, Verdict, names},
 };
-use crate::cluster::{Node, file::Edit};
+use crate::{
+    cluster::{Node, file::Edit},
+    inspect::findings::can_change_members,
+};
 
 pub(super) fn all(now: &Situation) -> Vec<Offer> {
     vec![
@@ -63,8 +66,7 @@ fn cannot_remove(now: &Situation) -> Option<Verdict> {
     if !now.observed.etcd.as_ref().is_ok_and(|etcd| etcd.voters().margin() >= 0) {
         return Some(Verdict::No(tr!("blocked: etcd has no quorum; fix that first")));
     }
-    let etcd = &now.cluster.etcd;
-    let is_known = (etcd.manifest.is_some() || etcd.is_supported()) && now.cluster.etcd_hosts.is_empty();
+    let is_known = can_change_members(now.cluster, &now.cluster.usual_layout().etcd);
     (!is_known).then(|| Verdict::No(tr!("not possible here: use your cluster's installer")))
 }
 

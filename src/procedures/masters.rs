@@ -9,7 +9,7 @@ use super::{
     offer::{Next, Offer, Situation, Verdict, names},
 };
 use crate::{
-    cluster::{BackupName, Cluster, HostName, Node, backup_name},
+    cluster::{BackupName, Cluster, EtcdRuns, HostName, Installed, Node, backup_name},
     engine::{CompleteAfter, Mark, Phase, SharedStep, undo::Begun},
     inspect::{Checked, Code, Finding, Severity},
     remote::script::processes::Program,
@@ -225,12 +225,13 @@ fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     }
     steps.extend(adding(cx));
     // kubeadm does not add a new member to the lists of other masters.
-    if !is_early || !living.is_empty() || cx.cluster.etcd.manifest.is_some() {
+    if !is_early || !living.is_empty() || cx.cluster.installed() == Installed::Kubeadm {
         steps.extend(balancing(cx, living.iter().copied()));
         steps.extend(moving_clients(&after, &lists::LATE, &living, true));
         steps.extend(living.iter().flat_map(retiring));
         steps.extend(
-            cx.cluster.etcd.manifest.is_none().then(|| on_cluster_as(&lists::CONF, &after, etcd::conf::UpdateConf)),
+            (cx.cluster.etcd_runs() == EtcdRuns::Unit)
+                .then(|| on_cluster_as(&lists::CONF, &after, etcd::conf::UpdateConf)),
         );
     }
     steps.extend(restarting_etcd(&after));
@@ -247,7 +248,7 @@ fn is_stopped(cx: &Ctx, node: &Node) -> bool {
 /// `None` if the processes of the host are unknown.
 fn runs_apiserver(cx: &Ctx, node: &Node) -> Option<bool> {
     let seen = cx.observed.host(&node.name).filter(|seen| seen.unread.is_none())?;
-    Some(seen.components.iter().any(|c| c.program == Program::Apiserver))
+    Some(seen.components.runs(Program::Apiserver))
 }
 
 /// Whether a new master is a voter with a started control plane. Nothing may prepare its host or replace its files then.
@@ -262,10 +263,10 @@ fn has_other_name(cx: &Ctx, node: &Node) -> bool {
 }
 
 fn restarting_etcd(cx: &Arc<Ctx>) -> Vec<SharedStep> {
-    let Some(manifest) = cx.cluster.etcd.manifest.as_ref().filter(|_| cx.cluster.restart_etcd) else {
+    if !cx.cluster.restart_etcd {
         return Vec::new();
-    };
-    cx.answering().map(|node| on_host(cx, node, UpdatePod(manifest.clone()))).collect()
+    }
+    cx.answering().filter(|node| cx.layout(node).etcd.is_pod()).map(|node| on_host(cx, node, UpdatePod)).collect()
 }
 
 fn balancing<'a>(cx: &Arc<Ctx>, nodes: impl Iterator<Item = &'a Node>) -> Vec<SharedStep> {
@@ -285,10 +286,10 @@ fn moving_clients(
     let drains = living.iter().map(|node| on_host(cx, node, Drain));
     // With kubeadm, each apiserver has only its own member, unless its flags were changed.
     let mut components =
-        cx.answering().filter_map(|node| cx.observed.host(&node.name)).flat_map(|seen| &seen.components);
+        cx.answering().filter_map(|node| cx.observed.host(&node.name)).flat_map(|seen| seen.components.running());
     let has_lists =
         components.any(|component| component.flags.get("etcd-servers").is_some_and(|list| list.contains(',')));
-    if cx.cluster.etcd.manifest.is_some() && !has_lists {
+    if cx.cluster.installed() == Installed::Kubeadm && !has_lists {
         return drains.collect();
     }
     let mut steps = vec![on_cluster_as(&kinds.proxies, cx, clients::proxies::Proxies)];
@@ -304,7 +305,7 @@ fn adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     if new.is_empty() {
         return Vec::new();
     }
-    let steps = if cx.cluster.etcd.manifest.is_some() { with_kubeadm(cx, new) } else { with_copies(cx, new) };
+    let steps = if cx.cluster.installed() == Installed::Kubeadm { with_kubeadm(cx, new) } else { with_copies(cx, new) };
     [steps, balancing(cx, new.iter())].concat()
 }
 

@@ -14,9 +14,7 @@ impl Ctx {
     }
 
     pub fn api_at(&self, master: &Node) -> ApiAt {
-        let port = self.cluster.kube.api_port;
-        let kubeconfig = self.cluster.kube.admin_conf.clone();
-        ApiAt { host: master.name.to_string(), address: master.address, port, kubeconfig }
+        crate::inspect::api_at(&self.cluster, master)
     }
 
     /// Connects to the first existing master with a healthy apiserver.
@@ -38,7 +36,7 @@ impl Ctx {
     }
 
     pub fn calico(&self) -> Calico {
-        Calico::from(&self.cluster.kube.calico)
+        Calico::from(&self.cluster.usual_layout().kube.calico)
     }
 
     /// Node name and host name of every host that answered the preflight check.

@@ -4,7 +4,7 @@ use super::prelude::*;
 use crate::{
     actions::{copy::FetchFile, snapshot::VerifySnapshot},
     cluster::EtcdPair,
-    inspect::{Component, Runs, read_components},
+    inspect::{Component, Runs, read_running},
     remote::{
         etcd::Membership,
         op::{EtcdctlAccess, sha256_of},
@@ -67,12 +67,13 @@ impl StepOn<Cluster> for Files {
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, missing: Self::State, plan: &mut Plan) -> Result<()> {
-        let etcd = &cx.cluster.etcd;
-        let kube = &cx.cluster.kube;
         let to = files_dir(cx);
         for host in missing.unwrap_or_default() {
-            let from = vec![etcd.dir.clone(), etcd.unit_file.clone(), kube.dir.clone()];
-            plan.run(&host, Do::BackupTrees { from, except: etcd.data.clone(), to: to.clone() });
+            let layout = cx.layout(&host);
+            plan.run(
+                &host,
+                Do::BackupTrees { from: layout.configuration(), except: layout.etcd.data.clone(), to: to.clone() },
+            );
             plan.undo_run(&host, Do::RemoveTree { path: to.clone() });
         }
         plan.note(tr!(
@@ -138,14 +139,15 @@ fn choose_member<'a>(cx: &'a Ctx, seen: &Membership) -> Result<(&'a Node, i64)> 
 
 /// Directory of etcd's tools on a host. If etcd is in a container, they are in its image.
 async fn tools(cx: &Ctx, host: &HostName) -> Result<PathBuf> {
-    let etcd = &cx.cluster.etcd;
-    if etcd.manifest.is_none() {
+    let etcd = &cx.layout(host).etcd;
+    if !etcd.is_pod() {
         return Ok(etcd.bin.clone());
     }
     // Any user can start a program with etcd's name, but not in a static pod.
     let is_etcd = |c: &Component| c.program == Program::Etcd && matches!(c.runs, Runs::StaticPod(_));
-    let found = read_components(&cx.remote, host).await?.into_iter().find(is_etcd);
-    Ok(found.map_or_else(|| etcd.bin.clone(), |c| format!("/proc/{}/root{}", c.pid, etcd.bin.display()).into()))
+    let found = read_running(&cx.remote, host).await?.into_iter().find(is_etcd).and_then(|etcd| etcd.process);
+    Ok(found
+        .map_or_else(|| etcd.bin.clone(), |process| format!("/proc/{}/root{}", process.pid, etcd.bin.display()).into()))
 }
 
 impl StepOn<Cluster> for Snapshot {
@@ -177,7 +179,7 @@ impl StepOn<Cluster> for Snapshot {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         let (node, at_least) = choose_member(cx, &seen.0)?;
-        let etcd = cx.etcd_on(&node.name);
+        let etcd = &cx.layout(&node.name).etcd;
         let host = &node.name;
         let path = snapshot_in(&cx.cluster.backup_dir, cx, host);
         let bin = tools(cx, host).await?;

@@ -9,7 +9,7 @@ use crate::{
         copy::CopyFile,
         issue::{Ca, ForKey, IssueCert},
     },
-    cluster::{BackupName, Cluster, EtcdLayout},
+    cluster::{BackupName, Cluster, Layout},
     engine::undo,
     formats::new_master::Who,
     guard::{Identity, Site},
@@ -48,9 +48,15 @@ impl Ctx {
         self.remote.on(host)
     }
 
+    /// Paths and names on a host.
+    pub fn layout(&self, host: &impl AsRef<HostName>) -> &Layout {
+        self.cluster.layout(host)
+    }
+
     /// TLS client for all apiservers.
     pub async fn client(&self) -> Result<TlsClient> {
-        client_of(&self.remote, &self.source().name, &self.cluster.kube.ca(), &self.cluster.kube.admin_conf).await
+        let kube = &self.layout(self.source()).kube;
+        client_of(&self.remote, &self.source().name, &kube.ca(), &kube.admin_conf).await
     }
 
     /// Reads etcd's current member list and health.
@@ -72,8 +78,11 @@ impl Ctx {
     }
 
     /// Undo of a step that starts etcd on a new master. The data of a removed member would block the next attempt.
-    pub fn move_etcd_data(&self) -> Do {
-        undo::move_etcd_data(self.cluster.etcd.data.join("member"), &self.cluster.backup_dir.join(&self.backup_name))
+    pub fn move_etcd_data(&self, node: &Node) -> Do {
+        undo::move_etcd_data(
+            self.layout(node).etcd.data.join("member"),
+            &self.cluster.backup_dir.join(&self.backup_name),
+        )
     }
 
     /// Undo of a step that replaces a file.
@@ -83,17 +92,22 @@ impl Ctx {
 
     /// Copies a file to the same path on another host, with the same mode and owner.
     pub fn copy(&self, step: &About, from: &HostName, file: &FileState, to: &HostName) -> CopyFile {
+        self.copy_as(step, from, file, to, &file.path)
+    }
+
+    /// Like [`Self::copy`], to the path that the other host has for this file.
+    pub fn copy_as(&self, step: &About, from: &HostName, file: &FileState, to: &HostName, path: &Path) -> CopyFile {
         CopyFile {
             from: from.clone(),
             from_path: file.path.clone(),
             secret: false,
             size: file.size,
             to: to.clone(),
-            to_path: file.path.clone(),
+            to_path: path.to_owned(),
             mode: file.mode,
             owner: file.owner(),
             sha256: file.sha256.clone().unwrap_or_default(),
-            backup: Some(self.kept(step.kind, &file.path)),
+            backup: Some(self.kept(step.kind, path)),
         }
     }
 
@@ -129,27 +143,22 @@ impl Ctx {
     /// etcd's CA, on the existing master with its key. The preflight check has verified that the key matches the CA
     /// certificate.
     pub fn etcd_ca(&self) -> Result<Ca> {
-        let cert = self.cluster.etcd.ca();
-        let key = self.cluster.etcd.ca_key();
         let has = |n: &&Node| {
             self.observed.host(&n.name).and_then(|h| h.etcd.as_ref()).is_some_and(|e| e.ca_key == Some(true))
         };
         match self.cluster.masters.keep.iter().find(has) {
-            Some(node) => Ok(Ca { host: node.name.clone(), cert, key }),
+            Some(node) => {
+                let etcd = &self.layout(node).etcd;
+                Ok(Ca { host: node.name.clone(), cert: etcd.ca(), key: etcd.ca_key() })
+            }
             None => Err(ActionError::Pki {
                 what: trs!("etcd CA key").into(),
                 why: tr!(
                     "no existing master has {ca_key}; restore it on one of them, then run again",
-                    ca_key = key.display()
+                    ca_key = self.layout(self.source()).etcd.ca_key().display()
                 ),
             }),
         }
-    }
-
-    /// etcd's paths on a host, which can have its name in them.
-    pub fn etcd_on(&self, host: &HostName) -> &EtcdLayout {
-        let seen = self.observed.host(host).and_then(|seen| seen.etcd.as_ref());
-        seen.map_or(&self.cluster.etcd, |etcd| &etcd.layout)
     }
 
     /// The existing masters that answered the preflight check. It reports the others.
@@ -213,7 +222,7 @@ impl Ctx {
                 "stop {by} on {name} (on a former worker: `docker rm -f {nginx_container}`), then run again",
                 by,
                 name = node.name,
-                nginx_container = self.cluster.kube.nginx_container
+                nginx_container = self.layout(node).kube.nginx_container
             ),
         )
     }

@@ -12,6 +12,6 @@ impl Ctx {
 
     /// The kubelet of a host, also if it is not installed yet.
     pub fn kubelet(&self, host: &HostName) -> Daemon {
-        Daemon::unit(host, Program::Kubelet, self.cluster.kube.kubelet_unit())
+        Daemon::unit(host, Program::Kubelet, self.layout(host).kube.kubelet_unit())
     }
 }

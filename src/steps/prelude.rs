@@ -8,7 +8,7 @@ pub use std::{
 pub use super::{Ctx, step::StepOn};
 pub use crate::{
     actions::{ActionError, UndoAction, fail},
-    cluster::{Cluster, HostName, Node},
+    cluster::{Cluster, EtcdRuns, HostName, Installed, Node},
     engine::{About, Edit, EtcdNeed, Plan, Probe, Risk, plan::CertChange},
     inspect::Finding,
     lang::listed,

@@ -48,7 +48,7 @@ async fn ask_etcd(cx: &Ctx, answers: &mut Answers) -> Result<()> {
 async fn ask_apiservers(cx: &Ctx, client: &TlsClient, answers: &mut Answers) {
     let nodes: Vec<_> = cx.cluster.masters.target().collect();
     // kubeadm signs one for each master, which has only its own address.
-    let is_own = cx.cluster.etcd.manifest.is_some();
+    let is_own = cx.cluster.installed() == Installed::Kubeadm;
     let looks = nodes.iter().map(|n| async {
         let port = own(&cx.cluster, n);
         ready(&cx.remote, client, &n.name, port).await?;

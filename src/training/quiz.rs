@@ -275,7 +275,7 @@ fn answer(ask: Ask, choices: &[String], facts: &Facts<'_>) -> Option<Answer> {
             (sans.added.first()?.to_string(), sans.kept.iter().rev().map(ToString::to_string).collect())
         }
         Ask::ChangedFile => {
-            let etcd = &cluster.etcd;
+            let etcd = &cluster.usual_layout().etcd;
             let others = [etcd.config.clone(), etcd.unit_file.clone(), etcd.ca(), etcd.data.clone()];
             let changed = distinct(plan.diffs.iter().map(|d| d.path.display().to_string()));
             (only(changed)?, others.map(|p| p.display().to_string()).to_vec())
@@ -283,7 +283,7 @@ fn answer(ask: Ask, choices: &[String], facts: &Facts<'_>) -> Option<Answer> {
         Ask::Host => (only(hosts())?, cluster.masters.target().map(|n| n.name.to_string()).collect()),
         Ask::PeerUrl => {
             let node = cluster.node(facts.step.host.as_ref()?)?;
-            let by_name = format!("https://{}:{}", node.name, cluster.etcd.peer_port);
+            let by_name = format!("https://{}:{}", node.name, cluster.ports.etcd_peer);
             (cluster.peer_url(node), vec![url(node.address, 2378), cluster.client_url(node), by_name])
         }
         Ask::Leader => {

@@ -11,7 +11,7 @@ use super::{
     update::LEAVE,
 };
 use crate::{
-    cluster::{Voters, quorum},
+    cluster::{EtcdRuns, Voters, quorum},
     remote::clean,
 };
 
@@ -78,7 +78,7 @@ fn layout(model: &Model) -> String {
     let members = model.etcd.last.iter().flat_map(|(seen, _)| &seen.members);
     let versions: BTreeSet<_> =
         members.filter_map(|member| Some(member.status.as_ref().ok()?.version.as_str())).collect();
-    let runs = if model.cluster.etcd.manifest.is_some() { trs!("static pod") } else { "systemd" };
+    let runs = if model.cluster.etcd_runs() == EtcdRuns::StaticPod { trs!("static pod") } else { "systemd" };
     let etcd = (!versions.is_empty()).then(|| format!("etcd {}, {runs}", Vec::from_iter(versions).join(" ")));
     kubernetes.into_iter().chain(etcd).collect::<Vec<_>>().join(" · ")
 }

@@ -193,7 +193,7 @@ pub fn preflight(observed: &Observed) -> Vec<String> {
             Ok(seen) => {
                 let etcd = seen.etcd.as_ref().map(|e| {
                     let version = e.version.as_deref().unwrap_or(trs!("none"));
-                    let active = if e.layout.manifest.is_some() { trs!("static pod") } else { &e.unit.active };
+                    let active = if e.layout.is_pod() { trs!("static pod") } else { &e.unit.active };
                     tr!(", etcd {version} {active}", version, active)
                 });
                 let facts = tr!(

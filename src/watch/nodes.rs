@@ -20,7 +20,7 @@ pub async fn nodes(cluster: Arc<Cluster>, remote: Reader, out: UnboundedSender<N
     let mut last = None;
     loop {
         beat.tick().await;
-        if out.send(read_nodes(&remote, &apiservers, &cluster.kube.admin_conf, &mut last).await).is_err() {
+        if out.send(read_nodes(&remote, &apiservers, &mut last).await).is_err() {
             return;
         }
     }

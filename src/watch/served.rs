@@ -29,9 +29,9 @@ impl Port {
 
     pub fn number(self, cluster: &Cluster) -> u16 {
         match self {
-            Self::EtcdClient => cluster.etcd.client_port,
-            Self::EtcdPeer => cluster.etcd.peer_port,
-            Self::Apiserver => cluster.kube.api_port,
+            Self::EtcdClient => cluster.ports.etcd_client,
+            Self::EtcdPeer => cluster.ports.etcd_peer,
+            Self::Apiserver => cluster.ports.api,
         }
     }
 }
@@ -97,7 +97,7 @@ async fn handshake(
         // A peer connects with its peer certificate. For the other ports, connect like etcdctl and kubectl.
         Port::EtcdPeer => client_of(cluster, remote, node, EtcdPair::Peer).await?,
         Port::EtcdClient => client_of(cluster, remote, node, EtcdPair::Client).await?,
-        Port::Apiserver => read_kubeconfig(remote, &node.name, &cluster.kube.admin_conf).await?.0,
+        Port::Apiserver => read_kubeconfig(remote, &node.name, &cluster.layout(node).kube.admin_conf).await?.0,
     };
     let stream = remote.dial(&node.name, Target { address: node.address, port: port.number(cluster) }).await?;
     let seen = client.probe(stream, node.address).await?;

@@ -55,15 +55,15 @@ async fn each_layout_is_read_and_has_nothing_to_warn_of() {
         let hosts =
             |cluster: &Cluster| cluster.hosts().map(|n| (n.name.clone(), n.address, n.role)).collect::<Vec<_>>();
         assert_eq!(hosts(&found.cluster), hosts(&desk.cluster().as_it_is()), "{scenario}");
-        assert_eq!(found.cluster.etcd.config, PathBuf::from(config), "{scenario}");
-        assert_eq!(found.cluster.etcd.cert(EtcdPair::Client), PathBuf::from(client), "{scenario}");
+        assert_eq!(found.cluster.usual_layout().etcd.config, PathBuf::from(config), "{scenario}");
+        assert_eq!(found.cluster.usual_layout().etcd.cert(EtcdPair::Client), PathBuf::from(client), "{scenario}");
 
         let checked = check(&found.cluster, &desk.reader()).await;
         let loud: Vec<_> = checked.observed.findings.iter().filter(|f| f.severity > Severity::Info).collect();
         assert!(loud.is_empty(), "{scenario}: {loud:#?}");
         assert!(checked.observed.nodes.as_ref().unwrap().nodes.iter().all(|node| node.ready == Ready::Yes));
         let components = &checked.observed.host(&HostName::new("master01")).unwrap().components;
-        let apiserver = components.iter().find(|c| c.program == Program::Apiserver).unwrap();
+        let apiserver = components.get(Program::Apiserver).unwrap();
         assert_eq!(apiserver.runs.to_string(), runs, "{scenario}");
     }
 }

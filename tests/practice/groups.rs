@@ -94,7 +94,7 @@ async fn kubeadm_adds_and_replaces_with_the_questions_of_the_plan() {
 async fn capital_y_ends_before_a_restart_and_a_file_changed_by_hand_asks_again() {
     let desk = TestCluster::new("etcd-3.3");
     let practice = desk.practice.clone();
-    let file = format!("master01:{}", desk.cluster().kube.openssl_conf().display());
+    let file = format!("master01:{}", desk.cluster().usual_layout().kube.openssl_conf().display());
     let (_, asked) = run(&desk, move |request| {
         if request.step.kind == "etcd.conf" {
             practice.write_text(&file, &format!("# by hand\n{}", practice.read_text(&file).unwrap())).unwrap();

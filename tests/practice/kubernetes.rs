@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, path::Path, time::Instant};
 use banister::{
     cluster::{HostName, Voters},
     engine::{Phase, event::Outcome},
-    inspect::read_components,
+    inspect::read_running,
     practice::{files::sha256, world::World},
     remote::script::processes::Program,
 };
@@ -92,7 +92,7 @@ async fn five_masters_with_everything_and_back_to_three() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_components_of_a_master_are_found_as_they_run() {
     let desk = TestCluster::new("etcd-3.4");
-    let found = read_components(&desk.reader(), &HostName::new("master01")).await.unwrap();
+    let found = read_running(&desk.reader(), &HostName::new("master01")).await.unwrap();
     let mut lines: Vec<_> = found.iter().map(|c| format!("{} {:?}", c.program.name(), c.runs)).collect();
     lines.sort_unstable();
     let expected = [
@@ -106,7 +106,10 @@ async fn the_components_of_a_master_are_found_as_they_run() {
     ];
     assert_eq!(lines, expected);
     let etcd = found.iter().find(|c| c.program == Program::Etcd).unwrap();
-    assert_eq!((etcd.file("data-dir"), &etcd.ports[..]), (Some("/var/lib/etcd".into()), &[2379, 2380][..]));
+    assert_eq!(
+        (etcd.file("data-dir"), &etcd.process.as_ref().unwrap().ports[..]),
+        (Some("/var/lib/etcd".into()), &[2379, 2380][..])
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -117,7 +120,7 @@ async fn an_apiserver_that_is_alive_but_not_ready_is_not_healthy() {
     let cluster = &desk.look().await.cluster;
     let remote = desk.reader();
     let master = &cluster.masters.keep[0];
-    let kube = &cluster.kube;
+    let kube = &cluster.usual_layout().kube;
     let client = apiserver::client_of(&remote, &master.name, &kube.ca(), &kube.admin_conf).await.unwrap();
     let port = apiserver::own(cluster, master);
     let route = banister::remote::Route::master(&master.name, port.address, port.port);

@@ -21,8 +21,8 @@ fn behind_link(host: &mut Host, path: &Path) -> PathBuf {
 #[tokio::test(flavor = "multi_thread")]
 async fn links_stay_and_their_targets_are_changed_and_restored() {
     let desk = TestCluster::new("etcd-3.4");
-    let etcd = desk.cluster().etcd.clone();
-    let kube = desk.cluster().kube.clone();
+    let etcd = desk.cluster().usual_layout().etcd.clone();
+    let kube = desk.cluster().usual_layout().kube.clone();
     let worker = desk.cluster().workers[0].name.to_string();
     let links = [
         ("master01", &etcd.dir),
@@ -56,7 +56,7 @@ async fn links_stay_and_their_targets_are_changed_and_restored() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_file_that_everyone_can_write_stops_the_step() {
     let desk = TestCluster::new("etcd-3.4");
-    let unit = desk.cluster().etcd.unit_file.clone();
+    let unit = desk.cluster().usual_layout().etcd.unit_file.clone();
     desk.host("master01", |h| {
         let mut entry = h.files.entry(&unit).unwrap().clone();
         entry.mode = 0o666;

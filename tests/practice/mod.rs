@@ -12,6 +12,7 @@ mod joining;
 mod kubeadm;
 mod kubeadm_steps;
 mod kubernetes;
+mod layouts;
 mod links;
 mod lock;
 mod matrix;

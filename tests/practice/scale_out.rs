@@ -242,7 +242,7 @@ async fn masters_count_as_new_until_everything_is_done() {
     assert_eq!(new().await, Vec::<String>::new());
     // The usual way to stop an apiserver, and backups that were deleted.
     desk.practice.with(|w| {
-        let manifest = desk.practice.cluster.kube.manifests.join("kube-apiserver.json");
+        let manifest = desk.practice.cluster.usual_layout().kube.manifests.join("kube-apiserver.json");
         w.hosts.get_mut(&HostName::new("master02")).unwrap().files.remove(&manifest).unwrap();
         for host in ["master01", "master02", "master03"] {
             let _ = w.hosts.get_mut(&HostName::new(host)).unwrap().files.remove(&desk.practice.cluster.backup_dir);

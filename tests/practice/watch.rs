@@ -45,7 +45,7 @@ async fn what_a_port_serves_is_seen_anew_after_a_nudge_and_a_frozen_host_holds_u
     let (nudge, nudged) = channel::channel(0);
     let (to, mut arriving) = mpsc::unbounded_channel();
     let looking = tokio::spawn(watch::served(desk.cluster().clone(), desk.reader(), nudged, to));
-    let layout = &desk.cluster().etcd;
+    let layout = &desk.cluster().usual_layout().etcd;
     let on_disk = async |host: &str| {
         CertInfo::from_pem(&read(&desk, host, &layout.cert(EtcdPair::Server)).await).unwrap().fingerprint
     };

@@ -9,8 +9,7 @@ use std::{
 use async_trait::async_trait;
 use banister::{
     cluster::{
-        BinarySource, Change, Cluster, EtcdLayout, FirewallChoice, HostName, KubeLayout, Node, PackageChoice, Role,
-        SshSettings,
+        BinarySource, Change, Cluster, FirewallChoice, HostName, Layouts, Node, PackageChoice, Ports, Role, SshSettings,
     },
     remote::{
         Asker, Look, Op,
@@ -82,8 +81,8 @@ impl TestCluster {
                 unconfirmed: Vec::new(),
                 etcd_hosts: Vec::new(),
                 workers: Vec::new(),
-                etcd: EtcdLayout::default(),
-                kube: KubeLayout::default(),
+                layouts: Layouts::default(),
+                ports: Ports::default(),
                 backup_dir: "/root/backup".into(),
                 firewall: FirewallChoice::default(),
                 binaries: BinarySource::default(),

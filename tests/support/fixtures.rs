@@ -5,8 +5,8 @@ use std::{sync::Arc, time::Duration};
 use banister::{
     actions::{ActionProgress, Shown},
     cluster::{
-        BinarySource, Change, Cluster, EtcdLayout, FirewallChoice, HostName, KubeLayout, Node, Notice, PackageChoice,
-        Role, SshSettings, Voters,
+        BinarySource, Change, Cluster, FirewallChoice, HostName, Layouts, Node, Notice, PackageChoice, Ports, Role,
+        SshSettings, Voters,
     },
     engine::{
         Event, PlanView, Risk, StepId,
@@ -132,8 +132,8 @@ pub fn cluster() -> Cluster {
         unconfirmed: Vec::new(),
         etcd_hosts: Vec::new(),
         workers: vec![node("node01", 51, Role::Worker, None)],
-        etcd: EtcdLayout::default(),
-        kube: KubeLayout::default(),
+        layouts: Layouts::default(),
+        ports: Ports::default(),
         backup_dir: "/root/backup".into(),
         firewall: FirewallChoice::Disable,
         binaries: BinarySource::Existing,

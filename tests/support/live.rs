@@ -4,7 +4,9 @@ use std::{collections::BTreeMap, time::Duration};
 
 use banister::{
     cluster::EtcdPair,
-    inspect::{CertOnDisk, EtcdOnHost, HostObserved, KubeOnHost, NodeSeen, NodesSeen, Ready, Shared, StaticPod},
+    inspect::{
+        CertOnDisk, EtcdOnHost, HostObserved, KubeOnHost, Manifests, NodeSeen, NodesSeen, Ready, Shared, StaticPod,
+    },
     pki::{CertInfo, San},
     remote::UnitState,
     ui::{Model, Msg},
@@ -100,7 +102,10 @@ fn kube(last: u8) -> KubeOnHost {
     info.issuer = "C=CN, CN=kubernetes".into();
     info.sans.push(San::Dns("kubernetes.default.svc".into()));
     KubeOnHost {
-        manifests: pods.into_iter().map(|(name, pod)| (format!("{name}.json"), Ok(pod))).collect(),
+        manifests: Manifests {
+            dir: "/etc/kubernetes/manifests".into(),
+            files: pods.into_iter().map(|(name, pod)| (format!("{name}.json"), Ok(pod))).collect(),
+        },
         shared: prints.into_iter().map(|(what, print)| (what, Ok(print.repeat(8)))).collect(),
         apiserver: Some(CertOnDisk {
             path: "/etc/kubernetes/pki/apiserver.pem".into(),
@@ -149,8 +154,8 @@ pub fn masters(troubled: bool) -> Vec<HostObserved> {
                 kube.shared.insert(Shared::AccountCheck, Ok("0ddba11e".repeat(8)));
                 kube.shared.remove(&Shared::Encryption);
                 let copy = pod("kube-apiserver", "v1.19.7", &[]);
-                kube.manifests.insert("kube-apiserver.json.bak".into(), Ok(copy));
-                if let Some(Ok(pod)) = kube.manifests.get_mut("kube-apiserver.json") {
+                kube.manifests.files.insert("kube-apiserver.json.bak".into(), Ok(copy));
+                if let Some(Ok(pod)) = kube.manifests.files.get_mut("kube-apiserver.json") {
                     pod.flags.insert("etcd-servers".into(), "https://10.10.33.37:2379".into());
                 }
             }

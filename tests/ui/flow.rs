@@ -3,10 +3,8 @@
 use std::sync::Arc;
 
 use banister::{
-    cluster::file::Edit,
-    procedures::Masters,
-    procedures::history::Summary,
-    procedures::offer::Intent,
+    cluster::{EtcdRuns, file::Edit},
+    procedures::{Masters, history::Summary, offer::Intent},
     ui::{DrillMsg, Effect, Msg, Place},
 };
 
@@ -32,7 +30,10 @@ fn the_first_screen_continues_a_run_connects_and_has_the_total_score() {
 fn a_dead_master_is_replaced_first_and_the_other_actions_say_so() {
     let mut cluster = cluster().as_it_is();
     let mut observed = observed(true);
-    (cluster.etcd.manifest, observed.etcd) = (Some("etcd.yaml".into()), Ok(degraded()));
+    let mut layout = cluster.usual_layout().clone();
+    layout.etcd.runs = EtcdRuns::StaticPod;
+    cluster.layouts.set_usual(layout);
+    observed.etcd = Ok(degraded());
     let mut seat = at("cluster");
     seat.send(Msg::Checked(Arc::new(cluster), Arc::new(observed), Summary::default()));
     assert_eq!(seat.types("2").shows("Add masters: blocked: start or replace master03 first").did(), []);

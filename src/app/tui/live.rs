@@ -113,9 +113,10 @@ fn sources(cluster: &Cluster) -> Vec<Source> {
     let mut sources = Vec::new();
     for node in cluster.hosts().filter(|node| node.role != Role::Removed) {
         if node.role != Role::Worker {
-            sources.push(match cluster.etcd.manifest {
+            let etcd = &cluster.layout(node).etcd;
+            sources.push(match etcd.manifest() {
                 Some(_) => Source::pod(&node.name, "etcd"),
-                None => Source::unit(&node.name, &cluster.etcd.unit),
+                None => Source::unit(&node.name, &etcd.unit),
             });
         }
         if node.role == Role::Etcd {

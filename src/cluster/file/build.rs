@@ -9,7 +9,7 @@ use super::{
     layout,
     tree::Value,
 };
-use crate::cluster::{Change, Cluster, Node, Role};
+use crate::cluster::{Change, Cluster, Keys, Layouts, Node, Ports, Role};
 
 pub(super) const TOP: &str = "cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, \
     packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd";
@@ -36,6 +36,8 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
     layout.set(&mut backup_dir, "backup_dir", check::host_path);
     let etcd = layout::etcd(layout.mapping("etcd", layout::ETCD));
     let kube = layout::kubernetes(layout.mapping("kubernetes", layout::KUBERNETES));
+    let keys = Keys { etcd, kube };
+    let ports = keys.ports(Ports::default());
 
     let firewall = fields.checked("firewall", check::firewall);
     let set_hostname = fields.checked("set_hostname", check::boolean);
@@ -54,8 +56,8 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
     cross::duplicates(reader, &replaced, &ssh);
     cross::duplicates(reader, &others, &ssh);
     cross::long_names(reader, &all, domain.as_ref());
-    cross::ports(reader, &etcd, &kube);
-    cross::paths(reader, &etcd, &kube, &backup_dir);
+    cross::ports(reader, ports);
+    cross::paths(reader, &keys.layout(), &backup_dir);
     let notices = cross::notices(&all, &ssh, lifetime.as_ref());
 
     if masters.is_empty() {
@@ -82,8 +84,8 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         unconfirmed: Vec::new(),
         etcd_hosts: nodes(etcd_hosts)?,
         workers: nodes(workers)?,
-        etcd,
-        kube,
+        layouts: Layouts::new(keys),
+        ports,
         backup_dir,
         firewall: firewall.unwrap_or_default(),
         binaries,

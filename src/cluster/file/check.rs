@@ -332,15 +332,10 @@ pub(super) fn host_path(text: &str) -> Checked<PathBuf> {
     wrong(why, fix)
 }
 
-/// Directories that several programs use.
-const SHARED: &str = "/bin /boot /dev /etc /etc/systemd /etc/systemd/system /home /lib /lib64 /media /mnt /opt /proc \
-    /root /run /sbin /srv /sys /tmp /usr /usr/bin /usr/lib /usr/local /usr/local/bin /usr/sbin /var /var/lib /var/log \
-    /var/run /var/tmp";
-
 /// Directory on the hosts that only one program uses, because banister changes its owner, or an undo empties it.
 pub(super) fn own_dir(text: &str) -> Checked<PathBuf> {
     let path = host_path(text)?;
-    if SHARED.split(' ').any(|shared| path == Path::new(shared)) {
+    if crate::cluster::is_shared_dir(&path) {
         let fix = trs!("write a directory below it that no other program uses");
         return wrong(trs!("a directory that other programs also use"), fix);
     }

@@ -3,7 +3,7 @@
 use std::{collections::HashMap, hash::Hash, net::IpAddr, path::Path};
 
 use super::{Reader, fields::Spot, hosts::Host};
-use crate::cluster::{EtcdLayout, KubeLayout, Notice, Role, SshSettings};
+use crate::cluster::{Layout, Notice, Ports, Role, SshSettings};
 
 /// Reports hosts with the same name, address or SSH target.
 pub(super) fn duplicates(reader: &Reader<'_>, all: &[&Host], ssh: &SshSettings) {
@@ -125,11 +125,11 @@ fn last_line(reader: &Reader<'_>, keys: [&str; 2]) -> usize {
 }
 
 /// Reports two services of a master on the same port.
-pub(super) fn ports(reader: &Reader<'_>, etcd: &EtcdLayout, kube: &KubeLayout) {
+pub(super) fn ports(reader: &Reader<'_>, ports: Ports) {
     let listeners = [
-        ("layout.etcd.client_port", etcd.client_port),
-        ("layout.etcd.peer_port", etcd.peer_port),
-        ("layout.kubernetes.api_port", kube.api_port),
+        ("layout.etcd.client_port", ports.etcd_client),
+        ("layout.etcd.peer_port", ports.etcd_peer),
+        ("layout.kubernetes.api_port", ports.api),
     ];
     for (i, &(key, port)) in listeners.iter().enumerate() {
         let Some(&(other, _)) = listeners[..i].iter().find(|(_, p)| *p == port) else { continue };
@@ -139,8 +139,9 @@ pub(super) fn ports(reader: &Reader<'_>, etcd: &EtcdLayout, kube: &KubeLayout) {
 }
 
 /// Reports paths that would overwrite, delete or copy each other.
-pub(super) fn paths(reader: &Reader<'_>, etcd: &EtcdLayout, kube: &KubeLayout, backup_dir: &Path) {
+pub(super) fn paths(reader: &Reader<'_>, layout: &Layout, backup_dir: &Path) {
     type Place<'a> = (&'a str, &'a Path);
+    let Layout { etcd, kube } = layout;
     let clash = |a: Place<'_>, b: Place<'_>, why: &str, fix: &str| {
         let what = format!("`{}` ({}) {why} `{}` ({})", a.0, a.1.display(), b.0, b.1.display());
         reader.report(last_line(reader, [a.0, b.0]), what, fix);

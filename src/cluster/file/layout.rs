@@ -6,7 +6,7 @@ use super::{
     tree::Kind,
 };
 use crate::{
-    cluster::{BinarySource, EtcdLayout, KubeLayout},
+    cluster::{BinarySource, EtcdKeys, KubeKeys},
     old_names,
 };
 
@@ -16,54 +16,47 @@ pub(super) const KUBERNETES: &str = "dir, manifests, pki, issue_dir, admin_conf,
 pub(super) const CALICO: &str = "namespace, secret, configmap, daemonset, manifest";
 pub(super) const BINARIES: &str = "tarball, sha256";
 
-/// `dir` also sets the defaults of `config` and `pki`, and `unit` sets the default of `unit_file`.
-pub(super) fn etcd(mut fields: Fields<'_>) -> EtcdLayout {
-    let mut etcd = EtcdLayout::default();
-    if let Some(dir) = fields.checked("dir", check::own_dir) {
-        etcd.config = dir.join("etcd.conf");
-        etcd.pki = dir.join("ssl");
-        etcd.dir = dir;
+/// `dir` implies `config` and `pki`, and `unit` implies `unit_file`.
+pub(super) fn etcd(mut fields: Fields<'_>) -> EtcdKeys {
+    let dir = fields.checked("dir", check::own_dir);
+    let unit = fields.checked("unit", check::unit);
+    let in_dir = |name: &str| dir.as_ref().map(|dir| dir.join(name));
+    let unit_file = unit.as_ref().map(|unit| format!("/etc/systemd/system/{unit}.service").into());
+    EtcdKeys {
+        unit_file: fields.checked("unit_file", check::host_path).or(unit_file),
+        config: fields.checked("config", check::host_path).or(in_dir("etcd.conf")),
+        pki: fields.checked("pki", check::own_dir).or(in_dir("ssl")),
+        data: fields.checked("data", check::own_dir),
+        bin: fields.checked("bin", check::host_path),
+        user: fields.checked("user", check::system_user),
+        client_port: fields.checked("client_port", check::port),
+        peer_port: fields.checked("peer_port", check::port),
+        dir,
+        unit,
     }
-    if let Some(unit) = fields.checked("unit", check::unit) {
-        etcd.unit_file = format!("/etc/systemd/system/{unit}.service").into();
-        etcd.unit = unit;
-    }
-    fields.set(&mut etcd.unit_file, "unit_file", check::host_path);
-    fields.set(&mut etcd.config, "config", check::host_path);
-    fields.set(&mut etcd.pki, "pki", check::own_dir);
-    fields.set(&mut etcd.data, "data", check::own_dir);
-    fields.set(&mut etcd.bin, "bin", check::host_path);
-    fields.set(&mut etcd.user, "user", check::system_user);
-    fields.set(&mut etcd.client_port, "client_port", check::port);
-    fields.set(&mut etcd.peer_port, "peer_port", check::port);
-    etcd
 }
 
-/// `dir` also sets the defaults of the paths in it.
-pub(super) fn kubernetes(mut fields: Fields<'_>) -> KubeLayout {
-    let mut kube = KubeLayout::default();
-    if let Some(dir) = fields.checked("dir", check::own_dir) {
-        kube.manifests = dir.join("manifests");
-        kube.pki = dir.join("pki");
-        kube.admin_conf = dir.join("admin.conf");
-        kube.calico.manifest = dir.join("addon/calico.yaml");
-        kube.dir = dir;
+/// `dir` implies the paths in it.
+pub(super) fn kubernetes(mut fields: Fields<'_>) -> KubeKeys {
+    let dir = fields.checked("dir", check::own_dir);
+    let in_dir = |name: &str| dir.as_ref().map(|dir| dir.join(name));
+    let mut calico = fields.mapping("calico", CALICO);
+    KubeKeys {
+        manifests: fields.checked("manifests", check::own_dir).or(in_dir("manifests")),
+        pki: fields.checked("pki", check::own_dir).or(in_dir("pki")),
+        issue_dir: fields.checked("issue_dir", check::own_dir),
+        admin_conf: fields.checked("admin_conf", check::host_path).or(in_dir("admin.conf")),
+        kubelet_unit_file: fields.checked("kubelet_unit_file", check::host_path),
+        api_port: fields.checked("api_port", check::port),
+        nginx_conf: fields.checked("nginx_conf", check::host_path),
+        nginx_container: fields.checked("nginx_container", check::container),
+        calico_namespace: calico.checked("namespace", check::object_name),
+        calico_secret: calico.checked("secret", check::object_name),
+        calico_configmap: calico.checked("configmap", check::object_name),
+        calico_daemonset: calico.checked("daemonset", check::object_name),
+        calico_manifest: calico.checked("manifest", check::host_path).or(in_dir("addon/calico.yaml")),
+        dir,
     }
-    fields.set(&mut kube.manifests, "manifests", check::own_dir);
-    fields.set(&mut kube.pki, "pki", check::own_dir);
-    fields.set(&mut kube.issue_dir, "issue_dir", check::own_dir);
-    fields.set(&mut kube.admin_conf, "admin_conf", check::host_path);
-    fields.set(&mut kube.kubelet_unit_file, "kubelet_unit_file", check::host_path);
-    fields.set(&mut kube.api_port, "api_port", check::port);
-    fields.set(&mut kube.nginx_conf, "nginx_conf", check::host_path);
-    fields.set(&mut kube.nginx_container, "nginx_container", check::container);
-    let mut fields = fields.mapping("calico", CALICO);
-    fields.set(&mut kube.calico.namespace, "namespace", check::object_name);
-    fields.set(&mut kube.calico.secret, "secret", check::object_name);
-    fields.set(&mut kube.calico.configmap, "configmap", check::object_name);
-    fields.set(&mut kube.calico.daemonset, "daemonset", check::object_name);
-    fields.set(&mut kube.calico.manifest, "manifest", check::host_path);
-    kube
 }
 
 /// Reads `etcd_binaries`: `copy`, or a tarball with its checksum.

@@ -55,7 +55,7 @@ impl Review<'_> {
     }
 
     async fn check_data(&mut self, host: &HostName, path: &Path) -> Result<(), GuardError> {
-        let data = self.site.etcd_on(host).data.clone();
+        let data = self.site.cluster.layout(host).etcd.data.clone();
         if overlap(&data.join("member"), path) && self.remote.on(host).etcd_data(&data).await?.is_some() {
             self.refuse(Rule::NothingDestroyed.broken(
                 Some(host),

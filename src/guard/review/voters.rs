@@ -6,7 +6,7 @@ use super::Review;
 use crate::{
     cluster::{EtcdLayout, EtcdPair, HostName, Role, quorum},
     guard::{GuardError, MemberKey, Rule, Thing},
-    inspect::read_components,
+    inspect::read_running,
     remote::{
         etcd::{Member, Membership, wal::StoredMember},
         op::{Effect, Service},
@@ -29,7 +29,7 @@ enum Harm {
 fn needed(etcd: &EtcdLayout) -> Vec<PathBuf> {
     let mut paths = vec![etcd.data.join("member"), etcd.ca(), etcd.config.clone()];
     paths.extend([EtcdPair::Server, EtcdPair::Peer].into_iter().flat_map(|pair| [etcd.cert(pair), etcd.key(pair)]));
-    match &etcd.manifest {
+    match etcd.manifest() {
         Some(manifest) => paths.push(manifest.clone()),
         None => paths.extend([etcd.unit_file.clone(), etcd.bin.join("etcd")]),
     }
@@ -62,12 +62,12 @@ impl Review<'_> {
     }
 
     fn harm(&self, host: &HostName, effect: &Effect) -> Option<Harm> {
-        let etcd = self.site.etcd_on(host);
+        let etcd = &self.site.cluster.layout(host).etcd;
         if let Some(path) = self.taken_away(host, effect) {
             let is_needed = needed(etcd).iter().any(|needed| overlap(needed, path));
             return is_needed.then(|| Harm::Loses(path.display().to_string()));
         }
-        let in_pod = etcd.manifest.is_some();
+        let in_pod = etcd.is_pod();
         let is_etcd = |service: &Service| match service {
             Service::Unit(unit) => !in_pod && *unit == etcd.unit,
             Service::Pod(program) => *program == Program::Etcd,
@@ -75,8 +75,9 @@ impl Review<'_> {
             Service::Container(_) => false,
             Service::Network => true,
         };
-        let runs_pods =
-            |unit: &String| *unit == self.site.cluster.kube.kubelet_unit() || RUNTIMES.contains(&unit.as_str());
+        let runs_pods = |unit: &String| {
+            *unit == self.site.cluster.layout(host).kube.kubelet_unit() || RUNTIMES.contains(&unit.as_str())
+        };
         match effect {
             Effect::Stops(Service::Unit(unit)) if in_pod && runs_pods(unit) => Some(Harm::Stops),
             Effect::Stops(service) if is_etcd(service) => Some(Harm::Stops),
@@ -85,8 +86,8 @@ impl Review<'_> {
                 Some(Harm::Loses(tr!("the user {user}", user)))
             }
             Effect::Renames if self.terms.is_undo => Some(Harm::Loses(trs!("its hostname").into())),
-            Effect::Writes { path, .. } if Some(path) == etcd.manifest.as_ref() => Some(Harm::Restarts),
-            Effect::Restores { path, backup } if Some(path) == etcd.manifest.as_ref() => {
+            Effect::Writes { path, .. } if Some(path) == etcd.manifest() => Some(Harm::Restarts),
+            Effect::Restores { path, backup } if Some(path) == etcd.manifest() => {
                 self.state(host, backup).sum.map(|_| Harm::Restarts)
             }
             _ => None,
@@ -96,7 +97,7 @@ impl Review<'_> {
     /// The member of a host: the one in its data directory, or else the one at its address. An error if the host has data,
     /// and the member list cannot be read.
     async fn member_on(&mut self, host: &HostName) -> Result<Result<Option<Member>, String>, GuardError> {
-        let data = self.remote.on(host).etcd_data(&self.site.etcd_on(host).data).await?;
+        let data = self.remote.on(host).etcd_data(&self.site.cluster.layout(host).etcd.data).await?;
         let stored = data.as_ref().and_then(|data| data.member);
         let seen = match self.membership().await {
             Ok(seen) => seen,
@@ -179,7 +180,7 @@ impl Review<'_> {
     }
 
     fn note_stop(&mut self, host: &HostName, effect: &Effect) {
-        let kube = &self.site.cluster.kube;
+        let kube = &self.site.cluster.layout(host).kube;
         let stops = match effect {
             Effect::Stops(Service::Unit(unit)) => *unit == kube.kubelet_unit(),
             Effect::Stops(service) => *service == Service::AllPods,
@@ -200,7 +201,7 @@ impl Review<'_> {
             None if *effect == Effect::Uninstalls => trs!("its packages").into(),
             _ => return Ok(()),
         };
-        if !read_components(&self.remote, host).await?.iter().any(|c| c.program == Program::Apiserver) {
+        if !read_running(&self.remote, host).await?.iter().any(|c| c.program == Program::Apiserver) {
             return Ok(());
         }
         if let Ok(Some(member)) = self.member_on(host).await? {

@@ -13,7 +13,7 @@ use crate::{
         Doubt, GuardError, Impact, Ledger, Site, Thing,
         state::{State, States},
     },
-    inspect::{Finding, collect::SIDE_BY_SIDE},
+    inspect::{Finding, SIDE_BY_SIDE},
     remote::{Reader, RemoteError, SecretBytes, etcd::Membership, op::Effect},
 };
 

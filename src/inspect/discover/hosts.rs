@@ -3,59 +3,61 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     iter::once,
-    net::IpAddr,
-    path::Path,
+    net::{IpAddr, SocketAddr},
 };
 
-use super::parts::{Part, Parts, urls};
 use crate::{
-    cluster::{HostName, KubeLayout},
+    cluster::HostName,
+    formats::flags::urls,
     inspect::{
-        NodeSeen,
+        Component, HostModel, NodeSeen,
         nodes::{self, read_nodes_as_kubectl},
     },
     remote::{
-        Look, Reader, Route, clean,
+        Reader, clean,
         etcd::{EtcdAccess, EtcdLook, Membership},
+        kube::ApiAt,
+        script::processes::Program,
         tls::{ClientIdentity, Roots, TlsClient},
     },
 };
 
 /// Names of etcd's members, by address.
-type Members = BTreeMap<IpAddr, String>;
+pub(super) type Members = BTreeMap<IpAddr, String>;
 
 /// Reads the member list: from etcd on this host at `own`, or else from the servers that its apiserver uses.
 pub(super) async fn read_members(
     remote: &Reader,
     host: &HostName,
-    parts: &Parts,
-    own: (IpAddr, u16),
+    model: &HostModel,
+    own: SocketAddr,
 ) -> Result<Membership, String> {
-    let apiserver = parts.apiserver.as_ref().map(|p| (p, ["etcd-cafile", "etcd-certfile", "etcd-keyfile"]));
+    let apiserver = model.apiserver().map(|p| (p, ["etcd-cafile", "etcd-certfile", "etcd-keyfile"]));
     // A member is also a client of the others, so its peer certificate is a client certificate.
-    let etcd = parts.etcd.as_ref().map(|p| (p, ["trusted-ca-file", "peer-cert-file", "peer-key-file"]));
+    let etcd = model.etcd.as_ref().map(|p| (p, ["trusted-ca-file", "peer-cert-file", "peer-key-file"]));
     let mut servers: Vec<_> = etcd.iter().map(|_| own).collect();
-    for url in parts.apiserver.iter().flat_map(|p| p.urls("etcd-servers")) {
-        if !servers.contains(&(url.address, url.port)) {
-            servers.push((url.address, url.port));
+    for url in model.apiserver().into_iter().flat_map(|p| p.urls("etcd-servers")) {
+        let server = SocketAddr::new(url.address, url.port);
+        if !servers.contains(&server) {
+            servers.push(server);
         }
     }
     let mut reasons = Vec::new();
-    for (part, flags) in apiserver.into_iter().chain(etcd) {
-        let tls = match read_client(remote, host, part, flags).await {
+    for (component, flags) in apiserver.into_iter().chain(etcd) {
+        let tls = match read_client(remote, host, component, flags).await {
             Ok(tls) => tls,
             Err(why) => {
                 reasons.push(why);
                 continue;
             }
         };
-        for (address, client_port) in servers.iter().copied() {
+        for server in &servers {
             // All connections come from this host, because no other one is known yet.
             let existing = vec![host.clone()];
-            let addresses = BTreeMap::from([(host.clone(), address)]);
+            let addresses = BTreeMap::from([(host.clone(), server.ip())]);
             let access = EtcdAccess {
                 tls: tls.clone(),
-                client_port,
+                client_port: server.port(),
                 existing,
                 addresses,
                 from: None,
@@ -72,21 +74,21 @@ pub(super) async fn read_members(
 }
 
 /// Reads the CA, the certificate and the key that these flags name.
-async fn read_client(remote: &Reader, host: &HostName, part: &Part, flags: [&str; 3]) -> Result<TlsClient, String> {
-    let [Some(ca), Some(cert), Some(key)] = flags.map(|flag| part.file(flag)) else {
+async fn read_client(
+    remote: &Reader,
+    host: &HostName,
+    component: &Component,
+    flags: [&str; 3],
+) -> Result<TlsClient, String> {
+    let [Some(ca), Some(cert), Some(key)] = flags.map(|flag| component.file(flag)) else {
         return Err(tr!("the flags {flags} do not name a client certificate", flags = flags.join(", ")));
     };
-    let ca = read(remote, host, ca).await?;
-    let cert = read(remote, host, cert).await?;
-    let key = remote.on(host).need_secret(key).await.map_err(|e| e.to_string())?;
+    let ca = remote.on(host).need_bytes(&ca).await.map_err(|e| e.to_string())?;
+    let cert = remote.on(host).need_bytes(&cert).await.map_err(|e| e.to_string())?;
+    let key = remote.on(host).need_secret(&key).await.map_err(|e| e.to_string())?;
     let roots = Roots::from_pem(&ca).map_err(|e| e.to_string())?;
     let identity = ClientIdentity::from_pem(&cert, &key).map_err(|e| e.to_string())?;
     Ok(TlsClient::new(roots).with_identity(identity))
-}
-
-async fn read(remote: &Reader, host: &HostName, path: &Path) -> Result<Vec<u8>, String> {
-    let out = remote.ok(host, &Look::ReadFile { path: path.to_owned() }).await;
-    out.map(|out| out.stdout.to_vec()).map_err(|e| e.to_string())
 }
 
 /// Members by address, and the names of those whose URLs contain only DNS names.
@@ -104,10 +106,10 @@ pub fn member_addresses(seen: &Membership) -> (Members, String) {
 }
 
 /// Members that the flags of this host name. The first member of a cluster often names only itself.
-pub(super) fn configured_members(parts: &Parts) -> Members {
-    let servers = parts.apiserver.iter().flat_map(|p| p.urls("etcd-servers"));
+pub(super) fn configured_members(model: &HostModel) -> Members {
+    let servers = model.apiserver().into_iter().flat_map(|p| p.urls("etcd-servers"));
     // These come last, because they have names.
-    let members = parts.etcd.iter().flat_map(|p| p.urls("initial-cluster"));
+    let members = model.etcd.iter().flat_map(|p| p.urls("initial-cluster"));
     let all = servers.chain(members).filter(|url| !url.address.is_loopback());
     all.map(|url| (url.address, clean::line(&url.name))).collect()
 }
@@ -117,18 +119,19 @@ pub(super) fn configured_members(parts: &Parts) -> Members {
 pub(super) async fn read_nodes(
     remote: &Reader,
     host: &HostName,
-    parts: &Parts,
-    kube: &KubeLayout,
-    own: IpAddr,
+    model: &HostModel,
+    own: SocketAddr,
     masters: &Members,
 ) -> Result<Vec<NodeSeen>, String> {
-    let others = masters.keys().copied().filter(|address| *address != own);
-    // All connections come from this host, because no other one is known yet.
-    let apiservers: Vec<_> = once(own).chain(others).map(|at| Route::master(host, at, kube.api_port)).collect();
-    let manager = parts.manager.as_ref().and_then(|p| p.file("kubeconfig"));
+    let others = masters.keys().copied().filter(|address| *address != own.ip());
+    let addresses: Vec<_> = once(own.ip()).chain(others).collect();
+    let manager = model.components.get(Program::ControllerManager).and_then(|manager| manager.file("kubeconfig"));
     let mut reasons = Vec::new();
-    for kubeconfig in once(kube.admin_conf.as_path()).chain(manager) {
-        match nodes::read_nodes(remote, &apiservers, kubeconfig, &mut None).await {
+    for kubeconfig in once(&model.layout.kube.admin_conf).chain(&manager) {
+        // All connections come from this host, because no other one is known yet.
+        let at = |address| ApiAt { host: host.to_string(), address, port: own.port(), kubeconfig: kubeconfig.clone() };
+        let apiservers: Vec<_> = addresses.iter().copied().map(at).collect();
+        match nodes::read_nodes(remote, &apiservers, &mut None).await {
             Ok(seen) => return Ok(seen.nodes),
             Err(tried) => reasons.extend(tried.into_iter().map(|(_, why)| why)),
         }

@@ -6,9 +6,9 @@ use std::{collections::BTreeMap, net::IpAddr, path::Path};
 use memchr::memmem;
 use serde_json::Value;
 
-use super::parts::urls;
 use crate::{
     cluster::HostName,
+    formats::flags::urls,
     inspect::NodeSeen,
     remote::{Look, Reader, clean},
 };

@@ -215,7 +215,11 @@ fn report_due(view: &View<'_>) {
 
 fn check_loopback(view: &View<'_>) {
     for (node, seen) in view.current() {
-        if seen.components.iter().any(|c| c.loopback_days(&seen.facts, view.now).is_some_and(|days| days < SOON_DAYS)) {
+        if seen
+            .components
+            .running()
+            .any(|c| c.loopback_days(&seen.facts, view.now).is_some_and(|days| days < SOON_DAYS))
+        {
             view.on(node).warn(
                 Code::CertLoopback,
                 trs!("its apiserver has run for more than 11 months"),
@@ -307,9 +311,10 @@ fn compare_cas(view: &View<'_>) {
 }
 
 /// Whether Kubernetes reads the key of etcd's CA on a host, because it has the same CA. A component that is down has no flags.
-fn needs_ca_key(view: &View<'_>, seen: &HostSeen) -> bool {
-    let key = seen.etcd.as_ref().map_or(&view.cluster.etcd, |etcd| &etcd.layout).ca_key();
-    seen.components.iter().any(|component| component.names(&key)) || view.cluster.kube.ca_keys().contains(&key)
+fn needs_ca_key(view: &View<'_>, node: &Node, seen: &HostSeen) -> bool {
+    let layout = view.cluster.layout(node);
+    let key = seen.etcd.as_ref().map_or(&layout.etcd, |etcd| &etcd.layout).ca_key();
+    seen.components.running().any(|component| component.names(&key)) || layout.kube.ca_keys().contains(&key)
 }
 
 /// Checks the location of etcd's CA key: one existing master needs it, and every other copy is a risk, unless Kubernetes
@@ -317,9 +322,9 @@ fn needs_ca_key(view: &View<'_>, seen: &HostSeen) -> bool {
 fn check_ca_keys(view: &View<'_>) {
     let holding: Vec<(&Node, bool)> = view.masters().filter_map(|(n, s)| Some((n, s.etcd.as_ref()?.ca_key?))).collect();
     let existing = || holding.iter().filter(|(n, _)| n.role != Role::New);
-    let path = view.cluster.etcd.ca_key();
+    let path = view.cluster.usual_layout().etcd.ca_key();
     let path = path.display();
-    let is_needed = view.masters().any(|(_, seen)| needs_ca_key(view, seen));
+    let is_needed = view.masters().any(|(node, seen)| needs_ca_key(view, node, seen));
     // For masters that were not reached, see `check_lost_keys`.
     let all_seen = view.current().filter(|(_, seen)| seen.etcd.is_some()).count() == view.cluster.members().count();
     if existing().next().is_none() && all_seen {
@@ -341,7 +346,7 @@ fn check_ca_keys(view: &View<'_>) {
         view.on(*node).add(
             Code::CaKeyMismatch,
             if usable { Severity::Warn } else { Severity::Block },
-            tr!("{path} does not match ca.crt or cannot be read", path),
+            tr!("{path} does not match ca.crt or cannot be read", path = view.cluster.layout(node).etcd.ca_key().display()),
             trs!("Members reject certificates that are signed with it."),
             if is_needed {
                 trs!("Kubernetes reads this file, so keep it. Compare it with the key of ca.crt on the other masters.")
@@ -379,9 +384,10 @@ fn check_lost_keys(view: &View<'_>) {
         return;
     }
     let etcd = reached.iter().any(|(_, seen)| seen.etcd.as_ref().is_some_and(|etcd| etcd.ca_key.is_some()));
-    let known = view.cluster.kube.ca_keys();
-    let kube = reached.iter().any(|(_, seen)| seen.ca_keys.iter().any(|key| known.contains(key)));
-    let keys = [(etcd, view.cluster.etcd.ca_key()), (kube, view.cluster.kube.issuing_ca_key())];
+    let is_kube_key = |node: &Node, key| view.cluster.layout(node).kube.ca_keys().contains(key);
+    let kube = reached.iter().any(|(node, seen)| seen.ca_keys.iter().any(|key| is_kube_key(node, key)));
+    let keys =
+        [(etcd, view.cluster.usual_layout().etcd.ca_key()), (kube, view.cluster.usual_layout().kube.issuing_ca_key())];
     for (_, path) in keys.into_iter().filter(|(is_there, _)| !is_there) {
         view.on(None).add(
             Code::CaKeyLost,

@@ -6,7 +6,7 @@ use crate::{
     cluster::{Cluster, EtcdLayout, EtcdPair, HostName, Node, Role, file},
     inspect::{
         CertOnDisk, EtcdOnHost, Finding, HostObserved, HostSeen, NodeSeen, NodesLook, NodesSeen, Observed, Ready,
-        Severity, collect::facts_op, findings::findings, joining::Joining,
+        Severity, findings::findings, host::facts_op, joining::Joining,
     },
     pki::{CertInfo, San},
     remote::{
@@ -186,7 +186,8 @@ fn seen(cluster: &Cluster, node: &Node) -> HostSeen {
         }),
         Role::Worker | Role::Etcd | Role::Removed => None,
     };
-    let ca_keys = if node.role == Role::Existing { vec![cluster.kube.issuing_ca_key()] } else { Vec::new() };
+    let ca_keys =
+        if node.role == Role::Existing { vec![cluster.usual_layout().kube.issuing_ca_key()] } else { Vec::new() };
     HostSeen { facts: facts(cluster, node), etcd, ca_keys, ..HostSeen::default() }
 }
 

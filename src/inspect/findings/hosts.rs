@@ -3,7 +3,7 @@
 use super::{Code, View};
 use crate::{
     cluster::{BinarySource, FirewallChoice, Node, Role},
-    inspect::{HostSeen, Severity, collect::needed_programs, show::bytes},
+    inspect::{HostSeen, Severity, host::needed_programs, show::bytes},
     lang::{self, Lang},
     remote::{
         Facts, RemoteError,
@@ -183,14 +183,15 @@ fn check_user(view: &View<'_>, node: &Node, facts: &Facts) {
 }
 
 fn check_programs(view: &View<'_>, node: &Node, facts: &Facts) {
-    let mut missing = needed_programs(view.cluster, node.role);
+    let etcd = &view.cluster.layout(node).etcd;
+    let mut missing = needed_programs(view.cluster, node);
     // etcd 3.6 has no `etcdctl snapshot status` any more.
     if node.role == Role::Existing
-        && view.cluster.etcd.manifest.is_none()
+        && !etcd.is_pod()
         && view.cluster.etcd_hosts.is_empty()
         && view.etcd.and_then(Membership::lowest_version).is_some_and(|v| v >= Version(3, 6, 0))
     {
-        missing.push(view.cluster.etcd.bin.join("etcdutl").display().to_string());
+        missing.push(etcd.bin.join("etcdutl").display().to_string());
     }
     missing.retain(|name| !facts.programs.contains_key(name));
     if !missing.is_empty() {
@@ -248,7 +249,7 @@ fn check_own_clock(view: &View<'_>) {
 fn check_space(view: &View<'_>, node: &Node, facts: &Facts, version: Option<&str>) {
     let answered = view.etcd.iter().flat_map(|e| &e.members).filter_map(|m| m.status.as_ref().ok());
     let db = answered.map(|s| u64::try_from(s.db_size).unwrap_or(0)).max().unwrap_or(0);
-    let layout = &view.cluster.etcd;
+    let layout = &view.cluster.layout(node).etcd;
     let is_new = node.role == Role::New;
     let mut needs = Vec::new();
     if node.role == Role::Existing && view.cluster.etcd_hosts.is_empty() {
@@ -296,8 +297,8 @@ fn check_firewall(view: &View<'_>, node: &Node, facts: &Facts) {
     if on.is_empty() {
         return;
     }
-    let client = view.cluster.etcd.client_port;
-    let peer = view.cluster.etcd.peer_port;
+    let client = view.cluster.ports.etcd_client;
+    let peer = view.cluster.ports.etcd_peer;
     let on = tr!("{on} active", on = on.join(", "));
     match (node.role, view.cluster.firewall) {
         (Role::New, FirewallChoice::Keep) => view.on(node).warn(

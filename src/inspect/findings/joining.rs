@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 
 use super::{Code, View, names};
 use crate::{
-    cluster::{HostName, Node, Role},
+    cluster::{EtcdRuns, HostName, Node, Role},
     inspect::{
-        HostSeen, NodeSeen, Ready, Runs, StaticPod,
+        HostSeen, NodeSeen, Ready, StaticPod,
         joining::{Joining, Kubeadm, NewMaster},
-        kubeadm::{CONTROL_PLANE, ETCD, Settings},
+        kubeadm::{CONTROL_PLANE, Settings},
     },
-    remote::script::package::Programs,
+    remote::script::{package::Programs, processes::Program},
 };
 
 pub(super) fn check(view: &View<'_>, joining: &Joining) {
@@ -88,7 +88,7 @@ fn check_unused(view: &View<'_>, node: &Node, seen: &HostSeen, host: &NewMaster)
         );
     }
     // Without kubeadm, the steps keep a backup of a former worker's files.
-    if view.cluster.etcd.manifest.is_none() || host.has_apiserver {
+    if view.cluster.etcd_runs() == EtcdRuns::Unit || host.has_apiserver {
         return;
     }
     let own = own.into_iter().find(|own| host.is_node || own.name == name || own.ready == Ready::Yes);
@@ -173,22 +173,22 @@ fn check_endpoint(view: &View<'_>, settings: &Settings) {
 }
 
 /// The manifest that a component runs with. If it does not run, kubelet uses the last one.
-fn running_pod<'a>(seen: &'a HostSeen, component: &'a str) -> Option<&'a StaticPod> {
-    let kube = seen.kube.as_ref()?;
-    let running = seen.components.iter().filter(|c| c.program.name() == component).find_map(|c| match &c.runs {
-        Runs::StaticPod(manifest) => kube.manifests.get(manifest.file_name()?.to_str()?)?.as_ref().ok(),
-        _ => None,
-    });
-    running.or_else(|| kube.files_of(component).last().map(|(_, pod)| pod))
+fn running_pod(seen: &HostSeen, program: Program) -> Option<&StaticPod> {
+    let manifests = &seen.kube.as_ref()?.manifests;
+    match seen.components.get(program) {
+        Some(component) => manifests.started(program, &component.flags).map(|(_, pod)| pod),
+        None => manifests.pod(program),
+    }
 }
 
 /// Compares the pods of the masters that stay with those that kubeadm would create on `new`.
 fn compare_pods(view: &View<'_>, settings: &Settings, new: &Node, kubeadm: &Kubeadm) {
-    for component in CONTROL_PLANE.into_iter().chain([ETCD]) {
+    for program in CONTROL_PLANE.into_iter().chain([Program::Etcd]) {
+        let component = program.name();
         let planned = settings.pod(component, view.cluster, new, kubeadm.etcd_tag.as_deref());
         let mut hosts: BTreeMap<Vec<String>, Vec<&HostName>> = BTreeMap::new();
         for (node, seen) in view.of(Role::Existing) {
-            let Some(running) = running_pod(seen, component) else { continue };
+            let Some(running) = running_pod(seen, program) else { continue };
             hosts.entry(settings.differences(running, planned.clone())).or_default().push(&node.name);
         }
         if hosts.is_empty() {
@@ -196,7 +196,7 @@ fn compare_pods(view: &View<'_>, settings: &Settings, new: &Node, kubeadm: &Kube
                 Code::KubeadmPodUnknown,
                 tr!("no master that stays has a readable manifest of {component}", component),
                 trs!("It is unknown whether a new master would run like the others."),
-                tr!("Restore it in {dir}.", dir = view.cluster.kube.manifests.display()),
+                tr!("Restore it in {dir}.", dir = view.cluster.usual_layout().kube.manifests.display()),
             );
         } else if planned.image.is_empty() {
             view.on(new).warn(

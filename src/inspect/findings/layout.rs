@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, path::Path};
 
 use super::{Code, View, names};
 use crate::{
-    cluster::{Node, Role},
+    cluster::{Cluster, EtcdFiles, EtcdLayout, Installed, Node, Role},
     formats::etcd_conf,
     inspect::{EtcdOnHost, HostSeen, Severity},
     remote::{
@@ -28,15 +28,18 @@ pub(super) fn check(view: &View<'_>) {
     check_supported(view);
 }
 
-/// The steps know only two kinds of etcd: static pods, and a unit with an environment file. The check reads all.
+/// The check reads all layouts, but the steps cannot change all of them.
 fn check_supported(view: &View<'_>) {
-    let mut all = view.current().filter_map(|(_, seen)| seen.etcd.as_ref());
-    let Some(etcd) = all.find(|etcd| {
-        !(etcd.layout.is_supported() || etcd.layout.manifest.is_some()) || !view.cluster.etcd_hosts.is_empty()
-    }) else {
-        return;
+    let cluster = view.cluster;
+    let masters = &cluster.masters;
+    let is_supported = |node: &Node| {
+        let layout = cluster.layout(node);
+        // kubeadm's steps also create etcd.
+        let can_add = layout.kube.installed == Installed::Copies || layout.etcd.is_pod();
+        can_change_members(cluster, &layout.etcd) && (can_add || masters.add.is_empty())
     };
-    let masters = &view.cluster.masters;
+    let mut others = view.current().filter(|(node, _)| !is_supported(node));
+    let Some(etcd) = others.find_map(|(_, seen)| seen.etcd.as_ref()) else { return };
     if !masters.add.is_empty() || !masters.remove.is_empty() {
         view.on(None).block(
             Code::ClusterLayout,
@@ -47,8 +50,15 @@ fn check_supported(view: &View<'_>) {
     }
 }
 
+/// Whether the steps can add and remove members of this etcd: it runs on the masters, in a static pod or as a unit with an
+/// environment file and certificates with their usual names.
+pub fn can_change_members(cluster: &Cluster, etcd: &EtcdLayout) -> bool {
+    let is_usual_unit = etcd.config != etcd.unit_file && etcd.files == EtcdFiles::usual(&etcd.pki);
+    cluster.etcd_hosts.is_empty() && (etcd.is_pod() || is_usual_unit)
+}
+
 fn check_apiserver(view: &View<'_>, node: &Node, seen: &HostSeen) {
-    let port = view.cluster.kube.api_port;
+    let port = view.cluster.ports.api;
     // Without a kubelet, there is only etcd.
     if seen.kubelet.is_some() && !seen.facts.listeners.iter().any(|(listens, _)| *listens == port) {
         view.on(node).warn(
@@ -61,8 +71,8 @@ fn check_apiserver(view: &View<'_>, node: &Node, seen: &HostSeen) {
 }
 
 fn check_existing(view: &View<'_>, node: &Node, seen: &HostSeen, etcd: &EtcdOnHost) {
-    if etcd.layout.manifest.is_some() {
-        check_pod(view, node, seen, etcd);
+    if etcd.layout.is_pod() {
+        check_pod(view, node, seen);
     } else {
         check_unit(view, node, etcd);
     }
@@ -79,8 +89,8 @@ fn check_existing(view: &View<'_>, node: &Node, seen: &HostSeen, etcd: &EtcdOnHo
     }
 }
 
-fn check_pod(view: &View<'_>, node: &Node, seen: &HostSeen, etcd: &EtcdOnHost) {
-    if seen.facts.listeners.iter().any(|(port, _)| *port == etcd.layout.client_port) {
+fn check_pod(view: &View<'_>, node: &Node, seen: &HostSeen) {
+    if seen.facts.listeners.iter().any(|(port, _)| *port == view.cluster.ports.etcd_client) {
         return;
     }
     view.on(node).block(
@@ -207,7 +217,7 @@ fn check_initial_cluster(view: &View<'_>, node: &Node, etcd: &EtcdOnHost, list: 
         let theirs = members.iter().filter(|(n, u)| n == name || u == url).map(|(n, u)| format!("{n}={u}"));
         let theirs = theirs.collect::<Vec<_>>().join(", ");
         if theirs.is_empty() {
-            if etcd.layout.manifest.is_some() {
+            if etcd.layout.is_pod() {
                 view.on(node).info(
                     Code::EtcdInitialCluster,
                     tr!("{file} lists {name}, which is not a member", file, name),
@@ -248,7 +258,7 @@ fn check_initial_state(view: &View<'_>) {
         ),
         tr!(
             "Not urgent: set it to `existing` in {config}. This needs no restart.",
-            config = view.cluster.etcd.config.display()
+            config = view.cluster.usual_layout().etcd.config.display()
         ),
     );
 }
@@ -310,7 +320,8 @@ fn check_new_master(view: &View<'_>, node: &Node, seen: &HostSeen, etcd: &EtcdOn
 
 /// Checks that no other program uses etcd's ports on a new master.
 fn check_ports(view: &View<'_>, node: &Node, seen: &HostSeen, etcd: &EtcdOnHost, member: Option<&Member>) {
-    let layout = &view.cluster.etcd;
+    let layout = &etcd.layout;
+    let ports = view.cluster.ports;
     let unit = &layout.unit;
     // If etcd did not answer, it is unknown whether this host is a member.
     let stranger = view.etcd.is_some() && member.is_none();
@@ -328,7 +339,7 @@ fn check_ports(view: &View<'_>, node: &Node, seen: &HostSeen, etcd: &EtcdOnHost,
     }
     for (port, program) in &seen.facts.listeners {
         let is_ours = !stranger && (program.is_empty() || program == "etcd");
-        if [layout.client_port, layout.peer_port].contains(port) && !is_ours {
+        if [ports.etcd_client, ports.etcd_peer].contains(port) && !is_ours {
             let who = if program.is_empty() { trs!("another program") } else { program };
             view.on(node).block(
                 Code::HostPortTaken,
@@ -345,7 +356,7 @@ fn check_data(view: &View<'_>, node: &Node, etcd: &EtcdOnHost, member: Option<&M
     if entries == 0 || member.is_some_and(Member::started) {
         return;
     }
-    let data = view.cluster.etcd.data.display();
+    let data = etcd.layout.data.display();
     let why = if member.is_some() {
         trs!(
             "This member was added but has not started. Data from a failed start does no harm. With data from another cluster, etcd cannot start."

@@ -3,7 +3,7 @@
 use super::{Code, View, owner};
 use crate::{
     cluster::{Node, Role, Voters, quorum, tolerated},
-    inspect::{Finding, Severity},
+    inspect::{Finding, Observed, Severity},
     remote::{
         clean,
         etcd::{Differing, Member, Membership, Version},
@@ -61,6 +61,28 @@ pub(super) fn check(view: &View<'_>) {
     }
     compare_versions(view, etcd);
     check_learner_support(view, etcd);
+}
+
+/// A master that the cluster file removes and that answers, while no master would stay. Then etcd was not asked: its client
+/// certificate comes from the masters that stay.
+pub(super) fn last_to_leave<'a>(view: &View<'a>, observed: &Observed) -> Option<&'a Node> {
+    let masters = &view.cluster.masters;
+    if !masters.keep.is_empty() || view.etcd.is_some() {
+        return None;
+    }
+    masters.remove.iter().find(|old| observed.host(&old.name).is_some_and(|seen| seen.has_master_files))
+}
+
+pub(super) fn block_last_master(view: &View<'_>, old: &Node) {
+    view.on(None).block(
+        Code::ClusterOrder,
+        trs!("the cluster file removes all masters that the cluster has"),
+        trs!("banister adds masters to a running cluster, and copies files from one of its masters."),
+        tr!(
+            "Add the new masters first, without `remove: true` for {host}. Then remove it in a second run.",
+            host = old.name.plain()
+        ),
+    );
 }
 
 /// Blocks changes that have no safe order within one run.

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Code, View, layout::flags, names};
 use crate::{
-    cluster::{EtcdPair, Node, Role},
-    inspect::{EtcdOnHost, KubeOnHost, Shared},
+    cluster::{EtcdPair, HostName, Node, Role},
+    inspect::{EtcdOnHost, KubeOnHost, POD_PROGRAMS, Shared},
     pki::San,
+    remote::script::processes::Program,
 };
 
 pub(super) fn check(view: &View<'_>) {
@@ -38,9 +39,12 @@ pub(super) fn check(view: &View<'_>) {
     for (node, _) in view.of(Role::Worker).filter(|(_, seen)| seen.proxy_is_stale) {
         view.on(node).warn(
             Code::ProxyStale,
-            tr!("its proxy still runs with an old {file}", file = view.cluster.kube.nginx_conf.display()),
+            tr!("its proxy still runs with an old {file}", file = view.cluster.layout(node).kube.nginx_conf.display()),
             trs!("A container does not see a mounted file that was replaced, not even after a reload."),
-            tr!("Run `docker restart {container}` on this host.", container = view.cluster.kube.nginx_container),
+            tr!(
+                "Run `docker restart {container}` on this host.",
+                container = view.cluster.layout(node).kube.nginx_container
+            ),
         );
     }
     for node in
@@ -100,18 +104,19 @@ fn explain_member(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
 }
 
 fn check_manifests(view: &View<'_>, node: &Node, kube: &KubeOnHost) {
-    for component in ["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"] {
-        let files: Vec<_> = kube.files_of(component).map(|(file, _)| file.as_str()).collect();
+    for program in POD_PROGRAMS {
+        let component = program.name();
+        let files: Vec<_> = kube.manifests.defining(program).map(|(file, _)| file.as_str()).collect();
         if files.len() > 1 {
             view.on(node).warn(
                 Code::ManifestTwice,
                 tr!("several manifests define {component}: {files}", component, files = files.join(", ")),
                 trs!("kubelet also reads backup copies, and can run one of them instead."),
-                tr!("Move the copies out of {dir}.", dir = view.cluster.kube.manifests.display()),
+                tr!("Move the copies out of {dir}.", dir = kube.manifests.dir.display()),
             );
         }
     }
-    let servers = kube.pod("kube-apiserver").and_then(|pod| pod.flags.get("etcd-servers"));
+    let servers = kube.manifests.pod(Program::Apiserver).and_then(|pod| pod.flags.get("etcd-servers"));
     let only = view
         .cluster
         .masters
@@ -138,20 +143,47 @@ fn check_shared(view: &View<'_>) {
         (Shared::AccountCheck, "--service-account-key-file"),
     ];
     for (kind, flag) in kinds {
+        let Some(keys) = Differing::find(view, kind) else { continue };
+        for host in &keys.few {
+            view.on(view.cluster.node(host)).warn(
+                Code::KeysDiffer,
+                tr!("the key in {flag} of its apiserver differs from that on {hosts}", flag, hosts = keys.most),
+                trs!("One apiserver rejects clients or tokens that the others accept."),
+                trs!("Copy this file and its private key from a master that works, then restart the control plane on this host."),
+            );
+        }
+    }
+    let Some(keys) = Differing::find(view, Shared::RootCa) else { return };
+    // Most often, it is the same file as the cluster's CA.
+    let reported = Differing::find(view, Shared::ClusterCa).map(|keys| keys.few).unwrap_or_default();
+    for host in keys.few.iter().filter(|host| !reported.contains(host)) {
+        view.on(view.cluster.node(host)).warn(
+            Code::KeysDiffer,
+            tr!("the CA in --root-ca-file of its controller-manager differs from that on {hosts}", hosts = keys.most),
+            trs!("While this controller-manager leads, pods get that CA, and can reject the API."),
+            trs!("Copy this file from a master that works, then restart the controller-manager on this host."),
+        );
+    }
+}
+
+/// The masters by one of the files that they must share.
+struct Differing<'a> {
+    /// Names of those with the most common file.
+    most: String,
+    few: Vec<&'a HostName>,
+}
+
+impl<'a> Differing<'a> {
+    /// `None` if no master has such a file.
+    fn find(view: &View<'a>, kind: Shared) -> Option<Self> {
         let mut groups: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
         for (node, seen) in view.of(Role::Existing) {
             if let Some(Ok(print)) = seen.kube.as_ref().and_then(|kube| kube.shared.get(&kind)) {
                 groups.entry(print).or_default().insert(&node.name);
             }
         }
-        let Some(most) = groups.values().max_by_key(|hosts| hosts.len()) else { continue };
-        for host in groups.values().flatten().filter(|host| !most.contains(*host)) {
-            view.on(view.cluster.node(host)).warn(
-                Code::KeysDiffer,
-                tr!("the key in {flag} of its apiserver differs from that on {hosts}", flag, hosts = names(most.iter().copied())),
-                trs!("One apiserver rejects clients or tokens that the others accept."),
-                trs!("Copy this file and its private key from a master that works, then restart the control plane on this host."),
-            );
-        }
+        let most = groups.values().max_by_key(|hosts| hosts.len())?;
+        let few = groups.values().flatten().copied().filter(|host| !most.contains(*host)).collect();
+        Some(Self { most: names(most.iter().copied()), few })
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Code, View, names};
 use crate::{
-    cluster::{HostName, Node, Role},
+    cluster::{EtcdRuns, HostName, Node, Role},
     inspect::{ApiOfNode, Finding, Leaving, NodeOf, NodeSeen, NodesSeen, Ready, Severity},
 };
 
@@ -108,7 +108,7 @@ fn check_single_master(view: &View<'_>) {
     }
     for ((api, master), nodes) in users {
         // A new master would try to join through the one that is gone.
-        let returns = |node| view.cluster.etcd.manifest.is_none() && view.cluster.takes_address(node).is_some();
+        let returns = |node| view.cluster.etcd_runs() == EtcdRuns::Unit && view.cluster.takes_address(node).is_some();
         let is_removed = view.cluster.node(master).is_some_and(|node| node.role == Role::Removed && !returns(node));
         let changes =
             view.cluster.endpoint.as_ref().is_some_and(|(host, port)| api.url != format!("https://{host}:{port}"));

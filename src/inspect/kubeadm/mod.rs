@@ -9,7 +9,7 @@ use crate::{
 
 mod pods;
 
-pub use pods::{CONTROL_PLANE, ETCD, differences};
+pub use pods::{CONTROL_PLANE, differences};
 
 const CONFIG_MAP: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
 

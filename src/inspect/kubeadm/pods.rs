@@ -13,16 +13,16 @@ use crate::{
     cluster::{Cluster, Node},
     formats::flags::flags,
     inspect::StaticPod,
-    remote::clean,
+    remote::{clean, script::processes::Program},
 };
 
 const APISERVER: &str = "kube-apiserver";
 const CONTROLLER_MANAGER: &str = "kube-controller-manager";
 const SCHEDULER: &str = "kube-scheduler";
-pub const ETCD: &str = "etcd";
+const ETCD: &str = "etcd";
 
 /// Components whose manifests exist before kubelet starts. That of etcd comes with its member.
-pub const CONTROL_PLANE: [&str; 3] = [APISERVER, CONTROLLER_MANAGER, SCHEDULER];
+pub const CONTROL_PLANE: [Program; 3] = [Program::Apiserver, Program::ControllerManager, Program::Scheduler];
 
 /// Last minor version whose defaults are known. A later one can have dropped some.
 const LAST_KNOWN: u32 = 36;
@@ -144,7 +144,7 @@ impl Settings {
                 let domain = self.or("/networking/dnsDomain", "cluster.local");
                 pod.flag("service-account-issuer", &format!("https://kubernetes.default.svc.{domain}"));
                 pod.flag("service-cluster-ip-range", services);
-                pod.flag("secure-port", &cluster.kube.api_port.to_string());
+                pod.flag("secure-port", &cluster.ports.api.to_string());
                 if self.extra_args(component).iter().all(|(name, _)| *name != "authorization-config") {
                     pod.flag("authorization-mode", "Node,RBAC");
                 }

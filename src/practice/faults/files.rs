@@ -17,8 +17,8 @@ impl Fault {
     /// Files that the fault changes, with their new text. `None` if a file is missing that the fault needs.
     pub(super) fn files(&self, world: &World, cluster: &Cluster, name: &HostName) -> Option<Vec<(PathBuf, String)>> {
         let host = world.hosts.get(name)?;
-        let etcd = &cluster.etcd;
-        let kube = &cluster.kube;
+        let etcd = &cluster.usual_layout().etcd;
+        let kube = &cluster.usual_layout().kube;
         let manifest = kube.manifests.join("kube-apiserver.json");
         let edited = |path: PathBuf, edit: &dyn Fn(&str) -> Option<String>| {
             let text = edit(&host.files.text(&path)?)?;
@@ -27,7 +27,7 @@ impl Fault {
         match self {
             Self::WrongPort { .. } => {
                 let own = |port| format!("{name}={}", url(host.address, port));
-                edited(etcd.config.clone(), &|text| Some(text.replace(&own(etcd.peer_port), &own(2378))))
+                edited(etcd.config.clone(), &|text| Some(text.replace(&own(cluster.ports.etcd_peer), &own(2378))))
             }
             Self::SanMissing { .. } => {
                 let pairs = [EtcdPair::Server, EtcdPair::Peer].into_iter();

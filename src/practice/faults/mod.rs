@@ -150,7 +150,7 @@ impl Fault {
             Self::UnitFails { .. } => host.broken = on.then(|| broken_unit(cluster)),
             Self::MemberDown { .. } => {
                 let verb = if on { UnitVerb::Stop } else { UnitVerb::Start };
-                units::systemctl(world, &name, verb, &cluster.etcd.unit);
+                units::systemctl(world, &name, verb, &cluster.usual_layout().etcd.unit);
                 process::hold_etcd(world, &name, on);
             }
             Self::FalseMemberList { .. } if on => {
@@ -166,13 +166,13 @@ impl Fault {
                 }
             }
             Self::OldData { .. } if on => {
-                let wal = cluster.etcd.data.join("member/wal/0000000000000000-0000000000000000.wal");
+                let wal = cluster.usual_layout().etcd.data.join("member/wal/0000000000000000-0000000000000000.wal");
                 let kind = Kind::File("{\"cluster\":1,\"member\":2}".into());
-                let owner = Owner::both(&cluster.etcd.user);
+                let owner = Owner::both(&cluster.usual_layout().etcd.user);
                 host.files.lay(&wal, Entry { kind, mode: 0o600, owner, mtime: host.files.now });
             }
             Self::OldData { .. } => {
-                let _ = host.files.remove(&cluster.etcd.data);
+                let _ = host.files.remove(&cluster.usual_layout().etcd.data);
             }
             _ => {
                 if on {
@@ -257,8 +257,8 @@ fn restore_files(host: &mut Host) {
 
 /// Unit of etcd, and the error of systemd.
 fn broken_unit(cluster: &Cluster) -> (String, Exit) {
-    let unit = &cluster.etcd.unit;
-    let program = cluster.etcd.bin.join("etcd");
+    let unit = &cluster.usual_layout().etcd.unit;
+    let program = cluster.usual_layout().etcd.bin.join("etcd");
     let why = "No such file or directory";
     let lines = vec![
         format!("{unit}.service: Failed to set up mount namespacing: /run/systemd/unit-root/var/lib/etcd: {why}"),

@@ -168,7 +168,7 @@ impl<'a> Builder<'a> {
             installed.insert(package.name.clone(), Arc::clone(package));
         }
         if node.role == Role::Worker {
-            let kube = &self.cluster.kube;
+            let kube = &self.cluster.usual_layout().kube;
             let proxy = Container::new(kube.nginx_container.clone(), kube.nginx_conf.clone());
             world.kube.containers.insert(node.name.clone(), proxy);
         }
@@ -197,7 +197,7 @@ impl<'a> Builder<'a> {
 
     fn fill(&self, text: &str, node: &Node) -> String {
         let masters = &self.cluster.masters.keep;
-        let port = self.cluster.kube.api_port;
+        let port = self.cluster.ports.api;
         let api = if node.role == Role::Worker { "127.0.0.1".to_owned() } else { node.address.to_string() };
         let servers: Vec<_> = masters.iter().map(|m| format!("server {}:{port};", m.address)).collect();
         let addresses: Vec<_> = masters.iter().zip(4..).map(|(m, n)| format!("IP.{n} = {}", m.address)).collect();

@@ -43,7 +43,7 @@ pub async fn client_of(
     node: &Node,
     pair: EtcdPair,
 ) -> Result<TlsClient, RemoteError> {
-    let etcd = &cluster.etcd;
+    let etcd = &cluster.layout(node).etcd;
     let what = tr!("{pair} certificate and key in {pki}", pair, pki = etcd.pki.display());
     let ca = etcd.ca();
     let cert = etcd.cert(pair);

@@ -76,7 +76,7 @@ async fn find_stale_files(cx: &Ctx) -> Result<Vec<StaleFile>> {
     }
     // Without Calico's installer, nothing rewrites these files on workers. Sooner or later, all masters in them would be gone.
     if !stale_urls(&cx.cluster).is_empty() {
-        for some in cx.cluster.workers.chunks(crate::inspect::collect::SIDE_BY_SIDE) {
+        for some in cx.cluster.workers.chunks(crate::inspect::SIDE_BY_SIDE) {
             stale.extend(
                 futures::future::try_join_all(some.iter().map(|node| check_settings(cx, node)))
                     .await?
@@ -128,7 +128,7 @@ fn without_url(cx: &Ctx, text: &str, url: &str) -> String {
 /// Checks the manifest of Secret and ConfigMap on one master, if it exists.
 async fn check_manifest(cx: &Ctx, node: &Node) -> Result<Option<StaleFile>> {
     let host = &node.name;
-    let path = &cx.cluster.kube.calico.manifest;
+    let path = &cx.layout(node).kube.calico.manifest;
     if cx.on(host).stat(path).await?.kind != FileKind::File {
         return Ok(None);
     }

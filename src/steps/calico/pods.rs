@@ -97,7 +97,7 @@ impl StepOn<Cluster> for RestartPods {
                 trs!("restarting more pods now would affect the network on more nodes"),
                 tr!(
                     "check it with `kubectl -n {namespace} describe pod {name}`, fix it, then run again",
-                    namespace = cx.cluster.kube.calico.namespace,
+                    namespace = cx.cluster.usual_layout().kube.calico.namespace,
                     name = pod.name
                 ),
             )
@@ -107,7 +107,7 @@ impl StepOn<Cluster> for RestartPods {
 
     async fn verify(&self, cx: &Ctx, _: &Cluster, (_, api, pods): Self::State, _: String) -> Result<Vec<String>> {
         let pods = pods.unwrap_or_default();
-        let calico = &cx.cluster.kube.calico;
+        let calico = &cx.cluster.usual_layout().kube.calico;
         let set = api.daemon_set(&calico.namespace, &calico.daemonset).await?;
         let (desired, ready) = set.map(|s| (s.desired, s.ready)).unwrap_or_default();
         let here = pods.fresh.iter().filter(|p| p.ready).count() as u64;

@@ -46,7 +46,7 @@ pub enum Found {
 }
 
 fn client_file(cx: &Ctx) -> PathBuf {
-    cx.etcd_on(&cx.source().name).cert(EtcdPair::Client)
+    cx.layout(cx.source()).etcd.cert(EtcdPair::Client)
 }
 
 fn place(cx: &Ctx) -> String {
@@ -57,7 +57,7 @@ fn place(cx: &Ctx) -> String {
 async fn read_shared(cx: &Ctx, held: &CertInfo, now: i64) -> Result<Option<CertInfo>> {
     let host = &cx.source().name;
     let Some(pem) = cx.on(host).secret(&client_file(cx)).await? else { return Ok(None) };
-    let Some(ca) = cx.on(host).secret(&cx.etcd_on(host).ca()).await? else { return Ok(None) };
+    let Some(ca) = cx.on(host).secret(&cx.layout(host).etcd.ca()).await? else { return Ok(None) };
     let is_worse = |file: &CertInfo| file.days_left(now) < SOON_DAYS && file.not_after < held.not_after;
     let file = CertInfo::from_pem(pem.expose()).ok().filter(|_| is_signed_by(pem.expose(), ca.expose()));
     Ok(file.filter(|file| file.has_identity_of(held) && !is_worse(file)))

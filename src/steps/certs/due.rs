@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     actions::{issue::Ca, renew::renewed},
-    cluster::Role,
+    cluster::{Layout, Role},
     inspect::{HostSeen, SOON_DAYS, kubelet::Serving},
     pki::{CertInfo, day},
     remote::Reader,
@@ -139,16 +139,16 @@ impl Obstacle {
 
 /// All copies of the CA certificates. A worker does not decide which CAs the cluster has.
 fn find_issuers<'a>(cx: &Ctx, hosts: impl Iterator<Item = (&'a Node, &'a HostSeen)>) -> Vec<Issuer<'a>> {
-    let kube = &cx.cluster.kube;
     let mut found = Vec::new();
     for (node, seen) in hosts.filter(|(node, _)| node.role != Role::Worker) {
+        let Layout { etcd, kube } = cx.layout(node);
         for (path, cert) in seen.readable_certificates().filter(|(_, cert)| cert.is_ca) {
             let stem = path.file_stem().unwrap_or_default().display();
             let beside = [".key", "-key.pem"].map(|end| path.with_file_name(format!("{stem}{end}")));
             let elsewhere = (*path == kube.ca()).then(|| kube.issuing_ca_key());
             let key = beside.into_iter().chain(elsewhere).find(|key| seen.ca_keys.contains(key));
             let signer = key.map(|key| Ca { host: node.name.clone(), cert: path.clone(), key });
-            let is_main = [kube.ca(), cx.cluster.etcd.ca()].contains(path);
+            let is_main = [kube.ca(), etcd.ca()].contains(path);
             found.push(Issuer { cert, host: &node.name, signer, is_main });
         }
     }

@@ -1,7 +1,12 @@
 //! Finds the hosts that do not have this cluster's CA. A wrong address in the cluster file can lead to them, and so can an
 //! address that a kubelet or a value in etcd has claimed.
 
-use crate::{cluster::Role, inspect::HostSeen, pki::CertInfo, steps::prelude::*};
+use crate::{
+    cluster::{Layout, Role},
+    inspect::HostSeen,
+    pki::CertInfo,
+    steps::prelude::*,
+};
 
 /// Hosts that a renewal leaves out.
 #[derive(Clone, Default)]
@@ -12,9 +17,9 @@ fn cert_at<'a>(seen: &'a HostSeen, path: &Path) -> Option<&'a CertInfo> {
 }
 
 /// The CA that most masters and etcd hosts have in this file. If several are equally frequent, the first one.
-fn usual_ca<'a>(cx: &'a Ctx, path: &Path) -> Option<&'a CertInfo> {
+fn usual_ca(cx: &Ctx, path: fn(&Layout) -> PathBuf) -> Option<&CertInfo> {
     let hosts = cx.cluster.masters.keep.iter().chain(&cx.cluster.etcd_hosts);
-    let all: Vec<_> = hosts.filter_map(|node| cert_at(cx.observed.host(&node.name)?, path)).collect();
+    let all: Vec<_> = hosts.filter_map(|node| cert_at(cx.observed.host(&node.name)?, &path(cx.layout(node)))).collect();
     let count = |ca: &&CertInfo| all.iter().filter(|other| other.key_fingerprint == ca.key_fingerprint).count();
     all.iter().copied().rev().max_by_key(count)
 }
@@ -29,17 +34,21 @@ fn has_ca(seen: &HostSeen, path: &Path, ca: &CertInfo) -> bool {
 
 impl Foreign {
     pub fn find(cx: &Ctx) -> Self {
-        let of_kube = cx.cluster.kube.ca();
-        let of_etcd = cx.cluster.etcd.ca();
-        let kube_ca = usual_ca(cx, &of_kube);
-        let etcd_ca = usual_ca(cx, &of_etcd);
+        let of_kube = |layout: &Layout| layout.kube.ca();
+        let of_etcd = |layout: &Layout| layout.etcd.ca();
+        let kube_ca = usual_ca(cx, of_kube);
+        let etcd_ca = usual_ca(cx, of_etcd);
         // The preflight check reads no certificates on a host that it takes for a new master.
         let read = cx.observed.hosts.iter().filter(|host| host.role != Role::New);
         let foreign = read.filter_map(|host| {
             let node = cx.cluster.node(&host.name)?;
             let seen = host.seen.as_ref().ok()?;
-            let (path, ca) = if node.role == Role::Etcd { (&of_etcd, etcd_ca?) } else { (&of_kube, kube_ca?) };
-            (!has_ca(seen, path, ca)).then(|| node.clone())
+            let layout = cx.layout(node);
+            let is_ours = match node.role {
+                Role::Etcd => has_ca(seen, &of_etcd(layout), etcd_ca?),
+                _ => has_ca(seen, &of_kube(layout), kube_ca?),
+            };
+            (!is_ours).then(|| node.clone())
         });
         Self(foreign.collect())
     }

@@ -2,11 +2,11 @@
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use crate::steps::prelude::*;
 use crate::{
     cluster::Role,
-    inspect::{Code, HostSeen, collect::SIDE_BY_SIDE, inspect_host},
+    inspect::{Code, HostSeen, SIDE_BY_SIDE, inspect_host},
     remote::Reader,
+    steps::prelude::*,
 };
 
 /// The hosts that answered the preflight check, as they are now.

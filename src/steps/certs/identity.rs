@@ -56,11 +56,11 @@ impl<'a> Identities<'a> {
     pub fn of(cx: &Ctx, hosts: &'a [(&Node, HostSeen)]) -> Self {
         let mut found = Vec::new();
         for (node, seen) in hosts.iter().filter(|(node, _)| node.role != Role::Worker) {
-            let of_etcd = EtcdPair::ALL.map(|pair| cx.etcd_on(&node.name).cert(pair));
+            let of_etcd = EtcdPair::ALL.map(|pair| cx.layout(&node.name).etcd.cert(pair));
             for (path, cert) in seen.readable_certificates() {
                 let is_of_control_plane = seen.uses(path)
                     || of_etcd.contains(path)
-                    || *path == cx.cluster.kube.admin_conf
+                    || *path == cx.layout(node).kube.admin_conf
                     || path.file_stem().is_some_and(|stem| CONTROL_PLANE.iter().any(|known| stem == *known));
                 found.push(Trusted { path, cert, is_of_control_plane });
             }
@@ -87,7 +87,7 @@ impl<'a> Identities<'a> {
 fn node_names(cx: &Ctx, node: &Node, seen: &HostSeen) -> BTreeSet<String> {
     let registered = cx.observed.nodes.iter().flat_map(|seen| &seen.nodes);
     let registered = registered.filter(|n| n.address == Some(node.address)).map(|n| n.name.clone());
-    let kubelets = seen.components.iter().filter(|c| c.program == Program::Kubelet);
+    let kubelets = seen.components.running().filter(|c| c.program == Program::Kubelet);
     let chosen = kubelets.filter_map(|c| c.flags.get("hostname-override")).chain([&seen.facts.hostname]);
     let own = [node.name.to_string(), cx.cluster.node_name(node)];
     let is_of_other = |name: &String| {

@@ -43,7 +43,7 @@ pub async fn startup_files(
 
 /// Whether a process started before a file changed. The time of the boot is rounded down, so a second is no difference.
 pub fn is_older(seen: &HostSeen, component: &Component, file: &FileState) -> bool {
-    file.kind == FileKind::File && component.started(&seen.facts) + 1 < file.changed
+    file.kind == FileKind::File && component.started(&seen.facts).is_some_and(|started| started + 1 < file.changed)
 }
 
 pub async fn is_stale(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen, component: &Component) -> Result<bool> {

@@ -71,17 +71,15 @@ async fn add_undo_restarts(cx: &Ctx, node: &Node, seen: &HostSeen, due: &[Due], 
     }
     let remote = cx.remote.cached();
     // kubelet comes last: right after its start, it takes minutes to stop a pod.
-    let mut components: Vec<_> = seen.components.iter().collect();
+    let mut components: Vec<_> = seen.components.running().collect();
     components.sort_by_key(|component| component.program == Program::Kubelet);
     for component in components {
         let files = startup_files(&remote, node, seen, component).await?;
         if restored.iter().any(|due| files.contains(&due.file.path))
+            && let Some(process) = &component.process
             && let Some(daemon) = cx.daemon(node, component)
         {
-            plan.undo(UndoAction::Restart {
-                restart: daemon.restart().into(),
-                unless: (component.pid, component.start),
-            });
+            plan.undo(UndoAction::Restart { restart: daemon.restart().into(), unless: (process.pid, process.start) });
         }
     }
     Ok(())

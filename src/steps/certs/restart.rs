@@ -14,7 +14,7 @@ use crate::{
         restart::{Daemon, RestartIdleKubelet},
         wait::Condition,
     },
-    cluster::Role,
+    cluster::{Ports, Role},
     inspect::{Component, HostSeen, Ready, SOON_DAYS},
     remote::{Reader, Target, script::processes::Program},
     steps::prelude::*,
@@ -93,7 +93,7 @@ async fn kubelet_restart(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen
         return Ok(None);
     }
     // A kubelet whose certificate has expired ends at its start. In a cluster that works, a stopped one stays stopped.
-    let state = cx.on(&node.name).unit(&cx.cluster.kube.kubelet_unit()).await?;
+    let state = cx.on(&node.name).unit(&cx.layout(node).kube.kubelet_unit()).await?;
     let must_run = state.boots() && (cx.is_outage() || state.active != "inactive");
     Ok(must_run.then(|| Stale { daemon: cx.kubelet(&node.name), pair }))
 }
@@ -109,7 +109,7 @@ async fn find_stale(
     let mut checks = Vec::new();
     for program in programs {
         for (node, seen) in hosts {
-            for component in seen.components.iter().filter(|c| c.program == *program) {
+            for component in seen.components.running().filter(|c| c.program == *program) {
                 checks.push(async move {
                     let is_old = component.loopback_days(&seen.facts, now()).is_some_and(|left| left < days)
                         || is_stale(cx, remote, node, seen, component).await?;
@@ -139,7 +139,7 @@ impl StepOn<Cluster> for RestartNodes {
         let (kubelets, apiservers) = tokio::try_join!(kubelets, apiservers)?;
         let mut nodes = Vec::new();
         for ((node, seen), restart) in hosts.iter().zip(&kubelets) {
-            let runs = seen.components.iter().any(|c| c.program == Program::Kubelet);
+            let runs = seen.components.running().any(|c| c.program == Program::Kubelet);
             if (runs || restart.is_some()) && must_be_ready(cx, node) {
                 nodes.push(node.address);
             }
@@ -191,10 +191,10 @@ impl StepOn<Cluster> for RestartNodes {
 
 /// Ports of a component, each with the file of its certificate.
 fn served(cx: &Ctx, node: &Node, component: &Component) -> Vec<ServedFrom> {
-    let etcd = &cx.cluster.etcd;
+    let Ports { etcd_client, etcd_peer, api } = cx.cluster.ports;
     let ports: &[(u16, &str)] = match component.program {
-        Program::Apiserver => &[(cx.cluster.kube.api_port, "tls-cert-file")],
-        Program::Etcd => &[(etcd.client_port, "cert-file"), (etcd.peer_port, "peer-cert-file")],
+        Program::Apiserver => &[(api, "tls-cert-file")],
+        Program::Etcd => &[(etcd_client, "cert-file"), (etcd_peer, "peer-cert-file")],
         _ => &[],
     };
     let with_file = |(port, flag): &(u16, &str)| {
@@ -202,16 +202,16 @@ fn served(cx: &Ctx, node: &Node, component: &Component) -> Vec<ServedFrom> {
         Some(ServedFrom { host: node.name.clone(), port, file: component.file(flag)? })
     };
     // A second etcd, for events, has other ports.
-    ports.iter().filter(|(port, _)| component.ports.contains(port)).filter_map(with_file).collect()
+    ports.iter().filter(|(port, _)| component.listens_on(*port)).filter_map(with_file).collect()
 }
 
 /// kubelet's port, if its process has made the certificate. An older file can be a leftover.
 fn served_by_kubelet(node: &Node, seen: &HostSeen) -> Option<ServedFrom> {
     let port = Target { address: node.address, port: 10250 };
-    let kubelet = kubelet_of(seen).filter(|kubelet| kubelet.ports.contains(&port.port))?;
+    let kubelet = kubelet_of(seen).filter(|kubelet| kubelet.listens_on(port.port))?;
     let (file, cert) = seen.readable_certificates().find(|(path, cert)| is_made_by_kubelet(path, cert))?;
     // It is valid from an hour before it was made.
-    let is_current = cert.not_before + 3600 >= kubelet.started(&seen.facts);
+    let is_current = cert.not_before + 3600 >= kubelet.started(&seen.facts)?;
     is_current.then(|| ServedFrom { host: node.name.clone(), port, file: file.clone() })
 }
 
@@ -226,7 +226,7 @@ impl StepOn<Cluster> for RestartRest {
         let restarts = find_stale(cx, remote, &hosts, &programs, SOON_DAYS).await?;
         let mut ports = Vec::new();
         for (node, seen) in &hosts {
-            ports.extend(seen.components.iter().flat_map(|component| served(cx, node, component)));
+            ports.extend(seen.components.running().flat_map(|component| served(cx, node, component)));
             ports.extend(served_by_kubelet(node, seen));
         }
         Pending::new(cx, restarts, CertsServed(ports)).await

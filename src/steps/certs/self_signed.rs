@@ -15,7 +15,7 @@ use crate::{
 
 /// The kubelet of a host. Any user can start another process of this name.
 pub fn kubelet_of(seen: &HostSeen) -> Option<&Component> {
-    let all = seen.components.iter().filter(|c| c.program == Program::Kubelet);
+    let all = seen.components.running().filter(|c| c.program == Program::Kubelet);
     all.min_by_key(|c| matches!(c.runs, Runs::Other(_)))
 }
 
@@ -35,7 +35,7 @@ pub async fn serving(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen) ->
     if made().next().is_none() {
         return Ok(Serving::Other);
     }
-    let serving = read_serving(remote, &node.name, kubelet_of(seen), &cx.cluster.kube.kubelet_unit_file).await?;
+    let serving = read_serving(remote, &node.name, kubelet_of(seen), &cx.layout(node).kube.kubelet_unit_file).await?;
     Ok(match &serving {
         Serving::Makes(file) | Serving::Reads(file) if made().any(|(path, _)| path == file) => serving,
         _ => Serving::Other,
@@ -78,7 +78,8 @@ impl DuePair {
         let mut files = cx.on(&node.name).stat_all(vec![path.with_extension("key"), path]).await?;
         let is_renewed = backup.kind == FileKind::File && files.iter().all(|file| file.sha256 != backup.sha256);
         files.retain(|file| file.kind == FileKind::File);
-        let process = kubelet_of(seen).map(|kubelet| (kubelet.pid, kubelet.start)).unwrap_or_default();
+        let running = kubelet_of(seen).and_then(|kubelet| kubelet.process.as_ref());
+        let process = running.map(|process| (process.pid, process.start)).unwrap_or_default();
         Ok((!is_renewed).then_some(Self { files, process }))
     }
 

@@ -23,7 +23,7 @@ pub fn silent_hosts(cx: &Ctx) -> Option<Finding> {
 
 async fn unknown_nodes(cx: &Ctx, foreign: &Foreign) -> Option<Finding> {
     let cluster = &cx.cluster;
-    let seen = read_nodes(&cx.remote, &apiservers(cluster), &cluster.kube.admin_conf, &mut None).await.ok()?;
+    let seen = read_nodes(&cx.remote, &apiservers(cluster), &mut None).await.ok()?;
     let is_known = |n: &NodeSeen| {
         cluster.hosts().chain(&foreign.0).any(|h| Some(h.address) == n.address || cluster.node_name(h) == n.name)
     };
@@ -66,7 +66,7 @@ impl StepOn<Cluster> for Verify {
             remarks.push(tr!("APIServices that are not available: {services}", services));
         }
         for (node, seen) in &hosts {
-            let unknown = seen.components.iter().filter(|c| matches!(c.runs, Runs::Container(_) | Runs::Other(_)));
+            let unknown = seen.components.running().filter(|c| matches!(c.runs, Runs::Container(_) | Runs::Other(_)));
             let readers = [Program::Kubelet, Program::ControllerManager, Program::Scheduler];
             for name in unknown.filter(|c| readers.contains(&c.program)).map(|c| c.program.name()) {
                 remarks.push(tr!(

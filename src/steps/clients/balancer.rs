@@ -24,13 +24,13 @@ const CLIENTS: usize = 3;
 
 /// Hosts whose kubeconfig leads to the load balancer. Empty if each node has a proxy of its own, or uses one master.
 pub fn clients(cx: &Ctx) -> Vec<ApiAt> {
-    if cx.cluster.etcd.manifest.is_some() {
+    if cx.cluster.installed() == Installed::Kubeadm {
         return cx.answering().map(|master| cx.api_at(master)).collect();
     }
     let client = |node: &Node| {
         let seen = cx.observed.host(&node.name)?;
         let api = seen.api.as_ref().filter(|api| !api.is_on(node.address) && !api.addresses.is_empty())?;
-        let kubeconfig = seen.components.iter().find(|c| c.program == Program::Kubelet)?.file("kubeconfig")?;
+        let kubeconfig = seen.components.running().find(|c| c.program == Program::Kubelet)?.file("kubeconfig")?;
         cx.cluster
             .masters
             .all()
@@ -42,7 +42,8 @@ pub fn clients(cx: &Ctx) -> Vec<ApiAt> {
 
 fn goal(cx: &Ctx, node: &Node) -> BalancerUpdated {
     let masters = cx.cluster.masters.all().map(|master| master.address).collect();
-    let endpoint = Endpoint { from: clients(cx), masters, share_certificate: cx.cluster.etcd.manifest.is_none() };
+    let endpoint =
+        Endpoint { from: clients(cx), masters, share_certificate: cx.cluster.installed() == Installed::Copies };
     BalancerUpdated { endpoint, master: own(&cx.cluster, node), is_wanted: node.role != Role::Removed }
 }
 

@@ -39,7 +39,7 @@ pub(in crate::steps) async fn set_server(
 }
 
 async fn find_stale(cx: &Ctx, node: &Node, urls: &[String]) -> Result<Vec<Stale>> {
-    let kube = &cx.cluster.kube;
+    let kube = &cx.layout(node).kube;
     let roots = vec![kube.dir.clone(), "/root/.kube".into()];
     let found = cx.on(&node.name).mentions(roots, vec![kube.pki.clone()], urls.to_vec()).await?;
     let mut stale = Vec::new();
@@ -55,7 +55,7 @@ async fn find_stale(cx: &Ctx, node: &Node, urls: &[String]) -> Result<Vec<Stale>
 /// Components on a host that connect to one of these URLs. A new file alone would not change that.
 async fn find_users(cx: &Ctx, node: &Node, urls: &[String], stale: &[Stale]) -> Result<Vec<Finding>> {
     let mut findings = Vec::new();
-    for component in crate::inspect::read_components(&cx.remote, &node.name).await? {
+    for component in crate::inspect::read_running(&cx.remote, &node.name).await? {
         let by_file =
             || stale.iter().any(|file| file.node == *node && component.file("kubeconfig").as_ref() == Some(&file.path));
         if component.flags.get("master").map_or_else(by_file, |url| urls.contains(url)) {
@@ -75,13 +75,14 @@ impl StepOn<Cluster> for Kubeconfigs {
     type State = (Vec<Stale>, Vec<Finding>);
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        let names = stale_spellings(&super::lists::after_adding(cx).cluster, cx.cluster.kube.api_port);
+        let names = stale_spellings(&super::lists::after_adding(cx).cluster, cx.cluster.ports.api);
         let urls: Vec<_> = names.iter().map(|name| format!("https://{name}")).collect();
         let masters = cx.answering().filter(|_| !urls.is_empty()).collect::<Vec<_>>();
         let stale: Vec<_> =
             try_join_all(masters.iter().map(|node| find_stale(cx, node, &urls))).await?.into_iter().flatten().collect();
         let mut findings = try_join_all(masters.iter().map(|node| find_users(cx, node, &urls, &stale))).await?.concat();
-        let maps = if cx.cluster.etcd.manifest.is_some() { join(naming_removed(cx).await?) } else { String::new() };
+        let maps =
+            if cx.cluster.installed() == Installed::Kubeadm { join(naming_removed(cx).await?) } else { String::new() };
         if !maps.is_empty() {
             findings.push(Finding::block(None, tr!("these ConfigMaps lead to a master that is removed: {maps}", maps),
 trs!("kube-proxy and nodes that join find the API with them"),
@@ -110,7 +111,7 @@ trs!("add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual 
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, (stale, _): Self::State, plan: &mut Plan) -> Result<()> {
         for file in stale {
-            let own = url(file.node.address, cx.cluster.kube.api_port);
+            let own = url(file.node.address, cx.cluster.ports.api);
             set_server(cx, &ABOUT, (&file.node.name, file.path), [&file.url, &own], plan).await?;
         }
         Ok(())

@@ -44,7 +44,6 @@ fn update(cx: &Ctx, client: &TlsClient, plan: &mut Plan, todo: &[Seen]) {
         cluster: cx.cluster.clone(),
         client: client.clone(),
         workers: all,
-        backup: cx.kept(ABOUT.kind, &cx.cluster.kube.nginx_conf),
         deadline: ANSWERS,
         reloads: reloads(cx, todo),
     });
@@ -53,6 +52,7 @@ fn update(cx: &Ctx, client: &TlsClient, plan: &mut Plan, todo: &[Seen]) {
         settings: settings.clone(),
         host: worker.node.name.clone(),
         number,
+        backup: cx.kept(ABOUT.kind, &cx.layout(&worker.node).kube.nginx_conf),
         before: worker.before.clone(),
         after: worker.after.clone(),
         mode: worker.file.mode,
@@ -117,7 +117,7 @@ impl StepOn<Cluster> for Proxies {
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         let mut todo = seen.map_err(ActionError::Blocked)?;
         todo.retain(|s| !s.done());
-        let kube = &cx.cluster.kube;
+        let kube = &cx.cluster.usual_layout().kube;
         update(cx, &cx.client().await?, plan, &todo);
         for seen in todo.iter().filter(|s| s.before != s.after) {
             plan.undo(UndoAction::RestoreProxy {
@@ -143,7 +143,7 @@ impl StepOn<Cluster> for Proxies {
             plan.note(tr!(
                 "no answer from {silent} on port {api_port} yet: nginx uses the other masters",
                 silent,
-                api_port = kube.api_port
+                api_port = cx.cluster.ports.api
             ));
         }
         for finding in port_taken(cx).await? {

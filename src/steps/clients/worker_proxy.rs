@@ -59,11 +59,11 @@ pub async fn read_all(cx: &Ctx, client: &TlsClient) -> Vec<(Node, Result<Seen>)>
 pub async fn read(cx: &Ctx, client: &TlsClient, worker: &Node) -> Result<Seen> {
     let cluster = &cx.cluster;
     let host = &worker.name;
-    let path = &cluster.kube.nginx_conf;
-    let container = &cluster.kube.nginx_container;
+    let path = &cluster.layout(worker).kube.nginx_conf;
+    let container = &cluster.layout(worker).kube.nginx_container;
     let before = cx.on(host).need_text(path).await?;
     let file = cx.on(host).stat(path).await?;
-    let port = cluster.kube.api_port;
+    let port = cluster.ports.api;
     let spelled = |nodes: &[Node]| nodes.iter().map(|n| spellings(cluster, n, port).to_vec()).collect::<Vec<_>>();
     let existing = spelled(&cluster.masters.keep);
     let new_masters = spelled(&cluster.masters.add);

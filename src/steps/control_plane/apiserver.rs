@@ -6,6 +6,7 @@ use crate::{
         apiserver::{Unhealthy, ask_health, own},
         issue::Ca,
     },
+    cluster::KubeLayout,
     inspect::StaticPod,
     pki::{CertInfo, San},
     remote::Facts,
@@ -15,16 +16,18 @@ use crate::{
 /// Finds an existing master that can sign the apiserver's certificate: with the CA key in the issuing directory, or else
 /// with the one in the PKI directory. Returns the path of the certificate that was issued last there, too.
 pub async fn find_ca(cx: &Ctx) -> Result<(Ca, PathBuf)> {
-    let kube = &cx.cluster.kube;
-    let places = [
-        (kube.issuing_ca(), kube.issuing_ca_key(), kube.issued_cert()),
-        (kube.ca(), kube.pki.join("ca-key.pem"), kube.pki.join("apiserver.pem")),
-    ];
-    for (cert, key, issued) in places {
-        if let Some(node) = first_with(cx, &[cert.clone(), key.clone()]).await? {
-            return Ok((Ca { host: node.name.clone(), cert, key }, issued));
-        }
+    if let Some(node) = first_with(cx, |kube| vec![kube.issuing_ca(), kube.issuing_ca_key()]).await? {
+        let kube = &cx.layout(node).kube;
+        let ca = Ca { host: node.name.clone(), cert: kube.issuing_ca(), key: kube.issuing_ca_key() };
+        return Ok((ca, kube.issued_cert()));
     }
+    let key_in_pki = |kube: &KubeLayout| kube.pki.join("ca-key.pem");
+    if let Some(node) = first_with(cx, |kube| vec![kube.ca(), key_in_pki(kube)]).await? {
+        let kube = &cx.layout(node).kube;
+        let ca = Ca { host: node.name.clone(), cert: kube.ca(), key: key_in_pki(kube) };
+        return Ok((ca, kube.pki.join("apiserver.pem")));
+    }
+    let kube = &cx.layout(cx.source()).kube;
     Err(ActionError::Pki {
         what: trs!("cluster CA key").into(),
         why: tr!(
@@ -40,7 +43,7 @@ pub async fn cert_path(cx: &Ctx, host: &HostName) -> Result<PathBuf> {
     let found = manifests::read(cx, host).await?.apiserver;
     let pod = StaticPod::parse(&found.text)
         .map_err(|why| ActionError::NotVerified(format!("{host}: {}: {why}", found.path.display())))?;
-    Ok(pod.file("tls-cert-file").unwrap_or_else(|| cx.cluster.kube.pki.join("apiserver.pem")))
+    Ok(pod.file("tls-cert-file").unwrap_or_else(|| cx.layout(host).kube.pki.join("apiserver.pem")))
 }
 
 /// Certificates for the apiserver of one master.
@@ -69,9 +72,10 @@ impl Certs {
     }
 }
 
-/// The first existing master that has all these files.
-pub async fn first_with<'a>(cx: &'a Ctx, paths: &[PathBuf]) -> Result<Option<&'a Node>> {
-    let states = futures::future::try_join_all(cx.answering().map(|m| cx.on(&m.name).stat_all(paths.to_vec()))).await?;
+/// The first existing master that has all these files, at its own paths.
+pub async fn first_with(cx: &Ctx, paths: impl Fn(&KubeLayout) -> Vec<PathBuf>) -> Result<Option<&Node>> {
+    let stats: Vec<_> = cx.answering().map(|m| cx.on(&m.name).stat_all(paths(&cx.layout(m).kube))).collect();
+    let states = futures::future::try_join_all(stats).await?;
     let has_all = |files: &Vec<FileState>| files.iter().all(|f| f.kind == FileKind::File);
     Ok(cx.answering().zip(&states).find(|(_, files)| has_all(files)).map(|(m, _)| m))
 }
@@ -96,7 +100,7 @@ pub async fn find_down<'a>(
 /// Masters on which an nginx uses the apiserver's port. It can be the proxy of a former worker, and prevents the
 /// apiserver from starting.
 pub async fn port_taken(cx: &Ctx) -> Result<Vec<Finding>> {
-    let ports = [cx.cluster.kube.api_port];
+    let ports = [cx.cluster.ports.api];
     let looks = cx.with_new().map(|n| cx.on(&n.name).facts(&ports, Vec::new()));
     let facts = futures::future::try_join_all(looks).await?;
     let finding = |(node, facts): (&Node, Facts)| {

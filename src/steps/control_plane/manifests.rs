@@ -4,9 +4,12 @@ use std::collections::BTreeMap;
 
 use serde_yaml::Value;
 
-use crate::{formats::yaml, remote::script::container::parked, steps::prelude::*};
-
-const POD: &str = "kube-apiserver";
+use crate::{
+    formats::yaml,
+    inspect::{Manifests, StaticPod},
+    remote::script::{container::parked, processes::Program},
+    steps::prelude::*,
+};
 
 pub struct Manifest {
     pub path: PathBuf,
@@ -24,27 +27,27 @@ pub struct Dir {
 
 /// Reads the manifests directory. kubelet uses every file whose name does not begin with a dot.
 pub async fn read(cx: &Ctx, host: &HostName) -> Result<Dir> {
-    let dir = &cx.cluster.kube.manifests;
+    let dir = &cx.layout(host).kube.manifests;
     let states = cx.on(host).tree(dir).await?;
     let files = states.into_iter().filter(|s| s.path.parent() == Some(dir) && s.kind != FileKind::Dir);
     let (hidden, used): (Vec<PathBuf>, Vec<PathBuf>) = files.map(|s| s.path).partition(|p| name_of(p).starts_with('.'));
     let texts = futures::future::try_join_all(used.iter().map(|p| cx.on(host).need_text(p))).await?;
     let mut texts: BTreeMap<PathBuf, String> = used.into_iter().zip(texts).collect();
     let stray = stray(host, &texts);
-    if let Some((path, text)) = chosen(&texts).and_then(|path| texts.remove_entry(&path)) {
+    if let Some((path, text)) = chosen(dir, &texts).and_then(|path| texts.remove_entry(&path)) {
         return Ok(Dir { apiserver: Manifest { path, text, parked: false }, stray });
     }
     for there in hidden {
         let Some(path) = unparked(&there) else { continue };
         let text = cx.on(host).need_text(&there).await?;
-        if pod_name(&text).is_some_and(|n| is_apiserver(&n)) {
+        if StaticPod::parse(&text).is_ok_and(|pod| pod.is(Program::Apiserver)) {
             return Ok(Dir { apiserver: Manifest { path, text, parked: true }, stray });
         }
     }
     fail(tr!(
         "{host}: no manifest of {pod} in {dir}; restore it from a backup, or fix `layout.kubernetes.manifests`",
         host,
-        pod = POD,
+        pod = Program::Apiserver.name(),
         dir = dir.display()
     ))
 }
@@ -61,14 +64,10 @@ fn unparked(there: &Path) -> Option<PathBuf> {
     (parked(&path) == there).then_some(path)
 }
 
-fn is_apiserver(pod: &str) -> bool {
-    pod.contains(POD) || pod == "apiserver"
-}
-
-/// The apiserver's manifest. If there are several, the one with the most usual name; `stray` reports the others.
-fn chosen(texts: &BTreeMap<PathBuf, String>) -> Option<PathBuf> {
-    let ours = texts.iter().filter(|(_, t)| pod_name(t).is_some_and(|n| is_apiserver(&n)));
-    ours.map(|(p, _)| p.clone()).min_by_key(|p| (!usual(p), p.file_stem().is_none_or(|s| s != POD), name_of(p).len()))
+/// The apiserver's manifest. If there are several, `stray` reports them.
+fn chosen(dir: &Path, texts: &BTreeMap<PathBuf, String>) -> Option<PathBuf> {
+    let files = texts.iter().map(|(path, text)| (name_of(path), StaticPod::parse(text))).collect();
+    Manifests { dir: dir.to_owned(), files }.of(Program::Apiserver).map(|(path, _)| path)
 }
 
 /// Whether the file has an extension that manifests usually have.
@@ -108,7 +107,9 @@ mod tests {
     use super::*;
 
     fn files(all: &[(&str, &str)]) -> BTreeMap<PathBuf, String> {
-        let pod = |name: &str| format!("{{\n\t\"kind\": \"Pod\",\n\t\"metadata\": {{\"name\": \"{name}\"}} }}");
+        let pod = |name: &str| {
+            format!("{{\n\t\"metadata\": {{\"name\": \"{name}\"}},\n\t\"spec\": {{\"containers\": [{{}}]}} }}")
+        };
         all.iter().map(|(f, n)| (PathBuf::from(format!("/m/{f}")), pod(n))).collect()
     }
 
@@ -120,7 +121,7 @@ mod tests {
             ("haproxy.yaml", "haproxy"),
         ]);
         assert_eq!(stray(&HostName::new("m"), &texts), []);
-        assert_eq!(chosen(&texts), Some("/m/kube-apiserver.json".into()));
+        assert_eq!(chosen(Path::new("/m"), &texts), Some("/m/kube-apiserver.json".into()));
     }
 
     #[test]

@@ -15,14 +15,19 @@ pub struct Conf {
     edit: Option<Edit>,
 }
 
+/// Where the file is, or where it would be on the source master.
+fn path_of(cx: &Ctx, conf: Option<&Conf>) -> PathBuf {
+    cx.layout(conf.map_or(&cx.source().name, |conf| &conf.host)).kube.openssl_conf()
+}
+
 impl StepOn<Cluster> for OpensslConf {
     const ABOUT: &'static About = &ABOUT;
     /// `None` if no existing master has one.
     type State = Option<Conf>;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        let path = cx.cluster.kube.openssl_conf();
-        let Some(node) = first_with(cx, std::slice::from_ref(&path)).await? else { return Ok(None) };
+        let Some(node) = first_with(cx, |kube| vec![kube.openssl_conf()]).await? else { return Ok(None) };
+        let path = cx.layout(node).kube.openssl_conf();
         let mut missing = Vec::new();
         let add_missing = |text: &str| {
             missing = lacking(cx, &openssl_conf::names(text)?);
@@ -33,7 +38,7 @@ impl StepOn<Cluster> for OpensslConf {
     }
 
     fn probe(&self, cx: &Ctx, _: &Cluster, conf: &Self::State) -> Probe {
-        let file = cx.cluster.kube.openssl_conf();
+        let file = path_of(cx, conf.as_ref());
         let path = file.display();
         match conf {
             None => Probe::Done(tr!("no existing master has {path}: nothing to update", path)),
@@ -50,7 +55,7 @@ impl StepOn<Cluster> for OpensslConf {
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, conf: Self::State, plan: &mut Plan) -> Result<()> {
-        let path = cx.cluster.kube.openssl_conf();
+        let path = path_of(cx, conf.as_ref());
         let Some(conf) = conf else {
             return fail(tr!("no existing master has {path} any more; run again", path = path.display()));
         };

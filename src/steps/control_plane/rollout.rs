@@ -102,7 +102,7 @@ async fn replace_cert(cx: &Ctx, node: &Node, certs: &Certs, plan: &mut Plan) -> 
 async fn replace_manifest(cx: &Ctx, node: &Node, seen: &Seen, plan: &mut Plan) -> Result<()> {
     let host = &node.name;
     let file = &seen.dir.apiserver;
-    let kube = &cx.cluster.kube;
+    let kube = &cx.layout(node).kube;
     let there = if file.parked { parked(&file.path) } else { file.path.clone() };
     let state = cx.on(host).stat(&there).await?;
     let path = file.path.clone();
@@ -113,7 +113,7 @@ async fn replace_manifest(cx: &Ctx, node: &Node, seen: &Seen, plan: &mut Plan) -
         backup: backup.clone(),
         flags: seen.flags.iter().map(|f| (f.name.to_owned(), f.old.clone())).collect(),
         address: node.address,
-        port: kube.api_port,
+        port: cx.cluster.ports.api,
         ca: kube.ca(),
         admin_conf: kube.admin_conf.clone(),
     });

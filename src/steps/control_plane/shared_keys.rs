@@ -3,65 +3,66 @@
 //! compared by public key, other files by content.
 
 use crate::{
-    inspect::{StaticPod, fingerprint},
+    inspect::{Manifests, SharedFlag, StaticPod},
+    remote::script::processes::Program,
     steps::{context::all_or_findings, prelude::*},
 };
 
-/// A file that all masters must share, named by a flag.
+/// A file that all masters must share.
 pub struct SharedFile {
-    /// Description for messages.
-    what: &'static str,
-    /// Path on every master.
+    flag: SharedFlag,
+    /// Path on the source master, and so on new masters.
     pub path: PathBuf,
-    /// Whether to compare the whole content instead of the public key.
-    whole: bool,
 }
 
-/// Component, flag, description, and whether to compare the whole content.
-const FLAGS: [(&str, &str, &str, bool); 9] = [
-    ("kube-apiserver", "client-ca-file", mark!("cluster CA"), false),
-    ("kube-apiserver", "service-account-key-file", mark!("service-account public key"), false),
-    ("kube-apiserver", "service-account-signing-key-file", mark!("service-account signing key"), false),
-    ("kube-apiserver", "requestheader-client-ca-file", mark!("front-proxy CA"), false),
-    ("kube-apiserver", "encryption-provider-config", mark!("encryption config"), true),
-    // Name of this flag before Kubernetes 1.13.
-    ("kube-apiserver", "experimental-encryption-provider-config", mark!("encryption config"), true),
-    ("kube-controller-manager", "cluster-signing-key-file", mark!("cluster CA key"), false),
-    ("kube-controller-manager", "service-account-private-key-file", mark!("service-account private key"), false),
-    ("kube-controller-manager", "root-ca-file", mark!("root CA"), false),
-];
-
-/// Static pod of a component on a host; `None` if it has no manifest.
-pub(in crate::steps) async fn find_pod(cx: &Ctx, host: &HostName, component: &str) -> Result<Option<StaticPod>> {
-    for ending in ["json", "yaml", "yml", "manifest"] {
-        let path = cx.cluster.kube.manifests.join(format!("{component}.{ending}"));
-        let Some(text) = cx.on(host).text(&path).await? else { continue };
-        return StaticPod::parse(&text).map(Some).or_else(|why| {
-            fail(tr!("{host}: {path}: {why}; fix it, then run again", host, path = path.display(), why))
-        });
+impl SharedFile {
+    /// No step changes the paths in the manifests of an existing master, so the preflight check knows them.
+    fn path_on(&self, cx: &Ctx, host: &HostName) -> PathBuf {
+        let kube = cx.observed.host(host).and_then(|seen| seen.kube.as_ref());
+        let own = kube.and_then(|kube| kube.manifests.pod(self.flag.program)?.file(self.flag.flag));
+        own.unwrap_or_else(|| self.path.clone())
     }
-    Ok(None)
+}
+
+/// Reads the manifests that a host has now.
+pub(in crate::steps) async fn read_manifests(cx: &Ctx, host: &HostName) -> Result<Manifests> {
+    Ok(Manifests::read(&cx.remote.cached(), host, &cx.layout(host).kube.manifests).await?)
+}
+
+/// Static pod of a program; `None` if it has no manifest. A broken file with the program's name is an error.
+pub(in crate::steps) fn find_pod<'a>(
+    host: &HostName,
+    manifests: &'a Manifests,
+    program: Program,
+) -> Result<Option<&'a StaticPod>> {
+    let pod = manifests.pod(program);
+    let mut named = manifests.files.iter().filter(|(name, _)| name.starts_with(program.name()));
+    match named.find_map(|(name, pod)| Some((manifests.dir.join(name), pod.as_ref().err()?))) {
+        Some((path, why)) if pod.is_none() => {
+            fail(tr!("{host}: {path}: {why}; fix it, then run again", host, path = path.display(), why))
+        }
+        _ => Ok(pod),
+    }
 }
 
 /// The files to compare, with the paths from the source master's manifests.
 pub async fn find_shared(cx: &Ctx) -> Result<Vec<SharedFile>> {
     let host = &cx.source().name;
+    let manifests = read_manifests(cx, host).await?;
     let mut found: Vec<SharedFile> = Vec::new();
-    for component in ["kube-apiserver", "kube-controller-manager"] {
-        let Some(pod) = find_pod(cx, host, component).await? else {
+    for flag in SharedFlag::ALL {
+        let Some(pod) = find_pod(host, &manifests, flag.program)? else {
             return fail(tr!(
                 "{host}: no {component}.json or .yaml in {manifests}; set `layout.kubernetes.manifests` to the right directory",
                 host,
-                manifests = cx.cluster.kube.manifests.display(),
-                component
+                manifests = manifests.dir.display(),
+                component = flag.program.name()
             ));
         };
-        for (_, flag, what, whole) in FLAGS.into_iter().filter(|(c, ..)| *c == component) {
-            if let Some(path) = pod.file(flag)
-                && !found.iter().any(|f| f.path == path)
-            {
-                found.push(SharedFile { what: crate::lang::words(what), path, whole });
-            }
+        if let Some(path) = pod.file(flag.flag)
+            && !found.iter().any(|file| file.path == path)
+        {
+            found.push(SharedFile { flag, path });
         }
     }
     Ok(found)
@@ -69,9 +70,10 @@ pub async fn find_shared(cx: &Ctx) -> Result<Vec<SharedFile>> {
 
 /// Fingerprint of a file on a host. Follows links. `None` if the file does not exist.
 async fn read_fingerprint(cx: &Ctx, host: &HostName, file: &SharedFile) -> Result<Option<String>> {
-    let Some(bytes) = cx.on(host).secret(&file.path).await? else { return Ok(None) };
-    fingerprint(bytes.expose(), file.whole).map(Some).ok_or_else(|| ActionError::Pki {
-        what: format!("{host}: {} ({})", file.path.display(), file.what),
+    let path = file.path_on(cx, host);
+    let Some(bytes) = cx.on(host).secret(&path).await? else { return Ok(None) };
+    file.flag.kind.fingerprint(bytes.expose()).map(Some).ok_or_else(|| ActionError::Pki {
+        what: format!("{host}: {} ({})", path.display(), file.flag.what()),
         why: trs!("not a readable certificate or key; compare it with the file on the other masters").into(),
     })
 }
@@ -92,7 +94,7 @@ async fn compare_file(cx: &Ctx, masters: &[&Node], file: &SharedFile) -> Result<
 }
 
 fn compare_prints(file: &SharedFile, prints: &[(&HostName, Option<String>)]) -> Result<String, Finding> {
-    let what = file.what;
+    let what = file.flag.what();
     let path = file.path.display();
     // A master with a different file seems to work until it writes.
     let Some(first) = prints.iter().find_map(|(_, print)| print.as_ref()) else {
@@ -110,7 +112,7 @@ fn compare_prints(file: &SharedFile, prints: &[(&HostName, Option<String>)]) -> 
             return Ok(tr!(
                 "{what}: the same {kind} {print}… on all {masters} masters",
                 what,
-                kind = if file.whole { trs!("content") } else { trs!("public key") },
+                kind = if file.flag.kind.compares_content() { trs!("content") } else { trs!("public key") },
                 print = &first[..12],
                 masters = prints.len()
             ));
@@ -135,7 +137,9 @@ mod tests {
 
     #[test]
     fn different_keys_are_named_with_their_hosts() {
-        let file = SharedFile { what: "service-account private key", path: "/k/sa.key".into(), whole: false };
+        let flag =
+            SharedFlag::ALL.into_iter().find(|shared| shared.flag == "service-account-private-key-file").unwrap();
+        let file = SharedFile { flag, path: "/k/sa.key".into() };
         let hosts = ["m1", "m2", "m3"].map(HostName::new);
         let compare = |prints: [&str; 3]| {
             let prints = hosts.iter().zip(prints.map(|p| Some(p.repeat(64)))).collect::<Vec<_>>();

@@ -2,7 +2,7 @@
 
 use crate::{
     actions::conditions::{ApiserverEnded, SETTLES},
-    inspect::{Runs, read_components},
+    inspect::{Runs, read_running},
     remote::script::processes::Program,
     steps::{
         etcd::remove::{aside, is_ours},
@@ -21,7 +21,7 @@ impl StepOn<Node> for Stop {
     type State = (Vec<PathBuf>, bool);
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
-        let components = read_components(&cx.remote, &node.name).await?;
+        let components = read_running(&cx.remote, &node.name).await?;
         let runs = |program| components.iter().any(|component| component.program == program);
         // Without a kubelet, a manifest has no effect. Then the next step ends the containers.
         if !runs(Program::Kubelet) || !is_ours(cx, node).await? {
@@ -31,17 +31,25 @@ impl StepOn<Node> for Stop {
             components.iter().any(|c| c.program != Program::Etcd && c.runs == Runs::StaticPod(path.clone()))
         };
         // One that starts or crashes has no process now.
+        let manifests = super::shared_keys::read_manifests(cx, &node.name).await?;
+        let programs = [Program::Apiserver, Program::ControllerManager, Program::Scheduler];
+        let defining = programs.into_iter().flat_map(|program| manifests.defining(program));
+        let defining: Vec<_> = defining.map(|(name, _)| manifests.dir.join(name)).collect();
+        // A broken file only has its name to tell.
         let is_named = |path: &PathBuf| {
             ["apiserver", "controller-manager", "scheduler"].iter().any(|word| path.to_string_lossy().contains(word))
         };
         let files = cx
             .on(&node.name)
-            .tree(&cx.cluster.kube.manifests)
+            .tree(&cx.layout(node).kube.manifests)
             .await?
             .into_iter()
             .filter(|file| file.kind == FileKind::File);
         Ok((
-            files.map(|file| file.path).filter(|path| is_used(path) || is_named(path)).collect(),
+            files
+                .map(|file| file.path)
+                .filter(|path| is_used(path) || defining.contains(path) || is_named(path))
+                .collect(),
             runs(Program::Apiserver),
         ))
     }
@@ -74,7 +82,7 @@ impl StepOn<Node> for Stop {
             }
             // Otherwise, the next run would make no new backup.
             plan.undo_run(host, Do::RemoveTree { path: to.clone() });
-            plan.run(host, Do::BackupTrees { from: paths.clone(), except: cx.cluster.etcd.data.clone(), to });
+            plan.run(host, Do::BackupTrees { from: paths.clone(), except: cx.layout(node).etcd.data.clone(), to });
             plan.run(host, Do::RemoveFiles { paths });
         }
         plan.wait(ApiserverEnded(host.clone()), SETTLES);

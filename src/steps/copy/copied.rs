@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    formats::new_master::mentions,
-    inspect::kubelet,
+    formats::{new_master::mentions, unit},
+    inspect::drop_ins,
     remote::{FileError, SecretBytes},
     steps::prelude::*,
 };
@@ -72,7 +72,7 @@ impl Special {
 
 /// Directories to copy, Kubernetes' own one first.
 pub fn roots(cx: &Ctx) -> Vec<PathBuf> {
-    let kube = &cx.cluster.kube;
+    let kube = &cx.layout(cx.source()).kube;
     let mut roots = vec![kube.dir.clone()];
     if !kube.manifests.starts_with(&kube.dir) {
         roots.push(kube.manifests.clone());
@@ -83,7 +83,7 @@ pub fn roots(cx: &Ctx) -> Vec<PathBuf> {
 
 /// Paths that are never copied here. Phase 5 copies the certificates.
 pub fn never(cx: &Ctx) -> Vec<PathBuf> {
-    NEVER.iter().map(PathBuf::from).chain([cx.cluster.kube.pki.clone()]).collect()
+    NEVER.iter().map(PathBuf::from).chain([cx.layout(cx.source()).kube.pki.clone()]).collect()
 }
 
 /// Finds the files on the source master that must not be copied unchanged.
@@ -129,7 +129,7 @@ pub async fn read(cx: &Ctx, host: &HostName, path: &Path) -> Result<Option<Exist
 
 /// kubelet's unit, its drop-ins, and the environment files that they name.
 async fn kubelet_files(cx: &Ctx, host: &HostName) -> Result<Vec<Existing>> {
-    let unit = &cx.cluster.kube.kubelet_unit_file;
+    let unit = &cx.layout(host).kube.kubelet_unit_file;
     let Some(text) = read(cx, host, unit).await? else {
         return fail(tr!(
             "{host}: {unit} does not exist; set `layout: {{ kubernetes: {{ kubelet_unit_file: … }} }}` to the path that `systemctl show -p FragmentPath kubelet` prints",
@@ -138,10 +138,10 @@ async fn kubelet_files(cx: &Ctx, host: &HostName) -> Result<Vec<Existing>> {
         ));
     };
     let mut files = vec![text];
-    for path in kubelet::drop_ins(&cx.remote, host, unit).await? {
+    for path in drop_ins(&cx.remote, host, unit).await? {
         files.extend(read(cx, host, &path).await?);
     }
-    let environment: Vec<PathBuf> = files.iter().flat_map(|f| kubelet::environment_files(f.text())).collect();
+    let environment: Vec<PathBuf> = files.iter().flat_map(|f| unit::environment_files(f.text())).collect();
     for path in environment {
         if !files.iter().any(|f| f.path == path) {
             files.extend(read(cx, host, &path).await?);
@@ -152,7 +152,7 @@ async fn kubelet_files(cx: &Ctx, host: &HostName) -> Result<Vec<Existing>> {
 
 /// Kubeconfigs with a node certificate: one that kubelet rotates, or one for `system:node:`.
 async fn find_identities(cx: &Ctx, host: &HostName) -> Result<Vec<PathBuf>> {
-    let roots = vec![cx.cluster.kube.dir.clone(), "/var/lib/kubelet".into()];
+    let roots = vec![cx.layout(host).kube.dir.clone(), "/var/lib/kubelet".into()];
     let paths = search(cx, host, roots, vec!["client-certificate".to_owned()]).await?;
     let files = read_all(cx, host, paths).await?;
     Ok(files.into_iter().filter(|f| is_identity(f.text())).map(|f| f.path).collect())

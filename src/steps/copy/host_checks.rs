@@ -5,7 +5,7 @@ use crate::steps::prelude::*;
 
 /// Whether kubelet runs or is about to start: systemd restarts a failed one again and again.
 pub async fn kubelet_runs(cx: &Ctx, node: &Node) -> Result<bool> {
-    Ok(runs(&cx.on(&node.name).unit(&cx.cluster.kube.kubelet_unit()).await?.active))
+    Ok(runs(&cx.on(&node.name).unit(&cx.layout(node).kube.kubelet_unit()).await?.active))
 }
 
 fn runs(active: &str) -> bool {
@@ -19,7 +19,7 @@ pub async fn is_idle(cx: &Ctx, node: &Node) -> Result<bool> {
     if unit.enabled != "enabled" && !runs(&unit.active) {
         return Ok(false);
     }
-    let files = cx.on(&node.name).tree(&cx.cluster.kube.dir).await?;
+    let files = cx.on(&node.name).tree(&cx.layout(node).kube.dir).await?;
     Ok(files.iter().all(|f| f.kind == FileKind::Dir))
 }
 
@@ -50,7 +50,7 @@ pub async fn check_ready(cx: &Ctx, node: &Node, idle: bool) -> Result<Vec<Findin
         return Ok(findings);
     }
     // kubelet, controller-manager, scheduler and apiserver.
-    let ports = [10250, 10257, 10259, cx.cluster.kube.api_port];
+    let ports = [10250, 10257, 10259, cx.cluster.ports.api];
     let listeners = cx.on(&node.name).facts(&ports, Vec::new()).await?.listeners;
     let others = listeners.into_iter().filter(|(_, by)| !idle || by != KUBELET);
     findings.extend(others.map(|(port, by)| cx.port_in_use(node, port, &by)));

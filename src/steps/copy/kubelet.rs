@@ -33,7 +33,7 @@ impl StepOn<Node> for Kubelet {
         let mut block = |what: String, why: &str, fix: String| {
             blockers.push(Finding::block(Some(&node.name), what, why, fix));
         };
-        let (by_flag, on_source) = match named(&cx.remote, source, &cx.cluster.kube.kubelet_unit_file).await? {
+        let (by_flag, on_source) = match named(&cx.remote, source, &cx.layout(source).kube.kubelet_unit_file).await? {
             Named::Flag(name) => (true, name),
             Named::Hostname | Named::NoUnit => (false, cx.on(source).hostname().await?),
         };
@@ -94,7 +94,7 @@ impl StepOn<Node> for Kubelet {
         }
         Ok(Seen {
             made,
-            loaded: cx.on(&node.name).unit(&cx.cluster.kube.kubelet_unit()).await?.load == "loaded",
+            loaded: cx.on(&node.name).unit(&cx.layout(node).kube.kubelet_unit()).await?.load == "loaded",
             running: host_checks::kubelet_runs(cx, node).await?,
             named_by: if by_flag || add_flag { "--hostname-override" } else { trs!("the hostname") },
             blockers,

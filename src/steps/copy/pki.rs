@@ -63,7 +63,7 @@ fn find_difference(theirs: &FileState, mode: u32, mine: &FileState) -> Option<St
 /// followed.
 async fn compare(cx: &Ctx, node: &Node) -> Result<Vec<Compared>> {
     let source = &cx.source().name;
-    let pki = &cx.cluster.kube.pki;
+    let pki = &cx.layout(cx.source()).kube.pki;
     let listed = cx.on(source).tree(pki).await?;
     if listed.is_empty() {
         return fail(tr!(
@@ -109,7 +109,7 @@ pub async fn find_wrong(cx: &Ctx, node: &Node) -> Result<Vec<String>> {
 
 fn copy(cx: &Ctx, node: &Node, file: &Compared) -> CopyFile {
     CopyFile {
-        secret: is_private(&file.theirs) || !file.theirs.path.starts_with(&cx.cluster.kube.pki),
+        secret: is_private(&file.theirs) || !file.theirs.path.starts_with(&cx.layout(cx.source()).kube.pki),
         mode: file.mode,
         ..cx.copy(&ABOUT, &cx.source().name, &file.theirs, &node.name)
     }
@@ -158,7 +158,7 @@ impl StepOn<Node> for CopyPki {
                 title: tr!(
                     "{files} files from {name}:{pki}",
                     files = files.len(),
-                    pki = cx.cluster.kube.pki.display(),
+                    pki = cx.layout(cx.source()).kube.pki.display(),
                     name = cx.source().name
                 ),
                 files: files.iter().map(|f| copy(cx, node, f)).collect(),

@@ -33,7 +33,7 @@ pub(in crate::steps) async fn find_missing(
     runtime: &str,
     expected: &[(u16, String)],
 ) -> Result<Option<String>> {
-    for unit in [runtime, &cx.cluster.kube.kubelet_unit()] {
+    for unit in [runtime, &cx.layout(new_master).kube.kubelet_unit()] {
         let state = cx.on(&new_master.name).unit(unit).await?;
         if state.active != "active" || !state.boots() {
             return Ok(Some(tr!(
@@ -48,7 +48,7 @@ pub(in crate::steps) async fn find_missing(
     if let Some((port, program)) = expected.iter().find(|(port, _)| !own.iter().any(|(p, _)| p == port)) {
         return Ok(Some(tr!("{program} does not listen on port {port}", program, port)));
     }
-    let api = api.at(Route::master(&new_master.name, new_master.address, cx.cluster.kube.api_port));
+    let api = api.at(Route::master(&new_master.name, new_master.address, cx.cluster.ports.api));
     if let Err(e) = api.ready().await {
         return Ok(Some(e.to_string()));
     }
@@ -109,7 +109,7 @@ impl StepOn<Cluster> for StartMasters {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Seen, plan: &mut Plan) -> Result<()> {
         let runtime = &seen.runtime;
-        let kubelet = cx.cluster.kube.kubelet_unit();
+        let kubelet = |node: &Node| cx.layout(node).kube.kubelet_unit();
         let down: Vec<&Node> = seen.down.iter().map(|(node, _)| node).collect();
         plan.view.unavailable = Some(trs!("nothing: no client uses the new masters yet").into());
         let ports = seen.listeners.iter().map(|(port, program)| tr!("{program} on {port}", program, port));
@@ -122,14 +122,14 @@ impl StepOn<Cluster> for StartMasters {
             add_undo(cx, plan, new_master, &seen).await?;
         }
         let start =
-            |node: &&Node| StartMaster { host: node.name.clone(), runtime: runtime.clone(), kubelet: kubelet.clone() };
+            |node: &&Node| StartMaster { host: node.name.clone(), runtime: runtime.clone(), kubelet: kubelet(node) };
         plan.in_parallel(down.iter().map(start).collect());
         let starting = |node: &&Node| Starting {
             host: node.name.clone(),
             address: node.address,
             node: cx.cluster.node_name(node),
             listeners: seen.listeners.clone(),
-            kubelet: kubelet.clone(),
+            kubelet: kubelet(node),
         };
         plan.add(WaitMasters { at: seen.at.clone(), masters: down.iter().map(starting).collect(), deadline: DEADLINE });
         Ok(())

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{pki, units};
 use crate::{
     pki::San,
-    remote::{etcd::Membership, kube::KubeLook},
+    remote::{etcd::Membership, kube::KubeLook, script::processes::Program},
     steps::{control_plane::shared_keys, prelude::*, safety::check_voter},
 };
 
@@ -27,7 +27,8 @@ async fn check_manifests(cx: &Ctx, new_master: &Node) -> Result<Vec<Finding>> {
         let fix = trs!("fix its manifests, or run again to repeat phase 3");
         findings.push(Finding::block(Some(host), what, why, fix));
     };
-    let Some(apiserver) = shared_keys::find_pod(cx, host, "kube-apiserver").await? else {
+    let manifests = shared_keys::read_manifests(cx, host).await?;
+    let Some(apiserver) = shared_keys::find_pod(host, &manifests, Program::Apiserver)? else {
         block(tr!("{host} has no apiserver manifest", host), trs!("kubelet would start no apiserver"));
         return Ok(findings);
     };
@@ -47,9 +48,10 @@ async fn check_manifests(cx: &Ctx, new_master: &Node) -> Result<Vec<Finding>> {
             trs!("it could lose etcd while etcd still has quorum"),
         );
     }
-    for component in ["kube-controller-manager", "kube-scheduler"] {
-        let pod = shared_keys::find_pod(cx, host, component).await?;
-        let Some(master) = pod.as_ref().and_then(|p| p.flags.get("master")) else { continue };
+    for program in [Program::ControllerManager, Program::Scheduler] {
+        let component = program.name();
+        let pod = shared_keys::find_pod(host, &manifests, program)?;
+        let Some(master) = pod.and_then(|p| p.flags.get("master")) else { continue };
         if let Some(other) = cx.cluster.masters.target().find(|n| n.name != new_master.name && mentions(master, n)) {
             block(
                 tr!("{host}'s {component} connects to {name} ({master})", host, component, name = other.name, master),
@@ -114,7 +116,8 @@ async fn check_certificates(cx: &Ctx, new_master: &Node) -> Result<Option<Findin
             trs!("run again to copy the certificates first"),
         )));
     }
-    let pod = shared_keys::find_pod(cx, host, "kube-apiserver").await?;
+    let manifests = shared_keys::read_manifests(cx, host).await?;
+    let pod = shared_keys::find_pod(host, &manifests, Program::Apiserver)?;
     let Some(path) = pod.and_then(|p| p.file("tls-cert-file")) else { return Ok(None) };
     let cert = cx.on(host).need_cert(&path).await?;
     Ok((!cert.sans.contains(&San::Ip(new_master.address))).then(|| {

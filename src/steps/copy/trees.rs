@@ -58,7 +58,7 @@ impl Seen {
 /// Paths that differ from the source master. Once kubelet runs, it and Calico write to /var/lib, /etc/cni and /opt/cni, so
 /// only the existence of these directories is checked.
 fn find_wrong(cx: &Ctx, root: &Path, source: &Listing, mine: &Listing, running: bool) -> Vec<PathBuf> {
-    let settings = root.starts_with(&cx.cluster.kube.dir) || root.starts_with("/etc/calico");
+    let settings = root.starts_with(&cx.layout(cx.source()).kube.dir) || root.starts_with("/etc/calico");
     if running && !settings {
         return if mine.is_empty() { vec![PathBuf::new()] } else { Vec::new() };
     }

@@ -11,7 +11,7 @@ const RUNTIMES: [&str; 4] = ["docker", "containerd", "crio", "cri-o"];
 /// Unit of the container runtime: the one that the source master's kubelet unit names, or else one that runs there.
 pub(in crate::steps) async fn runtime(cx: &Ctx) -> Result<String> {
     let host = &cx.source().name;
-    let text = cx.on(host).text(&cx.cluster.kube.kubelet_unit_file).await?.unwrap_or_default();
+    let text = cx.on(host).text(&cx.layout(host).kube.kubelet_unit_file).await?.unwrap_or_default();
     if let Some(named) = named_runtime(&text) {
         return Ok(named.into());
     }
@@ -41,13 +41,13 @@ fn named_runtime(unit: &str) -> Option<&'static str> {
 pub(in crate::steps) async fn listeners(cx: &Ctx, host: &HostName) -> Result<Vec<(u16, String)>> {
     // controller-manager and scheduler have two ports each: the old HTTP port, and the HTTPS port that exists since
     // Kubernetes 1.12 and 1.13.
-    let ports = [cx.cluster.kube.api_port, 10250, 10251, 10252, 10257, 10259];
+    let ports = [cx.cluster.ports.api, 10250, 10251, 10252, 10257, 10259];
     Ok(cx.on(host).facts(&ports, Vec::new()).await?.listeners)
 }
 
 /// Name under which a host's kubelet registers: `--hostname-override`, or else the hostname.
 pub async fn kubelet_name(cx: &Ctx, host: &HostName) -> Result<String> {
-    let unit = &cx.cluster.kube.kubelet_unit_file;
+    let unit = &cx.layout(host).kube.kubelet_unit_file;
     match named(&cx.remote, host, unit).await? {
         Named::Flag(name) => Ok(name),
         // kubelet converts it to lowercase.

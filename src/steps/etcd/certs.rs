@@ -33,9 +33,9 @@ pub struct Lacking {
 }
 
 /// An existing master whose certificate for the same key has all SANs. This host then gets a copy of it.
-async fn find_twin<'a>(cx: &'a Ctx, node: &Node, lacking: &Lacking, path: &Path) -> Result<Option<&'a Node>> {
+async fn find_twin<'a>(cx: &'a Ctx, node: &Node, lacking: &Lacking) -> Result<Option<&'a Node>> {
     for other in cx.answering().filter(|m| m.name != node.name) {
-        let theirs = cx.on(&other.name).need_cert(path).await?;
+        let theirs = cx.on(&other.name).need_cert(&cx.layout(other).etcd.cert(lacking.pair)).await?;
         let fits = theirs.key_fingerprint == lacking.now.key_fingerprint
             && theirs.issuer == lacking.now.issuer
             && lacking.sans.iter().all(|s| theirs.sans.contains(s))
@@ -50,14 +50,18 @@ async fn find_twin<'a>(cx: &'a Ctx, node: &Node, lacking: &Lacking, path: &Path)
 /// Adds a certificate with all SANs to the plan.
 async fn replace(cx: &Ctx, node: &Node, lacking: Lacking, plan: &mut Plan) -> Result<()> {
     let host = &node.name;
-    let path = cx.cluster.etcd.cert(lacking.pair);
+    let path = cx.layout(node).etcd.cert(lacking.pair);
     let state = cx.on(host).stat(&path).await?;
     let mut notes = vec![key_note(&lacking.now)];
     let sans = SanDiff::between(&lacking.now.sans, &lacking.sans);
-    if let Some(twin) = find_twin(cx, node, &lacking, &path).await? {
-        let theirs = cx.on(&twin.name).stat(&path).await?;
+    if let Some(twin) = find_twin(cx, node, &lacking).await? {
+        let theirs = cx.on(&twin.name).stat(&cx.layout(twin).etcd.cert(lacking.pair)).await?;
         notes.push(tr!("same certificate as on {name}", name = twin.name));
-        plan.add(CopyFile { mode: state.mode, owner: state.owner(), ..cx.copy(&ABOUT, &twin.name, &theirs, host) });
+        plan.add(CopyFile {
+            mode: state.mode,
+            owner: state.owner(),
+            ..cx.copy_as(&ABOUT, &twin.name, &theirs, host, &path)
+        });
     } else {
         notes.push(cx.lifetime(&lacking.now));
         plan.add(cx.reissue(&ABOUT, cx.etcd_ca()?, host, &state, lacking.sans));
@@ -87,7 +91,7 @@ impl StepOn<Node> for Reissue {
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let mut lacking = Vec::new();
         for pair in EtcdPair::ALL {
-            let now = cx.on(&node.name).need_cert(&cx.cluster.etcd.cert(pair)).await?;
+            let now = cx.on(&node.name).need_cert(&cx.layout(node).etcd.cert(pair)).await?;
             let sans = pair_sans(&cx.cluster, pair, &now.sans);
             if sans.iter().any(|s| !now.sans.contains(s)) {
                 lacking.push(Lacking { pair, now, sans });
@@ -111,7 +115,7 @@ impl StepOn<Node> for Reissue {
 
     async fn preview(&self, cx: &Ctx, node: &Node, lacking: Self::State, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
-        let unit = &cx.cluster.etcd.unit;
+        let unit = &cx.layout(node).etcd.unit;
         let addresses_only = lacking.iter().all(|l| l.now.sans.iter().all(|s| matches!(s, San::Ip(_))));
         let restart = !rereads(version(cx), addresses_only);
         for one in lacking {
@@ -145,7 +149,7 @@ impl StepOn<Node> for Reissue {
         let mut results = verify_served(cx, node).await?;
         let pid = *locked(&self.pid);
         if let Some(before) = pid {
-            let now = cx.on(&node.name).unit(&cx.cluster.etcd.unit).await?.main_pid;
+            let now = cx.on(&node.name).unit(&cx.layout(node).etcd.unit).await?.main_pid;
             if now != before {
                 return fail(tr!(
                     "{name}: etcd restarted during this step (process {before}, now {now}); check its journal",

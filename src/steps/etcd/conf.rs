@@ -25,10 +25,10 @@ impl StepOn<Cluster> for UpdateConf {
     type State = Vec<Edit>;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        let path = &cx.cluster.etcd.config;
         let members = super::members::initial_cluster(cx, &cx.membership().await?, &cx.cluster.masters.add);
         let mut stale = Vec::new();
         for node in cx.with_new() {
+            let path = &cx.layout(node).etcd.config;
             // A new master without this file gets it when it joins.
             stale.extend(cx.edit(&ABOUT, &node.name, path, |text| with_members(text, &members)).await?);
         }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use crate::{
     actions::copy::{CopyFile, SendFile},
-    cluster::BinarySource,
+    cluster::{BinarySource, EtcdLayout},
     formats::{EditError, etcd_conf::leftover},
     remote::{
         Put,
@@ -48,16 +48,19 @@ pub struct Seen {
 }
 
 async fn read_binaries(cx: &Ctx, node: &Node) -> Result<Vec<Binary>> {
-    let bin = &cx.cluster.etcd.bin;
+    let bin = &cx.layout(node).etcd.bin;
     let mode = 0o755;
     let source = &cx.source().name;
+    let source_bin = &cx.layout(source).etcd.bin;
     let binaries: Vec<_> = match &cx.cluster.binaries {
         BinarySource::Existing => {
-            let paths = ["etcd", "etcdctl", "etcdutl"].map(|b| bin.join(b)).to_vec();
+            let paths = ["etcd", "etcdctl", "etcdutl"].map(|b| source_bin.join(b)).to_vec();
             let files = cx.on(source).stat_all(paths).await?.into_iter();
             let binary = |file: FileState| {
-                let copy = CopyFile { mode, owner: Owner::root(), ..cx.copy(&ABOUT, source, &file, &node.name) };
-                Some(Binary { path: file.path, sha256: file.sha256?, install: Transfer::Copy(copy) })
+                let path = bin.join(file.path.file_name()?);
+                let copy =
+                    CopyFile { mode, owner: Owner::root(), ..cx.copy_as(&ABOUT, source, &file, &node.name, &path) };
+                Some(Binary { path, sha256: file.sha256?, install: Transfer::Copy(copy) })
             };
             files.filter_map(binary).collect()
         }
@@ -86,7 +89,7 @@ async fn read_binaries(cx: &Ctx, node: &Node) -> Result<Vec<Binary>> {
     fail(tr!(
         "{name}: no etcd binary in {bin}; set `layout: {{ etcd: {{ bin: … }} }}` in the cluster file",
         name = source,
-        bin = bin.display()
+        bin = source_bin.display()
     ))
 }
 
@@ -97,24 +100,25 @@ impl StepOn<Node> for Install {
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         let host = &node.name;
         let source = cx.source();
-        let etcd = &cx.cluster.etcd;
+        let etcd = &cx.layout(node).etcd;
+        let on_source = &cx.layout(source).etcd;
         let binaries = read_binaries(cx, node).await?;
-        let unit = cx.on(&source.name).need_text(&etcd.unit_file).await?;
+        let unit = cx.on(&source.name).need_text(&on_source.unit_file).await?;
         for needle in [source.address.to_string(), source.name.to_string()] {
             if let Some(line) = leftover(&unit, &needle, None) {
-                return Err(cannot_edit(&source.name, &etcd.unit_file)(EditError::Leftover { line, needle }));
+                return Err(cannot_edit(&source.name, &on_source.unit_file)(EditError::Leftover { line, needle }));
             }
         }
         let there = cx.on(host).stat_all(binaries.iter().map(|b| b.path.clone()).collect()).await?;
         let differs = |(binary, there): &(Binary, FileState)| there.sha256.as_ref() != Some(&binary.sha256);
-        let dirs = vec![etcd.dir.clone(), etcd.pki.clone(), etcd.data.clone()];
-        let theirs = cx.on(&source.name).stat_all(dirs.clone()).await?;
-        let mine = cx.on(host).stat_all(dirs).await?;
+        let dirs = |etcd: &EtcdLayout| vec![etcd.dir.clone(), etcd.pki.clone(), etcd.data.clone()];
+        let theirs = cx.on(&source.name).stat_all(dirs(on_source)).await?;
+        let mine = cx.on(host).stat_all(dirs(etcd)).await?;
         Ok(Seen {
             binaries: binaries.into_iter().zip(there).filter(differs).collect(),
             unit_now: cx.on(host).text(&etcd.unit_file).await?,
             unit,
-            unit_state: cx.on(&source.name).stat(&etcd.unit_file).await?,
+            unit_state: cx.on(&source.name).stat(&on_source.unit_file).await?,
             dirs: theirs.into_iter().zip(mine).filter(|(theirs, _)| theirs.kind == FileKind::Dir).collect(),
         })
     }
@@ -124,7 +128,7 @@ impl StepOn<Node> for Install {
         let unit = (seen.unit_now.as_ref() != Some(&seen.unit)).then(|| trs!("the unit file").to_owned());
         // Compare the owner's name, because the UID can differ on the new master.
         let dirs = seen.dirs.iter().filter(|(s, m)| (s.kind, s.mode, &s.user) != (m.kind, m.mode, &m.user));
-        let lacking = join(binaries.chain(unit).chain(dirs.map(|(s, _)| s.path.display().to_string())));
+        let lacking = join(binaries.chain(unit).chain(dirs.map(|(_, mine)| mine.path.display().to_string())));
         if lacking.is_empty() {
             return Probe::Done(trs!("user, directories, binaries and unit file match the existing masters").into());
         }
@@ -132,14 +136,14 @@ impl StepOn<Node> for Install {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
-        let etcd = &cx.cluster.etcd;
+        let etcd = &cx.layout(node).etcd;
         let host = &node.name;
         plan.run(host, Do::AddUser { name: etcd.user.clone(), home: etcd.data.clone() });
-        for (theirs, _) in &seen.dirs {
-            plan.run(host, Do::MakeDir { path: theirs.path.clone(), mode: theirs.mode, owner: theirs.owner() });
+        for (theirs, mine) in &seen.dirs {
+            plan.run(host, Do::MakeDir { path: mine.path.clone(), mode: theirs.mode, owner: theirs.owner() });
         }
-        for (theirs, _) in seen.dirs.iter().rev().filter(|(_, mine)| mine.kind == FileKind::Absent) {
-            plan.undo_run(host, Do::RemoveEmptyDir { path: theirs.path.clone() });
+        for (_, mine) in seen.dirs.iter().rev().filter(|(_, mine)| mine.kind == FileKind::Absent) {
+            plan.undo_run(host, Do::RemoveEmptyDir { path: mine.path.clone() });
         }
         let mut made = Vec::new();
         for (binary, there) in seen.binaries {
@@ -154,7 +158,12 @@ impl StepOn<Node> for Install {
             }
         }
         if seen.unit_now.as_ref() != Some(&seen.unit) {
-            let file = FileState { user: "root".into(), group: "root".into(), ..seen.unit_state };
+            let file = FileState {
+                path: etcd.unit_file.clone(),
+                user: "root".into(),
+                group: "root".into(),
+                ..seen.unit_state
+            };
             let edit = cx.write_like(&ABOUT, host, file, Content::Text(seen.unit.clone()));
             plan.write(edit.with_whole_diff(seen.unit_now, seen.unit));
             plan.run(host, Do::DaemonReload);
@@ -170,7 +179,7 @@ impl StepOn<Node> for Install {
     }
 
     async fn verify(&self, cx: &Ctx, node: &Node, _: Seen, _: String) -> Result<Vec<String>> {
-        let mine = cx.on(&node.name).etcd_version(&cx.cluster.etcd.bin).await?;
+        let mine = cx.on(&node.name).etcd_version(&cx.layout(node).etcd.bin).await?;
         let theirs = super::members::version(cx);
         let shown = |v: Option<Version>| v.map_or_else(|| trs!("an unknown version").into(), |v| v.to_string());
         if mine.is_none() || mine != theirs {

@@ -28,7 +28,7 @@ pub struct Join;
 /// etcd.conf for the new master, made from the source master's file and the current member list.
 async fn make_conf(cx: &Ctx, node: &Node, seen: &Membership) -> Result<String> {
     let source = cx.source();
-    let path = &cx.cluster.etcd.config;
+    let path = &cx.layout(source).etcd.config;
     let peer_url = cx.peer_url(seen, node);
     let text = cx.on(&source.name).need_text(path).await?;
     let members = initial_cluster(cx, seen, [node]);
@@ -39,12 +39,12 @@ async fn make_conf(cx: &Ctx, node: &Node, seen: &Membership) -> Result<String> {
 }
 
 fn add_undo(cx: &Ctx, node: &Node, peer_url: String, plan: &mut Plan) {
-    let etcd = &cx.cluster.etcd;
+    let etcd = &cx.layout(node).etcd;
     let host = &node.name;
     // Remove the member first: a stopped voter that is still listed reduces the failure tolerance.
     plan.undo(UndoAction::MemberRemove { host: cx.source().name.to_string(), name: host.to_string(), peer_url });
     plan.undo_run(host, Daemon::unit(host, Program::Etcd, &etcd.unit).stop_op());
-    plan.undo_run(host, cx.move_etcd_data());
+    plan.undo_run(host, cx.move_etcd_data(node));
     plan.undo_run(host, cx.restore(&ABOUT, &etcd.config));
 }
 
@@ -68,7 +68,7 @@ impl StepOn<Node> for Join {
     }
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
-        Ok((cx.members_at_join().await?, cx.on(&node.name).unit(&cx.cluster.etcd.unit).await?))
+        Ok((cx.members_at_join().await?, cx.on(&node.name).unit(&cx.layout(node).etcd.unit).await?))
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, (members, unit): &Self::State) -> Probe {
@@ -78,7 +78,7 @@ impl StepOn<Node> for Join {
             Some(m) if !m.healthy() => Probe::Todo(tr!("a member, but not healthy: {why}", why = m.why_unhealthy())),
             Some(_) if !unit.boots() => Probe::Todo(tr!(
                 "a running member, but {name}.service is {state}, so it does not start at boot",
-                name = cx.cluster.etcd.unit,
+                name = cx.layout(node).etcd.unit,
                 state = unit.enabled_word()
             )),
             Some(m) => Probe::Done(if m.learner { trs!("a running learner") } else { trs!("a healthy voter") }.into()),
@@ -86,7 +86,7 @@ impl StepOn<Node> for Join {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, (members, unit): Self::State, plan: &mut Plan) -> Result<()> {
-        let etcd = &cx.cluster.etcd;
+        let etcd = &cx.layout(node).etcd;
         let host = &node.name;
         let peer_url = cx.peer_url(&members, node);
         let learner = learners(cx);
@@ -106,9 +106,14 @@ impl StepOn<Node> for Join {
         plan.view.risk = self.risk(cx);
         let conf = make_conf(cx, node, &members).await?;
         let before = cx.on(host).text(&etcd.config).await?;
-        let theirs = cx.on(&cx.source().name).stat(&etcd.config).await?;
+        let theirs = cx.on(&cx.source().name).stat(&cx.layout(cx.source()).etcd.config).await?;
         if before.as_ref() != Some(&conf) {
-            let edit = cx.write_like(&ABOUT, host, theirs, Content::Text(conf.clone()));
+            let edit = cx.write_like(
+                &ABOUT,
+                host,
+                FileState { path: etcd.config.clone(), ..theirs },
+                Content::Text(conf.clone()),
+            );
             plan.write_without_undo(edit.with_whole_diff(before, conf));
         }
         plan.run(host, Do::MakeDir { path: etcd.data.clone(), mode: 0o700, owner: Owner::both(&etcd.user) });

@@ -47,11 +47,11 @@ pub fn pair_sans(cluster: &Cluster, pair: EtcdPair, old: &[San]) -> Vec<San> {
 
 /// Checks that both ports of a node's etcd serve the certificates in its files.
 pub async fn verify_served(cx: &Ctx, node: &Node) -> Result<Vec<String>> {
-    let etcd = &cx.cluster.etcd;
+    let etcd = &cx.layout(node).etcd;
     let name = &node.name;
     let ports = [
-        (etcd.client_port, etcd.cert(EtcdPair::Server), EtcdPair::Client),
-        (etcd.peer_port, etcd.cert(EtcdPair::Peer), EtcdPair::Peer),
+        (cx.cluster.ports.etcd_client, etcd.cert(EtcdPair::Server), EtcdPair::Client),
+        (cx.cluster.ports.etcd_peer, etcd.cert(EtcdPair::Peer), EtcdPair::Peer),
     ];
     let mut results = Vec::new();
     for (port, file, client) in ports {
@@ -90,7 +90,7 @@ pub fn initial_cluster<'a>(
 }
 
 pub fn stale_urls(cluster: &Cluster) -> Vec<String> {
-    stale_spellings(cluster, cluster.etcd.client_port).iter().map(|name| format!("https://{name}")).collect()
+    stale_spellings(cluster, cluster.ports.etcd_client).iter().map(|name| format!("https://{name}")).collect()
 }
 
 /// A list of etcd's client URLs without the stale ones, plus the missing masters in the same form. A list with only the local
@@ -101,7 +101,7 @@ pub fn with_all_members(cluster: &Cluster, list: &str) -> String {
     if listed.iter().all(own_only) {
         return list.to_owned();
     }
-    let spelled = |n: &Node| spellings(cluster, n, cluster.etcd.client_port).map(|s| format!("https://{s}"));
+    let spelled = |n: &Node| spellings(cluster, n, cluster.ports.etcd_client).map(|s| format!("https://{s}"));
     let form = |n: &Node| spelled(n).iter().position(|s| listed.contains(&s.as_str()));
     let usual = cluster.masters.keep.iter().find_map(form).unwrap_or(0);
     let missing = cluster.masters.target().filter(|n| form(n).is_none()).map(|n| spelled(n)[usual].clone());

@@ -9,7 +9,7 @@ use crate::{
         copy::CopyFile,
         issue::{ForKey, IssueCert},
     },
-    cluster::EtcdPair,
+    cluster::{EtcdLayout, EtcdPair},
     pki::{CertInfo, PrivateKey, SanDiff},
     remote::op::Owner,
     steps::{context::key_note, prelude::*},
@@ -27,9 +27,13 @@ fn is_shared(cx: &Ctx, pair: EtcdPair) -> bool {
     certs.map(|c| &c.key_fingerprint).collect::<BTreeSet<_>>().len() <= 1
 }
 
+fn on_source(cx: &Ctx) -> &EtcdLayout {
+    &cx.layout(cx.source()).etcd
+}
+
 /// First problem with a certificate or its key on the new master, if any.
 async fn find_problem(cx: &Ctx, node: &Node, ca: &CertInfo, pair: EtcdPair) -> Result<Option<String>> {
-    let etcd = &cx.cluster.etcd;
+    let etcd = &cx.layout(node).etcd;
     let host = &node.name;
     let Some(cert) = cx.on(host).cert(&etcd.cert(pair)).await? else {
         return Ok(Some(tr!("{pair}: no certificate", pair)));
@@ -37,7 +41,7 @@ async fn find_problem(cx: &Ctx, node: &Node, ca: &CertInfo, pair: EtcdPair) -> R
     if cert.issuer != ca.subject {
         return Ok(Some(tr!("{pair}: issued by another CA ({issuer})", pair, issuer = cert.issuer)));
     }
-    let existing = cx.on(&cx.source().name).need_cert(&etcd.cert(pair)).await?;
+    let existing = cx.on(&cx.source().name).need_cert(&on_source(cx).cert(pair)).await?;
     if pair_sans(&cx.cluster, pair, &existing.sans).iter().any(|s| !cert.sans.contains(s)) {
         return Ok(Some(tr!("{pair}: SANs are missing", pair)));
     }
@@ -49,7 +53,7 @@ async fn find_problem(cx: &Ctx, node: &Node, ca: &CertInfo, pair: EtcdPair) -> R
 
 /// First problem with the key of `cert` on the new master, if any.
 async fn find_key_problem(cx: &Ctx, node: &Node, pair: EtcdPair, cert: &CertInfo) -> Result<Option<String>> {
-    let etcd = &cx.cluster.etcd;
+    let etcd = &cx.layout(node).etcd;
     let host = &node.name;
     let state = cx.on(host).stat(&etcd.key(pair)).await?;
     if state.kind == FileKind::Absent {
@@ -69,13 +73,13 @@ async fn find_key_problem(cx: &Ctx, node: &Node, pair: EtcdPair, cert: &CertInfo
     Ok((!fits).then(|| tr!("{pair}: key and certificate do not match", pair)))
 }
 
-/// Copies a file of the source master to the same path.
-fn copy(cx: &Ctx, node: &Node, file: &FileState, secret: bool) -> CopyFile {
+/// Copies a file of the source master to its path on the new master.
+fn copy(cx: &Ctx, node: &Node, file: &FileState, path: &Path, secret: bool) -> CopyFile {
     CopyFile {
         secret,
         mode: if secret { 0o600 } else { file.mode },
-        owner: Owner::both(&cx.cluster.etcd.user),
-        ..cx.copy(&ABOUT, &cx.source().name, file, &node.name)
+        owner: Owner::both(&cx.layout(node).etcd.user),
+        ..cx.copy_as(&ABOUT, &cx.source().name, file, &node.name, path)
     }
 }
 
@@ -96,29 +100,32 @@ async fn with_usable_key(
 async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Result<()> {
     let source = &cx.source().name;
     let host = &node.name;
-    let path = cx.cluster.etcd.cert(pair);
-    let key = cx.cluster.etcd.key(pair);
-    let template = cx.on(source).need_cert(&path).await?;
+    let path = cx.layout(node).etcd.cert(pair);
+    let key = cx.layout(node).etcd.key(pair);
+    let theirs = on_source(cx).files.pair(pair);
+    let template = cx.on(source).need_cert(&theirs.cert).await?;
     let own = cx.on(host).cert(&path).await?;
     let old = own.as_ref().map(|c| c.sans.clone()).unwrap_or_default();
     let new = pair_sans(&cx.cluster, pair, &template.sans);
     let sans = SanDiff::between(&old, &new);
-    let states = cx.on(source).stat_all(vec![path.clone(), key.clone()]).await?;
+    let states = cx.on(source).stat_all(vec![theirs.cert.clone(), theirs.key.clone()]).await?;
     let mut notes = vec![format!("{}; {}", template.subject, template.key_type)];
     if is_shared(cx, pair) {
         notes.push(tr!("same certificate and key as on all existing masters, from {source}", source));
-        plan.add(copy(cx, node, &states[1], true));
-        plan.add(copy(cx, node, &states[0], false));
+        plan.add(copy(cx, node, &states[1], &key, true));
+        plan.add(copy(cx, node, &states[0], &path, false));
         plan.undo_run(host, cx.restore(&ABOUT, &key));
     } else if let Some(own) = with_usable_key(cx, node, pair, own, &template).await? {
         notes = vec![key_note(&own)];
         plan.add(cx.reissue(&ABOUT, cx.etcd_ca()?, host, &cx.on(host).stat(&path).await?, new));
     } else {
         notes.push(trs!("new key of the same type, with a certificate from the same CA").into());
+        let file = FileState { path: path.clone(), ..states[0].clone() };
         plan.add(IssueCert {
             template_host: source.clone(),
+            template: theirs.cert.clone(),
             key: ForKey::Fresh { path: key.clone(), backup: Some(cx.kept(ABOUT.kind, &key)) },
-            ..cx.reissue(&ABOUT, cx.etcd_ca()?, host, &states[0], new)
+            ..cx.reissue(&ABOUT, cx.etcd_ca()?, host, &file, new)
         });
         plan.undo_run(host, cx.restore(&ABOUT, &key));
     }
@@ -133,8 +140,8 @@ impl StepOn<Node> for NewMasterCerts {
     type State = Vec<String>;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
-        let path = cx.cluster.etcd.ca();
-        let ca = cx.on(&cx.source().name).need_cert(&path).await?;
+        let path = cx.layout(node).etcd.ca();
+        let ca = cx.on(&cx.source().name).need_cert(&on_source(cx).ca()).await?;
         let mut problems = Vec::new();
         match cx.on(&node.name).cert(&path).await? {
             None => problems.push(trs!("ca: no certificate").to_owned()),
@@ -156,16 +163,16 @@ impl StepOn<Node> for NewMasterCerts {
         Probe::Done(tr!(
             "{name}: CA, certificates and keys are correct; keys are 0600 {user}",
             name = node.name,
-            user = cx.cluster.etcd.user
+            user = cx.layout(node).etcd.user
         ))
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, _: Self::State, plan: &mut Plan) -> Result<()> {
-        let etcd = &cx.cluster.etcd;
-        let states = cx.on(&cx.source().name).stat_all(vec![etcd.pki.clone(), etcd.ca()]).await?;
+        let etcd = &cx.layout(node).etcd;
+        let states = cx.on(&cx.source().name).stat_all(vec![on_source(cx).pki.clone(), on_source(cx).ca()]).await?;
         let owner = Owner::both(&etcd.user);
         plan.run(&node.name, Do::MakeDir { path: etcd.pki.clone(), mode: states[0].mode, owner });
-        plan.add(copy(cx, node, &states[1], false));
+        plan.add(copy(cx, node, &states[1], &etcd.ca(), false));
         plan.undo_run(&node.name, cx.restore(&ABOUT, &etcd.ca()));
         for pair in EtcdPair::ALL {
             add_pair(cx, node, pair, plan).await?;

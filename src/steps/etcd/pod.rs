@@ -19,8 +19,7 @@ pub const ABOUT: About = About::new("leave.etcd-pod", Risk::Disruptive, EtcdNeed
 
 const FLAG: &str = "initial-cluster";
 
-/// Has the path of the manifest.
-pub struct UpdatePod(pub PathBuf);
+pub struct UpdatePod;
 
 pub struct Stale {
     before: String,
@@ -34,8 +33,9 @@ impl StepOn<Node> for UpdatePod {
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let host = &node.name;
-        let cannot_edit = cannot_edit(&node.name, &self.0);
-        let Some(before) = cx.on(host).text(&self.0).await? else { return Ok(None) };
+        let path = &cx.layout(node).etcd.config;
+        let cannot_edit = cannot_edit(&node.name, path);
+        let Some(before) = cx.on(host).text(path).await? else { return Ok(None) };
         let Some(old) = manifest::flag(&before, FLAG).map_err(&cannot_edit)? else { return Ok(None) };
         let mut staying = cx.membership().await?;
         staying.members.retain(|member| !cx.is_leaving(member));
@@ -74,9 +74,10 @@ impl StepOn<Node> for UpdatePod {
     async fn preview(&self, cx: &Ctx, node: &Node, stale: Self::State, plan: &mut Plan) -> Result<()> {
         let (host, Some(Stale { before, after, goal })) = (&node.name, stale) else { return Ok(()) };
         if before != after {
+            let path = &cx.layout(node).etcd.config;
             plan.add(MoveLeaderAway { host: host.clone() });
             plan.restarts_etcd(host);
-            let edit = cx.overwrite(&ABOUT, host, &self.0, Content::Text(after.clone())).await?;
+            let edit = cx.overwrite(&ABOUT, host, path, Content::Text(after.clone())).await?;
             // An undo would restart all members without a wait, for a list that is wrong.
             plan.write_without_undo(edit.with_diff(before, after));
         }

@@ -34,11 +34,11 @@ pub async fn is_ours(cx: &Ctx, node: &Node) -> Result<bool> {
     if !cx.observed.host(&node.name).is_some_and(|seen| seen.has_master_files) {
         return Ok(false);
     }
-    let kube = &cx.cluster.kube;
-    let ca = cx.cluster.kube.ca();
+    let kube = &cx.layout(node).kube;
+    let source = cx.source();
     let (ours, theirs, dir) = tokio::try_join!(
-        cx.on(&cx.source().name).stat(&ca),
-        cx.on(&node.name).stat(&ca),
+        cx.on(&source.name).stat(&cx.layout(source).kube.ca_file),
+        cx.on(&node.name).stat(&kube.ca_file),
         cx.on(&node.name).tree(&kube.dir)
     )?;
     Ok(theirs.kind == FileKind::File
@@ -109,7 +109,7 @@ impl Seen {
             "take {host} out of the inventory of your installer, and out of each load balancer and DNS name",
             host = member.name
         ));
-        if cx.cluster.etcd.manifest.is_some() && !cx.cluster.restart_etcd {
+        if cx.cluster.etcd_runs() == EtcdRuns::StaticPod && !cx.cluster.restart_etcd {
             plan.note(trs!("etcd's static pods keep the old member in --initial-cluster, which etcd ignores; `restart_etcd: true` in the cluster file removes it"));
         }
     }
@@ -163,12 +163,10 @@ impl StepOn<Node> for Remove {
     /// The removal has no undo, so the reasons against its successors count now.
     async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
         let mut findings = Vec::from_iter(check_still_down(cx, node).await?);
-        for new in cx
-            .cluster
-            .masters
-            .add
-            .iter()
-            .filter(|new| cx.cluster.etcd.manifest.is_some() && !cx.cluster.unfinished.contains(&new.name))
+        for new in
+            cx.cluster.masters.add.iter().filter(|new| {
+                cx.cluster.installed() == Installed::Kubeadm && !cx.cluster.unfinished.contains(&new.name)
+            })
         {
             if let Probe::Blocked(reasons) = Files.probe(cx, new, &Files.read(cx, new).await?) {
                 findings.extend(reasons);

@@ -25,7 +25,7 @@ impl StepOn<Node> for TestTls {
     type State = (Membership, UnitState);
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
-        Ok((cx.members_at_join().await?, cx.on(&node.name).unit(&cx.cluster.etcd.unit).await?))
+        Ok((cx.members_at_join().await?, cx.on(&node.name).unit(&cx.layout(node).etcd.unit).await?))
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, (members, unit): &Self::State) -> Probe {

@@ -20,7 +20,7 @@ impl StepOn<Node> for PrepareHost {
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         // With a port, facts include the firewalls.
-        let facts = cx.on(&node.name).facts(&[cx.cluster.etcd.peer_port], Vec::new()).await?;
+        let facts = cx.on(&node.name).facts(&[cx.cluster.ports.etcd_peer], Vec::new()).await?;
         let cluster = &cx.cluster;
         let hostname = cluster.set_hostname && facts.hostname != node.name.as_str();
         let mut changes = Changes { hostname, ..Changes::default() };
@@ -31,7 +31,7 @@ impl StepOn<Node> for PrepareHost {
             }
             FirewallChoice::OpenPorts => {
                 // etcd's client and peer port, the apiserver's and kubelet's.
-                let ports = vec![cluster.etcd.client_port, cluster.etcd.peer_port, cluster.kube.api_port, 10250];
+                let ports = vec![cluster.ports.etcd_client, cluster.ports.etcd_peer, cluster.ports.api, 10250];
                 changes.ports = cx.on(&node.name).closed_ports(ports).await?;
             }
             FirewallChoice::Keep => {}

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::{
     actions::{etcd::MoveLeaderAway, restart::Daemon},
-    inspect::read_components,
+    cluster::Layout,
+    inspect::read_running,
     remote::{etcd::Member, script::processes::Program},
     steps::{
         etcd::remove::{Seen, aside, check_still_down, is_ours},
@@ -20,11 +21,12 @@ const KEYS: [&str; 4] = ["ca.key", "front-proxy-ca.key", "etcd/ca.key", "sa.key"
 
 pub struct Retire;
 
-fn key_paths(cx: &Ctx) -> Vec<PathBuf> {
+fn key_paths(cx: &Ctx, node: &Node) -> Vec<PathBuf> {
     let cluster = &cx.cluster;
+    let layout = cx.layout(node);
     let found =
         cluster.masters.all().filter_map(|node| cx.observed.host(&node.name)).flat_map(|seen| seen.ca_keys.clone());
-    let usual = KEYS.iter().map(|name| cluster.kube.pki.join(name)).chain([cluster.etcd.ca_key()]);
+    let usual = KEYS.iter().map(|name| layout.kube.pki.join(name)).chain([layout.etcd.ca_key()]);
     usual.chain(found).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
@@ -53,9 +55,9 @@ impl StepOn<Node> for Retire {
             let why = trs!("if another voter fails during this step, etcd loses quorum");
             findings.push(Finding::block(None, unhealthy(member), why, trs!("fix the unhealthy member first")));
         }
-        let mut only_here = cx.on(&node.name).stat_all(key_paths(cx)).await?;
+        let mut only_here = cx.on(&node.name).stat_all(key_paths(cx, node)).await?;
         for master in cx.answering() {
-            let there = cx.on(&master.name).stat_all(key_paths(cx)).await?;
+            let there = cx.on(&master.name).stat_all(key_paths(cx, master)).await?;
             only_here.retain(|key| key.kind == FileKind::File && there.iter().all(|other| other.sha256 != key.sha256));
         }
         findings.extend(only_here.iter().map(|key| {
@@ -73,22 +75,21 @@ impl StepOn<Node> for Retire {
 
     async fn preview(&self, cx: &Ctx, node: &Node, (seen, has_files): Self::State, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
-        let kube = &cx.cluster.kube;
-        let etcd = cx.etcd_on(&node.name);
+        let Layout { etcd, kube } = cx.layout(node);
         let aside = aside(cx);
         if seen.member.as_ref().is_some_and(Member::healthy) {
             plan.add(MoveLeaderAway { host: host.clone() });
         }
         seen.remove_member(cx, plan);
         if has_files {
-            if cx.cluster.etcd.manifest.is_none() {
+            if !etcd.is_pod() {
                 plan.stop(&Daemon::unit(host, Program::Etcd, &etcd.unit));
             }
             plan.stop(&cx.kubelet(host));
             plan.run(host, Do::StopPods);
             plan.run(host, Do::SetAside { dir: etcd.data.clone(), to: aside.join("etcd") });
             plan.run(host, Do::SetAside { dir: "/var/lib/kubelet/pki".into(), to: aside.join("kubelet") });
-            plan.run(host, Do::RemoveFiles { paths: key_paths(cx) });
+            plan.run(host, Do::RemoveFiles { paths: key_paths(cx, node) });
             // Last, because these files show that work is left.
             plan.run(host, Do::SetAside { dir: kube.dir.clone(), to: aside.join("kubernetes") });
             let dir = cx.cluster.backup_dir.display();
@@ -108,7 +109,7 @@ impl StepOn<Node> for Retire {
     }
 
     async fn verify(&self, cx: &Ctx, node: &Node, (seen, _): Self::State, found: String) -> Result<Vec<String>> {
-        let running = read_components(&cx.remote, &node.name).await?.into_iter().map(|component| component.program);
+        let running = read_running(&cx.remote, &node.name).await?.into_iter().map(|component| component.program);
         let programs =
             join(running.filter(|program| [Program::Etcd, Program::Apiserver].contains(program)).map(Program::name));
         if !programs.is_empty() {

@@ -66,7 +66,9 @@ fn with_value(text: &str, key: &str, value: &str) -> String {
 /// Masters that the endpoint can lead to. One that leaves has clients until the end.
 fn serving(cx: &Ctx) -> Vec<&Node> {
     let has_apiserver = |node: &&Node| {
-        cx.observed.host(&node.name).is_some_and(|seen| seen.components.iter().any(|c| c.program == Program::Apiserver))
+        cx.observed
+            .host(&node.name)
+            .is_some_and(|seen| seen.components.running().any(|c| c.program == Program::Apiserver))
     };
     cx.answering().chain(cx.living().filter(has_apiserver)).collect()
 }
@@ -80,7 +82,7 @@ impl SetEndpoint {
     async fn check_from(&self, cx: &Ctx, node: &Node) -> Result<Option<Finding>> {
         let host = &node.name;
         let client = cx.client().await?;
-        let ca = cx.on(&cx.source().name).need_cert(&cx.cluster.kube.ca()).await?;
+        let ca = cx.on(&cx.source().name).need_cert(&cx.layout(cx.source()).kube.ca()).await?;
         let served = served_to(&cx.remote, host, &client, &self.host, self.port).await?;
         if served.iter().any(|(_, served)| served.cert.is_from(&ca)) {
             return Ok(None);
@@ -96,7 +98,6 @@ impl SetEndpoint {
     /// An undo keeps the additional SAN: clients may use it by then.
     async fn plan_certificates(&self, cx: &Ctx, plan: &mut Plan) -> Result<()> {
         let san = [self.host.parse().map_or_else(|_| San::Dns(self.host.clone()), San::Ip)];
-        let kube = &cx.cluster.kube;
         let mut ports = Vec::new();
         for master in serving(cx) {
             let host = &master.name;
@@ -106,6 +107,7 @@ impl SetEndpoint {
             let wanted = with_added(&cert.sans, &san);
             let sans = SanDiff::between(&cert.sans, &wanted);
             if !sans.is_same() {
+                let kube = &cx.layout(master).kube;
                 let ca = Ca { host: host.clone(), cert: kube.ca(), key: kube.pki.join("ca.key") };
                 plan.add(cx.reissue(&ABOUT, ca, host, &cx.on(host).stat(&path).await?, wanted));
                 let host = host.clone();
@@ -130,7 +132,7 @@ impl SetEndpoint {
         let url = format!("https://{}", self.address());
         let mut restarts = false;
         for name in ["admin.conf", "super-admin.conf", "kubelet.conf"] {
-            let path = cx.cluster.kube.dir.join(name);
+            let path = cx.layout(node).kube.dir.join(name);
             let is_kubelet = name == "kubelet.conf";
             let api = api_in(&cx.remote, host, &path).await?;
             let Some(api) = api.filter(|api| !(is_kubelet && api.is_on(node.address))) else { continue };
@@ -211,8 +213,8 @@ impl StepOn<Cluster> for SetEndpoint {
             port: self.port,
             from: nodes().map(|node| node.name.clone()).collect(),
             master: cx.source().name.clone(),
-            ca: cx.cluster.kube.ca(),
-            admin_conf: cx.cluster.kube.admin_conf.clone(),
+            ca: cx.layout(cx.source()).kube.ca(),
+            admin_conf: cx.layout(cx.source()).kube.admin_conf.clone(),
         });
         for node in nodes() {
             if self.plan_kubeconfigs(cx, node, plan).await? {

@@ -1,12 +1,12 @@
 //! Gives a new master the certificates, keys, kubeconfigs and manifests of its control plane.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     actions::copy::{CopyFile, CopyFiles},
     cluster::KubeLayout,
     inspect::kubeadm::{CONTROL_PLANE, SHARED},
-    remote::op::JoinPhase,
+    remote::{op::JoinPhase, script::processes::Program},
     steps::prelude::*,
 };
 
@@ -31,7 +31,7 @@ const OUTPUTS: [&str; 6] =
 
 pub struct Files;
 
-/// A file of an existing master, and the same path on the new one.
+/// A file of an existing master, and its counterpart on the new one.
 type Pair = (FileState, FileState);
 
 pub enum Seen {
@@ -48,36 +48,39 @@ pub struct Compared {
     missing: Vec<PathBuf>,
 }
 
-pub fn manifest(kube: &KubeLayout, component: &str) -> PathBuf {
-    kube.manifests.join(format!("{component}.yaml"))
+pub fn manifest(kube: &KubeLayout, program: Program) -> PathBuf {
+    kube.manifests.join(format!("{}.yaml", program.name()))
 }
 
 /// Files that kubeadm's phases create in this step.
 fn created(kube: &KubeLayout) -> Vec<PathBuf> {
-    let manifests = CONTROL_PLANE.iter().map(|component| manifest(kube, component));
+    let manifests = CONTROL_PLANE.into_iter().map(|program| manifest(kube, program));
     let pairs = OWN.iter().flat_map(|name| ["crt", "key"].map(|ending| kube.pki.join(format!("{name}.{ending}"))));
     manifests.chain(KUBECONFIGS.iter().map(|name| kube.dir.join(name))).chain(pairs).collect()
 }
 
+fn shared(kube: &KubeLayout) -> Vec<PathBuf> {
+    SHARED.map(|name| kube.pki.join(name)).into()
+}
+
 /// Whether this is one of kubeadm's files.
 fn is_own(kube: &KubeLayout, path: &Path) -> bool {
-    SHARED.iter().any(|shared| kube.pki.join(shared) == path) || created(kube).iter().any(|own| own == path)
+    shared(kube).iter().chain(&created(kube)).any(|own| own == path)
 }
 
 /// Other files that the control plane reads, such as an audit policy. kubeadm does not copy them.
 fn named_by_flags(cx: &Ctx, host: &HostName) -> BTreeSet<PathBuf> {
-    let components = cx.observed.host(host).map(|seen| seen.components.as_slice()).unwrap_or_default();
-    let named = components.iter().filter(|c| CONTROL_PLANE.contains(&c.program.name()));
+    let components = cx.observed.host(host).into_iter().flat_map(|seen| seen.components.running());
+    let named = components.filter(|c| CONTROL_PLANE.contains(&c.program));
     let is_input = |flag: &&String| !OUTPUTS.contains(&flag.replace('_', "-").as_str());
     let paths = named.flat_map(|c| c.flags.keys().filter(is_input).filter_map(|flag| c.file(flag)));
-    paths.filter(|path| path.is_absolute() && !is_own(&cx.cluster.kube, path)).collect()
+    paths.filter(|path| path.is_absolute() && !is_own(&cx.layout(host).kube, path)).collect()
 }
 
 /// The first master that has all shared files, with their states.
 async fn find_source(cx: &Ctx) -> Result<Option<(HostName, Vec<FileState>)>> {
-    let paths: Vec<_> = SHARED.iter().map(|name| cx.cluster.kube.pki.join(name)).collect();
     for master in cx.answering() {
-        let files = cx.on(&master.name).stat_all(paths.clone()).await?;
+        let files = cx.on(&master.name).stat_all(shared(&cx.layout(master).kube)).await?;
         if files.iter().all(|file| file.kind == FileKind::File) {
             return Ok(Some((master.name.clone(), files)));
         }
@@ -91,7 +94,7 @@ impl StepOn<Node> for Files {
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
         let host = &node.name;
-        let kube = &cx.cluster.kube;
+        let kube = &cx.layout(node).kube;
         if cx.has_joined(node).await? {
             return Ok(Seen::Joined);
         }
@@ -108,7 +111,9 @@ impl StepOn<Node> for Files {
         };
         let named = cx.on(&from).stat_all(named_by_flags(cx, &from).into_iter().collect()).await?;
         theirs.extend(named.into_iter().filter(|file| file.kind == FileKind::File));
-        let mine = cx.on(host).stat_all(theirs.iter().map(|file| file.path.clone()).collect()).await?;
+        let mut paths = shared(kube);
+        paths.extend(theirs[SHARED.len()..].iter().map(|file| file.path.clone()));
+        let mine = cx.on(host).stat_all(paths).await?;
         let files: Vec<Pair> = theirs.into_iter().zip(mine).collect();
         let foreign = files
             .iter()
@@ -122,7 +127,7 @@ impl StepOn<Node> for Files {
                 trs!("if the host is not in use, run `kubeadm reset` there, then run again"),
             )));
         }
-        let missing = cx.absent(host, CONTROL_PLANE.map(|component| manifest(kube, component)).into()).await?;
+        let missing = cx.absent(host, CONTROL_PLANE.map(|program| manifest(kube, program)).into()).await?;
         Ok(Seen::Files(Compared { from, files, missing }))
     }
 
@@ -146,12 +151,17 @@ impl StepOn<Node> for Files {
         let Seen::Files(Compared { from, mut files, .. }) = seen else { return Ok(()) };
         let host = &node.name;
         files.retain(|(theirs, mine)| theirs.sha256 != mine.sha256);
-        let dirs: BTreeSet<_> = files.iter().filter_map(|(theirs, _)| theirs.path.parent()).collect();
-        let dirs = cx.absent(host, dirs.into_iter().map(Path::to_owned).collect()).await?;
-        for dir in cx.on(&from).stat_all(dirs.clone()).await? {
-            plan.run(host, Do::MakeDir { path: dir.path.clone(), mode: dir.mode, owner: dir.owner() });
+        // Each directory of the new master gets mode and owner of its counterpart.
+        let parents: BTreeMap<_, _> =
+            files.iter().filter_map(|(theirs, mine)| mine.path.parent().zip(theirs.path.parent())).collect();
+        let dirs = cx.absent(host, parents.keys().map(PathBuf::from).collect()).await?;
+        let models = cx.on(&from).stat_all(dirs.iter().map(|dir| parents[dir.as_path()].to_owned()).collect()).await?;
+        for (path, model) in dirs.iter().zip(models) {
+            plan.run(host, Do::MakeDir { path: path.clone(), mode: model.mode, owner: model.owner() });
         }
-        let copies = files.iter().map(|(theirs, _)| CopyFile { secret: true, ..cx.copy(&ABOUT, &from, theirs, host) });
+        let copies = files
+            .iter()
+            .map(|(theirs, mine)| CopyFile { secret: true, ..cx.copy_as(&ABOUT, &from, theirs, host, &mine.path) });
         let copies: Vec<_> = copies.collect();
         if !copies.is_empty() {
             plan.add(CopyFiles {
@@ -162,12 +172,12 @@ impl StepOn<Node> for Files {
         let phases = [JoinPhase::Certificates, JoinPhase::Kubeconfigs, JoinPhase::Manifests];
         cx.kubeadm_join(node, &phases, plan).await?;
 
-        let paths = cx.absent(host, created(&cx.cluster.kube)).await?;
+        let paths = cx.absent(host, created(&cx.layout(node).kube)).await?;
         if !paths.is_empty() {
             plan.undo_run(host, Do::RemoveFiles { paths });
         }
-        for (theirs, _) in &files {
-            plan.undo_run(host, cx.restore(&ABOUT, &theirs.path));
+        for (_, mine) in &files {
+            plan.undo_run(host, cx.restore(&ABOUT, &mine.path));
         }
         for path in dirs.into_iter().rev() {
             plan.undo_run(host, Do::RemoveEmptyDir { path });

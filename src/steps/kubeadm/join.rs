@@ -51,7 +51,7 @@ impl Ctx {
         };
         let source = &self.source().name;
         let kubeconfig = self.join_dir().join("admin.conf");
-        let theirs = self.on(source).stat(&self.cluster.kube.admin_conf).await?;
+        let theirs = self.on(source).stat(&self.layout(source).kube.admin_conf).await?;
         let config = join_configuration(self, node, &settings, &kubeconfig).await?;
         plan.add(Join {
             host: node.name.clone(),
@@ -72,7 +72,7 @@ impl Ctx {
     /// kubelet on the source master.
     pub fn source_kubelet(&self) -> Option<&Component> {
         let source = self.observed.host(&self.source().name)?;
-        source.components.iter().find(|c| c.program == Program::Kubelet)
+        source.components.running().find(|c| c.program == Program::Kubelet)
     }
 }
 
@@ -96,7 +96,7 @@ pub async fn join_configuration(cx: &Ctx, node: &Node, settings: &Settings, kube
         "kind": "JoinConfiguration",
         "controlPlane": { "localAPIEndpoint": {
             "advertiseAddress": node.address.to_string(),
-            "bindPort": cx.cluster.kube.api_port,
+            "bindPort": cx.cluster.ports.api,
         } },
         "discovery": { "file": { "kubeConfigPath": kubeconfig } },
         "nodeRegistration": registration,

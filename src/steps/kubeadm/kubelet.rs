@@ -8,7 +8,10 @@ use crate::{
         UnitState,
         op::{JoinPhase, UnitVerb},
     },
-    steps::{control_plane::shared_keys::find_pod, prelude::*},
+    steps::{
+        control_plane::shared_keys::{find_pod, read_manifests},
+        prelude::*,
+    },
 };
 
 pub const ABOUT: About = About::new("kubeadm.kubelet", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -32,9 +35,11 @@ async fn compare_pods(cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
     let host = &node.name;
     let source = &cx.source().name;
     let mut findings = Vec::new();
-    for component in CONTROL_PLANE {
-        let (theirs, mine) = tokio::try_join!(find_pod(cx, source, component), find_pod(cx, host, component))?;
-        let found = theirs.zip(mine).map(|(theirs, mine)| differences(&theirs, &mine)).unwrap_or_default();
+    let (theirs, mine) = tokio::try_join!(read_manifests(cx, source), read_manifests(cx, host))?;
+    for program in CONTROL_PLANE {
+        let component = program.name();
+        let pods = find_pod(source, &theirs, program)?.zip(find_pod(host, &mine, program)?);
+        let found = pods.map(|(theirs, mine)| differences(theirs, mine)).unwrap_or_default();
         if !found.is_empty() {
             findings.push(Finding::block(
                 Some(host),
@@ -43,7 +48,7 @@ async fn compare_pods(cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
                 tr!(
                     "enter the values of {source} in ConfigMap kubeadm-config and delete {path} on {host}, then run again",
                     source,
-                    path = manifest(&cx.cluster.kube, component).display(),
+                    path = manifest(&cx.layout(node).kube, program).display(),
                     host
                 ),
             ));
@@ -55,7 +60,7 @@ async fn compare_pods(cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
 /// Adds the undo of kubeadm's phase: it removes the node and the files, unless they exist already.
 async fn plan_undo(cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<()> {
     let host = &node.name;
-    let kube = &cx.cluster.kube;
+    let kube = &cx.layout(node).kube;
     let name = cx.cluster.node_name(node);
     plan.undo_run(host, cx.kubelet(host).stop_op());
     plan.undo(UndoAction::Kube(KubeUndo::StopPods { host: host.to_string() }));
@@ -75,8 +80,8 @@ async fn plan_undo(cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<()> {
         plan.undo_run(host, Do::RemoveTree { path });
     }
     // Again, because kubelet can have restarted etcd during the undo of the member.
-    if !cx.absent(host, vec![cx.cluster.etcd.data.join("member")]).await?.is_empty() {
-        plan.undo_run(host, cx.move_etcd_data());
+    if !cx.absent(host, vec![cx.layout(node).etcd.data.join("member")]).await?.is_empty() {
+        plan.undo_run(host, cx.move_etcd_data(node));
     }
     Ok(())
 }
@@ -87,7 +92,7 @@ impl StepOn<Node> for Kubelet {
     type State = (UnitState, FileState);
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
-        let kube = &cx.cluster.kube;
+        let kube = &cx.layout(node).kube;
         let host = &node.name;
         let unit = kube.kubelet_unit();
         let config = kube.dir.join("kubelet.conf");
@@ -111,7 +116,7 @@ impl StepOn<Node> for Kubelet {
     async fn preview(&self, cx: &Ctx, node: &Node, (unit, config): Self::State, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
         let runs = unit.active == "active";
-        let systemctl = |verb| Do::Systemctl { verb, unit: cx.cluster.kube.kubelet_unit() };
+        let systemctl = |verb| Do::Systemctl { verb, unit: cx.layout(node).kube.kubelet_unit() };
         if !unit.boots() {
             plan.run(host, systemctl(UnitVerb::Enable));
         }

@@ -36,7 +36,7 @@ impl StepOn<Node> for JoinEtcd {
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Membership, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
-        let etcd = &cx.cluster.etcd;
+        let etcd = &cx.layout(node).etcd;
         let peer_url = cx.peer_url(&seen, node);
         let before = seen.voters();
         let is_voter = cx.member(&seen, node).is_some_and(|m| !m.learner);
@@ -49,14 +49,14 @@ impl StepOn<Node> for JoinEtcd {
         cx.kubeadm_join(node, &[JoinPhase::JoinEtcd], plan).await?;
         let in_sync = MemberInSync {
             host: host.clone(),
-            unit: cx.cluster.kube.kubelet_unit(),
+            unit: cx.layout(node).kube.kubelet_unit(),
             peer_url: peer_url.clone(),
             voter: true,
         };
         plan.wait(in_sync, ANSWERS);
         plan.undo(UndoAction::MemberRemove { host: cx.source().name.to_string(), name: host.to_string(), peer_url });
-        plan.undo_run(host, Do::RemoveFiles { paths: etcd.manifest.iter().cloned().collect() });
-        plan.undo_run(host, cx.move_etcd_data());
+        plan.undo_run(host, Do::RemoveFiles { paths: etcd.manifest().into_iter().cloned().collect() });
+        plan.undo_run(host, cx.move_etcd_data(node));
         cx.undo_join(node, plan);
         Ok(())
     }

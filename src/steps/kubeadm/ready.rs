@@ -82,7 +82,7 @@ impl StepOn<Node> for Ready {
             address: node.address,
             node: cx.cluster.node_name(node),
             listeners: seen.listeners,
-            kubelet: cx.cluster.kube.kubelet_unit(),
+            kubelet: cx.layout(node).kube.kubelet_unit(),
         };
         plan.add(WaitMasters { at: seen.at, masters: vec![starting], deadline: DEADLINE });
         Ok(())

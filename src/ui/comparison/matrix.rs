@@ -8,13 +8,13 @@ use std::{
 use serde::Deserialize;
 
 use super::flags;
-use crate::ui::text;
 use crate::{
-    cluster::{Cluster, EtcdPair, HostName},
+    cluster::{Cluster, EtcdPair, EtcdRuns, HostName},
     formats::etcd_conf,
     inspect::{CertOnDisk, HostObserved, HostSeen, KubeOnHost, NodeSeen, Shared},
     lang,
-    remote::clean,
+    remote::{clean, script::processes::Program},
+    ui::text,
 };
 
 /// Difference from the median at which a clock is marked, in milliseconds.
@@ -98,7 +98,7 @@ impl Matrix {
         rows.extend(
             flag_rows
                 .into_iter()
-                .filter(|row| cluster.etcd.manifest.is_none() || !row.label.starts_with("--initial-cluster")),
+                .filter(|row| cluster.etcd_runs() == EtcdRuns::Unit || !row.label.starts_with("--initial-cluster")),
         );
         let mut parts = vec![host, Section { title: "etcd", rows, alike }];
         if seen.iter().flatten().any(|s| s.kube.is_some()) || !nodes.is_empty() {
@@ -112,7 +112,7 @@ impl Matrix {
             parts.push(Section { title: "Kubernetes", rows, alike: 0 });
             for (component, title) in COMPONENTS {
                 let (rows, alike) =
-                    flags::rows(cluster, &masters, |s| Some(s.kube.as_ref()?.pod(component)?.flags.clone()));
+                    flags::rows(cluster, &masters, |s| Some(s.kube.as_ref()?.manifests.pod(component)?.flags.clone()));
                 if !rows.is_empty() || alike > 0 {
                     parts.push(Section { title: lang::words(title), rows, alike });
                 }
@@ -123,10 +123,10 @@ impl Matrix {
 }
 
 /// Components, and the titles above their flags.
-const COMPONENTS: [(&str, &str); 3] = [
-    ("kube-apiserver", mark!("kube-apiserver flags")),
-    ("kube-controller-manager", mark!("kube-controller-manager flags")),
-    ("kube-scheduler", mark!("kube-scheduler flags")),
+const COMPONENTS: [(Program, &str); 3] = [
+    (Program::Apiserver, mark!("kube-apiserver flags")),
+    (Program::ControllerManager, mark!("kube-controller-manager flags")),
+    (Program::Scheduler, mark!("kube-scheduler flags")),
 ];
 
 fn etcd(seen: &[Option<&HostSeen>]) -> Vec<Row> {
@@ -165,8 +165,8 @@ fn kubernetes(seen: &[Option<&HostSeen>]) -> Vec<Row> {
     let mut rows: Vec<Row> = COMPONENTS
         .iter()
         .map(|(component, _)| {
-            let version = |s: &HostSeen| Some(s.kube.as_ref()?.pod(component)?.version.clone());
-            row(component.trim_start_matches("kube-"), seen, version)
+            let version = |s: &HostSeen| Some(s.kube.as_ref()?.manifests.pod(*component)?.version.clone());
+            row(component.name().trim_start_matches("kube-"), seen, version)
         })
         .collect();
     let shared = [
@@ -186,19 +186,19 @@ fn kubernetes(seen: &[Option<&HostSeen>]) -> Vec<Row> {
             })
         })
     }));
-    rows.push(row("manifests", seen, |s| Some(tr!("{n} file" | "{n} files" % s.kube.as_ref()?.manifests.len()))));
+    rows.push(row("manifests", seen, |s| Some(tr!("{n} file" | "{n} files" % s.kube.as_ref()?.manifests.files.len()))));
     rows.extend(manifest_files(seen));
-    rows.extend(COMPONENTS.iter().filter_map(|(component, _)| twice(component, seen)));
+    rows.extend(COMPONENTS.iter().filter_map(|(component, _)| twice(*component, seen)));
     rows
 }
 
 /// Rows for manifest files that differ: missing on some masters, or without a pod.
 fn manifest_files(seen: &[Option<&HostSeen>]) -> Vec<Row> {
     let kubes: Vec<Option<&KubeOnHost>> = seen.iter().map(|s| s.as_ref()?.kube.as_ref()).collect();
-    let names: BTreeSet<&String> = kubes.iter().flatten().flat_map(|k| k.manifests.keys()).collect();
+    let names: BTreeSet<&String> = kubes.iter().flatten().flat_map(|k| k.manifests.files.keys()).collect();
     let words = words("manifest-file");
     let row = |name: &String| {
-        let there = |k: &KubeOnHost| match k.manifests.get(name) {
+        let there = |k: &KubeOnHost| match k.manifests.files.get(name) {
             Some(Ok(_)) => trs!("present").to_owned(),
             Some(Err(why)) => why.clone(),
             None => trs!("none").to_owned(),
@@ -210,12 +210,12 @@ fn manifest_files(seen: &[Option<&HostSeen>]) -> Vec<Row> {
 }
 
 /// Row for two files that define the same pod. This is wrong even if all masters have them.
-fn twice(component: &str, seen: &[Option<&HostSeen>]) -> Option<Row> {
-    let files = |s: &HostSeen| Some(s.kube.as_ref()?.files_of(component).count());
+fn twice(component: Program, seen: &[Option<&HostSeen>]) -> Option<Row> {
+    let files = |s: &HostSeen| Some(s.kube.as_ref()?.manifests.defining(component).count());
     let counts: Vec<Option<usize>> = seen.iter().map(|s| s.and_then(files)).collect();
     let cells = cells(&counts, |n| tr!("{n} file" | "{n} files" % *n), |n| *n > 1);
     let words = words("manifest-twice");
-    let label = format!("{} {}", words.label, component.trim_start_matches("kube-"));
+    let label = format!("{} {}", words.label, component.name().trim_start_matches("kube-"));
     Some(Row { label, cells, symptom: words.symptom }).filter(Row::differs)
 }
 
@@ -317,20 +317,18 @@ mod tests {
     fn with(manifests: &[&str]) -> HostSeen {
         let pod = crate::inspect::StaticPod { component: "kube-apiserver".into(), ..Default::default() };
         let files = manifests.iter().map(|name| ((*name).to_owned(), Ok(pod.clone())));
-        HostSeen {
-            kube: Some(KubeOnHost { manifests: files.collect(), ..KubeOnHost::default() }),
-            ..HostSeen::default()
-        }
+        let manifests = crate::inspect::Manifests { dir: "/m".into(), files: files.collect() };
+        HostSeen { kube: Some(KubeOnHost { manifests, ..KubeOnHost::default() }), ..HostSeen::default() }
     }
 
     #[test]
     fn a_copy_left_among_the_manifests_is_marked_though_every_master_has_it() {
         let one = with(&["a.json"]);
         let two = with(&["a.json", "a.json.bak"]);
-        let row = twice("kube-apiserver", &[Some(&two), Some(&two)]).unwrap();
+        let row = twice(Program::Apiserver, &[Some(&two), Some(&two)]).unwrap();
         assert!(row.cells.iter().all(|c| c.differs), "{row:?}");
         assert!(row.symptom.contains("second pod"), "{row:?}");
-        assert_eq!(twice("kube-apiserver", &[Some(&one), None]), None);
+        assert_eq!(twice(Program::Apiserver, &[Some(&one), None]), None);
         let files = manifest_files(&[Some(&one), Some(&one), Some(&two), None]);
         assert_eq!(files.len(), 1);
         assert_eq!(files[0].label, "a.json.bak");

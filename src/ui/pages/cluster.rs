@@ -104,7 +104,7 @@ fn master(model: &Model, observed: &Observed, node: &Node) -> Option<([String; 6
     let api = match seen {
         _ if node.role == Role::Etcd => none,
         None => unknown,
-        Some(seen) if seen.facts.listeners.iter().all(|(port, _)| *port != model.cluster.kube.api_port) => {
+        Some(seen) if seen.facts.listeners.iter().all(|(port, _)| *port != model.cluster.ports.api) => {
             if node.role == Role::New { none } else { (trs!("DOWN"), false) }
         }
         Some(_) if observed.nodes.is_err() => (trs!("FAILS"), false),

@@ -15,7 +15,7 @@ use ratatui::text::Line;
 
 use super::panel::{add_sans, old};
 use crate::{
-    cluster::{EtcdPair, HostName, Node},
+    cluster::{EtcdPair, HostName, Installed, Node},
     inspect::{CertOnDisk, HostSeen, show},
     pki::{CertInfo, San},
     remote::clean,
@@ -241,7 +241,7 @@ impl Names {
         let start = model.names_at_start.get(&(host.clone(), kind)).map_or(now, Vec::as_slice);
         let planned: Vec<San> = model.cluster.masters.target().map(|n| San::Ip(n.address)).collect();
         let mut names = Self::between(start, now, &planned);
-        let gets_all = model.cluster.etcd.manifest.is_none() && !model.cluster.masters.add.is_empty();
+        let gets_all = model.cluster.installed() == Installed::Copies && !model.cluster.masters.add.is_empty();
         if kind == CertKind::Etcd(EtcdPair::Client) || !gets_all {
             // It needs no SANs of other masters. Only one that it had before can be missing.
             names.missing.retain(|n| start.contains(n));

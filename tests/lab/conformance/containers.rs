@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use banister::{
     cluster::HostName,
-    inspect::{Component, read_components},
+    inspect::{Component, read_running},
     remote::{
         Do, Io, Look, Op, Put,
         op::{JoinPhase, UnitVerb},
@@ -41,13 +41,13 @@ pub async fn all(twin: &mut Twin) {
 /// How each component runs, and the flags of those that have the same in both.
 async fn components(side: &Side, host: &str) -> String {
     let line = |component: &Component| {
-        let Component { program, runs, ports, flags, .. } = component;
+        let Component { program, runs, process, flags, .. } = component;
         // Kubelet and the runtimes also listen on a random port.
-        let ports: Vec<_> = ports.iter().filter(|port| **port < 32768).collect();
+        let ports: Vec<_> = process.iter().flat_map(|process| &process.ports).filter(|port| **port < 32768).collect();
         let flags = Some(flags).filter(|_| matches!(program, Program::Etcd | Program::Apiserver));
         format!("{} {runs:?} {ports:?} {flags:?}", program.name())
     };
-    match read_components(&side.reader(), &HostName::new(host)).await {
+    match read_running(&side.reader(), &HostName::new(host)).await {
         Ok(found) => {
             let mut lines: Vec<_> = found.iter().map(line).collect();
             lines.sort_unstable();

@@ -366,7 +366,7 @@ async fn tokens(twin: &mut Twin) {
         };
         let mut out = String::new();
         for master in &side.cluster.masters.keep {
-            let route = Route::master(&master.name, master.address, side.cluster.kube.api_port);
+            let route = Route::master(&master.name, master.address, side.cluster.ports.api);
             out += &said(side.kube().at(route).takes_token(token.clone()).await, ok);
         }
         let tls = roots(&side, "/etc/kubernetes/pki/ca.pem").await;
@@ -424,7 +424,7 @@ async fn roots(side: &Side, path: &str) -> TlsClient {
 
 async fn routes(twin: &mut Twin) {
     twin.both("through a worker's proxy", |side| async move {
-        let route = Route::master(&HostName::new("node01"), [127, 0, 0, 1].into(), side.cluster.kube.api_port);
+        let route = Route::master(&HostName::new("node01"), [127, 0, 0, 1].into(), side.cluster.ports.api);
         said(side.kube().at(route).ready().await, ok)
     })
     .await;

@@ -24,7 +24,7 @@ const PORTS: (u16, u16) = (23790, 23800);
 type Change = Box<dyn Fn(&mut EtcdctlAccess)>;
 
 fn save(side: &Side, change: impl FnOnce(&mut EtcdctlAccess), path: PathBuf) -> Do {
-    let etcd = &side.cluster.etcd;
+    let etcd = &side.cluster.usual_layout().etcd;
     let mut access = EtcdctlAccess {
         bin: BIN.into(),
         endpoint: format!("https://{}:2379", side.cluster.masters.keep[0].address),
@@ -79,7 +79,7 @@ async fn judged(twin: &mut Twin) {
 }
 
 fn tls_test(side: &Side, change: impl FnOnce(&mut PathBuf, &mut String)) -> Do {
-    let etcd = &side.cluster.etcd;
+    let etcd = &side.cluster.usual_layout().etcd;
     let address = side.cluster.masters.keep[0].address;
     let mut bin = PathBuf::from(BIN);
     let mut user = etcd.user.clone();

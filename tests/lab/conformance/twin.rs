@@ -143,7 +143,7 @@ impl Side {
             dead: Vec::new(),
             leaving: Vec::new(),
             tls,
-            client_port: cluster.etcd.client_port,
+            client_port: cluster.ports.etcd_client,
             existing: cluster.masters.keep.iter().map(|m| m.name.clone()).collect(),
             addresses: cluster.masters.target().map(|n| (n.name.clone(), n.address)).collect(),
         };
@@ -151,8 +151,8 @@ impl Side {
         let at = ApiAt {
             host: first.name.to_string(),
             address: first.address,
-            port: cluster.kube.api_port,
-            kubeconfig: cluster.kube.dir.join("admin.conf"),
+            port: cluster.ports.api,
+            kubeconfig: cluster.usual_layout().kube.dir.join("admin.conf"),
         };
         let kube = if kube { Some(KubeApi::open(&remote, &at).await.expect("the API")) } else { None };
         Self { cluster: cluster.clone(), remote, etcd, kube }

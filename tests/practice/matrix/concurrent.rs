@@ -52,7 +52,7 @@ fn a_manifest_comes_back_by_itself_when_the_run_dies_while_it_is_renamed() {
     in_still_time(async {
         let desk = TestCluster::new("etcd-3.4");
         let host = HostName::new("master02");
-        let manifest = desk.cluster().kube.manifests.join("kube-apiserver.json");
+        let manifest = desk.cluster().usual_layout().kube.manifests.join("kube-apiserver.json");
         let there = |path: &Path| desk.host("master02", |h| h.files.entry(path).is_some());
         let op = Do::RestartPod { manifest: manifest.clone(), program: Program::Apiserver, seconds: 60 }.into();
         let renamed = async {

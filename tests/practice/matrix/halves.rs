@@ -57,7 +57,7 @@ fn a_member_that_was_added_and_not_started() {
 fn a_member_that_runs_and_no_boot_would_start() {
     for scenario in ["etcd-3.4", "etcd-3.3"] {
         goes_on(scenario, "etcd.conf", |world, _, desk| {
-            let unit = desk.cluster().etcd.unit.clone();
+            let unit = desk.cluster().usual_layout().etcd.unit.clone();
             let host = HostName::new("master04");
             assert_eq!(systemctl(world, &host, UnitVerb::Disable, &unit).0, 0);
         });
@@ -71,7 +71,7 @@ fn a_member_that_runs_is_not_taken_out_because_its_unit_cannot_be_enabled() {
         let desk = stage.desk();
         let host = HostName::new("master04");
         desk.practice.with(|w| {
-            assert_eq!(systemctl(w, &host, UnitVerb::Disable, &desk.cluster().etcd.unit).0, 0);
+            assert_eq!(systemctl(w, &host, UnitVerb::Disable, &desk.cluster().usual_layout().etcd.unit).0, 0);
             Fault::ReadOnly { host: host.to_string() }.strike(w, desk.cluster());
         });
         let before = desk.state();
@@ -92,7 +92,7 @@ fn a_learner_that_was_promoted_by_whoever_did_not_hear_of_it() {
 #[test]
 fn a_certificate_of_etcd_beside_the_old_ones_key() {
     goes_on("etcd-3.4", "etcd.certs@master02", |world, after, desk| {
-        let etcd = &desk.cluster().etcd;
+        let etcd = &desk.cluster().usual_layout().etcd;
         lay(world, after, "master02", &etcd.cert(banister::cluster::EtcdPair::Client));
     });
 }
@@ -100,21 +100,21 @@ fn a_certificate_of_etcd_beside_the_old_ones_key() {
 #[test]
 fn an_apiserver_that_was_not_restarted_after_its_certificate_was_replaced() {
     goes_on("etcd-3.4", "apiserver.rollout@master02", |world, after, desk| {
-        lay(world, after, "master02", &desk.cluster().kube.pki.join("apiserver.pem"));
+        lay(world, after, "master02", &desk.cluster().usual_layout().kube.pki.join("apiserver.pem"));
     });
 }
 
 #[test]
 fn a_manifest_that_was_replaced_while_kubelet_has_not_looked() {
     goes_on("etcd-3.4", "apiserver.rollout@master02", |world, after, desk| {
-        lay(world, after, "master02", &desk.cluster().kube.manifests.join("kube-apiserver.json"));
+        lay(world, after, "master02", &desk.cluster().usual_layout().kube.manifests.join("kube-apiserver.json"));
     });
 }
 
 #[test]
 fn a_manifest_that_waits_under_its_dot_name() {
     goes_on("etcd-3.4", "apiserver.rollout@master03", |world, _, desk| {
-        let manifest = desk.cluster().kube.manifests.join("kube-apiserver.json");
+        let manifest = desk.cluster().usual_layout().kube.manifests.join("kube-apiserver.json");
         let parked = banister::remote::script::container::parked(&manifest);
         world.hosts.get_mut(&HostName::new("master03")).unwrap().files.rename(&manifest, &parked).unwrap();
     });
@@ -123,7 +123,7 @@ fn a_manifest_that_waits_under_its_dot_name() {
 #[test]
 fn a_secret_of_calico_that_was_replaced_while_no_pod_was_rolled() {
     goes_on("etcd-3.4", "calico.secret", |world, after, desk| {
-        let calico = &desk.cluster().kube.calico;
+        let calico = &desk.cluster().usual_layout().kube.calico;
         let path = format!("/api/v1/namespaces/{}/secrets/{}", calico.namespace, calico.secret);
         for (id, store) in &mut world.kube.stores {
             store.objects.insert(path.clone(), after.kube.stores[id].objects[&path].clone());
@@ -134,7 +134,7 @@ fn a_secret_of_calico_that_was_replaced_while_no_pod_was_rolled() {
 #[test]
 fn a_list_of_members_that_calicos_pods_have_not_seen() {
     goes_on("etcd-3.4", "calico.endpoints", |world, after, desk| {
-        let calico = &desk.cluster().kube.calico;
+        let calico = &desk.cluster().usual_layout().kube.calico;
         let path = format!("/api/v1/namespaces/{}/configmaps/{}", calico.namespace, calico.configmap);
         for (id, store) in &mut world.kube.stores {
             store.objects.insert(path.clone(), after.kube.stores[id].objects[&path].clone());
@@ -147,7 +147,7 @@ fn a_proxy_that_was_not_restarted_after_its_file_was_written() {
     goes_on("etcd-3.4", "workers.nginx", |world, after, desk| {
         let workers: Vec<String> = desk.cluster().workers.iter().map(|w| w.name.to_string()).collect();
         for worker in &workers[..1] {
-            lay(world, after, worker, &desk.cluster().kube.nginx_conf);
+            lay(world, after, worker, &desk.cluster().usual_layout().kube.nginx_conf);
         }
     });
 }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::samples::{SAMPLE, SMALL, errors, lines, read, refusal, with};
 use crate::cluster::{
-    BinarySource, EtcdLayout, FirewallChoice, KubeLayout, Role,
+    BinarySource, FirewallChoice, Layout, Ports, Role,
     file::{build, hosts, layout, parse},
 };
 
@@ -23,7 +23,7 @@ fn the_sample_reads_with_the_runbooks_layout() {
     assert_eq!((ssh.user.as_deref(), ssh.port), (Some("root"), Some(22)));
     assert_eq!(ssh.identity, Some(PathBuf::from("/home/ops/.ssh/id_ed25519")));
     assert_eq!(ssh.known_hosts, Some(PathBuf::from("/home/ops/.ssh/known_hosts")));
-    assert_eq!((cluster.etcd, cluster.kube), (EtcdLayout::default(), KubeLayout::default()));
+    assert_eq!((cluster.usual_layout(), cluster.ports), (&Layout::default(), Ports::default()));
     assert_eq!(cluster.backup_dir, Path::new("/root/backup"));
     assert_eq!(cluster.firewall, FirewallChoice::Disable);
     assert_eq!(cluster.binaries, BinarySource::Existing);
@@ -58,17 +58,17 @@ certificates: { lifetime_days: 365 }
     assert_eq!((ssh.host.as_deref(), ssh.user.as_deref(), ssh.port), (Some("w1.lan"), Some("ops"), Some(2222)));
     assert_eq!((ssh.jump.as_deref(), ssh.sudo), (Some("me@[fd00::9]:22"), Some(true)));
     assert_eq!(ssh.known_hosts, Some(PathBuf::from("/home/ops/kh")));
-    let etcd = &cluster.etcd;
+    let etcd = &cluster.usual_layout().etcd;
     assert_eq!(cluster.backup_dir, Path::new("/srv/backup"));
     assert_eq!(etcd.unit, "etcd3");
     assert_eq!(etcd.unit_file, Path::new("/etc/systemd/system/etcd3.service"));
     assert_eq!(etcd.config, Path::new("/opt/etcd/etcd.conf"));
     assert_eq!(etcd.pki, Path::new("/opt/etcd/ssl"));
-    assert_eq!((etcd.client_port, etcd.peer_port), (12379, 12380));
+    assert_eq!((cluster.ports.etcd_client, cluster.ports.etcd_peer), (12379, 12380));
     assert_eq!(cluster.peer_url(&cluster.masters.keep[3]), "https://10.0.0.4:12380");
-    assert_eq!(cluster.kube.manifests, Path::new("/opt/k8s/manifests"));
-    assert_eq!(cluster.kube.admin_conf, Path::new("/opt/k8s/admin.conf"));
-    assert_eq!((cluster.kube.api_port, cluster.kube.nginx_container.as_str()), (8443, "lb"));
+    assert_eq!(cluster.usual_layout().kube.manifests, Path::new("/opt/k8s/manifests"));
+    assert_eq!(cluster.usual_layout().kube.admin_conf, Path::new("/opt/k8s/admin.conf"));
+    assert_eq!((cluster.ports.api, cluster.usual_layout().kube.nginx_container.as_str()), (8443, "lb"));
     assert_eq!((cluster.firewall, cluster.set_hostname), (FirewallChoice::OpenPorts, false));
     assert_eq!(cluster.worker_batch, Some(5));
     assert_eq!(cluster.lifetime_days, Some(365));
@@ -80,16 +80,16 @@ certificates: { lifetime_days: 365 }
 #[test]
 fn what_is_given_itself_wins_over_what_follows_from_the_directory() {
     let cluster = with("layout: { etcd: { config: /etc/default/etcd, pki: /etc/ssl/etcd, dir: /opt/etcd } }\n");
-    assert_eq!(cluster.etcd.dir, Path::new("/opt/etcd"));
-    assert_eq!(cluster.etcd.config, Path::new("/etc/default/etcd"));
-    assert_eq!(cluster.etcd.pki, Path::new("/etc/ssl/etcd"));
+    assert_eq!(cluster.usual_layout().etcd.dir, Path::new("/opt/etcd"));
+    assert_eq!(cluster.usual_layout().etcd.config, Path::new("/etc/default/etcd"));
+    assert_eq!(cluster.usual_layout().etcd.pki, Path::new("/etc/ssl/etcd"));
 }
 
 #[test]
 fn calicos_objects_may_be_called_otherwise() {
     let calico = |keys: &str| format!("layout: {{ kubernetes: {{ dir: /opt/k8s, calico: {{ {keys} }} }} }}\n");
     let cluster = with(&calico("namespace: calico-system, secret: etcd-certs"));
-    let found = cluster.kube.calico;
+    let found = &cluster.usual_layout().kube.calico;
     assert_eq!((found.namespace.as_str(), found.secret.as_str()), ("calico-system", "etcd-certs"));
     assert_eq!((found.configmap.as_str(), found.daemonset.as_str()), ("calico-config", "calico-node"));
     assert_eq!(found.manifest, Path::new("/opt/k8s/addon/calico.yaml"));

@@ -1,9 +1,12 @@
-use std::sync::Arc;
+use std::{path::Path, sync::Arc};
 
 use async_trait::async_trait;
 
 use super::*;
-use crate::remote::{BoxStream, Io, Op, Output, Remote, Target, script::shell::NOT_THERE};
+use crate::remote::{
+    BoxStream, Io, Op, Output, Remote, Target,
+    script::{processes::parse_processes, shell::NOT_THERE},
+};
 
 /// UIDs of pods, as kubelet makes them for a manifest and as the API makes them, and the ID of a container.
 const STATIC: &str = "0123456789abcdef0123456789abcdef";
@@ -50,7 +53,7 @@ fn process(cgroup: &str, command: &str, env: &[&str]) -> String {
 /// Each component on one line: its program, how it runs, and the file that a flag names.
 async fn read(processes: &[String], files: &'static [(&'static str, &'static str)]) -> Vec<String> {
     let host = Host { processes: processes.concat(), files };
-    let found = read_components(&Reader::new(Arc::new(host)), &HostName::new("m1")).await.unwrap();
+    let found = read_running(&Reader::new(Arc::new(host)), &HostName::new("m1")).await.unwrap();
     let line = |component: &Component| {
         let flag = match component.program {
             Program::Etcd => "cert-file",

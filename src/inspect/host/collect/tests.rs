@@ -1,6 +1,6 @@
 use std::{
     collections::BTreeMap,
-    path::Path,
+    path::PathBuf,
     sync::{
         Arc, Mutex,
         atomic::{AtomicUsize, Ordering},
@@ -11,10 +11,10 @@ use async_trait::async_trait;
 
 use super::*;
 use crate::{
-    cluster::HostName,
-    inspect::findings::fixture as base,
+    cluster::{EtcdPair, HostName},
+    inspect::{findings::fixture as base, preflight},
     pki::testing::fixture,
-    remote::{BoxStream, Op, Output, Remote, Target},
+    remote::{BoxStream, Io, Op, Output, Remote, Target},
 };
 
 /// Hosts that answer from a table of files and record each operation.

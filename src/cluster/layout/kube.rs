@@ -1,126 +1,34 @@
-//! Paths, ports and names on the hosts. The defaults are those of the runbook.
+//! Kubernetes on one host. The defaults are those of the runbook.
 
-use std::{collections::BTreeMap, fmt, path::PathBuf};
+use std::path::{Path, PathBuf};
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct EtcdLayout {
-    /// systemd unit without `.service`. Default `etcd`.
-    pub unit: String,
-    /// Default `/etc/systemd/system/etcd.service`.
-    pub unit_file: PathBuf,
-    /// Directory of the configuration and the certificates. Default `/etc/etcd`.
-    pub dir: PathBuf,
-    /// Environment file with `ETCD_OPTS`. Default `/etc/etcd/etcd.conf`.
-    pub config: PathBuf,
-    /// Certificate directory. Default `/etc/etcd/ssl`.
-    pub pki: PathBuf,
-    /// Default `/var/lib/etcd`.
-    pub data: PathBuf,
-    /// Directory of `etcd`, `etcdctl` and, if installed, `etcdutl`. Default `/usr/local/bin`.
-    pub bin: PathBuf,
-    /// User and group of the etcd process. Default `etcd`.
-    pub user: String,
-    /// Manifest, if etcd is a static pod. It is also `config` then, and there is no unit.
-    pub manifest: Option<PathBuf>,
-    /// Certificates and keys that are not in `pki` under their usual names, by these names: `peer.crt`, …
-    pub renamed: BTreeMap<String, PathBuf>,
-    /// Default 2379.
-    pub client_port: u16,
-    /// Default 2380.
-    pub peer_port: u16,
-}
-
-impl Default for EtcdLayout {
-    fn default() -> Self {
-        Self {
-            unit: "etcd".into(),
-            unit_file: "/etc/systemd/system/etcd.service".into(),
-            dir: "/etc/etcd".into(),
-            config: "/etc/etcd/etcd.conf".into(),
-            pki: "/etc/etcd/ssl".into(),
-            data: "/var/lib/etcd".into(),
-            bin: "/usr/local/bin".into(),
-            user: "etcd".into(),
-            manifest: None,
-            renamed: BTreeMap::new(),
-            client_port: 2379,
-            peer_port: 2380,
-        }
-    }
-}
-
-impl EtcdLayout {
-    fn file(&self, name: &str) -> PathBuf {
-        self.renamed.get(name).cloned().unwrap_or_else(|| self.pki.join(name))
-    }
-
-    pub fn ca(&self) -> PathBuf {
-        self.file("ca.crt")
-    }
-
-    pub fn ca_key(&self) -> PathBuf {
-        self.file("ca.key")
-    }
-
-    pub fn cert(&self, pair: EtcdPair) -> PathBuf {
-        self.file(&format!("{pair}.crt"))
-    }
-
-    pub fn key(&self, pair: EtcdPair) -> PathBuf {
-        self.file(&format!("{pair}.key"))
-    }
-
-    /// Whether the steps can change it: etcd is a unit with an environment file, and all files have their usual names.
-    pub fn is_supported(&self) -> bool {
-        self.manifest.is_none() && self.config != self.unit_file && self.renamed.is_empty()
-    }
-}
-
-/// Certificates of etcd, each with its own key.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum EtcdPair {
-    /// Server certificate of the client port (2379).
-    Server,
-    /// Server and client certificate of the peer port (2380).
-    Peer,
-    /// Client certificate of etcdctl, the apiserver and Calico.
-    Client,
-}
-
-impl EtcdPair {
-    /// In the order in which they are re-issued.
-    pub const ALL: [Self; 3] = [Self::Server, Self::Peer, Self::Client];
-}
-
-impl fmt::Display for EtcdPair {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(match self {
-            Self::Server => "server",
-            Self::Peer => "peer",
-            Self::Client => "client",
-        })
-    }
+/// How Kubernetes gets onto a master.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Installed {
+    /// `kubeadm join` creates its files.
+    Kubeadm,
+    /// It has copies of another master's files.
+    Copies,
 }
 
 /// Kubernetes on the masters, and the proxies on the workers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KubeLayout {
+    pub installed: Installed,
     /// Configuration directory. Default `/etc/kubernetes`.
     pub dir: PathBuf,
     /// Directory of the static pod manifests. Default `/etc/kubernetes/manifests`.
     pub manifests: PathBuf,
     /// Directory of the certificates that the components use. Default `/etc/kubernetes/pki`.
     pub pki: PathBuf,
-    /// CA certificate, if it is not `ca.pem` in `pki`.
-    pub ca_file: Option<PathBuf>,
+    /// CA certificate. Default `ca.pem` in `pki`.
+    pub ca_file: PathBuf,
     /// Directory where the apiserver's certificate is issued, with `openssl.conf`. Default `/opt/kubernetes/pki`.
     pub issue_dir: PathBuf,
     /// kubeconfig of kubectl. Default `/etc/kubernetes/admin.conf`.
     pub admin_conf: PathBuf,
     /// Default `/etc/systemd/system/kubelet.service`.
     pub kubelet_unit_file: PathBuf,
-    /// Port of the apiserver. Default 6443.
-    pub api_port: u16,
     /// `nginx.conf` on a worker. Default `/opt/nginx/nginx.conf`.
     pub nginx_conf: PathBuf,
     /// Container of the proxy on a worker. Default `nginx-proxy`.
@@ -159,14 +67,14 @@ impl Default for CalicoLayout {
 impl Default for KubeLayout {
     fn default() -> Self {
         Self {
+            installed: Installed::Copies,
             dir: "/etc/kubernetes".into(),
             manifests: "/etc/kubernetes/manifests".into(),
             pki: "/etc/kubernetes/pki".into(),
-            ca_file: None,
+            ca_file: "/etc/kubernetes/pki/ca.pem".into(),
             issue_dir: "/opt/kubernetes/pki".into(),
             admin_conf: "/etc/kubernetes/admin.conf".into(),
             kubelet_unit_file: "/etc/systemd/system/kubelet.service".into(),
-            api_port: 6443,
             nginx_conf: "/opt/nginx/nginx.conf".into(),
             nginx_container: "nginx-proxy".into(),
             calico: CalicoLayout::default(),
@@ -182,7 +90,12 @@ impl KubeLayout {
 
     /// CA certificate that the components use.
     pub fn ca(&self) -> PathBuf {
-        self.ca_file.clone().unwrap_or_else(|| self.pki.join("ca.pem"))
+        self.ca_file.clone()
+    }
+
+    /// The runbook's name for the CA certificate, in a directory.
+    pub fn usual_ca(pki: &Path) -> PathBuf {
+        pki.join("ca.pem")
     }
 
     /// Apiserver certificate in the directory where it is issued.

@@ -6,17 +6,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use futures::future::try_join_all;
-use serde_json::Value;
 
-use super::{
-    CertOnDisk, Component,
-    kubelet::{host_in, server_in},
-};
+use super::{CertOnDisk, Component, kubelet::host_in};
 use crate::{
-    cluster::{Cluster, HostName, Node},
-    formats::yaml,
+    cluster::{Cluster, HostName, Layout, Node},
+    formats::kubeconfig::{Kubeconfig, Pem, beside, decode},
     pki::CertInfo,
     remote::{Look, Reader, RemoteError, SecretBytes},
 };
@@ -25,18 +20,18 @@ use crate::{
 const CERTIFICATES: [&str; 5] = ["cert-file", "certfile", "client-certificate", "ca-file", "cafile"];
 
 /// First questions of [`read_certificates`], for [`Reader::prepare`].
-pub(super) fn certificate_looks(components: &[Component]) -> Vec<Look> {
+pub(super) fn certificate_looks(components: &[&Component]) -> Vec<Look> {
     let all = files(components, &CERTIFICATES).into_iter().chain(files(components, &["kubeconfig"]));
     all.map(|path| Look::ReadSecret { path }).collect()
 }
 
 /// Where the keys of the CAs can be that the components trust: beside the certificates, or where certificates are issued.
-pub(super) fn ca_keys(cluster: &Cluster, components: &[Component]) -> Vec<PathBuf> {
+pub(super) fn ca_keys(layout: &Layout, components: &[&Component]) -> Vec<PathBuf> {
     let beside = files(components, &["ca-file", "cafile"]).into_iter().flat_map(|ca| {
         let name = ca.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         ["-key.pem", ".key"].map(|end| ca.with_file_name(format!("{name}{end}")))
     });
-    let known = cluster.kube.ca_keys().into_iter().chain([cluster.etcd.ca_key()]);
+    let known = layout.kube.ca_keys().into_iter().chain([layout.etcd.ca_key()]);
     beside.chain(known).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
@@ -44,7 +39,7 @@ pub(super) fn ca_keys(cluster: &Cluster, components: &[Component]) -> Vec<PathBu
 pub(super) async fn read_certificates(
     remote: &Reader,
     host: &HostName,
-    components: &[Component],
+    components: &[&Component],
 ) -> Result<Vec<CertOnDisk>, RemoteError> {
     let certificates = files(components, &CERTIFICATES);
     let configs = files(components, &["kubeconfig"]);
@@ -61,12 +56,12 @@ pub(super) async fn read_certificates(
 
 /// Questions that a kubeconfig raises: the file of a client certificate, and the addresses of the API's name.
 fn named_in(path: &Path, config: &[u8]) -> Vec<Look> {
-    let file = match client_in(config) {
-        Ok(Some(Client::File(file))) => Some(file),
-        _ => None,
+    let config = Kubeconfig::parse(config).unwrap_or_default();
+    let file = match config.client_cert() {
+        Some(Pem::File(file)) => Some(Look::ReadSecret { path: beside(path, file) }),
+        Some(Pem::Inside(_)) | None => None,
     };
-    let file = file.map(|file| Look::ReadSecret { path: beside(path, &file) });
-    let name = server_in(config).map(|url| host_in(&url)).filter(|host| host.parse::<IpAddr>().is_err());
+    let name = config.server().map(host_in).filter(|host| host.parse::<IpAddr>().is_err());
     file.into_iter().chain(name.map(|name| Look::Resolve { name })).collect()
 }
 
@@ -76,21 +71,15 @@ pub async fn certificates_of(
     host: &HostName,
     component: &Component,
 ) -> Result<Vec<PathBuf>, RemoteError> {
-    let found = read_certificates(remote, host, std::slice::from_ref(component)).await?;
+    let found = read_certificates(remote, host, &[component]).await?;
     Ok(found.into_iter().map(|on_disk| on_disk.path).collect())
-}
-
-/// Path of a file that a kubeconfig names.
-fn beside(config: &Path, file: &Path) -> PathBuf {
-    config.parent().unwrap_or(config).join(file)
 }
 
 /// Directories with certificates that no component names: those of administrators and Calico, and the one that kubelet serves.
 /// Of the home directories, only those of root and of the user who logs in count: other users could swap their files, and
 /// get a new certificate for an old key.
 pub(super) fn dirs(cluster: &Cluster, node: &Node) -> BTreeSet<PathBuf> {
-    let kube = &cluster.kube;
-    let etcd = &cluster.etcd;
+    let Layout { etcd, kube } = cluster.layout(node);
     let others =
         ["/var/lib/kubelet/pki", "/root/.kube", "/etc/cni/net.d/calico-tls", "/etc/calico/ssl"].map(PathBuf::from);
     let user = cluster.ssh_for(node).user.filter(|user| user != "root");
@@ -168,46 +157,31 @@ async fn read_file(remote: &Reader, host: &HostName, path: &Path) -> Result<Cert
 /// Client certificate of a kubeconfig: inside it, or in a file that it names, such as the one that kubelet renews.
 async fn read_kubeconfig(remote: &Reader, host: &HostName, path: &Path) -> Result<Option<CertOnDisk>, RemoteError> {
     let Some(config) = remote.on(host).secret(path).await? else { return Ok(None) };
-    let cert = match client_in(config.expose()) {
-        Ok(Some(Client::Inside(pem))) => CertInfo::from_pem(pem.expose()).map_err(|e| e.to_string()),
-        Ok(Some(Client::File(file))) => return read_file(remote, host, &beside(path, &file)).await.map(Some),
+    let config = Kubeconfig::parse(config.expose());
+    let cert = match config.as_ref().map(Kubeconfig::client_cert) {
+        Ok(Some(Pem::Inside(data))) => {
+            let Some(pem) = decode(data).map(SecretBytes::new) else { return Ok(None) };
+            CertInfo::from_pem(pem.expose()).map_err(|e| e.to_string())
+        }
+        Ok(Some(Pem::File(file))) => return read_file(remote, host, &beside(path, file)).await.map(Some),
         Ok(None) => return Ok(None),
-        Err(why) => Err(why),
+        Err(why) => Err(why.clone()),
     };
     Ok(Some(CertOnDisk { path: path.to_owned(), cert, key_matches: None, issued_by_ca: None }))
 }
 
 /// Files on the host that flags with these endings name.
-fn files(components: &[Component], ends: &[&str]) -> BTreeSet<PathBuf> {
+fn files(components: &[&Component], ends: &[&str]) -> BTreeSet<PathBuf> {
     let is_one = |flag: &&String| ends.iter().any(|end| flag.ends_with(end));
     let of = |component: &Component| -> Vec<PathBuf> {
         component.flags.keys().filter(is_one).filter_map(|flag| component.file(flag)).collect()
     };
-    components.iter().flat_map(of).collect()
-}
-
-pub enum Client {
-    Inside(SecretBytes),
-    File(PathBuf),
-}
-
-/// `None` if the kubeconfig has a token instead.
-pub fn client_in(config: &[u8]) -> Result<Option<Client>, String> {
-    let invalid = |why: String| tr!("not a valid kubeconfig: {why}; compare it with another master's", why);
-    let config = std::str::from_utf8(config).map_err(|e| invalid(e.to_string()))?;
-    let config: Value = yaml::parse(config).map_err(|e| invalid(e.to_string()))?;
-    Ok(config["users"].as_array().into_iter().flatten().find_map(|user| {
-        let text = |key: &str| user["user"][key].as_str();
-        let inside = text("client-certificate-data").and_then(|data| STANDARD.decode(data.trim()).ok());
-        let inside = inside.map(|pem| Client::Inside(SecretBytes::new(pem)));
-        inside.or_else(|| text("client-certificate").map(|path| Client::File(path.into())))
-    }))
+    components.iter().copied().flat_map(of).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::pki::testing::fixture;
 
     #[test]
     fn certificates_are_told_from_keys_and_from_old_ones() {
@@ -218,20 +192,5 @@ mod tests {
             found.join(" "),
             "apiserver.crt ca.pem admin.conf config kubelet.kubeconfig kubelet.crt kubelet-client-current.pem"
         );
-    }
-
-    #[test]
-    fn a_kubeconfig_has_its_certificate_inside_or_names_it() {
-        let data = STANDARD.encode(fixture("client.crt"));
-        let inside =
-            format!("users:\n- name: a\n  user: {{ client-certificate-data: {data}, client-key-data: eA== }}\n");
-        let Ok(Some(Client::Inside(pem))) = client_in(inside.as_bytes()) else { panic!("no certificate") };
-        assert!(CertInfo::from_pem(pem.expose()).is_ok());
-        let named = "users:\n- name: a\n  user: { client-certificate: pki/a.pem }\n";
-        assert!(matches!(client_in(named.as_bytes()), Ok(Some(Client::File(path))) if path == Path::new("pki/a.pem")));
-        for other in ["users:\n- name: a\n  user: { token: x }\n", "users: []"] {
-            assert!(matches!(client_in(other.as_bytes()), Ok(None)), "{other}");
-        }
-        assert!(client_in(b"users: [").is_err());
     }
 }

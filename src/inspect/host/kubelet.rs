@@ -1,18 +1,17 @@
 //! Finds a kubelet's node name in its unit, drop-ins and environment files, and its API server in its kubeconfig.
 
 use std::{
-    collections::BTreeMap,
     net::IpAddr,
     path::{Path, PathBuf},
 };
 
 use serde_json::Value;
 
-use super::{Component, Runs};
+use super::{Component, Components, Runs, units::UnitFiles};
 use crate::{
     cluster::HostName,
-    formats::yaml,
-    remote::{Look, Reader, RemoteError, clean, script::processes::Program},
+    formats::{kubeconfig::Kubeconfig, yaml},
+    remote::{Reader, RemoteError, clean, script::processes::Program},
 };
 
 /// Flag with the node name. Without it, kubelet uses the hostname.
@@ -35,21 +34,13 @@ pub enum Named {
 
 /// Reads the node name from the files that start kubelet.
 pub async fn named(remote: &Reader, host: &HostName, unit: &Path) -> Result<Named, RemoteError> {
-    let Some(texts) = start_files(remote, host, unit).await? else { return Ok(Named::NoUnit) };
-    Ok(texts.iter().rev().find_map(|t| flag_in(t, NAME_FLAG)).map_or(Named::Hostname, Named::Flag))
+    let Some(files) = UnitFiles::read(remote, host, unit).await? else { return Ok(Named::NoUnit) };
+    Ok(next_flag(&files, NAME_FLAG).map_or(Named::Hostname, Named::Flag))
 }
 
-/// Texts of a unit, its drop-ins and its environment files. `None` if there is no such unit.
-async fn start_files(remote: &Reader, host: &HostName, unit: &Path) -> Result<Option<Vec<String>>, RemoteError> {
-    let Some(text) = text(remote, host, unit).await? else { return Ok(None) };
-    let mut texts = vec![text];
-    for path in drop_ins(remote, host, unit).await? {
-        texts.extend(self::text(remote, host, &path).await?);
-    }
-    for file in texts.iter().flat_map(|t| environment_files(t)).collect::<Vec<_>>() {
-        texts.extend(self::text(remote, host, &file).await?);
-    }
-    Ok(Some(texts))
+/// Value of a flag at the next start.
+fn next_flag(files: &UnitFiles, name: &str) -> Option<String> {
+    files.texts().rev().find_map(|text| flag_in(text, name))
 }
 
 /// Where a kubelet gets its serving certificate.
@@ -71,12 +62,12 @@ pub async fn read_serving(
     unit: &Path,
 ) -> Result<Serving, RemoteError> {
     let running = running.filter(|kubelet| matches!(kubelet.runs, Runs::Unit(_)));
-    let texts = start_files(remote, host, unit).await?.unwrap_or_default();
+    let files = UnitFiles::read(remote, host, unit).await?;
     let flag = |name: &str| {
-        let at_next_start = texts.iter().rev().find_map(|text| flag_in(text, name));
+        let at_next_start = files.as_ref().and_then(|files| next_flag(files, name));
         running.and_then(|kubelet| kubelet.flags.get(name).cloned()).or(at_next_start)
     };
-    if running.is_none() && texts.is_empty() {
+    if running.is_none() && files.is_none() {
         return Ok(Serving::Other);
     }
     let mut file = flag("tls-cert-file").filter(|file| !file.is_empty());
@@ -84,13 +75,14 @@ pub async fn read_serving(
         || flag("rotate-server-certificates").is_some_and(|value| value != "false");
     let mut configs: Vec<PathBuf> = flag("config").map(PathBuf::from).into_iter().collect();
     if let Some(dir) = flag("config-dir").map(PathBuf::from) {
-        let names = remote.ok(host, &Look::ListDir { dir: dir.clone() }).await?;
-        let files: Vec<_> = names.text().lines().map(|name| dir.join(name)).collect();
-        configs.extend(files.into_iter().filter(|file| file.extension().is_some_and(|e| e == "conf")));
+        let names = remote.on(host).names(&dir).await?;
+        configs.extend(
+            names.iter().map(|name| dir.join(name)).filter(|file| file.extension().is_some_and(|e| e == "conf")),
+        );
     }
     // A flag wins, and then the last file.
     for path in configs.iter().rev() {
-        let config = text(remote, host, path).await?.and_then(|text| yaml::parse::<Value>(&text).ok());
+        let config = remote.on(host).lossy_text(path).await?.and_then(|text| yaml::parse::<Value>(&text).ok());
         let Some(config) = config else { return Ok(Serving::Other) };
         let setting = |key: &str| config[key].as_str().filter(|file| !file.is_empty());
         file = file.or_else(|| setting("tlsCertFile").map(str::to_owned));
@@ -101,41 +93,6 @@ pub async fn read_serving(
         None if has_other => Serving::Other,
         None => Serving::Makes(Path::new(flag("cert-dir").as_deref().unwrap_or(CERT_DIR)).join("kubelet.crt")),
     })
-}
-
-async fn text(remote: &Reader, host: &HostName, path: &Path) -> Result<Option<String>, RemoteError> {
-    let found = remote.find(host, &Look::ReadFile { path: path.to_owned() }).await?;
-    Ok(found.map(|out| out.text().into_owned()))
-}
-
-/// Drop-ins of a unit, sorted by name as systemd reads them: from the directory next to the unit and from `/etc`, which
-/// wins if both have the same name.
-pub async fn drop_ins(remote: &Reader, host: &HostName, unit: &Path) -> Result<Vec<PathBuf>, RemoteError> {
-    let mut found = BTreeMap::new();
-    for dir in drop_in_dirs(unit) {
-        let names = remote.ok(host, &Look::ListDir { dir: dir.clone() }).await?;
-        // systemd ignores other files there.
-        for name in names.text().lines().filter(|n| Path::new(n).extension().is_some_and(|e| e == "conf")) {
-            found.insert(name.to_owned(), dir.join(name));
-        }
-    }
-    Ok(found.into_values().collect())
-}
-
-/// Directories with drop-ins of a unit: the one next to it, then the one in `/etc`.
-pub(super) fn drop_in_dirs(unit: &Path) -> Vec<PathBuf> {
-    let mut own = unit.to_owned().into_os_string();
-    own.push(".d");
-    let own = PathBuf::from(own);
-    let etc = Path::new("/etc/systemd/system").join(own.file_name().unwrap_or_default());
-    if own == etc { vec![own] } else { vec![own, etc] }
-}
-
-/// Paths in the `EnvironmentFile=` lines of a unit. A dash before the path means that the file may be missing.
-pub fn environment_files(unit: &str) -> Vec<PathBuf> {
-    let values = unit.lines().filter_map(|l| l.trim().strip_prefix("EnvironmentFile="));
-    let paths = values.map(|v| v.trim().trim_matches('"')).map(|v| v.strip_prefix('-').unwrap_or(v));
-    paths.filter(|p| p.starts_with('/')).map(PathBuf::from).collect()
 }
 
 /// How a node reaches the API, according to kubelet's kubeconfig.
@@ -162,32 +119,22 @@ impl ApiOfNode {
 pub(super) async fn read_api(
     remote: &Reader,
     host: &HostName,
-    components: &[Component],
+    components: &Components,
 ) -> Result<Option<ApiOfNode>, RemoteError> {
-    let mut kubelets = components.iter().filter(|c| c.program == Program::Kubelet);
+    let mut kubelets = components.running().filter(|c| c.program == Program::Kubelet);
     let Some(path) = kubelets.find_map(|c| c.file("kubeconfig")) else { return Ok(None) };
     api_in(remote, host, &path).await
 }
 
 /// How the users of a kubeconfig reach the API. `None` if there is no such file or no URL in it.
 pub async fn api_in(remote: &Reader, host: &HostName, kubeconfig: &Path) -> Result<Option<ApiOfNode>, RemoteError> {
-    let Some(url) = remote.on(host).secret(kubeconfig).await?.and_then(|text| server_in(text.expose())) else {
-        return Ok(None);
-    };
-    let addresses = match host_in(&url).parse() {
+    let config = remote.on(host).secret(kubeconfig).await?.and_then(|text| Kubeconfig::parse(text.expose()).ok());
+    let Some(url) = config.as_ref().and_then(Kubeconfig::server) else { return Ok(None) };
+    let addresses = match host_in(url).parse() {
         Ok(address) => vec![address],
-        Err(_) => {
-            let found = remote.find(host, &Look::Resolve { name: host_in(&url) }).await?;
-            found.iter().flat_map(|out| out.text().lines().filter_map(|l| l.parse().ok()).collect::<Vec<_>>()).collect()
-        }
+        Err(_) => remote.on(host).resolve(&host_in(url)).await?,
     };
-    Ok(Some(ApiOfNode { url: clean::line(&url), addresses }))
-}
-
-/// URL of the API in a kubeconfig.
-pub(super) fn server_in(kubeconfig: &[u8]) -> Option<String> {
-    let config: Value = yaml::parse(std::str::from_utf8(kubeconfig).ok()?).ok()?;
-    config["clusters"].as_array()?.iter().find_map(|c| c["cluster"]["server"].as_str()).map(str::to_owned)
+    Ok(Some(ApiOfNode { url: clean::line(url), addresses }))
 }
 
 /// Host in a URL, without brackets. Empty if there is none.
@@ -221,18 +168,9 @@ mod tests {
     }
 
     #[test]
-    fn the_api_of_a_node_is_in_its_kubeconfig() {
-        let config = b"clusters:\n- name: k\n  cluster: {server: \"https://10.0.0.9:6443\"}\n";
-        assert_eq!(server_in(config).as_deref(), Some("https://10.0.0.9:6443"));
-        assert_eq!(server_in(b"clusters: []"), None);
+    fn the_host_of_a_url_has_no_brackets() {
         for (url, host) in [("https://[::1]:6443", "::1"), ("https://api.example.com", "api.example.com"), ("", "")] {
             assert_eq!(host_in(url), host);
         }
-    }
-
-    #[test]
-    fn environment_files_are_found_with_and_without_a_dash() {
-        let unit = "[Service]\nEnvironmentFile=-/etc/kubernetes/kubelet\n EnvironmentFile=/etc/default/kubelet\n#EnvironmentFile=/no\nEnvironmentFile=%h/x\n";
-        assert_eq!(environment_files(unit), [PathBuf::from("/etc/kubernetes/kubelet"), "/etc/default/kubelet".into()]);
     }
 }

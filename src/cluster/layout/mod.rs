@@ -1,0 +1,13 @@
+//! Paths and names on the hosts. Each host has its own: the preflight check finds them, and [`Keys`] can override them.
+
+mod etcd;
+mod hosts;
+mod keys;
+mod kube;
+mod ports;
+
+pub use etcd::{EtcdFiles, EtcdLayout, EtcdPair, EtcdRuns, KeyPair};
+pub use hosts::{Layout, Layouts};
+pub use keys::{EtcdKeys, Keys, KubeKeys, is_shared_dir};
+pub use kube::{CalicoLayout, Installed, KubeLayout};
+pub use ports::Ports;

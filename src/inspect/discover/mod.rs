@@ -1,0 +1,8 @@
+//! Finds a whole cluster from one of its masters. How the components run there gives the paths; etcd and the API give
+//! the other hosts. No layout is assumed.
+
+mod cluster;
+pub(super) mod hosts;
+mod stored;
+
+pub use cluster::{Discovered, NotDiscovered, discover, provisional};

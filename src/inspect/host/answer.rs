@@ -1,0 +1,79 @@
+//! Reads in which a failed command is an answer, because the check reports it and continues.
+
+use std::path::PathBuf;
+
+use bytes::Bytes;
+
+use super::CertOnDisk;
+use crate::{
+    cluster::HostName,
+    pki::{self, CertInfo, PrivateKey},
+    remote::{Io, Look, Reader, RemoteError, SecretBytes, clean, script::shell::NOT_THERE},
+};
+
+/// Result of reading something that may not exist.
+pub(super) enum Answer {
+    There(Bytes),
+    Absent,
+    Refused(String),
+}
+
+impl Answer {
+    pub(super) fn bytes(&self) -> Option<&[u8]> {
+        if let Self::There(bytes) = self { Some(bytes) } else { None }
+    }
+}
+
+/// Runs an operation. Only a lost connection is an error; a failed command is an answer.
+pub(super) async fn ask(remote: &Reader, host: &HostName, op: &Look) -> Result<Answer, RemoteError> {
+    let out = remote.run(host, op, Io::default()).await?;
+    Ok(match out.status {
+        0 => Answer::There(out.stdout),
+        NOT_THERE => Answer::Absent,
+        status => Answer::Refused(tr!("exit status {status}: {stderr}", status, stderr = clean::tail(&out.stderr, 3))),
+    })
+}
+
+/// The default value in place of a command that has failed.
+pub(super) fn or_default<T: Default>(read: Result<T, RemoteError>) -> Result<T, RemoteError> {
+    match read {
+        Err(RemoteError::Failed { .. }) => Ok(T::default()),
+        read => read,
+    }
+}
+
+/// Reads a private key, keeps only the fingerprint of its public key, and erases the rest from memory.
+pub(super) async fn key_of(remote: &Reader, host: &HostName, path: PathBuf) -> Result<Key, RemoteError> {
+    Ok(match ask(remote, host, &Look::ReadSecret { path }).await? {
+        Answer::Absent => Key::Absent,
+        Answer::Refused(_) => Key::Unreadable,
+        Answer::There(bytes) => {
+            let pem = SecretBytes::from(bytes);
+            PrivateKey::from_pem(pem.expose()).map_or(Key::Unreadable, |key| Key::Of(key.public_key_fingerprint()))
+        }
+    })
+}
+
+/// Result of reading a private key file.
+pub(super) enum Key {
+    Absent,
+    /// Encrypted, of an unknown type, or not readable.
+    Unreadable,
+    /// sha256 of the public key.
+    Of(String),
+}
+
+pub(super) fn on_disk(path: PathBuf, pem: &Answer, key: &Key, ca_pem: Option<&[u8]>) -> Option<CertOnDisk> {
+    let (pem, cert) = match pem {
+        Answer::Absent => return None,
+        Answer::Refused(why) => (None, Err(why.clone())),
+        Answer::There(pem) => (Some(pem), CertInfo::from_pem(pem).map_err(|e| e.to_string())),
+    };
+    let ca_pem = ca_pem.filter(|ca| cert.is_ok() && CertInfo::from_pem(ca).is_ok());
+    let key_matches = match (&cert, key) {
+        (Ok(cert), Key::Of(fingerprint)) => Some(&cert.key_fingerprint == fingerprint),
+        _ => None,
+    };
+    let issued_by_ca = pem.zip(ca_pem).map(|(pem, ca)| pki::is_signed_by(pem, ca));
+    Some(CertOnDisk { path, cert, key_matches, issued_by_ca })
+}

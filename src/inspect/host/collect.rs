@@ -1,0 +1,160 @@
+//! Reads one host for the preflight check.
+
+use std::{borrow::Cow, path::Path, time::SystemTime};
+
+use super::{
+    Components, EtcdOnHost, HostModel, HostObserved, HostSeen,
+    answer::or_default,
+    certificates::{self, ca_keys, certificate_looks, read_certificates},
+    has_apiserver, inspect_kube,
+    kubelet::{self, ApiOfNode, Named},
+    looks::{CALICO_NAME, facts_op, usual_looks},
+    read_running,
+};
+use crate::{
+    cluster::{Cluster, Layout, Node, Role},
+    remote::{Asked, Facts, FileKind, Look, Reader, RemoteError, script::facts},
+};
+
+/// Reads one host: its facts, and on masters also etcd and kubelet's node name.
+pub async fn inspect_host(cluster: &Cluster, node: &Node, remote: &Reader) -> HostObserved {
+    let seen = async {
+        let cluster = with_layout(cluster, node, remote).await?;
+        Inspection { cluster: &cluster, node, remote }.host().await
+    };
+    HostObserved { name: node.name.clone(), role: node.role, seen: Box::pin(seen).await }
+}
+
+/// Adds the layout of a removed master or an etcd host. Those are often dead, so the rest of the check does not wait for it.
+async fn with_layout<'a>(cluster: &'a Cluster, node: &Node, remote: &Reader) -> Result<Cow<'a, Cluster>, RemoteError> {
+    let mut cluster = Cow::Borrowed(cluster);
+    if matches!(node.role, Role::Removed | Role::Etcd) && !cluster.layouts.knows(&node.name) {
+        remote.prepare(&node.name, usual_looks(&cluster, node)).await;
+        if let Some(model) = or_default(HostModel::read(&cluster, remote, &node.name).await.map(Some))? {
+            cluster.to_mut().layouts.set(&node.name, model.layout);
+        }
+    }
+    Ok(cluster)
+}
+
+struct Inspection<'a> {
+    cluster: &'a Cluster,
+    node: &'a Node,
+    remote: &'a Reader,
+}
+
+impl Inspection<'_> {
+    fn layout(&self) -> &Layout {
+        self.cluster.layout(self.node)
+    }
+
+    async fn host(&self) -> Result<HostSeen, RemoteError> {
+        let name = &self.node.name;
+        let role = self.node.role;
+        let mut looks = vec![facts_op(self.cluster, self.node)];
+        looks.extend(usual_looks(self.cluster, self.node));
+        let asked = self.remote.prepare(name, looks).await;
+        let mut seen = HostSeen { facts: self.facts(asked).await?, ..HostSeen::default() };
+        if role != Role::New {
+            match self.components().await {
+                Err(error @ RemoteError::Failed { .. }) => seen.unread = Some(error),
+                components => seen.components = components?,
+            }
+            self.add_certificates(&mut seen).await?;
+            seen.api = kubelet::read_api(self.remote, name, &seen.components).await?;
+        }
+        if role == Role::Worker {
+            seen.proxy = self.has_proxy(seen.api.as_ref()).await?;
+            return Ok(seen);
+        }
+        if role != Role::Existing || self.cluster.etcd_hosts.is_empty() {
+            seen.etcd = Some(EtcdOnHost::read(self.remote, name, &self.layout().etcd, &seen.facts).await?);
+        }
+        if matches!(role, Role::Existing | Role::Removed) {
+            seen.kubelet = self.kubelet(&seen.facts).await?;
+        }
+        if role == Role::Removed {
+            seen.has_master_files = self.has_master_files().await?;
+        }
+        if role == Role::Existing {
+            seen.kube = inspect_kube(self.cluster, self.node, self.remote).await?;
+            seen.calico_name = or_default(self.remote.on(name).lossy_text(Path::new(CALICO_NAME)).await)?;
+        }
+        Ok(seen)
+    }
+
+    /// A cluster can have hundreds of workers, and their units cost commands.
+    async fn components(&self) -> Result<Components, RemoteError> {
+        match self.node.role {
+            Role::Worker => read_running(self.remote, &self.node.name).await.map(Components::from),
+            _ => Components::read(self.remote, &self.node.name, self.layout()).await,
+        }
+    }
+
+    async fn add_certificates(&self, seen: &mut HostSeen) -> Result<(), RemoteError> {
+        let name = &self.node.name;
+        let running: Vec<_> = seen.components.running().collect();
+        let (others, more_keys) = certificates::candidates(self.remote, self.node, self.cluster).await?;
+        let mut keys = ca_keys(self.layout(), &running);
+        keys.extend(more_keys);
+        keys.sort_unstable();
+        keys.dedup();
+        let mut looks = certificate_looks(&running);
+        looks.push(Look::Stat { paths: keys.clone() });
+        looks.extend(others.iter().map(|path| Look::ReadSecret { path: path.clone() }));
+        self.remote.prepare(name, looks).await;
+        let keys = or_default(self.remote.on(name).stat_any_mode(keys).await)?;
+        seen.ca_keys = keys.into_iter().filter(|key| key.kind == FileKind::File).map(|key| key.path).collect();
+        seen.certificates = read_certificates(self.remote, name, &running).await?;
+        seen.other_certificates = certificates::read_others(self.remote, name, &others, &seen.certificates).await?;
+        Ok(())
+    }
+
+    /// A removal moves the apiserver's certificate last, so one that was interrupted still finds it.
+    async fn has_master_files(&self) -> Result<bool, RemoteError> {
+        let Layout { etcd, kube } = self.layout();
+        let name = &self.node.name;
+        let has = async |dir: &Path, word: &str| {
+            let names = or_default(self.remote.on(name).names(dir).await)?;
+            Ok::<_, RemoteError>(names.iter().any(|name| name.contains(word)))
+        };
+        Ok(has(&etcd.data, "member").await?
+            || has_apiserver(self.remote, name, &kube.manifests).await?
+            || has(&kube.pki, "apiserver").await?)
+    }
+
+    /// Whether a worker has a proxy for the API: kubelet connects to its own host, or nginx's file is there.
+    async fn has_proxy(&self, api: Option<&ApiOfNode>) -> Result<Option<bool>, RemoteError> {
+        let Some(api) = api else { return Ok(None) };
+        let conf = self.layout().kube.nginx_conf.clone();
+        let files = or_default(self.remote.on(&self.node.name).stat_any_mode(vec![conf]).await)?;
+        Ok(Some(api.is_on(self.node.address) || files.iter().any(|file| file.kind != FileKind::Absent)))
+    }
+
+    /// Node name of the kubelet after its next start; `None` if there is no kubelet or its files cannot be read.
+    async fn kubelet(&self, facts: &Facts) -> Result<Option<String>, RemoteError> {
+        match kubelet::named(self.remote, &self.node.name, &self.layout().kube.kubelet_unit_file).await {
+            Ok(Named::Flag(name)) => Ok(Some(name)),
+            // kubelet converts it to lowercase.
+            Ok(Named::Hostname) => Ok(Some(facts.hostname.to_lowercase())),
+            Ok(Named::NoUnit) | Err(RemoteError::Failed { .. }) => Ok(None),
+            Err(e) => Err(e),
+        }
+    }
+
+    async fn facts(&self, asked: Option<Asked>) -> Result<Facts, RemoteError> {
+        let host = &self.node.name;
+        let op = facts_op(self.cluster, self.node);
+        let asked_at = SystemTime::now();
+        let out = self.remote.ok(host, &op).await?;
+        let (asked_at, answered_at) = asked.unwrap_or_else(|| (asked_at, SystemTime::now()));
+        facts::parse(&out.text(), asked_at, answered_at).map_err(|why| RemoteError::Unexpected {
+            host: host.clone(),
+            what: op.summary(),
+            why,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;

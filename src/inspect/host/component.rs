@@ -1,0 +1,219 @@
+//! A program of etcd or Kubernetes on one host: how it is started, and with which flags. No layout is assumed.
+
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
+
+use super::{Runs, StaticPod, manifests::on_host, units::UnitFiles};
+use crate::{
+    formats::{
+        etcd_conf,
+        flags::{self, Flags, Url},
+    },
+    remote::{
+        Facts,
+        script::processes::{Process, Program},
+    },
+};
+
+/// The file to edit for other flags.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum FlagSource {
+    Manifest(PathBuf),
+    EnvFile(PathBuf),
+    UnitFile(PathBuf),
+}
+
+impl FlagSource {
+    pub fn path(&self) -> &Path {
+        let (Self::Manifest(path) | Self::EnvFile(path) | Self::UnitFile(path)) = self;
+        path
+    }
+}
+
+/// The process of a component.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Running {
+    pub pid: u32,
+    /// Start time in clock ticks since the host's boot.
+    pub start: u64,
+    /// TCP ports that it listens on.
+    pub ports: Vec<u16>,
+}
+
+/// What the unit of a component says besides flags.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnitSettings {
+    pub file: PathBuf,
+    pub user: Option<String>,
+    /// The program that systemd starts. It can be a script, or the client of a container runtime.
+    pub executable: Option<PathBuf>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Component {
+    pub program: Program,
+    pub runs: Runs,
+    /// Those of its process, or else those of its next start. For etcd, variables count too. If etcd has a `config-file`,
+    /// this is the only one, because etcd ignores all others.
+    pub flags: Flags,
+    /// `None` if it is unknown. [`read_running`](super::read_running) reads no units.
+    pub source: Option<FlagSource>,
+    /// `None` unless it is a unit whose files were read.
+    pub unit: Option<UnitSettings>,
+    /// `None` if it is installed, but stopped.
+    pub process: Option<Running>,
+    /// Paths on the host, by their paths in the static pod.
+    mounts: BTreeMap<PathBuf, PathBuf>,
+}
+
+impl From<Process> for Component {
+    fn from(process: Process) -> Self {
+        let Process { program, pid, start, cgroup, ports, args, env } = process;
+        let flags = flags_of(program, &args, env);
+        Self { process: Some(Running { pid, start, ports }), ..Self::new(program, Runs::of(&cgroup), flags) }
+    }
+}
+
+fn flags_of(program: Program, args: &[String], variables: BTreeMap<String, String>) -> Flags {
+    let mut flags = flags::flags(args);
+    if program != Program::Etcd {
+        return flags;
+    }
+    for (variable, value) in variables {
+        // A unit can pass `ETCD_OPTS="--name …"` as arguments. etcd ignores empty variables.
+        if !value.is_empty()
+            && !value.starts_with('-')
+            && let Some(flag) = etcd_conf::flag_of(&variable)
+        {
+            flags.entry(flag).or_insert(value);
+        }
+    }
+    if flags.contains_key("config-file") {
+        flags.retain(|flag, _| flag == "config-file");
+    }
+    flags
+}
+
+/// Whether flags name a certificate, a kubeconfig or a configuration file. Those in the unit of a package do not, until
+/// someone sets it up.
+fn is_set_up(flags: &Flags) -> bool {
+    flags.iter().any(|(flag, value)| (flag.ends_with("file") || flag.ends_with("config")) && value.starts_with('/'))
+}
+
+impl Component {
+    fn new(program: Program, runs: Runs, flags: Flags) -> Self {
+        Self { program, runs, flags, source: None, unit: None, process: None, mounts: BTreeMap::new() }
+    }
+
+    pub(super) fn stopped_pod(program: Program, manifest: PathBuf, pod: &StaticPod) -> Self {
+        let mut component = Self::new(program, Runs::StaticPod(manifest.clone()), pod.flags.clone());
+        component.set_manifest(manifest, pod);
+        component
+    }
+
+    /// `None` if the unit was never set up.
+    pub(super) fn stopped_unit(program: Program, name: &str, files: &UnitFiles) -> Option<Self> {
+        let variables = files.variables();
+        let flags = flags_of(program, &files.command(&variables), variables);
+        let mut component = Self::new(program, Runs::Unit(name.to_owned()), flags);
+        component.set_unit(files);
+        is_set_up(&component.flags).then_some(component)
+    }
+
+    pub(super) fn set_manifest(&mut self, manifest: PathBuf, pod: &StaticPod) {
+        self.runs = Runs::StaticPod(manifest.clone());
+        self.source = Some(FlagSource::Manifest(manifest));
+        self.mounts.clone_from(&pod.mounts);
+    }
+
+    pub(super) fn set_unit(&mut self, files: &UnitFiles) {
+        let own = files.own_variables();
+        let has_own_flags = is_set_up(&flags_of(self.program, &files.command(&own), own));
+        let count = |text: &Option<String>| text.as_deref().map_or(0, |text| etcd_conf::flags(text).len());
+        // Of equal ones, the first.
+        let fullest = files.environment.iter().rev().max_by_key(|file| count(&file.text));
+        self.source = Some(match fullest {
+            // Also a file that is missing or empty now, if the unit has nothing without it.
+            Some(file) if count(&file.text) > 0 || !has_own_flags => FlagSource::EnvFile(file.path.clone()),
+            _ => FlagSource::UnitFile(files.path.clone()),
+        });
+        self.unit = Some(UnitSettings {
+            file: files.path.clone(),
+            user: files.user(),
+            executable: files.command(&files.variables()).first().map(PathBuf::from),
+        });
+    }
+
+    pub fn is_running(&self) -> bool {
+        self.process.is_some()
+    }
+
+    pub fn is_listening(&self) -> bool {
+        self.process.as_ref().is_some_and(|process| !process.ports.is_empty())
+    }
+
+    pub fn listens_on(&self, port: u16) -> bool {
+        self.process.as_ref().is_some_and(|process| process.ports.contains(&port))
+    }
+
+    /// Whether it belongs to the host. Applications have their own etcd in a pod, and any user can start a process.
+    pub fn is_own(&self) -> bool {
+        !matches!(self.runs, Runs::Pod(_) | Runs::Other(_))
+    }
+
+    /// Whether it is known how it is started, and so where its files are.
+    pub fn is_managed(&self) -> bool {
+        matches!(self.runs, Runs::Unit(_) | Runs::StaticPod(_))
+    }
+
+    /// Value of a flag, given without dashes.
+    pub fn flag(&self, name: &str) -> Option<&str> {
+        self.flags.get(name).map(String::as_str)
+    }
+
+    /// Path on the host of the file or directory that a flag names. `None` also unless it [is managed](Self::is_managed).
+    pub fn file(&self, flag: &str) -> Option<PathBuf> {
+        if !self.is_managed() {
+            return None;
+        }
+        on_host(self.flag(flag)?, &self.mounts)
+    }
+
+    /// URLs with an IP address in the value of a flag.
+    pub fn urls(&self, flag: &str) -> Vec<Url> {
+        self.flag(flag).map(flags::urls).unwrap_or_default()
+    }
+
+    /// Whether one of its flags names this file.
+    pub fn names(&self, path: &Path) -> bool {
+        self.flags.values().any(|value| on_host(value, &self.mounts).is_some_and(|file| file == path))
+    }
+
+    /// Whether a file is mounted without its directory. Then the container still has the old one after it is replaced.
+    pub fn mounts_alone(&self, path: &Path) -> bool {
+        self.mounts.values().any(|mounted| mounted == path)
+    }
+
+    /// Start time of its process in seconds since the epoch. Linux has 100 ticks in a second on all platforms of Kubernetes.
+    pub fn started(&self, host: &Facts) -> Option<i64> {
+        Some(host.boot.saturating_add_unsigned(self.process.as_ref()?.start / 100))
+    }
+
+    /// Days left for the certificate that an apiserver creates in memory at its start. In many versions, it lasts a year.
+    pub fn loopback_days(&self, host: &Facts, now: i64) -> Option<i64> {
+        let days = now.saturating_sub(self.started(host)?) / 86_400;
+        (self.program == Program::Apiserver && host.boot > 0).then_some(364 - days)
+    }
+
+    /// Whether its process can be in a static pod.
+    pub(super) fn can_be_static(&self) -> bool {
+        match &self.runs {
+            Runs::Pod(uid) => !uid.contains('-'),
+            // Some kubelets create no cgroups for pods (`--cgroups-per-qos=false`).
+            Runs::Container(_) => true,
+            Runs::Unit(_) | Runs::StaticPod(_) | Runs::Other(_) => false,
+        }
+    }
+}

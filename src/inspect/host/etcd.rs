@@ -1,0 +1,97 @@
+//! Reads the unit, configuration and certificates of etcd on one host.
+
+use std::collections::BTreeMap;
+
+use futures::future::try_join_all;
+
+use super::{
+    CertOnDisk, StaticPod,
+    answer::{Key, ask, key_of, on_disk, or_default},
+};
+use crate::{
+    cluster::{EtcdLayout, EtcdPair, HostName},
+    remote::{Facts, FileState, Look, Reader, RemoteError, UnitState},
+};
+
+/// Files and unit of etcd on one host.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct EtcdOnHost {
+    /// Paths at which all this was read.
+    pub layout: EtcdLayout,
+    /// Version of the binary on disk, such as `3.4.23`; `None` if there is none.
+    pub version: Option<String>,
+    pub unit: UnitState,
+    /// Text of the configuration file, exactly as on the host: remove control characters before you show it.
+    pub config: Option<String>,
+    /// Text of the unit file, exactly as on the host: remove control characters before you show it.
+    pub unit_text: Option<String>,
+    /// Number of entries in the data directory; `None` if it does not exist.
+    pub data_entries: Option<usize>,
+    pub ca: Option<CertOnDisk>,
+    /// `None` if there is no CA key, `Some(false)` if it does not match the CA certificate or cannot be read.
+    pub ca_key: Option<bool>,
+    /// Server, peer and client certificates that exist.
+    pub certs: BTreeMap<EtcdPair, CertOnDisk>,
+    /// All files below the configuration directory and the certificate directory.
+    pub files: Vec<FileState>,
+}
+
+impl EtcdOnHost {
+    pub(super) async fn read(
+        remote: &Reader,
+        host: &HostName,
+        layout: &EtcdLayout,
+        facts: &Facts,
+    ) -> Result<Self, RemoteError> {
+        let on = remote.on(host);
+        let (version, unit, config, unit_text, files) = tokio::join!(
+            on.etcd_version(&layout.bin),
+            on.unit(&layout.unit),
+            on.lossy_text(&layout.config),
+            on.lossy_text(&layout.unit_file),
+            read_files(remote, host, layout),
+        );
+        let config = or_default(config)?;
+        let pod = layout.manifest().and_then(|_| StaticPod::parse(config.as_deref()?).ok());
+        let mut etcd = Self {
+            layout: layout.clone(),
+            version: or_default(version)?.map(|version| version.to_string()).or(pod.map(|pod| pod.version)),
+            unit: or_default(unit)?,
+            config,
+            unit_text: or_default(unit_text)?,
+            data_entries: facts.entries.get(&layout.data).copied(),
+            files: files?,
+            ..Self::default()
+        };
+        etcd.read_certificates(remote, host).await?;
+        Ok(etcd)
+    }
+
+    async fn read_certificates(&mut self, remote: &Reader, host: &HostName) -> Result<(), RemoteError> {
+        let layout = &self.layout;
+        let read = async |cert, key| {
+            let cert = Look::ReadFile { path: cert };
+            tokio::try_join!(ask(remote, host, &cert), key_of(remote, host, key))
+        };
+        let pairs = try_join_all(EtcdPair::ALL.map(|pair| read(layout.cert(pair), layout.key(pair))));
+        let ((ca, ca_key), pairs) = tokio::try_join!(read(layout.ca(), layout.ca_key()), pairs)?;
+        for (pair, (cert, key)) in EtcdPair::ALL.into_iter().zip(pairs) {
+            self.certs.extend(on_disk(layout.cert(pair), &cert, &key, ca.bytes()).map(|cert| (pair, cert)));
+        }
+        self.ca = on_disk(layout.ca(), &ca, &ca_key, ca.bytes());
+        self.ca_key = match ca_key {
+            Key::Absent => None,
+            Key::Unreadable | Key::Of(_) => Some(self.ca.as_ref().is_some_and(|ca| ca.key_matches == Some(true))),
+        };
+        Ok(())
+    }
+}
+
+/// All files below the configuration directory, and below the certificate directory if that is elsewhere.
+async fn read_files(remote: &Reader, host: &HostName, layout: &EtcdLayout) -> Result<Vec<FileState>, RemoteError> {
+    let mut files = or_default(remote.on(host).tree(&layout.dir).await)?;
+    if !layout.pki.starts_with(&layout.dir) {
+        files.extend(or_default(remote.on(host).tree(&layout.pki).await)?);
+    }
+    Ok(files)
+}

@@ -1,0 +1,75 @@
+//! Kubernetes on a master: its static pods, the files that all masters share, and the apiserver's certificate.
+
+use std::{collections::BTreeMap, path::Path};
+
+use super::{
+    CertOnDisk, Manifests, Shared, SharedFlag,
+    answer::{Answer, ask, key_of, on_disk},
+};
+use crate::{
+    cluster::{Cluster, HostName, KubeLayout, Node},
+    remote::{Look, Reader, RemoteError, SecretBytes, script::processes::Program},
+};
+
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct KubeOnHost {
+    pub manifests: Manifests,
+    /// Fingerprints of the files that must be the same on all masters, or the reason why a file has none.
+    pub shared: BTreeMap<Shared, Result<String, String>>,
+    /// Serving certificate of the apiserver.
+    pub apiserver: Option<CertOnDisk>,
+}
+
+/// Reads Kubernetes on a master; `None` if there is none yet.
+///
+/// # Errors
+/// Only if the connection to the host is lost. Unreadable files are part of the result.
+pub async fn inspect_kube(cluster: &Cluster, node: &Node, remote: &Reader) -> Result<Option<KubeOnHost>, RemoteError> {
+    let host = &node.name;
+    let layout = &cluster.layout(host).kube;
+    let manifests = Manifests::read(remote, host, &layout.manifests).await?;
+    if manifests.files.is_empty() {
+        return Ok(None);
+    }
+    // Of two flags for the same purpose, the later one counts.
+    let named =
+        SharedFlag::ALL.iter().filter_map(|flag| Some((flag.kind, manifests.pod(flag.program)?.file(flag.flag)?)));
+    let paths: BTreeMap<_, _> = named.collect();
+    remote.prepare(host, paths.values().map(|path| Look::ReadSecret { path: path.clone() }).collect()).await;
+    let mut shared = BTreeMap::new();
+    for (kind, path) in paths {
+        shared.insert(kind, read_fingerprint(remote, host, &path, kind).await?);
+    }
+    let apiserver = serving_pair(remote, host, layout, &manifests).await?;
+    Ok(Some(KubeOnHost { manifests, shared, apiserver }))
+}
+
+/// The apiserver's certificate, compared with its key and the cluster CA.
+async fn serving_pair(
+    remote: &Reader,
+    host: &HostName,
+    layout: &KubeLayout,
+    manifests: &Manifests,
+) -> Result<Option<CertOnDisk>, RemoteError> {
+    let file = |flag: &str| manifests.pod(Program::Apiserver)?.file(flag);
+    let (Some(cert), Some(key)) = (file("tls-cert-file"), file("tls-private-key-file")) else { return Ok(None) };
+    let ca = file("client-ca-file").unwrap_or_else(|| layout.ca());
+    let read = async |path| ask(remote, host, &Look::ReadFile { path }).await;
+    let (pem, key, ca) = tokio::try_join!(read(cert.clone()), key_of(remote, host, key), read(ca))?;
+    Ok(on_disk(cert, &pem, &key, ca.bytes()))
+}
+
+/// Follows links.
+async fn read_fingerprint(
+    remote: &Reader,
+    host: &HostName,
+    path: &Path,
+    kind: Shared,
+) -> Result<Result<String, String>, RemoteError> {
+    let print = match ask(remote, host, &Look::ReadSecret { path: path.to_owned() }).await? {
+        Answer::There(bytes) => kind.fingerprint(SecretBytes::from(bytes).expose()),
+        Answer::Absent => return Ok(Err(trs!("missing").into())),
+        Answer::Refused(_) => None,
+    };
+    Ok(print.ok_or_else(|| trs!("unreadable").into()))
+}

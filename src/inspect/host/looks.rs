@@ -1,0 +1,90 @@
+//! The first questions to a host. They go out in one command.
+
+use std::path::PathBuf;
+
+use super::{certificates, components};
+use crate::{
+    cluster::{Cluster, EtcdPair, Layout, Node, Role},
+    remote::{Look, script::processes::Program},
+};
+
+pub(super) const CALICO_NAME: &str = "/var/lib/calico/nodename";
+/// Where kubelet's files are most often. Its flags tell where they really are.
+const KUBELET_CONFIG: &str = "/var/lib/kubelet/config.yaml";
+const KUBELET_CLIENT: &str = "/var/lib/kubelet/pki/kubelet-client-current.pem";
+
+/// The question for the facts of a host.
+pub(in crate::inspect) fn facts_op(cluster: &Cluster, node: &Node) -> Look {
+    let etcd = &cluster.layout(node).etcd;
+    let mut programs = needed_programs(cluster, node);
+    let space = match node.role {
+        Role::Worker => return Look::Facts { ports: Vec::new(), space: Vec::new(), programs },
+        Role::Existing | Role::Removed | Role::Etcd => vec![cluster.backup_dir.clone(), etcd.data.clone()],
+        Role::New => vec![etcd.data.clone(), etcd.bin.clone()],
+    };
+    // These are optional.
+    programs.push("journalctl".into());
+    let mut ports = vec![cluster.ports.etcd_client, cluster.ports.etcd_peer];
+    if node.role == Role::Existing {
+        programs.push(etcd.bin.join("etcdutl").display().to_string());
+        ports.push(cluster.ports.api);
+    }
+    Look::Facts { ports, space, programs }
+}
+
+/// Everything that the check most likely reads besides facts: a wrong guess costs little.
+pub(in crate::inspect) fn usual_looks(cluster: &Cluster, node: &Node) -> Vec<Look> {
+    let layout = cluster.layout(node);
+    let Layout { etcd, kube } = layout;
+    let file = |path: PathBuf| Look::ReadFile { path };
+    let secret = |path: PathBuf| Look::ReadSecret { path };
+    let kubeconfigs = ["kubelet.conf", "bootstrap-kubelet.conf"].map(|name| kube.dir.join(name));
+    let mut looks = vec![
+        Look::Components { programs: Program::ALL.into() },
+        Look::Stat { paths: certificates::ca_keys(layout, &[]) },
+        file(KUBELET_CONFIG.into()),
+        secret(KUBELET_CLIENT.into()),
+    ];
+    looks.extend(kubeconfigs.map(secret));
+    looks.extend(certificates::dirs(cluster, node).into_iter().map(|dir| Look::ListDir { dir }));
+    if node.role == Role::Worker {
+        looks.push(Look::Stat { paths: vec![kube.nginx_conf.clone()] });
+        return looks;
+    }
+    looks.extend(components::first_looks(layout));
+    let given = cluster.layouts.keys().paths();
+    if !given.is_empty() {
+        looks.push(Look::Stat { paths: given });
+    }
+    looks.extend([&cluster.backup_dir, &etcd.data].map(|dir| Look::ListDir { dir: dir.clone() }));
+    looks.extend([etcd.unit.clone(), kube.kubelet_unit()].map(|unit| Look::UnitState { unit }));
+    looks.extend([file(etcd.config.clone()), file(etcd.ca())]);
+    looks.extend(EtcdPair::ALL.into_iter().flat_map(|pair| [file(etcd.cert(pair)), secret(etcd.key(pair))]));
+    looks.extend([
+        Look::EtcdVersion { bin: etcd.bin.clone() },
+        Look::ListTree { dir: etcd.dir.clone() },
+        secret(etcd.ca_key()),
+        file(CALICO_NAME.into()),
+    ]);
+    looks
+}
+
+/// Programs that the steps for backups and etcd need on a host (see [`crate::remote::script::shell`]), by name or absolute path.
+pub(in crate::inspect) fn needed_programs(cluster: &Cluster, node: &Node) -> Vec<String> {
+    let role = node.role;
+    let etcd = &cluster.layout(node).etcd;
+    let names = match role {
+        Role::Worker => "",
+        Role::Existing | Role::Removed | Role::Etcd => "systemctl sha256sum stat find sed tar",
+        Role::New => "systemctl sha256sum stat find sed getent groupadd useradd runuser",
+    };
+    let mut names: Vec<String> = names.split_whitespace().map(str::to_owned).collect();
+    // In a static pod, etcd's programs are in its container.
+    if role == Role::Existing && !etcd.is_pod() && cluster.etcd_hosts.is_empty() {
+        names.extend(["etcd", "etcdctl"].map(|p| etcd.bin.join(p).display().to_string()));
+    }
+    if role == Role::New && cluster.set_hostname {
+        names.push("hostnamectl".into());
+    }
+    names
+}

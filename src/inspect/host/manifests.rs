@@ -1,0 +1,230 @@
+//! The static pods of a host, and the one rule that finds the manifest of a program among them.
+
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
+
+use serde_json::Value;
+
+use super::{
+    POD_PROGRAMS,
+    answer::{Answer, ask},
+};
+use crate::{
+    cluster::HostName,
+    formats::{
+        flags::{Flags, flags},
+        yaml,
+    },
+    remote::{Io, Look, Reader, RemoteError, clean, script::processes::Program},
+};
+
+/// Maximum number of files that are read from the manifests directory.
+const MOST: usize = 32;
+
+/// The manifests directory of a host.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Manifests {
+    pub dir: PathBuf,
+    /// Static pods by file name, or the reason why a file is not a pod.
+    pub files: BTreeMap<String, Result<StaticPod, String>>,
+}
+
+impl Manifests {
+    /// Reads the files that kubelet uses; none if the directory does not exist.
+    pub async fn read(remote: &Reader, host: &HostName, dir: &Path) -> Result<Self, RemoteError> {
+        let mut manifests = Self { dir: dir.to_owned(), files: BTreeMap::new() };
+        let list = Look::ListDir { dir: dir.to_owned() };
+        let Answer::There(names) = ask(remote, host, &list).await? else { return Ok(manifests) };
+        let names = String::from_utf8_lossy(&names).into_owned();
+        // kubelet ignores only files whose names begin with a dot.
+        let names: Vec<_> = names.lines().filter(|n| !n.is_empty() && !n.starts_with('.')).take(MOST).collect();
+        let read = |name: &str| Look::ReadFile { path: dir.join(name) };
+        remote.prepare(host, names.iter().map(|name| read(name)).collect()).await;
+        for name in names {
+            let pod = match ask(remote, host, &read(name)).await? {
+                Answer::There(text) => StaticPod::parse(&String::from_utf8_lossy(&text)),
+                Answer::Absent => continue,
+                Answer::Refused(why) => Err(clean::line(&why)),
+            };
+            manifests.files.insert(clean::line(name), pod);
+        }
+        Ok(manifests)
+    }
+
+    /// Names and pods of all files that define a program's pod.
+    pub fn defining(&self, program: Program) -> impl Iterator<Item = (&String, &StaticPod)> {
+        let pods = self.files.iter().filter_map(|(name, pod)| Some((name, pod.as_ref().ok()?)));
+        pods.filter(move |(_, pod)| pod.is(program))
+    }
+
+    /// Path and pod of a program's manifest. Of several files, kubelet uses the last one.
+    pub fn of(&self, program: Program) -> Option<(PathBuf, &StaticPod)> {
+        self.started(program, &Flags::new())
+    }
+
+    /// Like [`Self::of`], for a process with these flags: the file with most of them has started it.
+    pub fn started(&self, program: Program, flags: &Flags) -> Option<(PathBuf, &StaticPod)> {
+        let in_common =
+            |pod: &StaticPod| pod.flags.iter().filter(|(flag, value)| flags.get(*flag) == Some(value)).count();
+        let (name, pod) = self.defining(program).max_by_key(|(_, pod)| in_common(pod))?;
+        Some((self.dir.join(name), pod))
+    }
+
+    pub fn pod(&self, program: Program) -> Option<&StaticPod> {
+        self.of(program).map(|(_, pod)| pod)
+    }
+}
+
+/// Whether a directory has the manifest of an apiserver, or what can be one: a file that is broken, or hidden by an
+/// interrupted restart, only has its name to tell.
+pub(in crate::inspect) async fn has_apiserver(
+    remote: &Reader,
+    host: &HostName,
+    dir: &Path,
+) -> Result<bool, RemoteError> {
+    let names = remote.run(host, &Look::ListDir { dir: dir.to_owned() }, Io::default()).await?;
+    Ok(names.text().contains("apiserver") || Manifests::read(remote, host, dir).await?.of(Program::Apiserver).is_some())
+}
+
+/// A static pod, read from its manifest and without control characters.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct StaticPod {
+    /// `kube-apiserver`, …; for other pods the name of the container.
+    pub component: String,
+    /// With its registry and tag.
+    pub image: String,
+    /// Tag of the image, or the whole image name if it has no tag.
+    pub version: String,
+    pub flags: Flags,
+    /// Paths on the host, by their paths in the container.
+    pub mounts: BTreeMap<PathBuf, PathBuf>,
+}
+
+/// Whether a word is the name of a program, or its path. hyperkube's subcommands have no `kube-` prefix.
+fn is_name_of(program: Program, word: &str) -> bool {
+    let name = word.rsplit('/').next().unwrap_or(word);
+    name == program.name() || program.name().strip_prefix("kube-") == Some(name)
+}
+
+/// Program that a command starts. If that is a script, the name of the pod tells.
+fn program(words: &[String], pod: &str) -> Option<Program> {
+    let command = words.iter().take_while(|word| !word.starts_with("--"));
+    let started = POD_PROGRAMS.into_iter().find(|program| command.clone().any(|word| is_name_of(*program, word)));
+    started.or_else(|| POD_PROGRAMS.into_iter().find(|program| is_name_of(*program, pod)))
+}
+
+fn list(value: &Value) -> Vec<&Value> {
+    value.as_array().into_iter().flatten().collect()
+}
+
+/// Command and arguments. A command line for a shell is split into words.
+fn words(container: &Value) -> Vec<String> {
+    let items = ["command", "args"].into_iter().flat_map(|key| list(&container[key])).filter_map(Value::as_str);
+    let words = |item: String| match shell_words::split(&item) {
+        Ok(words) if item.contains(" --") => words,
+        _ => vec![item],
+    };
+    items.map(clean::text).flat_map(words).collect()
+}
+
+fn mounts(manifest: &Value, container: &Value) -> BTreeMap<PathBuf, PathBuf> {
+    let volumes = list(&manifest["spec"]["volumes"]);
+    let host = |name: &Value| {
+        let volume = volumes.iter().find(|v| &v["name"] == name)?;
+        volume["hostPath"]["path"].as_str().map(PathBuf::from)
+    };
+    let mounts = list(&container["volumeMounts"]);
+    mounts.into_iter().filter_map(|m| Some((m["mountPath"].as_str()?.into(), host(&m["name"])?))).collect()
+}
+
+impl StaticPod {
+    /// Parses a manifest. Uses its first container with flags, or else the first one. The error says why it is not a
+    /// pod.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let manifest: Value = yaml::parse(text).map_err(|e| e.to_string())?;
+        let containers = list(&manifest["spec"]["containers"]);
+        let has_flags = |c: &&&Value| words(c).iter().any(|w| w.starts_with("--"));
+        let container = containers.iter().find(has_flags).or(containers.first());
+        let container = container.ok_or_else(|| trs!("no container in it").to_owned())?;
+        let words = words(container);
+        let image = clean::line(container["image"].as_str().unwrap_or_default());
+        // A colon before the last slash belongs to the registry's port.
+        let tag = image.rsplit('/').next().and_then(|name| name.split_once(':')).map(|(_, tag)| tag.to_owned());
+        let program = program(&words, manifest["metadata"]["name"].as_str().unwrap_or_default());
+        let name = program.map(Program::name).or(container["name"].as_str()).unwrap_or_default();
+        Ok(Self {
+            component: clean::line(name),
+            version: tag.unwrap_or_else(|| image.clone()),
+            image,
+            flags: flags(&words),
+            mounts: mounts(&manifest, container),
+        })
+    }
+
+    pub fn is(&self, program: Program) -> bool {
+        self.component == program.name()
+    }
+
+    /// Path on the host of the file that a flag names, according to the pod's mounts.
+    pub fn file(&self, flag: &str) -> Option<PathBuf> {
+        on_host(self.flags.get(flag)?, &self.mounts)
+    }
+}
+
+/// Path on the host of a file that a flag names, according to the mounts of the container. `None` if the value is not
+/// an absolute path. Of a list of files, the last one counts.
+pub(super) fn on_host(value: &str, mounts: &BTreeMap<PathBuf, PathBuf>) -> Option<PathBuf> {
+    let path = Path::new(value.rsplit(',').next()?);
+    if !path.is_absolute() {
+        return None;
+    }
+    // The longest mount path wins. They are sorted, so a directory comes before its subdirectories.
+    let inside = mounts.iter().rev().find_map(|(seen, host)| Some((host, path.strip_prefix(seen).ok()?)));
+    Some(match inside {
+        Some((host, below)) if below.as_os_str().is_empty() => host.clone(),
+        Some((host, below)) => host.join(below),
+        None => path.to_owned(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const YAML: &str = "apiVersion: v1\nkind: Pod\nmetadata: {name: kube-apiserver}\nspec:\n  containers:\n  - name: apiserver\n    image: registry:5000/kube-apiserver:v1.20.2\n    command:\n    - kube-apiserver\n    - --client-ca-file=/srv/pki/ca.pem\n    - --secure-port\n    - \"6443\"\n    - --profiling\n    volumeMounts:\n    - {name: k, mountPath: /srv}\n    - {name: p, mountPath: /srv/pki}\n  volumes:\n  - {name: k, hostPath: {path: /etc/kubernetes}}\n  - {name: p, hostPath: {path: /opt/pki}}\n";
+
+    #[test]
+    fn a_manifest_is_read_as_kubelet_would_and_its_files_are_found_on_the_host() {
+        let pod = StaticPod::parse(YAML).unwrap();
+        assert_eq!((pod.component.as_str(), pod.version.as_str()), ("kube-apiserver", "v1.20.2"));
+        assert_eq!(pod.flags["secure-port"], "6443");
+        assert_eq!(pod.flags["profiling"], "true");
+        assert_eq!(pod.file("client-ca-file"), Some("/opt/pki/ca.pem".into()));
+        assert_eq!(pod.file("profiling"), None);
+        let json = serde_json::to_string(&serde_yaml::from_str::<Value>(YAML).unwrap()).unwrap();
+        assert_eq!(StaticPod::parse(&json).unwrap(), pod);
+    }
+
+    #[test]
+    fn a_command_line_for_a_shell_and_hyperkubes_words_are_understood() {
+        let pod = |command: &str| {
+            StaticPod::parse(&format!("spec: {{containers: [{{name: x, image: hyperkube, command: {command}}}]}}"))
+                .unwrap()
+        };
+        let shell = pod(r#"["/bin/sh", "-c", "/usr/local/bin/kube-scheduler --leader-elect=true --v 2"]"#);
+        assert_eq!(shell.component, "kube-scheduler");
+        assert_eq!(shell.flags["v"], "2");
+        assert_eq!(pod(r#"["/hyperkube", "controller-manager", "--v=2"]"#).component, "kube-controller-manager");
+        assert_eq!(pod(r#"["nginx"]"#).component, "x");
+        assert_eq!(pod(r#"["nginx"]"#).version, "hyperkube");
+    }
+
+    #[test]
+    fn what_is_no_manifest_is_said_so() {
+        assert!(StaticPod::parse("{").is_err());
+        assert!(StaticPod::parse("kind: Pod").is_err());
+        assert_eq!(StaticPod::parse("\u{1b}[2J: x").unwrap_err(), "line 1 cannot be parsed");
+    }
+}

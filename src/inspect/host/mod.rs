@@ -1,0 +1,35 @@
+//! One host. How a [`Component`] is started gives its flags, and the flags give the host's layout ([`HostModel`]). With
+//! those paths, [`inspect_host`] reads the rest.
+
+mod answer;
+mod certificates;
+mod collect;
+mod component;
+mod components;
+mod etcd;
+mod kube;
+pub mod kubelet;
+mod layout;
+mod looks;
+mod manifests;
+mod runs;
+mod seen;
+mod shared;
+mod units;
+
+pub use certificates::{certificates_of, is_rotated};
+pub use collect::inspect_host;
+pub use component::{Component, FlagSource, Running, UnitSettings};
+pub use components::{Components, POD_PROGRAMS, read_running};
+pub use etcd::EtcdOnHost;
+pub use kube::{KubeOnHost, inspect_kube};
+pub use layout::HostModel;
+#[cfg(test)]
+pub(super) use looks::facts_op;
+pub(super) use looks::{needed_programs, usual_looks};
+pub(super) use manifests::has_apiserver;
+pub use manifests::{Manifests, StaticPod};
+pub use runs::Runs;
+pub use seen::{CertOnDisk, HostObserved, HostSeen};
+pub use shared::{Shared, SharedFlag};
+pub use units::drop_ins;
