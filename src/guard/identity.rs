@@ -41,7 +41,7 @@ fn ca_files(cluster: &Cluster, host: &HostName) -> [PathBuf; 3] {
 /// The keys in each file. A missing file has none.
 async fn read_keys(remote: &Reader, host: &HostName, files: &[PathBuf; 3]) -> Result<Vec<Keys>, RemoteError> {
     let remote = remote.cached();
-    remote.on(host).prepare_files(files.clone()).await;
+    remote.on(host).prepare_files(files.to_vec()).await;
     let mut all = Vec::new();
     for path in files {
         let pem = remote.on(host).bytes(path).await?.unwrap_or_default();

@@ -18,14 +18,11 @@ use crate::{
     formats::kubeconfig::{Kubeconfig, Pem, decode},
     pki::{CertInfo, pem_to_der},
     remote::{
-        Look, Reader, RemoteError, clean,
+        Reader, RemoteError,
         etcd::Member,
         kube::KubeLook,
         op::JoinPhase,
-        script::{
-            package::{Programs, parse_programs},
-            processes::Program,
-        },
+        script::{package::Programs, processes::Program},
     },
 };
 
@@ -111,8 +108,7 @@ impl JoinReader<'_> {
         kubeconfigs.extend(kubelet.and_then(|kubelet| kubelet.file("kubeconfig")));
         let usual = USUAL_CAS.into_iter().map(PathBuf::from).chain([kube.ca()]);
         let usual = usual.collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>();
-        let looks = usual.iter().chain(&kubeconfigs).map(|path| Look::ReadSecret { path: path.clone() });
-        self.remote.prepare(host, looks.collect()).await;
+        self.remote.on(host).prepare_secrets(usual.iter().chain(&kubeconfigs).cloned().collect()).await;
 
         let mut trusted = Vec::new();
         let mut is_node = false;
@@ -210,23 +206,15 @@ impl JoinReader<'_> {
 
     async fn kubeadm(&self, host: &HostName, settings: &Settings) -> Result<Kubeadm, RemoteError> {
         let source = self.existing[0].name.clone();
-        let find = Look::FindPrograms { programs: ["kubeadm", "kubelet"].map(str::to_owned).into() };
-        let ask = Look::KubeadmPhases { version: settings.version().to_owned() };
-        let (mine, theirs, answer) = tokio::try_join!(
-            self.remote.ok(host, &find),
-            self.remote.ok(&source, &find),
-            self.remote.find(host, &ask)
+        let names = ["kubeadm", "kubelet"];
+        let (programs, source_programs, kubeadm) = tokio::try_join!(
+            self.remote.on(host).programs(&names),
+            self.remote.on(&source).programs(&names),
+            self.remote.on(host).kubeadm(settings.version())
         )?;
-        let [programs, source_programs] = [mine, theirs].map(|out| parse_programs(&out.text()).unwrap_or_default());
-        let answer = answer.map(|out| out.text().into_owned()).unwrap_or_default();
-        let has = |phase: &JoinPhase| answer.lines().any(|line| line.strip_prefix("phase=") == Some(phase.words()));
-        Ok(Kubeadm {
-            programs,
-            source,
-            source_programs,
-            missing_phases: JoinPhase::ALL.into_iter().filter(|phase| !has(phase)).collect(),
-            etcd_tag: answer.lines().find_map(|line| line.strip_prefix("etcd=")).map(clean::line),
-        })
+        let kubeadm = kubeadm.unwrap_or_default();
+        let missing_phases = JoinPhase::ALL.into_iter().filter(|phase| !kubeadm.phases.contains(phase)).collect();
+        Ok(Kubeadm { programs, source, source_programs, missing_phases, etcd_tag: kubeadm.etcd_tag })
     }
 }
 

@@ -192,8 +192,8 @@ mod tests {
             assert_eq!((out.status, out.text()), (status, if status == 0 { "\n/a\n".into() } else { "".into() }));
         }
         assert_eq!(hosts.0.load(Ordering::Relaxed), 1);
-        cached.ok(&m2, &read("/c")).await.unwrap();
-        cached.ok(&m2, &read("/c")).await.unwrap();
+        cached.on(&m2).need_bytes("/c".as_ref()).await.unwrap();
+        cached.on(&m2).need_bytes("/c".as_ref()).await.unwrap();
         assert_eq!(hosts.0.load(Ordering::Relaxed), 2);
     }
 
@@ -203,12 +203,12 @@ mod tests {
         let all = Reader::new(hosts.clone());
         let cached = all.cached();
         for _ in 0..3 {
-            let dead = cached.ok(&HostName::new("m1"), &Look::Idle).await;
+            let dead = cached.on(&HostName::new("m1")).need_idle().await;
             assert!(matches!(dead, Err(RemoteError::Unreachable { .. })), "{dead:?}");
-            cached.ok(&HostName::new("m2"), &Look::Idle).await.unwrap();
+            cached.on(&HostName::new("m2")).need_idle().await.unwrap();
         }
         assert_eq!(hosts.0.load(Ordering::Relaxed), 4);
-        all.cached().ok(&HostName::new("m1"), &Look::Idle).await.unwrap_err();
+        all.cached().on(&HostName::new("m1")).need_idle().await.unwrap_err();
         assert_eq!(hosts.0.load(Ordering::Relaxed), 5, "the next check tries again");
     }
 }

@@ -9,18 +9,20 @@ use std::{
 use bytes::Bytes;
 
 use super::{
-    BoxStream, ContainerState, Facts, FileError, FileKind, FileState, Io, Look, Output, RemoteError, SecretBytes,
-    SharedRemote, Target, UnitState, clean,
+    Asked, BoxStream, ContainerState, Facts, FileError, FileKind, FileState, Io, Look, Output, RemoteError,
+    SecretBytes, SharedRemote, Target, UnitState, clean,
     etcd::{
         Version,
         wal::{StoredData, StoredMember},
     },
     script::{
         etcd_version, facts,
+        kubeadm::{self, KubeadmAbilities},
         package::{Programs, parse_programs},
         processes::{Process, Program, parse_processes},
         shell::NOT_THERE,
         stat,
+        stored_hosts::{self, StoredHosts},
         tree::{Listing, parse_listing},
         unit,
     },
@@ -54,16 +56,6 @@ impl Reader {
     /// Runs an operation whose output is streamed or only shown. A non-zero exit status is not an error.
     pub async fn run(&self, host: &HostName, look: &Look, io: Io) -> Result<Output> {
         self.remote.run(host, &look.clone().into(), io).await
-    }
-
-    /// Runs an operation; fails if the status is not 0.
-    pub async fn ok(&self, host: &HostName, look: &Look) -> Result<Output> {
-        self.on(host).ok(look).await
-    }
-
-    /// Like [`Self::ok`], but returns `None` if the file or object does not exist.
-    pub async fn find(&self, host: &HostName, look: &Look) -> Result<Option<Output>> {
-        self.on(host).find(look).await
     }
 
     /// Opens a byte stream to a port. The connection comes from the address of host `via`.
@@ -165,13 +157,13 @@ impl HostReader<'_> {
     }
 
     /// Fetches files with one command, if the reader is [cached](Reader::cached).
-    pub async fn prepare_files(self, paths: impl IntoIterator<Item = PathBuf>) {
+    pub async fn prepare_files(self, paths: Vec<PathBuf>) {
         let looks = paths.into_iter().map(|path| Look::ReadFile { path }).collect();
         self.reader.prepare(self.host, looks).await;
     }
 
     /// Like [`Self::prepare_files`], for [`Self::secret`].
-    pub async fn prepare_secrets(self, paths: impl IntoIterator<Item = PathBuf>) {
+    pub async fn prepare_secrets(self, paths: Vec<PathBuf>) {
         let looks = paths.into_iter().map(|path| Look::ReadSecret { path }).collect();
         self.reader.prepare(self.host, looks).await;
     }
@@ -248,10 +240,15 @@ impl HostReader<'_> {
 impl HostReader<'_> {
     /// Includes the listeners on `ports`, and the free space of the directories in `space`.
     pub async fn facts(self, ports: &[u16], space: Vec<PathBuf>) -> Result<Facts> {
-        let look = Look::Facts { ports: ports.to_vec(), space, programs: Vec::new() };
+        self.prepared_facts(&Look::Facts { ports: ports.to_vec(), space, programs: Vec::new() }, None).await
+    }
+
+    /// Answer to a [`Look::Facts`] that was part of a [`Reader::prepare`]. `asked` is the result of that.
+    pub async fn prepared_facts(self, look: &Look, asked: Option<Asked>) -> Result<Facts> {
         let asked_at = SystemTime::now();
-        let out = self.ok(&look).await?;
-        facts::parse(&out.text(), asked_at, SystemTime::now()).map_err(|why| self.unexpected(&look, why))
+        let out = self.ok(look).await?;
+        let (asked_at, answered_at) = asked.unwrap_or_else(|| (asked_at, SystemTime::now()));
+        facts::parse(&out.text(), asked_at, answered_at).map_err(|why| self.unexpected(look, why))
     }
 
     pub async fn hostname(self) -> Result<String> {
@@ -310,6 +307,18 @@ impl HostReader<'_> {
     pub async fn etcd_data(self, dir: &Path) -> Result<Option<StoredData>> {
         let out = self.find(&Look::StoredMember { data: dir.to_owned() }).await?;
         Ok(out.map(|out| StoredData { member: StoredMember::parse(&out.text()) }))
+    }
+
+    /// Searches etcd's data directory for members and nodes.
+    pub async fn stored_hosts(self, data: &Path) -> Result<StoredHosts> {
+        let out = self.ok(&Look::StoredHosts { database: data.join("member/snap/db") }).await?;
+        Ok(stored_hosts::parse(&out.stdout))
+    }
+
+    /// What kubeadm can do for this version of Kubernetes.
+    pub async fn kubeadm(self, version: &str) -> Result<Option<KubeadmAbilities>> {
+        let out = self.find(&Look::KubeadmPhases { version: version.to_owned() }).await?;
+        Ok(out.map(|out| kubeadm::parse(&out.text())))
     }
 
     /// State of a container, and its view of a file of the host.

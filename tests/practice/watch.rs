@@ -34,7 +34,7 @@ async fn port(from: &mut mpsc::UnboundedReceiver<PortSeen>, host: &str, port: Po
 }
 
 async fn read(desk: &TestCluster, host: &str, path: &Path) -> Vec<u8> {
-    desk.reader().ok(&HostName::new(host), &Look::ReadFile { path: path.to_owned() }).await.unwrap().stdout.to_vec()
+    desk.reader().on(&HostName::new(host)).need_bytes(path).await.unwrap().to_vec()
 }
 
 #[tokio::test(flavor = "multi_thread")]

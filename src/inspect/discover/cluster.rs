@@ -5,16 +5,16 @@ use std::{
     net::{IpAddr, SocketAddr},
 };
 
-use super::{
-    hosts::{self, Members, Names, common_domain},
-    stored::{self, Stored},
-};
+use super::hosts::{self, Members, Names, common_domain};
 use crate::{
     cluster::{Change, Cluster, HostName, Node, Ports, Role, SshSettings},
     inspect::{
         Code, Component, Finding, HostModel, NodeSeen, Severity, api_in, layouts::ports_of, nodes::get_as_kubectl,
     },
-    remote::{Facts, Reader, RemoteError, clean, script::processes::Program},
+    remote::{
+        Facts, Reader, RemoteError, clean,
+        script::{processes::Program, stored_hosts::StoredHosts},
+    },
 };
 
 /// A cluster as it was found.
@@ -115,13 +115,16 @@ impl Found {
         found.confirmed = found.masters.keys().copied().chain([own]).collect();
         match hosts::read_nodes(remote, host, model, SocketAddr::new(own, ports.api), &found.masters).await {
             Ok(nodes) => found.nodes = nodes,
-            Err(why) => found.use_stored(stored::read(remote, host, &model.layout.etcd.data).await, own, &why),
+            Err(why) => {
+                let stored = remote.on(host).stored_hosts(&model.layout.etcd.data).await;
+                found.use_stored(stored.unwrap_or_default(), own, &why);
+            }
         }
         found
     }
 
     /// Takes the hosts from etcd's files, because the API does not answer.
-    fn use_stored(&mut self, stored: Stored, own: IpAddr, why: &str) {
+    fn use_stored(&mut self, stored: StoredHosts, own: IpAddr, why: &str) {
         match &self.etcd_error {
             Some(_) if stored.members.contains_key(&own) => self.masters = stored.members,
             Some(why) => {
@@ -134,7 +137,8 @@ impl Found {
         } else {
             tr!("the API does not answer, so the hosts come from etcd's files, which can include removed ones")
         });
-        self.nodes = stored.nodes;
+        let node = |(address, name)| NodeSeen { name, address: Some(address), ..NodeSeen::default() };
+        self.nodes = stored.nodes.into_iter().map(node).collect();
     }
 
     /// etcd can run on hosts of its own. Then the nodes tell the masters, as they do without a member list.

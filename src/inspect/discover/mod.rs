@@ -3,6 +3,5 @@
 
 mod cluster;
 pub(super) mod hosts;
-mod stored;
 
 pub use cluster::{Discovered, NotDiscovered, discover, provisional};

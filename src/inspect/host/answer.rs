@@ -1,6 +1,6 @@
 //! Reads in which a failed command is an answer, because the check reports it and continues.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 
@@ -8,7 +8,7 @@ use super::CertOnDisk;
 use crate::{
     cluster::HostName,
     pki::{self, CertInfo, PrivateKey},
-    remote::{Io, Look, Reader, RemoteError, SecretBytes, clean, script::shell::NOT_THERE},
+    remote::{Reader, RemoteError},
 };
 
 /// Result of reading something that may not exist.
@@ -24,14 +24,15 @@ impl Answer {
     }
 }
 
-/// Runs an operation. Only a lost connection is an error; a failed command is an answer.
-pub(super) async fn ask(remote: &Reader, host: &HostName, op: &Look) -> Result<Answer, RemoteError> {
-    let out = remote.run(host, op, Io::default()).await?;
-    Ok(match out.status {
-        0 => Answer::There(out.stdout),
-        NOT_THERE => Answer::Absent,
-        status => Answer::Refused(tr!("exit status {status}: {stderr}", status, stderr = clean::tail(&out.stderr, 3))),
-    })
+/// Reads a file. Only a lost connection is an error.
+pub(super) async fn ask(remote: &Reader, host: &HostName, path: &Path) -> Result<Answer, RemoteError> {
+    match remote.on(host).bytes(path).await {
+        Ok(bytes) => Ok(bytes.map_or(Answer::Absent, Answer::There)),
+        Err(RemoteError::Failed { status, stderr, .. }) => {
+            Ok(Answer::Refused(tr!("exit status {status}: {stderr}", status, stderr)))
+        }
+        Err(error) => Err(error),
+    }
 }
 
 /// The default value in place of a command that has failed.
@@ -44,14 +45,12 @@ pub(super) fn or_default<T: Default>(read: Result<T, RemoteError>) -> Result<T, 
 
 /// Reads a private key, keeps only the fingerprint of its public key, and erases the rest from memory.
 pub(super) async fn key_of(remote: &Reader, host: &HostName, path: PathBuf) -> Result<Key, RemoteError> {
-    Ok(match ask(remote, host, &Look::ReadSecret { path }).await? {
-        Answer::Absent => Key::Absent,
-        Answer::Refused(_) => Key::Unreadable,
-        Answer::There(bytes) => {
-            let pem = SecretBytes::from(bytes);
-            PrivateKey::from_pem(pem.expose()).map_or(Key::Unreadable, |key| Key::Of(key.public_key_fingerprint()))
-        }
-    })
+    let pem = match remote.on(host).secret(&path).await {
+        Err(RemoteError::Failed { .. }) => return Ok(Key::Unreadable),
+        pem => pem?,
+    };
+    let Some(pem) = pem else { return Ok(Key::Absent) };
+    Ok(PrivateKey::from_pem(pem.expose()).map_or(Key::Unreadable, |key| Key::Of(key.public_key_fingerprint())))
 }
 
 /// Result of reading a private key file.

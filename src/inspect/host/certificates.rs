@@ -101,9 +101,8 @@ pub(super) async fn candidates(
     let mut found = Vec::new();
     let mut ca_keys = Vec::new();
     for dir in dirs(cluster, node) {
-        let names = remote.find(&node.name, &Look::ListDir { dir: dir.clone() }).await?;
-        let names = names.map(|out| out.text().into_owned()).unwrap_or_default();
-        let of = |is_one: fn(&str) -> bool| names.lines().filter(move |name| is_one(name)).map(|name| dir.join(name));
+        let names = remote.on(&node.name).names(&dir).await?;
+        let of = |is_one: fn(&str) -> bool| names.iter().filter(move |name| is_one(name)).map(|name| dir.join(name));
         found.extend(of(can_be_certificate));
         ca_keys.extend(of(|name| name.ends_with("ca.key") || name.ends_with("ca-key.pem")));
     }

@@ -1,6 +1,6 @@
 //! Reads one host for the preflight check.
 
-use std::{borrow::Cow, path::Path, time::SystemTime};
+use std::{borrow::Cow, path::Path};
 
 use super::{
     Components, EtcdOnHost, HostModel, HostObserved, HostSeen,
@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     cluster::{Cluster, Layout, Node, Role},
-    remote::{Asked, Facts, FileKind, Look, Reader, RemoteError, script::facts},
+    remote::{Facts, FileKind, Look, Reader, RemoteError},
 };
 
 /// Reads one host: its facts, and on masters also etcd and kubelet's node name.
@@ -54,7 +54,10 @@ impl Inspection<'_> {
         let mut looks = vec![facts_op(self.cluster, self.node)];
         looks.extend(usual_looks(self.cluster, self.node));
         let asked = self.remote.prepare(name, looks).await;
-        let mut seen = HostSeen { facts: self.facts(asked).await?, ..HostSeen::default() };
+        let mut seen = HostSeen {
+            facts: self.remote.on(name).prepared_facts(&facts_op(self.cluster, self.node), asked).await?,
+            ..HostSeen::default()
+        };
         if role != Role::New {
             match self.components().await {
                 Err(error @ RemoteError::Failed { .. }) => seen.unread = Some(error),
@@ -140,19 +143,6 @@ impl Inspection<'_> {
             Ok(Named::NoUnit) | Err(RemoteError::Failed { .. }) => Ok(None),
             Err(e) => Err(e),
         }
-    }
-
-    async fn facts(&self, asked: Option<Asked>) -> Result<Facts, RemoteError> {
-        let host = &self.node.name;
-        let op = facts_op(self.cluster, self.node);
-        let asked_at = SystemTime::now();
-        let out = self.remote.ok(host, &op).await?;
-        let (asked_at, answered_at) = asked.unwrap_or_else(|| (asked_at, SystemTime::now()));
-        facts::parse(&out.text(), asked_at, answered_at).map_err(|why| RemoteError::Unexpected {
-            host: host.clone(),
-            what: op.summary(),
-            why,
-        })
     }
 }
 

@@ -1,6 +1,6 @@
 //! Reads the unit, configuration and certificates of etcd on one host.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, path::PathBuf};
 
 use futures::future::try_join_all;
 
@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     cluster::{EtcdLayout, EtcdPair, HostName},
-    remote::{Facts, FileState, Look, Reader, RemoteError, UnitState},
+    remote::{Facts, FileState, Reader, RemoteError, UnitState},
 };
 
 /// Files and unit of etcd on one host.
@@ -69,10 +69,7 @@ impl EtcdOnHost {
 
     async fn read_certificates(&mut self, remote: &Reader, host: &HostName) -> Result<(), RemoteError> {
         let layout = &self.layout;
-        let read = async |cert, key| {
-            let cert = Look::ReadFile { path: cert };
-            tokio::try_join!(ask(remote, host, &cert), key_of(remote, host, key))
-        };
+        let read = async |cert: PathBuf, key| tokio::try_join!(ask(remote, host, &cert), key_of(remote, host, key));
         let pairs = try_join_all(EtcdPair::ALL.map(|pair| read(layout.cert(pair), layout.key(pair))));
         let ((ca, ca_key), pairs) = tokio::try_join!(read(layout.ca(), layout.ca_key()), pairs)?;
         for (pair, (cert, key)) in EtcdPair::ALL.into_iter().zip(pairs) {

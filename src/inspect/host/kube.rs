@@ -1,14 +1,17 @@
 //! Kubernetes on a master: its static pods, the files that all masters share, and the apiserver's certificate.
 
-use std::{collections::BTreeMap, path::Path};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 use super::{
     CertOnDisk, Manifests, Shared, SharedFlag,
-    answer::{Answer, ask, key_of, on_disk},
+    answer::{ask, key_of, on_disk},
 };
 use crate::{
     cluster::{Cluster, HostName, KubeLayout, Node},
-    remote::{Look, Reader, RemoteError, SecretBytes, script::processes::Program},
+    remote::{Reader, RemoteError, script::processes::Program},
 };
 
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -35,7 +38,7 @@ pub async fn inspect_kube(cluster: &Cluster, node: &Node, remote: &Reader) -> Re
     let named =
         SharedFlag::ALL.iter().filter_map(|flag| Some((flag.kind, manifests.pod(flag.program)?.file(flag.flag)?)));
     let paths: BTreeMap<_, _> = named.collect();
-    remote.prepare(host, paths.values().map(|path| Look::ReadSecret { path: path.clone() }).collect()).await;
+    remote.on(host).prepare_secrets(paths.values().cloned().collect()).await;
     let mut shared = BTreeMap::new();
     for (kind, path) in paths {
         shared.insert(kind, read_fingerprint(remote, host, &path, kind).await?);
@@ -54,7 +57,7 @@ async fn serving_pair(
     let file = |flag: &str| manifests.pod(Program::Apiserver)?.file(flag);
     let (Some(cert), Some(key)) = (file("tls-cert-file"), file("tls-private-key-file")) else { return Ok(None) };
     let ca = file("client-ca-file").unwrap_or_else(|| layout.ca());
-    let read = async |path| ask(remote, host, &Look::ReadFile { path }).await;
+    let read = async |path: PathBuf| ask(remote, host, &path).await;
     let (pem, key, ca) = tokio::try_join!(read(cert.clone()), key_of(remote, host, key), read(ca))?;
     Ok(on_disk(cert, &pem, &key, ca.bytes()))
 }
@@ -66,10 +69,11 @@ async fn read_fingerprint(
     path: &Path,
     kind: Shared,
 ) -> Result<Result<String, String>, RemoteError> {
-    let print = match ask(remote, host, &Look::ReadSecret { path: path.to_owned() }).await? {
-        Answer::There(bytes) => kind.fingerprint(SecretBytes::from(bytes).expose()),
-        Answer::Absent => return Ok(Err(trs!("missing").into())),
-        Answer::Refused(_) => None,
+    let print = match remote.on(host).secret(path).await {
+        Ok(Some(content)) => kind.fingerprint(content.expose()),
+        Ok(None) => return Ok(Err(trs!("missing").into())),
+        Err(RemoteError::Failed { .. }) => None,
+        Err(error) => return Err(error),
     };
     Ok(print.ok_or_else(|| trs!("unreadable").into()))
 }

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::{
     POD_PROGRAMS,
-    answer::{Answer, ask},
+    answer::{Answer, ask, or_default},
 };
 use crate::{
     cluster::HostName,
@@ -17,7 +17,7 @@ use crate::{
         flags::{Flags, flags},
         yaml,
     },
-    remote::{Io, Look, Reader, RemoteError, clean, script::processes::Program},
+    remote::{Reader, RemoteError, clean, script::processes::Program},
 };
 
 /// Maximum number of files that are read from the manifests directory.
@@ -35,15 +35,12 @@ impl Manifests {
     /// Reads the files that kubelet uses; none if the directory does not exist.
     pub async fn read(remote: &Reader, host: &HostName, dir: &Path) -> Result<Self, RemoteError> {
         let mut manifests = Self { dir: dir.to_owned(), files: BTreeMap::new() };
-        let list = Look::ListDir { dir: dir.to_owned() };
-        let Answer::There(names) = ask(remote, host, &list).await? else { return Ok(manifests) };
-        let names = String::from_utf8_lossy(&names).into_owned();
+        let names = or_default(remote.on(host).names(dir).await)?;
         // kubelet ignores only files whose names begin with a dot.
-        let names: Vec<_> = names.lines().filter(|n| !n.is_empty() && !n.starts_with('.')).take(MOST).collect();
-        let read = |name: &str| Look::ReadFile { path: dir.join(name) };
-        remote.prepare(host, names.iter().map(|name| read(name)).collect()).await;
+        let names: Vec<_> = names.iter().filter(|n| !n.is_empty() && !n.starts_with('.')).take(MOST).collect();
+        remote.on(host).prepare_files(names.iter().map(|name| dir.join(name)).collect()).await;
         for name in names {
-            let pod = match ask(remote, host, &read(name)).await? {
+            let pod = match ask(remote, host, &dir.join(name)).await? {
                 Answer::There(text) => StaticPod::parse(&String::from_utf8_lossy(&text)),
                 Answer::Absent => continue,
                 Answer::Refused(why) => Err(clean::line(&why)),
@@ -84,8 +81,9 @@ pub(in crate::inspect) async fn has_apiserver(
     host: &HostName,
     dir: &Path,
 ) -> Result<bool, RemoteError> {
-    let names = remote.run(host, &Look::ListDir { dir: dir.to_owned() }, Io::default()).await?;
-    Ok(names.text().contains("apiserver") || Manifests::read(remote, host, dir).await?.of(Program::Apiserver).is_some())
+    let names = or_default(remote.on(host).names(dir).await)?;
+    Ok(names.iter().any(|name| name.contains("apiserver"))
+        || Manifests::read(remote, host, dir).await?.of(Program::Apiserver).is_some())
 }
 
 /// A static pod, read from its manifest and without control characters.

@@ -70,7 +70,7 @@ pub fn new_file(path: &Path, mode: u32, owner: &Owner, sha256: &str, backup: Opt
     )
 }
 
-/// Renames the backup after the restore, so that the next scale-out backs up the file again.
+/// Renames the backup after the restore, so that the next procedure backs up the file again.
 pub fn restore_file(path: &Path, backup: &Path) -> String {
     let f = qp(path);
     let b = qp(backup);

@@ -4,11 +4,13 @@ pub mod container;
 pub mod etcd_version;
 pub mod facts;
 pub mod files;
+pub mod kubeadm;
 pub mod lock;
 pub mod package;
 pub mod processes;
 pub mod shell;
 pub mod stat;
+pub mod stored_hosts;
 #[cfg(test)]
 pub mod testing;
 pub mod tree;

@@ -4,11 +4,11 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{container, etcd_version, facts, files, lock, package, processes, stat, tree, unit};
+use super::{container, etcd_version, facts, files, kubeadm, lock, package, processes, stat, stored_hosts, tree, unit};
 use crate::remote::{
     clean,
     etcd::wal,
-    op::{Do, EtcdctlAccess, JoinPhase, Look, Op, Put},
+    op::{Do, EtcdctlAccess, Look, Op, Put},
 };
 
 /// Exit status of a read operation if the file or object does not exist.
@@ -94,7 +94,7 @@ impl Look {
             ),
             Self::PortsMissing { ports } => ports_missing(ports),
             Self::FindPrograms { programs } => package::find(programs),
-            Self::KubeadmPhases { version } => kubeadm_phases(version),
+            Self::KubeadmPhases { version } => kubeadm::script(version),
             Self::EtcdVersion { bin } => etcd_version::script(bin),
             Self::SnapshotStatus { bin, path } => {
                 format!("{}\n\"$tool\" snapshot status {} -w json", snapshot_tool(bin), qp(path))
@@ -104,12 +104,7 @@ impl Look {
             Self::ContainerEnv { container, variable } => container::env(container, variable),
             Self::ContainerLog { container, lines } => format!("docker logs --tail {lines} {} 2>&1", q(container)),
             Self::FollowPods { components, lines } => container::follow(components, *lines),
-            Self::StoredHosts { database } => format!(
-                "[ -e {p} ] || exit {NOT_THERE}\n\
-                 tr '\\n\\0' '\\1\\n' < {p} | grep -aoE {pattern} | sort -u | head -n 20000",
-                p = qp(database),
-                pattern = q(r#"\{"id":[0-9]+,"peerURLs":[^}]*\}|InternalIP[[:cntrl:]].{0,200}"#)
-            ),
+            Self::StoredHosts { database } => stored_hosts::script(database),
             Self::StoredMember { data } => wal::script(data),
             // One line per address and type of socket.
             Self::Resolve { name } => format!("getent ahosts {} | sed -n 's/ *STREAM.*//p'", q(name)),
@@ -198,16 +193,6 @@ impl Put {
 }
 
 /// For a phase that is hidden or unknown, kubeadm prints the help of the command above it, which has no `--config`.
-fn kubeadm_phases(version: &str) -> String {
-    format!(
-        "PATH=$PATH:/usr/local/bin\ncommand -v kubeadm >/dev/null || exit {NOT_THERE}\nfor p in {phases}; do\n  \
-         if kubeadm join phase $p --help 2>&1 | grep -q '^  *--config '; then echo \"phase=$p\"; fi\ndone\n\
-         kubeadm config images list {version} 2>/dev/null | sed -n 's|.*/etcd:|etcd=|p'",
-        phases = JoinPhase::ALL.map(|phase| q(phase.words())).join(" "),
-        version = q(&format!("--kubernetes-version={version}"))
-    )
-}
-
 /// Runs a command until standard input closes, that is, until the channel closes.
 fn until_closed(command: &str) -> String {
     format!("exec 3<&0\n{command} </dev/null & p=$!\n(cat <&3 >/dev/null; kill $p) >/dev/null 2>&1 &\nwait $p")

@@ -89,9 +89,7 @@ async fn looked_at(twin: &mut Twin) {
 async fn tried(twin: &mut Twin) {
     let mut good = String::new();
     for side in [&twin.lab, &twin.practice] {
-        let read = Look::ReadFile { path: CONF.into() };
-        let out = side.reader().ok(&HostName::new("node01"), &read).await.expect("nginx.conf");
-        good = out.text().into_owned();
+        good = side.reader().on(&HostName::new("node01")).need_text(CONF.as_ref()).await.expect("nginx.conf");
     }
     let op = |name: &str, file: &str, content: &str| Put::TestNginx {
         container: name.into(),

@@ -47,8 +47,8 @@ async fn stored_members(twin: &mut Twin) {
     twin.op("no data", "master01", look("/var/lib/none")).await;
     twin.both("the member in a data directory", |side| async move {
         let host = HostName::new("master02");
-        let out = side.reader().ok(&host, &look("/var/lib/etcd")).await.expect("an answer");
-        let stored = StoredMember::parse(&out.text());
+        let data = side.reader().on(&host).etcd_data("/var/lib/etcd".as_ref()).await.expect("an answer");
+        let stored = data.expect("data").member;
         let seen = side.etcd.look().await.expect("members");
         assert_eq!(stored, seen.on(&host).map(|own| StoredMember { cluster: seen.cluster_id, member: own.id }));
         stored.is_some().to_string()

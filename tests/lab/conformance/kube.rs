@@ -418,8 +418,8 @@ async fn refused(twin: &mut Twin) {
 }
 
 async fn roots(side: &Side, path: &str) -> TlsClient {
-    let ca = side.reader().ok(&HostName::new("master01"), &Look::ReadFile { path: path.into() }).await.expect(path);
-    TlsClient::new(Roots::from_pem(&ca.stdout).expect("a CA"))
+    let ca = side.reader().on(&HostName::new("master01")).need_bytes(path.as_ref()).await.expect(path);
+    TlsClient::new(Roots::from_pem(&ca).expect("a CA"))
 }
 
 async fn routes(twin: &mut Twin) {

@@ -6,30 +6,28 @@ use std::{collections::BTreeMap, net::IpAddr, path::Path};
 use memchr::memmem;
 use serde_json::Value;
 
-use crate::{
-    cluster::HostName,
-    formats::flags::urls,
-    inspect::NodeSeen,
-    remote::{Look, Reader, clean},
-};
+use super::shell::{NOT_THERE, q, qp};
+use crate::{formats::flags::urls, remote::clean};
 
+/// Names by address.
 #[derive(Debug, Default)]
-pub(super) struct Stored {
+pub struct StoredHosts {
     pub members: BTreeMap<IpAddr, String>,
-    pub nodes: Vec<NodeSeen>,
+    pub nodes: BTreeMap<IpAddr, String>,
 }
 
-/// Empty if the file cannot be read.
-pub(super) async fn read(remote: &Reader, host: &HostName, data: &Path) -> Stored {
-    let found = remote.ok(host, &Look::StoredHosts { database: data.join("member/snap/db") }).await;
-    found.map(|out| parse(&out.stdout)).unwrap_or_default()
+pub fn script(database: &Path) -> String {
+    format!(
+        "[ -e {p} ] || exit {NOT_THERE}\n\
+         tr '\\n\\0' '\\1\\n' < {p} | grep -aoE {pattern} | sort -u | head -n 20000",
+        p = qp(database),
+        pattern = q(r#"\{"id":[0-9]+,"peerURLs":[^}]*\}|InternalIP[[:cntrl:]].{0,200}"#)
+    )
 }
 
-fn parse(output: &[u8]) -> Stored {
+pub fn parse(output: &[u8]) -> StoredHosts {
     let lines = output.split(|byte| *byte == b'\n');
-    let nodes: BTreeMap<_, _> = lines.clone().filter_map(node).collect();
-    let nodes = nodes.into_iter().map(|(at, name)| NodeSeen { name, address: Some(at), ..NodeSeen::default() });
-    Stored { members: lines.filter_map(member).collect(), nodes: nodes.collect() }
+    StoredHosts { members: lines.clone().filter_map(member).collect(), nodes: lines.filter_map(node).collect() }
 }
 
 fn member(line: &[u8]) -> Option<(IpAddr, String)> {
@@ -61,11 +59,10 @@ mod tests {
             b"InternalIP\x12\x7fcut off",
         ];
         std::fs::write(&file, content.concat()).unwrap();
-        let script = Look::StoredHosts { database: file.path().into() }.script();
+        let script = script(file.path());
         let out = std::process::Command::new("sh").args(["-c", &script]).env("LC_ALL", "C").output().unwrap();
         let found = parse(&out.stdout);
         assert_eq!(format!("{:?}", found.members), r#"{10.0.0.2: "m2"}"#);
-        let nodes: Vec<_> = found.nodes.iter().map(|node| (node.name.as_str(), node.address)).collect();
-        assert_eq!(nodes, [("node01", Some([10, 0, 0, 151].into()))]);
+        assert_eq!(format!("{:?}", found.nodes), r#"{10.0.0.151: "node01"}"#);
     }
 }

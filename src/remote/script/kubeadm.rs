@@ -1,0 +1,30 @@
+//! What the installed kubeadm can do: its script and its parser.
+
+use super::shell::{NOT_THERE, q};
+use crate::remote::{clean, op::JoinPhase};
+
+#[derive(Debug, Default)]
+pub struct KubeadmAbilities {
+    /// Phases of `kubeadm join` that it can run on their own.
+    pub phases: Vec<JoinPhase>,
+    /// Tag of its default image of etcd.
+    pub etcd_tag: Option<String>,
+}
+
+pub fn script(version: &str) -> String {
+    format!(
+        "PATH=$PATH:/usr/local/bin\ncommand -v kubeadm >/dev/null || exit {NOT_THERE}\nfor p in {phases}; do\n  \
+         if kubeadm join phase $p --help 2>&1 | grep -q '^  *--config '; then echo \"phase=$p\"; fi\ndone\n\
+         kubeadm config images list {version} 2>/dev/null | sed -n 's|.*/etcd:|etcd=|p'",
+        phases = JoinPhase::ALL.map(|phase| q(phase.words())).join(" "),
+        version = q(&format!("--kubernetes-version={version}"))
+    )
+}
+
+pub fn parse(stdout: &str) -> KubeadmAbilities {
+    let has = |phase: &JoinPhase| stdout.lines().any(|line| line.strip_prefix("phase=") == Some(phase.words()));
+    KubeadmAbilities {
+        phases: JoinPhase::ALL.into_iter().filter(has).collect(),
+        etcd_tag: stdout.lines().find_map(|line| line.strip_prefix("etcd=")).map(clean::line),
+    }
+}
