@@ -28,7 +28,7 @@ use crate::{
 };
 
 const PHASES: &[KindsOfPhase] = &[
-    KindsOfPhase { phase: Phase::BACKUP, kinds: &[&backup::FILES, &backup::SNAPSHOT] },
+    KindsOfPhase { phase: Phase::BACKUP, kinds: &[&backup::files::ABOUT, &backup::snapshot::ABOUT] },
     KindsOfPhase {
         phase: Phase::ETCD,
         kinds: &[
@@ -193,7 +193,7 @@ fn steps(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     }
     let mut steps = Vec::new();
     if !new.is_empty() || old.iter().any(|node| cx.observed.member(&cx.cluster, node).is_some()) {
-        steps.extend([on_cluster(cx, backup::Files), on_cluster(cx, backup::Snapshot)]);
+        steps.extend([on_cluster(cx, backup::files::Files), on_cluster(cx, backup::snapshot::Snapshot)]);
     }
     steps.extend(endpoint);
     if old.is_empty() {

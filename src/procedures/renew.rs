@@ -14,13 +14,17 @@ use crate::{
     inspect::{Code, Finding, HostSeen, SOON_DAYS, Severity, is_rotated},
     steps::{
         Ctx, backup, calico,
-        certs::{self, foreign::Foreign},
+        certs::{
+            self,
+            foreign::Foreign,
+            hosts::{has_due, has_expired},
+        },
         step::on_cluster,
     },
 };
 
 const PHASES: &[KindsOfPhase] = &[
-    KindsOfPhase { phase: Phase::BACKUP, kinds: &[&backup::FILES, &backup::SNAPSHOT] },
+    KindsOfPhase { phase: Phase::BACKUP, kinds: &[&backup::files::ABOUT, &backup::snapshot::ABOUT] },
     KindsOfPhase { phase: Phase::CERTIFICATE, kinds: &[&certs::renew::ABOUT] },
     KindsOfPhase {
         phase: Phase::START,
@@ -69,24 +73,24 @@ impl Procedure for Renew {
         let foreign = Foreign::find(&all);
         let cx = &Arc::new(foreign.leave_out(&all));
         // An etcd on hosts of its own has its own backups.
-        let needs_snapshot = cx.has_due() && cx.cluster.etcd_hosts.is_empty();
+        let needs_snapshot = has_due(cx) && cx.cluster.etcd_hosts.is_empty();
         let all_answer = cx.answering().count() == all.cluster.masters.keep.len();
 
         let mut steps = Vec::new();
-        if cx.has_due() {
-            steps.push(on_cluster(cx, backup::Files));
+        if has_due(cx) {
+            steps.push(on_cluster(cx, backup::files::Files));
         }
         // Its safety check blocks while etcd cannot lose a member. With expired certificates, the repair comes first.
-        if needs_snapshot && !cx.has_expired() {
-            steps.push(on_cluster(cx, backup::Snapshot));
+        if needs_snapshot && !has_expired(cx) {
+            steps.push(on_cluster(cx, backup::snapshot::Snapshot));
         }
         steps.push(on_cluster(cx, certs::renew::Renew(foreign.clone())));
         steps.push(on_cluster(cx, certs::restart::RestartNodes));
         steps.push(on_cluster(cx, certs::restart::RestartRest));
         steps.push(on_cluster(cx, calico::secret::UpdateSecret::ForRenewal));
         steps.push(on_cluster(cx, calico::pods::RestartPods));
-        if needs_snapshot && cx.has_expired() && all_answer {
-            steps.push(on_cluster(cx, backup::Snapshot));
+        if needs_snapshot && has_expired(cx) && all_answer {
+            steps.push(on_cluster(cx, backup::snapshot::Snapshot));
         }
         steps.push(on_cluster(cx, certs::verify::Verify(foreign)));
         steps

@@ -1,6 +1,5 @@
 //! The steps of all procedures, grouped by what they change.
 
-mod api;
 pub mod backup;
 pub mod calico;
 pub mod certs;
@@ -8,8 +7,6 @@ pub mod clients;
 mod context;
 pub mod control_plane;
 pub mod copy;
-mod daemons;
-mod edit;
 pub mod etcd;
 pub mod host;
 pub mod kubeadm;

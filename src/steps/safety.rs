@@ -7,7 +7,7 @@ use crate::{
 };
 
 /// Reads etcd's current state and returns the findings that block a step. `node` is its host, if it has a single one.
-pub async fn check_quorum(cx: &Ctx, need: EtcdNeed, node: Option<&Node>) -> Result<Vec<Finding>> {
+pub(super) async fn check_quorum(cx: &Ctx, need: EtcdNeed, node: Option<&Node>) -> Result<Vec<Finding>> {
     if need == EtcdNeed::NotNeeded {
         return Ok(Vec::new());
     }
@@ -112,7 +112,7 @@ fn check_spare_voter(cx: &Ctx, seen: &Membership, need: EtcdNeed, node: Option<&
 }
 
 /// Blocks unless etcd on a new master is a healthy voter: an apiserver needs one, and a learner rejects its reads.
-pub fn check_voter(cx: &Ctx, new_master: &Node, seen: &Membership) -> Option<Finding> {
+pub(super) fn check_voter(cx: &Ctx, new_master: &Node, seen: &Membership) -> Option<Finding> {
     let why = match cx.member(seen, new_master) {
         None => trs!("is not a member yet").to_owned(),
         Some(m) if m.learner => trs!("is still a learner").to_owned(),
@@ -132,7 +132,7 @@ fn name_of(member: &Member) -> String {
 }
 
 /// Description of an unhealthy member.
-pub fn unhealthy(member: &Member) -> String {
+pub(super) fn unhealthy(member: &Member) -> String {
     tr!("member {name} is not healthy: {why}", name = name_of(member), why = member.why_unhealthy())
 }
 
@@ -146,4 +146,19 @@ fn fix(member: &Member) -> String {
         urls = member.peer_urls.join(", "),
         id = format_args!("{:x}", member.id)
     )
+}
+
+/// Returns all values, or all findings if there are any.
+pub(super) fn all_or_findings<T>(
+    results: impl IntoIterator<Item = Result<T, Finding>>,
+) -> Result<Vec<T>, Vec<Finding>> {
+    let mut values = Vec::new();
+    let mut findings = Vec::new();
+    for result in results {
+        match result {
+            Ok(value) => values.push(value),
+            Err(finding) => findings.push(finding),
+        }
+    }
+    if findings.is_empty() { Ok(values) } else { Err(findings) }
 }

@@ -7,7 +7,7 @@ use banister::{
     pki::CertInfo,
     practice::{Scenario, host::Power},
     remote::{
-        Io, Look, Put, Remote as _,
+        Io, Put, Remote as _,
         op::{Content, Owner, SecretBytes},
     },
     watch::{self, Follow, LogMsg, Port, PortSeen, Source},

@@ -11,7 +11,7 @@ use crate::{
     },
     remote::{SecretBytes, kube::ApiAt},
     steps::{
-        edit::cannot_edit,
+        context::cannot_edit,
         etcd::members::{stale_urls, with_all_members},
         prelude::*,
     },
@@ -21,15 +21,23 @@ pub const SECRET: About = About::new("calico.secret", Risk::Reversible, EtcdNeed
 pub const ENDPOINTS: About = About::new("calico.endpoints", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Message of each Calico step if there is nothing to do.
-pub const NONE: &str = mark!("no Calico that stores its data in etcd");
+pub(super) const NONE: &str = mark!("no Calico that stores its data in etcd");
 
 /// Directories with the settings of calicoctl and the CNI plugin.
 const SETTINGS: [&str; 2] = ["/etc/calico", "/etc/cni"];
 
 /// Saves an object as it was before `step` first changed it, and adds the undo. Returns the path of the backup.
-pub fn save(plan: &mut Plan, cx: &Ctx, at: &ApiAt, step: &About, kind: &str, name: &str, object: String) -> PathBuf {
+pub(super) fn save(
+    plan: &mut Plan,
+    cx: &Ctx,
+    at: &ApiAt,
+    step: &About,
+    kind: &str,
+    name: &str,
+    object: String,
+) -> PathBuf {
     let what = format!("{kind} {name}");
-    let file = cx.kept(step.kind, format!("{name}.json").as_ref());
+    let file = cx.backup_path(step.kind, format!("{name}.json").as_ref());
     plan.undo(UndoAction::Kube(KubeUndo::RestoreObject {
         at: at.clone(),
         object: object.clone(),
@@ -41,7 +49,7 @@ pub fn save(plan: &mut Plan, cx: &Ctx, at: &ApiAt, step: &About, kind: &str, nam
     file
 }
 
-pub fn restart_pods(cx: &Ctx, at: &ApiAt) -> UndoAction {
+pub(super) fn restart_pods(cx: &Ctx, at: &ApiAt) -> UndoAction {
     let hosts = cx.node_hosts().into_iter().map(|(node, host)| (node, host.to_string())).collect();
     UndoAction::Kube(KubeUndo::RollPods { at: at.clone(), calico: cx.calico(), hosts })
 }
@@ -49,7 +57,7 @@ pub fn restart_pods(cx: &Ctx, at: &ApiAt) -> UndoAction {
 /// Adds missing members to the ConfigMap and to Calico's files on each master.
 pub struct UpdateEndpoints;
 
-pub struct Seen {
+pub struct MemberLists {
     at: ApiAt,
     /// The member list in the ConfigMap; `None` if there is none.
     list: Option<String>,
@@ -178,17 +186,17 @@ fn hide_secrets(text: &str) -> String {
 
 impl StepOn<Cluster> for UpdateEndpoints {
     const ABOUT: &'static About = &ENDPOINTS;
-    type State = Seen;
+    type State = MemberLists;
 
-    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<MemberLists> {
         let (at, api) = cx.kube().await?;
         let config = api.find(&cx.calico().configmap_path()).await?;
         let list = config.and_then(|c| c["data"][ENTRY].as_str().map(str::to_owned));
         let stale = if list.is_some() { find_stale_files(cx).await? } else { Vec::new() };
-        Ok(Seen { at, list, stale })
+        Ok(MemberLists { at, list, stale })
     }
 
-    fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Cluster, seen: &MemberLists) -> Probe {
         let Some(list) = &seen.list else { return Probe::Done(crate::lang::words(NONE).into()) };
         let config_map = (with_all_members(&cx.cluster, list) != *list).then(|| trs!("the ConfigMap").to_owned());
         let files = seen.stale.iter().map(|f| format!("{}:{}", f.host, f.path.display()));
@@ -203,7 +211,13 @@ impl StepOn<Cluster> for UpdateEndpoints {
         ))
     }
 
-    async fn preview(&self, cx: &Ctx, _: &Cluster, Seen { at, list, stale }: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(
+        &self,
+        cx: &Ctx,
+        _: &Cluster,
+        MemberLists { at, list, stale }: MemberLists,
+        plan: &mut Plan,
+    ) -> Result<()> {
         let calico = cx.calico();
         plan.note(trs!("Secret values in these files are hidden in the diff and do not change"));
         let list = list.unwrap_or_default();

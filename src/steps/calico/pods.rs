@@ -24,22 +24,28 @@ fn describe_unseen(pods: &Pods) -> Option<String> {
         .then(|| tr!("{unseen}: no access to the host, so only pod age was checked", unseen = listed(&pods.unseen)))
 }
 
+pub struct CalicoPods {
+    at: ApiAt,
+    api: KubeLook,
+    /// `None` if there is no Calico that stores its data in etcd.
+    pods: Option<Pods>,
+}
+
 impl StepOn<Cluster> for RestartPods {
     const ABOUT: &'static About = &ABOUT;
-    /// Calico's pods; `None` if there is no Calico that stores its data in etcd.
-    type State = (ApiAt, KubeLook, Option<Pods>);
+    type State = CalicoPods;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let (at, api) = cx.kube().await?;
         let pods = stale_pods(&cx.remote, &api, &cx.calico(), &cx.node_hosts()).await?;
-        Ok((at, api, pods))
+        Ok(CalicoPods { at, api, pods })
     }
 
-    fn follows(&self, _: &Ctx, (_, _, pods): &Self::State) -> bool {
+    fn follows(&self, _: &Ctx, CalicoPods { pods, .. }: &Self::State) -> bool {
         pods.is_some()
     }
 
-    fn probe(&self, _: &Ctx, _: &Cluster, (_, _, pods): &Self::State) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, CalicoPods { pods, .. }: &Self::State) -> Probe {
         let Some(pods) = pods else { return Probe::Done(crate::lang::words(super::endpoints::NONE).into()) };
         let all = pods.stale.len() + pods.fresh.len();
         if !pods.stale.is_empty() {
@@ -53,7 +59,13 @@ impl StepOn<Cluster> for RestartPods {
         Probe::Done(tr!("all {fresh} pods use the endpoints in the ConfigMap{remark}", fresh = all, remark))
     }
 
-    async fn preview(&self, cx: &Ctx, _: &Cluster, (at, _, pods): Self::State, plan: &mut Plan) -> Result<()> {
+    async fn preview(
+        &self,
+        cx: &Ctx,
+        _: &Cluster,
+        CalicoPods { at, pods, .. }: Self::State,
+        plan: &mut Plan,
+    ) -> Result<()> {
         let pods = pods.unwrap_or_default();
         // Before the earlier steps have run, no pod may be out of date yet. Then the usual time is the better estimate.
         if !pods.stale.is_empty() {
@@ -79,7 +91,7 @@ impl StepOn<Cluster> for RestartPods {
     }
 
     async fn safety_check(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
-        let (_, _, pods) = self.read(cx, cluster).await?;
+        let CalicoPods { pods, .. } = self.read(cx, cluster).await?;
         // If no pod needs a restart, the step only waits.
         let Some(pods) = pods.filter(|p| !p.stale.is_empty()) else { return Ok(Vec::new()) };
         // These do not block: pods of new masters, and pods that are terminating or starting after an interrupted run.
@@ -105,7 +117,13 @@ impl StepOn<Cluster> for RestartPods {
         Ok(broken.map(finding).collect())
     }
 
-    async fn verify(&self, cx: &Ctx, _: &Cluster, (_, api, pods): Self::State, _: String) -> Result<Vec<String>> {
+    async fn verify(
+        &self,
+        cx: &Ctx,
+        _: &Cluster,
+        CalicoPods { api, pods, .. }: Self::State,
+        _: String,
+    ) -> Result<Vec<String>> {
         let pods = pods.unwrap_or_default();
         let calico = &cx.cluster.usual_layout().kube.calico;
         let set = api.daemon_set(&calico.namespace, &calico.daemonset).await?;

@@ -65,7 +65,7 @@ async fn read_shared(cx: &Ctx, held: &CertInfo, now: i64) -> Result<Option<CertI
 
 /// Whether this procedure has renewed the certificate: then the backup of the Secret has another one.
 async fn is_renewed(cx: &Ctx, held: &CertInfo) -> Result<bool> {
-    let path = cx.kept(SECRET.kind, format!("{}.json", cx.calico().secret).as_ref());
+    let path = cx.backup_path(SECRET.kind, format!("{}.json", cx.calico().secret).as_ref());
     let cert_in = |backup: &[u8]| {
         let secret: serde_json::Value = serde_json::from_slice(backup).ok()?;
         CertInfo::from_pem(&STANDARD.decode(secret["data"][CERT_ENTRY].as_str()?).ok()?).ok()
@@ -101,9 +101,14 @@ impl UpdateSecret {
     }
 }
 
+pub struct SecretState {
+    at: ApiAt,
+    pub found: Found,
+}
+
 impl StepOn<Cluster> for UpdateSecret {
     const ABOUT: &'static About = &SECRET;
-    type State = (ApiAt, Found);
+    type State = SecretState;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let (at, api) = cx.kube().await?;
@@ -119,14 +124,14 @@ impl StepOn<Cluster> for UpdateSecret {
                 trs!("put Calico's certificate for the key in `etcd-key` there, then run again"),
             )),
         };
-        Ok((at, found))
+        Ok(SecretState { at, found })
     }
 
-    fn follows(&self, _: &Ctx, (_, found): &Self::State) -> bool {
+    fn follows(&self, _: &Ctx, SecretState { found, .. }: &Self::State) -> bool {
         matches!(found, Found::Shared { .. })
     }
 
-    fn probe(&self, cx: &Ctx, _: &Cluster, (_, found): &Self::State) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Cluster, SecretState { found, .. }: &Self::State) -> Probe {
         let secret = cx.calico().secret;
         match found {
             Found::Nothing => Probe::Done(crate::lang::words(NONE).into()),
@@ -149,7 +154,13 @@ impl StepOn<Cluster> for UpdateSecret {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, _: &Cluster, (at, found): Self::State, plan: &mut Plan) -> Result<()> {
+    async fn preview(
+        &self,
+        cx: &Ctx,
+        _: &Cluster,
+        SecretState { at, found }: Self::State,
+        plan: &mut Plan,
+    ) -> Result<()> {
         let host = cx.source().name.clone();
         let path = PathBuf::from(place(cx));
         let (held, new, change) = match found {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures::future::try_join_all;
 
 use super::{
-    hosts::now,
+    hosts::{is_outage, now, stat_renewed},
     identity::{Identities, Refusal, is_short_lived},
     self_signed,
 };
@@ -208,7 +208,7 @@ async fn read_leaves<'a>(cx: &Ctx, remote: &Reader, node: &Node, seen: &'a HostS
     let is_made_again = |path: &PathBuf| matches!(&serving, Serving::Makes(file) if file == path);
     let leaves = seen.readable_certificates().filter(|(path, cert)| !cert.is_ca && !is_made_again(path));
     let leaves: BTreeMap<_, _> = leaves.collect();
-    let files = cx.stat_renewed(&node.name, leaves.keys().map(|path| (*path).clone()).collect()).await?;
+    let files = stat_renewed(cx, &node.name, leaves.keys().map(|path| (*path).clone()).collect()).await?;
     // A link to one of the other files changes together with it.
     let is_alias = |file: &FileState| file.link && files.iter().any(|(to, _)| !to.link && to.sha256 == file.sha256);
     let mut found = Vec::new();
@@ -230,7 +230,7 @@ async fn read_leaves<'a>(cx: &Ctx, remote: &Reader, node: &Node, seen: &'a HostS
 }
 
 /// `remote` has read the `hosts`, and remembers their files.
-pub async fn sort_out(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSeen)]) -> Result<Certificates> {
+pub(super) async fn sort_out(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSeen)]) -> Result<Certificates> {
     let leaves = try_join_all(hosts.iter().map(|(node, seen)| read_leaves(cx, remote, node, seen))).await?;
     let issuers = find_issuers(cx, hosts.iter().map(|(node, seen)| (*node, seen)));
     let identities = Identities::of(cx, hosts);
@@ -260,7 +260,7 @@ pub async fn sort_out(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSeen)]) ->
                 }
                 Err(obstacle) if is_urgent && (is_used || may_be_used) => {
                     found.is_hopeless |=
-                        of_file.is_none() && is_main && (has_ca_expired || (days < 0 && cx.is_outage()));
+                        of_file.is_none() && is_main && (has_ca_expired || (days < 0 && is_outage(cx)));
                     // Each kubelet has another issuer.
                     let issuer = if of_file.is_some() { "" } else { cert.issuer.as_str() };
                     left.entry((obstacle, issuer)).or_default().push(place);

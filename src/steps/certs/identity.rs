@@ -30,7 +30,7 @@ const CONTROL_PLANE: [&str; 11] = [
 const NODE_GROUPS: [&str; 2] = ["system:nodes", "system:node-proxier"];
 
 /// Whether a certificate would be due again at once with its old lifetime.
-pub(in crate::steps) fn is_short_lived(cert: &CertInfo) -> bool {
+pub(super) fn is_short_lived(cert: &CertInfo) -> bool {
     cert.not_after - cert.not_before <= (SOON_DAYS + 1) * 86_400
 }
 

@@ -1,7 +1,7 @@
 //! Finds the processes that still use old certificates: they read them only at their start, and are older than the files.
 //! It does not matter which program has renewed the files.
 
-use super::self_signed::is_made_by_kubelet;
+use super::{hosts::stat_renewed, self_signed::is_made_by_kubelet};
 use crate::{
     inspect::{Component, HostSeen, certificates_of, is_rotated},
     remote::{Reader, script::processes::Program},
@@ -20,7 +20,7 @@ async fn reloads(remote: &Reader, host: &HostName) -> Result<bool> {
 }
 
 /// Files with certificates that a component reads only at its start.
-pub async fn startup_files(
+pub(super) async fn startup_files(
     remote: &Reader,
     node: &Node,
     seen: &HostSeen,
@@ -42,12 +42,18 @@ pub async fn startup_files(
 }
 
 /// Whether a process started before a file changed. The time of the boot is rounded down, so a second is no difference.
-pub fn is_older(seen: &HostSeen, component: &Component, file: &FileState) -> bool {
+pub(super) fn is_older(seen: &HostSeen, component: &Component, file: &FileState) -> bool {
     file.kind == FileKind::File && component.started(&seen.facts).is_some_and(|started| started + 1 < file.changed)
 }
 
-pub async fn is_stale(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen, component: &Component) -> Result<bool> {
-    let files = cx.stat_renewed(&node.name, startup_files(remote, node, seen, component).await?).await?;
+pub(super) async fn is_stale(
+    cx: &Ctx,
+    remote: &Reader,
+    node: &Node,
+    seen: &HostSeen,
+    component: &Component,
+) -> Result<bool> {
+    let files = stat_renewed(cx, &node.name, startup_files(remote, node, seen, component).await?).await?;
     // kubelet knows the certificates that it has written itself.
     let mut foreign = files.iter().filter(|(file, is_renewed)| *is_renewed || !is_rotated(&file.path));
     Ok(foreign.any(|(file, _)| is_older(seen, component, file)))

@@ -3,7 +3,7 @@
 use super::{
     due::{Certificates, Due, sort_out},
     foreign::Foreign,
-    hosts::{now, read_hosts},
+    hosts::{is_outage, now, read_hosts},
     identity::is_short_lived,
     readers::startup_files,
 };
@@ -110,7 +110,7 @@ impl StepOn<Cluster> for Renew {
         let mut certs = Vec::new();
         for Due { host, file, cert, signing } in &seen.due {
             let path = file.path.clone();
-            let backup = cx.kept(ABOUT.kind, &file.path);
+            let backup = cx.backup_path(ABOUT.kind, &file.path);
             certs.push(RenewCert {
                 host: host.clone(),
                 file: file.clone(),
@@ -133,7 +133,7 @@ impl StepOn<Cluster> for Renew {
         if expired == seen.due.len() {
             plan.view.undo.until = trs!("not possible: the old certificates have expired").into();
         }
-        if expired > 0 && cx.is_outage() {
+        if expired > 0 && is_outage(cx) {
             plan.note(tr!(
                 "the API is down, and {expired} certificates have expired: this step needs only SSH",
                 expired

@@ -4,7 +4,7 @@
 use futures::future::try_join_all;
 
 use super::{
-    hosts::{now, read_hosts},
+    hosts::{has_due, is_outage, now, read_hosts},
     readers::{is_older, is_stale},
     self_signed::{self, DuePair, is_made_by_kubelet, kubelet_of},
 };
@@ -94,7 +94,7 @@ async fn kubelet_restart(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen
     }
     // A kubelet whose certificate has expired ends at its start. In a cluster that works, a stopped one stays stopped.
     let state = cx.on(&node.name).unit(&cx.layout(node).kube.kubelet_unit()).await?;
-    let must_run = state.boots() && (cx.is_outage() || state.active != "inactive");
+    let must_run = state.boots() && (is_outage(cx) || state.active != "inactive");
     Ok(must_run.then(|| Stale { daemon: cx.kubelet(&node.name), pair }))
 }
 
@@ -154,11 +154,11 @@ impl StepOn<Cluster> for RestartNodes {
     }
 
     fn follows(&self, cx: &Ctx, _: &Self::State) -> bool {
-        cx.has_due()
+        has_due(cx)
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
-        plan.view.unavailable = seen.unavailable(cx).filter(|_| !cx.is_outage());
+        plan.view.unavailable = seen.unavailable(cx).filter(|_| !is_outage(cx));
         if seen.restarts.iter().any(|stale| stale.pair.is_some()) {
             plan.note(trs!("a kubelet with a self-signed serving certificate makes a new one, with a new key"));
         }
@@ -168,7 +168,7 @@ impl StepOn<Cluster> for RestartNodes {
         let names: Vec<_> =
             nodes.filter(|node| node.role != Role::Etcd).map(|node| cx.cluster.node_name(node)).collect();
         let mut in_turn = seen.restarts;
-        if cx.is_outage() {
+        if is_outage(cx) {
             // The API comes first. It needs no self-signed certificate, so these follow host by host.
             plan.in_parallel(kubelets.iter().map(|kubelet| RestartIdleKubelet(kubelet.restart())).collect());
             in_turn.retain(|stale| stale.pair.is_some() || !is_kubelet(&stale));
@@ -237,7 +237,7 @@ impl StepOn<Cluster> for RestartRest {
     }
 
     fn follows(&self, cx: &Ctx, _: &Self::State) -> bool {
-        cx.has_due()
+        has_due(cx)
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {

@@ -14,13 +14,13 @@ use crate::{
 };
 
 /// The kubelet of a host. Any user can start another process of this name.
-pub fn kubelet_of(seen: &HostSeen) -> Option<&Component> {
+pub(super) fn kubelet_of(seen: &HostSeen) -> Option<&Component> {
     let all = seen.components.running().filter(|c| c.program == Program::Kubelet);
     all.min_by_key(|c| matches!(c.runs, Runs::Other(_)))
 }
 
 /// Whether a kubelet has made this file: the subject is `NODE@TIME`, and the issuer `NODE-ca@TIME`.
-pub fn is_made_by_kubelet(path: &Path, cert: &CertInfo) -> bool {
+pub(super) fn is_made_by_kubelet(path: &Path, cert: &CertInfo) -> bool {
     let node_in = |name: &str, mark: &str| {
         let (node, time) = name.strip_prefix("CN=")?.rsplit_once(mark)?;
         time.parse::<u64>().is_ok().then(|| node.to_owned())
@@ -30,7 +30,7 @@ pub fn is_made_by_kubelet(path: &Path, cert: &CertInfo) -> bool {
 }
 
 /// What the kubelet of a host does with the certificate that it has made. [`Serving::Other`] if there is none.
-pub async fn serving(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen) -> Result<Serving> {
+pub(super) async fn serving(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen) -> Result<Serving> {
     let made = || seen.readable_certificates().filter(|(path, cert)| is_made_by_kubelet(path, cert));
     if made().next().is_none() {
         return Ok(Serving::Other);
@@ -43,12 +43,12 @@ pub async fn serving(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen) ->
 }
 
 /// Backup of the certificate. It exists once this procedure has begun to replace it.
-pub async fn backup(cx: &Ctx, node: &Node) -> Result<FileState> {
+pub(super) async fn backup(cx: &Ctx, node: &Node) -> Result<FileState> {
     Ok(cx.on(&node.name).stat(&kept(cx, Path::new("kubelet.crt"))).await?)
 }
 
 fn backup_dir(cx: &Ctx) -> PathBuf {
-    cx.kept(NODES.kind, Path::new("kubelet"))
+    cx.backup_path(NODES.kind, Path::new("kubelet"))
 }
 
 fn kept(cx: &Ctx, file: &Path) -> PathBuf {

@@ -5,7 +5,7 @@ use crate::{
     inspect::{NodeSeen, Runs, apiservers, read_nodes},
     remote::{clean, script::processes::Program},
     steps::{
-        calico::secret::{Found, UpdateSecret},
+        calico::secret::{Found, SecretState, UpdateSecret},
         prelude::*,
     },
 };
@@ -14,7 +14,7 @@ pub const ABOUT: About = About::new("certs.verify", Risk::ReadOnly, EtcdNeed::No
 
 pub struct Verify(pub Foreign);
 
-pub fn silent_hosts(cx: &Ctx) -> Option<Finding> {
+pub(super) fn silent_hosts(cx: &Ctx) -> Option<Finding> {
     let hosts = join(cx.cluster.hosts().map(|node| &node.name).filter(|name| cx.observed.host(name).is_none()));
     let what = tr!("left out, because they do not answer: {hosts}", hosts);
     let fix = trs!("make them reachable over SSH, then run again");
@@ -42,15 +42,19 @@ async fn unavailable_services(cx: &Ctx) -> Result<String> {
     Ok(join(down.filter_map(|service| service["metadata"]["name"].as_str()).map(clean::line)))
 }
 
+pub struct Verdict {
+    blockers: Vec<Finding>,
+    remarks: Vec<String>,
+}
+
 impl StepOn<Cluster> for Verify {
     const ABOUT: &'static About = &ABOUT;
-    /// Blockers, and remarks.
-    type State = (Vec<Finding>, Vec<String>);
+    type State = Verdict;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let remote = &cx.remote.cached();
         let hosts = read_hosts(cx, remote).await?;
-        let (certs, services, (_, secret)) = tokio::try_join!(
+        let (certs, services, SecretState { found: secret, .. }) = tokio::try_join!(
             sort_out(cx, remote, &hosts),
             unavailable_services(cx),
             UpdateSecret::ForRenewal.read(cx, &cx.cluster)
@@ -76,10 +80,10 @@ impl StepOn<Cluster> for Verify {
                 ));
             }
         }
-        Ok((blockers, remarks))
+        Ok(Verdict { blockers, remarks })
     }
 
-    fn probe(&self, _: &Ctx, _: &Cluster, (blockers, remarks): &Self::State) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, Verdict { blockers, remarks }: &Self::State) -> Probe {
         if blockers.is_empty() { Probe::Done(remarks.join("; ")) } else { Probe::Blocked(blockers.clone()) }
     }
 

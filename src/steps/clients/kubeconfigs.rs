@@ -6,7 +6,7 @@ use crate::{
     cluster::url,
     inspect::api_in,
     remote::{FileError, SecretBytes},
-    steps::{context::stale_spellings, kubeadm::endpoint::naming_removed, prelude::*},
+    steps::{clients::spellings::stale_spellings, kubeadm::endpoint::naming_removed, prelude::*},
 };
 
 pub const ABOUT: About = About::new("leave.kubeconfigs", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -70,9 +70,15 @@ async fn find_users(cx: &Ctx, node: &Node, urls: &[String], stale: &[Stale]) -> 
     Ok(findings)
 }
 
+pub struct StaleKubeconfigs {
+    stale: Vec<Stale>,
+    /// Blockers: clients of a removed master that banister cannot change.
+    findings: Vec<Finding>,
+}
+
 impl StepOn<Cluster> for Kubeconfigs {
     const ABOUT: &'static About = &ABOUT;
-    type State = (Vec<Stale>, Vec<Finding>);
+    type State = StaleKubeconfigs;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let names = stale_spellings(&super::lists::after_adding(cx).cluster, cx.cluster.ports.api);
@@ -88,10 +94,10 @@ impl StepOn<Cluster> for Kubeconfigs {
 trs!("kube-proxy and nodes that join find the API with them"),
 trs!("add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual IP that leads to the masters; the next run sets it everywhere")));
         }
-        Ok((stale, findings))
+        Ok(StaleKubeconfigs { stale, findings })
     }
 
-    fn probe(&self, _: &Ctx, _: &Cluster, (stale, findings): &Self::State) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, StaleKubeconfigs { stale, findings }: &Self::State) -> Probe {
         if !findings.is_empty() {
             return Probe::Blocked(findings.clone());
         }
@@ -109,7 +115,13 @@ trs!("add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual 
         true
     }
 
-    async fn preview(&self, cx: &Ctx, _: &Cluster, (stale, _): Self::State, plan: &mut Plan) -> Result<()> {
+    async fn preview(
+        &self,
+        cx: &Ctx,
+        _: &Cluster,
+        StaleKubeconfigs { stale, .. }: Self::State,
+        plan: &mut Plan,
+    ) -> Result<()> {
         for file in stale {
             let own = url(file.node.address, cx.cluster.ports.api);
             set_server(cx, &ABOUT, (&file.node.name, file.path), [&file.url, &own], plan).await?;

@@ -4,4 +4,5 @@ pub mod balancer;
 pub mod kubeconfigs;
 pub mod lists;
 pub mod proxies;
-pub mod worker_proxy;
+pub(super) mod spellings;
+pub(super) mod worker_proxy;

@@ -3,15 +3,15 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use super::worker_proxy::{Seen, proxied, read_all};
+use super::worker_proxy::{WorkerProxy, proxied, read_all};
 use crate::{
     actions::proxy::{ProxySettings, UpdateProxy},
     engine::plan::FileDiff,
     remote::tls::TlsClient,
     steps::{
-        context::all_or_findings,
         control_plane::apiserver::{find_down, port_taken},
         prelude::*,
+        safety::all_or_findings,
     },
 };
 
@@ -33,12 +33,12 @@ fn blocker(node: &Node, error: &ActionError) -> Finding {
 }
 
 /// No request may fail while a living master leaves. But only a restart repairs a container that has an old file.
-fn reloads(cx: &Ctx, todo: &[Seen]) -> bool {
+fn reloads(cx: &Ctx, todo: &[WorkerProxy]) -> bool {
     cx.living().next().is_some() && todo.iter().all(|seen| seen.behind.is_none())
 }
 
 /// Adds the actions for the workers `todo`.
-fn update(cx: &Ctx, client: &TlsClient, plan: &mut Plan, todo: &[Seen]) {
+fn update(cx: &Ctx, client: &TlsClient, plan: &mut Plan, todo: &[WorkerProxy]) {
     let all = proxied(cx).len();
     let settings = Arc::new(ProxySettings {
         cluster: cx.cluster.clone(),
@@ -52,7 +52,7 @@ fn update(cx: &Ctx, client: &TlsClient, plan: &mut Plan, todo: &[Seen]) {
         settings: settings.clone(),
         host: worker.node.name.clone(),
         number,
-        backup: cx.kept(ABOUT.kind, &cx.layout(&worker.node).kube.nginx_conf),
+        backup: cx.backup_path(ABOUT.kind, &cx.layout(&worker.node).kube.nginx_conf),
         before: worker.before.clone(),
         after: worker.after.clone(),
         mode: worker.file.mode,
@@ -62,8 +62,8 @@ fn update(cx: &Ctx, client: &TlsClient, plan: &mut Plan, todo: &[Seen]) {
 }
 
 /// Adds the diffs. Workers with the same file share one.
-fn show_diffs(plan: &mut Plan, path: &Path, todo: &[Seen]) {
-    let mut alike: BTreeMap<&str, Vec<&Seen>> = BTreeMap::new();
+fn show_diffs(plan: &mut Plan, path: &Path, todo: &[WorkerProxy]) {
+    let mut alike: BTreeMap<&str, Vec<&WorkerProxy>> = BTreeMap::new();
     for seen in todo.iter().filter(|s| s.before != s.after) {
         alike.entry(&seen.before).or_default().push(seen);
     }
@@ -88,7 +88,7 @@ fn show_diffs(plan: &mut Plan, path: &Path, todo: &[Seen]) {
 impl StepOn<Cluster> for Proxies {
     const ABOUT: &'static About = &ABOUT;
     /// State of every worker, or the findings that block the step.
-    type State = Result<Vec<Seen>, Vec<Finding>>;
+    type State = Result<Vec<WorkerProxy>, Vec<Finding>>;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let workers = read_all(cx, &cx.client().await?).await.into_iter();
@@ -123,7 +123,7 @@ impl StepOn<Cluster> for Proxies {
             plan.undo(UndoAction::RestoreProxy {
                 host: seen.node.name.to_string(),
                 path: kube.nginx_conf.clone(),
-                backup: cx.kept(ABOUT.kind, &kube.nginx_conf),
+                backup: cx.backup_path(ABOUT.kind, &kube.nginx_conf),
                 container: kube.nginx_container.clone(),
             });
         }

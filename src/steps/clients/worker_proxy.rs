@@ -8,17 +8,17 @@ use crate::{
     formats::nginx_conf,
     remote::{op::sha256_hex, tls::TlsClient},
     steps::{
-        context::{spellings, stale_spellings},
-        edit::cannot_edit,
+        clients::spellings::{spellings, stale_spellings},
+        context::cannot_edit,
         prelude::*,
     },
 };
 
 /// Maximum number of workers that are read in parallel.
-pub const AT_ONCE: usize = 16;
+const AT_ONCE: usize = 16;
 
 /// Current and expected state of a worker's proxy.
-pub struct Seen {
+pub struct WorkerProxy {
     pub node: Node,
     pub file: FileState,
     pub before: String,
@@ -30,7 +30,7 @@ pub struct Seen {
     pub behind: Option<String>,
 }
 
-impl Seen {
+impl WorkerProxy {
     pub fn done(&self) -> bool {
         self.before == self.after && self.behind.is_none()
     }
@@ -47,7 +47,7 @@ pub fn proxied(cx: &Ctx) -> Vec<Node> {
 }
 
 /// Reads the workers with a proxy in parallel. The results are in the order of the cluster file.
-pub async fn read_all(cx: &Ctx, client: &TlsClient) -> Vec<(Node, Result<Seen>)> {
+pub async fn read_all(cx: &Ctx, client: &TlsClient) -> Vec<(Node, Result<WorkerProxy>)> {
     let mut seen = Vec::new();
     for some in proxied(cx).chunks(AT_ONCE) {
         let results = futures::future::join_all(some.iter().map(|w| read(cx, client, w))).await;
@@ -56,7 +56,7 @@ pub async fn read_all(cx: &Ctx, client: &TlsClient) -> Vec<(Node, Result<Seen>)>
     seen
 }
 
-pub async fn read(cx: &Ctx, client: &TlsClient, worker: &Node) -> Result<Seen> {
+pub async fn read(cx: &Ctx, client: &TlsClient, worker: &Node) -> Result<WorkerProxy> {
     let cluster = &cx.cluster;
     let host = &worker.name;
     let path = &cluster.layout(worker).kube.nginx_conf;
@@ -87,5 +87,5 @@ pub async fn read(cx: &Ctx, client: &TlsClient, worker: &Node) -> Result<Seen> {
         Some(behind) => Some(behind),
         None => ready(&cx.remote, client, host, loopback(cluster)).await.err(),
     };
-    Ok(Seen { node: worker.clone(), file, before, after, servers, behind })
+    Ok(WorkerProxy { node: worker.clone(), file, before, after, servers, behind })
 }

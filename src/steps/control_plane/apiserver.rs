@@ -10,12 +10,12 @@ use crate::{
     inspect::StaticPod,
     pki::{CertInfo, San},
     remote::Facts,
-    steps::{etcd::members::required_sans, prelude::*},
+    steps::{etcd::members::required_sans, host::ports::port_in_use, prelude::*},
 };
 
 /// Finds an existing master that can sign the apiserver's certificate: with the CA key in the issuing directory, or else
 /// with the one in the PKI directory. Returns the path of the certificate that was issued last there, too.
-pub async fn find_ca(cx: &Ctx) -> Result<(Ca, PathBuf)> {
+async fn find_ca(cx: &Ctx) -> Result<(Ca, PathBuf)> {
     if let Some(node) = first_with(cx, |kube| vec![kube.issuing_ca(), kube.issuing_ca_key()]).await? {
         let kube = &cx.layout(node).kube;
         let ca = Ca { host: node.name.clone(), cert: kube.issuing_ca(), key: kube.issuing_ca_key() };
@@ -73,7 +73,7 @@ impl Certs {
 }
 
 /// The first existing master that has all these files, at its own paths.
-pub async fn first_with(cx: &Ctx, paths: impl Fn(&KubeLayout) -> Vec<PathBuf>) -> Result<Option<&Node>> {
+pub(super) async fn first_with(cx: &Ctx, paths: impl Fn(&KubeLayout) -> Vec<PathBuf>) -> Result<Option<&Node>> {
     let stats: Vec<_> = cx.answering().map(|m| cx.on(&m.name).stat_all(paths(&cx.layout(m).kube))).collect();
     let states = futures::future::try_join_all(stats).await?;
     let has_all = |files: &Vec<FileState>| files.iter().all(|f| f.kind == FileKind::File);
@@ -81,7 +81,7 @@ pub async fn first_with(cx: &Ctx, paths: impl Fn(&KubeLayout) -> Vec<PathBuf>) -
 }
 
 /// Required SANs that `has` lacks.
-pub fn lacking(cx: &Ctx, has: &[San]) -> Vec<San> {
+pub(super) fn lacking(cx: &Ctx, has: &[San]) -> Vec<San> {
     required_sans(&cx.cluster, has).into_iter().filter(|s| !has.contains(s)).collect()
 }
 
@@ -105,7 +105,7 @@ pub async fn port_taken(cx: &Ctx) -> Result<Vec<Finding>> {
     let facts = futures::future::try_join_all(looks).await?;
     let finding = |(node, facts): (&Node, Facts)| {
         let (port, program) = facts.listeners.into_iter().find(|(_, program)| program.contains("nginx"))?;
-        Some(cx.port_in_use(node, port, &program))
+        Some(port_in_use(cx, node, port, &program))
     };
     Ok(cx.with_new().zip(facts).filter_map(finding).collect())
 }

@@ -4,7 +4,10 @@ use super::apiserver::{Certs, lacking};
 use crate::{
     actions::issue::IssueCert,
     pki::{San, SanDiff, with_added},
-    steps::{context::key_note, prelude::*},
+    steps::{
+        certs::reissue::{key_note, lifetime, reissue},
+        prelude::*,
+    },
 };
 
 pub const ABOUT: About = About::new("apiserver.cert", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -65,12 +68,12 @@ impl StepOn<Cluster> for Sign {
             replaces: Some(seen.in_use.fingerprint.clone()),
             sans: SanDiff::between(&seen.in_use.sans, &sans),
             compared: Vec::new(),
-            notes: vec![key_note(&seen.in_use), cx.lifetime(&seen.in_use), signer],
+            notes: vec![key_note(&seen.in_use), lifetime(cx, &seen.in_use), signer],
         });
         plan.add(IssueCert {
             template_host: source.clone(),
             template: seen.in_use_path,
-            ..cx.reissue(&ABOUT, seen.ca, &host, &state, sans)
+            ..reissue(cx, &ABOUT, seen.ca, &host, &state, sans)
         });
         plan.note(trs!("apiservers get it in later steps"));
         Ok(())

@@ -2,9 +2,9 @@
 
 pub mod apiserver;
 pub mod cert;
-pub mod manifests;
+pub(super) mod manifests;
 pub mod openssl;
 pub mod rollout;
-pub mod shared_keys;
+pub(super) mod shared_keys;
 pub mod stop;
 pub mod token;

@@ -15,7 +15,8 @@ use crate::{
     pki::SanDiff,
     remote::script::{container::parked, processes::Program},
     steps::{
-        edit::cannot_edit,
+        certs::reissue::reissue,
+        context::cannot_edit,
         etcd::members::{required_sans, with_all_members},
         prelude::*,
         safety::check_voter,
@@ -33,7 +34,7 @@ const PATIENCE: Duration = Duration::from_secs(45);
 pub struct Rollout;
 
 /// Current and expected state of a master.
-pub struct Seen {
+pub struct ApiserverState {
     dir: Dir,
     /// New text of the manifest.
     after: String,
@@ -75,14 +76,14 @@ async fn replace_cert(cx: &Ctx, node: &Node, certs: &Certs, plan: &mut Plan) -> 
             mode: state.mode,
             owner: state.owner(),
             sha256: if signed { copy.sha256 } else { String::new() },
-            backup: Some(cx.kept(ABOUT.kind, path)),
+            backup: Some(cx.backup_path(ABOUT.kind, path)),
             ..copy
         });
         let cert = certs.issued_path.display();
         (issued.sans.clone(), tr!("copy of the new certificate, {host}:{cert}", host = from, cert))
     } else {
         let sans = required_sans(&cx.cluster, &certs.in_use.sans);
-        plan.add(cx.reissue(&ABOUT, certs.ca.clone(), host, &state, sans.clone()));
+        plan.add(reissue(cx, &ABOUT, certs.ca.clone(), host, &state, sans.clone()));
         (sans, trs!("signed for this master's own key").to_owned())
     };
     plan.undo_run(host, cx.restore(&ABOUT, path));
@@ -99,14 +100,14 @@ async fn replace_cert(cx: &Ctx, node: &Node, certs: &Certs, plan: &mut Plan) -> 
 }
 
 /// Adds the new manifest to the plan.
-async fn replace_manifest(cx: &Ctx, node: &Node, seen: &Seen, plan: &mut Plan) -> Result<()> {
+async fn replace_manifest(cx: &Ctx, node: &Node, seen: &ApiserverState, plan: &mut Plan) -> Result<()> {
     let host = &node.name;
     let file = &seen.dir.apiserver;
     let kube = &cx.layout(node).kube;
     let there = if file.parked { parked(&file.path) } else { file.path.clone() };
     let state = cx.on(host).stat(&there).await?;
     let path = file.path.clone();
-    let backup = cx.kept(ABOUT.kind, &file.path);
+    let backup = cx.backup_path(ABOUT.kind, &file.path);
     plan.undo(UndoAction::RestoreManifest {
         host: host.to_string(),
         path: path.clone(),
@@ -149,9 +150,9 @@ fn edit_manifest(cluster: &Cluster, text: &str) -> Result<(String, Vec<Flag>), E
 
 impl StepOn<Node> for Rollout {
     const ABOUT: &'static About = &ABOUT;
-    type State = Seen;
+    type State = ApiserverState;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<ApiserverState> {
         let host = &node.name;
         let dir = manifests::read(cx, host).await?;
         let (after, flags) =
@@ -166,10 +167,10 @@ impl StepOn<Node> for Rollout {
             not: None,
         };
         let running = goal.verify(&cx.remote).await;
-        Ok(Seen { dir, after, flags, certs, goal, running })
+        Ok(ApiserverState { dir, after, flags, certs, goal, running })
     }
 
-    fn probe(&self, cx: &Ctx, _: &Node, seen: &Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Node, seen: &ApiserverState) -> Probe {
         let file = &seen.dir.apiserver;
         if !seen.dir.stray.is_empty() {
             return Probe::Blocked(seen.dir.stray.clone());
@@ -191,7 +192,7 @@ impl StepOn<Node> for Rollout {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: ApiserverState, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
         let file = &seen.dir.apiserver;
         let apiserver = Daemon::static_pod(host, Program::Apiserver, file.path.clone(), NEW_PROCESS);
@@ -237,7 +238,7 @@ impl StepOn<Node> for Rollout {
         Ok(findings)
     }
 
-    async fn verify(&self, _: &Ctx, node: &Node, seen: Seen, found: String) -> Result<Vec<String>> {
+    async fn verify(&self, _: &Ctx, node: &Node, seen: ApiserverState, found: String) -> Result<Vec<String>> {
         let running = tr!(
             "{name}: the apiserver runs with {members} etcd servers, /readyz is ok",
             name = node.name,

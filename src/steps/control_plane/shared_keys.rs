@@ -5,7 +5,7 @@
 use crate::{
     inspect::{Manifests, SharedFlag, StaticPod},
     remote::script::processes::Program,
-    steps::{context::all_or_findings, prelude::*},
+    steps::{prelude::*, safety::all_or_findings},
 };
 
 /// A file that all masters must share.

@@ -15,17 +15,22 @@ pub const ABOUT: About = About::new("master.stop", Risk::Disruptive, EtcdNeed::C
 
 pub struct Stop;
 
+pub struct ControlPlane {
+    manifests: Vec<PathBuf>,
+    /// Whether its apiserver runs.
+    runs: bool,
+}
+
 impl StepOn<Node> for Stop {
     const ABOUT: &'static About = &ABOUT;
-    /// Manifests of its control plane, and whether its apiserver runs.
-    type State = (Vec<PathBuf>, bool);
+    type State = ControlPlane;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let components = read_running(&cx.remote, &node.name).await?;
         let runs = |program| components.iter().any(|component| component.program == program);
         // Without a kubelet, a manifest has no effect. Then the next step ends the containers.
         if !runs(Program::Kubelet) || !is_ours(cx, node).await? {
-            return Ok((Vec::new(), false));
+            return Ok(ControlPlane { manifests: Vec::new(), runs: false });
         }
         let is_used = |path: &PathBuf| {
             components.iter().any(|c| c.program != Program::Etcd && c.runs == Runs::StaticPod(path.clone()))
@@ -45,16 +50,14 @@ impl StepOn<Node> for Stop {
             .await?
             .into_iter()
             .filter(|file| file.kind == FileKind::File);
-        Ok((
-            files
-                .map(|file| file.path)
-                .filter(|path| is_used(path) || defining.contains(path) || is_named(path))
-                .collect(),
-            runs(Program::Apiserver),
-        ))
+        let manifests = files
+            .map(|file| file.path)
+            .filter(|path| is_used(path) || defining.contains(path) || is_named(path))
+            .collect();
+        Ok(ControlPlane { manifests, runs: runs(Program::Apiserver) })
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, (manifests, runs): &Self::State) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Node, ControlPlane { manifests, runs }: &Self::State) -> Probe {
         if *runs || !manifests.is_empty() {
             Probe::Todo(tr!("its control plane still runs"))
         } else {
@@ -70,7 +73,13 @@ impl StepOn<Node> for Stop {
         Ok(findings)
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, (paths, _): Self::State, plan: &mut Plan) -> Result<()> {
+    async fn preview(
+        &self,
+        cx: &Ctx,
+        node: &Node,
+        ControlPlane { manifests: paths, .. }: Self::State,
+        plan: &mut Plan,
+    ) -> Result<()> {
         let host = &node.name;
         let to = aside(cx).join("manifests");
         if !paths.is_empty() {

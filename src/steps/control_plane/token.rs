@@ -19,17 +19,22 @@ fn masters(cx: &Ctx) -> Vec<(HostName, IpAddr)> {
     cx.with_new().map(|n| (n.name.clone(), n.address)).collect()
 }
 
+pub struct TokenState {
+    at: ApiAt,
+    tokens: Tokens,
+}
+
 impl StepOn<Cluster> for TestTokens {
     const ABOUT: &'static About = &ABOUT;
-    type State = (ApiAt, Tokens);
+    type State = TokenState;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let (at, _) = cx.kube().await?;
         let tokens = ask_tokens(&cx.remote, &at, &masters(cx)).await?;
-        Ok((at, tokens))
+        Ok(TokenState { at, tokens })
     }
 
-    fn probe(&self, _: &Ctx, _: &Cluster, (_, seen): &Self::State) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, TokenState { tokens: seen, .. }: &Self::State) -> Probe {
         if !seen.all_taken() {
             return Probe::Todo(seen.why_not());
         }
@@ -43,7 +48,7 @@ impl StepOn<Cluster> for TestTokens {
         ))
     }
 
-    async fn preview(&self, cx: &Ctx, _: &Cluster, (at, _): Self::State, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, TokenState { at, .. }: Self::State, plan: &mut Plan) -> Result<()> {
         plan.note(trs!("new tokens expire after 10 min; all tokens are sent only to the masters in the cluster file"));
         plan.wait(TokensAccepted { at, masters: masters(cx) }, DEADLINE);
         Ok(())

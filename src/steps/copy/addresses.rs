@@ -2,7 +2,7 @@
 
 use super::{
     copied::{self, Existing},
-    derived_file::{Made, describe},
+    derived_file::{DerivedFile, describe},
     host_checks,
 };
 use crate::{
@@ -10,28 +10,28 @@ use crate::{
         EditError,
         new_master::{Mention, Who, is_environment, mentions, plain_for_new_master, structured_for_new_master},
     },
-    steps::{edit::cannot_edit, prelude::*},
+    steps::{context::cannot_edit, prelude::*},
 };
 
 pub const ABOUT: About = About::new("kube.addresses", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct Addresses;
 
-pub struct Seen {
-    made: Vec<Made>,
+pub struct AddressFiles {
+    made: Vec<DerivedFile>,
     /// Mentions of the source master in other files on the new master.
     elsewhere: Vec<(PathBuf, Mention)>,
     running: bool,
 }
 
-impl Seen {
-    fn stale(&self) -> impl Iterator<Item = &Made> {
+impl AddressFiles {
+    fn stale(&self) -> impl Iterator<Item = &DerivedFile> {
         self.made.iter().filter(|m| !m.right() && !m.by_hand)
     }
 
     fn unexplained(&self) -> Vec<String> {
         let others = self.elsewhere.iter().filter(|(_, m)| m.explained.is_none()).map(|(path, m)| describe(path, m));
-        self.made.iter().flat_map(Made::unexplained).chain(others).collect()
+        self.made.iter().flat_map(DerivedFile::unexplained).chain(others).collect()
     }
 
     fn explained(&self) -> Vec<String> {
@@ -52,7 +52,7 @@ fn for_new_master(file: &Existing, who: &Who) -> Result<String, EditError> {
 }
 
 /// Findings for mentions without a known reason.
-fn blockers(cx: &Ctx, node: &Node, seen: &Seen) -> Vec<Finding> {
+fn blockers(cx: &Ctx, node: &Node, seen: &AddressFiles) -> Vec<Finding> {
     let finding = |what: String| {
         Finding::block(
             Some(&node.name),
@@ -70,16 +70,16 @@ fn blockers(cx: &Ctx, node: &Node, seen: &Seen) -> Vec<Finding> {
 
 impl StepOn<Node> for Addresses {
     const ABOUT: &'static About = &ABOUT;
-    type State = Seen;
+    type State = AddressFiles;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<AddressFiles> {
         let who = cx.who(node);
         let running = host_checks::kubelet_runs(cx, node).await?;
         // A master that leaves goes from the lists on one master after the other, so their files differ for a while.
         let is_node =
             cx.observed.nodes.iter().flat_map(|seen| &seen.nodes).any(|seen| seen.address == Some(node.address));
         if running && is_node && !cx.cluster.masters.remove.is_empty() {
-            return Ok(Seen { made: Vec::new(), elsewhere: Vec::new(), running });
+            return Ok(AddressFiles { made: Vec::new(), elsewhere: Vec::new(), running });
         }
         let special = copied::find_special(cx, node).await?;
         // Once kubelet runs, Calico's agent rewrites its own files.
@@ -87,7 +87,7 @@ impl StepOn<Node> for Addresses {
         let mut made = Vec::new();
         for file in special.named.iter().filter(|f| ours(&f.path)) {
             let text = for_new_master(file, &who).map_err(cannot_edit(&cx.source().name, &file.path))?;
-            made.push(Made::read(cx, node, &who, file, text).await?);
+            made.push(DerivedFile::read(cx, node, &who, file, text).await?);
         }
         let mut paths = copied::find_mentions(cx, &node.name).await?;
         let known: Vec<_> = special.named.iter().chain(&special.kubelet).map(|f| &f.path).collect();
@@ -96,10 +96,10 @@ impl StepOn<Node> for Addresses {
         for file in copied::read_all(cx, &node.name, paths).await? {
             elsewhere.extend(mentions(file.text(), &who).into_iter().map(|m| (file.path.clone(), m)));
         }
-        Ok(Seen { made, elsewhere, running })
+        Ok(AddressFiles { made, elsewhere, running })
     }
 
-    fn probe(&self, cx: &Ctx, node: &Node, seen: &Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, node: &Node, seen: &AddressFiles) -> Probe {
         let blockers = blockers(cx, node, seen);
         if !blockers.is_empty() {
             return Probe::Blocked(blockers);
@@ -121,12 +121,12 @@ impl StepOn<Node> for Addresses {
         Ok(findings)
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: AddressFiles, plan: &mut Plan) -> Result<()> {
         let source = &cx.source().name;
         for made in seen.stale() {
             made.write(plan, cx, node, &ABOUT);
         }
-        if seen.stale().any(Made::absent) {
+        if seen.stale().any(DerivedFile::absent) {
             plan.note(tr!(
                 "for files that are new on {name}, the diff is against the file on {source}",
                 name = node.name,
@@ -143,7 +143,7 @@ impl StepOn<Node> for Addresses {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, _: &Node, seen: Seen, found: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, _: &Node, seen: AddressFiles, found: String) -> Result<Vec<String>> {
         Ok(vec![
             found,
             tr!(

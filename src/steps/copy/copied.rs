@@ -1,4 +1,4 @@
-//! Lists of the files that phase 3 copies, never copies, or has to rewrite because they mention the source master.
+//! Lists of the files that are copied, never copied, or rewritten because they mention the source master.
 
 use std::collections::BTreeSet;
 
@@ -10,10 +10,10 @@ use crate::{
 };
 
 /// Name of the program, and of the unit in its package.
-pub const KUBELET: &str = "kubelet";
+pub(super) const KUBELET: &str = "kubelet";
 
 /// File with Calico's name for the node. Calico does not accept a newline in it.
-pub const NODENAME: &str = "/var/lib/calico/nodename";
+pub(super) const NODENAME: &str = "/var/lib/calico/nodename";
 
 /// Directories to copy besides Kubernetes' own one.
 const TREES: [&str; 6] = ["/etc/calico", "/etc/cni", "/opt/cni", "/var/lib/calico", "/var/lib/cni", "/var/lib/kubelet"];
@@ -71,7 +71,7 @@ impl Special {
 }
 
 /// Directories to copy, Kubernetes' own one first.
-pub fn roots(cx: &Ctx) -> Vec<PathBuf> {
+pub(super) fn roots(cx: &Ctx) -> Vec<PathBuf> {
     let kube = &cx.layout(cx.source()).kube;
     let mut roots = vec![kube.dir.clone()];
     if !kube.manifests.starts_with(&kube.dir) {
@@ -81,13 +81,13 @@ pub fn roots(cx: &Ctx) -> Vec<PathBuf> {
     roots
 }
 
-/// Paths that are never copied here. Phase 5 copies the certificates.
-pub fn never(cx: &Ctx) -> Vec<PathBuf> {
+/// Paths that are never copied here. [`pki`](super::pki) copies the certificates.
+pub(super) fn never(cx: &Ctx) -> Vec<PathBuf> {
     NEVER.iter().map(PathBuf::from).chain([cx.layout(cx.source()).kube.pki.clone()]).collect()
 }
 
 /// Finds the files on the source master that must not be copied unchanged.
-pub async fn find_special(cx: &Ctx, new_master: &Node) -> Result<Special> {
+pub(super) async fn find_special(cx: &Ctx, new_master: &Node) -> Result<Special> {
     let host = &cx.source().name;
     let who = cx.who(new_master);
     let kubelet = kubelet_files(cx, host).await?;
@@ -100,7 +100,7 @@ pub async fn find_special(cx: &Ctx, new_master: &Node) -> Result<Special> {
 }
 
 /// Paths of the text files on a host that contain the address or name of the source master.
-pub async fn find_mentions(cx: &Ctx, host: &HostName) -> Result<BTreeSet<PathBuf>> {
+pub(super) async fn find_mentions(cx: &Ctx, host: &HostName) -> Result<BTreeSet<PathBuf>> {
     let source = cx.source();
     search(cx, host, roots(cx), vec![source.address.to_string(), source.name.to_string()]).await
 }

@@ -9,7 +9,7 @@ use crate::{
 
 /// A file of the new master.
 #[derive(Debug)]
-pub struct Made {
+pub struct DerivedFile {
     /// The file on the source master. The new one gets the same path, mode and owner.
     pub source: FileState,
     /// The source master's text, with secrets masked.
@@ -25,7 +25,7 @@ pub struct Made {
     pub by_hand: bool,
 }
 
-impl Made {
+impl DerivedFile {
     /// Reads the current file on the new master. `text` is the expected one.
     pub async fn read(cx: &Ctx, new_master: &Node, who: &Who, existing: &Existing, text: String) -> Result<Self> {
         let now = copied::read(cx, &new_master.name, &existing.path).await?;
@@ -78,6 +78,6 @@ impl Made {
 }
 
 /// A mention of the source master without a known reason, as text.
-pub fn describe(path: &Path, mention: &Mention) -> String {
+pub(super) fn describe(path: &Path, mention: &Mention) -> String {
     tr!("{path}:{line} still mentions {what}", path = path.display(), line = mention.line, what = mention.what)
 }

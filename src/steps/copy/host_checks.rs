@@ -1,10 +1,10 @@
 //! Safety checks on a new master, right before a step changes Kubernetes files there.
 
 use super::copied::KUBELET;
-use crate::steps::prelude::*;
+use crate::steps::{host::ports::port_in_use, prelude::*};
 
 /// Whether kubelet runs or is about to start: systemd restarts a failed one again and again.
-pub async fn kubelet_runs(cx: &Ctx, node: &Node) -> Result<bool> {
+pub(super) async fn kubelet_runs(cx: &Ctx, node: &Node) -> Result<bool> {
     Ok(runs(&cx.on(&node.name).unit(&cx.layout(node).kube.kubelet_unit()).await?.active))
 }
 
@@ -14,7 +14,7 @@ fn runs(active: &str) -> bool {
 
 /// Whether kubelet runs or starts at boot although there are no Kubernetes files yet, as some packages set it up. It
 /// must be stopped before files are copied: after a reboot it would use an incomplete set of files.
-pub async fn is_idle(cx: &Ctx, node: &Node) -> Result<bool> {
+pub(super) async fn is_idle(cx: &Ctx, node: &Node) -> Result<bool> {
     let unit = cx.on(&node.name).unit(KUBELET).await?;
     if unit.enabled != "enabled" && !runs(&unit.active) {
         return Ok(false);
@@ -24,12 +24,12 @@ pub async fn is_idle(cx: &Ctx, node: &Node) -> Result<bool> {
 }
 
 /// Blocks while kubelet runs, because it could start manifests that are not complete yet.
-pub async fn check_stopped(cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+pub(super) async fn check_stopped(cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
     Ok(if kubelet_runs(cx, node).await? { vec![must_stop(cx, node)] } else { Vec::new() })
 }
 
 /// Finding for a kubelet that runs too early.
-pub fn must_stop(cx: &Ctx, node: &Node) -> Finding {
+pub(super) fn must_stop(cx: &Ctx, node: &Node) -> Finding {
     Finding::block(
         Some(&node.name),
         tr!("kubelet runs on {name}", name = node.name),
@@ -44,7 +44,7 @@ pub fn must_stop(cx: &Ctx, node: &Node) -> Finding {
 
 /// Blocks if kubelet runs, if one of the ports is in use, or if swap is on here but not on the source master. `idle`
 /// allows a kubelet without files, which the step will stop.
-pub async fn check_ready(cx: &Ctx, node: &Node, idle: bool) -> Result<Vec<Finding>> {
+pub(super) async fn check_ready(cx: &Ctx, node: &Node, idle: bool) -> Result<Vec<Finding>> {
     let mut findings = if idle { Vec::new() } else { check_stopped(cx, node).await? };
     if !findings.is_empty() {
         return Ok(findings);
@@ -53,7 +53,7 @@ pub async fn check_ready(cx: &Ctx, node: &Node, idle: bool) -> Result<Vec<Findin
     let ports = [10250, 10257, 10259, cx.cluster.ports.api];
     let listeners = cx.on(&node.name).facts(&ports, Vec::new()).await?.listeners;
     let others = listeners.into_iter().filter(|(_, by)| !idle || by != KUBELET);
-    findings.extend(others.map(|(port, by)| cx.port_in_use(node, port, &by)));
+    findings.extend(others.map(|(port, by)| port_in_use(cx, node, port, &by)));
     if has_swap(cx, node).await? && !has_swap(cx, cx.source()).await? {
         findings.push(Finding::block(
             Some(&node.name),

@@ -1,6 +1,6 @@
-//! Writes kubelet's unit and environment files with the new master's node name. Phase 5 starts kubelet.
+//! Writes kubelet's unit and environment files with the new master's node name. Does not start it.
 
-use super::{copied, derived_file::Made, host_checks};
+use super::{copied, derived_file::DerivedFile, host_checks};
 use crate::{
     formats::{kubelet_env, new_master::plain_for_new_master},
     inspect::kubelet::{NAME_FLAG, Named, named},
@@ -11,8 +11,8 @@ pub const ABOUT: About = About::new("kube.kubelet", Risk::Reversible, EtcdNeed::
 
 pub struct Kubelet;
 
-pub struct Seen {
-    made: Vec<Made>,
+pub struct KubeletFiles {
+    made: Vec<DerivedFile>,
     loaded: bool,
     running: bool,
     /// Source of the node name, as shown to the operator.
@@ -22,9 +22,9 @@ pub struct Seen {
 
 impl StepOn<Node> for Kubelet {
     const ABOUT: &'static About = &ABOUT;
-    type State = Seen;
+    type State = KubeletFiles;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<KubeletFiles> {
         let who = cx.who(node);
         let source = &cx.source().name;
         let name = cx.cluster.node_name(node);
@@ -63,9 +63,9 @@ impl StepOn<Node> for Kubelet {
         }
         let mut made = Vec::new();
         for (file, text) in special.kubelet.iter().zip(texts) {
-            made.push(Made::read(cx, node, &who, file, text).await?);
+            made.push(DerivedFile::read(cx, node, &who, file, text).await?);
         }
-        for what in made.iter().flat_map(Made::unexplained) {
+        for what in made.iter().flat_map(DerivedFile::unexplained) {
             block(
                 what,
                 trs!("kubelet would use the name or address of another master"),
@@ -92,7 +92,7 @@ impl StepOn<Node> for Kubelet {
                 );
             }
         }
-        Ok(Seen {
+        Ok(KubeletFiles {
             made,
             loaded: cx.on(&node.name).unit(&cx.layout(node).kube.kubelet_unit()).await?.load == "loaded",
             running: host_checks::kubelet_runs(cx, node).await?,
@@ -101,7 +101,7 @@ impl StepOn<Node> for Kubelet {
         })
     }
 
-    fn probe(&self, cx: &Ctx, node: &Node, seen: &Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, node: &Node, seen: &KubeletFiles) -> Probe {
         let stale = seen.made.iter().filter(|m| !m.right()).map(|m| m.source.path.display().to_string());
         let lacking = join(stale.chain((!seen.loaded).then(|| trs!("the unit is not loaded").into())));
         let name = cx.cluster.node_name(node);
@@ -118,7 +118,7 @@ impl StepOn<Node> for Kubelet {
         host_checks::check_ready(cx, node, false).await
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: KubeletFiles, plan: &mut Plan) -> Result<()> {
         for made in seen.made.iter().filter(|m| !m.right()) {
             made.write(plan, cx, node, &ABOUT);
         }
@@ -132,7 +132,7 @@ impl StepOn<Node> for Kubelet {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, node: &Node, seen: Seen, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, node: &Node, seen: KubeletFiles, _: String) -> Result<Vec<String>> {
         Ok(vec![
             tr!("kubelet's unit is loaded, and {n_files} files are correct", n_files = seen.made.len()),
             tr!(

@@ -4,12 +4,12 @@
 
 pub mod addresses;
 pub mod copied;
-pub mod derived_file;
-pub mod host_checks;
+mod derived_file;
+mod host_checks;
 pub mod kubelet;
 pub mod packages;
 pub mod pki;
 pub mod start;
-pub mod start_checks;
+mod start_checks;
 pub mod trees;
-pub mod units;
+pub(super) mod units;

@@ -41,13 +41,21 @@ enum Way {
     Not(String, String),
 }
 
-pub struct Seen {
+/// docker's settings.
+struct DockerSettings {
+    /// On the source master.
+    text: String,
+    /// On the new master.
+    now: Option<String>,
+}
+
+pub struct Installed {
     theirs: Programs,
     mine: Programs,
     /// Programs that are missing or have another version, and how to install them.
     wrong: Vec<(Program, Way)>,
-    /// docker's settings if they differ: the source master's text, and the current one if any.
-    settings: Option<(String, Option<String>)>,
+    /// `None` unless they differ.
+    settings: Option<DockerSettings>,
     /// Whether kubelet runs or starts at boot without any Kubernetes files.
     idle: bool,
 }
@@ -88,7 +96,7 @@ async fn find_programs(cx: &Ctx, host: &HostName) -> Result<Programs> {
     Ok(cx.on(host).programs(&[&PROGRAMS[..], &HELPERS].concat()).await?)
 }
 
-impl Seen {
+impl Installed {
     fn lacking(&self) -> String {
         let wrong = self.wrong.iter().map(|(p, _)| match self.mine.get(&p.name) {
             Some(mine) => tr!(
@@ -140,7 +148,7 @@ impl Seen {
 
 /// Copy actions for the files that are missing or different on the new master. With docker, its helpers and units are
 /// copied too.
-async fn find_copies(cx: &Ctx, node: &Node, seen: &Seen) -> Result<Vec<CopyFile>> {
+async fn find_copies(cx: &Ctx, node: &Node, seen: &Installed) -> Result<Vec<CopyFile>> {
     let copied: Vec<_> = seen.wrong.iter().filter(|(_, way)| *way == Way::Copy).map(|(p, _)| p).collect();
     // Links on the source master are resolved.
     let both = |p: &Program| (p.real.clone(), p.path.clone());
@@ -160,7 +168,7 @@ async fn find_copies(cx: &Ctx, node: &Node, seen: &Seen) -> Result<Vec<CopyFile>
     let mine = cx.on(&node.name).stat_all(to).await?;
     let differing = theirs.iter().zip(mine).filter(|(t, m)| t.sha256.is_some() && t.sha256 != m.sha256);
     let copy = |(theirs, mine): (&FileState, FileState)| CopyFile {
-        backup: Some(cx.kept(ABOUT.kind, &mine.path)),
+        backup: Some(cx.backup_path(ABOUT.kind, &mine.path)),
         to_path: mine.path,
         ..cx.copy(&ABOUT, source, theirs, &node.name)
     };
@@ -169,9 +177,9 @@ async fn find_copies(cx: &Ctx, node: &Node, seen: &Seen) -> Result<Vec<CopyFile>
 
 impl StepOn<Node> for Packages {
     const ABOUT: &'static About = &ABOUT;
-    type State = Seen;
+    type State = Installed;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Installed> {
         let source = &cx.source().name;
         let (theirs, mine) = tokio::try_join!(find_programs(cx, source), find_programs(cx, &node.name))?;
         for needed in ["dockerd", "kubelet"] {
@@ -191,15 +199,15 @@ impl StepOn<Node> for Packages {
         let settings = match cx.on(source).text(path).await? {
             Some(text) => {
                 let now = cx.on(&node.name).text(path).await?;
-                (now.as_ref() != Some(&text)).then_some((text, now))
+                (now.as_ref() != Some(&text)).then_some(DockerSettings { text, now })
             }
             None => None,
         };
         let idle = host_checks::is_idle(cx, node).await?;
-        Ok(Seen { theirs, mine, wrong, settings, idle })
+        Ok(Installed { theirs, mine, wrong, settings, idle })
     }
 
-    fn probe(&self, _: &Ctx, node: &Node, seen: &Seen) -> Probe {
+    fn probe(&self, _: &Ctx, node: &Node, seen: &Installed) -> Probe {
         let lacking = seen.lacking();
         let blockers = seen.blockers(node);
         if !blockers.is_empty() {
@@ -218,7 +226,7 @@ impl StepOn<Node> for Packages {
         host_checks::check_ready(cx, node, host_checks::is_idle(cx, node).await?).await
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: Installed, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
         let source = &cx.source().name;
         plan.view.notes = seen.notes(source);
@@ -254,7 +262,7 @@ impl StepOn<Node> for Packages {
             plan.undo_run(host, cx.restore(&ABOUT, &copy.to_path));
             plan.add(copy);
         }
-        if let Some((text, now)) = seen.settings {
+        if let Some(DockerSettings { text, now }) = seen.settings {
             let path = Path::new(DOCKER_CONFIG);
             let dir = PathBuf::from("/etc/docker");
             let state = cx.on(source).stat(path).await?;
@@ -273,7 +281,7 @@ impl StepOn<Node> for Packages {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, node: &Node, seen: Seen, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, node: &Node, seen: Installed, _: String) -> Result<Vec<String>> {
         if host_checks::kubelet_runs(cx, node).await? {
             return fail(tr!(
                 "{name}: kubelet is running; run `systemctl disable --now kubelet` on {name}, then run again",

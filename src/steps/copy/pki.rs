@@ -103,7 +103,7 @@ async fn compare(cx: &Ctx, node: &Node) -> Result<Vec<Compared>> {
 }
 
 /// Problems with the certificates and keys on a new master.
-pub async fn find_wrong(cx: &Ctx, node: &Node) -> Result<Vec<String>> {
+pub(super) async fn find_wrong(cx: &Ctx, node: &Node) -> Result<Vec<String>> {
     Ok(compare(cx, node).await?.into_iter().filter_map(|c| c.wrong).collect())
 }
 
@@ -115,18 +115,24 @@ fn copy(cx: &Ctx, node: &Node, file: &Compared) -> CopyFile {
     }
 }
 
+pub struct PkiFiles {
+    /// Blockers, if the existing masters have different files.
+    findings: Vec<Finding>,
+    /// The files that the new master needs.
+    files: Vec<Compared>,
+}
+
 impl StepOn<Node> for CopyPki {
     const ABOUT: &'static About = &ABOUT;
-    /// Findings if the existing masters have different files, and the files that the new master needs.
-    type State = (Vec<Finding>, Vec<Compared>);
+    type State = PkiFiles;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let existing: Vec<_> = cx.answering().collect();
         let findings = shared_keys::compare(cx, &existing).await?.err().unwrap_or_default();
-        Ok((findings, compare(cx, node).await?))
+        Ok(PkiFiles { findings, files: compare(cx, node).await? })
     }
 
-    fn probe(&self, cx: &Ctx, _: &Node, (findings, files): &Self::State) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Node, PkiFiles { findings, files }: &Self::State) -> Probe {
         if !findings.is_empty() {
             return Probe::Blocked(findings.clone());
         }
@@ -138,7 +144,7 @@ impl StepOn<Node> for CopyPki {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, (_, files): Self::State, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, PkiFiles { files, .. }: Self::State, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
         let wrong = files.into_iter().filter(|f| f.wrong.is_some());
         let (dirs, files): (Vec<_>, Vec<_>) = wrong.partition(|f| f.theirs.kind == FileKind::Dir);
@@ -167,7 +173,13 @@ impl StepOn<Node> for CopyPki {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, node: &Node, (_, files): Self::State, _: String) -> Result<Vec<String>> {
+    async fn verify(
+        &self,
+        cx: &Ctx,
+        node: &Node,
+        PkiFiles { files, .. }: Self::State,
+        _: String,
+    ) -> Result<Vec<String>> {
         let masters: Vec<_> = cx.answering().chain([node]).collect();
         let mut results = vec![tr!(
             "{name}: {wanted} files match {source}",

@@ -14,15 +14,21 @@ const DEADLINE: Duration = Duration::from_mins(5);
 
 pub struct StartMasters;
 
-pub struct Seen {
+/// A new master that is not up.
+struct Down {
+    node: Node,
+    /// The first thing that is missing.
+    missing: String,
+}
+
+pub struct NewMasters {
     at: ApiAt,
     api: KubeLook,
     /// Unit of the container runtime.
     runtime: String,
     /// Ports on which the source master's control plane listens. The new masters must listen on them too.
     listeners: Vec<(u16, String)>,
-    /// New masters that are not up, each with the first thing that is missing.
-    down: Vec<(Node, String)>,
+    down: Vec<Down>,
 }
 
 /// First thing that is missing on a new master; `None` if it is up.
@@ -64,7 +70,7 @@ fn word(state: &str) -> &str {
 }
 
 /// Adds the undo for one new master: stops kubelet, its remaining pods and the runtime, then deletes the node.
-async fn add_undo(cx: &Ctx, plan: &mut Plan, new_master: &Node, seen: &Seen) -> Result<()> {
+async fn add_undo(cx: &Ctx, plan: &mut Plan, new_master: &Node, seen: &NewMasters) -> Result<()> {
     let host = &new_master.name;
     plan.undo_run(host, cx.kubelet(host).stop_op());
     plan.undo(UndoAction::Kube(KubeUndo::StopPods { host: host.to_string() }));
@@ -81,16 +87,20 @@ async fn add_undo(cx: &Ctx, plan: &mut Plan, new_master: &Node, seen: &Seen) -> 
 
 impl StepOn<Cluster> for StartMasters {
     const ABOUT: &'static About = &ABOUT;
-    type State = Seen;
+    type State = NewMasters;
 
-    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<NewMasters> {
         let ((at, api), runtime, listeners) =
             tokio::try_join!(cx.kube(), units::runtime(cx), units::listeners(cx, &cx.source().name))?;
         let new = &cx.cluster.masters.add;
         let looks = new.iter().map(|node| find_missing(cx, node, &api, &runtime, &listeners));
         let missing = futures::future::try_join_all(looks).await?;
-        let down = new.iter().zip(missing).filter_map(|(node, missing)| Some((node.clone(), missing?))).collect();
-        Ok(Seen { at, api, runtime, listeners, down })
+        let down = new
+            .iter()
+            .zip(missing)
+            .filter_map(|(node, missing)| Some(Down { node: node.clone(), missing: missing? }))
+            .collect();
+        Ok(NewMasters { at, api, runtime, listeners, down })
     }
 
     /// The labels that a node needs are known when it exists.
@@ -98,19 +108,20 @@ impl StepOn<Cluster> for StartMasters {
         true
     }
 
-    fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Cluster, seen: &NewMasters) -> Probe {
         if seen.down.is_empty() {
             let hosts = listed(cx.cluster.masters.add.iter().map(|n| &n.name));
             return Probe::Done(tr!("{hosts}: control plane running, node Ready", hosts));
         }
-        let missing: Vec<_> = seen.down.iter().map(|(node, missing)| format!("{}: {missing}", node.name)).collect();
+        let missing: Vec<_> =
+            seen.down.iter().map(|Down { node, missing }| format!("{}: {missing}", node.name)).collect();
         Probe::Todo(missing.join("; "))
     }
 
-    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: NewMasters, plan: &mut Plan) -> Result<()> {
         let runtime = &seen.runtime;
         let kubelet = |node: &Node| cx.layout(node).kube.kubelet_unit();
-        let down: Vec<&Node> = seen.down.iter().map(|(node, _)| node).collect();
+        let down: Vec<&Node> = seen.down.iter().map(|Down { node, .. }| node).collect();
         plan.view.unavailable = Some(trs!("nothing: no client uses the new masters yet").into());
         let ports = seen.listeners.iter().map(|(port, program)| tr!("{program} on {port}", program, port));
         plan.note(tr!(
@@ -137,11 +148,11 @@ impl StepOn<Cluster> for StartMasters {
 
     async fn safety_check(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
         let (seen, members) = tokio::try_join!(self.read(cx, cluster), cx.membership())?;
-        let looks = seen.down.iter().map(|(node, _)| start_checks::check_start(cx, node, &members, &seen.api));
+        let looks = seen.down.iter().map(|Down { node, .. }| start_checks::check_start(cx, node, &members, &seen.api));
         Ok(futures::future::try_join_all(looks).await?.concat())
     }
 
-    async fn verify(&self, cx: &Ctx, _: &Cluster, seen: Seen, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, _: &Cluster, seen: NewMasters, _: String) -> Result<Vec<String>> {
         let mut results = Vec::new();
         for new_master in &cx.cluster.masters.add {
             let name = cx.cluster.node_name(new_master);

@@ -6,11 +6,16 @@ use super::{pki, units};
 use crate::{
     pki::San,
     remote::{etcd::Membership, kube::KubeLook, script::processes::Program},
-    steps::{control_plane::shared_keys, prelude::*, safety::check_voter},
+    steps::{control_plane::shared_keys, host::ports::port_in_use, prelude::*, safety::check_voter},
 };
 
 /// Findings that block the start of this new master.
-pub async fn check_start(cx: &Ctx, new_master: &Node, seen: &Membership, api: &KubeLook) -> Result<Vec<Finding>> {
+pub(super) async fn check_start(
+    cx: &Ctx,
+    new_master: &Node,
+    seen: &Membership,
+    api: &KubeLook,
+) -> Result<Vec<Finding>> {
     let mut findings: Vec<_> = check_voter(cx, new_master, seen).into_iter().collect();
     findings.extend(check_manifests(cx, new_master).await?);
     findings.extend(check_identity(cx, new_master, api).await?);
@@ -139,7 +144,7 @@ async fn check_ports(cx: &Ctx, new_master: &Node) -> Result<Vec<Finding>> {
     let own = |program: &str| program.is_empty() || program.starts_with("kube") || program.starts_with("hyperkube");
     let listeners = units::listeners(cx, &new_master.name).await?.into_iter();
     let taken = listeners.filter(|(_, program)| !own(program));
-    Ok(taken.map(|(port, program)| cx.port_in_use(new_master, port, &program)).collect())
+    Ok(taken.map(|(port, program)| port_in_use(cx, new_master, port, &program)).collect())
 }
 
 #[cfg(test)]

@@ -23,12 +23,20 @@ struct Tree {
     wrong: Vec<PathBuf>,
 }
 
-pub struct Seen {
+/// Calico's file with the node name.
+struct Nodename {
+    /// On the source master.
+    theirs: FileState,
+    /// Whether the new master's is right.
+    right: bool,
+}
+
+pub struct CopiedTrees {
     trees: Vec<Tree>,
     except: Vec<PathBuf>,
     running: bool,
-    /// Calico's nodename file on the source master, if any, and whether the new master's is right.
-    nodename: Option<(FileState, bool)>,
+    /// `None` if the source master has no such file.
+    nodename: Option<Nodename>,
 }
 
 impl Tree {
@@ -49,7 +57,7 @@ impl Tree {
     }
 }
 
-impl Seen {
+impl CopiedTrees {
     fn wrong(&self) -> impl DoubleEndedIterator<Item = &Tree> {
         self.trees.iter().filter(|t| !t.wrong.is_empty())
     }
@@ -73,9 +81,9 @@ fn find_wrong(cx: &Ctx, root: &Path, source: &Listing, mine: &Listing, running: 
 
 impl StepOn<Node> for Trees {
     const ABOUT: &'static About = &ABOUT;
-    type State = Seen;
+    type State = CopiedTrees;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<CopiedTrees> {
         let except = copied::find_special(cx, node).await?.left_out(cx);
         let running = host_checks::kubelet_runs(cx, node).await?;
         let mut trees = Vec::new();
@@ -95,13 +103,14 @@ impl StepOn<Node> for Trees {
             None
         } else {
             let right = cx.on(&node.name).text(path).await? == Some(cx.cluster.node_name(node));
-            Some((theirs, right))
+            Some(Nodename { theirs, right })
         };
-        Ok(Seen { trees, except, running, nodename })
+        Ok(CopiedTrees { trees, except, running, nodename })
     }
 
-    fn probe(&self, cx: &Ctx, node: &Node, seen: &Seen) -> Probe {
-        let nodename = seen.nodename.iter().filter(|(_, right)| !right).map(|(f, _)| f.path.display().to_string());
+    fn probe(&self, cx: &Ctx, node: &Node, seen: &CopiedTrees) -> Probe {
+        let nodename =
+            seen.nodename.iter().filter(|file| !file.right).map(|file| file.theirs.path.display().to_string());
         let lacking = seen.wrong().map(Tree::describe_wrong).chain(nodename).collect::<Vec<_>>().join("; ");
         match (lacking.is_empty(), seen.running) {
             (true, false) => {
@@ -137,7 +146,7 @@ impl StepOn<Node> for Trees {
         Ok(findings)
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: CopiedTrees, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
         let source = &cx.source().name;
         for tree in seen.wrong() {
@@ -148,23 +157,23 @@ impl StepOn<Node> for Trees {
                 except: seen.except.iter().filter(|p| p.starts_with(&tree.root)).cloned().collect(),
                 size: tree.size(),
                 entries: tree.source.len(),
-                kept: cx.kept(ABOUT.kind, &tree.root),
+                kept: cx.backup_path(ABOUT.kind, &tree.root),
             });
         }
         let name = Path::new(copied::NODENAME);
         // If the directory of the file is replaced as a whole, the file must be written again.
         let replaced = seen.wrong().any(|t| name.starts_with(&t.root));
         // First in the undo, because the restored directory can contain a nodename file of its own.
-        if let Some((theirs, right)) = &seen.nodename
+        if let Some(Nodename { theirs, right }) = &seen.nodename
             && (replaced || !right)
         {
             // This backup must not be inside the directory's own backup path. If there was no old directory, an undo
             // would take that path for one and restore it.
-            let backup = cx.kept(KEPT_NODENAME, name);
+            let backup = cx.backup_path(KEPT_NODENAME, name);
             plan.write(Edit::new(host, theirs.clone(), Content::Text(cx.cluster.node_name(node)), backup));
         }
         for tree in seen.wrong().rev() {
-            let kept = cx.kept(ABOUT.kind, &tree.root);
+            let kept = cx.backup_path(ABOUT.kind, &tree.root);
             plan.undo_run(host, Do::RestoreTree { path: tree.root.clone(), kept });
         }
         let never = copied::never(cx);
@@ -179,7 +188,7 @@ impl StepOn<Node> for Trees {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, node: &Node, seen: Seen, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, node: &Node, seen: CopiedTrees, _: String) -> Result<Vec<String>> {
         let result = |tree: &Tree| {
             tr!(
                 "{root}: {entries} entries match {source} (owner, mode, sha256)",

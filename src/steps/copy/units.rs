@@ -46,7 +46,7 @@ pub(in crate::steps) async fn listeners(cx: &Ctx, host: &HostName) -> Result<Vec
 }
 
 /// Name under which a host's kubelet registers: `--hostname-override`, or else the hostname.
-pub async fn kubelet_name(cx: &Ctx, host: &HostName) -> Result<String> {
+pub(super) async fn kubelet_name(cx: &Ctx, host: &HostName) -> Result<String> {
     let unit = &cx.layout(host).kube.kubelet_unit_file;
     match named(&cx.remote, host, unit).await? {
         Named::Flag(name) => Ok(name),

@@ -13,7 +13,10 @@ use crate::{
     cluster::EtcdPair,
     pki::{CertInfo, San, SanDiff},
     remote::{etcd::Version, locked, script::processes::Program},
-    steps::{context::key_note, prelude::*},
+    steps::{
+        certs::reissue::{etcd_ca, key_note, lifetime, reissue},
+        prelude::*,
+    },
 };
 
 pub const ABOUT: About = About::new("etcd.certs", Risk::Reversible, EtcdNeed::TouchesMember);
@@ -63,8 +66,8 @@ async fn replace(cx: &Ctx, node: &Node, lacking: Lacking, plan: &mut Plan) -> Re
             ..cx.copy_as(&ABOUT, &twin.name, &theirs, host, &path)
         });
     } else {
-        notes.push(cx.lifetime(&lacking.now));
-        plan.add(cx.reissue(&ABOUT, cx.etcd_ca()?, host, &state, lacking.sans));
+        notes.push(lifetime(cx, &lacking.now));
+        plan.add(reissue(cx, &ABOUT, etcd_ca(cx)?, host, &state, lacking.sans));
     }
     plan.undo_run(host, cx.restore(&ABOUT, &path));
     let replaces = Some(lacking.now.fingerprint);

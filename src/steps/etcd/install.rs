@@ -13,7 +13,7 @@ use crate::{
         etcd::Version,
         op::{Owner, sha256_hex},
     },
-    steps::{edit::cannot_edit, prelude::*},
+    steps::{context::cannot_edit, prelude::*},
 };
 
 pub const ABOUT: About = About::new("etcd.install", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -37,7 +37,7 @@ enum Transfer {
 }
 
 /// Current and expected state of the new master.
-pub struct Seen {
+pub struct Installation {
     /// Binaries that are missing or different, each with the current file.
     binaries: Vec<(Binary, FileState)>,
     unit: String,
@@ -74,7 +74,7 @@ async fn read_binaries(cx: &Ctx, node: &Node) -> Result<Vec<Binary>> {
                 let path = bin.join(name);
                 let owner = Owner::root();
                 let sha256 = sha256_hex(&bytes);
-                let backup = Some(cx.kept(ABOUT.kind, &path));
+                let backup = Some(cx.backup_path(ABOUT.kind, &path));
                 let op = Put::ReceiveFile { path: path.clone(), mode, owner, sha256: sha256.clone(), backup };
                 let source = tarball.display().to_string();
                 let to = node.name.clone();
@@ -95,9 +95,9 @@ async fn read_binaries(cx: &Ctx, node: &Node) -> Result<Vec<Binary>> {
 
 impl StepOn<Node> for Install {
     const ABOUT: &'static About = &ABOUT;
-    type State = Seen;
+    type State = Installation;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Installation> {
         let host = &node.name;
         let source = cx.source();
         let etcd = &cx.layout(node).etcd;
@@ -114,7 +114,7 @@ impl StepOn<Node> for Install {
         let dirs = |etcd: &EtcdLayout| vec![etcd.dir.clone(), etcd.pki.clone(), etcd.data.clone()];
         let theirs = cx.on(&source.name).stat_all(dirs(on_source)).await?;
         let mine = cx.on(host).stat_all(dirs(etcd)).await?;
-        Ok(Seen {
+        Ok(Installation {
             binaries: binaries.into_iter().zip(there).filter(differs).collect(),
             unit_now: cx.on(host).text(&etcd.unit_file).await?,
             unit,
@@ -123,7 +123,7 @@ impl StepOn<Node> for Install {
         })
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, seen: &Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Node, seen: &Installation) -> Probe {
         let binaries = seen.binaries.iter().map(|(b, _)| b.path.display().to_string());
         let unit = (seen.unit_now.as_ref() != Some(&seen.unit)).then(|| trs!("the unit file").to_owned());
         // Compare the owner's name, because the UID can differ on the new master.
@@ -135,7 +135,7 @@ impl StepOn<Node> for Install {
         Probe::Todo(tr!("missing or different: {lacking}", lacking))
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: Installation, plan: &mut Plan) -> Result<()> {
         let etcd = &cx.layout(node).etcd;
         let host = &node.name;
         plan.run(host, Do::AddUser { name: etcd.user.clone(), home: etcd.data.clone() });
@@ -178,7 +178,7 @@ impl StepOn<Node> for Install {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, node: &Node, _: Seen, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, node: &Node, _: Installation, _: String) -> Result<Vec<String>> {
         let mine = cx.on(&node.name).etcd_version(&cx.layout(node).etcd.bin).await?;
         let theirs = super::members::version(cx);
         let shown = |v: Option<Version>| v.map_or_else(|| trs!("an unknown version").into(), |v| v.to_string());

@@ -15,7 +15,7 @@ use crate::{
         op::{Owner, UnitVerb},
         script::processes::Program,
     },
-    steps::{edit::cannot_edit, prelude::*},
+    steps::{context::cannot_edit, prelude::*},
 };
 
 pub const ABOUT: About = About::new("etcd.join", Risk::Quorum, EtcdNeed::AddsMember);
@@ -58,20 +58,34 @@ fn quorum_change(seen: &Membership, learner: bool, is_member: bool) -> QuorumCha
     QuorumChange { before, during: added(0), after: added(1) }
 }
 
+/// etcd as a new master finds it.
+pub struct BeforeJoin {
+    pub(super) members: Membership,
+    /// etcd's unit on the new master.
+    pub(super) unit: UnitState,
+}
+
+impl BeforeJoin {
+    pub(super) async fn read(cx: &Ctx, node: &Node) -> Result<Self> {
+        let members = cx.members_at_join().await?;
+        let unit = cx.on(&node.name).unit(&cx.layout(node).etcd.unit).await?;
+        Ok(Self { members, unit })
+    }
+}
+
 impl StepOn<Node> for Join {
     const ABOUT: &'static About = &ABOUT;
-    /// etcd's members, and its unit on the new master.
-    type State = (Membership, UnitState);
+    type State = BeforeJoin;
 
     fn risk(&self, cx: &Ctx) -> Risk {
         if learners(cx) { Risk::Reversible } else { Risk::Quorum }
     }
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
-        Ok((cx.members_at_join().await?, cx.on(&node.name).unit(&cx.layout(node).etcd.unit).await?))
+        BeforeJoin::read(cx, node).await
     }
 
-    fn probe(&self, cx: &Ctx, node: &Node, (members, unit): &Self::State) -> Probe {
+    fn probe(&self, cx: &Ctx, node: &Node, BeforeJoin { members, unit }: &Self::State) -> Probe {
         match cx.member(members, node) {
             None => Probe::Todo(trs!("not a member yet").into()),
             Some(m) if !m.started() => Probe::Todo(trs!("added, but not started yet").into()),
@@ -85,7 +99,13 @@ impl StepOn<Node> for Join {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, (members, unit): Self::State, plan: &mut Plan) -> Result<()> {
+    async fn preview(
+        &self,
+        cx: &Ctx,
+        node: &Node,
+        BeforeJoin { members, unit }: Self::State,
+        plan: &mut Plan,
+    ) -> Result<()> {
         let etcd = &cx.layout(node).etcd;
         let host = &node.name;
         let peer_url = cx.peer_url(&members, node);
@@ -145,7 +165,13 @@ impl StepOn<Node> for Join {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, node: &Node, (members, _): Self::State, _: String) -> Result<Vec<String>> {
+    async fn verify(
+        &self,
+        cx: &Ctx,
+        node: &Node,
+        BeforeJoin { members, .. }: Self::State,
+        _: String,
+    ) -> Result<Vec<String>> {
         let mut results = verify_served(cx, node).await?;
         if let Some(member) = cx.member(&members, node) {
             let role = if member.learner { "learner" } else { "voter" };

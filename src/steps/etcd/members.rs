@@ -9,7 +9,7 @@ use crate::{
         etcd::{Membership, Version, client_of},
     },
     steps::{
-        context::{spellings, stale_spellings},
+        clients::spellings::{spellings, stale_spellings},
         prelude::*,
     },
 };
@@ -41,12 +41,12 @@ pub fn required_sans(cluster: &Cluster, old: &[San]) -> Vec<San> {
 
 /// [`required_sans`] for one of etcd's certificates. A client certificate without SANs needs none, because no connection
 /// is made to a client.
-pub fn pair_sans(cluster: &Cluster, pair: EtcdPair, old: &[San]) -> Vec<San> {
+pub(super) fn pair_sans(cluster: &Cluster, pair: EtcdPair, old: &[San]) -> Vec<San> {
     if pair == EtcdPair::Client && old.is_empty() { Vec::new() } else { required_sans(cluster, old) }
 }
 
 /// Checks that both ports of a node's etcd serve the certificates in its files.
-pub async fn verify_served(cx: &Ctx, node: &Node) -> Result<Vec<String>> {
+pub(super) async fn verify_served(cx: &Ctx, node: &Node) -> Result<Vec<String>> {
     let etcd = &cx.layout(node).etcd;
     let name = &node.name;
     let ports = [

@@ -12,7 +12,10 @@ use crate::{
     cluster::{EtcdLayout, EtcdPair},
     pki::{CertInfo, PrivateKey, SanDiff},
     remote::op::Owner,
-    steps::{context::key_note, prelude::*},
+    steps::{
+        certs::reissue::{etcd_ca, key_note, reissue},
+        prelude::*,
+    },
 };
 
 pub const ABOUT: About = About::new("etcd.new-master-certs", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -117,15 +120,15 @@ async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Res
         plan.undo_run(host, cx.restore(&ABOUT, &key));
     } else if let Some(own) = with_usable_key(cx, node, pair, own, &template).await? {
         notes = vec![key_note(&own)];
-        plan.add(cx.reissue(&ABOUT, cx.etcd_ca()?, host, &cx.on(host).stat(&path).await?, new));
+        plan.add(reissue(cx, &ABOUT, etcd_ca(cx)?, host, &cx.on(host).stat(&path).await?, new));
     } else {
         notes.push(trs!("new key of the same type, with a certificate from the same CA").into());
         let file = FileState { path: path.clone(), ..states[0].clone() };
         plan.add(IssueCert {
             template_host: source.clone(),
             template: theirs.cert.clone(),
-            key: ForKey::Fresh { path: key.clone(), backup: Some(cx.kept(ABOUT.kind, &key)) },
-            ..cx.reissue(&ABOUT, cx.etcd_ca()?, host, &file, new)
+            key: ForKey::Fresh { path: key.clone(), backup: Some(cx.backup_path(ABOUT.kind, &key)) },
+            ..reissue(cx, &ABOUT, etcd_ca(cx)?, host, &file, new)
         });
         plan.undo_run(host, cx.restore(&ABOUT, &key));
     }

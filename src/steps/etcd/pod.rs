@@ -8,8 +8,8 @@ use crate::{
     },
     formats::manifest,
     steps::{
+        context::cannot_edit,
         control_plane::{apiserver::find_down, rollout::second_failure},
-        edit::cannot_edit,
         prelude::*,
         safety::unhealthy,
     },

@@ -16,7 +16,7 @@ pub const ABOUT: About = About::new("master.remove", Risk::Quorum, EtcdNeed::Can
 pub struct Remove;
 
 /// The parts of a master that the cluster still has.
-pub struct Seen {
+pub struct Remains {
     pub members: Membership,
     pub member: Option<Member>,
     pub at: ApiAt,
@@ -26,7 +26,7 @@ pub struct Seen {
 
 /// Directory for the files of a removed master, on its own host.
 pub fn aside(cx: &Ctx) -> PathBuf {
-    cx.cluster.backup_dir.join(&cx.backup_name).join("removed")
+    cx.backup_dir().join("removed")
 }
 
 /// Whether a host has the files of a master of this cluster. The address can belong to another machine by now, or to a worker.
@@ -57,7 +57,7 @@ pub async fn check_still_down(cx: &Ctx, node: &Node) -> Result<Option<Finding>> 
     }))
 }
 
-pub fn not_dead(node: &Node) -> Finding {
+fn not_dead(node: &Node) -> Finding {
     Finding::block(
         Some(&node.name),
         trs!("its etcd answers, so it is not dead"),
@@ -66,7 +66,7 @@ pub fn not_dead(node: &Node) -> Finding {
     )
 }
 
-impl Seen {
+impl Remains {
     pub async fn read(cx: &Ctx, host: &Node) -> Result<Self> {
         let cluster = &cx.cluster;
         let (members, (at, api)) = tokio::try_join!(cx.membership(), cx.kube())?;
@@ -132,13 +132,13 @@ impl Seen {
 
 impl StepOn<Node> for Remove {
     const ABOUT: &'static About = &ABOUT;
-    type State = Seen;
+    type State = Remains;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
-        Seen::read(cx, node).await
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Remains> {
+        Remains::read(cx, node).await
     }
 
-    fn probe(&self, _: &Ctx, node: &Node, seen: &Seen) -> Probe {
+    fn probe(&self, _: &Ctx, node: &Node, seen: &Remains) -> Probe {
         if seen.member.as_ref().is_some_and(Member::healthy) {
             Probe::Blocked(vec![not_dead(node)])
         } else {
@@ -146,7 +146,7 @@ impl StepOn<Node> for Remove {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: Remains, plan: &mut Plan) -> Result<()> {
         seen.remove_member(cx, plan);
         seen.delete_node(plan);
         plan.note(tr!(
@@ -175,7 +175,7 @@ impl StepOn<Node> for Remove {
         Ok(findings)
     }
 
-    async fn verify(&self, cx: &Ctx, _: &Node, seen: Seen, found: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, _: &Node, seen: Remains, found: String) -> Result<Vec<String>> {
         seen.verify(cx, found)
     }
 }

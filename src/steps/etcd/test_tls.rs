@@ -1,14 +1,11 @@
 //! Tests TLS to and from a new master before it joins, when a wrong SAN, a firewall or NAT does no harm yet.
 
+use super::join::BeforeJoin;
 use std::sync::{Arc, Mutex};
 
 use crate::{
     actions::test_tls::RunTlsTest,
-    remote::{
-        UnitState,
-        etcd::{Member, Membership},
-        locked,
-    },
+    remote::{etcd::Member, locked},
     steps::prelude::*,
 };
 
@@ -21,14 +18,13 @@ pub struct TestTls {
 
 impl StepOn<Node> for TestTls {
     const ABOUT: &'static About = &ABOUT;
-    /// etcd's members, and its unit on the new master.
-    type State = (Membership, UnitState);
+    type State = BeforeJoin;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
-        Ok((cx.members_at_join().await?, cx.on(&node.name).unit(&cx.layout(node).etcd.unit).await?))
+        BeforeJoin::read(cx, node).await
     }
 
-    fn probe(&self, cx: &Ctx, node: &Node, (members, unit): &Self::State) -> Probe {
+    fn probe(&self, cx: &Ctx, node: &Node, BeforeJoin { members, unit }: &Self::State) -> Probe {
         match cx.member(members, node) {
             Some(m) if m.started() => Probe::Done(trs!("already a member: its TLS connections work").into()),
             Some(_) if unit.active == "active" => {
@@ -40,7 +36,13 @@ impl StepOn<Node> for TestTls {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, (members, _): Self::State, plan: &mut Plan) -> Result<()> {
+    async fn preview(
+        &self,
+        cx: &Ctx,
+        node: &Node,
+        BeforeJoin { members, .. }: Self::State,
+        plan: &mut Plan,
+    ) -> Result<()> {
         // Members on hosts outside the cluster file cannot be tested. The preflight check blocks them.
         let others = cx.with_new().filter(|n| n.name != node.name);
         plan.add(RunTlsTest {

@@ -1,4 +1,5 @@
 //! A host as a whole: prepared before it becomes a master, and cleaned when it leaves.
 
+pub mod ports;
 pub mod prepare;
 pub mod retire;

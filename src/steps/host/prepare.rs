@@ -8,22 +8,27 @@ pub struct PrepareHost;
 
 /// Settings that still have to change.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Changes {
+pub struct HostChanges {
     firewall_off: bool,
     ports: Vec<u16>,
     hostname: bool,
 }
 
+pub struct HostState {
+    facts: Facts,
+    changes: HostChanges,
+}
+
 impl StepOn<Node> for PrepareHost {
     const ABOUT: &'static About = &ABOUT;
-    type State = (Facts, Changes);
+    type State = HostState;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         // With a port, facts include the firewalls.
         let facts = cx.on(&node.name).facts(&[cx.cluster.ports.etcd_peer], Vec::new()).await?;
         let cluster = &cx.cluster;
         let hostname = cluster.set_hostname && facts.hostname != node.name.as_str();
-        let mut changes = Changes { hostname, ..Changes::default() };
+        let mut changes = HostChanges { hostname, ..HostChanges::default() };
         match cluster.firewall {
             FirewallChoice::Disable => {
                 changes.firewall_off =
@@ -36,11 +41,11 @@ impl StepOn<Node> for PrepareHost {
             }
             FirewallChoice::Keep => {}
         }
-        Ok((facts, changes))
+        Ok(HostState { facts, changes })
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, (facts, changes): &Self::State) -> Probe {
-        if *changes != Changes::default() {
+    fn probe(&self, _: &Ctx, _: &Node, HostState { facts, changes }: &Self::State) -> Probe {
+        if *changes != HostChanges::default() {
             return Probe::Todo(trs!("firewall, SELinux or hostname differ from the cluster file").into());
         }
         Probe::Done(tr!(
@@ -52,7 +57,13 @@ impl StepOn<Node> for PrepareHost {
         ))
     }
 
-    async fn preview(&self, _: &Ctx, node: &Node, (facts, changes): Self::State, plan: &mut Plan) -> Result<()> {
+    async fn preview(
+        &self,
+        _: &Ctx,
+        node: &Node,
+        HostState { facts, changes }: Self::State,
+        plan: &mut Plan,
+    ) -> Result<()> {
         let host = &node.name;
         if changes.firewall_off {
             plan.run(host, Do::FirewallOff);

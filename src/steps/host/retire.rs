@@ -8,7 +8,7 @@ use crate::{
     inspect::read_running,
     remote::{etcd::Member, script::processes::Program},
     steps::{
-        etcd::remove::{Seen, aside, check_still_down, is_ours},
+        etcd::remove::{Remains, aside, check_still_down, is_ours},
         prelude::*,
         safety::unhealthy,
     },
@@ -30,17 +30,23 @@ fn key_paths(cx: &Ctx, node: &Node) -> Vec<PathBuf> {
     usual.chain(found).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
+pub struct OldMaster {
+    remains: Remains,
+    /// Whether the host still has the cluster's files.
+    has_files: bool,
+}
+
 impl StepOn<Node> for Retire {
     const ABOUT: &'static About = &ABOUT;
-    /// Also whether the host still has the cluster's files.
-    type State = (Seen, bool);
+    type State = OldMaster;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
-        tokio::try_join!(Seen::read(cx, node), is_ours(cx, node))
+        let (remains, has_files) = tokio::try_join!(Remains::read(cx, node), is_ours(cx, node))?;
+        Ok(OldMaster { remains, has_files })
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, (seen, has_files): &Self::State) -> Probe {
-        match seen.probe() {
+    fn probe(&self, _: &Ctx, _: &Node, OldMaster { remains, has_files }: &Self::State) -> Probe {
+        match remains.probe() {
             Probe::Done(_) if *has_files => Probe::Todo(tr!("it still has the files of a master")),
             probe => probe,
         }
@@ -73,14 +79,20 @@ impl StepOn<Node> for Retire {
         Ok(findings)
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, (seen, has_files): Self::State, plan: &mut Plan) -> Result<()> {
+    async fn preview(
+        &self,
+        cx: &Ctx,
+        node: &Node,
+        OldMaster { remains, has_files }: Self::State,
+        plan: &mut Plan,
+    ) -> Result<()> {
         let host = &node.name;
         let Layout { etcd, kube } = cx.layout(node);
         let aside = aside(cx);
-        if seen.member.as_ref().is_some_and(Member::healthy) {
+        if remains.member.as_ref().is_some_and(Member::healthy) {
             plan.add(MoveLeaderAway { host: host.clone() });
         }
-        seen.remove_member(cx, plan);
+        remains.remove_member(cx, plan);
         if has_files {
             if !etcd.is_pod() {
                 plan.stop(&Daemon::unit(host, Program::Etcd, &etcd.unit));
@@ -99,7 +111,7 @@ impl StepOn<Node> for Retire {
                 host
             ));
         }
-        seen.delete_node(plan);
+        remains.delete_node(plan);
         if plan.view.quorum.is_some_and(|quorum| quorum.after.total == 2) {
             plan.note(trs!(
                 "two voters are less available than one: if either fails, the API stops. Do not stay at two"
@@ -108,13 +120,19 @@ impl StepOn<Node> for Retire {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, node: &Node, (seen, _): Self::State, found: String) -> Result<Vec<String>> {
+    async fn verify(
+        &self,
+        cx: &Ctx,
+        node: &Node,
+        OldMaster { remains, .. }: Self::State,
+        found: String,
+    ) -> Result<Vec<String>> {
         let running = read_running(&cx.remote, &node.name).await?.into_iter().map(|component| component.program);
         let programs =
             join(running.filter(|program| [Program::Etcd, Program::Apiserver].contains(program)).map(Program::name));
         if !programs.is_empty() {
             return fail(tr!("{host} still runs {programs}; stop them by hand", host = node.name, programs));
         }
-        seen.verify(cx, found)
+        remains.verify(cx, found)
     }
 }

@@ -1,6 +1,7 @@
 //! Sets `controlPlaneEndpoint`: first in the apiservers' certificates, then in everything that names the API. kubeadm's own
 //! settings come last, so they show that all is done.
 
+use super::join::kubeadm_settings;
 use futures::future::try_join_all;
 use serde_json::json;
 
@@ -18,7 +19,12 @@ use crate::{
         kube::{ApiAt, KubeLook},
         script::processes::Program,
     },
-    steps::{clients::kubeconfigs::set_server, context::key_note, control_plane::apiserver::cert_path, prelude::*},
+    steps::{
+        certs::reissue::{key_note, reissue},
+        clients::kubeconfigs::set_server,
+        control_plane::apiserver::cert_path,
+        prelude::*,
+    },
 };
 
 pub const ABOUT: About = About::new("kubeadm.endpoint", Risk::Disruptive, EtcdNeed::CanLoseOne);
@@ -109,7 +115,7 @@ impl SetEndpoint {
             if !sans.is_same() {
                 let kube = &cx.layout(master).kube;
                 let ca = Ca { host: host.clone(), cert: kube.ca(), key: kube.pki.join("ca.key") };
-                plan.add(cx.reissue(&ABOUT, ca, host, &cx.on(host).stat(&path).await?, wanted));
+                plan.add(reissue(cx, &ABOUT, ca, host, &cx.on(host).stat(&path).await?, wanted));
                 let host = host.clone();
                 let notes = vec![key_note(&cert)];
                 plan.view.certs.push(CertChange {
@@ -163,7 +169,7 @@ async fn plan_config_map(
     let found = api.find(&object).await?.unwrap_or_default();
     let Some(text) = found["data"][entry].as_str() else { return Ok(()) };
     let namespace = namespace.to_owned();
-    let file = cx.kept(ABOUT.kind, format!("{name}.json").as_ref());
+    let file = cx.backup_path(ABOUT.kind, format!("{name}.json").as_ref());
     let save = SaveObject { at: at.clone(), object, what, namespace, file };
     plan.add(save.clone());
     let SaveObject { at, object, what, namespace, file: backup } = save;
@@ -173,16 +179,22 @@ async fn plan_config_map(
     Ok(())
 }
 
+pub struct Configured {
+    settings: Option<Settings>,
+    /// Config maps that name a removed master.
+    stale: Vec<&'static str>,
+}
+
 impl StepOn<Cluster> for SetEndpoint {
     const ABOUT: &'static About = &ABOUT;
-    /// Also the config maps that name a removed master.
-    type State = (Option<Settings>, Vec<&'static str>);
+    type State = Configured;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        tokio::try_join!(cx.kubeadm_settings(), naming_removed(cx))
+        let (settings, stale) = tokio::try_join!(kubeadm_settings(cx), naming_removed(cx))?;
+        Ok(Configured { settings, stale })
     }
 
-    fn probe(&self, _: &Ctx, _: &Cluster, (seen, stale): &Self::State) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, Configured { settings: seen, stale }: &Self::State) -> Probe {
         let Some(Settings { endpoint, .. }) = seen else {
             let what = trs!("this cluster has no ConfigMap kubeadm-config");
             let why = trs!("only kubeadm has this setting");

@@ -1,5 +1,6 @@
 //! Gives a new master the certificates, keys, kubeconfigs and manifests of its control plane.
 
+use super::join::{absent, has_joined, kubeadm_join, undo_join};
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
@@ -34,7 +35,7 @@ pub struct Files;
 /// A file of an existing master, and its counterpart on the new one.
 type Pair = (FileState, FileState);
 
-pub enum Seen {
+pub enum JoinFiles {
     /// The host is a member of etcd, so its files are in use.
     Joined,
     Blocked(Finding),
@@ -90,16 +91,16 @@ async fn find_source(cx: &Ctx) -> Result<Option<(HostName, Vec<FileState>)>> {
 
 impl StepOn<Node> for Files {
     const ABOUT: &'static About = &ABOUT;
-    type State = Seen;
+    type State = JoinFiles;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<JoinFiles> {
         let host = &node.name;
         let kube = &cx.layout(node).kube;
-        if cx.has_joined(node).await? {
-            return Ok(Seen::Joined);
+        if has_joined(cx, node).await? {
+            return Ok(JoinFiles::Joined);
         }
         let Some((from, mut theirs)) = find_source(cx).await? else {
-            return Ok(Seen::Blocked(Finding::block(
+            return Ok(JoinFiles::Blocked(Finding::block(
                 None,
                 tr!("no master that answers has all of {files}", files = join(SHARED)),
                 tr!(
@@ -120,22 +121,22 @@ impl StepOn<Node> for Files {
             .take(SHARED.len())
             .find(|(theirs, mine)| mine.kind != FileKind::Absent && mine.sha256 != theirs.sha256);
         if let Some((_, foreign)) = foreign {
-            return Ok(Seen::Blocked(Finding::block(
+            return Ok(JoinFiles::Blocked(Finding::block(
                 Some(host),
                 tr!("{path} belongs to another cluster", path = foreign.path.display()),
                 trs!("kubeadm keeps files that exist, and the new master could not join with them"),
                 trs!("if the host is not in use, run `kubeadm reset` there, then run again"),
             )));
         }
-        let missing = cx.absent(host, CONTROL_PLANE.map(|program| manifest(kube, program)).into()).await?;
-        Ok(Seen::Files(Compared { from, files, missing }))
+        let missing = absent(cx, host, CONTROL_PLANE.map(|program| manifest(kube, program)).into()).await?;
+        Ok(JoinFiles::Files(Compared { from, files, missing }))
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, seen: &Seen) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Node, seen: &JoinFiles) -> Probe {
         let Compared { from, files, missing } = match seen {
-            Seen::Joined => return Probe::Done(trs!("a member of etcd, so its files stay").into()),
-            Seen::Blocked(finding) => return Probe::Blocked(vec![finding.clone()]),
-            Seen::Files(compared) => compared,
+            JoinFiles::Joined => return Probe::Done(trs!("a member of etcd, so its files stay").into()),
+            JoinFiles::Blocked(finding) => return Probe::Blocked(vec![finding.clone()]),
+            JoinFiles::Files(compared) => compared,
         };
         let differ = files.iter().filter(|(theirs, mine)| theirs.sha256 != mine.sha256).count();
         match (differ, missing.as_slice()) {
@@ -147,14 +148,14 @@ impl StepOn<Node> for Files {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
-        let Seen::Files(Compared { from, mut files, .. }) = seen else { return Ok(()) };
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: JoinFiles, plan: &mut Plan) -> Result<()> {
+        let JoinFiles::Files(Compared { from, mut files, .. }) = seen else { return Ok(()) };
         let host = &node.name;
         files.retain(|(theirs, mine)| theirs.sha256 != mine.sha256);
         // Each directory of the new master gets mode and owner of its counterpart.
         let parents: BTreeMap<_, _> =
             files.iter().filter_map(|(theirs, mine)| mine.path.parent().zip(theirs.path.parent())).collect();
-        let dirs = cx.absent(host, parents.keys().map(PathBuf::from).collect()).await?;
+        let dirs = absent(cx, host, parents.keys().map(PathBuf::from).collect()).await?;
         let models = cx.on(&from).stat_all(dirs.iter().map(|dir| parents[dir.as_path()].to_owned()).collect()).await?;
         for (path, model) in dirs.iter().zip(models) {
             plan.run(host, Do::MakeDir { path: path.clone(), mode: model.mode, owner: model.owner() });
@@ -170,9 +171,9 @@ impl StepOn<Node> for Files {
             });
         }
         let phases = [JoinPhase::Certificates, JoinPhase::Kubeconfigs, JoinPhase::Manifests];
-        cx.kubeadm_join(node, &phases, plan).await?;
+        kubeadm_join(cx, node, &phases, plan).await?;
 
-        let paths = cx.absent(host, created(&cx.layout(node).kube)).await?;
+        let paths = absent(cx, host, created(&cx.layout(node).kube)).await?;
         if !paths.is_empty() {
             plan.undo_run(host, Do::RemoveFiles { paths });
         }
@@ -182,7 +183,7 @@ impl StepOn<Node> for Files {
         for path in dirs.into_iter().rev() {
             plan.undo_run(host, Do::RemoveEmptyDir { path });
         }
-        cx.undo_join(node, plan);
+        undo_join(cx, node, plan);
         plan.note(trs!("this includes the CA keys and the service-account key: every master signs with them"));
         Ok(())
     }

@@ -1,6 +1,9 @@
 //! Starts kubelet on a new master, which registers its node.
 
-use super::files::manifest;
+use super::{
+    files::manifest,
+    join::{absent, has_joined, kubeadm_join, undo_join},
+};
 use crate::{
     actions::kube::KubeUndo,
     inspect::kubeadm::{CONTROL_PLANE, differences},
@@ -72,34 +75,40 @@ async fn plan_undo(cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<()> {
     }
     let configs = ["kubelet.conf", "bootstrap-kubelet.conf"].map(|name| kube.dir.join(name));
     let own = FILES.map(|name| Path::new(DIR).join(name));
-    let paths = cx.absent(host, configs.into_iter().chain(own).collect()).await?;
+    let paths = absent(cx, host, configs.into_iter().chain(own).collect()).await?;
     if !paths.is_empty() {
         plan.undo_run(host, Do::RemoveFiles { paths });
     }
-    for path in cx.absent(host, vec![Path::new(DIR).join("pki")]).await? {
+    for path in absent(cx, host, vec![Path::new(DIR).join("pki")]).await? {
         plan.undo_run(host, Do::RemoveTree { path });
     }
     // Again, because kubelet can have restarted etcd during the undo of the member.
-    if !cx.absent(host, vec![cx.layout(node).etcd.data.join("member")]).await?.is_empty() {
+    if !absent(cx, host, vec![cx.layout(node).etcd.data.join("member")]).await?.is_empty() {
         plan.undo_run(host, cx.move_etcd_data(node));
     }
     Ok(())
 }
 
+pub struct KubeletState {
+    unit: UnitState,
+    /// kubelet's kubeconfig.
+    config: FileState,
+}
+
 impl StepOn<Node> for Kubelet {
     const ABOUT: &'static About = &ABOUT;
-    /// kubelet's unit, and its kubeconfig.
-    type State = (UnitState, FileState);
+    type State = KubeletState;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let kube = &cx.layout(node).kube;
         let host = &node.name;
         let unit = kube.kubelet_unit();
         let config = kube.dir.join("kubelet.conf");
-        Ok(tokio::try_join!(cx.on(host).unit(&unit), cx.on(host).stat(&config))?)
+        let (unit, config) = tokio::try_join!(cx.on(host).unit(&unit), cx.on(host).stat(&config))?;
+        Ok(KubeletState { unit, config })
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, (unit, config): &Self::State) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Node, KubeletState { unit, config }: &Self::State) -> Probe {
         if config.kind != FileKind::File {
             return Probe::Todo(tr!("{path} is missing", path = config.path.display()));
         }
@@ -110,10 +119,16 @@ impl StepOn<Node> for Kubelet {
     }
 
     async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        if cx.has_joined(node).await? { Ok(Vec::new()) } else { compare_pods(cx, node).await }
+        if has_joined(cx, node).await? { Ok(Vec::new()) } else { compare_pods(cx, node).await }
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, (unit, config): Self::State, plan: &mut Plan) -> Result<()> {
+    async fn preview(
+        &self,
+        cx: &Ctx,
+        node: &Node,
+        KubeletState { unit, config }: Self::State,
+        plan: &mut Plan,
+    ) -> Result<()> {
         let host = &node.name;
         let runs = unit.active == "active";
         let systemctl = |verb| Do::Systemctl { verb, unit: cx.layout(node).kube.kubelet_unit() };
@@ -124,11 +139,11 @@ impl StepOn<Node> for Kubelet {
             // Without a configuration, kubelet ends at once, and systemd has started it again and again.
             plan.run(host, systemctl(UnitVerb::ResetFailed));
         }
-        let has_joined = cx.has_joined(node).await?;
+        let has_joined = has_joined(cx, node).await?;
         // kubeadm refuses a node that is Ready.
         let is_node = config.kind == FileKind::File && (runs || has_joined);
         if !is_node {
-            cx.kubeadm_join(node, &[JoinPhase::StartKubelet], plan).await?;
+            kubeadm_join(cx, node, &[JoinPhase::StartKubelet], plan).await?;
         } else if !runs {
             plan.start(&cx.kubelet(host));
         }
@@ -144,7 +159,7 @@ impl StepOn<Node> for Kubelet {
         } else if !has_joined {
             plan_undo(cx, node, plan).await?;
         }
-        cx.undo_join(node, plan);
+        undo_join(cx, node, plan);
         Ok(())
     }
 }

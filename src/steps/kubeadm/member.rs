@@ -1,5 +1,6 @@
 //! Joins a new master to etcd with kubeadm, which adds a learner, starts it, and promotes it when it has caught up.
 
+use super::join::{kubeadm_join, undo_join};
 use crate::{
     actions::etcd::MemberInSync,
     cluster::Voters,
@@ -46,7 +47,7 @@ impl StepOn<Node> for JoinEtcd {
             during: Voters { learners: before.learners + more, ..before },
             after: Voters { total: before.total + more, healthy: before.healthy + more, learners: 0 },
         });
-        cx.kubeadm_join(node, &[JoinPhase::JoinEtcd], plan).await?;
+        kubeadm_join(cx, node, &[JoinPhase::JoinEtcd], plan).await?;
         let in_sync = MemberInSync {
             host: host.clone(),
             unit: cx.layout(node).kube.kubelet_unit(),
@@ -57,7 +58,7 @@ impl StepOn<Node> for JoinEtcd {
         plan.undo(UndoAction::MemberRemove { host: cx.source().name.to_string(), name: host.to_string(), peer_url });
         plan.undo_run(host, Do::RemoveFiles { paths: etcd.manifest().into_iter().cloned().collect() });
         plan.undo_run(host, cx.move_etcd_data(node));
-        cx.undo_join(node, plan);
+        undo_join(cx, node, plan);
         Ok(())
     }
 

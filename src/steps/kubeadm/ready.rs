@@ -1,5 +1,6 @@
 //! Marks the node as a master, and waits until the new master serves the API.
 
+use super::join::{absent, join_dir, kubeadm_join};
 use crate::{
     actions::{
         conditions::{ApiserverHealthy, SETTLES},
@@ -21,7 +22,7 @@ const DEADLINE: Duration = Duration::from_mins(5);
 
 pub struct Ready;
 
-pub struct Seen {
+pub struct Readiness {
     at: ApiAt,
     /// Ports of the control plane on the source master, with their programs.
     listeners: Vec<(u16, String)>,
@@ -38,17 +39,17 @@ async fn find_unmarked(cx: &Ctx, node: &Node, api: &KubeLook) -> Result<Option<S
 
 impl StepOn<Node> for Ready {
     const ABOUT: &'static About = &ABOUT;
-    type State = Seen;
+    type State = Readiness;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Readiness> {
         let ((at, api), runtime, listeners) =
             tokio::try_join!(cx.kube(), units::runtime(cx), units::listeners(cx, &cx.source().name))?;
         let missing = match find_missing(cx, node, &api, &runtime, &listeners).await? {
             None => find_unmarked(cx, node, &api).await?,
             missing => missing,
         };
-        let has_join_files = missing.is_none() && cx.absent(&node.name, vec![cx.join_dir()]).await?.is_empty();
-        Ok(Seen { at, listeners, missing, has_join_files })
+        let has_join_files = missing.is_none() && absent(cx, &node.name, vec![join_dir(cx)]).await?.is_empty();
+        Ok(Readiness { at, listeners, missing, has_join_files })
     }
 
     /// The labels that a node needs are known when it exists.
@@ -56,23 +57,23 @@ impl StepOn<Node> for Ready {
         true
     }
 
-    fn probe(&self, cx: &Ctx, node: &Node, seen: &Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, node: &Node, seen: &Readiness) -> Probe {
         match &seen.missing {
             Some(missing) => Probe::Todo(missing.clone()),
-            None if seen.has_join_files => Probe::Todo(tr!("{path} is left over", path = cx.join_dir().display())),
+            None if seen.has_join_files => Probe::Todo(tr!("{path} is left over", path = join_dir(cx).display())),
             None => Probe::Done(tr!("/readyz is ok, node {name} is Ready", name = cx.cluster.node_name(node))),
         }
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: Readiness, plan: &mut Plan) -> Result<()> {
         if seen.has_join_files {
-            plan.run(&node.name, Do::RemoveTree { path: cx.join_dir() });
+            plan.run(&node.name, Do::RemoveTree { path: join_dir(cx) });
             return Ok(());
         }
         plan.wait(ApiserverHealthy(cx.api_at(node)), SETTLES);
         for phase in [JoinPhase::WaitForKubelet, JoinPhase::MarkNode] {
             plan.restart_without_wait(&cx.kubelet(&node.name));
-            cx.kubeadm_join(node, &[phase], plan).await?;
+            kubeadm_join(cx, node, &[phase], plan).await?;
         }
         plan.note(trs!(
             "the restarts save time: without them, the new kubelet pauses before it connects to the API again"

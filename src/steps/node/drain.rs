@@ -4,14 +4,14 @@ use crate::{
     actions::kube::{DrainNode, Evictable, KubeUndo},
     inspect::{NodeSeen, Ready},
     remote::kube::ApiAt,
-    steps::prelude::*,
+    steps::{etcd::remove::Remains, prelude::*},
 };
 
 pub const ABOUT: About = About::new("master.drain", Risk::Disruptive, EtcdNeed::CanLoseOne);
 
 pub struct Drain;
 
-pub struct Seen {
+pub struct NodePods {
     at: ApiAt,
     /// Name of its node. Empty if that is not Ready.
     node: String,
@@ -25,21 +25,20 @@ fn names<'a>(pods: impl Iterator<Item = &'a Evictable>) -> String {
 
 impl StepOn<Node> for Drain {
     const ABOUT: &'static About = &ABOUT;
-    type State = Seen;
+    type State = NodePods;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
-        let (crate::steps::etcd::remove::Seen { node, .. }, (at, api)) =
-            tokio::try_join!(crate::steps::etcd::remove::Seen::read(cx, node), cx.kube())?;
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<NodePods> {
+        let (Remains { node, .. }, (at, api)) = tokio::try_join!(Remains::read(cx, node), cx.kube())?;
         // Without a kubelet, no eviction ends. Then the pods go together with the node.
         Ok(match node.map_err(|unclear| ActionError::Blocked(vec![unclear]))?.filter(|node| node.ready == Ready::Yes) {
             Some(NodeSeen { name, unschedulable, .. }) => {
-                Seen { at, gets_pods: !unschedulable, pods: Evictable::on(&api, &name).await?, node: name }
+                NodePods { at, gets_pods: !unschedulable, pods: Evictable::on(&api, &name).await?, node: name }
             }
-            None => Seen { at, node: String::new(), gets_pods: false, pods: Vec::new() },
+            None => NodePods { at, node: String::new(), gets_pods: false, pods: Vec::new() },
         })
     }
 
-    fn probe(&self, _: &Ctx, node: &Node, seen: &Seen) -> Probe {
+    fn probe(&self, _: &Ctx, node: &Node, seen: &NodePods) -> Probe {
         let pods = names(seen.pods.iter().filter(|pod| !pod.has_owner));
         if !pods.is_empty() {
             Probe::Blocked(vec![Finding::block(
@@ -59,7 +58,7 @@ impl StepOn<Node> for Drain {
         crate::steps::host::retire::Retire.safety_check(cx, node).await
     }
 
-    async fn preview(&self, _: &Ctx, _: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, _: &Ctx, _: &Node, seen: NodePods, plan: &mut Plan) -> Result<()> {
         let at = seen.at;
         let node = seen.node;
         let pods = names(seen.pods.iter());

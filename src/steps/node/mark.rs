@@ -39,7 +39,7 @@ fn shared(peers: &[kube::Node]) -> (Marks, Option<String>) {
 
 pub struct Mark;
 
-pub struct Seen {
+pub struct NodeMarks {
     at: ApiAt,
     /// Marks that the node needs, and a remark.
     marks: Marks,
@@ -49,9 +49,9 @@ pub struct Seen {
 
 impl StepOn<Node> for Mark {
     const ABOUT: &'static About = &ABOUT;
-    type State = Seen;
+    type State = NodeMarks;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Seen> {
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<NodeMarks> {
         let (at, api) = cx.kube().await?;
         let nodes = api.nodes().await?;
         let find = |node: &Node| nodes.iter().find(|n| n.name == cx.cluster.node_name(node)).cloned();
@@ -68,10 +68,10 @@ impl StepOn<Node> for Mark {
             peers.push(peer);
         }
         let (marks, remark) = shared(&peers);
-        Ok(Seen { at, marks, remark, node: find(node) })
+        Ok(NodeMarks { at, marks, remark, node: find(node) })
     }
 
-    fn probe(&self, cx: &Ctx, node: &Node, Seen { marks, node: seen, .. }: &Seen) -> Probe {
+    fn probe(&self, cx: &Ctx, node: &Node, NodeMarks { marks, node: seen, .. }: &NodeMarks) -> Probe {
         let Some(seen) = seen else {
             return Probe::Todo(tr!("{name} is not registered yet", name = cx.cluster.node_name(node)));
         };
@@ -82,7 +82,7 @@ impl StepOn<Node> for Mark {
         Probe::Todo(tr!("missing: {words}", words = missing.words()))
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, seen: Seen, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: NodeMarks, plan: &mut Plan) -> Result<()> {
         let at = seen.at;
         let name = cx.cluster.node_name(node);
         let (marks, cordoned) = match seen.node {

@@ -1,16 +1,19 @@
-//! Connects steps to the Kubernetes API.
+//! Reaches the Kubernetes API.
 
 use crate::{
-    actions::kube::Calico,
-    actions::{Observer, wait::Condition},
-    remote::kube::{ApiAt, KubeLook},
+    actions::{apiserver::client_of, kube::Calico},
+    remote::{
+        kube::{ApiAt, KubeLook},
+        tls::TlsClient,
+    },
     steps::prelude::*,
 };
 
 impl Ctx {
-    /// Checks a condition once, and lists everything that does not hold.
-    pub async fn missing(&self, condition: &impl Condition) -> Result<Vec<String>> {
-        Observer::silent(&self.remote, &self.etcd).missing(condition).await
+    /// TLS client for all apiservers.
+    pub async fn client(&self) -> Result<TlsClient> {
+        let kube = &self.layout(self.source()).kube;
+        client_of(&self.remote, &self.source().name, &kube.ca(), &kube.admin_conf).await
     }
 
     pub fn api_at(&self, master: &Node) -> ApiAt {

@@ -1,7 +1,6 @@
-//! Makes the [`Edit`]s of a step, each with its path for the backup.
+//! Edits and copies of files, each with its backup.
 
-use super::prelude::*;
-use crate::formats::EditError;
+use crate::{actions::copy::CopyFile, formats::EditError, steps::prelude::*};
 
 impl Ctx {
     /// Reads a text file without secrets and changes it. `None` if it does not exist, or if nothing changes.
@@ -28,8 +27,29 @@ impl Ctx {
 
     /// Content for a file with the path, mode and owner of `like`, which can be from another host.
     pub fn write_like(&self, step: &About, host: &HostName, like: FileState, content: Content) -> Edit {
-        let backup = self.kept(step.kind, &like.path);
+        let backup = self.backup_path(step.kind, &like.path);
         Edit::new(host, like, content, backup)
+    }
+
+    /// Copies a file to the same path on another host, with the same mode and owner.
+    pub fn copy(&self, step: &About, from: &HostName, file: &FileState, to: &HostName) -> CopyFile {
+        self.copy_as(step, from, file, to, &file.path)
+    }
+
+    /// Like [`Self::copy`], to the path that the other host has for this file.
+    pub fn copy_as(&self, step: &About, from: &HostName, file: &FileState, to: &HostName, path: &Path) -> CopyFile {
+        CopyFile {
+            from: from.clone(),
+            from_path: file.path.clone(),
+            secret: false,
+            size: file.size,
+            to: to.clone(),
+            to_path: path.to_owned(),
+            mode: file.mode,
+            owner: file.owner(),
+            sha256: file.sha256.clone().unwrap_or_default(),
+            backup: Some(self.backup_path(step.kind, path)),
+        }
     }
 }
 

@@ -1,6 +1,6 @@
-//! Phase 1: backups of the existing masters.
+//! Backs up etcd's data.
 
-use super::prelude::*;
+use super::needed::{NOT_NEEDED, all_joined};
 use crate::{
     actions::{copy::FetchFile, snapshot::VerifySnapshot},
     cluster::EtcdPair,
@@ -10,83 +10,13 @@ use crate::{
         op::{EtcdctlAccess, sha256_of},
         script::processes::Program,
     },
+    steps::prelude::*,
 };
 
-pub const FILES: About = About::new("backup.files", Risk::Reversible, EtcdNeed::CanLoseOne);
-
-pub const SNAPSHOT: About = About::new("backup.snapshot", Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const ABOUT: About = About::new("backup.snapshot", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Maximum age of a snapshot. An older one lacks too many of the latest writes.
 const FRESH: Duration = Duration::from_hours(1);
-
-const NOT_NEEDED: &str = mark!("all new masters are voters already; no backup needed");
-
-/// Whether there are new masters, all of them are voters, and no member has to leave after them.
-fn all_joined(cx: &Ctx, seen: &Membership) -> bool {
-    let new = &cx.cluster.masters.add;
-    !new.is_empty() && new.iter().all(|node| cx.is_voter(seen, node)) && !seen.members.iter().any(|m| cx.is_leaving(m))
-}
-
-/// Copies the etcd and Kubernetes configuration of each existing master into a backup directory on the same host.
-pub struct Files;
-
-fn files_dir(cx: &Ctx) -> PathBuf {
-    cx.cluster.backup_dir.join(&cx.backup_name).join("files")
-}
-
-impl StepOn<Cluster> for Files {
-    const ABOUT: &'static About = &FILES;
-    /// Existing masters without a complete backup; `None` if none is needed.
-    type State = Option<Vec<HostName>>;
-
-    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        if !cx.cluster.masters.add.is_empty() && all_joined(cx, &cx.membership().await?) {
-            return Ok(None);
-        }
-        // Only a complete backup contains this file.
-        let sums = files_dir(cx).join("SHA256SUMS");
-        let states = futures::future::try_join_all(cx.answering().map(|m| cx.on(&m.name).stat(&sums))).await?;
-        let missing = cx.answering().zip(states).filter(|(_, s)| s.kind != FileKind::File);
-        Ok(Some(missing.map(|(m, _)| m.name.clone()).collect()))
-    }
-
-    fn probe(&self, cx: &Ctx, _: &Cluster, missing: &Self::State) -> Probe {
-        match missing {
-            None => Probe::Done(crate::lang::words(NOT_NEEDED).into()),
-            Some(hosts) if hosts.is_empty() => {
-                let hosts = join(cx.answering().map(|m| &m.name));
-                let to = files_dir(cx);
-                Probe::Done(tr!("{hosts}: all files in {to} match their sources", hosts, to = to.display()))
-            }
-            Some(hosts) => Probe::Todo(tr!(
-                "{missing} of {of} existing masters have no backup yet",
-                missing = hosts.len(),
-                of = cx.answering().count()
-            )),
-        }
-    }
-
-    async fn preview(&self, cx: &Ctx, _: &Cluster, missing: Self::State, plan: &mut Plan) -> Result<()> {
-        let to = files_dir(cx);
-        for host in missing.unwrap_or_default() {
-            let layout = cx.layout(&host);
-            plan.run(
-                &host,
-                Do::BackupTrees { from: layout.configuration(), except: layout.etcd.data.clone(), to: to.clone() },
-            );
-            plan.undo_run(&host, Do::RemoveTree { path: to.clone() });
-        }
-        plan.note(tr!(
-            "the backup stays in {to} on each master; only root can read it, because it contains private keys",
-            to = to.display()
-        ));
-        Ok(())
-    }
-
-    fn etcd_need(&self, cx: &Ctx) -> EtcdNeed {
-        if cx.cluster.masters.add.is_empty() { EtcdNeed::NotNeeded } else { FILES.etcd }
-    }
-}
 
 /// Takes an etcd snapshot on one member, verifies it and fetches it.
 pub struct Snapshot;
@@ -97,14 +27,14 @@ fn snapshot_in(dir: &Path, cx: &Ctx, host: &HostName) -> PathBuf {
 }
 
 /// A fresh snapshot that is the same on its host and on this machine.
-pub struct Found {
+pub struct Fetched {
     host: HostName,
     /// On this machine.
     file: PathBuf,
     sha256: String,
 }
 
-async fn find_snapshot(cx: &Ctx) -> Option<Found> {
+async fn find_snapshot(cx: &Ctx) -> Option<Fetched> {
     for master in cx.answering() {
         let file = snapshot_in(&cx.local_dir, cx, &master.name);
         let Ok(found) = tokio::fs::metadata(&file).await else { continue };
@@ -117,7 +47,7 @@ async fn find_snapshot(cx: &Ctx) -> Option<Found> {
         let path = snapshot_in(&cx.cluster.backup_dir, cx, &master.name);
         let there = cx.on(&master.name).stat_large(&path, Some(found.len())).await;
         if there.is_ok_and(|s| s.sha256.as_ref() == Some(&sha256)) {
-            return Some(Found { host: master.name.clone(), file, sha256 });
+            return Some(Fetched { host: master.name.clone(), file, sha256 });
         }
     }
     None
@@ -150,15 +80,20 @@ async fn tools(cx: &Ctx, host: &HostName) -> Result<PathBuf> {
         .map_or_else(|| etcd.bin.clone(), |process| format!("/proc/{}/root{}", process.pid, etcd.bin.display()).into()))
 }
 
+pub struct SnapshotState {
+    members: Membership,
+    snapshot: Option<Fetched>,
+}
+
 impl StepOn<Cluster> for Snapshot {
-    const ABOUT: &'static About = &SNAPSHOT;
-    type State = (Membership, Option<Found>);
+    const ABOUT: &'static About = &ABOUT;
+    type State = SnapshotState;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        Ok((cx.membership().await?, find_snapshot(cx).await))
+        Ok(SnapshotState { members: cx.membership().await?, snapshot: find_snapshot(cx).await })
     }
 
-    fn probe(&self, cx: &Ctx, _: &Cluster, (members, snapshot): &Self::State) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Cluster, SnapshotState { members, snapshot }: &Self::State) -> Probe {
         if all_joined(cx, members) {
             return Probe::Done(crate::lang::words(NOT_NEEDED).into());
         }
@@ -178,7 +113,7 @@ impl StepOn<Cluster> for Snapshot {
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
-        let (node, at_least) = choose_member(cx, &seen.0)?;
+        let (node, at_least) = choose_member(cx, &seen.members)?;
         let etcd = &cx.layout(&node.name).etcd;
         let host = &node.name;
         let path = snapshot_in(&cx.cluster.backup_dir, cx, host);

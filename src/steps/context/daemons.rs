@@ -1,7 +1,6 @@
 //! The components of a host that steps start, stop and restart.
 
-use super::prelude::*;
-use crate::{actions::restart::Daemon, inspect::Component, remote::script::processes::Program};
+use crate::{actions::restart::Daemon, inspect::Component, remote::script::processes::Program, steps::prelude::*};
 
 impl Ctx {
     /// `None` if the component runs in a way that only its administrator knows.

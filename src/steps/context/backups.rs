@@ -1,0 +1,31 @@
+//! Paths of backups, and the undos that use them.
+
+use crate::{cluster::BackupName, engine::undo, steps::prelude::*};
+
+impl Ctx {
+    /// Directory on each host for the backups of this procedure.
+    pub fn backup_dir(&self) -> PathBuf {
+        self.cluster.backup_dir.join(&self.backup_name)
+    }
+
+    /// Backup path for a file that `step` replaces. The backup is from before the first change of this procedure.
+    pub fn backup_path(&self, step: &str, path: &Path) -> PathBuf {
+        let below = path.strip_prefix("/").unwrap_or(path);
+        self.backup_dir().join("replaced").join(step).join(below)
+    }
+
+    /// Undo of a step that replaces a file.
+    pub fn restore(&self, step: &About, path: &Path) -> Do {
+        Do::RestoreFile { path: path.to_owned(), backup: self.backup_path(step.kind, path) }
+    }
+
+    /// Undo of a step that starts etcd on a new master. The data of a removed member would block the next attempt.
+    pub fn move_etcd_data(&self, node: &Node) -> Do {
+        undo::move_etcd_data(self.layout(node).etcd.data.join("member"), &self.backup_dir())
+    }
+
+    /// Directory that marks the procedure as complete.
+    pub fn complete_mark(&self) -> PathBuf {
+        self.cluster.backup_dir.join(BackupName::complete(&self.backup_name))
+    }
+}

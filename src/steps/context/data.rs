@@ -1,0 +1,53 @@
+//! The data of a run, which all steps share.
+
+use std::sync::Arc;
+
+use crate::{
+    actions::{Observer, wait::Condition},
+    cluster::Layout,
+    guard::{Identity, Site},
+    inspect::Observed,
+    remote::{HostReader, Reader, etcd::EtcdLook},
+    steps::prelude::*,
+};
+
+/// Context that all steps share. It has no way to change a host or the cluster: only the actions of an approved plan do
+/// that.
+#[derive(Clone)]
+pub struct Ctx {
+    pub cluster: Arc<Cluster>,
+    pub remote: Reader,
+    pub etcd: EtcdLook,
+    /// Result of the preflight check at the start of this run. Use it only for data that no step changes.
+    pub observed: Arc<Observed>,
+    /// Name of the backup directory of this procedure, below [`Cluster::backup_dir`] and below `local_dir`.
+    pub backup_name: String,
+    /// Directory for fetched backups on the operator's machine.
+    pub local_dir: PathBuf,
+    /// Certificates with fewer days left are renewed. `None` means all.
+    pub renew_within: Option<u16>,
+}
+
+impl Ctx {
+    /// Reads from a host.
+    pub fn on<'a>(&'a self, host: &'a HostName) -> HostReader<'a> {
+        self.remote.on(host)
+    }
+
+    /// Paths and names on a host.
+    pub fn layout(&self, host: &impl AsRef<HostName>) -> &Layout {
+        self.cluster.layout(host)
+    }
+
+    /// The same cluster for the guard.
+    pub fn site(&self, identity: Identity) -> Site {
+        let cluster = self.cluster.clone();
+        let observed = self.observed.clone();
+        Site { cluster, observed, remote: self.remote.clone(), etcd: self.etcd.clone(), identity }
+    }
+
+    /// Checks a condition once, and lists everything that does not hold.
+    pub async fn missing(&self, condition: &impl Condition) -> Result<Vec<String>> {
+        Observer::silent(&self.remote, &self.etcd).missing(condition).await
+    }
+}

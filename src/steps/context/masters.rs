@@ -1,0 +1,43 @@
+//! Selects masters by their part in the run.
+
+use crate::{formats::new_master::Who, remote::etcd::Member, steps::prelude::*};
+
+impl Ctx {
+    /// The existing masters that answered the preflight check. It reports the others.
+    pub fn answering(&self) -> impl Iterator<Item = &Node> + Clone {
+        self.cluster.masters.keep.iter().filter(move |m| self.observed.host(&m.name).is_some())
+    }
+
+    /// [`Self::answering`], then the new masters.
+    pub fn with_new(&self) -> impl Iterator<Item = &Node> + Clone {
+        self.answering().chain(&self.cluster.masters.add)
+    }
+
+    /// The masters to remove whose host and etcd member answered the preflight check.
+    pub fn living(&self) -> impl Iterator<Item = &Node> {
+        let reached = self.cluster.masters.remove.iter().filter(|old| self.observed.host(&old.name).is_some());
+        reached.filter(|old| self.observed.member(&self.cluster, old).is_some_and(Member::healthy))
+    }
+
+    /// The existing master that files are copied from: the first one that had a healthy etcd member in the preflight
+    /// check, or else the first one that answered.
+    pub fn source(&self) -> &Node {
+        let members = self.observed.etcd.as_ref().ok();
+        let healthy = |n: &&Node| members.and_then(|seen| self.member(seen, n)).is_some_and(Member::healthy);
+        let chosen = self.answering().find(healthy).or_else(|| self.answering().next());
+        // Cannot panic: without an existing master there are no steps.
+        chosen.unwrap_or_else(|| &self.cluster.masters.keep[0])
+    }
+
+    /// Names and addresses of the source master, of `node` and of all masters.
+    pub fn who(&self, node: &Node) -> Who {
+        let masters = &self.cluster.masters;
+        let names = |n: &Node| (n.name.to_string(), self.cluster.node_name(n), n.address);
+        Who {
+            source: names(self.source()),
+            new_master: names(node),
+            existing: masters.keep.iter().map(|n| (n.name.to_string(), n.address)).collect(),
+            all: masters.target().map(|n| n.address).collect(),
+        }
+    }
+}

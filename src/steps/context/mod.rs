@@ -1,0 +1,13 @@
+//! [`Ctx`]: the data of a run, and what several kinds of steps derive from it, by subject.
+
+mod api;
+mod backups;
+mod daemons;
+mod data;
+mod files;
+mod masters;
+mod members;
+
+pub use data::Ctx;
+pub(super) use files::cannot_edit;
+pub(super) use members::no_members;
