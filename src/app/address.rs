@@ -64,7 +64,10 @@ pub(super) fn save(cluster: &Cluster, to: &Path) -> Result<(), String> {
 /// Reads the cluster from a host if the argument is an address or an SSH host name. `None` if it is a file. Messages go
 /// to standard error.
 pub(super) async fn find(argument: &Path) -> Result<Option<Arc<Cluster>>, u8> {
-    let Some((first, ssh)) = argument.to_str().filter(|_| !argument.exists()).and_then(parse) else { return Ok(None) };
+    if argument.exists() {
+        return Ok(None);
+    }
+    let Some((first, ssh)) = argument.to_str().and_then(parse) else { return Ok(None) };
     let found = read(first, ssh, asker(), |line| eprintln!("{line}")).await.map_err(bad_input)?;
     for line in found.findings.iter().flat_map(|finding| plain::finding("[check]", finding)) {
         eprintln!("{line}");
@@ -161,8 +164,10 @@ async fn follow_alias(session: &Session, cluster: &mut Cluster, start: &Cluster)
     let (like, host) = session.way_to(&start.masters.keep.first()?.name).await?;
     let is_direct = like.jump.is_none();
     cluster.ssh = SshSettings { sudo: start.ssh.sudo, ..like };
-    let resolved =
-        lookup_host((host.as_str(), HTTPS)).await.ok().filter(|_| is_direct && host.parse::<IpAddr>().is_err())?;
+    if !is_direct || host.parse::<IpAddr>().is_ok() {
+        return None;
+    }
+    let resolved = lookup_host((host.as_str(), HTTPS)).await.ok()?;
     let (known, strange): (Vec<_>, Vec<_>) =
         resolved.map(|at| at.ip()).partition(|ip| cluster.hosts().any(|node| node.address == *ip));
     (!known.is_empty() && !strange.is_empty()).then(|| {

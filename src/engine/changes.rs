@@ -5,12 +5,12 @@ use std::fmt::Write as _;
 
 use similar::{Algorithm, DiffOp, TextDiff, capture_diff_slices};
 
-use super::{plan::PlanView, run_log::Change};
+use super::{plan::PlanView, run_log::ChangedFile};
 use crate::{pki::San, remote::clean};
 
 /// Lists the changes of a plan to files and certificates.
-pub(super) fn changes(view: &PlanView) -> Vec<Change> {
-    let files = view.diffs.iter().map(|d| Change {
+pub(super) fn changes(view: &PlanView) -> Vec<ChangedFile> {
+    let files = view.diffs.iter().map(|d| ChangedFile {
         host: d.host.to_string(),
         path: d.path.clone(),
         diff: d.whole.clone().unwrap_or_else(|| edits(d.before.as_deref().unwrap_or_default(), &d.after)),
@@ -18,7 +18,7 @@ pub(super) fn changes(view: &PlanView) -> Vec<Change> {
     let names = |sign: char, sans: &[San]| {
         sans.iter().flat_map(|s| [sign.to_string(), s.to_string(), "\n".into()]).collect::<String>()
     };
-    let certs = view.certs.iter().map(|c| Change {
+    let certs = view.certs.iter().map(|c| ChangedFile {
         host: c.host.to_string(),
         path: c.path.clone(),
         diff: names('+', &c.sans.added) + &names('-', &c.sans.dropped),

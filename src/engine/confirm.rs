@@ -57,8 +57,11 @@ impl Confirmed {
     pub(super) fn of_later(&self, request: ConfirmRequest, number: usize) -> Vec<(Self, Arc<PlanView>)> {
         let by =
             tr!("{by} with {key} at step {number}", by = self.by, key = if self.further { 'Y' } else { 'y' }, number);
-        let later = request.with.into_iter().chain(request.further.into_iter().filter(|_| self.further));
-        later.map(|Planned { step, plan }| (Self::new(&step, &by), plan)).collect()
+        let mut later = request.with;
+        if self.further {
+            later.extend(request.further);
+        }
+        later.into_iter().map(|Planned { step, plan }| (Self::new(&step, &by), plan)).collect()
     }
 
     /// Adds the approval of a second person. Ignores an approval for another step.

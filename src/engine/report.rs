@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use serde::Serialize;
 
 use super::{
-    run_log::{Change, Line, Record},
+    run_log::{ChangedFile, Line, Record},
     undo,
 };
 use crate::actions::Action as _;
@@ -49,7 +49,7 @@ pub struct StepDone {
     pub at: String,
     pub confirmed_by: String,
     pub actions: Vec<String>,
-    pub changes: Vec<Change>,
+    pub changes: Vec<ChangedFile>,
     /// Results of the verification.
     pub results: Vec<String>,
     /// `None` if the step succeeded or never ended.
@@ -100,7 +100,8 @@ impl Report {
 
     fn add(&mut self, line: &Line) {
         if let Record::Run { cluster, operator, stamp, .. } = &line.record {
-            (self.cluster, self.stamp) = (cluster.clone(), stamp.clone());
+            self.cluster.clone_from(cluster);
+            self.stamp.clone_from(stamp);
             self.runs.push(Run {
                 stamp: stamp.clone(),
                 operator: operator.clone(),
@@ -111,7 +112,10 @@ impl Report {
         let Some(run) = self.runs.last_mut() else { return };
         run.ended.clone_from(&line.at);
         match &line.record {
-            Record::Preflight { etcd, findings } => (run.etcd, run.findings) = (etcd.clone(), findings.clone()),
+            Record::Preflight { etcd, findings } => {
+                run.etcd.clone_from(etcd);
+                run.findings.clone_from(findings);
+            }
             Record::Found { step, seen } => run.found.push(Found { step: step.clone(), seen: seen.clone() }),
             Record::Intent { step, confirmed_by, actions, changes, .. } => run.steps.push(StepDone {
                 step: step.clone(),
@@ -123,7 +127,8 @@ impl Report {
             }),
             Record::Outcome { step, results, error, milliseconds } => {
                 if let Some(done) = self.last(step) {
-                    (done.results, done.error) = (results.clone(), error.clone());
+                    done.results.clone_from(results);
+                    done.error.clone_from(error);
                     done.milliseconds = Some(*milliseconds);
                 }
                 // Since version 3, an undo is a step of its own.
@@ -213,7 +218,8 @@ fn second(at: &str) -> String {
 
 /// Time between two timestamps, as text.
 fn took(began: &str, ended: &str) -> Option<String> {
-    let (began, ended): (jiff::Timestamp, jiff::Timestamp) = (began.parse().ok()?, ended.parse().ok()?);
+    let began: jiff::Timestamp = began.parse().ok()?;
+    let ended: jiff::Timestamp = ended.parse().ok()?;
     let seconds = ended.as_second() - began.as_second();
     Some(if seconds < 60 {
         format!("{seconds} s")
@@ -243,7 +249,7 @@ impl StepDone {
         for result in &self.results {
             let _ = writeln!(out, "{}", tr!("- verified: {result}", result));
         }
-        for Change { host, path, diff } in &self.changes {
+        for ChangedFile { host, path, diff } in &self.changes {
             // A code fence must be longer than any run of backticks in the text.
             let longest = diff.split(|c| c != '`').map(str::len).max().unwrap_or(0);
             let fence = "`".repeat(longest.max(2) + 1);

@@ -82,7 +82,7 @@ pub enum Record {
         actions: Vec<String>,
         undo: Vec<UndoAction>,
         #[serde(default)]
-        changes: Vec<Change>,
+        changes: Vec<ChangedFile>,
     },
     /// Written before [`Record::Intent`]: checksums of the things that the step or its undo changes.
     Before {
@@ -149,7 +149,7 @@ pub enum Record {
 
 /// Changed file or certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Change {
+pub struct ChangedFile {
     pub host: String,
     pub path: PathBuf,
     /// Unified diff of a text file, or added and removed SANs of a certificate.

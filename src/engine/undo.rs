@@ -83,7 +83,8 @@ pub fn begun(lines: &[Line]) -> Vec<Begun> {
 /// after all actions that precede it in either list. For example, a certificate that only the earlier run replaced is
 /// restored before the manifest, because restoring the manifest restarts the apiserver.
 pub(super) fn merged(later: &[UndoAction], earlier: &[UndoAction]) -> Vec<UndoAction> {
-    let (mut actions, mut rest): (Vec<UndoAction>, _) = (Vec::new(), earlier);
+    let mut actions: Vec<UndoAction> = Vec::new();
+    let mut rest = earlier;
     for act in later {
         if let Some(at) = rest.iter().position(|a| a == act) {
             let (before, after) = rest.split_at(at + 1);

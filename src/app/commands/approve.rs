@@ -48,7 +48,8 @@ fn talk(pairing: &Pairing, input: &mut impl BufRead, output: &mut impl Write) {
         };
         let (name, host) = step.split_once('@').map_or((step, None), |(k, h)| (k, Some(HostName::new(h))));
         let is_number = number.len() == 5 && number.bytes().all(|b| b.is_ascii_digit());
-        let (Some(about), true) = (catalog::about(name), is_number) else {
+        let about = if is_number { catalog::about(name) } else { None };
+        let Some(about) = about else {
             say(tr!(
                 "Unknown step, or the number does not have 5 digits. Do not approve a step that is not described here."
             ));

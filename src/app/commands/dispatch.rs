@@ -112,7 +112,7 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme) -> Code {
 /// Reads a cluster file. It sets the language, unless `--lang` was given.
 pub fn load(path: &Path, has_lang: bool) -> Result<Arc<Cluster>, file::FileErrors> {
     let cluster = file::load(path)?;
-    if let (false, Some(lang)) = (has_lang, cluster.lang) {
+    if !has_lang && let Some(lang) = cluster.lang {
         lang::choose(lang);
     }
     Ok(Arc::new(cluster))

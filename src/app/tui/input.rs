@@ -68,32 +68,33 @@ impl Inputs {
     pub async fn next(&mut self) -> Msg {
         loop {
             tokio::select! {
-                biased;
-                Some(()) = next(&mut self.hangup) => {
-                    self.gone = true;
-                    return Msg::Terminate;
-                }
-                Some(()) = next(&mut self.terminate) => return Msg::Terminate,
-                Some(()) = next(&mut self.resize) => {
-                    if let Ok((columns, rows)) = terminal::size() {
-                        return Msg::Resize(columns, rows);
-                    }
-                }
-                Some(words) = self.panics.recv() => return Msg::Fatal(words),
-                event = self.events.recv(), if self.events_open => match event {
-                    Some((Event::Key(key), at)) if key.kind != KeyEventKind::Release => {
-                        self.read_at = at;
-                        return Msg::Key(key);
-                    }
-                    Some((Event::Paste(text), _)) => return Msg::Paste(text),
-                    // SIGWINCH, handled above, arrives earlier than a resize event and with the current size.
-                    Some(_) => {}
-                    None => {
-                        (self.events_open, self.gone) = (false, true);
-                        return Msg::Terminate;
-                    }
-                },
-            }
+                           biased;
+                           Some(()) = next(&mut self.hangup) => {
+                               self.gone = true;
+                               return Msg::Terminate;
+                           }
+                           Some(()) = next(&mut self.terminate) => return Msg::Terminate,
+                           Some(()) = next(&mut self.resize) => {
+                               if let Ok((columns, rows)) = terminal::size() {
+                                   return Msg::Resize(columns, rows);
+                               }
+                           }
+                           Some(words) = self.panics.recv() => return Msg::Fatal(words),
+                           event = self.events.recv(), if self.events_open => match event {
+                               Some((Event::Key(key), at)) if key.kind != KeyEventKind::Release => {
+                                   self.read_at = at;
+                                   return Msg::Key(key);
+                               }
+                               Some((Event::Paste(text), _)) => return Msg::Paste(text),
+                               // SIGWINCH, handled above, arrives earlier than a resize event and with the current size.
+                               Some(_) => {}
+                               None => {
+                                   self.events_open = false;
+            self.gone = true;
+                                   return Msg::Terminate;
+                               }
+                           },
+                       }
         }
     }
 }

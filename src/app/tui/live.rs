@@ -51,8 +51,9 @@ pub fn forward<T, F: Fn(T) -> Msg>(
 pub struct Live {
     pollers: JoinSet<()>,
     nudge: tokio::sync::watch::Sender<u64>,
-    /// The logs that are followed, and the task that does it.
-    following: (Vec<Source>, JoinSet<()>),
+    /// The logs that are followed.
+    sources: Vec<Source>,
+    follower: JoinSet<()>,
     pub logs: Option<mpsc::Receiver<LogMsg>>,
 }
 
@@ -88,10 +89,15 @@ impl Live {
             |out| watch::nodes(cluster.clone(), remote.clone(), out),
         );
 
-        let sources = Some(sources(cluster)).filter(|sources| *sources != self.following.0)?;
+        let sources = sources(cluster);
+        if sources == self.sources {
+            return None;
+        }
         let (lines, logs) = mpsc::channel(WAITING);
-        (self.following, self.logs) = ((sources.clone(), JoinSet::new()), Some(logs));
-        self.following.1.spawn(watch::logs(remote.clone(), sources.clone(), lines));
+        self.sources.clone_from(&sources);
+        self.logs = Some(logs);
+        self.follower = JoinSet::new();
+        self.follower.spawn(watch::logs(remote.clone(), sources.clone(), lines));
         Some(sources)
     }
 

@@ -16,7 +16,7 @@ use crate::{
     },
 };
 
-/// The terminal while banister uses it. The first screen passes it to the wizard, so it is set up only once.
+/// The terminal while banister uses it. It is set up only once, for all clusters that the operator opens.
 pub struct Taken {
     pub screen: Screen,
     pub inputs: Inputs,

@@ -129,9 +129,10 @@ fn known(path: PathBuf) -> Option<Known> {
             }
             None => ((Some(Severity::Info), tr!("not checked yet")), None, paths::history(&cluster)),
         },
+        // Any directory can contain other YAML files.
+        Err(_) if !looks_like_one(&path) => return None,
         Err(errors) => {
-            // Any directory can contain other YAML files.
-            let first = errors.problems.first().filter(|_| looks_like_one(&path))?;
+            let first = errors.problems.first()?;
             let problem = format!("{}; {}", first.what, first.fix);
             let problem = first.line.map(|line| tr!("line {line}: {problem}", line, problem)).unwrap_or(problem);
             ((Some(Severity::Block), problem), None, Summary::default())
