@@ -6,6 +6,8 @@ pub mod catalog;
 mod edits;
 mod goal;
 pub mod history;
+mod joining;
+mod leaving;
 mod masters;
 pub mod offer;
 mod phases;

@@ -19,6 +19,7 @@ use crate::{
             foreign::Foreign,
             hosts::{has_due, has_expired},
         },
+        clients::lists::MasterList,
         step::on_cluster,
     },
 };
@@ -88,7 +89,7 @@ impl Procedure for Renew {
         steps.push(on_cluster(cx, certs::restart::RestartNodes));
         steps.push(on_cluster(cx, certs::restart::RestartRest));
         steps.push(on_cluster(cx, calico::secret::UpdateSecret::ForRenewal));
-        steps.push(on_cluster(cx, calico::pods::RestartPods));
+        steps.push(on_cluster(cx, calico::pods::RestartPods(MasterList::of(&cx.cluster))));
         if needs_snapshot && has_expired(cx) && all_answer {
             steps.push(on_cluster(cx, backup::snapshot::Snapshot));
         }

@@ -5,7 +5,7 @@ pub use std::{
     time::Duration,
 };
 
-pub use super::{Ctx, step::StepOn};
+pub use super::{Ctx, clients::lists::MasterList, step::StepOn};
 pub use crate::{
     actions::{ActionError, UndoAction, fail},
     cluster::{Cluster, EtcdRuns, HostName, Installed, Node},

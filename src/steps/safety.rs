@@ -7,7 +7,13 @@ use crate::{
 };
 
 /// Reads etcd's current state and returns the findings that block a step. `node` is its host, if it has a single one.
-pub(super) async fn check_quorum(cx: &Ctx, need: EtcdNeed, node: Option<&Node>) -> Result<Vec<Finding>> {
+/// It needs the members of the masters in `needed`.
+pub(super) async fn check_quorum(
+    cx: &Ctx,
+    need: EtcdNeed,
+    node: Option<&Node>,
+    needed: &[Node],
+) -> Result<Vec<Finding>> {
     if need == EtcdNeed::NotNeeded {
         return Ok(Vec::new());
     }
@@ -24,7 +30,7 @@ pub(super) async fn check_quorum(cx: &Ctx, need: EtcdNeed, node: Option<&Node>) 
         let others = seen.members.iter().filter(|member| !node.is_some_and(|node| cx.runs_on(member, node)));
         findings.extend(others.filter_map(check_healthy_voter));
     } else {
-        findings.extend(check_spare_voter(cx, &seen, need, node));
+        findings.extend(check_spare_voter(cx, &seen, need, node, needed));
     }
     Ok(findings)
 }
@@ -76,16 +82,23 @@ fn check_healthy_voter(member: &Member) -> Option<Finding> {
 }
 
 /// Blocks unless etcd can lose a voter.
-fn check_spare_voter(cx: &Ctx, seen: &Membership, need: EtcdNeed, node: Option<&Node>) -> Option<Finding> {
+fn check_spare_voter(
+    cx: &Ctx,
+    seen: &Membership,
+    need: EtcdNeed,
+    node: Option<&Node>,
+    needed: &[Node],
+) -> Option<Finding> {
     let voters = seen.voters();
     let down: Vec<_> = seen.members.iter().filter(|m| !m.learner && !m.healthy()).collect();
     // One or two voters can never lose one. If that blocked, you could not add masters to such a cluster.
     let spare = voters.margin() >= 1 || (voters.total <= 2 && voters.healthy == voters.total);
     // Only continuing the run fixes new voters that do not run yet, and dead masters that it removes.
+    let is_needed = |member| needed.iter().any(|node| cx.runs_on(member, node));
     let own_work = need == EtcdNeed::CanLoseOne
         && voters.margin() >= 0
         && !down.is_empty()
-        && down.iter().all(|m| cx.is_joining(m) || cx.is_leaving(m));
+        && down.iter().all(|m| (cx.is_joining(m) || cx.is_leaving(m)) && !is_needed(m));
     if spare || own_work {
         return None;
     }

@@ -79,6 +79,11 @@ pub trait StepOn<T: Target>: Send + Sync + 'static {
     fn etcd_need(&self, _: &Ctx) -> EtcdNeed {
         Self::ABOUT.etcd
     }
+
+    /// Masters whose members it needs. The check of etcd's quorum does not excuse them, even if the run removes them later.
+    fn relies_on(&self) -> &[Node] {
+        &[]
+    }
 }
 
 pub fn on_host<S: StepOn<Node>>(cx: &Arc<Ctx>, node: &Node, step: S) -> SharedStep {
@@ -177,7 +182,8 @@ impl<T: Target, S: StepOn<T>> Step for Bound<T, S> {
     }
 
     async fn safety_check(&self) -> Result<Vec<Finding>> {
-        let mut findings = check_quorum(&self.cx, self.step.etcd_need(&self.cx), self.target.node()).await?;
+        let need = self.step.etcd_need(&self.cx);
+        let mut findings = check_quorum(&self.cx, need, self.target.node(), self.step.relies_on()).await?;
         findings.extend(self.step.safety_check(&self.cx, &self.target).await?);
         Ok(findings)
     }

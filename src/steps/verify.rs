@@ -81,7 +81,7 @@ async fn ask_workers(cx: &Ctx, client: &TlsClient, answers: &mut Answers) {
         return;
     }
     let mut good: BTreeMap<usize, Vec<String>> = BTreeMap::new();
-    for (node, result) in read_all(cx, client).await {
+    for (node, result) in read_all(cx, &MasterList::of(&cx.cluster), client).await {
         match result {
             Ok(seen) if seen.done() => {
                 let servers = seen.servers.iter().min().copied().unwrap_or(0);

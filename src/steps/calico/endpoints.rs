@@ -54,8 +54,8 @@ pub(super) fn restart_pods(cx: &Ctx, at: &ApiAt) -> UndoAction {
     UndoAction::Kube(KubeUndo::RollPods { at: at.clone(), calico: cx.calico(), hosts })
 }
 
-/// Adds missing members to the ConfigMap and to Calico's files on each master.
-pub struct UpdateEndpoints;
+/// Writes the members of a list to the ConfigMap and to Calico's files on each master.
+pub struct UpdateEndpoints(pub MasterList);
 
 pub struct MemberLists {
     at: ApiAt,
@@ -74,19 +74,19 @@ struct StaleFile {
     after: SecretBytes,
 }
 
-async fn find_stale_files(cx: &Ctx) -> Result<Vec<StaleFile>> {
+async fn find_stale_files(cx: &Ctx, masters: &MasterList) -> Result<Vec<StaleFile>> {
     let mut stale = Vec::new();
-    for node in cx.with_new() {
-        stale.extend(check_manifest(cx, node).await?);
+    for node in masters.hosts(cx) {
+        stale.extend(check_manifest(cx, masters, node).await?);
     }
-    for node in cx.with_new() {
-        stale.extend(check_settings(cx, node).await?);
+    for node in masters.hosts(cx) {
+        stale.extend(check_settings(cx, masters, node).await?);
     }
     // Without Calico's installer, nothing rewrites these files on workers. Sooner or later, all masters in them would be gone.
-    if !stale_urls(&cx.cluster).is_empty() {
+    if !stale_urls(&cx.cluster, masters).is_empty() {
         for some in cx.cluster.workers.chunks(crate::inspect::SIDE_BY_SIDE) {
             stale.extend(
-                futures::future::try_join_all(some.iter().map(|node| check_settings(cx, node)))
+                futures::future::try_join_all(some.iter().map(|node| check_settings(cx, masters, node)))
                     .await?
                     .into_iter()
                     .flatten(),
@@ -97,12 +97,12 @@ async fn find_stale_files(cx: &Ctx) -> Result<Vec<StaleFile>> {
 }
 
 /// Checks the settings of calicoctl and the CNI plugin on one host.
-async fn check_settings(cx: &Ctx, node: &Node) -> Result<Vec<StaleFile>> {
+async fn check_settings(cx: &Ctx, masters: &MasterList, node: &Node) -> Result<Vec<StaleFile>> {
     let host = &node.name;
-    let who = cx.who(node);
-    let mut words = stale_urls(&cx.cluster);
+    let who = cx.who_among(masters, node);
+    let mut words = stale_urls(&cx.cluster, masters);
     if node.role != Role::Worker {
-        words.extend(cx.cluster.masters.keep.iter().map(|n| n.address.to_string()));
+        words.extend(masters.serving.iter().map(|n| n.address.to_string()));
     }
     let found = cx.on(host).mentions(SETTINGS.map(PathBuf::from).to_vec(), Vec::new(), words).await?;
     let mut stale = Vec::new();
@@ -114,7 +114,8 @@ async fn check_settings(cx: &Ctx, node: &Node) -> Result<Vec<StaleFile>> {
             Err(EditError::Unreadable(_)) => continue,
             after => after.map_err(cannot_edit(host, &path))?,
         };
-        let after = stale_urls(&cx.cluster).iter().fold(after, |text, url| without_url(cx, &text, url));
+        let after =
+            stale_urls(&cx.cluster, masters).iter().fold(after, |text, url| without_url(cx, masters, &text, url));
         if after != text {
             let before = masked(text);
             let shown = masked(&after);
@@ -125,8 +126,8 @@ async fn check_settings(cx: &Ctx, node: &Node) -> Result<Vec<StaleFile>> {
 }
 
 /// Takes a URL out of the lists in a text. Members that the text lacks take its place.
-fn without_url(cx: &Ctx, text: &str, url: &str) -> String {
-    let members = cx.cluster.masters.keep.iter().map(|node| cx.cluster.client_url(node));
+fn without_url(cx: &Ctx, masters: &MasterList, text: &str, url: &str) -> String {
+    let members = masters.serving.iter().map(|node| cx.cluster.client_url(node));
     match members.filter(|member| !text.contains(member)).collect::<Vec<_>>().join(",").as_str() {
         "" => text.replace(&format!("{url},"), "").replace(&format!(",{url}"), ""),
         missing => text.replace(url, missing),
@@ -134,7 +135,7 @@ fn without_url(cx: &Ctx, text: &str, url: &str) -> String {
 }
 
 /// Checks the manifest of Secret and ConfigMap on one master, if it exists.
-async fn check_manifest(cx: &Ctx, node: &Node) -> Result<Option<StaleFile>> {
+async fn check_manifest(cx: &Ctx, masters: &MasterList, node: &Node) -> Result<Option<StaleFile>> {
     let host = &node.name;
     let path = &cx.layout(node).kube.calico.manifest;
     if cx.on(host).stat(path).await?.kind != FileKind::File {
@@ -148,7 +149,7 @@ async fn check_manifest(cx: &Ctx, node: &Node) -> Result<Option<StaleFile>> {
     let entry =
         manifest::config_entry(text, ENTRY).map_err(|_| odd(trs!("is not valid YAML; fix it, then run again")))?;
     let Some(list) = entry else { return Ok(None) };
-    let endpoints = with_all_members(&cx.cluster, &list);
+    let endpoints = with_all_members(&cx.cluster, masters, &list);
     if endpoints == list {
         return Ok(None);
     }
@@ -188,17 +189,22 @@ impl StepOn<Cluster> for UpdateEndpoints {
     const ABOUT: &'static About = &ENDPOINTS;
     type State = MemberLists;
 
+    fn relies_on(&self) -> &[Node] {
+        &self.0.serving
+    }
+
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<MemberLists> {
         let (at, api) = cx.kube().await?;
         let config = api.find(&cx.calico().configmap_path()).await?;
         let list = config.and_then(|c| c["data"][ENTRY].as_str().map(str::to_owned));
-        let stale = if list.is_some() { find_stale_files(cx).await? } else { Vec::new() };
+        let stale = if list.is_some() { find_stale_files(cx, &self.0).await? } else { Vec::new() };
         Ok(MemberLists { at, list, stale })
     }
 
     fn probe(&self, cx: &Ctx, _: &Cluster, seen: &MemberLists) -> Probe {
         let Some(list) = &seen.list else { return Probe::Done(crate::lang::words(NONE).into()) };
-        let config_map = (with_all_members(&cx.cluster, list) != *list).then(|| trs!("the ConfigMap").to_owned());
+        let config_map =
+            (with_all_members(&cx.cluster, &self.0, list) != *list).then(|| trs!("the ConfigMap").to_owned());
         let files = seen.stale.iter().map(|f| format!("{}:{}", f.host, f.path.display()));
         let stale: Vec<_> = config_map.into_iter().chain(files).collect();
         if !stale.is_empty() {
@@ -207,7 +213,7 @@ impl StepOn<Cluster> for UpdateEndpoints {
         Probe::Done(tr!(
             "ConfigMap {configmap} and Calico's files on the masters list all {members} members",
             configmap = cx.calico().configmap,
-            members = cx.cluster.masters.target().count()
+            members = self.0.listed().count()
         ))
     }
 
@@ -221,7 +227,7 @@ impl StepOn<Cluster> for UpdateEndpoints {
         let calico = cx.calico();
         plan.note(trs!("Secret values in these files are hidden in the diff and do not change"));
         let list = list.unwrap_or_default();
-        let endpoints = with_all_members(&cx.cluster, &list);
+        let endpoints = with_all_members(&cx.cluster, &self.0, &list);
         if endpoints != list {
             save(plan, cx, &at, &ENDPOINTS, "configmap", &calico.configmap, calico.configmap_path());
             plan.undo(restart_pods(cx, &at));

@@ -11,7 +11,7 @@ pub const ABOUT: About = About::new("calico.pods", Risk::Disruptive, EtcdNeed::C
 /// Time limit for one pod to become Ready.
 const POD: Duration = Duration::from_mins(3);
 
-pub struct RestartPods;
+pub struct RestartPods(pub MasterList);
 
 /// Unless the masters change, the pods restart for a renewed certificate. The old one can be why they are not Ready.
 fn repairs(cx: &Ctx) -> bool {
@@ -34,6 +34,10 @@ pub struct CalicoPods {
 impl StepOn<Cluster> for RestartPods {
     const ABOUT: &'static About = &ABOUT;
     type State = CalicoPods;
+
+    fn relies_on(&self) -> &[Node] {
+        &self.0.serving
+    }
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let (at, api) = cx.kube().await?;
@@ -96,7 +100,7 @@ impl StepOn<Cluster> for RestartPods {
         let Some(pods) = pods.filter(|p| !p.stale.is_empty()) else { return Ok(Vec::new()) };
         // These do not block: pods of new masters, and pods that are terminating or starting after an interrupted run.
         // The step waits for them before it restarts another pod.
-        let new: Vec<_> = cx.cluster.masters.add.iter().map(|n| cx.cluster.node_name(n)).collect();
+        let new: Vec<_> = self.0.new.iter().map(|n| cx.cluster.node_name(n)).collect();
         let now = jiff::Timestamp::now().as_second();
         let patience = i64::try_from(POD.as_secs()).unwrap_or(i64::MAX);
         let coming = |p: &Pod| p.ending || now.saturating_sub(p.created) < patience;

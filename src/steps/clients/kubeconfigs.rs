@@ -6,7 +6,7 @@ use crate::{
     cluster::url,
     inspect::api_in,
     remote::{FileError, SecretBytes},
-    steps::{clients::spellings::stale_spellings, kubeadm::endpoint::naming_removed, prelude::*},
+    steps::{kubeadm::endpoint::naming_removed, prelude::*},
 };
 
 pub const ABOUT: About = About::new("leave.kubeconfigs", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -81,7 +81,7 @@ impl StepOn<Cluster> for Kubeconfigs {
     type State = StaleKubeconfigs;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        let names = stale_spellings(&super::lists::after_adding(cx).cluster, cx.cluster.ports.api);
+        let names = MasterList::of(&cx.cluster).stale_spellings(&cx.cluster, cx.cluster.ports.api);
         let urls: Vec<_> = names.iter().map(|name| format!("https://{name}")).collect();
         let masters = cx.answering().filter(|_| !urls.is_empty()).collect::<Vec<_>>();
         let stale: Vec<_> =

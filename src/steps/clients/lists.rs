@@ -1,12 +1,53 @@
-//! Takes removed masters out of the lists that clients use. The steps that add masters to these lists do that, too, if their
-//! cluster has no new master. So they run once more, under other names and with the cluster before or after the additions.
+//! The lists of masters that clients use. The same steps add masters to them and take removed ones out: each gets the list
+//! that it is to write. For a removal, they run under other names.
 
-use std::sync::Arc;
+use crate::steps::{calico, control_plane, etcd, prelude::*};
 
-use crate::{
-    cluster::Change,
-    steps::{calico, control_plane, etcd, prelude::*},
-};
+/// The masters that clients are to use.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MasterList {
+    /// Their control planes run.
+    pub serving: Vec<Node>,
+    /// They are being added.
+    pub new: Vec<Node>,
+    /// They must go from the lists.
+    pub gone: Vec<Node>,
+}
+
+impl MasterList {
+    /// The masters that a cluster has after its change.
+    pub fn of(cluster: &Cluster) -> Self {
+        let masters = &cluster.masters;
+        Self { serving: masters.keep.clone(), new: masters.add.clone(), gone: masters.remove.clone() }
+    }
+
+    pub fn listed(&self) -> impl Iterator<Item = &Node> + Clone {
+        self.serving.iter().chain(&self.new)
+    }
+
+    /// The serving masters that answered the preflight check. It reports the others.
+    pub fn answering<'a>(&'a self, cx: &'a Ctx) -> impl Iterator<Item = &'a Node> + Clone {
+        self.serving.iter().filter(move |master| cx.observed.host(&master.name).is_some())
+    }
+
+    /// The masters whose own files have the list: [`Self::answering`], then the new ones.
+    pub fn hosts<'a>(&'a self, cx: &'a Ctx) -> impl Iterator<Item = &'a Node> + Clone {
+        self.answering(cx).chain(&self.new)
+    }
+
+    /// The [`spellings`] that must go. A listed master can have the name or the address of one that is gone.
+    pub fn stale_spellings(&self, cluster: &Cluster, port: u16) -> Vec<String> {
+        let used: Vec<_> = self.listed().flat_map(|node| spellings(cluster, node, port)).collect();
+        let old = self.gone.iter().flat_map(|node| spellings(cluster, node, port));
+        old.filter(|name| !used.contains(name)).collect()
+    }
+}
+
+/// Forms in which a list can name a port of a node.
+pub fn spellings(cluster: &Cluster, node: &Node, port: u16) -> [String; 3] {
+    let address = std::net::SocketAddr::new(node.address, port).to_string();
+    [address, format!("{}:{port}", node.name.plain()), format!("{}:{port}", cluster.node_name(node))]
+}
 
 /// Start of the kinds of these steps.
 pub const PREFIX: &str = "leave.";
@@ -32,20 +73,3 @@ pub const EARLY: Kinds =
     kinds(["leave.dead-proxies", "leave.dead-apiserver", "leave.dead-calico", "leave.dead-calico-pods"]);
 pub const LATE: Kinds = kinds(["leave.proxies", "leave.apiserver", "leave.calico", "leave.calico-pods"]);
 pub const CONF: About = etcd::conf::ABOUT.renamed("leave.etcd-conf");
-
-/// The same files change several times, and each change has its own directory for `backups`.
-fn with_cluster(cx: &Ctx, cluster: Cluster, backups: &str) -> Arc<Ctx> {
-    let cluster = Arc::new(cluster.adding(|_| false));
-    Arc::new(Ctx { cluster, backup_name: format!("{}/{backups}", cx.backup_name), ..cx.clone() })
-}
-
-/// The `living` masters still serve then.
-pub fn before_adding(cx: &Ctx, living: &[&Node]) -> Arc<Ctx> {
-    let (serving, remove) = cx.cluster.masters.remove.iter().cloned().partition(|old| living.contains(&old));
-    let masters = Change { keep: [cx.cluster.masters.keep.clone(), serving].concat(), add: Vec::new(), remove };
-    with_cluster(cx, Cluster { masters, ..(*cx.cluster).clone() }, "dead")
-}
-
-pub fn after_adding(cx: &Ctx) -> Arc<Ctx> {
-    with_cluster(cx, (*cx.cluster).clone(), "leave")
-}

@@ -4,5 +4,4 @@ pub mod balancer;
 pub mod kubeconfigs;
 pub mod lists;
 pub mod proxies;
-pub(super) mod spellings;
 pub(super) mod worker_proxy;

@@ -1,4 +1,4 @@
-//! Adds the new masters to the proxy of every worker, a few workers at a time. nginx tests each file first, and the
+//! Writes a list of masters to the proxy of every worker, a few workers at a time. nginx tests each file first, and the
 //! first failure stops the step.
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -20,7 +20,7 @@ pub const ABOUT: About = About::new("workers.nginx", Risk::Disruptive, EtcdNeed:
 /// Time limit for the API to answer through a restarted proxy.
 const ANSWERS: Duration = Duration::from_secs(30);
 
-pub struct Proxies;
+pub struct Proxies(pub MasterList);
 
 fn blocker(node: &Node, error: &ActionError) -> Finding {
     let why = if matches!(error, ActionError::Remote(_)) {
@@ -33,19 +33,19 @@ fn blocker(node: &Node, error: &ActionError) -> Finding {
 }
 
 /// No request may fail while a living master leaves. But only a restart repairs a container that has an old file.
-fn reloads(cx: &Ctx, todo: &[WorkerProxy]) -> bool {
-    cx.living().next().is_some() && todo.iter().all(|seen| seen.behind.is_none())
+fn reloads(cx: &Ctx, list: &MasterList, todo: &[WorkerProxy]) -> bool {
+    cx.living().any(|old| !list.serving.contains(old)) && todo.iter().all(|seen| seen.behind.is_none())
 }
 
 /// Adds the actions for the workers `todo`.
-fn update(cx: &Ctx, client: &TlsClient, plan: &mut Plan, todo: &[WorkerProxy]) {
+fn update(cx: &Ctx, list: &MasterList, client: &TlsClient, plan: &mut Plan, todo: &[WorkerProxy]) {
     let all = proxied(cx).len();
     let settings = Arc::new(ProxySettings {
         cluster: cx.cluster.clone(),
         client: client.clone(),
         workers: all,
         deadline: ANSWERS,
-        reloads: reloads(cx, todo),
+        reloads: reloads(cx, list, todo),
     });
     let up_to_date = all - todo.len();
     let updates = todo.iter().zip(up_to_date + 1..).map(|(worker, number)| UpdateProxy {
@@ -90,8 +90,12 @@ impl StepOn<Cluster> for Proxies {
     /// State of every worker, or the findings that block the step.
     type State = Result<Vec<WorkerProxy>, Vec<Finding>>;
 
+    fn relies_on(&self) -> &[Node] {
+        &self.0.serving
+    }
+
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        let workers = read_all(cx, &cx.client().await?).await.into_iter();
+        let workers = read_all(cx, &self.0, &cx.client().await?).await.into_iter();
         Ok(all_or_findings(workers.map(|(node, seen)| seen.map_err(|e| blocker(&node, &e)))))
     }
 
@@ -118,7 +122,7 @@ impl StepOn<Cluster> for Proxies {
         let mut todo = seen.map_err(ActionError::Blocked)?;
         todo.retain(|s| !s.done());
         let kube = &cx.cluster.usual_layout().kube;
-        update(cx, &cx.client().await?, plan, &todo);
+        update(cx, &self.0, &cx.client().await?, plan, &todo);
         for seen in todo.iter().filter(|s| s.before != s.after) {
             plan.undo(UndoAction::RestoreProxy {
                 host: seen.node.name.to_string(),
@@ -129,7 +133,7 @@ impl StepOn<Cluster> for Proxies {
         }
         show_diffs(plan, &kube.nginx_conf, &todo);
         let nginx_container = &kube.nginx_container;
-        plan.view.unavailable = Some(if reloads(cx, &todo) {
+        plan.view.unavailable = Some(if reloads(cx, &self.0, &todo) {
             tr!("nothing; only if nginx cannot reload, {nginx_container} restarts for 1–2 s", nginx_container)
         } else {
             tr!(
@@ -138,7 +142,7 @@ impl StepOn<Cluster> for Proxies {
             )
         });
         // New masters that do not answer yet are only reported, because nginx skips them.
-        let silent = join(find_down(cx, &cx.cluster.masters.add).await?.iter().map(|(n, _)| &n.name));
+        let silent = join(find_down(cx, &self.0.new).await?.iter().map(|(n, _)| &n.name));
         if !silent.is_empty() {
             plan.note(tr!(
                 "no answer from {silent} on port {api_port} yet: nginx uses the other masters",
@@ -146,15 +150,15 @@ impl StepOn<Cluster> for Proxies {
                 api_port = cx.cluster.ports.api
             ));
         }
-        for finding in port_taken(cx).await? {
+        for finding in port_taken(cx, &self.0).await? {
             plan.note(format!("{}: {}; {}", finding.what, finding.why, finding.fix));
         }
         Ok(())
     }
 
     async fn safety_check(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
-        let down = find_down(cx, cx.answering()).await?;
-        if down.len() < cx.answering().count() {
+        let down = find_down(cx, self.0.answering(cx)).await?;
+        if down.len() < self.0.answering(cx).count() {
             return Ok(Vec::new());
         }
         let why = down.into_iter().next().map(|(_, seen)| seen.why).unwrap_or_default();

@@ -1,5 +1,6 @@
 //! Reads the proxy through which a worker reaches the API.
 
+use super::lists::spellings;
 use crate::{
     actions::{
         apiserver::{loopback, ready},
@@ -7,11 +8,7 @@ use crate::{
     },
     formats::nginx_conf,
     remote::{op::sha256_hex, tls::TlsClient},
-    steps::{
-        clients::spellings::{spellings, stale_spellings},
-        context::cannot_edit,
-        prelude::*,
-    },
+    steps::{context::cannot_edit, prelude::*},
 };
 
 /// Maximum number of workers that are read in parallel.
@@ -47,16 +44,16 @@ pub fn proxied(cx: &Ctx) -> Vec<Node> {
 }
 
 /// Reads the workers with a proxy in parallel. The results are in the order of the cluster file.
-pub async fn read_all(cx: &Ctx, client: &TlsClient) -> Vec<(Node, Result<WorkerProxy>)> {
+pub async fn read_all(cx: &Ctx, list: &MasterList, client: &TlsClient) -> Vec<(Node, Result<WorkerProxy>)> {
     let mut seen = Vec::new();
     for some in proxied(cx).chunks(AT_ONCE) {
-        let results = futures::future::join_all(some.iter().map(|w| read(cx, client, w))).await;
+        let results = futures::future::join_all(some.iter().map(|w| read(cx, list, client, w))).await;
         seen.extend(some.iter().cloned().zip(results));
     }
     seen
 }
 
-pub async fn read(cx: &Ctx, client: &TlsClient, worker: &Node) -> Result<WorkerProxy> {
+pub async fn read(cx: &Ctx, list: &MasterList, client: &TlsClient, worker: &Node) -> Result<WorkerProxy> {
     let cluster = &cx.cluster;
     let host = &worker.name;
     let path = &cluster.layout(worker).kube.nginx_conf;
@@ -65,10 +62,10 @@ pub async fn read(cx: &Ctx, client: &TlsClient, worker: &Node) -> Result<WorkerP
     let file = cx.on(host).stat(path).await?;
     let port = cluster.ports.api;
     let spelled = |nodes: &[Node]| nodes.iter().map(|n| spellings(cluster, n, port).to_vec()).collect::<Vec<_>>();
-    let existing = spelled(&cluster.masters.keep);
-    let new_masters = spelled(&cluster.masters.add);
+    let existing = spelled(&list.serving);
+    let new_masters = spelled(&list.new);
     let after = nginx_conf::with_servers(&before, &existing, &new_masters).map_err(cannot_edit(host, path))?;
-    let after = nginx_conf::without_servers(&after, &existing, &stale_spellings(cluster, port))
+    let after = nginx_conf::without_servers(&after, &existing, &list.stale_spellings(cluster, port))
         .map_err(cannot_edit(host, path))?;
     let servers = nginx_conf::server_counts(&before, &existing).map_err(cannot_edit(host, path))?;
     let seen = cx.on(host).container(container, path).await?;

@@ -8,6 +8,12 @@ impl Ctx {
         self.cluster.backup_dir.join(&self.backup_name)
     }
 
+    /// The same run, with the backups in a directory below. For files that it changes more than once.
+    #[must_use]
+    pub fn with_backups_in(&self, dir: &str) -> Self {
+        Self { backup_name: format!("{}/{dir}", self.backup_name), ..self.clone() }
+    }
+
     /// Backup path for a file that `step` replaces. The backup is from before the first change of this procedure.
     pub fn backup_path(&self, step: &str, path: &Path) -> PathBuf {
         let below = path.strip_prefix("/").unwrap_or(path);

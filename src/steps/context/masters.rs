@@ -1,5 +1,7 @@
 //! Selects masters by their part in the run.
 
+use std::sync::Arc;
+
 use crate::{formats::new_master::Who, remote::etcd::Member, steps::prelude::*};
 
 impl Ctx {
@@ -29,15 +31,26 @@ impl Ctx {
         chosen.unwrap_or_else(|| &self.cluster.masters.keep[0])
     }
 
+    /// The same run after its new masters have joined: they are existing ones then, also for the safety checks.
+    #[must_use]
+    pub fn after_adding(&self) -> Self {
+        let cluster = Arc::new((*self.cluster).clone().adding(|_| false));
+        Self { cluster, ..self.with_backups_in("leave") }
+    }
+
     /// Names and addresses of the source master, of `node` and of all masters.
     pub fn who(&self, node: &Node) -> Who {
-        let masters = &self.cluster.masters;
+        self.who_among(&MasterList::of(&self.cluster), node)
+    }
+
+    /// Like [`Self::who`], with the masters of a list.
+    pub fn who_among(&self, masters: &MasterList, node: &Node) -> Who {
         let names = |n: &Node| (n.name.to_string(), self.cluster.node_name(n), n.address);
         Who {
             source: names(self.source()),
             new_master: names(node),
-            existing: masters.keep.iter().map(|n| (n.name.to_string(), n.address)).collect(),
-            all: masters.target().map(|n| n.address).collect(),
+            existing: masters.serving.iter().map(|n| (n.name.to_string(), n.address)).collect(),
+            all: masters.listed().map(|n| n.address).collect(),
         }
     }
 }

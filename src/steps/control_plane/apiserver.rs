@@ -99,13 +99,13 @@ pub async fn find_down<'a>(
 
 /// Masters on which an nginx uses the apiserver's port. It can be the proxy of a former worker, and prevents the
 /// apiserver from starting.
-pub async fn port_taken(cx: &Ctx) -> Result<Vec<Finding>> {
+pub async fn port_taken(cx: &Ctx, list: &MasterList) -> Result<Vec<Finding>> {
     let ports = [cx.cluster.ports.api];
-    let looks = cx.with_new().map(|n| cx.on(&n.name).facts(&ports, Vec::new()));
+    let looks = list.hosts(cx).map(|n| cx.on(&n.name).facts(&ports, Vec::new()));
     let facts = futures::future::try_join_all(looks).await?;
     let finding = |(node, facts): (&Node, Facts)| {
         let (port, program) = facts.listeners.into_iter().find(|(_, program)| program.contains("nginx"))?;
         Some(port_in_use(cx, node, port, &program))
     };
-    Ok(cx.with_new().zip(facts).filter_map(finding).collect())
+    Ok(list.hosts(cx).zip(facts).filter_map(finding).collect())
 }

@@ -67,6 +67,6 @@ impl StepOn<Cluster> for OpensslConf {
 
     async fn safety_check(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
         // This step does not need the port. An early finding leaves time to fix it.
-        port_taken(cx).await
+        port_taken(cx, &MasterList::of(&cx.cluster)).await
     }
 }

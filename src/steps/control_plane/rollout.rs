@@ -31,7 +31,7 @@ const NEW_PROCESS: Duration = Duration::from_mins(5);
 /// Time for an apiserver with the right files to reach the expected state by itself, before it is restarted.
 const PATIENCE: Duration = Duration::from_secs(45);
 
-pub struct Rollout;
+pub struct Rollout(pub MasterList);
 
 /// Current and expected state of a master.
 pub struct ApiserverState {
@@ -123,8 +123,8 @@ async fn replace_manifest(cx: &Ctx, node: &Node, seen: &ApiserverState, plan: &m
     Ok(())
 }
 
-fn unavailable(cx: &Ctx, node: &Node) -> String {
-    let others = join(cx.answering().map(|n| &n.name).filter(|name| **name != node.name));
+fn unavailable(cx: &Ctx, list: &MasterList, node: &Node) -> String {
+    let others = join(list.answering(cx).map(|n| &n.name).filter(|name| **name != node.name));
     if others.is_empty() {
         return tr!(
             "the Kubernetes API: {name} is the only master. Pods keep running, but you cannot schedule or change anything until the apiserver is back",
@@ -135,11 +135,11 @@ fn unavailable(cx: &Ctx, node: &Node) -> String {
 }
 
 /// A manifest with all etcd members and the right number of apiservers, and these flags.
-fn edit_manifest(cluster: &Cluster, text: &str) -> Result<(String, Vec<Flag>), EditError> {
+fn edit_manifest(cluster: &Cluster, list: &MasterList, text: &str) -> Result<(String, Vec<Flag>), EditError> {
     let old = manifest::flag(text, "etcd-servers")?.ok_or_else(|| EditError::Missing("--etcd-servers".into()))?;
-    let mut flags = vec![Flag { name: "etcd-servers", new: with_all_members(cluster, &old), old }];
+    let mut flags = vec![Flag { name: "etcd-servers", new: with_all_members(cluster, list, &old), old }];
     if let Some(old) = manifest::flag(text, "apiserver-count")? {
-        flags.push(Flag { name: "apiserver-count", old, new: cluster.masters.target().count().to_string() });
+        flags.push(Flag { name: "apiserver-count", old, new: list.listed().count().to_string() });
     }
     let mut out = text.to_owned();
     for flag in flags.iter().filter(|f| f.old != f.new) {
@@ -156,8 +156,8 @@ impl StepOn<Node> for Rollout {
         let host = &node.name;
         let dir = manifests::read(cx, host).await?;
         let (after, flags) =
-            edit_manifest(&cx.cluster, &dir.apiserver.text).map_err(cannot_edit(host, &dir.apiserver.path))?;
-        let certs = if cx.cluster.masters.add.is_empty() { None } else { Some(Certs::read(cx, host).await?) };
+            edit_manifest(&cx.cluster, &self.0, &dir.apiserver.text).map_err(cannot_edit(host, &dir.apiserver.path))?;
+        let certs = if self.0.new.is_empty() { None } else { Some(Certs::read(cx, host).await?) };
         let goal = ApiserverUpdated {
             host: host.clone(),
             port: own(&cx.cluster, node),
@@ -206,7 +206,7 @@ impl StepOn<Node> for Rollout {
         let running = processes(&cx.remote, host).await?;
         let old = running.iter().find(|p| p.ports.contains(&seen.goal.port.port)).map(|p| (p.pid, p.start));
         let changed = seen.after != file.text;
-        if changed && cx.answering().skip(1).eq([node]) {
+        if changed && self.0.answering(cx).skip(1).eq([node]) {
             plan.add(WaitUntilUsed);
         }
         if changed {
@@ -216,7 +216,7 @@ impl StepOn<Node> for Rollout {
         }
         let goal = ApiserverUpdated { not: old.filter(|_| changed), ..seen.goal };
         plan.wait(goal, NEW_PROCESS);
-        plan.view.unavailable = Some(unavailable(cx, node));
+        plan.view.unavailable = Some(unavailable(cx, &self.0, node));
         plan.note(trs!("kubelet starts the new apiserver; the old one finishes open requests but accepts no new ones"));
         plan.note(trs!(
             "a client that connects to the new apiserver while it starts must wait, often for some seconds"
@@ -233,8 +233,8 @@ impl StepOn<Node> for Rollout {
 
     async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
         let seen = cx.membership().await?;
-        let mut findings: Vec<_> = cx.cluster.masters.add.iter().filter_map(|n| check_voter(cx, n, &seen)).collect();
-        findings.extend(find_second_failure(node, &find_down(cx, cx.answering()).await?));
+        let mut findings: Vec<_> = self.0.new.iter().filter_map(|n| check_voter(cx, n, &seen)).collect();
+        findings.extend(find_second_failure(node, &find_down(cx, self.0.answering(cx)).await?));
         Ok(findings)
     }
 
@@ -282,12 +282,12 @@ mod tests {
     #[test]
     fn the_count_of_apiservers_follows_where_it_is_used() {
         let text = r#"{"spec":{"containers":[{"command":["kube-apiserver","--apiserver-count=2","--etcd-servers=https://10.0.0.1:2379,https://10.0.0.2:2379"]}]}}"#;
-        let (out, flags) = edit_manifest(&cluster(), text).unwrap();
+        let (out, flags) = edit_manifest(&cluster(), &MasterList::of(&cluster()), text).unwrap();
         assert!(out.contains("--apiserver-count=3") && out.contains("https://10.0.0.3:2379\""));
         assert_eq!((flags[1].name, flags[1].old.as_str()), ("apiserver-count", "2"));
-        assert_eq!(edit_manifest(&cluster(), &out).unwrap().0, out);
+        assert_eq!(edit_manifest(&cluster(), &MasterList::of(&cluster()), &out).unwrap().0, out);
         let without = text.replace("--etcd-servers", "--x");
-        assert!(matches!(edit_manifest(&cluster(), &without), Err(EditError::Missing(_))));
+        assert!(matches!(edit_manifest(&cluster(), &MasterList::of(&cluster()), &without), Err(EditError::Missing(_))));
     }
 
     #[test]

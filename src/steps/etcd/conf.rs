@@ -10,7 +10,7 @@ use crate::{
 
 pub const ABOUT: About = About::new("etcd.conf", Risk::Reversible, EtcdNeed::CanLoseOne);
 
-pub struct UpdateConf;
+pub struct UpdateConf(pub MasterList);
 
 /// The text with these members in its list, unless it has them already in any order, or has no list.
 fn with_members(text: &str, members: &[(String, String)]) -> Result<String, EditError> {
@@ -25,9 +25,9 @@ impl StepOn<Cluster> for UpdateConf {
     type State = Vec<Edit>;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        let members = super::members::initial_cluster(cx, &cx.membership().await?, &cx.cluster.masters.add);
+        let members = super::members::initial_cluster(cx, &cx.membership().await?, &self.0.new);
         let mut stale = Vec::new();
-        for node in cx.with_new() {
+        for node in self.0.hosts(cx) {
             let path = &cx.layout(node).etcd.config;
             // A new master without this file gets it when it joins.
             stale.extend(cx.edit(&ABOUT, &node.name, path, |text| with_members(text, &members)).await?);

@@ -8,10 +8,7 @@ use crate::{
         Target,
         etcd::{Membership, Version, client_of},
     },
-    steps::{
-        clients::spellings::{spellings, stale_spellings},
-        prelude::*,
-    },
+    steps::{clients::lists::spellings, prelude::*},
 };
 
 /// Lowest etcd version of all members, from the preflight check.
@@ -89,13 +86,13 @@ pub fn initial_cluster<'a>(
     members
 }
 
-pub fn stale_urls(cluster: &Cluster) -> Vec<String> {
-    stale_spellings(cluster, cluster.ports.etcd_client).iter().map(|name| format!("https://{name}")).collect()
+pub fn stale_urls(cluster: &Cluster, masters: &MasterList) -> Vec<String> {
+    masters.stale_spellings(cluster, cluster.ports.etcd_client).iter().map(|name| format!("https://{name}")).collect()
 }
 
 /// A list of etcd's client URLs without the stale ones, plus the missing masters in the same form. A list with only the local
 /// etcd stays as it is.
-pub fn with_all_members(cluster: &Cluster, list: &str) -> String {
+pub fn with_all_members(cluster: &Cluster, masters: &MasterList, list: &str) -> String {
     let listed: Vec<&str> = list.split(',').map(|s| s.trim().trim_end_matches('/')).collect();
     let own_only = |s: &&str| s.contains("//127.0.0.1:") || s.contains("//[::1]:") || s.contains("//localhost:");
     if listed.iter().all(own_only) {
@@ -103,9 +100,9 @@ pub fn with_all_members(cluster: &Cluster, list: &str) -> String {
     }
     let spelled = |n: &Node| spellings(cluster, n, cluster.ports.etcd_client).map(|s| format!("https://{s}"));
     let form = |n: &Node| spelled(n).iter().position(|s| listed.contains(&s.as_str()));
-    let usual = cluster.masters.keep.iter().find_map(form).unwrap_or(0);
-    let missing = cluster.masters.target().filter(|n| form(n).is_none()).map(|n| spelled(n)[usual].clone());
-    let stale = stale_urls(cluster);
+    let usual = masters.serving.iter().find_map(form).unwrap_or(0);
+    let missing = masters.listed().filter(|n| form(n).is_none()).map(|n| spelled(n)[usual].clone());
+    let stale = stale_urls(cluster, masters);
     let stays = |url: &&str| !url.is_empty() && stale.iter().all(|old| old != url.trim().trim_end_matches('/'));
     list.trim().split(',').filter(stays).map(str::to_owned).chain(missing).collect::<Vec<_>>().join(",")
 }
@@ -130,7 +127,7 @@ mod tests {
             ("https://m1:2379,https://m2:2379".into(), "https://m1:2379,https://m2:2379,https://m3:2379".into()),
             ("https://127.0.0.1:2379".into(), "https://127.0.0.1:2379".into()),
         ] {
-            assert_eq!(with_all_members(&cluster, &list), all);
+            assert_eq!(with_all_members(&cluster, &MasterList::of(&cluster), &list), all);
         }
     }
 

@@ -1,0 +1,136 @@
+//! The steps that make new hosts masters. How etcd joins and how Kubernetes is installed are two separate choices.
+
+use std::sync::Arc;
+
+use crate::{
+    cluster::{EtcdRuns, Installed, Node},
+    engine::SharedStep,
+    steps::{
+        Ctx, calico,
+        clients::{self, balancer::Balancer, lists::MasterList},
+        control_plane, copy, etcd, host, kubeadm, node,
+        step::{on_cluster, on_host},
+    },
+};
+
+/// Adds the new masters of the cluster.
+pub(super) fn add(cx: &Arc<Ctx>) -> Vec<SharedStep> {
+    let new = &cx.cluster.masters.add;
+    if new.is_empty() {
+        return Vec::new();
+    }
+    // Masters to remove stay in the lists until the new ones serve.
+    let list = MasterList { gone: Vec::new(), ..MasterList::of(&cx.cluster) };
+    let etcd = match cx.cluster.etcd_runs() {
+        EtcdRuns::Unit => join_etcd_as_unit(cx, &list),
+        // A pod needs kubelet, so it joins during the installation.
+        EtcdRuns::StaticPod => prepare_hosts(cx, new),
+    };
+    let kubernetes = match cx.cluster.installed() {
+        Installed::Kubeadm => install_with_kubeadm(cx, new),
+        Installed::Copies => install_by_copying(cx, &list),
+    };
+    [etcd, kubernetes, update_balancer(cx, new)].concat()
+}
+
+/// Waits until the load balancer has these masters, or has lost those that are removed.
+pub(super) fn update_balancer<'a>(cx: &Arc<Ctx>, nodes: impl IntoIterator<Item = &'a Node>) -> Vec<SharedStep> {
+    if clients::balancer::clients(cx).is_empty() {
+        return Vec::new();
+    }
+    nodes.into_iter().map(|node| on_host(cx, node, Balancer)).collect()
+}
+
+fn prepare_hosts(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
+    let joining = new.iter().filter(|node| !has_joined(cx, node));
+    joining.map(|node| on_host(cx, node, host::prepare::PrepareHost)).collect()
+}
+
+/// New members get the files of an existing one, and join one at a time.
+fn join_etcd_as_unit(cx: &Arc<Ctx>, list: &MasterList) -> Vec<SharedStep> {
+    let new = &list.new;
+    let mut steps = Vec::new();
+    for node in new {
+        steps.push(on_host(cx, node, host::prepare::PrepareHost));
+        steps.push(on_host(cx, node, etcd::install::Install));
+    }
+    for node in cx.answering() {
+        steps.push(on_host(cx, node, etcd::certs::Reissue::default()));
+    }
+    for node in new {
+        steps.push(on_host(cx, node, etcd::new_master_certs::NewMasterCerts));
+        steps.push(on_host(cx, node, etcd::test_tls::TestTls::default()));
+        steps.push(on_host(cx, node, etcd::join::Join));
+        if etcd::members::learners(cx) {
+            steps.push(on_host(cx, node, etcd::promote::Promote));
+        }
+    }
+    steps.push(on_cluster(cx, etcd::conf::UpdateConf(list.clone())));
+    steps
+}
+
+/// New masters get the packages and files of an existing one. All clients get lists with them.
+fn install_by_copying(cx: &Arc<Ctx>, list: &MasterList) -> Vec<SharedStep> {
+    let new = &list.new;
+    let mut steps = Vec::new();
+    for node in new {
+        steps.push(on_host(cx, node, copy::packages::Packages));
+        steps.push(on_host(cx, node, copy::trees::Trees));
+        steps.push(on_host(cx, node, copy::addresses::Addresses));
+        steps.push(on_host(cx, node, copy::kubelet::Kubelet));
+    }
+
+    steps.push(on_cluster(cx, control_plane::openssl::OpensslConf));
+    steps.push(on_cluster(cx, control_plane::cert::Sign));
+    for node in cx.answering() {
+        steps.push(on_host(cx, node, control_plane::rollout::Rollout(list.clone())));
+    }
+
+    for node in new {
+        steps.push(on_host(cx, node, copy::pki::CopyPki));
+    }
+    // Calico's settings come before the start, not last as in the written runbook: all members are voters by then, and
+    // Calico's pods on the new masters need no restart.
+    steps.push(on_cluster(cx, calico::secret::UpdateSecret::ForNewMasters));
+    steps.push(on_cluster(cx, calico::endpoints::UpdateEndpoints(list.clone())));
+    steps.push(on_cluster(cx, copy::start::StartMasters));
+    for node in new {
+        steps.push(on_host(cx, node, node::mark::Mark));
+    }
+    steps.push(on_cluster(cx, control_plane::token::TestTokens));
+    steps.push(on_cluster(cx, calico::pods::RestartPods(list.clone())));
+
+    steps.push(on_cluster(cx, clients::proxies::Proxies(list.clone())));
+    steps
+}
+
+/// kubeadm creates the static pods. Each apiserver uses only the etcd on its own host, so the existing masters do not
+/// change.
+fn install_with_kubeadm(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
+    let mut steps = Vec::new();
+    for node in new.iter().filter(|node| !has_joined(cx, node)) {
+        steps.push(on_host(cx, node, kubeadm::files::Files));
+    }
+    for node in new.iter().filter(|node| !has_other_name(cx, node)) {
+        if !has_joined(cx, node) {
+            steps.push(on_host(cx, node, kubeadm::kubelet::Kubelet));
+            if cx.cluster.etcd_runs() == EtcdRuns::StaticPod {
+                steps.push(on_host(cx, node, kubeadm::member::JoinEtcd));
+            }
+        }
+        steps.push(on_host(cx, node, kubeadm::ready::Ready));
+        steps.push(on_host(cx, node, node::mark::Mark));
+    }
+    steps
+}
+
+/// Whether a new master is a voter with a started control plane. Nothing may prepare its host or replace its files then.
+fn has_joined(cx: &Ctx, node: &Node) -> bool {
+    cx.cluster.unfinished.contains(&node.name)
+}
+
+/// Whether a master has joined by hand, under another node name than banister would give it.
+fn has_other_name(cx: &Ctx, node: &Node) -> bool {
+    let kubelet = cx.observed.host(&node.name).and_then(|seen| seen.kubelet.as_ref());
+    kubelet.is_some_and(|name| *name != cx.cluster.node_name(node))
+}

@@ -1,0 +1,175 @@
+//! The steps that remove masters, and that move their clients to the others.
+
+use std::sync::Arc;
+
+use super::joining::update_balancer;
+use crate::{
+    cluster::{EtcdRuns, Installed, Node},
+    engine::SharedStep,
+    remote::script::processes::Program,
+    steps::{
+        Ctx,
+        calico::{endpoints::UpdateEndpoints, pods::RestartPods},
+        clients::{
+            lists::{self, MasterList},
+            proxies::Proxies,
+        },
+        control_plane::{rollout::Rollout, stop::Stop},
+        etcd::{conf::UpdateConf, remove::Remove},
+        host::retire::Retire,
+        node::drain::Drain,
+        step::{on_cluster_as, on_host, on_host_as},
+    },
+};
+
+/// The masters to remove, by what is left of them.
+#[derive(Default)]
+pub(super) struct Leaving {
+    /// Their hosts do not answer.
+    dead: Vec<Node>,
+    /// Their hosts answer, but have no healthy member.
+    broken: Vec<Node>,
+    /// See [`is_stopped`].
+    stopped: Vec<Node>,
+    /// They serve until the new masters do.
+    living: Vec<Node>,
+}
+
+impl Leaving {
+    pub fn sort(cx: &Ctx) -> Self {
+        let mut leaving = Self::default();
+        for node in &cx.cluster.masters.remove {
+            let group = if cx.observed.host(&node.name).is_none() {
+                &mut leaving.dead
+            } else if cx.living().all(|living| living != node) {
+                &mut leaving.broken
+            } else if is_stopped(cx, node) {
+                &mut leaving.stopped
+            } else {
+                &mut leaving.living
+            };
+            group.push(node.clone());
+        }
+        leaving
+    }
+
+    /// Removes all that do not serve.
+    pub fn remove_dead(&self, cx: &Arc<Ctx>) -> Vec<SharedStep> {
+        // Without its own member, an apiserver can still serve with the others, and its node can still have pods.
+        let serves =
+            |node: &&Node| cx.observed.member(&cx.cluster, node).is_some() && runs_apiserver(cx, node) == Some(true);
+        let reached = [self.broken.clone(), self.stopped.clone()].concat();
+        [
+            self.dead.iter().map(|node| on_host(cx, node, Remove)).collect(),
+            update_balancer(cx, self.broken.iter().filter(serves)),
+            drain(cx, &reached),
+            retire(cx, &reached),
+        ]
+        .concat()
+    }
+
+    /// Before new masters join, takes the others out of the lists.
+    pub fn point_clients_at_living(&self, cx: &Arc<Ctx>) -> Vec<SharedStep> {
+        if !self.moves_clients_early(cx) {
+            return Vec::new();
+        }
+        let masters = &cx.cluster.masters;
+        let list = MasterList {
+            serving: [masters.keep.clone(), self.living.clone()].concat(),
+            new: Vec::new(),
+            gone: masters.remove.iter().filter(|node| !self.living.contains(node)).cloned().collect(),
+        };
+        if !has_lists(cx, &list) {
+            return Vec::new();
+        }
+        let cx = &Arc::new(cx.with_backups_in("dead"));
+        let kinds = &lists::EARLY;
+        let mut steps = vec![on_cluster_as(&kinds.proxies, cx, Proxies(list.clone()))];
+        steps.extend(point_etcd_clients_at(cx, kinds, &list));
+        // Calico restarts for the new masters anyway. But until then, it must not reach a learner at the old address.
+        if masters.add.iter().any(|node| cx.cluster.has_old_address(node)) {
+            steps.push(on_cluster_as(&kinds.pods, cx, RestartPods(list)));
+        }
+        steps
+    }
+
+    /// Moves clients and pods away from the masters that still serve. `later` is [`Ctx::after_adding`].
+    pub fn point_clients_at_target(&self, cx: &Arc<Ctx>, later: &Arc<Ctx>) -> Vec<SharedStep> {
+        if !self.moves_clients_late(cx) {
+            return Vec::new();
+        }
+        let list = MasterList::of(&later.cluster);
+        let balancer = update_balancer(cx, &self.living);
+        let drains = drain(later, &self.living);
+        if !has_lists(cx, &list) {
+            return [balancer, drains].concat();
+        }
+        let kinds = &lists::LATE;
+        [
+            balancer,
+            vec![on_cluster_as(&kinds.proxies, later, Proxies(list.clone()))],
+            drains,
+            point_etcd_clients_at(later, kinds, &list),
+            vec![on_cluster_as(&kinds.pods, later, RestartPods(list))],
+        ]
+        .concat()
+    }
+
+    pub fn remove_living(&self, cx: &Arc<Ctx>, later: &Arc<Ctx>) -> Vec<SharedStep> {
+        let mut steps = retire(cx, &self.living);
+        if self.moves_clients_late(cx) && cx.cluster.etcd_runs() == EtcdRuns::Unit {
+            steps.push(on_cluster_as(&lists::CONF, later, UpdateConf(MasterList::of(&later.cluster))));
+        }
+        steps
+    }
+
+    /// Whether masters leave before the first new one joins.
+    fn moves_clients_early(&self, cx: &Ctx) -> bool {
+        let masters = &cx.cluster.masters;
+        let is_member = |node| cx.observed.member(&cx.cluster, node).is_some();
+        self.living.len() < masters.remove.len() && !masters.add.is_empty() && !masters.add.iter().any(is_member)
+    }
+
+    /// Whether lists can be out of date after the new masters have joined. kubeadm does not add a new member to the lists
+    /// of other masters.
+    fn moves_clients_late(&self, cx: &Ctx) -> bool {
+        !self.moves_clients_early(cx) || !self.living.is_empty() || cx.cluster.installed() == Installed::Kubeadm
+    }
+}
+
+fn drain(cx: &Arc<Ctx>, nodes: &[Node]) -> Vec<SharedStep> {
+    nodes.iter().map(|node| on_host(cx, node, Drain)).collect()
+}
+
+fn retire(cx: &Arc<Ctx>, nodes: &[Node]) -> Vec<SharedStep> {
+    nodes.iter().flat_map(|node| [on_host(cx, node, Stop), on_host(cx, node, Retire)]).collect()
+}
+
+/// Gives the list to the apiservers and to Calico.
+fn point_etcd_clients_at(cx: &Arc<Ctx>, kinds: &'static lists::Kinds, list: &MasterList) -> Vec<SharedStep> {
+    let rollout = |node| on_host_as(&kinds.apiserver, cx, node, Rollout(list.clone()));
+    let mut steps: Vec<_> = list.answering(cx).map(rollout).collect();
+    steps.push(on_cluster_as(&kinds.calico, cx, UpdateEndpoints(list.clone())));
+    steps
+}
+
+/// Whether clients have lists of masters. With kubeadm, each apiserver has only its own member, unless its flags were
+/// changed.
+fn has_lists(cx: &Ctx, list: &MasterList) -> bool {
+    let hosts = list.answering(cx).filter_map(|node| cx.observed.host(&node.name));
+    let mut components = hosts.flat_map(|host| host.components.running());
+    cx.cluster.installed() != Installed::Kubeadm
+        || components.any(|component| component.flags.get("etcd-servers").is_some_and(|servers| servers.contains(',')))
+}
+
+/// Whether only etcd is left of a master, and no new one has to join first. Its node has lost the API, so other steps would wait for it.
+fn is_stopped(cx: &Ctx, node: &Node) -> bool {
+    let votes = |new| cx.observed.member(&cx.cluster, new).is_some_and(|member| member.healthy() && !member.learner);
+    runs_apiserver(cx, node) == Some(false) && cx.cluster.masters.add.iter().all(votes)
+}
+
+/// `None` if the processes of the host are unknown.
+fn runs_apiserver(cx: &Ctx, node: &Node) -> Option<bool> {
+    let seen = cx.observed.host(&node.name).filter(|seen| seen.unread.is_none())?;
+    Some(seen.components.runs(Program::Apiserver))
+}
