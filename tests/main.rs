@@ -7,6 +7,7 @@
 
 #![cfg(test)]
 
+mod compatibility;
 mod practice;
 mod pty;
 mod sources;

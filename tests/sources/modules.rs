@@ -166,7 +166,7 @@ fn wrong(file: &Path, source: &str) -> Vec<String> {
 
 fn sources() -> Vec<(PathBuf, String)> {
     let src = root().join("src");
-    let all = files_ending(&src, "rs").into_iter().filter(|f| f.parent() != Some(&src));
+    let all = files_ending(&src, "rs").into_iter().filter(|f| ![src.join("lib.rs"), src.join("main.rs")].contains(f));
     let all: Vec<_> =
         all.map(|f| (f.strip_prefix(&src).unwrap().to_owned(), std::fs::read_to_string(&f).unwrap())).collect();
     assert!(all.len() > 50, "the sources are not in {}", src.display());

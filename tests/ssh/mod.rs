@@ -1,7 +1,7 @@
 //! The SSH remote against hosts in this process: real russh servers on loopback that run scripts as the current user.
 
 mod copying;
-mod host;
+pub mod host;
 mod hostkeys;
 mod keys;
 mod logins;

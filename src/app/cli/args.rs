@@ -22,7 +22,7 @@ use crate::{
 
 /// Checks a running Kubernetes cluster, adds, replaces and removes masters, and renews certificates, over SSH.
 #[derive(Debug, Parser)]
-#[command(version, about, after_help = EXIT_CODES)]
+#[command(version, after_help = EXIT_CODES)]
 pub struct Cli {
     /// Without a command: a start screen with your cluster files, unfinished runs and practice
     #[command(subcommand)]

@@ -2,5 +2,6 @@
 
 mod jump_host;
 mod old_logs;
+mod released_logs;
 mod rules;
 mod undos;

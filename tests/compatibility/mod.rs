@@ -1,0 +1,13 @@
+//! The promises of `docs/compatibility.md`.
+//!
+//! `tests/fixtures/releases` has a directory for each released commit. That commit's program wrote `run.jsonl`, `report.json`
+//! and `practice.cast` for `scenario.yaml`; only the home directory and the operator's name are replaced.
+//! `practice/guard/released_logs.rs` continues and undoes these runs.
+
+mod contract;
+mod home;
+mod screens;
+mod scripts;
+mod stored;
+
+pub use home::{RELEASES, fixture};

@@ -1,0 +1,88 @@
+//! Scripts and cluster files that were written for released commits.
+//!
+//! To see that a script is valid for its commit, build that commit and give the program as `BANISTER_AT_80fa4f5` or `BANISTER_AT_5007e7a`.
+
+use std::{os::unix::fs::symlink, path::PathBuf};
+
+use russh::keys::ssh_key::LineEnding;
+
+use super::home::{Home, fixture, write};
+use crate::{
+    ssh::host::{Character, Host, new_key},
+    support::terminal::banister,
+};
+
+/// `known_hosts` is the file in which that commit kept the host keys that its operator had accepted.
+async fn run_script(release: &str, known_hosts: &str) {
+    let home = Home::new();
+    let key = new_key();
+    write(&home.path("key"), key.to_openssh(LineEnding::LF).unwrap().as_bytes());
+    write(&home.path("scenario.yaml"), std::fs::read(fixture(release, "scenario.yaml")).unwrap());
+
+    let mut cluster = std::fs::read_to_string(fixture(release, "cluster.yaml")).unwrap();
+    let mut accepted = Vec::new();
+    let mut hosts = Vec::new();
+    for placeholder in ["MASTER01", "MASTER02", "BASTION"] {
+        let keys = vec![key.public_key().clone()];
+        // Every command fails, so none runs on this machine.
+        let table = vec![("", "exit 1".to_owned())];
+        let host =
+            Host::start(Character { keys, table, forwards: placeholder == "BASTION", ..Character::default() }).await;
+        let port = host.address().port().to_string();
+        cluster = cluster.replace(placeholder, &port);
+        accepted.push(format!("[127.0.0.1]:{port} {}\n", host.key.to_openssh().unwrap()));
+        hosts.push(host);
+    }
+    write(&home.path("cluster.yaml"), cluster);
+    write(&home.path(known_hosts), accepted.concat());
+
+    let program = std::env::var_os(format!("BANISTER_AT_{release}")).map_or_else(banister, PathBuf::from);
+    // Without an ssh client, no settings of this machine apply.
+    std::fs::create_dir(home.path("bin")).unwrap();
+    symlink(program, home.path("bin/banister")).unwrap();
+    for tool in ["cp", "grep", "mkdir", "tail"] {
+        let found = std::env::split_paths(&std::env::var_os("PATH").unwrap())
+            .map(|dir| dir.join(tool))
+            .find(|path| path.is_file());
+        symlink(found.unwrap(), home.path("bin").join(tool)).unwrap();
+    }
+    let mut shell = home.command("/bin/sh".as_ref());
+    shell.env("PATH", home.path("bin")).args(["-c", r#". "$1"; . "$2""#, "sh"]);
+    shell.arg(fixture("", "checks.sh")).arg(fixture(release, "script.sh"));
+    let out = tokio::process::Command::from(shell).kill_on_drop(true).output().await.unwrap();
+    assert!(out.status.success(), "{}", String::from_utf8_lossy(&[out.stdout, out.stderr].concat()));
+    let logins: Vec<_> = hosts.iter().map(|host| host.seen.logins()).collect();
+    assert!(!logins.contains(&0), "the key, the bastion and the known hosts are used: {logins:?}");
+}
+
+#[tokio::test]
+async fn a_script_for_80fa4f5_works() {
+    run_script("80fa4f5", ".ssh/known_hosts").await;
+}
+
+#[tokio::test]
+async fn a_script_for_5007e7a_works() {
+    run_script("5007e7a", ".local/state/banister/known_hosts").await;
+}
+
+#[test]
+fn one_line_on_standard_error_has_the_new_names() {
+    let home = Home::new();
+    let list = |flags: &[&str]| home.command(&banister()).args(["practice", "--list"]).args(flags).output().unwrap();
+    let old = list(&["--headless", "--colours=none"]);
+    let today = list(&["--no-tui", "--color=never"]);
+    assert_eq!(old.stdout, today.stdout);
+    assert_eq!(today.stderr, b"");
+    insta::assert_snapshot!(String::from_utf8_lossy(&old.stderr), @"banister: these names still work, but have new ones: --headless -> --no-tui, --colours -> --color, none -> never");
+}
+
+#[test]
+fn a_typo_is_not_corrected_to_an_old_name() {
+    for (args, old) in
+        [(["practice", "--headles"], "--headless"), (["surve", "f"], "survey"), (["practice", "growt"], "growth")]
+    {
+        let out = Home::new().command(&banister()).args(args).output().unwrap();
+        assert_eq!(out.status.code(), Some(2));
+        assert!(!String::from_utf8_lossy(&out.stderr).contains(old), "{out:?}");
+    }
+}
