@@ -1,7 +1,7 @@
 //! banister is a program. Its modules are public only for its own tests and benchmarks: any commit can change them.
 //! `docs/compatibility.md` lists what does stay the same.
 //!
-#![doc = include_str!("README.md")]
+//! `docs/architecture.md` describes the modules and their safety rules.
 
 // First: its macros are used by the modules below.
 #[macro_use]

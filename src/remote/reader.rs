@@ -236,7 +236,7 @@ impl HostReader<'_> {
     }
 }
 
-/// The system, and what runs on it.
+/// The system and its processes.
 impl HostReader<'_> {
     /// Includes the listeners on `ports`, and the free space of the directories in `space`.
     pub async fn facts(self, ports: &[u16], space: Vec<PathBuf>) -> Result<Facts> {

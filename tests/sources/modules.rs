@@ -1,4 +1,4 @@
-//! Each module uses only the modules above it in [`ORDER`], which is the table of `src/README.md`. Rust itself allows cycles.
+//! Each module uses only the modules above it in [`ORDER`], which is the table of `docs/architecture.md`. Rust itself allows cycles.
 
 use std::path::{Path, PathBuf};
 

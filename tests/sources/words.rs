@@ -69,9 +69,7 @@ fn nothing_has_to_be_translated() {
     let chinese = |p: &Path| p.to_string_lossy().contains("/zh/") || p.to_string_lossy().contains(".zh.");
     let mut prose: Vec<_> = [files(&root.join("assets")), files(&root.join("docs"))].concat();
     prose.retain(|p| p.extension().is_some_and(|e| e == "md" || e == "yaml") && !chinese(p));
-    prose.extend(
-        ["README.md", "CHANGELOG.md", "src/README.md", "tests/faults.md", "tests/lab/README.md"].map(|f| root.join(f)),
-    );
+    prose.extend(["README.md", "CHANGELOG.md", "tests/faults.md", "tests/lab/README.md"].map(|f| root.join(f)));
     for file in prose {
         let name = file.strip_prefix(root).unwrap().display().to_string();
         // A paragraph at a time: a phrase can wrap.
