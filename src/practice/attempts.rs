@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde::Deserialize;
 
 use super::{
@@ -21,7 +22,6 @@ use super::{
     world::World,
 };
 use crate::{
-    actions::renew::renewed,
     cluster::{Cluster, HostName, url},
     pki::{CertInfo, PrivateKey, Reissue, reissue},
     remote::op::{Owner, UnitVerb},
@@ -192,13 +192,25 @@ fn renew(world: &mut World, cluster: &Cluster, below: &Path) -> Option<()> {
         let all: Vec<_> = host.files.below(below).map(|(path, entry)| (path.clone(), entry.clone())).collect();
         for (path, entry) in all {
             let Kind::File(old) = &entry.kind else { continue };
-            let new = renewed(&old.clone().into(), |cert| sign(cert).map(|new| new.pem).ok_or_else(String::new));
-            if let Ok(new) = new {
-                host.files.lay(&path, Entry { kind: Kind::File(new.expose().to_vec().into()), mtime: now, ..entry });
+            if let Some(new) = with_new_certificate(&String::from_utf8_lossy(old), &|cert| Some(sign(cert)?.pem)) {
+                host.files.lay(&path, Entry { kind: Kind::File(new.into()), mtime: now, ..entry });
             }
         }
     }
     Some(())
+}
+
+/// A PEM file or a kubeconfig, with the certificate that `sign` returns for its own.
+fn with_new_certificate(text: &str, sign: &dyn Fn(&[u8]) -> Option<String>) -> Option<String> {
+    const END: &str = "-----END CERTIFICATE-----";
+    if let Some(from) = text.find("-----BEGIN CERTIFICATE-----") {
+        let old = text.get(from..text.find(END)? + END.len())?;
+        return Some(text.replacen(old, sign(old.as_bytes())?.trim_end(), 1));
+    }
+    let kubeconfig: serde_json::Value = serde_yaml::from_str(text).ok()?;
+    let old = kubeconfig["users"][0]["user"]["client-certificate-data"].as_str()?;
+    let pem = String::from_utf8(STANDARD.decode(old).ok()?).ok()?;
+    Some(text.replacen(old, &STANDARD.encode(with_new_certificate(&pem, sign)?), 1))
 }
 
 fn systemctl(world: &mut World, host: &str, verb: UnitVerb, unit: &str) -> Result<(), String> {

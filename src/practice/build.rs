@@ -45,7 +45,7 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
     let target = cluster_of(scenario, options)?;
     let cluster = before(&target);
     let maker = Maker::new(scenario, &cluster)?;
-    let mut world = World { clock: Clock::new(options.speed), ..World::default() };
+    let mut world = World::new(Clock::new(options.speed));
     let mut chance = Chance(options.seed);
     for node in cluster.hosts() {
         world.hosts.insert(node.name.clone(), maker.host(node, &mut chance));
@@ -213,7 +213,10 @@ impl<'a> Maker<'a> {
     }
 
     fn role(&self, role: Role) -> &RoleLayout {
-        self.other.as_ref().filter(|_| role == Role::Existing).map_or(self.layout.role(role), |other| &other.etcd)
+        match &self.other {
+            Some(other) if role == Role::Existing => &other.etcd,
+            _ => self.layout.role(role),
+        }
     }
 
     fn host(&self, node: &Node, chance: &mut Chance) -> Host {

@@ -7,12 +7,7 @@ use serde::Deserialize;
 
 use super::{
     Practice,
-    kube::{
-        calico::NODENAME,
-        docker, kubelet,
-        process::{Loaded, Process},
-        tokens::Verifier,
-    },
+    kube::{apiserver::Apiserver, calico::NODENAME, docker, kubelet, process::Process, tokens::Verifier},
     world::World,
 };
 use crate::cluster::{Cluster, HostName};
@@ -108,7 +103,7 @@ impl Check {
 }
 
 /// Configuration of a master's apiserver; `None` if it does not serve.
-fn apiserver<'a>(world: &'a World, host: &HostName) -> Option<&'a Loaded> {
+fn apiserver<'a>(world: &'a World, host: &HostName) -> Option<&'a Apiserver> {
     let serves = |p: &&Process| &p.host == host && p.is_apiserver() && p.serves(world.clock.now());
     world.kube.processes.iter().find(serves)?.api.as_ref()
 }

@@ -244,7 +244,8 @@ impl Files {
         }
         self.writable()?;
         let entry = self.entries.get_mut(&real).ok_or(Errno::NotThere)?;
-        (entry.mode, entry.owner) = (mode, owner.clone());
+        entry.mode = mode;
+        entry.owner = owner.clone();
         Ok(())
     }
 

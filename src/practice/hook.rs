@@ -8,7 +8,7 @@ use crate::cluster::HostName;
 
 /// Operation or API call that changes something.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Change {
+pub struct Mutation {
     /// Host that is changed, or whose API is called.
     pub host: HostName,
     /// Summary, such as `etcd member add` or `PATCH /api/v1/nodes/NAME`.
@@ -24,15 +24,15 @@ pub enum Reply {
 
 /// Observer of changes. Each change waits until the method returns.
 #[async_trait]
-pub trait Tap: Send + Sync {
+pub trait Hook: Send + Sync {
     /// Returns a delay to break the connection now. The command then still runs, after this delay.
-    async fn late(&self, _: &Change) -> Option<Duration> {
+    async fn late(&self, _: &Mutation) -> Option<Duration> {
         None
     }
 
     /// Called before the change is made.
-    async fn before(&self, change: &Change);
+    async fn before(&self, change: &Mutation);
 
     /// Called after the change was made, and before it is answered.
-    async fn after(&self, change: &Change) -> Reply;
+    async fn after(&self, change: &Mutation) -> Reply;
 }

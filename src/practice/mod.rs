@@ -12,6 +12,7 @@ pub mod files;
 pub mod hook;
 pub mod host;
 pub mod kube;
+mod memo;
 pub mod ops;
 pub mod pki;
 mod remote;

@@ -11,7 +11,7 @@ use tokio::{
 
 use super::{
     etcd::tools,
-    hook::{Reply, Tap},
+    hook::{Hook, Reply},
     host::{Host, Power},
     ops::{self, Done},
     world::{Shared, World},
@@ -46,8 +46,8 @@ impl Practice {
     }
 
     /// Sets the observer of all further changes.
-    pub fn set_tap(&self, tap: Option<Arc<dyn Tap>>) {
-        self.shared.set_tap(tap);
+    pub fn set_hook(&self, hook: Option<Arc<dyn Hook>>) {
+        self.shared.set_hook(hook);
     }
 
     /// Reads or changes the state of the cluster directly.
@@ -83,7 +83,7 @@ impl Practice {
         let mut world = self.shared.unsettled();
         let Some(line) = world.hosts.get_mut(host).map(|h| &mut h.line) else { return false };
         let breaks = matches!(line.drops_after, Some(0 | 1));
-        line.drops_after = line.drops_after.filter(|_| !breaks).map(|n| n - 1);
+        line.drops_after = if breaks { None } else { line.drops_after.map(|n| n - 1) };
         breaks
     }
 
@@ -113,6 +113,7 @@ impl Practice {
                 }
                 ops::run(&mut self.shared.lock(), host, op, &input)
             }
+            Op::Look(_) => ops::run(&mut self.shared.lock_to_read(), host, op, &[]),
             op => {
                 if matches!(op, Op::Do(Do::InstallPackages { .. } | Do::RemovePackages { .. })) {
                     self.until_unlocked(host).await;
@@ -133,8 +134,8 @@ impl Practice {
         }
     }
 
-    /// Runs an operation, and reports changes to the tap.
-    async fn perform_tapped(&self, host: &HostName, op: &Op, io: &mut Io) -> Result<Done, RemoteError> {
+    /// Runs an operation, and reports changes to the hook.
+    async fn perform_with_hook(&self, host: &HostName, op: &Op, io: &mut Io) -> Result<Done, RemoteError> {
         if !busy::alone(op) {
             return self.perform(host, op, io).await;
         }
@@ -157,7 +158,7 @@ impl Practice {
             return Err(lost);
         }
         self.shared.before(host, &what).await;
-        // The tap may have caused a fault on the host.
+        // The hook may have caused a fault on the host.
         self.wait_until_up(host, op, io.deadline.unwrap_or_else(|| op.deadline())).await?;
         let done = self.perform(host, op, io).await?;
         match self.shared.after(host, &what).await {
@@ -175,7 +176,7 @@ impl Practice {
     ) -> std::io::Result<Done> {
         loop {
             let text = {
-                let world = self.shared.lock();
+                let world = self.shared.lock_to_read();
                 let Some(h) = world.hosts.get(host) else { return Ok(Done::default()) };
                 if h.power == Power::Down {
                     return Err(std::io::ErrorKind::ConnectionReset.into());
@@ -319,7 +320,7 @@ impl Remote for Practice {
             self.shared.clock().sleep(slow).await;
             self.wait_until_up(host, op, deadline).await?;
             let breaks = self.breaks(host);
-            let done = self.perform_tapped(host, op, &mut io).await?;
+            let done = self.perform_with_hook(host, op, &mut io).await?;
             // If the host froze or went down during the operation, the answer does not arrive.
             self.wait_until_up(host, op, deadline).await?;
             if breaks { Err(lost(host, op)) } else { Ok(done) }

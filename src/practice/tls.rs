@@ -14,12 +14,15 @@ use rustls::{
     sign::{CertifiedKey, SingleCertAndKey},
 };
 
-use crate::pki::{CertInfo, PrivateKey, pem_to_der};
+use super::memo;
+use crate::pki::pem_to_der;
+
+const NO_KEY: &str = "tls: failed to find any PEM data in key input";
 
 /// Checks that a certificate and a key belong together. Errors have the wording of Go.
 pub fn fits(cert: &[u8], key: &[u8]) -> Result<(), String> {
-    let info = CertInfo::from_pem(cert).map_err(|_| "tls: failed to find any PEM data in certificate input")?;
-    let key = PrivateKey::from_pem(key).map_err(|_| "tls: failed to find any PEM data in key input")?;
+    let info = memo::cert_info(cert).ok_or("tls: failed to find any PEM data in certificate input")?;
+    let key = memo::private_key(key).ok_or(NO_KEY)?;
     if key.matches(&info) { Ok(()) } else { Err("tls: private key does not match public key".into()) }
 }
 
@@ -37,7 +40,7 @@ pub enum Callers<'a> {
 pub fn config(cert: &[u8], key: &[u8], callers: Callers<'_>, alpn: &[&[u8]]) -> Result<ServerConfig, String> {
     fits(cert, key)?;
     let chain = pem_to_der(cert).map_err(|e| e.to_string())?.into_iter().map(CertificateDer::from).collect();
-    let key = CertifiedKey::new(chain, PrivateKey::from_pem(key).map_err(|e| e.to_string())?.signing_key());
+    let key = CertifiedKey::new(chain, memo::private_key(key).ok_or(NO_KEY)?.signing_key());
     let provider = Arc::new(default_provider());
     let algorithms = provider.signature_verification_algorithms;
     let builder = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();

@@ -187,7 +187,8 @@ pub fn systemctl(world: &mut World, name: &HostName, verb: UnitVerb, unit: &str)
             if let Some(unit) = host.units.get_mut(unit) {
                 unit.restarts = 0;
                 if unit.state == State::Failed {
-                    (unit.state, unit.result) = (State::Inactive, "success");
+                    unit.state = State::Inactive;
+                    unit.result = "success";
                 }
             }
         }
@@ -216,7 +217,10 @@ pub fn start(world: &mut World, name: &HostName, unit: &str, by_hand: bool) {
     let pid = host.new_pid();
     let entry = host.units.entry(unit.to_owned()).or_default();
     let text = entry.loaded.get_or_insert(on_disk).clone();
-    (entry.pid, entry.last_pid, entry.state, entry.result) = (pid, pid, State::Active, "success");
+    entry.pid = pid;
+    entry.last_pid = pid;
+    entry.state = State::Active;
+    entry.result = "success";
     if by_hand {
         entry.restarts = 0;
     }
@@ -225,7 +229,9 @@ pub fn start(world: &mut World, name: &HostName, unit: &str, by_hand: bool) {
     env.retain(|name, _| name.starts_with("ETCD_"));
     let start = host.ticks();
     if let Some(entry) = host.units.get_mut(unit) {
-        (entry.start, entry.args, entry.env) = (start, args, env);
+        entry.start = start;
+        entry.args = args;
+        entry.env = env;
     }
     let run = can_exec(host, unit, &text).and_then(|program| {
         if program.ends_with("/etcd") {
@@ -295,7 +301,9 @@ pub fn ended(world: &mut World, name: &HostName, unit: &str, exit: &Exit) {
     };
     let wait = setting(text, "RestartSec").and_then(|s| s.trim_end_matches('s').parse().ok()).map(Duration::from_secs);
     let (result, state) = if failed { ("exit-code", State::Failed) } else { ("success", State::Inactive) };
-    (entry.pid, entry.result, entry.state) = (0, result, state);
+    entry.pid = 0;
+    entry.result = result;
+    entry.state = state;
     if restarts {
         entry.state = State::Restarting(now + wait.unwrap_or(Duration::from_millis(100)));
         world.restarting.insert((name.clone(), unit.to_owned()));
@@ -314,7 +322,9 @@ pub fn stop(world: &mut World, name: &HostName, unit: &str) {
         return;
     }
     let text = entry.loaded.clone().unwrap_or_default();
-    (entry.state, entry.pid, entry.result) = (State::Inactive, 0, "success");
+    entry.state = State::Inactive;
+    entry.pid = 0;
+    entry.result = "success";
     let name = description(&text, unit);
     host.log(unit, format!("Stopping {name}..."));
     host.log(unit, format!("{unit}.service: Deactivated successfully."));

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use super::{
     clock::Clock,
     etcd::{self, model::Etcd},
-    hook::{Change, Reply, Tap},
+    hook::{Hook, Mutation, Reply},
     host::{Host, Power},
     kube::{self, Kube},
     units,
@@ -26,6 +26,10 @@ use crate::{
 /// Polling interval while a host is frozen, in simulated time.
 const THAW: Duration = Duration::from_millis(200);
 
+/// Number of times that [`World::settle`] can have an effect at one moment. For example, kubelet starts an etcd, then the
+/// members connect and kubeadm promotes it, then it counts as a voter.
+const ROUNDS: u8 = 3;
+
 #[derive(Debug, Clone, Default)]
 pub struct World {
     pub clock: Clock,
@@ -34,9 +38,21 @@ pub struct World {
     pub kube: Kube,
     /// Units that wait for a restart by systemd. This index exists because scanning up to 1000 hosts is slow.
     pub restarting: BTreeSet<(HostName, String)>,
+    settled: Settled,
+}
+
+/// How often the state was advanced to one moment, since its last change.
+#[derive(Debug, Clone, Copy, Default)]
+struct Settled {
+    at: Duration,
+    rounds: u8,
 }
 
 impl World {
+    pub(super) fn new(clock: Clock) -> Self {
+        Self { clock, ..Self::default() }
+    }
+
     /// Advances units, etcd and Kubernetes to the current simulated time.
     pub fn settle(&mut self) {
         units::settle(self);
@@ -66,7 +82,8 @@ impl World {
         match (before, power) {
             (Power::Up | Power::Hung, Power::Down) => {
                 for unit in host.units.values_mut() {
-                    (unit.state, unit.pid) = (units::State::Inactive, 0);
+                    unit.state = units::State::Inactive;
+                    unit.pid = 0;
                 }
                 super::ops::lock::forget(host);
                 self.etcd.processes.retain(|p| &p.host != name);
@@ -85,11 +102,11 @@ impl World {
     }
 }
 
-/// Shared handle to the [`World`] and its [`Tap`].
+/// Shared handle to the [`World`] and its [`Hook`].
 #[derive(Clone)]
 pub struct Shared {
     world: Arc<Mutex<World>>,
-    tap: Arc<Mutex<Option<Arc<dyn Tap>>>>,
+    hook: Arc<Mutex<Option<Arc<dyn Hook>>>>,
 }
 
 impl fmt::Debug for Shared {
@@ -100,42 +117,62 @@ impl fmt::Debug for Shared {
 
 impl Shared {
     pub fn new(world: World) -> Self {
-        Self { world: Arc::new(Mutex::new(world)), tap: Arc::default() }
+        Self { world: Arc::new(Mutex::new(world)), hook: Arc::default() }
     }
 
-    pub fn set_tap(&self, tap: Option<Arc<dyn Tap>>) {
-        *self.tap.lock().unwrap_or_else(PoisonError::into_inner) = tap;
+    pub fn set_hook(&self, hook: Option<Arc<dyn Hook>>) {
+        *self.hook.lock().unwrap_or_else(PoisonError::into_inner) = hook;
     }
 
-    fn tap(&self) -> Option<Arc<dyn Tap>> {
-        self.tap.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    fn hook(&self) -> Option<Arc<dyn Hook>> {
+        self.hook.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Tells the tap that a change is about to start.
+    /// Tells the hook that a change is about to start.
     pub async fn before(&self, host: &HostName, what: &str) {
-        if let Some(tap) = self.tap() {
-            tap.before(&Change { host: host.clone(), what: what.to_owned() }).await;
+        if let Some(hook) = self.hook() {
+            hook.before(&Mutation { host: host.clone(), what: what.to_owned() }).await;
         }
     }
 
-    /// Asks the tap whether to break the connection now. See [`Tap::late`].
+    /// Asks the hook whether to break the connection now. See [`Hook::late`].
     pub async fn late(&self, host: &HostName, what: &str) -> Option<Duration> {
-        self.tap()?.late(&Change { host: host.clone(), what: what.to_owned() }).await
+        self.hook()?.late(&Mutation { host: host.clone(), what: what.to_owned() }).await
     }
 
-    /// Tells the tap that a change was made, and returns whether the answer arrives.
+    /// Tells the hook that a change was made, and returns whether the answer arrives.
     pub async fn after(&self, host: &HostName, what: &str) -> Reply {
-        match self.tap() {
-            Some(tap) => tap.after(&Change { host: host.clone(), what: what.to_owned() }).await,
+        match self.hook() {
+            Some(hook) => hook.after(&Mutation { host: host.clone(), what: what.to_owned() }).await,
             None => Reply::Given,
         }
     }
 
     /// Locks the state and advances it to the current simulated time.
     pub fn lock(&self) -> MutexGuard<'_, World> {
-        let mut world = self.unsettled();
-        world.settle();
+        let mut world = self.lock_to_read();
+        world.settled = Settled::default();
         world
+    }
+
+    /// Like [`Self::lock`], for callers that change nothing that [`World::settle`] reacts to. This saves most of its
+    /// work in tests, whose clock stands still while banister reads.
+    pub(super) fn lock_to_read(&self) -> MutexGuard<'_, World> {
+        let mut world = self.unsettled();
+        let now = world.clock.now();
+        if world.settled.at != now {
+            world.settled = Settled { at: now, rounds: 0 };
+        }
+        if world.settled.rounds < ROUNDS {
+            world.settled.rounds += 1;
+            world.settle();
+        }
+        world
+    }
+
+    /// Records that a caller of [`Self::lock_to_read`] has made a change after all.
+    pub(super) fn note_change(&self) {
+        self.unsettled().settled = Settled::default();
     }
 
     /// Much faster than [`Self::lock`], for what does not change with time.
@@ -163,7 +200,7 @@ impl Shared {
             why: tr!("{why}; check that a program listens on this port and that no firewall blocks it", why),
         };
         let (target, (servers, alive)) = {
-            let mut guard = self.lock();
+            let mut guard = self.lock_to_read();
             let world = &mut *guard;
             let caller = world.hosts.get(via).ok_or_else(|| failed("connect failed"))?;
             let own = to.address.is_loopback() || to.address == caller.address;
@@ -190,8 +227,9 @@ impl Shared {
             {
                 return Ok(kube::server::connect(self, &name, process.pid, alive));
             }
-            let kubelet = world.kube.kubelets.get(&name).filter(|_| to.port == kube::kubelet::PORT);
-            if let Some(serving) = kubelet.and_then(|kubelet| kubelet.serving.clone()) {
+            if to.port == kube::kubelet::PORT
+                && let Some(serving) = world.kube.kubelets.get(&name).and_then(|kubelet| kubelet.serving.clone())
+            {
                 return Ok(kube::serving::connect(serving));
             }
             match world.kube.containers.get_mut(&name).and_then(|c| c.servers(to.port, now)) {
@@ -203,7 +241,7 @@ impl Shared {
         // nginx tries the next server if one does not answer, and closes the connection if none does.
         let open = |server: SocketAddr| {
             let at_server = |h: &Host| h.address == server.ip();
-            let frozen = self.lock().hosts.values().any(|h| at_server(h) && h.power == Power::Hung);
+            let frozen = self.unsettled().hosts.values().any(|h| at_server(h) && h.power == Power::Hung);
             let to = Target { address: server.ip(), port: server.port() };
             if frozen { None } else { self.connect(&target, to).ok() }
         };

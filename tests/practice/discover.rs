@@ -16,7 +16,7 @@ async fn discover_from(desk: &TestCluster, host: &str) -> Result<Discovered, Not
     discover(&provisional(&desk.cluster().name, node, SshSettings::default()), &desk.reader()).await
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn each_master_leads_to_the_cluster_of_the_scenario_file() {
     for scenario in Scenario::names().filter(|name| name.starts_with("etcd-")) {
         let desk = TestCluster::new(scenario);
@@ -32,7 +32,7 @@ async fn each_master_leads_to_the_cluster_of_the_scenario_file() {
 }
 
 /// Layouts of other tools: where etcd and Kubernetes have their files, and how they are started.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn each_layout_is_read_and_has_nothing_to_warn_of() {
     for (scenario, config, client, runs) in [
         (
@@ -68,7 +68,7 @@ async fn each_layout_is_read_and_has_nothing_to_warn_of() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn other_hosts_say_what_they_are() {
     let desk = TestCluster::new("etcd-3.4");
     let worker = discover_from(&desk, "node01").await.unwrap_err();

@@ -8,7 +8,7 @@ use banister::{
     engine::Ending,
     engine::{Event, Phase, confirm::Choice, event::Outcome},
     inspect::{HostObserved, Ready, inspect_host, inspect_kube},
-    practice::{Options, Scenario, attempts::Attempt, checks::Check},
+    practice::{Options, attempts::Attempt, checks::Check},
     training::drill::{Drill, Sign},
     ui::comparison::Matrix,
     watch::{self, LogMsg, Source},
@@ -22,10 +22,7 @@ fn drill(name: &str) -> Drill {
 }
 
 fn begun(drill: &Drill) -> TestCluster {
-    let practice = drill.build(Options { speed: SPEED, ..Options::default() }).unwrap();
-    let mut desk = TestCluster::of(&Scenario::find(&drill.scenario).unwrap(), SPEED);
-    desk.practice = practice;
-    desk
+    TestCluster::at(drill.build(Options { speed: SPEED, ..Options::default() }).unwrap())
 }
 
 /// Looks until the drill's fault is no longer seen, for a while.
@@ -236,7 +233,7 @@ fn text(name: &str, file: &str) -> String {
 
 macro_rules! each {
     ($($test:ident $name:literal)*) => {
-        $(#[tokio::test(flavor = "multi_thread")]
+        $(#[tokio::test(start_paused = true)]
         async fn $test() {
             drilled($name).await;
         })*
@@ -279,7 +276,7 @@ each! {
     monday_morning "monday-morning"
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_line_end_taken_out_by_hand_cures_calicos_agent() {
     let file = "master02:/var/lib/calico/nodename";
     assert_eq!(text("nodename-newline", file), "master02.example.com\n");
@@ -287,13 +284,13 @@ async fn a_line_end_taken_out_by_hand_cures_calicos_agent() {
     by_hand("nodename-newline", &[(file, Some("master02.example.com"))], &[restart]).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_copy_moved_away_by_hand_gives_the_manifest_its_say() {
     let copy = "master02:/etc/kubernetes/manifests/kube-apiserver.json.bak";
     by_hand("stray-manifest", &[(copy, None)], &[]).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_flag_put_right_by_hand_and_the_member_started_cure_the_short_list() {
     let wrong = "master02:/etc/kubernetes/manifests/kube-apiserver.json";
     let good = "master01:/etc/kubernetes/manifests/kube-apiserver.json";
@@ -302,7 +299,7 @@ async fn a_flag_put_right_by_hand_and_the_member_started_cure_the_short_list() {
     by_hand("stale-etcd-servers", &[(wrong, Some(&text))], &[start]).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn keys_copied_by_hand_and_a_restart_cure_the_refused_tokens() {
     let drill = drill("service-account-keys");
     let desk = begun(&drill);
@@ -316,7 +313,7 @@ async fn keys_copied_by_hand_and_a_restart_cure_the_refused_tokens() {
     assert!(cleared(&drill, &desk, 200).await);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn of_a_stray_copy_the_old_flags_run() {
     let drill = drill("stray-manifest");
     let desk = begun(&drill);
@@ -367,7 +364,7 @@ fn a_check_of_something_that_is_not_there_does_not_hold() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_file_fixed_by_hand_and_a_restart_cure_the_typo_too() {
     let drill = drill("typo-2378");
     let desk = begun(&drill);
@@ -399,7 +396,7 @@ fn every_file_of_a_drill_is_there() {
 }
 
 /// Not `unit-fails` and `stuck-learner`: their faults do not exist until a new member starts.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_check_lists_the_cause_of_a_drill_first() {
     let causes = [
         ("host-down", "host.no-answer"),

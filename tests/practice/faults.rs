@@ -16,10 +16,10 @@ use banister::{
     inspect::Severity,
     practice::{
         Fault, Practice,
-        hook::{Change, Reply, Tap},
+        hook::{Hook, Mutation, Reply},
     },
 };
-use tokio::sync::mpsc;
+use tokio::sync::{OnceCell, mpsc};
 
 use super::matrix::in_still_time;
 use crate::support::harness::{LAST, TestCluster, differences};
@@ -37,11 +37,15 @@ fn fix(desk: &TestCluster, fault: &Fault) {
 }
 
 /// Result of a scale-out without faults.
-async fn undisturbed() -> BTreeMap<String, String> {
-    let desk = TestCluster::new("etcd-3.4");
-    let ran = desk.add().await;
-    assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
-    desk.state()
+async fn undisturbed() -> &'static BTreeMap<String, String> {
+    static STATE: OnceCell<BTreeMap<String, String>> = OnceCell::const_new();
+    let add = || async {
+        let desk = TestCluster::new("etcd-3.4");
+        let ran = desk.add().await;
+        assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+        desk.state()
+    };
+    STATE.get_or_init(add).await
 }
 
 async fn finishes(desk: &TestCluster, fault: &Fault) {
@@ -56,7 +60,7 @@ async fn finishes(desk: &TestCluster, fault: &Fault) {
         ran = desk.add().await;
     }
     assert_eq!(ran.outcome, Outcome::Done, "{fault:?}: {}", ran.why);
-    assert_eq!(differences(&undisturbed().await, &desk.state()), Vec::<String>::new(), "{fault:?}");
+    assert_eq!(differences(undisturbed().await, &desk.state()), Vec::<String>::new(), "{fault:?}");
 }
 
 /// The preflight check blocks the scale-out before any change.
@@ -94,13 +98,13 @@ async fn fails(fault: Fault, step: &str, sees: &str) -> Vec<String> {
     left
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn host_down() {
     stops(Fault::HostDown { host: on("master04") }, "master04: ").await;
     fails(Fault::HostDown { host: on("master04") }, "etcd.host@master04", "no route to host").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn host_hangs() {
     let left = fails(Fault::HostHangs { host: on("master05") }, "etcd.host@master05", "did not finish within").await;
     assert!(left.iter().all(|l| !l.starts_with("master05")), "{left:#?}");
@@ -113,13 +117,13 @@ struct Counter {
 }
 
 #[async_trait]
-impl Tap for Counter {
-    async fn before(&self, change: &Change) {
+impl Hook for Counter {
+    async fn before(&self, change: &Mutation) {
         let left = self.practice.with(|w| w.hosts[&change.host].line.drops_after);
         self.changes.lock().unwrap().extend(left.map(|left| (change.host.to_string(), u32::MAX - left)));
     }
 
-    async fn after(&self, _: &Change) -> Reply {
+    async fn after(&self, _: &Mutation) -> Reply {
         Reply::Given
     }
 }
@@ -131,7 +135,7 @@ fn ssh_drops() {
         let desk = TestCluster::new("etcd-3.4");
         let (prepared, steps) = desk.steps().await;
         let counter = Arc::new(Counter { practice: desk.practice.clone(), changes: Mutex::default() });
-        desk.practice.set_tap(Some(counter.clone()));
+        desk.practice.set_hook(Some(counter.clone()));
         for host in ["master01", "master04"] {
             strike(&desk, &Fault::SshDrops { host: on(host), after: u32::MAX });
         }
@@ -146,20 +150,20 @@ fn ssh_drops() {
     });
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn disk_full() {
     let left = fails(Fault::DiskFull { host: on("master01") }, "backup.files", "No space left on device").await;
     assert!(left.is_empty(), "{left:#?}");
     fails(Fault::DiskFull { host: on("master04") }, "etcd.host@master04", "No space left on device").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn read_only() {
     fails(Fault::ReadOnly { host: on("master04") }, "etcd.host@master04", "Read-only file system").await;
     fails(Fault::ReadOnly { host: on("master02") }, "backup.files", "Read-only file system").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn wrong_port() {
     let desk = TestCluster::new("etcd-3.4");
     let fault = Fault::WrongPort { host: on("master01") };
@@ -172,38 +176,38 @@ async fn wrong_port() {
         assert_eq!(desk.add().await.outcome, Outcome::Done);
         let text = desk.host("master01", |h| h.files.text("/etc/etcd/etcd.conf").unwrap());
         assert!(!text.contains("2378"), "{text}");
-        assert_eq!(differences(&undisturbed().await, &desk.state()), Vec::<String>::new());
+        assert_eq!(differences(undisturbed().await, &desk.state()), Vec::<String>::new());
     } else {
         finishes(&desk, &fault).await;
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn san_missing() {
     stops(Fault::SanMissing { host: on("master02") }, "10.10.33.38").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn foreign_ca() {
     stops(Fault::ForeignCa { host: on("master03") }, "master03: ").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn expired_certificate() {
     stops(Fault::ExpiredCertificate { host: on("master01") }, "expired").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn clock_off() {
     stops(Fault::ClockOff { host: on("master05"), seconds: -95 }, "master05: ").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn old_data() {
     stops(Fault::OldData { host: on("master04") }, "master04: ").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn unit_fails() {
     let left = fails(Fault::UnitFails { host: on("master04") }, "etcd.join@master04", "226/NAMESPACE").await;
     assert!(
@@ -212,7 +216,7 @@ async fn unit_fails() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_failed_join_can_be_taken_back_at_once() {
     let desk = TestCluster::new("etcd-3.4");
     let (prepared, steps) = desk.steps().await;
@@ -226,7 +230,7 @@ async fn a_failed_join_can_be_taken_back_at_once() {
     });
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn learner_stuck() {
     let desk = TestCluster::new("etcd-3.4");
     let fault = Fault::LearnerStuck;
@@ -261,12 +265,12 @@ async fn learner_stuck() {
     finishes(&desk, &fault).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn member_down() {
     stops(Fault::MemberDown { host: on("master03") }, "master03").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_false_member_list() {
     let missing = "master02: its etcd member list differs from that of master01: member";
     stops(Fault::FalseMemberList { host: on("master02") }, missing).await;
@@ -276,7 +280,7 @@ async fn a_false_member_list() {
     assert!(left.is_empty(), "{left:#?}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn member_added_and_never_started() {
     let fault = Fault::MemberAdded { host: on("master04") };
     let left = fails(fault, "etcd.certs@", "4 voters (3 healthy), quorum 3, can lose 0").await;
@@ -285,7 +289,7 @@ async fn member_added_and_never_started() {
     assert!(left.iter().all(harmless), "nothing but the member and the joiners: {left:#?}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn second_member_added_before_the_first_has_started() {
     let desk = TestCluster::new("etcd-3.3");
     let faults = ["master04", "master05"].map(|host| Fault::MemberAdded { host: on(host) });
@@ -307,21 +311,21 @@ async fn second_member_added_before_the_first_has_started() {
     assert_eq!(desk.add().await.outcome, Outcome::Done);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn no_space() {
     stops(Fault::NoSpace, "NOSPACE").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn slow_host() {
     let desk = TestCluster::new("etcd-3.4");
     let fault = Fault::SlowHost { host: on("master05"), ms: 4000 };
     strike(&desk, &fault);
     assert_eq!(desk.add().await.outcome, Outcome::Done, "slow is not broken");
-    assert_eq!(differences(&undisturbed().await, &desk.state()), Vec::<String>::new());
+    assert_eq!(differences(undisturbed().await, &desk.state()), Vec::<String>::new());
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn hostile_output() {
     let desk = TestCluster::new("etcd-3.4");
     for host in ["master01", "master04"] {
@@ -340,5 +344,5 @@ async fn hostile_output() {
         })
         .collect();
     assert!(!shown.contains('\u{1b}') && !shown.contains('\u{7}') && !shown.contains('\u{202e}'), "{shown:?}");
-    assert_eq!(differences(&undisturbed().await, &desk.state()), Vec::<String>::new());
+    assert_eq!(differences(undisturbed().await, &desk.state()), Vec::<String>::new());
 }

@@ -74,7 +74,7 @@ fn apiservers(desk: &TestCluster) -> usize {
     desk.practice.with(|w| w.kube.processes.iter().filter(|p| p.is_apiserver() && !p.is_ending()).count())
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn kubelet_name_wrong() {
     let fault = Fault::KubeletName { host: "master04".into() };
     let sees = ["would register as old-master04, not as master04.example.com", "hostname-override"];
@@ -85,7 +85,7 @@ async fn kubelet_name_wrong() {
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn kubelet_name_of_an_existing_master_wrong() {
     let desk = TestCluster::new("etcd-3.4");
     let fault = Fault::KubeletName { host: "master02".into() };
@@ -97,14 +97,14 @@ async fn kubelet_name_of_an_existing_master_wrong() {
     assert!(!desk.look().await.observed.findings.iter().any(said));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn stray_file_in_manifests() {
     let fault = Fault::StrayManifest { host: "master02".into() };
     let sees = ["/etc/kubernetes/manifests/kube-apiserver.json.bak must not be in", "move it to another directory"];
     fails(fault, "apiserver.rollout@master02", &sees, |desk| assert_eq!(apiservers(desk), 3)).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn nginx_config_refused() {
     let fault = Fault::NginxRefused { host: "node01".into() };
     let sees = ["nginx: [emerg] unknown directive \"stream\"", "node01"];
@@ -119,21 +119,21 @@ async fn nginx_config_refused() {
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn service_account_keys_differ() {
     let fault = Fault::ServiceAccountKeys { host: "master02".into() };
     let sees = ["service-account signing key (/etc/kubernetes/pki/sa.key) differs on master02", "intermittent errors"];
     fails(fault, "kube.pki@master04", &sees, |desk| assert_eq!(apiservers(desk), 3)).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn encryption_config_differs() {
     let fault = Fault::EncryptionDiffers { host: "master02".into() };
     let sees = ["encryption config (/etc/kubernetes/encryption.yaml) differs on master02", "copy the right file"];
     fails(fault, "kube.pki@master04", &sees, |desk| assert_eq!(apiservers(desk), 3)).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn apiserver_certificate_lacks_an_address() {
     let fault = Fault::ApiserverSanMissing { host: "master02".into() };
     let sees = ["the apiserver on master02 is not healthy", "10.10.33.38"];
@@ -147,7 +147,7 @@ async fn apiserver_certificate_lacks_an_address() {
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn line_end_in_calicos_nodename() {
     let fault = Fault::NodenameNewline { host: "master02".into() };
     let sees = [
@@ -159,7 +159,7 @@ async fn line_end_in_calicos_nodename() {
     fails(fault, "calico.pods", &sees, |_| {}).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_the_run_itself_fixes() {
     let on = |host: &str| host.to_owned();
     let faults = [
@@ -276,7 +276,7 @@ async fn away(desk: &TestCluster, times: usize) -> (crate::support::harness::Ran
     (ran, away.looks.load(Ordering::SeqCst))
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_worker_that_is_away_for_a_moment_after_the_work_is_no_reason_to_take_it_back() {
     let desk = TestCluster::new("etcd-3.4");
     let (ran, looks) = away(&desk, 1).await;
@@ -289,7 +289,7 @@ async fn a_worker_that_is_away_for_a_moment_after_the_work_is_no_reason_to_take_
     assert_eq!(differences(undisturbed().await, &desk.state()), Vec::<String>::new());
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_worker_that_stays_away_after_the_work_fails_it() {
     let desk = TestCluster::new("etcd-3.4");
     let (ran, looks) = away(&desk, usize::MAX).await;

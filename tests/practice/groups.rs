@@ -79,18 +79,18 @@ async fn asks_as_planned(scenario: &str) {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn three_masters_become_five_with_the_questions_of_the_plan() {
     asks_as_planned("etcd-3.4").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn kubeadm_adds_and_replaces_with_the_questions_of_the_plan() {
     asks_as_planned("kubeadm").await;
     asks_as_planned("dead-master").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn capital_y_ends_before_a_restart_and_a_file_changed_by_hand_asks_again() {
     let desk = TestCluster::new("etcd-3.3");
     let practice = desk.practice.clone();
@@ -110,7 +110,7 @@ async fn capital_y_ends_before_a_restart_and_a_file_changed_by_hand_asks_again()
     assert_eq!(desk.run_log().iter().filter(|line| is_marked(&line.record)).count(), 8);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn not_even_the_lock_is_written_before_the_first_approval() {
     let desk = Arc::new(TestCluster::new("etcd-3.4"));
     let before = desk.state();

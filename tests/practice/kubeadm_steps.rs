@@ -12,7 +12,7 @@ use banister::{
     pki::{CertInfo, San},
     practice::{
         Fault, Practice, Scenario,
-        hook::{Change, Reply, Tap},
+        hook::{Hook, Mutation, Reply},
         units,
     },
     remote::op::UnitVerb,
@@ -47,14 +47,14 @@ async fn run_until(desk: &TestCluster, id: &str) {
 struct Audit(Practice, Mutex<String>);
 
 #[async_trait]
-impl Tap for Audit {
-    async fn before(&self, change: &Change) {
+impl Hook for Audit {
+    async fn before(&self, change: &Mutation) {
         let mut log = self.1.lock().unwrap();
         log.push_str(&change.what);
         self.0.write_text(&format!("master01:{AUDIT_LOG}"), &log).unwrap();
     }
 
-    async fn after(&self, _: &Change) -> Reply {
+    async fn after(&self, _: &Mutation) -> Reply {
         Reply::Given
     }
 }
@@ -74,7 +74,7 @@ fn a_new_master_gets_the_audit_policy_but_not_the_log() {
             format!("{{ name: audit-log-path, value: {AUDIT_LOG} }}, {{ name: audit-policy-file, value: {policy} }}");
         edit_settings(&desk, |text| format!("{text}apiServer: {{ extraArgs: [{args}] }}\n"));
         desk.rest().await;
-        desk.practice.set_tap(Some(Arc::new(Audit(desk.practice.clone(), Mutex::default()))));
+        desk.practice.set_hook(Some(Arc::new(Audit(desk.practice.clone(), Mutex::default()))));
         let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         assert_eq!(desk.practice.read_text(&format!("master04:{policy}")).unwrap(), "kind: Policy");
@@ -153,10 +153,10 @@ fn kubelet_does_not_start_with_other_manifests_than_the_masters() {
 struct Kill(&'static str, Notify);
 
 #[async_trait]
-impl Tap for Kill {
-    async fn before(&self, _: &Change) {}
+impl Hook for Kill {
+    async fn before(&self, _: &Mutation) {}
 
-    async fn after(&self, change: &Change) -> Reply {
+    async fn after(&self, change: &Mutation) -> Reply {
         if change.what.contains(self.0) {
             self.1.notify_one();
             std::future::pending::<()>().await;
@@ -169,12 +169,12 @@ impl Tap for Kill {
 async fn killed_in(phase: &'static str) -> TestCluster {
     let desk = TestCluster::new("kubeadm");
     let kill = Arc::new(Kill(phase, Notify::new()));
-    desk.practice.set_tap(Some(kill.clone()));
+    desk.practice.set_hook(Some(kill.clone()));
     tokio::select! {
         ran = desk.add_through(Phase::WORKERS) => panic!("{}", ran.why),
         () = kill.1.notified() => {}
     }
-    desk.practice.set_tap(None);
+    desk.practice.set_hook(None);
     desk.lapse();
     desk.rest().await;
     assert_ne!(copies_of_admin_conf(&desk), Vec::<PathBuf>::new());

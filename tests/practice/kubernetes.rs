@@ -30,7 +30,7 @@ fn sums(world: &World) -> BTreeMap<String, String> {
     sums
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn five_masters_with_everything_and_back_to_three() {
     let began = Instant::now();
     let desk = TestCluster::new("etcd-3.4");
@@ -89,7 +89,7 @@ async fn five_masters_with_everything_and_back_to_three() {
     assert_eq!(bytes, desk.practice.with(|w| sums(w)), "every file of Kubernetes is as it was, to the byte");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_components_of_a_master_are_found_as_they_run() {
     let desk = TestCluster::new("etcd-3.4");
     let found = read_running(&desk.reader(), &HostName::new("master01")).await.unwrap();

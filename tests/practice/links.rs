@@ -18,7 +18,7 @@ fn behind_link(host: &mut Host, path: &Path) -> PathBuf {
     real
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn links_stay_and_their_targets_are_changed_and_restored() {
     let desk = TestCluster::new("etcd-3.4");
     let etcd = desk.cluster().usual_layout().etcd.clone();
@@ -53,7 +53,7 @@ async fn links_stay_and_their_targets_are_changed_and_restored() {
     assert_eq!(wrong, Vec::<String>::new());
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_file_that_everyone_can_write_stops_the_step() {
     let desk = TestCluster::new("etcd-3.4");
     let unit = desk.cluster().usual_layout().etcd.unit_file.clone();

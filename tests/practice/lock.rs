@@ -19,7 +19,7 @@ use banister::{
     practice::{
         Practice,
         files::Kind,
-        hook::{Change, Reply, Tap},
+        hook::{Hook, Mutation, Reply},
         host::Power,
     },
     remote::{
@@ -96,15 +96,15 @@ struct Thief {
 }
 
 #[async_trait]
-impl Tap for Thief {
-    async fn before(&self, _: &Change) {
+impl Hook for Thief {
+    async fn before(&self, _: &Mutation) {
         if self.seen.fetch_add(1, Ordering::SeqCst) == self.at {
             lay(&self.practice, u64::MAX >> 1);
             tokio::time::sleep(Duration::from_secs(20)).await;
         }
     }
 
-    async fn after(&self, _: &Change) -> Reply {
+    async fn after(&self, _: &Mutation) -> Reply {
         Reply::Given
     }
 }
@@ -115,7 +115,7 @@ fn a_run_whose_lock_was_taken_over_does_nothing_more_not_even_an_undo() {
         let desk = TestCluster::new("etcd-3.4");
         // In the middle of a step of several operations, whichever it is.
         let thief = Arc::new(Thief { practice: desk.practice.clone(), at: 12, seen: AtomicUsize::new(0) });
-        desk.practice.set_tap(Some(thief.clone()));
+        desk.practice.set_hook(Some(thief.clone()));
         let ran = desk.add_choosing(Choice::Undo).await;
         assert_eq!(ran.outcome, Outcome::Failed);
         assert!(ran.why.contains("another run took over the cluster lock: li@jump02"), "{}", ran.why);
@@ -144,8 +144,8 @@ struct WhileRolling {
 }
 
 #[async_trait]
-impl Tap for WhileRolling {
-    async fn before(&self, change: &Change) {
+impl Hook for WhileRolling {
+    async fn before(&self, change: &Mutation) {
         if change.what.starts_with("DELETE") && change.what.contains("/pods/") {
             if self.deleted.lock().unwrap().is_empty() {
                 lay(&self.practice, u64::MAX >> 1);
@@ -155,7 +155,7 @@ impl Tap for WhileRolling {
         }
     }
 
-    async fn after(&self, _: &Change) -> Reply {
+    async fn after(&self, _: &Mutation) -> Reply {
         Reply::Given
     }
 }
@@ -165,7 +165,7 @@ fn an_action_that_runs_when_the_lock_is_lost_changes_nothing_more() {
     in_still_time(async {
         let desk = TestCluster::new("etcd-3.4");
         let rolling = Arc::new(WhileRolling { practice: desk.practice.clone(), deleted: Mutex::default() });
-        desk.practice.set_tap(Some(rolling.clone()));
+        desk.practice.set_hook(Some(rolling.clone()));
         let ran = desk.add_through(Phase::WORKERS).await;
         assert!(ran.why.contains("another run took over the cluster lock: li@jump02"), "{}", ran.why);
         assert_eq!(ran.failures()[0].step.kind, "calico.pods");

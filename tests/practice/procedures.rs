@@ -8,7 +8,7 @@ use banister::{
     inspect::{Checked, Code, Severity},
     practice::{
         Practice, Scenario,
-        hook::{Change, Reply, Tap},
+        hook::{Hook, Mutation, Reply},
     },
     procedures::{Goal, Masters, history::Summary, offer::Situation},
     remote::script::lock,
@@ -63,15 +63,15 @@ struct MarkWatch {
 }
 
 #[async_trait]
-impl Tap for MarkWatch {
-    async fn before(&self, change: &Change) {
+impl Hook for MarkWatch {
+    async fn before(&self, change: &Mutation) {
         if change.what.contains(".complete") {
             let is_locked = self.practice.read_text(&format!("master01:{}", lock::PATH)).is_ok();
             self.locked.lock().unwrap().push(is_locked);
         }
     }
 
-    async fn after(&self, _: &Change) -> Reply {
+    async fn after(&self, _: &Mutation) -> Reply {
         Reply::Given
     }
 }
@@ -80,7 +80,7 @@ impl Tap for MarkWatch {
 async fn masters_are_marked_after_the_last_phase_while_the_lock_is_held() {
     let cluster = TestCluster::new("kubeadm");
     let watch = Arc::new(MarkWatch { practice: cluster.practice.clone(), locked: Mutex::default() });
-    cluster.practice.set_tap(Some(watch.clone()));
+    cluster.practice.set_hook(Some(watch.clone()));
     assert_eq!(cluster.add_through(Phase::START).await.outcome, Outcome::Done);
     assert!(watch.locked.lock().unwrap().is_empty());
     assert_eq!(cluster.add_through(Phase::WORKERS).await.outcome, Outcome::Done);

@@ -88,23 +88,23 @@ async fn adds(scenario: &str, version: &str) {
     println!("{scenario}: {:?}", began.elapsed());
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn three_become_five_with_learners() {
     adds("etcd-3.4", "3.4.23").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn three_become_five_without_learners() {
     adds("etcd-3.3", "3.3.25").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn three_become_five_with_json_journals() {
     adds("etcd-3.5", "3.5.16").await;
 }
 
 /// etcd's `--name` need not be the host's, and is written into every list as etcd has it.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn members_keep_their_own_names_in_every_list() {
     for name in ["etcd-3.4", "etcd-3.3"] {
         let mut scenario = Scenario::find(name).unwrap();
@@ -126,7 +126,7 @@ async fn members_keep_their_own_names_in_every_list() {
 }
 
 /// Members that have other names than their hosts, and DNS names in all their URLs, as after `etcdctl member update`.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn members_with_dns_names_in_their_urls_keep_them() {
     let mut scenario = Scenario::find("etcd-3.4").unwrap();
     for (host, member) in [("master01", "infra1"), ("master02", "infra2"), ("master03", "infra3")] {
@@ -157,7 +157,7 @@ async fn members_with_dns_names_in_their_urls_keep_them() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn taken_back_everything_is_as_it_was() {
     for scenario in ["etcd-3.4", "etcd-3.3"] {
         let desk = TestCluster::new(scenario);
@@ -176,7 +176,7 @@ async fn taken_back_everything_is_as_it_was() {
 }
 
 /// New masters of the plainest kind: no firewall, and one of them has had the user of etcd for long.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn undo_removes_only_the_user_that_was_made_for_it() {
     let mut scenario = Scenario::find("etcd-3.4").unwrap();
     scenario.hosts.clear();
@@ -192,7 +192,7 @@ async fn undo_removes_only_the_user_that_was_made_for_it() {
     assert_eq!(users(), [true, false]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_snapshot_of_two_hours_ago_is_no_backup() {
     let desk = TestCluster::new("etcd-3.4");
     assert_eq!(desk.add_through(Phase::BACKUP).await.done(), ["backup.files", "backup.snapshot"]);
@@ -210,7 +210,7 @@ async fn a_snapshot_of_two_hours_ago_is_no_backup() {
 }
 
 /// The preflight check reports a dead master. Steps copy from another one, and ask only those that answer.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn no_step_needs_a_master_that_is_dead() {
     let desk = TestCluster::new("etcd-3.4");
     let fault = Fault::HostDown { host: "master01".into() };
@@ -227,7 +227,7 @@ async fn no_step_needs_a_master_that_is_dead() {
 
 /// The cluster file lists five masters. A check from any machine, also days later, shows which of them are still
 /// being added.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn masters_count_as_new_until_everything_is_done() {
     let desk = TestCluster::new("etcd-3.4");
     let new = async || {

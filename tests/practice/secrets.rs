@@ -26,7 +26,7 @@ fn said(desk: &TestCluster, ran: &Ran) -> [String; 2] {
     [format!("{} {:?}", ran.why, ran.events), serde_json::to_string(&desk.run_log()).unwrap()]
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_message_names_a_files_line_and_nothing_else_of_it() {
     let desk = TestCluster::new("etcd-3.4");
     desk.host("master01", |h| {
@@ -39,7 +39,7 @@ async fn a_message_names_a_files_line_and_nothing_else_of_it() {
     assert!(!shown.contains("c2VjcmV0") && !recorded.contains("c2VjcmV0"));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_journal_has_edited_words_and_checksums_of_new_files() {
     let desk = TestCluster::new("etcd-3.4");
     desk.host("master01", |h| {
@@ -82,7 +82,7 @@ fn config(host: &Host, other: bool) -> String {
     if other { text.replace("secret: ", "secret: x") } else { text }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn different_encryption_keys_are_noticed_behind_links() {
     let found = blocked(|h, other| {
         let text = config(h, other);
@@ -103,7 +103,7 @@ fn elsewhere(host: &mut Host, file: &str, path: &str, mount: &str) {
     lay(host, MANIFEST, &text.replace(r#""mountPath": "/etc/kubernetes""#, &format!(r#""mountPath": "{mount}""#)));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn different_encryption_keys_are_noticed_under_another_path_in_the_pod() {
     let found = blocked(|h, other| {
         let text = config(h, other);
@@ -114,13 +114,13 @@ async fn different_encryption_keys_are_noticed_under_another_path_in_the_pod() {
     assert_eq!(found[0].what, format!("encryption config ({ENCRYPTION}) differs on master02"));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_encryption_config_that_is_found_nowhere_blocks() {
     let found = blocked(|h, _| elsewhere(h, ENCRYPTION, "/in-the-image/encryption.yaml", "/etc/kubernetes")).await;
     assert_eq!(found[0].what, "encryption config (/in-the-image/encryption.yaml) is missing on all masters");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_apiservers_certificate_is_found_under_another_path_in_the_pod() {
     let desk = TestCluster::new("etcd-3.4");
     let (_, steps) = desk.steps().await;

@@ -14,7 +14,7 @@ use banister::{
     engine::{Phase, confirm::Choice, event::Outcome, run_log::Record, undo},
     practice::{
         Fault, Practice, Scenario,
-        hook::{Change, Reply, Tap},
+        hook::{Hook, Mutation, Reply},
         host::Power,
         units::systemctl,
     },
@@ -152,14 +152,14 @@ fn an_undo_after_a_retry_restores_what_the_first_try_changed() {
 struct Leaves(Practice);
 
 #[async_trait]
-impl Tap for Leaves {
-    async fn before(&self, change: &Change) {
+impl Hook for Leaves {
+    async fn before(&self, change: &Mutation) {
         if change.host.as_str() == "node01" && change.what.contains("restore /opt/nginx/nginx.conf") {
             self.0.with(|w| w.power(&change.host, Power::Down));
         }
     }
 
-    async fn after(&self, _: &Change) -> Reply {
+    async fn after(&self, _: &Mutation) -> Reply {
         Reply::Given
     }
 }
@@ -171,13 +171,13 @@ fn what_an_undo_could_not_do_is_named_and_done_by_the_next_one() {
         let before = proxies(&desk);
         let fault = Fault::NginxRefused { host: "node03".into() };
         desk.practice.with(|w| fault.strike(w, &desk.practice.cluster));
-        desk.practice.set_tap(Some(Arc::new(Leaves(desk.practice.clone()))));
+        desk.practice.set_hook(Some(Arc::new(Leaves(desk.practice.clone()))));
         let (prepared, steps) = desk.steps().await;
         let ran = desk.run_through(&prepared, &steps, Choice::Undo, Phase::WORKERS).await;
         for said in ["undo of workers.nginx is incomplete", "node01", "run banister undo"] {
             assert!(ran.why.contains(said), "{said}: {}", ran.why);
         }
-        desk.practice.set_tap(None);
+        desk.practice.set_hook(None);
         fix(&desk, &fault);
         desk.practice.with(|w| w.power(&HostName::new("node01"), Power::Up));
         let left = proxies(&desk);
@@ -201,18 +201,18 @@ struct Late {
 }
 
 #[async_trait]
-impl Tap for Late {
-    async fn late(&self, change: &Change) -> Option<Duration> {
+impl Hook for Late {
+    async fn late(&self, change: &Mutation) -> Option<Duration> {
         let strikes = change.what.starts_with(self.what) && !self.struck.swap(true, Ordering::SeqCst);
         strikes.then_some(Duration::from_mins(1))
     }
 
-    async fn before(&self, change: &Change) {
+    async fn before(&self, change: &Mutation) {
         let busy = self.practice.with(|w| w.hosts[&change.host].busy.clone());
         assert!(busy.is_none_or(|b| b == change.what), "{} while another command runs", change.what);
     }
 
-    async fn after(&self, _: &Change) -> Reply {
+    async fn after(&self, _: &Mutation) -> Reply {
         Reply::Given
     }
 }
@@ -233,7 +233,7 @@ fn an_undo_and_a_retry_wait_for_a_command_whose_answer_was_lost() {
             // At the pace of the operator's own deadlines.
             let desk = TestCluster::of(&Scenario::find("etcd-3.4").unwrap(), 1);
             let late = Late { practice: desk.practice.clone(), what, struck: AtomicBool::new(false) };
-            desk.practice.set_tap(Some(Arc::new(late)));
+            desk.practice.set_hook(Some(Arc::new(late)));
             let ran = desk.add_choosing(choice).await;
             let waited = ran.events.iter().any(|e| format!("{e:?}").contains("waiting for"));
             match choice {

@@ -150,6 +150,8 @@ fn wrong(file: &Path, source: &str) -> Vec<String> {
             return None;
         } else if place(&path[0]).is_some_and(|used| place(own).is_none_or(|own| used > own)) {
             format!("{own} comes before {}", path[0])
+        } else if own == "practice" && place(&path[0]) > place("remote") {
+            "practice simulates hosts, and must not share code with what inspects and changes them".into()
         } else if own == "ui" && path[1..].iter().any(|p| p == "*") {
             "ui takes what it shows by name".into()
         } else if own == "ui" && DOING.iter().any(|d| full == *d || full.starts_with(&format!("{d}::"))) {

@@ -7,8 +7,8 @@ use super::{
     words::log,
 };
 use crate::{
-    pki::{self, CertInfo, San},
-    practice::world::World,
+    pki::{CertInfo, San},
+    practice::{memo, world::World},
 };
 
 /// Time between two attempts to connect.
@@ -31,6 +31,10 @@ pub fn settle(world: &mut World, id: u64) {
     let known = |m: &u64| cluster.members.contains_key(m);
     let running: Vec<u64> = running.into_iter().filter(known).collect();
     cluster.links.retain(|(a, b), _| running.contains(a) && running.contains(b));
+    let open = cluster.links.values().filter(|link| link.since.is_some()).count();
+    if 2 * open == running.len() * running.len().saturating_sub(1) {
+        return;
+    }
     let due: Vec<(u64, u64)> = running
         .iter()
         .flat_map(|a| running.iter().map(|b| pair(*a, *b)))
@@ -113,11 +117,11 @@ fn failure(world: &World, from: &Process, to: &Process) -> Option<Failure> {
 /// Reason why a certificate is rejected, in the wording of Go.
 fn refused(pem: Option<&[u8]>, ca: Option<&[u8]>, usage: &str, now: i64) -> Option<String> {
     let Some(pem) = pem else { return Some("tls: client didn't provide a certificate".into()) };
-    let info = CertInfo::from_pem(pem).ok()?;
+    let info = memo::cert_info(pem)?;
     if !info.valid_at(now) {
         return Some(expired(&info, now));
     }
-    if !ca.is_some_and(|ca| pki::is_signed_by(pem, ca)) {
+    if !ca.is_some_and(|ca| memo::is_signed_by(pem, ca)) {
         return Some("x509: certificate signed by unknown authority".into());
     }
     let usable = info.usages.is_empty() || info.usages.iter().any(|u| u == usage || u == "any");
@@ -135,7 +139,7 @@ fn expired(info: &CertInfo, now: i64) -> String {
 
 /// Error of Go for a certificate (PEM) that lacks an address. A client certificate may have no SANs at all.
 pub fn wrong_name(pem: &[u8], address: IpAddr, caller: bool) -> Option<String> {
-    lacks(&CertInfo::from_pem(pem).ok()?, address, caller)
+    lacks(&*memo::cert_info(pem)?, address, caller)
 }
 
 /// Same as [`wrong_name`], for a parsed certificate.

@@ -13,9 +13,9 @@ use tonic::transport::Server;
 
 use super::{links::lacks, model::Process, services::At, words::log};
 use crate::{
-    pki::CertInfo,
     practice::{
         kube::server::while_alive,
+        memo,
         tls::{self, Callers},
         world::Shared,
     },
@@ -56,7 +56,7 @@ impl Served {
 
     /// TLS configuration with the current certificate and key, but with the CA from the start of the process.
     fn config(&self) -> Result<ServerConfig, String> {
-        let world = self.at.shared.lock();
+        let world = self.at.shared.lock_to_read();
         let closed = || "use of closed network connection".to_owned();
         let process = world.etcd.process(&self.at.host, self.at.pid).ok_or_else(closed)?;
         let host = world.hosts.get(&self.at.host).ok_or_else(closed)?;
@@ -77,7 +77,7 @@ impl Served {
     async fn answer(self, tls: TlsStream<DuplexStream>) {
         let (_, session) = tls.get_ref();
         // On the peer port, a client certificate with SANs must contain the address of the client.
-        let caller = session.peer_certificates().and_then(|c| CertInfo::from_der(c.first()?).ok());
+        let caller = session.peer_certificates().and_then(|c| memo::cert_info_of_der(c.first()?));
         if self.peer
             && let Some(why) = caller.and_then(|c| lacks(&c, self.from, true))
         {
@@ -101,9 +101,9 @@ impl Served {
     /// Answers a request without gRPC. banister only asks for the version.
     async fn http(self, request: Request<Incoming>) -> Result<Response<String>, Infallible> {
         self.at.shared.awake(&self.at.host).await;
-        let world = self.at.shared.lock();
-        let process = world.etcd.process(&self.at.host, self.at.pid).filter(|_| request.uri().path() == "/version");
-        let Some(Process { version, .. }) = process else {
+        let world = self.at.shared.lock_to_read();
+        let process = world.etcd.process(&self.at.host, self.at.pid);
+        let (Some(Process { version, .. }), "/version") = (process, request.uri().path()) else {
             let mut response = Response::new("404 page not found\n".to_owned());
             *response.status_mut() = StatusCode::NOT_FOUND;
             return Ok(response);

@@ -108,7 +108,7 @@ impl At {
     /// Reads the state of the process. Fails if the process has ended.
     async fn read<T>(&self, read: impl FnOnce(&Here<'_>) -> Result<T, Status> + Send) -> Result<T, Status> {
         self.shared.awake(&self.host).await;
-        let world = self.shared.lock();
+        let world = self.shared.lock_to_read();
         read(&self.here(&world)?)
     }
 
@@ -119,7 +119,7 @@ impl At {
         Ok(Here { process, cluster, now: world.clock.now(), false_list })
     }
 
-    /// Changes the members or the leader, and reports this to the tap.
+    /// Changes the members or the leader, and reports this to the hook.
     async fn change<T>(
         &self,
         what: &str,
@@ -127,6 +127,7 @@ impl At {
     ) -> Answer<T> {
         self.shared.before(&self.host, what).await;
         let done = self.through_leader(change).await?;
+        self.shared.note_change();
         match self.shared.after(&self.host, what).await {
             Reply::Given => Ok(done),
             Reply::Lost => Err(Status::unavailable("connection closed")),
@@ -143,7 +144,7 @@ impl At {
         loop {
             self.shared.awake(&self.host).await;
             {
-                let mut world = self.shared.lock();
+                let mut world = self.shared.lock_to_read();
                 let here = self.here(&world)?;
                 here.check_voter()?;
                 if here.led() {
@@ -207,7 +208,7 @@ impl pb::PbClusterService for At {
     ) -> Answer<pb::PbMemberPromoteResponse> {
         let id = request.into_inner().id;
         let progress = {
-            let world = self.shared.lock();
+            let world = self.shared.lock_to_read();
             let Here { cluster, now, .. } = self.here(&world)?;
             world.etcd.of_member(cluster.id, id).map_or(0.0, |p| p.progress(cluster, now))
         };

@@ -16,10 +16,10 @@ use super::{
 };
 use crate::{
     cluster::HostName,
-    pki::is_signed_by,
     practice::{
         files::{Entry, Errno, Kind},
         host::{Host, Power},
+        memo::is_signed_by,
         tls,
         units::{self, Exit},
         world::World,

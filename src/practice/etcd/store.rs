@@ -94,7 +94,7 @@ impl Store {
             lease: request.lease,
         };
         self.keys.insert(request.key.clone(), kv);
-        PbPutResponse { header: None, prev_kv: old.filter(|_| request.prev_kv) }
+        PbPutResponse { header: None, prev_kv: if request.prev_kv { old } else { None } }
     }
 
     /// Deletes keys at a new revision, if there are any.

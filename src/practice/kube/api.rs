@@ -5,7 +5,7 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 use serde_json::{Value, json};
 use x509_parser::prelude::FromDer as _;
 
-use super::{objects::rfc3339, process::Loaded, resources::Request, tokens};
+use super::{apiserver::Apiserver, objects::rfc3339, resources::Request, tokens};
 use crate::{cluster::HostName, practice::world::World};
 
 /// etcd's number for the alarm that stops writes.
@@ -92,7 +92,7 @@ impl Reply {
 }
 
 /// Name of the caller, and whether it may do everything. `None` if the credentials are not valid.
-fn user(api: &Loaded, asked: &Asked<'_>, now: i64) -> Option<(String, bool)> {
+fn user(api: &Apiserver, asked: &Asked<'_>, now: i64) -> Option<(String, bool)> {
     if let Some(der) = asked.cert {
         let at = UnixTime::since_unix_epoch(std::time::Duration::from_secs(u64::try_from(now).unwrap_or(0)));
         api.callers.verify_client_cert(&CertificateDer::from(der), &[], at).ok()?;
@@ -230,11 +230,14 @@ fn check_access(user: &str, path: &str, asked: &Asked<'_>) -> Result<(), Reply> 
     Err(Reply::no(403, "Forbidden", message))
 }
 
-fn token(api: &Loaded, namespace: &str, account: &str, asked: &Asked<'_>, now: i64) -> Result<Reply, Reply> {
+fn token(api: &Apiserver, namespace: &str, account: &str, asked: &Asked<'_>, now: i64) -> Result<Reply, Reply> {
     if asked.method != "POST" {
         return Err(Reply::not_allowed());
     }
-    let key = api.sa_signer.as_ref().filter(|_| !api.issuer.is_empty()).ok_or_else(Reply::unknown)?;
+    if api.issuer.is_empty() {
+        return Err(Reply::unknown());
+    }
+    let key = api.sa_signer.as_ref().ok_or_else(Reply::unknown)?;
     let wanted: Value = serde_json::from_slice(asked.body).unwrap_or_default();
     let seconds = wanted["spec"]["expirationSeconds"].as_i64().unwrap_or(3600).max(600);
     let Some(token) = tokens::fresh(key, &api.issuer, namespace, account, now, seconds) else {

@@ -101,7 +101,8 @@ impl Agent {
 
     /// Removes its container. The pod is then not Ready.
     pub fn stop(&mut self) {
-        (self.ready, self.container) = (None, String::new());
+        self.ready = None;
+        self.container = String::new();
     }
 }
 

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use super::{
+    apiserver::Apiserver,
     calico::{AGENT, Agent, NAMESPACE, NODENAME},
     docker,
-    process::{Loaded, klog, log},
+    process::{klog, log},
 };
 use crate::{cluster::HostName, practice::world::World};
 
@@ -66,7 +67,7 @@ fn cut_off(world: &World) -> Vec<(HostName, String)> {
 /// Each has the letter of its severity in klog.
 fn apiservers(world: &World) -> Vec<(HostName, char, String)> {
     let up = world.kube.processes.iter().filter_map(|p| Some((&p.host, p.api.as_ref().filter(|a| a.up)?)));
-    let up: Vec<(&HostName, &Loaded)> = up.collect();
+    let up: Vec<(&HostName, &Apiserver)> = up.collect();
     let mut lines = Vec::new();
     for (host, api) in &up {
         let mut add = |letter, words: String| lines.push(((*host).clone(), letter, words));
@@ -80,7 +81,7 @@ fn apiservers(world: &World) -> Vec<(HostName, char, String)> {
                 add('W', words);
             }
         }
-        let few = |same: &dyn Fn(&Loaded) -> bool| up.iter().filter(|(_, other)| same(other)).count() * 2 < up.len();
+        let few = |same: &dyn Fn(&Apiserver) -> bool| up.iter().filter(|(_, other)| same(other)).count() * 2 < up.len();
         let refused = "authentication.go:53] Unable to authenticate the request due to an error:";
         if few(&|other| other.sa_key == api.sa_key) {
             let why = "[invalid bearer token, square/go-jose: error in cryptographic primitive]";

@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 use super::layout::says;
 use crate::{
     cluster::HostName,
-    inspect::StaticPod,
     practice::{
         clock::epoch_ms,
         etcd::rules::{self, Asked},
@@ -66,11 +65,18 @@ pub fn phases(world: &World, host: &Host) -> Done {
     }
     let etcd = world.kube.joined.values().flatten().find(|(path, _)| path == Path::new(ETCD));
     if let Some(Kind::File(manifest)) = etcd.map(|(_, entry)| &entry.kind)
-        && let Ok(pod) = StaticPod::parse(&String::from_utf8_lossy(manifest))
+        && let Some(version) = image_tag(manifest)
     {
-        let _ = writeln!(out, "etcd={}", pod.version);
+        let _ = writeln!(out, "etcd={version}");
     }
     Done::out(out)
+}
+
+/// Tag of the first image in a manifest.
+fn image_tag(manifest: &[u8]) -> Option<String> {
+    let pod: Value = serde_yaml::from_slice(manifest).ok()?;
+    let image = pod["spec"]["containers"][0]["image"].as_str()?;
+    image.rsplit(':').next().map(str::to_owned)
 }
 
 fn cluster_configuration(world: &World) -> Option<Value> {

@@ -21,11 +21,12 @@ use super::{
 use crate::{
     cluster::{HostName, Role},
     formats::flags::flag,
-    pki::{is_signed_by, pem_to_der},
+    pki::pem_to_der,
     practice::{
         etcd::{config::command_line, links::wrong_name},
         files::{Entry, Files, Kind},
         host::{Host, Power},
+        memo::is_signed_by,
         ops::look,
         units::{self, Exit},
         world::World,
@@ -112,7 +113,7 @@ pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str) -> Re
     host.log(unit, line);
     let config = flag(&args, "config").and_then(|path| host.files.text(path));
     let in_config = config.as_deref().and_then(|text| text.lines().find_map(|l| l.strip_prefix("staticPodPath: ")));
-    let manifests = flag(&args, "pod-manifest-path").or(in_config).filter(|_| host.role != Role::Worker);
+    let manifests = if host.role == Role::Worker { None } else { flag(&args, "pod-manifest-path").or(in_config) };
     let serves = world.kube.serving_kubelets.contains(name);
     let serving =
         serves.then(|| serving::load(host, config.as_deref().unwrap_or_default())).transpose().map_err(fatal)?;
@@ -186,7 +187,8 @@ pub fn settle(world: &mut World) {
 
 fn read_manifests(world: &mut World, name: &HostName, now: Duration) {
     let (Some(host), Some(kubelet)) = (world.hosts.get_mut(name), world.kube.kubelets.get_mut(name)) else { return };
-    (kubelet.seen, kubelet.next) = (Some(host.files.changes), None);
+    kubelet.seen = Some(host.files.changes);
+    kubelet.next = None;
     let files = manifest_files(host, kubelet.manifests.as_deref().unwrap_or(Path::new("")));
     if !files.is_empty() && files == kubelet.last {
         return;
@@ -259,7 +261,7 @@ pub fn reached_by(world: &mut World, name: &HostName) -> Option<u64> {
     let now = world.clock.now();
     let mut servers = Vec::new();
     for address in addresses {
-        let proxy = world.kube.containers.get_mut(name).filter(|_| address.is_loopback());
+        let proxy = if address.is_loopback() { world.kube.containers.get_mut(name) } else { None };
         match proxy.and_then(|container| container.servers(port, now)) {
             Some((behind, _)) => servers.extend(behind),
             None if address.is_loopback() => match behind_unit(host, port) {

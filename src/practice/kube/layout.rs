@@ -53,10 +53,10 @@ struct Layout {
     version: String,
     packages: Vec<Package>,
     every: Vec<FileSpec>,
-    node: Part,
-    master: Part,
+    node: Installation,
+    master: Installation,
     workshop: Vec<FileSpec>,
-    worker: Part,
+    worker: Installation,
     /// Objects in the API, in addition to those in `calico.yaml`.
     objects: String,
 }
@@ -66,10 +66,10 @@ struct Layout {
 #[serde(deny_unknown_fields)]
 pub struct KubeParts {
     version: String,
-    node: Part,
-    master: Part,
+    node: Installation,
+    master: Installation,
     #[serde(default)]
-    worker: Part,
+    worker: Installation,
     /// Further objects in the API.
     #[serde(default)]
     objects: String,
@@ -77,7 +77,7 @@ pub struct KubeParts {
 
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Part {
+pub struct Installation {
     packages: Vec<String>,
     units: Vec<String>,
     files: Vec<FileSpec>,
@@ -156,7 +156,7 @@ impl<'a> Builder<'a> {
             Role::New | Role::Removed | Role::Etcd => Vec::new(),
         };
         let is_first = self.cluster.masters.keep.first().is_some_and(|m| m.name == node.name);
-        let workshop = layout.workshop.iter().filter(|_| is_first);
+        let workshop = if is_first { layout.workshop.as_slice() } else { &[] };
         for spec in layout.every.iter().chain(parts.iter().flat_map(|p| &p.files)).chain(workshop) {
             let kind = self.content(spec, node).map_or(Kind::Dir, Kind::File);
             let entry = Entry { kind, mode: spec.mode(), owner: Owner::root(), mtime: host.files.now - MADE };
@@ -274,7 +274,7 @@ impl<'a> Builder<'a> {
     fn create_objects(&self, world: &mut World, etcd: u64) {
         let Some(master) = self.cluster.masters.keep.first() else { return };
         let text = |path: &str| world.hosts.get(&master.name).and_then(|h| h.files.text(path)).unwrap_or_default();
-        let sealing = process::sealing(Some(text("/etc/kubernetes/encryption.yaml").as_bytes()));
+        let sealing = super::apiserver::sealing(Some(text("/etc/kubernetes/encryption.yaml").as_bytes()));
         let texts = [self.fill(&self.layout.objects, master), text(CALICO)];
         let store = world.kube.stores.entry(etcd).or_default();
         for document in texts.iter().flat_map(|text| serde_yaml::Deserializer::from_str(text)) {

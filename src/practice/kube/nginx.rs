@@ -75,8 +75,9 @@ pub fn read(text: &str) -> Result<Conf, String> {
                 None => {}
             }
         }
-        let Some(name) = words.first().filter(|_| sign != '}') else {
-            return emerg(&format!("unexpected \"{sign}\""), line);
+        let name = match words.first() {
+            Some(name) if sign != '}' => name,
+            _ => return emerg(&format!("unexpected \"{sign}\""), line),
         };
         // nginx knows `stream` only after its module is loaded.
         if !KNOWN.split(' ').any(|known| known == name) || name == "stream" && !streams {

@@ -247,8 +247,11 @@ fn register(world: &mut World, name: &HostName, etcd: u64) {
     let store = world.kube.stores.entry(etcd).or_default();
     let new = || NodeObject::new(&kubelet.node, name, host.address, &kubelet.version, epoch_ms() / 1000);
     let mut node = store.nodes.get(&kubelet.node).cloned().unwrap_or_else(new);
-    (node.host, node.address, node.version) = (name.clone(), host.address, kubelet.version.clone());
-    (node.registered, node.silent_since) = (now, None);
+    node.host = name.clone();
+    node.address = host.address;
+    node.version = kubelet.version.clone();
+    node.registered = now;
+    node.silent_since = None;
     store.put_node(node);
 }
 

@@ -1,36 +1,26 @@
 //! Processes of the control plane, which run in the containers of static pods.
 
-use std::{
-    cell::RefCell,
-    collections::BTreeMap,
-    net::{IpAddr, SocketAddr},
-    path::PathBuf,
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, time::Duration};
 
-use bytes::Bytes;
-use rustls::{ServerConfig, server::danger::ClientCertVerifier};
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
-use super::{docker, server, tokens::Verifier};
+use super::{
+    apiserver::{Apiserver, READS_AGAIN, read_optional},
+    docker,
+};
 use crate::{
     cluster::HostName,
     formats::flags::flag,
-    pki::is_signed_by,
     practice::{
         etcd::{
             config::Config,
-            links::wrong_name,
             start::{self, Launch},
         },
         files::Files,
         host::{Host, Power},
-        tls,
         world::World,
     },
-    remote::op::sha256_hex,
 };
 
 /// Time for which a process still serves open requests, after it was told to end.
@@ -45,9 +35,6 @@ const GIVES_UP: Duration = Duration::from_secs(20);
 
 /// Time between two attempts of an apiserver to reach etcd.
 const AGAIN: Duration = Duration::from_millis(500);
-
-/// Interval at which an apiserver reads its serving certificate again (since Kubernetes 1.17).
-const READS_AGAIN: Duration = Duration::from_mins(1);
 
 /// Shortest and longest time that kubelet waits before it restarts a failed container.
 const BACK_OFF: (Duration, Duration) = (Duration::from_secs(10), Duration::from_mins(5));
@@ -92,51 +79,11 @@ pub struct Process {
     /// Simulated time from which it listens; `None` if it does not run.
     listens: Option<Duration>,
     /// Configuration, if it is a running apiserver.
-    pub api: Option<Loaded>,
+    pub api: Option<Apiserver>,
     /// Number of failures, for the back-off.
     failures: u32,
     /// Dropped when the process ends, which closes its connections.
     alive: Option<watch::Sender<()>>,
-}
-
-/// Configuration that an apiserver has read from its files.
-#[derive(Debug, Clone)]
-pub struct Loaded {
-    /// `--advertise-address`.
-    pub advertised: Option<IpAddr>,
-    pub serving: Arc<ServerConfig>,
-    /// Verifier for client certificates.
-    pub callers: Arc<dyn ClientCertVerifier>,
-    /// CA for client certificates.
-    pub ca: Bytes,
-    /// Key that verifies service account tokens.
-    pub sa_key: Option<Verifier>,
-    /// Key that signs service account tokens.
-    pub sa_signer: Option<Bytes>,
-    pub issuer: String,
-    /// ID of the encryption config for Secrets; empty without encryption.
-    pub sealing: String,
-    /// Whether it has reached etcd and listens.
-    pub up: bool,
-    /// Endpoints in `--etcd-servers`.
-    pub etcd: Vec<SocketAddr>,
-    etcd_ca: Bytes,
-    etcd_cert: Bytes,
-    /// Paths of the serving certificate and its key, and their content, as last read.
-    pair: (PathBuf, PathBuf),
-    read: (Bytes, Bytes),
-    /// Simulated time at which it reads them again.
-    reads: Duration,
-    /// Cached results of [`Loaded::trusts`].
-    trust: RefCell<Vec<Trust>>,
-}
-
-#[derive(Debug, Clone)]
-struct Trust {
-    served: Bytes,
-    ca: Option<Vec<u8>>,
-    address: IpAddr,
-    good: bool,
 }
 
 impl Process {
@@ -204,6 +151,11 @@ impl Process {
         self.port() == Some(port) && self.serves(now)
     }
 
+    /// The port on which it listens now.
+    pub fn open_port(&self, now: Duration) -> Option<u16> {
+        if self.serves(now) { self.port() } else { None }
+    }
+
     /// Whether it listens on its port.
     pub fn serves(&self, now: Duration) -> bool {
         let listens = matches!(self.phase, Phase::Running(_)) && self.listens.is_some_and(|at| at <= now);
@@ -222,11 +174,6 @@ impl Process {
             Phase::Coming(_) | Phase::Waiting(_) => Phase::Ending(now),
         };
     }
-}
-
-/// ID of an encryption config. Configs with the same content have the same ID.
-pub fn sealing(config: Option<&[u8]>) -> String {
-    config.map(|c| sha256_hex(c)[..16].to_owned()).unwrap_or_default()
 }
 
 /// Kills the static pods of a host. A running kubelet creates them again.
@@ -290,7 +237,8 @@ pub fn settle_now(world: &mut World) {
             process.start = process.start.saturating_sub(super::layout::RUNS_FOR);
         }
         if let Some(api) = &mut process.api {
-            (api.up, api.reads) = (true, now + READS_AGAIN);
+            api.up = true;
+            api.reads = now + READS_AGAIN;
         }
     }
 }
@@ -307,7 +255,7 @@ fn launch(world: &mut World, at: usize, now: Duration) {
     let Some(host) = world.hosts.get_mut(&process.host) else { return };
     let pid = host.new_pid();
     let api = if process.is_apiserver() {
-        Loaded::read(&host.files, &process.args, now).map(Some)
+        Apiserver::read(&host.files, &process.args, now).map(Some)
     } else {
         check_files(&host.files, &process.args).map(|()| None)
     };
@@ -316,9 +264,12 @@ fn launch(world: &mut World, at: usize, now: Duration) {
         Err(why) => return fail(world, at, now, &why),
     };
     let wait = if api.is_some() { STARTS + Duration::from_millis(u64::from(pid % 7) * 300) } else { STARTS_OTHERS };
-    (process.pid, process.phase, process.listens) = (pid, Phase::Running(now), Some(now + wait));
+    process.pid = pid;
+    process.phase = Phase::Running(now);
+    process.listens = Some(now + wait);
     process.start = host.ticks();
-    (process.api, process.alive) = (api, Some(watch::channel(()).0));
+    process.api = api;
+    process.alive = Some(watch::channel(()).0);
     log(host, process.program(), 'I', "server.go:189] Version: v1.20.1");
 }
 
@@ -348,7 +299,9 @@ fn launch_etcd(world: &mut World, at: usize, now: Duration) {
         return fail(world, at, now, &why);
     }
     let process = &mut world.kube.processes[at];
-    (process.pid, process.start, process.phase) = (pid, start, Phase::Running(now));
+    process.pid = pid;
+    process.start = start;
+    process.phase = Phase::Running(now);
 }
 
 /// Ends a process with an error, and logs it as kubelet does.
@@ -357,8 +310,11 @@ fn fail(world: &mut World, at: usize, now: Duration, why: &str) {
     let (first, most) = BACK_OFF;
     let wait = (first * 2u32.saturating_pow(process.failures)).min(most);
     process.failures += 1;
-    (process.phase, process.pid, process.listens) = (Phase::Waiting(now + wait), 0, None);
-    (process.alive, process.api) = (None, None);
+    process.phase = Phase::Waiting(now + wait);
+    process.pid = 0;
+    process.listens = None;
+    process.alive = None;
+    process.api = None;
     let pod = &process.pod;
     let program = process.program();
     let unit = world.kube.kubelets.get(&process.host).map_or("kubelet", |k| k.unit.as_str());
@@ -416,98 +372,4 @@ fn check_files(files: &Files, args: &[String]) -> Result<(), String> {
         read_optional(files, args, name)?;
     }
     Ok(())
-}
-
-/// Reads the file that a flag names; `None` without the flag.
-fn read_optional(files: &Files, args: &[String], name: &str) -> Result<Option<Bytes>, String> {
-    flag(args, name).map(|path| files.open(path.as_ref())).transpose()
-}
-
-impl Loaded {
-    fn read(files: &Files, args: &[String], now: Duration) -> Result<Self, String> {
-        let missing = |name: &str| format!("--{name} is required");
-        let path = |name: &str| flag(args, name).map(PathBuf::from).ok_or_else(|| missing(name));
-        let optional = |name: &str| read_optional(files, args, name);
-        let file = |name: &str| optional(name)?.ok_or_else(|| missing(name));
-        let pair = (path("tls-cert-file")?, path("tls-private-key-file")?);
-        let cert = file("tls-cert-file")?;
-        let key = file("tls-private-key-file")?;
-        let sa_key = optional("service-account-key-file")?;
-        let encryption = optional("encryption-provider-config")?;
-        for name in ["requestheader-client-ca-file", "proxy-client-cert-file", "proxy-client-key-file"] {
-            optional(name)?;
-        }
-        let etcd_cert = file("etcd-certfile")?;
-        let etcd_key = file("etcd-keyfile")?;
-        tls::fits(&etcd_cert, &etcd_key)?;
-        let servers = flag(args, "etcd-servers").ok_or_else(|| missing("etcd-servers"))?.split(',');
-        let ca = file("client-ca-file")?;
-        Ok(Self {
-            advertised: flag(args, "advertise-address").and_then(|a| a.parse().ok()),
-            serving: Arc::new(server::config(&cert, &key)?),
-            callers: tls::verifier(&ca)?,
-            ca,
-            sa_key: sa_key.and_then(|pem| Verifier::from_pem(&pem)),
-            sa_signer: optional("service-account-signing-key-file")?,
-            issuer: flag(args, "service-account-issuer").unwrap_or_default().to_owned(),
-            sealing: sealing(encryption.as_deref()),
-            etcd: servers.filter_map(|s| s.trim().trim_end_matches('/').split_once("://")?.1.parse().ok()).collect(),
-            etcd_ca: file("etcd-cafile")?,
-            etcd_cert,
-            pair,
-            read: (cert, key),
-            up: false,
-            reads: now + READS_AGAIN,
-            trust: RefCell::new(Vec::new()),
-        })
-    }
-
-    /// Certificate that it serves, PEM.
-    pub fn served(&self) -> &[u8] {
-        &self.read.0
-    }
-
-    /// Loads the serving certificate and key again, if they have changed and belong together.
-    fn read_again(&mut self, files: &Files) {
-        let (Ok(cert), Ok(key)) = (files.read(&self.pair.0), files.read(&self.pair.1)) else { return };
-        if (&cert, &key) != (&self.read.0, &self.read.1)
-            && let Ok(config) = server::config(&cert, &key)
-        {
-            self.serving = Arc::new(config);
-            self.read = (cert, key);
-        }
-    }
-
-    /// Cluster ID of the first etcd endpoint that answers and accepts this apiserver.
-    pub fn etcd(&self, world: &World, own: &HostName) -> Option<u64> {
-        let here = world.hosts.get(own)?;
-        self.etcd.iter().find_map(|endpoint| {
-            let local = endpoint.ip().is_loopback() || endpoint.ip() == here.address;
-            let there = if local { here } else { world.hosts.values().find(|h| h.address == endpoint.ip())? };
-            if there.power != Power::Up || !(local || there.lets_in(endpoint.port())) {
-                return None;
-            }
-            let (process, peer) = world.etcd.listener(&there.name, endpoint.port())?;
-            let cluster = world.etcd.clusters.get(&process.cluster)?;
-            let learner = cluster.members.get(&process.member).is_none_or(|m| m.learner);
-            if peer || learner || cluster.leader_seen_by(process.member) == 0 {
-                return None;
-            }
-            let served = there.files.read(&process.config.client.cert).ok()?;
-            self.trusts(&served, process.config.client.ca.as_ref(), endpoint.ip()).then_some(process.cluster)
-        })
-    }
-
-    /// Whether both sides accept each other's certificate. Caches the result.
-    fn trusts(&self, served: &Bytes, ca: Option<&Vec<u8>>, address: IpAddr) -> bool {
-        let mut trust = self.trust.borrow_mut();
-        let same = |t: &&Trust| t.address == address && t.served == *served && t.ca.as_ref() == ca;
-        if let Some(known) = trust.iter().find(same) {
-            return known.good;
-        }
-        let taken = ca.is_none_or(|ca| is_signed_by(&self.etcd_cert, ca));
-        let good = taken && is_signed_by(served, &self.etcd_ca) && wrong_name(served, address, false).is_none();
-        trust.push(Trust { served: served.clone(), ca: ca.cloned(), address, good });
-        good
-    }
 }

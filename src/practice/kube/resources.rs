@@ -260,8 +260,8 @@ fn check_taints(name: &str, value: &Value) -> Result<(), Reply> {
 
 /// Fails for a value in a Secret that is not base64.
 fn check_data(kind: &str, value: &Value) -> Result<(), Reply> {
-    let values = value["data"].as_object().filter(|_| kind == "secrets").into_iter().flatten();
-    if values.filter_map(|(_, v)| v.as_str()).all(|v| STANDARD.decode(v).is_ok()) {
+    let values = value["data"].as_object().into_iter().flatten();
+    if kind != "secrets" || values.filter_map(|(_, v)| v.as_str()).all(|v| STANDARD.decode(v).is_ok()) {
         return Ok(());
     }
     let message = format!(" \"\" is invalid: patch: Invalid value: {:?}: illegal base64 data", value.to_string());

@@ -63,7 +63,7 @@ impl Served {
     async fn serve(self, stream: DuplexStream) {
         self.shared.awake(&self.host).await;
         let serving = {
-            let world = self.shared.lock();
+            let world = self.shared.lock_to_read();
             let own = world.kube.processes.iter().find(|p| p.host == self.host && p.pid == self.pid);
             own.and_then(|p| p.api.as_ref()).map(|a| a.serving.clone())
         };
@@ -91,11 +91,12 @@ impl Served {
         let change = asked.changes().then(|| format!("{} {}", asked.method, asked.path));
         if let Some(change) = &change {
             self.shared.before(&self.host, change).await;
-            // The tap may have frozen the host.
+            // The hook may have frozen the host.
             self.shared.awake(&self.host).await;
         }
-        let reply = api::answer(&mut self.shared.lock(), &self.host, self.pid, &asked);
+        let reply = api::answer(&mut self.shared.lock_to_read(), &self.host, self.pid, &asked);
         if let Some(change) = &change {
+            self.shared.note_change();
             if self.shared.after(&self.host, change).await == hook::Reply::Lost {
                 // The connection ends without an answer.
                 return Err(io::ErrorKind::ConnectionReset.into());

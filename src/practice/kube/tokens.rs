@@ -80,7 +80,7 @@ pub fn user(token: &str, key: &Verifier, issuer: &str, now: i64) -> Option<Strin
     let claims: Value = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text.split_once('.')?.1).ok()?).ok()?;
     let known = claims["iss"] == LEGACY || claims["iss"] == issuer;
     let holds = claims["exp"].as_i64().is_none_or(|end| now < end);
-    claims["sub"].as_str().filter(|_| known && holds).map(str::to_owned)
+    if known && holds { claims["sub"].as_str().map(str::to_owned) } else { None }
 }
 
 #[cfg(test)]

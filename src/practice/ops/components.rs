@@ -48,7 +48,7 @@ pub fn list(world: &World, name: &HostName, programs: &[Program]) -> Done {
                 ports: if program == Program::Etcd {
                     ports(world, name, process::ETCD_POD, program)
                 } else {
-                    process.port().filter(|_| process.serves(now)).into_iter().collect()
+                    process.open_port(now).into_iter().collect()
                 },
                 args: process.args.clone(),
                 env: BTreeMap::new(),
@@ -71,7 +71,7 @@ fn ports(world: &World, host: &HostName, unit: &str, program: Program) -> Vec<u1
         return vec![kubelet::HEALTH_PORT, kubelet::PORT];
     }
     if let Some(own) = world.kube.processes.iter().find(|p| &p.host == host && p.is_unit && p.pod == unit) {
-        return own.port().filter(|_| own.serves(world.clock.now())).into_iter().collect();
+        return own.open_port(world.clock.now()).into_iter().collect();
     }
     let etcd = world.etcd.of_unit(host, unit).map(|p| &p.config);
     let addresses = etcd.into_iter().flat_map(|config| config.listen_client.iter().chain(&config.listen_peer));

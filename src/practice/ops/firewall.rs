@@ -63,7 +63,7 @@ fn set_selinux(host: &mut Host, enforcing: bool) -> Result<(), Done> {
 }
 
 pub fn missing(host: &Host, ports: &[u16]) -> Done {
-    let firewalld = host.firewalld.as_ref().filter(|_| host.firewalld_active());
+    let firewalld = if host.firewalld_active() { host.firewalld.as_ref() } else { None };
     let is_missing = |port: &u16| {
         firewalld.is_some_and(|f| !f.open.contains(port) || !f.permanent.contains(port))
             || host.ufw.as_ref().is_some_and(|(active, allowed)| *active && !allowed.contains(port))
@@ -73,8 +73,8 @@ pub fn missing(host: &Host, ports: &[u16]) -> Done {
 }
 
 pub fn set_ports(host: &mut Host, ports: &[u16], open: bool) {
-    let active = host.firewalld_active();
-    let firewalld = host.firewalld.as_mut().filter(|_| active).map(|f| [&mut f.open, &mut f.permanent]);
+    let firewalld = if host.firewalld_active() { host.firewalld.as_mut() } else { None };
+    let firewalld = firewalld.map(|f| [&mut f.open, &mut f.permanent]);
     let ufw = host.ufw.as_mut().filter(|(active, _)| *active).map(|(_, allowed)| allowed);
     for set in firewalld.into_iter().flatten().chain(ufw) {
         if open {

@@ -53,5 +53,6 @@ pub fn forget(host: &mut Host) {
     let read_only = std::mem::replace(&mut host.files.read_only, false);
     let free = host.files.free;
     let _ = host.files.remove(Path::new(PATH));
-    (host.files.read_only, host.files.free) = (read_only, free);
+    host.files.read_only = read_only;
+    host.files.free = free;
 }

@@ -41,7 +41,7 @@ pub async fn case(stage: &Stage, strike: Strike, at: usize) -> Result<Ended, Str
         std::fs::remove_file(desk.home.path().join("backups")).map_err(|e| e.to_string())?;
     }
     desk.paper.room.store(usize::MAX, Ordering::SeqCst);
-    desk.practice.set_tap(None);
+    desk.practice.set_hook(None);
     let was = |name| stage.world.lock().unwrap().hosts[&name].power;
     let up = desk.practice.with(|w| w.hosts.values().all(|h| h.power == was(h.name.clone())));
     if !up {
@@ -159,7 +159,7 @@ async fn disturbed(
     // A case is about one step, and its second run must find that step again.
     engine.mark = None;
     engine.operator = Arc::new(Agreeable::choosing(strike.choices()));
-    desk.practice.set_tap(Some(striker.clone()));
+    desk.practice.set_hook(Some(striker.clone()));
     if strike == Strike::NoPlaceForBackup {
         std::fs::write(desk.home.path().join("backups"), "a file").map_err(|e| e.to_string())?;
     }

@@ -8,7 +8,7 @@ use banister::{
     engine::{Phase, confirm::Choice, event::Outcome},
     practice::{
         Fault, Practice,
-        hook::{Change, Reply, Tap},
+        hook::{Hook, Mutation, Reply},
     },
     remote::{
         Do, Io,
@@ -99,10 +99,10 @@ fn what_the_api_says_when_it_denies_a_change_is_shown() {
 struct LateController(Mutex<Option<Practice>>);
 
 #[async_trait]
-impl Tap for LateController {
-    async fn before(&self, _: &Change) {}
+impl Hook for LateController {
+    async fn before(&self, _: &Mutation) {}
 
-    async fn after(&self, change: &Change) -> Reply {
+    async fn after(&self, change: &Mutation) -> Reply {
         let Some(practice) = self.0.lock().await.take_if(|_| change.what.starts_with("PATCH")) else {
             return Reply::Given;
         };
@@ -128,7 +128,7 @@ fn a_taint_that_the_controller_manager_overwrites_is_set_again() {
     in_still_time(async {
         let desk = stage.desk();
         let (prepared, steps) = desk.steps_for(desk.look().await).await;
-        desk.practice.set_tap(Some(Arc::new(LateController(Mutex::new(Some(desk.practice.clone()))))));
+        desk.practice.set_hook(Some(Arc::new(LateController(Mutex::new(Some(desk.practice.clone()))))));
         let step = &steps[stage.index..=stage.index];
         let ran = desk.run_through(&prepared, step, Choice::Stop, Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);

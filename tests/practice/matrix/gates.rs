@@ -37,7 +37,7 @@ async fn with_members_down(stage: &Stage, down: &[&str]) -> Result<bool, String>
     }
     let before = desk.state();
     let scribe = Arc::new(Scribe::default());
-    desk.practice.set_tap(Some(scribe.clone()));
+    desk.practice.set_hook(Some(scribe.clone()));
     let step = &steps[stage.index];
     let one = std::slice::from_ref(step);
     let ran = desk.run_through(&prepared, one, Choice::Stop, Phase::WORKERS).await;

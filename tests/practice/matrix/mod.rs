@@ -35,7 +35,7 @@ use banister::{
     cluster::Cluster,
     engine::{Phase, confirm::Choice, event::Outcome},
     inspect::Observed,
-    practice::{Practice, hook::Change, world::World},
+    practice::{Practice, hook::Mutation, world::World},
 };
 
 use crate::support::harness::{SPEED, TestCluster};
@@ -56,7 +56,7 @@ pub struct Stage {
     before: BTreeMap<String, String>,
     after: BTreeMap<String, String>,
     /// The changes it makes.
-    changes: Vec<Change>,
+    changes: Vec<Mutation>,
     /// How many lines its journal gets.
     lines: usize,
 }
@@ -87,10 +87,10 @@ async fn walk(scenario: &str) -> Vec<Stage> {
         let before = desk.state();
         let scribe = Arc::new(Scribe::default());
         let lines = desk.run_log().len();
-        desk.practice.set_tap(Some(scribe.clone()));
+        desk.practice.set_hook(Some(scribe.clone()));
         let one = std::slice::from_ref(step);
         let ran = desk.run_through(&prepared, one, Choice::Stop, Phase::WORKERS).await;
-        desk.practice.set_tap(None);
+        desk.practice.set_hook(None);
         assert_eq!(ran.outcome, Outcome::Done, "{}: {}", step.id(), ran.why);
         desk.rest().await;
         stages.push(Stage {

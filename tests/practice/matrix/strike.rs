@@ -14,7 +14,7 @@ use banister::{
     engine::confirm::Choice,
     practice::{
         Fault, Practice,
-        hook::{Change, Reply, Tap},
+        hook::{Hook, Mutation, Reply},
         host::Power,
         world::World,
     },
@@ -133,7 +133,7 @@ impl Strike {
     }
 
     /// Whether it can strike at that change.
-    fn concerns(self, change: &Change) -> bool {
+    fn concerns(self, change: &Mutation) -> bool {
         match self {
             Self::NewLeader | Self::Alarm => change.what.starts_with("etcd member "),
             Self::ApiDenied => change.what.contains(" /api"),
@@ -184,21 +184,21 @@ impl Strike {
 
 /// Writes down every change.
 #[derive(Debug, Default)]
-pub struct Scribe(Mutex<Vec<Change>>);
+pub struct Scribe(Mutex<Vec<Mutation>>);
 
 impl Scribe {
-    pub fn changes(&self) -> Vec<Change> {
+    pub fn changes(&self) -> Vec<Mutation> {
         self.0.lock().unwrap().clone()
     }
 }
 
 #[async_trait]
-impl Tap for Scribe {
-    async fn before(&self, change: &Change) {
+impl Hook for Scribe {
+    async fn before(&self, change: &Mutation) {
         self.0.lock().unwrap().push(change.clone());
     }
 
-    async fn after(&self, _: &Change) -> Reply {
+    async fn after(&self, _: &Mutation) -> Reply {
         Reply::Given
     }
 }
@@ -209,7 +209,7 @@ pub struct Striker {
     strike: Strike,
     at: usize,
     seen: AtomicUsize,
-    struck: Mutex<Option<Change>>,
+    struck: Mutex<Option<Mutation>>,
     /// The wizard is dead.
     pub killed: Notify,
     /// Releases the calls that wait for an answer from a dead run.
@@ -291,7 +291,7 @@ impl Striker {
         });
     }
 
-    fn count_voters(&self, change: &Change) {
+    fn count_voters(&self, change: &Mutation) {
         let excused = if self.hit.load(Ordering::SeqCst) { self.strike.stops() } else { 0 };
         self.practice.with(|w| {
             if let Some(why) = short(w, excused) {
@@ -338,8 +338,8 @@ fn new_leader(world: &mut World) {
 }
 
 #[async_trait]
-impl Tap for Striker {
-    async fn before(&self, change: &Change) {
+impl Hook for Striker {
+    async fn before(&self, change: &Mutation) {
         self.count_voters(change);
         self.write();
         if !self.strike.concerns(change) || self.seen.fetch_add(1, Ordering::SeqCst) != self.at {
@@ -373,7 +373,7 @@ impl Tap for Striker {
         }
     }
 
-    async fn after(&self, change: &Change) -> Reply {
+    async fn after(&self, change: &Mutation) -> Reply {
         self.count_voters(change);
         self.write();
         if self.struck.lock().unwrap().take_if(|s| s == change).is_none() {

@@ -24,7 +24,7 @@ use banister::{
     },
     practice::{
         Practice,
-        hook::{Change, Reply, Tap},
+        hook::{Hook, Mutation, Reply},
     },
     procedures::Masters,
     procedures::Renew,
@@ -125,7 +125,7 @@ impl Attendant {
             killed: Notify::new(),
             seen: Mutex::new(seen),
         });
-        practice.set_tap(Some(attendant.clone()));
+        practice.set_hook(Some(attendant.clone()));
         let ended = tokio::select! {
             biased;
             () = attendant.killed.notified() => Ended { ending: Ending::Killed, why: attendant.step() },
@@ -136,7 +136,7 @@ impl Attendant {
                 Ended { ending: Ending::Killed, why: attendant.step() }
             }
         };
-        practice.set_tap(None);
+        practice.set_hook(None);
         (attendant, ended)
     }
 
@@ -270,15 +270,15 @@ impl Attendant {
 }
 
 #[async_trait]
-impl Tap for Attendant {
-    async fn before(&self, change: &Change) {
+impl Hook for Attendant {
+    async fn before(&self, change: &Mutation) {
         self.look(&format!("before {}: {}", change.host, change.what));
         if self.command.end == End::KilledBefore(self.count()) {
             self.kill().await;
         }
     }
 
-    async fn after(&self, change: &Change) -> Reply {
+    async fn after(&self, change: &Mutation) -> Reply {
         self.look(&format!("after {}: {}", change.host, change.what));
         let begun = self.seen.lock().unwrap().operations;
         if matches!(self.command.end, End::KilledDuring(at) if at < begun) {

@@ -1,0 +1,121 @@
+//! State of the simulated Kubernetes, and how time, units and power change it.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+    sync::Arc,
+    time::Duration,
+};
+
+use super::{complaints, docker, kubeadm, kubelet, objects, packages, process};
+use crate::{
+    cluster::HostName,
+    practice::{
+        files::Entry,
+        units::{self, Exit},
+        world::World,
+    },
+};
+
+#[derive(Debug, Clone, Default)]
+pub struct Kube {
+    pub kubelets: BTreeMap<HostName, kubelet::Kubelet>,
+    /// Kubelets that run static pods or have no node yet. Scanning up to 1000 of them at every operation is slow.
+    pub busy_kubelets: BTreeSet<HostName>,
+    /// Hosts whose kubelet has a serving certificate. Making a key for each of 1000 nodes is slow.
+    pub serving_kubelets: BTreeSet<HostName>,
+    /// Processes of static pods, including those that are starting or ending.
+    pub processes: Vec<process::Process>,
+    /// Objects in the API, by the ID of the etcd cluster that stores them.
+    pub stores: BTreeMap<u64, objects::Store>,
+    /// Docker container of each worker.
+    pub containers: BTreeMap<HostName, docker::Container>,
+    /// Start of the changes that the API denies, such as `PATCH /api/v1/nodes`, and the error message.
+    pub denied: Option<(String, String)>,
+    /// Hosts whose apiserver cannot fill its caches, as if it could not decrypt Secrets: `/readyz` fails, `/healthz` is ok.
+    pub unready: BTreeSet<HostName>,
+    /// Time of the next error messages in the logs.
+    pub(super) complains: Duration,
+    /// Packages that can be installed.
+    pub repository: Vec<Arc<packages::Package>>,
+    /// Files that a host gets when it joins with kubeadm.
+    pub joined: BTreeMap<HostName, Vec<(PathBuf, Entry)>>,
+    /// Learners that kubeadm promotes: cluster ID and peer URL.
+    pub learners: BTreeSet<(u64, String)>,
+    /// Installed packages by host and name.
+    pub installed: BTreeMap<HostName, BTreeMap<String, Arc<packages::Package>>>,
+}
+
+/// Gives a copied cluster its own connections.
+pub fn wake(kube: &mut Kube) {
+    kube.processes.iter_mut().for_each(process::Process::wake);
+    kube.containers.values_mut().for_each(docker::Container::wake);
+}
+
+/// Advances Kubernetes to the current simulated time.
+pub fn settle(world: &mut World) {
+    kubeadm::settle(world);
+    kubelet::settle(world);
+    process::settle(world);
+    objects::settle(world);
+    complaints::settle(world);
+}
+
+/// Starts what a unit runs: docker, kubelet, a component of the control plane, or a proxy.
+pub fn started(world: &mut World, host: &HostName, unit: &str, text: &str, program: &str) -> Result<(), Exit> {
+    match program.rsplit('/').next() {
+        Some("kubelet") => return kubelet::started(world, host, unit, text),
+        Some("dockerd") => docker::restart(world, host),
+        Some(name) if process::CONTROL_PLANE.contains(&name) => {
+            let Some(args) = world.hosts.get(host).and_then(|h| h.units.get(unit)).map(|unit| unit.args.clone()) else {
+                return Ok(());
+            };
+            let command = [vec![program.to_owned()], args].concat();
+            let now = world.clock.now();
+            world.kube.processes.push(process::Process::of_unit(host, unit, &command, process::Phase::Coming(now)));
+        }
+        // A proxy without docker.
+        _ if world.kube.containers.get(host).is_some_and(|c| text.contains(&*c.conf.to_string_lossy())) => {
+            docker::restart(world, host);
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+/// Stops what a unit runs.
+pub fn stopped(world: &mut World, host: &HostName, unit: &str) {
+    world.kube.processes.retain(|p| &p.host != host || !p.is_unit || p.pod != unit);
+    let kubelet_unit = world.kube.kubelets.get(host).map(|k| k.unit.clone()).unwrap_or_default();
+    if kubelet_unit == unit {
+        kubelet::stopped(world, host);
+    }
+    if unit == "docker" {
+        // systemd also stops a kubelet that requires docker.
+        let loaded = world.hosts.get(host).and_then(|h| h.units.get(&kubelet_unit)?.loaded.as_deref());
+        if loaded.is_some_and(kubelet::requires_docker) {
+            units::stop(world, host, &kubelet_unit);
+        }
+        docker::stopped(world, host);
+    }
+}
+
+/// Ends everything on a host that was switched off.
+pub fn powered_off(world: &mut World, host: &HostName) {
+    world.kube.processes.retain(|p| &p.host != host || !p.is_unit);
+    kubelet::stopped(world, host);
+    docker::stopped(world, host);
+}
+
+/// Program that listens on a port of a host, by the name that `ss` shows.
+pub fn listener(world: &World, host: &HostName, port: u16) -> Option<String> {
+    let now = world.clock.now();
+    if let Some(process) = world.kube.processes.iter().find(|p| &p.host == host && p.listens(port, now)) {
+        // The kernel keeps 15 characters of a program's name.
+        return Some(process.program().chars().take(15).collect());
+    }
+    if port == kubelet::PORT && world.kube.kubelets.contains_key(host) {
+        return Some("kubelet".into());
+    }
+    world.kube.containers.get(host).filter(|c| c.listens(port, now)).map(|_| "nginx".into())
+}
