@@ -22,18 +22,15 @@ pub fn flags(text: &str) -> BTreeMap<String, String> {
     find_all(text).into_iter().map(|(flag, place)| (flag, value(place))).collect()
 }
 
-/// Returns `--initial-cluster` as pairs of name and peer URL; `None` if the flag is not set.
-pub fn initial_cluster(text: &str) -> Result<Option<Vec<(String, String)>>> {
-    let members = |place: Range<usize>| {
-        let pairs = text[place].split(',').filter_map(|pair| pair.split_once('='));
-        pairs.map(|(name, url)| (name.to_owned(), url.to_owned())).collect()
-    };
-    Ok(find(text, "initial-cluster")?.map(members))
+/// Returns the value of a flag; `None` if it is not set.
+pub fn flag(text: &str, flag: &str) -> Result<Option<String>> {
+    Ok(find(text, flag)?.map(|place| text[place].to_owned()))
 }
 
-/// Replaces the value of `--initial-cluster`.
-pub fn with_initial_cluster(text: &str, members: &[(String, String)]) -> Result<String> {
-    set(text, "initial-cluster", &join(members))
+/// Replaces the value of a flag. Fails if it is not set.
+pub fn set_flag(text: &str, flag: &str, value: &str) -> Result<String> {
+    let range = find(text, flag)?.ok_or_else(|| EditError::Missing(format!("--{flag}")))?;
+    Ok(format!("{}{value}{}", &text[..range.start], &text[range.end..]))
 }
 
 /// Makes the file of a new master from the file of an existing one: with its own name and addresses, the current
@@ -44,17 +41,17 @@ pub fn for_new_master(
     new_master: (&str, IpAddr),
     members: &[(String, String)],
 ) -> Result<String> {
-    let mut out = set(text, "name", new_master.0)?;
+    let mut out = set_flag(text, "name", new_master.0)?;
     for own in OWN_URLS {
         if let Some(place) = find(&out, own)? {
             let mine =
                 out[place].split(',').map(|url| with_host(url, source.1, new_master.1)).collect::<Vec<_>>().join(",");
-            out = set(&out, own, &mine)?;
+            out = set_flag(&out, own, &mine)?;
         }
     }
-    out = set(&out, "initial-cluster", &join(members))?;
+    out = set_flag(&out, "initial-cluster", &join(members))?;
     out = match find(&out, "initial-cluster-state")? {
-        Some(_) => set(&out, "initial-cluster-state", "existing")?,
+        Some(_) => set_flag(&out, "initial-cluster-state", "existing")?,
         None => insert_after(&out, "initial-cluster", "initial-cluster-state", "existing")?,
     };
     let members_at = find(&out, "initial-cluster")?;
@@ -77,7 +74,8 @@ pub fn leftover(text: &str, needle: &str, except: Option<&Range<usize>>) -> Opti
     text.match_indices(needle).map(|(at, _)| at).find(is_leftover).map(|at| line_of(text, at))
 }
 
-fn join(members: &[(String, String)]) -> String {
+/// The value of `--initial-cluster` for these pairs of name and peer URL.
+pub fn join(members: &[(String, String)]) -> String {
     members.iter().map(|(name, url)| format!("{name}={url}")).collect::<Vec<_>>().join(",")
 }
 
@@ -91,11 +89,6 @@ fn with_host(url: &str, from: IpAddr, to: IpAddr) -> String {
         return url.to_owned();
     }
     format!("{scheme}://{}{tail}", url_host(to))
-}
-
-fn set(text: &str, flag: &str, value: &str) -> Result<String> {
-    let range = find(text, flag)?.ok_or_else(|| EditError::Missing(format!("--{flag}")))?;
-    Ok(format!("{}{value}{}", &text[..range.start], &text[range.end..]))
 }
 
 fn insert_after(text: &str, after: &str, flag: &str, value: &str) -> Result<String> {
@@ -249,11 +242,11 @@ ETCD_OPTS="--name master01 \
 
     #[test]
     fn initial_cluster_is_read_and_replaced_alone() {
-        let now = initial_cluster(RUNBOOK).unwrap().unwrap();
-        assert_eq!(now[1], ("master02".to_owned(), "https://10.10.33.38:2380".to_owned()));
-        let out = with_initial_cluster(RUNBOOK, &three()).unwrap();
-        assert_eq!(initial_cluster(&out).unwrap().unwrap(), three());
-        assert_eq!(with_initial_cluster(&out, &now).unwrap(), RUNBOOK, "nothing else was touched");
+        let now = flag(RUNBOOK, "initial-cluster").unwrap().unwrap();
+        assert_eq!(now.split(',').nth(1), Some("master02=https://10.10.33.38:2380"));
+        let out = set_flag(RUNBOOK, "initial-cluster", &join(&three())).unwrap();
+        assert_eq!(flag(&out, "initial-cluster").unwrap(), Some(join(&three())));
+        assert_eq!(set_flag(&out, "initial-cluster", &now).unwrap(), RUNBOOK, "nothing else was touched");
     }
 
     #[test]
@@ -289,7 +282,7 @@ ETCD_OPTS="--name master01 \
             ("ETCD_INITIAL_CLUSTER=\"\"\n", "ETCD_INITIAL_CLUSTER=\"a=b\"\n"),
             ("X=\"--initial-cluster=\"", "X=\"--initial-cluster=a=b\""),
         ] {
-            assert_eq!(with_initial_cluster(text, &[("a".into(), "b".into())]).unwrap(), expected);
+            assert_eq!(set_flag(text, "initial-cluster", "a=b").unwrap(), expected);
         }
     }
 

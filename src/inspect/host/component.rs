@@ -7,9 +7,11 @@ use std::{
 
 use super::{Runs, StaticPod, manifests::on_host, units::UnitFiles};
 use crate::{
+    cluster::EtcdLayout,
     formats::{
-        etcd_conf,
+        EditError, etcd_conf,
         flags::{self, Flags, Url},
+        manifest,
     },
     remote::{
         Facts,
@@ -29,6 +31,33 @@ impl FlagSource {
     pub fn path(&self) -> &Path {
         let (Self::Manifest(path) | Self::EnvFile(path) | Self::UnitFile(path)) = self;
         path
+    }
+
+    pub fn of_etcd(layout: &EtcdLayout) -> Self {
+        let path = layout.config.clone();
+        if layout.is_pod() {
+            Self::Manifest(path)
+        } else if path == layout.unit_file {
+            Self::UnitFile(path)
+        } else {
+            Self::EnvFile(path)
+        }
+    }
+
+    /// Reads a flag from the text of this file; `None` if it is not set.
+    pub fn flag(&self, text: &str, name: &str) -> Result<Option<String>, EditError> {
+        match self {
+            Self::Manifest(_) => manifest::flag(text, name),
+            Self::EnvFile(_) | Self::UnitFile(_) => etcd_conf::flag(text, name),
+        }
+    }
+
+    /// The text of this file with another value for a flag. All other bytes stay.
+    pub fn with_flag(&self, text: &str, name: &str, value: &str) -> Result<String, EditError> {
+        match self {
+            Self::Manifest(_) => manifest::set_flag(text, name, value),
+            Self::EnvFile(_) | Self::UnitFile(_) => etcd_conf::set_flag(text, name, value),
+        }
     }
 }
 

@@ -3,20 +3,17 @@
 
 use std::collections::BTreeSet;
 
-use crate::{
-    formats::{EditError, etcd_conf},
-    steps::prelude::*,
-};
+use crate::{formats::etcd_conf, inspect::FlagSource, steps::prelude::*};
 
 pub const ABOUT: About = About::new("etcd.conf", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 pub struct UpdateConf(pub MasterList);
 
-/// The text with these members in its list, unless it has them already in any order, or has no list.
-fn with_members(text: &str, members: &[(String, String)]) -> Result<String, EditError> {
-    let listed = etcd_conf::initial_cluster(text)?;
-    let is_stale = listed.is_some_and(|listed| BTreeSet::from_iter(&listed) != BTreeSet::from_iter(members));
-    if is_stale { etcd_conf::with_initial_cluster(text, members) } else { Ok(text.to_owned()) }
+/// A list of these members: the old one, if it has them already in any order.
+fn with_members(old: &str, members: &[(String, String)]) -> String {
+    let listed: BTreeSet<_> = old.split(',').filter_map(|entry| entry.split_once('=')).collect();
+    let wanted: BTreeSet<_> = members.iter().map(|(name, url)| (name.as_str(), url.as_str())).collect();
+    if listed == wanted { old.to_owned() } else { etcd_conf::join(members) }
 }
 
 impl StepOn<Cluster> for UpdateConf {
@@ -28,9 +25,11 @@ impl StepOn<Cluster> for UpdateConf {
         let members = super::members::initial_cluster(cx, &cx.membership().await?, &self.0.new);
         let mut stale = Vec::new();
         for node in self.0.hosts(cx) {
-            let path = &cx.layout(node).etcd.config;
+            let source = FlagSource::of_etcd(&cx.layout(node).etcd);
             // A new master without this file gets it when it joins.
-            stale.extend(cx.edit(&ABOUT, &node.name, path, |text| with_members(text, &members)).await?);
+            let list =
+                cx.set_flag(&ABOUT, &node.name, &source, "initial-cluster", |old| with_members(old, &members)).await?;
+            stale.extend(list.and_then(|list| list.edit));
         }
         Ok(stale)
     }

@@ -6,9 +6,8 @@ use crate::{
         conditions::{EtcdRestarted, SETTLES},
         etcd::MoveLeaderAway,
     },
-    formats::manifest,
+    inspect::FlagSource,
     steps::{
-        context::cannot_edit,
         control_plane::{apiserver::find_down, rollout::second_failure},
         prelude::*,
         safety::unhealthy,
@@ -22,8 +21,8 @@ const FLAG: &str = "initial-cluster";
 pub struct UpdatePod;
 
 pub struct Stale {
-    before: String,
-    after: String,
+    /// `None` if the manifest is up to date, but etcd has not restarted yet.
+    edit: Option<Edit>,
     goal: EtcdRestarted,
 }
 
@@ -32,23 +31,20 @@ impl StepOn<Node> for UpdatePod {
     type State = Option<Stale>;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
-        let host = &node.name;
-        let path = &cx.layout(node).etcd.config;
-        let cannot_edit = cannot_edit(&node.name, path);
-        let Some(before) = cx.on(host).text(path).await? else { return Ok(None) };
-        let Some(old) = manifest::flag(&before, FLAG).map_err(&cannot_edit)? else { return Ok(None) };
         let mut staying = cx.membership().await?;
         staying.members.retain(|member| !cx.is_leaving(member));
         let members: Vec<_> = staying.initial_cluster().iter().map(|(name, url)| format!("{name}={url}")).collect();
-        let (after, list) = if old.split(',').all(|entry| members.iter().any(|member| member == entry)) {
-            (before.clone(), old)
-        } else {
-            let list = members.join(",");
-            (manifest::set_flag(&before, FLAG, &list).map_err(&cannot_edit)?, list)
+        let without_removed = |old: &str| {
+            let all_stay = old.split(',').all(|entry| members.iter().any(|member| member == entry));
+            if all_stay { old.to_owned() } else { members.join(",") }
         };
-        let goal = EtcdRestarted { api: cx.api_at(node), initial_cluster: list };
-        let is_stale = before != after || !cx.missing(&goal).await?.is_empty();
-        Ok(is_stale.then_some(Stale { before, after, goal }))
+        let source = FlagSource::of_etcd(&cx.layout(node).etcd);
+        let Some(list) = cx.set_flag(&ABOUT, &node.name, &source, FLAG, without_removed).await? else {
+            return Ok(None);
+        };
+        let goal = EtcdRestarted { api: cx.api_at(node), initial_cluster: list.value };
+        let is_stale = list.edit.is_some() || !cx.missing(&goal).await?.is_empty();
+        Ok(is_stale.then_some(Stale { edit: list.edit, goal }))
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, stale: &Self::State) -> Probe {
@@ -71,15 +67,14 @@ impl StepOn<Node> for UpdatePod {
         Ok(find_down(cx, others).await?.iter().map(|(other, seen)| second_failure(other, seen)).collect())
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, stale: Self::State, plan: &mut Plan) -> Result<()> {
-        let (host, Some(Stale { before, after, goal })) = (&node.name, stale) else { return Ok(()) };
-        if before != after {
-            let path = &cx.layout(node).etcd.config;
+    async fn preview(&self, _: &Ctx, node: &Node, stale: Self::State, plan: &mut Plan) -> Result<()> {
+        let Some(Stale { edit, goal }) = stale else { return Ok(()) };
+        let host = &node.name;
+        if let Some(edit) = edit {
             plan.add(MoveLeaderAway { host: host.clone() });
             plan.restarts_etcd(host);
-            let edit = cx.overwrite(&ABOUT, host, path, Content::Text(after.clone())).await?;
             // An undo would restart all members without a wait, for a list that is wrong.
-            plan.write_without_undo(edit.with_diff(before, after));
+            plan.write_without_undo(edit);
         }
         plan.wait(goal, SETTLES);
         plan.view.unavailable =
