@@ -135,7 +135,7 @@ fn value_for(value: &str, key: &str, who: &Who) -> Option<String> {
     let has = |ip: IpAddr| value.split(',').any(|one| names(one, ip));
     let listed = who.existing.iter().filter(|(_, ip)| has(*ip)).count();
     let is_members = MEMBER_LISTS.contains(&key.as_str());
-    // Members from an earlier scale-out may be missing in the list.
+    // Members that were added later may be missing in the list.
     let is_short_list = is_members && listed > 1;
     if is_short_list || (listed == who.existing.len() && (is_members || who.existing.len() > 1)) {
         return every_master(value, who);

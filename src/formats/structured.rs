@@ -59,7 +59,10 @@ fn collect(value: &Value, path: &mut Vec<Key>, key: &str, found: &mut Vec<Text>)
             for (name, entry) in entries {
                 let Some(name) = name.as_str() else { continue };
                 // In `{ name: ADDRESS, value: 10.0.0.1 }`, the key of the address is `ADDRESS`.
-                let key = entries.get("name").and_then(Value::as_str).filter(|_| name == "value").unwrap_or(name);
+                let key = match entries.get("name").and_then(Value::as_str) {
+                    Some(variable) if name == "value" => variable,
+                    _ => name,
+                };
                 path.push(Key::Name(name.to_owned()));
                 collect(entry, path, key, found);
                 path.pop();

@@ -28,7 +28,10 @@ pub enum YamlError {
 /// Parses a text that has exactly one document.
 pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, YamlError> {
     let mut all = documents(text)?;
-    all.pop().filter(|_| all.is_empty()).ok_or(YamlError::Line(1))
+    match all.pop() {
+        Some(only) if all.is_empty() => Ok(only),
+        _ => Err(YamlError::Line(1)),
+    }
 }
 
 /// Parses all documents of a text: one for JSON, any number for YAML.

@@ -1,48 +1,83 @@
 //! Errors of operations, connections and reads.
 
-use std::path::PathBuf;
+use std::{fmt, path::PathBuf};
 
 use crate::cluster::HostName;
 
 /// Error of an operation or a connection. `host` is the host that the connection goes to or comes from.
-#[derive(Debug, Clone, thiserror::Error, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RemoteError {
     /// No TCP connection, or no SSH answer in time.
-    #[error("{}", tr!("{host}: cannot be reached at {address}: {why}; check that the host is up and that sshd is running", host, address, why))]
-    Unreachable { host: HostName, address: String, why: String },
+    Unreachable {
+        host: HostName,
+        address: String,
+        why: String,
+    },
     /// The host key is unknown, and the user has not accepted it. The fingerprint is `SHA256:…`; accepted keys are added
     /// to the file `known_hosts`.
-    #[error("{}", tr!("{host}: unknown host key {fingerprint} ({key_type}); compare it with the key on the host, then add it to {known_hosts}, or run banister in a terminal and accept it there", host, fingerprint, key_type, known_hosts))]
-    UnknownHostKey { host: HostName, fingerprint: String, key_type: String, known_hosts: String },
+    UnknownHostKey {
+        host: HostName,
+        fingerprint: String,
+        key_type: String,
+        known_hosts: String,
+    },
     /// The host key differs from the recorded one, or is revoked. `line` is the one that contradicts the presented key.
-    #[error("{}", tr!("{host}: the host key has CHANGED: {known_hosts} line {line} does not match {fingerprint}; the host was reinstalled, or an attacker intercepts the connection: find out which before you remove the line", host, known_hosts, line, fingerprint))]
-    ChangedHostKey { host: HostName, fingerprint: String, known_hosts: String, line: usize },
-    /// The login failed, or the user cannot become root. The reason names the methods that were tried, and a fix.
-    #[error("{}", tr!("{host}: login as {user} refused: {why}", host, user, why))]
-    Auth { host: HostName, user: String, why: String },
+    ChangedHostKey {
+        host: HostName,
+        fingerprint: String,
+        known_hosts: String,
+        line: usize,
+    },
+    /// The login failed, or the user cannot become root. The reason names the methods that were tried.
+    Auth {
+        host: HostName,
+        user: String,
+        why: String,
+        fix: String,
+    },
     /// The connection ended during an operation, so the result is unknown.
-    #[error("{}", tr!("{host}: connection lost during {what}, so the result is unknown; run again, and banister checks the host first", host, what))]
-    Lost { host: HostName, what: String },
-    #[error("{}", tr!("{host}: {what} did not finish within {seconds} s", host, what, seconds))]
-    Timeout { host: HostName, what: String, seconds: u64 },
+    Lost {
+        host: HostName,
+        what: String,
+    },
+    Timeout {
+        host: HostName,
+        what: String,
+        seconds: u64,
+    },
     /// A transfer makes no progress.
-    #[error("{}", tr!("{host}: no progress for {seconds} s during {what}; check the disk and the load of that host, then run again", host, what, seconds))]
-    Stalled { host: HostName, what: String, seconds: u64 },
+    Stalled {
+        host: HostName,
+        what: String,
+        seconds: u64,
+    },
     /// The operation ran, but its exit status is not 0. Contains the last lines of standard error, cleaned.
-    #[error("{}", tr!("{host}: {what} failed with status {status}: {stderr}", host, what, status, stderr))]
-    Failed { host: HostName, what: String, status: u32, stderr: String },
+    Failed {
+        host: HostName,
+        what: String,
+        status: u32,
+        stderr: String,
+    },
     /// Another command still changes something on the host, so this one was not started.
-    #[error("{}", tr!("{host}: \"{running}\" is still running, so \"{what}\" was not started; when it has ended, run again", host, running, what))]
-    Busy { host: HostName, what: String, running: String },
+    Busy {
+        host: HostName,
+        what: String,
+        running: String,
+    },
     /// The host could not connect to a port.
-    #[error("{}", tr!("{host}: no connection to {target}: {why}", host, target, why))]
-    Dial { host: HostName, target: String, why: String },
+    Dial {
+        host: HostName,
+        target: String,
+        why: String,
+    },
     /// The host has answered, but a file is not as it must be.
-    #[error(transparent)]
-    File(#[from] FileError),
+    File(FileError),
     /// Any other error, for example an answer that cannot be parsed.
-    #[error("{host}: {what}: {why}")]
-    Unexpected { host: HostName, what: String, why: String },
+    Unexpected {
+        host: HostName,
+        what: String,
+        why: String,
+    },
 }
 
 impl RemoteError {
@@ -63,9 +98,81 @@ impl RemoteError {
         }
     }
 
+    /// What went wrong, without the host before it.
+    pub fn what(&self) -> String {
+        match self {
+            Self::Unreachable { address, why, .. } => tr!("cannot be reached at {address}: {why}", address, why),
+            Self::UnknownHostKey { fingerprint, key_type, .. } => {
+                tr!("unknown host key {fingerprint} ({key_type})", fingerprint, key_type)
+            }
+            Self::ChangedHostKey { known_hosts, line, fingerprint, .. } => tr!(
+                "the host key has CHANGED: {known_hosts} line {line} does not match {fingerprint}",
+                known_hosts,
+                line,
+                fingerprint
+            ),
+            Self::Auth { user, why, .. } => tr!("login as {user} refused: {why}", user, why),
+            Self::Lost { what, .. } => tr!("connection lost during {what}, so the result is unknown", what),
+            Self::Timeout { what, seconds, .. } => tr!("{what} did not finish within {seconds} s", what, seconds),
+            Self::Stalled { seconds, what, .. } => tr!("no progress for {seconds} s during {what}", seconds, what),
+            Self::Failed { what, status, stderr, .. } => {
+                tr!("{what} failed with status {status}: {stderr}", what, status, stderr)
+            }
+            Self::Busy { running, what, .. } => {
+                tr!("\"{running}\" is still running, so \"{what}\" was not started", running, what)
+            }
+            Self::Dial { target, why, .. } => tr!("no connection to {target}: {why}", target, why),
+            Self::File(error) => error.to_string(),
+            Self::Unexpected { what, why, .. } => format!("{what}: {why}"),
+        }
+    }
+
+    /// What the user can do about it, if the error tells that.
+    pub fn fix(&self) -> Option<String> {
+        Some(match self {
+            Self::Unreachable { .. } => tr!("check that the host is up and that sshd is running"),
+            Self::UnknownHostKey { known_hosts, .. } => tr!(
+                "compare it with the key on the host, then add it to {known_hosts}, or run banister in a terminal and accept it there",
+                known_hosts
+            ),
+            Self::ChangedHostKey { .. } => tr!(
+                "the host was reinstalled, or an attacker intercepts the connection: find out which before you remove the line"
+            ),
+            Self::Lost { .. } => tr!("run again, and banister checks the host first"),
+            Self::Stalled { .. } => tr!("check the disk and the load of that host, then run again"),
+            Self::Busy { .. } => tr!("when it has ended, run again"),
+            Self::Auth { fix, .. } => fix.clone(),
+            Self::Timeout { .. }
+            | Self::Failed { .. }
+            | Self::Dial { .. }
+            | Self::File(_)
+            | Self::Unexpected { .. } => return None,
+        })
+    }
+
     /// Whether the operation may have taken effect although no answer came.
     pub fn outcome_unknown(&self) -> bool {
         matches!(self, Self::Lost { .. } | Self::Timeout { .. } | Self::Stalled { .. })
+    }
+}
+
+impl fmt::Display for RemoteError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let host = self.host();
+        let what = self.what();
+        f.write_str(&match (self, self.fix()) {
+            (Self::File(_), _) => what,
+            (_, Some(fix)) => tr!("{host}: {what}; {fix}", host, what, fix),
+            (_, None) => tr!("{host}: {what}", host, what),
+        })
+    }
+}
+
+impl std::error::Error for RemoteError {}
+
+impl From<FileError> for RemoteError {
+    fn from(error: FileError) -> Self {
+        Self::File(error)
     }
 }
 

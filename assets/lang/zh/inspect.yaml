@@ -72,7 +72,6 @@
 "Start the host and its sshd, or correct its address, `ssh.host`, `ssh.port` or `ssh.proxy_jump` in the cluster file.": "启动该主机及其 sshd，或修正集群文件中它的地址、`ssh.host`、`ssh.port` 或 `ssh.proxy_jump`。"
 "Check the fingerprint on the host with `ssh-keygen -lf`. Then add the key to {known_hosts}, or run banister in a terminal and accept the key.": "在该主机上用 `ssh-keygen -lf` 核对指纹，然后把密钥加入 {known_hosts}，或在终端中运行 banister 并接受该密钥。"
 "Find out whether the host was reinstalled. Only if so, remove its old key from {known_hosts} and add the new one.": "查明该主机是否重装过。只有确实重装过，才从 {known_hosts} 删除旧密钥并加入新密钥。"
-"Test the login with `ssh`. Then correct `ssh.user` or `ssh.identity_file` in the cluster file, or load the key with `ssh-add`.": "用 `ssh` 测试登录，然后修正集群文件中的 `ssh.user` 或 `ssh.identity_file`，或用 `ssh-add` 加载密钥。"
 "Run the preflight check again. If it fails again, check the host's load, disk and network.": "重新执行预检。若再次失败，检查该主机的负载、磁盘和网络。"
 "Log in as the same user and check that it can run commands as root. If it needs sudo, set `sudo: true` under `ssh` in the cluster file.": "用同一用户登录，检查它能否以 root 身份执行命令。若需要 sudo，在集群文件的 `ssh` 下设置 `sudo: true`。"
 "commands run as user {uid}, not as root": "命令以用户 {uid} 而不是 root 身份执行"

@@ -1,6 +1,7 @@
 //! Links between findings: some explain others, so that a dead host is one finding and not five.
 
-use super::{Code, Finding};
+use super::Code;
+use crate::inspect::Finding;
 
 /// A finding with the first code explains those with the other codes on the same host, or on all hosts if it concerns
 /// the whole cluster. The deepest cause comes first.
@@ -120,7 +121,8 @@ mod tests {
                     let host = HostName::new("master02");
                     let user = "ops".into();
                     let why = "no key was accepted".into();
-                    b.hosts[1].seen = Err(RemoteError::Auth { host, user, why });
+                    b.hosts[1].seen =
+                        Err(RemoteError::Auth { host, user, why, fix: "load the key with `ssh-add`".into() });
                     silent(b, "master02");
                 },
                 &["master02 host.login-refused", "master02 etcd.member-down"],

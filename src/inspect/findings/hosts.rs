@@ -34,7 +34,7 @@ pub(super) fn check(view: &View<'_>) {
     compare_architectures(view);
 }
 
-/// Blocks for masters. A worker only causes a warning, because no step changes it before phase 6.
+/// Blocks for masters. A worker only causes a warning, because only the last steps change it.
 fn unless_worker(node: &Node) -> Severity {
     if node.role == Role::Worker { Severity::Warn } else { Severity::Block }
 }
@@ -63,7 +63,7 @@ fn check_connections(view: &View<'_>) {
                 trs!("Phase 6 cannot add the new masters to its proxy. The phases before it do not need this host.")
             }
         };
-        let what = tr!("check failed: {error}", error = without_advice(error));
+        let what = tr!("check failed: {error}", error = error.what());
         // Often, others operate these hosts.
         let works = node.role == Role::Etcd && view.member(node).is_some_and(Member::healthy);
         let severity = if works { Severity::Warn } else { unless_worker(node) };
@@ -76,7 +76,7 @@ fn check_components(view: &View<'_>, node: &Node, seen: &HostSeen) {
     view.on(node).add(
         Code::HostUnreadable,
         unless_worker(node),
-        tr!("its processes cannot be read: {error}", error = without_advice(error)),
+        tr!("its processes cannot be read: {error}", error = error.what()),
         trs!("Without them, it is unknown which components run there and which certificates they use."),
         advice(error),
     );
@@ -96,26 +96,6 @@ fn unread(error: &RemoteError) -> Code {
         | RemoteError::File(_)
         | RemoteError::Unexpected { .. } => Code::HostUnreadable,
     }
-}
-
-/// The message without the host name before it and the advice after it, which have columns of their own.
-fn without_advice(error: &RemoteError) -> String {
-    let text = error.to_string();
-    let after = text.strip_prefix(error.host().as_str());
-    let text = after.and_then(|t| t.strip_prefix(": ").or_else(|| t.strip_prefix('：'))).unwrap_or(&text);
-    let what = match error {
-        RemoteError::Unreachable { .. }
-        | RemoteError::UnknownHostKey { .. }
-        | RemoteError::ChangedHostKey { .. }
-        | RemoteError::Auth { .. } => split_advice(text).map(|(what, _)| what),
-        _ => None,
-    };
-    what.unwrap_or(text).to_owned()
-}
-
-/// Splits a message before its advice. The separators differ between English and Chinese.
-fn split_advice(text: &str) -> Option<(&str, &str)> {
-    text.split_once("; ").or_else(|| text.split_once('；'))
 }
 
 /// Adds a capital letter and a period.
@@ -148,12 +128,7 @@ fn advice(error: &RemoteError) -> String {
             );
         }
         // The error itself has the best advice, because it knows which login was tried.
-        RemoteError::Auth { why, .. } => match split_advice(why) {
-            Some((_, advice)) => return sentence(advice),
-            None => trs!(
-                "Test the login with `ssh`. Then correct `ssh.user` or `ssh.identity_file` in the cluster file, or load the key with `ssh-add`."
-            ),
-        },
+        RemoteError::Auth { fix, .. } => return sentence(fix),
         RemoteError::Lost { .. }
         | RemoteError::Timeout { .. }
         | RemoteError::Stalled { .. }

@@ -1,9 +1,9 @@
 //! Findings from etcd itself: members, health, alarms, versions.
 
-use super::{Code, View, owner};
+use super::{Code, View};
 use crate::{
     cluster::{Node, Role, Voters, quorum, tolerated},
-    inspect::{Finding, Observed, Severity},
+    inspect::{Finding, Observed, Severity, owner::owner},
     remote::{
         clean,
         etcd::{Differing, Member, Membership, Version},

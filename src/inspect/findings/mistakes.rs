@@ -2,23 +2,27 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Code, View, layout::flags, names};
+use super::{Code, View, etcd::flags, names};
 use crate::{
     cluster::{EtcdPair, HostName, Node, Role},
-    inspect::{EtcdOnHost, KubeOnHost, POD_PROGRAMS, Shared},
+    inspect::{EtcdOnHost, KubeOnHost, POD_PROGRAMS, Severity, Shared, owner::dns_urls},
     pki::San,
     remote::script::processes::Program,
 };
 
 pub(super) fn check(view: &View<'_>) {
     for (node, seen) in view.current() {
-        if let Some(etcd) = seen.etcd.as_ref().filter(|_| view.member(node).is_some_and(|member| !member.healthy())) {
+        if let Some(etcd) = &seen.etcd
+            && view.member(node).is_some_and(|member| !member.healthy())
+        {
             explain_member(view, node, etcd);
         }
         if let Some(kube) = &seen.kube {
             check_manifests(view, node, kube);
         }
-        if let Some(dir) = seen.facts.read_only.first().filter(|_| seen.facts.uid == 0) {
+        if let Some(dir) = seen.facts.read_only.first()
+            && seen.facts.uid == 0
+        {
             view.on(node).warn(
                 Code::HostReadOnly,
                 tr!("the file system of {dir} is read-only", dir = dir.display()),
@@ -86,7 +90,7 @@ fn explain_member(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
                 tr!("Run `chown {user}: {key}`, then restart etcd.", user, key = key.path.display()),
             );
         }
-        let by_address = view.member(node).is_some_and(|member| !super::dns_urls(member));
+        let by_address = view.member(node).is_some_and(|member| !dns_urls(member));
         let cert = etcd
             .certs
             .get(&pair)
@@ -127,7 +131,7 @@ fn check_manifests(view: &View<'_>, node: &Node, kube: &KubeOnHost) {
         let is_down = view.member(other).is_some_and(|member| !member.healthy());
         view.on(node).add(
             Code::ApiserverOneEtcd,
-            if is_down { super::Severity::Block } else { super::Severity::Warn },
+            if is_down { Severity::Block } else { Severity::Warn },
             tr!("its apiserver uses only the etcd on {host}", host = other.name),
             trs!("It fails with that member, even if etcd has quorum."),
             trs!("List all members in --etcd-servers of its manifest."),

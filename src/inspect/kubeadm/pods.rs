@@ -8,7 +8,7 @@ use std::{
 
 use serde_json::Value;
 
-use super::{Settings, text};
+use super::settings::{Settings, text};
 use crate::{
     cluster::{Cluster, Node},
     formats::flags::flags,

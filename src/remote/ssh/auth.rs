@@ -42,7 +42,7 @@ const PASSWORD: &str = "password:";
 /// Why a login failed.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Stop {
-    /// The host refused all methods. The text lists them and ends with a fix.
+    /// The host refused all methods. The text lists them.
     Refused(String),
     /// The host closed the connection while the user was typing. Another attempt can work, because the answers are
     /// remembered.
@@ -121,7 +121,7 @@ impl<'a> Login<'a> {
         let tried = if self.tried.is_empty() { trs!("no key found").into() } else { self.tried.join("; ") };
         let accepts: Vec<&str> = self.remaining.iter().map(Into::into).collect();
         tr!(
-            "{tried}; the host accepts {accepts}; check `ssh.user` and `ssh.identity_file`, and that the key is in the host's authorized_keys",
+            "{tried}; the host accepts {accepts}",
             tried,
             accepts = if accepts.is_empty() { trs!("no other method").into() } else { accepts.join(", ") }
         )

@@ -66,8 +66,11 @@ pub(super) async fn open(shared: &Shared, to: &Endpoint, told: bool) -> Result<S
             Attempt::Again => {}
         }
     }
-    let why = trs!("the host closed the connection before you answered; answer faster, or use `ssh-add`");
-    Err(to.refused(settings, why.into()))
+    Err(to.refused(
+        settings,
+        tr!("the host closed the connection before you answered"),
+        tr!("answer faster, or use `ssh-add`"),
+    ))
 }
 
 async fn attempt(shared: &Shared, to: &Endpoint, started: Instant, told: bool) -> Result<Attempt, RemoteError> {
@@ -131,7 +134,9 @@ async fn attempt(shared: &Shared, to: &Endpoint, started: Instant, told: bool) -
                 Some(goodbye) if handle.is_closed() => format!("{why} ({goodbye})"),
                 _ => why,
             };
-            Err(to.refused(settings, why))
+            let fix =
+                tr!("check `ssh.user` and `ssh.identity_file`, and that the key is in the host's authorized_keys");
+            Err(to.refused(settings, why, fix))
         }
     }
 }

@@ -144,8 +144,8 @@ impl Endpoint {
         RemoteError::Timeout { host: self.name.clone(), what, seconds: deadline.as_secs() }
     }
 
-    pub fn refused(&self, to: &Resolved, why: String) -> RemoteError {
-        RemoteError::Auth { host: self.name.clone(), user: to.user.clone(), why }
+    pub fn refused(&self, to: &Resolved, why: String, fix: String) -> RemoteError {
+        RemoteError::Auth { host: self.name.clone(), user: to.user.clone(), why, fix }
     }
 
     /// Returns the ssh settings; resolves them at the first use.
@@ -344,11 +344,11 @@ impl Endpoint {
             }
             Probed::Spoiled => {
                 let why = tr!(
-                    "the login shell does not run commands (it prints `{said}`); give {user} a normal login shell",
-                    said = clean::tail(&clean::text(&format!("{}\n{}", output.text(), output.stderr)), 3),
-                    user = to.user
+                    "the login shell does not run commands (it prints `{said}`)",
+                    said = clean::tail(&clean::text(&format!("{}\n{}", output.text(), output.stderr)), 3)
                 );
-                Err(self.refused(to, why))
+                let fix = tr!("give {user} a normal login shell", user = to.user);
+                Err(self.refused(to, why, fix))
             }
             Probed::Clean(_) if to.sudo => {
                 shell.rights = self.sudo(shared, to, shell.encoded).await?;
@@ -356,11 +356,9 @@ impl Endpoint {
             }
             Probed::Clean(0) => Ok(shell),
             Probed::Clean(_) => {
-                let why = tr!(
-                    "logged in, but {user} is not root; set `sudo: true` under ssh in the cluster file, or log in as root",
-                    user = to.user
-                );
-                Err(self.refused(to, why))
+                let why = tr!("logged in, but {user} is not root", user = to.user);
+                let fix = tr!("set `sudo: true` under ssh in the cluster file, or log in as root");
+                Err(self.refused(to, why, fix))
             }
         }
     }
@@ -394,11 +392,9 @@ impl Endpoint {
             let Some((password, is_new)) =
                 shared.questions.sudo_password(entered, &scope, refused.as_ref(), &prompt).await
             else {
-                let why = tr!(
-                    "sudo needs a password ({said}), but none was entered; allow NOPASSWD, or run banister in a terminal",
-                    said
-                );
-                return Err(self.refused(to, why));
+                let why = tr!("sudo needs a password ({said}), but none was entered", said);
+                let fix = tr!("allow NOPASSWD, or run banister in a terminal");
+                return Err(self.refused(to, why, fix));
             };
             typed += usize::from(is_new);
             let shell = RootShell { rights: Rights::SudoTry(password.clone()), encoded };
@@ -409,11 +405,8 @@ impl Endpoint {
             said = clean::tail(&output.stderr, 2);
             refused = Some(password);
         }
-        let why = tr!(
-            "sudo refused ({said}); allow {user} to run /bin/sh with sudo and without a terminal",
-            said,
-            user = to.user
-        );
-        Err(self.refused(to, why))
+        let why = tr!("sudo refused ({said})", said);
+        let fix = tr!("allow {user} to run /bin/sh with sudo and without a terminal", user = to.user);
+        Err(self.refused(to, why, fix))
     }
 }

@@ -32,15 +32,15 @@ fn a_changed_host_key_is_never_advised_away() {
 
 #[test]
 fn a_refused_login_passes_on_its_own_advice() {
-    let refused = |why: &str| {
-        let error = RemoteError::Auth { host: HostName::new("master01"), user: "ops".into(), why: why.into() };
-        Base::with(|b| b.hosts[0].seen = Err(error))
+    let error = RemoteError::Auth {
+        host: HostName::new("master01"),
+        user: "ops".into(),
+        why: "key a: refused; key b: refused".into(),
+        fix: "set `sudo: true` under ssh, or log in as root".into(),
     };
-    let found = refused("not root; set `sudo: true` under ssh, or log in as root")
-        .only(Block, "login as ops refused: not root");
-    assert!(!found.what.contains("sudo"), "{}", found.what);
+    let found = Base::with(|b| b.hosts[0].seen = Err(error)).only(Block, "login as ops refused");
+    assert_eq!(found.what, "check failed: login as ops refused: key a: refused; key b: refused");
     assert_eq!(found.fix, "Set `sudo: true` under ssh, or log in as root.");
-    refused("no key was accepted").assert_found(Block, "no key was accepted", "ssh.identity_file");
 }
 
 #[test]

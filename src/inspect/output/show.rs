@@ -5,9 +5,9 @@ use std::{collections::BTreeMap, iter::once, path::Path};
 
 use unicode_width::UnicodeWidthStr;
 
-use super::{EtcdOnHost, HostObserved, HostSeen, NodeSeen, Observed, Runs, Severity};
 use crate::{
     cluster::{Cluster, HostName, Node, Role},
+    inspect::{EtcdOnHost, HostObserved, HostSeen, NodeSeen, Observed, Runs, Severity},
     lang::wrap_options,
     remote::{
         clean,

@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::{CertOnDisk, Component, Finding, HostObserved, NodeSeen, Observed, Ready, Severity};
 use crate::{
     cluster::{Cluster, HostName, Role, quorum},
+    inspect::{CertOnDisk, Component, Finding, HostObserved, NodeSeen, Observed, Ready, Severity},
     remote::{clean, etcd::Membership},
 };
 

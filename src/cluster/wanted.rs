@@ -1,0 +1,181 @@
+//! The cluster as the operator wants it.
+
+use std::{net::IpAddr, path::PathBuf};
+
+use super::{
+    BinarySource, Change, EtcdRuns, FirewallChoice, HostName, Installed, Layout, Layouts, Node, PackageChoice, Ports,
+    Role, SshSettings,
+};
+use crate::lang::Lang;
+
+/// A remark about a valid file, for example about an even number of masters.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Notice {
+    /// Starts at 1. `None` if the remark concerns no single line.
+    pub line: Option<usize>,
+    pub text: String,
+}
+
+/// A valid cluster file.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Cluster {
+    pub path: PathBuf,
+    pub name: String,
+    /// DNS domain. The Kubernetes name of a node is `NAME.DOMAIN`.
+    pub domain: Option<String>,
+    /// Host and port that kubeadm's `controlPlaneEndpoint` must have. `None` keeps it as it is.
+    pub endpoint: Option<(String, u16)>,
+    /// Settings for all hosts.
+    pub ssh: SshSettings,
+    /// Masters of the file. All of them count as existing until [`Cluster::adding`] is called.
+    pub masters: Change<Node>,
+    /// Existing masters that were added by a run with steps left. The preflight check finds them.
+    pub unfinished: Vec<HostName>,
+    /// Hosts that discovery has only found in data that tenants or workers can write. Empty for a cluster file.
+    pub unconfirmed: Vec<HostName>,
+    /// Hosts that only run etcd. If there are any, the masters do not run it.
+    pub etcd_hosts: Vec<Node>,
+    pub workers: Vec<Node>,
+    /// Read them with [`Cluster::layout`]. The preflight check finds them.
+    pub layouts: Layouts,
+    pub ports: Ports,
+    /// Directory for dated backups on each existing master. Default `/root/backup`.
+    pub backup_dir: PathBuf,
+    pub firewall: FirewallChoice,
+    pub binaries: BinarySource,
+    pub packages: PackageChoice,
+    /// Number of workers to change at a time, after the first one. `None` means a tenth of all workers.
+    pub worker_batch: Option<usize>,
+    /// Whether the hostname of a new master is set to its name. Default true.
+    pub set_hostname: bool,
+    /// Lifetime of re-issued certificates. `None` keeps the lifetime of the current certificate.
+    pub lifetime_days: Option<u32>,
+    /// Language of the screens. `None` means the language of the locale.
+    pub lang: Option<Lang>,
+    /// Whether quorum changes need the approval of a second person. Default false.
+    pub two_person_approval: bool,
+    /// Whether etcd's static pods may restart to lose removed members from `--initial-cluster`.
+    pub restart_etcd: bool,
+    pub notices: Vec<Notice>,
+}
+
+impl Cluster {
+    /// The same cluster, with the masters that are not part of it yet as new ones.
+    #[must_use]
+    pub fn adding(mut self, is_new: impl Fn(&Node) -> bool) -> Self {
+        let all = std::mem::take(&mut self.masters.keep).into_iter().chain(std::mem::take(&mut self.masters.add));
+        for mut node in all {
+            let new = is_new(&node);
+            node.role = if new { Role::New } else { Role::Existing };
+            if new { &mut self.masters.add } else { &mut self.masters.keep }.push(node);
+        }
+        self
+    }
+
+    /// The same cluster with the [`Self::unfinished`] masters as new ones, for the remaining steps and for their undo.
+    #[must_use]
+    pub fn resuming(&self) -> Self {
+        self.clone().adding(|node| node.role == Role::New || self.unfinished.contains(&node.name))
+    }
+
+    /// The same cluster without the masters that are not part of it yet, and without those that are removed.
+    #[must_use]
+    pub fn as_it_is(&self) -> Self {
+        Self { masters: Change::none(self.masters.keep.clone()), ..self.clone() }
+    }
+
+    /// All hosts: existing masters, new masters, etcd hosts, then workers, in the order of the file.
+    pub fn hosts(&self) -> impl Iterator<Item = &Node> {
+        self.masters.all().chain(&self.etcd_hosts).chain(&self.workers)
+    }
+
+    /// Hosts whose etcd stays part of the cluster: the existing masters, or else the hosts that only run etcd.
+    pub fn members(&self) -> impl Iterator<Item = &Node> {
+        if self.etcd_hosts.is_empty() { self.masters.keep.iter() } else { self.etcd_hosts.iter() }
+    }
+
+    /// Existing masters, sorted by address. So their order in the file does not matter.
+    pub fn by_address(&self) -> impl Iterator<Item = &Node> {
+        let mut masters: Vec<&Node> = self.masters.keep.iter().collect();
+        masters.sort_by_key(|m| m.address);
+        masters.into_iter()
+    }
+
+    pub fn node(&self, name: &HostName) -> Option<&Node> {
+        self.hosts().find(|n| &n.name == name)
+    }
+
+    /// The master that takes the address of a removed one.
+    pub fn takes_address(&self, old: &Node) -> Option<&Node> {
+        self.masters.target().find(|node| old.role == Role::Removed && node.address == old.address)
+    }
+
+    /// The master that takes the name of a removed one.
+    pub fn takes_name(&self, old: &Node) -> Option<&Node> {
+        self.masters.target().find(|node| old.role == Role::Removed && node.name.as_str() == old.name.plain())
+    }
+
+    /// Whether a new master has the address of a removed one.
+    pub fn has_old_address(&self, new: &Node) -> bool {
+        self.masters.remove.iter().any(|old| self.takes_address(old) == Some(new))
+    }
+
+    /// Settings of one host: its own, otherwise those of the file.
+    pub fn ssh_for(&self, node: &Node) -> SshSettings {
+        let own = &node.ssh;
+        let all = &self.ssh;
+        SshSettings {
+            host: own.host.clone(),
+            user: own.user.clone().or_else(|| all.user.clone()),
+            port: own.port.or(all.port),
+            identity: own.identity.clone().or_else(|| all.identity.clone()),
+            known_hosts: own.known_hosts.clone().or_else(|| all.known_hosts.clone()),
+            jump: own.jump.clone().or_else(|| all.jump.clone()),
+            sudo: own.sudo.or(all.sudo),
+        }
+    }
+
+    /// Paths and names on a host. Workers, and hosts that could not be read, have the usual ones.
+    pub fn layout(&self, host: &impl AsRef<HostName>) -> &Layout {
+        self.layouts.of(host.as_ref())
+    }
+
+    /// The layout of the source master, for what concerns no single host. Before the preflight check, it is that of the
+    /// cluster file.
+    pub fn usual_layout(&self) -> &Layout {
+        self.layouts.usual()
+    }
+
+    /// How etcd runs on the source master, and so on new masters.
+    pub fn etcd_runs(&self) -> EtcdRuns {
+        self.usual_layout().etcd.runs
+    }
+
+    /// How Kubernetes is installed on the source master, and so on new masters.
+    pub fn installed(&self) -> Installed {
+        self.usual_layout().kube.installed
+    }
+
+    /// `https://ADDRESS:PEER_PORT`.
+    pub fn peer_url(&self, node: &Node) -> String {
+        url(node.address, self.ports.etcd_peer)
+    }
+
+    /// `https://ADDRESS:CLIENT_PORT`.
+    pub fn client_url(&self, node: &Node) -> String {
+        url(node.address, self.ports.etcd_client)
+    }
+
+    /// Name in Kubernetes: `NAME.DOMAIN`, or only the name if there is no domain.
+    pub fn node_name(&self, node: &Node) -> String {
+        match &self.domain {
+            Some(domain) => format!("{}.{domain}", node.name.plain()),
+            None => node.name.plain().to_owned(),
+        }
+    }
+}
+
+/// `https://ADDRESS:PORT`, with brackets around an IPv6 address.
+pub fn url(address: IpAddr, port: u16) -> String {
+    format!("https://{}", std::net::SocketAddr::new(address, port))
+}

@@ -1,0 +1,97 @@
+//! Runs all rules.
+
+use std::{cell::RefCell, cmp::Reverse, collections::HashMap};
+
+use super::{Code, View, causes, certs, etcd, hosts, identity, joining, layout, members, mistakes, nodes};
+use crate::{
+    cluster::{Cluster, Role},
+    inspect::{Finding, Observed},
+};
+
+/// All findings, the worst first. Then come those that can explain others, and then the order of the cluster file,
+/// starting with those for the whole cluster. A finding that another one explains is in its `causes`. Ignores those in
+/// `observed`. `now` is the operator's clock in seconds since the epoch.
+pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding> {
+    let Observed { hosts, etcd, nodes, .. } = observed;
+    let reached: HashMap<_, _> = hosts.iter().filter_map(|h| Some((&h.name, h.seen.as_ref().ok()?))).collect();
+    // A problem of a master that leaves is no reason to keep it.
+    let staying = cluster.hosts().filter(|node| node.role != Role::Removed);
+    let seen = staying.filter_map(|node| Some((node, *reached.get(&node.name)?))).collect();
+    let mut view = View {
+        cluster,
+        hosts,
+        seen,
+        etcd: etcd.as_ref().ok(),
+        nodes,
+        now,
+        found: RefCell::default(),
+        due: RefCell::default(),
+    };
+    // Certificates are checked by the hosts' clocks, not by the operator's, because the hosts use them.
+    view.now = now.saturating_add(view.median_offset_ms().unwrap_or(0) / 1000);
+    if let Some(only) = members::last_to_leave(&view, observed) {
+        members::block_last_master(&view, only);
+    } else if let Err(why) = etcd {
+        let none_reached = view.current().next().is_none();
+        let why = if none_reached { trs!("no existing master could be checked.") } else { why };
+        view.on(None).block(
+            Code::EtcdNoAnswer,
+            trs!("etcd does not answer"),
+            tr!("It is unknown whether the cluster has quorum: {why}", why),
+            view.etcd_advice(trs!("On the existing masters, check `systemctl status etcd` and `journalctl -u etcd`. In the cluster file, check the addresses, ports and certificate paths.")),
+        );
+    }
+    hosts::check(&view);
+    identity::check(&view);
+    joining::check(&view, &observed.joining);
+    etcd::check(&view);
+    layout::check(&view);
+    certs::check(&view);
+    members::check(&view);
+    mistakes::check(&view);
+    nodes::check(&view);
+    let mut found = view.found.into_inner();
+    let position = |f: &Finding| f.host.as_ref().map(|name| cluster.hosts().position(|n| &n.name == name));
+    found.sort_by_key(|f| (Reverse(f.severity), causes::rank(f.code), position(f)));
+    causes::sort_out(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        cluster::HostName,
+        inspect::{Severity, findings::fixture::Base},
+    };
+
+    #[test]
+    fn a_healthy_cluster_has_nothing_to_warn_of() {
+        let found = Base::healthy().findings();
+        let loud: Vec<_> = found.iter().filter(|f| f.severity > Severity::Info).collect();
+        assert!(loud.is_empty(), "{loud:#?}");
+    }
+
+    #[test]
+    fn everything_is_reported_at_once_worst_first_then_in_the_files_order() {
+        let mut base = Base::healthy();
+        base.down("node01");
+        base.down("master05");
+        base.down("master02");
+        base.etcd = Err("no member answered".into());
+        let found = base.findings();
+        let order: Vec<_> = found.iter().map(|f| (f.severity, f.host.as_ref().map_or("", HostName::as_str))).collect();
+        assert!(order.is_sorted_by_key(|(severity, _)| Reverse(*severity)), "{order:?}");
+        let blocked: Vec<_> = order.iter().filter(|(s, _)| *s == Severity::Block).map(|(_, h)| *h).collect();
+        assert_eq!(blocked, ["master02", "master05", ""], "dead hosts can be why etcd does not answer");
+        let warned: Vec<_> = order.iter().filter(|(s, _)| *s == Severity::Warn).map(|(_, h)| *h).collect();
+        assert_eq!(warned, ["node01"]);
+    }
+
+    #[test]
+    fn silence_of_etcd_blocks_with_its_reason() {
+        let mut base = Base::healthy();
+        base.etcd = Err("10.10.33.37:2379: connection refused".into());
+        let found = base.only(Severity::Block, "etcd does not answer");
+        assert!(found.why.contains("connection refused") && found.fix.contains("systemctl status etcd"));
+    }
+}

@@ -1,0 +1,26 @@
+//! Derives findings from the observed state without I/O, so that every rule has a test. A new master that an earlier
+//! run left unfinished (not started, or still a learner) does not block, because the steps continue from there. On any
+//! other host the same state blocks.
+
+mod all;
+mod causes;
+mod certs;
+mod codes;
+mod etcd;
+#[cfg(test)]
+pub(crate) mod fixture;
+mod hosts;
+mod identity;
+mod joining;
+mod layout;
+mod members;
+mod mistakes;
+mod nodes;
+mod view;
+
+pub use all::findings;
+pub use codes::Code;
+pub use layout::can_change_members;
+pub use members::differing_lists;
+pub use nodes::unclear_nodes;
+use view::{View, names};

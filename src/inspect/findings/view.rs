@@ -1,0 +1,125 @@
+//! What all rules read, and where they put their findings.
+
+use std::{cell::RefCell, path::Path};
+
+use super::{Code, certs};
+use crate::{
+    cluster::{Cluster, EtcdRuns, HostName, Node, Role},
+    inspect::{Finding, HostObserved, HostSeen, NodesLook, Severity, owner::member_of},
+    remote::etcd::{Member, Membership},
+};
+
+/// Input of all rules, and their findings.
+pub(super) struct View<'a> {
+    pub cluster: &'a Cluster,
+    pub hosts: &'a [HostObserved],
+    /// Hosts that were reached, in the order of the cluster file.
+    pub seen: Vec<(&'a Node, &'a HostSeen)>,
+    pub etcd: Option<&'a Membership>,
+    pub nodes: &'a NodesLook,
+    /// Seconds since the epoch by the hosts' clocks.
+    pub now: i64,
+    pub found: RefCell<Vec<Finding>>,
+    pub due: RefCell<Vec<certs::Due<'a>>>,
+}
+
+/// Adds findings for one host, or for the whole cluster.
+pub(super) struct Place<'v> {
+    found: &'v RefCell<Vec<Finding>>,
+    host: Option<HostName>,
+}
+
+impl Place<'_> {
+    pub fn add(
+        &self,
+        code: Code,
+        severity: Severity,
+        what: impl Into<String>,
+        why: impl Into<String>,
+        fix: impl Into<String>,
+    ) {
+        let host = self.host.clone();
+        let what = what.into();
+        let why = why.into();
+        let fix = fix.into();
+        self.found.borrow_mut().push(Finding { code, severity, host, what, why, fix, causes: Vec::new() });
+    }
+
+    pub fn block(&self, code: Code, what: impl Into<String>, why: impl Into<String>, fix: impl Into<String>) {
+        self.add(code, Severity::Block, what, why, fix);
+    }
+
+    pub fn warn(&self, code: Code, what: impl Into<String>, why: impl Into<String>, fix: impl Into<String>) {
+        self.add(code, Severity::Warn, what, why, fix);
+    }
+
+    pub fn info(&self, code: Code, what: impl Into<String>, why: impl Into<String>, fix: impl Into<String>) {
+        self.add(code, Severity::Info, what, why, fix);
+    }
+}
+
+impl<'a> View<'a> {
+    /// Place of findings: `node`, or the whole cluster if it is `None`.
+    pub fn on<'n>(&self, node: impl Into<Option<&'n Node>>) -> Place<'_> {
+        let node: Option<&Node> = node.into();
+        Place { found: &self.found, host: node.map(|node| node.name.clone()) }
+    }
+
+    /// Hosts of one role that were reached.
+    pub fn of(&self, role: Role) -> impl Iterator<Item = (&'a Node, &'a HostSeen)> {
+        self.seen.iter().copied().filter(move |(node, _)| node.role == role)
+    }
+
+    /// Existing masters and etcd hosts that were reached.
+    pub fn current(&self) -> impl Iterator<Item = (&'a Node, &'a HostSeen)> {
+        self.masters().filter(|(node, _)| node.role != Role::New)
+    }
+
+    /// Existing and new masters and etcd hosts that were reached.
+    pub fn masters(&self) -> impl Iterator<Item = (&'a Node, &'a HostSeen)> {
+        self.seen.iter().copied().filter(|(node, _)| node.role != Role::Worker)
+    }
+
+    pub fn member(&self, node: &Node) -> Option<&'a Member> {
+        member_of(self.cluster, self.etcd?, node)
+    }
+
+    /// Whether etcd on this host is in use: on an existing master, or on a new one that has started as a member.
+    pub fn serves(&self, node: &Node) -> bool {
+        matches!(node.role, Role::Existing | Role::Etcd) || self.member(node).is_some_and(Member::started)
+    }
+
+    /// How to find out why etcd fails. A static pod has no journal.
+    pub fn etcd_advice(&self, for_a_unit: &'static str) -> &'static str {
+        match self.cluster.etcd_runs() {
+            EtcdRuns::StaticPod => {
+                trs!("On the master, check `crictl ps -a --name etcd`, `crictl logs ID`, the disk and the network.")
+            }
+            EtcdRuns::Unit => for_a_unit,
+        }
+    }
+
+    /// Whether a certificate belongs to etcd on a host.
+    pub fn etcd_uses(&self, node: &Node, path: &Path) -> bool {
+        let etcd = self.seen.iter().find(|(n, _)| n.name == node.name).and_then(|(_, seen)| seen.etcd.as_ref());
+        etcd.is_some_and(|etcd| etcd.ca.iter().chain(etcd.certs.values()).any(|cert| cert.path == path))
+    }
+
+    /// [`Severity::Block`] if etcd is in use there, or else [`Severity::Warn`], because the steps replace its files.
+    pub fn where_it_serves(&self, node: &Node) -> Severity {
+        if self.serves(node) { Severity::Block } else { Severity::Warn }
+    }
+
+    /// Median difference between the hosts' clocks and the operator's, in milliseconds.
+    pub fn median_offset_ms(&self) -> Option<i64> {
+        let mut offsets: Vec<i64> = self.seen.iter().copied().map(|(_, seen)| seen.facts.clock_offset_ms).collect();
+        offsets.sort_unstable();
+        let low = offsets.get(offsets.len().checked_sub(1)? / 2)?;
+        let high = offsets.get(offsets.len() / 2)?;
+        Some(low.midpoint(*high))
+    }
+}
+
+pub(super) fn names<'a>(nodes: impl IntoIterator<Item = &'a HostName>) -> String {
+    nodes.into_iter().map(HostName::as_str).collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,53 @@
+//! Everything that the preflight check has read.
+
+use super::{
+    Finding, HostObserved, HostSeen, NodesLook, Severity, joining,
+    owner::{member_of, owner},
+};
+use crate::{
+    cluster::{Cluster, HostName, Node},
+    remote::etcd::{Member, Membership},
+};
+
+/// Result of the preflight check.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Observed {
+    /// All hosts, in the order of the cluster file.
+    pub hosts: Vec<HostObserved>,
+    /// Member list and health, or the reason why no existing master answered.
+    pub etcd: Result<Membership, String>,
+    /// Nodes of Kubernetes.
+    pub nodes: NodesLook,
+    pub joining: joining::Joining,
+    /// The worst first, and causes before consequences.
+    pub findings: Vec<Finding>,
+}
+
+impl Observed {
+    /// State of a host; `None` if it could not be reached.
+    pub fn host(&self, name: &HostName) -> Option<&HostSeen> {
+        self.hosts.iter().find(|h| &h.name == name).and_then(|h| h.seen.as_ref().ok())
+    }
+
+    /// The member of a host at the time of the preflight check.
+    pub fn member(&self, cluster: &Cluster, node: &Node) -> Option<&Member> {
+        member_of(cluster, self.etcd.as_ref().ok()?, node)
+    }
+
+    /// The host that a member of a later list runs on. A known member keeps its host, even if it no longer answers.
+    pub fn owner<'c>(&self, cluster: &'c Cluster, member: &Member) -> Option<&'c Node> {
+        match self.etcd.iter().flat_map(|seen| &seen.members).find(|known| known.id == member.id) {
+            Some(known) => owner(cluster, known),
+            None => owner(cluster, member).map(|node| cluster.takes_address(node).unwrap_or(node)),
+        }
+    }
+
+    /// Whether a worker needs a proxy for the API. `true` if that is unknown.
+    pub fn has_proxy(&self, worker: &HostName) -> bool {
+        self.host(worker).is_none_or(|seen| seen.proxy != Some(false))
+    }
+
+    pub fn blocking(&self) -> Vec<Finding> {
+        self.findings.iter().filter(|f| f.severity == Severity::Block).cloned().collect()
+    }
+}
