@@ -327,7 +327,7 @@ fn check_ca_keys(view: &View<'_>) {
     let is_needed = view.masters().any(|(node, seen)| needs_ca_key(view, node, seen));
     // For masters that were not reached, see `check_lost_keys`.
     let all_seen = view.current().filter(|(_, seen)| seen.etcd.is_some()).count() == view.cluster.members().count();
-    if existing().next().is_none() && all_seen {
+    if existing().next().is_none() && all_seen && view.current().next().is_some() {
         view.on(None).add(
             Code::CaKeyMissing,
             // banister does not sign certificates for etcd hosts.
