@@ -4,6 +4,7 @@ mod catalog;
 mod choice;
 mod descriptors;
 mod docs;
+mod layout;
 mod modules;
 mod snapshots;
 mod texts;
