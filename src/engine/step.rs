@@ -69,6 +69,7 @@ impl About {
     }
 
     /// The same work for another purpose, with the same risk and the same need of etcd.
+    #[must_use]
     pub const fn renamed(&self, kind: &'static str) -> Self {
         Self::new(kind, self.risk, self.etcd)
     }

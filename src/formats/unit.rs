@@ -66,7 +66,7 @@ pub fn variables(file: &str) -> Variables {
             {
                 value = format!("{value} {next}");
             }
-            value = value.trim_end_matches(quote).to_owned();
+            value.truncate(value.trim_end_matches(quote).len());
         }
         variables.insert(name.trim().to_owned(), value);
     }

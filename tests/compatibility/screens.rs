@@ -11,7 +11,7 @@ fn a_recording_plays_to_its_end() {
         let recording = std::fs::read(fixture(release, "practice.cast")).unwrap();
         let args = ["replay", "practice.cast", "--speed", "1000", "--idle-limit", "0.01"];
         let mut terminal = Terminal::start_in(&banister(), &args, (80, 25), &[], |home| {
-            write(&home.join("practice.cast"), &recording)
+            write(&home.join("practice.cast"), &recording);
         });
         let shown = terminal.sees("end of the recording");
         assert!(shown.contains("PRACTICE") && shown.contains("practice-3.4"), "{shown}");

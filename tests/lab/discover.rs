@@ -293,7 +293,10 @@ pub fn finds_settings_in_variables_and_files_named_after_the_host(lab: &Lab) {
     });
 
     let [real, practice] = discovered(lab, "kubespray");
-    assert_eq!(real.etcd, practice.etcd, "etcd's files have the same places as in the scenario");
+    for master in &real.masters.keep {
+        let [real, practice] = [&real, &practice].map(|cluster| &cluster.layout(&master.name).etcd);
+        assert_eq!(real, practice, "etcd's files have the same places as in the scenario");
+    }
 
     let renew = ["renew", "--all", "--stop-after", "certificate", "--no-tui", "--auto-approve", "reversible"];
     operator.desk.run(&renew, address.as_ref()).with_code(0).saying("certs.renew: done");

@@ -95,10 +95,10 @@ fn add_frame(out: &mut String, buffer: &Buffer) {
     out.push_str("</g>\n");
 }
 
-/// LogSink, paper where it is not the screen's, and the rest.
+/// Ink, paper where it is not the screen's, and the rest.
 #[derive(PartialEq)]
 struct Look {
-    sink: String,
+    ink: String,
     paper: Option<String>,
     bold: bool,
     dim: bool,
@@ -106,13 +106,13 @@ struct Look {
 }
 
 fn look(cell: &Cell) -> Look {
-    let mut sink = color(cell.fg);
+    let mut ink = color(cell.fg);
     let mut paper = color(cell.bg);
     if cell.modifier.contains(Modifier::REVERSED) {
-        (sink, paper) = (paper.or(Some(PAPER.to_owned())), sink.or(Some(INK.to_owned())));
+        (ink, paper) = (paper.or(Some(PAPER.to_owned())), ink.or(Some(INK.to_owned())));
     }
     Look {
-        sink: sink.unwrap_or_else(|| INK.to_owned()),
+        ink: ink.unwrap_or_else(|| INK.to_owned()),
         paper,
         bold: cell.modifier.contains(Modifier::BOLD),
         dim: cell.modifier.contains(Modifier::DIM),
@@ -159,6 +159,6 @@ fn run(out: &mut String, (x, y): (u16, u16), columns: u16, text: &str, look: &Lo
         left + column(lead),
         top + 13,
         column(kept.width()),
-        look.sink
+        look.ink
     );
 }

@@ -148,7 +148,7 @@ async fn check_late(cx: &ActionContext, api: &KubeApi, late: &Mutex<Vec<&Startin
     for (master, check) in masters.into_iter().zip(checks) {
         match check? {
             Check::Done(()) => {
-                cx.say(tr!("{host}: healthy, node {node} is Ready", host = master.host, node = master.node))
+                cx.say(tr!("{host}: healthy, node {node} is Ready", host = master.host, node = master.node));
             }
             Check::NotYet(now) => {
                 missing.push(format!("{}: {now}", master.host));

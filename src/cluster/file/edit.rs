@@ -140,7 +140,7 @@ fn list(text: &str, name: &str) -> Option<List> {
                 let scalar = Scalar { text: value.into(), at };
                 match key.take() {
                     Some(key) if is_inside && depth == 3 => {
-                        entries.last_mut()?.fields.push(Field { key, value: scalar })
+                        entries.last_mut()?.fields.push(Field { key, value: scalar });
                     }
                     Some(_) => {}
                     None => key = Some(scalar),

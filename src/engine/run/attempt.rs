@@ -34,7 +34,7 @@ const VERIFY_WITHIN: Duration = Duration::from_secs(30);
 /// Reason why a step failed.
 pub(super) enum StepError {
     /// `begun` is true if actions have already run.
-    Failed { doing: String, error: ActionError, begun: bool },
+    Failed { doing: String, error: Box<ActionError>, begun: bool },
     /// The run log can't be written.
     RunLog(RunLogError),
 }
@@ -176,7 +176,8 @@ impl Engine {
             Err((_, error)) => (Vec::new(), Some(error.to_string())),
         };
         self.log(Record::Outcome { step: name, results, error, milliseconds: millis(attempt.began) })?;
-        let results = result.map_err(|(doing, error)| StepError::Failed { doing, error, begun: true })?;
+        let results =
+            result.map_err(|(doing, error)| StepError::Failed { doing, error: Box::new(error), begun: true })?;
         self.send(Event::Verified(id.clone(), results));
         self.state(&id, StepState::Done(attempt.began.elapsed()));
         Ok(())
@@ -224,7 +225,7 @@ impl Engine {
 }
 
 fn before(doing: &str, error: ActionError) -> StepError {
-    StepError::Failed { doing: doing.to_owned(), error, begun: false }
+    StepError::Failed { doing: doing.to_owned(), error: Box::new(error), begun: false }
 }
 
 pub(super) fn millis(since: Instant) -> u64 {

@@ -125,7 +125,7 @@ impl Engine {
                 }
                 Ok(end) => return Ok(end),
                 Err(StepError::RunLog(e)) => return Err(Outcome::Failed.because(e.to_string())),
-                Err(StepError::Failed { doing, error, begun }) => (doing, error, begun),
+                Err(StepError::Failed { doing, error, begun }) => (doing, *error, begun),
             };
             self.state(&id, StepState::Failed(error.to_string()));
             // The operator did not approve the later steps for this case.

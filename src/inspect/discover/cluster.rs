@@ -128,7 +128,7 @@ impl Found {
         match &self.etcd_error {
             Some(_) if stored.members.contains_key(&own) => self.masters = stored.members,
             Some(why) => {
-                self.warnings.push(tr!("etcd does not answer, so the list of masters may be incomplete: {why}", why))
+                self.warnings.push(tr!("etcd does not answer, so the list of masters may be incomplete: {why}", why));
             }
             None => {}
         }

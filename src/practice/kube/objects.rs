@@ -249,7 +249,7 @@ fn register(world: &mut World, name: &HostName, etcd: u64) {
     let mut node = store.nodes.get(&kubelet.node).cloned().unwrap_or_else(new);
     node.host = name.clone();
     node.address = host.address;
-    node.version = kubelet.version.clone();
+    node.version.clone_from(&kubelet.version);
     node.registered = now;
     node.silent_since = None;
     store.put_node(node);

@@ -12,6 +12,6 @@ pub mod shell;
 pub mod stat;
 pub mod stored_hosts;
 #[cfg(test)]
-pub mod testing;
+pub(crate) mod testing;
 pub mod tree;
 pub mod unit;

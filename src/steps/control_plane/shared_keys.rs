@@ -15,12 +15,24 @@ pub struct SharedFile {
     pub path: PathBuf,
 }
 
-impl SharedFile {
-    /// No step changes the paths in the manifests of an existing master, so the preflight check knows them.
-    fn path_on(&self, cx: &Ctx, host: &HostName) -> PathBuf {
-        let kube = cx.observed.host(host).and_then(|seen| seen.kube.as_ref());
-        let own = kube.and_then(|kube| kube.manifests.pod(self.flag.program)?.file(self.flag.flag));
-        own.unwrap_or_else(|| self.path.clone())
+/// The manifests of a master, as they are now.
+struct Master<'a> {
+    host: &'a HostName,
+    /// `None` for a new master: it gets those of the source master.
+    manifests: Option<Manifests>,
+}
+
+impl<'a> Master<'a> {
+    async fn read(cx: &Ctx, node: &'a Node) -> Result<Self> {
+        let host = &node.name;
+        let is_new = cx.cluster.masters.add.contains(node);
+        let manifests = if is_new { None } else { Some(read_manifests(cx, host).await?) };
+        Ok(Self { host, manifests })
+    }
+
+    fn path_of(&self, file: &SharedFile) -> PathBuf {
+        let pod = self.manifests.as_ref().and_then(|manifests| manifests.pod(file.flag.program));
+        pod.and_then(|pod| pod.file(file.flag.flag)).unwrap_or_else(|| file.path.clone())
     }
 }
 
@@ -69,8 +81,9 @@ pub async fn find_shared(cx: &Ctx) -> Result<Vec<SharedFile>> {
 }
 
 /// Fingerprint of a file on a host. Follows links. `None` if the file does not exist.
-async fn read_fingerprint(cx: &Ctx, host: &HostName, file: &SharedFile) -> Result<Option<String>> {
-    let path = file.path_on(cx, host);
+async fn read_fingerprint(cx: &Ctx, master: &Master<'_>, file: &SharedFile) -> Result<Option<String>> {
+    let host = master.host;
+    let path = master.path_of(file);
     let Some(bytes) = cx.on(host).secret(&path).await? else { return Ok(None) };
     file.flag.kind.fingerprint(bytes.expose()).map(Some).ok_or_else(|| ActionError::Pki {
         what: format!("{host}: {} ({})", path.display(), file.flag.what()),
@@ -82,14 +95,15 @@ async fn read_fingerprint(cx: &Ctx, host: &HostName, file: &SharedFile) -> Resul
 /// another apiserver.
 pub async fn compare(cx: &Ctx, masters: &[&Node]) -> Result<Result<Vec<String>, Vec<Finding>>> {
     let files = find_shared(cx).await?;
-    let results = futures::future::try_join_all(files.iter().map(|f| compare_file(cx, masters, f))).await?;
+    let masters = futures::future::try_join_all(masters.iter().map(|node| Master::read(cx, node))).await?;
+    let results = futures::future::try_join_all(files.iter().map(|f| compare_file(cx, &masters, f))).await?;
     Ok(all_or_findings(results))
 }
 
-async fn compare_file(cx: &Ctx, masters: &[&Node], file: &SharedFile) -> Result<Result<String, Finding>> {
-    let prints = masters.iter().map(|m| read_fingerprint(cx, &m.name, file));
+async fn compare_file(cx: &Ctx, masters: &[Master<'_>], file: &SharedFile) -> Result<Result<String, Finding>> {
+    let prints = masters.iter().map(|m| read_fingerprint(cx, m, file));
     let prints = futures::future::try_join_all(prints).await?;
-    let hosts = masters.iter().map(|m| &m.name);
+    let hosts = masters.iter().map(|m| m.host);
     Ok(compare_prints(file, &hosts.zip(prints).collect::<Vec<_>>()))
 }
 

@@ -3,7 +3,7 @@
 use banister::{
     cluster::HostName,
     remote::{
-        Look, SecretBytes, Target,
+        SecretBytes, Target,
         kube::{KubeApi, KubeError, Node, Route},
         tls::{Method, Roots, TlsClient},
     },
