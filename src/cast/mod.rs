@@ -8,6 +8,3 @@ mod record;
 pub use play::{Player, paint};
 pub use read::{Cast, CastError, Event, What, read};
 pub use record::Recorder;
-
-/// Maximum columns and rows that a file can have.
-pub const LARGEST: (u16, u16) = (1000, 500);

@@ -9,8 +9,10 @@ use std::{
 
 use serde::Deserialize;
 
-use super::LARGEST;
 use crate::remote::clean;
+
+/// Maximum columns and rows that a file can have.
+const LARGEST: (u16, u16) = (1000, 500);
 
 /// Maximum number of bytes to read: days of a busy screen.
 const MOST: u64 = 512 << 20;

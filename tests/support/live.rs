@@ -153,10 +153,10 @@ pub fn masters(troubled: bool) -> Vec<HostObserved> {
             if let Some(kube) = &mut seen.kube {
                 kube.shared.insert(Shared::AccountCheck, Ok("0ddba11e".repeat(8)));
                 kube.shared.remove(&Shared::Encryption);
-                let copy = pod("kube-apiserver", "v1.19.7", &[]);
-                kube.manifests.files.insert("kube-apiserver.json.bak".into(), Ok(copy));
                 if let Some(Ok(pod)) = kube.manifests.files.get_mut("kube-apiserver.json") {
                     pod.flags.insert("etcd-servers".into(), "https://10.10.33.37:2379".into());
+                    let copy = pod.clone();
+                    kube.manifests.files.insert("kube-apiserver.json.bak".into(), Ok(copy));
                 }
             }
         }

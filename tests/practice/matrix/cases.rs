@@ -228,7 +228,9 @@ fn left_over(desk: &TestCluster, days: usize) -> Vec<String> {
                     left.push(format!("{name}:{text} is left over"));
                 }
             }
-            let dated = host.files.children(Path::new("/root/backup"));
+            let mut dated = host.files.children(Path::new("/root/backup"));
+            // The mark of a complete procedure or undo is no backup.
+            dated.retain(|path| path.extension().is_none_or(|end| end != "complete"));
             if dated.len() > days {
                 left.push(format!("{name}: {} dated directories", dated.len()));
             }

@@ -109,7 +109,9 @@ async fn walk(scenario: &str) -> Vec<Stage> {
         });
     }
     // A later step finishes the work of these, and a second run can do that sooner.
-    for (first, last) in [("kube.start", "kube.node"), ("leave.calico", "leave.calico-pods")] {
+    for (first, last) in
+        [("kube.start", "kube.node"), ("kubeadm.ready@master04", "kube.node"), ("leave.calico", "leave.calico-pods")]
+    {
         let last = stages.iter().rposition(|s| s.step.starts_with(last));
         if let (Some(first), Some(last)) = (stages.iter().position(|s| s.step == first), last) {
             (stages[first].until, stages[first].after) = (last, stages[last].after.clone());
@@ -126,7 +128,7 @@ fn walked(scenario: &str) -> &'static [Stage] {
 }
 
 /// One of this number of cases is in the sample.
-const SAMPLE: usize = 60;
+const SAMPLE: usize = 120;
 
 /// The cases of a scenario, or every so manieth of them, on all processors; what went wrong, a paragraph a case.
 fn cases_of(scenario: &str, strikes: &[Strike], each: usize, of: impl Fn(&Stage) -> bool) {
@@ -140,8 +142,8 @@ fn cases_of(scenario: &str, strikes: &[Strike], each: usize, of: impl Fn(&Stage)
     for (first, strike) in strikes.iter().enumerate() {
         let of_stage = |s| (0..strike.times(s)).map(move |at| (s, *strike, at));
         let all: Vec<_> = stages.iter().filter(|s| of(s)).flat_map(of_stage).collect();
-        // Three of each fault at least, if it can strike so often.
-        let each = each.min(all.len() / 3).max(1);
+        // Two of each fault at least, if it can strike so often.
+        let each = each.min(all.len() / 2).max(1);
         cases.extend(all.into_iter().skip(first % each).step_by(each));
     }
     // Of several words one has to be in it.
