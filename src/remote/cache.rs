@@ -105,7 +105,10 @@ fn is_steady(look: &Look) -> bool {
 #[async_trait]
 impl Remote for Cache {
     async fn run(&self, host: &HostName, op: &Op, io: Io) -> Result<Output, RemoteError> {
-        let look = if let Op::Look(look) = op { Some(look).filter(|_| io.stdout.is_none()) } else { None };
+        let look = match op {
+            Op::Look(look) if io.stdout.is_none() => Some(look),
+            _ => None,
+        };
         if let Some((status, stdout)) = look.and_then(|look| self.answer(host, look)) {
             return Ok(Output { status, stdout: stdout.expose().to_vec().into(), stderr: String::new() });
         }

@@ -21,7 +21,7 @@ use crossterm::{
 };
 use ratatui::{Terminal, backend::CrosstermBackend};
 
-/// Terminal of the wizard. It is never dropped: ratatui's drop prints an error if it cannot show the cursor, and if the
+/// Terminal of the screens. It is never dropped: ratatui's drop prints an error if it cannot show the cursor, and if the
 /// terminal is gone, printing that error panics. [`Guard`] shows the cursor instead.
 pub type Screen = ManuallyDrop<Terminal<CrosstermBackend<Out>>>;
 

@@ -2,7 +2,7 @@
 
 use crate::support::terminal::{Terminal, banister, closed_port, cluster_file};
 
-/// The wizard with unreachable hosts, at the preflight check.
+/// banister with unreachable hosts, at the preflight check.
 pub fn at_preflight(size: (u16, u16), env: &[(&str, &str)]) -> (Terminal, tempfile::TempDir) {
     let dir = tempfile::tempdir().unwrap();
     let file = cluster_file(dir.path(), closed_port());

@@ -120,7 +120,7 @@ async fn one_unreachable_host_is_reported_with_the_others() {
     desk.add("up2", &up);
     desk.know(&up);
     let (remote, _) = desk.remote(Person::default());
-    // Spawned, as the wizard does it while the screen stays alive.
+    // Spawned, as banister does it while the screen stays alive.
     let connecting = tokio::spawn(async move { remote.connect_all().await });
     let all = tokio::time::timeout(SOON, connecting).await.unwrap().unwrap();
     let names: Vec<_> = all.iter().map(|(n, r)| (n.as_str(), r.is_ok())).collect();

@@ -1,6 +1,6 @@
 //! Keys while 50,000 lines a second come in: from the key to the frame that shows it. Goal: under 16 ms for 99 of 100.
 //!
-//! The loop is the wizard's: the same channel, the same order, the same pace.
+//! The loop is banister's: the same channel, the same order, the same pace.
 
 use std::{
     io::Sink,

@@ -18,7 +18,7 @@ const WATCHED: Duration = Duration::from_secs(30);
 /// Lines of all hosts together in an hour: a thousand a second.
 const LINES: usize = 3_600_000;
 
-/// The wizard with a practice cluster and all pollers, waiting at a question.
+/// banister with a practice cluster and all pollers, waiting at a question.
 pub fn idle() {
     let mut terminal = Terminal::start(&banister(), &["practice", "etcd-3.4"], (200, 60), &[]);
     terminal.start_run();

@@ -189,7 +189,7 @@ pub(super) fn worker_batch(text: &str) -> Checked<usize> {
 /// Accepts plain decimal digits. Rejects a leading zero, because some YAML parsers read such a number as octal.
 fn number<T: std::str::FromStr>(text: &str) -> Option<T> {
     let is_plain = text.chars().all(|c| c.is_ascii_digit()) && (text == "0" || !text.starts_with('0'));
-    text.parse().ok().filter(|_| is_plain)
+    if is_plain { text.parse().ok() } else { None }
 }
 
 /// Accepts all spellings of YAML.

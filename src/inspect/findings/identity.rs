@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn two_hosts_of_one_name_block_unless_the_wizard_renames_one() {
+    fn two_hosts_of_one_name_block_unless_banister_renames_one() {
         let base = Base::with(|b| b.facts("master02").hostname = "MASTER01".into());
         base.assert_found(Block, "master01, master02 have the same hostname: master01", "hostnamectl");
 

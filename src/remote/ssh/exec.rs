@@ -140,7 +140,7 @@ async fn receive(
     lines: Option<broadcast::Sender<String>>,
 ) -> Result<Output, Fault> {
     // A host that receives data has no reason to print anything before the end.
-    let still = still.filter(|_| matches!(sink, Sink::Writer(_)));
+    let still = if matches!(sink, Sink::Writer(_)) { still } else { None };
     let mut stderr = Stderr { lines, ..Stderr::default() };
     let mut status = None;
     let mut whole = false;

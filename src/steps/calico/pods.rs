@@ -104,8 +104,8 @@ impl StepOn<Cluster> for RestartPods {
         let now = jiff::Timestamp::now().as_second();
         let patience = i64::try_from(POD.as_secs()).unwrap_or(i64::MAX);
         let coming = |p: &Pod| p.ending || now.saturating_sub(p.created) < patience;
-        let stale = pods.stale.iter().filter(|_| !repairs(cx));
-        let broken = stale.chain(&pods.fresh).filter(|p| !p.ready && !new.contains(&p.node) && !coming(p));
+        let stale = if repairs(cx) { &[] } else { pods.stale.as_slice() };
+        let broken = stale.iter().chain(&pods.fresh).filter(|p| !p.ready && !new.contains(&p.node) && !coming(p));
         let finding = |pod: &Pod| {
             Finding::block(
                 None,

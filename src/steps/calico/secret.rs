@@ -59,7 +59,10 @@ async fn read_shared(cx: &Ctx, held: &CertInfo, now: i64) -> Result<Option<CertI
     let Some(pem) = cx.on(host).secret(&client_file(cx)).await? else { return Ok(None) };
     let Some(ca) = cx.on(host).secret(&cx.layout(host).etcd.ca()).await? else { return Ok(None) };
     let is_worse = |file: &CertInfo| file.days_left(now) < SOON_DAYS && file.not_after < held.not_after;
-    let file = CertInfo::from_pem(pem.expose()).ok().filter(|_| is_signed_by(pem.expose(), ca.expose()));
+    if !is_signed_by(pem.expose(), ca.expose()) {
+        return Ok(None);
+    }
+    let file = CertInfo::from_pem(pem.expose()).ok();
     Ok(file.filter(|file| file.has_identity_of(held) && !is_worse(file)))
 }
 

@@ -248,7 +248,7 @@ pub(super) async fn sort_out(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSee
             let is_urgent = has_ca_expired || days < cx.renew_within.map_or(SOON_DAYS, i64::from);
             let is_due = !is_renewed && (is_urgent || cx.renew_within.is_none());
             let refusal = identities.refusal(cx, node, seen, &file.path, cert).map(Obstacle::Refused);
-            let of_file = refusal.or((!is_replaceable).then_some(Obstacle::File)).filter(|_| issuer.is_some());
+            let of_file = if issuer.is_some() { refusal.or((!is_replaceable).then_some(Obstacle::File)) } else { None };
             let of_file = of_file.or(is_named_self_signed.then_some(Obstacle::SelfSigned));
             let is_used = is_named_self_signed || seen.uses(&file.path);
             // After a reboot, no component may run that names the file.

@@ -158,7 +158,7 @@ impl StepOn<Cluster> for RestartNodes {
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
-        plan.view.unavailable = seen.unavailable(cx).filter(|_| !is_outage(cx));
+        plan.view.unavailable = if is_outage(cx) { None } else { seen.unavailable(cx) };
         if seen.restarts.iter().any(|stale| stale.pair.is_some()) {
             plan.note(trs!("a kubelet with a self-signed serving certificate makes a new one, with a new key"));
         }

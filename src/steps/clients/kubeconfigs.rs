@@ -83,7 +83,7 @@ impl StepOn<Cluster> for Kubeconfigs {
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let names = MasterList::of(&cx.cluster).stale_spellings(&cx.cluster, cx.cluster.ports.api);
         let urls: Vec<_> = names.iter().map(|name| format!("https://{name}")).collect();
-        let masters = cx.answering().filter(|_| !urls.is_empty()).collect::<Vec<_>>();
+        let masters = if urls.is_empty() { Vec::new() } else { cx.answering().collect() };
         let stale: Vec<_> =
             try_join_all(masters.iter().map(|node| find_stale(cx, node, &urls))).await?.into_iter().flatten().collect();
         let mut findings = try_join_all(masters.iter().map(|node| find_users(cx, node, &urls, &stale))).await?.concat();

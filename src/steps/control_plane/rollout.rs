@@ -66,7 +66,9 @@ async fn replace_cert(cx: &Ctx, node: &Node, certs: &Certs, plan: &mut Plan) -> 
     let host = &node.name;
     let path = &certs.in_use_path;
     let state = cx.on(host).stat(path).await?;
-    let (sans, note) = if let Some(issued) = certs.issued.as_ref().filter(|_| certs.same_key()) {
+    let (sans, note) = if let Some(issued) = &certs.issued
+        && certs.same_key()
+    {
         let from = &certs.ca.host;
         let copy = cx.copy(&ABOUT, from, &cx.on(from).stat(&certs.issued_path).await?, host);
         // A plan can be made before the certificate is signed. The checksum is then empty, so that no file is accepted.
@@ -214,7 +216,7 @@ impl StepOn<Node> for Rollout {
         } else if !file.parked {
             plan.restart_unless(&apiserver, seen.goal.clone(), PATIENCE);
         }
-        let goal = ApiserverUpdated { not: old.filter(|_| changed), ..seen.goal };
+        let goal = ApiserverUpdated { not: if changed { old } else { None }, ..seen.goal };
         plan.wait(goal, NEW_PROCESS);
         plan.view.unavailable = Some(unavailable(cx, &self.0, node));
         plan.note(trs!("kubelet starts the new apiserver; the old one finishes open requests but accepts no new ones"));

@@ -81,7 +81,8 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
             details::add_changed(line.sign, &line.text, lines);
         }
     }
-    for finding in of(Severity::Warn).filter(|_| !model.holds_back()) {
+    let warnings = if model.holds_back() { Vec::new() } else { of(Severity::Warn).collect() };
+    for finding in warnings {
         sheet.body.blank();
         if run.intent.goal.fixes(finding) {
             add_headline(finding, &mut sheet.body);

@@ -15,7 +15,7 @@ use crate::{
 /// Kind of a fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
-    /// SIGKILL of the wizard.
+    /// SIGKILL of banister.
     Killed,
     /// The host's network is unplugged until the run has ended, or for [`CUT`] if it waits for that host.
     Cut(&'static str),

@@ -32,11 +32,11 @@ const DENIED: &str = "admission webhook \"policy.example.com\" denied the reques
 /// Everything that may happen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Strike {
-    /// The wizard is killed before the operation.
+    /// banister is killed before the operation.
     KilledBefore,
-    /// It took effect, and the wizard is killed before it hears of it.
+    /// It took effect, and banister is killed before it hears of it.
     KilledDuring,
-    /// The wizard has heard of it, and is killed at its next breath.
+    /// banister has heard of it, and is killed at its next breath.
     KilledAfter,
     /// Like `KilledDuring`, but the next run undoes the changes.
     KilledAndTakenBack,
@@ -52,7 +52,7 @@ pub enum Strike {
     UndoCut,
     /// The line breaks, and again when the step is retried; then it is undone.
     CutTwiceAndUndone,
-    /// The wizard is killed, the next run comes 25 h later, and everything is undone then.
+    /// banister is killed, the next run comes 25 h later, and everything is undone then.
     FinishedNextDayAndTakenBack,
     /// The target freezes, and thaws half a minute later: slow is not broken.
     Frozen,
@@ -210,7 +210,7 @@ pub struct Striker {
     at: usize,
     seen: AtomicUsize,
     struck: Mutex<Option<Mutation>>,
-    /// The wizard is dead.
+    /// banister is dead.
     pub killed: Notify,
     /// Releases the calls that wait for an answer from a dead run.
     over: watch::Sender<bool>,

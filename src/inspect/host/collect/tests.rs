@@ -144,7 +144,7 @@ async fn an_encrypted_key_and_a_broken_certificate_are_told_apart_from_missing_o
 async fn all_hosts_are_asked_side_by_side_and_reported_together() {
     let hosts = Arc::new(Hosts { down: vec!["master02", "node01"], ..Hosts::with(PKI) });
     let remote = Reader::new(hosts.clone());
-    // Spawned, as in the wizard, because the future must be `Send`.
+    // Spawned, as for the screens, because the future must be `Send`.
     let looking = tokio::spawn(async move {
         preflight(&base::cluster(), &remote, async { Err("no member answered".into()) }, &|_| ()).await
     });
