@@ -2,7 +2,7 @@
 
 use std::{cell::RefCell, cmp::Reverse, collections::HashMap};
 
-use super::{Code, View, causes, certs, etcd, hosts, identity, joining, layout, members, mistakes, nodes};
+use super::{Code, View, causes, certs, etcd, hosts, identity, joining, layout, members, mistakes, nodes, parity};
 use crate::{
     cluster::{Cluster, Role},
     inspect::{Finding, Observed},
@@ -44,6 +44,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     hosts::check(&view);
     identity::check(&view);
     joining::check(&view, &observed.joining);
+    parity::check(&view, &observed.joining);
     etcd::check(&view);
     layout::check(&view);
     certs::check(&view);

@@ -1,21 +1,18 @@
 //! Findings about new masters that are not members of etcd yet. The steps would notice them only after backups, or after a
 //! dead member was removed.
 
-use std::collections::BTreeMap;
-
-use super::{Code, View, names};
+use super::{Code, View};
 use crate::{
-    cluster::{EtcdRuns, HostName, Node, Role},
+    cluster::{EtcdRuns, Node, Role},
     inspect::{
-        HostSeen, NodeSeen, Ready, StaticPod,
+        HostSeen, NodeSeen, Ready,
         joining::{Joining, Kubeadm, NewMaster},
-        kubeadm::{CONTROL_PLANE, Settings},
+        kubeadm::Settings,
     },
-    remote::script::{package::Programs, processes::Program},
+    remote::script::package::Programs,
 };
 
 pub(super) fn check(view: &View<'_>, joining: &Joining) {
-    let mut usable = None;
     for (node, seen) in view.of(Role::New) {
         match joining.hosts.get(&node.name) {
             None => {}
@@ -27,8 +24,9 @@ pub(super) fn check(view: &View<'_>, joining: &Joining) {
             ),
             Some(Ok(host)) => {
                 check_unused(view, node, seen, host);
-                let kubeadm = host.kubeadm.as_ref().filter(|kubeadm| check_programs(view, node, kubeadm));
-                usable = usable.or(kubeadm.map(|kubeadm| (node, kubeadm)));
+                if let Some(kubeadm) = &host.kubeadm {
+                    check_programs(view, node, kubeadm);
+                }
             }
         }
     }
@@ -46,12 +44,7 @@ pub(super) fn check(view: &View<'_>, joining: &Joining) {
             trs!("kubeadm needs it to add a master."),
             trs!("Restore it, or add the master with the tool that created the cluster."),
         ),
-        Some(Ok(Some(settings))) => {
-            check_endpoint(view, settings);
-            if let Some((node, kubeadm)) = usable {
-                compare_pods(view, settings, node, kubeadm);
-            }
-        }
+        Some(Ok(Some(settings))) => check_endpoint(view, settings),
     }
 }
 
@@ -114,8 +107,8 @@ fn is_removed(view: &View<'_>, node: &NodeSeen) -> bool {
     view.cluster.masters.remove.iter().any(is_it)
 }
 
-/// Returns whether the programs can add this master.
-fn check_programs(view: &View<'_>, node: &Node, kubeadm: &Kubeadm) -> bool {
+/// Checks that the programs can add this master.
+fn check_programs(view: &View<'_>, node: &Node, kubeadm: &Kubeadm) {
     let version = |found: &Programs, name| Some(found.get(name)?.version.trim_start_matches("Kubernetes ").to_owned());
     let mut wrong = Vec::new();
     for program in ["kubeadm", "kubelet"] {
@@ -143,10 +136,10 @@ fn check_programs(view: &View<'_>, node: &Node, kubeadm: &Kubeadm) -> bool {
             trs!("kubeadm installs no programs, and a new master must run the version of the others."),
             trs!("Install the packages kubeadm, kubelet and the container runtime in the versions of the existing masters."),
         );
-        return false;
+        return;
     }
     if kubeadm.missing_phases.is_empty() {
-        return true;
+        return;
     }
     view.on(node).block(
         Code::KubeadmPhases,
@@ -158,7 +151,6 @@ fn check_programs(view: &View<'_>, node: &Node, kubeadm: &Kubeadm) -> bool {
         trs!("banister runs `kubeadm join` phase by phase, so it would stop halfway."),
         trs!("Run `kubeadm join --control-plane` by hand, or upgrade the cluster to 1.35 or later first."),
     );
-    false
 }
 
 fn check_endpoint(view: &View<'_>, settings: &Settings) {
@@ -169,55 +161,5 @@ fn check_endpoint(view: &View<'_>, settings: &Settings) {
             trs!("All nodes use the address of the first master, so kubeadm refuses another one."),
             trs!("To set one everywhere, add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual IP that leads to the masters."),
         );
-    }
-}
-
-/// The manifest that a component runs with. If it does not run, kubelet uses the last one.
-fn running_pod(seen: &HostSeen, program: Program) -> Option<&StaticPod> {
-    let manifests = &seen.kube.as_ref()?.manifests;
-    match seen.components.get(program) {
-        Some(component) => manifests.started(program, &component.flags).map(|(_, pod)| pod),
-        None => manifests.pod(program),
-    }
-}
-
-/// Compares the pods of the masters that stay with those that kubeadm would create on `new`.
-fn compare_pods(view: &View<'_>, settings: &Settings, new: &Node, kubeadm: &Kubeadm) {
-    for program in CONTROL_PLANE.into_iter().chain([Program::Etcd]) {
-        let component = program.name();
-        let planned = settings.pod(component, view.cluster, new, kubeadm.etcd_tag.as_deref());
-        let mut hosts: BTreeMap<Vec<String>, Vec<&HostName>> = BTreeMap::new();
-        for (node, seen) in view.of(Role::Existing) {
-            let Some(running) = running_pod(seen, program) else { continue };
-            hosts.entry(settings.differences(running, planned.clone())).or_default().push(&node.name);
-        }
-        if hosts.is_empty() {
-            view.on(None).block(
-                Code::KubeadmPodUnknown,
-                tr!("no master that stays has a readable manifest of {component}", component),
-                trs!("It is unknown whether a new master would run like the others."),
-                tr!("Restore it in {dir}.", dir = view.cluster.usual_layout().kube.manifests.display()),
-            );
-        } else if planned.image.is_empty() {
-            view.on(new).warn(
-                Code::KubeadmPodUnknown,
-                trs!("its kubeadm does not tell the version of etcd"),
-                trs!("It is unknown whether a new master would run like the others."),
-                trs!("Compare `kubeadm config images list` on this host with the image of etcd on the masters."),
-            );
-        }
-        for (differences, hosts) in hosts.into_iter().filter(|(differences, _)| !differences.is_empty()) {
-            view.on(None).block(
-                Code::KubeadmPodDiffers,
-                tr!(
-                    "{component} on a new master would differ from that on {hosts}: {differences}",
-                    component,
-                    hosts = names(hosts),
-                    differences = differences.join(", ")
-                ),
-                trs!("kubeadm creates the manifests from ConfigMap kubeadm-config, without changes by hand or by patches. For example, an apiserver without the encryption flag writes Secrets in plain text."),
-                trs!("Run `kubectl -n kube-system edit configmap kubeadm-config`, and enter the values of the manifests (`extraArgs`, `extraVolumes`, `imageTag`). If the ConfigMap is right, correct the manifests."),
-            );
-        }
     }
 }

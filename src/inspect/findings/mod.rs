@@ -16,6 +16,7 @@ mod layout;
 mod members;
 mod mistakes;
 mod nodes;
+mod parity;
 mod view;
 
 pub use all::findings;

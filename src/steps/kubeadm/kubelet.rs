@@ -1,20 +1,16 @@
 //! Starts kubelet on a new master, which registers its node.
 
 use super::{
-    files::manifest,
     join::{absent, has_joined, kubeadm_join, undo_join},
+    same,
 };
 use crate::{
     actions::kube::KubeUndo,
-    inspect::kubeadm::{CONTROL_PLANE, differences},
     remote::{
         UnitState,
         op::{JoinPhase, UnitVerb},
     },
-    steps::{
-        control_plane::shared_keys::{find_pod, read_manifests},
-        prelude::*,
-    },
+    steps::prelude::*,
 };
 
 pub const ABOUT: About = About::new("kubeadm.kubelet", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -31,34 +27,6 @@ const FILES: [&str; 6] = [
 const DIR: &str = "/var/lib/kubelet";
 
 pub struct Kubelet;
-
-/// Compares the manifests that kubeadm has created with those of the source master. The preflight check could only predict
-/// them.
-async fn compare_pods(cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-    let host = &node.name;
-    let source = &cx.source().name;
-    let mut findings = Vec::new();
-    let (theirs, mine) = tokio::try_join!(read_manifests(cx, source), read_manifests(cx, host))?;
-    for program in CONTROL_PLANE {
-        let component = program.name();
-        let pods = find_pod(source, &theirs, program)?.zip(find_pod(host, &mine, program)?);
-        let found = pods.map(|(theirs, mine)| differences(theirs, mine)).unwrap_or_default();
-        if !found.is_empty() {
-            findings.push(Finding::block(
-                Some(host),
-                tr!("{component} differs from that on {source}: {differences}", component, source, differences = join(found)),
-                trs!("clients would get another result from each master"),
-                tr!(
-                    "enter the values of {source} in ConfigMap kubeadm-config and delete {path} on {host}, then run again",
-                    source,
-                    path = manifest(&cx.layout(node).kube, program).display(),
-                    host
-                ),
-            ));
-        }
-    }
-    Ok(findings)
-}
 
 /// Adds the undo of kubeadm's phase: it removes the node and the files, unless they exist already.
 async fn plan_undo(cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<()> {
@@ -119,7 +87,7 @@ impl StepOn<Node> for Kubelet {
     }
 
     async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        if has_joined(cx, node).await? { Ok(Vec::new()) } else { compare_pods(cx, node).await }
+        if has_joined(cx, node).await? { Ok(Vec::new()) } else { same::check(cx, node).await }
     }
 
     async fn preview(

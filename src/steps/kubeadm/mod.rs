@@ -7,3 +7,4 @@ pub mod join;
 pub mod kubelet;
 pub mod member;
 pub mod ready;
+mod same;
