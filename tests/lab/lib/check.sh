@@ -16,6 +16,9 @@ check() {
 # Words, one a line or apart by commas, as one sorted line.
 sorted() { tr ',' '\n' | tr ' ' '\n' | grep . | sort | tr '\n' ' '; }
 
+# One node of the production cluster has a longer name than its host.
+short_names() { sed "s/^$LONG_NAME\$/${LONG_NAME%%.*}/"; }
+
 # The masters of a cluster of N: the first N of those that were there and those that join.
 masters_of() {
   local all
@@ -36,7 +39,8 @@ gather_facts() {
   local host
   FACTS=$(mktemp -d)
   trap 'rm -rf "$FACTS"' EXIT
-  for host in $LAB_HOSTS; do
+  for host in $LAB_HOSTS; do : >"$FACTS/$host"; done
+  for host in $(running_hosts); do
     ssh_to "$(address_of "$host")" sudo bash -s <"$LAB_HOME/facts.sh" >"$FACTS/$host" 2>/dev/null &
   done
   wait
@@ -67,7 +71,7 @@ check_members() {
   local want=$1 members host address
   members=$(lab_etcdctl member list -w json) || members='{"members":[]}'
   # 3.3 leaves the name out of a member that never started.
-  check 'members' "$(jq -r '.members[] | .name // "unstarted"' <<<"$members" | sorted)" "$(sorted <<<"$CHECK_MASTERS")"
+  check 'members' "$(jq -r '.members[] | .name // "unstarted"' <<<"$members" | short_names | sorted)" "$(sorted <<<"$CHECK_MASTERS")"
   check 'voters' "$(jq '[.members[] | select(.isLearner != true)] | length' <<<"$members")" "$want"
   check 'peer URLs' "$(jq -r '.members[].peerURLs[]' <<<"$members" | sorted)" "$(for_masters 'https://%s:2380')"
   check 'alarms' "$(lab_etcdctl alarm list | sorted)" ''
@@ -116,8 +120,8 @@ served() {
 # Hosts that are not masters of this cluster, or not any more: nothing of it runs there.
 check_left_out() {
   local host
-  for host in $LAB_MASTERS $LAB_BARE; do
-    [[ " $CHECK_MASTERS " != *" $host "* ]] || continue
+  for host in $(running_hosts); do
+    [[ " $CHECK_MASTERS $LAB_WORKERS " != *" $host "* ]] || continue
     facts_of "$host"
     if ((LAB_KUBEADM)); then
       # Its kubelet is enabled from the start, and waits for kubeadm.
@@ -131,16 +135,19 @@ check_left_out() {
 cmd_check() {
   load_cluster
   ((LAB_KUBE)) || die "this lab has no Kubernetes: lab up --kube"
-  CHECK_MASTERS=$(masters_of "$1")
+  local count=$#
+  CHECK_MASTERS=$*
+  [[ $1 == master* ]] || count=$1 CHECK_MASTERS=$(masters_of "$1")
   gather_facts
   if ((LAB_KUBEADM)); then
-    check_members "$1"
+    check_members "$count"
     check_nodes
     check_kubeadm
+    ((!LAB_PRODUCTION)) || check_production
     check_left_out
     return "$CHECK_BAD"
   fi
-  check_etcd "$1"
+  check_etcd "$count"
   check_nodes
   check_control_planes
   check_same
@@ -151,20 +158,22 @@ cmd_check() {
 
 # What `kubectl get nodes` says of masters and workers: role, whether cordoned, taints.
 check_nodes() {
-  local host nodes want domain=.$LAB_DOMAIN version=$KUBE_VERSION worker='node cordoned=false -'
+  local host nodes want domain=.$LAB_DOMAIN worker='node cordoned=false -'
   local master='master cordoned=true node-role.kubernetes.io/master:NoSchedule,node.kubernetes.io/unschedulable:NoSchedule'
   if ((LAB_KUBEADM)); then
-    domain='' version=$KUBEADM_VERSION worker='- cordoned=false -'
-    master='control-plane cordoned=false node-role.kubernetes.io/control-plane:NoSchedule'
+    local old=node-role.kubernetes.io/master:NoSchedule new=node-role.kubernetes.io/control-plane:NoSchedule
+    domain='' worker='- cordoned=false -' master="control-plane,master cordoned=false $old"
+    ! since 24 || master="control-plane cordoned=false $new,$old"
+    ! since 25 || master="control-plane cordoned=false $new"
   fi
   nodes=$(lab_kubectl get nodes -o json) || nodes='{"items":[]}'
-  check 'nodes' "$(jq -r '.items[].metadata.name' <<<"$nodes" | sorted)" \
+  check 'nodes' "$(jq -r '.items[].metadata.name' <<<"$nodes" | short_names | sorted)" \
     "$(for host in $CHECK_MASTERS $LAB_WORKERS; do echo "$host$domain"; done | sorted)"
   while IFS=$'\t' read -r host ready kubelet address role cordoned taints; do
     want=$master
     [[ " $LAB_WORKERS " != *" ${host%%.*} "* ]] || want=$worker
     check "node $host" "$ready $kubelet $address $role cordoned=$cordoned $taints" \
-      "Ready=True v$version $(address_of "${host%%.*}") $want"
+      "Ready=True v$LAB_KUBE_VERSION $(address_of "${host%%.*}") $want"
   done < <(jq -r '.items[] | [
       .metadata.name,
       ("Ready=" + (.status.conditions[] | select(.type == "Ready") | .status)),
@@ -206,12 +215,12 @@ check_control_planes() {
 }
 
 check_kubeadm() {
-  local host first=''
+  local host first='' manifests='etcd.yaml kube-apiserver.yaml kube-controller-manager.yaml kube-scheduler.yaml'
+  ((!LAB_PRODUCTION)) || manifests="cluster-agent.yaml $manifests"
   for host in $CHECK_MASTERS; do
     facts_of "$host"
     first=${first:-${FACT[same]:-something}}
-    check "$host manifests" "${FACT[manifests]:-}" \
-      'etcd.yaml kube-apiserver.yaml kube-controller-manager.yaml kube-scheduler.yaml'
+    check "$host manifests" "${FACT[manifests]:-}" "$manifests"
     check "$host control plane processes" "${FACT[processes]:-}" '1 1 1'
     check "$host CAs and service-account key" "${FACT[same]:-}" "$first"
     check "$host apiserver" "$(lab_kubectl --server "https://$(address_of "$host"):6443" get --raw /readyz 2>&1)" ok
@@ -223,10 +232,48 @@ check_kubeadm() {
   check 'pods of kube-system that are not ready' "$(lab_kubectl --namespace kube-system get pods -o json |
     jq -r '.items[] | select(any(.status.conditions[]?; .type == "Ready" and .status == "True") | not)
       | .metadata.name' | sorted)" ''
-  if [[ -n $LAB_BALANCER ]]; then
-    check 'API through the load balancer' "$(lab_kubectl --server "https://$(address_of balancer):6443" \
-      --tls-server-name "api.$LAB_DOMAIN" get --raw /readyz 2>&1)" ok
-  fi
+}
+
+check_production() {
+  local host other first='' holders=()
+  for host in $CHECK_MASTERS; do
+    facts_of "$host"
+    first=${first:-${FACT[settings]:-something}}
+    check "$host apiserver's further flags" "${FACT[further-flags]:-}" \
+      'admission-control-config-file audit-log-path audit-policy-file encryption-provider-config'
+    check "$host audit policy, admission files, encryption key and keepalived's script" "${FACT[settings]:-}" "$first"
+    check "$host mode of the encryption key" "${FACT[encryption-mode]:-}" '600 root'
+    check "$host further static pod sees admin.conf" "${FACT[agent-admin-conf]:-}" "${FACT[admin-conf]:-something}"
+    check "$host /var/lib/etcd" "${FACT[etcd-mount]:-}" 'mounted lost+found member'
+    check "$host balancer's units" "${FACT[unit-haproxy]:-}, ${FACT[unit-keepalived]:-}" 'active enabled, active enabled'
+    check "$host servers in haproxy.cfg" "$(sorted <<<"${FACT[haproxy-file]:-}")" "$(for_masters %s:6443)"
+    check "$host servers that haproxy uses" "$(sorted <<<"${FACT[haproxy-running]:-}")" "$(for_masters %s:6443=UP)"
+    check "$host keepalived's own address" "${FACT[vrrp-source]:-}" "$(address_of "$host")"
+    check "$host keepalived's peers" "$(sorted <<<"${FACT[vrrp-peers]:-}")" \
+      "$(for other in $CHECK_MASTERS; do [[ $other == "$host" ]] || address_of "$other"; done | sorted)"
+    check_secret_through "$host"
+  done
+  for host in $LAB_HOSTS; do
+    facts_of "$host"
+    [[ " ${FACT[addresses]:-} " != *" $LAB_VIP "* ]] || holders+=("$host")
+  done
+  check "hosts with the virtual IP (${holders[*]})" "${#holders[@]}" 1
+  check 'API through the virtual IP' "$(lab_kubectl --server "https://$LAB_VIP:$BALANCER_PORT" \
+    --tls-server-name "api.$LAB_DOMAIN" get --raw /readyz 2>&1)" ok
+  check 'ready pods of the workload' "$(lab_kubectl get deployment web -o 'jsonpath={.status.readyReplicas}')" 2
+}
+
+# The apiserver on this master reads an old Secret, encrypts a new one, and writes that to its audit log.
+check_secret_through() {
+  local name=check-$1-$RANDOM server
+  server=--server=https://$(address_of "$1"):6443
+  check "$1 reads a Secret" "$(lab_kubectl "$server" get secret database -o 'jsonpath={.data.user}' | base64 -d)" shop
+  lab_kubectl "$server" create secret generic "$name" --from-literal key=value >/dev/null || true
+  check "$1 encrypts a Secret" "$(lab_etcdctl get --print-value-only "/registry/secrets/default/$name" |
+    grep --text --only-matching '^k8s:enc:[a-z]*')" k8s:enc:aescbc
+  check "$1 audit log has it" \
+    "$(in_docker exec "$LAB_NAME-$1" grep --count --max-count 1 "$name" /var/log/kubernetes/audit/audit.log)" 1
+  lab_kubectl "$server" delete secret "$name" --wait=false >/dev/null || true
 }
 
 # Compared by content, not by presence.

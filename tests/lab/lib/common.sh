@@ -12,6 +12,7 @@ LAB_NETWORK=banister-$LAB_NAME
 LAB_VOLUMES=$LAB_CACHE/$LAB_NAME/volumes
 LAB_NET=${BANISTER_LAB_NET:-10.213.33}
 LAB_NET=${LAB_NET%.*}.$((${LAB_NET##*.} + LAB_NUMBER))
+LAB_VIP=$LAB_NET.36
 LAB_DOMAIN=example.com
 
 # A unix socket's path is short by law: the daemon's run-time files live in /run, named after the cache they belong to.

@@ -8,7 +8,7 @@ HOST_OPTIONS=(--cap-add ALL --cap-drop SYS_RESOURCE --security-opt seccomp=uncon
   --stop-signal SIGRTMIN+3 --log-driver none)
 
 # How the hosts are reached, and their kind. Those of a kubeadm cluster differ.
-LAB_SSH_USER=root LAB_SSH_PORT=22 LAB_KUBEADM=0 LAB_BALANCER=
+LAB_SSH_USER=root LAB_SSH_PORT=22 LAB_KUBEADM=0 LAB_PRODUCTION=0
 
 # Everything about a running lab is read from its env file.
 load_env() {
@@ -28,11 +28,11 @@ container_of() {
   echo "$LAB_NAME-$host"
 }
 
-# A host by its name in the cluster file or by its address, or the load balancer.
+# A host by its name in the cluster file or by its address.
 host_of() {
   load_env
   local host
-  for host in $LAB_HOSTS $LAB_BALANCER; do
+  for host in $LAB_HOSTS; do
     if [[ $1 == "$host" || $1 == "$(address_of "$host")" ]]; then
       echo "$host"
       return
@@ -65,16 +65,37 @@ cmd_exec() {
   in_docker exec --interactive "$host" "$@"
 }
 
-cmd_cut() { in_docker network disconnect "$LAB_NETWORK" "$(container_of "$1")"; }
+# The hosts that are powered on and not frozen, in the lab's order.
+running_hosts() {
+  local host running
+  running=$(in_docker ps --filter "label=banister.lab=$LAB_NAME" --filter status=running --format '{{.Names}}')
+  for host in $LAB_HOSTS; do
+    [[ $running != *"$LAB_NAME-$host"* ]] || echo "$host"
+  done
+}
+
+# Docker gives an interface another name when it returns, and keepalived knows only eth0.
+cmd_cut() {
+  load_env
+  if ((LAB_PRODUCTION)); then
+    in_docker exec "$(container_of "$1")" ip link set eth0 down
+  else
+    in_docker network disconnect "$LAB_NETWORK" "$(container_of "$1")"
+  fi
+}
 
 cmd_heal() {
   local host container
   host=$(host_of "$1")
   container=$LAB_NAME-$host
   load_env
-  # One that is in stays in.
-  [[ -z $(in_docker ps --quiet --filter "network=$LAB_NETWORK" --filter "name=^$container\$") ]] || return 0
-  in_docker network connect --ip "$(address_of "$host")" "$LAB_NETWORK" "$container"
+  if ((LAB_PRODUCTION)); then
+    in_docker exec "$container" ip link set eth0 up 2>/dev/null || true
+  else
+    # One that is in stays in.
+    [[ -z $(in_docker ps --quiet --filter "network=$LAB_NETWORK" --filter "name=^$container\$") ]] || return 0
+    in_docker network connect --ip "$(address_of "$host")" "$LAB_NETWORK" "$container"
+  fi
   # The routes went with the connection. A stopped host adds them when it starts.
   ((!LAB_KUBEADM)) || in_docker exec "$container" systemctl restart lab-routes 2>/dev/null || true
 }
@@ -86,15 +107,18 @@ cmd_status() {
 }
 
 cmd_up() {
-  UP_ETCD='' UP_MASTERS='' UP_BARE=2 UP_WORKERS=2 UP_KUBE=0 UP_KUBEADM=0 UP_ENDPOINT='' UP_CERTIFICATES=''
+  UP_ETCD='' UP_MASTERS='' UP_BARE=2 UP_WORKERS=2 UP_KUBE=0 UP_KUBEADM=0
+  UP_KUBERNETES='' UP_PRODUCTION=0 UP_ENDPOINT='' UP_CERTIFICATES=''
   local arguments=("$@")
   while (($#)); do
     case $1 in
       --etcd) UP_ETCD=${2:?}; shift 2 ;;
       --kube) UP_KUBE=1; shift ;;
       --kubeadm) UP_KUBEADM=1; shift ;;
-      --no-endpoint) UP_ENDPOINT=none; shift ;;
-      --balancer) UP_ENDPOINT=balancer; shift ;;
+      --kubernetes) UP_KUBERNETES=${2:?}; shift 2 ;;
+      --no-endpoint) UP_ENDPOINT+=none; shift ;;
+      --endpoint-address) UP_ENDPOINT+=address; shift ;;
+      --production) UP_PRODUCTION=1 UP_ENDPOINT+=virtual; shift ;;
       --certificates) UP_CERTIFICATES=${2:?}; shift 2 ;;
       --masters) UP_MASTERS=${2:?}; shift 2 ;;
       --bare) UP_BARE=${2:?}; shift 2 ;;
@@ -108,7 +132,7 @@ cmd_up() {
   ((UP_BARE >= 0 && UP_BARE <= 10)) || die "up: --bare must be 0 to 10"
   local needs=(--etcd "$UP_ETCD")
   ((!UP_KUBE)) || needs+=(--kube)
-  ((!UP_KUBEADM)) || needs=(--kubeadm)
+  ((!UP_KUBEADM)) || needs=(--kubernetes "$UP_KUBERNETES")
   with_lock "$LAB_CACHE" cmd_prepare "${needs[@]}"
   remove_hosts "$LAB_NAME"
   drop_older_images "$LAB_IMAGE"
@@ -126,7 +150,6 @@ cmd_up() {
     in_docker network create --driver bridge --opt "com.docker.network.bridge.name=$LAB_BRIDGE" --internal \
       --subnet "$LAB_NET.0/24" --gateway "$LAB_NET.1" "$LAB_NETWORK" >/dev/null
   between_hosts -C "$LAB_BRIDGE" 2>/dev/null || between_hosts -I "$LAB_BRIDGE"
-  [[ $UP_ENDPOINT != balancer ]] || start_balancer
   local host jobs=()
   for host in "${HOSTS[@]}"; do
     start_host "$host" &
@@ -204,12 +227,8 @@ name_hosts() {
     ADDRESS[$(printf 'node%02d' "$i")]=$LAB_NET.$((50 + i))
   done
   HOSTS=("${MASTERS[@]}" "${BARE[@]}" "${WORKERS[@]}")
-  LAB_SSH_USER=root LAB_SSH_PORT=22 LAB_BALANCER=
+  LAB_SSH_USER=root LAB_SSH_PORT=22
   ((!UP_KUBEADM)) || LAB_SSH_USER=ops LAB_SSH_PORT=2222
-  if [[ $UP_ENDPOINT == balancer ]]; then
-    LAB_BALANCER=balancer
-    ADDRESS[balancer]=$LAB_NET.36
-  fi
 }
 
 # One key pair for root and ops, and every host's own keys, so that known_hosts is true before the first connection.
@@ -228,17 +247,17 @@ make_keys() {
 }
 
 write_env() {
-  local host etcd_bin
-  if ((UP_KUBEADM)); then etcd_bin=$LAB_KUBE_BIN; else etcd_bin=$(etcd_dir "$UP_ETCD"); fi
+  local host
+  ((UP_KUBEADM)) || LAB_KUBE_VERSION=$KUBE_VERSION LAB_ETCD_BIN=$(etcd_dir "$UP_ETCD")
   {
     printf "export DOCKER_HOST='%s'\n" "$DOCKER_HOST"
     printf "%s='%s'\n" LAB_NET "$LAB_NET" LAB_STATE "$LAB_STATE" LAB_DOMAIN "$LAB_DOMAIN" \
       LAB_KUBE $((UP_KUBE || UP_KUBEADM)) LAB_KUBEADM "$UP_KUBEADM" LAB_KUBE_BIN "${LAB_KUBE_BIN:-}" \
-      LAB_ETCD_VERSION "$UP_ETCD" LAB_ETCD_BIN "$etcd_bin" \
-      LAB_SSH_USER "$LAB_SSH_USER" LAB_SSH_PORT "$LAB_SSH_PORT" LAB_BALANCER "$LAB_BALANCER" \
+      LAB_KUBE_VERSION "$LAB_KUBE_VERSION" LAB_ETCD_VERSION "$UP_ETCD" LAB_ETCD_BIN "$LAB_ETCD_BIN" \
+      LAB_SSH_USER "$LAB_SSH_USER" LAB_SSH_PORT "$LAB_SSH_PORT" LAB_PRODUCTION "$UP_PRODUCTION" LAB_VIP "$LAB_VIP" \
       LAB_HOSTS "${HOSTS[*]}" LAB_MASTERS "${MASTERS[*]}" LAB_BARE "${BARE[*]}" LAB_WORKERS "${WORKERS[*]}" \
       LAB_ENDPOINTS "$(endpoints)"
-    for host in "${HOSTS[@]}" $LAB_BALANCER; do printf 'LAB_ADDRESS_%s=%s\n' "$host" "${ADDRESS[$host]}"; done
+    for host in "${HOSTS[@]}"; do printf 'LAB_ADDRESS_%s=%s\n' "$host" "${ADDRESS[$host]}"; done
   } >"$LAB_STATE/env.new"
   mv "$LAB_STATE/env.new" "$LAB_STATE/env"
 }
@@ -314,6 +333,11 @@ start_host() {
     image=$KUBEADM_IMAGE
     # Privileged pods, such as kube-proxy, need the devices.
     options+=(--volume "$volume:/var/lib/containerd" --device-cgroup-rule 'a *:* rwm')
+    if ((UP_PRODUCTION)) && [[ $role != worker ]]; then
+      install -d -m 700 "$volume-etcd"{,/lost+found}
+      options+=(--volume "$volume-etcd:/var/lib/etcd")
+      [[ $role == bare ]] || seed_production "$host" "$seed"
+    fi
   else
     [[ $role != bare ]] || echo firewalld.service >>"$seed/units"
     [[ $role != master ]] || seed_etcd "$host" "$seed"

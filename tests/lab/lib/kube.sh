@@ -28,10 +28,10 @@ lab_kubectl() { "$LAB_KUBE_BIN/kubectl" --kubeconfig "$LAB_STATE/kube/admin.conf
 
 # The API of one host, as the cluster's administrator, its certificate verified: api ADDRESS[:PORT] PATH
 api() {
-  local at=$1
-  [[ $at == *:* ]] || at+=:6443
+  local server=$1
+  [[ $server == *:* ]] || server+=:6443
   curl --silent --show-error --fail --max-time 5 --cacert "$LAB_STATE/kube/ca.pem" --cert "$LAB_STATE/kube/pki/admin.pem" \
-    --key "$LAB_STATE/kube/pki/admin-key.pem" "https://$at$2"
+    --key "$LAB_STATE/kube/pki/admin-key.pem" "https://$server$2"
 }
 
 node_registered() { lab_kubectl get node "$1.$LAB_DOMAIN" -o name; }
@@ -48,7 +48,7 @@ masters_tainted() {
     [[ $taints == *node-role.kubernetes.io/master* ]] ||
       lab_kubectl taint --overwrite node "$host.$LAB_DOMAIN" node-role.kubernetes.io/master=:NoSchedule
   done
-  return $all
+  return "$all"
 }
 
 start_proxy() {

@@ -7,47 +7,51 @@ POD_NET=10.244
 # Checks the options of `up` that only one kind of cluster has.
 kubeadm_options() {
   if ((!UP_KUBEADM)); then
-    [[ -z $UP_ENDPOINT$UP_CERTIFICATES ]] || die "up: --no-endpoint, --balancer and --certificates need --kubeadm"
+    [[ -z $UP_KUBERNETES$UP_ENDPOINT$UP_CERTIFICATES ]] || die "up: one of these options needs --kubeadm"
     return 0
   fi
   if ((UP_KUBE)) || [[ -n $UP_ETCD ]]; then die "up: --kubeadm excludes --kube and --etcd"; fi
+  [[ $UP_ENDPOINT =~ ^(|none|address|virtual)$ ]] ||
+    die "up: use only one of --production, --endpoint-address and --no-endpoint"
   [[ -z $UP_CERTIFICATES || $UP_CERTIFICATES =~ ^([0-9]+[hms])+$ ]] ||
     die "up: --certificates needs a time, such as 12m"
   if [[ $UP_ENDPOINT == none ]]; then
     UP_MASTERS=${UP_MASTERS:-1}
     ((UP_MASTERS == 1)) || die "up: without an endpoint, kubeadm accepts only one master"
   fi
-  UP_ETCD=$KUBEADM_ETCD
+  ((!UP_PRODUCTION || ${UP_MASTERS:-3} > 1)) || die "up: --production needs two or three masters"
+  local release
+  UP_KUBERNETES=${UP_KUBERNETES:-${KUBEADM_VERSION%.*}}
+  release=$(kubeadm_release "$UP_KUBERNETES") || exit
+  read -r LAB_KUBE_VERSION UP_ETCD <<<"$release"
+  [[ -z $UP_CERTIFICATES ]] || since 31 || die "up: --certificates needs Kubernetes 1.31 or newer: use lab expire"
 }
 
 # With the token and the key known in advance, every host's kubeadm.yaml is in its seed.
 make_kubeadm() {
   UP_TOKEN=$(openssl rand -hex 3).$(openssl rand -hex 8)
   UP_CERTIFICATE_KEY=$(openssl rand -hex 32)
+  UP_ENCRYPTION_KEY=$(openssl rand -base64 32)
+  UP_VRRP_PASSWORD=$(openssl rand -hex 4)
   mkdir -p "$LAB_STATE/etcd" "$LAB_STATE/kube"
 }
 
-# The host part of the address that nodes use for the API.
-api_host() {
-  if [[ $UP_ENDPOINT == none ]]; then echo "${ADDRESS[${MASTERS[0]}]}"; else echo "api.$LAB_DOMAIN"; fi
+# The address and port that nodes use for the API.
+api_endpoint() {
+  case $UP_ENDPOINT in
+    none | address) echo "${ADDRESS[${MASTERS[0]}]}:6443" ;;
+    virtual) echo "api.$LAB_DOMAIN:$BALANCER_PORT" ;;
+    *) echo "api.$LAB_DOMAIN:6443" ;;
+  esac
 }
 
 # Elsewhere, DNS knows this name on every host.
 endpoint_in_hosts() {
-  [[ $UP_ENDPOINT == none ]] || printf '%s\tapi.%s\n' "${ADDRESS[${LAB_BALANCER:-${MASTERS[0]}}]}" "$LAB_DOMAIN"
-}
-
-# A load balancer outside the cluster: nginx as on the workers of the hand-built one, in a container without sshd.
-start_balancer() {
-  local hash=${LAB_NGINX##*-} image said
-  image=banister-lab-nginx:${hash%.tar}
-  in_docker image inspect "$image" >/dev/null 2>&1 ||
-    in_docker import --change 'CMD ["/usr/sbin/nginx", "-g", "daemon off;"]' "$LAB_NGINX" "$image" >/dev/null
-  drop_older_images "$image"
-  nginx_conf balancer >"$LAB_STATE/kube/balancer.conf"
-  said=$(in_docker run --detach --name "$LAB_NAME-balancer" --hostname balancer --label "banister.lab=$LAB_NAME" \
-    --network "$LAB_NETWORK" --ip "${ADDRESS[balancer]}" "${HOST_OPTIONS[@]}" --stop-signal SIGTERM \
-    --volume "$LAB_STATE/kube/balancer.conf:/etc/nginx/nginx.conf:ro" "$image" 2>&1) || die "balancer: $said"
+  case $UP_ENDPOINT in
+    none | address) ;;
+    virtual) printf '%s\tapi.%s\n' "$LAB_VIP" "$LAB_DOMAIN" ;;
+    *) printf '%s\tapi.%s\n' "${ADDRESS[${MASTERS[0]}]}" "$LAB_DOMAIN" ;;
+  esac
 }
 
 # seed_kubeadm HOST ROLE ROOT: the files that differ from host to host.
@@ -59,9 +63,9 @@ seed_kubeadm() {
   host_routes "$host" >"$root/usr/local/sbin/lab-routes"
   chmod 755 "$root/usr/local/sbin/lab-routes"
   if [[ $host == "${MASTERS[0]}" ]]; then
-    init_configuration "${ADDRESS[$host]}" >"$root/root/kubeadm.yaml"
+    init_configuration "$host" >"$root/root/kubeadm.yaml"
   elif [[ $role != bare ]]; then
-    join_configuration "${ADDRESS[$host]}" "$role" >"$root/root/kubeadm.yaml"
+    join_configuration "$host" "$role" >"$root/root/kubeadm.yaml"
   fi
 }
 
@@ -101,57 +105,74 @@ host_routes() {
   done
 }
 
+# document KIND: its first lines, with the newest API that this kubeadm has.
+document() {
+  local api=v1beta2
+  ! since 22 || api=v1beta3
+  ! since 31 || api=v1beta4
+  printf 'apiVersion: kubeadm.k8s.io/%s\nkind: %s\n' "$api" "$1"
+}
+
+# extra_arguments NAME VALUE...: a map before v1beta4, then a list.
+extra_arguments() {
+  if since 31; then printf '  - name: %s\n    value: "%s"\n' "$@"; else printf '    %s: "%s"\n' "$@"; fi
+}
+
+# node_registration HOST
 node_registration() {
-  cat <<YAML
-nodeRegistration:
-  criSocket: unix:///run/containerd/containerd.sock
-  kubeletExtraArgs:
-  - name: node-ip
-    value: $1
-YAML
+  local scheme=
+  ! since 24 || scheme=unix://
+  echo 'nodeRegistration:'
+  if ((UP_PRODUCTION)) && [[ $1 == master02 ]]; then echo "  name: $LONG_NAME"; fi
+  echo "  criSocket: $scheme/run/containerd/containerd.sock"
+  echo '  kubeletExtraArgs:'
+  extra_arguments node-ip "${ADDRESS[$1]}"
 }
 
 # The last two documents have what kubelet and kube-proxy need in a container. Images must stay: there is no registry.
 init_configuration() {
   cat <<YAML
-apiVersion: kubeadm.k8s.io/v1beta4
-kind: InitConfiguration
+$(document InitConfiguration)
 bootstrapTokens:
 - token: "$UP_TOKEN"
   ttl: 0s
 certificateKey: "$UP_CERTIFICATE_KEY"
 localAPIEndpoint:
-  advertiseAddress: $1
+  advertiseAddress: ${ADDRESS[$1]}
 $(node_registration "$1")
+YAML
+  ((!UP_PRODUCTION)) || patches_setting
+  cat <<YAML
 ---
-apiVersion: kubeadm.k8s.io/v1beta4
-kind: ClusterConfiguration
-kubernetesVersion: v$KUBEADM_VERSION
+$(document ClusterConfiguration)
+kubernetesVersion: v$LAB_KUBE_VERSION
 etcd:
   local:
-    imageTag: $KUBEADM_ETCD-0
+    imageTag: $UP_ETCD-0
 networking:
   podSubnet: $POD_NET.0.0/16
 YAML
-  [[ $UP_ENDPOINT == none ]] || echo "controlPlaneEndpoint: $(api_host):6443"
+  [[ $UP_ENDPOINT == none ]] || echo "controlPlaneEndpoint: $(api_endpoint)"
+  ((!UP_PRODUCTION)) || apiserver_settings
   [[ -z $UP_CERTIFICATES ]] || cat <<YAML
 certificateValidityPeriod: $UP_CERTIFICATES
 controllerManager:
   extraArgs:
-  - name: cluster-signing-duration
-    value: $UP_CERTIFICATES
+$(extra_arguments cluster-signing-duration "$UP_CERTIFICATES")
 YAML
   cat <<'YAML'
 ---
 apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
 cgroupDriver: cgroupfs
-failCgroupV1: false
 failSwapOn: false
 oomScoreAdj: 0
 imageGCHighThresholdPercent: 100
 evictionHard:
   memory.available: 1Mi
+YAML
+  ! since 31 || echo 'failCgroupV1: false'
+  cat <<'YAML'
 ---
 apiVersion: kubeproxy.config.k8s.io/v1alpha1
 kind: KubeProxyConfiguration
@@ -163,22 +184,23 @@ conntrack:
 YAML
 }
 
-# join_configuration ADDRESS ROLE
+# join_configuration HOST ROLE
 join_configuration() {
   cat <<YAML
-apiVersion: kubeadm.k8s.io/v1beta4
-kind: JoinConfiguration
+$(document JoinConfiguration)
 discovery:
   bootstrapToken:
-    apiServerEndpoint: $(api_host):6443
+    apiServerEndpoint: $(api_endpoint)
     token: "$UP_TOKEN"
     unsafeSkipCAVerification: true
 $(node_registration "$1")
 YAML
-  [[ $2 != master ]] || cat <<YAML
+  [[ $2 == master ]] || return 0
+  ((!UP_PRODUCTION)) || patches_setting
+  cat <<YAML
 controlPlane:
   localAPIEndpoint:
-    advertiseAddress: $1
+    advertiseAddress: ${ADDRESS[$1]}
   certificateKey: "$UP_CERTIFICATE_KEY"
 YAML
 }
@@ -199,14 +221,17 @@ kubeadm_ready() {
   for host in "${jobs[@]}"; do wait "$host" || die "a worker did not join"; done
   say "every node has joined"
   wait_for 120 'every node to be ready' nodes_ready || kubeadm_failed "${MASTERS[0]}"
+  ((!UP_PRODUCTION)) || production_ready
   wait_for 120 'the pods of kube-system' system_pods_ready || kubeadm_failed "${MASTERS[0]}"
   seed_data
-  say "Kubernetes $KUBEADM_VERSION runs"
+  say "Kubernetes $LAB_KUBE_VERSION runs"
 }
 
 # run_kubeadm HOST ARGUMENTS...
 run_kubeadm() {
-  in_docker exec "$LAB_NAME-$1" sh -c "kubeadm ${*:2} --config /root/kubeadm.yaml >/var/log/kubeadm.log 2>&1" ||
+  local arguments=("${@:2}")
+  if ((UP_PRODUCTION)) && ! since 22 && [[ $1 == master* ]]; then arguments+=(--experimental-patches "$PATCHES"); fi
+  in_docker exec "$LAB_NAME-$1" sh -c "kubeadm ${arguments[*]} --config /root/kubeadm.yaml >/var/log/kubeadm.log 2>&1" ||
     kubeadm_failed "$1"
 }
 

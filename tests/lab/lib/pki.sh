@@ -102,3 +102,30 @@ kube_pki() {
   chmod 0644 "$pki"/* "$workshop"/*
   chmod 0600 "$pki"/*-key.pem "$pki/sa.key" "$workshop"/*-key.pem
 }
+
+# Prints a tar with the CAs and their keys, if the host has them.
+# shellcheck disable=SC2016  # for the host's shell
+COLLECT_CAS='cd "$(mktemp -d)"; trap "rm -r $PWD" EXIT; n=0
+for ca in /etc/kubernetes/pki/{,front-proxy-,etcd/}ca /etc/etcd/ssl/ca; do
+  n=$((n + 1))
+  [ ! -e $ca.key ] || { cp $ca.crt $n.crt; cp $ca.key $n.key; }
+  [ ! -e $ca-key.pem ] || { cp $ca.pem $n.crt; cp $ca-key.pem $n.key; }
+done
+[ -e 1.key ] && tar --create .'
+
+# On every host that runs. Processes keep what they have read, until they restart.
+cmd_expire() {
+  load_env
+  local host job jobs=() cas=$LAB_STATE/cas.tar
+  for host in $(running_hosts); do
+    ! in_docker exec "$LAB_NAME-$host" bash -c "$COLLECT_CAS" >"$cas" || break
+  done
+  [[ -s $cas ]] || die "expire: no host that runs has the key of the CA"
+  for host in $(running_hosts); do
+    # shellcheck disable=SC2016  # for the host's shell
+    in_docker exec --interactive "$LAB_NAME-$host" bash -ec 'cd "$(mktemp -d)"; trap "rm -r $PWD" EXIT; tar --extract; bash -c "$0"' \
+      "$(<"$LAB_HOME/expire.sh")" <"$cas" 2>"$LAB_STATE/expire-$host.log" &
+    jobs+=($!)
+  done
+  for job in "${jobs[@]}"; do wait "$job" || die "expire failed: see $LAB_STATE/expire-*.log"; done
+}

@@ -25,12 +25,13 @@ debian_mirror() {
 }
 
 cmd_prepare() {
-  local versions=() kube=0 kubeadm=0
+  local versions=() kube=0 kubeadm=0 releases=()
   while (($#)); do
     case $1 in
       --etcd) versions+=("${2:?--etcd wants a version}"); shift 2 ;;
       --kube) kube=1; shift ;;
       --kubeadm) kubeadm=1; shift ;;
+      --kubernetes) kubeadm=1 releases+=("${2:?--kubernetes wants a version}"); shift 2 ;;
       *) die "prepare: unknown argument $1" ;;
     esac
   done
@@ -49,9 +50,12 @@ cmd_prepare() {
     docker_seed
   fi
   if ((kubeadm)); then
-    kubeadm_programs
-    kubeadm_image
-    nginx_root
+    ((${#releases[@]})) || releases=("$KUBEADM_OLD" "${KUBEADM_VERSION%.*}")
+    kubeadm_base
+    for version in "${releases[@]}"; do
+      kubeadm_programs "$version"
+      kubeadm_image
+    done
   fi
 }
 
@@ -144,11 +148,11 @@ host_image() {
     "$tar" "$LAB_IMAGE" >/dev/null
 }
 
-# drop_older_images CURRENT: the other tags of its repository.
+# drop_older_images CURRENT: the other tags of its repository, unless another lab uses them.
 drop_older_images() {
   local old
   for old in $(in_docker images --format '{{.Repository}}:{{.Tag}}' "${1%:*}"); do
-    [[ $old == "$1" ]] || in_docker rmi "$old" >/dev/null
+    [[ $old == "$1" ]] || in_docker rmi "$old" >/dev/null 2>&1 || true
   done
 }
 
