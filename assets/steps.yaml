@@ -1894,6 +1894,51 @@ kubeadm.files:
         why: >-
           这样新 master 的证书来自另一个 CA，其他 master 都不接受。所以 banister 先检查所有共用文件。
 
+kubeadm.images:
+  expected_seconds: 60
+  en:
+    title: Pull images on {host}
+    what: >-
+      Pulls the missing images of the static pods and of the sandbox. They are the same as on the existing masters.
+    why: >-
+      Without its images, a new master cannot start. This step comes first, so that such a host gets no keys, and no member
+      is added or removed for it.
+    runbook: >-
+      The runbook lets kubelet pull them at its first start.
+    undo:
+      until: as long as the host is not a master
+      cost: removes these images
+  zh:
+    title: 在 {host} 上拉取镜像
+    what: >-
+      拉取静态 Pod 和 sandbox 缺少的镜像。它们与现有 master 上的相同。
+    why: >-
+      没有镜像，新 master 无法启动。这一步最先执行，这样此类主机不会得到密钥，也不会为它添加或移除成员。
+    runbook: >-
+      手册让 kubelet 在首次启动时拉取镜像。
+    undo:
+      until: 该主机成为 master 之前
+      cost: 删除这些镜像
+  questions:
+    kubeadm-images:
+      answer: fixed
+      en:
+        ask: Why are the images pulled before all other changes?
+        choices:
+          - If the pull fails, the cluster is still as it was
+          - kubelet cannot pull images
+          - The registry needs the cluster's CA
+        why: >-
+          A failure after the removal of a member would leave etcd with fewer voters.
+      zh:
+        ask: 为什么先拉取镜像，再做其他更改？
+        choices:
+          - 即使拉取失败，集群也保持原样
+          - kubelet 不能拉取镜像
+          - 镜像仓库需要集群的 CA
+        why: >-
+          如果在移除成员之后才失败，etcd 的 voter 就会变少。
+
 kubeadm.kubelet:
   expected_seconds: 10
   en:
@@ -1946,8 +1991,8 @@ kubeadm.etcd:
   en:
     title: Join {host} to etcd
     what: >-
-      kubeadm adds the new master to etcd as a learner and creates the manifest of its etcd. It promotes the learner to voter
-      when it has caught up. Then banister waits until the new voter is healthy.
+      Adds the new master to etcd as a learner, and promotes it to voter when it has caught up. Its manifest is that of an
+      existing master, with its own name and addresses. Then waits until the new voter is healthy.
     why: >-
       A learner has no vote, so quorum stays the same while it copies the database. Members join one at a time. No other
       master changes: each apiserver uses only the etcd on its own host.
@@ -1955,18 +2000,18 @@ kubeadm.etcd:
       The runbook adds the member by hand and restarts etcd on the existing masters, which is not needed.
     undo:
       until: any time while the remaining voters keep quorum
-      cost: removes the member; its copy of the data is deleted
+      cost: removes the member; its copy of the data moves to the backup
   zh:
     title: 将 {host} 加入 etcd
     what: >-
-      kubeadm 把新 master 以 learner 身份加入 etcd，并创建其 etcd 的清单。learner 追上后，kubeadm 把它提升为 voter。然后 banister 等待新 voter 健康。
+      把新 master 以 learner 身份加入 etcd，追上后提升为 voter。它的清单取自现有 master，只替换名称和地址。然后等待新 voter 健康。
     why: >-
       learner 没有投票权，复制数据库期间 quorum 不变。一次只加入一个成员。其他 master 不变：每个 apiserver 只使用本机的 etcd。
     runbook: >-
       手册手动添加成员，还重启现有 master 上的 etcd，这没有必要。
     undo:
       until: 只要其余 voter 保持 quorum，随时可以
-      cost: 移除该成员，并删除其数据副本
+      cost: 移除该成员，其数据副本移到备份目录
   questions:
     kubeadm-quorum:
       answer: quorum-after
@@ -1986,27 +2031,27 @@ kubeadm.ready:
     interrupts: API on the new masters
     title: Wait until {host} serves
     what: >-
-      kubeadm gives the node the label and the taint of a master. Then banister waits until the control plane listens on its
-      ports, the apiserver is healthy and the node is Ready.
+      Waits until the apiserver is healthy, the control plane listens on its ports and the node is Ready. Gives the node the
+      role of the other masters, and deletes the credentials with which kubelet has started.
     why: >-
-      kubeadm ends before the apiserver answers. A load balancer must not send clients there earlier.
+      The apiserver answers only some time after its etcd. A load balancer must not send clients there earlier.
     runbook: >-
       The runbook sets label and taint by hand, and checks only the node.
     undo:
       until: any time
-      cost: nothing to undo; the node is deleted with the previous steps
+      cost: none; the node is deleted with the previous steps
   zh:
     interrupts: 新 master 上的 API
     title: 等待 {host} 提供服务
     what: >-
-      kubeadm 为节点设置 master 的标签和污点。然后 banister 等待控制平面监听端口、apiserver 健康并且节点 Ready。
+      等待 apiserver 健康、控制平面监听端口并且节点 Ready。为节点设置与其他 master 相同的角色，并删除 kubelet 首次启动所用的凭据。
     why: >-
-      kubeadm 结束时，apiserver 还没有响应。在此之前，负载均衡器不能把客户端转发到这里。
+      etcd 启动后，apiserver 还要过一段时间才响应。在此之前，负载均衡器不能把客户端转发到这里。
     runbook: >-
       手册手动设置标签和污点，并且只检查节点。
     undo:
       until: 随时可以
-      cost: 无需回滚；回滚前面的步骤时会删除节点
+      cost: 无；回滚前面的步骤时会删除节点
   questions:
     kubeadm-balancer:
       answer: fixed

@@ -51,10 +51,6 @@ impl Action for Join {
         }
     }
 
-    fn changes_membership(&self) -> bool {
-        self.phases.contains(&JoinPhase::JoinEtcd)
-    }
-
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let (make, phases, remove) = self.ops();
         run_op(cx, &self.host, &make).await?;

@@ -5,6 +5,7 @@ mod action;
 pub mod apiserver;
 pub mod balancer;
 pub mod batch;
+pub mod bootstrap;
 pub mod conditions;
 mod context;
 pub mod copy;

@@ -2,6 +2,7 @@
 
 mod error;
 pub mod etcd_conf;
+pub mod etcd_pod;
 pub mod flags;
 pub mod kubeconfig;
 pub mod kubelet_env;

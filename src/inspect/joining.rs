@@ -10,12 +10,15 @@ use futures::future::join_all;
 use super::{
     Observed,
     host::has_apiserver,
-    kubeadm::{SHARED, Settings},
+    kubeadm::{SHARED, Settings, Setup, SetupReader},
     read_running,
 };
 use crate::{
     cluster::{Cluster, EtcdRuns, HostName, Installed, Node},
-    formats::kubeconfig::{Kubeconfig, Pem, decode},
+    formats::{
+        etcd_pod::{self, NewMember},
+        kubeconfig::{Kubeconfig, Pem, decode},
+    },
     pki::{CertInfo, pem_to_der},
     remote::{
         Reader, RemoteError,
@@ -33,6 +36,8 @@ const USUAL_CAS: [&str; 4] = [
     "/etc/kubernetes/ssl/ca.crt",
     "/etc/kubernetes/ssl/ca.pem",
 ];
+
+const ADMIN_BINDING: &str = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/kubeadm:cluster-admins";
 
 /// State of the new masters that are not members of etcd yet.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -63,6 +68,13 @@ pub struct Kubeadm {
     pub source_programs: Programs,
     /// Phases that it cannot run on their own.
     pub missing_phases: Vec<JoinPhase>,
+    /// Whether the `admin.conf` that it creates needs a binding that the cluster does not have.
+    pub lacks_admin_binding: bool,
+    /// Shared files that the best of the existing masters lacks.
+    pub missing_keys: Vec<&'static str>,
+    /// Why etcd's manifest of the source cannot be changed for this host.
+    pub etcd_error: Option<String>,
+    pub setup: Setup,
     /// Tag of etcd's image, unless the settings have one.
     pub etcd_tag: Option<String>,
 }
@@ -86,21 +98,24 @@ pub(super) async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed
         (EtcdRuns::StaticPod, None) => Some(Err(trs!("no apiserver answers").into())),
     };
     let known = settings.as_ref().and_then(|read| read.as_ref().ok()?.as_ref());
-    let reader = JoinReader { cluster, remote, existing, settings: known };
-    let hosts = join_all(new.iter().map(|node| reader.new_master(&node.name))).await;
+    let reader = JoinReader { cluster, remote, observed, api, existing, settings: known };
+    let hosts = join_all(new.iter().map(|node| reader.new_master(node))).await;
     Joining { hosts: new.iter().map(|node| node.name.clone()).zip(hosts).collect(), settings }
 }
 
 struct JoinReader<'a> {
     cluster: &'a Cluster,
     remote: &'a Reader,
+    observed: &'a Observed,
+    api: Option<&'a KubeLook>,
     /// Masters that stay and answer; at least one.
     existing: Vec<&'a Node>,
     settings: Option<&'a Settings>,
 }
 
 impl JoinReader<'_> {
-    async fn new_master(&self, host: &HostName) -> Result<NewMaster, RemoteError> {
+    async fn new_master(&self, node: &Node) -> Result<NewMaster, RemoteError> {
+        let host = &node.name;
         let kube = &self.cluster.layout(host).kube;
         let components = read_running(self.remote, host).await?;
         let kubelet = components.iter().find(|c| c.program == Program::Kubelet);
@@ -129,7 +144,7 @@ impl JoinReader<'_> {
         }
         let has_apiserver = has_apiserver(self.remote, host, &kube.manifests).await?;
         let kubeadm = match self.settings {
-            Some(settings) => Some(self.kubeadm(host, settings).await?),
+            Some(settings) => Some(Box::pin(self.kubeadm(node, settings)).await?),
             None => None,
         };
         Ok(NewMaster { foreign, is_node, has_apiserver, kubeadm })
@@ -204,17 +219,63 @@ impl JoinReader<'_> {
         Ok(self.remote.on(host).stat_any_mode(paths).await?.into_iter().map(|file| file.sha256).collect())
     }
 
-    async fn kubeadm(&self, host: &HostName, settings: &Settings) -> Result<Kubeadm, RemoteError> {
-        let source = self.existing[0].name.clone();
+    async fn kubeadm(&self, node: &Node, settings: &Settings) -> Result<Kubeadm, RemoteError> {
+        let Self { cluster, remote, observed, .. } = *self;
+        let source = self.existing[0];
         let names = ["kubeadm", "kubelet"];
-        let (programs, source_programs, kubeadm) = tokio::try_join!(
-            self.remote.on(host).programs(&names),
-            self.remote.on(&source).programs(&names),
-            self.remote.on(host).kubeadm(settings.version())
+        let setup = SetupReader { cluster, remote, observed, settings, source };
+        let (programs, source_programs, kubeadm, missing_keys, setup) = tokio::try_join!(
+            remote.on(&node.name).programs(&names),
+            remote.on(&source.name).programs(&names),
+            remote.on(&node.name).kubeadm(settings.version()),
+            self.missing_keys(),
+            setup.read(node)
         )?;
         let kubeadm = kubeadm.unwrap_or_default();
-        let missing_phases = JoinPhase::ALL.into_iter().filter(|phase| !kubeadm.phases.contains(phase)).collect();
-        Ok(Kubeadm { programs, source, source_programs, missing_phases, etcd_tag: kubeadm.etcd_tag })
+        let lacks_admin_binding = match self.api {
+            Some(api) if kubeadm.uses_admin_group => api.find(ADMIN_BINDING).await.is_ok_and(|found| found.is_none()),
+            _ => false,
+        };
+        Ok(Kubeadm {
+            programs,
+            source: source.name.clone(),
+            source_programs,
+            missing_phases: JoinPhase::NEEDED.into_iter().filter(|phase| !kubeadm.phases.contains(phase)).collect(),
+            lacks_admin_binding,
+            missing_keys,
+            etcd_error: self.etcd_error(node),
+            setup,
+            etcd_tag: kubeadm.etcd_tag,
+        })
+    }
+
+    async fn missing_keys(&self) -> Result<Vec<&'static str>, RemoteError> {
+        let mut best = SHARED.to_vec();
+        for master in &self.existing {
+            let paths = SHARED.map(|name| self.cluster.layout(master).kube.pki.join(name));
+            let sums = self.checksums(&master.name, paths.into()).await?;
+            let missing: Vec<_> =
+                SHARED.into_iter().zip(sums).filter(|(_, sum)| sum.is_none()).map(|(name, _)| name).collect();
+            if missing.len() < best.len() {
+                best = missing;
+            }
+            if best.is_empty() {
+                break;
+            }
+        }
+        Ok(best)
+    }
+
+    /// Tries the conversion that the step makes with the members of its time.
+    fn etcd_error(&self, node: &Node) -> Option<String> {
+        let source = self.existing[0];
+        let etcd = self.observed.host(&source.name)?.etcd.as_ref()?;
+        let (name, peer_url) = (node.name.to_string(), self.cluster.peer_url(node));
+        let members = vec![(source.name.to_string(), self.cluster.peer_url(source)), (name.clone(), peer_url.clone())];
+        let new =
+            NewMember { name, address: node.address, peer_url, client_url: self.cluster.client_url(node), members };
+        let error = etcd_pod::for_new_member(etcd.config.as_ref()?, source.address, &new).err()?;
+        Some(format!("{}: {} {error}", source.name, etcd.layout.config.display()))
     }
 }
 

@@ -5,7 +5,7 @@ use super::{
     owner::{member_of, owner},
 };
 use crate::{
-    cluster::{Cluster, HostName, Node},
+    cluster::{Cluster, HostName, Installed, Node},
     remote::etcd::{Member, Membership},
 };
 
@@ -42,9 +42,13 @@ impl Observed {
         }
     }
 
-    /// Whether a worker needs a proxy for the API. `true` if that is unknown.
-    pub fn has_proxy(&self, worker: &HostName) -> bool {
-        self.host(worker).is_none_or(|seen| seen.proxy != Some(false))
+    /// The workers that need a proxy for the API. One that cannot be read counts as one, unless the cluster is of kubeadm
+    /// and no other worker has a proxy.
+    pub fn with_proxy<'c>(&self, cluster: &'c Cluster) -> impl Iterator<Item = &'c Node> {
+        let proxy = move |worker: &Node| self.host(&worker.name).and_then(|seen| seen.proxy);
+        let is_usual =
+            cluster.installed() != Installed::Kubeadm || cluster.workers.iter().any(|w| proxy(w) == Some(true));
+        cluster.workers.iter().filter(move |worker| proxy(worker).unwrap_or(is_usual))
     }
 
     pub fn blocking(&self) -> Vec<Finding> {

@@ -33,6 +33,12 @@ pub(super) fn add(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     [etcd, kubernetes, update_balancer(cx, new)].concat()
 }
 
+/// Comes before all other changes: a host that cannot get its images must get no keys, and must not replace a member.
+pub(super) fn pull_images(cx: &Arc<Ctx>) -> Vec<SharedStep> {
+    let step = |node| Some(on_host(cx, node, kubeadm::images::PullImages::of(cx, node)?));
+    cx.cluster.masters.add.iter().filter_map(step).collect()
+}
+
 /// Waits until the load balancer has these masters, or has lost those that are removed.
 pub(super) fn update_balancer<'a>(cx: &Arc<Ctx>, nodes: impl IntoIterator<Item = &'a Node>) -> Vec<SharedStep> {
     if clients::balancer::clients(cx).is_empty() {

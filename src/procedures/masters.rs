@@ -37,7 +37,8 @@ fn without_change(cx: &Arc<Ctx>) -> Vec<SharedStep> {
 }
 
 fn adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
-    [back_up(cx), set_endpoint(cx), joining::add(cx), restart_etcd_pods(cx), verify(cx)].concat()
+    [back_up(cx), joining::pull_images(cx), set_endpoint(cx), joining::add(cx), restart_etcd_pods(cx), verify(cx)]
+        .concat()
 }
 
 fn removing_and_adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
@@ -45,6 +46,7 @@ fn removing_and_adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     let later = &Arc::new(cx.after_adding());
     [
         back_up(cx),
+        joining::pull_images(cx),
         set_endpoint(cx),
         vec![on_cluster(cx, Kubeconfigs)],
         // First: a voter that is down counts for quorum, so a new one could end it.
@@ -187,6 +189,7 @@ const PHASES: &[KindsOfPhase] = &[
     KindsOfPhase {
         phase: Phase::ETCD,
         kinds: &[
+            &kubeadm::images::ABOUT,
             &host::prepare::ABOUT,
             &etcd::install::ABOUT,
             &etcd::certs::ABOUT,

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use super::{
-    Do, Look, Op, RemoteError, clean,
+    Do, Look, Op, Put, RemoteError, clean,
     script::{lock::DIR, shell::q},
 };
 use crate::cluster::HostName;
@@ -15,6 +15,14 @@ const BUSY: u32 = 46;
 
 /// How long a script waits for the previous one to end.
 pub const PATIENCE: Duration = Duration::from_secs(5);
+
+/// Files are copied in parallel, so each one also waits for the others of its action.
+const PATIENCE_OF_COPY: Duration = Duration::from_mins(5);
+
+/// How long an operation waits for the lock of its host.
+pub fn patience(op: &Op) -> Duration {
+    if matches!(op, Op::Put(Put::ReceiveFile { .. })) { PATIENCE_OF_COPY } else { PATIENCE }
+}
 
 /// Whether an operation must not run while another one changes its host. The cluster lock has its own guard.
 pub fn alone(op: &Op) -> bool {
@@ -27,10 +35,10 @@ pub fn alone(op: &Op) -> bool {
 
 /// Wraps a script in the lock of its host. Background processes of the script do not hold the lock. The script starts
 /// on the first line, so that line numbers in shell errors are those of the script.
-pub fn guarded(script: &str, what: &str) -> String {
+pub fn guarded(script: &str, what: &str, patience: Duration) -> String {
     let guard = [
         format!("d={DIR}; mkdir -p -m 0700 $d && exec 8<>$d/busy || exit 1"),
-        format!("flock -w {} 8 || {{ head -c 200 $d/busy >&2; exit {BUSY}; }}", PATIENCE.as_secs()),
+        format!("flock -w {} 8 || {{ head -c 200 $d/busy >&2; exit {BUSY}; }}", patience.as_secs()),
         format!("printf '%s\\n' {} >$d/busy", q(&clean::line(what))),
     ];
     format!("{}; ( {script}\n) 8>&-\nexit $?", guard.join("; "))
@@ -52,7 +60,7 @@ mod tests {
     fn start(dir: &tempfile::TempDir, script: &str, what: &str) -> Command {
         let own = dir.path().join("banister").display().to_string();
         let mut command = Command::new("sh");
-        command.args(["-c", &guarded(script, what).replace(DIR, &own)]);
+        command.args(["-c", &guarded(script, what, Duration::from_secs(1)).replace(DIR, &own)]);
         command
     }
 

@@ -15,9 +15,11 @@ use super::{
         Version,
         wal::{StoredData, StoredMember},
     },
+    op::Runtime,
     script::{
         etcd_version, facts,
         kubeadm::{self, KubeadmAbilities},
+        node_setup::{self, NodeSetup},
         package::{Programs, parse_programs},
         processes::{Process, Program, parse_processes},
         shell::NOT_THERE,
@@ -319,6 +321,12 @@ impl HostReader<'_> {
     pub async fn kubeadm(self, version: &str) -> Result<Option<KubeadmAbilities>> {
         let out = self.find(&Look::KubeadmPhases { version: version.to_owned() }).await?;
         Ok(out.map(|out| kubeadm::parse(&out.text())))
+    }
+
+    /// What kubelet needs of this host, and which of `images` are missing.
+    pub async fn node_setup(self, runtime: &Runtime, images: &[String]) -> Result<NodeSetup> {
+        let look = Look::NodeSetup { runtime: runtime.clone(), images: images.to_vec() };
+        node_setup::parse(&self.ok(&look).await?.text()).ok_or_else(|| self.incomplete(&look))
     }
 
     /// State of a container, and its view of a file of the host.

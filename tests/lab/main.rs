@@ -19,4 +19,5 @@ mod renew;
 mod results;
 mod ssh;
 mod terminal;
+mod versions;
 mod writer;

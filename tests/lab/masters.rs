@@ -25,7 +25,7 @@ const REPLACE: [&str; 6] = ["apply", "--no-tui", "--auto-approve", "all", "--pow
 /// Prints what is left of a master.
 pub const LEFT: &str = "ls -A /etc/kubernetes; pidof etcd kubelet kube-apiserver; true";
 
-const KUBEADM_AGREES: &str =
+pub const KUBEADM_AGREES: &str =
     "kubeadm certs check-expiration && kubeadm upgrade node --dry-run --ignore-preflight-errors all";
 
 const MAKE_BUSY: &str = r#"set -e

@@ -80,6 +80,9 @@ fn a_dead_master_with_dns_names_in_its_urls_loses_its_member() {
     in_still_time(async {
         let desk = TestCluster::new("dead-master");
         give_dns_names(&desk);
+        let names = "10.10.33.37 master01.internal\n10.10.33.38 master02.internal\n";
+        let hosts = desk.practice.read_text("master04:/etc/hosts").unwrap();
+        desk.practice.write_text("master04:/etc/hosts", &(hosts + names)).unwrap();
         apply(&desk).await;
         assert_eq!(desk.members().await.voters().sentence(), "3 voters, quorum 2, can lose 1");
     });
@@ -238,7 +241,7 @@ fn a_master_that_joined_by_hand_is_a_master_and_gets_only_the_remaining_steps() 
         leave_unfinished(&desk, "master03");
         edit_node(&desk, "master03", |node| {
             node.labels.insert("node-role.kubernetes.io/control-plane".into(), String::new());
-            node.taints.clear();
+            node.cordon(false, 0);
         });
         let checked = desk.look().await;
         assert!(checked.cluster.masters.target().all(|node| node.role == Role::Existing));

@@ -18,7 +18,7 @@ use super::matrix::in_still_time;
 use crate::support::harness::TestCluster;
 
 const OTHER_CA: &str = include_str!("../fixtures/pki/ca.crt");
-const CONFIG_MAP: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
+pub const CONFIG_MAP: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
 const MASTERS: [&str; 3] = ["master01", "master02", "master03"];
 
 /// Writes a file, and creates its directory.
@@ -27,7 +27,7 @@ pub fn lay(desk: &TestCluster, host: &str, path: &str, text: &str) {
     desk.host(host, |host| host.files.lay(path.as_ref(), entry));
 }
 
-fn edit(desk: &TestCluster, hosts: &[&str], path: &str, from: &str, to: &str) {
+pub fn edit(desk: &TestCluster, hosts: &[&str], path: &str, from: &str, to: &str) {
     for file in hosts.iter().map(|host| format!("{host}:{path}")) {
         let text = desk.practice.read_text(&file).unwrap();
         assert!(text.contains(from), "{file} lacks {from}");
@@ -61,35 +61,12 @@ pub fn promote_worker(desk: &mut TestCluster) {
 }
 
 /// Asserts that there is one blocker, which does not stop a renewal. Returns its description and its fix.
-async fn blocker(desk: &TestCluster, code: Code) -> String {
+pub async fn blocker(desk: &TestCluster, code: Code) -> String {
     let found = desk.blocking().await;
     let [only] = found.as_slice() else { panic!("{found:#?}") };
     assert_eq!(only.code, code, "{only:#?}");
     assert_eq!((Masters.severity(only), Renew::ALL.severity(only)), (Severity::Block, Severity::Warn));
     format!("{}; {}", only.what, only.fix)
-}
-
-#[test]
-fn a_kubeadm_without_all_phases_blocks_before_the_dead_master_is_removed() {
-    in_still_time(async {
-        let desk = TestCluster::new("dead-master");
-        for program in ["/usr/bin/kubeadm", "/usr/bin/kubelet"] {
-            edit(&desk, &["master01", "master02", "master04"], program, "v1.36.3", "v1.34.3");
-        }
-        let said = blocker(&desk, Code::KubeadmPhases).await;
-        assert!(said.contains("v1.34.3 cannot run these phases on their own: kubelet-wait-bootstrap;"), "{said}");
-    });
-}
-
-#[test]
-fn kubeadm_and_kubelet_must_have_the_versions_of_the_masters() {
-    in_still_time(async {
-        let desk = TestCluster::new("kubeadm");
-        edit(&desk, &["master04"], "/usr/bin/kubeadm", "v1.36.3", "v1.35.1");
-        desk.practice.remove_file("master04:/usr/bin/kubelet").unwrap();
-        let said = blocker(&desk, Code::KubeadmPrograms).await;
-        assert!(said.contains("kubeadm is v1.35.1, but v1.36.3 on master01; kubelet is not installed"), "{said}");
-    });
 }
 
 #[test]

@@ -109,8 +109,7 @@ fn a_key_that_only_the_dead_master_had_blocks_before_it_is_removed() {
             }
         };
         remove("front-proxy-ca.key");
-        assert_eq!(desk.add_through(Phase::WORKERS).await.outcome, Outcome::Refused);
-        assert_eq!(desk.members().await.voters().total, 3);
+        assert!(desk.blocking().await.iter().any(|f| f.what.contains("has all of front-proxy-ca.key")));
         remove("ca.key");
         assert!(desk.blocking().await.iter().any(|f| f.what.contains("the only copy may be on master03")));
     });

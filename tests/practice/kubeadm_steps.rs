@@ -196,7 +196,7 @@ fn the_kubeconfig_of_a_killed_phase_goes_with_the_undo_or_the_next_run() {
         assert_eq!(copies_of_admin_conf(&desk), Vec::<PathBuf>::new());
     });
     in_still_time(async {
-        let desk = killed_in("mark-control-plane").await;
+        let desk = killed_in("kubelet-start").await;
         let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         assert_eq!(copies_of_admin_conf(&desk), Vec::<PathBuf>::new());

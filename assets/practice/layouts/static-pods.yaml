@@ -68,6 +68,7 @@ kubernetes:
     files:
       - { path: /usr/bin/kubelet, says: Kubernetes v1.36.3 }
       - { path: /usr/bin/kubeadm, says: v1.36.3 }
+      - { path: /usr/bin/crictl, says: crictl version v1.34.0 }
       - { path: /usr/local/bin/containerd, says: "containerd github.com/containerd/containerd/v2 v2.2.10" }
       - path: /etc/hosts
         text: |

@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, path::Path};
 use super::{Review, voters::overlap};
 use crate::{
     cluster::HostName,
+    formats::kubeconfig::{Kubeconfig, Pem, decode},
     guard::{GuardError, Impact, Rule, Thing, ledger::Verdict, state::State},
     remote::{SecretBytes, op::Effect},
 };
@@ -18,6 +19,16 @@ fn contains(file: &SecretBytes, text: &str) -> bool {
 
 pub(super) fn has_private_key(file: &SecretBytes) -> bool {
     MARKS.iter().any(|mark| contains(file, mark))
+}
+
+/// The key in a kubeconfig that has only one.
+fn only_key(file: &SecretBytes) -> Option<SecretBytes> {
+    let config = Kubeconfig::parse(file.expose()).ok()?;
+    let is_only = memchr::memmem::find_iter(file.expose(), MARKS[1]).count() == 1;
+    match config.current_user()?.key()? {
+        Pem::Inside(data) if is_only => decode(data).map(SecretBytes::new),
+        _ => None,
+    }
 }
 
 impl Review<'_> {
@@ -82,11 +93,25 @@ impl Review<'_> {
                         self.need_copy(host, path, &now).await?;
                     }
                 }
-            } else if self.small_file(host, path).await?.is_some_and(|file| has_private_key(&file)) {
+            } else if let Some(file) = self.small_file(host, path).await?.filter(has_private_key)
+                && !self.has_admin_key(host, &file).await
+            {
                 self.need_copy(host, path, &now).await?;
             }
         }
         Ok(())
+    }
+
+    /// Whether a kubeconfig has only the key that the administrator has on a master that stays.
+    async fn has_admin_key(&self, host: &HostName, file: &SecretBytes) -> bool {
+        let Some(key) = only_key(file) else { return false };
+        for master in self.site.masters().filter(|master| master.name != *host) {
+            let theirs = self.remote.on(&master.name).secret(&self.site.cluster.layout(master).kube.admin_conf).await;
+            if theirs.is_ok_and(|theirs| theirs.as_ref().and_then(only_key).as_ref() == Some(&key)) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Refuses unless the step's backup or a master that stays has a file with the same checksum.

@@ -341,7 +341,7 @@ fn check_data(view: &View<'_>, node: &Node, etcd: &EtcdOnHost, member: Option<&M
         if member.is_some() || view.etcd.is_none() { Severity::Warn } else { Severity::Block },
         tr!("{data} is not empty ({n} entry)" | "{data} is not empty ({n} entries)" % entries, data),
         why,
-        tr!("Find out which cluster the data belongs to, then move it away: `mv {data} {data}.old-$(date +%F)`.", data),
+        tr!("Find out which cluster the data belongs to, then move it away: `mv {data}/member {data}/member.old-$(date +%F)`.", data),
     );
 }
 

@@ -1,7 +1,7 @@
 //! Findings about new masters that are not members of etcd yet. The steps would notice them only after backups, or after a
 //! dead member was removed.
 
-use super::{Code, View};
+use super::{Code, View, new_host};
 use crate::{
     cluster::{EtcdRuns, Node, Role},
     inspect::{
@@ -9,7 +9,6 @@ use crate::{
         joining::{Joining, Kubeadm, NewMaster},
         kubeadm::Settings,
     },
-    remote::script::package::Programs,
 };
 
 pub(super) fn check(view: &View<'_>, joining: &Joining) {
@@ -24,11 +23,14 @@ pub(super) fn check(view: &View<'_>, joining: &Joining) {
             ),
             Some(Ok(host)) => {
                 check_unused(view, node, seen, host);
-                if let Some(kubeadm) = &host.kubeadm {
-                    check_programs(view, node, kubeadm);
+                if let (Some(kubeadm), Some(Ok(Some(settings)))) = (&host.kubeadm, &joining.settings) {
+                    new_host::check(view, node, seen, kubeadm, settings);
                 }
             }
         }
+    }
+    if let Some(kubeadm) = joining.hosts.values().flatten().find_map(|host| host.kubeadm.as_ref()) {
+        check_source(view, kubeadm);
     }
     match &joining.settings {
         None => {}
@@ -108,49 +110,27 @@ fn is_removed(view: &View<'_>, node: &NodeSeen) -> bool {
 }
 
 /// Checks that the programs can add this master.
-fn check_programs(view: &View<'_>, node: &Node, kubeadm: &Kubeadm) {
-    let version = |found: &Programs, name| Some(found.get(name)?.version.trim_start_matches("Kubernetes ").to_owned());
-    let mut wrong = Vec::new();
-    for program in ["kubeadm", "kubelet"] {
-        // A master needs no kubeadm after its join.
-        let theirs =
-            version(&kubeadm.source_programs, program).or_else(|| version(&kubeadm.source_programs, "kubelet"));
-        match (version(&kubeadm.programs, program), theirs) {
-            (None, _) => wrong.push(tr!("{program} is not installed", program)),
-            (Some(mine), Some(theirs)) if mine != theirs => {
-                wrong.push(tr!(
-                    "{program} is {mine}, but {theirs} on {host}",
-                    program,
-                    mine,
-                    theirs,
-                    host = kubeadm.source
-                ));
-            }
-            _ => {}
-        }
-    }
-    if !wrong.is_empty() {
-        view.on(node).block(
-            Code::KubeadmPrograms,
-            wrong.join("; "),
-            trs!("kubeadm installs no programs, and a new master must run the version of the others."),
-            trs!("Install the packages kubeadm, kubelet and the container runtime in the versions of the existing masters."),
+/// Checks what the existing masters must give to each new one.
+fn check_source(view: &View<'_>, kubeadm: &Kubeadm) {
+    if !kubeadm.missing_keys.is_empty() {
+        view.on(None).block(
+            Code::KubeadmKeys,
+            tr!("no master that answers has all of {files}", files = kubeadm.missing_keys.join(", ")),
+            trs!("kubeadm signs the certificates of a new master on that host, so it needs the keys of all CAs."),
+            tr!(
+                "Restore the missing files in {dir} on one master. With an external CA, add the master by hand.",
+                dir = view.cluster.usual_layout().kube.pki.display()
+            ),
         );
-        return;
     }
-    if kubeadm.missing_phases.is_empty() {
-        return;
+    if let Some(error) = &kubeadm.etcd_error {
+        view.on(None).block(
+            Code::KubeadmEtcd,
+            error,
+            trs!("A new member gets this manifest, with its own name and addresses."),
+            trs!("Write etcd's settings as flags, one per line. That restarts this member."),
+        );
     }
-    view.on(node).block(
-        Code::KubeadmPhases,
-        tr!(
-            "kubeadm {version} cannot run these phases on their own: {phases}",
-            version = version(&kubeadm.programs, "kubeadm").unwrap_or_default(),
-            phases = kubeadm.missing_phases.iter().map(|phase| phase.words()).collect::<Vec<_>>().join(", ")
-        ),
-        trs!("banister runs `kubeadm join` phase by phase, so it would stop halfway."),
-        trs!("Run `kubeadm join --control-plane` by hand, or upgrade the cluster to 1.35 or later first."),
-    );
 }
 
 fn check_endpoint(view: &View<'_>, settings: &Settings) {

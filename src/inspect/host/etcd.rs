@@ -44,13 +44,16 @@ impl EtcdOnHost {
         facts: &Facts,
     ) -> Result<Self, RemoteError> {
         let on = remote.on(host);
-        let (version, unit, config, unit_text, files) = tokio::join!(
+        let (version, unit, config, unit_text, data, files) = tokio::join!(
             on.etcd_version(&layout.bin),
             on.unit(&layout.unit),
             on.lossy_text(&layout.config),
             on.lossy_text(&layout.unit_file),
+            on.names(&layout.data),
             read_files(remote, host, layout),
         );
+        // etcd ignores other entries, such as `lost+found` on a disk of its own.
+        let has_data = or_default(data)?.iter().any(|name| name == "member");
         let config = or_default(config)?;
         let pod = layout.manifest().and_then(|_| StaticPod::parse(config.as_deref()?).ok());
         let mut etcd = Self {
@@ -59,7 +62,7 @@ impl EtcdOnHost {
             unit: or_default(unit)?,
             config,
             unit_text: or_default(unit_text)?,
-            data_entries: facts.entries.get(&layout.data).copied(),
+            data_entries: facts.entries.get(&layout.data).map(|&entries| if has_data { entries } else { 0 }),
             files: files?,
             ..Self::default()
         };

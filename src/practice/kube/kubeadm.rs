@@ -18,7 +18,10 @@ use crate::{
         units,
         world::World,
     },
-    remote::op::{JoinPhase, UnitVerb},
+    remote::{
+        etcd::Version,
+        op::{JoinPhase, UnitVerb},
+    },
 };
 
 pub const PROGRAM: &str = "/usr/bin/kubeadm";
@@ -27,7 +30,8 @@ const KUBE: &str = "/etc/kubernetes";
 const ETCD: &str = "/etc/kubernetes/manifests/etcd.yaml";
 const KUBELET: &str = "/etc/kubernetes/kubelet.conf";
 const CONFIG_MAP: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
-const ROLE: &str = "node-role.kubernetes.io/control-plane";
+const BOOTSTRAP: &str = "/etc/kubernetes/bootstrap-kubelet.conf";
+const ENDPOINT: &str = "api.example.com";
 
 /// Whether a phase creates this file.
 fn creates(phase: JoinPhase, path: &Path) -> bool {
@@ -42,16 +46,27 @@ fn creates(phase: JoinPhase, path: &Path) -> bool {
     }
 }
 
+/// Minor version of the host's kubeadm.
+fn minor(host: &Host) -> u16 {
+    let version = says(&host.files.read(Path::new(PROGRAM)).unwrap_or_default()).unwrap_or_default();
+    Version::parse(&version).map_or(0, |version| version.1)
+}
+
 /// Whether the host's kubeadm has a subcommand for this phase.
 fn has_phase(host: &Host, phase: JoinPhase) -> bool {
-    let version = says(&host.files.read(Path::new(PROGRAM)).unwrap_or_default()).unwrap_or_default();
-    let mut numbers = version.split('.').skip(1).map(|number| number.parse::<u32>().unwrap_or(0));
-    let minor = numbers.next().unwrap_or(0);
-    let patch = numbers.next().unwrap_or(0);
-    match phase {
-        JoinPhase::JoinEtcd => matches!((minor, patch), (33, 7..) | (34, 3..) | (35.., _)),
-        JoinPhase::WaitForKubelet => minor >= 35,
-        _ => true,
+    minor(host) >= if matches!(phase, JoinPhase::JoinEtcd | JoinPhase::WaitForKubelet) { 35 } else { 14 }
+}
+
+/// Since 1.33, kubelet uses the apiserver on its own host, and kubeadm leaves the credentials for its first start there.
+/// Before, it uses the endpoint.
+fn bootstrap(host: &mut Host, config: &Path) {
+    let admin = config.with_file_name("admin.conf");
+    let (from, to, old, new) = match minor(host) {
+        33.. => (admin.as_path(), BOOTSTRAP, ENDPOINT.to_owned(), host.address.to_string()),
+        _ => (Path::new(KUBELET), KUBELET, host.address.to_string(), ENDPOINT.to_owned()),
+    };
+    if let Some((text, entry)) = host.files.text(from).zip(host.files.entry(from).cloned()) {
+        host.files.lay(Path::new(to), Entry { kind: Kind::File(text.replace(&old, &new).into()), ..entry });
     }
 }
 
@@ -60,7 +75,7 @@ pub fn phases(world: &World, host: &Host) -> Done {
         return Done::not_there();
     }
     let mut out = String::new();
-    for phase in JoinPhase::ALL.into_iter().filter(|phase| has_phase(host, *phase)) {
+    for phase in JoinPhase::NEEDED.into_iter().filter(|phase| has_phase(host, *phase)) {
         let _ = writeln!(out, "phase={}", phase.words());
     }
     let etcd = world.kube.joined.values().flatten().find(|(path, _)| path == Path::new(ETCD));
@@ -141,25 +156,16 @@ pub fn join(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path)
     }
     match phase {
         JoinPhase::StartKubelet => {
+            bootstrap(host, config);
             units::systemctl(world, name, UnitVerb::Start, "kubelet");
         }
         JoinPhase::JoinEtcd => add_member(world, name).map_err(fatal)?,
-        JoinPhase::MarkNode => {
-            let mut nodes = world.kube.stores.values_mut().flat_map(|store| store.nodes.values_mut());
-            let node = nodes.find(|node| &node.host == name);
-            let node = node.ok_or_else(|| fatal("nodes not found".into()))?;
-            node.labels.insert(ROLE.to_owned(), String::new());
-            let taint = json!({ "key": ROLE, "effect": "NoSchedule" });
-            if !node.taints.contains(&taint) {
-                node.taints.push(taint);
-            }
-        }
         _ => {}
     }
     Ok(Done::default())
 }
 
-/// Adds a learner, unless it is a member already, and writes the member list to its manifest.
+/// For a join by hand. Adds a learner, unless it is a member already, and writes the member list to its manifest.
 fn add_member(world: &mut World, name: &HostName) -> Result<(), String> {
     let now = world.clock.now();
     let Some(host) = world.hosts.get_mut(name) else { return Ok(()) };
@@ -182,11 +188,12 @@ fn add_member(world: &mut World, name: &HostName) -> Result<(), String> {
     members.sort();
     let list = format!("- --initial-cluster={}", members.join(","));
     let text = host.files.text(ETCD).unwrap_or_default();
-    let lines = text.lines().filter(|line| !line.contains("--initial-cluster-state")).map(|line| {
-        match line.split_once("- --initial-cluster=") {
-            Some((indent, _)) => format!("{indent}{list}\n{indent}- --initial-cluster-state=existing\n"),
-            None => format!("{line}\n"),
+    let is_set = |line: &&str| line.contains("--initial-cluster-state") || line.contains("- --name=");
+    let lines = text.lines().filter(|line| !is_set(line)).map(|line| match line.split_once("- --initial-cluster=") {
+        Some((indent, _)) => {
+            format!("{indent}{list}\n{indent}- --initial-cluster-state=existing\n{indent}- --name={name}\n")
         }
+        None => format!("{line}\n"),
     });
     let text: String = lines.collect();
     let entry = host.files.entry(Path::new(ETCD)).cloned().ok_or("etcd.yaml: no such file or directory")?;

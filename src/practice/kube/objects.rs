@@ -61,6 +61,7 @@ pub struct NodeObject {
     /// Version of kubelet.
     pub version: String,
     pub labels: BTreeMap<String, String>,
+    pub annotations: BTreeMap<String, String>,
     pub taints: Vec<Value>,
     pub unschedulable: bool,
     /// Creation time, in seconds since the epoch.
@@ -89,6 +90,7 @@ impl NodeObject {
             address,
             version: version.to_owned(),
             labels: labels.into_iter().map(|(k, v)| (k.to_owned(), v.to_owned())).collect(),
+            annotations: BTreeMap::new(),
             taints: Vec::new(),
             unschedulable: false,
             created,
@@ -150,6 +152,7 @@ impl NodeObject {
                 "resourceVersion": self.changed.to_string(),
                 "creationTimestamp": rfc3339(self.created),
                 "labels": self.labels,
+                "annotations": self.annotations,
             },
             "spec": spec,
             "status": {
@@ -173,6 +176,7 @@ impl NodeObject {
     pub fn read(&mut self, value: &Value, now: i64) {
         let labels = value["metadata"]["labels"].as_object().into_iter().flatten();
         self.labels = labels.filter_map(|(k, v)| Some((k.clone(), v.as_str()?.to_owned()))).collect();
+        self.annotations = serde_json::from_value(value["metadata"]["annotations"].clone()).unwrap_or_default();
         self.taints = value["spec"]["taints"].as_array().cloned().unwrap_or_default();
         self.cordon(value["spec"]["unschedulable"].as_bool().unwrap_or(false), now);
     }

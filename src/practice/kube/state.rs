@@ -42,6 +42,8 @@ pub struct Kube {
     pub joined: BTreeMap<HostName, Vec<(PathBuf, Entry)>>,
     /// Learners that kubeadm promotes: cluster ID and peer URL.
     pub learners: BTreeSet<(u64, String)>,
+    /// Images that the container runtime of a host lacks. It has all others.
+    pub missing_images: BTreeSet<(HostName, String)>,
     /// Installed packages by host and name.
     pub installed: BTreeMap<HostName, BTreeMap<String, Arc<packages::Package>>>,
 }

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use super::{Done, check_depth, components, container, files, firewall, lock, look, package, pods, tree, users};
+use super::{
+    Done, check_depth, components, container, files, firewall, lock, look, node_setup, package, pods, tree, users,
+};
 use crate::{
     cluster::HostName,
     practice::{etcd::tools, kube, units, world::World},
@@ -46,6 +48,7 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         Look::PortsMissing { ports } => firewall::missing(host, ports),
         Look::FindPrograms { programs } => package::find(world, host, programs),
         Look::KubeadmPhases { .. } => kube::kubeadm::phases(world, host),
+        Look::NodeSetup { runtime, images } => node_setup::read(world, host, runtime, images),
         Look::EtcdVersion { bin } => look::etcd_version(host, bin),
         Look::SnapshotStatus { bin, path } => tools::snapshot_status(host, bin, path)?,
         Look::Components { programs } => components::list(world, name, programs),
@@ -105,6 +108,8 @@ fn run_do(world: &mut World, name: &HostName, op: &Do) -> Result<Done, Done> {
         Do::RestartContainer { container } => container::restart(world, name, container)?,
         Do::UnparkManifest { manifest } => container::unpark(host, manifest)?,
         Do::StopPods => pods::stop_all(world, name),
+        Do::PullImage { image, .. } => node_setup::pull(world, name, image)?,
+        Do::RemoveImage { image, .. } => node_setup::remove(world, name, image),
         Do::KubeadmJoin { phase, config } => return kube::kubeadm::join(world, name, *phase, config),
         Do::AcquireLock { holder, lease, over } => return lock::acquire(host, holder, *lease, over.as_ref()),
         Do::RenewLock { holder, lease } => return lock::acquire(host, holder, *lease, None),
@@ -146,8 +151,6 @@ pub fn takes(op: &Op) -> Duration {
         Op::Do(Do::InstallPackages { packages, .. }) => {
             kube::packages::INSTALL * u32::try_from(packages.len()).unwrap_or(1)
         }
-        // kubeadm tries until etcd accepts a member, which is 5 s after the others have connected.
-        Op::Do(Do::KubeadmJoin { phase: crate::remote::op::JoinPhase::JoinEtcd, .. }) => Duration::from_secs(6),
         Op::Do(Do::RestartContainer { .. }) => kube::docker::RESTART,
         Op::Put(Put::TestNginx { .. }) => kube::docker::TEST,
         _ => Duration::ZERO,

@@ -184,7 +184,7 @@ pub fn set_aside(host: &mut Host, dir: &Path, to: &Path) -> Result<(), Done> {
         return Ok(());
     }
     make_dirs(&mut host.files, to, 0o700)?;
-    for child in host.files.children(dir) {
+    for child in host.files.children(dir).into_iter().filter(|child| !child.ends_with("lost+found")) {
         let target = to.join(child.file_name().unwrap_or_default());
         let cannot = complain(format!("mv: cannot move '{}' to '{}'", child.display(), target.display()));
         host.files.rename(&child, &target).map_err(cannot)?;

@@ -8,6 +8,7 @@ mod files;
 mod firewall;
 pub mod lock;
 pub mod look;
+mod node_setup;
 mod package;
 mod pods;
 mod tree;

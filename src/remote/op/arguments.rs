@@ -54,7 +54,7 @@ impl UnitVerb {
     }
 }
 
-/// A phase of `kubeadm join`.
+/// A phase of `kubeadm join`. Those that are not [needed](Self::NEEDED) can be in stored run logs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum JoinPhase {
@@ -68,15 +68,8 @@ pub enum JoinPhase {
 }
 
 impl JoinPhase {
-    pub const ALL: [Self; 7] = [
-        Self::Certificates,
-        Self::Kubeconfigs,
-        Self::Manifests,
-        Self::StartKubelet,
-        Self::JoinEtcd,
-        Self::WaitForKubelet,
-        Self::MarkNode,
-    ];
+    /// The phases that the steps run. Each version since 1.14 can run them on their own.
+    pub const NEEDED: [Self; 3] = [Self::Certificates, Self::Kubeconfigs, Self::StartKubelet];
 
     /// Its name after `kubeadm join phase`.
     pub const fn words(self) -> &'static str {
@@ -89,6 +82,31 @@ impl JoinPhase {
             Self::WaitForKubelet => "kubelet-wait-bootstrap",
             Self::MarkNode => "control-plane-join mark-control-plane",
         }
+    }
+}
+
+/// The container runtime that kubelet uses.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Runtime {
+    /// docker, through the part of kubelet that existed before 1.24.
+    Dockershim,
+    /// The URL of its socket: `unix://…`.
+    Cri(String),
+}
+
+impl Runtime {
+    /// Its name in kubeadm's configuration.
+    pub fn socket(&self) -> &str {
+        match self {
+            Self::Dockershim => "/var/run/dockershim.sock",
+            Self::Cri(socket) => socket,
+        }
+    }
+
+    /// Its usual systemd unit, if the socket tells it.
+    pub fn unit(&self) -> Option<&'static str> {
+        ["containerd", "crio", "docker"].into_iter().find(|unit| self.socket().contains(unit))
     }
 }
 

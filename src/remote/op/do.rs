@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    EtcdctlAccess, JoinPhase, Owner, UnitVerb,
+    EtcdctlAccess, JoinPhase, Owner, Runtime, UnitVerb,
     words::{join, list, octal},
 };
 use crate::remote::script::{
@@ -117,6 +117,10 @@ pub enum Do {
     /// Stops and removes all containers that kubelet created, also those of static pods, and unmounts their volumes: a
     /// stopped kubelet leaves them running. Succeeds if there is no container runtime, or if it does not run.
     StopPods,
+    /// Pulls an image from its registry.
+    PullImage { runtime: Runtime, image: String },
+    /// Undoes [`Do::PullImage`]; does nothing if the runtime does not have the image.
+    RemoveImage { runtime: Runtime, image: String },
 
     /// Runs one phase of `kubeadm join` with this configuration file.
     KubeadmJoin { phase: JoinPhase, config: PathBuf },
@@ -141,14 +145,15 @@ impl Do {
             Self::RestartPod { seconds, .. } => seconds + 20,
             Self::RestartContainer { .. } => 90,
             Self::Systemctl { .. } | Self::FirewallOff | Self::OpenPorts { .. } | Self::ClosePorts { .. } => 120,
-            Self::StopPods => 180,
             Self::StopUnit { .. } => 3 * 120,
             Self::BackupTrees { .. }
             | Self::SnapshotSave { .. }
             | Self::SnapshotTrial { .. }
             | Self::TlsTestEtcd { .. }
+            | Self::StopPods
+            | Self::RemoveImage { .. }
             | Self::KubeadmJoin { .. } => 600,
-            Self::InstallPackages { .. } | Self::RemovePackages { .. } => 1200,
+            Self::InstallPackages { .. } | Self::RemovePackages { .. } | Self::PullImage { .. } => 1200,
             Self::PlaceTree { .. } | Self::RestoreTree { .. } | Self::MoveToBackup { .. } | Self::SetAside { .. } => {
                 1800
             }
@@ -217,6 +222,8 @@ impl Do {
             ),
             Self::UnparkManifest { manifest } => tr!("restore the name of {manifest}", manifest = manifest.display()),
             Self::StopPods => trs!("stop and remove all containers that kubelet created").into(),
+            Self::PullImage { image, .. } => tr!("pull image {image}", image),
+            Self::RemoveImage { image, .. } => tr!("remove image {image}", image),
             Self::KubeadmJoin { phase, .. } => format!("kubeadm join phase {}", phase.words()),
             Self::AcquireLock { over: None, .. } => trs!("acquire the cluster lock").into(),
             Self::AcquireLock { over: Some(_), .. } => trs!("take over the cluster lock").into(),

@@ -120,7 +120,7 @@ impl Do {
             Self::RemoveUser { name } => Effect::RemovesUser(name.clone()),
             Self::FirewallOn { .. } | Self::ClosePorts { .. } => Effect::Stops(Service::Network),
             Self::InstallPackages { .. } => Effect::Installs,
-            Self::RemovePackages { .. } => Effect::Uninstalls,
+            Self::RemovePackages { .. } | Self::RemoveImage { .. } => Effect::Uninstalls,
             Self::SnapshotSave { path, .. } => Effect::writes(path, None),
             Self::RestartContainer { container } => Effect::Restarts(Service::Container(container.clone())),
             Self::RestartPod { program, .. } => Effect::Restarts(Service::Pod(*program)),
@@ -135,6 +135,7 @@ impl Do {
             | Self::SnapshotTrial { .. }
             | Self::TlsTestEtcd { .. }
             | Self::UnparkManifest { .. }
+            | Self::PullImage { .. }
             | Self::AcquireLock { .. }
             | Self::RenewLock { .. }
             | Self::ReleaseLock { .. } => Effect::Adds,

@@ -2,7 +2,10 @@
 
 use std::path::PathBuf;
 
-use super::words::{join, list};
+use super::{
+    Runtime,
+    words::{join, list},
+};
 use crate::remote::script::processes::Program;
 
 /// An operation that can't change a host. Steps have no other ones. A `unit` has no `.service` at the end; `except`
@@ -56,6 +59,9 @@ pub enum Look {
     /// Prints `phase=WORDS` for each [`JoinPhase`](super::JoinPhase) that kubeadm can run on its own, then `etcd=TAG` with
     /// its default image for this version of Kubernetes. Exits with status 44 if kubeadm is not installed.
     KubeadmPhases { version: String },
+    /// Prints what kubelet needs of its host, and which of these images the runtime lacks; see
+    /// [`crate::remote::script::node_setup`] for the keys.
+    NodeSetup { runtime: Runtime, images: Vec<String> },
     /// Prints the output of `etcd --version`. Exits with status 44 if the binary does not exist in the directory `bin`.
     EtcdVersion { bin: PathBuf },
     /// Runs `snapshot status -w json` with `etcdutl` if it exists in the directory `bin`, else with `etcdctl`. Prints
@@ -100,7 +106,7 @@ impl Look {
             Self::ContainerState { .. } => 30,
             Self::FindPrograms { .. } | Self::KubeadmPhases { .. } | Self::Several { .. } | Self::Idle => 60,
             Self::FindMentions { .. } | Self::StoredHosts { .. } => 120,
-            Self::ListEntries { .. } => 300,
+            Self::ListEntries { .. } | Self::NodeSetup { .. } => 300,
             Self::PackTree { .. } => 1800,
             Self::FollowLog { .. } | Self::FollowPods { .. } => 24 * 3600,
             _ => 20,
@@ -129,6 +135,7 @@ impl Look {
             Self::PortsMissing { ports } => tr!("check whether TCP ports {ports} are open", ports = join(ports)),
             Self::FindPrograms { programs } => tr!("find programs: {programs}", programs = programs.join(", ")),
             Self::KubeadmPhases { .. } => trs!("ask kubeadm for its phases and images").into(),
+            Self::NodeSetup { .. } => trs!("check the container runtime, its images and the kernel settings").into(),
             Self::EtcdVersion { bin } => tr!("read the version of {bin}/etcd", bin = bin.display()),
             Self::SnapshotStatus { path, .. } => tr!("read the status of snapshot {path}", path = path.display()),
             Self::Components { programs } => {

@@ -13,7 +13,7 @@ mod put;
 mod words;
 
 pub use any::Op;
-pub use arguments::{EtcdctlAccess, JoinPhase, Owner, UnitVerb};
+pub use arguments::{EtcdctlAccess, JoinPhase, Owner, Runtime, UnitVerb};
 pub use content::{Content, SecretBytes, sha256_of};
 pub use r#do::Do;
 pub use effect::{Effect, Service};

@@ -173,13 +173,19 @@ fi
 echo "nginx cannot reload, so $c restarts" >&2
 docker restart "$c" >/dev/null"#;
 
-/// With docker, kubelet's containers have a label. `crictl` only shows pods that kubelet created.
+/// With docker, kubelet's containers have a label. `crictl` only shows pods that kubelet created. Its own time limit is
+/// 2 s, and without its configuration file, it waits that long for each socket that it knows.
 pub const STOP_PODS: &str = r#"set -u
+PATH=$PATH:/usr/local/bin
+e=
+[ -e /etc/crictl.yaml ] || for s in /run/containerd/containerd.sock /run/crio/crio.sock /run/cri-dockerd.sock; do
+  if [ -S $s ]; then e="-r unix://$s"; break; fi
+done
 if command -v docker >/dev/null && ids=$(docker ps -aq --filter label=io.kubernetes.pod.uid 2>/dev/null) && [ -n "$ids" ]; then
   docker stop -t 3 $ids >/dev/null 2>&1
   docker rm -f $ids >/dev/null
-elif command -v crictl >/dev/null && ids=$(crictl pods -q 2>/dev/null) && [ -n "$ids" ]; then
-  crictl stopp $ids >/dev/null && crictl rmp -f $ids >/dev/null
+elif { [ -n "$e" ] || [ -e /etc/crictl.yaml ]; } && ids=$(crictl $e --timeout 30s pods -q 2>/dev/null) && [ -n "$ids" ]; then
+  crictl $e --timeout 120s stopp $ids >/dev/null && crictl $e --timeout 120s rmp -f $ids >/dev/null
 fi || exit 1
 while read -r _ m _; do
   case $m in /var/lib/kubelet/pods/*) printf '%s\n' "$m";; esac

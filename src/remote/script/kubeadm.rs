@@ -7,16 +7,20 @@ use crate::remote::{clean, op::JoinPhase};
 pub struct KubeadmAbilities {
     /// Phases of `kubeadm join` that it can run on their own.
     pub phases: Vec<JoinPhase>,
+    /// Whether its `admin.conf` has rights only through the group `kubeadm:cluster-admins`.
+    pub uses_admin_group: bool,
     /// Tag of its default image of etcd.
     pub etcd_tag: Option<String>,
 }
 
+/// For a phase that is hidden or unknown, kubeadm prints the help of the command above it, which has no `--config`.
 pub fn script(version: &str) -> String {
     format!(
         "PATH=$PATH:/usr/local/bin\ncommand -v kubeadm >/dev/null || exit {NOT_THERE}\nfor p in {phases}; do\n  \
          if kubeadm join phase $p --help 2>&1 | grep -q '^  *--config '; then echo \"phase=$p\"; fi\ndone\n\
+         if kubeadm init phase kubeconfig --help 2>&1 | grep -q super-admin; then echo super-admin=1; fi\n\
          kubeadm config images list {version} 2>/dev/null | sed -n 's|.*/etcd:|etcd=|p'",
-        phases = JoinPhase::ALL.map(|phase| q(phase.words())).join(" "),
+        phases = JoinPhase::NEEDED.map(|phase| q(phase.words())).join(" "),
         version = q(&format!("--kubernetes-version={version}"))
     )
 }
@@ -24,7 +28,8 @@ pub fn script(version: &str) -> String {
 pub fn parse(stdout: &str) -> KubeadmAbilities {
     let has = |phase: &JoinPhase| stdout.lines().any(|line| line.strip_prefix("phase=") == Some(phase.words()));
     KubeadmAbilities {
-        phases: JoinPhase::ALL.into_iter().filter(has).collect(),
+        phases: JoinPhase::NEEDED.into_iter().filter(has).collect(),
+        uses_admin_group: stdout.lines().any(|line| line == "super-admin=1"),
         etcd_tag: stdout.lines().find_map(|line| line.strip_prefix("etcd=")).map(clean::line),
     }
 }

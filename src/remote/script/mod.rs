@@ -6,6 +6,7 @@ pub mod facts;
 pub mod files;
 pub mod kubeadm;
 pub mod lock;
+pub mod node_setup;
 pub mod package;
 pub mod processes;
 pub mod shell;

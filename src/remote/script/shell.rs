@@ -4,7 +4,10 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{container, etcd_version, facts, files, kubeadm, lock, package, processes, stat, stored_hosts, tree, unit};
+use super::{
+    container, etcd_version, facts, files, kubeadm, lock, node_setup, package, processes, stat, stored_hosts, tree,
+    unit,
+};
 use crate::remote::{
     clean,
     etcd::wal,
@@ -95,6 +98,7 @@ impl Look {
             Self::PortsMissing { ports } => ports_missing(ports),
             Self::FindPrograms { programs } => package::find(programs),
             Self::KubeadmPhases { version } => kubeadm::script(version),
+            Self::NodeSetup { runtime, images } => node_setup::script(runtime, images),
             Self::EtcdVersion { bin } => etcd_version::script(bin),
             Self::SnapshotStatus { bin, path } => {
                 format!("{}\n\"$tool\" snapshot status {} -w json", snapshot_tool(bin), qp(path))
@@ -160,6 +164,8 @@ impl Do {
             Self::RestartPod { manifest, program, seconds } => container::restart_pod(manifest, *program, *seconds),
             Self::UnparkManifest { manifest } => container::unpark(manifest),
             Self::StopPods => container::STOP_PODS.into(),
+            Self::PullImage { runtime, image } => node_setup::pull(runtime, image),
+            Self::RemoveImage { runtime, image } => node_setup::remove(runtime, image),
             // Its output is for people.
             Self::KubeadmJoin { phase, config } => {
                 let phase = phase.words();
@@ -192,7 +198,6 @@ impl Put {
     }
 }
 
-/// For a phase that is hidden or unknown, kubeadm prints the help of the command above it, which has no `--config`.
 /// Runs a command until standard input closes, that is, until the channel closes.
 fn until_closed(command: &str) -> String {
     format!("exec 3<&0\n{command} </dev/null & p=$!\n(cat <&3 >/dev/null; kill $p) >/dev/null 2>&1 &\nwait $p")
@@ -213,6 +218,7 @@ fn remove_tree(path: &Path) -> String {
     if deep_enough(path) { format!("rm -rf --one-file-system -- {}", qp(path)) } else { refuse(path) }
 }
 
+/// The directory can be a link, or a disk of its own with `lost+found`. An interrupted move between disks leaves a part.
 fn set_aside(dir: &Path, to: &Path) -> String {
     if !deep_enough(dir) || !deep_enough(to) {
         return refuse(dir);
@@ -220,7 +226,7 @@ fn set_aside(dir: &Path, to: &Path) -> String {
     let d = qp(dir);
     let to = qp(to);
     format!(
-        "set -e\n[ -d {d} ] || exit 0\nmkdir -p -m 0700 -- {to}\nfind {d} -mindepth 1 -maxdepth 1 -exec mv -t {to} -- {{}} +"
+        "set -e\n[ -d {d} ] || exit 0\nmkdir -p -m 0700 -- {to}\nfind -H {d} -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv --backup=numbered -t {to} -- {{}} +"
     )
 }
 

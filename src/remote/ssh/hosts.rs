@@ -138,7 +138,7 @@ impl Remote for SshRemote {
         endpoint.session(&self.shared).await?;
         let what = op.summary();
         let alone = busy::alone(op);
-        let script = if alone { busy::guarded(&op.script(), &what) } else { op.script() };
+        let script = if alone { busy::guarded(&op.script(), &what, busy::patience(op)) } else { op.script() };
         let stays = until_closed(op);
         let bulk = io.stdin.is_some() || (io.stdout.is_some() && !stays);
         let deadline = io.deadline.unwrap_or_else(|| op.deadline());

@@ -40,7 +40,7 @@ impl WorkerProxy {
 
 /// The workers whose kubelet connects to the API through a proxy.
 pub fn proxied(cx: &Ctx) -> Vec<Node> {
-    cx.cluster.workers.iter().filter(|w| cx.observed.has_proxy(&w.name)).cloned().collect()
+    cx.observed.with_proxy(&cx.cluster).cloned().collect()
 }
 
 /// Reads the workers with a proxy in parallel. The results are in the order of the cluster file.

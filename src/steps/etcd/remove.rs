@@ -8,7 +8,11 @@ use crate::{
         etcd::{Member, Membership},
         kube::ApiAt,
     },
-    steps::{context::no_members, kubeadm::files::Files, prelude::*},
+    steps::{
+        context::no_members,
+        kubeadm::{files::Files, status::NewStatus},
+        prelude::*,
+    },
 };
 
 pub const ABOUT: About = About::new("master.remove", Risk::Quorum, EtcdNeed::CanLoseOne);
@@ -22,6 +26,8 @@ pub struct Remains {
     pub at: ApiAt,
     /// A finding if it is unclear which node is its own.
     pub node: Result<Option<NodeSeen>, Finding>,
+    /// kubeadm's list of masters without it, if it is still there.
+    status: Option<NewStatus>,
 }
 
 /// Directory for the files of a removed master, on its own host.
@@ -82,7 +88,11 @@ impl Remains {
             NodeOf::Found(node) => Ok(Some(node.clone())),
             NodeOf::Unclear(nodes) => Err(unclear_nodes(host, &nodes)),
         };
-        Ok(Self { member: cx.member(&members, host).cloned(), members, at, node })
+        let status = match cluster.installed() {
+            Installed::Kubeadm => NewStatus::removing(cx, &api, host).await?,
+            Installed::Copies => None,
+        };
+        Ok(Self { member: cx.member(&members, host).cloned(), members, at, node, status })
     }
 
     pub fn probe(&self) -> Probe {
@@ -90,6 +100,7 @@ impl Remains {
             (_, Err(unclear)) => Probe::Blocked(vec![unclear.clone()]),
             (Some(_), _) => Probe::Todo(trs!("still a member of etcd").into()),
             (None, Ok(Some(_))) => Probe::Todo(trs!("no member of etcd any more, but its node exists").into()),
+            (None, Ok(None)) if self.status.is_some() => Probe::Todo(trs!("kubeadm-config still lists it").into()),
             (None, Ok(None)) => Probe::Done(trs!("neither a member of etcd nor a node").into()),
         }
     }
@@ -115,6 +126,9 @@ impl Remains {
     }
 
     pub fn delete_node(self, plan: &mut Plan) {
+        if let Some(status) = &self.status {
+            status.write_without_undo(&self.at, plan);
+        }
         if let Ok(Some(node)) = self.node {
             plan.add(DeleteNode { at: self.at, node: node.name });
         }

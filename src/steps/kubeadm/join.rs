@@ -1,12 +1,11 @@
 //! Plans phases of `kubeadm join` on a new master.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::files;
 use crate::{
-    actions::{copy::CopyFile, kubeadm::Join},
-    formats::yaml,
-    inspect::{Component, kubeadm::Settings},
+    actions::{Action, bootstrap::Quoting, copy::CopyFile, kubeadm::Join},
+    inspect::kubeadm::{KubeletSettings, Settings},
     remote::{
         etcd::Member,
         op::{JoinPhase, Owner},
@@ -52,7 +51,7 @@ pub(super) async fn kubeadm_join(cx: &Ctx, node: &Node, phases: &[JoinPhase], pl
     let kubeconfig = join_dir(cx).join("admin.conf");
     let theirs = cx.on(source).stat(&cx.layout(source).kube.admin_conf).await?;
     let config = join_configuration(cx, node, &settings, &kubeconfig).await?;
-    plan.add(Join {
+    let join = Join {
         host: node.name.clone(),
         phases: phases.to_vec(),
         config,
@@ -64,34 +63,41 @@ pub(super) async fn kubeadm_join(cx: &Ctx, node: &Node, phases: &[JoinPhase], pl
             backup: None,
             ..cx.copy(&files::ABOUT, source, &theirs, &node.name)
         },
-    });
+    };
+    if phases.contains(&JoinPhase::StartKubelet) {
+        add_quoting(cx, node, Program::Kubelet, join, plan);
+    } else {
+        plan.add(join);
+    }
     Ok(())
 }
 
-/// kubelet on the source master.
-fn source_kubelet(cx: &Ctx) -> Option<&Component> {
-    let source = cx.observed.host(&cx.source().name)?;
-    source.components.running().find(|c| c.program == Program::Kubelet)
+/// Adds an action that needs kubelet or the static pod of `program` on a new master.
+pub(super) fn add_quoting(cx: &Ctx, node: &Node, program: Program, action: impl Action + 'static, plan: &mut Plan) {
+    plan.add(Quoting { action, host: node.name.clone(), unit: cx.layout(node).kube.kubelet_unit(), program });
+}
+
+/// Settings of kubelet on the source master.
+pub(super) async fn source_kubelet(cx: &Ctx) -> Result<KubeletSettings> {
+    let source = &cx.source().name;
+    Ok(KubeletSettings::read(&cx.remote, source, cx.observed.host(source)).await?)
 }
 
 /// Text of the configuration for `kubeadm join`. A kubeconfig with credentials takes the place of a token.
 async fn join_configuration(cx: &Ctx, node: &Node, settings: &Settings, kubeconfig: &Path) -> Result<String> {
-    let mut registration = json!({ "name": cx.cluster.node_name(node) });
-    if let Some(kubelet) = source_kubelet(cx) {
-        if kubelet.flags.contains_key("node-ip") {
-            let address = node.address.to_string();
-            // Since v1beta4, the same flag can be there several times.
-            let is_map = ["v1beta1", "v1beta2", "v1beta3"].iter().any(|old| settings.api_version.ends_with(old));
-            registration["kubeletExtraArgs"] =
-                if is_map { json!({ "node-ip": address }) } else { json!([{ "name": "node-ip", "value": address }]) };
-        }
-        if let Some(socket) = runtime_socket(cx, kubelet).await? {
-            registration["criSocket"] = socket.into();
-        }
+    let kubelet = source_kubelet(cx).await?;
+    let mut registration = json!({ "name": cx.cluster.node_name(node), "criSocket": kubelet.runtime.socket() });
+    if kubelet.has_node_ip {
+        let address = node.address.to_string();
+        // Since v1beta4, the same flag can be there several times.
+        let is_map = ["v1beta1", "v1beta2", "v1beta3"].iter().any(|old| settings.api_version.ends_with(old));
+        registration["kubeletExtraArgs"] =
+            if is_map { json!({ "node-ip": address }) } else { json!([{ "name": "node-ip", "value": address }]) };
     }
     let config = json!({
         "apiVersion": settings.api_version,
         "kind": "JoinConfiguration",
+        "caCertPath": cx.layout(node).kube.pki.join("ca.crt"),
         "controlPlane": { "localAPIEndpoint": {
             "advertiseAddress": node.address.to_string(),
             "bindPort": cx.cluster.ports.api,
@@ -100,15 +106,4 @@ async fn join_configuration(cx: &Ctx, node: &Node, settings: &Settings, kubeconf
         "nodeRegistration": registration,
     });
     serde_yaml::to_string(&config).map_err(|e| ActionError::NotVerified(e.to_string()))
-}
-
-/// Socket of the container runtime on the source master, from kubelet's flag or configuration file.
-async fn runtime_socket(cx: &Ctx, kubelet: &Component) -> Result<Option<String>> {
-    if let Some(socket) = kubelet.flags.get("container-runtime-endpoint") {
-        return Ok(Some(socket.clone()));
-    }
-    let Some(path) = kubelet.file("config") else { return Ok(None) };
-    let text = cx.on(&cx.source().name).text(&path).await?.unwrap_or_default();
-    let config = yaml::parse::<Value>(&text).unwrap_or_default();
-    Ok(config["containerRuntimeEndpoint"].as_str().filter(|socket| !socket.is_empty()).map(str::to_owned))
 }

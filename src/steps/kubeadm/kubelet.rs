@@ -1,14 +1,15 @@
 //! Starts kubelet on a new master, which registers its node.
 
 use super::{
-    join::{absent, has_joined, kubeadm_join, undo_join},
-    same,
+    join::{absent, add_quoting, has_joined, kubeadm_join, undo_join},
+    role, same,
 };
 use crate::{
-    actions::kube::KubeUndo,
+    actions::{bootstrap::KubeletStarted, conditions::SETTLES, kube::KubeUndo, wait::Wait},
     remote::{
         UnitState,
         op::{JoinPhase, UnitVerb},
+        script::processes::Program,
     },
     steps::prelude::*,
 };
@@ -27,6 +28,17 @@ const FILES: [&str; 6] = [
 const DIR: &str = "/var/lib/kubelet";
 
 pub struct Kubelet;
+
+/// Before 1.33, kubeadm's phase ends when the node is registered, so it needs its taint at once. Later versions only start
+/// kubelet, which then waits for the apiserver on its own host.
+async fn plan_join(cx: &Ctx, node: &Node, kubeconfig: PathBuf, plan: &mut Plan) -> Result<()> {
+    kubeadm_join(cx, node, &[JoinPhase::StartKubelet], plan).await?;
+    let started = KubeletStarted { host: node.name.clone(), unit: cx.layout(node).kube.kubelet_unit(), kubeconfig };
+    add_quoting(cx, node, Program::Kubelet, Wait { condition: started, limit: SETTLES }, plan);
+    let (at, api) = cx.kube().await?;
+    plan.add(role::read(cx, node, &at, &api).await?);
+    Ok(())
+}
 
 /// Adds the undo of kubeadm's phase: it removes the node and the files, unless they exist already.
 async fn plan_undo(cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<()> {
@@ -111,7 +123,7 @@ impl StepOn<Node> for Kubelet {
         // kubeadm refuses a node that is Ready.
         let is_node = config.kind == FileKind::File && (runs || has_joined);
         if !is_node {
-            kubeadm_join(cx, node, &[JoinPhase::StartKubelet], plan).await?;
+            plan_join(cx, node, config.path, plan).await?;
         } else if !runs {
             plan.start(&cx.kubelet(host));
         }

@@ -1,21 +1,96 @@
-//! Joins a new master to etcd with kubeadm, which adds a learner, starts it, and promotes it when it has caught up.
+//! Joins a new master to etcd: adds a learner, starts its static pod, and promotes it when it has caught up. kubeadm has no
+//! phase for this that works in all versions.
 
-use super::join::{kubeadm_join, undo_join};
+use super::join::add_quoting;
 use crate::{
-    actions::etcd::MemberInSync,
+    actions::{
+        etcd::{MemberAdd, MemberInSync, MemberPromote},
+        wait::Wait,
+    },
     cluster::Voters,
     engine::plan::QuorumChange,
-    remote::etcd::{Member, Membership},
-    remote::op::JoinPhase,
-    steps::prelude::*,
+    formats::{
+        etcd_pod::{self, NewMember},
+        new_master::masked,
+    },
+    remote::{
+        etcd::{Member, Membership},
+        op::Owner,
+        script::processes::Program,
+    },
+    steps::{
+        context::cannot_edit,
+        etcd::members::{initial_cluster, learners},
+        prelude::*,
+    },
 };
 
 pub const ABOUT: About = About::new("kubeadm.etcd", Risk::Quorum, EtcdNeed::AddsMember);
 
-/// Time for the new voter to answer.
-const ANSWERS: Duration = Duration::from_mins(2);
+/// Time for kubelet to start the pod, and for the new voter to answer.
+const ANSWERS: Duration = Duration::from_mins(3);
+
+/// A new member fetches the database at least this fast, in bytes per second.
+const SLOWEST_FETCH: u64 = 5_000_000;
 
 pub struct JoinEtcd;
+
+/// Time for a new member to start and catch up.
+fn catch_up(seen: &Membership) -> Duration {
+    let sizes = seen.members.iter().filter_map(|m| u64::try_from(m.status.as_ref().ok()?.db_size).ok());
+    // In whole minutes, so that the plan stays the same while the database changes.
+    ANSWERS + Duration::from_mins(sizes.max().unwrap_or(0) / SLOWEST_FETCH / 60)
+}
+
+fn new_member(cx: &Ctx, node: &Node, seen: &Membership) -> NewMember {
+    let peer_url = cx.peer_url(seen, node);
+    let mut members = initial_cluster(cx, seen, [node]);
+    // kubeadm names a member after its node. The preflight check has found the name of the host free.
+    let usual = cx.cluster.node_name(node);
+    let is_free = members.iter().all(|(name, url)| *name != usual || *url == peer_url);
+    let known = cx.member(seen, node).filter(|member| member.started()).map(|member| member.name.clone());
+    let name = known.unwrap_or_else(|| if is_free { usual } else { node.name.to_string() });
+    for (own, _) in members.iter_mut().filter(|(_, url)| *url == peer_url) {
+        own.clone_from(&name);
+    }
+    NewMember { name, address: node.address, peer_url, client_url: cx.cluster.client_url(node), members }
+}
+
+/// The manifest, made from that of the source master. `None` if the host has it, or has started as a member with another.
+async fn make_manifest(cx: &Ctx, node: &Node, seen: &Membership) -> Result<Option<Edit>> {
+    let host = &node.name;
+    let source = cx.source();
+    let theirs = &cx.layout(source).etcd.config;
+    let path = &cx.layout(node).etcd.config;
+    let (text, file, before) = tokio::try_join!(
+        cx.on(&source.name).need_text(theirs),
+        cx.on(&source.name).stat(theirs),
+        cx.on(host).text(path)
+    )?;
+    let after = etcd_pod::for_new_member(&text, source.address, &new_member(cx, node, seen))
+        .map_err(cannot_edit(&source.name, theirs))?;
+    if before.as_ref().is_some_and(|before| *before == after || cx.member(seen, node).is_some_and(Member::started)) {
+        return Ok(None);
+    }
+    let shown = masked(&after);
+    let edit = cx.write_like(&ABOUT, host, FileState { path: path.clone(), ..file }, Content::Text(after));
+    Ok(Some(edit.with_whole_diff(before.as_deref().map(masked), shown)))
+}
+
+fn quorum_change(seen: &Membership, member: Option<&Member>, as_learner: bool) -> QuorumChange {
+    let before = seen.voters();
+    let during = match member {
+        Some(_) => before,
+        None if as_learner => Voters { learners: before.learners + 1, ..before },
+        None => Voters { total: before.total + 1, ..before },
+    };
+    let more = usize::from(member.is_none_or(|member| member.learner));
+    QuorumChange {
+        before,
+        during,
+        after: Voters { total: before.total + more, healthy: before.healthy + more, learners: 0 },
+    }
+}
 
 impl StepOn<Node> for JoinEtcd {
     const ABOUT: &'static About = &ABOUT;
@@ -39,26 +114,36 @@ impl StepOn<Node> for JoinEtcd {
         let host = &node.name;
         let etcd = &cx.layout(node).etcd;
         let peer_url = cx.peer_url(&seen, node);
-        let before = seen.voters();
-        let is_voter = cx.member(&seen, node).is_some_and(|m| !m.learner);
-        let more = usize::from(!is_voter);
-        plan.view.quorum = Some(QuorumChange {
-            before,
-            during: Voters { learners: before.learners + more, ..before },
-            after: Voters { total: before.total + more, healthy: before.healthy + more, learners: 0 },
-        });
-        kubeadm_join(cx, node, &[JoinPhase::JoinEtcd], plan).await?;
-        let in_sync = MemberInSync {
-            host: host.clone(),
-            unit: cx.layout(node).kube.kubelet_unit(),
-            peer_url: peer_url.clone(),
-            voter: true,
-        };
-        plan.wait(in_sync, ANSWERS);
+        let member = cx.member(&seen, node);
+        let learner = member.map_or_else(|| learners(cx), |member| member.learner);
+        plan.view.quorum = Some(quorum_change(&seen, member, learner));
+        if !member.is_some_and(Member::started) {
+            // kubelet would create it readable for all, and some versions of etcd refuse that.
+            plan.run(host, Do::MakeDir { path: etcd.data.clone(), mode: 0o700, owner: Owner::root() });
+        }
+        // Before the manifest: etcd ends if it is not a member, and kubelet pauses before each restart.
+        if member.is_none() {
+            plan.add(MemberAdd { host: host.clone(), peer_url: peer_url.clone(), learner });
+        }
+        if let Some(manifest) = make_manifest(cx, node, &seen).await? {
+            plan.write_without_undo(manifest);
+        }
+        let unit = cx.layout(node).kube.kubelet_unit();
+        let in_sync =
+            |voter| MemberInSync { host: host.clone(), unit: unit.clone(), peer_url: peer_url.clone(), voter };
+        add_quoting(cx, node, Program::Etcd, Wait { condition: in_sync(!learner), limit: catch_up(&seen) }, plan);
+        if learner {
+            plan.add(MemberPromote { host: host.clone(), peer_url: peer_url.clone(), deadline: ANSWERS });
+            plan.wait(in_sync(true), ANSWERS);
+        } else if member.is_none() {
+            plan.note(tr!(
+                "this etcd version has no learners: {host} counts as a voter as soon as it is added, before it starts",
+                host
+            ));
+        }
         plan.undo(UndoAction::MemberRemove { host: cx.source().name.to_string(), name: host.to_string(), peer_url });
-        plan.undo_run(host, Do::RemoveFiles { paths: etcd.manifest().into_iter().cloned().collect() });
+        plan.undo_run(host, Do::RemoveFiles { paths: vec![etcd.config.clone()] });
         plan.undo_run(host, cx.move_etcd_data(node));
-        undo_join(cx, node, plan);
         Ok(())
     }
 

@@ -1,13 +1,21 @@
-//! Marks the node as a master, and waits until the new master serves the API.
+//! Waits until the new master serves the API, and completes what `kubeadm join` does after etcd has joined.
 
-use super::join::{absent, join_dir, kubeadm_join};
+use super::{
+    join::{add_quoting, join_dir, source_kubelet},
+    role,
+    status::NewStatus,
+};
 use crate::{
     actions::{
+        bootstrap::{Awaited, MarkRole, Registered, WakeKubelet},
         conditions::{ApiserverHealthy, SETTLES},
         kube::{Starting, WaitMasters},
+        wait::Wait,
     },
-    remote::kube::{ApiAt, KubeLook},
-    remote::op::JoinPhase,
+    remote::{
+        kube::{self, ApiAt},
+        script::processes::Program,
+    },
     steps::{
         copy::{start::find_missing, units},
         prelude::*,
@@ -16,25 +24,26 @@ use crate::{
 
 pub const ABOUT: About = About::new("kubeadm.ready", Risk::Reversible, EtcdNeed::CanLoseOne);
 
-const LABEL: &str = "node-role.kubernetes.io/control-plane";
-
-const DEADLINE: Duration = Duration::from_mins(5);
-
 pub struct Ready;
 
 pub struct Readiness {
     at: ApiAt,
     /// Ports of the control plane on the source master, with their programs.
     listeners: Vec<(u16, String)>,
+    role: MarkRole,
+    status: Option<NewStatus>,
+    /// The first thing that does not work yet.
     missing: Option<String>,
-    /// Whether an interrupted phase has left the administrator's kubeconfig.
-    has_join_files: bool,
+    /// Copies of the administrator's credentials: for kubelet's first start, or from an interrupted phase.
+    left_over: Vec<FileState>,
 }
 
-async fn find_unmarked(cx: &Ctx, node: &Node, api: &KubeLook) -> Result<Option<String>> {
-    let name = cx.cluster.node_name(node);
-    let is_marked = api.node(&name).await?.is_some_and(|node| node.labels.contains_key(LABEL));
-    Ok((!is_marked).then(|| tr!("node {name} is not marked as a master", name)))
+/// Unit of the container runtime. If the source master has none with the usual name, kubelet's takes its place.
+async fn runtime_unit(cx: &Ctx, node: &Node) -> Result<String> {
+    Ok(match source_kubelet(cx).await?.runtime.unit() {
+        Some(unit) if cx.on(&cx.source().name).unit(unit).await?.active == "active" => unit.into(),
+        _ => cx.layout(node).kube.kubelet_unit(),
+    })
 }
 
 impl StepOn<Node> for Ready {
@@ -42,14 +51,21 @@ impl StepOn<Node> for Ready {
     type State = Readiness;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Readiness> {
+        let credentials = vec![cx.layout(node).kube.dir.join("bootstrap-kubelet.conf"), join_dir(cx)];
         let ((at, api), runtime, listeners) =
-            tokio::try_join!(cx.kube(), units::runtime(cx), units::listeners(cx, &cx.source().name))?;
-        let missing = match find_missing(cx, node, &api, &runtime, &listeners).await? {
-            None => find_unmarked(cx, node, &api).await?,
-            missing => missing,
-        };
-        let has_join_files = missing.is_none() && absent(cx, &node.name, vec![join_dir(cx)]).await?.is_empty();
-        Ok(Readiness { at, listeners, missing, has_join_files })
+            tokio::try_join!(cx.kube(), runtime_unit(cx, node), units::listeners(cx, &cx.source().name))?;
+        let (role, status, mut missing) = tokio::try_join!(
+            role::read(cx, node, &at, &api),
+            NewStatus::adding(cx, &api, node),
+            find_missing(cx, node, &api, &runtime, &listeners)
+        )?;
+        let name = cx.cluster.node_name(node);
+        if missing.is_none() && !role.is_done(&api.find(&kube::Node::path(&name)).await?.unwrap_or_default()) {
+            missing = Some(tr!("node {name} is not marked as a master", name));
+        }
+        let mut left_over = cx.on(&node.name).stat_all(credentials).await?;
+        left_over.retain(|file| file.kind != FileKind::Absent);
+        Ok(Readiness { at, listeners, role, status, missing, left_over })
     }
 
     /// The labels that a node needs are known when it exists.
@@ -58,34 +74,51 @@ impl StepOn<Node> for Ready {
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, seen: &Readiness) -> Probe {
-        match &seen.missing {
-            Some(missing) => Probe::Todo(missing.clone()),
-            None if seen.has_join_files => Probe::Todo(tr!("{path} is left over", path = join_dir(cx).display())),
-            None => Probe::Done(tr!("/readyz is ok, node {name} is Ready", name = cx.cluster.node_name(node))),
+        match (&seen.missing, seen.left_over.first()) {
+            (Some(missing), _) => Probe::Todo(missing.clone()),
+            (None, Some(file)) => Probe::Todo(tr!("{path} is left over", path = file.path.display())),
+            _ if seen.status.is_some() => Probe::Todo(trs!("kubeadm-config does not list it yet").into()),
+            _ => Probe::Done(tr!("/readyz is ok, node {name} is Ready", name = cx.cluster.node_name(node))),
         }
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Readiness, plan: &mut Plan) -> Result<()> {
-        if seen.has_join_files {
-            plan.run(&node.name, Do::RemoveTree { path: join_dir(cx) });
-            return Ok(());
+        let host = &node.name;
+        let kube = &cx.layout(node).kube;
+        let name = cx.cluster.node_name(node);
+        let wake = |awaited| WakeKubelet { kubelet: cx.kubelet(host), awaited };
+        let registered = Registered {
+            at: seen.at.clone(),
+            host: host.clone(),
+            node: name.clone(),
+            kubeconfig: kube.dir.join("kubelet.conf"),
+        };
+        plan.add(wake(Awaited::Apiserver));
+        let healthy = Wait { condition: ApiserverHealthy(cx.api_at(node)), limit: SETTLES };
+        add_quoting(cx, node, Program::Apiserver, healthy, plan);
+        plan.add(wake(Awaited::Node(registered.clone())));
+        add_quoting(cx, node, Program::Kubelet, Wait { condition: registered, limit: SETTLES }, plan);
+        plan.add(seen.role);
+        for FileState { path, kind, .. } in seen.left_over {
+            plan.run(
+                host,
+                if kind == FileKind::Dir { Do::RemoveTree { path } } else { Do::RemoveFiles { paths: vec![path] } },
+            );
         }
-        plan.wait(ApiserverHealthy(cx.api_at(node)), SETTLES);
-        for phase in [JoinPhase::WaitForKubelet, JoinPhase::MarkNode] {
-            plan.restart_without_wait(&cx.kubelet(&node.name));
-            kubeadm_join(cx, node, &[phase], plan).await?;
+        if let Some(status) = seen.status {
+            status.write(&seen.at, cx.backup_path(ABOUT.kind, format!("kubeadm-config-{host}.json").as_ref()), plan);
         }
         plan.note(trs!(
             "the restarts save time: without them, the new kubelet pauses before it connects to the API again"
         ));
         let starting = Starting {
-            host: node.name.clone(),
+            host: host.clone(),
             address: node.address,
-            node: cx.cluster.node_name(node),
+            node: name,
             listeners: seen.listeners,
-            kubelet: cx.layout(node).kube.kubelet_unit(),
+            kubelet: kube.kubelet_unit(),
         };
-        plan.add(WaitMasters { at: seen.at, masters: vec![starting], deadline: DEADLINE });
+        plan.add(WaitMasters { at: seen.at, masters: vec![starting], deadline: SETTLES });
         Ok(())
     }
 }

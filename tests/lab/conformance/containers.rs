@@ -7,7 +7,7 @@ use banister::{
     inspect::{Component, read_running},
     remote::{
         Do, Io, Look, Op, Put,
-        op::{JoinPhase, UnitVerb},
+        op::{JoinPhase, Runtime, UnitVerb},
         script::processes::Program,
     },
 };
@@ -160,6 +160,10 @@ async fn parked(twin: &mut Twin) {
     let host = "master01";
     let join = Do::KubeadmJoin { phase: JoinPhase::Certificates, config: at("join.yaml") };
     twin.op("no kubeadm", host, join).await;
+    let (runtime, image) = (Runtime::Cri("unix:///run/none.sock".into()), "example.com/none".to_owned());
+    twin.op("no crictl", host, Do::PullImage { runtime: runtime.clone(), image: image.clone() }).await;
+    twin.op("no crictl", host, Do::RemoveImage { runtime: runtime.clone(), image }).await;
+    twin.op_but("no runtime", host, Look::NodeSetup { runtime, images: Vec::new() }, &[Norm::Setup]).await;
     twin.op("a directory", host, make_dir(at("m"), 0o755, "root")).await;
     twin.op("a manifest", host, write(at("m/pod.json"), "{}", 0o644, "root", None)).await;
     twin.op("another manifest", host, write(at("m/.left.json.banister-parked"), "{}", 0o644, "root", None)).await;

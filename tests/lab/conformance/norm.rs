@@ -37,10 +37,12 @@ pub enum Norm {
     Nginx,
     /// Go's message about invalid JSON or an invalid value.
     Json,
+    /// Programs and kernel settings of a host.
+    Setup,
 }
 
 impl Norm {
-    const ALL: [Self; 16] = [
+    const ALL: [Self; 17] = [
         Self::Stat,
         Self::Listing,
         Self::Facts,
@@ -57,6 +59,7 @@ impl Norm {
         Self::Members,
         Self::Nginx,
         Self::Json,
+        Self::Setup,
     ];
 
     /// The first cell of its line in `docs/simulation.md`.
@@ -73,6 +76,7 @@ impl Norm {
             Self::Members => "IDs of new members",
             Self::Nginx => "nginx's error for a wrong configuration",
             Self::Json => "Go's error for invalid JSON",
+            Self::Setup => "a host's tools and kernel settings",
         }
     }
 
@@ -100,6 +104,9 @@ impl Norm {
                 said.fold(String::new(), |out, l| out + l + "\n")
             }
             Self::Quiet => String::new(),
+            Self::Setup => {
+                text.split_inclusive('\n').filter(|l| !l.starts_with("has=") && !l.starts_with("problem=")).collect()
+            }
             Self::Nginx => each(text, |l| match l.split_once("[emerg] ") {
                 Some((_, words)) => words.split_once("1#1: ").map_or(words, |(_, w)| w).to_owned(),
                 None => l.to_owned(),

@@ -248,7 +248,8 @@ fn rule_4_no_data_and_no_only_key_is_deleted() {
         for file in [key, "/etc/kubernetes/scheduler.conf", "/var/lib/kubelet/pki/kubelet-client-current.pem"]
             .map(|path| format!("master02:{path}"))
         {
-            desk.practice.write_text(&file, &(desk.practice.read_text(&file).unwrap() + "\n")).unwrap();
+            let own = desk.practice.read_text(&file).unwrap().replace("client-key-data: ", "client-key-data: AAAA");
+            desk.practice.write_text(&file, &(own + "\n")).unwrap();
         }
         for op in [
             remove(key),

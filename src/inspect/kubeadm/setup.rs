@@ -1,0 +1,145 @@
+//! Reads what `kubeadm join` tests in its own preflight check. A master that works shows what a host needs.
+
+use std::net::IpAddr;
+
+use futures::future::join_all;
+
+use super::{KubeletSettings, Settings};
+use crate::{
+    cluster::{Cluster, Node},
+    inspect::{Observed, kubelet::host_in},
+    remote::{
+        Reader, RemoteError, Target, UnitState, clean,
+        script::node_setup::{NodeSetup, is_image},
+    },
+};
+
+/// Ports of kubelet, of etcd's metrics, and the old and new ones of scheduler and controller-manager.
+const PORTS: [u16; 7] = [2381, 10248, 10250, 10251, 10252, 10257, 10259];
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Setup {
+    /// Settings on the source master.
+    pub kubelet: KubeletSettings,
+    pub own: NodeSetup,
+    pub source: NodeSetup,
+    /// Unit of the container runtime; `None` if the source master has none with the usual name.
+    pub runtime_unit: Option<UnitState>,
+    /// Images of the source master's static pods.
+    pub images: Vec<String>,
+    /// A registry of the missing images whose name the host cannot resolve.
+    pub unknown_registry: Option<String>,
+    /// Ports that a master needs and another program has here, with that program.
+    pub taken_ports: Vec<(u16, String)>,
+    pub unreachable: Vec<Unreachable>,
+}
+
+/// The endpoint of the API, or a member of etcd, that the host cannot connect to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Unreachable {
+    /// Host and port.
+    pub target: String,
+    /// Empty if the name does not resolve.
+    pub addresses: Vec<IpAddr>,
+}
+
+pub(in crate::inspect) struct SetupReader<'a> {
+    pub cluster: &'a Cluster,
+    pub remote: &'a Reader,
+    pub observed: &'a Observed,
+    pub settings: &'a Settings,
+    pub source: &'a Node,
+}
+
+impl SetupReader<'_> {
+    pub async fn read(&self, node: &Node) -> Result<Setup, RemoteError> {
+        let host = self.remote.on(&node.name);
+        let model = self.remote.on(&self.source.name);
+        let seen = self.observed.host(&self.source.name);
+        let kubelet = KubeletSettings::read(self.remote, &self.source.name, seen).await?;
+        let pods = seen.and_then(|seen| seen.kube.as_ref()).into_iter().flat_map(|kube| kube.manifests.files.values());
+        let mut images: Vec<_> = pods.flatten().map(|pod| pod.image.clone()).chain(kubelet.sandbox.clone()).collect();
+        images.retain(|image| is_image(image));
+        images.sort_unstable();
+        images.dedup();
+        let (own, source, taken_ports, unreachable) = tokio::try_join!(
+            host.node_setup(&kubelet.runtime, &images),
+            model.node_setup(&kubelet.runtime, &[]),
+            self.taken_ports(node),
+            self.unreachable(node)
+        )?;
+        let runtime_unit = match kubelet.runtime.unit() {
+            Some(unit) if model.unit(unit).await?.active == "active" => Some(host.unit(unit).await?),
+            _ => None,
+        };
+        let needed = if own.runtime_error.is_some() { &images } else { &own.missing_images };
+        let unknown_registry = if own.has_relay { None } else { self.unknown_registry(node, needed).await };
+        Ok(Setup { kubelet, own, source, runtime_unit, images, unknown_registry, taken_ports, unreachable })
+    }
+
+    async fn unknown_registry(&self, node: &Node, images: &[String]) -> Option<String> {
+        let mut registries: Vec<_> = images.iter().map(|image| registry(image)).collect();
+        registries.dedup();
+        for name in registries {
+            // Without a name server, the question can take longer than its deadline.
+            if self.remote.on(&node.name).resolve(&name).await.unwrap_or_default().is_empty() {
+                return Some(name);
+            }
+        }
+        None
+    }
+
+    /// The host's own components are no obstacle while it has their manifests: an interrupted run has started them.
+    async fn taken_ports(&self, node: &Node) -> Result<Vec<(u16, String)>, RemoteError> {
+        let ports = [&PORTS[..], &[self.cluster.ports.api]].concat();
+        let host = self.remote.on(&node.name);
+        let (own, source, manifests) = tokio::try_join!(
+            host.facts(&ports, Vec::new()),
+            self.remote.on(&self.source.name).facts(&ports, Vec::new()),
+            host.names(&self.cluster.layout(node).kube.manifests)
+        )?;
+        let is_obstacle = |listener: &(u16, String)| {
+            let (port, program) = listener;
+            let is_pod = program.starts_with("kube-") || program == "etcd";
+            let is_left = is_pod && !manifests.iter().any(|name| name.starts_with(program));
+            source.listeners.iter().any(|(needed, _)| needed == port)
+                && (is_left || !source.listeners.contains(listener))
+        };
+        Ok(own.listeners.into_iter().filter(is_obstacle).collect())
+    }
+
+    async fn unreachable(&self, node: &Node) -> Result<Vec<Unreachable>, RemoteError> {
+        let ports = self.cluster.ports;
+        let members = self.observed.etcd.iter().flat_map(|seen| &seen.members).filter(|member| member.healthy());
+        let peers = members.filter_map(|member| Some(host_and_port(member.peer_urls.first()?, ports.etcd_peer)));
+        let current = self.settings.endpoint.as_ref().map(|name| host_and_port(&format!("https://{name}"), ports.api));
+        let targets = self.cluster.endpoint.clone().or(current).into_iter().chain(peers);
+        let tests = join_all(targets.map(|(name, port)| self.test(node, name, port)).collect::<Vec<_>>()).await;
+        tests.into_iter().filter_map(Result::transpose).collect()
+    }
+
+    async fn test(&self, node: &Node, name: String, port: u16) -> Result<Option<Unreachable>, RemoteError> {
+        let addresses = match name.parse() {
+            Ok(address) => vec![address],
+            Err(_) => self.remote.on(&node.name).resolve(&name).await?,
+        };
+        for &address in &addresses {
+            if self.remote.dial(&node.name, Target { address, port }).await.is_ok() {
+                return Ok(None);
+            }
+        }
+        Ok(Some(Unreachable { target: clean::line(&format!("{name}:{port}")), addresses }))
+    }
+}
+
+fn host_and_port(url: &str, default: u16) -> (String, u16) {
+    (host_in(url), url.parse::<hyper::Uri>().ok().and_then(|url| url.port_u16()).unwrap_or(default))
+}
+
+/// Host name of an image's registry.
+fn registry(image: &str) -> String {
+    match image.split_once('/') {
+        Some((first, _)) if first.contains(['.', ':']) || first == "localhost" => host_in(&format!("https://{first}")),
+        _ => "docker.io".into(),
+    }
+}
