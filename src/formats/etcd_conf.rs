@@ -163,7 +163,7 @@ fn words(text: &str) -> Vec<Range<usize>> {
     let mut line_start = 0;
     for line in text.split_inclusive('\n') {
         let mut start = line_start;
-        for word in line.split(separates).take_while(|_| !line.trim_start().starts_with('#')) {
+        for word in line.split(separates).take_while(|_| !line.trim_start().starts_with(['#', ';'])) {
             words.push(start..start + word.len());
             start += word.len() + 1;
         }

@@ -26,6 +26,11 @@ pub fn flag<'a>(words: &'a [String], name: &str) -> Option<&'a str> {
     pairs(words).filter(|(flag, _)| *flag == name).last().map(|(_, value)| value)
 }
 
+/// Whether the value of a switch turns it on. Go has several words for "off", and etcd ignores an empty variable.
+pub fn is_on(value: &str) -> bool {
+    !matches!(value.to_ascii_lowercase().as_str(), "" | "0" | "f" | "false")
+}
+
 /// Names and values, written as `--flag=value` or `--flag value`. `--flag` alone is `true`.
 fn pairs(words: &[String]) -> impl Iterator<Item = (&str, &str)> {
     words.iter().enumerate().filter_map(move |(at, word)| {

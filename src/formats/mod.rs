@@ -3,6 +3,7 @@
 mod error;
 pub mod etcd_conf;
 pub mod etcd_pod;
+pub mod etcd_yaml;
 pub mod flags;
 pub mod kubeconfig;
 pub mod kubelet_env;

@@ -3,6 +3,7 @@
 
 use std::{cell::Cell, fmt};
 
+use saphyr_parser::{Event, Parser};
 use serde::de::{
     DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, Error, IgnoredAny, MapAccess, SeqAccess,
     VariantAccess, Visitor,
@@ -14,23 +15,29 @@ const LARGEST: usize = 2 << 20;
 /// Maximum number of nodes and characters per byte of text. Without aliases there are at most 3.
 const EXPANSION: usize = 4;
 
+/// Maximum number of lists and mappings inside each other.
+const DEEPEST: usize = 128;
+
 /// Parse error. Contains nothing of the text, which may be secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum YamlError {
     /// The text is too large, or its aliases expand too much.
     #[error("{}", tr!("the file is too large, or its aliases (`*name`) expand to too much data"))]
     TooLarge,
+    #[error("{}", tr!("the file has more than {levels} levels", levels = DEEPEST))]
+    TooDeep,
     /// Number of the line that is neither JSON nor YAML, or that has unexpected content.
     #[error("{}", tr!("line {line} cannot be parsed", line = _0))]
     Line(usize),
 }
 
-/// Parses a text that has exactly one document.
+/// Parses a text that has exactly one document. Empty ones, as after a last `---`, do not count.
 pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, YamlError> {
-    let mut all = documents(text)?;
+    let mut all: Vec<T> = documents::<Option<T>>(text)?.into_iter().flatten().collect();
     match all.pop() {
         Some(only) if all.is_empty() => Ok(only),
-        _ => Err(YamlError::Line(1)),
+        Some(_) => Err(YamlError::Line(1)),
+        None => serde_yaml::from_str("").map_err(|_| YamlError::Line(1)),
     }
 }
 
@@ -39,9 +46,11 @@ pub fn documents<T: DeserializeOwned>(text: &str) -> Result<Vec<T>, YamlError> {
     if text.len() > LARGEST {
         return Err(YamlError::TooLarge);
     }
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     if let Ok(value) = serde_json::from_str(text) {
         return Ok(vec![value]);
     }
+    check_depth(text)?;
     let left = Cell::new(text.len() * EXPANSION);
     let failed = |e: serde_yaml::Error| match left.get() {
         0 => YamlError::TooLarge,
@@ -54,6 +63,28 @@ pub fn documents<T: DeserializeOwned>(text: &str) -> Result<Vec<T>, YamlError> {
         }
     }
     serde_yaml::Deserializer::from_str(text).map(T::deserialize).collect::<Result<_, _>>().map_err(failed)
+}
+
+/// `serde_yaml` has the same limit, but first reads all brackets, in a time that grows with the square of their depth.
+fn check_depth(text: &str) -> Result<(), YamlError> {
+    if text.matches(['[', '{']).count() <= DEEPEST {
+        return Ok(());
+    }
+    let mut depth = 0_usize;
+    let mut parser = Parser::new_from_str(text);
+    while let Some(next) = parser.next_event() {
+        match next {
+            Ok((Event::SequenceStart(..) | Event::MappingStart(..), _)) => depth += 1,
+            Ok((Event::SequenceEnd | Event::MappingEnd, _)) => depth = depth.saturating_sub(1),
+            Ok(_) => {}
+            Err(error) if error.info().contains("recursion") => return Err(YamlError::TooDeep),
+            Err(error) => return Err(YamlError::Line(error.marker().line())),
+        }
+        if depth > DEEPEST {
+            return Err(YamlError::TooDeep);
+        }
+    }
+    Ok(())
 }
 
 /// Counts down nodes and characters, and fails at 0.
@@ -154,6 +185,21 @@ mod tests {
         assert_eq!(parse::<Value>("a: &x 1\nb: *x\n"), Ok(json!({ "a": 1, "b": 1 })));
         assert_eq!(documents::<Value>("a: 1\n---\nb: 2\n"), Ok(vec![json!({ "a": 1 }), json!({ "b": 2 })]));
         assert_eq!(parse::<Value>("a: 1\n---\nb: 2\n"), Err(YamlError::Line(1)));
+    }
+
+    #[test]
+    fn a_byte_order_mark_and_empty_documents_change_nothing() {
+        for text in ["\u{feff}a: 1\n", "\u{feff}{\"a\": 1}", "a: 1\n---\n", "---\n# b\n---\na: 1\n---"] {
+            assert_eq!(parse::<Value>(text), Ok(json!({ "a": 1 })), "{text}");
+        }
+    }
+
+    #[test]
+    fn too_many_levels_are_an_error_but_many_brackets_are_not() {
+        for open in ["[", "{a: ", "[\"]\","] {
+            assert_eq!(parse::<Value>(&format!("a: {}", open.repeat(60_000))), Err(YamlError::TooDeep), "{open}");
+        }
+        assert!(parse::<Value>(&"- {a: []}\n".repeat(1000)).is_ok());
     }
 
     #[test]

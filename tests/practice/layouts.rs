@@ -21,14 +21,14 @@ const DATA: &str = "/srv/etcd-data";
 const CONFIG: &str = "/etc/etcd.env";
 const MANIFEST: &str = "/etc/kubernetes/manifests/10-api.json";
 
-fn edit(desk: &TestCluster, host: &str, path: &str, old: &str, new: &str) {
+pub fn edit(desk: &TestCluster, host: &str, path: &str, old: &str, new: &str) {
     let place = format!("{host}:{path}");
     let text = desk.practice.read_text(&place).unwrap();
     assert!(text.contains(old), "{place} lacks {old}");
     desk.practice.write_text(&place, &text.replace(old, new)).unwrap();
 }
 
-fn etcd(desk: &TestCluster, host: &str, verb: UnitVerb) {
+pub fn etcd(desk: &TestCluster, host: &str, verb: UnitVerb) {
     assert_eq!(desk.practice.with(|world| systemctl(world, &HostName::new(host), verb, "etcd")).0, 0);
 }
 
@@ -42,7 +42,7 @@ fn is_kept(desk: &TestCluster, host: &str, path: &str) -> bool {
 }
 
 /// Gives etcd's certificates, data and flags and the apiserver's manifest other paths on one master.
-async fn relocate(desk: &TestCluster, host: &str) {
+pub async fn relocate(desk: &TestCluster, host: &str) {
     etcd(desk, host, UnitVerb::Stop);
     let moves = [
         ("/etc/etcd/ssl", PKI),

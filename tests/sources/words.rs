@@ -46,7 +46,9 @@ const BANNED: &[(&str, &str)] = &[
 const IDENTIFIERS: &str = "mend|mended|growth|grow|grown|original|originals|joiner|joiners|chapter|chapters|survey|rehearse|rehearsal|proof|proofs|prove|proven|deed|deeds|witness|door|doors|remedy|remedies|headless|colour|colours|behaviour";
 
 static PATTERNS: LazyLock<Vec<(Regex, &str)>> = LazyLock::new(|| {
-    BANNED.iter().map(|(pattern, instead)| (Regex::new(&format!("(?i:{pattern})")).unwrap(), *instead)).collect()
+    // With the word boundaries of Unicode, a search takes many times as long.
+    let regex = |pattern: &str| Regex::new(&format!("(?i:{})", pattern.replace(r"\b", r"(?-u:\b)"))).unwrap();
+    BANNED.iter().map(|(pattern, instead)| (regex(pattern), *instead)).collect()
 });
 
 fn banned(place: &str, text: &str, found: &mut Vec<String>) {

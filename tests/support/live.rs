@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use banister::{
     cluster::EtcdPair,
+    formats::etcd_conf,
     inspect::{
         CertOnDisk, EtcdOnHost, HostObserved, KubeOnHost, Manifests, NodeSeen, NodesSeen, Ready, Shared, StaticPod,
     },
@@ -60,7 +61,7 @@ pub fn etcd(last: u8) -> EtcdOnHost {
     EtcdOnHost {
         version: Some("3.4.23".into()),
         unit: UnitState { active: "active".into(), enabled: "enabled".into(), ..UnitState::default() },
-        config: Some(config),
+        flags: Some(etcd_conf::flags(&config)),
         data_entries: Some(1),
         ca: Some(ca),
         ca_key: (last == 37).then_some(true),
@@ -143,7 +144,7 @@ pub fn masters(troubled: bool) -> Vec<HostObserved> {
         });
         if let Some(etcd) = hosts[2].seen.as_mut().ok().and_then(|s| s.etcd.as_mut()) {
             etcd.version = Some("3.3.10".into());
-            etcd.config = etcd.config.as_ref().map(|c| c.replace("8589934592", "2147483648"));
+            etcd.flags.get_or_insert_default().insert("quota-backend-bytes".into(), "2147483648".into());
             if let Some(Ok(ca)) = etcd.ca.as_mut().map(|c| c.cert.as_mut()) {
                 ca.fingerprint = "77aa01ce".repeat(8);
             }

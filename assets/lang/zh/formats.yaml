@@ -27,4 +27,5 @@
 "subjectAltName points to the section {section}, which has no SANs; add the addresses by hand": "subjectAltName 指向 {section} 段，而该段中没有 SAN；手工添加地址"
 "no mapping (`key: value`) found": "没有映射（`key: value`）"
 "the file is too large, or its aliases (`*name`) expand to too much data": "文件过大，或其别名（`*name`）展开后过大"
+"the file has more than {levels} levels": "文件的嵌套超过 {levels} 层"
 "line {line} cannot be parsed": "第 {line} 行无法解析"

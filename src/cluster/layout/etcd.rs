@@ -22,6 +22,8 @@ pub struct EtcdLayout {
     pub dir: PathBuf,
     /// File with the flags: an environment file, the unit file or the manifest.
     pub config: PathBuf,
+    /// File of `--config-file`. It takes the place of all other flags.
+    pub config_file: Option<PathBuf>,
     /// Certificate directory.
     pub pki: PathBuf,
     pub files: EtcdFiles,
@@ -41,6 +43,7 @@ impl Default for EtcdLayout {
             unit_file: "/etc/systemd/system/etcd.service".into(),
             dir: "/etc/etcd".into(),
             config: "/etc/etcd/etcd.conf".into(),
+            config_file: None,
             files: EtcdFiles::usual(&pki),
             pki,
             data: "/var/lib/etcd".into(),
@@ -58,6 +61,11 @@ impl EtcdLayout {
     /// `None` unless etcd is a static pod.
     pub fn manifest(&self) -> Option<&PathBuf> {
         self.is_pod().then_some(&self.config)
+    }
+
+    /// The file to edit for other flags.
+    pub fn flags_file(&self) -> &Path {
+        self.config_file.as_ref().unwrap_or(&self.config)
     }
 
     pub fn ca(&self) -> PathBuf {

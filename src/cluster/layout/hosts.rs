@@ -21,6 +21,7 @@ impl Layout {
             all.push(&etcd.unit_file);
         }
         all.extend([&kube.dir, &etcd.config, &etcd.pki, &kube.manifests, &kube.pki, &kube.ca_file]);
+        all.extend(&etcd.config_file);
         all.extend(etcd.files.all());
         let mut outermost: Vec<PathBuf> = Vec::new();
         for path in all {

@@ -111,6 +111,7 @@ impl EtcdKeys {
             unit_file: self.unit_file.unwrap_or(default.unit_file),
             dir: self.dir.unwrap_or(default.dir),
             config: self.config.unwrap_or(default.config),
+            config_file: None,
             files: EtcdFiles::usual(&pki),
             pki,
             data: self.data.unwrap_or(default.data),

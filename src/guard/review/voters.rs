@@ -29,6 +29,7 @@ enum Harm {
 fn needed(etcd: &EtcdLayout) -> Vec<PathBuf> {
     let mut paths = vec![etcd.data.join("member"), etcd.ca(), etcd.config.clone()];
     paths.extend([EtcdPair::Server, EtcdPair::Peer].into_iter().flat_map(|pair| [etcd.cert(pair), etcd.key(pair)]));
+    paths.extend(etcd.config_file.clone());
     match etcd.manifest() {
         Some(manifest) => paths.push(manifest.clone()),
         None => paths.extend([etcd.unit_file.clone(), etcd.bin.join("etcd")]),
@@ -104,7 +105,8 @@ impl Review<'_> {
             Err(why) => return Ok(if data.is_some() { Err(why) } else { Ok(None) }),
         };
         let by_id = |m: &&Member| stored == Some(StoredMember { cluster: seen.cluster_id, member: m.id });
-        let by_place = |m: &&Member| m.started() && self.host_of(m).as_ref() == Some(host);
+        // Steps prepare the host of a member that has not started. For an undo, another run or a person is joining it.
+        let by_place = |m: &&Member| (m.started() || self.terms.is_undo) && self.host_of(m).as_ref() == Some(host);
         let by_name = |m: &&Member| data.is_some() && stored.is_none() && m.name == host.as_str();
         let mut staying = seen.members.iter().filter(|m| !self.judged.removed.contains(&m.id));
         let found = staying.clone().find(by_id).or_else(|| staying.find(|m| by_place(m) || by_name(m)));

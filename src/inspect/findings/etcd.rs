@@ -1,16 +1,13 @@
 //! Findings about etcd on each host: unit, configuration, programs, data directory, ports.
 
-use std::{collections::BTreeMap, path::Path};
+use std::path::Path;
 
 use super::{Code, View, names};
 use crate::{
     cluster::{Node, Role},
-    formats::etcd_conf,
+    formats::flags::is_on,
     inspect::{EtcdOnHost, HostSeen, Severity},
-    remote::{
-        clean,
-        etcd::{Member, Membership, Version},
-    },
+    remote::etcd::{Member, Membership, Version},
 };
 
 pub(super) fn check(view: &View<'_>) {
@@ -126,8 +123,8 @@ fn check_unit(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
 
 fn check_config(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
     let layout = &etcd.layout;
-    let file = layout.config.display();
-    let Some(flags) = flags(etcd) else {
+    let file = layout.flags_file().display();
+    let Some(flags) = &etcd.flags else {
         view.on(node).block(
             Code::EtcdConfigUnreadable,
             tr!("{file} cannot be read", file),
@@ -153,7 +150,7 @@ fn check_config(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
             ),
         );
     }
-    if flags.get("force-new-cluster").is_some_and(|value| value != "false") {
+    if flags.get("force-new-cluster").is_some_and(|value| is_on(value)) {
         view.on(node).block(
             Code::EtcdForceNewCluster,
             trs!("--force-new-cluster is set"),
@@ -164,7 +161,7 @@ fn check_config(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
     if let Some(list) = flags.get("initial-cluster") {
         check_initial_cluster(view, node, etcd, list);
     }
-    if flags.get("strict-reconfig-check").is_some_and(|value| value == "false") {
+    if flags.get("strict-reconfig-check").is_some_and(|value| !value.is_empty() && !is_on(value)) {
         view.on(node).warn(
             Code::EtcdStrictCheckOff,
             trs!("--strict-reconfig-check is off"),
@@ -178,7 +175,7 @@ fn check_config(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
 /// and a member can have another name than its host.
 fn check_initial_cluster(view: &View<'_>, node: &Node, etcd: &EtcdOnHost, list: &str) {
     let Some(seen) = view.etcd else { return };
-    let file = etcd.layout.config.display();
+    let file = etcd.layout.flags_file().display();
     let members = seen.initial_cluster();
     for (name, url) in list.split(',').filter_map(|entry| entry.split_once('=')) {
         if members.iter().any(|(n, u)| n == name && u == url) {
@@ -213,8 +210,9 @@ fn check_initial_cluster(view: &View<'_>, node: &Node, etcd: &EtcdOnHost, list: 
 
 /// One finding for all existing masters, because the written runbook sets this on each of them.
 fn check_initial_state(view: &View<'_>) {
-    let is_new =
-        |etcd: &EtcdOnHost| flags(etcd).is_some_and(|f| f.get("initial-cluster-state").is_some_and(|v| v == "new"));
+    let is_new = |etcd: &EtcdOnHost| {
+        etcd.flags.as_ref().is_some_and(|f| f.get("initial-cluster-state").is_some_and(|v| v == "new"))
+    };
     let on = view.current().filter(|(_, seen)| seen.etcd.as_ref().is_some_and(is_new));
     let on = names(on.map(|(node, _)| &node.name));
     if on.is_empty() {
@@ -228,15 +226,9 @@ fn check_initial_state(view: &View<'_>) {
         ),
         tr!(
             "Not urgent: set it to `existing` in {config}. This needs no restart.",
-            config = view.cluster.usual_layout().etcd.config.display()
+            config = view.cluster.usual_layout().etcd.flags_file().display()
         ),
     );
-}
-
-/// etcd's flags from its configuration file and its unit. `None` if the configuration file cannot be read.
-pub(super) fn flags(etcd: &EtcdOnHost) -> Option<BTreeMap<String, String>> {
-    let text = format!("{}\n{}", etcd.config.as_deref()?, etcd.unit_text.as_deref().unwrap_or_default());
-    Some(etcd_conf::flags(&clean::text(&text)))
 }
 
 /// Compares the version on disk with the running one.

@@ -4,6 +4,7 @@ use std::{net::IpAddr, time::Duration};
 
 use crate::{
     cluster::{Cluster, EtcdLayout, EtcdPair, HostName, Node, Role, file},
+    formats::etcd_conf,
     inspect::{
         CertOnDisk, EtcdOnHost, Finding, HostObserved, HostSeen, NodeSeen, NodesLook, NodesSeen, Observed, Ready,
         Severity, findings::findings, host::facts_op, joining::Joining,
@@ -221,7 +222,8 @@ fn on_existing() -> EtcdOnHost {
             enabled: "enabled".into(),
             ..UnitState::default()
         },
-        config: Some("ETCD_OPTS=\"--name=m --data-dir=/var/lib/etcd --initial-cluster-state=existing\"\n".into()),
+        config: None,
+        flags: Some(etcd_conf::flags("--name=m --data-dir=/var/lib/etcd --initial-cluster-state=existing")),
         unit_text: Some("[Service]\nExecStart=/usr/local/bin/etcd $ETCD_OPTS\n".into()),
         data_entries: Some(1),
         ca: Some(cert("ca", "CN=etcd-ca", true)),

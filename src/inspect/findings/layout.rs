@@ -17,7 +17,7 @@ pub(super) fn check(view: &View<'_>) {
     if !masters.add.is_empty() || !masters.remove.is_empty() {
         view.on(None).block(
             Code::ClusterLayout,
-            tr!("banister cannot change the masters of this cluster yet: its etcd runs from {file}", file = etcd.layout.config.display()),
+            tr!("banister cannot change the masters of this cluster yet: its etcd runs from {file}", file = etcd.layout.flags_file().display()),
             trs!("The steps need an etcd in a static pod, or one that is a systemd unit with an environment file and certificates with their usual names."),
             trs!("Use the tool that created the cluster. `banister check` works with it."),
         );
@@ -28,5 +28,5 @@ pub(super) fn check(view: &View<'_>) {
 /// environment file and certificates with their usual names.
 pub fn can_change_members(cluster: &Cluster, etcd: &EtcdLayout) -> bool {
     let is_usual_unit = etcd.config != etcd.unit_file && etcd.files == EtcdFiles::usual(&etcd.pki);
-    cluster.etcd_hosts.is_empty() && (etcd.is_pod() || is_usual_unit)
+    cluster.etcd_hosts.is_empty() && etcd.config_file.is_none() && (etcd.is_pod() || is_usual_unit)
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Code, View, etcd::flags, names};
+use super::{Code, View, names};
 use crate::{
     cluster::{EtcdPair, HostName, Node, Role},
     inspect::{EtcdOnHost, KubeOnHost, POD_PROGRAMS, Severity, Shared, owner::dns_urls},
@@ -67,14 +67,15 @@ pub(super) fn check(view: &View<'_>) {
 fn explain_member(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
     let layout = &etcd.layout;
     let place = view.on(node);
-    let listens = flags(etcd).and_then(|mut flags| flags.remove("listen-peer-urls")).filter(|urls| !urls.contains('$'));
+    let listens =
+        etcd.flags.as_ref().and_then(|flags| flags.get("listen-peer-urls")).filter(|urls| !urls.contains('$'));
     let advertised = view.member(node).and_then(|member| member.peer_urls.first()?.rsplit(':').next());
     if let Some((urls, port)) = listens.zip(advertised).filter(|(urls, port)| !urls.contains(&format!(":{port}"))) {
         place.block(
             Code::EtcdListenPort,
             tr!("etcd listens for peers on {urls}, not on port {port}", urls, port),
             trs!("The other members cannot connect to it."),
-            tr!("Correct --listen-peer-urls in {file}, then restart etcd.", file = layout.config.display()),
+            tr!("Correct --listen-peer-urls in {file}, then restart etcd.", file = layout.flags_file().display()),
         );
     }
     let user = etcd.unit_text.iter().flat_map(|text| text.lines()).find_map(|line| line.strip_prefix("User="));

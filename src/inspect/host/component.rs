@@ -9,12 +9,12 @@ use super::{Runs, StaticPod, manifests::on_host, units::UnitFiles};
 use crate::{
     cluster::EtcdLayout,
     formats::{
-        EditError, etcd_conf,
+        EditError, etcd_conf, etcd_yaml,
         flags::{self, Flags, Url},
         manifest,
     },
     remote::{
-        Facts,
+        Facts, clean,
         script::processes::{Process, Program},
     },
 };
@@ -78,6 +78,8 @@ pub struct UnitSettings {
     pub user: Option<String>,
     /// The program that systemd starts. It can be a script, or the client of a container runtime.
     pub executable: Option<PathBuf>,
+    /// Relative paths start here.
+    pub directory: PathBuf,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -85,7 +87,7 @@ pub struct Component {
     pub program: Program,
     pub runs: Runs,
     /// Those of its process, or else those of its next start. For etcd, variables count too. If etcd has a `config-file`,
-    /// this is the only one, because etcd ignores all others.
+    /// the others come from that file.
     pub flags: Flags,
     /// `None` if it is unknown. [`read_running`](super::read_running) reads no units.
     pub source: Option<FlagSource>,
@@ -119,10 +121,16 @@ fn flags_of(program: Program, args: &[String], variables: BTreeMap<String, Strin
             flags.entry(flag).or_insert(value);
         }
     }
-    if flags.contains_key("config-file") {
-        flags.retain(|flag, _| flag == "config-file");
+    if flags.contains_key(etcd_yaml::FLAG) {
+        flags.retain(|flag, _| flag == etcd_yaml::FLAG);
     }
     flags
+}
+
+/// Flags in the text of etcd's `--config-file`, without control characters. `None` if it cannot be parsed.
+pub(super) fn flags_in_config_file(text: &str) -> Option<Flags> {
+    let flags = etcd_yaml::flags(text).ok()?;
+    Some(flags.iter().map(|(flag, value)| (clean::line(flag), clean::line(value))).collect())
 }
 
 /// Whether flags name a certificate, a kubeconfig or a configuration file. Those in the unit of a package do not, until
@@ -172,7 +180,33 @@ impl Component {
             file: files.path.clone(),
             user: files.user(),
             executable: files.command(&files.variables()).first().map(PathBuf::from),
+            directory: files.working_directory(),
         });
+        self.resolve_paths();
+    }
+
+    /// Adds the flags in the text of etcd's `--config-file`. Returns whether it can be parsed.
+    pub(super) fn add_config_file(&mut self, text: &str) -> bool {
+        let Some(flags) = flags_in_config_file(text) else { return false };
+        self.flags.extend(flags);
+        self.resolve_paths();
+        true
+    }
+
+    /// Makes the paths in the flags of etcd's unit absolute.
+    fn resolve_paths(&mut self) {
+        let Some(unit) = self.unit.as_ref().filter(|_| self.program == Program::Etcd) else { return };
+        for (flag, value) in &mut self.flags {
+            // A variable from a file that cannot be read has no value here.
+            if (flag.ends_with("-dir") || flag.ends_with("-file")) && !value.is_empty() && !value.contains('$') {
+                *value = unit.directory.join(&*value).display().to_string();
+            }
+        }
+    }
+
+    /// The file of etcd's `--config-file`.
+    pub fn config_file(&self) -> Option<PathBuf> {
+        self.file(etcd_yaml::FLAG).filter(|_| self.program == Program::Etcd)
     }
 
     pub fn is_running(&self) -> bool {

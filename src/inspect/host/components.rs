@@ -52,6 +52,7 @@ impl Components {
                 all.push(Component::stopped_pod(program, manifest, pod));
             }
         }
+        read_config_files(remote, host, &mut all).await?;
         Ok(Self { all, static_pods })
     }
 
@@ -84,7 +85,26 @@ pub async fn read_running(remote: &Reader, host: &HostName) -> Result<Vec<Compon
         find_manifests(&mut running, &Manifests::read(remote, host, &dir).await?);
     }
     drop_proxy_pods(&mut running);
+    read_config_files(remote, host, &mut running).await?;
     Ok(running)
+}
+
+async fn read_config_files(remote: &Reader, host: &HostName, components: &mut [Component]) -> Result<(), RemoteError> {
+    for component in components {
+        read_config_file(remote, host, component).await?;
+    }
+    Ok(())
+}
+
+/// Adds the flags in etcd's `--config-file`, if it has one. Returns whether all of its flags are known now.
+pub(super) async fn read_config_file(
+    remote: &Reader,
+    host: &HostName,
+    component: &mut Component,
+) -> Result<bool, RemoteError> {
+    let Some(path) = component.config_file() else { return Ok(true) };
+    let text = or_default(remote.on(host).lossy_text(&path).await)?;
+    Ok(text.is_some_and(|text| component.add_config_file(&text)))
 }
 
 /// First questions of [`Components::read`], for [`Reader::prepare`].

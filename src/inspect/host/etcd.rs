@@ -5,12 +5,16 @@ use std::{collections::BTreeMap, path::PathBuf};
 use futures::future::try_join_all;
 
 use super::{
-    CertOnDisk, StaticPod,
+    CertOnDisk, Component, StaticPod,
     answer::{Key, ask, key_of, on_disk, or_default},
+    component::flags_in_config_file,
+    components::read_config_file,
+    units::UnitFiles,
 };
 use crate::{
     cluster::{EtcdLayout, EtcdPair, HostName},
-    remote::{Facts, FileState, Reader, RemoteError, UnitState},
+    formats::{etcd_conf, flags::Flags},
+    remote::{Facts, FileState, Reader, RemoteError, UnitState, clean, script::processes::Program},
 };
 
 /// Files and unit of etcd on one host.
@@ -23,6 +27,8 @@ pub struct EtcdOnHost {
     pub unit: UnitState,
     /// Text of the configuration file, exactly as on the host: remove control characters before you show it.
     pub config: Option<String>,
+    /// Flags at its next start; `None` if their file cannot be read.
+    pub flags: Option<Flags>,
     /// Text of the unit file, exactly as on the host: remove control characters before you show it.
     pub unit_text: Option<String>,
     /// Number of entries in the data directory; `None` if it does not exist.
@@ -60,6 +66,7 @@ impl EtcdOnHost {
             layout: layout.clone(),
             version: or_default(version)?.map(|version| version.to_string()).or(pod.map(|pod| pod.version)),
             unit: or_default(unit)?,
+            flags: next_flags(remote, host, layout, config.as_deref()).await?,
             config,
             unit_text: or_default(unit_text)?,
             data_entries: facts.entries.get(&layout.data).map(|&entries| if has_data { entries } else { 0 }),
@@ -85,6 +92,30 @@ impl EtcdOnHost {
         };
         Ok(())
     }
+}
+
+/// `config` is the text of the manifest, the environment file or the unit, whichever the layout names.
+async fn next_flags(
+    remote: &Reader,
+    host: &HostName,
+    layout: &EtcdLayout,
+    config: Option<&str>,
+) -> Result<Option<Flags>, RemoteError> {
+    let Some(config) = config else { return Ok(None) };
+    if layout.is_pod() {
+        if let Some(path) = &layout.config_file {
+            let text = or_default(remote.on(host).lossy_text(path).await)?;
+            return Ok(text.as_deref().and_then(flags_in_config_file));
+        }
+    } else if let Some(files) = or_default(UnitFiles::read(remote, host, &layout.unit_file).await)? {
+        if let Some(mut etcd) = Component::stopped_unit(Program::Etcd, &layout.unit, &files) {
+            return Ok(read_config_file(remote, host, &mut etcd).await?.then_some(etcd.flags));
+        }
+        // The unit starts a script, which can take flags from all of these texts.
+        let texts: Vec<_> = files.texts().map(String::as_str).chain([config]).collect();
+        return Ok(Some(etcd_conf::flags(&clean::text(&texts.join("\n")))));
+    }
+    Ok(Some(etcd_conf::flags(&clean::text(config))))
 }
 
 /// All files below the configuration directory, and below the certificate directory if that is elsewhere.

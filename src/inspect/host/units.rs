@@ -56,6 +56,7 @@ impl UnitFiles {
             text.push('\n');
             text.extend(read_text(remote, host, &drop_in).await?);
         }
+        let text = unit::with_specifiers(&text, &path.file_stem().unwrap_or_default().to_string_lossy());
         let paths = unit::environment_files(&text);
         remote.on(host).prepare_files(paths.clone()).await;
         let mut environment = Vec::new();
@@ -72,6 +73,10 @@ impl UnitFiles {
 
     pub fn user(&self) -> Option<String> {
         unit::value(&self.text, "User")
+    }
+
+    pub fn working_directory(&self) -> PathBuf {
+        unit::working_directory(&self.text)
     }
 
     /// Variables without those of the environment files.

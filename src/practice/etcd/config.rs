@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf};
 
-use crate::practice::{host::Host, units};
+use crate::{
+    formats::etcd_yaml,
+    practice::{host::Host, units},
+};
 
 /// Flags that take a value. Those that [`Config::of_flags`] does not read have no effect in the simulation.
 const FLAGS: &str = "
@@ -58,7 +61,11 @@ impl Config {
     /// Reads the settings from the text of a unit and its environment files.
     pub fn of_unit(host: &Host, unit: &str) -> Result<Self, Wrong> {
         let (words, env) = command_line(host, unit);
-        Self::of_flags(&words, &env)
+        let Some(path) = flags(&words)?.remove(etcd_yaml::FLAG) else { return Self::of_flags(&words, &env) };
+        let in_file = host.files.text(&path).and_then(|text| etcd_yaml::flags(&text).ok());
+        let in_file = in_file.ok_or_else(|| (1, format!("error verifying flags, cannot read {path}")))?;
+        let known = in_file.into_iter().filter(|(flag, _)| is_known(flag));
+        Self::of_flags(&known.map(|(flag, value)| format!("--{flag}={value}")).collect::<Vec<_>>(), &BTreeMap::new())
     }
 
     /// Reads the settings from flags, and from variables for flags that are not set.

@@ -10,7 +10,6 @@ use serde::Deserialize;
 use super::flags;
 use crate::{
     cluster::{Cluster, EtcdPair, EtcdRuns, HostName},
-    formats::etcd_conf,
     inspect::{CertOnDisk, HostObserved, HostSeen, KubeOnHost, NodeSeen, Shared},
     lang,
     remote::{clean, script::processes::Program},
@@ -91,8 +90,7 @@ impl Matrix {
         let seen: Vec<Option<&HostSeen>> = masters.iter().map(|(_, seen)| *seen).collect();
         let system = row("system", &seen, |s| Some(s.facts.os.clone()).filter(|os| !os.is_empty()));
         let host = Section { title: trs!("host"), rows: vec![system, clock(&seen)], alike: 0 };
-        let (flag_rows, alike) =
-            flags::rows(cluster, &masters, |s| Some(etcd_conf::flags(s.etcd.as_ref()?.config.as_deref()?)));
+        let (flag_rows, alike) = flags::rows(cluster, &masters, |s| s.etcd.as_ref()?.flags.clone());
         let mut rows = etcd(&seen);
         // kubeadm writes the members that existed when a master joined.
         rows.extend(
@@ -221,7 +219,7 @@ fn twice(component: Program, seen: &[Option<&HostSeen>]) -> Option<Row> {
 
 /// Data about etcd, if it is installed on the host.
 fn installed(seen: &HostSeen) -> Option<&crate::inspect::EtcdOnHost> {
-    seen.etcd.as_ref().filter(|e| e.version.is_some() || e.config.is_some())
+    seen.etcd.as_ref().filter(|e| e.version.is_some() || e.flags.is_some())
 }
 
 fn fingerprint(cert: &CertOnDisk, of: impl Fn(&crate::pki::CertInfo) -> &String) -> String {

@@ -43,6 +43,21 @@ fn an_add_that_another_machine_has_finished_is_not_undone() {
     });
 }
 
+/// `kubeadm join` by hand has added the member, but its etcd has not started yet.
+#[test]
+fn an_add_that_is_continued_by_hand_is_not_undone() {
+    in_still_time(async {
+        let practice = cluster(Kubeadm, "10.0.0", 2, true);
+        let first = stopped_add(&practice).await;
+        practice.with(|world| {
+            let etcd = world.etcd.clusters.values_mut().next().unwrap();
+            let member = Member { learner: true, ..Member::new(vec!["https://10.0.0.2:2380".into()], "", Some(1)) };
+            etcd.members.insert(member.id, member);
+        });
+        first.assert_undo_is_blocked(&practice, "master02 is a member of etcd, and would lose").await;
+    });
+}
+
 #[test]
 fn the_firewall_does_not_return_to_a_host_that_has_become_a_voter() {
     in_still_time(async {

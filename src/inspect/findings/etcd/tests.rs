@@ -1,7 +1,7 @@
 use Severity::{Block, Info, Warn};
 
 use super::*;
-use crate::{inspect::findings::fixture::Base, remote::UnitState};
+use crate::{formats::etcd_conf, inspect::findings::fixture::Base, remote::UnitState};
 
 #[test]
 fn an_existing_masters_unit_has_to_run_and_to_be_enabled() {
@@ -37,18 +37,15 @@ fn what_could_not_be_read_on_an_existing_master_is_a_warning() {
 
 #[test]
 fn an_existing_master_without_configuration_or_data_where_the_file_says_blocks() {
-    let base = Base::with(|b| b.on("master03").config = None);
+    let base = Base::with(|b| b.on("master03").flags = None);
     base.assert_found(Block, "/etc/etcd/etcd.conf cannot be read", "etcd.config");
     let base = Base::with(|b| b.on("master03").data_entries = None);
     base.assert_found(Block, "/var/lib/etcd is empty or missing", "etcd.data");
 }
 
 #[test]
-fn dangerous_options_are_found_in_the_configuration_and_in_the_unit() {
-    let set = |options: &str| {
-        let config = format!("ETCD_OPTS=\"--name=m {options}\"\n");
-        Base::with(|b| b.on("master01").config = Some(config))
-    };
+fn dangerous_options_are_found() {
+    let set = |options: &str| Base::with(|b| b.on("master01").flags = Some(etcd_conf::flags(options)));
     let what = "data directory is /data/etcd";
     set("--data-dir=/data/etcd --x").assert_found(Warn, what, "in /data/etcd. Then set `layout.etcd.data`");
     for (options, severity, what) in [
@@ -76,8 +73,6 @@ fn dangerous_options_are_found_in_the_configuration_and_in_the_unit() {
     ] {
         set(harmless).assert_quiet();
     }
-    let unit = "[Service]\nExecStart=/usr/bin/etcd --force-new-cluster\n";
-    Base::with(|b| b.on("master01").unit_text = Some(unit.into())).only(Block, "--force-new-cluster");
 }
 
 #[test]

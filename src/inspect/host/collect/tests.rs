@@ -109,7 +109,7 @@ async fn what_lies_on_a_master_is_read_and_compared() {
     assert_eq!((etcd.unit.active.as_str(), etcd.unit.enabled.as_str()), ("active", "enabled"));
     assert_eq!(etcd.data_entries, Some(4));
     assert_eq!(etcd.ca_key, Some(true));
-    assert!(etcd.config.is_some() && etcd.unit_text.is_none());
+    assert!(etcd.flags.is_some() && etcd.unit_text.is_none());
     assert_eq!(etcd.files[0].path, PathBuf::from("/etc/etcd/etcd.conf"));
     let server = &etcd.certs[&EtcdPair::Server];
     assert_eq!((server.key_matches, server.issued_by_ca), (Some(true), Some(true)));
