@@ -1,8 +1,11 @@
 # shellcheck shell=bash
-# Run on a host by `lab expire`: signs its certificates again, for the same keys, so that they expire at once. The current
-# directory has the CAs.
+# Run on a host by `lab expire`: signs its certificates again, for the same keys, so that they expire at once. The input is a
+# tar with the CAs, which stay in /root/ca.
 set -eu
 shopt -s nullglob
+mkdir -p /root/ca
+cd /root/ca
+tar --extract
 
 # Of the certificate in the file `old`.
 expired() {

@@ -2,9 +2,8 @@
 
 use super::{
     discover::Operator,
-    hosts::Lab,
-    masters::{LEFT, UNDO, add, apply_and_edit, assert_done, make_busy, remove},
-    reader::Reader,
+    hosts::{LONG_NAME, Lab},
+    masters::{LEFT, UNDO, add, apply_alone, assert_done, make_leader, remove},
     renew::succeeds,
 };
 
@@ -25,24 +24,25 @@ fn assert_undo_is_blocked(lab: &Lab, operator: &Operator, reason: &str) {
     assert_eq!((files(lab), lab.members()), before);
 }
 
-pub fn a_renewal_keeps_the_pair_that_kubelet_needs(lab: &Lab, operator: &Operator) {
-    lab.on("node01", NAME_THE_PAIR);
+/// `renew` must renew all certificates.
+pub fn a_renewal_keeps_the_pair_that_kubelet_needs(lab: &Lab, renew: impl FnOnce(&dyn Fn())) {
+    let serves = || succeeds(lab, &format!(": </dev/tcp/{}/10250", lab.workers[0].address));
     let pair = || lab.on("node01", "cd /var/lib/kubelet/pki; sha256sum kubelet.crt kubelet.key");
+    lab.on("node01", NAME_THE_PAIR);
     let before = pair();
-    succeeds(lab, &format!(": </dev/tcp/{}/10250", lab.workers[0].address));
-    let renew = ["renew", "--all", "--no-tui", "--auto-approve", "disruptive"];
-    operator.desk.run(&renew, "prod".as_ref()).saying("certs.restart: done");
-    assert_eq!(pair(), before);
-    lab.on("node01", "systemctl restart kubelet");
-    succeeds(lab, &format!(": </dev/tcp/{}/10250", lab.workers[0].address));
+    serves();
+    renew(&|| {
+        assert_eq!(pair(), before);
+        lab.on("node01", "systemctl restart kubelet");
+        serves();
+    });
 }
 
+/// Needs a renewal to undo, and leaves the files as they were.
 pub fn no_old_certificate_returns_to_a_new_key(lab: &Lab, operator: &Operator) {
-    for master in &lab.masters {
-        lab.on(&master.name, "kubeadm certs renew all");
-    }
+    lab.on("master01", "cp -p /etc/kubernetes/pki/etcd/server.{crt,key} /root && kubeadm certs renew etcd-server");
     assert_undo_is_blocked(lab, operator, "server.crt on master01 is not as banister left it (rule 3");
-    assert_eq!(operator.check("prod", &[]).0, Some(0));
+    lab.on("master01", "mv /root/server.{crt,key} /etc/kubernetes/pki/etcd");
 }
 
 pub fn an_add_that_another_machine_has_finished_is_not_undone(lab: &Lab, first: &Operator, second: &Operator) {
@@ -52,27 +52,26 @@ pub fn an_add_that_another_machine_has_finished_is_not_undone(lab: &Lab, first: 
     }
     let reversible = ["apply", "--no-tui", "--auto-approve", "reversible"];
     first.desk.run(&reversible, "prod".as_ref()).with_code(3).saying("stopped at kubeadm.etcd@master04");
-    let listed = format!("server {}:6443;", lab.masters[0].address);
-    apply_and_edit(lab, second, &new.name, [&listed, &format!("{listed} server {}:6443;", new.address)]);
+    apply_alone(second, &[]);
     assert_undo_is_blocked(lab, first, "master04 is a member of etcd, and would lose /var/lib/etcd/member (rule 2");
-    assert_eq!(lab.members().0, ["master01", "master02", "master03", "master04"]);
+    assert_eq!(lab.members().0, ["master01", LONG_NAME, "master03", "master04"]);
 }
 
 pub fn a_living_master_with_a_dns_name_leaves_unnoticed(lab: &Lab, operator: &Operator) {
     let old = &lab.masters[1];
-    make_busy(lab, &[&lab.masters[0], &lab.masters[2], &lab.new_masters[0]]);
+    make_leader(lab, &[&lab.masters[0], &lab.masters[2], &lab.new_masters[0]]);
     let list = lab.lab(["etcdctl", "member", "list"]);
     let id = list.lines().find(|line| line.contains(&old.name)).and_then(|line| line.split(',').next());
-    lab.lab(["etcdctl", "member", "update", id.expect("its member"), "--peer-urls=https://master02:2380"]);
+    for host in lab.all_masters() {
+        lab.on(&host.name, &format!("echo {} {LONG_NAME} >>/etc/hosts", old.address));
+    }
+    lab.lab(["etcdctl", "member", "update", id.expect("its member"), &format!("--peer-urls=https://{LONG_NAME}:2380")]);
     remove(operator, old);
-    let client = Reader::writing(lab, "node01");
-    apply_and_edit(lab, operator, &old.name, [&format!("server {}:6443;", old.address), ""])
+    apply_alone(operator, &[])
         .saying("backup.snapshot: done")
         .saying("master.drain@master02: done")
-        .saying("default/moved-")
+        .saying("default/web-")
         .saying("master.retire@master02: done");
-    client.assert_written("master04");
-    assert_eq!(client.end(), Vec::<String>::new(), "requests that failed");
     assert_eq!(lab.members().0, ["master01", "master03", "master04"]);
     assert_eq!(lab.on(&old.name, LEFT), "");
     lab.on(&old.name, "ls /root/backup/*/removed/etcd/member/snap/db");

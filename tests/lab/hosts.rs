@@ -13,6 +13,9 @@ use std::{
 static ONE: Mutex<()> = Mutex::new(());
 static STARTED: LazyLock<Instant> = LazyLock::new(Instant::now);
 
+/// The name of master02's Node and etcd member in the production cluster.
+pub const LONG_NAME: &str = "master02.corp.example.com";
+
 /// A line of progress, with the seconds since the tests began.
 pub fn say(what: impl AsRef<str>) {
     eprintln!("[{:6.1}s] {}", STARTED.elapsed().as_secs_f64(), what.as_ref());
@@ -51,9 +54,9 @@ impl Lab {
         Self::fresh(&["--kube", "--masters", &masters, "--bare", &bare, "--workers", &workers])
     }
 
-    /// Creates a cluster of three masters and a worker with kubeadm, behind a load balancer, and a host that can join.
-    pub fn kubeadm() -> Self {
-        Self::fresh(&["--kubeadm", "--balancer", "--masters", "3", "--bare", "1", "--workers", "1"])
+    /// Creates the production cluster of kubeadm: three masters behind a virtual IP, a worker, and hosts that can join.
+    pub fn production(bare: usize) -> Self {
+        Self::fresh(&["--kubeadm", "--production", "--bare", &bare.to_string(), "--workers", "1"])
     }
 
     /// Creates a master with kubeadm that no other can join, and a host without Kubernetes. Certificates are valid for two
@@ -66,6 +69,15 @@ impl Lab {
         let one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
         say(format!("lab up {}", arguments.join(" ")));
         must(lab_command(["up"]).args(arguments));
+        Self::read_state(one)
+    }
+
+    /// The lab that is up, as it is.
+    pub fn running() -> Self {
+        Self::read_state(ONE.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    fn read_state(one: MutexGuard<'static, ()>) -> Self {
         let env = environment();
         let hosts = |key: &str| -> Vec<Host> {
             let names = env[key].split_whitespace();
@@ -84,6 +96,11 @@ impl Lab {
 
     pub fn state(&self) -> &Path {
         Path::new(&self.env["LAB_STATE"])
+    }
+
+    /// The address that keepalived holds in the production cluster.
+    pub fn virtual_ip(&self) -> &str {
+        &self.env["LAB_VIP"]
     }
 
     /// The cluster file that fits.
@@ -130,7 +147,7 @@ impl Lab {
 
     /// The same, whatever comes of it.
     pub fn try_on(&self, host: &str, line: &str) -> Output {
-        run(lab_command(["exec", host, "bash", "-c", line]))
+        run(&mut lab_command(["exec", host, "bash", "-c", line]))
     }
 
     /// Copies a directory from one host to the same place on another one.
@@ -145,12 +162,18 @@ impl Lab {
         on_the_lab(arguments)
     }
 
-    /// Repeats the check of a Kubernetes cluster until everything is green, because kubelets report with a delay.
+    /// [`Self::check_masters`] with the first masters of the lab.
     pub fn check(&self, masters: usize) {
+        let names: Vec<_> = self.all_masters().iter().take(masters).map(|host| host.name.as_str()).collect();
+        assert_eq!(names.len(), masters, "the lab has fewer masters");
+        self.check_masters(&names);
+    }
+
+    /// Repeats the check of a Kubernetes cluster until everything is green, because kubelets report with a delay.
+    pub fn check_masters(&self, masters: &[&str]) {
         let began = Instant::now();
-        let masters = masters.to_string();
         let green = wait_for("the end-state check", Duration::from_mins(3), || {
-            let out = run(lab_command(["check", &masters]));
+            let out = run(lab_command(["check"]).args(masters));
             let said = text(&out.stdout);
             let bad: Vec<_> = said.lines().filter(|l| !l.starts_with("ok ")).collect();
             if out.status.success() && bad.is_empty() {
@@ -158,7 +181,7 @@ impl Lab {
             }
             Err(format!("{}\n{}", bad.join("\n"), text(&out.stderr)))
         });
-        say(format!("check {masters}: all {green} green after {:.0} s", began.elapsed().as_secs_f64()));
+        say(format!("check {masters:?}: all {green} green after {:.0} s", began.elapsed().as_secs_f64()));
     }
 
     /// Names of the members as the real etcdctl lists them, sorted, and how many of them are learners. A member that never
@@ -197,12 +220,12 @@ pub fn on_the_lab<const N: usize>(arguments: [&str; N]) -> String {
     text(&must(&mut lab_command(arguments)))
 }
 
-fn run(mut command: Command) -> Output {
+fn run(command: &mut Command) -> Output {
     command.output().unwrap_or_else(|e| panic!("{command:?}: {e}"))
 }
 
 fn must(command: &mut Command) -> Vec<u8> {
-    let out = command.output().unwrap_or_else(|e| panic!("{command:?}: {e}"));
+    let out = run(command);
     assert!(out.status.success(), "{command:?}\n{}{}", text(&out.stdout), text(&out.stderr));
     out.stdout
 }

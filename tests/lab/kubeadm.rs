@@ -1,90 +1,164 @@
-//! The story of a cluster of kubeadm. A cluster costs more than most tests on it, so extend this story instead of creating
-//! another cluster. Each part starts with what the one before has left.
+//! The story of a production cluster of kubeadm. A cluster costs more than most tests on it, so extend this story instead of
+//! creating another cluster. Each part starts with what the one before has left.
+
+use std::time::Duration;
 
 use serde_json::Value;
 
 use super::{
     discover::{self, Operator},
     guard,
-    hosts::{Lab, say},
+    hosts::{Host, Lab, say, text, wait_for},
     masters::{self, APPLY, UNDO, assert_done},
-    renew::{self, KUBECTL, succeeds},
+    reader::Reader,
+    renew::{self, KUBECTL},
     writer::Writer,
 };
 
-#[test]
-fn is_checked_and_renewed_then_masters_are_added_removed_and_replaced() {
-    let lab = Lab::fresh(&["--kubeadm", "--balancer", "--masters", "3", "--bare", "2", "--workers", "1"]);
-    prepare_the_empty_hosts(&lab);
-    let first = masters::operator(&lab);
-    let second = masters::operator(&lab);
+/// Names parts, with commas between them. Only these run, on the cluster that is up.
+const ONLY: &str = "BANISTER_LAB_PARTS";
 
-    say("=== check");
-    discover::finds_the_cluster_from_each_host(&lab, &first);
-
-    say("=== renew");
-    renew::while_valid_and_after_expiry_and_a_reboot(&lab);
-    let writer = Writer::start(&lab);
-    guard::a_renewal_keeps_the_pair_that_kubelet_needs(&lab, &first);
-    guard::no_old_certificate_returns_to_a_new_key(&lab, &first);
-
-    say("=== add master04");
-    guard::an_add_that_another_machine_has_finished_is_not_undone(&lab, &first, &second);
-    first.desk.run(&APPLY, "prod".as_ref()).with_code(0);
-
-    say("=== remove master02");
-    guard::a_living_master_with_a_dns_name_leaves_unnoticed(&lab, &first);
-    succeeds(&lab, &format!("[ $({KUBECTL} get nodes | grep -cw Ready) = 4 ]"));
-    masters::delete_old_entries(&first);
-
-    say("=== replace master03 with master05");
-    a_dead_master_is_found_and_replaced(&lab, &first);
-
-    say("=== undo");
-    the_undo_removes_the_new_master(&lab, &first);
-    writer.end().assert_on_each(&lab, &[&lab.masters[0], &lab.new_masters[0]]);
-    the_report_has_every_change(&first);
-
-    // Without quorum, etcd still names its members.
-    discover::blockers_after_the_death_of(&lab, &first, &lab.new_masters[0]);
+struct Part {
+    name: &'static str,
+    tell: fn(&Lab, &Operator),
+    /// Steps that the report must have afterwards.
+    steps: &'static [&'static str],
 }
 
-/// They resolve the name in master02's peer URL. Their kubelets stop, because each restarts every 3 s until it has a cluster.
-fn prepare_the_empty_hosts(lab: &Lab) {
-    let names = lab.on("master01", "grep master02 /etc/hosts");
-    for host in &lab.new_masters {
-        lab.on(&host.name, &format!("echo '{}' >>/etc/hosts; systemctl stop kubelet", names.trim()));
+const PARTS: [Part; 6] = [
+    Part { name: "check", tell: discover::finds_the_cluster_from_each_host, steps: &[] },
+    Part { name: "renew", tell: a_renewal_reaches_every_reader, steps: &["certs.renew"] },
+    Part { name: "add", tell: a_new_master_is_like_the_others, steps: &["kubeadm.kubelet@master04"] },
+    Part { name: "remove", tell: a_living_master_leaves, steps: &["master.retire@master02"] },
+    Part { name: "replace", tell: a_dead_master_is_replaced_and_that_is_undone, steps: &["master.remove@master03"] },
+    Part { name: "quorum", tell: etcd_names_its_members_without_quorum, steps: &[] },
+];
+
+#[test]
+fn is_checked_and_renewed_then_masters_are_added_removed_and_replaced() {
+    let only = std::env::var(ONLY).ok();
+    let is_wanted = |part: &&Part| only.as_ref().is_none_or(|names| names.split(',').any(|name| name == part.name));
+    let parts: Vec<_> = PARTS.iter().filter(is_wanted).collect();
+    assert!(!parts.is_empty(), "{ONLY} names no part");
+    let lab = if only.is_some() { Lab::running() } else { Lab::production(2) };
+    let operator = masters::operator(&lab);
+    for part in parts {
+        say(format!("=== {}", part.name));
+        (part.tell)(&lab, &operator);
+        for step in part.steps {
+            assert_reported(&operator, step);
+        }
     }
 }
 
-fn a_dead_master_is_found_and_replaced(lab: &Lab, operator: &Operator) {
-    let dead = &lab.masters[2];
+/// While `change` runs, no write is lost, and no request through the virtual IP fails. `masters` are those at its end.
+fn unnoticed(lab: &Lab, masters: &[&Host], change: impl FnOnce()) {
+    let writer = Writer::start(lab);
+    let client = Reader::writing(lab, "node01");
+    change();
+    client.assert_written("master04");
+    assert_eq!(client.end(), [""; 0], "requests that failed");
+    writer.end().assert_on_each(lab, masters);
+    assert_whole(lab, masters);
+}
+
+/// The lab's own check: among much else, each master encrypts Secrets, writes an audit log, and has the further static pod.
+fn assert_whole(lab: &Lab, masters: &[&Host]) {
+    lab.check_masters(&masters.iter().map(|host| host.name.as_str()).collect::<Vec<_>>());
+}
+
+fn a_renewal_reaches_every_reader(lab: &Lab, operator: &Operator) {
+    guard::a_renewal_keeps_the_pair_that_kubelet_needs(lab, |the_pair_is_kept| {
+        renew::while_clients_work(lab, operator, "prod", || {
+            everything_works_at_once(lab);
+            guard::no_old_certificate_returns_to_a_new_key(lab, operator);
+            the_pair_is_kept();
+        });
+    });
+    lab.check(3);
+}
+
+/// Without a second try: the further static pod has the new `admin.conf`, and each apiserver reaches each kubelet.
+fn everything_works_at_once(lab: &Lab) {
+    for master in &lab.masters {
+        let script = format!(
+            "set -e
+            cmp {{/proc/$(pgrep -f '^/pause cluster-agent')/root,}}/etc/kubernetes/admin.conf
+            {KUBECTL} --server https://{}:6443 logs -n kube-system -l k8s-app=kube-proxy --tail 1 --prefix",
+            master.address
+        );
+        let logs = lab.on(&master.name, &script);
+        assert_eq!(logs.lines().count(), lab.nodes().len(), "through {}: {logs}", master.name);
+    }
+}
+
+fn a_new_master_is_like_the_others(lab: &Lab, first: &Operator) {
+    let second = masters::operator(lab);
+    unnoticed(lab, &lab.all_masters()[..4], || {
+        guard::an_add_that_another_machine_has_finished_is_not_undone(lab, first, &second);
+        first.desk.run(&APPLY, "prod".as_ref()).with_code(0);
+    });
+    the_new_master_takes_the_virtual_ip(lab);
+}
+
+fn the_new_master_takes_the_virtual_ip(lab: &Lab) {
+    let serves = |master: &Host| {
+        let script = format!("hostname -I | grep -qw {} && {KUBECTL} get --raw /readyz", lab.virtual_ip());
+        wait_for(&format!("the virtual IP on {}", master.name), Duration::from_secs(30), || {
+            let out = lab.try_on(&master.name, &script);
+            if out.status.success() { Ok(()) } else { Err(text(&out.stderr)) }
+        });
+    };
+    for master in lab.masters.iter().rev() {
+        lab.on(&master.name, "systemctl stop keepalived");
+    }
+    serves(&lab.new_masters[0]);
+    lab.on("node01", "curl --fail --cacert /etc/kubernetes/pki/ca.crt https://api.example.com:8443/readyz");
+    for master in &lab.masters {
+        lab.on(&master.name, "systemctl start keepalived");
+    }
+    serves(&lab.masters[0]);
+}
+
+fn a_living_master_leaves(lab: &Lab, operator: &Operator) {
+    unnoticed(lab, &[&lab.masters[0], &lab.masters[2], &lab.new_masters[0]], || {
+        guard::a_living_master_with_a_dns_name_leaves_unnoticed(lab, operator);
+    });
+    masters::delete_old_entries(operator);
+}
+
+/// The undo goes back to the removal of the dead member, not further.
+fn a_dead_master_is_replaced_and_that_is_undone(lab: &Lab, operator: &Operator) {
+    let ([first, _, dead], [fourth, new]) = (&lab.masters[..], &lab.new_masters[..]) else { panic!("other hosts") };
+    let writer = Writer::start(lab);
     discover::finds_the_cluster_from_a_master_without_etcd(lab, operator, dead);
     let blockers = discover::blockers_after_the_death_of(lab, operator, dead);
     assert_eq!(blockers.len(), 1, "a dead host is one finding: {blockers:#?}");
-    // Its kubelet runs, as after the installation of the package.
-    lab.on("master05", "systemctl start kubelet");
-    masters::replace(lab, operator, dead, &lab.new_masters[1]);
-    assert_done(lab, operator, &["master01", "master04", "master05"]);
+    unnoticed(lab, &[first, fourth, new], || {
+        masters::replace(operator, dead, new);
+        assert_done(lab, operator, &["master01", "master04", "master05"]);
+    });
+
+    say("=== undo");
+    unnoticed(lab, &[first, fourth], || {
+        operator.desk.run(&UNDO, "prod".as_ref()).with_code(0);
+    });
+    assert_eq!(
+        lab.on(&new.name, "find /etc/kubernetes -type f; pidof etcd kube-apiserver haproxy keepalived; true"),
+        ""
+    );
+    writer.end().assert_on_each(lab, &[first, fourth]);
 }
 
-/// It goes back to the removal of the dead member, not further.
-fn the_undo_removes_the_new_master(lab: &Lab, operator: &Operator) {
-    let new = &lab.new_masters[1];
-    masters::edit_balancer(lab, &format!("server {}:6443;", new.address), "");
-    operator.desk.run(&UNDO, "prod".as_ref()).with_code(0);
-    assert_eq!(lab.members().0, ["master01", "master04"]);
-    assert!(!lab.on("master01", &format!("{KUBECTL} get nodes")).contains(&new.name));
-    assert_eq!(lab.on(&new.name, "find /etc/kubernetes -type f; pidof etcd kube-apiserver; true"), "");
+fn etcd_names_its_members_without_quorum(lab: &Lab, operator: &Operator) {
+    discover::blockers_after_the_death_of(lab, operator, &lab.new_masters[0]);
 }
 
-fn the_report_has_every_change(operator: &Operator) {
+fn assert_reported(operator: &Operator, step: &str) {
     let report = operator.desk.run(&["report", "-o", "json"], "prod".as_ref()).with_code(0);
     let report: Value = serde_json::from_str(&report.said).expect("JSON");
     let runs = report["runs"].as_array().expect("runs");
     let steps: Vec<_> =
         runs.iter().flat_map(|run| run["steps"].as_array().expect("steps")).map(|s| &s["step"]).collect();
-    for step in ["certs.renew", "kubeadm.kubelet@master04", "master.retire@master02", "master.remove@master03"] {
-        assert!(steps.contains(&&Value::from(step)), "{step} is missing in {steps:?}");
-    }
+    assert!(steps.contains(&&Value::from(step)), "{step} is missing in {steps:?}");
 }

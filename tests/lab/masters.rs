@@ -7,11 +7,12 @@ use std::{
 };
 
 use super::{
+    banister::Ran,
     discover::Operator,
-    hosts::{Host, Lab, say, wait_for},
+    hosts::{Host, LONG_NAME, Lab, say, wait_for},
     matrix::ScaleOut,
     reader::Reader,
-    renew::{KUBECTL, PAUSE, succeeds},
+    renew::{KUBECTL, succeeds},
     results::differences,
     writer::Writer,
 };
@@ -28,12 +29,7 @@ pub const LEFT: &str = "ls -A /etc/kubernetes; pidof etcd kubelet kube-apiserver
 pub const KUBEADM_AGREES: &str =
     "kubeadm certs check-expiration && kubeadm upgrade node --dry-run --ignore-preflight-errors all";
 
-const MAKE_BUSY: &str = r#"set -e
-$k taint node master02 node-role.kubernetes.io/control-plane-
-$k cordon node01
-$k create deployment moved --image "$image"
-$k wait --for=condition=Available deployment/moved --timeout 3m --request-timeout 0
-$k uncordon node01
+const MAKE_LEADER: &str = r#"set -e
 cd /etc/kubernetes/pki/etcd
 etcdctl="/proc/$(pidof etcd)/root/usr/local/bin/etcdctl --cacert ca.crt --cert server.crt --key server.key"
 $etcdctl --endpoints "127.0.0.1:2379,$endpoints" move-leader "$($etcdctl member list | grep master02 | cut -d , -f 1)""#;
@@ -55,47 +51,33 @@ pub fn remove(operator: &Operator, Host { name, .. }: &Host) {
     operator.edit("prod", |text| text.replace(&format!("{name},"), &format!("{name}, remove: true,")));
 }
 
-/// Edits the file in place, because the container has mounted it.
-pub fn edit_balancer(lab: &Lab, from: &str, to: &str) {
-    let path = lab.state().join("kube/balancer.conf");
-    let text = std::fs::read_to_string(&path).expect("its settings");
-    std::fs::write(path, text.replace(from, to)).expect("a file");
-    lab.lab(["exec", "balancer", "/usr/sbin/nginx", "-s", "reload"]);
-}
-
 pub fn assert_done(lab: &Lab, operator: &Operator, masters: &[&str]) {
     operator.desk.run(&APPLY, "prod".as_ref()).with_code(0).saying("nothing to do");
     let nodes = lab.on(masters[0], &format!("{KUBECTL} get nodes -l node-role.kubernetes.io/control-plane -o name"));
-    assert_eq!(nodes.replace("node/", "").lines().collect::<Vec<_>>(), masters);
+    assert_eq!(nodes.replace("node/", "").replace(LONG_NAME, "master02").lines().collect::<Vec<_>>(), masters);
     assert_eq!(operator.check("prod", &[]).0, Some(0));
 }
 
-/// Applies the file, and edits the load balancer when banister asks for it.
-pub fn apply_and_edit(lab: &Lab, operator: &Operator, off: &str, [from, to]: [&str; 2]) -> super::banister::Ran {
+/// Applies the file. banister edits haproxy and keepalived itself, so it must not wait for the operator.
+pub fn apply_alone(operator: &Operator, more: &[&str]) -> Ran {
     operator
         .desk
-        .until(&[&APPLY[..], &["--powered-off", off]].concat(), "prod".as_ref(), |line| {
-            if line.contains("wait for you") {
-                edit_balancer(lab, from, to);
-            }
-            false
-        })
+        .until(&[&APPLY[..], more].concat(), "prod".as_ref(), |line| line.contains("wait for you"))
         .with_code(0)
 }
 
 /// An empty host replaces a master of kubeadm that was killed.
-pub fn replace(lab: &Lab, operator: &Operator, dead: &Host, new: &Host) {
+pub fn replace(operator: &Operator, dead: &Host, new: &Host) {
     remove(operator, dead);
     add(operator, new);
     operator.desk.run(&APPLY, "prod".as_ref()).with_code(4).saying(&format!("add --powered-off {}", dead.name));
-    apply_and_edit(lab, operator, &dead.name, [&dead.address.to_string(), &new.address.to_string()])
-        .saying(&format!("balancer.update@{}: done", new.name));
+    apply_alone(operator, &["--powered-off", &dead.name]);
 }
 
-/// Gives master02 of kubeadm a pod, and makes it the leader of etcd.
-pub fn make_busy(lab: &Lab, other_masters: &[&Host]) {
+/// Makes master02 of kubeadm the leader of etcd.
+pub fn make_leader(lab: &Lab, other_masters: &[&Host]) {
     let endpoints: Vec<_> = other_masters.iter().map(|master| format!("{}:2379", master.address)).collect();
-    lab.on("master02", &format!("k='{KUBECTL}' image={PAUSE} endpoints={}\n{MAKE_BUSY}", endpoints.join(",")));
+    lab.on("master02", &format!("endpoints={}\n{MAKE_LEADER}", endpoints.join(",")));
 }
 
 /// Takes the entries of removed masters out of the cluster file.
@@ -303,7 +285,7 @@ fn three_masters_of_kubeadm_become_five_despite_crashes_and_kubeadm_adds_a_sixth
 #[test]
 #[ignore = "3 minutes; tests/lab/run --all-faults"]
 fn a_master_of_kubeadm_gets_the_old_name_and_address() {
-    let lab = Lab::kubeadm();
+    let lab = Lab::production(1);
     let operator = operator(&lab);
     let writer = Writer::start(&lab);
     rebuild_the_first(&lab, &operator, "master01");
@@ -318,14 +300,14 @@ fn a_master_of_kubeadm_gets_the_old_name_and_address() {
 #[test]
 #[ignore = "7 minutes; tests/lab/run --all-faults"]
 fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
-    let lab = Lab::kubeadm();
+    let lab = Lab::production(1);
     let ([dead, living, staying], [new]) = (&lab.masters[..], &lab.new_masters[..]) else { panic!("other hosts") };
     let operator = operator(&lab);
     let writer = Writer::start(&lab);
     lab.lab(["kill", &dead.name]);
     writer.goes_on(10);
     let client = Reader::writing(&lab, "node01");
-    replace(&lab, &operator, dead, new);
+    replace(&operator, dead, new);
     assert_done(&lab, &operator, &["master02", "master03", "master04"]);
     lab.on(&new.name, KUBEADM_AGREES);
     client.assert_written(&new.name);
@@ -343,14 +325,15 @@ fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
 
     delete_old_entries(&operator);
     remove(&operator, living);
-    make_busy(&lab, &[staying, new]);
+    make_leader(&lab, &[staying, new]);
     let reader = Reader::writing(&lab, "node01");
-    let removed = apply_and_edit(&lab, &operator, &dead.name, [&format!("server {}:6443;", living.address), ""]);
+    let removed = apply_alone(&operator, &["--powered-off", &dead.name]);
     reader.assert_written(&new.name);
-    removed.saying("balancer.update@master02: done").saying("default/moved-").saying("master.retire@master02: done");
+    removed.saying("default/web-").saying("master.retire@master02: done");
     assert_eq!(reader.end(), Vec::<String>::new(), "requests that failed");
     assert_done(&lab, &operator, &["master03", "master04"]);
     assert_eq!(lab.on(&living.name, LEFT), "");
+    lab.check_masters(&["master03", "master04"]);
     writer.end().assert_on_each(&lab, &[staying, new]);
 }
 

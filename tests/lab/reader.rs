@@ -1,4 +1,4 @@
-//! A client on a worker that reads the API through its proxy or the load balancer, a new connection each time, as curl makes it.
+//! A client on a worker that reads the API through its proxy or the cluster's endpoint, a new connection each time, as curl makes it.
 //! A request that fails is tried once more a second later, as any client of the API does; nothing else is forgiven.
 
 use std::time::Duration;
@@ -12,10 +12,11 @@ const DIR: &str = "/run/reader";
 const SCRIPT: &str = r#"
 cd /run/reader
 pki=/etc/kubernetes/pki
-server=127.0.0.1 ca=$pki/ca.pem cert=$pki/admin.pem key=$pki/admin-key.pem
+server=https://127.0.0.1:6443 ca=$pki/ca.pem cert=$pki/admin.pem key=$pki/admin-key.pem
 object=namespaces/kube-system/configmaps/calico-config
 if [ -e $pki/ca.crt ]; then # kubeadm
-  server=api.example.com ca=$pki/ca.crt cert=/var/lib/kubelet/pki/kubelet-client-current.pem
+  server=$(sed -n 's/^ *server: //p' /etc/kubernetes/kubelet.conf)
+  ca=$pki/ca.crt cert=/var/lib/kubelet/pki/kubelet-client-current.pem
   key=$cert object=nodes/$(hostname)
 fi
 api() {
@@ -23,11 +24,11 @@ api() {
     # Also a kubelet may create an Event.
     curl --silent --show-error --fail --max-time 60 --cacert $ca --cert $cert --key $key --output answer \
       --header 'Content-Type: application/json' --data '{"metadata":{"generateName":"written-"},"involvedObject":{"kind":"Node"}}' \
-      https://$server:6443/api/v1/namespaces/default/events && grep -Eo 'written-[a-z0-9]+' answer >>written
+      $server/api/v1/namespaces/default/events && grep -Eo 'written-[a-z0-9]+' answer >>written
     return
   fi
   curl --silent --show-error --fail --max-time 60 --cacert $ca --cert $cert --key $key \
-    --output /dev/null https://$server:6443/api/v1/$object
+    --output /dev/null $server/api/v1/$object
 }
 while [ ! -e stop ]; do
   if ! api 2>error; then

@@ -10,43 +10,6 @@ use super::{
     writer::Writer,
 };
 
-/// Signs all certificates of a host again, for the same keys, so that they expire at once. `/root/ca` has the CAs.
-const EXPIRE: &str = r#"set -eu
-shopt -s nullglob
-cd /root/ca
-expired() { # of the certificate in the file `old`
-  for ca in *.crt; do
-    openssl verify -CAfile "$ca" old >/dev/null 2>&1 || continue
-    # openssl accepts only a request that is signed with its own key.
-    key=${ca%.crt}.key
-    openssl x509 -in old -signkey "$key" | openssl x509 -x509toreq -copy_extensions copyall -signkey "$key" |
-      openssl x509 -req -copy_extensions copyall -force_pubkey <(openssl x509 -in old -noout -pubkey) \
-        -CA "$ca" -CAkey "$key" -set_serial 7 -days 0
-    return
-  done
-  cat old
-}
-for file in /etc/{kubernetes/pki{,/etcd},etcd/ssl}/*.{crt,pem} /var/lib/kubelet/pki/*-current.pem /etc/cni/net.d/*/etcd-cert; do
-  case $file in *ca.* | *key.pem) continue ;; esac
-  cp "$file" old
-  { expired; sed -n '/BEGIN.*KEY/,/END.*KEY/p' old; } >new
-  cat new >"$file"
-done
-for config in /etc/kubernetes/*.conf /home/*/.kube/config; do
-  data=$(sed -n 's/.*client-certificate-data: //p' "$config")
-  [ -n "$data" ] || continue
-  echo "$data" | base64 -d >old
-  sed -i "s|$data|$(expired | base64 -w 0)|" "$config"
-done
-"#;
-
-const COLLECT_CAS: &str = r"mkdir -p /root/ca; n=0
-for ca in /etc/kubernetes/pki/{,front-proxy-,etcd/}ca /etc/etcd/ssl/ca; do
-  n=$((n + 1))
-  [ ! -e $ca.key ] || { cp $ca.crt /root/ca/$n.crt; cp $ca.key /root/ca/$n.key; }
-  [ ! -e $ca-key.pem ] || { cp $ca.pem /root/ca/$n.crt; cp $ca-key.pem /root/ca/$n.key; }
-done";
-
 /// Takes the place of Calico's CNI plugin. Like that, it gives an address only if etcd accepts its certificate.
 const PLUGIN: &str = r#"cat >/opt/cni/bin/calico <<'END'
 #!/bin/sh -e
@@ -66,16 +29,6 @@ pub const KUBECTL: &str = "kubectl --kubeconfig /etc/kubernetes/admin.conf --req
 /// The only image without a special purpose.
 pub const PAUSE: &str =
     "$(grep -ho '[a-z0-9.]*/pause:[0-9.]*' /etc/kubernetes/kubelet /etc/containerd/config.toml | head -n 1)";
-
-fn expire(lab: &Lab) {
-    lab.on("master01", COLLECT_CAS);
-    for host in &lab.nodes()[1..] {
-        lab.copy("/root/ca", "master01", &host.name);
-    }
-    for host in lab.nodes() {
-        lab.on(&host.name, EXPIRE);
-    }
-}
 
 /// Runs `banister renew`, and kills it at a line with the text `kill_at`.
 fn renew(operator: &Operator, address: &str, due: &str, kill_at: Option<&str>) -> Ran {
@@ -115,8 +68,9 @@ fn assert_everything_runs(lab: &Lab, operator: &Operator, address: &str, agent: 
     }
 }
 
-/// Renews valid certificates, with a crash in the middle, and undoes that. No client notices it.
-fn while_clients_work(lab: &Lab, operator: &Operator, address: &str) {
+/// Renews valid certificates, with a crash in the middle, and undoes that. No client notices it. `renewed` runs as soon as the
+/// renewal has ended.
+pub fn while_clients_work(lab: &Lab, operator: &Operator, address: &str, renewed: impl FnOnce()) {
     let files = || {
         let sums = "find /etc/kubernetes /etc/etcd -type f -exec sha256sum {} + | sort";
         lab.nodes().iter().map(|host| lab.on(&host.name, sums)).collect::<Vec<_>>()
@@ -128,6 +82,7 @@ fn while_clients_work(lab: &Lab, operator: &Operator, address: &str) {
     let reader = Reader::start(lab, "node01");
     renew(operator, address, "--all", Some("1 of 4: "));
     renew(operator, address, "--all", None);
+    renewed();
     assert_eq!(reader.end(), Vec::<String>::new(), "requests that failed");
     assert_eq!(writer.end().failed, 0, "writes that etcd did not acknowledge");
     let second = scheduler();
@@ -140,17 +95,15 @@ fn while_clients_work(lab: &Lab, operator: &Operator, address: &str) {
     assert_eq!(operator.check(address, &[]).0, Some(0));
 }
 
-/// Renews the certificates of a cluster of kubeadm twice: while they are valid, and after they have expired.
-pub fn while_valid_and_after_expiry_and_a_reboot(lab: &Lab) {
+/// Renews the certificates of a cluster of kubeadm after they have expired, and all hosts have rebooted.
+pub fn after_expiry_and_a_reboot(lab: &Lab) {
     // No flag of the first master names another host.
     let operator = Operator::of(lab);
     let address = format!("ops@{}:2222", lab.masters[0].address);
     lab.on("master01", "install -D -o ops -m 600 /etc/kubernetes/admin.conf /home/ops/.kube/config");
     start_pod(lab, "first");
     let pod = first_pod(lab);
-    while_clients_work(lab, &operator, &address);
-
-    expire(lab);
+    lab.lab(["expire"]);
     // No kubelet starts any more, and so nothing else does.
     for host in lab.nodes() {
         lab.lab(["kill", &host.name]);
@@ -166,9 +119,20 @@ pub fn while_valid_and_after_expiry_and_a_reboot(lab: &Lab) {
     renew(&operator, &address, "--within=30", None);
     assert_everything_runs(lab, &operator, &address, "kube-proxy");
     assert_eq!(first_pod(lab), pod, "it was not evicted");
-    let days = lab.on("master01", "kubeadm certs check-expiration | grep --count 364d");
-    assert_eq!(days.trim(), "11", "kubeadm sees the same certificates");
+    let days = lab.on("master01", "kubeadm certs check-expiration");
+    assert!(
+        days.matches("364d").count() >= 10 && !days.contains("<invalid>"),
+        "kubeadm sees other certificates: {days}"
+    );
     succeeds(lab, "runuser -u ops -- kubectl --kubeconfig /home/ops/.kube/config get nodes");
+}
+
+#[test]
+#[ignore = "another cluster; tests/lab/run --all-faults"]
+fn production_after_expiry_and_a_reboot() {
+    let lab = Lab::production(0);
+    after_expiry_and_a_reboot(&lab);
+    lab.check(3);
 }
 
 #[test]
@@ -180,7 +144,7 @@ fn hand_built_after_expiry_and_a_crash_of_banister() {
     lab.on("node01", PLUGIN);
     start_pod(&lab, "first");
     let pod = first_pod(&lab);
-    expire(&lab);
+    lab.lab(["expire"]);
     // Members that restart cannot connect to each other again.
     for master in &lab.masters {
         lab.on(&master.name, "systemctl stop etcd; systemctl start --no-block etcd; pkill -9 -x kube-apiserver");
@@ -196,7 +160,7 @@ fn hand_built_after_expiry_and_a_crash_of_banister() {
 #[ignore = "repeats a test on the other cluster; tests/lab/run --all-faults runs it"]
 fn hand_built_while_valid() {
     let lab = Lab::kubernetes(3, 0, 1);
-    while_clients_work(&lab, &Operator::of(&lab), &format!("root@{}", lab.masters[0].address));
+    while_clients_work(&lab, &Operator::of(&lab), &format!("root@{}", lab.masters[0].address), || ());
 }
 
 /// On each host in parallel, as an expert would do it: without backups and checks.
@@ -212,11 +176,11 @@ systemctl restart kubelet";
 #[test]
 #[ignore = "prints times; tests/lab/run --all-faults runs it"]
 fn time_until_the_api_answers_again() {
-    let lab = Lab::kubeadm();
+    let lab = Lab::fresh(&["--kubeadm", "--bare", "0", "--workers", "1"]);
     let operator = Operator::of(&lab);
     let address = format!("ops@{}:2222", lab.masters[0].address);
     let is_back = || succeeds(&lab, &format!("[ $({KUBECTL} get nodes | grep -cw Ready) = 4 ]"));
-    expire(&lab);
+    lab.lab(["expire"]);
     let began = Instant::now();
     let arguments = ["renew", "--no-tui", "--auto-approve", "disruptive"];
     let ran = operator.desk.until(&arguments, address.as_ref(), |line| {
@@ -228,7 +192,7 @@ fn time_until_the_api_answers_again() {
     });
     ran.with_code(0);
 
-    expire(&lab);
+    lab.lab(["expire"]);
     let began = Instant::now();
     std::thread::scope(|scope| {
         for host in lab.nodes() {

@@ -122,9 +122,7 @@ cmd_expire() {
   done
   [[ -s $cas ]] || die "expire: no host that runs has the key of the CA"
   for host in $(running_hosts); do
-    # shellcheck disable=SC2016  # for the host's shell
-    in_docker exec --interactive "$LAB_NAME-$host" bash -ec 'cd "$(mktemp -d)"; trap "rm -r $PWD" EXIT; tar --extract; bash -c "$0"' \
-      "$(<"$LAB_HOME/expire.sh")" <"$cas" 2>"$LAB_STATE/expire-$host.log" &
+    in_docker exec --interactive "$LAB_NAME-$host" bash -c "$(<"$LAB_HOME/expire.sh")" <"$cas" 2>"$LAB_STATE/expire-$host.log" &
     jobs+=($!)
   done
   for job in "${jobs[@]}"; do wait "$job" || die "expire failed: see $LAB_STATE/expire-*.log"; done
