@@ -115,6 +115,11 @@ impl Cluster {
         self.masters.target().find(|node| old.role == Role::Removed && node.name.as_str() == old.name.plain())
     }
 
+    /// The empty host that takes both the name and the address of a removed master.
+    pub fn rejoins(&self, old: &Node) -> Option<&Node> {
+        self.takes_address(old).filter(|new| self.takes_name(old) == Some(new))
+    }
+
     /// Whether a new master has the address of a removed one.
     pub fn has_old_address(&self, new: &Node) -> bool {
         self.masters.remove.iter().any(|old| self.takes_address(old) == Some(new))

@@ -70,6 +70,13 @@ async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn
         read_masters(&mut file, once).await;
         (identity, members) = self::members(&file, once).await;
     }
+    let emptied = entries::emptied(&file, once, members.as_ref().ok()).await;
+    let once = &if emptied.is_empty() {
+        once.clone()
+    } else {
+        once.cached_without(emptied.iter().map(entries::gone).collect())
+    };
+    file.masters.remove.extend(emptied);
     let mut cluster = with_roles(file, once, members.as_ref().ok()).await;
     layouts::follow_source(&mut cluster, members.as_ref().ok());
     let unfinished = cluster.masters.keep.iter().filter(|node| cluster.unfinished.contains(&node.name));

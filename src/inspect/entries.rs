@@ -3,8 +3,9 @@
 use super::{
     Code, Finding, Severity, apiservers,
     discover::hosts::{Names, member_addresses},
-    owner::owner,
+    owner::{member_of, owner},
     read_nodes,
+    roles::MasterTraces,
 };
 use crate::{
     cluster::{Cluster, HostName, Node, Role, SshSettings},
@@ -17,6 +18,24 @@ pub(super) fn gone(old: &Node) -> (HostName, RemoteError) {
     let address = old.address.to_string();
     let host = old.name.clone();
     (host.clone(), RemoteError::Unreachable { host, address, why })
+}
+
+/// Entries with `remove: true` for the voters whose hosts were reset or reinstalled. With them, such a host is a new master
+/// that replaces itself.
+pub(super) async fn emptied(file: &Cluster, remote: &Reader, members: Option<&Membership>) -> Vec<Node> {
+    let Some(seen) = members.filter(|_| file.etcd_hosts.is_empty()) else { return Vec::new() };
+    let mut old = Vec::new();
+    for node in &file.masters.keep {
+        let is_down = member_of(file, seen, node).is_some_and(|m| m.started() && !m.learner && m.status.is_err());
+        if !is_down || file.node(&node.name.old()).is_some() || !MasterTraces::read(file, remote, node).await.is_empty {
+            continue;
+        }
+        // With its settings, only the data is missing: for example, its disk is not mounted.
+        if matches!(remote.on(&node.name).bytes(&file.layout(node).etcd.config).await, Ok(None)) {
+            old.push(Node { name: node.name.old(), role: Role::Removed, ..node.clone() });
+        }
+    }
+    old
 }
 
 pub(super) fn in_use(old: &Node, new: &Node) -> Finding {

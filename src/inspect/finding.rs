@@ -57,6 +57,16 @@ impl Finding {
         crate::remote::clean::line(&format!("{host}{}", self.what))
     }
 
+    /// Takes in a finding that follows from this one, with those that it explains. A cause is as severe as its worst effect.
+    pub fn explain(&mut self, mut effect: Self) {
+        self.severity = self.severity.max(effect.severity);
+        let further = std::mem::take(&mut effect.causes);
+        for effect in iter::once(effect).chain(further) {
+            let same = self.causes.iter().rposition(|known| known.code == effect.code);
+            self.causes.insert(same.map_or(self.causes.len(), |last| last + 1), effect);
+        }
+    }
+
     /// This finding, then those that it explains.
     pub fn with_causes(&self) -> impl Iterator<Item = &Self> {
         iter::once(self).chain(&self.causes)
@@ -66,10 +76,13 @@ impl Finding {
     pub fn consequences(&self) -> String {
         // After a colon comes the reason, and that is this finding.
         let brief = |f: &Self| f.what.split([':', '：']).next().unwrap_or_default().to_owned();
-        let one = |f: &Self| match &f.host {
-            Some(host) if self.host.is_none() => format!("{host}: {}", brief(f)),
-            _ => brief(f),
+        let one = |same: &[Self]| {
+            let hosts = same.iter().filter_map(|f| f.host.as_ref()).filter(|_| self.host.is_none());
+            match hosts.map(HostName::as_str).collect::<Vec<_>>().join(", ") {
+                hosts if hosts.is_empty() => brief(&same[0]),
+                hosts => format!("{hosts}: {}", brief(&same[0])),
+            }
         };
-        self.causes.iter().map(one).collect::<Vec<_>>().join("; ")
+        self.causes.chunk_by(|a, b| brief(a) == brief(b)).map(one).collect::<Vec<_>>().join("; ")
     }
 }

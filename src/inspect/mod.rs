@@ -13,6 +13,7 @@ pub mod kubeadm;
 mod layouts;
 pub mod nodes;
 mod observed;
+pub mod outage;
 mod output;
 mod owner;
 mod preflight;

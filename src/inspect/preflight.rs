@@ -1,6 +1,8 @@
 //! Reads all hosts, etcd and the nodes in parallel.
 
-use futures::{StreamExt as _, stream};
+use std::{future::pending, time::Duration};
+
+use futures::{FutureExt as _, StreamExt as _, future::OptionFuture, stream};
 
 use super::{
     HostObserved, Observed,
@@ -8,14 +10,35 @@ use super::{
     host::inspect_host,
     joining::{self, Joining},
     nodes::{Ready, apiservers, read_nodes},
+    outage::{self, ApiState},
 };
 use crate::{
     cluster::{Cluster, HostName},
-    remote::{Reader, etcd::Membership},
+    remote::{Reader, etcd::Membership, kube::ApiAt},
 };
 
 /// Maximum number of hosts that are read at the same time.
 pub const SIDE_BY_SIDE: usize = 16;
+
+/// Time for the API after it is known that etcd has no leader, and that etcd does not answer banister. An apiserver without
+/// etcd accepts connections, and lets each request run into its deadline.
+pub(super) const WITHOUT_LEADER: Duration = Duration::from_secs(1);
+pub(super) const WITHOUT_ETCD: Duration = Duration::from_secs(3);
+
+/// Whether members answer, and each of them says that there is no leader.
+pub(super) fn has_no_leader(etcd: &Membership) -> bool {
+    let mut answers = etcd.members.iter().filter_map(|member| member.status.as_ref().ok()).peekable();
+    answers.peek().is_some() && answers.all(|status| status.leader == 0)
+}
+
+/// Ends when it is no use to wait for the API any longer.
+async fn give_up(etcd: impl Future<Output = Result<Membership, String>>) {
+    match etcd.await {
+        Ok(seen) if has_no_leader(&seen) => tokio::time::sleep(WITHOUT_LEADER).await,
+        Ok(_) => pending().await,
+        Err(_) => tokio::time::sleep(WITHOUT_ETCD).await,
+    }
+}
 
 /// Reads all hosts, etcd and the nodes in parallel and derives the findings. Calls `progress` for each host that was read.
 pub async fn preflight(
@@ -26,12 +49,27 @@ pub async fn preflight(
 ) -> Observed {
     let apiservers = apiservers(cluster);
     let mut last = None;
-    let nodes = read_nodes(remote, &apiservers, &mut last);
-    let (hosts, etcd, nodes) = tokio::join!(inspect_hosts(cluster, remote, progress), etcd, nodes);
+    let etcd = etcd.boxed().shared();
+    let give_up = give_up(etcd.clone()).boxed().shared();
+    let nodes = async {
+        let silent = |api: &ApiAt| (HostName::new(&api.host), tr!("no answer"));
+        let nodes = tokio::select! {
+            biased;
+            nodes = read_nodes(remote, &apiservers, &mut last) => nodes,
+            () = give_up.clone() => Err(apiservers.iter().map(silent).collect()),
+        };
+        let renewed = OptionFuture::from(last.as_ref().map(ApiState::read_leases)).await;
+        (nodes, renewed.unwrap_or_default())
+    };
+    let unready = Box::pin(ApiState::read_unready(remote, &apiservers, give_up.clone()));
+    let (hosts, etcd, (nodes, renewed), unready) =
+        tokio::join!(inspect_hosts(cluster, remote, progress), etcd, Box::pin(nodes), unready);
     let mut observed = Observed { hosts, etcd, nodes, joining: Joining::default(), findings: Vec::new() };
     observed.joining = Box::pin(joining::read(cluster, remote, &observed, last.as_ref())).await;
     read_proxies(cluster, remote, &mut observed).await;
-    observed.findings = findings(cluster, &observed, jiff::Timestamp::now().as_second());
+    let now = jiff::Timestamp::now().as_second();
+    Box::pin(outage::add_to(&mut observed, cluster, remote, &ApiState { unready, renewed }, now)).await;
+    observed.findings = findings(cluster, &observed, now);
     observed
 }
 

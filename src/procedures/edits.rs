@@ -11,10 +11,19 @@ use crate::{
 
 pub(super) fn all(now: &Situation) -> Vec<Offer> {
     vec![
-        Offer { title: trs!("Replace a dead master"), verdict: replace(now) },
+        rejoin(now).unwrap_or_else(|| Offer { title: trs!("Replace a dead master"), verdict: replace(now) }),
         Offer { title: trs!("Add masters"), verdict: add(now) },
         Offer { title: trs!("Remove a master"), verdict: remove(now) },
     ]
+}
+
+/// `None` unless all dead members are on empty hosts.
+fn rejoin(now: &Situation) -> Option<Offer> {
+    let empty: Vec<_> = now.dead().into_iter().map(|old| now.cluster.rejoins(old)).collect::<Option<_>>()?;
+    empty.first()?;
+    let possible = Verdict::Recommended { note: names(empty), next: Next::plan(Masters) };
+    let verdict = cannot_remove(now).or_else(|| now.blocked(&Masters)).unwrap_or(possible);
+    Some(Offer { title: trs!("Rejoin an empty master"), verdict })
 }
 
 fn replace(now: &Situation) -> Verdict {

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     cluster::{BackupName, Cluster, HostName, Node, backup_name},
     engine::{CompleteAfter, Mark, Phase, SharedStep, undo::Begun},
-    inspect::{Checked, Code, Finding, Severity},
+    inspect::{Checked, Code, Finding, Observed, Severity, outage::State},
     steps::{
         Ctx, backup, calico,
         clients::{
@@ -122,7 +122,21 @@ impl Procedure for Masters {
 
     /// A dead master blocks a renewal, so certificates that are still valid must not block its replacement.
     fn severity(&self, finding: &Finding) -> Severity {
-        if finding.code == Code::CertExpiresSoon { Severity::Warn } else { finding.severity }
+        if matches!(finding.code, Code::CertExpiresSoon | Code::MasterEmpty) {
+            Severity::Warn
+        } else {
+            finding.severity
+        }
+    }
+
+    /// A stopped run can have left a component down, and a dead master can have had the last one that worked.
+    fn ends_outage(&self, cluster: &Cluster, observed: &Observed) -> bool {
+        let masters = &cluster.masters;
+        let mut outages = masters.keep.iter().filter_map(|node| observed.host(&node.name)).flat_map(|s| &s.outages);
+        !cluster.unfinished.is_empty()
+            || masters.add.iter().any(|node| observed.member(cluster, node).is_some())
+            || masters.remove.iter().any(|node| observed.member(cluster, node).is_some_and(|m| !m.healthy()))
+            || outages.any(|outage| outage.state == State::Parked)
     }
 
     fn offer(&self, now: &Situation) -> Offer {
@@ -146,6 +160,7 @@ impl Procedure for Masters {
 
     fn must_be_off(&self, Checked { cluster, observed, .. }: &Checked) -> Vec<HostName> {
         let members = cluster.masters.remove.iter().filter(|node| observed.member(cluster, node).is_some());
+        let members = members.filter(|node| cluster.rejoins(node).is_none());
         members.map(|node| node.name.clone()).filter(|name| observed.host(name).is_none()).collect()
     }
 
@@ -161,7 +176,7 @@ impl Procedure for Masters {
     }
 
     fn afterwards(&self, cluster: &Cluster, changed: &dyn Fn(&Node) -> bool) -> Vec<String> {
-        let gone = cluster.masters.remove.iter().filter(|node| changed(node));
+        let gone = cluster.masters.remove.iter().filter(|node| changed(node) && cluster.rejoins(node).is_none());
         gone.map(|node| tr!("Wipe {host} before you use it again: it has the cluster's keys.", host = node.name))
             .collect()
     }
@@ -175,11 +190,14 @@ pub(super) fn mark(cx: &Ctx, complete: CompleteAfter) -> Mark {
 /// What applying a cluster file does to its masters. An entry with `remove: true` can stay in the file after its removal.
 fn describe(cluster: &Cluster, leaves: &dyn Fn(&Node) -> bool) -> Option<String> {
     let new = names(&cluster.masters.add);
-    let old = names(cluster.masters.remove.iter().filter(|node| leaves(node)));
+    let leaving = cluster.masters.remove.iter().filter(|node| leaves(node));
+    let old = names(leaving.clone());
+    let is_rejoin = leaving.map(|old| cluster.rejoins(old)).eq(cluster.masters.add.iter().map(Some));
     match (new.is_empty(), old.is_empty()) {
         (true, true) => None,
         (false, true) => Some(tr!("Add {new}", new)),
         (true, false) => Some(tr!("Remove {old}", old)),
+        (false, false) if is_rejoin => Some(tr!("Rejoin {new}", new)),
         (false, false) => Some(tr!("Replace {old} with {new}", old, new)),
     }
 }

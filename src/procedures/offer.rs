@@ -124,12 +124,18 @@ impl Situation<'_> {
     /// The verdict if a master is dead.
     pub(super) fn blocked_by_dead(&self) -> Option<Verdict> {
         let dead = self.dead();
-        Some(Verdict::No(tr!("blocked: start or replace {host} first", host = dead.first()?.name)))
+        let first = dead.first()?;
+        Some(Verdict::No(match self.cluster.rejoins(first) {
+            Some(empty) => tr!("blocked: rejoin {host} first", host = empty.name),
+            None => tr!("blocked: start or replace {host} first", host = first.name),
+        }))
     }
 
     /// The verdict if a finding is a blocker for this procedure.
     pub(super) fn blocked(&self, procedure: &dyn Procedure) -> Option<Verdict> {
-        let first = self.observed.findings.iter().find(|finding| procedure.severity(finding) == Severity::Block)?;
+        let blocks =
+            |finding: &&Finding| procedure.severity_in(finding, self.cluster, self.observed) == Severity::Block;
+        let first = self.observed.findings.iter().find(blocks)?;
         Some(Verdict::Blocked(Box::new(first.clone())))
     }
 

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     cluster::{BackupName, Cluster, HostName, Node},
     engine::{Mark, Phase, SharedStep, undo::Begun},
-    inspect::{Checked, Finding, Severity},
+    inspect::{Checked, Code, Finding, Observed, Severity},
     steps::Ctx,
 };
 
@@ -31,6 +31,11 @@ pub trait Procedure: Send + Sync {
 
     /// How severe a finding of the preflight check is for it.
     fn severity(&self, finding: &Finding) -> Severity;
+
+    /// Whether it can bring back a component that works on no master. Then that does not block it.
+    fn ends_outage(&self, _: &Cluster, _: &Observed) -> bool {
+        false
+    }
 
     /// Whether it is possible now, for the menu and for JSON. The plan and the safety checks decide in the end.
     fn offer(&self, now: &Situation) -> Offer;
@@ -95,12 +100,23 @@ pub trait Procedure: Send + Sync {
     }
 }
 
-impl dyn Procedure {
+impl dyn Procedure + '_ {
+    /// [`Procedure::severity`] in this state of the cluster.
+    pub fn severity_in(&self, finding: &Finding, cluster: &Cluster, observed: &Observed) -> Severity {
+        let is_outage =
+            |f: &Finding| Code::OUTAGES.contains(&f.code) && !matches!(f.code, Code::EtcdPodDown | Code::EtcdUnitDown);
+        let only_outages = finding.with_causes().all(|f| f.severity < Severity::Block || is_outage(f));
+        let severity = self.severity(finding);
+        if only_outages && self.ends_outage(cluster, observed) { severity.min(Severity::Warn) } else { severity }
+    }
+
     /// Gives each finding the severity that it has for this procedure. The worst come first.
     pub fn judge(&self, mut checked: Checked) -> Checked {
+        let Checked { cluster, observed, .. } = &checked;
+        let severities: Vec<_> = observed.findings.iter().map(|f| self.severity_in(f, cluster, observed)).collect();
         let findings = &mut Arc::make_mut(&mut checked.observed).findings;
-        for finding in &mut *findings {
-            finding.severity = self.severity(finding);
+        for (finding, severity) in findings.iter_mut().zip(severities) {
+            finding.severity = severity;
         }
         findings.sort_by_key(|finding| Reverse(finding.severity));
         checked

@@ -21,6 +21,7 @@ use super::{
         kubeadm::{self, KubeadmAbilities},
         node_setup::{self, NodeSetup},
         package::{Programs, parse_programs},
+        pod_log::{self, PodLog, StaticContainer},
         processes::{Process, Program, parse_processes},
         shell::NOT_THERE,
         stat,
@@ -338,6 +339,11 @@ impl HostReader<'_> {
     pub async fn container_env(self, id: &str, variable: &str) -> Result<Option<String>> {
         let look = Look::ContainerEnv { container: id.to_owned(), variable: variable.to_owned() };
         Ok(self.find(&look).await?.map(|out| out.text().trim().to_owned()))
+    }
+
+    /// See [`Look::PodLog`].
+    pub async fn pod_log(self, container: &StaticContainer, also_running: bool) -> Result<PodLog> {
+        Ok(pod_log::parse(&self.ok(&Look::PodLog { container: container.clone(), also_running }).await?.text()))
     }
 
     /// Last lines of a container's log, or docker's error; cleaned.

@@ -5,6 +5,7 @@
 
 mod banister;
 mod bar;
+mod causes;
 mod conformance;
 mod discover;
 mod etcd;

@@ -21,6 +21,7 @@ mod matrix;
 mod memory;
 mod new_host;
 mod others;
+mod outages;
 mod procedures;
 mod questions;
 mod remove;

@@ -213,7 +213,7 @@ impl TestCluster {
     /// Prepares the change of the masters, which nothing may block. Also returns its steps, for the test to choose from.
     pub async fn steps(&self) -> (Prepared, Vec<PhasedStep>) {
         let looked = self.look().await;
-        let blocking = looked.observed.blocking();
+        let blocking = Goal::from(Masters).judge(looked.clone()).observed.blocking();
         assert!(blocking.is_empty(), "{blocking:#?}");
         self.steps_for(looked).await
     }

@@ -76,5 +76,8 @@
 "Add two masters to a hand-built cluster": "为手工搭建的集群添加两台 master"
 "Add masters to a cluster of kubeadm": "为 kubeadm 集群添加 master"
 "Replace a dead master": "替换故障的 master"
+"Rejoin an empty master": "重新加入已清空的 master"
+"blocked: rejoin {host} first": "受阻：先重新加入 {host}"
+"Rejoin {new}": "重新加入 {new}"
 "Monday morning, nothing answers: renew certificates": "周一早上，全都无应答：续期证书"
 "banister: these names still work, but have new ones: {names}": "banister：以下名称仍然可用，但已有新名称：{names}"

@@ -6,6 +6,7 @@
 "nginx -t on the new {file}, in the image of {container}": "nginx -t：用 {container} 的镜像测试新的 {file}"
 "read the last {lines} log lines of container {container}": "读取容器 {container} 的最后 {lines} 行日志"
 "follow the logs of {components}": "跟踪 {components} 的日志"
+"read the state and the log of pod {pod}": "读取 Pod {pod} 的状态和日志"
 "restore the name of {manifest}": "恢复 {manifest} 的名称"
 "it contains no member": "其中没有成员"
 "the members have no common leader": "各成员没有一致的 leader"

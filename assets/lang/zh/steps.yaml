@@ -371,6 +371,7 @@
 "no member of etcd any more, but its node exists": "已不是 etcd 成员，但它的节点仍存在"
 "neither a member of etcd nor a node": "既不是 etcd 成员，也没有节点"
 "approve this only if {host} is powered off: a host that does not answer can still run": "只有在 {host} 已关机时才批准：没有响应的主机可能仍在运行"
+"{host} is empty, and joins again as a new member": "{host} 已被清空，将作为新成员重新加入"
 "{healthy} of {nodes} apiservers are healthy; their certificates have the right addresses": "{nodes} 个 apiserver 中有 {healthy} 个健康；证书包含正确的地址"
 "{day}, in {days} days": "{day}，{days} 天后"
 "{day}, EXPIRED": "{day}，已过期"

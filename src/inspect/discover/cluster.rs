@@ -3,13 +3,19 @@
 use std::{
     collections::BTreeMap,
     net::{IpAddr, SocketAddr},
+    time::Duration,
 };
+
+use tokio::time::timeout;
 
 use super::hosts::{self, Members, Names, common_domain};
 use crate::{
     cluster::{Change, Cluster, HostName, Node, Ports, Role, SshSettings},
     inspect::{
-        Code, Component, Finding, HostModel, NodeSeen, Severity, api_in, layouts::ports_of, nodes::get_as_kubectl,
+        Code, Component, Finding, HostModel, NodeSeen, Severity, api_in,
+        layouts::ports_of,
+        nodes::get_as_kubectl,
+        preflight::{WITHOUT_ETCD, WITHOUT_LEADER, has_no_leader},
     },
     remote::{
         Facts, Reader, RemoteError, clean,
@@ -97,10 +103,14 @@ impl Found {
     /// Counts all members of etcd as masters. `own` is the address of `host`.
     async fn read(remote: &Reader, host: &HostName, model: &HostModel, own: IpAddr, ports: Ports) -> Self {
         let mut found = Self::default();
+        let mut patience = Duration::MAX;
         match hosts::read_members(remote, host, model, SocketAddr::new(own, ports.etcd_client)).await {
             Ok(seen) => {
                 let (masters, lost) = hosts::member_addresses(&seen);
                 found.masters = masters;
+                if has_no_leader(&seen) {
+                    patience = WITHOUT_LEADER;
+                }
                 if !lost.is_empty() {
                     let what =
                         tr!("etcd members without an IP address in their URLs are left out: {members}", members = lost);
@@ -109,11 +119,14 @@ impl Found {
             }
             Err(why) => {
                 found.etcd_error = Some(why);
+                patience = WITHOUT_ETCD;
                 found.masters = hosts::configured_members(model);
             }
         }
         found.confirmed = found.masters.keys().copied().chain([own]).collect();
-        match hosts::read_nodes(remote, host, model, SocketAddr::new(own, ports.api), &found.masters).await {
+        let nodes = hosts::read_nodes(remote, host, model, SocketAddr::new(own, ports.api), &found.masters);
+        let nodes = timeout(patience, nodes).await.unwrap_or_else(|_| Err(tr!("no answer")));
+        match nodes {
             Ok(nodes) => found.nodes = nodes,
             Err(why) => {
                 let stored = remote.on(host).stored_hosts(&model.layout.etcd.data).await;

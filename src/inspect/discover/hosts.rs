@@ -64,7 +64,7 @@ pub(super) async fn read_members(
                 dead: Vec::new(),
                 leaving: Vec::new(),
             };
-            match EtcdLook::new(remote, access).look().await {
+            match EtcdLook::new(remote, access).glance().await {
                 Ok(seen) => return Ok(seen),
                 Err(e) => reasons.push(e.to_string()),
             }

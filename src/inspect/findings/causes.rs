@@ -4,16 +4,13 @@ use super::Code;
 use crate::inspect::Finding;
 
 /// A finding with the first code explains those with the other codes on the same host, or on all hosts if it concerns
-/// the whole cluster. The deepest cause comes first.
+/// the whole cluster. The deepest cause comes first. The rule for outages links those itself, because it needs their logs.
 const EXPLAINS: &[(Code, &[Code])] = &[
-    (Code::HostNoAnswer, &[Code::EtcdMemberDown, Code::EtcdMemberUnhealthy, Code::ApiserverDown, Code::NodeNotReady]),
-    (
-        Code::CertExpired,
-        &[Code::EtcdNoAnswer, Code::EtcdMemberDown, Code::ApiserverDown, Code::ApiNoAnswer, Code::NodeNotReady],
-    ),
-    (Code::EtcdNoAnswer, &[Code::ApiserverDown, Code::ApiNoAnswer]),
-    (Code::EtcdNoQuorum, &[Code::EtcdMemberUnhealthy, Code::ApiserverDown, Code::ApiNoAnswer]),
-    (Code::EtcdNoLeader, &[Code::EtcdMemberUnhealthy, Code::ApiserverDown, Code::ApiNoAnswer]),
+    (Code::HostNoAnswer, &[Code::EtcdMemberDown, Code::EtcdMemberUnhealthy, Code::NodeNotReady]),
+    (Code::CertExpired, &[Code::EtcdNoAnswer, Code::EtcdMemberDown, Code::ApiNoAnswer, Code::NodeNotReady]),
+    (Code::EtcdNoAnswer, &[Code::ApiNoAnswer]),
+    (Code::EtcdNoQuorum, &[Code::EtcdMemberUnhealthy, Code::ApiNoAnswer]),
+    (Code::EtcdNoLeader, &[Code::EtcdMemberUnhealthy, Code::ApiNoAnswer]),
     (Code::EtcdAlarm, &[Code::EtcdMemberUnhealthy]),
     (Code::CertNotYetValid, &[Code::EtcdMemberDown]),
     (Code::CaDiffers, &[Code::CertOtherCa, Code::EtcdMemberDown]),
@@ -21,13 +18,18 @@ const EXPLAINS: &[(Code, &[Code])] = &[
     (Code::CertKeyMismatch, &[Code::EtcdMemberDown]),
     (Code::CertAddressMissing, &[Code::EtcdMemberDown, Code::EtcdMemberUnhealthy]),
     (Code::EtcdListenPort, &[Code::EtcdMemberDown, Code::EtcdMemberUnhealthy]),
-    (Code::EtcdKeyOwner, &[Code::EtcdUnitDown, Code::EtcdMemberDown]),
-    (Code::ApiserverOneEtcd, &[Code::ApiserverDown]),
+    (Code::EtcdKeyOwner, &[Code::EtcdMemberDown]),
+    (Code::ApiserverOneEtcd, &[]),
     (Code::ProxyStale, &[Code::NodeNotReady]),
+    (Code::MasterEmpty, &[Code::NodeNotReady]),
     (Code::EtcdDeadVoter, &[Code::NodeNotReady]),
     (Code::EtcdMemberNotStarted, &[]),
-    (Code::EtcdUnitDown, &[Code::EtcdMemberDown]),
-    (Code::EtcdPodDown, &[Code::EtcdMemberDown]),
+    (Code::ManifestTwice, &[Code::MastersDiffer]),
+    (Code::RuntimeDown, &[]),
+    (Code::KubeletDown, &[]),
+    (Code::EtcdUnitDown, &[]),
+    (Code::EtcdPodDown, &[]),
+    (Code::ApiserverDown, &[]),
     (Code::HostProgramsMissing, &[Code::EtcdVersionUnknown]),
 ];
 
@@ -42,7 +44,7 @@ pub(super) fn sort_out(sorted: Vec<Finding>) -> Vec<Finding> {
     let mut roots: Vec<Finding> = Vec::new();
     for finding in sorted {
         match roots.iter_mut().find(|root| explains(root, &finding)) {
-            Some(root) => root.causes.push(finding),
+            Some(root) => root.explain(finding),
             None => roots.push(finding),
         }
     }
@@ -60,7 +62,7 @@ mod tests {
     use crate::{
         cluster::HostName,
         inspect::{Severity, findings::fixture::Base},
-        remote::RemoteError,
+        remote::{RemoteError, script::processes::Program},
     };
 
     /// Words of the blockers, each with those that it explains.
@@ -88,7 +90,7 @@ mod tests {
             ),
             (
                 |b| {
-                    b.on("master02").unit.active = "failed".into();
+                    b.unit_fails("master02", Program::Etcd, "a fault");
                     silent(b, "master02");
                 },
                 &["master02 etcd.unit-down > master02 etcd.member-down"],

@@ -327,11 +327,12 @@ fn check_ca_keys(view: &View<'_>) {
     let is_needed = view.masters().any(|(node, seen)| needs_ca_key(view, node, seen));
     // For masters that were not reached, see `check_lost_keys`.
     let all_seen = view.current().filter(|(_, seen)| seen.etcd.is_some()).count() == view.cluster.members().count();
+    // Only new members need it, and banister does not sign certificates for etcd hosts. A renewal checks its own needs.
+    let must_sign = view.cluster.etcd_hosts.is_empty() && !view.cluster.masters.add.is_empty();
     if existing().next().is_none() && all_seen && view.current().next().is_some() {
         view.on(None).add(
             Code::CaKeyMissing,
-            // banister does not sign certificates for etcd hosts.
-            if view.cluster.etcd_hosts.is_empty() { Severity::Block } else { Severity::Info },
+            if must_sign { Severity::Block } else { Severity::Info },
             tr!("no existing master has {path}", path),
             trs!("banister needs the CA key to sign certificates for new members."),
             if is_needed {
@@ -345,7 +346,7 @@ fn check_ca_keys(view: &View<'_>) {
     for (node, _) in existing().filter(|(_, matches)| !matches) {
         view.on(*node).add(
             Code::CaKeyMismatch,
-            if usable { Severity::Warn } else { Severity::Block },
+            if usable || !must_sign { Severity::Warn } else { Severity::Block },
             tr!("{path} does not match ca.crt or cannot be read", path = view.cluster.layout(node).etcd.ca_key().display()),
             trs!("Members reject certificates that are signed with it."),
             if is_needed {

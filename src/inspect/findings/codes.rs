@@ -54,6 +54,11 @@ codes! {
     // For discovery: the cluster has something that the cluster file cannot express.
     ClusterLayout = "cluster.layout-unknown",
     ClusterWithoutMaster = "cluster.no-master",
+    RuntimeDown = "runtime.down",
+    KubeletDown = "kubelet.down",
+    ControllerManagerDown = "controller-manager.down",
+    SchedulerDown = "scheduler.down",
+    PodDown = "static-pod.down",
     ApiserverDown = "apiserver.down",
     ApiserverOneEtcd = "apiserver.one-etcd",
     ManifestTwice = "manifest.duplicate",
@@ -105,6 +110,7 @@ codes! {
     MasterNotInFile = "master.not-in-file",
     MasterUnfinished = "master.unfinished",
     MasterUnconfirmed = "master.unconfirmed",
+    MasterEmpty = "master.empty",
     EtcdDeadVoter = "etcd.dead-voter",
     EtcdListenPort = "etcd.listen-port",
     EtcdKeyOwner = "etcd.key-owner",
@@ -148,6 +154,20 @@ codes! {
     KeysModesUnknown = "keys.modes-unknown",
     KeysDiffer = "keys.differ",
     KeysShared = "keys.shared",
+}
+
+impl Code {
+    /// Components that do not work. Each needs only those before it.
+    pub const OUTAGES: [Self; 8] = [
+        Self::RuntimeDown,
+        Self::KubeletDown,
+        Self::EtcdPodDown,
+        Self::EtcdUnitDown,
+        Self::ApiserverDown,
+        Self::ControllerManagerDown,
+        Self::SchedulerDown,
+        Self::PodDown,
+    ];
 }
 
 #[cfg(test)]

@@ -11,36 +11,18 @@ use crate::{
 };
 
 pub(super) fn check(view: &View<'_>) {
-    for (node, seen) in view.of(Role::Existing) {
-        check_apiserver(view, node, seen);
-    }
     for (node, seen) in view.masters() {
         let Some(etcd) = &seen.etcd else { continue };
         match node.role {
-            Role::Existing | Role::Etcd => check_existing(view, node, seen, etcd),
+            Role::Existing | Role::Etcd => check_existing(view, node, etcd),
             _ => check_new_master(view, node, seen, etcd),
         }
     }
     check_initial_state(view);
 }
 
-fn check_apiserver(view: &View<'_>, node: &Node, seen: &HostSeen) {
-    let port = view.cluster.ports.api;
-    // Without a kubelet, there is only etcd.
-    if seen.kubelet.is_some() && !seen.facts.listeners.iter().any(|(listens, _)| *listens == port) {
-        view.on(node).warn(
-            Code::ApiserverDown,
-            tr!("no apiserver listens on port {port}", port),
-            trs!("Clients and nodes that use this master cannot reach the API."),
-            trs!("Find the cause in the log of its container, and with `journalctl -u kubelet -n 50` on this host."),
-        );
-    }
-}
-
-fn check_existing(view: &View<'_>, node: &Node, seen: &HostSeen, etcd: &EtcdOnHost) {
-    if etcd.layout.is_pod() {
-        check_pod(view, node, seen);
-    } else {
+fn check_existing(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
+    if !etcd.layout.is_pod() {
         check_unit(view, node, etcd);
     }
     check_config(view, node, etcd);
@@ -56,18 +38,6 @@ fn check_existing(view: &View<'_>, node: &Node, seen: &HostSeen, etcd: &EtcdOnHo
     }
 }
 
-fn check_pod(view: &View<'_>, node: &Node, seen: &HostSeen) {
-    if seen.facts.listeners.iter().any(|(port, _)| *port == view.cluster.ports.etcd_client) {
-        return;
-    }
-    view.on(node).block(
-        Code::EtcdPodDown,
-        trs!("the static pod of etcd does not run"),
-        trs!("While this member is down, etcd can lose one fewer member."),
-        trs!("Find the cause with `crictl ps -a --name etcd` and `journalctl -u kubelet -n 50` on this host."),
-    );
-}
-
 fn check_unit(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
     let name = &etcd.layout.unit;
     let unit = &etcd.unit;
@@ -79,17 +49,6 @@ fn check_unit(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
             trs!("Find the unit with `systemctl list-units '*etcd*'`. Then set `layout.etcd.unit` and `layout.etcd.unit_file` in the cluster file."),
         );
         return;
-    }
-    if unit.active != "active" {
-        let state = if unit.active.is_empty() { trs!("unknown") } else { &unit.active };
-        view.on(node).block(
-            Code::EtcdUnitDown,
-            tr!("{name}.service is {state}", name, state),
-            trs!("While this member is down, etcd can lose one fewer member."),
-            tr!("Find the cause with `journalctl -u {name} -n 50`. Then start etcd, and wait until the member is healthy.",
-                name
-            ),
-        );
     }
     if !unit.boots() {
         view.on(node).warn(

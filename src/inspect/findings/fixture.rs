@@ -6,13 +6,18 @@ use crate::{
     cluster::{Cluster, EtcdLayout, EtcdPair, HostName, Node, Role, file},
     formats::etcd_conf,
     inspect::{
-        CertOnDisk, EtcdOnHost, Finding, HostObserved, HostSeen, NodeSeen, NodesLook, NodesSeen, Observed, Ready,
-        Severity, findings::findings, host::facts_op, joining::Joining,
+        CertOnDisk, EtcdOnHost, Finding, HostObserved, HostSeen, NodeSeen, NodesLook, NodesSeen, Observed, Ready, Runs,
+        Severity,
+        findings::findings,
+        host::facts_op,
+        joining::Joining,
+        outage::{LogLine, Outage, Part, State},
     },
     pki::{CertInfo, San},
     remote::{
         Facts, FileKind, FileState, Look, RemoteError, UnitState,
         etcd::{Member, MemberStatus, Membership},
+        script::processes::Program,
     },
 };
 
@@ -152,6 +157,13 @@ impl Base {
             why: "no route to host".into(),
         };
         self.hosts.iter_mut().find(|h| h.name.as_str() == name).unwrap().seen = Err(error);
+    }
+
+    /// A unit that ends with this line after each start.
+    pub fn unit_fails(&mut self, name: &str, program: Program, line: &str) {
+        let runs = Runs::Unit(program.name().into());
+        let line = Some(LogLine::new(line, true));
+        self.seen(name).outages.push(Outage { part: Part::Program(program), runs, state: State::Crashing, line });
     }
 
     pub fn membership(&mut self) -> &mut Membership {

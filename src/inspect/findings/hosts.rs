@@ -42,6 +42,9 @@ fn unless_worker(node: &Node) -> Severity {
 fn check_connections(view: &View<'_>) {
     for host in view.hosts {
         let (Some(node), Err(error)) = (view.cluster.node(&host.name), &host.seen) else { continue };
+        if view.cluster.rejoins(node).is_some() {
+            continue;
+        }
         if node.role == Role::Removed {
             view.on(node).info(
                 unread(error),
@@ -67,7 +70,16 @@ fn check_connections(view: &View<'_>) {
         // Often, others operate these hosts.
         let works = node.role == Role::Etcd && view.member(node).is_some_and(Member::healthy);
         let severity = if works { Severity::Warn } else { unless_worker(node) };
-        view.on(node).add(unread(error), severity, what, why, advice(error));
+        let is_dead = unread(error) == Code::HostNoAnswer && view.member(node).is_some_and(|member| !member.healthy());
+        let fix = if node.role == Role::Existing && is_dead {
+            tr!(
+                "{advice} If it is gone for good, power it off and replace it: run `banister ADDRESS` and choose \"Replace a dead master\", or give it `remove: true` in the cluster file, list a new master and run `banister apply`.",
+                advice = advice(error)
+            )
+        } else {
+            advice(error)
+        };
+        view.on(node).add(unread(error), severity, what, why, fix);
     }
 }
 

@@ -7,6 +7,7 @@ use crate::{
     remote::{
         clean,
         etcd::{Differing, Member, Membership, Version},
+        script::processes::Program,
     },
 };
 
@@ -115,7 +116,7 @@ pub fn differing_lists(etcd: &Membership) -> Vec<Finding> {
 }
 
 /// Whether etcd has no quorum only because new masters do not run yet. Continuing the run fixes that.
-fn waits_for_new_masters(view: &View<'_>) -> bool {
+pub(super) fn waits_for_new_masters(view: &View<'_>) -> bool {
     let is_new = |member: &Member| owner(view.cluster, member).is_some_and(|node| node.role == Role::New);
     view.etcd.is_some_and(|etcd| etcd.waits_for(is_new))
 }
@@ -251,7 +252,7 @@ fn check_health(view: &View<'_>, node: &Node, member: &Member) {
     };
     view.on(node).block(
         code,
-        tr!("its etcd member is not healthy: {why}", why = clean::line(&why)),
+        view.with_complaint(node, Program::Etcd, tr!("its etcd member is not healthy: {why}", why = clean::line(&why))),
         trs!("Adding a master while a member is down can leave etcd one failure away from losing quorum."),
         view.etcd_advice(trs!(
             "Fix it first: on this host, check `systemctl status etcd`, `journalctl -u etcd`, the disk and the network."

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Code, View, names};
 use crate::{
     cluster::{EtcdPair, HostName, Node, Role},
-    inspect::{EtcdOnHost, KubeOnHost, POD_PROGRAMS, Severity, Shared, owner::dns_urls},
+    inspect::{EtcdOnHost, HostSeen, KubeOnHost, Manifests, POD_PROGRAMS, Severity, Shared, owner::dns_urls},
     pki::San,
     remote::script::processes::Program,
 };
@@ -18,7 +18,8 @@ pub(super) fn check(view: &View<'_>) {
             explain_member(view, node, etcd);
         }
         if let Some(kube) = &seen.kube {
-            check_manifests(view, node, kube);
+            check_copies(view, node, seen, &kube.manifests);
+            check_etcd_servers(view, node, kube);
         }
         if let Some(dir) = seen.facts.read_only.first()
             && seen.facts.uid == 0
@@ -54,6 +55,15 @@ pub(super) fn check(view: &View<'_>) {
     for node in
         view.cluster.masters.remove.iter().filter(|node| view.member(node).is_some_and(|member| !member.healthy()))
     {
+        if let Some(empty) = view.cluster.rejoins(node) {
+            view.on(empty).block(
+                Code::MasterEmpty,
+                trs!("is empty, but still a voter of etcd"),
+                trs!("It has neither etcd's data nor a control plane, as after `kubeadm reset`. etcd can lose one fewer member."),
+                trs!("Run `banister apply`, or choose \"Rejoin an empty master\": it removes the member and adds the host again. To leave the host out, set `remove: true`."),
+            );
+            continue;
+        }
         view.on(node).warn(
             Code::EtcdDeadVoter,
             trs!("is down, but still a voter of etcd"),
@@ -108,19 +118,29 @@ fn explain_member(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
     }
 }
 
-fn check_manifests(view: &View<'_>, node: &Node, kube: &KubeOnHost) {
-    for program in POD_PROGRAMS {
-        let component = program.name();
-        let files: Vec<_> = kube.manifests.defining(program).map(|(file, _)| file.as_str()).collect();
-        if files.len() > 1 {
-            view.on(node).warn(
-                Code::ManifestTwice,
-                tr!("several manifests define {component}: {files}", component, files = files.join(", ")),
-                trs!("kubelet also reads backup copies, and can run one of them instead."),
-                tr!("Move the copies out of {dir}.", dir = kube.manifests.dir.display()),
-            );
-        }
+/// Reports files that define the same pod, and which of them counts.
+fn check_copies(view: &View<'_>, node: &Node, seen: &HostSeen, manifests: &Manifests) {
+    for files in manifests.by_pod().filter(|files| files.len() > 1) {
+        let Some(&(last, pod)) = files.last() else { continue };
+        let program = POD_PROGRAMS.into_iter().find(|program| pod.is(*program));
+        let process = program.and_then(|program| seen.components.get(program)).filter(|c| c.is_running());
+        // Only other flags tell the files apart.
+        let with_its_flags = files.iter().filter(|(_, pod)| process.is_some_and(|process| process.flags == pod.flags));
+        let which = match with_its_flags.collect::<Vec<_>>()[..] {
+            [(file, _)] => tr!("it runs with the flags of {file}", file),
+            _ => tr!("kubelet uses the last one, {file}", file = last),
+        };
+        let files = files.iter().map(|(file, _)| file.as_str()).collect::<Vec<_>>().join(", ");
+        view.on(node).warn(
+            Code::ManifestTwice,
+            tr!("several manifests define {component}: {files}; {which}", component = pod.name, files, which),
+            trs!("kubelet reads each file whose name does not begin with a dot, so a backup copy can override your changes."),
+            tr!("Move the copies out of {dir}. The pod can restart then, so do this on one master at a time.", dir = manifests.dir.display()),
+        );
     }
+}
+
+fn check_etcd_servers(view: &View<'_>, node: &Node, kube: &KubeOnHost) {
     let servers = kube.manifests.pod(Program::Apiserver).and_then(|pod| pod.flags.get("etcd-servers"));
     let only = view
         .cluster

@@ -18,6 +18,7 @@ mod members;
 mod mistakes;
 mod new_host;
 mod nodes;
+mod outages;
 mod parity;
 mod view;
 

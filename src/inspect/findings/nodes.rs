@@ -6,6 +6,7 @@ use super::{Code, View, names};
 use crate::{
     cluster::{EtcdRuns, HostName, Node, Role},
     inspect::{ApiOfNode, Finding, Leaving, NodeOf, NodeSeen, NodesSeen, Ready, Severity},
+    remote::script::processes::Program,
 };
 
 pub(super) fn check(view: &View<'_>) {
@@ -44,7 +45,7 @@ fn check_nodes(view: &View<'_>, seen: &NodesSeen) {
         if host.role != Role::New {
             view.on(host).warn(
                 Code::NodeNotReady,
-                tr!("its node is not Ready: {why}", why),
+                view.with_complaint(host, Program::Kubelet, tr!("its node is not Ready: {why}", why)),
                 trs!("It gets no new pods. After some minutes, Kubernetes starts its pods on other nodes."),
                 trs!("Find the cause with `systemctl status kubelet` and `journalctl -u kubelet -n 50` on this host."),
             );

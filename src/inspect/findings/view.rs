@@ -6,7 +6,10 @@ use super::{Code, certs};
 use crate::{
     cluster::{Cluster, EtcdRuns, HostName, Node, Role},
     inspect::{Finding, HostObserved, HostSeen, NodesLook, Severity, owner::member_of},
-    remote::etcd::{Member, Membership},
+    remote::{
+        etcd::{Member, Membership},
+        script::processes::Program,
+    },
 };
 
 /// Input of all rules, and their findings.
@@ -96,6 +99,15 @@ impl<'a> View<'a> {
                 trs!("On the master, check `crictl ps -a --name etcd`, `crictl logs ID`, the disk and the network.")
             }
             EtcdRuns::Unit => for_a_unit,
+        }
+    }
+
+    /// Appends the last error in the log of a program on this host, if it was read.
+    pub fn with_complaint(&self, node: &Node, program: Program, what: String) -> String {
+        let seen = self.seen.iter().find(|(other, _)| other.name == node.name);
+        match seen.and_then(|(_, seen)| seen.complaints.get(&program)) {
+            Some(line) => tr!("{what}; {program} logs: {line}", what, program = program.name(), line = line.text),
+            None => what,
         }
     }
 

@@ -17,7 +17,10 @@ use crate::{
         flags::{Flags, flags},
         yaml,
     },
-    remote::{Reader, RemoteError, clean, script::processes::Program},
+    remote::{
+        Reader, RemoteError, clean,
+        script::{pod_log::StaticContainer, processes::Program},
+    },
 };
 
 /// Maximum number of files that are read from the manifests directory.
@@ -65,12 +68,38 @@ impl Manifests {
     pub fn started(&self, program: Program, flags: &Flags) -> Option<(PathBuf, &StaticPod)> {
         let in_common =
             |pod: &StaticPod| pod.flags.iter().filter(|(flag, value)| flags.get(*flag) == Some(value)).count();
-        let (name, pod) = self.defining(program).max_by_key(|(_, pod)| in_common(pod))?;
+        let (name, pod) = self.defining(program).max_by_key(|(_, pod)| (pod.flags == *flags, in_common(pod)))?;
         Some((self.dir.join(name), pod))
     }
 
     pub fn pod(&self, program: Program) -> Option<&StaticPod> {
         self.of(program).map(|(_, pod)| pod)
+    }
+
+    /// Names and pods of the files, in groups that define the same pod.
+    pub fn by_pod(&self) -> impl Iterator<Item = Vec<(&String, &StaticPod)>> {
+        let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (name, pod) in self.files.iter().filter_map(|(name, pod)| Some((name, pod.as_ref().ok()?))) {
+            groups.entry((&pod.namespace, &pod.name)).or_default().push((name, pod));
+        }
+        groups.into_values()
+    }
+
+    /// Path and pod of each manifest that kubelet uses.
+    pub fn used(&self) -> Vec<(PathBuf, &StaticPod)> {
+        self.by_pod().filter_map(|mut files| files.pop()).map(|(name, pod)| (self.dir.join(name), pod)).collect()
+    }
+
+    /// Path of a file that has the name of a program's manifest but is not a pod, and the reason.
+    pub fn broken(&self, program: Program) -> Option<(PathBuf, &str)> {
+        let is_its = |name: &str| Self::stem(name).is_some_and(|stem| is_name_of(program, stem));
+        let mut own = self.files.iter().filter(|(name, _)| is_its(name));
+        own.find_map(|(name, pod)| Some((self.dir.join(name), pod.as_ref().err()?.as_str())))
+    }
+
+    /// The name of a file without its extension, if that is one of a manifest.
+    pub fn stem(name: &str) -> Option<&str> {
+        [".yaml", ".yml", ".json", ".manifest"].into_iter().find_map(|extension| name.strip_suffix(extension))
     }
 }
 
@@ -91,6 +120,11 @@ pub(in crate::inspect) async fn has_apiserver(
 pub struct StaticPod {
     /// `kube-apiserver`, …; for other pods the name of the container.
     pub component: String,
+    /// Name of the pod, to which kubelet appends that of the node.
+    pub name: String,
+    pub namespace: String,
+    /// Names of its containers, first that of the component.
+    pub containers: Vec<String>,
     /// With its registry and tag.
     pub image: String,
     /// Tag of the image, or the whole image name if it has no tag.
@@ -152,8 +186,13 @@ impl StaticPod {
         let tag = image.rsplit('/').next().and_then(|name| name.split_once(':')).map(|(_, tag)| tag.to_owned());
         let program = program(&words, manifest["metadata"]["name"].as_str().unwrap_or_default());
         let name = program.map(Program::name).or(container["name"].as_str()).unwrap_or_default();
+        let text = |value: &Value| value.as_str().map(clean::line);
+        let others = containers.iter().filter(|other| other["name"] != container["name"]);
         Ok(Self {
             component: clean::line(name),
+            name: text(&manifest["metadata"]["name"]).unwrap_or_default(),
+            namespace: text(&manifest["metadata"]["namespace"]).unwrap_or_else(|| "default".into()),
+            containers: [container].into_iter().chain(others).filter_map(|c| text(&c["name"])).collect(),
             version: tag.unwrap_or_else(|| image.clone()),
             image,
             flags: flags(&words),
@@ -163,6 +202,15 @@ impl StaticPod {
 
     pub fn is(&self, program: Program) -> bool {
         self.component == program.name()
+    }
+
+    pub fn container(&self, name: &str) -> StaticContainer {
+        StaticContainer { namespace: self.namespace.clone(), pod: self.name.clone(), container: name.to_owned() }
+    }
+
+    /// The container of the component.
+    pub fn main_container(&self) -> StaticContainer {
+        self.container(self.containers.first().unwrap_or(&self.component))
     }
 
     /// Path on the host of the file that a flag names, according to the pod's mounts.

@@ -1,12 +1,13 @@
 //! What the preflight check has read on one host.
 
-use std::path::PathBuf;
+use std::{collections::BTreeMap, path::PathBuf};
 
 use super::{Components, EtcdOnHost, KubeOnHost, kubelet::ApiOfNode};
 use crate::{
     cluster::{HostName, Role},
+    inspect::outage::{LogLine, Outage},
     pki::CertInfo,
-    remote::{Facts, RemoteError},
+    remote::{Facts, RemoteError, script::processes::Program},
 };
 
 /// A certificate file on a host.
@@ -40,6 +41,10 @@ pub struct HostSeen {
     pub components: Components,
     /// Why they could not be read.
     pub unread: Option<RemoteError>,
+    /// Those that should run and do not work. Not read on new and removed masters.
+    pub outages: Vec<Outage>,
+    /// The last error of an etcd or a kubelet that runs, if its member or its node is not healthy.
+    pub complaints: BTreeMap<Program, LogLine>,
     /// Certificates that the running ones use.
     pub certificates: Vec<CertOnDisk>,
     /// Certificates beside them that no running component names, such as that of the administrator's kubeconfig.

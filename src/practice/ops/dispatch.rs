@@ -55,6 +55,7 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         Look::ContainerState { container, file } => container::state(world, host, container, file)?,
         Look::ContainerEnv { container, variable } => pods::env(world, name, container, variable),
         Look::ContainerLog { container, lines } => container::log(world, host, container, *lines)?,
+        Look::PodLog { container, also_running } => pods::log(world, host, container, *also_running),
         Look::Resolve { name } => look::resolve(host, name),
         Look::Several { looks, mark } => {
             let run = |look| run_look(world, name, look).unwrap_or_else(|failure| failure);

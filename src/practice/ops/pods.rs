@@ -1,13 +1,15 @@
-//! Operations on the pods of a node: stops the pods that kubelet leaves running, and reads an agent's environment.
+//! Operations on the pods of a node: stops the pods that kubelet leaves running, and reads logs and an agent's environment.
 
 use super::Done;
 use crate::{
     cluster::HostName,
     practice::{
+        host::Host,
         kube::{calico::Agent, docker, process},
         units::Unit,
         world::World,
     },
+    remote::script::pod_log::StaticContainer,
 };
 
 /// If no runtime runs, there is nothing to stop, and this is not an error.
@@ -18,6 +20,21 @@ pub fn stop_all(world: &mut World, name: &HostName) {
         let agents = world.kube.stores.values_mut().flat_map(|s| s.agents.values_mut());
         agents.filter(|a| &a.host == name).for_each(Agent::stop);
     }
+}
+
+/// Prints the log of the last start only. The simulated log has all starts, and each failed one ends with a fatal line.
+pub fn log(world: &World, host: &Host, container: &StaticContainer, also_running: bool) -> Done {
+    let mut own = world.kube.processes.iter().filter(|p| p.host == host.name && p.pod == container.pod && !p.is_unit);
+    let Some(process) = own.next_back() else { return Done::default() };
+    let mut out = String::from(if process.exists() { "running\n" } else { "" });
+    let journal = host.journals.get(&format!("container:{}", process.program()));
+    if let Some(journal) = journal.filter(|_| also_running || !process.exists()) {
+        let lines: Vec<_> = journal.lines.iter().map(|(_, line)| line.as_str()).collect();
+        out.push_str("log\n");
+        let last = lines.split_inclusive(|line| line.starts_with('F')).next_back().unwrap_or_default();
+        out.extend(last.iter().flat_map(|line| ["|", line, "\n"]));
+    }
+    Done::out(out)
 }
 
 pub fn env(world: &World, name: &HostName, container: &str, variable: &str) -> Done {

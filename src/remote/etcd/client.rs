@@ -107,6 +107,16 @@ impl EtcdLook {
         self.0.look().await
     }
 
+    /// Like [`Self::look`], for a caller that needs only the list: without quorum, or with a dead member, it ends sooner.
+    /// A slow member can then appear unhealthy.
+    pub async fn glance(&self) -> Result<Membership, EtcdError> {
+        let api = EtcdApi::new(self.0.remote.remote.clone(), self.0.access.clone());
+        match (EtcdApi { answer_within: SECOND, ..api }).look().await {
+            Err(_) => self.look().await,
+            seen => seen,
+        }
+    }
+
     /// Like [`Self::look`], but the members in [`EtcdAccess::dead`] get the full time to answer.
     pub async fn look_patiently(&self) -> Result<Membership, EtcdError> {
         let access = EtcdAccess { dead: Vec::new(), ..self.0.access.clone() };

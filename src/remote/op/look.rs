@@ -6,7 +6,7 @@ use super::{
     Runtime,
     words::{join, list},
 };
-use crate::remote::script::processes::Program;
+use crate::remote::script::{pod_log::StaticContainer, processes::Program};
 
 /// An operation that can't change a host. Steps have no other ones. A `unit` has no `.service` at the end; `except`
 /// holds absolute paths to leave out, with everything below them.
@@ -78,6 +78,9 @@ pub enum Look {
     ContainerEnv { container: String, variable: String },
     /// Prints the last log lines of a container.
     ContainerLog { container: String, lines: u32 },
+    /// Prints whether a container of a static pod runs. If it does not, or with `also_running`, prints the logs of its last
+    /// two starts; [`parse`](crate::remote::script::pod_log::parse) parses the output.
+    PodLog { container: StaticContainer, also_running: bool },
     /// Prints the last log lines of static pods, and follows them until the channel closes or a container is replaced.
     /// The components are names in `kube-system`, such as `kube-apiserver`. Prints a `file COMPONENT PATH` line for each
     /// log file, then log lines in the format of the runtime (docker's JSON or the CRI's), with `==> PATH <==` before
@@ -103,7 +106,7 @@ impl Look {
     /// In seconds; see [`Op::deadline`](super::Op::deadline).
     pub(super) fn deadline(&self) -> u64 {
         match self {
-            Self::ContainerState { .. } => 30,
+            Self::ContainerState { .. } | Self::PodLog { .. } => 30,
             Self::FindPrograms { .. } | Self::KubeadmPhases { .. } | Self::Several { .. } | Self::Idle => 60,
             Self::FindMentions { .. } | Self::StoredHosts { .. } => 120,
             Self::ListEntries { .. } | Self::NodeSetup { .. } => 300,
@@ -153,6 +156,7 @@ impl Look {
             Self::ContainerLog { container, lines } => {
                 tr!("read the last {lines} log lines of container {container}", lines, container)
             }
+            Self::PodLog { container, .. } => tr!("read the state and the log of pod {pod}", pod = container.pod),
             Self::FollowPods { components, .. } => {
                 tr!("follow the logs of {components}", components = components.join(", "))
             }

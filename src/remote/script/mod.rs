@@ -8,6 +8,7 @@ pub mod kubeadm;
 pub mod lock;
 pub mod node_setup;
 pub mod package;
+pub mod pod_log;
 pub mod processes;
 pub mod shell;
 pub mod stat;

@@ -5,8 +5,8 @@
 use std::path::{Path, PathBuf};
 
 use super::{
-    container, etcd_version, facts, files, kubeadm, lock, node_setup, package, processes, stat, stored_hosts, tree,
-    unit,
+    container, etcd_version, facts, files, kubeadm, lock, node_setup, package, pod_log, processes, stat, stored_hosts,
+    tree, unit,
 };
 use crate::remote::{
     clean,
@@ -107,6 +107,7 @@ impl Look {
             Self::ContainerState { container, file } => container::state(container, file),
             Self::ContainerEnv { container, variable } => container::env(container, variable),
             Self::ContainerLog { container, lines } => format!("docker logs --tail {lines} {} 2>&1", q(container)),
+            Self::PodLog { container, also_running } => pod_log::script(container, *also_running),
             Self::FollowPods { components, lines } => container::follow(components, *lines),
             Self::StoredHosts { database } => stored_hosts::script(database),
             Self::StoredMember { data } => wal::script(data),

@@ -116,6 +116,9 @@ impl Remains {
             name: member.name.clone(),
             peer_url: member.peer_urls.join(", "),
         });
+        if cx.observed.owner(&cx.cluster, member).is_some_and(|old| cx.cluster.rejoins(old).is_some()) {
+            return;
+        }
         plan.note(tr!(
             "take {host} out of the inventory of your installer, and out of each load balancer and DNS name",
             host = member.name
@@ -163,6 +166,10 @@ impl StepOn<Node> for Remove {
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Remains, plan: &mut Plan) -> Result<()> {
         seen.remove_member(cx, plan);
         seen.delete_node(plan);
+        if let Some(empty) = cx.cluster.rejoins(node) {
+            plan.note(tr!("{host} is empty, and joins again as a new member", host = empty.name));
+            return Ok(());
+        }
         plan.note(tr!(
             "approve this only if {host} is powered off: a host that does not answer can still run",
             host = node.name

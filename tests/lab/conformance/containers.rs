@@ -8,7 +8,7 @@ use banister::{
     remote::{
         Do, Io, Look, Op, Put,
         op::{JoinPhase, Runtime, UnitVerb},
-        script::processes::Program,
+        script::{pod_log::StaticContainer, processes::Program},
     },
 };
 use tokio::io::{AsyncBufReadExt as _, BufReader};
@@ -69,6 +69,10 @@ async fn looked_at(twin: &mut Twin) {
     twin.op("no such container", "node01", look("no-such", CONF)).await;
     twin.op("no such container restarted", "node01", restart("no-such")).await;
     twin.op("no such container's log", "node01", log("no-such", 5)).await;
+    for pod in ["kube-scheduler", "no-such"] {
+        let container = StaticContainer { namespace: "kube-system".into(), pod: pod.into(), container: pod.into() };
+        twin.op("whether a static pod runs", "master01", Look::PodLog { container, also_running: false }).await;
+    }
     for op in [Op::from(look(PROXY, CONF)), restart(PROXY).into(), log(PROXY, 5).into()] {
         twin.op_but("where docker does not run", "master04", op, &[Norm::Chatter]).await;
     }

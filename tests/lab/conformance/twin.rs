@@ -116,6 +116,7 @@ operations! {
     Op::Put(Put::ReloadNginx { .. }) => "reload nginx",
     Op::Do(Do::RestartContainer { .. }) => "restart a container",
     Op::Look(Look::ContainerLog { .. }) => "container log",
+    Op::Look(Look::PodLog { .. }) => "log of a static pod",
     Op::Look(Look::FollowPods { .. }) => "follow containers",
     Op::Do(Do::RestartPod { .. }) => "restart a static pod",
     Op::Do(Do::UnparkManifest { .. }) => "unpark",

@@ -4,25 +4,12 @@ use super::*;
 use crate::{formats::etcd_conf, inspect::findings::fixture::Base, remote::UnitState};
 
 #[test]
-fn an_existing_masters_unit_has_to_run_and_to_be_enabled() {
+fn an_existing_masters_unit_has_to_exist_and_to_be_enabled() {
     let unit = |change: fn(&mut UnitState)| Base::with(|b| change(&mut b.on("master02").unit));
-    unit(|u| u.active = "failed".into()).assert_found(Block, "etcd.service is failed", "journalctl -u etcd");
     let disabled = unit(|u| u.enabled = "disabled".into());
     disabled.assert_found(Warn, "etcd.service is disabled", "systemctl enable etcd");
     unit(|u| u.load = "not-found".into()).assert_found(Block, "etcd.service does not exist", "etcd.unit");
     unit(|u| u.restarts = 3).only(Info, "restarts of etcd.service: 3");
-}
-
-#[test]
-fn a_master_without_its_apiserver_is_noticed_where_kubernetes_is() {
-    let with = |listeners: Vec<(u16, String)>| {
-        Base::with(|b| {
-            b.seen("master02").kubelet = Some("master02.example.com".into());
-            b.facts("master02").listeners = listeners;
-        })
-    };
-    with(vec![(2379, "etcd".into())]).assert_found(Warn, "no apiserver listens on port 6443", "journalctl -u kubelet");
-    with(vec![(6443, "kube-apiserver".into())]).assert_quiet();
 }
 
 #[test]

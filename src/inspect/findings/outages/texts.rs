@@ -1,0 +1,145 @@
+//! What an outage is, what it means for the cluster, and how to fix it.
+
+use crate::{
+    inspect::{
+        Code, Runs,
+        outage::{Cause, Outage, State},
+    },
+    remote::script::container::parked,
+};
+
+pub(super) fn what(outage: &Outage) -> String {
+    let name = outage.part.name();
+    let place = &outage.runs;
+    let what = match &outage.state {
+        State::Unit(state) if state == "not-found" => tr!("{name}.service does not exist", name),
+        State::Unit(state) => {
+            tr!("{unit} is {state}", unit = place, state = if state.is_empty() { trs!("unknown") } else { state })
+        }
+        State::Crashing => tr!("{name} keeps failing", name),
+        State::NotStarted => tr!("{name} does not start", name),
+        State::NotReady => tr!("{name} runs, but is not ready", name),
+        State::NoLeader => tr!("{name} runs, but none is the leader", name),
+        State::BadManifest => tr!("{name} does not run, because {manifest} is not a valid pod", name, manifest = place),
+        State::NoManifest(_) | State::Parked => {
+            tr!("{name} does not run, because {manifest} is missing", name, manifest = place)
+        }
+    };
+    match &outage.line {
+        Some(line) => format!("{what}: {}", line.text),
+        None => what,
+    }
+}
+
+/// `is_gone` says that it works on no master.
+pub(super) fn why(code: Code, is_gone: bool) -> &'static str {
+    match code {
+        Code::RuntimeDown => trs!("No container can start on this host, also none of the control plane."),
+        Code::KubeletDown => trs!("No pod starts or restarts on this host, also no static pod."),
+        Code::EtcdPodDown | Code::EtcdUnitDown if !is_gone => {
+            trs!("While this member is down, etcd can lose one fewer member.")
+        }
+        Code::ApiserverDown if !is_gone => trs!("Clients and nodes that use this master cannot reach the API."),
+        Code::EtcdPodDown | Code::EtcdUnitDown | Code::ApiserverDown => {
+            trs!("The Kubernetes API is down. Pods keep running, but nothing can be changed.")
+        }
+        Code::SchedulerDown if is_gone => trs!("No master has a working scheduler, so new pods stay Pending."),
+        Code::ControllerManagerDown if is_gone => {
+            trs!("No master has a working controller-manager, so failed pods are not replaced, and no node can join.")
+        }
+        Code::SchedulerDown | Code::ControllerManagerDown => {
+            trs!("Another master does its work, but this one cannot take over.")
+        }
+        _ => trs!("The control plane can depend on this static pod, for example for its virtual IP address."),
+    }
+}
+
+pub(super) fn fix(outage: &Outage) -> String {
+    let place = &outage.runs;
+    match &outage.state {
+        State::Parked => {
+            let Runs::StaticPod(manifest) = place else { return search(outage) };
+            tr!(
+                "A run of banister has stopped during a restart. Run it again, or run `mv {parked} {manifest}`.",
+                parked = parked(manifest).display(),
+                manifest = place
+            )
+        }
+        State::NoManifest(Some(aside)) => {
+            tr!("If {aside} is the right manifest, move it to {manifest}.", aside = aside.display(), manifest = place)
+        }
+        State::NoManifest(None) => tr!(
+            "Restore {manifest} from a backup. Or copy it from another master, and change the name and the addresses in it.",
+            manifest = place
+        ),
+        State::BadManifest => tr!("Correct {manifest}. kubelet then starts the pod.", manifest = place),
+        State::Unit(state) if state == "inactive" || state == "masked" => tr!(
+            "Unless it was stopped on purpose, run `{command}`. If it ends again, read `journalctl -u {unit} -n 50`.",
+            command = if state == "masked" {
+                format!("systemctl unmask {place}; systemctl start {place}")
+            } else {
+                format!("systemctl start {place}")
+            },
+            unit = place
+        ),
+        _ => outage.cause().and_then(|cause| for_cause(cause, outage)).unwrap_or_else(|| search(outage)),
+    }
+}
+
+fn for_cause(cause: &Cause, outage: &Outage) -> Option<String> {
+    let place = &outage.runs;
+    let is_pod = outage.is_pod();
+    Some(match cause {
+        Cause::Swap => tr!(
+            "Run `swapoff -a`, and remove the swap from /etc/fstab. To keep it, set `failSwapOn: false` for kubelet."
+        ),
+        Cause::Flag if is_pod => {
+            tr!("Correct or remove this flag in {manifest}. kubelet then starts the pod.", manifest = place)
+        }
+        Cause::Flag => tr!(
+            "Correct or remove this flag: `systemctl cat {unit}` names the files. Then run `systemctl daemon-reload` and restart it.",
+            unit = place
+        ),
+        Cause::MissingFile(_) if is_pod => tr!(
+            "Restore the file, or correct its path in {manifest}. If the host has it, add it to `volumes` and `volumeMounts` there.",
+            manifest = place
+        ),
+        Cause::MissingFile(_) => {
+            tr!("Restore the file, or correct its path: `systemctl cat {unit}` names the settings.", unit = place)
+        }
+        Cause::Denied(_) => {
+            tr!("Compare owner, mode and SELinux label of the file with those on another host: `ls -lZ`.")
+        }
+        Cause::Image => tr!(
+            "Check the image name in {manifest}, and the access to its registry with `crictl pull`. Without a registry, import the image.",
+            manifest = place
+        ),
+        Cause::DiskFull => {
+            tr!("Find the full disk with `df -h` and `df -i`, and free up space. Do not delete files of etcd.")
+        }
+        Cause::OutOfMemory => tr!("Give the host more memory, or raise the memory limit in {place}.", place),
+        Cause::PortInUse => tr!("Find the process with `ss -ltnp`. Stop it, or move it to another port."),
+        Cause::CgroupDriver => tr!(
+            "Set the same cgroup driver for kubelet (`cgroupDriver`) and for the runtime (`SystemdCgroup` in containerd), then restart both."
+        ),
+        Cause::Expired => {
+            tr!("Run `banister renew` with the address of a master. It also works while nothing answers.")
+        }
+        Cause::Config => tr!(
+            "Correct this file, or compare it with that on another host. Then run `systemctl restart {unit}`.",
+            unit = place
+        ),
+        Cause::Manifest | Cause::NoRuntime | Cause::NoAnswer => return None,
+    })
+}
+
+/// Where to read more.
+fn search(outage: &Outage) -> String {
+    match &outage.runs {
+        Runs::Unit(unit) => tr!("Find the cause with `journalctl -u {unit} -n 50` on this host.", unit),
+        _ => tr!(
+            "Find the cause with `crictl ps -a --name {name}`, `crictl logs ID` and `journalctl -u kubelet -n 50` on this host.",
+            name = outage.part.name()
+        ),
+    }
+}

@@ -1,0 +1,163 @@
+//! Chooses the line of a log that tells why a component does not work.
+
+use std::path::Path;
+
+use super::{
+    Cause,
+    format::{Entry, JournalLine, Level, unwrap},
+    secrets,
+};
+
+/// Characters that are shown of the beginning and of the end of a long line. Go's errors end with their cause.
+const HEAD: usize = 100;
+const TAIL: usize = 200;
+
+/// Words in kubelet's journal about a pod that it cannot start.
+const NOT_STARTED: [&str; 9] = [
+    "StartContainer",
+    "CreatePodSandbox",
+    "RunPodSandbox",
+    "MountVolume",
+    "Failed to admit pod",
+    "process manifest file",
+    "process config file",
+    "ErrImage",
+    "ImagePullBackOff",
+];
+
+/// A line of a log that is safe to show: short, and without control characters and secrets.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogLine {
+    pub text: String,
+    pub cause: Option<Cause>,
+    /// Whether the program has ended with it.
+    pub is_fatal: bool,
+}
+
+impl LogLine {
+    /// `text` has no control characters.
+    pub fn new(text: &str, is_fatal: bool) -> Self {
+        let words = text.replace("\\\"", "\"").split_whitespace().collect::<Vec<_>>().join(" ");
+        let text = secrets::hide(&words);
+        let cause = Cause::of(&text);
+        let chars: Vec<_> = text.chars().collect();
+        let text = match chars.len().checked_sub(TAIL).filter(|tail| *tail > HEAD) {
+            Some(tail) => format!("{} … {}", String::from_iter(&chars[..HEAD]), String::from_iter(&chars[tail..])),
+            None => text,
+        };
+        Self { text, cause, is_fatal }
+    }
+
+    /// From the log of one container.
+    pub fn in_container(log: &str) -> Option<Self> {
+        choose(&log.lines().map(|line| Entry::parse(&unwrap(line))).collect::<Vec<_>>())
+    }
+
+    /// From the journal of a unit: of its last process that has failed, or else of its last one.
+    pub fn in_failed_unit(journal: &str) -> Option<Self> {
+        let lines: Vec<_> = journal.lines().filter_map(JournalLine::parse).collect();
+        // The second is that of systemd 219 (CentOS 7).
+        let ends = ["Failed with result", "entered failed state"];
+        let has_failed = |line: &JournalLine<'_>| line.is_systemd && ends.iter().any(|end| line.message.contains(end));
+        let runs: Vec<_> = lines.split(is_start).collect();
+        let run = runs.iter().rev().find(|run| run.iter().any(has_failed)).or(runs.last())?;
+        let own = of_program(run);
+        if own.as_ref().is_some_and(|line| line.is_fatal) {
+            return own;
+        }
+        // Errors that a program has survived say less than the signal that has ended it.
+        let of_systemd = |words: &[&str]| {
+            let line = run.iter().find(|line| line.is_systemd && words.iter().any(|w| line.message.contains(w)))?;
+            Some(Self::new(line.message.split_once(".service: ").map_or(line.message, |(_, said)| said), true))
+        };
+        of_systemd(&["Failed to ", "Failed at step", "oom-kill", "code=killed", "timed out"])
+            .or(own)
+            .or_else(|| of_systemd(&["process exited"]).map(|line| Self { is_fatal: false, ..line }))
+    }
+
+    /// From the journal of a unit that runs.
+    pub fn in_running_unit(journal: &str) -> Option<Self> {
+        let lines: Vec<_> = journal.lines().filter_map(JournalLine::parse).collect();
+        of_program(lines.split(is_start).next_back()?)
+    }
+}
+
+/// What kubelet has last said about a static pod.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(super) struct KubeletSays {
+    /// Whether it waits before it starts a container again that has ended. Then the log of that one has the cause.
+    pub backs_off: bool,
+    /// Its last error besides that.
+    pub error: Option<LogLine>,
+}
+
+impl KubeletSays {
+    pub fn about(pod: &str, manifest: &Path, journal: &str) -> Self {
+        let manifest = manifest.display();
+        let names = [format!("/{pod}-"), format!("\"{pod}-"), format!("={pod}_"), format!("{manifest}\"")];
+        // One message has the whole container, with its environment.
+        let is_about = |line: &&str| {
+            names.iter().any(|name| line.contains(name))
+                && NOT_STARTED.iter().any(|word| line.contains(word))
+                && !line.contains("&Container{")
+        };
+        let messages = journal.lines().filter(is_about).filter_map(JournalLine::parse);
+        let errors = messages.map(|line| Entry::parse(line.message)).filter(|entry| entry.level >= Level::Warning);
+        let errors: Vec<_> = errors.collect();
+        let is_back_off = |entry: &Entry| entry.text.contains("CrashLoopBackOff");
+        let error = errors.iter().rev().find(|entry| !is_back_off(entry));
+        Self {
+            backs_off: errors.last().is_some_and(is_back_off),
+            error: error.map(|entry| LogLine::new(without_operation(&entry.text), true)),
+        }
+    }
+}
+
+/// Leaves out the beginning of kubelet's message, which only names the pod and the operation.
+fn without_operation(text: &str) -> &str {
+    let after_with = text.split_once("failed to \"").and_then(|(_, rest)| rest.split_once("\" with "));
+    let mount = text.find("MountVolume.").map(|at| &text[at..]);
+    after_with.map(|(_, error)| error).or(mount).unwrap_or(text)
+}
+
+fn is_start(line: &JournalLine<'_>) -> bool {
+    line.is_systemd && (line.message.starts_with("Started ") || line.message.starts_with("Starting "))
+}
+
+fn of_program(run: &[JournalLine<'_>]) -> Option<LogLine> {
+    choose(&run.iter().filter(|line| !line.is_systemd).map(|line| Entry::parse(line.message)).collect::<Vec<_>>())
+}
+
+/// The first fatal line of one process, because later ones repeat it with less detail. Without one, its last error.
+fn choose(entries: &[Entry]) -> Option<LogLine> {
+    let Some(end) = entries.iter().position(|entry| entry.level == Level::Fatal) else {
+        return last_error(entries).map(|entry| LogLine::new(&entry.text, false));
+    };
+    let fatal = &entries[end];
+    let mut earlier = entries[..end].iter().rev().filter(|entry| entry.level >= Level::Warning);
+    let better = if fatal.text.contains("bootstrap kubeconfig") {
+        // kubelet needs this file only because its own certificate is unusable.
+        earlier.find(|entry| entry.text.contains("existing bootstrap client"))
+    } else if Cause::of(&fatal.text) == Some(Cause::NoAnswer) {
+        // A timeout does not say why.
+        earlier.take(50).find(|entry| entry.text.contains("x509: ") || entry.text.contains("tls: "))
+    } else {
+        None
+    };
+    Some(LogLine::new(&better.unwrap_or(fatal).text, better.is_none()))
+}
+
+/// A known cause comes first, but only among the last errors: a process that has run for long has survived many.
+fn last_error(entries: &[Entry]) -> Option<&Entry> {
+    let recent = || entries.iter().rev().take(400).filter(|entry| entry.level >= Level::Warning).take(20);
+    let with_cause = |level| recent().find(|entry| entry.level >= level && Cause::of(&entry.text).is_some());
+    let is_error = |entry: &&Entry| entry.level == Level::Error || entry.text.contains("tls: ");
+    let last_words = entries.last().filter(is_error);
+    last_words
+        .or_else(|| with_cause(Level::Error))
+        .or_else(|| recent().find(is_error))
+        .or_else(|| with_cause(Level::Warning))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,18 @@
+//! Finds the components that a host should run and does not, and in their logs the line with the cause. No log is read while
+//! everything runs.
+
+mod api;
+mod cause;
+mod format;
+mod line;
+mod model;
+mod pods;
+mod read;
+mod secrets;
+mod units;
+
+pub(super) use api::ApiState;
+pub use cause::Cause;
+pub use line::LogLine;
+pub use model::{Outage, Part, State};
+pub(super) use read::add_to;

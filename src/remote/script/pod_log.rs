@@ -1,0 +1,145 @@
+//! State and last logs of a container in a static pod: the script and its parser.
+
+use super::shell::q;
+use crate::remote::clean;
+
+/// A container of a static pod, by the names in its manifest.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StaticContainer {
+    pub namespace: String,
+    /// Without the name of the node, which kubelet appends.
+    pub pod: String,
+    pub container: String,
+}
+
+/// Answer to [`Look::PodLog`](crate::remote::Look::PodLog).
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct PodLog {
+    pub is_running: bool,
+    /// Whether the kernel has killed the last container for its use of memory.
+    pub is_out_of_memory: bool,
+    /// Of the newest container, then of the one before it. Without control characters, but not without secrets.
+    pub logs: Vec<String>,
+}
+
+/// kubelet's files come first, because they work without the runtime and cost least. With journald as its log driver, docker
+/// has none. The UID of a static pod has no dashes. Go's stack traces can have megabytes, so they stay on the host.
+const SCRIPT: &str = r#"exec 2>/dev/null
+PATH=$PATH:/usr/local/bin
+l=io.kubernetes
+cri() { timeout 4 crictl "$@"; }
+dock() { timeout 4 docker "$@"; }
+ids() {
+  cri ps -q "$@" --label "$l.pod.namespace=$n" --label "$l.container.name=$c" | grep . ||
+    dock ps -q "$@" --filter "label=$l.pod.namespace=$n" --filter "label=$l.container.name=$c"
+}
+short() {
+  echo log
+  tail -c 20000000 | grep -avE '\.(go|s):[0-9]+ \+0x|goroutine [0-9]+ \[|\(0x[0-9a-f]+[,)?]|\(\.\.\.\)|created by [^ ]*\.' |
+    tail -n 800 | cut -c1-2000 | sed 's/^/|/'
+  echo
+}
+runs=
+for f in /var/log/containers/"$p"-*_"$n"_"$c"-*.log; do
+  id=${f%.log} id=${id##*-}
+  if [ ${#id} = 64 ] && grep -qsF -- "$id" /proc/[0-9]*/cgroup; then runs=1; fi
+done
+[ -n "$runs" ] || runs=$(ids)
+if [ -n "$runs" ]; then
+  echo running
+  [ "$always" = true ] || exit 0
+fi
+files=$(ls -t /var/log/pods/"$n"_"$p"-*/"$c"/*.log | grep -E '_[0-9a-f]{32}/' | head -n 2)
+last=$(ids -a | head -n 2)
+for id in $last; do
+  if { cri inspect "$id" || dock inspect "$id"; } | grep -qE '"reason": "OOMKilled"|"OOMKilled": true'; then echo oom; fi
+  break
+done
+if [ -n "$files" ]; then
+  printf '%s\n' "$files" | while IFS= read -r f; do short < "$f"; done
+else
+  for id in $last; do
+    if cri inspect "$id" >/dev/null; then cri logs "$id"; else dock logs "$id"; fi 2>&1 | short
+  done
+fi
+exit 0"#;
+
+pub fn script(container: &StaticContainer, also_running: bool) -> String {
+    let [n, p, c] = [&container.namespace, &container.pod, &container.container].map(|name| q(name));
+    format!("n={n}\np={p}\nc={c}\nalways={also_running}\n{SCRIPT}")
+}
+
+/// Each line of a log has a bar before it, so that it cannot pass as another part of the answer.
+pub fn parse(text: &str) -> PodLog {
+    let mut seen = PodLog::default();
+    for line in text.lines() {
+        match line {
+            "running" => seen.is_running = true,
+            "oom" => seen.is_out_of_memory = true,
+            "log" => seen.logs.push(String::new()),
+            _ => {
+                if let Some((log, line)) = seen.logs.last_mut().zip(line.strip_prefix('|')) {
+                    log.push_str(&clean::line(line));
+                    log.push('\n');
+                }
+            }
+        }
+    }
+    seen
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::{Duration, SystemTime};
+
+    use super::*;
+    use crate::remote::script::testing::Place;
+
+    /// A host whose runtime does not answer.
+    fn host() -> Place {
+        let place = Place::new();
+        place.program("crictl", "exit 1");
+        place.program("docker", "exit 1");
+        place
+    }
+
+    fn read(place: &Place, also_running: bool) -> PodLog {
+        let container = StaticContainer { namespace: "kube-system".into(), pod: "vip".into(), container: "v".into() };
+        let inside = |dir: &str| format!("{}/", place.path(dir).display());
+        let script =
+            script(&container, also_running).replace("/var/log/", &inside("log")).replace("/proc/", &inside("proc"));
+        let out = place.shell(&script).output().unwrap();
+        assert!(out.status.success(), "{out:?}");
+        parse(&String::from_utf8(out.stdout).unwrap())
+    }
+
+    #[test]
+    fn the_last_two_logs_are_read_without_the_runtime_and_without_stack_traces() {
+        let place = host();
+        assert_eq!(read(&place, false), PodLog::default());
+        let dir = format!("log/pods/kube-system_vip-m1_{}/v", "a".repeat(32));
+        let crash = "panic: no\nrunning\ngoroutine 1 [running]:\nmain.run(0xc000, 0x1)\n\t/src/main.go:12 +0x1d";
+        for (file, text, age) in [("8.log", "oldest\n", 30), ("9.log", "before\n", 20), ("10.log", crash, 10)] {
+            let file = std::fs::File::open(place.put(&format!("{dir}/{file}"), text, 0o644)).unwrap();
+            file.set_modified(SystemTime::now() - Duration::from_secs(age)).unwrap();
+        }
+        place.put("log/pods/kube-system_vip-x7_0b1c-22/v/0.log", "of a DaemonSet\n", 0o644);
+        let logs = vec!["panic: no\nrunning\n".to_owned(), "before\n".to_owned()];
+        assert_eq!(read(&place, false), PodLog { logs: logs.clone(), ..PodLog::default() });
+
+        let id = "b".repeat(64);
+        place.put(&format!("log/containers/vip-m1_kube-system_v-{id}.log"), "", 0o644);
+        place.put("proc/7/cgroup", &format!("0::/kubepods/pod1/cri-containerd-{id}.scope\n"), 0o644);
+        assert_eq!(read(&place, false), PodLog { is_running: true, ..PodLog::default() });
+        assert_eq!(read(&place, true), PodLog { is_running: true, logs, ..PodLog::default() });
+    }
+
+    #[test]
+    fn without_log_files_the_runtime_is_asked() {
+        let place = host();
+        let docker = r#"case "$*" in "ps -q -a"*) echo c1 ;; inspect*) echo '"OOMKilled": true,' ;; logs*) echo last >&2 ;; esac"#;
+        place.program("docker", docker);
+        let logs = vec!["last\n".to_owned()];
+        assert_eq!(read(&place, false), PodLog { is_running: false, is_out_of_memory: true, logs });
+    }
+}
