@@ -2118,6 +2118,236 @@ master.remove:
         why: >-
           三个 voter 中有一个失效时，如果第四个没有启动，就只剩四个中的两个，不到半数以上。
 
+balancer.lists:
+  expected_seconds: 10
+  en:
+    title: Add the masters to the balancers
+    what: >-
+      Adds the new masters to haproxy's servers and keepalived's peers, one host at a time. Each program tests its new
+      file, and reloads it without closing a connection.
+    why: >-
+      A new master gets no requests until haproxy lists it. Its keepalived must be a peer of the others before it starts,
+      or it takes the virtual IP, too.
+    runbook: >-
+      The runbook has no virtual IP, but a proxy on each worker.
+    undo:
+      until: any time
+      cost: the new masters get no requests
+  zh:
+    title: 把新 master 加入负载均衡
+    what: >-
+      逐台把新 master 加入 haproxy 的 server 和 keepalived 的 peer。每个程序先测试新文件，再重新加载，不会关闭连接。
+    why: >-
+      haproxy 列出新 master 之前，它收不到请求。它的 keepalived 启动前必须已是其他 master 的 peer，否则它也会抢占虚拟 IP。
+    runbook: >-
+      手册没有虚拟 IP，而是在每台 worker 上运行代理。
+    undo:
+      until: 随时可以
+      cost: 新 master 收不到请求
+  questions:
+    balancer-peers-first:
+      answer: fixed
+      en:
+        ask: What happens if a keepalived starts before the others have it as a peer?
+        choices:
+          - It hears no other one, and takes the virtual IP, too
+          - It waits until it is listed
+          - The others give up the virtual IP
+        why: >-
+          With `unicast_peer`, the holder sends its advertisements only to the hosts in its list.
+      zh:
+        ask: 如果 keepalived 在成为其他主机的 peer 之前启动，会发生什么？
+        choices:
+          - 它收不到通告，于是也抢占虚拟 IP
+          - 它会等到自己被列入
+          - 其他主机会放弃虚拟 IP
+        why: >-
+          使用 `unicast_peer` 时，持有者只向列表中的主机发送通告。
+
+balancer.start:
+  expected_seconds: 20
+  en:
+    title: Start the balancers on {host}
+    what: >-
+      Gives the new master the files and scripts of haproxy and keepalived, with its own address, and starts both. If two
+      hosts hold the virtual IP afterwards, stops the new keepalived again.
+    why: >-
+      The new master must be able to serve the virtual IP when the others fail or leave. It gets the lowest priority, so
+      the address does not move now.
+    runbook: >-
+      The runbook has no virtual IP, but a proxy on each worker.
+    undo:
+      until: any time
+      cost: the new master cannot hold the virtual IP
+  zh:
+    title: 在 {host} 上启动负载均衡
+    what: >-
+      把 haproxy 和 keepalived 的文件及脚本写到新 master，换成它自己的地址，然后启动两者。如果之后有两台主机持有虚拟 IP，则再次停止新的 keepalived。
+    why: >-
+      其他 master 故障或移除时，新 master 必须能承载虚拟 IP。它的优先级最低，因此地址现在不会漂移。
+    runbook: >-
+      手册没有虚拟 IP，而是在每台 worker 上运行代理。
+    undo:
+      until: 随时可以
+      cost: 新 master 无法持有虚拟 IP
+  questions:
+    balancer-priority:
+      answer: fixed
+      en:
+        ask: Why does the new keepalived get the lowest priority?
+        choices:
+          - A move of the virtual IP breaks open connections
+          - keepalived refuses a higher one
+          - The newest master has the least data
+        why: >-
+          A keepalived with a higher priority takes the address as soon as it starts.
+      zh:
+        ask: 为什么新的 keepalived 优先级最低？
+        choices:
+          - 虚拟 IP 漂移会中断已有连接
+          - keepalived 不接受更高的优先级
+          - 最新的 master 数据最少
+        why: >-
+          优先级更高的 keepalived 一启动就会抢占地址。
+
+leave.dead-balancers:
+  expected_seconds: 10
+  en:
+    title: Unlist dead masters in balancers
+    what: >-
+      Takes the masters that do not serve out of haproxy's servers and keepalived's peers, one host at a time. Each
+      program tests its new file, and reloads it without closing a connection.
+    why: >-
+      A new master can have the address of a dead one. It must get no requests before its apiserver is ready.
+    runbook: >-
+      The runbook has no virtual IP, but a proxy on each worker.
+    undo:
+      until: a member is removed
+      cost: haproxy tries the dead masters again
+  zh:
+    title: 从负载均衡摘除故障 master
+    what: >-
+      逐台把不再服务的 master 从 haproxy 的 server 和 keepalived 的 peer 中摘除。每个程序先测试新文件，再重新加载，不会关闭连接。
+    why: >-
+      新 master 可能沿用故障 master 的地址。它的 apiserver 就绪之前不能收到请求。
+    runbook: >-
+      手册没有虚拟 IP，而是在每台 worker 上运行代理。
+    undo:
+      until: 成员被移除之前
+      cost: haproxy 会再次尝试故障 master
+  questions:
+    balancer-dead:
+      answer: fixed
+      en:
+        ask: Why does a dead master leave haproxy's list, although its check fails anyway?
+        choices:
+          - Another host can get its address
+          - haproxy stops while a server is down
+          - etcd reads this list
+        why: >-
+          After a reload, haproxy also sends requests to each server until its first check has failed.
+      zh:
+        ask: 故障 master 的健康检查反正会失败，为什么还要从 haproxy 列表中摘除？
+        choices:
+          - 它的地址可能被其他主机使用
+          - 有 server 故障时 haproxy 会停止
+          - etcd 会读取这个列表
+        why: >-
+          另外，重新加载后，haproxy 在首次检查失败之前会向每个 server 发送请求。
+
+leave.balancers:
+  expected_seconds: 10
+  en:
+    title: Unlist old masters in haproxy
+    what: >-
+      Takes the masters that leave out of haproxy's servers, one host at a time. haproxy tests its new file, and reloads
+      it without closing a connection.
+    why: >-
+      haproxy notices a stopped apiserver only after some seconds. Until then, requests to it fail.
+    runbook: >-
+      The runbook has no virtual IP, but a proxy on each worker.
+    undo:
+      until: the master is removed
+      cost: the old masters get requests again
+  zh:
+    title: 从 haproxy 摘除旧 master
+    what: >-
+      逐台把将被移除的 master 从 haproxy 的 server 中摘除。haproxy 先测试新文件，再重新加载，不会关闭连接。
+    why: >-
+      haproxy 要过几秒才会发现 apiserver 已停止。在此之前，发往它的请求会失败。
+    runbook: >-
+      手册没有虚拟 IP，而是在每台 worker 上运行代理。
+    undo:
+      until: master 被移除之前
+      cost: 旧 master 会再次收到请求
+  questions:
+    balancer-reload:
+      answer: fixed
+      en:
+        ask: What happens to open connections when haproxy reloads?
+        choices:
+          - The old process serves them until they end
+          - They are closed
+          - They move to the new process
+        why: >-
+          Only new connections use the new list.
+      zh:
+        ask: haproxy 重新加载时，已有连接会怎样？
+        choices:
+          - 旧进程继续处理，直到连接结束
+          - 它们会被关闭
+          - 它们会转到新进程
+        why: >-
+          只有新连接使用新列表。
+
+leave.virtual-ip:
+  expected_seconds: 15
+  en:
+    interrupts: connections to the virtual IP
+    title: Stop the balancers on {host}
+    what: >-
+      Stops keepalived or kube-vip, and verifies that the API answers through the virtual IP on another master. If it does
+      not, starts the program again. Then stops haproxy, and takes this master out of the peers of the others.
+    why: >-
+      A master that holds the virtual IP without serving it takes the API from all clients. New connections wait while the
+      address moves, so that no request is cut off.
+    runbook: >-
+      The runbook has no virtual IP, but a proxy on each worker.
+    undo:
+      until: the master is removed
+      cost: the virtual IP can move to it again
+  zh:
+    interrupts: 到虚拟 IP 的连接
+    title: 停止 {host} 上的负载均衡
+    what: >-
+      停止 keepalived 或 kube-vip，并验证 API 能通过另一台 master 上的虚拟 IP 响应。如果不能，则重新启动该程序。然后停止 haproxy，并把这台 master 从其他 master 的 peer 中摘除。
+    why: >-
+      持有虚拟 IP 却不提供服务的 master 会使所有客户端无法访问 API。地址漂移期间新连接会等待，因此请求不会被中途切断。
+    runbook: >-
+      手册没有虚拟 IP，而是在每台 worker 上运行代理。
+    undo:
+      until: master 被移除之前
+      cost: 虚拟 IP 可能再次漂移到它
+  questions:
+    balancer-peers-last:
+      answer: fixed
+      en:
+        ask: When does an old master leave the lists of peers?
+        choices:
+          - After its keepalived has stopped
+          - Before its keepalived stops
+          - When its node is deleted
+        why: >-
+          A keepalived that gets no advertisements takes the virtual IP.
+      zh:
+        ask: 旧 master 何时从 peer 列表中摘除？
+        choices:
+          - 它的 keepalived 停止之后
+          - 它的 keepalived 停止之前
+          - 删除它的节点时
+        why: >-
+          收不到通告的 keepalived 会抢占虚拟 IP。
+
 balancer.update:
   expected_seconds: 60
   en:

@@ -9,6 +9,7 @@ pub mod bootstrap;
 pub mod conditions;
 mod context;
 pub mod copy;
+pub mod detour;
 pub mod endpoint;
 mod error;
 pub mod etcd;
@@ -25,6 +26,7 @@ pub mod snapshot;
 pub mod test_tls;
 pub mod tree;
 mod undo;
+pub mod virtual_ip;
 pub mod wait;
 
 pub use action::{Action, ActionProgress, AnyAction, Shown};

@@ -9,6 +9,7 @@ use super::{
     apiserver::ApiserverUpdated,
     batch::PerHost,
     conditions::check_health,
+    detour::{BeginDetours, Detour, EndDetours},
     renew::AT_ONCE,
     run::run_op,
     wait::{Check, Timer, poll, wait_for},
@@ -45,6 +46,7 @@ pub struct Daemon {
     manager: Manager,
     /// API that must be healthy after a restart.
     api: Option<ApiAt>,
+    detours: Vec<Detour>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -71,18 +73,30 @@ impl Daemon {
 
     /// A systemd unit, named without `.service`.
     pub fn unit(host: &HostName, program: Program, unit: impl Into<String>) -> Self {
-        Self { host: host.clone(), program, manager: Manager::Systemd { unit: unit.into() }, api: None }
+        Self {
+            host: host.clone(),
+            program,
+            manager: Manager::Systemd { unit: unit.into() },
+            api: None,
+            detours: Vec::new(),
+        }
     }
 
     /// A static pod. `ends_within` is the time limit for its old process in a restart.
     pub fn static_pod(host: &HostName, program: Program, manifest: PathBuf, ends_within: Duration) -> Self {
-        Self { host: host.clone(), program, manager: Manager::Kubelet { manifest, ends_within }, api: None }
+        Self {
+            host: host.clone(),
+            program,
+            manager: Manager::Kubelet { manifest, ends_within },
+            api: None,
+            detours: Vec::new(),
+        }
     }
 
     /// The same daemon, whose restart ends only when this API is healthy. So the next apiserver does not stop before.
     #[must_use]
-    pub fn serving(self, api: ApiAt) -> Self {
-        Self { api: Some(api), ..self }
+    pub fn serving(self, api: ApiAt, detours: Vec<Detour>) -> Self {
+        Self { api: Some(api), detours, ..self }
     }
 
     /// Starts the unit, or gives a parked manifest its name back.
@@ -112,7 +126,13 @@ impl Daemon {
     }
 
     pub fn restart(&self) -> Restart {
-        Restart { host: self.host.to_string(), program: self.program, op: self.restart_op(), api: self.api.clone() }
+        Restart {
+            host: self.host.to_string(),
+            program: self.program,
+            op: self.restart_op(),
+            api: self.api.clone(),
+            detours: self.detours.clone(),
+        }
     }
 }
 
@@ -124,6 +144,9 @@ pub struct Restart {
     pub op: Do,
     /// An apiserver must also be healthy before the next one stops.
     pub api: Option<ApiAt>,
+    /// Lead new requests to other apiservers until then.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub detours: Vec<Detour>,
 }
 
 impl Restart {
@@ -142,18 +165,34 @@ impl Restart {
 
 impl Action for Restart {
     fn impacts(&self) -> Vec<Impact> {
-        Impact::of(&HostName::new(&self.host), [self.op.clone()])
+        let own = Impact::of(&HostName::new(&self.host), [self.op.clone()]);
+        [Detour::impacts(&self.detours), own].concat()
     }
 
     fn shown(&self) -> Shown {
         Shown {
             host: Some(HostName::new(&self.host)),
             title: tr!("{action}, then wait for the new process", action = self.op.summary()),
-            commands: self.op.script(),
+            commands: Detour::script_around(&self.detours, self.op.script()),
         }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        // An apiserver that is down has no requests to lose.
+        let serves = match self.api.as_ref().filter(|_| !self.detours.is_empty()) {
+            Some(api) => check_health(&cx.reader(), api).await.is_ok(),
+            None => false,
+        };
+        if serves {
+            BeginDetours(self.detours.clone()).run(cx).await?;
+        }
+        self.replace_process(cx).await?;
+        if serves { EndDetours(self.detours.clone()).run(cx).await } else { Ok(()) }
+    }
+}
+
+impl Restart {
+    async fn replace_process(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let old = self.processes(cx).await?;
         run_op(cx, &HostName::new(&self.host), &self.op.clone().into()).await?;
         let timer = Timer::start(NEW_PROCESS, PAUSE);

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     Action, ActionContext, ActionError, Shown,
     apiserver::{ApiserverUpdated, client_of},
+    conditions::ApiserverHealthy,
     etcd::{RemoveMember, remove_member},
     kube::KubeUndo,
     proxy::restart_if_stale,
@@ -77,6 +78,10 @@ pub enum UndoAction {
         backup: PathBuf,
         container: String,
     },
+    /// Waits for an apiserver that an earlier undo has started. Continues without it if it stays down.
+    AwaitApiserver {
+        api: ApiAt,
+    },
     /// Runs an operation. Its own tag is the one of this enum; serde needs such a variant to be the last one.
     #[serde(untagged)]
     Run {
@@ -94,6 +99,7 @@ impl UndoAction {
     pub fn host(&self) -> HostName {
         match self {
             Self::Kube(undo) => undo.host(),
+            Self::AwaitApiserver { api } => HostName::new(&api.host),
             Self::Restart { restart, .. } => HostName::new(&restart.host),
             Self::Run { host, .. }
             | Self::MemberRemove { host, .. }
@@ -127,7 +133,7 @@ impl UndoAction {
     /// The operations that it can run on its host.
     fn ops(&self) -> Vec<Do> {
         match self {
-            Self::Kube(_) | Self::MemberRemove { .. } => Vec::new(),
+            Self::Kube(_) | Self::MemberRemove { .. } | Self::AwaitApiserver { .. } => Vec::new(),
             Self::RestoreCert { until, .. } if has_expired(*until) => Vec::new(),
             Self::Restart { restart, .. } => vec![restart.op.clone()],
             Self::Run { op, .. } => vec![op.clone()],
@@ -154,6 +160,10 @@ impl UndoAction {
     }
 }
 
+fn awaiting(api: &ApiAt) -> Wait<ApiserverHealthy> {
+    Wait { condition: ApiserverHealthy(api.clone()), limit: Duration::from_mins(2) }
+}
+
 fn has_expired(until: i64) -> bool {
     until <= jiff::Timestamp::now().as_second()
 }
@@ -170,6 +180,7 @@ impl Action for UndoAction {
     fn impacts(&self) -> Vec<Impact> {
         let ops = match self {
             Self::Kube(undo) => return undo.impacts(),
+            Self::Restart { restart, .. } => return restart.impacts(),
             Self::MemberRemove { peer_url, .. } => {
                 return vec![Impact::RemovesMember(MemberKey::PeerUrl(peer_url.clone()))];
             }
@@ -181,6 +192,7 @@ impl Action for UndoAction {
     fn shown(&self) -> Shown {
         let then = match self {
             Self::Kube(undo) => return undo.shown(),
+            Self::AwaitApiserver { api } => return Shown { host: Some(self.host()), ..awaiting(api).shown() },
             Self::MemberRemove { name, peer_url, .. } => {
                 return RemoveMember { id: None, name: name.clone(), peer_url: peer_url.clone() }.shown();
             }
@@ -195,7 +207,10 @@ impl Action for UndoAction {
         Shown {
             host: Some(self.host()),
             title: ops.iter().map(Do::summary).collect::<Vec<_>>().join(", ") + then,
-            commands: ops.iter().map(Do::script).collect::<Vec<_>>().join("\n"),
+            commands: match self {
+                Self::Restart { restart, .. } => restart.shown().commands,
+                _ => ops.iter().map(Do::script).collect::<Vec<_>>().join("\n"),
+            },
         }
     }
 
@@ -205,6 +220,13 @@ impl Action for UndoAction {
         wait_until_idle(cx, &host).await?;
         match self {
             Self::Kube(undo) => undo.undo(cx).await,
+            Self::AwaitApiserver { api } => match awaiting(api).run(cx).await {
+                Err(ActionError::NotVerified(why)) => {
+                    cx.say(why);
+                    Ok(())
+                }
+                result => result,
+            },
             Self::Restart { restart, unless } => {
                 let is_same = restart.processes(cx).await?.iter().any(|p| (p.pid, p.start) == *unless);
                 if is_same { Ok(()) } else { restart.run(cx).await }

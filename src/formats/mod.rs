@@ -1,5 +1,6 @@
 //! Reads and edits configuration files as text. An edit changes single values, and keeps everything else byte for byte.
 
+pub mod balancers;
 mod error;
 pub mod etcd_conf;
 pub mod etcd_pod;

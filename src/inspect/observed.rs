@@ -1,7 +1,9 @@
 //! Everything that the preflight check has read.
 
 use super::{
-    Finding, HostObserved, HostSeen, NodesLook, Severity, joining,
+    Finding, HostObserved, HostSeen, NodesLook, Severity,
+    balancers::Balancers,
+    joining,
     owner::{member_of, owner},
 };
 use crate::{
@@ -19,6 +21,8 @@ pub struct Observed {
     /// Nodes of Kubernetes.
     pub nodes: NodesLook,
     pub joining: joining::Joining,
+    /// haproxy, keepalived and kube-vip on the masters.
+    pub balancers: Balancers,
     /// The worst first, and causes before consequences.
     pub findings: Vec<Finding>,
 }

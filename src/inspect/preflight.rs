@@ -6,6 +6,7 @@ use futures::{FutureExt as _, StreamExt as _, future::OptionFuture, stream};
 
 use super::{
     HostObserved, Observed,
+    balancers::{self, Balancers},
     findings::findings,
     host::inspect_host,
     joining::{self, Joining},
@@ -64,7 +65,15 @@ pub async fn preflight(
     let unready = Box::pin(ApiState::read_unready(remote, &apiservers, give_up.clone()));
     let (hosts, etcd, (nodes, renewed), unready) =
         tokio::join!(inspect_hosts(cluster, remote, progress), etcd, Box::pin(nodes), unready);
-    let mut observed = Observed { hosts, etcd, nodes, joining: Joining::default(), findings: Vec::new() };
+    let mut observed = Observed {
+        hosts,
+        etcd,
+        nodes,
+        joining: Joining::default(),
+        balancers: Balancers::default(),
+        findings: Vec::new(),
+    };
+    Box::pin(balancers::add_to(&mut observed, cluster, remote)).await;
     observed.joining = Box::pin(joining::read(cluster, remote, &observed, last.as_ref())).await;
     read_proxies(cluster, remote, &mut observed).await;
     let now = jiff::Timestamp::now().as_second();

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use etcd_client::proto::PbPutRequest;
 
 use super::{
+    balancers,
     clock::Clock,
     etcd::tools,
     faults::Fault,
@@ -69,6 +70,9 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
             units::systemctl(&mut world, &node.name, UnitVerb::Enable, unit);
             units::start(&mut world, &node.name, unit, true);
         }
+    }
+    if let Some(wanted) = &scenario.virtual_ip {
+        balancers::install(&mut world, &cluster, wanted);
     }
     let takes = chance.below(3000);
     aged(&mut world, scenario, takes);

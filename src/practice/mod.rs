@@ -3,6 +3,7 @@
 //! Scenarios are in `assets/practice/*.yaml`; `docs/simulation.md` lists the differences from real hosts.
 
 pub mod attempts;
+pub mod balancers;
 pub mod build;
 pub mod checks;
 pub mod clock;

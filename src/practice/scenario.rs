@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 
 use serde::{Deserialize, de::DeserializeOwned};
 
-use super::{faults::Fault, kube::layout::KubeParts};
+use super::{balancers::VirtualIp, faults::Fault, kube::layout::KubeParts};
 use crate::{cluster::Role, lang::Words, old_names};
 
 /// Built-in scenarios by name. The first one is the default.
@@ -70,6 +70,8 @@ pub struct Scenario {
     /// Masters of the cluster file that are not part of the cluster yet.
     #[serde(default)]
     pub new: Vec<String>,
+    /// keepalived and haproxy on the masters.
+    pub virtual_ip: Option<VirtualIp>,
     /// Content of the cluster file.
     pub cluster: serde_yaml::Mapping,
     /// Faults that are injected at the start.

@@ -11,6 +11,7 @@ use std::{
 use tokio::sync::watch;
 
 use super::{
+    balancers::{self, Balancers},
     clock::Clock,
     etcd::{self, model::Etcd},
     hook::{Hook, Mutation, Reply},
@@ -36,6 +37,7 @@ pub struct World {
     pub hosts: BTreeMap<HostName, Host>,
     pub etcd: Etcd,
     pub kube: Kube,
+    pub balancers: Balancers,
     /// Units that wait for a restart by systemd. This index exists because scanning up to 1000 hosts is slow.
     pub restarting: BTreeSet<(HostName, String)>,
     settled: Settled,
@@ -57,6 +59,7 @@ impl World {
     pub fn settle(&mut self) {
         units::settle(self);
         etcd::model::settle(self);
+        balancers::settle(self);
         kube::settle(self);
     }
 
@@ -199,6 +202,11 @@ impl Shared {
             target: to.to_string(),
             why: tr!("{why}; check that a program listens on this port and that no firewall blocks it", why),
         };
+        let balanced = balancers::servers(&mut self.lock_to_read(), SocketAddr::new(to.address, to.port));
+        if let Some((host, servers)) = balanced {
+            let open = |at: SocketAddr| self.connect(&host, Target { address: at.ip(), port: at.port() }).ok();
+            return Ok(servers.into_iter().find_map(open).unwrap_or_else(closed));
+        }
         let (target, (servers, alive)) = {
             let mut guard = self.lock_to_read();
             let world = &mut *guard;

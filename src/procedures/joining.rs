@@ -6,7 +6,7 @@ use crate::{
     cluster::{EtcdRuns, Installed, Node},
     engine::SharedStep,
     steps::{
-        Ctx, calico,
+        Ctx, balancers, calico,
         clients::{self, balancer::Balancer, lists::MasterList},
         control_plane, copy, etcd, host, kubeadm, node,
         step::{on_cluster, on_host},
@@ -30,7 +30,17 @@ pub(super) fn add(cx: &Arc<Ctx>) -> Vec<SharedStep> {
         Installed::Kubeadm => install_with_kubeadm(cx, new),
         Installed::Copies => install_by_copying(cx, &list),
     };
-    [etcd, kubernetes, update_balancer(cx, new)].concat()
+    [etcd, kubernetes, start_balancers(cx, list), update_balancer(cx, new)].concat()
+}
+
+/// The lists come first: a keepalived that is not a peer of the others takes the virtual IP, too.
+fn start_balancers(cx: &Arc<Ctx>, list: MasterList) -> Vec<SharedStep> {
+    if !cx.observed.balancers.has_lists() {
+        return Vec::new();
+    }
+    let mut steps = vec![on_cluster(cx, balancers::lists::Lists(list))];
+    steps.extend(cx.cluster.masters.add.iter().map(|node| on_host(cx, node, balancers::start::Start)));
+    steps
 }
 
 /// Comes before all other changes: a host that cannot get its images must get no keys, and must not replace a member.

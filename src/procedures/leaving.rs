@@ -9,6 +9,7 @@ use crate::{
     remote::script::processes::Program,
     steps::{
         Ctx,
+        balancers::{self, leave::Leave, lists::Lists},
         calico::{endpoints::UpdateEndpoints, pods::RestartPods},
         clients::{
             lists::{self, MasterList},
@@ -61,11 +62,36 @@ impl Leaving {
         let reached = [self.broken.clone(), self.stopped.clone()].concat();
         [
             self.dead.iter().map(|node| on_host(cx, node, Remove)).collect(),
+            self.unlist_dead(cx),
             update_balancer(cx, self.broken.iter().filter(serves)),
+            stop_balancers(cx, &reached),
             drain(cx, &reached),
             retire(cx, &reached),
         ]
         .concat()
+    }
+
+    /// Takes all that do not serve out of haproxy and keepalived on the masters.
+    fn unlist_dead(&self, cx: &Arc<Ctx>) -> Vec<SharedStep> {
+        let masters = &cx.cluster.masters;
+        let gone: Vec<_> = masters.remove.iter().filter(|node| !self.living.contains(node)).cloned().collect();
+        if gone.is_empty() || !cx.observed.balancers.has_lists() {
+            return Vec::new();
+        }
+        // After an interruption, a new master can be listed under the name of an old one.
+        let joined = masters.add.iter().filter(|node| cx.observed.member(&cx.cluster, node).is_some());
+        let serving = masters.keep.iter().chain(&self.living).chain(joined).cloned().collect();
+        let cx = &Arc::new(cx.with_backups_in("dead"));
+        vec![on_cluster_as(&balancers::lists::EARLY, cx, Lists(MasterList { serving, new: Vec::new(), gone }))]
+    }
+
+    /// Takes the others out of haproxy on the masters.
+    pub fn unlist_living(&self, later: &Arc<Ctx>, has_added: bool) -> Vec<SharedStep> {
+        // A dead master stays in a list of peers as long as it is the only one there.
+        if !later.observed.balancers.has_lists() || (self.living.is_empty() && !has_added) {
+            return Vec::new();
+        }
+        vec![on_cluster_as(&balancers::lists::LATE, later, Lists(MasterList::of(&later.cluster)))]
     }
 
     /// Before new masters join, takes the others out of the lists.
@@ -99,8 +125,16 @@ impl Leaving {
             return Vec::new();
         }
         let list = MasterList::of(&later.cluster);
-        let balancer = update_balancer(cx, &self.living);
-        let drains = drain(later, &self.living);
+        // A drain needs kubelet, which can use the haproxy on its own host.
+        let uses_own = |node: &&Node| {
+            cx.observed
+                .host(&node.name)
+                .and_then(|seen| seen.api.as_ref())
+                .is_some_and(|api| api.is_on(node.address) && api.port() != cx.cluster.ports.api)
+        };
+        let (after, before): (Vec<_>, Vec<_>) = self.living.iter().partition(uses_own);
+        let balancer = [update_balancer(cx, &self.living), stop_balancers(later, before)].concat();
+        let drains = [drain(later, &self.living), stop_balancers(later, after)].concat();
         if !has_lists(cx, &list) {
             return [balancer, drains].concat();
         }
@@ -135,6 +169,13 @@ impl Leaving {
     fn moves_clients_late(&self, cx: &Ctx) -> bool {
         !self.moves_clients_early(cx) || !self.living.is_empty() || cx.cluster.installed() == Installed::Kubeadm
     }
+}
+
+fn stop_balancers<'a>(cx: &Arc<Ctx>, nodes: impl IntoIterator<Item = &'a Node>) -> Vec<SharedStep> {
+    let seen = &cx.observed.balancers;
+    let has_any = |node: &&Node| seen.all().any(|setup| setup.host == node.name);
+    let stop = |node| on_host(cx, node, Leave { holds: balancers::leave::holds(seen, node) });
+    nodes.into_iter().filter(has_any).map(stop).collect()
 }
 
 fn drain(cx: &Arc<Ctx>, nodes: &[Node]) -> Vec<SharedStep> {

@@ -15,7 +15,7 @@ use crate::{
     engine::{CompleteAfter, Mark, Phase, SharedStep, undo::Begun},
     inspect::{Checked, Code, Finding, Observed, Severity, outage::State},
     steps::{
-        Ctx, backup, calico,
+        Ctx, backup, balancers, calico,
         clients::{
             self,
             kubeconfigs::Kubeconfigs,
@@ -53,6 +53,7 @@ fn removing_and_adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
         old.remove_dead(cx),
         old.point_clients_at_living(cx),
         joining::add(cx),
+        old.unlist_living(later, !cx.cluster.masters.add.is_empty()),
         old.point_clients_at_target(cx, later),
         old.remove_living(cx, later),
         restart_etcd_pods(later),
@@ -219,6 +220,7 @@ const PHASES: &[KindsOfPhase] = &[
             &kubeadm::endpoint::ABOUT,
             &etcd::remove::ABOUT,
             &clients::kubeconfigs::ABOUT,
+            &balancers::lists::EARLY,
             &lists::EARLY.proxies,
             &lists::EARLY.apiserver,
             &lists::EARLY.calico,
@@ -259,6 +261,10 @@ const PHASES: &[KindsOfPhase] = &[
         kinds: &[
             &clients::proxies::ABOUT,
             &verify::ABOUT,
+            &balancers::lists::ABOUT,
+            &balancers::start::ABOUT,
+            &balancers::lists::LATE,
+            &balancers::leave::ABOUT,
             &clients::balancer::ABOUT,
             &node::drain::ABOUT,
             &host::retire::ABOUT,

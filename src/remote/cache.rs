@@ -98,6 +98,7 @@ fn is_steady(look: &Look) -> bool {
             | Look::UnitState { .. }
             | Look::EtcdVersion { .. }
             | Look::Components { .. }
+            | Look::Addresses
             | Look::Resolve { .. }
     )
 }

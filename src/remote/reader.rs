@@ -15,8 +15,10 @@ use super::{
         Version,
         wal::{StoredData, StoredMember},
     },
+    op::Balancer,
     op::Runtime,
     script::{
+        balancer::{Address, parse_addresses},
         etcd_version, facts,
         kubeadm::{self, KubeadmAbilities},
         node_setup::{self, NodeSetup},
@@ -267,6 +269,17 @@ impl HostReader<'_> {
     pub async fn resolve(self, name: &str) -> Result<Vec<IpAddr>> {
         let out = self.ok(&Look::Resolve { name: name.to_owned() }).await?;
         Ok(out.text().lines().filter_map(|line| line.parse().ok()).collect())
+    }
+
+    /// The addresses that the host announces.
+    pub async fn addresses(self) -> Result<Vec<Address>> {
+        Ok(parse_addresses(&self.ok(&Look::Addresses).await?.text()))
+    }
+
+    /// Checksum of the complaints of haproxy or keepalived about its files. `None` if it has none.
+    pub async fn complaints(self, balancer: &Balancer) -> Result<Option<String>> {
+        let out = self.ok(&Look::BalancerComplaints { balancer: balancer.clone() }).await?;
+        Ok(out.text().lines().next().map(clean::line))
     }
 
     /// Those of the ports that a running firewall does not allow yet.

@@ -1,6 +1,7 @@
 //! The steps of all procedures, grouped by what they change.
 
 pub mod backup;
+pub mod balancers;
 pub mod calico;
 pub mod certs;
 pub mod clients;

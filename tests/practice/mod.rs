@@ -32,4 +32,5 @@ mod secrets;
 mod stories;
 mod two_person_approval;
 mod undo;
+mod virtual_ip;
 mod watch;

@@ -15,7 +15,9 @@ use banister::{
         plan::{CertChange, FileDiff, QuorumChange, UndoCard},
         questions::{Ahead, Foreseen, Planned},
     },
-    inspect::{Code, EtcdOnHost, Finding, HostObserved, HostSeen, Observed, Severity, joining::Joining},
+    inspect::{
+        Code, EtcdOnHost, Finding, HostObserved, HostSeen, Observed, Severity, balancers::Balancers, joining::Joining,
+    },
     pki::{San, SanDiff},
     procedures::Masters,
     procedures::history::Summary,
@@ -365,6 +367,7 @@ pub fn observed(blocked: bool) -> Observed {
     }
     Observed {
         joining: Joining::default(),
+        balancers: Balancers::default(),
         hosts: vec![
             one("master01", Role::Existing, Ok(seen(37, 12, Some("3.4.23")))),
             one("master02", Role::Existing, Ok(seen(38, -240, Some("3.4.23")))),

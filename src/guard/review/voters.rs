@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use super::Review;
 use crate::{
     cluster::{EtcdLayout, EtcdPair, HostName, Role, quorum},
-    guard::{GuardError, MemberKey, Rule, Thing},
+    guard::{GuardError, Impact, MemberKey, Rule, Thing},
     inspect::read_running,
     remote::{
         etcd::{Member, Membership, wal::StoredMember},
@@ -73,7 +73,7 @@ impl Review<'_> {
             Service::Unit(unit) => !in_pod && *unit == etcd.unit,
             Service::Pod(program) => *program == Program::Etcd,
             Service::AllPods => in_pod,
-            Service::Container(_) => false,
+            Service::Container(_) | Service::Balancer(_) => false,
             Service::Network => true,
         };
         let runs_pods = |unit: &String| {
@@ -198,7 +198,11 @@ impl Review<'_> {
         if !self.terms.is_undo || self.judged.stopped.contains(host) || self.judged.leaving.contains(host) {
             return Ok(());
         }
-        let what = match self.taken_away(host, effect) {
+        let is_of_balancer = |path: &Path| {
+            let reloads = Effect::Restarts(Service::Balancer(path.to_owned()));
+            self.terms.impacts.contains(&Impact::OnHost(host.clone(), reloads))
+        };
+        let what = match self.taken_away(host, effect).filter(|path| !is_of_balancer(path)) {
             Some(path) if !Thing::file(host, path).is_live() => path.display().to_string(),
             None if *effect == Effect::Uninstalls => trs!("its packages").into(),
             _ => return Ok(()),

@@ -13,6 +13,7 @@ use crate::{
     cluster::{Change, Cluster, HostName, Node, Ports, Role, SshSettings},
     inspect::{
         Code, Component, Finding, HostModel, NodeSeen, Severity, api_in,
+        balancers::virtual_ips_on,
         layouts::ports_of,
         nodes::get_as_kubectl,
         preflight::{WITHOUT_ETCD, WITHOUT_LEADER, has_no_leader},
@@ -69,7 +70,8 @@ pub async fn discover(start: &Cluster, remote: &Reader) -> Result<Discovered, No
         return Err(not_a_master(remote, host, kubelet).await?);
     }
     let facts = remote.on(host).facts(&[], Vec::new()).await?;
-    let own = own_address(&model, &facts, given.address);
+    let manifests = model.components.static_pods.as_ref().unwrap_or(&model.layout.kube.manifests);
+    let own = own_address(&model, &facts, &virtual_ips_on(remote, host, manifests).await, given.address);
     let mut cluster = Cluster { ports: ports_of(start, &[&model]), ..start.clone() };
     cluster.layouts.set_usual(model.layout.clone());
 
@@ -235,11 +237,12 @@ fn list(items: impl IntoIterator<Item = impl ToString>) -> String {
 
 /// Address that the other hosts use for this one. The address for SSH can be that of a NAT, or a virtual one that moves
 /// to another master.
-fn own_address(model: &HostModel, facts: &Facts, given: IpAddr) -> IpAddr {
+fn own_address(model: &HostModel, facts: &Facts, virtual_ones: &[IpAddr], given: IpAddr) -> IpAddr {
     let peer = model.etcd.iter().flat_map(|etcd| etcd.urls("initial-advertise-peer-urls")).map(|url| url.address);
     let api = model.apiserver().and_then(|api| api.flag("advertise-address")?.parse().ok());
     let mut known = peer.chain(api).chain([given]);
-    known.find(|address| facts.addresses.contains(address)).or(facts.addresses.first().copied()).unwrap_or(given)
+    let own: Vec<_> = facts.addresses.iter().copied().filter(|address| !virtual_ones.contains(address)).collect();
+    known.find(|address| own.contains(address)).or(own.first().copied()).unwrap_or(given)
 }
 
 /// SSH settings of the master that was given. An address that is not its own still leads to it.

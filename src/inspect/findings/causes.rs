@@ -20,6 +20,7 @@ const EXPLAINS: &[(Code, &[Code])] = &[
     (Code::EtcdListenPort, &[Code::EtcdMemberDown, Code::EtcdMemberUnhealthy]),
     (Code::EtcdKeyOwner, &[Code::EtcdMemberDown]),
     (Code::ApiserverOneEtcd, &[]),
+    (Code::VirtualIpLost, &[Code::NodeNotReady]),
     (Code::ProxyStale, &[Code::NodeNotReady]),
     (Code::MasterEmpty, &[Code::NodeNotReady]),
     (Code::EtcdDeadVoter, &[Code::NodeNotReady]),

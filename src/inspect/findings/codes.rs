@@ -73,6 +73,17 @@ codes! {
     NodeNameTaken = "node.name-taken",
     NodeIsWorker = "node.already-worker",
 
+    BalancerUnknown = "balancer.unknown",
+    BalancerDown = "balancer.down",
+    BalancerMasterMissing = "balancer.master-missing",
+    BalancerFormerMaster = "balancer.former-master",
+    BalancerNotEditable = "balancer.not-editable",
+    BalancerNewHost = "balancer.new-host",
+    VirtualIpLost = "virtual-ip.no-holder",
+    VirtualIpTwice = "virtual-ip.several-holders",
+    VirtualIpLastHolder = "virtual-ip.last-holder",
+    VirtualIpOfHost = "virtual-ip.host-address",
+
     KubeadmSettings = "kubeadm.config-unreadable",
     KubeadmEndpoint = "kubeadm.no-endpoint",
     KubeadmPrograms = "kubeadm.programs-differ",

@@ -8,6 +8,7 @@ use crate::{
     inspect::{
         CertOnDisk, EtcdOnHost, Finding, HostObserved, HostSeen, NodeSeen, NodesLook, NodesSeen, Observed, Ready, Runs,
         Severity,
+        balancers::Balancers,
         findings::findings,
         host::facts_op,
         joining::Joining,
@@ -91,7 +92,14 @@ impl Base {
         let hosts = self.hosts.clone();
         let etcd = self.etcd.clone();
         let nodes = self.nodes.clone();
-        let mut observed = Observed { hosts, etcd, nodes, joining: Joining::default(), findings: Vec::new() };
+        let mut observed = Observed {
+            hosts,
+            etcd,
+            nodes,
+            joining: Joining::default(),
+            balancers: Balancers::default(),
+            findings: Vec::new(),
+        };
         observed.findings = findings(&self.cluster, &observed, NOW);
         observed
     }

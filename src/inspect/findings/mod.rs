@@ -3,6 +3,7 @@
 //! other host the same state blocks.
 
 mod all;
+mod balancers;
 mod causes;
 mod certs;
 mod codes;

@@ -118,7 +118,8 @@ pub(super) fn first_looks(likely: &Layout) -> Vec<Look> {
 }
 
 async fn read_processes(remote: &Reader, host: &HostName) -> Result<Vec<Component>, RemoteError> {
-    Ok(remote.on(host).processes(&Program::ALL).await?.into_iter().map(Component::from).collect())
+    let all = remote.on(host).processes(&Program::ALL).await?.into_iter();
+    Ok(all.filter(|process| !Program::BALANCERS.contains(&process.program)).map(Component::from).collect())
 }
 
 /// A unit that can start a program.

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use super::{certificates, components};
 use crate::{
     cluster::{Cluster, EtcdPair, Layout, Node, Role},
+    inspect::balancers::KEEPALIVED_CONF,
     remote::{Look, script::processes::Program},
 };
 
@@ -65,6 +66,7 @@ pub(in crate::inspect) fn usual_looks(cluster: &Cluster, node: &Node) -> Vec<Loo
         Look::ListTree { dir: etcd.dir.clone() },
         secret(etcd.ca_key()),
         file(CALICO_NAME.into()),
+        secret(KEEPALIVED_CONF[0].into()),
     ]);
     looks
 }

@@ -221,7 +221,7 @@ impl StaticPod {
 
 /// Path on the host of a file that a flag names, according to the mounts of the container. `None` if the value is not
 /// an absolute path. Of a list of files, the last one counts.
-pub(super) fn on_host(value: &str, mounts: &BTreeMap<PathBuf, PathBuf>) -> Option<PathBuf> {
+pub(in crate::inspect) fn on_host(value: &str, mounts: &BTreeMap<PathBuf, PathBuf>) -> Option<PathBuf> {
     let path = Path::new(value.rsplit(',').next()?);
     if !path.is_absolute() {
         return None;

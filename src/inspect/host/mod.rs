@@ -27,9 +27,10 @@ pub use layout::HostModel;
 #[cfg(test)]
 pub(super) use looks::facts_op;
 pub(super) use looks::{needed_programs, usual_looks};
-pub(super) use manifests::has_apiserver;
 pub use manifests::{Manifests, StaticPod};
+pub(super) use manifests::{has_apiserver, on_host};
 pub use runs::Runs;
 pub use seen::{CertOnDisk, HostObserved, HostSeen};
 pub use shared::{Shared, SharedFlag};
+pub(super) use units::UnitFiles;
 pub use units::drop_ins;

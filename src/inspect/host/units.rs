@@ -22,14 +22,14 @@ const UNIT_DIRS: [&str; 5] = [
 ];
 
 /// Everything that starts a unit, without control characters.
-pub(super) struct UnitFiles {
+pub(in crate::inspect) struct UnitFiles {
     pub path: PathBuf,
     /// Text of the unit, followed by that of its drop-ins.
     text: String,
     pub environment: Vec<EnvironmentFile>,
 }
 
-pub(super) struct EnvironmentFile {
+pub(in crate::inspect) struct EnvironmentFile {
     pub path: PathBuf,
     /// `None` if it does not exist.
     pub text: Option<String>,

@@ -23,6 +23,7 @@ use crate::{
     formats::flags::flag,
     pki::pem_to_der,
     practice::{
+        balancers,
         etcd::{config::command_line, links::wrong_name},
         files::{Entry, Files, Kind},
         host::{Host, Power},
@@ -185,7 +186,7 @@ pub fn settle(world: &mut World) {
     }
 }
 
-fn read_manifests(world: &mut World, name: &HostName, now: Duration) {
+pub fn read_manifests(world: &mut World, name: &HostName, now: Duration) {
     let (Some(host), Some(kubelet)) = (world.hosts.get_mut(name), world.kube.kubelets.get_mut(name)) else { return };
     kubelet.seen = Some(host.files.changes);
     kubelet.next = None;
@@ -271,6 +272,8 @@ pub fn reached_by(world: &mut World, name: &HostName) -> Option<u64> {
             None => servers.push(SocketAddr::new(address, port)),
         }
     }
+    let behind = |to| balancers::servers(world, to).map_or_else(|| vec![to], |(_, servers)| servers);
+    let servers: Vec<_> = servers.into_iter().flat_map(behind).collect();
     servers.into_iter().find_map(|server| {
         let there = world.hosts.values().find(|h| h.address == server.ip() && h.power == Power::Up)?;
         if there.name != *name && !there.lets_in(server.port()) {

@@ -6,6 +6,7 @@ use super::Done;
 use crate::{
     cluster::HostName,
     practice::{
+        balancers,
         kube::{kubelet, process},
         units::{self, Unit},
         world::World,
@@ -55,8 +56,17 @@ pub fn list(world: &World, name: &HostName, programs: &[Program]) -> Done {
             });
         }
     }
+    add_workers(world, name, &mut found);
     found.sort_by_key(|process| process.pid.to_string());
     Done::out(found.iter().map(text).collect::<String>())
+}
+
+/// haproxy has a second process, which listens. Each reload starts another one.
+fn add_workers(world: &World, name: &HostName, found: &mut Vec<Process>) {
+    let Some(main) = found.iter().find(|process| process.program == Program::Haproxy).cloned() else { return };
+    let loaded = world.balancers.loaded.get(&(name.clone(), Program::Haproxy));
+    let ports = balancers::ports(world, name);
+    found.extend(loaded.map(|loaded| Process { pid: main.pid + 1, start: loaded.at, ports, ..main }));
 }
 
 /// Path of the program that a unit runs.

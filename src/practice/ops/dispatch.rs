@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use super::{
-    Done, check_depth, components, container, files, firewall, lock, look, node_setup, package, pods, tree, users,
+    Done, balancer, check_depth, components, container, files, firewall, lock, look, node_setup, package, pods, tree,
+    users,
 };
 use crate::{
     cluster::HostName,
-    practice::{etcd::tools, kube, units, world::World},
+    practice::{balancers, etcd::tools, kube, units, world::World},
     remote::{Do, Look, Op, Put, op::UnitVerb},
 };
 
@@ -56,6 +57,7 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         Look::ContainerEnv { container, variable } => pods::env(world, name, container, variable),
         Look::ContainerLog { container, lines } => container::log(world, host, container, *lines)?,
         Look::PodLog { container, also_running } => pods::log(world, host, container, *also_running),
+        Look::Addresses => balancer::addresses(world, host),
         Look::Resolve { name } => look::resolve(host, name),
         Look::Several { looks, mark } => {
             let run = |look| run_look(world, name, look).unwrap_or_else(|failure| failure);
@@ -65,7 +67,7 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         // The simulated database is in memory. A scenario can put the lines that a search would find into its file.
         Look::StoredHosts { database } => look::read(host, database),
         Look::StoredMember { data } => look::stored_member(host, data),
-        Look::Idle => Done::default(),
+        Look::Idle | Look::BalancerComplaints { .. } => Done::default(),
         Look::FollowLog { .. } | Look::FollowPods { .. } => not_simulated(&op.summary()),
     })
 }
@@ -112,6 +114,14 @@ fn run_do(world: &mut World, name: &HostName, op: &Do) -> Result<Done, Done> {
         Do::PullImage { image, .. } => node_setup::pull(world, name, image)?,
         Do::RemoveImage { image, .. } => node_setup::remove(world, name, image),
         Do::KubeadmJoin { phase, config } => return kube::kubeadm::join(world, name, *phase, config),
+        Do::StartBalancer { balancer } => balancer::start(world, name, balancer)?,
+        Do::StopBalancer { balancer, .. } => balancer::stop(world, name, balancer)?,
+        Do::PauseServer { balancer, server, .. } => balancers::load(world, name, balancer.program, Some(server)),
+        Do::ResumeServer { balancer } => balancers::load(world, name, balancer.program, None),
+        Do::RestoreBalancerFile { path, backup, balancer } => {
+            balancer::restore(world, name, path, backup, balancer.as_ref())?;
+        }
+        Do::SetNonlocalBind { is_ipv6, is_on } => balancer::set_nonlocal_bind(host, *is_ipv6, *is_on),
         Do::AcquireLock { holder, lease, over } => return lock::acquire(host, holder, *lease, over.as_ref()),
         Do::RenewLock { holder, lease } => return lock::acquire(host, holder, *lease, None),
         Do::ReleaseLock { run } => lock::release(host, run),
@@ -137,6 +147,11 @@ fn run_put(world: &mut World, name: &HostName, op: &Put, input: &[u8]) -> Result
                 container.seen = content.bytes().to_vec().into();
             }
             kube::docker::reload(world, name);
+        }
+        Put::ReloadBalancer { balancer, path, content, mode, owner, backup, .. } => {
+            let before = host.files.entry(path).cloned();
+            files::write(host, path, content.bytes(), *mode, owner, &content.sha256(), Some(backup))?;
+            balancer::reload(world, name, balancer, path, before)?;
         }
         Put::UnpackTree { path } => tree::unpack(host, path, input)?,
         Put::TestNginx { container, file, content } => {

@@ -140,7 +140,9 @@ pub fn facts(world: &World, host: &Host, ports: &[u16], space: &[PathBuf], progr
     add("hostname", &host.hostname());
     add("machine_id", host.files.text("/etc/machine-id").unwrap_or_default().trim());
     add("boot", &host.boot().to_string());
-    add("addr", &host.address.to_string());
+    for address in super::balancer::addresses_of(world, host) {
+        add("addr", &address.to_string());
+    }
     for path in space {
         if host.files.read_only {
             add("readonly", &path.display().to_string());

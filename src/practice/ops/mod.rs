@@ -1,5 +1,6 @@
 //! Simulates every operation of [`crate::remote::op`], with the output and exit status of its shell script.
 
+mod balancer;
 mod components;
 pub mod container;
 mod dispatch;

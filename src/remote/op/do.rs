@@ -1,11 +1,11 @@
 //! Operations that change a host and carry no content.
 
-use std::path::PathBuf;
+use std::{net::IpAddr, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
 
 use super::{
-    EtcdctlAccess, JoinPhase, Owner, Runtime, UnitVerb,
+    Balancer, EtcdctlAccess, JoinPhase, Owner, Runtime, UnitVerb,
     words::{join, list, octal},
 };
 use crate::remote::script::{
@@ -125,6 +125,22 @@ pub enum Do {
     /// Runs one phase of `kubeadm join` with this configuration file.
     KubeadmJoin { phase: JoinPhase, config: PathBuf },
 
+    // ---- haproxy, keepalived and kube-vip -----------------------------------------------------------------------------
+    /// Starts it, and waits for its process.
+    StartBalancer { balancer: Balancer },
+    /// Stops it gracefully, and gives up its virtual `addresses`. A pause ends at the latest after
+    /// [`PAUSE_SECONDS`](crate::remote::script::balancer::PAUSE_SECONDS). Does not disable a unit.
+    StopBalancer { balancer: Balancer, addresses: Vec<IpAddr>, is_pause: bool },
+    /// Makes a running haproxy give no new connection to the server with this address in this file, until
+    /// [`Do::ResumeServer`] or the end of the pause. The file stays as it is.
+    PauseServer { balancer: Balancer, path: PathBuf, server: String },
+    /// Does nothing if no server is paused.
+    ResumeServer { balancer: Balancer },
+    /// Like [`Do::RestoreFile`]; then `balancer` reloads, if it runs. Does nothing if there is no backup.
+    RestoreBalancerFile { path: PathBuf, backup: PathBuf, balancer: Option<Balancer> },
+    /// Sets the kernel's `ip_nonlocal_bind` until the next boot.
+    SetNonlocalBind { is_ipv6: bool, is_on: bool },
+
     // ---- cluster lock: a lease is the number of seconds until the lock expires, unless it is renewed ----------------
     /// Acquires the lock if it is free or may be replaced, and prints it. If another run holds it, prints that lock and
     /// exits with status [`HELD`](crate::remote::script::lock::HELD).
@@ -145,6 +161,7 @@ impl Do {
             Self::RestartPod { seconds, .. } => seconds + 20,
             Self::RestartContainer { .. } => 90,
             Self::Systemctl { .. } | Self::FirewallOff | Self::OpenPorts { .. } | Self::ClosePorts { .. } => 120,
+            Self::StartBalancer { .. } | Self::StopBalancer { .. } => 180,
             Self::StopUnit { .. } => 3 * 120,
             Self::BackupTrees { .. }
             | Self::SnapshotSave { .. }
@@ -225,6 +242,19 @@ impl Do {
             Self::PullImage { image, .. } => tr!("pull image {image}", image),
             Self::RemoveImage { image, .. } => tr!("remove image {image}", image),
             Self::KubeadmJoin { phase, .. } => format!("kubeadm join phase {}", phase.words()),
+            Self::StartBalancer { balancer } => tr!("start {name}", name = balancer.name()),
+            Self::StopBalancer { balancer, .. } => tr!("stop {name}", name = balancer.name()),
+            Self::PauseServer { server, .. } => tr!("reload haproxy without {server}", server),
+            Self::ResumeServer { .. } => trs!("reload haproxy with all servers").into(),
+            Self::RestoreBalancerFile { path, backup, balancer } => match balancer {
+                Some(balancer) => {
+                    tr!("restore {path}, and reload {name}", path = path.display(), name = balancer.name())
+                }
+                None => tr!("restore {path} from {backup}", path = path.display(), backup = backup.display()),
+            },
+            Self::SetNonlocalBind { is_ipv6, is_on } => {
+                format!("sysctl net.ipv{}.ip_nonlocal_bind={}", if *is_ipv6 { 6 } else { 4 }, u8::from(*is_on))
+            }
             Self::AcquireLock { over: None, .. } => trs!("acquire the cluster lock").into(),
             Self::AcquireLock { over: Some(_), .. } => trs!("take over the cluster lock").into(),
             Self::RenewLock { .. } => trs!("renew the cluster lock").into(),

@@ -18,6 +18,8 @@ pub enum Service {
     Pod(Program),
     AllPods,
     Container(String),
+    /// haproxy or keepalived, for a change of this file. No master needs such a file to serve.
+    Balancer(PathBuf),
     /// The connections from other hosts.
     Network,
 }
@@ -107,6 +109,14 @@ impl Do {
                 return from.iter().map(|path| Effect::Copies { path: path.clone(), to: below(path) }).collect();
             }
             Self::KubeadmJoin { phase, .. } => return phase.effects(),
+            Self::RestoreBalancerFile { path, backup, .. } => {
+                let restores = Effect::Restores { path: path.clone(), backup: backup.clone() };
+                return vec![restores, Effect::Restarts(Service::Balancer(path.clone()))];
+            }
+            Self::StopBalancer { balancer, .. } => Effect::Stops(balancer.service()),
+            Self::PauseServer { balancer, .. } | Self::ResumeServer { balancer } => {
+                Effect::Restarts(balancer.service())
+            }
             Self::RemoveTree { path } => Effect::Deletes(path.clone()),
             Self::SetAside { dir: path, .. } | Self::MoveToBackup { path, .. } => Effect::Moves(path.clone()),
             Self::RestoreFile { path, backup } => Effect::Restores { path: path.clone(), backup: backup.clone() },
@@ -136,6 +146,8 @@ impl Do {
             | Self::TlsTestEtcd { .. }
             | Self::UnparkManifest { .. }
             | Self::PullImage { .. }
+            | Self::StartBalancer { .. }
+            | Self::SetNonlocalBind { .. }
             | Self::AcquireLock { .. }
             | Self::RenewLock { .. }
             | Self::ReleaseLock { .. } => Effect::Adds,
@@ -157,6 +169,9 @@ impl Put {
             Self::ReloadNginx { container, path, content, backup, .. } => {
                 let restarts = Effect::Restarts(Service::Container(container.clone()));
                 vec![writes(path, content.sha256(), Some(backup)), restarts]
+            }
+            Self::ReloadBalancer { path, content, backup, .. } => {
+                vec![writes(path, content.sha256(), Some(backup)), Effect::Restarts(Service::Balancer(path.clone()))]
             }
             Self::UnpackTree { .. } | Self::TestNginx { .. } => vec![Effect::Adds],
         }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::{
-    Runtime,
+    Balancer, Runtime,
     words::{join, list},
 };
 use crate::remote::script::{pod_log::StaticContainer, processes::Program};
@@ -93,6 +93,11 @@ pub enum Look {
     /// [`StoredMember::parse`](crate::remote::etcd::wal::StoredMember::parse) parses them. Exits with status 44 if the
     /// directory has no data.
     StoredMember { data: PathBuf },
+    /// Prints the addresses that the host announces, as `INTERFACE ADDRESS/PREFIX` lines.
+    Addresses,
+    /// Lets haproxy or keepalived test its files. Prints nothing if they pass, or else a checksum of the complaints:
+    /// keepalived also fails for warnings that it runs with.
+    BalancerComplaints { balancer: Balancer },
     /// Prints the addresses of a host name, one per line; prints nothing if it has none.
     Resolve { name: String },
     /// Runs several operations that need no time; [`split`](crate::remote::script::shell::split) finds their answers. The mark is
@@ -162,6 +167,8 @@ impl Look {
             }
             Self::StoredHosts { database } => tr!("search {path} for members and nodes", path = database.display()),
             Self::StoredMember { data } => tr!("read the member ID in {path}", path = data.display()),
+            Self::Addresses => trs!("list the IP addresses").into(),
+            Self::BalancerComplaints { balancer } => tr!("test the files of {name}", name = balancer.name()),
             Self::Resolve { name } => tr!("resolve {name}", name),
             Self::Several { looks, .. } => looks.iter().map(Self::summary).collect::<Vec<_>>().join("; "),
             Self::Idle => trs!("wait for earlier commands to end").into(),

@@ -5,6 +5,7 @@
 
 mod any;
 mod arguments;
+mod balancer;
 mod content;
 mod r#do;
 mod effect;
@@ -14,6 +15,7 @@ mod words;
 
 pub use any::Op;
 pub use arguments::{EtcdctlAccess, JoinPhase, Owner, Runtime, UnitVerb};
+pub use balancer::{Balancer, ConfPath, Starter};
 pub use content::{Content, SecretBytes, sha256_of};
 pub use r#do::Do;
 pub use effect::{Effect, Service};

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Content, Owner, SecretBytes, words::octal};
+use super::{Balancer, Content, Owner, SecretBytes, words::octal};
 use crate::remote::script::tree::staging;
 
 /// An operation with content, which can be secret. So it has no `Serialize`: it can't get into the run log.
@@ -23,6 +23,17 @@ pub enum Put {
     /// Like [`Put::WriteFile`]; then nginx in the container reloads the file, and keeps its connections. If it cannot, the
     /// container restarts.
     ReloadNginx { container: String, path: PathBuf, content: Content, mode: u32, owner: Owner, backup: PathBuf },
+    /// Like [`Put::WriteFile`]; then haproxy or keepalived tests its files, and reloads them if it runs. If either fails, the
+    /// old file stays. `tolerated` is from [`Look::BalancerComplaints`](super::Look::BalancerComplaints).
+    ReloadBalancer {
+        balancer: Balancer,
+        path: PathBuf,
+        content: Content,
+        mode: u32,
+        owner: Owner,
+        backup: PathBuf,
+        tolerated: Option<String>,
+    },
 }
 
 impl Put {
@@ -30,7 +41,7 @@ impl Put {
     pub(super) fn deadline(&self) -> u64 {
         match self {
             Self::WriteFile { .. } => 60,
-            Self::TestNginx { .. } | Self::ReloadNginx { .. } => 90,
+            Self::TestNginx { .. } | Self::ReloadNginx { .. } | Self::ReloadBalancer { .. } => 90,
             Self::ReceiveFile { .. } => 600,
             Self::UnpackTree { .. } => 1800,
         }
@@ -48,6 +59,9 @@ impl Put {
             Self::ReloadNginx { container, path, .. } => {
                 tr!("write {path}, and reload nginx in {container}", path = path.display(), container)
             }
+            Self::ReloadBalancer { balancer, path, .. } => {
+                tr!("write and test {path}, and reload {name}", path = path.display(), name = balancer.name())
+            }
             Self::UnpackTree { path } => tr!("unpack into {root}", root = staging(path).display()),
             Self::TestNginx { container, file, .. } => {
                 tr!("nginx -t on the new {file}, in the image of {container}", file = file.display(), container)
@@ -57,9 +71,9 @@ impl Put {
 
     pub(super) fn stdin(&self) -> Option<SecretBytes> {
         match self {
-            Self::WriteFile { content, .. } | Self::ReloadNginx { content, .. } => {
-                Some(SecretBytes::new(content.bytes().to_vec()))
-            }
+            Self::WriteFile { content, .. }
+            | Self::ReloadNginx { content, .. }
+            | Self::ReloadBalancer { content, .. } => Some(SecretBytes::new(content.bytes().to_vec())),
             Self::TestNginx { content, .. } => Some(SecretBytes::new(content.clone().into_bytes())),
             Self::ReceiveFile { .. } | Self::UnpackTree { .. } => None,
         }

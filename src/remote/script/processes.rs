@@ -19,10 +19,13 @@ pub enum Program {
     Containerd,
     Dockerd,
     Crio,
+    Haproxy,
+    Keepalived,
+    KubeVip,
 }
 
 impl Program {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 12] = [
         Self::Etcd,
         Self::Apiserver,
         Self::ControllerManager,
@@ -32,7 +35,13 @@ impl Program {
         Self::Containerd,
         Self::Dockerd,
         Self::Crio,
+        Self::Haproxy,
+        Self::Keepalived,
+        Self::KubeVip,
     ];
+
+    /// The programs that lead clients to the apiservers. They are no components of Kubernetes.
+    pub const BALANCERS: [Self; 3] = [Self::Haproxy, Self::Keepalived, Self::KubeVip];
 
     /// File name of the program.
     pub const fn name(self) -> &'static str {
@@ -46,6 +55,9 @@ impl Program {
             Self::Containerd => "containerd",
             Self::Dockerd => "dockerd",
             Self::Crio => "crio",
+            Self::Haproxy => "haproxy",
+            Self::Keepalived => "keepalived",
+            Self::KubeVip => "kube-vip",
         }
     }
 }

@@ -5,8 +5,8 @@
 use std::path::{Path, PathBuf};
 
 use super::{
-    container, etcd_version, facts, files, kubeadm, lock, node_setup, package, pod_log, processes, stat, stored_hosts,
-    tree, unit,
+    balancer, container, etcd_version, facts, files, kubeadm, lock, node_setup, package, pod_log, processes, stat,
+    stored_hosts, tree, unit,
 };
 use crate::remote::{
     clean,
@@ -111,6 +111,8 @@ impl Look {
             Self::FollowPods { components, lines } => container::follow(components, *lines),
             Self::StoredHosts { database } => stored_hosts::script(database),
             Self::StoredMember { data } => wal::script(data),
+            Self::Addresses => balancer::addresses(),
+            Self::BalancerComplaints { balancer } => balancer::complaints(balancer),
             // One line per address and type of socket.
             Self::Resolve { name } => format!("getent ahosts {} | sed -n 's/ *STREAM.*//p'", q(name)),
             Self::Several { looks, mark } => looks.iter().map(|look| marked(look, mark)).collect(),
@@ -173,6 +175,14 @@ impl Do {
                 let config = qp(config);
                 format!("PATH=$PATH:/usr/local/bin\nkubeadm join phase {phase} --config {config} >&2")
             }
+            Self::StartBalancer { balancer } => balancer::start(balancer),
+            Self::StopBalancer { balancer, addresses, is_pause } => balancer::stop(balancer, addresses, *is_pause),
+            Self::PauseServer { balancer, path, server } => balancer::pause_server(balancer, path, server),
+            Self::ResumeServer { balancer } => balancer::resume_server(balancer),
+            Self::RestoreBalancerFile { path, backup, balancer } => balancer::restore(path, backup, balancer.as_ref()),
+            Self::SetNonlocalBind { is_ipv6, is_on } => {
+                format!("echo {} > {}", u8::from(*is_on), qp(&balancer::nonlocal_bind(*is_ipv6)))
+            }
             Self::AcquireLock { holder, lease, over } => lock::acquire(holder, *lease, over.as_ref()),
             Self::RenewLock { holder, lease } => lock::renew(holder, *lease),
             Self::ReleaseLock { run } => lock::release(run),
@@ -192,6 +202,10 @@ impl Put {
             Self::ReloadNginx { container, path, content, mode, owner, backup } => {
                 files::new_file(path, *mode, owner, &content.sha256(), Some(backup))
                     + &container::nginx_reload(container)
+            }
+            Self::ReloadBalancer { balancer, path, content, mode, owner, backup, tolerated } => {
+                files::new_file(path, *mode, owner, &content.sha256(), Some(backup))
+                    + &balancer::reload_with(balancer, tolerated.as_deref())
             }
             Self::UnpackTree { path } => tree::unpack(path),
             Self::TestNginx { container, file, .. } => container::nginx_test(container, file),

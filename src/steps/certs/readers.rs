@@ -29,7 +29,13 @@ pub(super) async fn startup_files(
     let host = &node.name;
     let program = component.program;
     let reloads = match program {
-        Program::Etcd | Program::Containerd | Program::Dockerd | Program::Crio => return Ok(Vec::new()),
+        Program::Etcd
+        | Program::Containerd
+        | Program::Dockerd
+        | Program::Crio
+        | Program::Haproxy
+        | Program::Keepalived
+        | Program::KubeVip => return Ok(Vec::new()),
         Program::Apiserver => reloads(remote, host).await?,
         Program::ControllerManager | Program::Scheduler | Program::Kubelet | Program::Proxy => false,
     };

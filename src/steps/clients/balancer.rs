@@ -1,4 +1,5 @@
-//! A step for the operator: banister cannot change a load balancer, but it finds out which masters answer behind it.
+//! A step for the operator: banister cannot change a load balancer that is not on the masters, but it finds out which
+//! masters answer behind it.
 
 use std::{collections::BTreeSet, net::IpAddr};
 
@@ -22,8 +23,12 @@ const DEADLINE: Duration = Duration::from_mins(5);
 /// Number of nodes to connect from, if the masters do not use the load balancer.
 const CLIENTS: usize = 3;
 
-/// Hosts whose kubeconfig leads to the load balancer. Empty if each node has a proxy of its own, or uses one master.
+/// Hosts whose kubeconfig leads to the load balancer. Empty if each node has a proxy of its own, or uses one master, or
+/// if [other steps](crate::steps::balancers) change the whole way to the apiservers.
 pub fn clients(cx: &Ctx) -> Vec<ApiAt> {
+    if cx.observed.balancers.is_whole_way() {
+        return Vec::new();
+    }
     if cx.cluster.installed() == Installed::Kubeadm {
         return cx.answering().map(|master| cx.api_at(master)).collect();
     }

@@ -1,7 +1,7 @@
 //! The components of a host that steps start, stop and restart, and their flags.
 
 use crate::{
-    actions::restart::Daemon,
+    actions::{detour::Detour, restart::Daemon},
     inspect::{Component, FlagSource},
     remote::script::processes::Program,
     steps::prelude::*,
@@ -38,7 +38,11 @@ impl Ctx {
     /// `None` if the component runs in a way that only its administrator knows.
     pub fn daemon(&self, node: &Node, component: &Component) -> Option<Daemon> {
         let daemon = Daemon::of(&node.name, component)?;
-        Some(if component.program == Program::Apiserver { daemon.serving(self.api_at(node)) } else { daemon })
+        if component.program != Program::Apiserver {
+            return Some(daemon);
+        }
+        let detours = Detour::around(&self.observed.balancers, &node.name, self.cluster.ports.api);
+        Some(daemon.serving(self.api_at(node), detours))
     }
 
     /// The kubelet of a host, also if it is not installed yet.

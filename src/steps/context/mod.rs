@@ -2,6 +2,7 @@
 
 mod api;
 mod backups;
+mod balancers;
 mod daemons;
 mod data;
 mod files;

@@ -218,6 +218,7 @@ impl StepOn<Node> for Rollout {
         }
         let goal = ApiserverUpdated { not: if changed { old } else { None }, ..seen.goal };
         plan.wait(goal, NEW_PROCESS);
+        cx.add_detours(node, plan).await?;
         plan.view.unavailable = Some(unavailable(cx, &self.0, node));
         plan.note(trs!("kubelet starts the new apiserver; the old one finishes open requests but accepts no new ones"));
         plan.note(trs!(

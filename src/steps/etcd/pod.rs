@@ -67,7 +67,7 @@ impl StepOn<Node> for UpdatePod {
         Ok(find_down(cx, others).await?.iter().map(|(other, seen)| second_failure(other, seen)).collect())
     }
 
-    async fn preview(&self, _: &Ctx, node: &Node, stale: Self::State, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, stale: Self::State, plan: &mut Plan) -> Result<()> {
         let Some(Stale { edit, goal }) = stale else { return Ok(()) };
         let host = &node.name;
         if let Some(edit) = edit {
@@ -77,6 +77,7 @@ impl StepOn<Node> for UpdatePod {
             plan.write_without_undo(edit);
         }
         plan.wait(goal, SETTLES);
+        cx.add_detours(node, plan).await?;
         plan.view.unavailable =
             Some(tr!("etcd and the API on {host}, for about a minute; requests to it can fail", host));
         Ok(())

@@ -4,6 +4,7 @@
 //! Parts that always differ are removed first ([`norm::Norm`]). `docs/simulation.md` lists each of them with
 //! its reason. A new operation without a case does not compile, or fails here ([`twin::word`]).
 
+mod balancers;
 mod containers;
 mod etcd;
 mod files;
@@ -35,6 +36,8 @@ fn a_practice_cluster_answers_as_real_hosts_do() {
         hosts::all(&mut twin).await;
         say("units");
         units::all(&mut twin).await;
+        say("balancers");
+        balancers::all(&mut twin).await;
         say("packages");
         packages::all(&mut twin).await;
         say("snapshots");
