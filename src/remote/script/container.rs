@@ -186,6 +186,8 @@ if command -v docker >/dev/null && ids=$(docker ps -aq --filter label=io.kuberne
   docker rm -f $ids >/dev/null
 elif { [ -n "$e" ] || [ -e /etc/crictl.yaml ]; } && ids=$(crictl $e --timeout 30s pods -q 2>/dev/null) && [ -n "$ids" ]; then
   crictl $e --timeout 120s stopp $ids >/dev/null && crictl $e --timeout 120s rmp -f $ids >/dev/null
+elif ! command -v crictl >/dev/null && ls -d /run/containerd/io.containerd.runtime.*/k8s.io/* >/dev/null 2>&1; then
+  echo 'crictl not found, so the pods cannot be stopped' >&2; false
 fi || exit 1
 while read -r _ m _; do
   case $m in /var/lib/kubelet/pods/*) printf '%s\n' "$m";; esac

@@ -37,10 +37,21 @@ fresh() {
   trap 'cd ..; rm -rf -- "$t"' EXIT
 }"#;
 
+/// `inherit` gives `new` the ACL, the extended attributes and the SELinux label of the file that it replaces.
+const INHERIT: &str = r#"inherit() {
+  cp --attributes-only --preserve=mode,xattr -- "../$n" new 2>/dev/null || cp --attributes-only --preserve=mode -- "../$n" new
+  ! selinuxenabled 2>/dev/null || chcon --reference="../$n" new 2>/dev/null || :
+}"#;
+
+/// Gives `$f` the SELinux label of its path, unless it has existed before (`$old`).
+const LABEL: &str = r#"[ -n "$old" ] || restorecon -- "$f" 2>/dev/null || :"#;
+
 pub fn make_dir(path: &Path, mode: u32, owner: &Owner) -> String {
     let p = qp(path);
     let owner = q(&owner.to_string());
-    format!("set -e\n{REAL}\nreal {p}\nmkdir -p -- \"$f\"\nenter \"$f\"\nchown -- {owner} .\nchmod {mode:04o} .")
+    format!(
+        "set -e\n{REAL}\nreal {p}\nold=; [ ! -e \"$f\" ] || old=1\nmkdir -p -- \"$f\"\nenter \"$f\"\nchown -- {owner} .\nchmod {mode:04o} .\n{LABEL}"
+    )
 }
 
 /// Backs up the old file only once: a second run must not overwrite the backup with its own changes. The backup gets
@@ -57,7 +68,7 @@ fn keep_old(backup: Option<&Path>) -> String {
 /// The checksum rejects incomplete content: a broken connection ends `cat` early. If everyone can write the old file,
 /// another user may have changed it already, so the script fails and a person must check the file.
 pub fn write_file(path: &Path, mode: u32, owner: &Owner, sha256: &str, backup: Option<&Path>) -> String {
-    new_file(path, mode, owner, sha256, backup) + "\nmv -fT -- new \"../$n\""
+    new_file(path, mode, owner, sha256, backup) + "\nmv -fT -- new \"../$n\"\n" + LABEL
 }
 
 /// [`write_file`] before its rename: the file is `new` in the current directory.
@@ -66,7 +77,7 @@ pub fn new_file(path: &Path, mode: u32, owner: &Owner, sha256: &str, backup: Opt
     let keep = keep_old(backup);
     let owner = q(&owner.to_string());
     format!(
-        "set -eu\numask 077\n{REAL}\n{TARGET}\ntarget {f}\nif [ -f \"$n\" ]; then case $(stat -c %a -- \"$n\") in *[2367]) stop \"everyone can write $f\" ;; esac; fi\n{keep}fresh\ncat > new\necho \"{sha256}  new\" | sha256sum -c --status - || stop 'incomplete content'\nchown -- {owner} new\nchmod {mode:04o} new\nsync"
+        "set -eu\numask 077\n{REAL}\n{TARGET}\n{INHERIT}\ntarget {f}\nold=\nif [ -f \"$n\" ]; then old=1; case $(stat -c %a -- \"$n\") in *[2367]) stop \"everyone can write $f\" ;; esac; fi\n{keep}fresh\ncat > new\n[ -z \"$old\" ] || inherit\necho \"{sha256}  new\" | sha256sum -c --status - || stop 'incomplete content'\nchown -- {owner} new\nchmod {mode:04o} new\nsync"
     )
 }
 

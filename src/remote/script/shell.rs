@@ -1,5 +1,5 @@
-//! Renders operations as POSIX shell scripts, with all quoting in one place. The scripts also run under dash and
-//! busybox. `/bin/sh -c` runs them as root with `LC_ALL=C`, and the preview shows them. Exit status 44 means "not
+//! Renders operations as POSIX shell scripts, with all quoting in one place. The scripts need GNU's tools.
+//! `/bin/sh -c` runs them as root with `LC_ALL=C`, and the preview shows them. Exit status 44 means "not
 //! found" where an operation says so.
 
 use std::path::{Path, PathBuf};

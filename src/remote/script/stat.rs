@@ -52,8 +52,12 @@ const STAT_LINE: &str = r#"st() {
   elif [ -L "$1" ]; then t=link; o=; else return 1; fi
   h=-; [ $t != file ] || h=$(sha256sum < "$1" | cut -c1-64)
   if [ -L "$1" ] && [ $t != link ]; then t=link:$t; fi
-  s=$(stat $o -c '%a %U %G %s %Y' -- "$1") || { if [ -e "$1" ] || [ -L "$1" ]; then exit 1; else return 1; fi; }
-  printf '%s %s %s %s\n' $t "$s" "$h" "$1"
+  s=$(stat $o -c '%a/%U/%G/%u/%g/%s %Y' -- "$1") || { if [ -e "$1" ] || [ -L "$1" ]; then exit 1; else return 1; fi; }
+  case ${s% *} in *' '*) s="$(printf %s "${s% *}" | tr ' ' :) ${s##* }" ;; esac
+  o=$IFS; IFS=/; set -f; set -- "$1" $s; set +f; IFS=$o
+  u=$3; [ "$u" != UNKNOWN ] || u=$5
+  g=$4; [ "$g" != UNKNOWN ] || g=$6
+  printf '%s %s %s %s %s %s %s\n' $t "$2" "$u" "$g" "$7" "$h" "$1"
 }"#;
 
 pub fn stat(paths: &[PathBuf]) -> String {
@@ -69,7 +73,7 @@ pub fn list_tree(dir: &Path) -> String {
 
 /// Parses the output of [`Look::Stat`](crate::remote::Look::Stat) and [`Look::ListTree`](crate::remote::Look::ListTree). Each
 /// line is `type mode user group size mtime sha256 path`, with `-` for a field that does not apply. The mode is octal,
-/// and the path can contain spaces.
+/// and the path can contain spaces. A user or group without a name is a number. In a name, a colon is a space.
 pub fn parse(stdout: &str) -> Result<Vec<FileState>, String> {
     stdout.lines().filter(|l| !l.is_empty()).map(parse_line).collect()
 }
@@ -92,7 +96,8 @@ fn parse_line(raw: &str) -> Result<FileState, String> {
     let mode = u32::from_str_radix(mode, 8).map_err(|_| bad(trs!("mode is not octal")))?;
     let changed = changed.parse().unwrap_or_default();
     let size = size.parse().map_err(|_| bad(trs!("size is not a number")))?;
-    let [user, group] = [user, group].map(|name| if name == "-" { String::new() } else { clean::line(name) });
+    let [user, group] =
+        [user, group].map(|name| if name == "-" { String::new() } else { clean::line(name).replace(':', " ") });
     let sha256 = match sha256 {
         "-" => None,
         sum if sum.len() == 64 && sum.bytes().all(|b| b.is_ascii_hexdigit()) => Some(sum.to_ascii_lowercase()),

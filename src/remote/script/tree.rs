@@ -63,11 +63,14 @@ pub fn unpack(root: &Path) -> String {
     )
 }
 
+/// Turns `/USER/GROUP/` into two words, with a colon for each space in a name.
+const OWNERS: &str = r"sed -e :a -e 's|^\(S [0-9a-f]* /\([^/]*/\)\{0,1\}[^/ ]*\) |\1:|;ta' -e 's,^\(S [0-9a-f]* \)/\([^/]*\)/\([^/]*\)/,\1\2 \3,'";
+
 pub fn list(dir: &Path, except: &[PathBuf]) -> String {
     let d = qp(dir);
     let p = pruned(dir, ".", except);
     format!(
-        "[ -d {d} ] || exit 0\nset -e\ncd {d}\nfind . {p} -exec stat -c 'S %f %U %G %s %Y %n' {{}} +\nfind . {p} -type f -exec sha256sum {{}} + | sed 's/^/H /'\nfind . {p} -type l -exec sh -c 'for l; do printf \"L %s\\n%s\\n\" \"$l\" \"$(readlink -- \"$l\")\"; done' sh {{}} +"
+        "[ -d {d} ] || exit 0\nset -e\ncd {d}\nfind . {p} -exec stat -c 'S %f /%U/%G/ %s %Y %n' {{}} + | {OWNERS}\nfind . {p} -type f -exec sha256sum {{}} + | sed 's/^/H /'\nfind . {p} -type l -exec sh -c 'for l; do printf \"L %s\\n%s\\n\" \"$l\" \"$(readlink -- \"$l\")\"; done' sh {{}} +"
     )
 }
 

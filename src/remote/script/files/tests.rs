@@ -236,3 +236,46 @@ fn the_log_of_the_tls_test_overwrites_no_other_file() {
     run_with("", op);
     assert!(!scratch.exists(), "nothing is left of it");
 }
+
+#[test]
+fn a_replaced_file_keeps_its_acl_and_label_and_a_new_one_gets_the_label_of_its_path() {
+    let place = Place::new();
+    let old = place.put("old", "old", 0o600);
+    let log = place.path("log");
+    let fakes = format!(
+        "selinuxenabled() {{ :; }}; chcon() {{ echo \"$@\" >>{0}; }}; restorecon() {{ echo \"$@\" >>{0}; }}",
+        qp(&log)
+    );
+    // Not every machine has the program, and not every file system has ACLs.
+    let has_acl = Command::new("setfacl").args(["-m", "u:4242:r"]).arg(&old).status().is_ok_and(|s| s.success());
+    let acl = || has_acl.then(|| Command::new("getfacl").arg("-np").arg(&old).output().unwrap().stdout);
+    let before = acl();
+    for path in [&old, &place.path("new")] {
+        assert!(run_with(&fakes, write(path, mode(&old), me(), None)).status.success());
+        assert_eq!(text(path), "new");
+    }
+    assert_eq!(acl(), before);
+    assert_eq!(text(&log), format!("--reference=../old new\n-- {}\n", place.path("new").display()));
+}
+
+#[test]
+fn an_owner_can_have_spaces_or_no_name() {
+    let place = Place::new();
+    let path = place.put("dir/a b", "", 0o600);
+    let id = |flag| String::from_utf8(Command::new("id").arg(flag).output().unwrap().stdout).unwrap().trim().to_owned();
+    let real = String::from_utf8(Command::new("sh").args(["-c", "command -v stat"]).output().unwrap().stdout).unwrap();
+    for (user, group, wanted) in [
+        ("ann b c", "domain users", Owner { user: "ann b c".into(), group: "domain users".into() }),
+        ("UNKNOWN", "UNKNOWN", Owner { user: id("-u"), group: id("-g") }),
+    ] {
+        let rename =
+            format!("for a; do shift; set -- \"$@\" \"$(echo \"$a\" | sed 's/%U/{user}/; s/%G/{group}/')\"; done");
+        place.program("stat", &format!("{rename}\nexec {} \"$@\"", real.trim()));
+        let output = |look: Look| String::from_utf8(place.shell(&look.script()).output().unwrap().stdout).unwrap();
+        let files = super::super::stat::parse(&output(Look::Stat { paths: vec![path.clone()] })).unwrap();
+        assert_eq!((files[0].owner(), &files[0].path), (wanted, &path));
+        let listed = output(Look::ListEntries { dir: place.path("dir"), except: Vec::new() });
+        let fields = format!(" {} {} 0 ", user.replace(' ', ":"), group.replace(' ', ":"));
+        assert!(listed.lines().any(|line| line.contains(&fields) && line.ends_with(" ./a b")), "{listed}");
+    }
+}
