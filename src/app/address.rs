@@ -162,7 +162,7 @@ async fn read(
 /// of the name that was given. Returns a finding if this name also leads to a host outside of the cluster.
 async fn follow_alias(session: &Session, cluster: &mut Cluster, start: &Cluster) -> Option<Finding> {
     let (like, host) = session.way_to(&start.masters.keep.first()?.name).await?;
-    let is_direct = like.jump.is_none();
+    let is_direct = like.jump.is_none() && like.like.is_none();
     cluster.ssh = SshSettings { sudo: start.ssh.sudo, ..like };
     if !is_direct || host.parse::<IpAddr>().is_ok() {
         return None;

@@ -11,7 +11,7 @@ use crate::{
     practice::Practice,
     procedures::{self, Prepared, RunLogDir, Task, Workplace},
     remote::{
-        Asker, Reader, SharedRemote,
+        Asker, Attended, Reader, SharedRemote,
         ssh::{ConnectState, Connected, Environment, SshRemote},
     },
 };
@@ -60,7 +60,7 @@ impl Session {
         let (ssh, remote): (_, SharedRemote) = match hosts {
             Hosts::Real(_) => {
                 let env = Environment::of_process(paths::known_hosts());
-                let ssh = SshRemote::new(&cluster, asker, progress.clone(), env);
+                let ssh = SshRemote::new(&cluster, Arc::new(Attended(asker)), progress.clone(), env);
                 (Some(ssh.clone()), Arc::new(ssh))
             }
             Hosts::Practice(practice) => (None, Arc::new(practice.clone())),

@@ -6,6 +6,9 @@ use super::{cli, commands::dispatch::dispatch, debug, exit::bad_input};
 
 /// Runs the program and returns its exit code (see `docs/files.md`).
 pub fn main() -> ExitCode {
+    if let Some(code) = crate::remote::ssh::askpass() {
+        return code;
+    }
     if let Err(e) = color_eyre::install() {
         eprintln!("banister: {e}");
     }

@@ -91,8 +91,10 @@ pub struct SshSettings {
     pub identity: Option<PathBuf>,
     /// `~` is already expanded.
     pub known_hosts: Option<PathBuf>,
-    /// Bastion host as `[user@]host[:port]`.
+    /// Bastions as `[user@]host[:port]`, separated by commas, or `none`.
     pub jump: Option<String>,
+    /// A host in the user's SSH config whose `ProxyCommand`, keys, certificates and agent apply too.
+    pub like: Option<String>,
     /// Whether to use `sudo` after login, for a user other than root.
     pub sudo: Option<bool>,
 }

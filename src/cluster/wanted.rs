@@ -136,6 +136,7 @@ impl Cluster {
             identity: own.identity.clone().or_else(|| all.identity.clone()),
             known_hosts: own.known_hosts.clone().or_else(|| all.known_hosts.clone()),
             jump: own.jump.clone().or_else(|| all.jump.clone()),
+            like: own.like.clone().or_else(|| all.like.clone()),
             sudo: own.sudo.or(all.sudo),
         }
     }

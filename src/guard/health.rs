@@ -3,13 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
-use tokio::time::timeout;
 
 use super::{Rule, Site};
 use crate::{
     cluster::{HostName, Node},
     inspect::{Finding, Ready, api_at, read_nodes},
-    remote::{Target, etcd::EtcdLook, kube::KubeLook, tls},
+    remote::{Target, etcd::EtcdLook, kube::KubeLook, timeout, tls},
 };
 
 const KUBELET_PORT: u16 = 10250;

@@ -4,7 +4,6 @@ use std::{collections::BTreeSet, net::IpAddr, path::Path, time::Duration};
 
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use serde_json::Value;
-use tokio::time::timeout;
 
 use super::kubelet::{api_in, host_in};
 use crate::{
@@ -12,6 +11,7 @@ use crate::{
     remote::{
         Reader, Route, clean,
         kube::{ApiAt, KubeLook, read_kubeconfig},
+        timeout,
     },
 };
 

@@ -22,7 +22,7 @@ pub use op::{Content, Do, Look, Op, Put, SecretBytes};
 
 pub(crate) use access::locked;
 pub use access::{Asked, BoxStream, Io, Output, Remote, Route, SharedRemote, Stdin, Stdout, Stream, Target, run_ok};
-pub use asker::{Asker, NoOperator, UnknownKey};
+pub use asker::{Asker, Attended, NoOperator, UnknownKey, timeout};
 pub use error::{FileError, RemoteError};
 pub use reader::{HostReader, Reader};
 pub use script::{

@@ -2,13 +2,13 @@
 
 use std::{sync::Arc, time::Duration};
 
-use tokio::{sync::mpsc::UnboundedSender, time::timeout};
+use tokio::sync::mpsc::UnboundedSender;
 
 use super::Nudge;
 use crate::{
     cluster::{Cluster, EtcdPair, HostName, Node},
     pki::CertInfo,
-    remote::{Reader, Target, etcd::client_of, kube::read_kubeconfig},
+    remote::{Reader, Target, etcd::client_of, kube::read_kubeconfig, timeout},
 };
 
 /// Interval between two checks of a port. The handshake is cheap, but reading the certificate and key for it is not.

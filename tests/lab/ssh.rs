@@ -1,5 +1,8 @@
 //! The SSH remote against the lab's real sshd, as root and as a sudo user.
 
+mod setups;
+mod table;
+
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use banister::{

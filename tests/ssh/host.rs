@@ -32,6 +32,8 @@ pub(crate) struct Character {
     pub(crate) question: Option<(&'static str, &'static str)>,
     /// Lines that hold the first run the second instead.
     pub(crate) table: Vec<(&'static str, String)>,
+    /// Startup file of the login shell.
+    pub(crate) startup: &'static str,
     pub(crate) forwards: bool,
     /// How many session channels are refused, as by an sshd that has not cleared away the ones before.
     pub(crate) full: std::sync::atomic::AtomicUsize,
@@ -48,6 +50,7 @@ impl Default for Character {
             keys: Vec::new(),
             question: None,
             table: Vec::new(),
+            startup: "",
             forwards: true,
             full: 0.into(),
             sudo: "echo no sudo here >&2; exit 1",
@@ -72,6 +75,8 @@ pub(crate) struct Host {
 #[derive(Default)]
 pub(crate) struct Seen {
     pub(crate) logins: Mutex<usize>,
+    /// Right and wrong ones.
+    pub(crate) answers: Mutex<usize>,
     pub(crate) lines: Mutex<Vec<String>>,
     pub(crate) signed_with: Mutex<Vec<String>>,
 }
@@ -194,6 +199,7 @@ impl server::Handler for Sshd {
                 prompts: vec![(prompt.into(), false)].into(),
             });
         };
+        *self.shared.seen.answers.lock().unwrap() += 1;
         if response.map(|r| r.to_vec()).eq([answer.as_bytes().to_vec()]) {
             *self.shared.seen.logins.lock().unwrap() += 1;
             return Ok(Auth::Accept);
@@ -248,11 +254,14 @@ impl server::Handler for Sshd {
         let line = String::from_utf8(line.to_vec()).unwrap();
         let character = &self.shared.character;
         let script = character.table.iter().find(|(needle, _)| line.contains(needle)).map(|(_, s)| s.clone());
+        // As each script of an operation does.
+        let begin = "banister-output-begins";
+        let script = script.map(|s| if line.contains(begin) { format!("echo {begin}; {s}") } else { s });
         self.shared.seen.lines.lock().unwrap().push(line.clone());
         let channel = self.channels.remove(&id).unwrap();
         session.channel_success(id)?;
         let path = format!("{}:{}", self.shared.bin.display(), std::env::var("PATH").unwrap());
-        tokio::spawn(execute(channel, script.unwrap_or(line), path, session.handle()));
+        tokio::spawn(execute(channel, character.startup.to_owned() + &script.unwrap_or(line), path, session.handle()));
         Ok(())
     }
 }

@@ -139,15 +139,14 @@ async fn a_hashed_record_made_by_ssh_keygen_is_found() {
 }
 
 #[tokio::test]
-async fn an_authority_line_is_refused_with_the_reason() {
+async fn a_host_without_a_certificate_of_the_recorded_ca_is_unknown() {
     let mut desk = TestCluster::new();
     let host = Host::start(desk.character()).await;
     desk.add("m1", &host);
     desk.record(&format!("@cert-authority * {}", new_key().public_key().to_openssh().unwrap()));
     let (remote, person) = desk.remote(Person { accepts: true, ..Person::default() });
-    let e = error(remote.connect_all().await).to_string();
-    assert!(e.contains("@cert-authority") && e.contains("add the host's own key"), "{e}");
-    assert_eq!(person.asked(), [""; 0]);
+    remote.connect_all().await.remove(0).1.unwrap();
+    assert_eq!(person.asked().len(), 1);
 }
 
 /// Fails the test when two questions are open at once.

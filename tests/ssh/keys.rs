@@ -132,7 +132,8 @@ impl Asker for Slow {
 
 #[tokio::test]
 async fn a_host_that_hangs_up_while_a_person_types_is_dialled_again_with_the_answer() {
-    for (locked, question, answer) in [(true, None, "open sesame"), (false, Some(("Code:", "123456")), "123456")] {
+    for (locked, question, answer) in [(true, None, "open sesame"), (false, Some(("Password:", "hunter2")), "hunter2")]
+    {
         let mut desk = TestCluster::new();
         if locked {
             desk.write_key("key", &desk.key.encrypt(&mut safe_rng(), answer).unwrap());

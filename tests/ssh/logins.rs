@@ -93,7 +93,7 @@ async fn a_refused_login_lists_what_was_tried_and_asks_nobody_for_what_is_not_ac
 }
 
 #[tokio::test]
-async fn two_factors_and_the_answer_is_remembered_for_the_redial() {
+async fn a_one_time_code_is_never_used_twice() {
     let mut desk = TestCluster::new();
     let mut character = desk.character();
     character.question = Some(("Code: \u{1b}[2J", "123456"));
@@ -106,7 +106,57 @@ async fn two_factors_and_the_answer_is_remembered_for_the_redial() {
     assert_eq!(person.asked(), ["root@m1: Code:"]);
     host.wire.cut();
     remote.connect_all().await.remove(0).1.unwrap();
-    assert_eq!((person.asked().len(), host.seen.logins()), (1, 2));
+    assert_eq!((person.asked().len(), host.seen.logins()), (2, 2));
+    let io = Io { stdout: Some(Box::pin(tokio::io::sink())), ..Io::default() };
+    remote.run(&HostName::new("m1"), &marked("/dev/null"), io).await.unwrap();
+    assert_eq!(host.seen.logins(), 2, "a transfer needs no code of its own");
+}
+
+/// Mistypes the first answer.
+struct Hasty(std::sync::Mutex<Vec<String>>);
+
+#[async_trait::async_trait]
+impl banister::remote::Asker for Hasty {
+    async fn accept_host_keys(&self, _: &[banister::remote::UnknownKey]) -> bool {
+        false
+    }
+
+    async fn secret(&self, prompt: &str) -> Option<secrecy::SecretString> {
+        let mut asked = self.0.lock().unwrap();
+        asked.push(prompt.to_owned());
+        Some(if asked.len() == 1 { "hunter" } else { "hunter2" }.into())
+    }
+}
+
+#[tokio::test]
+async fn one_password_serves_all_confirmed_hosts_and_a_wrong_one_reaches_only_one() {
+    let mut desk = TestCluster::new();
+    let mut character = desk.character();
+    (character.keys, character.question) = (Vec::new(), Some(("Password:", "hunter2")));
+    let host = Host::start(character).await;
+    desk.know(&host);
+    let names = ["m1", "m2", "m3", "w1"].map(|name| desk.add(name, &host));
+    desk.cluster.unconfirmed = vec![names[3].clone()];
+    let person = std::sync::Arc::new(Hasty(std::sync::Mutex::default()));
+    let remote = SshRemote::new(&desk.cluster, person.clone(), None, desk.env.clone());
+    let op = marked("/dev/null");
+    futures::future::try_join_all(names[..3].iter().map(|name| run_ok(&remote, name, &op))).await.unwrap();
+    assert_eq!((person.0.lock().unwrap().len(), *host.seen.answers.lock().unwrap()), (2, 4));
+    run_ok(&remote, &names[3], &op).await.unwrap();
+    assert_eq!(person.0.lock().unwrap()[2..], ["root on the unconfirmed hosts w1 (127.0.0.1): Password:"]);
+}
+
+#[tokio::test]
+async fn no_password_is_asked_again_after_sudo_rs_has_refused_the_user() {
+    let mut desk = TestCluster::new();
+    let sudo = "case \" $* \" in *' -n '*) echo 'sudo-rs: interactive authentication is required' ;;
+*) echo \"sudo-rs: I'm sorry ops. I'm afraid I can't do that\" ;; esac >&2; exit 1";
+    let _host = ops_host(&mut desk, sudo).await;
+    desk.cluster.ssh.sudo = Some(true);
+    let (remote, person) = desk.remote(Person { secrets: vec![("sudo password", "hunter2")], ..Person::default() });
+    let e = remote.connect_all().await.remove(0).1.unwrap_err().to_string();
+    assert!(e.contains("allow ops to run"), "{e}");
+    assert_eq!(person.asked().len(), 1);
 }
 
 #[tokio::test]

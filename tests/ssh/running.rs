@@ -156,21 +156,37 @@ async fn a_port_is_dialled_from_the_host() {
 }
 
 #[tokio::test]
-async fn forwarding_switched_off_is_said_in_words() {
-    let (_desk, _host, m1, remote) = one_host(|c| c.forwards = false).await;
-    let e = remote.dial(&m1, Target { address: "127.0.0.1".parse().unwrap(), port: 2379 }).await.err().unwrap();
-    assert!(e.to_string().contains("AllowTcpForwarding"), "{e}");
+async fn without_forwarding_a_command_reaches_the_port() {
+    let (_desk, _host, m1, remote) = one_host(|c| (c.forwards, c.startup) = (false, "echo Welcome; ")).await;
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let to = Target { address: "127.0.0.1".parse().unwrap(), port: listener.local_addr().unwrap().port() };
+    let mut stream = remote.dial(&m1, to).await.unwrap();
+    let (mut tcp, _) = listener.accept().await.unwrap();
+    let sent: Vec<u8> = (0..300_000u32).map(|n| (n % 251) as u8).collect();
+    let mut echoed = vec![0; sent.len()];
+    let echo = tokio::spawn(async move {
+        let (mut from, mut to) = tcp.split();
+        tokio::io::copy(&mut from, &mut to).await
+    });
+    stream.write_all(&sent).await.unwrap();
+    timeout(SOON, stream.read_exact(&mut echoed)).await.unwrap().unwrap();
+    assert!(echoed == sent);
+    drop(stream);
+    timeout(SOON, echo).await.expect("the connection ends with its stream").unwrap().unwrap();
+    let e = remote.dial(&m1, Target { port: 1, ..to }).await.err().unwrap();
+    assert!(e.to_string().contains("connection refused; check that a program listens"), "{e}");
 }
 
 #[tokio::test]
-async fn a_login_shell_that_prints_or_spoils_is_noticed() {
-    let (_desk, _host, _, remote) = one_host(|c| c.id = "echo 0").await;
-    assert!(remote.connect_all().await.remove(0).1.is_ok());
-    // Prints a greeting before whatever it runs.
-    let (_desk, _host, _, remote) =
-        one_host(|c| c.table = vec![("id -u", format!("echo Hello; {PROBE_ANSWER}"))]).await;
-    let e = remote.connect_all().await.remove(0).1.unwrap_err().to_string();
-    assert!(e.contains("`Hello`") && e.contains("shell startup files"), "{e}");
+async fn output_of_startup_files_is_dropped() {
+    let (desk, _host, m1, remote) = one_host(|c| c.startup = "printf 'Hello\\377'; echo no mail >&2; ").await;
+    std::fs::write(desk.path("file"), "content").unwrap();
+    let out = run_ok(&remote, &m1, &marked(desk.path("file").to_str().unwrap())).await.unwrap();
+    assert_eq!((&*out.text(), &*out.stderr), ("content", ""));
+}
+
+#[tokio::test]
+async fn a_login_shell_that_spoils_scripts_is_noticed() {
     // Eats backslashes, as fish does: the encoded form gets through.
     let (_desk, host, m1, remote) = one_host(|c| c.table = vec![("a\\\\b", "echo spoiled".into())]).await;
     assert!(remote.connect_all().await.remove(0).1.is_ok());
@@ -182,6 +198,3 @@ async fn a_login_shell_that_prints_or_spoils_is_noticed() {
     let e = remote.connect_all().await.remove(0).1.unwrap_err().to_string();
     assert!(e.contains("not available") && e.contains("normal login shell"), "{e}");
 }
-
-/// Output of the first harmless script on a working host.
-const PROBE_ANSWER: &str = "printf '%s\\n' \"it's a\\\\\\\\b!\" c 0";

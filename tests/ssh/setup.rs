@@ -100,6 +100,7 @@ impl TestCluster {
                 user: "root".into(),
                 agent: None,
                 ssh_client: None,
+                askpass: None,
                 global_known_hosts: Vec::new(),
                 accepted_keys: home.path().join("state/banister/known_hosts"),
                 entered: Arc::default(),

@@ -8,14 +8,13 @@ use std::{
 use tokio::{
     sync::mpsc::{self, UnboundedSender},
     task::JoinSet,
-    time::timeout,
 };
 
 use super::Inner;
 use crate::{
     cluster::{Cluster, Node, Role},
     inspect::{Checked, HostObserved, inspect_host, inspect_kube},
-    remote::{Reader, RemoteError},
+    remote::{Reader, RemoteError, timeout},
     ui::Msg,
     watch::{self, LogMsg, Nudge, Source},
 };

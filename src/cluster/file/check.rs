@@ -75,13 +75,14 @@ pub(super) fn domain(text: &str) -> Checked<String> {
     accept(text, is_subdomain(text), trs!("which is not a domain"), fix)
 }
 
-/// DNS name or IPv4 address, with a port.
+/// DNS name or IP address, with a port. An IPv6 address loses its brackets.
 pub(super) fn endpoint(text: &str) -> Checked<(String, u16)> {
-    match text.split_once(':').map(|(host, port)| (host, port.parse())) {
-        Some((host, Ok(port @ 1..))) if is_subdomain(host) => Ok((host.to_owned(), port)),
+    match (text.split_once(':').map(|(host, port)| (host, port.parse())), text.parse::<SocketAddr>()) {
+        (Some((host, Ok(port @ 1..))), _) if is_subdomain(host) => Ok((host.to_owned(), port)),
+        (_, Ok(socket)) if socket.port() > 0 => Ok((socket.ip().to_string(), socket.port())),
         _ => wrong(
-            trs!("which is not a DNS name or IPv4 address with a port"),
-            trs!("write it as in `api.example.com:6443`"),
+            trs!("which is not a DNS name or IP address with a port"),
+            trs!("write it as in `api.example.com:6443` or `\"[fd00::9]:6443\"`"),
         ),
     }
 }
@@ -223,7 +224,8 @@ pub(super) fn packages(text: &str) -> Checked<PackageChoice> {
 }
 
 pub(super) fn login(text: &str) -> Checked<String> {
-    if let Some((user, host)) = text.split_once('@') {
+    // A domain after the name is a login of Active Directory.
+    if let Some((user, host)) = text.split_once('@').filter(|(_, host)| host.parse::<IpAddr>().is_ok()) {
         let user = quoted(user);
         let host = quoted(host);
         let fix = tr!("write only {user} here; {host} goes into the host's `ssh.host`", user, host);
@@ -234,9 +236,9 @@ pub(super) fn login(text: &str) -> Checked<String> {
 }
 
 fn is_login(text: &str) -> bool {
-    (1..=64).contains(&text.len())
-        && !text.starts_with('-')
-        && text.chars().all(|c| c.is_alphanumeric() || matches!(c, '.' | '_' | '-' | '\\'))
+    (1..=256).contains(&text.len())
+        && !text.starts_with(['-', '@'])
+        && text.chars().all(|c| c.is_alphanumeric() || matches!(c, '.' | '_' | '-' | '\\' | '@'))
 }
 
 /// Name of a system user, as `useradd` accepts it.
@@ -261,18 +263,11 @@ fn is_ssh_host(text: &str) -> bool {
     text.len() <= 253 && (is_name || text.parse::<IpAddr>().is_ok())
 }
 
-/// Bastion host as `[user@]host[:port]`.
+/// Bastions as `[user@]host[:port]`, separated by commas, or `none`.
 pub(super) fn jump(text: &str) -> Checked<String> {
-    if text.contains(',') {
-        let fix = trs!("write one here, or set up the chain with `ProxyJump` in your SSH config");
-        return wrong(trs!("more than one bastion"), fix);
-    }
-    let fix = if text == "none" {
-        trs!("remove the line, and set `proxy_jump` only for the hosts that need it")
-    } else {
-        trs!("write `host`, `user@host` or `user@host:port`, with brackets around an IPv6 address")
-    };
-    accept(text, text != "none" && is_jump(text), trs!("which is not a bastion"), fix)
+    let all: Vec<_> = text.split(',').map(|jump| jump.trim_matches(' ').trim_start_matches("ssh://")).collect();
+    let fix = trs!("write `host`, `user@host` or `user@host:port`, with brackets around an IPv6 address");
+    accept(&all.join(","), all.iter().all(|jump| is_jump(jump)), trs!("which is not a bastion"), fix)
 }
 
 fn is_jump(text: &str) -> bool {

@@ -4,7 +4,7 @@ use std::{cmp::Reverse, net::IpAddr, ops::Range};
 
 use saphyr_parser::{Event, Parser};
 
-use super::check;
+use super::{check, typed};
 use crate::{cluster::HostName, old_names};
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -130,7 +130,8 @@ fn list(text: &str, name: &str) -> Option<List> {
     let mut key = None::<Scalar>;
     let mut is_inside = false;
     let body = text.strip_prefix('\u{feff}').unwrap_or(text);
-    let mut parser = Parser::new_from_str(body);
+    let readable = typed::without_tabs(body);
+    let mut parser = Parser::new_from_str(&readable);
     while let Some(Ok((event, span))) = parser.next_event() {
         let line = body.split_inclusive('\n').take(span.start.line() - 1).map(str::len).sum::<usize>();
         let column = body[line..].chars().take(span.start.col()).map(char::len_utf8).sum::<usize>();

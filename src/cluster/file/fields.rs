@@ -10,6 +10,16 @@ use super::{
 };
 use crate::{lang::is_hidden, old_names};
 
+/// Keys, and their names in other tools.
+const OTHER_TOOLS: [(&str, &[&str]); 6] = [
+    ("address", &["ip", "addr", "ip_address", "host", "ansible_host"]),
+    ("name", &["hostname"]),
+    ("user", &["username", "login", "ansible_user"]),
+    ("identity_file", &["key", "key_file", "key_path", "keypath", "private_key"]),
+    ("proxy_jump", &["bastion", "jump_host"]),
+    ("workers", &["nodes"]),
+];
+
 pub(super) struct Spot<T> {
     pub(super) line: usize,
     pub(super) value: T,
@@ -141,6 +151,16 @@ impl<'r> Fields<'r> {
         self.entries.remove(key)
     }
 
+    pub(super) fn drop_if_empty(&mut self, key: &str) {
+        let is_empty = |entry: &Spot<Value>| match &entry.value.kind {
+            Kind::Text(text) => text.trim().is_empty(),
+            kind => matches!(kind, Kind::Null),
+        };
+        if self.entries.get(key).is_some_and(is_empty) {
+            self.entries.remove(key);
+        }
+    }
+
     /// Removes a text and checks it. `None` if it is missing or invalid (reported).
     pub(super) fn checked<T>(&mut self, key: &str, check: impl FnOnce(&str) -> Checked<T>) -> Option<T> {
         self.spot(key, check).map(|spot| spot.value)
@@ -257,6 +277,10 @@ fn unknown_key<'k>(key: &str, known: &'k str) -> (Option<&'k str>, String) {
 /// Most similar known key, if it is similar enough.
 fn nearest<'k>(key: &str, known: &'k str) -> Option<&'k str> {
     let key: String = key.chars().take(64).collect::<String>().to_lowercase().replace('-', "_");
+    let meant = OTHER_TOOLS.iter().find(|(_, names)| names.contains(&&*key)).map(|(meant, _)| *meant);
+    if let Some(meant) = known.split(", ").find(|known| Some(*known) == meant) {
+        return Some(meant);
+    }
     let allowed = (key.chars().count() / 3).clamp(1, 3);
     let distances = known.split(", ").map(|k| (strsim::osa_distance(&key, k), k));
     distances.filter(|(distance, _)| *distance <= allowed).min_by_key(|(distance, _)| *distance).map(|(_, k)| k)

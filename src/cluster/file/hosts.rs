@@ -14,8 +14,8 @@ use crate::{
 
 const MASTERS: &str = "masters";
 pub(super) const HOST: &str = "name, address, comment, ssh";
-const MASTER: &str = "name, address, comment, ssh, remove";
-pub(super) const SSH: &str = "host, user, port, identity_file, known_hosts, proxy_jump, sudo";
+pub(super) const MASTER: &str = "name, address, comment, ssh, remove";
+pub(super) const SSH: &str = "host, user, port, identity_file, known_hosts, proxy_jump, like, sudo";
 
 /// A host of the file. Invalid values are `None`.
 pub(super) struct Host {
@@ -97,6 +97,7 @@ fn host(reader: &Reader<'_>, item: Value, key: &'static str, role: Role) -> Opti
     let line = fields.line;
     let name = fields.required("name", trs!("add the host's short name"), check::host_name);
     let address = fields.required("address", trs!("add the host's IP address"), check::address);
+    fields.drop_if_empty("comment");
     let comment = fields.checked("comment", check::comment);
     let is_removed = role == Role::Existing && fields.checked("remove", check::boolean) == Some(true);
     let role = if is_removed { Role::Removed } else { role };
@@ -116,6 +117,7 @@ pub(super) fn ssh(mut fields: Fields<'_>) -> SshSettings {
         identity: fields.checked("identity_file", local_path),
         known_hosts: fields.checked("known_hosts", local_path),
         jump: fields.checked("proxy_jump", check::jump),
+        like: fields.checked("like", check::ssh_host),
         sudo: fields.checked("sudo", check::boolean),
     }
 }

@@ -6,7 +6,7 @@ use std::{
     path::Path,
 };
 
-use super::{FileErrors, MAX_PROBLEMS, Problem, Reader, build, tree};
+use super::{FileErrors, MAX_PROBLEMS, Problem, Reader, build, tree, typed};
 use crate::cluster::Cluster;
 
 /// Maximum size of a cluster file in bytes. 1000 hosts need much less.
@@ -22,9 +22,18 @@ pub fn load(path: &Path) -> Result<Cluster, FileErrors> {
 
 /// Checks the text of a cluster file. `path` is only used in messages; `home` replaces `~`.
 pub fn parse(text: &str, path: &Path, home: Option<&Path>) -> Result<Cluster, FileErrors> {
-    let reader = Reader { home, ..Reader::default() };
-    let cluster = tree::read(text, &reader).and_then(|root| build::cluster(root, path, &reader));
-    let mut problems = reader.problems.into_inner();
+    let check = |text: &str| {
+        let reader = Reader { home, ..Reader::default() };
+        let cluster = tree::read(text, &reader).and_then(|root| build::cluster(root, path, &reader));
+        (cluster, reader.problems.into_inner())
+    };
+    let (cluster, mut problems) = check(text);
+    if let Some(corrected) = typed::correct(text) {
+        // A path can contain such characters. They are the cause only if the problems change without them.
+        if corrected.hides_key || (!problems.is_empty() && check(&corrected.text).1 != problems) {
+            problems = corrected.problems;
+        }
+    }
     match cluster {
         Some(cluster) if problems.is_empty() => return Ok(cluster),
         // Every `None` should come with a problem. If one is missing, this must still be an error.

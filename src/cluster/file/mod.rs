@@ -16,6 +16,7 @@ mod reader;
 #[cfg(test)]
 mod tests;
 mod tree;
+mod typed;
 mod write;
 
 pub use edit::Edit;

@@ -5,7 +5,7 @@
 
 use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, Tag};
 
-use super::{Reader, quoted};
+use super::{Reader, quoted, typed};
 use crate::lang::is_hidden;
 
 /// Maximum nesting depth. The schema needs five levels.
@@ -38,8 +38,8 @@ pub(super) struct Entry {
 /// Parses the only document of a text. `None` if it is empty or not valid YAML (reported).
 pub(super) fn read(text: &str, reader: &Reader<'_>) -> Option<Value> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    let cleaned = replace_control_characters(text, reader);
-    let mut builder = Builder { reader, open: Vec::new(), root: None };
+    let cleaned = replace_control_characters(&typed::without_tabs(text), reader);
+    let mut builder = Builder { reader, open: Vec::new(), root: None, second: None };
     let mut parser = Parser::new_from_str(&cleaned);
     while let Some(next) = parser.next_event() {
         match next {
@@ -88,17 +88,26 @@ struct Builder<'r> {
     /// Collections whose end has not been parsed yet, each with the key that waits for its value.
     open: Vec<(Value, Option<(String, usize)>)>,
     root: Option<Value>,
+    /// Line at which another document starts. It must be empty.
+    second: Option<usize>,
 }
 
 impl Builder<'_> {
     /// Adds an event of the parser. `None` means that the rest of the file is not read (reported).
     fn add(&mut self, event: Event<'_>, line: usize) -> Option<()> {
-        match event {
-            Event::DocumentStart(_) if self.root.is_some() => {
+        if let Some(start) = self.second {
+            let is_empty = match &event {
+                Event::Scalar(text, ScalarStyle::Plain, ..) => matches!(&**text, "" | "~"),
+                other => matches!(other, Event::DocumentStart(_) | Event::DocumentEnd | Event::StreamEnd),
+            };
+            if !is_empty {
                 let fix = trs!("write one cluster per file, without `---`");
-                self.reader.report(line, trs!("a second YAML document starts here"), fix);
-                return None;
+                self.reader.report(start, trs!("a second YAML document starts here"), fix);
             }
+            return is_empty.then_some(());
+        }
+        match event {
+            Event::DocumentStart(_) if self.root.is_some() => self.second = Some(line),
             Event::Alias(_) => {
                 self.reader.report(line, trs!("aliases (`*name`) are not supported"), trs!("write the value itself"));
                 self.insert(Value { line, kind: Kind::Reported });

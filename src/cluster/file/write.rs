@@ -37,6 +37,7 @@ fn ssh(settings: &SshSettings) -> Option<String> {
         ("port", settings.port.map(|port| port.to_string())),
         ("identity_file", settings.identity.as_ref().map(|path| quoted(&path.display().to_string()))),
         ("proxy_jump", settings.jump.as_ref().map(quoted)),
+        ("like", settings.like.as_ref().map(quoted)),
         ("sudo", settings.sudo.map(|sudo| sudo.to_string())),
     ];
     let set: Vec<_> = all.into_iter().filter_map(|(key, value)| Some(format!("{key}: {}", value?))).collect();
@@ -52,7 +53,7 @@ mod tests {
 
     #[test]
     fn a_written_file_is_read_as_the_same_cluster() {
-        let text = "cluster: prod\ndomain: example.com\nssh: { user: ops, port: 2222, identity_file: /k, proxy_jump: b@c:23, sudo: true }\nmasters:\n\
+        let text = "cluster: prod\ndomain: example.com\nssh: { user: ann@corp, port: 2222, identity_file: /k, proxy_jump: 'a,b@c:23', like: m, sudo: true }\nmasters:\n\
             \x20 - { name: m1, address: 10.0.0.1, ssh: { host: prod-m1 } }\n  - { name: m2, address: \"fd00::2\" }\n\
             etcd:\n  - { name: e1, address: 10.0.0.8 }\nworkers:\n  - { name: w1, address: 10.0.0.9 }\n";
         let path = Path::new("prod.yaml");

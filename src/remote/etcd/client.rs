@@ -13,7 +13,6 @@ use std::{
 
 use etcd_client::{Channel, Client, MemberAddOptions};
 use hyper_util::rt::TokioIo;
-use tokio::time::timeout;
 use tonic::transport::{Endpoint, Uri};
 use tower::service_fn;
 
@@ -24,7 +23,7 @@ use super::{
 use crate::{
     cluster::{Cluster, EtcdPair, HostName, Node},
     remote::{
-        Reader, RemoteError, Route, SharedRemote, locked,
+        Reader, RemoteError, Route, SharedRemote, locked, timeout,
         tls::{ClientFiles, TlsClient, TlsError, now},
     },
 };

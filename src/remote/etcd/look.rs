@@ -110,7 +110,7 @@ impl EtcdApi {
         } else {
             match self.route_to(host.as_ref(), &client_urls, asked) {
                 Ok(route) if self.access.dead.contains(&member.id()) => {
-                    let status = tokio::time::timeout(STILL_DEAD, self.status(&route, no_quorum)).await;
+                    let status = crate::remote::timeout(STILL_DEAD, self.status(&route, no_quorum)).await;
                     status.ok().and_then(Result::ok).ok_or_else(|| trs!("no answer").to_owned())
                 }
                 Ok(route) => {

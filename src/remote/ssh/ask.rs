@@ -8,7 +8,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::keys::KeyFiles;
+use super::{keys::KeyFiles, prompts::Passwords};
 use crate::remote::{Asker, UnknownKey, clean};
 
 /// Time after which a question counts as not answered.
@@ -21,8 +21,9 @@ const GATHER: Duration = Duration::from_secs(1);
 pub struct Entered {
     /// With the unlocked keys.
     pub(super) keys: KeyFiles,
-    /// Last sudo password, by login name and group of hosts.
-    sudo: Mutex<HashMap<String, SecretString>>,
+    pub(super) logins: Arc<Mutex<Passwords>>,
+    /// Last answers to sudo and to the system's ssh, each by the group of hosts that shares it.
+    shared: Mutex<HashMap<String, SecretString>>,
 }
 
 impl fmt::Debug for Entered {
@@ -73,9 +74,9 @@ impl Questions {
         timeout(PATIENCE, asker.secret(clean::line(prompt).trim())).await.ok().flatten()
     }
 
-    /// Returns the sudo password that was entered for the same `scope` on another host, unless it is the one that this host
+    /// Returns the password that was entered for the same `scope` on another host, unless it is the one that this host
     /// has refused. Otherwise asks; the second value is then `true`.
-    pub async fn sudo_password(
+    pub async fn shared(
         &self,
         entered: &Entered,
         scope: &str,
@@ -83,7 +84,7 @@ impl Questions {
         prompt: &str,
     ) -> Option<(SecretString, bool)> {
         // Locked while another host's password is being entered.
-        let mut known = entered.sudo.lock().await;
+        let mut known = entered.shared.lock().await;
         let is_refused = |password: &&SecretString| {
             refused.is_some_and(|refused| refused.expose_secret() == password.expose_secret())
         };
@@ -93,5 +94,12 @@ impl Questions {
         let password = self.secret(prompt).await?;
         known.insert(scope.to_owned(), password.clone());
         Some((password, true))
+    }
+}
+
+impl Entered {
+    /// Whether [`Questions::shared`] has an answer for this scope.
+    pub(super) async fn has(&self, scope: &str) -> bool {
+        self.shared.lock().await.contains_key(scope)
     }
 }

@@ -1,83 +1,71 @@
 //! Logs in with the cluster file's own key (from the agent or its file), then with the user's keys, then with answers
 //! from the user, such as a password. Records all attempts for the error message.
 
-use std::{path::PathBuf, time::Duration};
+use std::time::Duration;
 
 use russh::{
-    MethodKind, MethodSet, SendError, Signer,
-    client::{AuthResult, Handle, KeyboardInteractiveAuthResponse as Interactive},
-    keys::{
-        Algorithm, HashAlg, PrivateKeyWithHashAlg, PublicKey,
-        agent::{AgentIdentity, client::AgentClient},
-    },
+    AgentAuthError, MethodKind, MethodSet,
+    client::{AuthResult, Handle},
+    keys::{Algorithm, HashAlg, PublicKey, agent::client::AgentClient},
 };
-use secrecy::{ExposeSecret, SecretString};
-use tokio::{
-    net::UnixStream,
-    time::{error::Elapsed, timeout},
-};
-
-use crate::remote::clean;
+use tokio::time::{error::Elapsed, timeout};
 
 use super::{
+    ask::PATIENCE,
+    candidates::{AGENT_LISTS, Candidate, Candidates, Holder, Signing},
     endpoint::{Endpoint, Shared},
     handler::Client,
+    prompts::Answers,
     settings::Resolved,
+    system,
 };
 
 /// Deadline for one step of a login; PAM modules may sleep or resolve names.
-const STEP: Duration = Duration::from_secs(20);
-/// Deadline for a signature of the agent: it may ask the user to confirm, or to touch a security key.
-const AGENT_SIGNS: Duration = Duration::from_mins(1);
-/// Deadline for the agent's list of keys.
-const AGENT_LISTS: Duration = Duration::from_secs(5);
+pub(super) const STEP: Duration = Duration::from_secs(20);
 /// Maximum number of factors (partial successes) in a login.
 const FACTORS: usize = 4;
-/// Maximum number of attempts to answer a prompt.
-const ANSWERS: usize = 3;
-/// Maximum number of requests in one keyboard-interactive exchange.
-const MAX_EXCHANGES: usize = 16;
-const PASSWORD: &str = "password:";
 
 /// Why a login failed.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Stop {
     /// The host refused all methods. The text lists them.
     Refused(String),
-    /// The host closed the connection while the user was typing. Another attempt can work, because the answers are
+    /// The host closed the connection while the user was typing. Another attempt can work, because passwords are
     /// remembered.
     Impatient,
+    /// The keys were not enough, and the system's ssh has another method. The text lists what was tried.
+    ForSsh(String),
 }
 
 /// Hash for a signature; `None` if the key type has only one.
 #[derive(Clone, Copy)]
 struct Hash(Option<HashAlg>);
 
-/// A key to try.
-struct Candidate {
-    label: String,
-    public: Option<PublicKey>,
-    locked: bool,
-    /// `None` for a key in the agent.
-    file: Option<PathBuf>,
+/// A login that has worked.
+pub(super) struct Done {
+    /// Such as `key ~/.ssh/id_ed25519`.
+    pub method: String,
+    /// It needed an answer that is valid only once.
+    pub one_time: bool,
 }
 
 /// One login on one connection.
 pub(super) struct Login<'a> {
-    handle: &'a mut Handle<Client>,
-    shared: &'a Shared,
-    endpoint: &'a Endpoint,
-    to: &'a Resolved,
-    tried: Vec<String>,
+    pub handle: &'a mut Handle<Client>,
+    pub shared: &'a Shared,
+    pub endpoint: &'a Endpoint,
+    pub to: &'a Resolved,
+    pub tried: Vec<String>,
     /// Keys that this connection cannot use again: refused, or already accepted as one factor.
-    spent: Vec<PublicKey>,
-    remaining: MethodSet,
+    spent: Vec<Candidate>,
+    pub remaining: MethodSet,
     /// Hash for RSA keys. `None` until the host was asked; `Hash(None)` if it accepts only SHA-1.
     rsa: Option<Hash>,
+    pub answers: Answers,
     /// The user was asked something in this exchange, so the host may have closed the connection in the meantime.
-    asked: bool,
+    pub asked: bool,
     /// A prompt got no answer or only wrong ones, so more prompts are useless.
-    unanswered: bool,
+    pub unanswered: bool,
 }
 
 impl<'a> Login<'a> {
@@ -92,25 +80,26 @@ impl<'a> Login<'a> {
             spent: Vec::new(),
             remaining: MethodSet::empty(),
             rsa: None,
+            answers: Answers::default(),
             asked: false,
             unanswered: false,
         }
     }
 
-    /// Logs in; returns the method that worked, such as `key ~/.ssh/id_ed25519`.
-    pub async fn run(mut self) -> Result<String, Stop> {
+    pub async fn run(mut self) -> Result<Done, Stop> {
         let none = self.handle.authenticate_none(self.to.user.clone());
         let none = timeout(STEP, none).await;
         if self.judge(none)?.is_some() {
-            return Ok(trs!("none (the host requires no authentication)").into());
+            return Ok(Done { method: trs!("none (the host requires no authentication)").into(), one_time: false });
         }
-        let candidates = self.candidates().await;
+        let mut candidates = Candidates::list(self.to, &self.shared.env.entered.keys).await;
+        self.tried.append(&mut candidates.notes);
         let mut factors = Vec::new();
         for _ in 0..FACTORS {
             let Some((how, done)) = self.factor(&candidates).await? else { break };
             factors.push(how.clone());
             if done {
-                return Ok(factors.join(" and "));
+                return Ok(Done { method: factors.join(" and "), one_time: self.answers.one_time });
             }
             self.tried.push(tr!("{how}: accepted, but the host requires one more method", how));
         }
@@ -129,7 +118,7 @@ impl<'a> Login<'a> {
 
     /// Returns `Some(true)` after a login, `Some(false)` after one accepted factor, `None` after a refusal, and an
     /// error if more attempts are useless.
-    fn judge<E>(&mut self, result: Result<Result<AuthResult, E>, Elapsed>) -> Result<Option<bool>, Stop> {
+    pub fn judge<E>(&mut self, result: Result<Result<AuthResult, E>, Elapsed>) -> Result<Option<bool>, Stop> {
         match result {
             Err(_) => {
                 self.tried.push(tr!("no answer within {deadline} s", deadline = STEP.as_secs()));
@@ -156,19 +145,21 @@ impl<'a> Login<'a> {
     }
 
     /// Returns an accepted factor, and whether it completes the login.
-    async fn factor(&mut self, candidates: &[Candidate]) -> Result<Option<(String, bool)>, Stop> {
-        if self.remaining.contains(&MethodKind::PublicKey) {
-            for candidate in candidates {
-                if candidate.public.as_ref().is_some_and(|k| self.spent.iter().any(|s| s.key_data() == k.key_data())) {
-                    continue;
-                }
-                if let Some(done) = self.offer(candidate).await? {
+    async fn factor(&mut self, candidates: &Candidates) -> Result<Option<(String, bool)>, Stop> {
+        if self.may_use(MethodKind::PublicKey) {
+            for candidate in &candidates.all {
+                if !self.spent.iter().any(|spent| spent.is_like(candidate))
+                    && let Some(done) = self.offer(candidate).await?
+                {
                     return Ok(Some((candidate.label.clone(), done)));
                 }
             }
         }
+        if self.to.has_client && self.ssh_can_do_more(candidates.has_unknown_format).await {
+            return Err(Stop::ForSsh(self.why()));
+        }
         for method in [MethodKind::KeyboardInteractive, MethodKind::Password] {
-            if self.remaining.contains(&method)
+            if self.may_use(method)
                 && !self.unanswered
                 && let Some(done) = self.ask(method).await?
             {
@@ -178,129 +169,95 @@ impl<'a> Login<'a> {
         Ok(None)
     }
 
-    // ---- keys ----------------------------------------------------------------------------------------------------
-
-    async fn candidates(&mut self) -> Vec<Candidate> {
-        let agent = self.agent_keys().await;
-        let is_held = |key: &PublicKey| agent.iter().any(|(held, _)| held.key_data() == key.key_data());
-        let through_agent = |label: &str, key: PublicKey| {
-            let label = tr!("key {label} (agent)", label);
-            Candidate { label, public: Some(key), locked: false, file: None }
-        };
-        let mut all = Vec::new();
-        let mut files = Vec::new();
-        let own = self.to.identity.iter().map(|p| (p, true));
-        for (path, named) in own.chain(self.to.identities.iter().map(|p| (p, false))) {
-            let label = path.display().to_string();
-            match self.shared.env.entered.keys.check(path).await {
-                Ok(None) if named => self.tried.push(tr!("key {label}: no such file", label)),
-                Ok(None) => {}
-                Err(why) => self.tried.push(tr!("key {label} {why}", label, why)),
-                Ok(Some(key)) => {
-                    if let Some(public) = key.public.clone().filter(is_held) {
-                        all.push(through_agent(&label, public));
-                    }
-                    if key.private {
-                        let label = tr!("key {label}", label);
-                        let file = Some(path.clone());
-                        let list = if named { &mut all } else { &mut files };
-                        list.push(Candidate { label, public: key.public, locked: key.locked, file });
-                    }
-                }
-            }
-        }
-        if !self.to.identities_only {
-            all.extend(agent.iter().map(|(key, comment)| through_agent(comment, key.clone())));
-        }
-        all.extend(files);
-        all
+    fn may_use(&self, method: MethodKind) -> bool {
+        self.remaining.contains(&method) && self.to.methods.contains(&(&method).into())
     }
 
-    async fn agent_keys(&mut self) -> Vec<(PublicKey, String)> {
-        let Some(path) = &self.to.agent else { return Vec::new() };
-        let listed = timeout(AGENT_LISTS, async { AgentClient::connect_uds(path).await?.request_identities().await });
-        let why = match listed.await {
-            Ok(Ok(all)) => {
-                let key = |identity: AgentIdentity| match identity {
-                    AgentIdentity::PublicKey { key, comment } => Some((key, clean::line(&comment))),
-                    AgentIdentity::Certificate { .. } => None,
-                };
-                return all.into_iter().filter_map(key).collect();
-            }
-            Ok(Err(e)) => tr!("agent: {e}", e),
-            Err(_) => tr!("agent: no answer within {deadline} s", deadline = AGENT_LISTS.as_secs()),
-        };
-        self.tried.push(why);
-        Vec::new()
+    /// Whether the system's ssh may log in without a password. It is not tried otherwise: a host counts each failed login.
+    async fn ssh_can_do_more(&mut self, has_unknown_format: bool) -> bool {
+        let only_sha1 = self.rsa.is_some_and(|hash| hash.0.is_none());
+        let has_key = has_unknown_format || only_sha1 || self.to.smart_card;
+        system::open_master(self.to).is_some()
+            || (has_key && self.may_use(MethodKind::PublicKey))
+            || self.may_use(MethodKind::HostBased)
+            || (self.may_use(MethodKind::GssapiWithMic) && system::has_ticket().await)
     }
 
     /// Returns the result of [`Self::judge`], or `None` if the key cannot be used.
     async fn offer(&mut self, candidate: &Candidate) -> Result<Option<bool>, Stop> {
-        let wanted = match &candidate.public {
-            Some(public) if candidate.locked => self.is_wanted(&candidate.label, public).await?,
-            _ => true,
-        };
-        let judged = match &candidate.file {
-            _ if !wanted => None,
-            None => self.offer_agents(&candidate.label, candidate.public.as_ref()).await?,
-            Some(path) => {
+        let label = &candidate.label;
+        let judged = match (&candidate.holder, &candidate.public) {
+            (Holder::File { locked: true, .. }, Some(public)) if !self.is_wanted(candidate, public).await? => None,
+            (Holder::File { path, locked }, _) => {
                 // This may wait until the user types a passphrase, and the host may close the connection before that.
-                self.asked |= candidate.locked;
+                self.asked |= locked;
                 let key = match self.shared.env.entered.keys.unlock(path, &self.shared.questions).await {
                     Ok(key) => key,
                     Err(why) => {
                         self.asked = false;
-                        self.tried.push(format!("{} {why}", candidate.label));
+                        self.tried.push(format!("{label} {why}"));
                         return Ok(None);
                     }
                 };
-                let Some(Hash(hash)) = self.hash_for(&candidate.label, key.public_key()).await? else {
+                let public = key.public_key().clone();
+                let Some(hash) = self.hash_for(label, &public).await? else { return Ok(None) };
+                let result = timeout(STEP, self.request(candidate, public, hash, &mut Signing::Key(key))).await;
+                self.judge(result)?
+            }
+            (Holder::Agent(identity), _) => {
+                let public = identity.public_key().into_owned();
+                let (Some(hash), Some(path)) = (self.hash_for(label, &public).await?, &self.to.agent) else {
                     return Ok(None);
                 };
-                let key = PrivateKeyWithHashAlg::new(key, hash);
-                let result = timeout(STEP, self.handle.authenticate_publickey(self.to.user.clone(), key)).await;
-                let judged = self.judge(result)?;
-                self.asked = false;
-                judged
+                // Uses a new connection, because an agent answers one session at a time.
+                let Ok(Ok(mut agent)) = timeout(AGENT_LISTS, AgentClient::connect_uds(path)).await else {
+                    self.tried.push(tr!("{label}: the agent does not answer", label));
+                    return Ok(None);
+                };
+                if let Some(binding) = self.handle.agent_session_binding() {
+                    // Only agents with destination constraints need this. Others refuse it, but sign anyway.
+                    let _ = timeout(AGENT_LISTS, agent.bind_session(binding, false)).await;
+                }
+                // The agent may ask the user to confirm, or to touch a security key.
+                let mut signing = Signing::Agent(agent, identity.clone());
+                match timeout(PATIENCE, self.request(candidate, public, hash, &mut signing)).await {
+                    Ok(Err(e)) if !self.handle.is_closed() => {
+                        self.tried.push(tr!("{label}: the agent did not sign ({e})", label, e));
+                        return Ok(None);
+                    }
+                    other => self.judge(other)?,
+                }
             }
         };
+        self.asked = false;
         if judged.is_none() {
-            self.tried.push(tr!("{label}: refused", label = candidate.label));
+            self.tried.push(tr!("{label}: refused", label));
         }
-        self.spent.extend(candidate.public.clone());
+        self.spent.push(candidate.clone());
         Ok(judged)
     }
 
-    async fn offer_agents(&mut self, label: &str, public: Option<&PublicKey>) -> Result<Option<bool>, Stop> {
-        let (Some(path), Some(public)) = (&self.to.agent, public) else { return Ok(None) };
-        let Some(Hash(hash)) = self.hash_for(label, public).await? else { return Ok(None) };
-        // Uses a new connection, because an agent answers one session at a time.
-        let Ok(Ok(mut agent)) = timeout(AGENT_LISTS, AgentClient::<UnixStream>::connect_uds(path)).await else {
-            self.tried.push(tr!("{label}: the agent does not answer", label));
-            return Ok(None);
-        };
-        if let Some(binding) = self.handle.agent_session_binding() {
-            // Only agents with destination constraints need this. Others refuse it, but sign anyway.
-            let _ = timeout(AGENT_LISTS, agent.bind_session(binding, false)).await;
-        }
+    /// Offers the certificate or the key, and signs if the host accepts it.
+    async fn request(
+        &mut self,
+        candidate: &Candidate,
+        public: PublicKey,
+        Hash(hash): Hash,
+        signing: &mut Signing,
+    ) -> Result<AuthResult, AgentAuthError> {
         let user = self.to.user.clone();
-        let signing = self.handle.authenticate_publickey_with(user, public.clone(), hash, &mut agent);
-        match timeout(AGENT_SIGNS, signing).await {
-            Ok(Err(e)) if !self.handle.is_closed() => {
-                self.tried.push(tr!("{label}: the agent did not sign ({e})", label, e));
-                Ok(None)
-            }
-            other => self.judge(other),
+        match candidate.certificate.clone() {
+            Some(certificate) => self.handle.authenticate_certificate_with(user, certificate, hash, signing).await,
+            None => self.handle.authenticate_publickey_with(user, public, hash, signing).await,
         }
     }
 
     /// Whether the host would accept this key. Checked before the user is asked for the passphrase.
-    async fn is_wanted(&mut self, label: &str, public: &PublicKey) -> Result<bool, Stop> {
-        let Some(Hash(hash)) = self.hash_for(label, public).await? else { return Ok(false) };
-        let mut probe = Probe { wanted: false };
-        let asked = self.handle.authenticate_publickey_with(self.to.user.clone(), public.clone(), hash, &mut probe);
-        let result = timeout(STEP, asked).await;
-        if probe.wanted {
+    async fn is_wanted(&mut self, candidate: &Candidate, public: &PublicKey) -> Result<bool, Stop> {
+        let Some(hash) = self.hash_for(&candidate.label, public).await? else { return Ok(false) };
+        let mut test = Signing::Test { wanted: false };
+        let result = timeout(STEP, self.request(candidate, public.clone(), hash, &mut test)).await;
+        if matches!(test, Signing::Test { wanted: true }) {
             return Ok(true);
         }
         self.judge(result).map(|_| false)
@@ -325,108 +282,5 @@ impl<'a> Login<'a> {
             self.tried.push(format!("{label}: {why}"));
         }
         Ok(secure)
-    }
-
-    // ---- answers from the user --------------------------------------------------------------------------------------
-
-    /// Logs in with answers from the user: first with the remembered ones, then with new ones.
-    async fn ask(&mut self, method: MethodKind) -> Result<Option<bool>, Stop> {
-        let by_password = method == MethodKind::Password;
-        let (none, wrong) = if by_password {
-            (trs!("password: none entered"), trs!("password: wrong"))
-        } else {
-            (trs!("keyboard-interactive: no answer entered"), trs!("keyboard-interactive: wrong answers"))
-        };
-        let mut remembered = {
-            let answers = self.endpoint.answers.lock().await;
-            if by_password { answers.contains_key(PASSWORD) } else { !answers.is_empty() }
-        };
-        for _ in 0..ANSWERS + usize::from(remembered) {
-            let (answered, judged) =
-                if by_password { self.password(remembered).await? } else { self.conversation(remembered).await? };
-            remembered = false;
-            self.asked = false;
-            if judged.is_some() {
-                return Ok(judged);
-            }
-            if !answered {
-                self.tried.push(none.into());
-                self.unanswered = true;
-                return Ok(None);
-            }
-            if !self.remaining.contains(&method) {
-                break;
-            }
-        }
-        self.endpoint.answers.lock().await.clear();
-        self.tried.push(wrong.into());
-        self.unanswered = true;
-        Ok(None)
-    }
-
-    /// Runs one exchange of prompts and answers. The first result is whether every prompt got an answer.
-    async fn conversation(&mut self, remembered: bool) -> Result<(bool, Option<bool>), Stop> {
-        let mut answered = true;
-        let start = self.handle.authenticate_keyboard_interactive_start(self.to.user.clone(), None::<String>);
-        let mut reply = timeout(STEP, start).await;
-        for _ in 0..MAX_EXCHANGES {
-            let result = match reply {
-                Ok(Ok(Interactive::InfoRequest { prompts, instructions, .. })) => {
-                    // Every request needs a reply, even if it has no prompts or the user does not answer.
-                    let mut answers = Vec::with_capacity(prompts.len());
-                    for prompt in prompts {
-                        let answer =
-                            if answered { self.answer(&prompt.prompt, &instructions, remembered).await } else { None };
-                        answered &= answer.is_some();
-                        answers.push(answer.map(|a| a.expose_secret().to_owned()).unwrap_or_default());
-                    }
-                    reply = timeout(STEP, self.handle.authenticate_keyboard_interactive_respond(answers)).await;
-                    continue;
-                }
-                Ok(Ok(Interactive::Success)) => Ok(Ok(AuthResult::Success)),
-                Ok(Ok(Interactive::Failure { remaining_methods, partial_success })) => {
-                    Ok(Ok(AuthResult::Failure { remaining_methods, partial_success }))
-                }
-                Ok(Err(e)) => Ok(Err(e)),
-                Err(late) => Err(late),
-            };
-            return Ok((answered, self.judge(result)?));
-        }
-        Ok((answered, None))
-    }
-
-    /// The same for a password prompt.
-    async fn password(&mut self, remembered: bool) -> Result<(bool, Option<bool>), Stop> {
-        let Some(password) = self.answer(PASSWORD, "", remembered).await else { return Ok((false, None)) };
-        let user = self.to.user.clone();
-        let result = timeout(STEP, self.handle.authenticate_password(user, password.expose_secret())).await;
-        Ok((true, self.judge(result)?))
-    }
-
-    /// Returns an earlier answer, or asks the user. Remembers the answer immediately, because the host may close the
-    /// connection before it gets it.
-    async fn answer(&mut self, prompt: &str, instructions: &str, replay: bool) -> Option<SecretString> {
-        if replay && let Some(known) = self.endpoint.answers.lock().await.get(prompt).cloned() {
-            return Some(known);
-        }
-        self.asked = true;
-        let text = format!("{}@{}: {instructions} {prompt}", self.to.user, self.endpoint.name);
-        let given = self.shared.questions.secret(&text.split_whitespace().collect::<Vec<_>>().join(" ")).await?;
-        self.endpoint.answers.lock().await.insert(prompt.to_owned(), given.clone());
-        Some(given)
-    }
-}
-
-/// A signer that never signs. It only finds out whether the host asks for a signature.
-struct Probe {
-    wanted: bool,
-}
-
-impl Signer for Probe {
-    type Error = SendError;
-
-    async fn auth_sign(&mut self, _: &AgentIdentity, _: Option<HashAlg>, _: Vec<u8>) -> Result<Vec<u8>, SendError> {
-        self.wanted = true;
-        Err(SendError {})
     }
 }

@@ -1,4 +1,4 @@
-//! Connects and logs in to a host: TCP connection (or a bastion's tunnel), handshake, host key and login, each with a
+//! Connects and logs in to a host: TCP connection (or a bastion's tunnel, or a `ProxyCommand`), handshake, host key and login, each with a
 //! deadline.
 
 use std::{
@@ -6,13 +6,17 @@ use std::{
     time::{Duration, Instant},
 };
 
+use bytes::Bytes;
 use russh::{
-    Error, SshId,
-    client::{Config, connect_stream},
+    Error, Preferred, SshId, cipher,
+    client::{Config, GexParams, connect_stream},
+    kex,
     keys::PublicKey,
+    mac,
 };
 use tokio::{
     net::{TcpStream, lookup_host},
+    process::Command,
     time::timeout,
 };
 
@@ -20,22 +24,22 @@ use crate::remote::{BoxStream, RemoteError, UnknownKey, clean, locked};
 
 use super::{
     ConnectState, Connected,
-    auth::{Login, Stop},
+    auth::{Done, Login, Stop},
+    channel::Channel,
     endpoint::{Endpoint, Shared},
     handler::{Client, Noticed},
     hostkey::{self, Records, Verdict, fingerprint},
-    session::{NotOpened, Session},
+    program::Dialog,
+    revoked,
+    session::{Link, NotOpened, Session},
     settings::{Resolved, UnknownKeys},
     stall::Unstalled,
+    system::{self, System},
+    tunnel::Tunnel,
 };
 
-/// Deadline for the TCP connection.
-const TCP: Duration = Duration::from_secs(5);
-/// Deadline for the SSH handshake.
-const HANDSHAKE: Duration = Duration::from_secs(10);
-/// Time without data after which the host gets a keepalive request. The session ends after three unanswered ones.
+/// Time without data after which the host gets a keepalive request.
 const KEEPALIVE: Duration = Duration::from_secs(1);
-const KEEPALIVES: usize = 3;
 /// Maximum time for which a host may accept no data.
 const STALL: Duration = Duration::from_secs(8);
 /// Maximum unread bytes in a bastion's tunnel: more than all windows of the session inside it.
@@ -48,8 +52,10 @@ enum Attempt {
     In(Box<Session>),
     /// The host key is unknown, and the user has not been asked yet.
     Ask(PublicKey),
-    /// The host closed the connection while the user was typing; the answers are remembered.
+    /// The host closed the connection while the user was typing; passwords are remembered.
     Again,
+    /// The system's ssh may be able to log in. With what has failed so far.
+    ForSsh(Option<String>),
 }
 
 /// Connects and logs in. Asks the user about an unknown host key between two connections, so that no host waits for the
@@ -62,8 +68,11 @@ pub(super) async fn open(shared: &Shared, to: &Endpoint, told: bool) -> Result<S
     for _ in 0..DIALS {
         match attempt(shared, to, started, told).await? {
             Attempt::In(session) => return Ok(*session),
+            // FreeIPA's `ProxyCommand` records the key while it connects.
+            Attempt::Ask(key) if records(to, settings)?.verdict(&key) == Verdict::Known => {}
             Attempt::Ask(key) => ask(shared, to, settings, &key).await?,
             Attempt::Again => {}
+            Attempt::ForSsh(tried) => return through_ssh(shared, to, tried, started).await,
         }
     }
     Err(to.refused(
@@ -73,8 +82,7 @@ pub(super) async fn open(shared: &Shared, to: &Endpoint, told: bool) -> Result<S
     ))
 }
 
-async fn attempt(shared: &Shared, to: &Endpoint, started: Instant, told: bool) -> Result<Attempt, RemoteError> {
-    let settings = to.resolved(shared).await?;
+fn records(to: &Endpoint, settings: &Resolved) -> Result<Records, RemoteError> {
     let unchecked = |why: String| to.unexpected(trs!("checking the host key"), why);
     let (name, port) = settings.recorded();
     let mut records =
@@ -82,51 +90,108 @@ async fn attempt(shared: &Shared, to: &Endpoint, started: Instant, told: bool) -
     if let Some(file) = &settings.revoked_keys {
         records.revoke(file).map_err(unchecked)?;
     }
-    let authority = records.only_authority().cloned();
+    Ok(records)
+}
+
+async fn through_ssh(
+    shared: &Shared,
+    to: &Endpoint,
+    tried: Option<String>,
+    started: Instant,
+) -> Result<Session, RemoteError> {
+    let settings = to.resolved(shared).await?;
+    let has_own = records(to, settings)?.has_own;
+    let named = settings.named_known_hosts.as_ref().filter(|_| !has_own);
+    let system = System::open((shared, to, settings), named).await.map_err(|said| {
+        let is_refusal = ["Permission denied", "Host key", "authentication"].iter().any(|words| said.contains(words));
+        let why = tried.into_iter().chain([format!("ssh: {said}")]).collect::<Vec<_>>().join("; ");
+        if !is_refusal {
+            return unreachable(to, settings, why);
+        }
+        to.refused(settings, why, tr!("check that `ssh {host}` works", host = settings.asked_as))
+    })?;
+    let (user, via) = (settings.user.clone(), settings.jumps.last().cloned());
+    let facts = Connected { user, method: "ssh".into(), via, took: started.elapsed() };
+    Ok(Session::new(Link::System(Box::new(system)), true, facts))
+}
+
+/// Adds those algorithms that ssh offers by default, and russh does not.
+fn config(settings: &Resolved, records: &Records) -> Config {
+    let mut preferred = Preferred::default();
+    let nist = [kex::ECDH_SHA2_NISTP256, kex::ECDH_SHA2_NISTP384, kex::ECDH_SHA2_NISTP521];
+    // Before the slow groups.
+    let at = preferred.kex.iter().position(|name| *name == kex::DH_GEX_SHA256).unwrap_or_default();
+    preferred.kex.to_mut().splice(at..at, nist);
+    preferred.cipher.to_mut().push(cipher::AES_128_GCM);
+    preferred.mac.to_mut().extend([mac::HMAC_SHA1_ETM, mac::HMAC_SHA1]);
+    preferred.key = records.algorithms().into();
+    preferred.host_key_certificates = records.certificate_algorithms().into();
+    Config {
+        client_id: SshId::Standard(concat!("SSH-2.0-banister_", env!("CARGO_PKG_VERSION")).into()),
+        keepalive_interval: Some(KEEPALIVE),
+        keepalive_max: settings.keepalives.try_into().unwrap_or(usize::MAX),
+        gex: GexParams::new(2048, 3072, 8192).unwrap_or_default(),
+        preferred,
+        ..Config::default()
+    }
+}
+
+async fn attempt(shared: &Shared, to: &Endpoint, started: Instant, told: bool) -> Result<Attempt, RemoteError> {
+    let settings = to.resolved(shared).await?;
+    let records = records(to, settings)?;
     let bastion = to.bastion(shared).await?;
     if told {
         shared.tell(&to.name, ConnectState::Connecting);
     }
-    let stream = transport(shared, to, bastion.as_deref()).await?;
+    // The way to the host can have questions that the user has already answered for an open connection.
+    let is_indirect = bastion.is_some() || settings.proxy.is_some();
+    if settings.needs_client || (is_indirect && system::open_master(settings).is_some()) {
+        return Ok(Attempt::ForSsh(None));
+    }
+    let (stream, proxy) = transport(shared, to, bastion.as_deref()).await?;
     let noticed = Arc::new(Noticed::default());
-    let mut config = Config {
-        client_id: SshId::Standard(concat!("SSH-2.0-banister_", env!("CARGO_PKG_VERSION")).into()),
-        keepalive_interval: Some(KEEPALIVE),
-        keepalive_max: KEEPALIVES,
-        ..Config::default()
-    };
-    config.preferred.key = records.algorithms().into();
+    let config = Arc::new(config(settings, &records));
+    let binary_list = records.binary_list.clone();
+    let silence = Duration::from_secs(settings.keepalives);
     let client = Client { records, noticed: noticed.clone() };
-    let shaken = timeout(HANDSHAKE, connect_stream(Arc::new(config), Unstalled::new(stream, STALL), client)).await;
+    let shaking = Box::pin(connect_stream(config, Unstalled::new(stream, STALL.max(silence)), client));
+    let shaken = match &proxy {
+        Some(proxy) => proxy.during((shared, to, settings), settings.handshake, shaking).await,
+        None => timeout(settings.handshake, shaking).await,
+    };
+    if let (Some(list), Some(presented)) = (binary_list, noticed.presented.get()) {
+        revoked::check(&list, presented).await.map_err(|why| to.unexpected(trs!("checking the host key"), why))?;
+    }
     let mut handle = match (shaken, noticed.key.get()) {
         (Ok(Ok(handle)), _) => handle,
-        (_, Some((key, Verdict::Unknown))) => {
-            let Some(place) = authority else { return Ok(Attempt::Ask(key.clone())) };
-            return Err(unchecked(tr!(
-                "{file} line {place} uses @cert-authority, which banister does not support; add the host's own key ({fingerprint}) to that file",
-                file = place.file.display(),
-                place = place.line,
-                fingerprint = fingerprint(key)
-            )));
-        }
+        (_, Some((key, Verdict::Unknown))) => return Ok(Attempt::Ask(key.clone())),
         (_, Some((key, Verdict::Changed(place)))) => {
             let host = to.name.clone();
             let known_hosts = place.file.display().to_string();
             let line = place.line;
             return Err(RemoteError::ChangedHostKey { host, fingerprint: fingerprint(key), known_hosts, line });
         }
-        (Err(_), _) => {
-            let why = tr!("no SSH handshake within {deadline} s", deadline = HANDSHAKE.as_secs());
-            return Err(unreachable(to, settings, why));
+        (Ok(Err(e @ Error::NoCommonAlgo { .. })), _) if settings.has_client => {
+            return Ok(Attempt::ForSsh(Some(handshake_words(&e))));
         }
-        (Ok(Err(e)), _) => return Err(unreachable(to, settings, handshake_words(&e))),
+        (failed, _) => {
+            let why = match failed {
+                Ok(Err(e)) => handshake_words(&e),
+                _ => tr!("no SSH handshake within {deadline} s", deadline = settings.handshake.as_secs()),
+            };
+            let Some(proxy) = proxy else { return Err(unreachable(to, settings, why)) };
+            let why = Some(proxy.said().await).filter(|said| !said.is_empty()).unwrap_or(why);
+            return Err(unreachable(to, settings, tr!("through your ProxyCommand: {why}", why)));
+        }
     };
-    match Login::new(&mut handle, shared, to, settings).run().await {
-        Ok(method) => {
+    drop(proxy);
+    match Box::pin(Login::new(&mut handle, shared, to, settings).run()).await {
+        Ok(Done { method, one_time }) => {
             let via = bastion.map(|b| b.name.to_string());
             let facts = Connected { user: settings.user.clone(), method, via, took: started.elapsed() };
-            Ok(Attempt::In(Box::new(Session::new(handle, noticed, facts))))
+            Ok(Attempt::In(Box::new(Session::new(Link::Russh(handle, noticed, silence), one_time, facts))))
         }
+        Err(Stop::ForSsh(tried)) => Ok(Attempt::ForSsh(Some(tried))),
         Err(Stop::Impatient) => Ok(Attempt::Again),
         Err(Stop::Refused(why)) => {
             // The host's last message, such as "Too many authentication failures", says more than a closed connection.
@@ -161,21 +226,37 @@ fn handshake_words(e: &Error) -> String {
     })
 }
 
-/// Opens the byte stream to the host, directly or through a bastion.
-async fn transport(shared: &Shared, to: &Endpoint, bastion: Option<&Endpoint>) -> Result<BoxStream, RemoteError> {
+/// Opens the byte stream to the host: through a bastion, through a `ProxyCommand`, or directly.
+async fn transport(
+    shared: &Shared,
+    to: &Endpoint,
+    bastion: Option<&Endpoint>,
+) -> Result<(BoxStream, Option<Dialog>), RemoteError> {
     let settings = to.resolved(shared).await?;
-    let Some(bastion) = bastion else {
-        let stream = tcp(&settings.host, settings.port).await.map_err(|why| unreachable(to, settings, why))?;
-        return Ok(Box::new(stream));
-    };
-    // Boxed because it is recursive: a bastion may be behind another bastion.
-    let opening = Box::pin(bastion.open_tunnel(shared, &settings.host, settings.port, TUNNEL));
-    match opening.await? {
-        Ok(tunnel) => Ok(Box::new(tunnel)),
-        Err(why) => {
-            let why = tr!("through bastion {name}: {tunnel_words}", name = bastion.name, tunnel_words = why);
-            Err(unreachable(to, settings, why))
+    let failed = |why| unreachable(to, settings, why);
+    match (bastion, &settings.proxy) {
+        (Some(bastion), _) => {
+            // Boxed because it is recursive: a bastion may be behind another bastion.
+            let opened = Box::pin(bastion.open_tunnel(shared, &settings.host, settings.port, TUNNEL)).await?;
+            let tunnel = opened.map_err(|e| {
+                failed(tr!(
+                    "through bastion {name}: {tunnel_words}",
+                    name = bastion.name,
+                    tunnel_words = tunnel_words(&e)
+                ))
+            })?;
+            Ok((Box::new(tunnel), None))
         }
+        (None, Some(proxy)) => {
+            // As ssh starts it.
+            let mut shell =
+                Command::new(std::env::var_os("SHELL").filter(|s| !s.is_empty()).unwrap_or("/bin/sh".into()));
+            let started = Dialog::start(&shared.env, shell.arg("-c").arg(format!("exec {proxy}")));
+            let (dialog, child) = started.map_err(|why| failed(tr!("through your ProxyCommand: {why}", why)))?;
+            let tunnel = Tunnel::new(Channel::of_program(child), Bytes::new(), TUNNEL, Arc::new(()));
+            Ok((Box::new(tunnel), Some(dialog)))
+        }
+        (None, None) => Ok((Box::new(tcp(settings).await.map_err(failed)?), None)),
     }
 }
 
@@ -183,39 +264,48 @@ async fn transport(shared: &Shared, to: &Endpoint, bastion: Option<&Endpoint>) -
 pub(super) fn tunnel_words(e: &NotOpened) -> String {
     use russh::ChannelOpenFailure as Code;
     match e {
-        NotOpened::Gone => trs!("the SSH connection was lost; try again").into(),
-        NotOpened::Slow => tr!(
-            "no answer within {deadline} s; check the address and the firewalls",
-            deadline = super::session::OPEN.as_secs()
-        ),
-        NotOpened::Refused(Code::AdministrativelyProhibited, _) => {
-            trs!("sshd forbids forwarding to this port; check AllowTcpForwarding and PermitOpen, then reload sshd")
-                .into()
-        }
-        NotOpened::Refused(Code::ConnectFailed, words) if words.is_empty() => {
-            trs!("the connection failed; check that a program listens on this port").into()
-        }
-        NotOpened::Refused(Code::ConnectFailed, words) => tr!(
-            "{why}; check that a program listens on this port and that no firewall blocks it",
-            why = words.to_lowercase()
-        ),
+        NotOpened::Gone | NotOpened::Full => trs!("the SSH connection was lost; try again").into(),
+        NotOpened::Slow(deadline) => slow_words(*deadline),
+        NotOpened::Refused(Code::AdministrativelyProhibited, _) => trs!(
+            "sshd forbids forwarding to this port; check AllowTcpForwarding, DisableForwarding and PermitOpen, then reload sshd"
+        )
+        .into(),
+        NotOpened::Refused(Code::ConnectFailed, words) => failure_words(words),
         NotOpened::Refused(code, words) => {
             tr!("sshd refused ({code} {words}); check its log", code = format_args!("{code:?}"), words)
         }
     }
 }
 
-async fn tcp(host: &str, port: u16) -> Result<TcpStream, String> {
-    let connecting = async {
-        let found = lookup_host((host, port)).await.map_err(|e| tr!("its name cannot be resolved ({e})", e))?;
-        TcpStream::connect(&*found.collect::<Vec<_>>()).await.map_err(|e| words(&e))
-    };
-    let stream = timeout(TCP, connecting)
-        .await
-        .map_err(|_| tr!("no answer within {deadline} s", deadline = TCP.as_secs()))??;
-    // Send small packets immediately: otherwise every operation feels slow.
-    let _ = stream.set_nodelay(true);
-    Ok(stream)
+pub(super) fn slow_words(deadline: Duration) -> String {
+    tr!("no answer within {deadline} s; check the address and the firewalls", deadline = deadline.as_secs())
+}
+
+/// `why` is the host's message, or empty.
+pub(super) fn failure_words(why: &str) -> String {
+    if why.is_empty() {
+        return trs!("the connection failed; check that a program listens on this port").into();
+    }
+    tr!("{why}; check that a program listens on this port and that no firewall blocks it", why = why.to_lowercase())
+}
+
+/// Each address of a name has its own deadline: often only one of IPv4 and IPv6 works.
+async fn tcp(to: &Resolved) -> Result<TcpStream, String> {
+    let late = || tr!("no answer within {deadline} s", deadline = to.tcp.as_secs());
+    let found = timeout(to.tcp, lookup_host((to.host.as_str(), to.port))).await.map_err(|_| late())?;
+    let mut why = late();
+    for address in found.map_err(|e| tr!("its name cannot be resolved ({e})", e))? {
+        match timeout(to.tcp, TcpStream::connect(address)).await {
+            Ok(Ok(stream)) => {
+                // Send small packets immediately: otherwise every operation feels slow.
+                let _ = stream.set_nodelay(true);
+                return Ok(stream);
+            }
+            Ok(Err(e)) => why = words(&e),
+            Err(_) => why = late(),
+        }
+    }
+    Err(why)
 }
 
 fn words(e: &std::io::Error) -> String {

@@ -3,20 +3,20 @@
 use std::{
     collections::HashMap,
     net::IpAddr,
-    sync::{Arc, Mutex as StdMutex},
+    sync::{
+        Arc, Mutex as StdMutex,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{Duration, Instant},
 };
 
-use russh::keys::PublicKey;
+use russh::{ChannelOpenFailure, keys::PublicKey};
 use secrecy::SecretString;
-use tokio::{
-    sync::{Mutex, OnceCell, OwnedSemaphorePermit, Semaphore, mpsc::UnboundedSender},
-    time::timeout,
-};
+use tokio::sync::{Mutex, OnceCell, OwnedSemaphorePermit, Semaphore, mpsc::UnboundedSender};
 
 use crate::{
     cluster::{HostName, Node, SshSettings},
-    remote::{Output, RemoteError, clean, locked},
+    remote::{Output, RemoteError, Target, locked},
 };
 
 use super::{
@@ -24,17 +24,16 @@ use super::{
     ask::Questions,
     connect,
     exec::{self, Fault, Job},
-    root_shell::{self, Probed, Rights, RootShell},
-    session::{NotOpened, OPEN, Session, Tunnel},
+    root_shell::RootShell,
+    session::{NotOpened, Session},
     settings::{self, Environment, Resolved},
+    tunnel::Tunnel,
 };
 
 /// Maximum number of parallel bulk streams per host. Each has its own session, so that none stalls another.
 const BULK: usize = 3;
 /// Maximum number of bastions in a row: more means a loop in the ssh settings.
 const DEEPEST: usize = 8;
-/// Deadline for the test script.
-const PROBE_DEADLINE: Duration = Duration::from_secs(20);
 
 /// A host that could not be reached is not tried again for this time: a connection attempt can take much longer.
 const JUST_NOW: Duration = Duration::from_secs(1);
@@ -60,7 +59,7 @@ pub(super) struct Shared {
 
 impl Shared {
     /// Names and addresses of the hosts that share a question with this one. `None` if it is confirmed.
-    fn unconfirmed_with(&self, host: &HostName) -> Option<String> {
+    pub fn unconfirmed_with(&self, host: &HostName) -> Option<String> {
         /// As many as one can read in a prompt.
         const PER_QUESTION: usize = 8;
         let group = self.unconfirmed.chunks(PER_QUESTION).find(|group| group.iter().any(|node| node.name == *host))?;
@@ -91,8 +90,10 @@ type Lease = (Arc<Session>, Option<OwnedSemaphorePermit>);
 pub(super) struct Endpoint {
     /// Name in the cluster file or the ssh settings.
     pub name: HostName,
-    /// The user's answers to prompts of this host, by prompt, so that a reconnect needs no second prompt.
-    pub answers: Mutex<HashMap<String, SecretString>>,
+    /// The login password that this host has accepted.
+    pub password: StdMutex<Option<SecretString>>,
+    /// sshd has refused a tunnel.
+    forbids_forwarding: AtomicBool,
     /// Address in the cluster file; `None` for a bastion.
     address: Option<IpAddr>,
     /// Settings from the cluster file.
@@ -121,7 +122,8 @@ impl Endpoint {
     pub fn new(name: HostName, address: Option<IpAddr>, own: SshSettings, via: Option<Arc<Self>>, hops: usize) -> Self {
         Self {
             name,
-            answers: Mutex::default(),
+            password: StdMutex::default(),
+            forbids_forwarding: AtomicBool::new(false),
             address,
             own,
             via,
@@ -140,12 +142,27 @@ impl Endpoint {
         RemoteError::Unexpected { host: self.name.clone(), what: what.into(), why: why.into() }
     }
 
-    fn late(&self, what: String, deadline: Duration) -> RemoteError {
+    pub fn late(&self, what: String, deadline: Duration) -> RemoteError {
         RemoteError::Timeout { host: self.name.clone(), what, seconds: deadline.as_secs() }
     }
 
     pub fn refused(&self, to: &Resolved, why: String, fix: String) -> RemoteError {
         RemoteError::Auth { host: self.name.clone(), user: to.user.clone(), why, fix }
+    }
+
+    /// The group of hosts that share a login password, and the question for it. A bastion has its own, and unconfirmed hosts get
+    /// a password only after a question that names them.
+    pub fn password_question(&self, shared: &Shared, to: &Resolved, prompt: &str) -> (String, String) {
+        let user = &to.user;
+        let own = format!("{user}@{}: {prompt}", self.name);
+        match (self.address, shared.unconfirmed_with(&self.name)) {
+            (None, _) => (format!("bastion {user} {}", to.address()), own),
+            (_, None) => (format!("login {user}"), own),
+            (_, Some(hosts)) => (
+                format!("login {user} {hosts}"),
+                tr!("{user} on the unconfirmed hosts {hosts}: {prompt}", user, hosts, prompt),
+            ),
+        }
     }
 
     /// Returns the ssh settings; resolves them at the first use.
@@ -168,8 +185,9 @@ impl Endpoint {
         let mut chain = String::new();
         let mut via = None;
         for (before, text) in jumps.iter().enumerate() {
-            let (host, own) = settings::parse_bastion(text, &shared.all)
+            let (host, mut own) = settings::parse_bastion(text, &shared.all)
                 .ok_or_else(|| unusable(tr!("`{text}` is not a bastion; write [user@]host[:port]", text)))?;
+            own.jump = (before > 0).then(|| jumps[..before].join(","));
             chain = format!("{chain},{text}");
             let hops = self.hops + 1 + before;
             let bastion = || Arc::new(Self::new(HostName::new(host), None, own, via.take(), hops));
@@ -213,14 +231,13 @@ impl Endpoint {
     }
 
     async fn lease(&self, shared: &Shared, bulk: bool) -> Result<Lease, RemoteError> {
-        if !bulk {
-            let session = self.session(shared).await?;
-            let place = session.place().await;
-            return Ok((session, place));
+        let place = if bulk { self.bulk_places.clone().acquire_owned().await.ok() } else { None };
+        // Also for a bulk job, so that a dead host causes one connection attempt, not one per stream.
+        let control = self.session(shared).await?;
+        if !bulk || control.is_only {
+            let place = control.place().await;
+            return Ok((control, place));
         }
-        let place = self.bulk_places.clone().acquire_owned().await.ok();
-        // Open the control session first, so that a dead host causes one connection attempt, not one per stream.
-        self.session(shared).await?;
         let idle = locked(&self.bulk_idle).pop();
         let session = match idle.filter(|s| s.alive()) {
             Some(session) => session,
@@ -232,21 +249,18 @@ impl Endpoint {
     /// Runs a job on the control session, or a bulk job on its own session. Reconnects once if the session was dead
     /// before the job began.
     pub async fn run(&self, shared: &Shared, what: &str, job: Job) -> Result<Output, RemoteError> {
-        let mut again = true;
+        let mut replaced = 0;
         let bulk = job.still.is_some();
         let (session, _place, channel) = loop {
             let (session, place) = self.lease(shared, bulk).await?;
-            match session.open_exec().await {
+            match session.start(&job.command).await {
                 Ok(channel) => break (session, place, channel),
-                Err(NotOpened::Gone) if again => {
-                    again = false;
-                    session.give_up();
-                }
+                Err(e) if session.is_worth_replacing(&e, &mut replaced) => {}
                 Err(e) => return Err(self.not_opened(what, &e)),
             }
         };
         let result = exec::run(channel, job).await;
-        if bulk && session.alive() {
+        if bulk && !session.is_only && session.alive() {
             locked(&self.bulk_idle).push(session);
         }
         let host = self.name.clone();
@@ -258,7 +272,23 @@ impl Endpoint {
         })
     }
 
-    /// Opens a byte stream from this host to another address. Reconnects once if the session was dead. The inner error
+    /// Opens a byte stream from this host to a port: a tunnel, or else a relay. The inner error says why the host did not
+    /// connect.
+    pub async fn dial(&self, shared: &Shared, to: Target, limit: usize) -> Result<Result<Tunnel, String>, RemoteError> {
+        if !self.forbids_forwarding.load(Ordering::SeqCst) && self.session(shared).await?.confirms_tunnels() {
+            match self.open_tunnel(shared, &to.address.to_string(), to.port, limit).await? {
+                Err(NotOpened::Refused(ChannelOpenFailure::AdministrativelyProhibited, _)) => {
+                    self.forbids_forwarding.store(true, Ordering::SeqCst);
+                }
+                // SELinux can forbid sshd a port.
+                Err(NotOpened::Refused(_, words)) if words == "Permission denied" => {}
+                other => return Ok(other.map_err(|e| connect::tunnel_words(&e))),
+            }
+        }
+        self.open_relay(shared, to, limit).await
+    }
+
+    /// Opens a tunnel from this host to another address. Reconnects once if the session was dead. The inner error
     /// says why the host did not connect.
     pub async fn open_tunnel(
         &self,
@@ -266,19 +296,19 @@ impl Endpoint {
         host: &str,
         port: u16,
         limit: usize,
-    ) -> Result<Result<Tunnel, String>, RemoteError> {
+    ) -> Result<Result<Tunnel, NotOpened>, RemoteError> {
         let session = self.session(shared).await?;
         let mut opened = session.open_tunnel(host, port, limit).await;
         if matches!(opened, Err(NotOpened::Gone)) {
             session.give_up();
             opened = self.session(shared).await?.open_tunnel(host, port, limit).await;
         }
-        Ok(opened.map_err(|e| connect::tunnel_words(&e)))
+        Ok(opened)
     }
 
-    fn not_opened(&self, what: &str, why: &NotOpened) -> RemoteError {
+    pub fn not_opened(&self, what: &str, why: &NotOpened) -> RemoteError {
         match why {
-            NotOpened::Gone => RemoteError::Unreachable {
+            NotOpened::Gone | NotOpened::Full => RemoteError::Unreachable {
                 host: self.name.clone(),
                 address: trs!("its SSH session").into(),
                 why: trs!("the host closes the connection immediately").into(),
@@ -291,122 +321,18 @@ impl Endpoint {
                 );
                 self.unexpected(what, why)
             }
-            NotOpened::Slow => self.late(tr!("opening an SSH channel for \"{what}\"", what), OPEN),
+            NotOpened::Slow(deadline) => self.late(tr!("opening an SSH channel for \"{what}\"", what), *deadline),
         }
     }
 
-    /// Returns the settings to run scripts on this host; finds them out at the first use.
+    /// Logs in if necessary. Returns the settings to run scripts on this host; finds them out at the first use.
     pub async fn root_shell(&self, shared: &Shared) -> Result<&RootShell, RemoteError> {
+        // The login has its own deadlines and may wait for the user, so it comes before the deadline of a script.
+        self.session(shared).await?;
         let found = self.root_shell.get_or_try_init(|| self.find_root_shell(shared)).await;
         if let Some(refusal) = found.as_ref().err().filter(|e| is_refusal(e)) {
             *locked(&self.failure) = Some((Instant::now(), refusal.clone()));
         }
         found
-    }
-
-    /// Runs the test script.
-    async fn probe(&self, shared: &Shared, shell: &RootShell) -> Result<(Probed, Output), RemoteError> {
-        let what = trs!("testing the login shell");
-        let job = Job {
-            command: shell.command(root_shell::PROBE).map_err(|why| self.unexpected(what, why))?,
-            first: shell.preamble().into_iter().collect(),
-            most: 1 << 20,
-            ..Job::default()
-        };
-        let output = timeout(PROBE_DEADLINE, self.run(shared, what, job)).await;
-        let output = output.map_err(|_| self.late(what.into(), PROBE_DEADLINE))??;
-        Ok((root_shell::probed(&output.text()), output))
-    }
-
-    async fn find_root_shell(&self, shared: &Shared) -> Result<RootShell, RemoteError> {
-        let to = self.resolved(shared).await?;
-        if to.sudo {
-            // Most often, this one test is enough.
-            let shell = RootShell { rights: Rights::Sudo, ..RootShell::default() };
-            if self.probe(shared, &shell).await?.0 == Probed::Clean(0) {
-                return Ok(shell);
-            }
-        }
-        let mut shell = RootShell::default();
-        let (mut probed, mut output) = self.probe(shared, &shell).await?;
-        if probed == Probed::Spoiled {
-            shell.encoded = true;
-            (probed, output) = self.probe(shared, &shell).await?;
-        }
-        match probed {
-            Probed::Noisy(noise) => {
-                let why = tr!(
-                    "it prints `{noise}` before each command; remove that from {user}'s shell startup files",
-                    noise = clean::tail(&clean::text(&noise), 2),
-                    user = to.user
-                );
-                Err(self.unexpected(trs!("testing the login shell"), why))
-            }
-            Probed::Spoiled => {
-                let why = tr!(
-                    "the login shell does not run commands (it prints `{said}`)",
-                    said = clean::tail(&clean::text(&format!("{}\n{}", output.text(), output.stderr)), 3)
-                );
-                let fix = tr!("give {user} a normal login shell", user = to.user);
-                Err(self.refused(to, why, fix))
-            }
-            Probed::Clean(_) if to.sudo => {
-                shell.rights = self.sudo(shared, to, shell.encoded).await?;
-                Ok(shell)
-            }
-            Probed::Clean(0) => Ok(shell),
-            Probed::Clean(_) => {
-                let why = tr!("logged in, but {user} is not root", user = to.user);
-                let fix = tr!("set `sudo: true` under ssh in the cluster file, or log in as root");
-                Err(self.refused(to, why, fix))
-            }
-        }
-    }
-
-    async fn sudo(&self, shared: &Shared, to: &Resolved, encoded: bool) -> Result<Rights, RemoteError> {
-        let (probed, output) = self.probe(shared, &RootShell { rights: Rights::Sudo, encoded }).await?;
-        if probed == Probed::Clean(0) {
-            return Ok(Rights::Sudo);
-        }
-        let mut said = clean::tail(&output.stderr, 2);
-        let mut typed = 0;
-        let mut refused = None;
-        while typed < root_shell::ATTEMPTS {
-            // Messages of sudo. If they are translated, asking for a password is the better guess.
-            if ["not found", "sudoers", "must have a tty", "not allowed"].iter().any(|w| said.contains(w)) {
-                break;
-            }
-            let again = if typed == 0 { "" } else { trs!("wrong, try again: ") };
-            let group = shared.unconfirmed_with(&self.name);
-            let prompt = match &group {
-                None => tr!("{again}sudo password for {user} on {name}", again, user = to.user, name = self.name),
-                Some(hosts) => tr!(
-                    "{again}sudo password for {user} on the unconfirmed hosts {hosts}",
-                    again,
-                    user = to.user,
-                    hosts
-                ),
-            };
-            let scope = format!("{} {}", to.user, group.unwrap_or_default());
-            let entered = &shared.env.entered;
-            let Some((password, is_new)) =
-                shared.questions.sudo_password(entered, &scope, refused.as_ref(), &prompt).await
-            else {
-                let why = tr!("sudo needs a password ({said}), but none was entered", said);
-                let fix = tr!("allow NOPASSWD, or run banister in a terminal");
-                return Err(self.refused(to, why, fix));
-            };
-            typed += usize::from(is_new);
-            let shell = RootShell { rights: Rights::SudoTry(password.clone()), encoded };
-            let (probed, output) = self.probe(shared, &shell).await?;
-            if probed == Probed::Clean(0) {
-                return Ok(Rights::SudoPassword(password));
-            }
-            said = clean::tail(&output.stderr, 2);
-            refused = Some(password);
-        }
-        let why = tr!("sudo refused ({said})", said);
-        let fix = tr!("allow {user} to run /bin/sh with sudo and without a terminal", user = to.user);
-        Err(self.refused(to, why, fix))
     }
 }

@@ -11,7 +11,7 @@ use std::{
 };
 
 use bytes::{Bytes, BytesMut};
-use russh::{Channel, ChannelMsg, ChannelReadHalf, ChannelWriteHalf, Sig, client::Msg};
+use russh::{ChannelMsg, Sig};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     sync::{broadcast, mpsc},
@@ -21,7 +21,10 @@ use tokio::{
 
 use crate::remote::{Output, SecretBytes, Stdin, Stdout, clean};
 
-use super::session::Closing;
+use super::{
+    channel::{CHUNK, Channel, Reading, Writing},
+    root_shell::{BEGIN, Greeting},
+};
 
 /// Maximum size of a job's standard error: more ends the job.
 const STDERR_MOST: usize = 8 << 20;
@@ -33,14 +36,14 @@ const LINE: usize = 16 << 10;
 const QUEUED: usize = 8 << 20;
 /// Maximum wait for more output after the exit status: a child process may keep the output open.
 const AFTER_EXIT: Duration = Duration::from_secs(10);
-/// Size of one packet of a stream.
-const CHUNK: usize = 32 << 10;
 
 /// A command with its input and output.
 #[derive(Default)]
 pub(super) struct Job {
     /// Command line for the login shell.
     pub command: String,
+    /// The command prints [`BEGIN`] first. All output before that is from the login shell, and is dropped.
+    pub marked: bool,
     /// Data that comes first on standard input: a sudo password, the operation's own content.
     pub first: Vec<SecretBytes>,
     pub stdin: Option<Stdin>,
@@ -78,17 +81,15 @@ async fn within<T>(limit: Option<Duration>, wait: impl Future<Output = T>) -> Re
     }
 }
 
-/// Runs a job. Dropping the future closes the channel.
-pub(super) async fn run(channel: Channel<Msg>, job: Job) -> Result<Output, Fault> {
-    let (read, write) = channel.split();
-    let write = Arc::new(write);
-    let mut closing = Closing { write: write.clone(), running: false };
-    write.exec(true, job.command.into_bytes()).await.map_err(|_| Fault::Lost)?;
-    closing.running = true;
+/// Runs a job in the channel of its command. Dropping the future closes the channel.
+pub(super) async fn run(channel: Channel, job: Job) -> Result<Output, Fault> {
+    let Channel { read, mut write } = channel;
+    let greeting = job.marked.then(Greeting::default);
     let still = job.still;
     let result = {
-        let mut output = pin!(receive(read, Sink::new(job.stdout, job.most, still.is_none()), still, job.lines));
-        let mut input = pin!(feed(&write, job.first, job.stdin, job.keep_open, still));
+        let mut output =
+            pin!(receive(read, greeting, Sink::new(job.stdout, job.most, still.is_none()), still, job.lines));
+        let mut input = pin!(feed(&mut write, job.first, job.stdin, job.keep_open, still));
         tokio::select! {
             done = &mut output => done,
             // Everything is sent, or the source failed. If the channel accepts no more data, the output shows why.
@@ -98,19 +99,21 @@ pub(super) async fn run(channel: Channel<Msg>, job: Job) -> Result<Output, Fault
             },
         }
     };
-    closing.running = result.is_err();
+    if result.is_ok() {
+        write.close();
+    }
     result
 }
 
 async fn feed(
-    write: &ChannelWriteHalf<Msg>,
+    write: &mut Writing,
     first: Vec<SecretBytes>,
     stdin: Option<Stdin>,
     keep_open: bool,
     still: Option<Duration>,
 ) -> Result<(), Fault> {
     for part in first {
-        if within(still, write.data_bytes(Bytes::copy_from_slice(part.expose()))).await?.is_err() {
+        if !within(still, write.send(Bytes::copy_from_slice(part.expose()))).await? {
             return Ok(());
         }
     }
@@ -119,7 +122,7 @@ async fn feed(
             let mut chunk = BytesMut::with_capacity(CHUNK);
             match reader.read_buf(&mut chunk).await {
                 Ok(0) => break,
-                Ok(_) if within(still, write.data_bytes(chunk.freeze())).await?.is_err() => return Ok(()),
+                Ok(_) if !within(still, write.send(chunk.freeze())).await? => return Ok(()),
                 Ok(_) => {}
                 // The channel closes without an end of file. The script detects incomplete data by its sha256.
                 Err(e) => return Err(Fault::Broken(tr!("cannot read the data to send: {e}", e))),
@@ -127,14 +130,14 @@ async fn feed(
         }
     }
     if !keep_open {
-        // If this fails, the channel is closed, and the output shows why.
-        let _ = write.eof().await;
+        write.end_input().await;
     }
     Ok(())
 }
 
 async fn receive(
-    mut read: ChannelReadHalf,
+    mut read: Reading,
+    mut greeting: Option<Greeting>,
     mut sink: Sink,
     still: Option<Duration>,
     lines: Option<broadcast::Sender<String>>,
@@ -152,7 +155,15 @@ async fn receive(
                 .map_err(|_| Fault::Broken(crate::lang::words(HELD_OPEN).into()))?,
         };
         match message {
-            Some(ChannelMsg::Data { data }) => sink.take(data).await?,
+            Some(ChannelMsg::Data { data }) => match &mut greeting {
+                None => sink.take(data).await?,
+                Some(text) => {
+                    if let Some(rest) = text.skip(&data) {
+                        greeting = None;
+                        sink.take(rest).await?;
+                    }
+                }
+            },
             Some(ChannelMsg::ExtendedData { data, ext: 1 }) => stderr.take(&data)?,
             Some(ChannelMsg::ExitStatus { exit_status }) => status = Some(exit_status),
             Some(ChannelMsg::ExitSignal { signal_name, .. }) => status = Some(128 + number(&signal_name)),
@@ -170,6 +181,11 @@ async fn receive(
         }
     }
     let Some(status) = status else { return Err(Fault::Lost) };
+    if greeting.is_some() && status == 0 {
+        return Err(Fault::Broken(
+            trs!("sshd refused to run a command; check for ForceCommand or a restricted key").into(),
+        ));
+    }
     Ok(Output { status, stdout: sink.finish().await?, stderr: stderr.finish() })
 }
 
@@ -281,6 +297,10 @@ impl Stderr {
 
     fn line(&mut self) {
         let raw = std::mem::take(&mut self.partial);
+        if raw.ends_with(BEGIN.as_bytes()) {
+            self.kept.clear();
+            return;
+        }
         // `\r\n` causes an extra empty line; blank lines are skipped. After a change of the hostname, sudo complains at each
         // command.
         if raw.is_empty() || raw.starts_with(b"sudo: unable to resolve host ") {

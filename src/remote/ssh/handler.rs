@@ -18,6 +18,8 @@ use super::hostkey::{Records, Verdict};
 pub(super) struct Noticed {
     /// Key that the host presented, and the result of its check.
     pub key: OnceLock<(PublicKey, Verdict)>,
+    /// That key or its certificate, as a line of OpenSSH.
+    pub presented: OnceLock<String>,
     /// Why the connection ended, if known.
     pub goodbye: OnceLock<String>,
     refusals: Mutex<Vec<(ChannelOpenFailure, String)>>,
@@ -57,11 +59,19 @@ impl Handler for Client {
     type Error = Error;
 
     async fn check_server_key(&mut self, presented: &PublicKeyOrCertificate) -> Result<bool, Error> {
-        // banister never asks for a host certificate, so it does not trust one.
-        let PublicKeyOrCertificate::PublicKey { key, .. } = presented else { return Ok(false) };
-        let verdict = self.records.verdict(key);
+        let (key, verdict, line) = match presented {
+            PublicKeyOrCertificate::PublicKey { key, .. } => {
+                (key.clone(), self.records.verdict(key), key.to_openssh()?)
+            }
+            PublicKeyOrCertificate::Certificate(certificate) => {
+                let now = jiff::Timestamp::now().as_second().unsigned_abs();
+                let verdict = self.records.verdict_on_certificate(certificate, now);
+                (certificate.public_key().clone().into(), verdict, certificate.to_openssh()?)
+            }
+        };
+        let _ = self.noticed.presented.set(line);
         let known = verdict == Verdict::Known;
-        let _ = self.noticed.key.set((key.clone(), verdict));
+        let _ = self.noticed.key.set((key, verdict));
         Ok(known)
     }
 

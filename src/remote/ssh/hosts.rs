@@ -4,10 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use futures::future::join_all;
-use tokio::{
-    sync::{Mutex, Semaphore, mpsc::UnboundedSender},
-    time::timeout,
-};
+use tokio::sync::{Mutex, Semaphore, mpsc::UnboundedSender};
 
 use super::{
     ConnectState, Connected, Environment,
@@ -18,7 +15,7 @@ use super::{
 };
 use crate::{
     cluster::{Cluster, HostName, Node, SshSettings},
-    remote::{Asker, BoxStream, Do, Io, Look, Op, Output, Remote, RemoteError, Target, busy, locked},
+    remote::{Asker, BoxStream, Do, Io, Look, Op, Output, Remote, RemoteError, Target, busy, locked, timeout},
 };
 
 /// Maximum number of hosts to connect to in parallel.
@@ -95,7 +92,10 @@ impl SshRemote {
         let jump = Some(to.jumps.join(",")).filter(|jumps| !jumps.is_empty());
         let user = Some(to.user.clone());
         let port = Some(to.port);
-        Some((SshSettings { user, port, identity, jump, ..SshSettings::default() }, to.host.clone()))
+        // A cluster file has no keys for these.
+        let has_more = to.proxy.is_some() || !to.certificates.is_empty() || to.agent != self.shared.env.agent;
+        let like = has_more.then(|| to.asked_as.clone());
+        Some((SshSettings { user, port, identity, jump, like, ..SshSettings::default() }, to.host.clone()))
     }
 
     async fn connect(&self, host: &Endpoint) -> Result<Connected, RemoteError> {
@@ -133,9 +133,6 @@ impl Remote for SshRemote {
     async fn run(&self, host: &HostName, op: &Op, io: Io) -> Result<Output, RemoteError> {
         let endpoint = self.endpoint(host)?;
         let shell = endpoint.root_shell(&self.shared).await?;
-        // A reconnect has its own deadlines and may wait for the user, so the deadline of the operation starts after
-        // it.
-        endpoint.session(&self.shared).await?;
         let what = op.summary();
         let alone = busy::alone(op);
         let script = if alone { busy::guarded(&op.script(), &what, busy::patience(op)) } else { op.script() };
@@ -144,6 +141,7 @@ impl Remote for SshRemote {
         let deadline = io.deadline.unwrap_or_else(|| op.deadline());
         let job = exec::Job {
             command: shell.command(&script).map_err(|why| endpoint.unexpected(&what, why))?,
+            marked: true,
             first: shell.preamble().into_iter().chain(op.stdin()).collect(),
             still: bulk.then(|| io.deadline.unwrap_or(STILL)),
             rest: io.stdin.is_some().then_some(deadline),
@@ -174,7 +172,7 @@ impl Remote for SshRemote {
 
     async fn dial(&self, via: &HostName, to: Target) -> Result<BoxStream, RemoteError> {
         let endpoint = self.endpoint(via)?;
-        match endpoint.open_tunnel(&self.shared, &to.address.to_string(), to.port, STREAM).await? {
+        match endpoint.dial(&self.shared, to, STREAM).await? {
             Ok(tunnel) => Ok(Box::new(tunnel)),
             Err(why) => Err(RemoteError::Dial { host: via.clone(), target: to.to_string(), why }),
         }

@@ -1,11 +1,19 @@
 //! Builds the command line that runs a script as root on a host, with or without sudo. For each host, a harmless test
-//! script first checks that the login shell does not change a quoted script, that it prints nothing itself, and that
-//! the script runs as root.
+//! script first checks that the login shell does not change a quoted script, and that the script runs as root. The startup files
+//! of a login shell can print anything, so a script marks where its own output begins.
 
 use base64::{Engine, engine::general_purpose::STANDARD};
+use bytes::Bytes;
+use russh::ChannelMsg;
 use secrecy::{ExposeSecret, SecretString};
 
-use crate::remote::SecretBytes;
+use super::channel::Reading;
+use crate::remote::{SecretBytes, clean};
+
+/// The line before a script's own output.
+pub(super) const BEGIN: &str = "banister-output-begins";
+/// Directories that every script searches after those of the login: sudo's `secure_path` can lack them.
+const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin:/opt/kube/bin";
 
 /// Maximum length of the command line: Linux limits a single argument to 128 KiB, and sshd passes the whole line as
 /// one.
@@ -43,10 +51,15 @@ pub(super) struct RootShell {
 }
 
 impl RootShell {
-    /// Returns the command line for the login shell.
+    /// Returns the command line for the login shell. It prints [`BEGIN`] to both outputs first.
     pub fn command(&self, script: &str) -> Result<String, String> {
+        self.unmarked(&format!("echo {BEGIN}; echo {BEGIN} >&2; {script}"))
+    }
+
+    /// The same without [`BEGIN`].
+    pub fn unmarked(&self, script: &str) -> Result<String, String> {
         // Programs must answer in English, because banister parses the answers.
-        let mut whole = String::from("export LC_ALL=C\n");
+        let mut whole = format!("export LC_ALL=C PATH=\"${{PATH:+$PATH:}}{PATH}\"\n");
         if let Rights::SudoPassword(_) = self.rights {
             // If sudo needed no password, the password is still in standard input. Skip it, so that it never becomes
             // content.
@@ -97,19 +110,63 @@ fn quote(text: &str) -> String {
 pub(super) enum Probed {
     /// The script ran unchanged, with this user id.
     Clean(u32),
-    /// The login shell printed this text first.
-    Noisy(String),
     /// The login shell changed the script.
     Spoiled,
 }
 
 /// Parses the output of [`PROBE`].
 pub(super) fn probed(stdout: &str) -> Probed {
-    let Some((noise, rest)) = stdout.split_once(PROBED) else { return Probed::Spoiled };
-    match rest.trim_end().parse() {
-        Ok(uid) if noise.is_empty() => Probed::Clean(uid),
-        Ok(_) => Probed::Noisy(noise.to_owned()),
-        Err(_) => Probed::Spoiled,
+    let uid = stdout.split_once(PROBED).and_then(|(_, rest)| rest.lines().next()?.parse().ok());
+    uid.map_or(Probed::Spoiled, Probed::Clean)
+}
+
+/// The end of the output before [`BEGIN`].
+#[derive(Default)]
+pub(super) struct Greeting(Vec<u8>);
+
+impl Greeting {
+    /// Takes the next bytes. Returns those after [`BEGIN`] when that line is complete.
+    pub fn skip(&mut self, data: &[u8]) -> Option<Bytes> {
+        let line = format!("{BEGIN}\n");
+        self.0.extend_from_slice(data);
+        if let Some(at) = memchr::memmem::find(&self.0, line.as_bytes()) {
+            return Some(self.0.split_off(at + line.len()).into());
+        }
+        self.0.drain(..self.0.len().saturating_sub(line.len()));
+        None
+    }
+}
+
+/// A command that has ended before [`BEGIN`].
+pub(super) struct Ended {
+    pub status: Option<u32>,
+    /// Its last part, cleaned.
+    pub stderr: String,
+}
+
+/// Reads until [`BEGIN`], and returns the bytes that came with it.
+pub(super) async fn until_begin(read: &mut Reading) -> Result<Bytes, Ended> {
+    const KEPT: usize = 1024;
+    let mut greeting = Greeting::default();
+    let mut status = None;
+    let mut stderr = Vec::new();
+    loop {
+        match read.wait().await {
+            Some(ChannelMsg::Data { data }) => {
+                if let Some(rest) = greeting.skip(&data) {
+                    return Ok(rest);
+                }
+            }
+            Some(ChannelMsg::ExtendedData { data, .. }) => {
+                stderr.extend_from_slice(&data);
+                stderr.drain(..stderr.len().saturating_sub(KEPT));
+            }
+            Some(ChannelMsg::ExitStatus { exit_status }) => status = Some(exit_status),
+            None | Some(ChannelMsg::Close | ChannelMsg::Failure) => {
+                return Err(Ended { status, stderr: clean::text(&String::from_utf8_lossy(&stderr)) });
+            }
+            Some(_) => {}
+        }
     }
 }
 
@@ -148,7 +205,7 @@ mod tests {
     #[test]
     fn noise_and_damage_are_told_apart() {
         assert_eq!(probed("it's a\\\\b!\nc\n0\n"), Probed::Clean(0));
-        assert_eq!(probed("Welcome!\nit's a\\\\b!\nc\n0\n"), Probed::Noisy("Welcome!\n".into()));
+        assert_eq!(probed("Welcome!\nit's a\\\\b!\nc\n0\n"), Probed::Clean(0));
         assert_eq!(probed("it's a\\b!\nc\n0\n"), Probed::Spoiled);
         assert_eq!(probed(""), Probed::Spoiled);
     }
@@ -156,7 +213,7 @@ mod tests {
     #[test]
     fn a_sudo_password_never_reaches_the_script_whether_sudo_reads_it_or_not() {
         let shell = RootShell { rights: Rights::SudoPassword("hunter2".into()), encoded: false };
-        let line = shell.command("cat").unwrap();
+        let line = shell.unmarked("cat").unwrap();
         assert!(!line.contains("hunter2"), "the password must not be in argv");
         let mut stdin = shell.preamble().unwrap().expose().to_vec();
         stdin.extend_from_slice(b"content\n");
@@ -164,6 +221,30 @@ mod tests {
         let reads = format!("read -r password; [ \"$password\" = hunter2 ] || exit 9; {skip_options}; exec \"$@\"");
         assert_eq!(under(&line, &stdin, &reads), "content\n");
         assert_eq!(under(&line, &stdin, &format!("{skip_options}; exec \"$@\"")), "content\n");
+    }
+
+    #[test]
+    fn a_greeting_is_dropped_wherever_the_packets_end() {
+        let all = format!("Welcome{BEGIN}\n{BEGIN}\nrest");
+        for at in 0..all.len() {
+            let (first, second) = all.as_bytes().split_at(at);
+            let mut greeting = Greeting::default();
+            let rest = match greeting.skip(first) {
+                Some(rest) => [&rest[..], second].concat(),
+                None => greeting.skip(second).unwrap().to_vec(),
+            };
+            assert_eq!(rest, format!("{BEGIN}\nrest").as_bytes(), "{at}");
+        }
+    }
+
+    #[test]
+    fn scripts_find_programs_that_the_login_does_not() {
+        let line = RootShell::default().unmarked("echo $PATH").unwrap();
+        let path = under(&format!("PATH=/first; {line}"), b"", "");
+        assert!(
+            path.starts_with("/first:") && path.contains(":/usr/local/bin:") && path.contains(":/opt/bin:"),
+            "{path}"
+        );
     }
 
     #[test]

@@ -2,38 +2,38 @@
 
 use std::{
     io,
-    pin::Pin,
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicUsize, Ordering},
+        atomic::{AtomicBool, Ordering},
     },
-    task::{Context, Poll, ready},
     time::Duration,
 };
 
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
 use russh::{
-    Channel, ChannelMsg, ChannelOpenFailure, ChannelReadHalf, ChannelWriteHalf, Error, Sig,
+    ChannelOpenFailure, Error,
     client::{Handle, Msg},
 };
 use tokio::{
-    io::{AsyncRead, AsyncWrite, ReadBuf},
-    sync::{
-        OwnedSemaphorePermit, Semaphore,
-        mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
-    },
+    sync::{OwnedSemaphorePermit, Semaphore},
     time::{Instant, timeout},
 };
 
 use super::{
     Connected,
+    channel::Channel,
     handler::{Client, Noticed},
-    task::Ends,
+    system::System,
+    tunnel::Tunnel,
 };
 
 /// Maximum number of parallel commands in a session: sshd allows ten channels by default (`MaxSessions`), and two stay
 /// free.
 const EXECS: usize = 8;
+/// Maximum number of relays among them. A relay can stay for the whole run.
+const RELAYS: usize = 6;
+/// Maximum number of new sessions for one command.
+const REPLACEMENTS: usize = 32;
 /// Deadline for opening a channel.
 pub(super) const OPEN: Duration = Duration::from_secs(5);
 /// Maximum time for a host to remove channels that have ended.
@@ -41,14 +41,38 @@ const FREES: Duration = Duration::from_secs(5);
 /// Pause between two attempts during that time.
 const ASK_AGAIN: Duration = Duration::from_millis(100);
 
+/// The program that holds a connection.
+pub(super) enum Link {
+    /// With the time that the host may be silent.
+    Russh(Handle<Client>, Arc<Noticed>, Duration),
+    System(Box<System>),
+}
+
 /// A logged-in connection.
 pub(super) struct Session {
-    handle: Handle<Client>,
-    noticed: Arc<Noticed>,
+    link: Link,
     execs: Arc<Semaphore>,
+    relays: Arc<Semaphore>,
+    /// Each running relay has a reference.
+    relaying: Arc<()>,
     dead: AtomicBool,
+    /// Another login may need the user, so bulk streams use this session too.
+    pub is_only: bool,
     /// Details of the login, for the caller.
     pub facts: Connected,
+}
+
+/// One of the [`RELAYS`] places.
+pub(super) struct Seat {
+    permit: OwnedSemaphorePermit,
+    session: Arc<Session>,
+}
+
+impl Seat {
+    /// The relay counts as running until the result is dropped.
+    pub fn taken(self) -> (OwnedSemaphorePermit, Arc<()>) {
+        (self.permit, self.session.relaying.clone())
+    }
 }
 
 /// Why no channel opened.
@@ -56,34 +80,62 @@ pub(super) struct Session {
 pub(super) enum NotOpened {
     /// The connection is lost; a new one may work.
     Gone,
+    /// The host allows no more commands, and relays are among those that run. A new connection has room.
+    Full,
     /// The host refused, with this code and message.
     Refused(ChannelOpenFailure, String),
-    /// No answer within [`OPEN`].
-    Slow,
+    /// No answer in time.
+    Slow(Duration),
 }
 
 impl Session {
-    /// Expects a handle that has logged in.
-    pub fn new(handle: Handle<Client>, noticed: Arc<Noticed>, facts: Connected) -> Self {
-        Self { handle, noticed, execs: Arc::new(Semaphore::new(EXECS)), dead: AtomicBool::new(false), facts }
+    pub fn new(link: Link, is_only: bool, facts: Connected) -> Self {
+        let [execs, relays] = [EXECS, RELAYS].map(|places| Arc::new(Semaphore::new(places)));
+        Self { link, execs, relays, relaying: Arc::default(), dead: AtomicBool::new(false), is_only, facts }
     }
 
-    /// Whether the connection is still up, as far as is known.
+    /// Whether the connection is still up, as far as is known, and takes new channels.
     pub fn alive(&self) -> bool {
-        !self.handle.is_closed() && !self.dead.load(Ordering::SeqCst)
+        let is_open = match &self.link {
+            Link::Russh(handle, ..) => !handle.is_closed(),
+            Link::System(system) => system.alive(),
+        };
+        is_open && !self.dead.load(Ordering::SeqCst)
     }
 
-    /// Marks the connection as dead, because it stopped working before russh noticed.
+    /// Lets the next caller log in again, because this connection is full, or has stopped working before russh noticed. Its
+    /// channels stay.
     pub fn give_up(&self) {
         self.dead.store(true, Ordering::SeqCst);
     }
 
+    /// Gives up the session if a new one can help after this error. `count` is the number of new sessions for one command.
+    pub fn is_worth_replacing(&self, error: &NotOpened, count: &mut usize) -> bool {
+        let helps = match error {
+            NotOpened::Gone => *count == 0,
+            NotOpened::Full => *count < REPLACEMENTS,
+            NotOpened::Refused(..) | NotOpened::Slow(_) => false,
+        };
+        if helps {
+            *count += 1;
+            self.give_up();
+        }
+        helps
+    }
+
     /// Checks whether the host answers now; marks the connection as dead if it does not.
     pub async fn answers(&self) -> bool {
-        if timeout(OPEN, self.handle.send_ping()).await.is_err() {
+        if let Link::Russh(handle, ..) = &self.link
+            && timeout(OPEN, handle.send_ping()).await.is_err()
+        {
             self.give_up();
         }
         self.alive()
+    }
+
+    /// Whether a tunnel opens only if the other side has accepted it.
+    pub fn confirms_tunnels(&self) -> bool {
+        matches!(self.link, Link::Russh(..))
     }
 
     /// Waits for one of the [`EXECS`] places.
@@ -91,146 +143,71 @@ impl Session {
         self.execs.clone().acquire_owned().await.ok()
     }
 
-    /// Opens a channel for a command.
+    /// `None` if all are taken.
+    pub fn relay_seat(self: &Arc<Self>) -> Option<Seat> {
+        Some(Seat { permit: self.relays.clone().try_acquire_owned().ok()?, session: self.clone() })
+    }
+
+    /// Starts a command. Nothing has started after an error.
     ///
-    /// A busy sshd still counts channels that have ended, and refuses a new one until it has removed them. Nothing has
-    /// started in that case, so this tries again, for at most [`FREES`].
-    pub async fn open_exec(&self) -> Result<Channel<Msg>, NotOpened> {
+    /// A busy sshd still counts channels that have ended, and refuses a new one until it has removed them. So this tries
+    /// again, for at most [`FREES`].
+    pub async fn start(&self, line: &str) -> Result<Channel, NotOpened> {
+        let (handle, noticed, silence) = match &self.link {
+            Link::Russh(handle, noticed, silence) => (handle, noticed, *silence),
+            Link::System(system) => return system.start(line).map_err(|e| not_started(&e)),
+        };
         let began = Instant::now();
-        loop {
-            match self.opened(timeout(OPEN, self.handle.channel_open_session()).await).await {
-                Err(NotOpened::Refused(ChannelOpenFailure::ConnectFailed, _)) if began.elapsed() < FREES => {
+        let channel = loop {
+            match self.opened(noticed, silence.max(OPEN), handle.channel_open_session()).await {
+                // sshd before 7.5 has the second code.
+                Err(NotOpened::Refused(
+                    ChannelOpenFailure::ConnectFailed | ChannelOpenFailure::AdministrativelyProhibited,
+                    _,
+                )) if began.elapsed() < FREES => {
+                    if Arc::strong_count(&self.relaying) > 1 && began.elapsed() > ASK_AGAIN {
+                        return Err(NotOpened::Full);
+                    }
                     tokio::time::sleep(ASK_AGAIN).await;
                 }
-                other => return other,
+                other => break other?,
             }
-        }
+        };
+        channel.exec(true, line).await.map_err(|_| NotOpened::Gone)?;
+        Ok(Channel::of_russh(channel, true))
     }
 
     /// Opens a byte stream from the host to another address; at most `limit` bytes can wait unread.
     pub async fn open_tunnel(self: &Arc<Self>, host: &str, port: u16, limit: usize) -> Result<Tunnel, NotOpened> {
-        let opening = self.handle.channel_open_direct_tcpip(host, port.into(), "127.0.0.1", 0);
-        let channel = self.opened(timeout(OPEN, opening).await).await?;
-        Ok(Tunnel::new(channel, limit, self.clone()))
+        let channel = match &self.link {
+            Link::Russh(handle, noticed, _) => {
+                let opening = handle.channel_open_direct_tcpip(host, port.into(), "127.0.0.1", 0);
+                Channel::of_russh(self.opened(noticed, OPEN, opening).await?, false)
+            }
+            Link::System(system) => system.tunnel(host, port).map_err(|e| not_started(&e))?,
+        };
+        Ok(Tunnel::new(channel, Bytes::new(), limit, self.clone()))
     }
 
-    async fn opened<E>(&self, result: Result<Result<Channel<Msg>, Error>, E>) -> Result<Channel<Msg>, NotOpened> {
-        match result {
+    async fn opened(
+        &self,
+        noticed: &Noticed,
+        deadline: Duration,
+        opening: impl Future<Output = Result<russh::Channel<Msg>, Error>>,
+    ) -> Result<russh::Channel<Msg>, NotOpened> {
+        match timeout(deadline, opening).await {
             Ok(Ok(channel)) => Ok(channel),
             Ok(Err(Error::ChannelOpenFailure(code))) => {
-                let words = self.noticed.refusal(&code).await;
+                let words = noticed.refusal(&code).await;
                 Err(NotOpened::Refused(code, words))
             }
             Ok(Err(_)) => Err(NotOpened::Gone),
             Err(_) if !self.alive() => Err(NotOpened::Gone),
-            Err(_) => Err(NotOpened::Slow),
+            Err(_) => Err(NotOpened::Slow(deadline)),
         }
     }
 }
 
-/// Closes a channel when dropped, so that the command on the host notices.
-pub(super) struct Closing {
-    pub write: Arc<ChannelWriteHalf<Msg>>,
-    /// Whether a command still runs and must get a signal first.
-    pub running: bool,
-}
-
-impl Drop for Closing {
-    fn drop(&mut self) {
-        let Ok(runtime) = tokio::runtime::Handle::try_current() else { return };
-        let write = self.write.clone();
-        let running = self.running;
-        runtime.spawn(async move {
-            // sshd passes signals on only for users other than root. The scripts that run as root watch their standard
-            // input.
-            if running {
-                let _ = write.signal(Sig::TERM).await;
-            }
-            let _ = write.close().await;
-        });
-    }
-}
-
-/// Received data, or why the connection broke.
-type Chunk = io::Result<Bytes>;
-
-/// A direct-tcpip channel as a byte stream. One unread channel stalls all others of its session, so a task reads each
-/// tunnel into a queue with a size limit. A reader that is too slow loses only its own stream.
-pub(super) struct Tunnel {
-    incoming: UnboundedReceiver<Chunk>,
-    chunk: Bytes,
-    /// Number of bytes in the queue.
-    unread: Arc<AtomicUsize>,
-    outgoing: Pin<Box<dyn AsyncWrite + Send>>,
-    _queueing: Ends<()>,
-    _closing: Closing,
-    // A bastion's session must stay open as long as a connection through it.
-    _session: Arc<Session>,
-}
-
-impl Tunnel {
-    /// At most `limit` bytes can wait unread.
-    pub fn new(channel: Channel<Msg>, limit: usize, session: Arc<Session>) -> Self {
-        let (read, write) = channel.split();
-        let (queue, incoming) = unbounded_channel();
-        let unread = Arc::new(AtomicUsize::new(0));
-        let queueing = Ends(tokio::spawn(fill(queue, read, unread.clone(), limit)));
-        let outgoing = Box::pin(write.make_writer());
-        let closing = Closing { write: Arc::new(write), running: false };
-        let chunk = Bytes::new();
-        Self { incoming, chunk, unread, outgoing, _queueing: queueing, _closing: closing, _session: session }
-    }
-}
-
-/// Queues what arrives, and an error if the connection breaks.
-async fn fill(queue: UnboundedSender<Chunk>, mut read: ChannelReadHalf, unread: Arc<AtomicUsize>, limit: usize) {
-    let why = loop {
-        match read.wait().await {
-            Some(ChannelMsg::Data { data }) => {
-                if unread.fetch_add(data.len(), Ordering::SeqCst) + data.len() > limit {
-                    break trs!("too much unread data");
-                }
-                if queue.send(Ok(data)).is_err() {
-                    return;
-                }
-            }
-            // The other side closed the stream; the connection did not break.
-            Some(ChannelMsg::Eof | ChannelMsg::Close) => return,
-            None => break trs!("the SSH connection was lost"),
-            Some(_) => {}
-        }
-    };
-    let _ = queue.send(Err(io::Error::new(io::ErrorKind::ConnectionReset, why)));
-}
-
-impl AsyncRead for Tunnel {
-    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        if self.chunk.is_empty() {
-            let Some(chunk) = ready!(self.incoming.poll_recv(cx)).transpose()? else { return Poll::Ready(Ok(())) };
-            self.unread.fetch_sub(chunk.len(), Ordering::SeqCst);
-            self.chunk = chunk;
-        }
-        let n = buf.remaining().min(self.chunk.len());
-        buf.put_slice(&self.chunk[..n]);
-        self.chunk.advance(n);
-        Poll::Ready(Ok(()))
-    }
-}
-
-impl AsyncWrite for Tunnel {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        // The channel's writer treats an empty buffer as an error.
-        if buf.is_empty() {
-            return Poll::Ready(Ok(0));
-        }
-        self.outgoing.as_mut().poll_write(cx, buf)
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.outgoing.as_mut().poll_flush(cx)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.outgoing.as_mut().poll_shutdown(cx)
-    }
+fn not_started(error: &io::Error) -> NotOpened {
+    NotOpened::Refused(ChannelOpenFailure::ResourceShortage, error.to_string())
 }

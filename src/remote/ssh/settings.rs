@@ -3,7 +3,6 @@
 //! defaults apply.
 
 use std::{
-    collections::HashMap,
     ffi::OsString,
     net::IpAddr,
     path::PathBuf,
@@ -11,11 +10,40 @@ use std::{
     time::Duration,
 };
 
-use super::Entered;
-use crate::{cluster::SshSettings, remote::clean};
+use super::{
+    Entered,
+    client::{Client, ask_client},
+    tokens::Tokens,
+};
+use crate::cluster::SshSettings;
 
-/// Deadline for `ssh -G`: a `Match exec` block may run another program.
-const SSH_G_DEADLINE: Duration = Duration::from_secs(5);
+/// Keepalive requests, one a second, that a host may leave unanswered unless the user has set `ServerAliveInterval`.
+const KEEPALIVES: u64 = 3;
+/// The same behind a `ProxyCommand`, which often leads through a cloud's service.
+const KEEPALIVES_BY_PROXY: u64 = 15;
+/// No operation waits longer.
+const MOST_KEEPALIVES: u64 = 3600;
+/// Deadline for the TCP connection, unless `ConnectTimeout` is longer.
+const TCP: Duration = Duration::from_secs(5);
+/// The same for the SSH handshake, and for that behind a `ProxyCommand`, which must connect first.
+const HANDSHAKE: Duration = Duration::from_secs(10);
+const HANDSHAKE_BY_PROXY: Duration = Duration::from_secs(30);
+/// Login methods, the keywords that switch them, and their defaults.
+const METHODS: [(&str, &str, bool); 5] = [
+    ("publickey", "pubkeyauthentication", true),
+    ("keyboard-interactive", "kbdinteractiveauthentication", true),
+    ("password", "passwordauthentication", true),
+    ("gssapi-with-mic", "gssapiauthentication", false),
+    ("hostbased", "hostbasedauthentication", false),
+];
+/// Keywords that keep the system's ssh from running banister's commands, and the option against each. Older versions of ssh
+/// do not know them.
+const OVERRIDES: [(&str, &str); 4] = [
+    ("remotecommand", "RemoteCommand=none"),
+    ("sessiontype", "SessionType=default"),
+    ("stdinnull", "StdinNull=no"),
+    ("forkafterauthentication", "ForkAfterAuthentication=no"),
+];
 
 /// In this process.
 static ENTERED: LazyLock<Arc<Entered>> = LazyLock::new(Arc::default);
@@ -31,6 +59,8 @@ pub struct Environment {
     pub agent: Option<PathBuf>,
     /// Command of the ssh client, which prints the user's own settings; `None` means defaults only.
     pub ssh_client: Option<Vec<OsString>>,
+    /// The program that passes questions of ssh to this process: banister itself.
+    pub askpass: Option<PathBuf>,
     /// Known-hosts files of the machine.
     pub global_known_hosts: Vec<PathBuf>,
     /// banister's own known-hosts file, the only one that accepted keys are added to.
@@ -47,6 +77,7 @@ impl Environment {
             user: var("USER").or_else(|| var("LOGNAME")).unwrap_or_else(|| "root".into()),
             agent: var("SSH_AUTH_SOCK").map(PathBuf::from),
             ssh_client: Some(vec!["ssh".into()]),
+            askpass: std::env::current_exe().ok(),
             global_known_hosts: vec!["/etc/ssh/ssh_known_hosts".into(), "/etc/ssh/ssh_known_hosts2".into()],
             accepted_keys,
             entered: ENTERED.clone(),
@@ -67,7 +98,10 @@ pub(super) enum UnknownKeys {
 
 /// Resolved ssh settings of a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "the switches are independent")]
 pub(super) struct Resolved {
+    /// The host as it was given to `ssh -G`.
+    pub asked_as: String,
     /// Name or address to connect to.
     pub host: String,
     pub port: u16,
@@ -76,6 +110,10 @@ pub(super) struct Resolved {
     pub identity: Option<PathBuf>,
     /// Key files of the user, in the order to try them; missing ones are skipped.
     pub identities: Vec<PathBuf>,
+    /// Certificates that are not beside their key.
+    pub certificates: Vec<PathBuf>,
+    /// Login methods that the user allows.
+    pub methods: Vec<&'static str>,
     /// Use only the named keys, not all keys of the agent.
     pub identities_only: bool,
     pub agent: Option<PathBuf>,
@@ -89,6 +127,23 @@ pub(super) struct Resolved {
     pub unknown_keys: UnknownKeys,
     /// Bastions in the order of the connection, each as `[user@]host[:port]`.
     pub jumps: Vec<String>,
+    /// Shell command that leads to the host, if it has no bastion. It never comes from a cluster file.
+    pub proxy: Option<String>,
+    /// Deadlines for the TCP connection and for the SSH handshake.
+    pub tcp: Duration,
+    pub handshake: Duration,
+    /// Number of seconds without an answer after which the connection is lost.
+    pub keepalives: u64,
+    /// Whether this machine has ssh.
+    pub has_client: bool,
+    /// Only ssh can open the connection, or knows the host's key.
+    pub needs_client: bool,
+    /// A `PKCS11Provider` has more keys.
+    pub smart_card: bool,
+    /// Socket of a `ControlMaster`, which may not exist.
+    pub control_path: Option<PathBuf>,
+    /// Options that ssh needs against the user's settings.
+    pub overrides: Vec<&'static str>,
     /// Whether to become root through sudo.
     pub sudo: bool,
 }
@@ -136,8 +191,8 @@ pub(super) fn parse_bastion(text: &str, all: &SshSettings) -> Option<(String, Ss
 /// Resolves the settings for a host; `own` contains its settings from the cluster file. Only a bastion has no address
 /// there.
 ///
-/// Connects to the address unless `ssh.host` is set. Uses the user's ssh settings for the name if they lead to the same
-/// address, so that `Host master01` blocks apply. Otherwise uses those for the address.
+/// Unless `ssh.host` is set, uses the user's ssh settings for the name if they lead to the address, so that `Host master01`
+/// blocks apply. Otherwise uses those for the address, and those of `ssh.like`.
 pub(super) async fn resolve(
     env: &Environment,
     name: &str,
@@ -145,36 +200,36 @@ pub(super) async fn resolve(
     own: &SshSettings,
 ) -> Result<Resolved, String> {
     let ask = |host| ask_client(env, host, own.user.as_deref(), own.port);
-    if let (None, Some(address)) = (&own.host, address) {
-        let address = address.to_string();
-        let by_name = ask(name).await?;
-        let theirs = if by_name.one("hostname") == Some(&*address) { by_name } else { ask(&address).await? };
-        return settle(env, own, &theirs, address);
+    let (None, Some(address)) = (&own.host, address) else {
+        let host = own.host.as_deref().unwrap_or(name);
+        return settle(env, own, &ask(host).await?, host);
+    };
+    let address = address.to_string();
+    let by_name = ask(name).await?;
+    if by_name.one("hostname") == Some(&*address) {
+        return settle(env, own, &by_name, name);
     }
-    let host = own.host.as_deref().unwrap_or(name);
-    let theirs = ask(host).await?;
-    settle(env, own, &theirs, theirs.one("hostname").unwrap_or(host).to_owned())
+    let mut theirs = ask_client(env, &address, own.user.as_deref(), own.port).await?;
+    if let Some(like) = own.like.as_deref().filter(|_| !theirs.is_empty()) {
+        theirs.borrow_from(ask(like).await?);
+    }
+    settle(env, own, &theirs, &address)
 }
 
-/// Combines the settings of the cluster file with those of the user. `host` is the name or address to connect to.
-fn settle(env: &Environment, own: &SshSettings, theirs: &Client, host: String) -> Result<Resolved, String> {
-    let user = own.user.as_deref().or(theirs.one("user")).unwrap_or(&env.user).to_owned();
+/// Combines the settings of the cluster file with the user's settings for the host `given`.
+fn settle(env: &Environment, own: &SshSettings, theirs: &Client, given: &str) -> Result<Resolved, String> {
+    let host = theirs.one("hostname").unwrap_or(given);
+    let user = own.user.as_deref().or(theirs.one("user")).unwrap_or(&env.user);
     let port = own.port.or_else(|| theirs.one("port")?.parse().ok()).unwrap_or(22);
-    if theirs.set("proxycommand").is_some() && own.jump.is_none() {
-        return Err(tr!(
-            "your SSH config uses a ProxyCommand for {host}, which banister does not support; set the bastion as `ssh.proxy_jump` in the cluster file",
-            host
-        ));
-    }
-    // `ssh -G` leaves `~` and the percent tokens of `ssh_config(5)` in file names.
-    let home = env.home.display().to_string();
-    let port_text = port.to_string();
-    let tokens = [("%d", &home), ("%h", &host), ("%n", &host), ("%r", &user), ("%u", &env.user), ("%p", &port_text)];
-    let fill = |part: &str| tokens.iter().fold(part.to_owned(), |text, (token, value)| text.replace(token, value));
-    let expand = |text: &str| -> PathBuf {
-        let text = text.trim_matches('"').split("%%").map(fill).collect::<Vec<_>>().join("%");
-        text.strip_prefix("~/").map_or_else(|| PathBuf::from(&text), |below| env.home.join(below))
-    };
+    let jumps = own.jump.as_deref().or(theirs.one("proxyjump")).filter(|jumps| *jumps != "none").unwrap_or_default();
+    let key_alias = theirs.set("hostkeyalias");
+    let tokens = Tokens { home: &env.home, local_user: &env.user, given, host, port, user, key_alias, jumps };
+    let expand = |text: &str| tokens.path(text);
+    let proxy = theirs.set("proxycommand").filter(|_| own.jump.is_none());
+    let proxy = proxy.map(|command| tokens.command(command)).transpose()?;
+    let (keepalives, handshake) =
+        if proxy.is_some() { (KEEPALIVES_BY_PROXY, HANDSHAKE_BY_PROXY) } else { (KEEPALIVES, HANDSHAKE) };
+    let connect = Duration::from_secs(theirs.number("connecttimeout").unwrap_or(0));
     let files = |key: &str| -> Option<Vec<PathBuf>> {
         let words = theirs.one(key)?.split_whitespace();
         Some(words.filter(|w| *w != "none").map(expand).collect())
@@ -183,23 +238,23 @@ fn settle(env: &Environment, own: &SshSettings, theirs: &Client, host: String) -
     let mut known_hosts = files("userknownhostsfile").unwrap_or_else(|| in_home(&["known_hosts", "known_hosts2"]));
     known_hosts.extend(files("globalknownhostsfile").unwrap_or_else(|| env.global_known_hosts.clone()));
     known_hosts.push(env.accepted_keys.clone());
-    let jumps = own.jump.as_deref().or(theirs.one("proxyjump")).unwrap_or_default();
     Ok(Resolved {
         identity: own.identity.clone(),
-        identities: theirs.0.get("identityfile").map_or_else(
-            || in_home(&["id_rsa", "id_ecdsa", "id_ed25519"]),
-            |all| all.iter().filter(|f| *f != "none").map(|f| expand(f)).collect(),
-        ),
+        identities: theirs
+            .all("identityfile")
+            .map_or_else(|| in_home(&["id_rsa", "id_ecdsa", "id_ed25519"]), |all| all.map(expand).collect()),
+        certificates: theirs.all("certificatefile").into_iter().flatten().map(expand).collect(),
+        methods: methods(own, theirs),
         identities_only: theirs.one("identitiesonly") == Some("yes"),
         agent: match theirs.one("identityagent") {
             Some("none") => None,
             None | Some("SSH_AUTH_SOCK") => env.agent.clone(),
-            Some(path) => match path.strip_prefix('$') {
-                Some(variable) => std::env::var_os(variable.trim_matches(['{', '}'])).map(PathBuf::from),
+            Some(path) => match path.strip_prefix('$').filter(|name| !name.starts_with('{')) {
+                Some(variable) => std::env::var_os(variable).map(PathBuf::from),
                 None => Some(expand(path)),
             },
         },
-        alias: theirs.set("hostkeyalias").map(str::to_owned),
+        alias: key_alias.map(str::to_owned),
         named_known_hosts: own.known_hosts.clone().filter(|file| !known_hosts.contains(file)),
         known_hosts,
         revoked_keys: theirs.set("revokedhostkeys").map(expand),
@@ -209,186 +264,42 @@ fn settle(env: &Environment, own: &SshSettings, theirs: &Client, host: String) -
             Some("accept-new") => UnknownKeys::Accept,
             _ => UnknownKeys::Ask,
         },
-        jumps: jumps.split(',').map(str::trim).filter(|j| !j.is_empty() && *j != "none").map(str::to_owned).collect(),
+        jumps: jumps.split(',').map(str::trim).filter(|jump| !jump.is_empty()).map(str::to_owned).collect(),
+        tcp: connect.max(TCP),
+        handshake: connect.max(handshake),
+        keepalives: silence(theirs).unwrap_or(0).clamp(keepalives, MOST_KEEPALIVES),
+        has_client: !theirs.is_empty(),
+        needs_client: ["bindaddress", "bindinterface", "knownhostscommand"].iter().any(|key| theirs.set(key).is_some())
+            || (proxy.is_some() && theirs.one("proxyusefdpass") == Some("yes")),
+        proxy,
+        smart_card: theirs.set("pkcs11provider").is_some(),
+        // ssh has expanded it.
+        control_path: theirs.set("controlpath").map(PathBuf::from),
+        overrides: OVERRIDES.iter().filter(|(key, _)| theirs.set(key).is_some()).map(|(_, option)| *option).collect(),
         sudo: own.sudo.unwrap_or(false) && user != "root",
-        host,
+        asked_as: given.to_owned(),
+        host: host.to_owned(),
         port,
-        user,
+        user: user.to_owned(),
     })
 }
 
-/// Output of `ssh -G`: all values of every keyword, in order.
-#[derive(Debug, Default)]
-struct Client(HashMap<String, Vec<String>>);
-
-impl Client {
-    fn parse(text: &str) -> Self {
-        let mut all: HashMap<String, Vec<String>> = HashMap::new();
-        for (key, value) in text.lines().filter_map(|l| l.trim().split_once(' ')) {
-            all.entry(key.to_ascii_lowercase()).or_default().push(value.trim().to_owned());
-        }
-        Self(all)
-    }
-
-    fn one(&self, key: &str) -> Option<&str> {
-        self.0.get(key)?.first().map(String::as_str)
-    }
-
-    /// Like [`Self::one`], for a keyword that `none` switches off.
-    fn set(&self, key: &str) -> Option<&str> {
-        self.one(key).filter(|value| *value != "none")
-    }
+/// Seconds after which ssh gives up a silent host, if the user has chosen a time.
+fn silence(theirs: &Client) -> Option<u64> {
+    let interval = theirs.number("serveraliveinterval").filter(|seconds| *seconds > 0)?;
+    // A count of 0 means never.
+    Some(interval.saturating_mul(theirs.number("serveralivecountmax").filter(|count| *count > 0).unwrap_or(u64::MAX)))
 }
 
-/// Runs `ssh -G`. A missing ssh client is not an error, but a client that rejects its own settings is.
-async fn ask_client(env: &Environment, host: &str, user: Option<&str>, port: Option<u16>) -> Result<Client, String> {
-    let Some((program, args)) = env.ssh_client.as_deref().and_then(<[OsString]>::split_first) else {
-        return Ok(Client::default());
+fn methods(own: &SshSettings, theirs: &Client) -> Vec<&'static str> {
+    let preferred = theirs.one("preferredauthentications");
+    let is_allowed = |(method, keyword, default): &(&str, &str, bool)| {
+        let is_on = theirs.one(keyword).map_or(*default, |value| !matches!(value, "no" | "false"));
+        let is_listed = preferred.is_none_or(|list| list.split(',').any(|listed| listed == *method));
+        (is_on && is_listed) || (*method == "publickey" && own.identity.is_some())
     };
-    let mut command = tokio::process::Command::new(program);
-    command.args(args).arg("-G");
-    if let Some(user) = user {
-        command.args(["-l", user]);
-    }
-    if let Some(port) = port {
-        command.args(["-p", &port.to_string()]);
-    }
-    command.arg("--").arg(host).stdin(std::process::Stdio::null()).kill_on_drop(true);
-    let output = match tokio::time::timeout(SSH_G_DEADLINE, command.output()).await {
-        Err(_) => {
-            return Err(tr!(
-                "`ssh -G {host}` did not finish within {deadline} s; check your SSH config",
-                host,
-                deadline = SSH_G_DEADLINE.as_secs()
-            ));
-        }
-        Ok(Err(e)) if e.kind() == std::io::ErrorKind::NotFound => return Ok(Client::default()),
-        Ok(Err(e)) => return Err(tr!("cannot run `ssh -G {host}`: {e}", host, e)),
-        Ok(Ok(output)) => output,
-    };
-    if !output.status.success() {
-        let why = clean::tail(&clean::text(&String::from_utf8_lossy(&output.stderr)), 3);
-        return Err(tr!("`ssh -G {host}` failed: {why}; fix your SSH config", host, why));
-    }
-    Ok(Client::parse(&String::from_utf8_lossy(&output.stdout)))
+    METHODS.into_iter().filter(is_allowed).map(|(method, ..)| method).collect()
 }
 
 #[cfg(test)]
-mod tests {
-    use std::path::Path;
-
-    use super::*;
-
-    fn env() -> Environment {
-        Environment {
-            home: "/home/ann".into(),
-            user: "ann".into(),
-            agent: Some("/run/agent".into()),
-            ssh_client: None,
-            global_known_hosts: vec!["/etc/ssh/ssh_known_hosts".into()],
-            accepted_keys: "/state/known_hosts".into(),
-            entered: Arc::default(),
-        }
-    }
-
-    async fn resolved(env: &Environment) -> Resolved {
-        let address = Some("10.10.33.37".parse().unwrap());
-        resolve(env, "master01", address, &SshSettings::default()).await.unwrap()
-    }
-
-    fn settled(own: &SshSettings, printed: &str) -> Resolved {
-        settle(&env(), own, &Client::parse(printed), "h".into()).unwrap()
-    }
-
-    #[tokio::test]
-    async fn without_a_client_the_address_and_the_defaults_hold() {
-        let r = resolved(&env()).await;
-        assert_eq!((r.address().as_str(), r.user.as_str()), ("10.10.33.37:22", "ann"));
-        assert_eq!(r.known_hosts[0], Path::new("/home/ann/.ssh/known_hosts"));
-        assert!(r.identities.contains(&"/home/ann/.ssh/id_ed25519".into()), "{:?}", r.identities);
-        assert_eq!(r.agent.as_deref(), Some(Path::new("/run/agent")));
-    }
-
-    #[test]
-    fn the_clusters_settings_win_over_the_users() {
-        let printed = "user bob\nport 2200\nidentityfile ~/.ssh/%r_key\nidentitiesonly yes\nproxyjump gate,inner:2\nuserknownhostsfile ~/kh1 /kh2\nidentityagent none\nhostkeyalias m1\n";
-        let r = settled(&SshSettings::default(), printed);
-        assert_eq!((r.user.as_str(), r.port), ("bob", 2200));
-        assert_eq!(r.identities, [PathBuf::from("/home/ann/.ssh/bob_key")]);
-        assert_eq!(r.jumps, ["gate", "inner:2"]);
-        let files = ["/home/ann/kh1", "/kh2", "/etc/ssh/ssh_known_hosts", "/state/known_hosts"].map(PathBuf::from);
-        assert_eq!(r.known_hosts, files);
-        assert!(r.identities_only && r.agent.is_none() && r.alias.as_deref() == Some("m1"));
-
-        let own = SshSettings {
-            user: Some("root".into()),
-            port: Some(22),
-            identity: Some("/k".into()),
-            known_hosts: Some("/own".into()),
-            jump: Some("none".into()),
-            sudo: Some(true),
-            host: None,
-        };
-        let r = settled(&own, printed);
-        assert_eq!((r.user.as_str(), r.port, r.identity), ("root", 22, Some("/k".into())));
-        assert_eq!((r.known_hosts, r.named_known_hosts), (files.into(), Some("/own".into())), "yours are always read");
-        assert!(r.jumps.is_empty(), "`jump: none` switches the user's proxyjump off");
-        assert!(!r.sudo, "root needs no sudo");
-    }
-
-    #[test]
-    fn the_users_rules_for_host_keys_are_kept() {
-        let unknown = |printed: &str| settled(&SshSettings::default(), printed).unknown_keys;
-        for (word, wanted) in [
-            ("yes", UnknownKeys::Refuse),
-            ("true", UnknownKeys::Refuse),
-            ("accept-new", UnknownKeys::Accept),
-            ("ask", UnknownKeys::Ask),
-            ("no", UnknownKeys::Ask),
-            ("false", UnknownKeys::Ask),
-        ] {
-            assert_eq!(unknown(&format!("stricthostkeychecking {word}\n")), wanted, "{word}");
-        }
-        assert_eq!(unknown(""), UnknownKeys::Ask);
-        let revoked = |printed: &str| settled(&SshSettings::default(), printed).revoked_keys;
-        assert_eq!(revoked("revokedhostkeys ~/.ssh/revoked\n"), Some("/home/ann/.ssh/revoked".into()));
-        assert_eq!(revoked("revokedhostkeys none\n"), None);
-    }
-
-    #[test]
-    fn a_proxy_command_is_refused_with_the_way_out() {
-        let theirs = Client::parse("proxycommand nc -X 5 %h %p\n");
-        let why = settle(&env(), &SshSettings::default(), &theirs, "h".into()).unwrap_err();
-        assert!(why.contains("ProxyCommand") && why.contains("`ssh.proxy_jump`"), "{why}");
-    }
-
-    #[tokio::test]
-    async fn a_host_block_under_the_nodes_name_counts_when_it_leads_to_its_address() {
-        let dir = tempfile::tempdir().unwrap();
-        let script = dir.path().join("ssh");
-        // Replaces `ssh -G`: the last argument is the host.
-        let body = "for h; do :; done\ncase $h in master01) echo hostname ${MASTER01:-10.10.33.37}; echo user named ;; *) echo hostname $h; echo user other ;; esac\n";
-        std::fs::write(&script, body).unwrap();
-        let client = |extra: &str| Environment {
-            ssh_client: Some(vec!["env".into(), extra.into(), "sh".into(), script.clone().into()]),
-            ..env()
-        };
-        let same = resolved(&client("MASTER01=")).await;
-        assert_eq!((same.user.as_str(), same.host.as_str()), ("named", "10.10.33.37"));
-        let elsewhere = resolved(&client("MASTER01=192.0.2.9")).await;
-        assert_eq!((elsewhere.user.as_str(), elsewhere.host.as_str()), ("other", "10.10.33.37"));
-    }
-
-    #[test]
-    fn bastions_are_parsed_as_openssh_writes_them() {
-        let parse =
-            |text: &str| parse_bastion(text, &SshSettings::default()).map(|(host, own)| (own.user, host, own.port));
-        assert_eq!(parse("gate"), Some((None, "gate".into(), None)));
-        assert_eq!(parse("ann@gate:2222"), Some((Some("ann".into()), "gate".into(), Some(2222))));
-        assert_eq!(parse("[fd00::1]:22"), Some((None, "fd00::1".into(), Some(22))));
-        assert_eq!(parse("fd00::1"), Some((None, "fd00::1".into(), None)));
-        for bad in ["", "@gate", "gate:", "gate:ssh", "-oProxyCommand=x", "a b"] {
-            assert!(parse(bad).is_none(), "{bad:?}");
-        }
-    }
-}
+mod tests;

@@ -270,7 +270,6 @@ fn logins_that_make_no_sense() {
     cluster.yaml:9: `ssh.user` is `-oProxy`, which is not a login name; use letters, digits, dots, hyphens and underscores; do not start with a hyphen
     cluster.yaml:9: `ssh.port` is `022`, which is not a valid number; write a number from 1 to 65535, without leading zeros
     cluster.yaml:9: `ssh.identity_file` is `~root/id`, in another user's home directory; write the full path, starting with `/`
-    cluster.yaml:9: `ssh.proxy_jump` is `a,b`, more than one bastion; write one here, or set up the chain with `ProxyJump` in your SSH config
     cluster.yaml:9: `ssh.sudo` is `maybe`, which is not a boolean; write `true` or `false`
     ");
     insta::assert_snapshot!(refusal("ssh: { port: 0, proxy_jump: 'host:0', user: 'a b', known_hosts: '~' , identity_file: {} }\n"), @"
@@ -282,9 +281,16 @@ fn logins_that_make_no_sense() {
     insta::assert_snapshot!(refusal("workers:\n- {name: w, address: 10.1.1.1, ssh: {host: 'a@b', proxy_jump: none, prot: 22}}\n"), @"
     cluster.yaml:10: unknown key `prot` in `workers.ssh`; did you mean `port`?
     cluster.yaml:10: `workers.ssh.host` is `a@b`, which is not a host; write a host name or an IP address; user and port have their own keys
-    cluster.yaml:10: `workers.ssh.proxy_jump` is `none`, which is not a bastion; remove the line, and set `proxy_jump` only for the hosts that need it
     ");
-    for jump in ["bastion", "ops@bastion.example.com:2222", "10.0.0.9", "'[fd00::9]'", "'x@[fd00::9]:22'"] {
+    for jump in [
+        "none",
+        "'a, ann@corp@b:2'",
+        "bastion",
+        "ops@bastion.example.com:2222",
+        "10.0.0.9",
+        "'[fd00::9]'",
+        "'x@[fd00::9]:22'",
+    ] {
         assert!(with(&format!("ssh: {{ proxy_jump: {jump} }}\n")).ssh.jump.is_some(), "{jump}");
     }
 }

@@ -4,3 +4,4 @@ mod hostile;
 mod keys;
 mod old_keys;
 mod samples;
+mod typed;

@@ -1,0 +1,143 @@
+//! Reaches a port through a command on the host, if its sshd forbids forwarding. The command runs without sudo.
+
+use std::{sync::Arc, time::Duration};
+
+use tokio::time::timeout;
+
+use super::{
+    connect,
+    endpoint::{Endpoint, Shared},
+    root_shell::{BEGIN, RootShell, until_begin},
+    tunnel::Tunnel,
+};
+use crate::remote::{RemoteError, Target};
+
+/// Deadline for the login shell and the connection. Each program gives up after 4 s by itself, so that it does not keep one of
+/// sshd's sessions.
+const CONNECTED: Duration = Duration::from_secs(10);
+/// Exit status of the script if the host has none of the programs.
+const NO_PROGRAM: u32 = 127;
+
+/// Programs and their scripts, which get `$a` (address), `$p` (port) and `$m`. They print the line `$m` when they are
+/// connected. socat and nc cannot do that, so they test the port first.
+const PROGRAMS: [(&str, &str); 4] = [
+    (
+        "bash",
+        r#"exec bash --norc -c '{ sleep 4; kill $$; } </dev/null >/dev/null 2>&1 & w=$!
+exec 3<>"/dev/tcp/$1/$2" 4<&0; s=$?; kill $w; [ $s = 0 ] || exit 1
+echo "$3"; { cat <&4 >&3; kill $$; } >/dev/null 2>&1 & exec cat <&3' bash "$a" "$p" "$m""#,
+    ),
+    (
+        "python3",
+        r#"exec python3 -ISc 'import os, socket, sys, threading
+try: s = socket.create_connection((sys.argv[1], sys.argv[2]), 4)
+except OSError as e: sys.exit(e.strerror or "connection timed out")
+s.settimeout(None); print(sys.argv[3], flush=True)
+def send():
+    try:
+        for data in iter(lambda: os.read(0, 65536), b""): s.sendall(data)
+    finally: os._exit(0)
+threading.Thread(target=send, daemon=True).start()
+for data in iter(lambda: s.recv(65536), b""): sys.stdout.buffer.write(data); sys.stdout.flush()' "$a" "$p" "$m""#,
+    ),
+    (
+        "socat",
+        r#"case $a in *:*) t="TCP6:[$a]" ;; *) t=TCP4:$a ;; esac; t=$t:$p,connect-timeout=4
+socat -u /dev/null "$t" || exit 1; echo "$m"; exec socat - "$t""#,
+    ),
+    ("nc", r#"nc -z -w 4 "$a" "$p" </dev/null >&2 || exit 1; echo "$m"
+case $(nc -h 2>&1 </dev/null) in *OpenBSD*) exec nc -N "$a" "$p" ;; *) exec nc "$a" "$p" ;; esac"#),
+];
+
+fn script(to: Target, programs: &[(&str, &str)]) -> String {
+    let Target { address, port } = to;
+    let branch = |(name, script): &(&str, &str)| format!("if command -v {name} >/dev/null; then\n{script}\nfi\n");
+    let branches: String = programs.iter().map(branch).collect();
+    format!("a={address} p={port} m={BEGIN}\n{branches}exit {NO_PROGRAM}")
+}
+
+impl Endpoint {
+    /// The inner error says why the host did not connect.
+    pub async fn open_relay(
+        &self,
+        shared: &Shared,
+        to: Target,
+        limit: usize,
+    ) -> Result<Result<Tunnel, String>, RemoteError> {
+        let what = tr!("connecting to {to}", to);
+        let shell = RootShell { encoded: self.root_shell(shared).await?.encoded, ..RootShell::default() };
+        let line = shell.unmarked(&script(to, &PROGRAMS)).map_err(|why| self.unexpected(&what, why))?;
+        let mut full = 0;
+        let (session, seat, mut channel) = loop {
+            let session = self.session(shared).await?;
+            let Some(seat) = session.relay_seat() else {
+                session.give_up();
+                continue;
+            };
+            let place = session.place().await;
+            match session.start(&line).await {
+                Ok(channel) => break (session, (seat.taken(), place), channel),
+                Err(e) if session.is_worth_replacing(&e, &mut full) => {}
+                Err(e) => return Err(self.not_opened(&what, &e)),
+            }
+        };
+        Ok(match timeout(CONNECTED, until_begin(&mut channel.read)).await {
+            Ok(Ok(first)) => Ok(Tunnel::new(channel, first, limit, Arc::new((session, seat)))),
+            Ok(Err(ended)) if ended.status == Some(NO_PROGRAM) => Err(trs!(
+                "sshd forbids forwarding, and the host has no bash, python3, socat or nc; install one, or check AllowTcpForwarding, DisableForwarding and PermitOpen"
+            )
+            .into()),
+            Ok(Err(ended)) => Err(connect::failure_words(reason(&ended.stderr))),
+            Err(_) => Err(connect::slow_words(CONNECTED)),
+        })
+    }
+}
+
+/// `Connection refused` of `bash: line 2: /dev/tcp/10.0.0.1/9: Connection refused`.
+fn reason(stderr: &str) -> &str {
+    stderr.lines().next_back().and_then(|line| line.rsplit(": ").next()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{
+        io::{Read as _, Write as _},
+        net::TcpListener,
+        process::{Command, Stdio},
+    };
+
+    use super::*;
+
+    fn shell(script: &str) -> Command {
+        let mut command = Command::new("sh");
+        command.args(["-c", script]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command
+    }
+
+    #[test]
+    fn each_program_of_this_machine_passes_all_bytes_and_notices_a_closed_port() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let open = Target { address: [127, 0, 0, 1].into(), port: listener.local_addr().unwrap().port() };
+        std::thread::spawn(move || {
+            for stream in listener.incoming().flatten() {
+                let _ = std::io::copy(&mut &stream, &mut &stream);
+            }
+        });
+        let bytes: Vec<u8> = (0..=255).collect();
+        let is_here = |(name, _): &&(&str, &str)| shell(&format!("command -v {name}")).status().unwrap().success();
+        for program in PROGRAMS.iter().filter(is_here) {
+            let closed = shell(&script(Target { port: 1, ..open }, &[*program])).output().unwrap();
+            assert_eq!((closed.status.code(), &*closed.stdout), (Some(1), &[][..]), "{}", program.0);
+
+            let mut child = shell(&script(open, &[*program])).spawn().unwrap();
+            child.stdin.as_mut().unwrap().write_all(&bytes).unwrap();
+            let wanted = [BEGIN.as_bytes(), b"\n", &bytes].concat();
+            let mut got = vec![0; wanted.len()];
+            child.stdout.as_mut().unwrap().read_exact(&mut got).unwrap();
+            assert_eq!(got, wanted, "{}", program.0);
+            child.kill().unwrap();
+            child.wait().unwrap();
+        }
+        assert_eq!(shell(&script(open, &[])).status().unwrap().code(), Some(127));
+    }
+}
