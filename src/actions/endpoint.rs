@@ -53,7 +53,7 @@ pub struct TestEndpoint {
 
 impl TestEndpoint {
     fn endpoint(&self) -> String {
-        format!("{}:{}", self.name, self.port)
+        crate::cluster::host_port(&self.name, self.port)
     }
 
     async fn test_from(&self, remote: &Reader, host: &HostName, client: &TlsClient) -> Result<(), ActionError> {

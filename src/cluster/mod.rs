@@ -16,6 +16,6 @@ pub use layout::{
     CalicoLayout, EtcdFiles, EtcdKeys, EtcdLayout, EtcdPair, EtcdRuns, Installed, KeyPair, Keys, KubeKeys, KubeLayout,
     Layout, Layouts, Ports, is_shared_dir,
 };
-pub use node::{HostName, Node, Role, SshSettings};
+pub use node::{HostName, Node, Role, SshSettings, host_port};
 pub use quorum::{Voters, quorum, tolerated};
 pub use wanted::{Cluster, Notice, url};

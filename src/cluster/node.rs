@@ -80,6 +80,11 @@ impl AsRef<HostName> for Node {
     }
 }
 
+/// `host:port`, with brackets around an IPv6 address.
+pub fn host_port(host: &str, port: u16) -> String {
+    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+}
+
 /// SSH settings. `None` means the value from the user's own SSH config and agent (`ssh -G`).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SshSettings {

@@ -15,7 +15,7 @@ use super::{
     client::{Client, ask_client},
     tokens::Tokens,
 };
-use crate::cluster::SshSettings;
+use crate::cluster::{SshSettings, host_port};
 
 /// Keepalive requests, one a second, that a host may leave unanswered unless the user has set `ServerAliveInterval`.
 const KEEPALIVES: u64 = 3;
@@ -151,9 +151,7 @@ pub(super) struct Resolved {
 impl Resolved {
     /// `host:port`, with brackets around an IPv6 address.
     pub fn address(&self) -> String {
-        let host = &self.host;
-        let port = self.port;
-        if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+        host_port(&self.host, self.port)
     }
 
     /// Name and port under which the host key is recorded. As in ssh, an alias replaces both.

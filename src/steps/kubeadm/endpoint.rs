@@ -61,6 +61,8 @@ pub struct SetEndpoint {
 /// The text with another value for a key of YAML that has a line of its own. If it is missing, it is added at the end.
 fn with_value(text: &str, key: &str, value: &str) -> String {
     let key = format!("{key}:");
+    // Without quotes, an IPv6 address in brackets is a list.
+    let value = if value.starts_with('[') { format!("'{value}'") } else { value.to_owned() };
     let edit = |line: &str| match line.split_once(&key) {
         Some((indent, _)) if indent.trim().is_empty() => format!("{indent}{key} {value}\n"),
         _ => format!("{line}\n"),
@@ -81,7 +83,7 @@ fn serving(cx: &Ctx) -> Vec<&Node> {
 
 impl SetEndpoint {
     fn address(&self) -> String {
-        format!("{}:{}", self.host, self.port)
+        crate::cluster::host_port(&self.host, self.port)
     }
 
     /// Blocks unless the endpoint leads from this host to an apiserver of the cluster.
