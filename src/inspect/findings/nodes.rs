@@ -111,8 +111,11 @@ fn check_single_master(view: &View<'_>) {
         // A new master would try to join through the one that is gone.
         let returns = |node| view.cluster.etcd_runs() == EtcdRuns::Unit && view.cluster.takes_address(node).is_some();
         let is_removed = view.cluster.node(master).is_some_and(|node| node.role == Role::Removed && !returns(node));
-        let changes =
-            view.cluster.endpoint.as_ref().is_some_and(|(host, port)| api.url != format!("https://{}", crate::cluster::host_port(host, *port)));
+        let changes = view
+            .cluster
+            .endpoint
+            .as_ref()
+            .is_some_and(|(host, port)| api.url != format!("https://{}", crate::cluster::host_port(host, *port)));
         view.on(None).add(
             Code::ApiOneMaster,
             if is_removed && !changes { Severity::Block } else { Severity::Warn },

@@ -29,8 +29,7 @@ pub struct Address {
 
 /// `addresses` prints `INTERFACE ADDRESS/PREFIX` lines. Several hosts can have an address on `lo` or on kube-proxy's
 /// interface, because they do not announce it.
-const ADDRESSES: &str = r#"PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin
-addresses() {
+const ADDRESSES: &str = r#"addresses() {
   all=$(ip -o addr show) || return 1
   printf '%s\n' "$all" | while read -r _ interface _ address _; do
     case $interface/$address in lo/* | kube-ipvs0/* | */fe80:*) ;; *) echo "$interface $address" ;; esac
@@ -95,7 +94,7 @@ signal() {{ kill -{signal} "$pid"; }}"#,
             )
         }
     };
-    format!("PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin\nname={name}\n{functions}\npid=$(main)")
+    format!("name={name}\n{functions}\npid=$(main)")
 }
 
 /// `complaints` prints a checksum of the messages in `$said`, without line numbers and process IDs.

@@ -176,7 +176,6 @@ docker restart "$c" >/dev/null"#;
 /// With docker, kubelet's containers have a label. `crictl` only shows pods that kubelet created. Its own time limit is
 /// 2 s, and without its configuration file, it waits that long for each socket that it knows.
 pub const STOP_PODS: &str = r#"set -u
-PATH=$PATH:/usr/local/bin
 e=
 [ -e /etc/crictl.yaml ] || for s in /run/containerd/containerd.sock /run/crio/crio.sock /run/cri-dockerd.sock; do
   if [ -S $s ]; then e="-r unix://$s"; break; fi

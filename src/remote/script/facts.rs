@@ -77,7 +77,6 @@ pub struct Facts {
 /// Part without parameters. Runs in a subshell with empty standard input; [`TAIL`] closes the subshell.
 const HEAD: &str = r#"(
 LC_ALL=C; export LC_ALL
-PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; export PATH
 bn_clock() { printf 'clock=%s\n' "$(date +%s.%N)"; }
 bn_have() { command -v "$1" >/dev/null 2>&1; }
 if timeout 5 true >/dev/null 2>&1; then bn_soon() { timeout 5 "$@"; }; else bn_soon() { "$@"; }; fi

@@ -16,7 +16,7 @@ pub struct KubeadmAbilities {
 /// For a phase that is hidden or unknown, kubeadm prints the help of the command above it, which has no `--config`.
 pub fn script(version: &str) -> String {
     format!(
-        "PATH=$PATH:/usr/local/bin\ncommand -v kubeadm >/dev/null || exit {NOT_THERE}\nfor p in {phases}; do\n  \
+        "command -v kubeadm >/dev/null || exit {NOT_THERE}\nfor p in {phases}; do\n  \
          if kubeadm join phase $p --help 2>&1 | grep -q '^  *--config '; then echo \"phase=$p\"; fi\ndone\n\
          if kubeadm init phase kubeconfig --help 2>&1 | grep -q super-admin; then echo super-admin=1; fi\n\
          kubeadm config images list {version} 2>/dev/null | sed -n 's|.*/etcd:|etcd=|p'",

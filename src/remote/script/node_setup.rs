@@ -22,8 +22,6 @@ pub const PROGRAMS: &str =
 pub const SYSCTLS: [&str; 3] =
     ["net.ipv4.ip_forward", "net.ipv6.conf.default.forwarding", "net.bridge.bridge-nf-call-iptables"];
 
-const PATH: &str = "PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-
 /// Maximum number of characters in the error of the runtime.
 const LONGEST_ERROR: usize = 300;
 
@@ -112,7 +110,7 @@ pub fn script(runtime: &Runtime, images: &[String]) -> String {
         ),
     };
     format!(
-        "{PATH}\nprograms='{PROGRAMS}'\nsysctls='{sysctls}'\nunit={unit}\nsandbox=\n{HOST}\n{answers}\n{SETTINGS}\n\
+        "programs='{PROGRAMS}'\nsysctls='{sysctls}'\nunit={unit}\nsandbox=\n{HOST}\n{answers}\n{SETTINGS}\n\
          for i in {images} \"$sandbox\"; do\n  [ -z \"$i\" ] || {inspect} \"$i\" >/dev/null 2>&1 || echo \"missing=$i\"\ndone\necho end=1",
         sysctls = SYSCTLS.join(" "),
         unit = runtime.unit().unwrap_or_default(),
@@ -122,16 +120,12 @@ pub fn script(runtime: &Runtime, images: &[String]) -> String {
 }
 
 pub fn pull(runtime: &Runtime, image: &str) -> String {
-    format!("{PATH}\n{} pull -- {} >&2", client(runtime, 1100), q(image))
+    format!("{} pull -- {} >&2", client(runtime, 1100), q(image))
 }
 
 pub fn remove(runtime: &Runtime, image: &str) -> String {
     let image = q(image);
-    format!(
-        "{PATH}\n{} {image} >/dev/null 2>&1 || exit 0\n{} rmi -- {image} >&2",
-        inspect(runtime),
-        client(runtime, 120)
-    )
+    format!("{} {image} >/dev/null 2>&1 || exit 0\n{} rmi -- {image} >&2", inspect(runtime), client(runtime, 120))
 }
 
 /// Whether a word from a host is safe as the name of an image, also in a command that the operator copies.

@@ -71,8 +71,7 @@ impl Programs {
 /// kubeadm has no `--version`. Without `--client`, kubectl also asks the API for the server's version.
 pub fn find(programs: &[String]) -> String {
     let mut script = String::from(
-        r#"PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; export PATH
-for m in apt-get dnf yum; do if command -v $m >/dev/null 2>&1; then echo "manager=$m"; break; fi; done
+        r#"for m in apt-get dnf yum; do if command -v $m >/dev/null 2>&1; then echo "manager=$m"; break; fi; done
 owner() {
   if command -v rpm >/dev/null 2>&1 && o=$(rpm -qf --qf '%{NAME} %{VERSION}-%{RELEASE}\n' -- "$1" 2>/dev/null); then echo "$o" | head -n 1; return; fi
   command -v dpkg-query >/dev/null 2>&1 || return 0

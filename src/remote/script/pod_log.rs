@@ -25,7 +25,6 @@ pub struct PodLog {
 /// kubelet's files come first, because they work without the runtime and cost least. With journald as its log driver, docker
 /// has none. The UID of a static pod has no dashes. Go's stack traces can have megabytes, so they stay on the host.
 const SCRIPT: &str = r#"exec 2>/dev/null
-PATH=$PATH:/usr/local/bin
 l=io.kubernetes
 cri() { timeout 4 crictl "$@"; }
 dock() { timeout 4 docker "$@"; }

@@ -173,7 +173,7 @@ impl Do {
             Self::KubeadmJoin { phase, config } => {
                 let phase = phase.words();
                 let config = qp(config);
-                format!("PATH=$PATH:/usr/local/bin\nkubeadm join phase {phase} --config {config} >&2")
+                format!("kubeadm join phase {phase} --config {config} >&2")
             }
             Self::StartBalancer { balancer } => balancer::start(balancer),
             Self::StopBalancer { balancer, addresses, is_pause } => balancer::stop(balancer, addresses, *is_pause),

@@ -45,8 +45,11 @@ for data in iter(lambda: s.recv(65536), b""): sys.stdout.buffer.write(data); sys
         r#"case $a in *:*) t="TCP6:[$a]" ;; *) t=TCP4:$a ;; esac; t=$t:$p,connect-timeout=4
 socat -u /dev/null "$t" || exit 1; echo "$m"; exec socat - "$t""#,
     ),
-    ("nc", r#"nc -z -w 4 "$a" "$p" </dev/null >&2 || exit 1; echo "$m"
-case $(nc -h 2>&1 </dev/null) in *OpenBSD*) exec nc -N "$a" "$p" ;; *) exec nc "$a" "$p" ;; esac"#),
+    (
+        "nc",
+        r#"nc -z -w 4 "$a" "$p" </dev/null >&2 || exit 1; echo "$m"
+case $(nc -h 2>&1 </dev/null) in *OpenBSD*) exec nc -N "$a" "$p" ;; *) exec nc "$a" "$p" ;; esac"#,
+    ),
 ];
 
 fn script(to: Target, programs: &[(&str, &str)]) -> String {

@@ -56,8 +56,8 @@ fn a_port_is_found_without_any_tool() {
 #[test]
 fn it_ends_even_where_there_is_not_one_tool() {
     // A loop that waits for the output of a missing tool would hang here.
-    let bare = script(&[2379], &["/no/such/dir".into(), "relative".into()], &["tar".into()])
-        .replace("PATH=$PATH:", "PATH=/nonexistent; export PATH; : ");
+    let bare = script(&[2379], &["/no/such/dir".into(), "relative".into()], &["tar".into()]);
+    let bare = format!("PATH=/nonexistent\n{bare}");
     let out = Command::new("sh").args(["-c", &bare]).output().unwrap();
     let text = String::from_utf8(out.stdout).unwrap();
     assert!(values(&text, "program").is_empty(), "the tools were not hidden: {text}");
