@@ -1730,8 +1730,8 @@ certs.nodes:
     title: Restart kubelets, wait for nodes
     what: >-
       Restarts the kubelets that are older than their certificates: one at a time, or in parallel while the API is down.
-      Restarts an apiserver only if it cannot read the new files by itself. Then waits until the API answers and each
-      node reports again.
+      Restarts an apiserver only if it cannot read the new files by itself, and each other static pod that mounts them,
+      such as kube-vip. Then waits until the API answers and each node reports again.
     why: >-
       A kubelet reads its certificate only at its start, and ends if it has expired. Without a kubelet, no static pod
       starts. Pods keep running while it restarts.
@@ -1744,7 +1744,7 @@ certs.nodes:
     interrupts: kubectl logs 和 exec
     title: 重启 kubelet 并等待节点
     what: >-
-      重启比证书更早启动的 kubelet：逐个重启，API 不可用时则并行重启。只有 apiserver 无法自行读取新文件时才重启它。然后等待 API 响应、各节点重新上报。
+      重启比证书更早启动的 kubelet：逐个重启，API 不可用时则并行重启。只有 apiserver 无法自行读取新文件时才重启它；挂载这些文件的其他静态 Pod（如 kube-vip）也会重启。然后等待 API 响应、各节点重新上报。
     why: >-
       kubelet 只在启动时读取证书，证书过期则退出。没有 kubelet，静态 Pod 就无法启动。重启期间 Pod 继续运行。
     runbook: >-
@@ -1804,7 +1804,8 @@ certs.restart:
     title: Restart controllers, check ports
     what: >-
       Restarts the controller-managers and schedulers that are older than their certificates, one at a time, and apiservers
-      that have run for 11 months. Then checks which certificate each port of etcd and the API serves.
+      that have run for 11 months. Then checks which certificate each port of etcd and the API serves,
+      and reads the log of a pod on each node through each apiserver.
     why: >-
       These components read their certificates only at their start. The
       controller-managers come last, because they would evict the pods of nodes that are not Ready.
@@ -1817,7 +1818,7 @@ certs.restart:
     interrupts: 每次一个控制平面进程
     title: 重启控制器并检查端口
     what: >-
-      逐个重启比证书更早启动的 controller-manager 和 scheduler，以及已运行 11 个月的 apiserver。然后检查 etcd 和 API 的每个端口提供的证书。
+      逐个重启比证书更早启动的 controller-manager 和 scheduler，以及已运行 11 个月的 apiserver。然后检查 etcd 和 API 的每个端口提供的证书，并通过每个 apiserver 读取各节点上一个 Pod 的日志。
     why: >-
       这些组件只在启动时读取证书。controller-manager 放在最后，否则它会驱逐未 Ready 节点上的 Pod。
     runbook: >-

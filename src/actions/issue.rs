@@ -143,7 +143,10 @@ impl Action for IssueCert {
             let content = Content::Secret(SecretBytes::new(key.to_pem().to_vec()));
             run_op(cx, &self.host, &write(path, content, 0o600, backup.clone())).await?;
         }
-        run_op(cx, &self.host, &write(&self.path, Content::Text(issued.pem), self.mode, self.backup.clone())).await
+        // Clients may know only the root, and need the chain.
+        let chain = CertInfo::with_rest(&pem).map(|(_, chain)| chain).unwrap_or_default();
+        let text = issued.pem + &chain.iter().map(CertInfo::to_pem).collect::<String>();
+        run_op(cx, &self.host, &write(&self.path, Content::Text(text), self.mode, self.backup.clone())).await
     }
 }
 

@@ -5,8 +5,8 @@ use std::{
     path::PathBuf,
 };
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use futures::future::try_join_all;
+use memchr::memmem;
 
 use super::{
     Action, ActionContext, ActionError, Shown,
@@ -17,7 +17,10 @@ use super::{
 };
 use crate::{
     cluster::HostName,
-    formats::kubeconfig::{Kubeconfig, Pem, decode},
+    formats::{
+        kubeconfig::{Kubeconfig, Pem, decode},
+        kubeconfig_edit::with_certificate,
+    },
     guard::Impact,
     pki::{CertInfo, Reissue, reissue},
     remote::{
@@ -87,9 +90,10 @@ impl Action for RenewCerts {
                 let remote = remote.cached();
                 let paths: Vec<_> = certs.iter().map(|cert| cert.file.path.clone()).collect();
                 remote.on(host).prepare_secrets(paths).await;
-                for cert in certs {
-                    let old = remote.on(host).need_secret(&cert.file.path).await?;
-                    cert.renew(cx, &old, &signers[&cert.ca]).await?;
+                // A kubeconfig can have several.
+                for of_file in certs.chunk_by(|a, b| a.file.path == b.file.path) {
+                    let old = remote.on(host).need_secret(&of_file[0].file.path).await?;
+                    renew_file(cx, of_file, &old, signers).await?;
                 }
                 Ok(())
             };
@@ -99,23 +103,34 @@ impl Action for RenewCerts {
     }
 }
 
-impl RenewCert {
-    async fn renew(&self, cx: &ActionContext, old: &SecretBytes, ca: &Signer) -> Result<(), ActionError> {
-        let name = format!("{}:{}", self.host, self.file.path.display());
-        if self.file.sha256 != Some(sha256_hex(old.expose())) {
-            return fail(tr!("{name} has changed since this step was planned; run again", name));
-        }
-        let sign = |cert: &[u8]| sign_again(cert, &self.replaces, ca, self.lifetime_days);
-        let new = renewed(old, sign).map_err(|why| ActionError::Pki { what: name, why })?;
-        let write = Put::WriteFile {
-            path: self.file.path.clone(),
-            content: Content::Secret(new),
-            mode: self.file.mode,
-            owner: self.file.owner(),
-            backup: Some(self.backup.clone()),
-        };
-        run_op(cx, &self.host, &write.into()).await
+/// Writes one file with all its `certs` renewed.
+async fn renew_file(
+    cx: &ActionContext,
+    certs: &[RenewCert],
+    old: &SecretBytes,
+    signers: &BTreeMap<&Ca, Signer>,
+) -> Result<(), ActionError> {
+    let RenewCert { host, file, backup, .. } = &certs[0];
+    let name = format!("{host}:{}", file.path.display());
+    if file.sha256 != Some(sha256_hex(old.expose())) {
+        return fail(tr!("{name} has changed since this step was planned; run again", name));
     }
+    let sign = |pem: &[u8]| {
+        let fingerprint = CertInfo::from_pem(pem).map(|cert| cert.fingerprint).unwrap_or_default();
+        match certs.iter().find(|cert| cert.replaces == fingerprint) {
+            Some(cert) => sign_again(pem, &cert.replaces, &signers[&cert.ca], cert.lifetime_days),
+            None => Ok(String::from_utf8_lossy(pem).into_owned()),
+        }
+    };
+    let new = renewed(old, sign).map_err(|why| ActionError::Pki { what: name, why })?;
+    let write = Put::WriteFile {
+        path: file.path.clone(),
+        content: Content::Secret(new),
+        mode: file.mode,
+        owner: file.owner(),
+        backup: Some(backup.clone()),
+    };
+    run_op(cx, host, &write.into()).await
 }
 
 /// Signs a certificate (PEM) with new dates, but only if it is the one with the fingerprint `shown`.
@@ -129,42 +144,41 @@ pub(super) fn sign_again(cert: &[u8], shown: &str, ca: &Signer, lifetime_days: O
     reissue(&wanted).map(|issued| issued.pem).map_err(|e| e.to_string())
 }
 
-/// The client certificate inside a kubeconfig. Its key can follow it.
-fn embedded_cert(kubeconfig: &SecretBytes) -> Result<Option<SecretBytes>, String> {
-    Ok(match Kubeconfig::parse(kubeconfig.expose())?.client_cert() {
-        Some(Pem::Inside(data)) => decode(data).map(SecretBytes::new),
-        Some(Pem::File(_)) | None => None,
-    })
+/// PEM text with the certificate that `sign` returns for its first one. Its chain and its key stay. `None` if it has none.
+fn renewed_pem(pem: &[u8], sign: impl Fn(&[u8]) -> Result<String, String>) -> Result<Option<SecretBytes>, String> {
+    let Some(from) = memmem::find(pem, BEGIN.as_bytes()) else { return Ok(None) };
+    let Some(to) = memmem::find(&pem[from..], END.as_bytes()).map(|at| from + at + END.len()) else { return Ok(None) };
+    let new = sign(&pem[from..to])?;
+    Ok(Some(SecretBytes::new([&pem[..from], new.trim_end().as_bytes(), &pem[to..]].concat())))
 }
 
-/// The file with the certificate that `sign` returns for the current one. Everything else stays.
+/// The file with the certificate that `sign` returns for the current one, in a kubeconfig for that of each user. Everything
+/// else stays.
 pub fn renewed(file: &SecretBytes, sign: impl Fn(&[u8]) -> Result<String, String>) -> Result<SecretBytes, String> {
-    let text = std::str::from_utf8(file.expose()).map_err(|e| e.to_string())?;
-    let is_kubeconfig = !text.contains(BEGIN);
-    let inside = if is_kubeconfig { embedded_cert(file)? } else { None };
-    let pem = match &inside {
-        Some(pem) => std::str::from_utf8(pem.expose()).map_err(|e| e.to_string())?,
-        None => text,
-    };
-    let certificate = pem.find(BEGIN).and_then(|from| Some((from, from + pem[from..].find(END)? + END.len())));
-    let (from, to) = certificate.ok_or_else(|| tr!("no certificate in it"))?;
-    let new = sign(&pem.as_bytes()[from..to])?;
-    let new = SecretBytes::new([&pem[..from], new.trim_end(), &pem[to..]].concat().into_bytes());
-    if !is_kubeconfig {
+    if let Some(new) = renewed_pem(file.expose(), &sign)? {
         return Ok(new);
     }
-    let old = STANDARD.encode(pem);
-    let new = STANDARD.encode(new.expose());
-    if text.matches(&old).count() != 1 {
-        return Err(tr!(
-            "its certificate has a form that banister cannot edit; write `client-certificate-data` in one line"
-        ));
+    let config = Kubeconfig::parse(file.expose())?;
+    let mut seen = Vec::new();
+    let mut edited: Option<SecretBytes> = None;
+    for pem in config.client_certs() {
+        let Pem::Inside(data) = pem else { continue };
+        let Some(old) = decode(data).map(SecretBytes::new).filter(|old| !seen.contains(old)) else { continue };
+        let Some(new) = renewed_pem(old.expose(), &sign)? else { continue };
+        let text = String::from_utf8_lossy(edited.as_ref().unwrap_or(file).expose());
+        let text = with_certificate(&text, old.expose(), new.expose()).ok_or_else(|| {
+            tr!("its certificate has a form that banister cannot edit; write `client-certificate-data` in one line")
+        })?;
+        edited = Some(SecretBytes::new(text.into_bytes()));
+        seen.push(old);
     }
-    Ok(SecretBytes::new(text.replace(&old, &new).into_bytes()))
+    edited.ok_or_else(|| tr!("no certificate in it"))
 }
 
 #[cfg(test)]
 mod tests {
+    use base64::{Engine as _, engine::general_purpose::STANDARD};
+
     use super::*;
     use crate::pki::testing::fixture;
 

@@ -16,6 +16,7 @@ use super::{
     kube::KubeUndo,
     proxy::restart_if_stale,
     restart::Restart,
+    restart_in_pod::RestartInPod,
     run::run_op,
     wait::{Wait, wait_until_idle},
 };
@@ -71,6 +72,11 @@ pub enum UndoAction {
         /// ID and start time of the process from before the change, which needs no restart.
         unless: (u32, u64),
     },
+    /// Like [`Self::Restart`], for a container of any other static pod.
+    RestartInPod {
+        restart: Box<RestartInPod>,
+        unless: (u32, u64),
+    },
     /// Restores the configuration of a proxy, and restarts its container if that still sees another file.
     RestoreProxy {
         host: String,
@@ -101,6 +107,7 @@ impl UndoAction {
             Self::Kube(undo) => undo.host(),
             Self::AwaitApiserver { api } => HostName::new(&api.host),
             Self::Restart { restart, .. } => HostName::new(&restart.host),
+            Self::RestartInPod { restart, .. } => HostName::new(&restart.host),
             Self::Run { host, .. }
             | Self::MemberRemove { host, .. }
             | Self::RestoreManifest { host, .. }
@@ -136,6 +143,7 @@ impl UndoAction {
             Self::Kube(_) | Self::MemberRemove { .. } | Self::AwaitApiserver { .. } => Vec::new(),
             Self::RestoreCert { until, .. } if has_expired(*until) => Vec::new(),
             Self::Restart { restart, .. } => vec![restart.op.clone()],
+            Self::RestartInPod { restart, .. } => vec![restart.op()],
             Self::Run { op, .. } => vec![op.clone()],
             Self::RestoreCert { path, backup, .. } | Self::RestoreManifest { path, backup, .. } => {
                 vec![restore_op(path, backup)]
@@ -169,7 +177,7 @@ fn has_expired(until: i64) -> bool {
 }
 
 fn keeps_new(path: &Path) -> String {
-    tr!("keep the new {path}: the old certificate has expired", path = path.display())
+    tr!("keep the new {path}: the old certificate has expired or was missing", path = path.display())
 }
 
 fn restore_op(path: &Path, backup: &Path) -> Do {
@@ -199,7 +207,7 @@ impl Action for UndoAction {
             Self::RestoreCert { path, until, .. } if has_expired(*until) => {
                 return Shown { host: Some(self.host()), title: keeps_new(path), commands: String::new() };
             }
-            Self::Restart { .. } | Self::RestoreProxy { .. } => trs!(" if needed"),
+            Self::Restart { .. } | Self::RestartInPod { .. } | Self::RestoreProxy { .. } => trs!(" if needed"),
             Self::RestoreManifest { .. } => trs!(", then wait until the apiserver has restarted"),
             Self::RestoreCert { .. } | Self::Run { .. } => "",
         };
@@ -230,6 +238,13 @@ impl Action for UndoAction {
             Self::Restart { restart, unless } => {
                 let is_same = restart.processes(cx).await?.iter().any(|p| (p.pid, p.start) == *unless);
                 if is_same { Ok(()) } else { restart.run(cx).await }
+            }
+            Self::RestartInPod { restart, unless } => {
+                if restart.processes(cx).await?.contains(unless) {
+                    Ok(())
+                } else {
+                    restart.run(cx).await
+                }
             }
             Self::MemberRemove { peer_url, name, .. } => remove_member(cx, peer_url, name).await,
             Self::RestoreCert { path, until, .. } if has_expired(*until) => {

@@ -1,9 +1,9 @@
-//! Reads kubeconfigs.
+//! Reads kubeconfigs as kubectl does.
 
 use std::path::{Path, PathBuf};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, de::DeserializeOwned};
 
 use super::yaml::{self, YamlError};
 
@@ -63,7 +63,7 @@ fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(value: D
 }
 
 /// Where a kubeconfig has a certificate or a key.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Pem<'a> {
     /// In base64; see [`decode`].
     Inside(&'a str),
@@ -108,13 +108,13 @@ impl Kubeconfig {
     /// The error is a message with advice, and shows nothing of the file.
     pub fn parse(content: &[u8]) -> Result<Self, String> {
         let text = std::str::from_utf8(content).map_err(|_| YamlError::Line(1));
-        text.and_then(yaml::parse)
+        text.and_then(first_document)
             .map_err(|why| tr!("not a valid kubeconfig: {why}; compare it with another master's", why))
     }
 
-    /// The first URL of an API.
+    /// URL of the API in the current context.
     pub fn server(&self) -> Option<&str> {
-        self.clusters.iter().find_map(|cluster| cluster.value.server.as_deref())
+        self.current_cluster()?.server.as_deref()
     }
 
     /// The CAs of all clusters.
@@ -122,9 +122,14 @@ impl Kubeconfig {
         self.clusters.iter().filter_map(|cluster| cluster.value.ca()).collect()
     }
 
-    /// The first client certificate. `None` if the users have tokens instead.
+    /// Client certificate of the current context. `None` if its user has a token instead.
     pub fn client_cert(&self) -> Option<Pem<'_>> {
-        self.users.iter().find_map(|user| user.value.cert())
+        self.current_user()?.cert()
+    }
+
+    /// Client certificates of all users.
+    pub fn client_certs(&self) -> Vec<Pem<'_>> {
+        self.users.iter().filter_map(|user| user.value.cert()).collect()
     }
 
     /// The cluster of the current context, or without a context the only one.
@@ -140,6 +145,12 @@ impl Kubeconfig {
     fn context(&self) -> Option<&Context> {
         chosen(&self.contexts, Some(&self.current_context)).or_else(|| chosen(&self.contexts, None))
     }
+}
+
+/// kubectl ignores a byte order mark, and all after the first document.
+pub(super) fn first_document<T: DeserializeOwned + Default>(text: &str) -> Result<T, YamlError> {
+    let all: Vec<Option<T>> = yaml::documents(text.trim_start_matches('\u{feff}'))?;
+    Ok(all.into_iter().next().flatten().unwrap_or_default())
 }
 
 /// The entry with this name, or without a name the only one.
@@ -164,6 +175,19 @@ mod tests {
         let config = parse("clusters:\n- name: k\n  cluster: {server: \"https://10.0.0.9:6443\"}\n");
         assert_eq!(config.server(), Some("https://10.0.0.9:6443"));
         assert_eq!(parse("clusters: []").server(), None);
+    }
+
+    #[test]
+    fn the_current_context_counts_and_not_the_first_entry() {
+        let config = parse(
+            "\u{feff}current-context: z\ncontexts:\n- {name: a, context: {cluster: a, user: a}}\n\
+             - {name: z, context: {cluster: z, user: z}}\n\
+             clusters:\n- {name: a, cluster: {server: one}}\n- {name: z, cluster: {server: two}}\n\
+             users:\n- {name: a, user: {client-certificate: a}}\n- {name: z, user: {client-certificate: z}}\n---\n",
+        );
+        assert_eq!(config.server(), Some("two"));
+        assert!(config.client_cert() == Some(Pem::File(Path::new("z"))));
+        assert_eq!(config.client_certs().len(), 2);
     }
 
     #[test]

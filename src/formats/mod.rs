@@ -7,6 +7,7 @@ pub mod etcd_pod;
 pub mod etcd_yaml;
 pub mod flags;
 pub mod kubeconfig;
+pub mod kubeconfig_edit;
 pub mod kubelet_env;
 pub mod manifest;
 pub mod new_master;

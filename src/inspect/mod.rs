@@ -18,6 +18,7 @@ pub mod outage;
 mod output;
 mod owner;
 mod preflight;
+mod requests;
 mod roles;
 
 pub use check::{Checked, check, check_with};
@@ -39,3 +40,4 @@ pub use output::{
 };
 pub use owner::{Leaving, NodeOf};
 pub use preflight::{SIDE_BY_SIDE, inspect_hosts, preflight};
+pub use requests::pending_requests;

@@ -5,13 +5,14 @@ use std::{future::pending, time::Duration};
 use futures::{FutureExt as _, StreamExt as _, future::OptionFuture, stream};
 
 use super::{
-    HostObserved, Observed,
+    HostObserved, Observed, Severity,
     balancers::{self, Balancers},
     findings::findings,
     host::inspect_host,
     joining::{self, Joining},
     nodes::{Ready, apiservers, read_nodes},
     outage::{self, ApiState},
+    pending_requests,
 };
 use crate::{
     cluster::{Cluster, HostName},
@@ -79,6 +80,11 @@ pub async fn preflight(
     let now = jiff::Timestamp::now().as_second();
     Box::pin(outage::add_to(&mut observed, cluster, remote, &ApiState { unready, renewed }, now)).await;
     observed.findings = findings(cluster, &observed, now);
+    if let Some(api) = &last {
+        let at = observed.findings.partition_point(|finding| finding.severity > Severity::Info);
+        let pending = pending_requests(api).await;
+        observed.findings.splice(at..at, pending);
+    }
     observed
 }
 

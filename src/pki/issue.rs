@@ -18,8 +18,7 @@ use yasna::{DERWriter, Tag, construct_der, tags};
 
 use super::{
     CertInfo, PkiError, PrivateKey, Result, San, SanDiff,
-    key::armored,
-    read::{bad, clean, may_sign, name_text, parse, pem_to_der, raw_sans, sha256_hex, signed_by},
+    read::{bad, clean, is_ca, may_sign, name_text, parse, pem_to_der, raw_sans, signed_by},
 };
 
 /// Seconds. A new certificate is valid from one hour ago, because clocks differ.
@@ -72,13 +71,21 @@ pub fn with_added(old: &[San], add: &[San]) -> Vec<San> {
 /// Subject, key, usages, constraints and other extensions stay the same, byte for byte. Before it returns, this
 /// function reads the result back, compares it with the request, and verifies its signature with the CA's public key.
 pub fn reissue(request: &Reissue<'_>) -> Result<Issued> {
+    issue_like(request, check_leaf)
+}
+
+/// [`reissue`], if `check` accepts the template and the CA.
+pub(super) fn issue_like(
+    request: &Reissue<'_>,
+    check: fn(&X509Certificate<'_>, &X509Certificate<'_>) -> Result<()>,
+) -> Result<Issued> {
     let old_der = pem_to_der(request.cert)?.swap_remove(0);
     let old = parse(&old_der)?;
     let old_info = CertInfo::from_der(&old_der)?;
     let ca_der = ca_of_key(request.ca, request.ca_key)?;
     let ca = parse(&ca_der)?;
     check_ca(&ca, request.now)?;
-    check_leaf(&old, &ca)?;
+    check(&old, &ca)?;
 
     let mut notes = Vec::new();
     let dates = dates(request, &old_info, ca.validity(), &mut notes)?;
@@ -95,8 +102,8 @@ pub fn reissue(request: &Reissue<'_>) -> Result<Issued> {
     let wanted = Wanted { extensions: extensions(&old, &ca, &sans, key)?, sans, key, dates };
     let der = signed(&old, &ca, request.ca_key, &wanted)?;
     verify_issued(&der, &old, &ca, &wanted)?;
-    let pem = String::from_utf8_lossy(&armored("CERTIFICATE", &der)).into_owned();
-    Ok(Issued { pem, info: CertInfo::from_der(&der)?, diff, notes })
+    let info = CertInfo::from_der(&der)?;
+    Ok(Issued { pem: info.to_pem(), info, diff, notes })
 }
 
 /// The parts of the new certificate that can differ from the old one.
@@ -107,22 +114,19 @@ struct Wanted<'a> {
     extensions: Vec<Extension>,
 }
 
-/// CA certificate that matches the key. The file can contain several.
+/// CA certificate that matches the key. The file can contain several, also for the same key: then the one that ends last.
 fn ca_of_key(pem: &[u8], key: &PrivateKey) -> Result<Vec<u8>> {
-    let mut all = pem_to_der(pem)?;
-    for (at, der) in all.iter().enumerate() {
-        if sha256_hex(parse(der)?.public_key().raw) == key.public_key_fingerprint() {
-            return Ok(all.swap_remove(at));
-        }
-    }
-    Err(PkiError::CaKeyMismatch { subject: name_text(parse(&all[0])?.subject()) })
+    let (first, rest) = CertInfo::with_rest(pem)?;
+    let subject = first.subject.clone();
+    let matching = rest.into_iter().chain([first]).filter(|ca| key.matches(ca)).max_by_key(|ca| ca.not_after);
+    matching.map(|ca| ca.der).ok_or(PkiError::CaKeyMismatch { subject })
 }
 
 fn check_ca(ca: &X509Certificate<'_>, now: i64) -> Result<()> {
     let subject = || name_text(ca.subject());
-    let is_ca = ca.basic_constraints().map_err(bad)?.is_some_and(|c| c.value.ca);
+    let says_ca = ca.basic_constraints().map_err(bad)?.is_some_and(|c| c.value.ca);
     // Certificates before version 3 have no basic constraints. Go accepts such roots too.
-    if ca.version() == X509Version::V3 && !is_ca {
+    if ca.version() == X509Version::V3 && !says_ca {
         return Err(PkiError::NotACa { subject: subject(), why: trs!("its basic constraints lack CA:TRUE") });
     }
     if !may_sign(ca) {
@@ -142,7 +146,7 @@ fn check_leaf(old: &X509Certificate<'_>, ca: &X509Certificate<'_>) -> Result<()>
         let ca = name_text(ca.subject());
         return Err(PkiError::NotFromThisCa { subject, issuer, ca });
     }
-    if old.basic_constraints().map_err(bad)?.is_some_and(|c| c.value.ca) {
+    if is_ca(old)? {
         return Err(PkiError::NotALeaf { subject });
     }
     if let Some(poison) = old.extensions().iter().find(|e| e.oid.to_id_string() == PRECERT_POISON) {

@@ -1,6 +1,8 @@
 //! Reads certificates, compares their SANs, and re-issues a leaf certificate from an existing CA. Uses no files or
 //! network.
 
+mod chain;
+mod client;
 mod error;
 mod info;
 mod issue;
@@ -12,11 +14,13 @@ pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
 
+pub use chain::{is_signed_by, verify_chain};
+pub use client::{NewClient, issue_client};
 pub use error::PkiError;
 use error::Result;
 pub use info::CertInfo;
 pub use issue::{BACKDATED, Issued, Reissue, day, reissue, with_added};
 pub use key::PrivateKey;
-pub use read::{hex, is_signed_by, pem_to_der, public_key_der, sha256_hex};
+pub use read::{hex, pem_to_der, public_key_der, sha256_hex};
 
 pub use san::{San, SanDiff};

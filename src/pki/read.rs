@@ -9,7 +9,7 @@ use x509_parser::{
     extensions::{GeneralName, ParsedExtension},
     oid_registry as oids,
     prelude::FromDer as _,
-    x509::{AttributeTypeAndValue, SubjectPublicKeyInfo, X509Name},
+    x509::{AttributeTypeAndValue, SubjectPublicKeyInfo, X509Name, X509Version},
 };
 
 use super::{CertInfo, PkiError, Result, San};
@@ -33,7 +33,7 @@ impl CertInfo {
             not_after: cert.validity().not_after.timestamp(),
             key_type: key_type(cert.public_key()),
             usages: usages.map_or_else(Vec::new, |eku| usage_names(eku.value)),
-            is_ca: cert.basic_constraints().map_err(bad)?.is_some_and(|c| c.value.ca),
+            is_ca: is_ca(&cert)?,
             fingerprint: sha256_hex(der),
             key_fingerprint: sha256_hex(cert.public_key().raw),
             serial: hex(cert.raw_serial()),
@@ -42,19 +42,25 @@ impl CertInfo {
     }
 }
 
+/// Whether a certificate is there to sign others. Go accepts a root from before version 3, which has no constraints, and
+/// a server's certificate with `CA:TRUE`, which openssl's default settings create.
+pub(super) fn is_ca(cert: &X509Certificate<'_>) -> Result<bool> {
+    let is_root = cert.subject().as_raw() == cert.issuer().as_raw();
+    if cert.version() != X509Version::V3 {
+        return Ok(is_root);
+    }
+    if !cert.basic_constraints().map_err(bad)?.is_some_and(|c| c.value.ca) {
+        return Ok(false);
+    }
+    let serves = cert.extended_key_usage().map_err(bad)?.is_some_and(|usages| usages.value.server_auth);
+    Ok(is_root || !raw_sans(cert)?.iter().any(|(san, _)| serves || matches!(san, San::Ip(_))))
+}
+
 /// All certificates of a PEM file as DER, in its order. Returns at least one.
 pub fn pem_to_der(pem: &[u8]) -> Result<Vec<Vec<u8>>> {
     let chain = CertificateDer::pem_slice_iter(pem).map(|item| item.map(|der| der.to_vec()));
-    let chain = chain.collect::<Result<Vec<_>, _>>().map_err(|e| bad(format!("PEM: {e}")))?;
+    let chain = chain.collect::<Result<Vec<_>, _>>().map_err(|_| bad(trs!("its PEM text is cut off or damaged")))?;
     if chain.is_empty() { Err(PkiError::NoCertificate) } else { Ok(chain) }
-}
-
-/// Whether one of the certificates in `ca` issued and signed the first certificate in `cert`. Both are PEM. Does not
-/// check the dates. `false` if a certificate cannot be parsed.
-pub fn is_signed_by(cert: &[u8], ca: &[u8]) -> bool {
-    let (Ok(certs), Ok(cas)) = (pem_to_der(cert), pem_to_der(ca)) else { return false };
-    let Ok(cert) = parse(&certs[0]) else { return false };
-    cas.iter().any(|ca| parse(ca).is_ok_and(|ca| signed_by(&cert, &ca)))
 }
 
 /// Public key (SPKI DER) of the first certificate in a PEM file, for [`super::Reissue::new_key`].
@@ -63,7 +69,7 @@ pub fn public_key_der(pem: &[u8]) -> Result<Vec<u8>> {
     Ok(parse(&chain[0])?.public_key().raw.to_vec())
 }
 
-/// [`is_signed_by`] for two parsed certificates.
+/// Whether `ca` has issued and signed `cert`. Does not check the dates.
 pub(super) fn signed_by(cert: &X509Certificate<'_>, ca: &X509Certificate<'_>) -> bool {
     cert.issuer().as_raw() == ca.subject().as_raw() && cert.verify_signature(Some(ca.public_key())).is_ok()
 }

@@ -300,3 +300,16 @@ fn a_ca_of_the_same_name_is_told_from_the_one_that_signed() {
     assert!(cert.is_from(&ca));
     assert!(!cert.is_from(&info("ca-same-name")));
 }
+
+#[test]
+fn kinds_that_go_accepts_are_not_called_wrong() {
+    assert!(info("ca-v1").is_ca);
+    assert!(info("says-ca").says_ca() && !info("says-ca").is_ca);
+    for (cert, ca, kind) in [("from-p521", "ca-p521", "ECDSA P-521"), ("sha512", "ca-ou-ou", "ecdsa-with-SHA512")] {
+        let pem = fixture(&format!("{cert}.crt"));
+        assert_eq!(verify_chain(&pem, &fixture(&format!("{ca}.crt"))), None, "{cert}");
+        assert_eq!(verify_chain(&pem, &fixture("ca.crt")), Some(false), "{cert}");
+        assert_eq!(info(cert).unsupported_kind([&info(ca)]).as_deref(), Some(kind));
+    }
+    assert_eq!(info("server").unsupported_kind([&info("ca")]), None);
+}

@@ -18,6 +18,7 @@ use crate::{
             self,
             foreign::Foreign,
             hosts::{has_due, has_expired},
+            reach::Before,
         },
         clients::lists::MasterList,
         step::on_cluster,
@@ -76,6 +77,7 @@ impl Procedure for Renew {
         // An etcd on hosts of its own has its own backups.
         let needs_snapshot = has_due(cx) && cx.cluster.etcd_hosts.is_empty();
         let all_answer = cx.answering().count() == all.cluster.masters.keep.len();
+        let before = Before::default();
 
         let mut steps = Vec::new();
         if has_due(cx) {
@@ -85,9 +87,9 @@ impl Procedure for Renew {
         if needs_snapshot && !has_expired(cx) {
             steps.push(on_cluster(cx, backup::snapshot::Snapshot));
         }
-        steps.push(on_cluster(cx, certs::renew::Renew(foreign.clone())));
+        steps.push(on_cluster(cx, certs::renew::Renew(foreign.clone(), before.clone())));
         steps.push(on_cluster(cx, certs::restart::RestartNodes));
-        steps.push(on_cluster(cx, certs::restart::RestartRest));
+        steps.push(on_cluster(cx, certs::restart::RestartRest(before)));
         steps.push(on_cluster(cx, calico::secret::UpdateSecret::ForRenewal));
         steps.push(on_cluster(cx, calico::pods::RestartPods(MasterList::of(&cx.cluster))));
         if needs_snapshot && has_expired(cx) && all_answer {
@@ -121,7 +123,7 @@ impl Procedure for Renew {
     }
 
     fn fixes(&self, finding: &Finding) -> bool {
-        matches!(finding.code, Code::CertExpired | Code::CertExpiresSoon)
+        matches!(finding.code, Code::CertExpired | Code::CertExpiresSoon | Code::CertOfKubeletLost)
     }
 }
 
@@ -133,7 +135,10 @@ impl Renew {
         if let Some(verdict) = now.blocked(&self).or(by_dead).or_else(|| now.stopped(&self)) {
             return verdict;
         }
+        let is_lost =
+            now.observed.findings.iter().flat_map(Finding::with_causes).any(|f| f.code == Code::CertOfKubeletLost);
         match days {
+            0.. if is_lost => Verdict::Recommended { note: tr!("a kubelet has none"), next: Next::plan(self) },
             ..0 => Verdict::Recommended { note: tr!("some have expired"), next: Next::plan(self) },
             0..SOON_DAYS => Verdict::Recommended { note: tr!("{days} days left", days), next: Next::plan(self) },
             _ => Verdict::Possible {

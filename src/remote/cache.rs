@@ -95,6 +95,7 @@ fn is_steady(look: &Look) -> bool {
             | Look::Stat { .. }
             | Look::ListTree { .. }
             | Look::ListDir { .. }
+            | Look::Homes
             | Look::UnitState { .. }
             | Look::EtcdVersion { .. }
             | Look::Components { .. }

@@ -20,6 +20,7 @@ use super::{
     script::{
         balancer::{Address, parse_addresses},
         etcd_version, facts,
+        holders::{self, Holder},
         kubeadm::{self, KubeadmAbilities},
         node_setup::{self, NodeSetup},
         package::{Programs, parse_programs},
@@ -305,6 +306,23 @@ impl HostReader<'_> {
 
     pub async fn processes(self, programs: &[Program]) -> Result<Vec<Process>> {
         Ok(parse_processes(&self.ok(&Look::Components { programs: programs.to_vec() }).await?.text()))
+    }
+
+    /// Processes that mount or name these files, and those of static pods.
+    pub async fn holders(self, files: Vec<PathBuf>) -> Result<Vec<Holder>> {
+        Ok(holders::parse(&self.ok(&Look::Holders { files }).await?.text()))
+    }
+
+    /// Home directories of root and of the user who has logged in.
+    pub async fn homes(self) -> Result<Vec<PathBuf>> {
+        let out = self.ok(&Look::Homes).await?;
+        Ok(out
+            .text()
+            .lines()
+            .take(2)
+            .map(|home| PathBuf::from(clean::line(home)))
+            .filter(|p| p.is_absolute())
+            .collect())
     }
 
     /// Installed programs, with their versions and packages.

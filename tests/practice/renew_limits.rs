@@ -21,21 +21,21 @@ use crate::support::harness::{RENEWAL_DATE, Ran, TestCluster};
 const SELF_SIGNED: [&str; 2] = ["/var/lib/kubelet/pki/kubelet.crt", "/var/lib/kubelet/pki/kubelet.key"];
 const SECRET: &str = "/api/v1/namespaces/kube-system/secrets/calico-etcd-secrets";
 
-fn put(desk: &TestCluster, host: &str, path: &str, text: &str) {
+pub(super) fn put(desk: &TestCluster, host: &str, path: &str, text: &str) {
     let entry = Entry { kind: Kind::File(text.to_owned().into()), mode: 0o600, owner: Owner::root(), mtime: 0 };
     desk.host(host, |h| h.files.lay(Path::new(path), entry));
 }
 
-fn text(desk: &TestCluster, host: &str, path: &str) -> String {
+pub(super) fn text(desk: &TestCluster, host: &str, path: &str) -> String {
     desk.host(host, |h| h.files.text(path)).unwrap_or_else(|| panic!("{host}:{path} is gone"))
 }
 
-fn info(pem: &str) -> CertInfo {
+pub(super) fn info(pem: &str) -> CertInfo {
     CertInfo::from_pem(pem.as_bytes()).unwrap()
 }
 
 /// A client certificate with this age and lifetime in days, and its key.
-fn client(ca: &Issuer<'_, KeyPair>, group: &str, user: &str, age: i64, lasts: i64) -> [String; 2] {
+pub(super) fn client(ca: &Issuer<'_, KeyPair>, group: &str, user: &str, age: i64, lasts: i64) -> [String; 2] {
     let mut params = params(&[(DnType::OrganizationName, group), (DnType::CommonName, user)], age, lasts);
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
     let key = KeyPair::generate().unwrap();
@@ -43,7 +43,7 @@ fn client(ca: &Issuer<'_, KeyPair>, group: &str, user: &str, age: i64, lasts: i6
 }
 
 /// The CA with these files on the first master.
-fn ca(desk: &TestCluster, cert: &str, key: &str) -> Issuer<'static, KeyPair> {
+pub(super) fn ca(desk: &TestCluster, cert: &str, key: &str) -> Issuer<'static, KeyPair> {
     let der = pem_to_der(text(desk, "master01", cert).as_bytes()).unwrap().remove(0);
     let (_, parsed) = x509_parser::parse_x509_certificate(&der).unwrap();
     let mut params = CertificateParams::default();
@@ -55,11 +55,11 @@ fn ca(desk: &TestCluster, cert: &str, key: &str) -> Issuer<'static, KeyPair> {
     Issuer::new(params, KeyPair::from_pem(&text(desk, "master01", key)).unwrap())
 }
 
-fn kubeadm_ca(desk: &TestCluster) -> Issuer<'static, KeyPair> {
+pub(super) fn kubeadm_ca(desk: &TestCluster) -> Issuer<'static, KeyPair> {
     ca(desk, "/etc/kubernetes/pki/ca.crt", "/etc/kubernetes/pki/ca.key")
 }
 
-fn plan_of<'a>(ran: &'a Ran, kind: &str) -> &'a PlanView {
+pub(super) fn plan_of<'a>(ran: &'a Ran, kind: &str) -> &'a PlanView {
     let found = ran.events.iter().find_map(|event| match event {
         Event::Preview(step, plan) if step.kind == kind => Some(plan),
         _ => None,
@@ -67,7 +67,7 @@ fn plan_of<'a>(ran: &'a Ran, kind: &str) -> &'a PlanView {
     found.unwrap_or_else(|| panic!("no plan of {kind}: {}", ran.why))
 }
 
-fn assert_done(ran: &Ran) {
+pub(super) fn assert_done(ran: &Ran) {
     assert_eq!(ran.outcome, Outcome::Done, "{}\n{:?}", ran.why, ran.failures());
 }
 
@@ -137,11 +137,11 @@ async fn stray_files_do_not_stop_the_renewal_of_the_others() {
     let [stray, _] = client(&earlier, "system:nodes", "system:node:node01", 400, 365);
     let [own, _] = client(&kubeadm_ca(&desk), "system:nodes", "system:node:node01", 400, 365);
     let data = STANDARD.encode(&own);
-    let twice = format!("users:\n- user: {{ client-certificate-data: {data} }}\n# {data}\n");
+    let anchored = format!("users:\n- user: {{ client-certificate-data: &a {data} }}\n");
     let files = [
         ("node01", "/var/lib/kubelet/pki/old.crt", &stray),
         ("master02", "/etc/kubernetes/pki/old.crt", &stray),
-        ("node01", "/etc/kubernetes/twice.conf", &twice),
+        ("node01", "/etc/kubernetes/anchored.conf", &anchored),
         ("node01", "/var/lib/kubelet/pki/open.crt", &own),
     ];
     for (host, path, text) in files {

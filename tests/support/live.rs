@@ -47,6 +47,8 @@ fn on_disk(pair: EtcdPair, names: &[u8]) -> CertOnDisk {
         cert: Ok(cert(pair, names, "51c0ffee")),
         key_matches: Some(true),
         issued_by_ca: Some(true),
+        rest: Vec::new(),
+        is_spare: false,
     }
 }
 
@@ -113,6 +115,8 @@ fn kube(last: u8) -> KubeOnHost {
             cert: Ok(info),
             key_matches: Some(true),
             issued_by_ca: Some(true),
+            rest: Vec::new(),
+            is_spare: false,
         }),
     }
 }

@@ -34,5 +34,6 @@
 "it has the wrong extensions": "扩展不正确"
 "it has the serial number of the certificate in use": "序列号与正在使用的证书相同"
 "the CA key could not create a signature": "CA 密钥无法生成签名"
+"its PEM text is cut off or damaged": "PEM 文本被截断或已损坏"
 "extra data after its end": "结尾之后有多余的数据"
 "the SANs are not a list": "SAN 不是列表"

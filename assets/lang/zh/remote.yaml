@@ -1,6 +1,10 @@
 # Chinese for the texts in src/remote: the English text of the code, then the Chinese.
 "list processes: {programs}": "列出进程：{programs}"
 "check container {container} and its {file}": "检查容器 {container} 及其 {file}"
+"list the processes that mount or name certificates": "列出挂载或引用证书的进程"
+"read the home directories": "读取主目录"
+"end container {name} of pod {pod}": "结束 Pod {pod} 的容器 {name}"
+"banister cannot verify this kind of certificate ({kind}); re-issue it with RSA 2048 or ECDSA P-256, and SHA-256": "banister 无法验证这类证书（{kind}）；用 RSA 2048 或 ECDSA P-256 以及 SHA-256 重新签发"
 "read the member ID in {path}": "读取 {path} 中的成员 ID"
 "move {path} to {backup}": "把 {path} 移到 {backup}"
 "start {name}": "启动 {name}"

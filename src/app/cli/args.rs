@@ -258,6 +258,7 @@ pub struct ApplyArgs {
 }
 
 #[derive(Debug, Args)]
+#[command(mut_arg("stop_after", |arg| arg.value_parser(phases_with(&Phase::SHARED, help_in_renewal))))]
 pub struct RenewArgs {
     /// Cluster file, saved cluster, address of one of its masters, or a scenario of `practice --list`
     pub file: PathBuf,
@@ -302,9 +303,30 @@ pub struct ReplayArgs {
 
 /// Accepts one of these phases, by name or by number.
 fn phases(all: &'static [Phase]) -> impl TypedValueParser<Value = Phase> {
+    phases_with(all, |phase| Some(phase.help))
+}
+
+/// A renewal has only some of the phases. It accepts the others, as released versions do.
+fn help_in_renewal(phase: Phase) -> Option<&'static str> {
+    match phase {
+        Phase::BACKUP => Some("1: back up the files and etcd"),
+        Phase::CERTIFICATE => Some("4: replace the certificates, and restart nothing"),
+        Phase::START => Some("5: restart their users, and verify"),
+        _ => None,
+    }
+}
+
+/// Like [`phases`], and hides those without `help`.
+fn phases_with(all: &'static [Phase], help: fn(Phase) -> Option<&'static str>) -> impl TypedValueParser<Value = Phase> {
     // clap takes only static texts.
     let number = |phase: &Phase| ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"][usize::from(phase.number)];
-    let value = |phase: &Phase| PossibleValue::new(phase.name).alias(number(phase)).help(phase.help);
+    let value = |phase: &Phase| {
+        let value = PossibleValue::new(phase.name).alias(number(phase));
+        match help(*phase) {
+            Some(help) => value.help(help),
+            None => value.hide(true),
+        }
+    };
     PossibleValuesParser::new(all.iter().map(value)).try_map(move |text| {
         all.iter().find(|phase| text == phase.name || text == number(phase)).copied().ok_or("no such phase")
     })

@@ -8,6 +8,8 @@ use crate::inspect::Finding;
 const EXPLAINS: &[(Code, &[Code])] = &[
     (Code::HostNoAnswer, &[Code::EtcdMemberDown, Code::EtcdMemberUnhealthy, Code::NodeNotReady]),
     (Code::CertExpired, &[Code::EtcdNoAnswer, Code::EtcdMemberDown, Code::ApiNoAnswer, Code::NodeNotReady]),
+    (Code::CertUnsupported, &[Code::EtcdNoAnswer, Code::ApiNoAnswer]),
+    (Code::CertOfKubeletLost, &[Code::NodeNotReady]),
     (Code::EtcdNoAnswer, &[Code::ApiNoAnswer]),
     (Code::EtcdNoQuorum, &[Code::EtcdMemberUnhealthy, Code::ApiNoAnswer]),
     (Code::EtcdNoLeader, &[Code::EtcdMemberUnhealthy, Code::ApiNoAnswer]),

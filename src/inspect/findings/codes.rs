@@ -145,6 +145,9 @@ codes! {
 
     CertMissing = "cert.missing",
     CertUnreadable = "cert.unreadable",
+    CertOfKubeletLost = "cert.kubelet-lost",
+    CertUnsupported = "cert.unsupported-kind",
+    CertRequestPending = "cert.request-pending",
     CertNotYetValid = "cert.not-yet-valid",
     CertExpired = "cert.expired",
     CertExpiresSoon = "cert.expires-soon",

@@ -294,6 +294,8 @@ pub fn cert(name: &str, subject: &str, is_ca: bool) -> CertOnDisk {
         }),
         key_matches: Some(true),
         issued_by_ca: Some(true),
+        rest: Vec::new(),
+        is_spare: false,
     }
 }
 

@@ -8,6 +8,8 @@ mod causes;
 mod certs;
 mod codes;
 mod etcd;
+mod etcd_certs;
+mod expiry;
 #[cfg(test)]
 pub(crate) mod fixture;
 mod hosts;

@@ -128,7 +128,10 @@ impl Down<'_, '_> {
         let is_here = other.host.as_ref() == Some(&self.node.name);
         let is_near = is_here || other.host.is_none();
         let path = outage.cause().and_then(Cause::path);
-        let is_about_file = matches!(other.code, Code::CertMissing | Code::CertUnreadable | Code::EtcdKeyOwner);
+        let is_about_file = matches!(
+            other.code,
+            Code::CertMissing | Code::CertUnreadable | Code::CertOfKubeletLost | Code::EtcdKeyOwner
+        );
         if is_near && is_about_file && path.is_some_and(|path| other.what.contains(path)) {
             return true;
         }

@@ -2,7 +2,7 @@
 
 use std::{cell::RefCell, path::Path};
 
-use super::{Code, certs};
+use super::{Code, expiry};
 use crate::{
     cluster::{Cluster, EtcdRuns, HostName, Node, Role},
     inspect::{Finding, HostObserved, HostSeen, NodesLook, Severity, owner::member_of},
@@ -23,7 +23,7 @@ pub(super) struct View<'a> {
     /// Seconds since the epoch by the hosts' clocks.
     pub now: i64,
     pub found: RefCell<Vec<Finding>>,
-    pub due: RefCell<Vec<certs::Due<'a>>>,
+    pub due: RefCell<Vec<expiry::Due<'a>>>,
 }
 
 /// Adds findings for one host, or for the whole cluster.

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::CertOnDisk;
 use crate::{
     cluster::HostName,
-    pki::{self, CertInfo, PrivateKey},
+    pki::{self, PrivateKey},
     remote::{Reader, RemoteError},
 };
 
@@ -63,16 +63,16 @@ pub(super) enum Key {
 }
 
 pub(super) fn on_disk(path: PathBuf, pem: &Answer, key: &Key, ca_pem: Option<&[u8]>) -> Option<CertOnDisk> {
-    let (pem, cert) = match pem {
+    let content = match pem {
         Answer::Absent => return None,
-        Answer::Refused(why) => (None, Err(why.clone())),
-        Answer::There(pem) => (Some(pem), CertInfo::from_pem(pem).map_err(|e| e.to_string())),
+        Answer::Refused(why) => Err(why.clone()),
+        Answer::There(pem) => Ok(&pem[..]),
     };
-    let ca_pem = ca_pem.filter(|ca| cert.is_ok() && CertInfo::from_pem(ca).is_ok());
-    let key_matches = match (&cert, key) {
-        (Ok(cert), Key::Of(fingerprint)) => Some(&cert.key_fingerprint == fingerprint),
-        _ => None,
-    };
-    let issued_by_ca = pem.zip(ca_pem).map(|(pem, ca)| pki::is_signed_by(pem, ca));
-    Some(CertOnDisk { path, cert, key_matches, issued_by_ca })
+    let mut file = CertOnDisk::parse(path, content);
+    if let (Ok(cert), Key::Of(fingerprint)) = (&file.cert, key) {
+        let matches = file.cas().chain([cert]).any(|cert| cert.key_fingerprint == *fingerprint);
+        file.key_matches = Some(matches);
+    }
+    file.issued_by_ca = pem.bytes().zip(ca_pem).and_then(|(pem, ca)| pki::verify_chain(pem, ca));
+    Some(file)
 }

@@ -8,16 +8,21 @@ use std::{
 
 use futures::future::try_join_all;
 
-use super::{CertOnDisk, Component, kubelet::host_in};
+use super::{CertOnDisk, Component, answer::or_default, kubelet::host_in};
 use crate::{
     cluster::{Cluster, HostName, Layout, Node},
     formats::kubeconfig::{Kubeconfig, Pem, beside, decode},
-    pki::CertInfo,
     remote::{Look, Reader, RemoteError, SecretBytes},
 };
 
 /// Last part of the flags that name a certificate.
 const CERTIFICATES: [&str; 5] = ["cert-file", "certfile", "client-certificate", "ca-file", "cafile"];
+
+/// Maximum number of users of a kubeconfig that are read.
+const MOST_USERS: usize = 200;
+
+const ROTATED_CLIENT: &str = "kubelet-client-current.pem";
+pub(super) const ROTATED_SERVER: &str = "kubelet-server-current.pem";
 
 /// First questions of [`read_certificates`], for [`Reader::prepare`].
 pub(super) fn certificate_looks(components: &[&Component]) -> Vec<Look> {
@@ -51,7 +56,29 @@ pub(super) async fn read_certificates(
     remote.prepare(host, named).await;
     let found = try_join_all(certificates.iter().map(|path| read_file(remote, host, path))).await?;
     let clients = try_join_all(configs.iter().map(|path| read_kubeconfig(remote, host, path))).await?;
-    Ok(found.into_iter().chain(clients.into_iter().flatten()).collect())
+    Ok(found.into_iter().chain(clients.into_iter().flatten().filter(|client| !client.is_spare)).collect())
+}
+
+/// kubelet's client certificate, also if no kubelet runs.
+pub(super) struct OfKubelet {
+    pub file: CertOnDisk,
+    /// Whether it is the file with certificate and key that kubelet renews itself, and cannot be read.
+    pub is_lost: bool,
+}
+
+pub(super) async fn of_kubelet(
+    remote: &Reader,
+    host: &HostName,
+    config: &Path,
+) -> Result<Option<OfKubelet>, RemoteError> {
+    let clients = read_kubeconfig(remote, host, config).await?;
+    let Some(file) = clients.into_iter().find(|client| !client.is_spare) else { return Ok(None) };
+    if file.cert.is_ok() || !file.path.ends_with(ROTATED_CLIENT) {
+        return Ok(Some(OfKubelet { file, is_lost: false }));
+    }
+    let config = remote.on(host).secret(config).await?.and_then(|text| Kubeconfig::parse(text.expose()).ok());
+    let is_lost = config.as_ref().and_then(Kubeconfig::current_user).is_some_and(|user| user.key() == user.cert());
+    Ok(Some(OfKubelet { file, is_lost }))
 }
 
 /// Questions that a kubeconfig raises: the file of a client certificate, and the addresses of the API's name.
@@ -76,23 +103,28 @@ pub async fn certificates_of(
 }
 
 /// Directories with certificates that no component names: those of administrators and Calico, and the one that kubelet serves.
-/// Of the home directories, only those of root and of the user who logs in count: other users could swap their files, and
-/// get a new certificate for an old key.
-pub(super) fn dirs(cluster: &Cluster, node: &Node) -> BTreeSet<PathBuf> {
+fn dirs(cluster: &Cluster, node: &Node) -> BTreeSet<PathBuf> {
     let Layout { etcd, kube } = cluster.layout(node);
     let others =
         ["/var/lib/kubelet/pki", "/root/.kube", "/etc/cni/net.d/calico-tls", "/etc/calico/ssl"].map(PathBuf::from);
+    [kube.dir.clone(), kube.pki.clone(), etcd.pki.clone()].into_iter().chain(others).collect()
+}
+
+/// First questions of [`candidates`], with a guess at the home of the user who logs in.
+pub(super) fn dir_looks(cluster: &Cluster, node: &Node) -> Vec<Look> {
     let user = cluster.ssh_for(node).user.filter(|user| user != "root");
     let home = user.map(|user| PathBuf::from(format!("/home/{user}/.kube")));
-    [kube.dir.clone(), kube.pki.clone(), etcd.pki.clone()].into_iter().chain(others).chain(home).collect()
+    dirs(cluster, node).into_iter().chain(home).map(|dir| Look::ListDir { dir }).chain([Look::Homes]).collect()
 }
 
 /// Whether kubelet renews this file by itself.
 pub fn is_rotated(path: &Path) -> bool {
-    path.ends_with("kubelet-client-current.pem") || path.ends_with("kubelet-server-current.pem")
+    path.ends_with(ROTATED_CLIENT) || path.ends_with(ROTATED_SERVER)
 }
 
-/// Files in [`dirs`] that can be certificates or kubeconfigs, and those that can be keys of CAs.
+/// Files in [`dirs`] that can be certificates or kubeconfigs, and those that can be keys of CAs. Of the home directories,
+/// only those of root and of the user who logs in count: other users could swap their files, and get a new certificate for
+/// an old key.
 pub(super) async fn candidates(
     remote: &Reader,
     node: &Node,
@@ -100,8 +132,12 @@ pub(super) async fn candidates(
 ) -> Result<(Vec<PathBuf>, Vec<PathBuf>), RemoteError> {
     let mut found = Vec::new();
     let mut ca_keys = Vec::new();
-    for dir in dirs(cluster, node) {
-        let names = remote.on(&node.name).names(&dir).await?;
+    let mut dirs = dirs(cluster, node);
+    dirs.extend(or_default(remote.on(&node.name).homes().await)?.iter().map(|home| home.join(".kube")));
+    for dir in dirs {
+        // root may have no access to a home on NFS.
+        let names = remote.on(&node.name).names(&dir).await;
+        let names = if dir.ends_with(".kube") { or_default(names)? } else { names? };
         let of = |is_one: fn(&str) -> bool| names.iter().filter(move |name| is_one(name)).map(|name| dir.join(name));
         found.extend(of(can_be_certificate));
         ca_keys.extend(of(|name| name.ends_with("ca.key") || name.ends_with("ca-key.pem")));
@@ -124,49 +160,87 @@ fn has_extension(name: &str, known: [&str; 2]) -> bool {
     Path::new(name).extension().is_some_and(|own| known.iter().any(|known| own == *known))
 }
 
-/// Reads those of the files that are not known yet and have a certificate.
+/// Files that are kubeconfigs, whatever their names.
+pub(super) fn kubeconfigs(components: &[&Component]) -> BTreeSet<PathBuf> {
+    files(components, &["kubeconfig"])
+}
+
+/// Reads the certificates in these files that are not known yet. The names of the files are a guess, so one that cannot be
+/// parsed counts only if it looks like a certificate or a kubeconfig.
 pub(super) async fn read_others(
     remote: &Reader,
     host: &HostName,
-    files: &[PathBuf],
+    files: &BTreeSet<PathBuf>,
     known: &[CertOnDisk],
 ) -> Result<Vec<CertOnDisk>, RemoteError> {
-    let mut found = Vec::new();
+    let mut found: Vec<CertOnDisk> = Vec::new();
     for path in files {
+        let Some(content) = or_default(remote.on(host).secret(path).await)? else { continue };
+        let has = |word: &str| memchr::memmem::find(content.expose(), word.as_bytes()).is_some();
         let is_config = path.file_name().is_some_and(|name| is_kubeconfig(&name.to_string_lossy()));
-        let read = if is_config {
+        // A full disk leaves empty files.
+        let is_emptied = content.expose().is_empty() && (has_extension_crt(path) || path.ends_with("admin.conf"));
+        let read = if has("client-certificate") && has("users") {
             read_kubeconfig(remote, host, path).await?
+        } else if is_emptied || (!is_config && has("-BEGIN CERTIFICATE-")) {
+            vec![CertOnDisk::parse(path.clone(), Ok(content.expose()))]
         } else {
-            Some(read_file(remote, host, path).await?)
+            continue;
         };
-        let is_new = |on_disk: &CertOnDisk| known.iter().chain(&found).all(|other| other.path != on_disk.path);
-        let new = read.filter(|on_disk| on_disk.cert.is_ok() && is_new(on_disk));
-        found.extend(new);
+        for new in read {
+            if !known.iter().chain(&found).any(|other| other.path == new.path && other.cert == new.cert) {
+                found.push(new);
+            }
+        }
     }
     Ok(found)
 }
 
-async fn read_file(remote: &Reader, host: &HostName, path: &Path) -> Result<CertOnDisk, RemoteError> {
-    let text = remote.on(host).secret(path).await?;
-    let cert = text.ok_or_else(|| trs!("the file does not exist").to_owned());
-    let cert = cert.and_then(|text| CertInfo::from_pem(text.expose()).map_err(|e| e.to_string()));
-    Ok(CertOnDisk { path: path.to_owned(), cert, key_matches: None, issued_by_ca: None })
+fn has_extension_crt(path: &Path) -> bool {
+    path.extension().is_some_and(|own| own == "crt")
 }
 
-/// Client certificate of a kubeconfig: inside it, or in a file that it names, such as the one that kubelet renews.
-async fn read_kubeconfig(remote: &Reader, host: &HostName, path: &Path) -> Result<Option<CertOnDisk>, RemoteError> {
-    let Some(config) = remote.on(host).secret(path).await? else { return Ok(None) };
-    let config = Kubeconfig::parse(config.expose());
-    let cert = match config.as_ref().map(Kubeconfig::client_cert) {
-        Ok(Some(Pem::Inside(data))) => {
-            let Some(pem) = decode(data).map(SecretBytes::new) else { return Ok(None) };
-            CertInfo::from_pem(pem.expose()).map_err(|e| e.to_string())
+/// Content of a file, or the reason why it cannot be read. `None` if it does not exist.
+async fn content(
+    remote: &Reader,
+    host: &HostName,
+    path: &Path,
+) -> Result<Option<Result<SecretBytes, String>>, RemoteError> {
+    match remote.on(host).secret(path).await {
+        Err(RemoteError::Failed { status, stderr, .. }) => {
+            Ok(Some(Err(tr!("exit status {status}: {stderr}", status, stderr))))
         }
-        Ok(Some(Pem::File(file))) => return read_file(remote, host, &beside(path, file)).await.map(Some),
-        Ok(None) => return Ok(None),
-        Err(why) => Err(why.clone()),
+        read => Ok(read?.map(Ok)),
+    }
+}
+
+async fn read_file(remote: &Reader, host: &HostName, path: &Path) -> Result<CertOnDisk, RemoteError> {
+    let pem = content(remote, host, path).await?.unwrap_or_else(|| Err(trs!("the file does not exist").into()));
+    Ok(CertOnDisk::parse(path.to_owned(), pem.as_ref().map(SecretBytes::expose).map_err(Clone::clone)))
+}
+
+/// Client certificates of all users of a kubeconfig, that of the current context first: inside it, or in a file that it
+/// names, such as the one that kubelet renews.
+async fn read_kubeconfig(remote: &Reader, host: &HostName, path: &Path) -> Result<Vec<CertOnDisk>, RemoteError> {
+    let Some(text) = content(remote, host, path).await? else { return Ok(Vec::new()) };
+    let config = match text.and_then(|text| Kubeconfig::parse(text.expose())) {
+        Ok(config) => config,
+        Err(why) => return Ok(vec![CertOnDisk::parse(path.to_owned(), Err(why))]),
     };
-    Ok(Some(CertOnDisk { path: path.to_owned(), cert, key_matches: None, issued_by_ca: None }))
+    let mut found = Vec::new();
+    for pem in config.client_certs().into_iter().take(MOST_USERS) {
+        let file = match pem {
+            Pem::Inside(data) => {
+                let pem = decode(data).map(SecretBytes::new);
+                let not_base64 = || trs!("an embedded certificate or key is not base64; fix the file").to_owned();
+                CertOnDisk::parse(path.to_owned(), pem.as_ref().map(SecretBytes::expose).ok_or_else(not_base64))
+            }
+            Pem::File(file) => read_file(remote, host, &beside(path, file)).await?,
+        };
+        found.push(CertOnDisk { is_spare: config.client_cert() != Some(pem), ..file });
+    }
+    found.sort_by_key(|client| client.is_spare);
+    Ok(found)
 }
 
 /// Files on the host that flags with these endings name.

@@ -1,19 +1,23 @@
 //! Reads one host for the preflight check.
 
-use std::{borrow::Cow, path::Path};
+use std::{
+    borrow::Cow,
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 use super::{
-    Components, EtcdOnHost, HostModel, HostObserved, HostSeen,
-    answer::or_default,
-    certificates::{self, ca_keys, certificate_looks, read_certificates},
+    CertOnDisk, Components, EtcdOnHost, HostModel, HostObserved, HostSeen,
+    answer::{Key, key_of, or_default},
+    certificates::{self, OfKubelet, ca_keys, certificate_looks, read_certificates},
     has_apiserver, inspect_kube,
-    kubelet::{self, ApiOfNode, Named},
+    kubelet::{self, ApiOfNode, Named, Serving},
     looks::{CALICO_NAME, facts_op, usual_looks},
     read_running,
 };
 use crate::{
     cluster::{Cluster, Layout, Node, Role},
-    remote::{Facts, FileKind, Look, Reader, RemoteError},
+    remote::{Facts, FileKind, Look, Reader, RemoteError, script::processes::Program},
 };
 
 /// Reads one host: its facts, and on masters also etcd and kubelet's node name.
@@ -109,7 +113,48 @@ impl Inspection<'_> {
         let keys = or_default(self.remote.on(name).stat_any_mode(keys).await)?;
         seen.ca_keys = keys.into_iter().filter(|key| key.kind == FileKind::File).map(|key| key.path).collect();
         seen.certificates = read_certificates(self.remote, name, &running).await?;
+        let of_kubelet = seen.components.get(Program::Kubelet).and_then(|kubelet| kubelet.file("kubeconfig"));
+        let of_kubelet = of_kubelet.unwrap_or_else(|| self.layout().kube.dir.join("kubelet.conf"));
+        if let Some(OfKubelet { file, is_lost }) = certificates::of_kubelet(self.remote, name, &of_kubelet).await? {
+            seen.lost_kubelet_cert = is_lost.then(|| file.path.clone());
+            if !seen.uses(&file.path) {
+                seen.certificates.push(file);
+            }
+        }
+        let mut others = others.into_iter().chain(certificates::kubeconfigs(&running)).collect();
+        self.drop_unused_serving(seen, &mut others).await?;
         seen.other_certificates = certificates::read_others(self.remote, name, &others, &seen.certificates).await?;
+        self.read_bundles(seen).await
+    }
+
+    /// A kubelet that gets its serving certificate from the API leaves its self-signed one behind.
+    async fn drop_unused_serving(&self, seen: &HostSeen, files: &mut BTreeSet<PathBuf>) -> Result<(), RemoteError> {
+        let Some(issued) = files.iter().find(|file| file.ends_with(certificates::ROTATED_SERVER)) else {
+            return Ok(());
+        };
+        let own = issued.with_file_name("kubelet.crt");
+        let running = seen.components.get(Program::Kubelet);
+        let unit = &self.layout().kube.kubelet_unit_file;
+        if files.contains(&own)
+            && kubelet::read_serving(self.remote, &self.node.name, running, unit).await? == Serving::Other
+        {
+            files.remove(&own);
+        }
+        Ok(())
+    }
+
+    /// The name of a key does not tell which CA of a bundle it belongs to.
+    async fn read_bundles(&self, seen: &mut HostSeen) -> Result<(), RemoteError> {
+        if !seen.all_certificates().any(CertOnDisk::is_bundle) {
+            return Ok(());
+        }
+        let files: Vec<_> = seen.all_certificates().cloned().collect();
+        seen.certificates.iter_mut().chain(&mut seen.other_certificates).for_each(|file| file.choose_ca(&files));
+        for path in &seen.ca_keys {
+            if let Key::Of(fingerprint) = key_of(self.remote, &self.node.name, path.clone()).await? {
+                seen.ca_key_fingerprints.insert(path.clone(), fingerprint);
+            }
+        }
         Ok(())
     }
 

@@ -86,6 +86,9 @@ impl EtcdOnHost {
             self.certs.extend(on_disk(layout.cert(pair), &cert, &key, ca.bytes()).map(|cert| (pair, cert)));
         }
         self.ca = on_disk(layout.ca(), &ca, &ca_key, ca.bytes());
+        if let Some(ca) = &mut self.ca {
+            ca.choose_ca(&self.certs.values().cloned().collect::<Vec<_>>());
+        }
         self.ca_key = match ca_key {
             Key::Absent => None,
             Key::Unreadable | Key::Of(_) => Some(self.ca.as_ref().is_some_and(|ca| ca.key_matches == Some(true))),

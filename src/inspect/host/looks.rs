@@ -47,7 +47,7 @@ pub(in crate::inspect) fn usual_looks(cluster: &Cluster, node: &Node) -> Vec<Loo
         secret(KUBELET_CLIENT.into()),
     ];
     looks.extend(kubeconfigs.map(secret));
-    looks.extend(certificates::dirs(cluster, node).into_iter().map(|dir| Look::ListDir { dir }));
+    looks.extend(certificates::dir_looks(cluster, node));
     if node.role == Role::Worker {
         looks.push(Look::Stat { paths: vec![kube.nginx_conf.clone()] });
         return looks;

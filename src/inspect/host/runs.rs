@@ -18,7 +18,7 @@ pub enum Runs {
 }
 
 impl Runs {
-    pub(super) fn of(cgroup: &str) -> Self {
+    pub fn of(cgroup: &str) -> Self {
         // Users can give any name to their own units, which are in this slice.
         if cgroup.contains("/user.slice/") {
             return Self::Other(cgroup.to_owned());

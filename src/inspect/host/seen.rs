@@ -1,6 +1,9 @@
 //! What the preflight check has read on one host.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 use super::{Components, EtcdOnHost, KubeOnHost, kubelet::ApiOfNode};
 use crate::{
@@ -20,6 +23,50 @@ pub struct CertOnDisk {
     pub key_matches: Option<bool>,
     /// Whether the CA certificate on the same host signed it; `None` if one of them could not be read.
     pub issued_by_ca: Option<bool>,
+    /// The other certificates in the file: the chain after a server's or client's, or the rest of a bundle of CAs.
+    pub rest: Vec<CertInfo>,
+    /// Whether it is that of a user in a kubeconfig whose current context has another user.
+    pub is_spare: bool,
+}
+
+impl CertOnDisk {
+    /// The certificates in the content of a file, or the reason why there is no content.
+    pub fn parse(path: PathBuf, pem: Result<&[u8], String>) -> Self {
+        let (cert, rest) = match pem.and_then(|pem| CertInfo::with_rest(pem).map_err(|e| e.to_string())) {
+            Ok((cert, rest)) => (Ok(cert), rest),
+            Err(why) => (Err(why), Vec::new()),
+        };
+        Self { path, cert, key_matches: None, issued_by_ca: None, rest, is_spare: false }
+    }
+
+    /// All CAs of a CA file. None for another file.
+    pub fn cas(&self) -> impl Iterator<Item = &CertInfo> {
+        let first = self.cert.as_ref().ok().filter(|cert| cert.is_ca);
+        first.into_iter().flat_map(|first| std::iter::once(first).chain(&self.rest))
+    }
+
+    pub(super) fn is_bundle(&self) -> bool {
+        self.cas().count() > 1
+    }
+
+    /// Lets a bundle stand for the CA that these files need first: of those that they lead to, the one that expires first.
+    /// So the order in the file, and an old CA that has signed nothing, do not matter.
+    pub(super) fn choose_ca(&mut self, files: &[Self]) {
+        if !self.is_bundle() {
+            return;
+        }
+        let leaves = files.iter().filter_map(|file| Some((file.cert.as_ref().ok().filter(|c| !c.is_ca)?, &file.rest)));
+        let has_signed = |ca: &&CertInfo| leaves.clone().any(|(cert, chain)| cert.leads_to(chain, ca));
+        let is_replaced = |ca: &CertInfo| {
+            self.cas().any(|other| other.key_fingerprint == ca.key_fingerprint && other.not_after > ca.not_after)
+        };
+        let needed = self.cas().filter(|ca| !is_replaced(ca)).filter(has_signed).min_by_key(|ca| ca.not_after);
+        let chosen = needed.or_else(|| self.cas().max_by_key(|ca| ca.not_after));
+        let at = self.rest.iter().position(|ca| Some(ca) == chosen);
+        if let (Some(at), Ok(first)) = (at, &mut self.cert) {
+            std::mem::swap(first, &mut self.rest[at]);
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -45,7 +92,7 @@ pub struct HostSeen {
     pub outages: Vec<Outage>,
     /// The last error of an etcd or a kubelet that runs, if its member or its node is not healthy.
     pub complaints: BTreeMap<Program, LogLine>,
-    /// Certificates that the running ones use.
+    /// Certificates that the running ones use, and that of kubelet also if it does not run.
     pub certificates: Vec<CertOnDisk>,
     /// Certificates beside them that no running component names, such as that of the administrator's kubeconfig.
     pub other_certificates: Vec<CertOnDisk>,
@@ -57,6 +104,10 @@ pub struct HostSeen {
     pub calico_name: Option<String>,
     /// Keys of CAs that the components trust. Not read on new masters.
     pub ca_keys: Vec<PathBuf>,
+    /// Fingerprints of the public keys of those. Only read if a CA file has several certificates.
+    pub ca_key_fingerprints: BTreeMap<PathBuf, String>,
+    /// The file that kubelet renews itself, if its kubeconfig names it, and it is missing or has no certificate.
+    pub lost_kubelet_cert: Option<PathBuf>,
     /// Whether a proxy for the API is on this host: kubelet connects to a local address, or nginx's file is there. Only
     /// read on workers. `None` if unknown.
     pub proxy: Option<bool>,
@@ -68,12 +119,21 @@ pub struct HostSeen {
 
 impl HostSeen {
     /// Whether a running component uses the certificate in this file.
-    pub fn uses(&self, path: &std::path::Path) -> bool {
+    pub fn uses(&self, path: &Path) -> bool {
         self.certificates.iter().any(|used| used.path == path)
     }
 
+    /// Whether this certificate is that of a user that the kubeconfig does not use now.
+    pub fn is_spare(&self, path: &Path, cert: &CertInfo) -> bool {
+        self.all_certificates().any(|other| other.is_spare && other.path == path && other.cert.as_ref() == Ok(cert))
+    }
+
+    /// A kubeconfig has one for each user.
+    pub fn all_certificates(&self) -> impl Iterator<Item = &CertOnDisk> {
+        self.certificates.iter().chain(&self.other_certificates)
+    }
+
     pub fn readable_certificates(&self) -> impl Iterator<Item = (&PathBuf, &CertInfo)> {
-        let all = self.certificates.iter().chain(&self.other_certificates);
-        all.filter_map(|on_disk| Some((&on_disk.path, on_disk.cert.as_ref().ok()?)))
+        self.all_certificates().filter_map(|on_disk| Some((&on_disk.path, on_disk.cert.as_ref().ok()?)))
     }
 }

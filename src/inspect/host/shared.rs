@@ -75,10 +75,13 @@ impl Shared {
     }
 }
 
-/// sha256 of the public key in a certificate, private key or public key file.
+/// sha256 of the public key in a certificate, private key or public key file. Of a bundle, all count, in any order.
 fn public_key(pem: &[u8]) -> Option<String> {
-    if let Ok(cert) = CertInfo::from_pem(pem) {
-        return Some(cert.key_fingerprint);
+    if let Ok((first, rest)) = CertInfo::with_rest(pem) {
+        let mut keys: Vec<_> = rest.into_iter().chain([first]).map(|cert| cert.key_fingerprint).collect();
+        keys.sort_unstable();
+        keys.dedup();
+        return if keys.len() == 1 { keys.pop() } else { Some(sha256_hex(keys.concat().as_bytes())) };
     }
     if let Ok(key) = PrivateKey::from_pem(pem) {
         return Some(key.public_key_fingerprint());

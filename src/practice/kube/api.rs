@@ -166,6 +166,9 @@ fn try_answer(world: &mut World, host: &HostName, pid: u32, asked: &Asked<'_>) -
         return token(api, namespace, account, asked, now);
     }
     let sealing = api.sealing.clone();
+    if let Some(reply) = super::reach::answer(world, host, &parts) {
+        return Ok(reply);
+    }
     Request { world, etcd, asked, now, sealing }.answer(&parts)
 }
 

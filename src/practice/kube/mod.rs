@@ -15,6 +15,7 @@ pub mod objects;
 pub mod packages;
 mod pki;
 pub mod process;
+mod reach;
 mod resources;
 pub mod server;
 pub mod serving;

@@ -48,6 +48,9 @@ impl Request<'_> {
             }
             ["api", "v1", "namespaces", "default", "endpoints", "kubernetes"] => Ok(self.endpoints()),
             ["apis", "coordination.k8s.io", "v1", "namespaces", "kube-system", "leases", name] => self.lease(name),
+            ["apis", "certificates.k8s.io", "v1", kind @ "certificatesigningrequests"] => {
+                self.list(kind, &format!("/{}", parts.join("/")))
+            }
             ["api", "v1", "namespaces", _, kind @ ("secrets" | "configmaps" | "serviceaccounts"), rest @ ..]
             | ["apis", "apps", "v1", "namespaces", _, kind @ "daemonsets", rest @ ..] => {
                 let path = format!("/{}", parts.join("/"));

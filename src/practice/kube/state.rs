@@ -34,6 +34,10 @@ pub struct Kube {
     pub denied: Option<(String, String)>,
     /// Hosts whose apiserver cannot fill its caches, as if it could not decrypt Secrets: `/readyz` fails, `/healthz` is ok.
     pub unready: BTreeSet<HostName>,
+    /// Error of an apiserver's connections to a kubelet, by the apiserver's host and the name of the node.
+    pub unreached: BTreeMap<(HostName, String), String>,
+    /// Certificate with which each apiserver has last connected to a kubelet.
+    pub kubelet_clients: BTreeMap<HostName, String>,
     /// Time of the next error messages in the logs.
     pub(super) complains: Duration,
     /// Packages that can be installed.

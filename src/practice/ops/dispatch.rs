@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::{
-    Done, balancer, check_depth, components, container, files, firewall, lock, look, node_setup, package, pods, tree,
-    users,
+    Done, balancer, check_depth, components, container, files, firewall, holders, lock, look, node_setup, package,
+    pods, tree, users,
 };
 use crate::{
     cluster::HostName,
@@ -53,6 +53,8 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         Look::EtcdVersion { bin } => look::etcd_version(host, bin),
         Look::SnapshotStatus { bin, path } => tools::snapshot_status(host, bin, path)?,
         Look::Components { programs } => components::list(world, name, programs),
+        Look::Holders { files } => holders::list(world, host, files),
+        Look::Homes => look::homes(host),
         Look::ContainerState { container, file } => container::state(world, host, container, file)?,
         Look::ContainerEnv { container, variable } => pods::env(world, name, container, variable),
         Look::ContainerLog { container, lines } => container::log(world, host, container, *lines)?,
@@ -79,6 +81,7 @@ fn run_do(world: &mut World, name: &HostName, op: &Do) -> Result<Done, Done> {
         Do::RemoveFiles { paths } => files::remove(host, paths)?,
         Do::RemoveTree { path } => files::remove_tree(host, path)?,
         Do::RemoveEmptyDir { path } => files::remove_empty_dir(host, path)?,
+        Do::Link { path, target } => files::link(host, path, target)?,
         Do::SetAside { dir, to } => files::set_aside(host, dir, to)?,
         Do::MoveToBackup { path, backup } => files::move_to_backup(host, path, backup)?,
         Do::RestoreFile { path, backup } => files::restore(host, path, backup)?,
@@ -108,6 +111,7 @@ fn run_do(world: &mut World, name: &HostName, op: &Do) -> Result<Done, Done> {
             check_depth(&[scratch])?;
             return tools::snapshot_trial(host, bin, path, scratch);
         }
+        Do::EndContainer { container } => holders::end(world, name, container),
         Do::RestartContainer { container } => container::restart(world, name, container)?,
         Do::UnparkManifest { manifest } => container::unpark(host, manifest)?,
         Do::StopPods => pods::stop_all(world, name),

@@ -76,6 +76,13 @@ fn make_dirs(files: &mut Files, dir: &Path, mode: u32) -> Result<(), Done> {
     Err(Done::failed(1, format!("mkdir: cannot create directory '{}': {words}\n", part.display())))
 }
 
+pub fn link(host: &mut Host, path: &Path, target: &Path) -> Result<(), Done> {
+    if host.files.entry(path).is_some_and(|entry| !matches!(entry.kind, Kind::Link(_))) {
+        return Err(Done::failed(1, format!("{} is not a link\n", path.display())));
+    }
+    host.files.link(path, target).map_err(complain(format!("ln: failed to create symbolic link '{}'", path.display())))
+}
+
 /// Backs up the old file, unless there is a backup already.
 fn keep_old(host: &mut Host, file: &Path, backup: &Path) -> Result<(), Done> {
     let none = suffixed(backup, ".absent");

@@ -84,6 +84,13 @@ pub fn journal(host: &Host, unit: &str, lines: u32) -> Done {
     Done::out(lines.join("\n") + "\n")
 }
 
+/// The user who logs in is the one with the ID 1000 in `/etc/passwd`, or else root.
+pub fn homes(host: &Host) -> Done {
+    let users = host.files.text("/etc/passwd").unwrap_or_default();
+    let own = users.lines().find(|line| line.split(':').nth(2) == Some("1000")).and_then(|line| line.split(':').nth(5));
+    Done::out(["/root"].into_iter().chain(own).flat_map(|home| [home, "\n"]).collect::<String>())
+}
+
 /// `getent ahosts`, from `/etc/hosts`.
 pub fn resolve(host: &Host, name: &str) -> Done {
     let hosts = host.files.text("/etc/hosts").unwrap_or_default();

@@ -7,6 +7,7 @@ mod dispatch;
 mod done;
 mod files;
 mod firewall;
+mod holders;
 pub mod lock;
 pub mod look;
 mod node_setup;

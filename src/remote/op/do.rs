@@ -9,6 +9,7 @@ use super::{
     words::{join, list, octal},
 };
 use crate::remote::script::{
+    holders::PodContainer,
     lock::{Holder, Over},
     package::{Manager, Package},
     processes::Program,
@@ -29,6 +30,8 @@ pub enum Do {
     RemoveTree { path: PathBuf },
     /// Removes a directory if it is empty; otherwise does nothing.
     RemoveEmptyDir { path: PathBuf },
+    /// Makes `path` a symbolic link to `target`. Replaces a link, but no file.
+    Link { path: PathBuf, target: PathBuf },
     /// Moves the content of a directory to another directory, so that nothing is lost, and leaves the first one empty.
     SetAside { dir: PathBuf, to: PathBuf },
     /// Moves a directory to `backup`, or to `backup.2` and so on if that exists. Does nothing if it is missing.
@@ -105,6 +108,8 @@ pub enum Do {
     },
 
     // ---- containers ----------------------------------------------------------------------------------------------
+    /// Ends a container of a static pod, so that kubelet starts a new one. Succeeds if it does not run.
+    EndContainer { container: PodContainer },
     /// Runs `docker restart`. A reload is not enough: a container sees a replaced single-file mount only after a
     /// restart.
     RestartContainer { container: String },
@@ -188,6 +193,7 @@ impl Do {
             Self::RemoveFiles { paths } => tr!("remove {paths}", paths = list(paths)),
             Self::RemoveTree { path } => tr!("remove {path} and its contents", path = path.display()),
             Self::RemoveEmptyDir { path } => tr!("remove {path} if empty", path = path.display()),
+            Self::Link { path, target } => format!("ln -s {} {}", target.display(), path.display()),
             Self::SetAside { dir, to } => {
                 tr!("move the contents of {dir} to {to}", dir = dir.display(), to = to.display())
             }
@@ -230,6 +236,9 @@ impl Do {
             Self::SnapshotTrial { path, .. } => tr!("restore {path} to a temporary directory", path = path.display()),
             Self::TlsTestEtcd { peer_url, .. } => {
                 tr!("run a temporary single-node etcd on {peer_url}", peer_url)
+            }
+            Self::EndContainer { container } => {
+                tr!("end container {name} of pod {pod}", name = container.name, pod = container.pod)
             }
             Self::RestartContainer { container } => format!("docker restart {container}"),
             Self::RestartPod { manifest, program, .. } => tr!(

@@ -70,6 +70,11 @@ pub enum Look {
     /// Lists the processes of these programs with their arguments, ports and cgroups;
     /// [`parse_processes`](crate::remote::script::processes::parse_processes) parses the output.
     Components { programs: Vec<Program> },
+    /// Lists the processes that mount or name these files, and those of static pods;
+    /// [`parse`](crate::remote::script::holders::parse) parses the output.
+    Holders { files: Vec<PathBuf> },
+    /// Prints the home directories of root and of the user who has logged in, one per line.
+    Homes,
     /// Prints the state of a container and its view of a host file that is mounted into it;
     /// [`ContainerState::parse`](crate::remote::ContainerState::parse) parses the output.
     ContainerState { container: String, file: PathBuf },
@@ -111,7 +116,7 @@ impl Look {
     /// In seconds; see [`Op::deadline`](super::Op::deadline).
     pub(super) fn deadline(&self) -> u64 {
         match self {
-            Self::ContainerState { .. } | Self::PodLog { .. } => 30,
+            Self::ContainerState { .. } | Self::PodLog { .. } | Self::Holders { .. } => 30,
             Self::FindPrograms { .. } | Self::KubeadmPhases { .. } | Self::Several { .. } | Self::Idle => 60,
             Self::FindMentions { .. } | Self::StoredHosts { .. } => 120,
             Self::ListEntries { .. } | Self::NodeSetup { .. } => 300,
@@ -150,6 +155,8 @@ impl Look {
                 let names: Vec<_> = programs.iter().map(|p| p.name()).collect();
                 tr!("list processes: {programs}", programs = names.join(", "))
             }
+            Self::Holders { .. } => trs!("list the processes that mount or name certificates").into(),
+            Self::Homes => trs!("read the home directories").into(),
             Self::ContainerState { container, file } => {
                 tr!("check container {container} and its {file}", container, file = file.display())
             }

@@ -54,6 +54,14 @@ pub fn make_dir(path: &Path, mode: u32, owner: &Owner) -> String {
     )
 }
 
+pub fn link(path: &Path, target: &Path) -> String {
+    let p = qp(path);
+    let target = qp(target);
+    format!(
+        "p={p}\nif [ -e \"$p\" ] && [ ! -L \"$p\" ]; then echo \"$p is not a link\" >&2; exit 1; fi\nln -sfT -- {target} \"$p\""
+    )
+}
+
 /// Backs up the old file only once: a second run must not overwrite the backup with its own changes. The backup gets
 /// its name only when it is complete: on a full disk, half a copy would look like the old file.
 fn keep_old(backup: Option<&Path>) -> String {

@@ -5,6 +5,7 @@ pub mod container;
 pub mod etcd_version;
 pub mod facts;
 pub mod files;
+pub mod holders;
 pub mod kubeadm;
 pub mod lock;
 pub mod node_setup;

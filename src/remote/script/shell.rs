@@ -5,8 +5,8 @@
 use std::path::{Path, PathBuf};
 
 use super::{
-    balancer, container, etcd_version, facts, files, kubeadm, lock, node_setup, package, pod_log, processes, stat,
-    stored_hosts, tree, unit,
+    balancer, container, etcd_version, facts, files, holders, kubeadm, lock, node_setup, package, pod_log, processes,
+    stat, stored_hosts, tree, unit,
 };
 use crate::remote::{
     clean,
@@ -104,6 +104,8 @@ impl Look {
                 format!("{}\n\"$tool\" snapshot status {} -w json", snapshot_tool(bin), qp(path))
             }
             Self::Components { programs } => processes::script(programs),
+            Self::Holders { files } => holders::script(files),
+            Self::Homes => r#"getent passwd root "${SUDO_USER:-root}" | cut -d : -f 6 | uniq"#.into(),
             Self::ContainerState { container, file } => container::state(container, file),
             Self::ContainerEnv { container, variable } => container::env(container, variable),
             Self::ContainerLog { container, lines } => format!("docker logs --tail {lines} {} 2>&1", q(container)),
@@ -130,6 +132,7 @@ impl Do {
             Self::RemoveEmptyDir { path } => {
                 format!("[ ! -d {p} ] || rmdir --ignore-fail-on-non-empty -- {p}", p = qp(path))
             }
+            Self::Link { path, target } => files::link(path, target),
             Self::SetAside { dir, to } => set_aside(dir, to),
             Self::MoveToBackup { path, backup } => move_to_backup(path, backup),
             Self::RestoreFile { path, backup } => files::restore_file(path, backup),
@@ -163,6 +166,7 @@ impl Do {
             ),
             Self::SnapshotTrial { bin, path, scratch } => snapshot_trial(bin, path, scratch),
             Self::TlsTestEtcd { .. } => tls_test(self),
+            Self::EndContainer { container } => holders::end(container),
             Self::RestartContainer { container } => format!("docker restart {} >/dev/null", q(container)),
             Self::RestartPod { manifest, program, seconds } => container::restart_pod(manifest, *program, *seconds),
             Self::UnparkManifest { manifest } => container::unpark(manifest),

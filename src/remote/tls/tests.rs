@@ -179,3 +179,18 @@ fn a_key_that_is_not_the_certificates_is_refused_and_never_shown() {
     let shown = format!("{:?}", TlsClient::new(ca.roots()).with_identity(one.identity()));
     assert!(one.key.lines().skip(1).all(|line| !shown.contains(line)), "{shown}");
 }
+
+#[tokio::test]
+async fn a_server_with_ca_true_is_accepted_and_an_unknown_signature_is_named() {
+    let text = |name: &str| String::from_utf8(crate::pki::testing::fixture(name)).unwrap();
+    for (cert, ca, problem) in [
+        ("says-ca.crt", "ca.crt", None),
+        ("says-ca.crt", "ca-same-name.crt", Some("")),
+        ("sha512.crt", "ca-ou-ou.crt", Some("cannot verify this kind of certificate (ecdsa-with-SHA512)")),
+    ] {
+        let server = acceptor(&testing::TestLeaf { pem: text(cert), key: text("peer-pkcs8.key") }, None, &TLS13);
+        let seen = probed(&TlsClient::new(Roots::from_pem(text(ca).as_bytes()).unwrap()), &server).await;
+        assert_eq!(seen.good(), problem.is_none(), "{cert}: {seen:?}");
+        assert!(format!("{seen:?}").contains(problem.unwrap_or_default()), "{seen:?}");
+    }
+}

@@ -80,6 +80,16 @@ impl Judge {
         UnixTime::since_unix_epoch(Duration::from_secs(u64::try_from(latest).unwrap_or(0)))
     }
 
+    /// Go accepts a server's certificate that says `CA:TRUE`, and rustls does not. It counts if a trusted CA has signed it.
+    fn accepts_as_go(&self, info: &CertInfo, now: UnixTime) -> bool {
+        let now = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
+        let serves = info.usages.is_empty() || info.usages.iter().any(|usage| usage == "serverAuth");
+        info.says_ca()
+            && serves
+            && info.valid_at(now)
+            && self.roots.infos.iter().any(|ca| ca.valid_at(now) && !ca.limits_names() && info.is_from(ca))
+    }
+
     fn chain_words(&self, error: &Error, info: &CertInfo, now: UnixTime) -> String {
         let Error::InvalidCertificate(why) = error else { return clean::line(&error.to_string()) };
         let now = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
@@ -96,6 +106,12 @@ impl Judge {
                     tr!("the CA {ca} {when}; renew the CA first", ca, when)
                 }
             };
+        }
+        if let Some(kind) = info.unsupported_kind(self.roots.infos.iter()) {
+            return tr!(
+                "banister cannot verify this kind of certificate ({kind}); re-issue it with RSA 2048 or ECDSA P-256, and SHA-256",
+                kind
+            );
         }
         let trusted: Vec<_> = self.roots.infos.iter().map(|ca| ca.subject.as_str()).collect();
         match why {
@@ -178,7 +194,9 @@ impl ServerCertVerifier for Judge {
                     let algorithms = self.algorithms.all;
                     verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots.store, others, time, algorithms)
                 };
-                if let Err(e) = check_at(now) {
+                if let Err(e) = check_at(now)
+                    && !self.accepts_as_go(info, now)
+                {
                     problems.push(self.chain_words(&e, info, now));
                     // The verifier stops at wrong dates. To find other problems, check again for a time when the dates
                     // were valid.

@@ -7,6 +7,7 @@ use futures::future::try_join_all;
 use super::{
     hosts::{is_outage, now, stat_renewed},
     identity::{Identities, Refusal, is_short_lived},
+    lost::Lost,
     self_signed,
 };
 use crate::{
@@ -35,6 +36,8 @@ pub struct Signing {
 #[derive(Default)]
 pub struct Certificates {
     pub due: Vec<Due>,
+    /// Kubelets that get a new one.
+    pub lost: Vec<Lost>,
     /// Why others cannot be renewed.
     pub left: Vec<Finding>,
     /// Whether the cluster cannot work without those. Then renewing the rest does not help.
@@ -53,6 +56,7 @@ struct Issuer<'a> {
     signer: Option<Ca>,
     /// Whether it is the CA of etcd or of Kubernetes.
     is_main: bool,
+    is_of_kubernetes: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,6 +65,8 @@ enum Obstacle {
     CaExpires(i64),
     NoKey,
     ExternalCa,
+    /// banister cannot verify its signature, so it is unknown whether the CA has issued it.
+    Unsupported,
     Refused(Refusal),
     /// Everyone can write the file, or it has a form that banister cannot edit.
     File,
@@ -86,6 +92,12 @@ impl Obstacle {
                 tr!("{issuer} is an external CA", issuer),
                 trs!(
                     "create requests with `openssl x509 -x509toreq -copy_extensions copyall -in CERT -signkey KEY`, let this CA sign them, and replace the files; then run again for the restarts"
+                ),
+            ),
+            Self::Unsupported => (
+                tr!("banister cannot verify the key type or signature of certificates from {issuer}", issuer),
+                trs!(
+                    "re-issue them by hand, with RSA 2048 or ECDSA P-256, and SHA-256; then run again for the restarts"
                 ),
             ),
             Self::Refused(Refusal::NotOfNode) => (
@@ -124,6 +136,9 @@ impl Obstacle {
             Self::CaExpires(_) | Self::NoKey | Self::ExternalCa | Self::SelfSigned => {
                 tr!("not renewed, because no host has their CA key: {files}", files)
             }
+            Self::Unsupported => {
+                tr!("not renewed, because banister cannot verify their key type or signature: {files}", files)
+            }
             Self::Refused(Refusal::NotOfNode) => {
                 tr!("not renewed, because they are on a worker and not those of its node: {files}", files)
             }
@@ -142,14 +157,20 @@ fn find_issuers<'a>(cx: &Ctx, hosts: impl Iterator<Item = (&'a Node, &'a HostSee
     let mut found = Vec::new();
     for (node, seen) in hosts.filter(|(node, _)| node.role != Role::Worker) {
         let Layout { etcd, kube } = cx.layout(node);
-        for (path, cert) in seen.readable_certificates().filter(|(_, cert)| cert.is_ca) {
+        for file in seen.all_certificates() {
+            let path = &file.path;
             let stem = path.file_stem().unwrap_or_default().display();
             let beside = [".key", "-key.pem"].map(|end| path.with_file_name(format!("{stem}{end}")));
-            let elsewhere = (*path == kube.ca()).then(|| kube.issuing_ca_key());
-            let key = beside.into_iter().chain(elsewhere).find(|key| seen.ca_keys.contains(key));
-            let signer = key.map(|key| Ca { host: node.name.clone(), cert: path.clone(), key });
-            let is_main = [kube.ca(), etcd.ca()].contains(path);
-            found.push(Issuer { cert, host: &node.name, signer, is_main });
+            let is_of_kubernetes = *path == kube.ca();
+            let elsewhere = is_of_kubernetes.then(|| kube.issuing_ca_key());
+            let named = beside.iter().chain(&elsewhere).find(|key| seen.ca_keys.contains(key));
+            for cert in file.cas() {
+                let matching = seen.ca_key_fingerprints.iter().find(|(_, key)| **key == cert.key_fingerprint);
+                let key = if file.rest.is_empty() { named } else { matching.map(|(key, _)| key) };
+                let signer = key.map(|key| Ca { host: node.name.clone(), cert: path.clone(), key: key.clone() });
+                let is_main = is_of_kubernetes || *path == etcd.ca();
+                found.push(Issuer { cert, host: &node.name, signer, is_main, is_of_kubernetes });
+            }
         }
     }
     found
@@ -161,7 +182,7 @@ fn issuers_of<'a, 'b>(all: &'a [Issuer<'b>], cert: &CertInfo, host: &HostName) -
     let mut signed = BTreeMap::new();
     let mut has_signed = |ca: &'b CertInfo| *signed.entry(&ca.key_fingerprint).or_insert_with(|| cert.is_from(ca));
     let mut own: Vec<_> = all.iter().filter(|ca| ca.cert.subject == cert.issuer && has_signed(ca.cert)).collect();
-    own.sort_by_key(|ca| (ca.cert.valid_at(now()), ca.signer.is_some(), ca.host == host));
+    own.sort_by_key(|ca| (ca.cert.valid_at(now()), ca.signer.is_some(), ca.host == host, ca.cert.not_after));
     own
 }
 
@@ -207,12 +228,14 @@ async fn read_leaves<'a>(cx: &Ctx, remote: &Reader, node: &Node, seen: &'a HostS
     let serving = self_signed::serving(cx, remote, node, seen).await?;
     let is_made_again = |path: &PathBuf| matches!(&serving, Serving::Makes(file) if file == path);
     let leaves = seen.readable_certificates().filter(|(path, cert)| !cert.is_ca && !is_made_again(path));
-    let leaves: BTreeMap<_, _> = leaves.collect();
-    let files = stat_renewed(cx, &node.name, leaves.keys().map(|path| (*path).clone()).collect()).await?;
+    let mut leaves: Vec<_> = leaves.collect();
+    leaves.sort_by_key(|(path, cert)| (*path, &cert.fingerprint));
+    leaves.dedup();
+    let files = stat_renewed(cx, &node.name, leaves.iter().map(|(path, _)| (*path).clone()).collect()).await?;
     // A link to one of the other files changes together with it.
     let is_alias = |file: &FileState| file.link && files.iter().any(|(to, _)| !to.link && to.sha256 == file.sha256);
     let mut found = Vec::new();
-    for (cert, (file, is_renewed)) in leaves.into_values().zip(&files) {
+    for ((_, cert), (file, is_renewed)) in leaves.into_iter().zip(&files) {
         if is_alias(file) {
             continue;
         }
@@ -250,7 +273,9 @@ pub(super) async fn sort_out(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSee
             let refusal = identities.refusal(cx, node, seen, &file.path, cert).map(Obstacle::Refused);
             let of_file = if issuer.is_some() { refusal.or((!is_replaceable).then_some(Obstacle::File)) } else { None };
             let of_file = of_file.or(is_named_self_signed.then_some(Obstacle::SelfSigned));
-            let is_used = is_named_self_signed || seen.uses(&file.path);
+            let is_unsupported = issuer.is_none() && cert.unsupported_kind(issuers.iter().map(|ca| ca.cert)).is_some();
+            let of_file = of_file.or(is_unsupported.then_some(Obstacle::Unsupported));
+            let is_used = is_named_self_signed || (seen.uses(&file.path) && !seen.is_spare(&file.path, cert));
             // After a reboot, no component may run that names the file.
             let may_be_used = of_file.is_none() && (is_main || (issuer.is_some() && !has_ca_expired));
             let place = format!("{}:{}", node.name, file.path.display());
@@ -262,11 +287,30 @@ pub(super) async fn sort_out(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSee
                     found.is_hopeless |=
                         of_file.is_none() && is_main && (has_ca_expired || (days < 0 && is_outage(cx)));
                     // Each kubelet has another issuer.
-                    let issuer = if of_file.is_some() { "" } else { cert.issuer.as_str() };
+                    let issuer = if of_file.is_some() && !is_unsupported { "" } else { cert.issuer.as_str() };
                     left.entry((obstacle, issuer)).or_default().push(place);
                 }
                 Err(obstacle) if is_due => skipped.entry(obstacle).or_default().push(place),
                 _ => found.valid.push(days),
+            }
+        }
+    }
+    for (node, seen) in hosts {
+        let Some(path) = &seen.lost_kubelet_cert else { continue };
+        let own = issuers.iter().filter(|ca| ca.is_of_kubernetes);
+        let Some(ca) = own.max_by_key(|ca| (ca.cert.valid_at(now), ca.signer.is_some())) else { continue };
+        let lost = match &ca.signer {
+            _ if ca.cert.not_after < now => Err(Obstacle::CaExpires(ca.cert.not_after)),
+            Some(signer) => Lost::read(cx, remote, node, seen, path, signer.clone())
+                .await?
+                .ok_or(Obstacle::Refused(Refusal::NotOfNode)),
+            None => Err(Obstacle::NoKey),
+        };
+        match lost {
+            Ok(lost) => found.lost.push(lost),
+            Err(obstacle) => {
+                let place = format!("{}:{}", node.name, path.display());
+                left.entry((obstacle, ca.cert.subject.as_str())).or_default().push(place);
             }
         }
     }

@@ -3,7 +3,7 @@
 
 use crate::{
     cluster::{Layout, Role},
-    inspect::HostSeen,
+    inspect::{CertOnDisk, HostSeen},
     pki::CertInfo,
     steps::prelude::*,
 };
@@ -28,7 +28,9 @@ fn usual_ca(cx: &Ctx, path: fn(&Layout) -> PathBuf) -> Option<&CertInfo> {
 /// another one. Without the file, kubeconfigs have the CA inside.
 fn has_ca(seen: &HostSeen, path: &Path, ca: &CertInfo) -> bool {
     let own = cert_at(seen, path);
+    let mut bundle = seen.all_certificates().filter(|file| file.path == path).flat_map(CertOnDisk::cas);
     own.is_some_and(|own| own.key_fingerprint == ca.key_fingerprint)
+        || bundle.any(|own| own.key_fingerprint == ca.key_fingerprint)
         || seen.readable_certificates().any(|(file, cert)| (own.is_none() || seen.uses(file)) && cert.is_from(ca))
 }
 

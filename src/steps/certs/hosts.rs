@@ -4,7 +4,8 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use crate::{
     cluster::Role,
-    inspect::{Code, HostSeen, SIDE_BY_SIDE, inspect_host},
+    inspect::{Code, HostSeen, SIDE_BY_SIDE, inspect_host, is_rotated},
+    pki::CertInfo,
     remote::Reader,
     steps::prelude::*,
 };
@@ -28,9 +29,10 @@ pub fn now() -> i64 {
 
 /// Whether the preflight check has found a certificate to renew.
 pub fn has_due(cx: &Ctx) -> bool {
-    let hosts = cx.cluster.hosts().filter_map(|node| cx.observed.host(&node.name));
-    let mut certs = hosts.flat_map(HostSeen::readable_certificates);
-    certs.any(|(_, cert)| !cert.is_ca && cx.renew_within.is_none_or(|days| cert.days_left(now()) < days.into()))
+    let mut hosts = cx.cluster.hosts().filter_map(|node| cx.observed.host(&node.name));
+    let is_due =
+        |cert: &CertInfo| !cert.is_ca && cx.renew_within.is_none_or(|days| cert.days_left(now()) < days.into());
+    hosts.any(|seen| seen.lost_kubelet_cert.is_some() || seen.readable_certificates().any(|(_, cert)| is_due(cert)))
 }
 
 /// Whether the preflight check has found an expired certificate.
@@ -48,13 +50,17 @@ pub(super) async fn stat_renewed(cx: &Ctx, host: &HostName, paths: Vec<PathBuf>)
     if paths.is_empty() {
         return Ok(Vec::new());
     }
-    let backups = paths.iter().map(|path| cx.backup_path(super::renew::ABOUT.kind, path));
-    let all = paths.iter().cloned().chain(backups).collect();
+    let backup = |path: &Path| cx.backup_path(super::renew::ABOUT.kind, path);
+    // The mark of a backup whose file did not exist. Only kubelet's own is issued then.
+    let absent = |path: &Path| backup(path).with_added_extension("absent");
+    let marks = paths.iter().filter(|path| is_rotated(path)).map(|path| absent(path));
+    let all = paths.iter().cloned().chain(paths.iter().map(|path| backup(path))).chain(marks).collect();
     let mut files = cx.remote.on(host).stat_any_mode(all).await?;
     let backups = files.split_off(paths.len().min(files.len()));
-    let with_flag = |(file, backup): (FileState, FileState)| {
-        let is_renewed = backup.kind == FileKind::File && backup.sha256 != file.sha256;
+    let with_flag = |(file, old): (FileState, &FileState)| {
+        let was_missing = backups.iter().any(|mark| mark.kind == FileKind::File && mark.path == absent(&file.path));
+        let is_renewed = was_missing || (old.kind == FileKind::File && old.sha256 != file.sha256);
         (file, is_renewed)
     };
-    Ok(files.into_iter().zip(backups).map(with_flag).collect())
+    Ok(files.into_iter().zip(&backups).map(with_flag).collect())
 }

@@ -62,6 +62,7 @@ impl<'a> Identities<'a> {
                     || of_etcd.contains(path)
                     || *path == cx.layout(node).kube.admin_conf
                     || path.file_stem().is_some_and(|stem| CONTROL_PLANE.iter().any(|known| stem == *known));
+                let is_of_control_plane = is_of_control_plane && !seen.is_spare(path, cert);
                 found.push(Trusted { path, cert, is_of_control_plane });
             }
         }
@@ -83,6 +84,11 @@ impl<'a> Identities<'a> {
     }
 }
 
+pub(super) fn is_of_other_host(cx: &Ctx, node: &Node, name: &str) -> bool {
+    let is_its = |host: &Node| host.name.as_str() == name || cx.cluster.node_name(host) == name;
+    !is_its(node) && cx.cluster.hosts().any(is_its)
+}
+
 /// The names that a host can have as a node. It chooses some of them itself, so those of other hosts do not count.
 fn node_names(cx: &Ctx, node: &Node, seen: &HostSeen) -> BTreeSet<String> {
     let registered = cx.observed.nodes.iter().flat_map(|seen| &seen.nodes);
@@ -90,12 +96,9 @@ fn node_names(cx: &Ctx, node: &Node, seen: &HostSeen) -> BTreeSet<String> {
     let kubelets = seen.components.running().filter(|c| c.program == Program::Kubelet);
     let chosen = kubelets.filter_map(|c| c.flags.get("hostname-override")).chain([&seen.facts.hostname]);
     let own = [node.name.to_string(), cx.cluster.node_name(node)];
-    let is_of_other = |name: &String| {
-        let is_its = |host: &Node| host.name.as_str() == name || cx.cluster.node_name(host) == *name;
-        !own.contains(name) && cx.cluster.hosts().any(is_its)
-    };
-    let others = registered.chain(chosen.map(|name| name.to_lowercase())).filter(|name| !is_of_other(name));
-    others.chain(own.clone()).collect()
+    let others =
+        registered.chain(chosen.map(|name| name.to_lowercase())).filter(|name| !is_of_other_host(cx, node, name));
+    others.chain(own).collect()
 }
 
 /// Whether a certificate is for the kubelet or kube-proxy of this node, or only for a server with its names and address.

@@ -2,8 +2,11 @@
 
 pub mod due;
 pub mod foreign;
+mod holders;
 pub mod hosts;
 pub mod identity;
+mod lost;
+pub mod reach;
 mod readers;
 pub(super) mod reissue;
 pub mod renew;

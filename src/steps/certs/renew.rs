@@ -1,15 +1,19 @@
 //! Renews the certificates that are due, in place and with the same keys.
 
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+
 use super::{
     due::{Certificates, Due, sort_out},
     foreign::Foreign,
+    holders::{self, Holding},
     hosts::{is_outage, now, read_hosts},
     identity::is_short_lived,
+    reach::Before,
     readers::startup_files,
 };
 use crate::{
     actions::renew::{RenewCert, RenewCerts},
-    inspect::HostSeen,
+    inspect::{HostSeen, SIDE_BY_SIDE},
     pki::{BACKDATED, CertInfo, SanDiff, day},
     remote::script::processes::Program,
     steps::prelude::*,
@@ -20,9 +24,9 @@ pub const ABOUT: About = About::new("certs.renew", Risk::Reversible, EtcdNeed::N
 const DAY: i64 = 86_400;
 
 /// Days for a certificate that would be due again at once with its old lifetime.
-const USUAL_LIFETIME: u32 = 365;
+pub(super) const USUAL_LIFETIME: u32 = 365;
 
-pub struct Renew(pub Foreign);
+pub struct Renew(pub Foreign, pub Before);
 
 /// `None` keeps the lifetime of the old certificate.
 pub(in crate::steps) fn lifetime_days(cx: &Ctx, cert: &CertInfo) -> Option<u32> {
@@ -64,25 +68,45 @@ pub(in crate::steps) fn describe(
 }
 
 /// After the old files are restored, the processes that have read the new ones restart.
-async fn add_undo_restarts(cx: &Ctx, node: &Node, seen: &HostSeen, due: &[Due], plan: &mut Plan) -> Result<()> {
-    let restored: Vec<_> = due.iter().filter(|due| due.host == node.name && due.cert.valid_at(now())).collect();
+async fn undo_restarts(cx: &Ctx, node: &Node, seen: &HostSeen, due: &[Due]) -> Result<Vec<UndoAction>> {
+    let restored = by_file(due).filter(|due| due[0].host == node.name && restores_until(due) > now());
+    let restored: Vec<_> = restored.map(|due| due[0].file.path.clone()).collect();
+    let mut restarts = Vec::new();
     if restored.is_empty() {
-        return Ok(());
+        return Ok(restarts);
     }
     let remote = cx.remote.cached();
+    // Without a kubelet, a container that has ended stays down.
+    if seen.components.runs(Program::Kubelet) {
+        for Holding { process, restart, .. } in holders::find(cx, &remote, node, &restored).await? {
+            let unless = (process.pid, process.start);
+            restarts.extend(restart.map(|restart| UndoAction::RestartInPod { restart: restart.into(), unless }));
+        }
+    }
     // kubelet comes last: right after its start, it takes minutes to stop a pod.
     let mut components: Vec<_> = seen.components.running().collect();
     components.sort_by_key(|component| component.program == Program::Kubelet);
     for component in components {
         let files = startup_files(&remote, node, seen, component).await?;
-        if restored.iter().any(|due| files.contains(&due.file.path))
+        if restored.iter().any(|path| files.contains(path))
             && let Some(process) = &component.process
             && let Some(daemon) = cx.daemon(node, component)
         {
-            plan.undo(UndoAction::Restart { restart: daemon.restart().into(), unless: (process.pid, process.start) });
+            restarts
+                .push(UndoAction::Restart { restart: daemon.restart().into(), unless: (process.pid, process.start) });
         }
     }
-    Ok(())
+    Ok(restarts)
+}
+
+/// The certificates that are due, by file. A kubeconfig can have several.
+fn by_file(due: &[Due]) -> impl Iterator<Item = &[Due]> {
+    due.chunk_by(|a, b| a.host == b.host && a.file.path == b.file.path)
+}
+
+/// Time until which an undo restores a file: until one of its old certificates expires.
+fn restores_until(of_file: &[Due]) -> i64 {
+    of_file.iter().map(|due| due.cert.not_after).min().unwrap_or_default()
 }
 
 impl StepOn<Cluster> for Renew {
@@ -95,8 +119,8 @@ impl StepOn<Cluster> for Renew {
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Certificates) -> Probe {
-        let due = seen.due.len();
-        let all = seen.due.len() + seen.valid.len();
+        let due = seen.due.len() + seen.lost.len();
+        let all = due + seen.valid.len();
         match seen.valid.iter().min() {
             _ if seen.is_hopeless => Probe::Blocked(seen.left.clone()),
             _ if due > 0 => Probe::Todo(tr!("{due} of {all} certificates are due", due, all)),
@@ -109,25 +133,34 @@ impl StepOn<Cluster> for Renew {
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Certificates, plan: &mut Plan) -> Result<()> {
         let mut certs = Vec::new();
         for Due { host, file, cert, signing } in &seen.due {
-            let path = file.path.clone();
-            let backup = cx.backup_path(ABOUT.kind, &file.path);
             certs.push(RenewCert {
                 host: host.clone(),
                 file: file.clone(),
                 replaces: cert.fingerprint.clone(),
                 ca: signing.ca.clone(),
-                backup: backup.clone(),
+                backup: cx.backup_path(ABOUT.kind, &file.path),
                 lifetime_days: lifetime_days(cx, cert),
             });
-            // Also for an expired one, which it does not restore: else `banister undo` would reverse an earlier procedure.
-            plan.undo(UndoAction::RestoreCert { host: host.to_string(), path, backup, until: cert.not_after });
             plan.view.certs.push(describe(cx, host.clone(), file.path.clone(), cert, signing.ca_expires));
         }
-        plan.add(RenewCerts(certs));
-        for node in cx.cluster.hosts() {
-            if let Some(host) = cx.observed.host(&node.name) {
-                add_undo_restarts(cx, node, host, &seen.due, plan).await?;
-            }
+        if !certs.is_empty() {
+            plan.add(RenewCerts(certs));
+        }
+        // Also for an expired one, which it does not restore: else `banister undo` would reverse an earlier procedure.
+        for of_file in by_file(&seen.due) {
+            let host = of_file[0].host.to_string();
+            let path = of_file[0].file.path.clone();
+            let backup = cx.backup_path(ABOUT.kind, &path);
+            plan.undo(UndoAction::RestoreCert { host, path, backup, until: restores_until(of_file) });
+        }
+        for lost in seen.lost {
+            lost.plan(cx, plan);
+        }
+        let hosts = cx.cluster.hosts().filter_map(|node| Some((node, cx.observed.host(&node.name)?)));
+        let reads: Vec<_> = hosts.map(|(node, host)| undo_restarts(cx, node, host, &seen.due)).collect();
+        let (restarts, ()) = tokio::join!(stream::iter(reads).buffered(SIDE_BY_SIDE).try_concat(), self.1.record(cx));
+        for restart in restarts? {
+            plan.undo(restart);
         }
         let expired = seen.due.iter().filter(|due| due.cert.not_after < now()).count();
         if expired == seen.due.len() {

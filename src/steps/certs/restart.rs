@@ -4,18 +4,21 @@
 use futures::future::try_join_all;
 
 use super::{
+    holders::{self, Holding},
     hosts::{has_due, is_outage, now, read_hosts},
+    reach::Before,
     readers::{is_older, is_stale},
     self_signed::{self, DuePair, is_made_by_kubelet, kubelet_of},
 };
 use crate::{
     actions::{
+        Observer,
         conditions::{CertsServed, LeasesRenewed, NodesReady, SETTLES, ServedFrom},
         restart::{Daemon, RestartIdleKubelet},
         wait::Condition,
     },
     cluster::{Ports, Role},
-    inspect::{Component, HostSeen, Ready, SOON_DAYS},
+    inspect::{Component, HostSeen, Ready, SOON_DAYS, api_in},
     remote::{Reader, Target, script::processes::Program},
     steps::prelude::*,
 };
@@ -23,11 +26,14 @@ use crate::{
 pub const NODES: About = About::new("certs.nodes", Risk::Disruptive, EtcdNeed::NotNeeded);
 pub const REST: About = About::new("certs.restart", Risk::Disruptive, EtcdNeed::NotNeeded);
 
-/// Restarts kubelets, and apiservers that cannot continue.
+/// Restarts kubelets, apiservers that cannot continue, and other static pods: one of them can hold the address of the API.
 pub struct RestartNodes;
 
-/// Restarts all other components, and checks the certificate of each port.
-pub struct RestartRest;
+/// Restarts all other components, and checks the certificate of each port, the Leases and the connections to the kubelets.
+pub struct RestartRest(pub Before);
+
+/// Seconds after which a Lease of the controller-manager or the scheduler has no holder, even if the clocks differ.
+const LEASE_LASTS: i64 = 60;
 
 /// A component that must restart.
 struct Stale {
@@ -39,24 +45,29 @@ struct Stale {
 /// The components that must restart, and the state that the cluster must have afterwards.
 pub struct Pending<C> {
     restarts: Vec<Stale>,
+    /// Other static pods, each with its restart.
+    pods: Vec<Holding>,
     goal: C,
     missing: Vec<String>,
+    /// Problems that the step does not fix.
+    remarks: Vec<String>,
 }
 
 impl<C: Condition> Pending<C> {
-    async fn new(cx: &Ctx, restarts: Vec<Stale>, goal: C) -> Result<Self> {
-        let missing = if restarts.is_empty() { cx.missing(&goal).await? } else { Vec::new() };
-        Ok(Self { restarts, goal, missing })
+    async fn new(cx: &Ctx, restarts: Vec<Stale>, pods: Vec<Holding>, goal: C) -> Result<Self> {
+        let missing = if restarts.is_empty() && pods.is_empty() { cx.missing(&goal).await? } else { Vec::new() };
+        Ok(Self { restarts, pods, goal, missing, remarks: Vec::new() })
     }
 
     fn probe(&self, done: &str) -> Probe {
-        let old = join(
-            self.restarts.iter().map(|Stale { daemon, .. }| format!("{} ({})", daemon.program.name(), daemon.host)),
-        );
+        let components =
+            self.restarts.iter().map(|Stale { daemon, .. }| (daemon.program.name().to_owned(), &daemon.host));
+        let pods = self.pods.iter().map(|pod| (pod.name(), &pod.host));
+        let old = join(components.chain(pods).map(|(name, host)| format!("{name} ({host})")));
         if !old.is_empty() {
             Probe::Todo(tr!("these run with old certificates: {old}", old))
         } else if self.missing.is_empty() {
-            Probe::Done(done.into())
+            Probe::Done([&[done.to_owned()], &self.remarks[..]].concat().join("; "))
         } else {
             Probe::Todo(self.missing.join("; "))
         }
@@ -72,6 +83,9 @@ impl<C: Condition> Pending<C> {
         let parts = [
             has(Program::Apiserver).then_some(api),
             has(Program::Kubelet).then_some(trs!("`kubectl logs` and `exec` on each node, for some seconds")),
+            (!self.pods.is_empty()).then_some(trs!(
+                "one of the listed static pods at a time, and a virtual IP that it holds, for some seconds"
+            )),
             has_controllers.then_some(trs!("the scheduler and the controllers, for about 20 s")),
         ];
         let parts = parts.into_iter().flatten().collect::<Vec<_>>().join("; ");
@@ -127,6 +141,21 @@ fn must_be_ready(cx: &Ctx, node: &Node) -> bool {
     node.role != Role::Etcd && !before.any(|n| n.address == Some(node.address) && matches!(n.ready, Ready::No(_)))
 }
 
+/// Whether a kubelet knows the API only at the address of a master that does not answer. No certificate helps it.
+async fn is_cut_off(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen) -> Result<bool> {
+    let silent: Vec<_> =
+        cx.cluster.masters.keep.iter().filter(|master| cx.observed.host(&master.name).is_none()).collect();
+    if silent.is_empty() {
+        return Ok(false);
+    }
+    let api = match &seen.api {
+        Some(api) => Some(api.clone()),
+        None => api_in(remote, &node.name, &cx.layout(node).kube.dir.join("kubelet.conf")).await?,
+    };
+    let is_silent = |address| silent.iter().any(|master| master.address == address);
+    Ok(api.is_some_and(|api| !api.addresses.is_empty() && api.addresses.into_iter().all(is_silent)))
+}
+
 impl StepOn<Cluster> for RestartNodes {
     const ABOUT: &'static About = &NODES;
     type State = Pending<NodesReady>;
@@ -136,17 +165,32 @@ impl StepOn<Cluster> for RestartNodes {
         let hosts = read_hosts(cx, remote).await?;
         let kubelets = try_join_all(hosts.iter().map(|(node, seen)| kubelet_restart(cx, remote, node, seen)));
         let apiservers = find_stale(cx, remote, &hosts, &[Program::Apiserver], 0);
-        let (kubelets, apiservers) = tokio::try_join!(kubelets, apiservers)?;
+        let (kubelets, apiservers, mut pods) =
+            tokio::try_join!(kubelets, apiservers, holders::find_stale(cx, remote, &hosts))?;
         let mut nodes = Vec::new();
+        let mut cut_off = Vec::new();
         for ((node, seen), restart) in hosts.iter().zip(&kubelets) {
             let runs = seen.components.running().any(|c| c.program == Program::Kubelet);
-            if (runs || restart.is_some()) && must_be_ready(cx, node) {
+            if !runs && restart.is_none() {
+                // Nothing would start their containers again.
+                pods.iter_mut().filter(|pod| pod.host == node.name).for_each(|pod| pod.restart = None);
+            } else if is_cut_off(cx, remote, node, seen).await? {
+                cut_off.push(&node.name);
+            } else if must_be_ready(cx, node) {
                 nodes.push(node.address);
             }
         }
         let goal = NodesReady { apiservers: cx.answering().map(|master| cx.api_at(master)).collect(), nodes };
         let restarts = kubelets.into_iter().flatten().chain(apiservers).collect();
-        Pending::new(cx, restarts, goal).await
+        let (pods, others): (Vec<_>, Vec<_>) = pods.into_iter().partition(|pod| pod.restart.is_some());
+        let cut_off = (!cut_off.is_empty()).then(|| {
+            tr!(
+                "these nodes use the API only through a master that does not answer, and their pods can be evicted until you start or replace it: {hosts}",
+                hosts = join(cut_off)
+            )
+        });
+        let remarks = cut_off.into_iter().chain(holders::remark(&others)).collect();
+        Ok(Pending { remarks, ..Pending::new(cx, restarts, pods, goal).await? })
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
@@ -165,21 +209,26 @@ impl StepOn<Cluster> for RestartNodes {
         let is_kubelet = |stale: &&Stale| stale.daemon.program == Program::Kubelet;
         let kubelets: Vec<_> = seen.restarts.iter().filter(is_kubelet).map(|stale| stale.daemon.clone()).collect();
         let nodes = kubelets.iter().filter_map(|kubelet| cx.cluster.node(&kubelet.host));
-        let names: Vec<_> =
-            nodes.filter(|node| node.role != Role::Etcd).map(|node| cx.cluster.node_name(node)).collect();
+        let reporting = nodes.filter(|node| seen.goal.nodes.contains(&node.address));
+        let names: Vec<_> = reporting.map(|node| node_name(cx, node)).collect();
+        plan.view.notes.extend(seen.remarks);
         let mut in_turn = seen.restarts;
         if is_outage(cx) {
             // The API comes first. It needs no self-signed certificate, so these follow host by host.
             plan.in_parallel(kubelets.iter().map(|kubelet| RestartIdleKubelet(kubelet.restart())).collect());
             in_turn.retain(|stale| stale.pair.is_some() || !is_kubelet(&stale));
-            in_turn.sort_by_key(|stale| stale.pair.is_some());
         }
-        for Stale { daemon, pair } in in_turn {
-            match pair {
-                Some(pair) => pair.replace(cx, &daemon, plan),
-                None => plan.restart(&daemon),
-            }
+        let (apiservers, kubelets): (Vec<_>, Vec<_>) = in_turn.into_iter().partition(|stale| !is_kubelet(&stale));
+        // The kubelets may need a pod's virtual IP, but the pod needs a kubelet that runs.
+        let has_kubelet = |pod: &Holding| is_outage(cx) || cx.observed.host(&pod.host).and_then(kubelet_of).is_some();
+        let (early, late): (Vec<_>, Vec<_>) = seen.pods.into_iter().partition(has_kubelet);
+        restart_pods(early, plan);
+        if is_outage(cx) {
+            restart_in_turn(cx, apiservers.into_iter().chain(kubelets), plan);
+        } else {
+            restart_in_turn(cx, kubelets.into_iter().chain(apiservers), plan);
         }
+        restart_pods(late, plan);
         plan.wait(seen.goal, SETTLES);
         // Without a controller-manager, a silent node stays Ready.
         if !names.is_empty() {
@@ -187,6 +236,39 @@ impl StepOn<Cluster> for RestartNodes {
         }
         Ok(())
     }
+}
+
+/// The name that the API has for a host, which can differ from that in the cluster file.
+fn node_name(cx: &Ctx, node: &Node) -> String {
+    let mut registered = cx.observed.nodes.iter().flat_map(|seen| &seen.nodes);
+    registered
+        .find(|known| known.has_address(node.address))
+        .map_or_else(|| cx.cluster.node_name(node), |n| n.name.clone())
+}
+
+fn restart_in_turn(cx: &Ctx, all: impl Iterator<Item = Stale>, plan: &mut Plan) {
+    for Stale { daemon, pair } in all {
+        match pair {
+            Some(pair) => pair.replace(cx, &daemon, plan),
+            None => plan.restart(&daemon),
+        }
+    }
+}
+
+fn restart_pods(pods: Vec<Holding>, plan: &mut Plan) {
+    for restart in pods.into_iter().filter_map(|pod| pod.restart) {
+        plan.add(restart);
+    }
+}
+
+/// The Leases of the controller-manager and the scheduler, if these ran before, or only the outage has stopped them.
+fn leaders(cx: &Ctx) -> LeasesRenewed {
+    let elects = |c: &Component| c.flag("leader-elect") != Some("false") && (c.is_running() || is_outage(cx));
+    let masters = cx.answering().filter_map(|master| cx.observed.host(&master.name));
+    let must_lead = |program: &Program| masters.clone().any(|seen| seen.components.of(*program).any(elects));
+    let programs = [Program::ControllerManager, Program::Scheduler].into_iter().filter(must_lead);
+    let names = programs.map(|program| program.name().to_owned()).collect();
+    LeasesRenewed { api: cx.api_at(cx.source()), namespace: "kube-system", names }
 }
 
 /// Ports of a component, each with the file of its certificate.
@@ -229,7 +311,15 @@ impl StepOn<Cluster> for RestartRest {
             ports.extend(seen.components.running().flat_map(|component| served(cx, node, component)));
             ports.extend(served_by_kubelet(node, seen));
         }
-        Pending::new(cx, restarts, CertsServed(ports)).await
+        let mut pending = Pending::new(cx, restarts, Vec::new(), CertsServed(ports)).await?;
+        if pending.restarts.is_empty() && pending.missing.is_empty() {
+            let observer = Observer::silent(&cx.remote, &cx.etcd);
+            pending.missing = leaders(cx).check(&observer, &mut Some(now() - LEASE_LASTS)).await?;
+            let reached = self.0.compare(cx).await;
+            pending.missing.extend(reached.missing);
+            pending.remarks.push(reached.warning.unwrap_or_else(|| trs!("each apiserver reaches the kubelets").into()));
+        }
+        Ok(pending)
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
@@ -242,18 +332,13 @@ impl StepOn<Cluster> for RestartRest {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         plan.view.unavailable = seen.unavailable(cx);
-        let mut names = Vec::new();
-        for Stale { daemon, .. } in seen.restarts {
-            if matches!(daemon.program, Program::ControllerManager | Program::Scheduler) {
-                names.push(daemon.program.name().to_owned());
-            }
-            plan.restart(&daemon);
-        }
-        names.dedup();
-        if !names.is_empty() {
-            plan.wait(LeasesRenewed { api: cx.api_at(cx.source()), namespace: "kube-system", names }, SETTLES);
+        restart_in_turn(cx, seen.restarts.into_iter(), plan);
+        let leaders = leaders(cx);
+        if !leaders.names.is_empty() {
+            plan.wait(leaders, SETTLES);
         }
         plan.wait(seen.goal, SETTLES);
+        plan.wait(self.0.goal(cx), SETTLES);
         Ok(())
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{due::sort_out, foreign::Foreign, hosts::read_hosts};
 use crate::{
-    inspect::{NodeSeen, Runs, apiservers, read_nodes},
+    inspect::{NodeSeen, Runs, apiservers, pending_requests, read_nodes},
     remote::{clean, script::processes::Program},
     steps::{
         calico::secret::{Found, SecretState, UpdateSecret},
@@ -17,7 +17,11 @@ pub struct Verify(pub Foreign);
 pub(super) fn silent_hosts(cx: &Ctx) -> Option<Finding> {
     let hosts = join(cx.cluster.hosts().map(|node| &node.name).filter(|name| cx.observed.host(name).is_none()));
     let what = tr!("left out, because they do not answer: {hosts}", hosts);
-    let fix = trs!("make them reachable over SSH, then run again");
+    let fix = if cx.answering().count() < cx.cluster.masters.keep.len() {
+        trs!("make them reachable over SSH, then run again; a dead master can be replaced after this renewal")
+    } else {
+        trs!("make them reachable over SSH, then run again")
+    };
     (!hosts.is_empty()).then(|| Finding::block(None, what, trs!("their certificates can expire, too"), fix))
 }
 
@@ -66,6 +70,9 @@ impl StepOn<Cluster> for Verify {
         blockers.extend([silent_hosts(cx), self.0.finding(), unknown_nodes(cx, &self.0).await].into_iter().flatten());
         let mut remarks = vec![tr!("certificates checked on {n} hosts", n = hosts.len())];
         remarks.extend(certs.skipped);
+        if let Some(Finding { what, fix, .. }) = pending_requests(&cx.kube().await?.1).await {
+            remarks.push(format!("{what}: {fix}"));
+        }
         if !services.is_empty() {
             remarks.push(tr!("APIServices that are not available: {services}", services));
         }

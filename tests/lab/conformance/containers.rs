@@ -8,7 +8,7 @@ use banister::{
     remote::{
         Do, Io, Look, Op, Put,
         op::{JoinPhase, Runtime, UnitVerb},
-        script::{pod_log::StaticContainer, processes::Program},
+        script::{holders::PodContainer, pod_log::StaticContainer, processes::Program},
     },
 };
 use tokio::io::{AsyncBufReadExt as _, BufReader};
@@ -170,6 +170,14 @@ async fn parked(twin: &mut Twin) {
     twin.op_but("no runtime", host, Look::NodeSetup { runtime, images: Vec::new() }, &[Norm::Setup]).await;
     twin.op("a directory", host, make_dir(at("m"), 0o755, "root")).await;
     twin.op("a manifest", host, write(at("m/pod.json"), "{}", 0o644, "root", None)).await;
+    let link = |name: &str| Do::Link { path: at(name), target: at("m/pod.json") };
+    for (case, name) in [("a new link", "to-pod"), ("a link again", "to-pod"), ("a file stays", "m/pod.json")] {
+        twin.op(case, host, link(name)).await;
+    }
+    twin.op("of root", host, Look::Homes).await;
+    twin.op("no static pods", "master04", Look::Holders { files: Vec::new() }).await;
+    let container = PodContainer { namespace: "kube-system".into(), pod: "none".into(), name: "none".into() };
+    twin.op("no such container", host, Do::EndContainer { container }).await;
     twin.op("another manifest", host, write(at("m/.left.json.banister-parked"), "{}", 0o644, "root", None)).await;
     for (case, op) in [
         ("an apiserver that does not stop", restart("pod.json")),

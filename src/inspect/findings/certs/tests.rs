@@ -3,7 +3,11 @@ use Severity::{Block, Info, Warn};
 use super::*;
 use crate::{
     cluster::HostName,
-    inspect::findings::fixture::{Base, DAY, NOW, cert},
+    inspect::{
+        CertOnDisk,
+        findings::fixture::{Base, DAY, NOW, cert},
+    },
+    pki::CertInfo,
 };
 
 /// Server certificate of a host, for a test to change.

@@ -54,7 +54,7 @@ impl Hosts {
                 let line = |path: &PathBuf| format!("absent - - - - - - {}\n", path.display());
                 (0, paths.iter().map(line).collect::<String>().into_bytes())
             }
-            Look::Components { .. } | Look::ListDir { .. } => (0, Vec::new()),
+            Look::Components { .. } | Look::ListDir { .. } | Look::Homes => (0, Vec::new()),
             Look::Several { looks, mark } => {
                 let marked = |look: &Look| {
                     let (status, text) = self.answer(&look.clone().into());

@@ -1,0 +1,218 @@
+//! Findings about certificates that cannot be read, or are not valid long enough.
+
+use std::path::Path;
+
+use super::{Code, View, names};
+use crate::{
+    cluster::Node,
+    inspect::{CertOnDisk, SOON_DAYS, Severity, is_rotated},
+    pki::CertInfo,
+};
+
+/// Runs after the checks of etcd's certificates, which also collect those that are due.
+pub(super) fn check(view: &View<'_>) {
+    check_others(view);
+    report_due(view);
+    check_loopback(view);
+}
+
+/// Seconds before its expiry from which a certificate is a warning, and from which it is a blocker.
+fn limits(path: &Path, cert: &CertInfo) -> (i64, i64) {
+    const DAY: i64 = 86_400;
+    if cert.is_ca {
+        (365 * DAY, 90 * DAY)
+    } else if is_rotated(path) {
+        // kubelet renews it after 70 to 90 % of its lifetime.
+        ((cert.not_after - cert.not_before) / 10, 0)
+    } else {
+        (SOON_DAYS * DAY, 7 * DAY)
+    }
+}
+
+/// Certificates of the other components, and the one of all that expires first.
+fn check_others(view: &View<'_>) {
+    let mut first: Option<(&Node, &CertOnDisk, i64)> = None;
+    let mut count = 0;
+    for (node, seen) in view.seen.iter().copied() {
+        for on_disk in seen.all_certificates() {
+            if seen.lost_kubelet_cert.as_ref() == Some(&on_disk.path) {
+                report_lost(view, node, &on_disk.path);
+                continue;
+            }
+            count += 1;
+            let is_checked = view.etcd_uses(node, &on_disk.path);
+            let is_used = seen.uses(&on_disk.path) && !on_disk.is_spare;
+            let severity = if is_used { view.where_it_serves(node) } else { Severity::Warn };
+            let cert = if is_checked { on_disk.cert.as_ref().ok() } else { check_dates(view, node, on_disk, severity) };
+            let Some(days) = cert.filter(|cert| !cert.is_ca).map(|cert| cert.days_left(view.now)) else { continue };
+            if first.is_none_or(|(.., least)| days < least) {
+                first = Some((node, on_disk, days));
+            }
+        }
+    }
+    if let Some((node, on_disk, days)) = first.filter(|(.., days)| *days >= SOON_DAYS) {
+        view.on(None).info(
+            Code::CertFirst,
+            tr!(
+                "of {count} certificates, {path} on {name} expires first, in {days} days",
+                count,
+                path = on_disk.path.display(),
+                name = node.name,
+                days
+            ),
+            trs!("After that, new TLS connections with it fail."),
+            trs!("No action needed now. Run `banister renew` before that day."),
+        );
+    }
+}
+
+fn report_lost(view: &View<'_>, node: &Node, path: &Path) {
+    view.on(node).add(
+        Code::CertOfKubeletLost,
+        view.where_it_serves(node),
+        tr!("kubelet's certificate {path} is missing or damaged", path = path.display()),
+        trs!("kubelet does not start without it, and cannot request a new one."),
+        trs!("Run `banister renew` with the address of a master: it issues a new one."),
+    );
+}
+
+/// Returns the certificate if it is readable.
+pub(super) fn check_dates<'a>(
+    view: &View<'a>,
+    node: &'a Node,
+    on_disk: &'a CertOnDisk,
+    severity: Severity,
+) -> Option<&'a CertInfo> {
+    let host = view.on(node);
+    let path = on_disk.path.display();
+    let cert = match &on_disk.cert {
+        Ok(cert) => cert,
+        Err(why) => {
+            host.add(
+                Code::CertUnreadable,
+                severity,
+                tr!("{path} cannot be read: {why}", path, why),
+                trs!("Programs that use it fail. banister cannot verify or re-issue a certificate that it cannot read."),
+                tr!(
+                    "Check {path} with `openssl x509 -text -noout -in`, or a kubeconfig with `kubectl config view --kubeconfig`. Restore it from a backup, or delete it if nothing uses it.",
+                    path
+                ),
+            );
+            return None;
+        }
+    };
+    if cert.not_before > view.now {
+        host.add(
+            Code::CertNotYetValid,
+            severity,
+            tr!("{path} is not valid yet: it starts in {ahead} s", path, ahead = cert.not_before - view.now),
+            trs!("New TLS connections with it fail."),
+            trs!("Check the clocks of this host and of the machine that issued it. Then wait, or re-issue it."),
+        );
+    }
+    let (warning, blocker) = limits(&on_disk.path, cert);
+    let left = cert.not_after - view.now;
+    if left < warning {
+        let severity = if left < blocker { severity } else { Severity::Warn };
+        view.due.borrow_mut().push(Due { node, path: &on_disk.path, cert, severity });
+    }
+    Some(cert)
+}
+
+/// A certificate that has expired, or soon will.
+pub(super) struct Due<'a> {
+    node: &'a Node,
+    path: &'a Path,
+    cert: &'a CertInfo,
+    severity: Severity,
+}
+
+/// Reports the certificates that are due: one finding for those that have expired, and one for the others, because they
+/// are often issued together.
+fn report_due(view: &View<'_>) {
+    let mut all = view.due.take();
+    // A CA needs another fix than the certificates that it has signed.
+    let kind = |due: &Due<'_>| (due.cert.not_after >= view.now, !due.cert.is_ca);
+    all.sort_by_key(|due| (kind(due), due.cert.not_after));
+    for due in all.chunk_by(|a, b| kind(a) == kind(b)) {
+        let Some(first) = due.first() else { continue };
+        let is_expired = first.cert.not_after < view.now;
+        let time = lasting(view.now.abs_diff(first.cert.not_after));
+        let path = first.path.display();
+        let host = &first.node.name;
+        let count = due.len();
+        let what = match (is_expired, count) {
+            (true, 1) => tr!("{path} expired {time} ago", path, time),
+            (false, 1) => tr!("{path} expires in {time}", path, time),
+            (true, _) => {
+                tr!("{count} certificates have expired, first {path} on {host}, {time} ago", count, path, host, time)
+            }
+            (false, _) => {
+                tr!("{count} certificates expire soon, first {path} on {host}, in {time}", count, path, host, time)
+            }
+        };
+        let is_same = due.iter().all(|other| other.node.name == first.node.name);
+        let place = view.on(is_same.then_some(first.node));
+        let renew = advice(view, first.cert, is_expired);
+        let severity = due.iter().map(|due| due.severity).max().unwrap_or(first.severity);
+        if is_expired {
+            let why = trs!(
+                "Existing connections can continue, but new ones fail. After a restart, a component cannot reconnect."
+            );
+            place.add(Code::CertExpired, severity, what, why, renew);
+        } else {
+            place.add(
+                Code::CertExpiresSoon,
+                severity,
+                what,
+                trs!("After that, new TLS connections with it fail."),
+                renew,
+            );
+        }
+    }
+}
+
+fn advice(view: &View<'_>, cert: &CertInfo, is_expired: bool) -> String {
+    let masters = view.cluster.masters.keep.iter().chain(&view.cluster.masters.remove);
+    let has_failed = |node: &&Node| view.hosts.iter().any(|host| host.name == node.name && host.seen.is_err());
+    let silent = names(masters.filter(has_failed).map(|node| &node.name));
+    if cert.is_ca {
+        trs!(
+            "Replace the CA; `banister renew` cannot do that. This needs a bundle of the old and the new CA certificate, and two rolling restarts."
+        )
+        .into()
+    } else if is_expired && !silent.is_empty() {
+        tr!(
+            "First run `banister renew` with the address of a master that answers: it does not need {silent}. Only then replace a dead master, because that needs etcd and the API.",
+            silent
+        )
+    } else {
+        trs!("Run `banister renew` with the address of a master. It also works while nothing answers.").into()
+    }
+}
+
+fn check_loopback(view: &View<'_>) {
+    for (node, seen) in view.current() {
+        if seen
+            .components
+            .running()
+            .any(|c| c.loopback_days(&seen.facts, view.now).is_some_and(|days| days < SOON_DAYS))
+        {
+            view.on(node).warn(
+                Code::CertLoopback,
+                trs!("its apiserver has run for more than 11 months"),
+                trs!("It has an internal certificate from its start, which many versions create for one year."),
+                trs!("Run `banister renew`: it restarts the apiservers one at a time."),
+            );
+        }
+    }
+}
+
+/// Formats a time in its largest unit: `3 days`, `5 hours`.
+fn lasting(seconds: u64) -> String {
+    match seconds {
+        0..3600 => tr!("{n} minute" | "{n} minutes" % seconds / 60),
+        3600..86_400 => tr!("{n} hour" | "{n} hours" % seconds / 3600),
+        _ => tr!("{n} day" | "{n} days" % seconds / 86_400),
+    }
+}

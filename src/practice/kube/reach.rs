@@ -1,0 +1,32 @@
+//! Requests that an apiserver passes to a kubelet: the log of a static pod, and kubelet's health.
+
+use super::api::Reply;
+use crate::{cluster::HostName, formats::flags::flag, practice::world::World};
+
+/// `None` for any other request.
+pub(super) fn answer(world: &mut World, apiserver: &HostName, parts: &[&str]) -> Option<Reply> {
+    let kube = &mut world.kube;
+    let (node, text) = match *parts {
+        ["api", "v1", "nodes", node, "proxy", "healthz"] => (node.to_owned(), "ok"),
+        ["api", "v1", "namespaces", "kube-system", "pods", name, "log"] => {
+            let mut mirrors = kube.processes.iter().filter_map(|p| Some((&p.pod, &kube.kubelets.get(&p.host)?.node)));
+            (mirrors.find(|(pod, node)| name == format!("{pod}-{node}"))?.1.clone(), "")
+        }
+        _ => return None,
+    };
+    let failed = |why: &str| Some(Reply::no(500, "InternalError", format!("Get \"https://{node}:10250\": {why}")));
+    if let Some(why) = kube.unreached.get(&(apiserver.clone(), node.clone())) {
+        return failed(why);
+    }
+    if kube.kubelets.values().all(|kubelet| kubelet.node != node) {
+        return failed("connect: connection refused");
+    }
+    // It notices a new client certificate at a handshake, and then closes all connections, also this one.
+    let process = kube.processes.iter().find(|p| p.host == *apiserver && p.is_apiserver())?;
+    let files = &world.hosts.get(apiserver)?.files;
+    let cert = flag(&process.args, "kubelet-client-certificate").and_then(|path| files.text(path)).unwrap_or_default();
+    if kube.kubelet_clients.insert(apiserver.clone(), cert.clone()).is_some_and(|used| used != cert) {
+        return failed("use of closed network connection");
+    }
+    Some(Reply::text(200, text))
+}

@@ -1,0 +1,126 @@
+//! Kubeconfigs, bundles and chains are read and renewed as their programs read them.
+
+use banister::{
+    engine::Phase,
+    formats::kubeconfig::{Kubeconfig, Pem, decode},
+    inspect::{Code, Finding, Severity},
+    pki::{CertInfo, is_signed_by},
+    practice::pki::{authority, leaf, params},
+};
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use rcgen::{BasicConstraints, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, SanType};
+
+use super::renew_limits::{assert_done, ca, client, info, kubeadm_ca, put, text};
+use crate::support::harness::{RENEWAL_DATE, TestCluster};
+
+/// Warnings and blockers, except the one about the scenario's fourth master.
+async fn loud(desk: &TestCluster) -> Vec<Finding> {
+    let observed = desk.look().await.observed;
+    observed
+        .findings
+        .iter()
+        .filter(|f| f.severity > Severity::Info && f.code != Code::EtcdVoterCount)
+        .cloned()
+        .collect()
+}
+
+fn days_left(cert: &CertInfo) -> i64 {
+    cert.days_left(jiff::Timestamp::now().as_second())
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_user_in_the_kubeconfig_of_the_login_user_is_checked_and_renewed() {
+    let desk = TestCluster::new("kubeadm");
+    let ca = kubeadm_ca(&desk);
+    let user = |name: &str, age: i64| {
+        let data = STANDARD.encode(&client(&ca, "dev", name, age, 365)[0]);
+        let lines: Vec<_> = data.as_bytes().chunks(76).map(String::from_utf8_lossy).collect();
+        format!("- name: {name}\n  user:\n    client-certificate-data: |\n      {}\n", lines.join("\n      "))
+    };
+    let fresh = user("a", 1);
+    let context = "current-context: z\ncontexts:\n- { name: z, context: { user: z } }\n";
+    let path = "/srv/people/ann/.kube/config";
+    put(&desk, "master01", "/etc/passwd", "ann:x:1000:1000::/srv/people/ann:/bin/sh\n");
+    put(&desk, "master01", path, &format!("{context}users:\n{fresh}{}{}", user("m", 355), user("z", 362)));
+    let found = loud(&desk).await;
+    assert!(
+        matches!(&found[..], [only] if only.what.contains(&format!("2 certificates expire soon, first {path}"))),
+        "{found:#?}"
+    );
+
+    let before = text(&desk, "master01", path);
+    assert_done(&desk.renew(Some(30)).await);
+    let after = text(&desk, "master01", path);
+    assert!(after.contains(&fresh) && after.lines().all(|line| line.len() <= 82), "{after}");
+    let config = Kubeconfig::parse(after.as_bytes()).unwrap();
+    for pem in config.client_certs() {
+        let Pem::Inside(data) = pem else { panic!("{after}") };
+        assert!(days_left(&CertInfo::from_pem(&decode(data).unwrap()).unwrap()) > 360);
+    }
+    assert_done(&desk.undo_step().await);
+    assert_eq!(text(&desk, "master01", path), before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_file_that_cannot_be_read_is_a_finding_and_one_of_another_kind_is_not() {
+    let desk = TestCluster::new("kubeadm");
+    let broken = [
+        ("/root/.kube/config", "users:\n- user: { client-certificate-data: [\n"),
+        ("/etc/kubernetes/data.conf", "users:\n- user: { client-certificate-data: '%%' }\n"),
+        ("/etc/kubernetes/pki/cut.crt", "-----BEGIN CERTIFICATE-----\nMIIB\n"),
+        ("/etc/kubernetes/pki/empty.crt", ""),
+    ];
+    let others = [("/etc/kubernetes/nginx.conf", "stream { [\n"), ("/etc/kubernetes/pki/dh.pem", "parameters")];
+    for (path, text) in broken.iter().chain(&others) {
+        put(&desk, "master02", path, text);
+    }
+    let found = loud(&desk).await;
+    assert_eq!(found.len(), broken.len(), "{found:#?}");
+    for (path, _) in broken {
+        assert!(found.iter().any(|f| f.code == Code::CertUnreadable && f.what.starts_with(path)), "{path}: {found:#?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_bundle_counts_in_any_order_and_the_ca_of_each_certificate_signs() {
+    let desk = TestCluster::new("kubeadm");
+    let expired = authority(params(&[(DnType::CommonName, "kubernetes-ca")], 4000, 3650)).unwrap().pem();
+    for (host, is_first) in [("master01", true), ("master02", false), ("master03", true)] {
+        for path in ["/etc/kubernetes/pki/ca.crt", "/etc/kubernetes/pki/etcd/ca.crt"] {
+            let own = text(&desk, host, path);
+            put(&desk, host, path, &if is_first { format!("{expired}{own}") } else { format!("{own}{expired}") });
+        }
+    }
+    assert_eq!(loud(&desk).await, []);
+    let serial = || info(&text(&desk, "master01", "/etc/kubernetes/pki/etcd/peer.crt")).serial;
+    let before = serial();
+    assert_done(&desk.renew(None).await);
+    assert_ne!(serial(), before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_chain_leads_to_the_ca_and_stays_in_its_file() {
+    let desk = TestCluster::new("kubeadm");
+    let at = |name: &str| format!("/etc/kubernetes/pki/etcd/{name}");
+    let root = ca(&desk, &at("ca.crt"), &at("ca.key"));
+    let mut between = params(&[(DnType::CommonName, "etcd-issuer")], 400, 3000);
+    between.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    let between = CertifiedIssuer::signed_by(between, KeyPair::generate().unwrap(), &root).unwrap();
+    let mut own = params(&[(DnType::CommonName, "master01")], 350, 365);
+    own.subject_alt_names = ["10.10.33.37", "127.0.0.1"].map(|ip| SanType::IpAddress(ip.parse().unwrap())).into();
+    let server = leaf(&between, own, &[ExtendedKeyUsagePurpose::ServerAuth]).unwrap();
+    for (name, pem) in [
+        ("server.crt", server.pem() + &between.pem()),
+        ("server.key", server.key().serialize_pem()),
+        ("issuer-ca.crt", between.pem()),
+        ("issuer-ca.key", between.key().serialize_pem()),
+    ] {
+        put(&desk, "master01", &at(name), &pem);
+    }
+    let codes: Vec<_> = loud(&desk).await.iter().map(|f| f.code).collect();
+    assert_eq!(codes, [Code::CertExpiresSoon]);
+    desk.renew_through(Some(30), RENEWAL_DATE, Phase::CERTIFICATE).await;
+    let new = text(&desk, "master01", &at("server.crt"));
+    assert!(new.ends_with(&between.pem()) && days_left(&info(&new)) > 360);
+    assert!(is_signed_by(new.as_bytes(), text(&desk, "master01", &at("ca.crt")).as_bytes()));
+}
