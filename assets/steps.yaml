@@ -2493,29 +2493,29 @@ kubeadm.endpoint:
     interrupts: kubectl logs and exec
     title: Set controlPlaneEndpoint
     what: >-
-      Adds the endpoint to the certificate of each apiserver. Then enters it in the kubeconfigs, in cluster-info,
-      kube-proxy and kubeadm-config, and restarts the workers' kubelets and kube-proxy.
+      Gives all nodes the new endpoint. It goes into the certificate of each apiserver first. Then the kubeconfigs get it,
+      and their kubelets restart in batches. The ConfigMaps cluster-info, kube-proxy and kubeadm-config come last.
     why: >-
-      Without an endpoint, all nodes use the address of the first master, and kubeadm refuses further ones. The
+      An endpoint that leads to one master ends with it, and without an endpoint kubeadm refuses further masters. The
       certificates come first, or clients would reject the new name.
     runbook: >-
       The runbook has a proxy on each worker instead. kubeadm has no command for this.
     undo:
       until: while the old address leads to a master
-      cost: kubelets restart; the SAN stays, and kube-proxy keeps the endpoint until it restarts
+      cost: kubelets and kube-proxy restart; the SAN stays
   zh:
     interrupts: kubectl logs 和 exec
     title: 设置 controlPlaneEndpoint
     what: >-
-      把入口地址加入每个 apiserver 的证书。然后写入 kubeconfig、cluster-info、kube-proxy 和 kubeadm-config，并重启 worker 的 kubelet 和
-      kube-proxy。
+      为所有节点设置新的入口地址。先把它加入每个 apiserver 的证书。然后写入 kubeconfig，并分批重启对应的 kubelet。最后修改 ConfigMap
+      cluster-info、kube-proxy 和 kubeadm-config。
     why: >-
-      没有入口地址时，所有节点都使用第一台 master 的地址，kubeadm 也拒绝加入更多 master。必须先改证书，否则客户端会拒绝新名称。
+      只通向一台 master 的入口会随它一起失效；没有入口地址时，kubeadm 也拒绝加入更多 master。必须先改证书，否则客户端会拒绝新名称。
     runbook: >-
       手册改用每台 worker 上的代理。kubeadm 没有对应的命令。
     undo:
       until: 只要旧地址仍通向 master
-      cost: kubelet 会重启；SAN 保留，kube-proxy 在重启前仍使用该入口
+      cost: kubelet 和 kube-proxy 会重启；SAN 保留
   questions:
     endpoint-first:
       answer: fixed
@@ -2535,6 +2535,148 @@ kubeadm.endpoint:
           - etcd 的成员列表
         why: >-
           证书中没有客户端所连接的名称时，客户端会拒绝它。
+
+kubeadm.kube-proxy:
+  expected_seconds: 20
+  en:
+    interrupts: updates of Services
+    title: Restart kube-proxy
+    what: >-
+      Replaces the pods of kube-proxy that have an old address of the API. The first one goes alone, then a tenth of all at
+      a time. Where banister can log in, it waits until the new process reports an answer from the endpoint.
+    why: >-
+      kube-proxy reads its ConfigMap and /etc/hosts only at its start. Without the API, its pod stays Ready, but Services on
+      its node lead to pods that no longer exist. `kubectl rollout restart` would wait for the pod on a dead node.
+    runbook: >-
+      The runbook has a proxy on each worker instead.
+    undo:
+      until: not needed
+      cost: none; the undo of the endpoint restarts the pods again
+  zh:
+    interrupts: Service 的更新
+    title: 重启 kube-proxy
+    what: >-
+      替换仍使用旧 API 地址的 kube-proxy Pod。先单独替换第一个，之后每次替换全部的十分之一。在能登录的节点上，banister 会等到新进程报告收到入口的响应。
+    why: >-
+      kube-proxy 只在启动时读取 ConfigMap 和 /etc/hosts。失去 API 后，它的 Pod 仍是 Ready，但该节点上的 Service 会指向已不存在的 Pod。`kubectl
+      rollout restart` 会一直等待失效节点上的 Pod。
+    runbook: >-
+      手册改用每台 worker 上的代理。
+    undo:
+      until: 不需要
+      cost: 无；回滚入口地址时会再次重启这些 Pod
+  questions:
+    kube-proxy-without-api:
+      answer: fixed
+      en:
+        ask: kube-proxy has lost the API. What happens to the Services on its node?
+        choices:
+          - They keep their old rules
+          - They stop at once
+          - kubelet updates them
+        why: >-
+          The rules are in the kernel and stay. So the fault shows only when pods move.
+      zh:
+        ask: kube-proxy 失去了 API。该节点上的 Service 会怎样？
+        choices:
+          - 保留旧的规则
+          - 立即停止
+          - 由 kubelet 更新
+        why: >-
+          规则在内核中，会一直保留。因此只有 Pod 迁移后故障才会显现。
+
+kubeadm.bypass:
+  expected_seconds: 2
+  en:
+    title: Join through an existing master
+    what: >-
+      Enters the address of an existing master in the ConfigMap cluster-info. A later step restores the endpoint there.
+    why: >-
+      The endpoint is the address of the new master, so it answers only after the join. But kubeadm connects to the server
+      in cluster-info, whatever address it was given.
+    runbook: >-
+      The runbook does not use kubeadm.
+    undo:
+      until: any time
+      cost: no node can join
+  zh:
+    title: 通过现有 master 加入
+    what: >-
+      把一台现有 master 的地址写入 ConfigMap cluster-info。之后的步骤会在其中恢复入口地址。
+    why: >-
+      入口就是新 master 的地址，加入完成后才会响应。但无论给 kubeadm 什么地址，它都会连接 cluster-info 中的服务器。
+    runbook: >-
+      手册不使用 kubeadm。
+    undo:
+      until: 随时
+      cost: 节点无法加入
+  questions:
+    join-finds-api:
+      answer: fixed
+      en:
+        ask: Where does `kubeadm join` find the address that kubelet will use?
+        choices:
+          - In the ConfigMap cluster-info
+          - In the member list of etcd
+          - In the Service kubernetes
+        why: >-
+          The address on its command line only leads it to this ConfigMap.
+      zh:
+        ask: "`kubeadm join` 从哪里得到 kubelet 要使用的地址？"
+        choices:
+          - ConfigMap cluster-info
+          - etcd 的成员列表
+          - Service kubernetes
+        why: >-
+          命令行上的地址只用来读取这个 ConfigMap。
+
+kubeadm.endpoint-back:
+  expected_seconds: 30
+  en:
+    interrupts: kubectl logs and exec on new masters
+    title: Use the old endpoint again
+    what: >-
+      Restores the endpoint in cluster-info, and enters it in the kubeconfigs of the new masters. Then waits until the nodes
+      that had lost the API renew their Leases and are Ready. It changes nothing on these nodes.
+    why: >-
+      The new master has the old address and a certificate from the same CA. So kubelets and kube-proxy accept it, and
+      connect again by themselves.
+    runbook: >-
+      The runbook replaces no master.
+    undo:
+      until: any time
+      cost: kubelet on a new master can restart
+  zh:
+    interrupts: 新 master 上的 kubectl logs 和 exec
+    title: 恢复使用原入口
+    what: >-
+      在 cluster-info 中恢复入口地址，并写入新 master 的 kubeconfig。然后等待曾失去 API 的节点续约 Lease 并变为 Ready。不会修改这些节点。
+    why: >-
+      新 master 使用原地址，证书也来自同一个 CA。因此 kubelet 和 kube-proxy 会接受它，并自行重新连接。
+    runbook: >-
+      手册没有替换 master 的步骤。
+    undo:
+      until: 随时
+      cost: 新 master 上的 kubelet 可能重启
+  questions:
+    workers-return:
+      answer: fixed
+      en:
+        ask: A new master has the address of the dead endpoint. What must you change on the workers?
+        choices:
+          - Nothing
+          - The CA in their kubeconfigs
+          - Their client certificates
+        why: >-
+          They trust the CA and the address, not one machine.
+      zh:
+        ask: 新 master 使用了失效入口的地址。需要在 worker 上修改什么？
+        choices:
+          - 什么都不用改
+          - kubeconfig 中的 CA
+          - 它们的客户端证书
+        why: >-
+          它们信任的是 CA 和地址，而不是某一台机器。
 
 master.stop:
   expected_seconds: 35

@@ -85,7 +85,7 @@ pub async fn ask_health(remote: &Reader, client: &TlsClient, via: &HostName, to:
 
 /// Address of a node's own apiserver.
 pub fn own(cluster: &Cluster, node: &Node) -> Target {
-    Target { address: node.address, port: cluster.ports.api }
+    Target { address: node.address, port: cluster.api_port(node) }
 }
 
 /// Address of the proxy, as seen from its own host.

@@ -1,49 +1,36 @@
-//! Tests a name of the API as the kubelets will use it.
+//! Tests an endpoint as the kubelets will use it, and gives it to the nodes.
 
-use std::{net::IpAddr, path::PathBuf};
+use std::{path::PathBuf, time::Duration};
+
+use tokio::time::Instant;
 
 use super::{
-    Action, ActionContext, ActionError, Shown,
+    Action, ActionContext, ActionError, Observer, Shown,
     apiserver::client_of,
-    batch::{Job, in_parallel},
+    batch::{Job, PerHost, in_parallel},
     fail,
+    restart::Restart,
+    run::run_op,
+    wait::Condition,
 };
 use crate::{
-    cluster::HostName,
+    cluster::{ApiEndpoint, HostName},
     guard::Impact,
-    inspect::SIDE_BY_SIDE,
+    inspect::{
+        SIDE_BY_SIDE,
+        endpoint::{ApiMap, served_to},
+    },
     remote::{
-        Reader, Target,
-        tls::{Served, TlsClient},
+        Op, Reader, RemoteError,
+        kube::{ApiAt, KubeLook},
+        tls::TlsClient,
     },
 };
 
-/// The certificates that a host gets for a name, from each of its addresses that answers.
-pub async fn served_to(
-    remote: &Reader,
-    host: &HostName,
-    client: &TlsClient,
-    name: &str,
-    port: u16,
-) -> Result<Vec<(IpAddr, Served)>, ActionError> {
-    let addresses = remote.on(host).resolve(name).await?;
-    let client = client.clone().with_name(name);
-    let mut all = Vec::new();
-    for address in addresses {
-        if let Ok(stream) = remote.dial(host, Target { address, port }).await
-            && let Ok(served) = client.probe(stream, address).await
-        {
-            all.push((address, served));
-        }
-    }
-    Ok(all)
-}
-
-/// Fails unless each host gets only certificates that are valid for this name. Changes nothing.
+/// Fails unless each host gets only certificates that are valid for this endpoint. Changes nothing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TestEndpoint {
-    pub name: String,
-    pub port: u16,
+    pub endpoint: ApiEndpoint,
     pub from: Vec<HostName>,
     /// Host with the two files below.
     pub master: HostName,
@@ -52,13 +39,9 @@ pub struct TestEndpoint {
 }
 
 impl TestEndpoint {
-    fn endpoint(&self) -> String {
-        crate::cluster::host_port(&self.name, self.port)
-    }
-
     async fn test_from(&self, remote: &Reader, host: &HostName, client: &TlsClient) -> Result<(), ActionError> {
-        let all = served_to(remote, host, client, &self.name, self.port).await?;
-        let endpoint = self.endpoint();
+        let endpoint = &self.endpoint;
+        let all = served_to(remote, host, client, endpoint).await?;
         if all.is_empty() {
             return fail(tr!("from {host}, {endpoint} leads to no apiserver of this cluster", host, endpoint));
         }
@@ -81,7 +64,7 @@ impl Action for TestEndpoint {
     }
 
     fn shown(&self) -> Shown {
-        let title = tr!("test TLS to {endpoint} from each node", endpoint = self.endpoint());
+        let title = tr!("test TLS to {endpoint} from each node", endpoint = self.endpoint);
         Shown { host: None, title, commands: String::new() }
     }
 
@@ -92,5 +75,99 @@ impl Action for TestEndpoint {
             self.from.iter().map(|host| Job { name: host.to_string(), work: self.test_from(&remote, host, &client) });
         let tests = tests.collect();
         in_parallel(cx, SIDE_BY_SIDE, tests).await
+    }
+}
+
+/// Writes the kubeconfigs of one node, and restarts the components that read them.
+#[derive(Debug, Clone)]
+pub struct UpdateKubeconfigs {
+    pub host: HostName,
+    pub writes: Vec<Op>,
+    /// For the copies of users. A user's directory must not be able to stop the run, so a failure is only reported.
+    pub copies: Vec<Op>,
+    pub restarts: Vec<Restart>,
+}
+
+impl UpdateKubeconfigs {
+    fn ops(&self) -> impl Iterator<Item = Op> {
+        let restarts = self.restarts.iter().map(|restart| restart.op.clone().into());
+        self.copies.iter().chain(&self.writes).cloned().chain(restarts)
+    }
+}
+
+impl PerHost for UpdateKubeconfigs {
+    const AT_ONCE: usize = SIDE_BY_SIDE;
+
+    fn host(&self) -> HostName {
+        self.host.clone()
+    }
+
+    fn impacts(&self) -> Vec<Impact> {
+        Impact::of(&self.host, self.ops())
+    }
+
+    fn shown(batch: &[Self]) -> Shown {
+        let hosts = batch.iter().map(|one| one.host.as_str()).collect::<Vec<_>>().join(", ");
+        let title = if batch.iter().all(|one| one.restarts.is_empty()) {
+            tr!("update the kubeconfigs on {hosts}", hosts)
+        } else {
+            tr!("update the kubeconfigs on {hosts}, and restart the components that read them", hosts)
+        };
+        let scripts = batch.iter().flat_map(|one| one.ops().map(|op| format!("# {}\n{}", one.host, op.script())));
+        Shown { host: None, title, commands: scripts.collect::<Vec<_>>().join("\n\n") }
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let cx = &cx.naming(&self.host);
+        for copy in &self.copies {
+            match run_op(cx, &self.host, copy).await {
+                Err(ActionError::Remote(why @ RemoteError::Failed { .. })) => cx.say(tr!("not changed: {why}", why)),
+                result => result?,
+            }
+        }
+        for write in &self.writes {
+            run_op(cx, &self.host, write).await?;
+        }
+        for restart in &self.restarts {
+            restart.run(cx).await?;
+        }
+        Ok(())
+    }
+}
+
+/// The controller-manager has signed cluster-info again for each bootstrap token. Otherwise, an undo would take that for a
+/// change by another person. Holds after some seconds in any case: nothing else depends on it.
+#[derive(Debug, Clone)]
+pub struct InfoSigned {
+    pub at: ApiAt,
+    /// [`Self::signatures`] before the change.
+    pub old: Vec<String>,
+}
+
+impl InfoSigned {
+    pub const PATIENCE: Duration = Duration::from_secs(10);
+
+    pub async fn signatures(api: &KubeLook) -> Result<Vec<String>, ActionError> {
+        let info = api.find(&ApiMap::INFO.path()).await?.unwrap_or_default();
+        let entries = info["data"].as_object().into_iter().flatten();
+        Ok(entries.filter(|(key, _)| key.starts_with("jws-")).map(|(_, value)| value.to_string()).collect())
+    }
+}
+
+impl Condition for InfoSigned {
+    /// Time of the first check.
+    type Memory = Option<Instant>;
+
+    fn shown(&self, _: Duration) -> Shown {
+        let title =
+            tr!("wait until cluster-info is signed again (at most {seconds} s)", seconds = Self::PATIENCE.as_secs());
+        Shown { host: None, title, commands: String::new() }
+    }
+
+    async fn check(&self, observer: &Observer, since: &mut Option<Instant>) -> Result<Vec<String>, ActionError> {
+        let has_time = since.get_or_insert_with(Instant::now).elapsed() < Self::PATIENCE;
+        let now = Self::signatures(&KubeLook::open(&observer.remote, &self.at).await?).await?;
+        let is_old = has_time && now.iter().any(|signature| self.old.contains(signature));
+        Ok(Vec::from_iter(is_old.then(|| self.shown(Self::PATIENCE).title)))
     }
 }

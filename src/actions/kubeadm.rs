@@ -5,7 +5,7 @@ use crate::{
     cluster::HostName,
     guard::Impact,
     remote::{
-        Do, Op, Put,
+        Content, Do, Op, Put,
         op::{JoinPhase, Owner},
     },
 };
@@ -18,6 +18,8 @@ pub struct Join {
     pub config: String,
     /// Administrator's kubeconfig of an existing master. `config` names the copy.
     pub kubeconfig: CopyFile,
+    /// Replaces the copy if its endpoint does not answer yet: the same file with the address of an existing master.
+    pub bypass: Option<Content>,
 }
 
 impl Join {
@@ -25,10 +27,11 @@ impl Join {
     fn ops(&self) -> (Op, Vec<Op>, Op) {
         let dir = self.kubeconfig.to_path.parent().unwrap_or(&self.kubeconfig.to_path).to_owned();
         let path = dir.join("join.yaml");
-        let content = crate::remote::Content::Text(self.config.clone());
-        let write = Put::WriteFile { path: path.clone(), content, mode: 0o600, owner: Owner::root(), backup: None };
+        let write = |path, content| Put::WriteFile { path, content, mode: 0o600, owner: Owner::root(), backup: None };
+        let bypass = self.bypass.clone().map(|content| write(self.kubeconfig.to_path.clone(), content));
+        let writes = bypass.into_iter().chain([write(path.clone(), Content::Text(self.config.clone()))]);
         let phase = |phase: &JoinPhase| Do::KubeadmJoin { phase: *phase, config: path.clone() }.into();
-        let phases = std::iter::once(write.into()).chain(self.phases.iter().map(phase)).collect();
+        let phases = writes.map(Op::from).chain(self.phases.iter().map(phase)).collect();
         let make = Do::MakeDir { path: dir.clone(), mode: 0o700, owner: Owner::root() };
         (make.into(), phases, Do::RemoveTree { path: dir }.into())
     }

@@ -122,7 +122,10 @@ impl UndoAction {
         match &mut self {
             Self::MemberRemove { host, .. } => host.clone_from(&master.host),
             Self::Kube(
-                KubeUndo::DeleteNode { at, .. } | KubeUndo::Unmark { at, .. } | KubeUndo::RollPods { at, .. },
+                KubeUndo::DeleteNode { at, .. }
+                | KubeUndo::Unmark { at, .. }
+                | KubeUndo::RollPods { at, .. }
+                | KubeUndo::RestartProxies { at },
             ) => {
                 at.clone_from(master);
             }

@@ -21,8 +21,8 @@ use super::{
 };
 use crate::{
     cluster::{Cluster, HostName, Node, Role, SshSettings, file},
-    inspect::{Code, Discovered, Finding, NotDiscovered, Severity, discover, provisional},
-    remote::Asker,
+    inspect::{Code, Discovered, Finding, NotDiscovered, Severity, discover, discover::Login, provisional},
+    remote::{Asker, NoOperator, RemoteError},
     ui::{Place, plain},
 };
 
@@ -145,6 +145,7 @@ async fn read(
                 if start.masters.keep.iter().any(|given| given.ssh.host.is_some()) {
                     found.findings.extend(follow_alias(&session, &mut found.cluster, &start).await);
                 }
+                follow_network(&session, &mut found, &start).await;
                 return Ok(found);
             }
             Err(NotDiscovered::Worker { host, masters, .. }) if !seen_worker && !masters.is_empty() => {
@@ -180,6 +181,29 @@ async fn follow_alias(session: &Session, cluster: &mut Cluster, start: &Cluster)
             ..Finding::block(None, what, why, trs!("Give the address of one master instead."))
         }
     })
+}
+
+/// SSH can use another network than etcd. The first master tells: it answers at the address that was given, but not at its
+/// address in the cluster.
+async fn follow_network(session: &Session, found: &mut Discovered, start: &Cluster) {
+    let (Some(given), Some(first)) = (start.masters.keep.first(), found.cluster.node(&found.first)) else { return };
+    let Some((like, host)) = session.way_to(&given.name).await else { return };
+    if host.parse() == Ok(first.address) {
+        return;
+    }
+    let inside = Node { ssh: SshSettings::default(), ..first.clone() };
+    let test = Hosts::Real(Arc::new(provisional(&start.name, inside, found.cluster.ssh.clone())));
+    // A host key that is not known yet is an answer, too.
+    let answer = Session::new(&test, Arc::new(NoOperator), None).reader().on(&found.first).hostname().await;
+    if !matches!(answer, Err(RemoteError::Unreachable { .. })) {
+        return;
+    }
+    let host = given.ssh.host.clone().unwrap_or(host);
+    let place = if host.contains(':') { format!("[{host}]") } else { host.clone() };
+    let is_direct = like.jump.is_none() && like.like.is_none();
+    let user = like.user.map(|user| user + "@").unwrap_or_default();
+    let port = like.port.map(|port| format!(":{port}")).unwrap_or_default();
+    found.use_other_network(&Login { host, as_jump: is_direct.then(|| format!("{user}{place}{port}")) });
 }
 
 /// Parses `[user@]host[:port]`. The user and the port are for all hosts of the cluster. `None` for the path of a file.

@@ -3,6 +3,7 @@
 pub mod backup_name;
 mod change;
 mod choices;
+mod endpoint;
 pub mod file;
 mod layout;
 mod node;
@@ -12,6 +13,7 @@ mod wanted;
 pub use backup_name::BackupName;
 pub use change::Change;
 pub use choices::{BinarySource, FirewallChoice, PackageChoice};
+pub use endpoint::ApiEndpoint;
 pub use layout::{
     CalicoLayout, EtcdFiles, EtcdKeys, EtcdLayout, EtcdPair, EtcdRuns, Installed, KeyPair, Keys, KubeKeys, KubeLayout,
     Layout, Layouts, Ports, is_shared_dir,

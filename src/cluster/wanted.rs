@@ -1,10 +1,10 @@
 //! The cluster as the operator wants it.
 
-use std::{net::IpAddr, path::PathBuf};
+use std::{collections::BTreeMap, net::IpAddr, path::PathBuf};
 
 use super::{
-    BinarySource, Change, EtcdRuns, FirewallChoice, HostName, Installed, Layout, Layouts, Node, PackageChoice, Ports,
-    Role, SshSettings,
+    ApiEndpoint, BinarySource, Change, EtcdRuns, FirewallChoice, HostName, Installed, Layout, Layouts, Node,
+    PackageChoice, Ports, Role, SshSettings,
 };
 use crate::lang::Lang;
 
@@ -24,7 +24,7 @@ pub struct Cluster {
     /// DNS domain. The Kubernetes name of a node is `NAME.DOMAIN`.
     pub domain: Option<String>,
     /// Host and port that kubeadm's `controlPlaneEndpoint` must have. `None` keeps it as it is.
-    pub endpoint: Option<(String, u16)>,
+    pub endpoint: Option<ApiEndpoint>,
     /// Settings for all hosts.
     pub ssh: SshSettings,
     /// Masters of the file. All of them count as existing until [`Cluster::adding`] is called.
@@ -39,6 +39,8 @@ pub struct Cluster {
     /// Read them with [`Cluster::layout`]. The preflight check finds them.
     pub layouts: Layouts,
     pub ports: Ports,
+    /// Read them with [`Cluster::api_port`]. The preflight check finds them.
+    pub api_ports: BTreeMap<HostName, u16>,
     /// Directory for dated backups on each existing master. Default `/root/backup`.
     pub backup_dir: PathBuf,
     pub firewall: FirewallChoice,
@@ -160,6 +162,11 @@ impl Cluster {
     /// How Kubernetes is installed on the source master, and so on new masters.
     pub fn installed(&self) -> Installed {
         self.usual_layout().kube.installed
+    }
+
+    /// Port of a master's apiserver. With kubeadm, each master has its own `bindPort`. A new one gets that of most others.
+    pub fn api_port(&self, host: &impl AsRef<HostName>) -> u16 {
+        self.api_ports.get(host.as_ref()).copied().unwrap_or(self.ports.api)
     }
 
     /// `https://ADDRESS:PEER_PORT`.

@@ -1,4 +1,4 @@
-//! Reads kubeconfigs as kubectl does.
+//! Reads kubeconfigs as kubectl does, and changes their server.
 
 use std::path::{Path, PathBuf};
 
@@ -88,6 +88,14 @@ pub fn beside(kubeconfig: &Path, file: &Path) -> PathBuf {
     kubeconfig.parent().unwrap_or(Path::new("/")).join(file)
 }
 
+/// The text with another URL. A longer one that starts with `old` is that of another cluster.
+pub fn replace_url(text: &str, old: &str, new: &str) -> String {
+    let continues = |c: char| c.is_ascii_alphanumeric() || ".-:/".contains(c);
+    let mut parts = text.split(old);
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |text, rest| text + if rest.starts_with(continues) { old } else { new } + rest)
+}
+
 impl Cluster {
     pub fn ca(&self) -> Option<Pem<'_>> {
         Pem::of(self.certificate_authority_data.as_deref(), self.certificate_authority.as_deref())
@@ -115,6 +123,11 @@ impl Kubeconfig {
     /// URL of the API in the current context.
     pub fn server(&self) -> Option<&str> {
         self.current_cluster()?.server.as_deref()
+    }
+
+    /// The URLs of all clusters.
+    pub fn servers(&self) -> impl Iterator<Item = &str> {
+        self.clusters.iter().filter_map(|cluster| cluster.value.server.as_deref())
     }
 
     /// The CAs of all clusters.
@@ -188,6 +201,12 @@ mod tests {
         assert_eq!(config.server(), Some("two"));
         assert!(config.client_cert() == Some(Pem::File(Path::new("z"))));
         assert_eq!(config.client_certs().len(), 2);
+    }
+
+    #[test]
+    fn only_a_whole_url_is_replaced() {
+        let text = "server: https://a\nserver: https://a:1\n\"server\": \"https://a\"";
+        assert_eq!(replace_url(text, "https://a", "X"), "server: X\nserver: https://a:1\n\"server\": \"X\"");
     }
 
     #[test]

@@ -6,6 +6,7 @@ pub mod etcd_conf;
 pub mod etcd_pod;
 pub mod etcd_yaml;
 pub mod flags;
+pub mod kubeadm_config;
 pub mod kubeconfig;
 pub mod kubeconfig_edit;
 pub mod kubelet_env;

@@ -85,7 +85,7 @@ impl Site {
             let parts = [
                 Service::EtcdPort(cluster.ports.etcd_client),
                 Service::EtcdPort(cluster.ports.etcd_peer),
-                Service::KubePort(cluster.ports.api),
+                Service::KubePort(cluster.api_port(node)),
                 Service::KubePort(KUBELET_PORT),
                 Service::Apiserver,
             ];

@@ -28,6 +28,7 @@ pub(super) async fn read_masters(cluster: &mut Cluster, remote: &Reader) {
     }
     let mut incomplete = Vec::new();
     for (host, model) in models {
+        note_port(cluster, &host, &model);
         if gaps(&model) == 0 {
             cluster.layouts.set(&host, model.layout);
         } else {
@@ -47,7 +48,16 @@ pub(super) async fn read_others(cluster: &mut Cluster, remote: &Reader, observed
 /// Reads the layouts of these hosts. One that cannot be read keeps the usual layout.
 async fn read_hosts(cluster: &mut Cluster, remote: &Reader, hosts: &[HostName]) {
     for (host, model) in read_models(cluster, remote, hosts).await {
+        note_port(cluster, &host, &model);
         cluster.layouts.set(&host, model.layout);
+    }
+}
+
+/// Keeps the port of an apiserver that differs from the others.
+fn note_port(cluster: &mut Cluster, host: &HostName, model: &HostModel) {
+    let own = ports_of(cluster, &[model]).api;
+    if own != cluster.ports.api {
+        cluster.api_ports.insert(host.clone(), own);
     }
 }
 

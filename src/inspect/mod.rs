@@ -5,6 +5,7 @@
 pub mod balancers;
 mod check;
 pub mod discover;
+pub mod endpoint;
 mod entries;
 mod finding;
 pub mod findings;

@@ -5,7 +5,10 @@ use std::{collections::BTreeSet, net::IpAddr, path::Path, time::Duration};
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use serde_json::Value;
 
-use super::kubelet::{api_in, host_in};
+use super::{
+    HostSeen,
+    kubelet::{api_in, host_in},
+};
 use crate::{
     cluster::{Cluster, HostName, Node},
     remote::{
@@ -68,6 +71,12 @@ impl NodeSeen {
         self.address == Some(address) || self.addresses.contains(&address)
     }
 
+    /// Whether it is the node of this host. kubelet can register with another name, or with the address of another network.
+    pub fn is_of(&self, cluster: &Cluster, host: &Node, seen: &HostSeen) -> bool {
+        let has_name = self.name == cluster.node_name(host) || self.name == seen.facts.hostname.to_lowercase();
+        self.has_address(host.address) || (has_name && seen.facts.addresses.iter().any(|own| self.has_address(*own)))
+    }
+
     /// Whether it has the labels of a master. Before Kubernetes 1.24, kubeadm uses the second one.
     pub fn is_control_plane(&self) -> bool {
         self.roles.iter().any(|role| role == "control-plane" || role == "master")
@@ -85,7 +94,7 @@ pub fn apiservers(cluster: &Cluster) -> Vec<ApiAt> {
 /// The apiserver of a master, with the kubeconfig on that host.
 pub fn api_at(cluster: &Cluster, master: &Node) -> ApiAt {
     let kubeconfig = cluster.layout(master).kube.admin_conf.clone();
-    ApiAt { host: master.name.to_string(), address: master.address, port: cluster.ports.api, kubeconfig }
+    ApiAt { host: master.name.to_string(), address: master.address, port: cluster.api_port(master), kubeconfig }
 }
 
 fn route(api: &ApiAt) -> Route {

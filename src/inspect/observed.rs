@@ -3,6 +3,7 @@
 use super::{
     Finding, HostObserved, HostSeen, NodesLook, Severity,
     balancers::Balancers,
+    endpoint::Endpoints,
     joining,
     owner::{member_of, owner},
 };
@@ -23,6 +24,7 @@ pub struct Observed {
     pub joining: joining::Joining,
     /// haproxy, keepalived and kube-vip on the masters.
     pub balancers: Balancers,
+    pub endpoints: Endpoints,
     /// The worst first, and causes before consequences.
     pub findings: Vec<Finding>,
 }

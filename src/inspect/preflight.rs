@@ -7,6 +7,7 @@ use futures::{FutureExt as _, StreamExt as _, future::OptionFuture, stream};
 use super::{
     HostObserved, Observed, Severity,
     balancers::{self, Balancers},
+    endpoint::Endpoints,
     findings::findings,
     host::inspect_host,
     joining::{self, Joining},
@@ -72,9 +73,11 @@ pub async fn preflight(
         nodes,
         joining: Joining::default(),
         balancers: Balancers::default(),
+        endpoints: Endpoints::default(),
         findings: Vec::new(),
     };
     Box::pin(balancers::add_to(&mut observed, cluster, remote)).await;
+    observed.endpoints = Box::pin(Endpoints::read(cluster, remote, &observed, last.as_ref())).await;
     observed.joining = Box::pin(joining::read(cluster, remote, &observed, last.as_ref())).await;
     read_proxies(cluster, remote, &mut observed).await;
     let now = jiff::Timestamp::now().as_second();

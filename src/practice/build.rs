@@ -76,12 +76,18 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
     }
     let takes = chance.below(3000);
     aged(&mut world, scenario, takes);
+    if let Some(address) = scenario.api_address {
+        kube::endpoint::set_in_files(&mut world, address);
+    }
     kubernetes.start(&mut world);
     if maker.role(Role::Existing).units.is_empty() {
         // kubelet has started it.
         aged(&mut world, scenario, takes);
     }
     kubernetes.fill_api(&mut world);
+    if let Some(address) = scenario.api_address {
+        kube::endpoint::set_in_api(&mut world, address);
+    }
     for fault in &scenario.faults {
         fault.strike(&mut world, &cluster);
     }

@@ -1,6 +1,6 @@
 //! Scenario files (YAML), which describe a simulated cluster.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::{collections::BTreeMap, net::IpAddr, path::PathBuf};
 
 use serde::{Deserialize, de::DeserializeOwned};
 
@@ -8,7 +8,7 @@ use super::{balancers::VirtualIp, faults::Fault, kube::layout::KubeParts};
 use crate::{cluster::Role, lang::Words, old_names};
 
 /// Built-in scenarios by name. The first one is the default.
-const BUILT_IN: [(&str, &str); 9] = [
+const BUILT_IN: [(&str, &str); 10] = [
     ("etcd-3.4", include_str!("../../assets/practice/etcd-3.4.yaml")),
     ("etcd-3.3", include_str!("../../assets/practice/etcd-3.3.yaml")),
     ("etcd-3.5", include_str!("../../assets/practice/etcd-3.5.yaml")),
@@ -17,6 +17,7 @@ const BUILT_IN: [(&str, &str); 9] = [
     ("kubekey", include_str!("../../assets/practice/kubekey.yaml")),
     ("kubeasz", include_str!("../../assets/practice/kubeasz.yaml")),
     ("dead-master", include_str!("../../assets/practice/dead-master.yaml")),
+    ("dead-endpoint", include_str!("../../assets/practice/dead-endpoint.yaml")),
     ("all-expired", include_str!("../../assets/practice/all-expired.yaml")),
 ];
 
@@ -72,6 +73,8 @@ pub struct Scenario {
     pub new: Vec<String>,
     /// keepalived and haproxy on the masters.
     pub virtual_ip: Option<VirtualIp>,
+    /// With the layout `static-pods`: the address that all nodes use for the API, in place of a name for all masters.
+    pub api_address: Option<IpAddr>,
     /// Content of the cluster file.
     pub cluster: serde_yaml::Mapping,
     /// Faults that are injected at the start.

@@ -2,11 +2,11 @@
 
 use super::{
     Masters,
-    offer::{HostChoice, Intent, Next, Offer, Situation, Verdict, names},
+    offer::{Form, HostChoice, Next, Offer, Situation, Verdict, Way, names},
 };
 use crate::{
-    cluster::{Node, file::Edit},
-    inspect::findings::can_change_members,
+    cluster::{Installed, Node, file::Edit},
+    inspect::{endpoint::SingleEndpoint, findings::can_change_members},
 };
 
 pub(super) fn all(now: &Situation) -> Vec<Offer> {
@@ -35,9 +35,9 @@ fn replace(now: &Situation) -> Verdict {
         return verdict;
     }
     let masters = &now.cluster.masters;
-    let replacing = |node: &Node| Next::AskNewMasters { replacing: Some(node.name.clone()) };
+    let replacing = |node: &Node| with_ways(now, node, Change::Replace);
     let next = match dead[..] {
-        [only] if masters.remove.contains(only) && !masters.add.is_empty() => Next::plan(Masters),
+        [only] if masters.remove.contains(only) && !masters.add.is_empty() => with_ways(now, only, Change::InFile),
         [only] => replacing(only),
         _ => ask_host(dead.iter().copied(), replacing),
     };
@@ -47,7 +47,7 @@ fn replace(now: &Situation) -> Verdict {
 fn add(now: &Situation) -> Verdict {
     now.blocked_by_dead().or_else(|| now.blocked(&Masters)).unwrap_or_else(|| Verdict::Possible {
         note: tr!("asks for their names and addresses"),
-        next: Next::AskNewMasters { replacing: None },
+        next: Next::new_masters(Edit::default()),
     })
 }
 
@@ -55,10 +55,7 @@ fn remove(now: &Situation) -> Verdict {
     if let Some(verdict) = cannot_remove(now) {
         return verdict;
     }
-    let removing = |node: &Node| {
-        let edit = Edit { add: Vec::new(), remove: Some(node.name.clone()) };
-        Next::Plan(Intent { goal: Masters.into(), edit })
-    };
+    let removing = |node: &Node| with_ways(now, node, Change::Remove);
     let dead = now.dead();
     if !dead.is_empty() {
         let note = tr!("only {hosts}: quorum needs the others", hosts = names(dead.iter().copied()));
@@ -69,6 +66,51 @@ fn remove(now: &Situation) -> Verdict {
         return Verdict::No(tr!("blocked: it is the only one; add another first"));
     }
     Verdict::Possible { note: tr!("asks which one"), next: ask_host(masters, removing) }
+}
+
+/// What the operator does with a master.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Change {
+    Replace,
+    Remove,
+    /// The cluster file replaces it already.
+    InFile,
+}
+
+/// Asks for a way out first, if the endpoint ends with this master.
+fn with_ways(now: &Situation, old: &Node, change: Change) -> Next {
+    let cluster = now.cluster;
+    let edit = Edit { remove: (change != Change::InFile).then(|| old.name.clone()), ..Edit::default() };
+    let is_replacement = change == Change::Replace;
+    let is_open = |lost: &SingleEndpoint<'_>| {
+        cluster.installed() == Installed::Kubeadm && !lost.returns(cluster) && !lost.is_replaced(cluster)
+    };
+    let Some(lost) = SingleEndpoint::on(cluster, now.observed, old).filter(is_open) else {
+        return if is_replacement { Next::new_masters(edit) } else { Next::edited(edit) };
+    };
+    let mut ways = Vec::new();
+    if is_replacement && lost.can_return(cluster) {
+        let endpoint = now.observed.endpoints.configured().is_none().then(|| lost.endpoint.clone());
+        ways.push(Way {
+            title: trs!("Same address"),
+            note: tr!("an empty machine has {address} now; the workers stay as they are", address = lost.address),
+            next: Next::Ask {
+                form: Form::NewMasters(Edit { endpoint, ..edit.clone() }),
+                proposal: format!("{} {}", old.name.plain(), lost.address),
+            },
+        });
+    }
+    let proposal = lost.other(cluster, now.observed).map(|other| other.to_string()).unwrap_or_default();
+    ways.push(Way {
+        title: trs!("New endpoint"),
+        note: tr!("a name, a virtual IP or another master; banister sets it on all nodes"),
+        next: Next::Ask { form: Form::Endpoint { edit, is_replacement }, proposal },
+    });
+    if lost.endpoint.address().is_none() {
+        let note = tr!("you let {name} lead to another master; then this checks again", name = lost.endpoint.host);
+        ways.push(Way { title: trs!("Same name"), note, next: Next::CheckAgain });
+    }
+    Next::AskWay(ways)
 }
 
 fn cannot_remove(now: &Situation) -> Option<Verdict> {

@@ -130,7 +130,7 @@ impl Leaving {
             cx.observed
                 .host(&node.name)
                 .and_then(|seen| seen.api.as_ref())
-                .is_some_and(|api| api.is_on(node.address) && api.port() != cx.cluster.ports.api)
+                .is_some_and(|api| api.is_on(node.address) && api.port() != cx.cluster.api_port(node))
         };
         let (after, before): (Vec<_>, Vec<_>) = self.living.iter().partition(uses_own);
         let balancer = [update_balancer(cx, &self.living), stop_balancers(later, before)].concat();

@@ -11,7 +11,7 @@ use super::{
     offer::{Next, Offer, Situation, Verdict, names},
 };
 use crate::{
-    cluster::{BackupName, Cluster, HostName, Node, backup_name},
+    cluster::{BackupName, Cluster, HostName, Installed, Node, backup_name},
     engine::{CompleteAfter, Mark, Phase, SharedStep, undo::Begun},
     inspect::{Checked, Code, Finding, Observed, Severity, outage::State},
     steps::{
@@ -25,7 +25,10 @@ use crate::{
         control_plane, copy,
         etcd::{self, pod::UpdatePod},
         host,
-        kubeadm::{self, endpoint::SetEndpoint},
+        kubeadm::{
+            self,
+            endpoint::{SetEndpoint, proxy::RestartProxy, same_address},
+        },
         node,
         step::{on_cluster, on_host},
         verify,
@@ -37,8 +40,7 @@ fn without_change(cx: &Arc<Ctx>) -> Vec<SharedStep> {
 }
 
 fn adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
-    [back_up(cx), joining::pull_images(cx), set_endpoint(cx), joining::add(cx), restart_etcd_pods(cx), verify(cx)]
-        .concat()
+    [back_up(cx), joining::pull_images(cx), set_endpoint(cx), add(cx), restart_etcd_pods(cx), verify(cx)].concat()
 }
 
 fn removing_and_adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
@@ -52,7 +54,7 @@ fn removing_and_adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
         // First: a voter that is down counts for quorum, so a new one could end it.
         old.remove_dead(cx),
         old.point_clients_at_living(cx),
-        joining::add(cx),
+        add(cx),
         old.unlist_living(later, !cx.cluster.masters.add.is_empty()),
         old.point_clients_at_target(cx, later),
         old.remove_living(cx, later),
@@ -72,9 +74,22 @@ fn back_up(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     vec![on_cluster(cx, backup::files::Files), on_cluster(cx, backup::snapshot::Snapshot)]
 }
 
+/// Comes before all steps that need working kubelets. Before a removal, the operator can also have moved the endpoint's name.
 fn set_endpoint(cx: &Arc<Ctx>) -> Vec<SharedStep> {
-    let Some((host, port)) = cx.cluster.endpoint.clone() else { return Vec::new() };
-    vec![on_cluster(cx, SetEndpoint { host, port })]
+    let cluster = &cx.cluster;
+    let mut steps = Vec::from_iter(cluster.endpoint.clone().map(|endpoint| on_cluster(cx, SetEndpoint(endpoint))));
+    let can_be_moved = cluster.installed() == Installed::Kubeadm && !cluster.masters.remove.is_empty();
+    if (cluster.endpoint.is_some() || can_be_moved) && same_address::returning(cx).is_none() {
+        steps.push(on_cluster(cx, RestartProxy));
+    }
+    steps
+}
+
+/// Adds the new masters, also if one of them has the address of the endpoint.
+fn add(cx: &Arc<Ctx>) -> Vec<SharedStep> {
+    let Some(lost) = same_address::returning(cx) else { return joining::add(cx) };
+    let before = vec![on_cluster(cx, same_address::Bypass)];
+    [before, joining::add(cx), vec![on_cluster(cx, same_address::Return(lost.endpoint))]].concat()
 }
 
 /// A worker can be back that was down, or not in the file, when the last masters were added.
@@ -218,6 +233,8 @@ const PHASES: &[KindsOfPhase] = &[
             &etcd::promote::ABOUT,
             &etcd::conf::ABOUT,
             &kubeadm::endpoint::ABOUT,
+            &kubeadm::endpoint::proxy::ABOUT,
+            &same_address::BYPASS,
             &etcd::remove::ABOUT,
             &clients::kubeconfigs::ABOUT,
             &balancers::lists::EARLY,
@@ -266,6 +283,7 @@ const PHASES: &[KindsOfPhase] = &[
             &balancers::lists::LATE,
             &balancers::leave::ABOUT,
             &clients::balancer::ABOUT,
+            &same_address::RETURN,
             &node::drain::ABOUT,
             &host::retire::ABOUT,
             &control_plane::stop::ABOUT,

@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::{Goal, Procedure, history::Summary};
+use super::{Goal, Masters, Procedure, history::Summary};
 use crate::{
-    cluster::{Cluster, HostName, Node, file::Edit},
+    cluster::{Cluster, Node, file::Edit},
     inspect::{Finding, Observed, Severity},
     remote::clean,
 };
@@ -45,12 +45,37 @@ pub enum Verdict {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Next {
     Plan(Intent),
-    /// The operator types names and addresses.
-    AskNewMasters {
-        replacing: Option<HostName>,
+    /// The operator types a part of the edit.
+    Ask {
+        form: Form,
+        /// Text that is there at first.
+        proposal: String,
     },
+    /// The operator chooses how the cluster gets along without its endpoint.
+    AskWay(Vec<Way>),
+    /// The operator has changed something outside of banister.
+    CheckAgain,
     /// The operator chooses a host.
     AskHost(Vec<HostChoice>),
+}
+
+/// What the operator types, with the edit so far.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Form {
+    /// Names and addresses.
+    NewMasters(Edit),
+    Endpoint {
+        edit: Edit,
+        /// Whether [`Self::NewMasters`] follows.
+        is_replacement: bool,
+    },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Way {
+    pub title: &'static str,
+    pub note: String,
+    pub next: Next,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -86,6 +111,29 @@ impl Offer {
 impl Next {
     pub(super) fn plan(goal: impl Into<Goal>) -> Self {
         Self::Plan(Intent::of(goal))
+    }
+
+    pub(super) fn edited(edit: Edit) -> Self {
+        Self::Plan(Intent { goal: Masters.into(), edit })
+    }
+
+    pub(super) fn new_masters(edit: Edit) -> Self {
+        Self::Ask { form: Form::NewMasters(edit), proposal: String::new() }
+    }
+}
+
+impl Form {
+    /// What follows, or how to correct the text.
+    pub fn submit(&self, typed: &str) -> Result<Next, String> {
+        match self {
+            Self::NewMasters(edit) => Edit::adding(typed, None)
+                .map(|new| Next::edited(Edit { add: new.add, ..edit.clone() }))
+                .ok_or_else(|| tr!("Write a short name and an IP address, such as: master04 10.0.0.14")),
+            Self::Endpoint { edit, is_replacement } => edit
+                .with_endpoint(typed)
+                .map(if *is_replacement { Next::new_masters } else { Next::edited })
+                .ok_or_else(|| tr!("Write a DNS name or an IP address with a port, such as: api.example.com:6443")),
+        }
     }
 }
 

@@ -12,6 +12,7 @@ use super::{
 };
 use crate::{
     cluster::{EtcdRuns, Voters, quorum},
+    procedures::offer::Form,
     remote::clean,
 };
 
@@ -141,8 +142,11 @@ pub fn bottom(model: &Model, width: u16) -> Lines {
             Field::Search => tr!("Search:"),
             Field::Help => tr!("Type to filter:"),
             Field::Address => tr!("Address of any master, as [user@]host[:port]:"),
-            Field::NewMasters(None) => tr!("New masters, as NAME ADDRESS, NAME ADDRESS:"),
-            Field::NewMasters(Some(old)) => tr!("New master for {old}, as NAME ADDRESS:", old),
+            Field::Form(Form::NewMasters(edit)) => match &edit.remove {
+                None => tr!("New masters, as NAME ADDRESS, NAME ADDRESS:"),
+                Some(old) => tr!("New master for {old}, as NAME ADDRESS:", old),
+            },
+            Field::Form(Form::Endpoint { .. }) => tr!("New endpoint, as NAME:PORT or ADDRESS:PORT:"),
             Field::Name(word) => tr!("Type {word} to approve:", word),
             Field::Quit => tr!("To quit with an unknown result, type {word}:", word = LEAVE),
         };

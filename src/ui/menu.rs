@@ -19,6 +19,11 @@ pub enum List {
     Drills,
     /// The hosts of the offer at this place in the menu.
     Hosts(usize),
+    /// The ways out of the offer at this place, or of one of its hosts.
+    Ways {
+        offer: usize,
+        host: Option<usize>,
+    },
     Files,
 }
 
@@ -26,7 +31,8 @@ pub enum List {
 pub enum Does {
     Open(Place),
     List(List),
-    Type(Field),
+    /// With the text that is there at first.
+    Type(Field, String),
     Plan(Intent),
     Train(Move),
     Key(Action),

@@ -2,46 +2,61 @@
 
 use super::{
     draw::Tone,
+    keys::Action,
     menu::{Does, Item, List},
     model::{Field, Model},
 };
 use crate::{
     inspect::{Code, Finding},
-    procedures::offer::{HostChoice, Next, Offer, Situation, Verdict},
+    procedures::offer::{HostChoice, Next, Offer, Situation, Verdict, Way},
 };
 
 pub fn items(model: &Model) -> Vec<Item> {
     let Some((observed, _)) = &model.observed else { return Vec::new() };
     let offers = Situation { cluster: &model.cluster, observed, history: &model.history, time: model.now.epoch }.menu();
-    if let Some(List::Hosts(at)) = model.list
-        && let Some(Next::AskHost(hosts)) = offers.get(at).and_then(Offer::next)
-    {
-        return hosts.iter().map(|choice| host(at, choice)).collect();
+    let next_of = |at: usize| offers.get(at).and_then(Offer::next);
+    let chosen = match model.list {
+        Some(List::Hosts(offer) | List::Ways { offer, host: None }) => next_of(offer).map(|next| (offer, next)),
+        Some(List::Ways { offer, host: Some(host) }) => match next_of(offer) {
+            Some(Next::AskHost(hosts)) => hosts.get(host).map(|choice| (offer, &choice.next)),
+            _ => None,
+        },
+        _ => None,
+    };
+    match chosen {
+        Some((at, Next::AskHost(hosts))) => hosts.iter().enumerate().map(|(n, choice)| host(at, n, choice)).collect(),
+        Some((at, Next::AskWay(ways))) => ways.iter().map(|one| way(at, one)).collect(),
+        _ => offers.iter().enumerate().map(|(at, offer)| item(model, at, offer.clone())).collect(),
     }
-    offers.into_iter().enumerate().map(|(at, offer)| item(model, at, offer)).collect()
 }
 
 fn item(model: &Model, at: usize, Offer { title, verdict }: Offer) -> Item {
     match verdict {
         Verdict::Recommended { note, next } => {
-            Item { tone: Tone::Active, ..Item::new(title, tr!("recommended: {note}", note), does(at, next)) }
+            Item { tone: Tone::Active, ..Item::new(title, tr!("recommended: {note}", note), does(at, None, next)) }
         }
-        Verdict::Possible { note, next } => Item::new(title, note, does(at, next)),
+        Verdict::Possible { note, next } => Item::new(title, note, does(at, None, next)),
         Verdict::Blocked(finding) => Item::new(title, blocked(model, &finding), Does::Nothing),
         Verdict::No(why) => Item::new(title, why, Does::Nothing),
     }
 }
 
-fn host(at: usize, HostChoice { node, next }: &HostChoice) -> Item {
-    Item::new(node.name.as_str(), node.address.to_string(), does(at, next.clone()))
+fn host(at: usize, number: usize, HostChoice { node, next }: &HostChoice) -> Item {
+    Item::new(node.name.as_str(), node.address.to_string(), does(at, Some(number), next.clone()))
 }
 
-/// `at` is the place of the offer in the menu.
-fn does(at: usize, next: Next) -> Does {
+fn way(at: usize, Way { title, note, next }: &Way) -> Item {
+    Item::new(*title, note, does(at, None, next.clone()))
+}
+
+/// `offer` is the place of the offer in the menu, and `host` that in its list of hosts.
+fn does(offer: usize, host: Option<usize>, next: Next) -> Does {
     match next {
         Next::Plan(intent) => Does::Plan(intent),
-        Next::AskNewMasters { replacing } => Does::Type(Field::NewMasters(replacing)),
-        Next::AskHost(_) => Does::List(List::Hosts(at)),
+        Next::Ask { form, proposal } => Does::Type(Field::Form(form), proposal),
+        Next::AskHost(_) => Does::List(List::Hosts(offer)),
+        Next::AskWay(_) => Does::List(List::Ways { offer, host }),
+        Next::CheckAgain => Does::Key(Action::Again),
     }
 }
 

@@ -27,11 +27,11 @@ pub enum Port {
 impl Port {
     pub const ALL: [Self; 3] = [Self::EtcdClient, Self::EtcdPeer, Self::Apiserver];
 
-    pub fn number(self, cluster: &Cluster) -> u16 {
+    pub fn number(self, cluster: &Cluster, node: &Node) -> u16 {
         match self {
             Self::EtcdClient => cluster.ports.etcd_client,
             Self::EtcdPeer => cluster.ports.etcd_peer,
-            Self::Apiserver => cluster.ports.api,
+            Self::Apiserver => cluster.api_port(node),
         }
     }
 }
@@ -79,7 +79,7 @@ async fn poll(
             Ok(served) => served.map_err(|e| e.to_string()),
             Err(_) => Err(tr!("no result within {deadline} s", deadline = PATIENCE.as_secs())),
         };
-        let seen = PortSeen { host: node.name.clone(), port, number: port.number(&cluster), served };
+        let seen = PortSeen { host: node.name.clone(), port, number: port.number(&cluster, &node), served };
         if out.send(seen).is_err() {
             return;
         }
@@ -99,7 +99,7 @@ async fn handshake(
         Port::EtcdClient => client_of(cluster, remote, node, EtcdPair::Client).await?,
         Port::Apiserver => read_kubeconfig(remote, &node.name, &cluster.layout(node).kube.admin_conf).await?.0,
     };
-    let stream = remote.dial(&node.name, Target { address: node.address, port: port.number(cluster) }).await?;
+    let stream = remote.dial(&node.name, Target { address: node.address, port: port.number(cluster, node) }).await?;
     let seen = client.probe(stream, node.address).await?;
     Ok(ServedCert { problem: seen.why_not(), cert: seen.cert })
 }

@@ -8,6 +8,7 @@ mod bar;
 mod causes;
 mod conformance;
 mod discover;
+mod endpoint;
 mod etcd;
 mod guard;
 mod hosts;

@@ -107,7 +107,7 @@ fn crash_ten_times(operator: &Operator, arguments: &[&str], actions: u64) {
 }
 
 /// Kills the first master. Then an empty machine has its address, this name in the file, and another host key.
-fn rebuild_the_first(lab: &Lab, operator: &Operator, name: &str) {
+pub fn rebuild_the_first(lab: &Lab, operator: &Operator, name: &str) {
     let old = &lab.masters[0];
     let empty = &lab.new_masters[0];
     lab.lab(["kill", &old.name]);

@@ -75,7 +75,8 @@ fn a_cluster_without_an_endpoint_blocks_unless_the_file_sets_one() {
         let mut desk = TestCluster::new("kubeadm");
         edit_settings(&desk, |text| text.replace("controlPlaneEndpoint: api.example.com:6443\n", ""));
         assert!(blocker(&desk, Code::KubeadmEndpoint).await.contains("add `endpoint: NAME:6443` to the cluster file"));
-        Arc::make_mut(&mut desk.practice.cluster).endpoint = Some(("api.example.com".into(), 6443));
+        Arc::make_mut(&mut desk.practice.cluster).endpoint =
+            banister::cluster::ApiEndpoint::read("api.example.com", 6443);
         assert_eq!(desk.blocking().await, []);
     });
 }

@@ -1,7 +1,7 @@
 //! Adding and replacing masters of a kubeadm cluster.
 
 use banister::{
-    engine::{Phase, event::Outcome},
+    engine::{Phase, confirm::Choice, event::Outcome},
     practice::{Fault, Scenario, files::Kind, kube::objects::Object},
 };
 
@@ -57,8 +57,8 @@ fn a_living_master_leaves_last_and_only_when_it_has_no_clients() {
     in_still_time(async {
         let desk = with_living_master();
         assert_eq!(desk.blocking().await, []);
-        let endpoint =
-            |address| desk.practice.write_text("master01:/etc/hosts", &format!("{address} api.example.com\n"));
+        let hosts = |address| format!("10.10.33.38 api.example.com\n{address} api.example.com\n");
+        let endpoint = |address| desk.practice.write_text("master01:/etc/hosts", &hosts(address));
         endpoint("10.10.33.39").unwrap();
         let ran = desk.add_through(Phase::WORKERS).await;
         assert!(ran.why.contains("take 10.10.33.39:6443 out of the load balancer"), "{}", ran.why);
@@ -116,15 +116,6 @@ fn a_key_that_only_the_dead_master_had_blocks_before_it_is_removed() {
 }
 
 #[test]
-fn an_endpoint_that_leads_only_to_the_dead_master_blocks() {
-    in_still_time(async {
-        let desk = TestCluster::new("dead-master");
-        desk.practice.write_text("node01:/etc/hosts", "10.10.33.39 api.example.com\n").unwrap();
-        assert!(desk.blocking().await.iter().any(|f| f.what.contains("only through master03: node01")));
-    });
-}
-
-#[test]
 fn etcd_restarts_for_its_list_only_on_request_and_with_quorum() {
     for (is_wanted, is_replaced, outcome) in
         [(false, true, Outcome::Done), (true, true, Outcome::Done), (true, false, Outcome::Refused)]
@@ -178,7 +169,9 @@ fn a_component_or_config_map_that_needs_the_removed_master_blocks() {
                 );
             }
         });
-        let said = format!("{:?}", desk.add_through(Phase::WORKERS).await.failures());
+        assert!(desk.blocking().await[0].why.contains("ConfigMap kube-proxy"));
+        let (prepared, steps) = desk.steps_for(desk.look().await).await;
+        let said = format!("{:?}", desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await.failures());
         assert!(
             said.contains("kube-scheduler connects to a master") && said.contains("is removed: kube-proxy"),
             "{said}"

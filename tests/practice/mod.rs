@@ -2,6 +2,7 @@
 
 mod discover;
 mod drills;
+mod endpoint;
 mod etcd_settings;
 mod faults;
 mod faults_kube;

@@ -83,6 +83,7 @@ impl TestCluster {
                 workers: Vec::new(),
                 layouts: Layouts::default(),
                 ports: Ports::default(),
+                api_ports: [].into(),
                 backup_dir: "/root/backup".into(),
                 firewall: FirewallChoice::default(),
                 binaries: BinarySource::default(),

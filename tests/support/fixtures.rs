@@ -136,6 +136,7 @@ pub fn cluster() -> Cluster {
         workers: vec![node("node01", 51, Role::Worker, None)],
         layouts: Layouts::default(),
         ports: Ports::default(),
+        api_ports: [].into(),
         backup_dir: "/root/backup".into(),
         firewall: FirewallChoice::Disable,
         binaries: BinarySource::Existing,
@@ -368,6 +369,7 @@ pub fn observed(blocked: bool) -> Observed {
     Observed {
         joining: Joining::default(),
         balancers: Balancers::default(),
+        endpoints: banister::inspect::endpoint::Endpoints::default(),
         hosts: vec![
             one("master01", Role::Existing, Ok(seen(37, 12, Some("3.4.23")))),
             one("master02", Role::Existing, Ok(seen(38, -240, Some("3.4.23")))),

@@ -5,7 +5,7 @@ use std::{path::PathBuf, time::Duration};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Calico, DeleteNode, RollPods, kubectl::shown, node, save};
+use super::{Calico, DeleteNode, RestartProxies, RollPods, kubectl::shown, node, save};
 use crate::{
     actions::{Action as _, ActionContext, ActionError, Shown, UndoAction, run::run_op},
     cluster::HostName,
@@ -58,6 +58,8 @@ pub enum KubeUndo {
         /// Node name and host name of the nodes in the cluster file.
         hosts: Vec<(String, String)>,
     },
+    /// Restarts the pods of kube-proxy that are older than its ConfigMap.
+    RestartProxies { at: ApiAt },
 }
 
 impl KubeUndo {
@@ -67,6 +69,7 @@ impl KubeUndo {
         | Self::DeleteNode { at: ApiAt { host, .. }, .. }
         | Self::Unmark { at: ApiAt { host, .. }, .. }
         | Self::RestoreObject { at: ApiAt { host, .. }, .. }
+        | Self::RestartProxies { at: ApiAt { host, .. } }
         | Self::RollPods { at: ApiAt { host, .. }, .. }) = self;
         HostName::new(host)
     }
@@ -80,7 +83,7 @@ impl KubeUndo {
                 let removes = Impact::of(&self.host(), [Do::RemoveFiles { paths: vec![backup.clone()] }]);
                 [vec![Impact::RestoresObject { at, object, backup }], removes].concat()
             }
-            Self::RollPods { .. } => Vec::new(),
+            Self::RollPods { .. } | Self::RestartProxies { .. } => Vec::new(),
         }
     }
 
@@ -100,6 +103,14 @@ impl KubeUndo {
                 at,
                 tr!("restore {what} from {backup} on {host}", what, backup = backup.display(), host = at.host),
                 [format!("replace -f {}", qp(backup))],
+            ),
+            Self::RestartProxies { at } => shown(
+                at,
+                tr!(
+                    "restart the pods of {daemonset} that use outdated endpoints, at most a tenth of all at a time",
+                    daemonset = "kube-proxy"
+                ),
+                ["-n kube-system delete pod NAME".to_owned()],
             ),
             Self::RollPods { at, calico, .. } => shown(
                 at,
@@ -130,6 +141,7 @@ impl KubeUndo {
                 }
                 Ok(())
             }
+            Self::RestartProxies { at } => RestartProxies::of_older(cx, at).await?.run(cx).await,
             Self::RollPods { at, calico, hosts } => {
                 let hosts = hosts.iter().map(|(node, host)| (node.clone(), HostName::new(host))).collect();
                 let at = at.clone();

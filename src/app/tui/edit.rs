@@ -44,7 +44,9 @@ pub fn preview(hosts: &Hosts, edit: &Edit) -> Result<(Hosts, Option<FileDiff>), 
             Some(FileDiff { host: HostName::new(""), path, before: Some(before), after, whole: None }),
         ),
         Hosts::Practice(mut practice) => {
-            Arc::make_mut(&mut practice.cluster).masters = edited.masters;
+            let cluster = Arc::make_mut(&mut practice.cluster);
+            cluster.masters = edited.masters;
+            cluster.endpoint = edited.endpoint;
             (Hosts::Practice(practice), None)
         }
     })

@@ -1,6 +1,9 @@
 //! Defines the schema and builds a [`Cluster`] from the tree.
 
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 use super::{
     Reader, check, cross,
@@ -86,6 +89,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         workers: nodes(workers)?,
         layouts: Layouts::new(keys),
         ports,
+        api_ports: BTreeMap::new(),
         backup_dir,
         firewall: firewall.unwrap_or_default(),
         binaries,

@@ -11,7 +11,7 @@ use clap::ValueEnum;
 
 use super::quoted;
 use crate::{
-    cluster::{FirewallChoice, HostName, PackageChoice},
+    cluster::{ApiEndpoint, FirewallChoice, HostName, PackageChoice},
     lang::Lang,
     old_names::{self, Names},
 };
@@ -75,11 +75,11 @@ pub(super) fn domain(text: &str) -> Checked<String> {
     accept(text, is_subdomain(text), trs!("which is not a domain"), fix)
 }
 
-/// DNS name or IP address, with a port. An IPv6 address loses its brackets.
-pub(super) fn endpoint(text: &str) -> Checked<(String, u16)> {
-    match (text.split_once(':').map(|(host, port)| (host, port.parse())), text.parse::<SocketAddr>()) {
-        (Some((host, Ok(port @ 1..))), _) if is_subdomain(host) => Ok((host.to_owned(), port)),
-        (_, Ok(socket)) if socket.port() > 0 => Ok((socket.ip().to_string(), socket.port())),
+/// DNS name or IP address, with a port.
+pub(super) fn endpoint(text: &str) -> Checked<ApiEndpoint> {
+    match (text.parse::<SocketAddr>(), text.split_once(':').map(|(host, port)| (host, port.parse()))) {
+        (Ok(socket), _) if socket.port() > 0 => Ok(ApiEndpoint::at(socket.ip(), socket.port())),
+        (_, Some((host, Ok(port @ 1..)))) if is_subdomain(host) => Ok(ApiEndpoint { host: host.to_owned(), port }),
         _ => wrong(
             trs!("which is not a DNS name or IP address with a port"),
             trs!("write it as in `api.example.com:6443` or `\"[fd00::9]:6443\"`"),

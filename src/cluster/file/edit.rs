@@ -1,16 +1,20 @@
-//! Changes the masters in the text of a cluster file. Comments and all other lines stay as they are.
+//! Changes the masters and the endpoint in the text of a cluster file. Comments and all other lines stay as they are.
 
 use std::{cmp::Reverse, net::IpAddr, ops::Range};
 
 use saphyr_parser::{Event, Parser};
 
 use super::{check, typed};
-use crate::{cluster::HostName, old_names};
+use crate::{
+    cluster::{ApiEndpoint, HostName},
+    old_names,
+};
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Edit {
     pub add: Vec<(HostName, IpAddr)>,
     pub remove: Option<HostName>,
+    pub endpoint: Option<ApiEndpoint>,
 }
 
 /// A list of hosts. The numbers here and below are positions in the text.
@@ -47,7 +51,12 @@ impl Edit {
         let words: Vec<_> = typed.split([' ', ',', '，']).filter(|word| !word.is_empty()).collect();
         let host = |pair: &[&str]| Some((check::host_name(pair[0]).ok()?, pair.get(1)?.parse().ok()?));
         let add: Vec<_> = words.chunks(2).map(host).collect::<Option<_>>()?;
-        (!add.is_empty()).then_some(Self { add, remove })
+        (!add.is_empty()).then_some(Self { add, remove, endpoint: None })
+    }
+
+    /// The same edit with an endpoint, read from `HOST:PORT`.
+    pub fn with_endpoint(&self, typed: &str) -> Option<Self> {
+        Some(Self { endpoint: Some(check::endpoint(typed.trim()).ok()?), ..self.clone() })
     }
 
     /// The new text, which the caller must parse. `None` if the file does not have the master to remove.
@@ -68,7 +77,7 @@ impl Edit {
         for Replacement { range, text } in replacements {
             new.replace_range(range, &text);
         }
-        Some(new)
+        Some(self.endpoint.iter().fold(new, |text, endpoint| set_endpoint(&text, endpoint)))
     }
 
     fn append_to(&self, list: &List, text: &str) -> Option<Replacement> {
@@ -113,6 +122,17 @@ impl Entry {
         };
         Some(Replacement { range: at..at, text: format!("remove: true{separator}") })
     }
+}
+
+/// Replaces the line with the endpoint, or adds one at the end.
+fn set_endpoint(text: &str, endpoint: &ApiEndpoint) -> String {
+    let end = newline(text);
+    let new = format!("endpoint: \"{endpoint}\"{end}");
+    let is_it = |line: &str| line.starts_with("endpoint:");
+    if text.lines().any(is_it) {
+        return text.split_inclusive('\n').map(|line| if is_it(line) { &new } else { line }).collect();
+    }
+    format!("{text}{}{new}", if text.ends_with('\n') { "" } else { end })
 }
 
 fn line_start(text: &str, at: usize) -> usize {
@@ -186,6 +206,17 @@ mod tests {
                 assert!(new.contains("# old") && new.ends_with(end), "{new}");
             }
         }
+    }
+
+    #[test]
+    fn an_endpoint_is_added_or_replaced() {
+        let edit = Edit::default().with_endpoint(" [fd00::1]:6443").unwrap();
+        for old in ["", "\nendpoint: old:6443\n"] {
+            let new =
+                edit.apply(&format!("cluster: prod\nmasters:\n- {{ name: m1, address: 10.0.0.1 }}{old}")).unwrap();
+            assert_eq!(parse(&new, "prod.yaml".as_ref(), None).unwrap().endpoint, edit.endpoint, "{new}");
+        }
+        assert_eq!(edit.with_endpoint("no-port"), None);
     }
 
     #[test]

@@ -7,6 +7,7 @@ pub fn write(cluster: &Cluster) -> String {
     let domain =
         cluster.domain.as_ref().map(|name| format!("domain: {name}    # a node's Kubernetes name is NAME.DOMAIN\n"));
     let ssh = ssh(&cluster.ssh).map(|settings| format!("ssh: {settings}\n"));
+    let endpoint = cluster.endpoint.as_ref().map(|endpoint| format!("endpoint: \"{endpoint}\"\n"));
     let masters: String = cluster.masters.all().map(host).collect();
     let list = |key: &str, nodes: &[Node]| {
         let lines: String = nodes.iter().map(host).collect();
@@ -15,10 +16,11 @@ pub fn write(cluster: &Cluster) -> String {
     let etcd = list("etcd", &cluster.etcd_hosts);
     let workers = list("workers", &cluster.workers);
     format!(
-        "cluster: {}\n{}{}# All masters that you want. `banister apply` adds those that the cluster does not have yet.\nmasters:\n{masters}{etcd}{workers}",
+        "cluster: {}\n{}{}{}# All masters that you want. `banister apply` adds those that the cluster does not have yet.\nmasters:\n{masters}{etcd}{workers}",
         cluster.name,
         domain.unwrap_or_default(),
         ssh.unwrap_or_default(),
+        endpoint.unwrap_or_default(),
     )
 }
 

@@ -1,6 +1,6 @@
 //! The ports of the control plane.
 
-/// The same on all masters, because each list of masters has them.
+/// Those of most masters, which lists of masters and new masters get.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ports {
     pub etcd_client: u16,

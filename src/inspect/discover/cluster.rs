@@ -30,6 +30,10 @@ pub struct Discovered {
     pub cluster: Cluster,
     /// Unknown parts, and those that [`Cluster`] cannot express yet.
     pub findings: Vec<Finding>,
+    /// The master that was read.
+    pub first: HostName,
+    /// All addresses of each node, by the address of its host in the cluster.
+    pub(super) node_addresses: BTreeMap<IpAddr, Vec<IpAddr>>,
 }
 
 /// Reason why a host does not lead to a cluster.
@@ -76,6 +80,7 @@ pub async fn discover(start: &Cluster, remote: &Reader) -> Result<Discovered, No
     cluster.layouts.set_usual(model.layout.clone());
 
     let mut found = Found::read(remote, host, &model, own, cluster.ports).await;
+    found.match_nodes();
     found.sort_out_etcd_hosts(model.etcd.is_some(), own);
     let own_name = kubelet.and_then(|kubelet| kubelet.flag("hostname-override"));
     let own_name = own_name.unwrap_or(&facts.hostname).to_lowercase();
@@ -84,7 +89,9 @@ pub async fn discover(start: &Cluster, remote: &Reader) -> Result<Discovered, No
 
     let mut findings = unknown_starts(host, &model);
     findings.extend(found.warnings.iter().map(|what| warning(None, what)));
-    Ok(Discovered { cluster, findings })
+    let first = cluster.hosts().find(|node| node.address == own).map_or_else(|| host.clone(), |node| node.name.clone());
+    let node_addresses = found.nodes.into_iter().filter_map(|node| Some((node.address?, node.addresses))).collect();
+    Ok(Discovered { cluster, findings, first, node_addresses })
 }
 
 /// The hosts that etcd and the API know.
@@ -154,6 +161,20 @@ impl Found {
         });
         let node = |(address, name)| NodeSeen { name, address: Some(address), ..NodeSeen::default() };
         self.nodes = stored.nodes.into_iter().map(node).collect();
+    }
+
+    /// kubelet can register in another network than etcd uses. The node of such a master counts as one at its member's address.
+    fn match_nodes(&mut self) {
+        for (address, member) in &self.masters {
+            let is_own =
+                |node: &&mut NodeSeen| node.is_control_plane() && (node.has_address(*address) || node.name == *member);
+            let is_free = |node: &&mut NodeSeen| node.address.is_none_or(|at| !self.masters.contains_key(&at));
+            if self.nodes.iter().all(|node| node.address != Some(*address))
+                && let Some(node) = self.nodes.iter_mut().filter(is_free).find(is_own)
+            {
+                node.address = Some(*address);
+            }
+        }
     }
 
     /// etcd can run on hosts of its own. Then the nodes tell the masters, as they do without a member list.

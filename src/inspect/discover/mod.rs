@@ -3,5 +3,7 @@
 
 mod cluster;
 pub(super) mod hosts;
+mod network;
 
 pub use cluster::{Discovered, NotDiscovered, discover, provisional};
+pub use network::Login;

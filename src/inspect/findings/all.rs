@@ -3,8 +3,8 @@
 use std::{cell::RefCell, cmp::Reverse, collections::HashMap};
 
 use super::{
-    Code, View, balancers, causes, certs, etcd, hosts, identity, joining, layout, members, mistakes, nodes, outages,
-    parity,
+    Code, View, balancers, causes, certs, endpoint, etcd, hosts, identity, joining, layout, members, mistakes, nodes,
+    outages, parity,
 };
 use crate::{
     cluster::{Cluster, Role},
@@ -58,6 +58,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     endpoint::check(&view, observed);
     outages::check(&view);
     balancers::check(&view, &observed.balancers);
+    endpoint::check(&view, observed);
     let mut found = view.found.into_inner();
     let position = |f: &Finding| f.host.as_ref().map(|name| cluster.hosts().position(|n| &n.name == name));
     found.sort_by_key(|f| (Reverse(f.severity), causes::rank(f.code), position(f)));

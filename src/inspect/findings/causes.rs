@@ -6,6 +6,8 @@ use crate::inspect::Finding;
 /// A finding with the first code explains those with the other codes on the same host, or on all hosts if it concerns
 /// the whole cluster. The deepest cause comes first. The rule for outages links those itself, because it needs their logs.
 const EXPLAINS: &[(Code, &[Code])] = &[
+    // Its rule chooses the nodes that it explains.
+    (Code::ApiEndpointLost, &[]),
     (Code::HostNoAnswer, &[Code::EtcdMemberDown, Code::EtcdMemberUnhealthy, Code::NodeNotReady]),
     (Code::CertExpired, &[Code::EtcdNoAnswer, Code::EtcdMemberDown, Code::ApiNoAnswer, Code::NodeNotReady]),
     (Code::CertUnsupported, &[Code::EtcdNoAnswer, Code::ApiNoAnswer]),

@@ -98,6 +98,7 @@ impl Base {
             nodes,
             joining: Joining::default(),
             balancers: Balancers::default(),
+            endpoints: crate::inspect::endpoint::Endpoints::default(),
             findings: Vec::new(),
         };
         observed.findings = findings(&self.cluster, &observed, NOW);

@@ -7,6 +7,7 @@ mod balancers;
 mod causes;
 mod certs;
 mod codes;
+mod endpoint;
 mod etcd;
 mod etcd_certs;
 mod expiry;
@@ -27,6 +28,7 @@ mod view;
 
 pub use all::findings;
 pub use codes::Code;
+pub use endpoint::by_hand;
 pub use layout::can_change_members;
 pub use members::differing_lists;
 pub use nodes::unclear_nodes;

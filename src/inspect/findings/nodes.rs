@@ -1,11 +1,9 @@
-//! Findings about the nodes of Kubernetes, and about how they reach the API.
+//! Findings about the nodes of Kubernetes.
 
-use std::collections::BTreeMap;
-
-use super::{Code, View, names};
+use super::{Code, View};
 use crate::{
-    cluster::{EtcdRuns, HostName, Node, Role},
-    inspect::{ApiOfNode, Finding, Leaving, NodeOf, NodeSeen, NodesSeen, Ready, Severity},
+    cluster::{Node, Role},
+    inspect::{Finding, Leaving, NodeOf, NodeSeen, NodesSeen, Ready},
     remote::script::processes::Program,
 };
 
@@ -27,7 +25,6 @@ pub(super) fn check(view: &View<'_>) {
         }
         Err(_) => {}
     }
-    check_single_master(view);
 }
 
 fn check_nodes(view: &View<'_>, seen: &NodesSeen) {
@@ -93,45 +90,13 @@ pub fn unclear_nodes(host: &Node, nodes: &[&NodeSeen]) -> Finding {
     Finding { code: Code::NodeUnclear, ..finding }
 }
 
-/// Reports nodes that use the API of one master, although there are others.
-fn check_single_master(view: &View<'_>) {
-    let current: Vec<_> = view.cluster.masters.keep.iter().chain(&view.cluster.masters.remove).collect();
-    if current.len() < 2 {
-        return;
-    }
-    let mut users: BTreeMap<(&ApiOfNode, &HostName), Vec<&HostName>> = BTreeMap::new();
-    for (node, seen) in view.seen.iter().filter(|(node, _)| node.role != Role::New) {
-        let Some(api) = seen.api.as_ref().filter(|api| !api.is_on(node.address)) else { continue };
-        let mut masters = current.iter().filter(|m| api.addresses.contains(&m.address));
-        if let (Some(master), None, 1) = (masters.next(), masters.next(), api.addresses.len()) {
-            users.entry((api, &master.name)).or_default().push(&node.name);
-        }
-    }
-    for ((api, master), nodes) in users {
-        // A new master would try to join through the one that is gone.
-        let returns = |node| view.cluster.etcd_runs() == EtcdRuns::Unit && view.cluster.takes_address(node).is_some();
-        let is_removed = view.cluster.node(master).is_some_and(|node| node.role == Role::Removed && !returns(node));
-        let changes = view
-            .cluster
-            .endpoint
-            .as_ref()
-            .is_some_and(|(host, port)| api.url != format!("https://{}", crate::cluster::host_port(host, *port)));
-        view.on(None).add(
-            Code::ApiOneMaster,
-            if is_removed && !changes { Severity::Block } else { Severity::Warn },
-            tr!("nodes that use the API only through {master}: {nodes}", master, nodes = names(nodes)),
-            tr!("Their kubelets connect to {url}. If {master} fails, they lose the API although other masters run.", url = api.url, master),
-            trs!("Put a load balancer or a virtual IP address in front of all masters, and let this name lead to it. With kubeadm, `endpoint` in the cluster file sets another name."),
-        );
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use std::net::IpAddr;
-
     use super::*;
-    use crate::inspect::{Severity::Warn, findings::fixture::Base};
+    use crate::{
+        cluster::HostName,
+        inspect::{Severity::Warn, findings::fixture::Base},
+    };
 
     #[test]
     fn a_node_that_is_not_ready_and_one_without_a_host_are_noticed() {
@@ -151,18 +116,5 @@ mod tests {
         base.assert_quiet();
         base.seen("master01").kubelet = Some("master01.example.com".into());
         base.assert_found(Warn, "the Kubernetes API does not answer: connection refused", "kube-apiserver");
-    }
-
-    #[test]
-    fn nodes_that_depend_on_one_master_are_noticed() {
-        let with = |url: &str, addresses: &[[u8; 4]]| {
-            let api = ApiOfNode { url: url.into(), addresses: addresses.iter().map(|a| IpAddr::from(*a)).collect() };
-            Base::with(|b| b.seen("node01").api = Some(api))
-        };
-        let one = with("https://api.example.com:6443", &[[10, 10, 33, 37]]);
-        one.assert_found(Warn, "only through master01: node01", "load balancer");
-        with("https://127.0.0.1:6443", &[[127, 0, 0, 1]]).assert_quiet();
-        with("https://api.example.com:6443", &[[10, 10, 33, 99]]).assert_quiet();
-        with("https://api.example.com:6443", &[[10, 10, 33, 37], [10, 10, 33, 38]]).assert_quiet();
     }
 }

@@ -28,7 +28,7 @@ pub(in crate::inspect) fn facts_op(cluster: &Cluster, node: &Node) -> Look {
     let mut ports = vec![cluster.ports.etcd_client, cluster.ports.etcd_peer];
     if node.role == Role::Existing {
         programs.push(etcd.bin.join("etcdutl").display().to_string());
-        ports.push(cluster.ports.api);
+        ports.push(cluster.api_port(node));
     }
     Look::Facts { ports, space, programs }
 }

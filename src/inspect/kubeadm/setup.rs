@@ -113,7 +113,10 @@ impl SetupReader<'_> {
         let members = self.observed.etcd.iter().flat_map(|seen| &seen.members).filter(|member| member.healthy());
         let peers = members.filter_map(|member| Some(host_and_port(member.peer_urls.first()?, ports.etcd_peer)));
         let current = self.settings.endpoint.as_ref().map(|name| host_and_port(&format!("https://{name}"), ports.api));
-        let targets = self.cluster.endpoint.clone().or(current).into_iter().chain(peers);
+        let wanted = self.cluster.endpoint.as_ref().map(|wanted| (wanted.host.clone(), wanted.port));
+        // An endpoint that is not set yet has its own test, from all nodes.
+        let endpoint = wanted.or(current).filter(|_| self.observed.endpoints.wanted.is_empty());
+        let targets = endpoint.into_iter().chain(peers);
         let tests = join_all(targets.map(|(name, port)| self.test(node, name, port)).collect::<Vec<_>>()).await;
         tests.into_iter().filter_map(Result::transpose).collect()
     }

@@ -47,7 +47,13 @@ pub fn show(cluster: &Cluster, observed: &Observed, now: i64, width: usize) -> S
             Severity::Info => trs!("info "),
         };
         let what = finding.headline();
-        let details = |text: &str, label: &str| wrapped(&clean::line(text), label, "            ", width);
+        let indent = "            ";
+        let details = |text: &str, label: &str| {
+            let labels = once(label).chain(std::iter::repeat(indent));
+            let parts =
+                text.split('\n').zip(labels).map(|(part, label)| wrapped(&clean::line(part), label, indent, width));
+            parts.collect::<Vec<_>>().join("\n")
+        };
         lines.push(wrapped(&what, &format!("{word}  "), "       ", width));
         if !finding.causes.is_empty() {
             lines.push(details(&finding.consequences(), trs!("       then ")));

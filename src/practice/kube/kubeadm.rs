@@ -5,9 +5,9 @@ use std::{fmt::Write as _, path::Path};
 use bytes::Bytes;
 use serde_json::{Value, json};
 
-use super::layout::says;
+use super::{endpoint, layout::says};
 use crate::{
-    cluster::HostName,
+    cluster::{ApiEndpoint, HostName},
     practice::{
         clock::epoch_ms,
         etcd::rules::{self, Asked},
@@ -59,7 +59,7 @@ fn has_phase(host: &Host, phase: JoinPhase) -> bool {
 
 /// Since 1.33, kubelet uses the apiserver on its own host, and kubeadm leaves the credentials for its first start there.
 /// Before, it uses the endpoint.
-fn bootstrap(host: &mut Host, config: &Path) {
+fn bootstrap(host: &mut Host, config: &Path, server: Option<ApiEndpoint>) {
     let admin = config.with_file_name("admin.conf");
     let (from, to, old, new) = match minor(host) {
         33.. => (admin.as_path(), BOOTSTRAP, ENDPOINT.to_owned(), host.address.to_string()),
@@ -67,6 +67,11 @@ fn bootstrap(host: &mut Host, config: &Path) {
     };
     if let Some((text, entry)) = host.files.text(from).zip(host.files.entry(from).cloned()) {
         host.files.lay(Path::new(to), Entry { kind: Kind::File(text.replace(&old, &new).into()), ..entry });
+    }
+    if let Some(server) = server {
+        let own = ApiEndpoint::at(host.address, server.port);
+        let server = if minor(host) >= 33 { own } else { server };
+        endpoint::set_server(host, KUBELET, &server);
     }
 }
 
@@ -128,6 +133,7 @@ fn with_extras(manifest: &[u8], settings: &Value) -> Option<Bytes> {
 pub fn join(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path) -> Result<Done, Done> {
     let fatal = |why: String| Done::failed(1, format!("error execution phase {}: {why}\n", phase.words()));
     let settings = cluster_configuration(world).unwrap_or_default();
+    let server = endpoint::discover(world, name, &config.with_file_name("admin.conf")).map_err(fatal)?;
     let Some(host) = world.hosts.get_mut(name).filter(|host| host.files.is_program(Path::new(PROGRAM))) else {
         return Err(Done::failed(127, sh(2, "kubeadm: not found")));
     };
@@ -155,8 +161,13 @@ pub fn join(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path)
         }
     }
     match phase {
+        JoinPhase::Kubeconfigs if server.is_some() => {
+            if let Some(configured) = settings["controlPlaneEndpoint"].as_str().and_then(ApiEndpoint::in_url) {
+                endpoint::set_server(host, "/etc/kubernetes/admin.conf", &configured);
+            }
+        }
         JoinPhase::StartKubelet => {
-            bootstrap(host, config);
+            bootstrap(host, config, server);
             units::systemctl(world, name, UnitVerb::Start, "kubelet");
         }
         JoinPhase::JoinEtcd => add_member(world, name).map_err(fatal)?,

@@ -14,12 +14,12 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 use serde_json::Value;
 
 use super::{
-    calico, docker, layout,
+    calico, docker, endpoint, layout,
     process::{Phase, Process},
     serving,
 };
 use crate::{
-    cluster::{HostName, Role},
+    cluster::{ApiEndpoint, HostName, Role},
     formats::flags::flag,
     pki::pem_to_der,
     practice::{
@@ -55,6 +55,8 @@ pub struct Kubelet {
     /// Name under which it registers.
     pub node: String,
     pub kubeconfig: PathBuf,
+    /// The server in that file at its start.
+    pub server: Option<ApiEndpoint>,
     /// Version, such as `v1.20.1`.
     pub version: String,
     /// Simulated time of its start.
@@ -121,6 +123,7 @@ pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str) -> Re
     let kubelet = Kubelet {
         unit: unit.to_owned(),
         node,
+        server: host.files.text(&kubeconfig).and_then(|text| endpoint::server_in(&text)),
         kubeconfig,
         version: version.split_whitespace().last().unwrap_or_default().to_owned(),
         since,

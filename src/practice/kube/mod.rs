@@ -7,6 +7,7 @@ pub mod apiserver;
 pub mod calico;
 mod complaints;
 pub mod docker;
+pub mod endpoint;
 pub mod kubeadm;
 pub mod kubelet;
 pub mod layout;

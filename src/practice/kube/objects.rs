@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{
     calico::{self, AGENT, Agent, NAMESPACE},
-    docker,
+    docker, endpoint,
     kubelet::{Kubelet, REGISTERS, reached_by},
 };
 use crate::{
@@ -119,7 +119,8 @@ impl NodeObject {
         if let Some(since) = self.silent_since {
             return if now > since + SILENCE { silent } else { ready };
         }
-        let is_online = |h: &&Host| h.power == Power::Up && !docker::cut_off(world, &self.host);
+        let is_online =
+            |h: &&Host| h.power == Power::Up && !docker::cut_off(world, &self.host) && !endpoint::cuts_off(world, h);
         let Some(host) = world.hosts.get(&self.host).filter(is_online) else { return silent };
         if !docker::runtime_active(world, &self.host) {
             return ["False", "KubeletNotReady", "container runtime is down"];

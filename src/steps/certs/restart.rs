@@ -273,7 +273,8 @@ fn leaders(cx: &Ctx) -> LeasesRenewed {
 
 /// Ports of a component, each with the file of its certificate.
 fn served(cx: &Ctx, node: &Node, component: &Component) -> Vec<ServedFrom> {
-    let Ports { etcd_client, etcd_peer, api } = cx.cluster.ports;
+    let Ports { etcd_client, etcd_peer, .. } = cx.cluster.ports;
+    let api = cx.cluster.api_port(node);
     let ports: &[(u16, &str)] = match component.program {
         Program::Apiserver => &[(api, "tls-cert-file")],
         Program::Etcd => &[(etcd_client, "cert-file"), (etcd_peer, "peer-cert-file")],

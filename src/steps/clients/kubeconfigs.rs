@@ -1,12 +1,21 @@
 //! Finds the kubeconfigs on the masters that lead to a removed one. Each gets the apiserver on its own host.
 
+use std::collections::BTreeSet;
+
 use futures::future::try_join_all;
 
 use crate::{
-    cluster::url,
-    inspect::api_in,
+    cluster::{ApiEndpoint, url},
+    formats::kubeconfig::replace_url,
+    inspect::{
+        api_in,
+        endpoint::{ApiMap, MapSeen},
+    },
     remote::{FileError, SecretBytes},
-    steps::{kubeadm::endpoint::naming_removed, prelude::*},
+    steps::{
+        kubeadm::endpoint::{check_nodes_without_login, is_pending},
+        prelude::*,
+    },
 };
 
 pub const ABOUT: About = About::new("leave.kubeconfigs", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -20,22 +29,40 @@ pub struct Stale {
     url: String,
 }
 
-/// Adds the change of a kubeconfig's URL to the plan.
-pub(in crate::steps) async fn set_server(
-    cx: &Ctx,
-    step: &About,
-    (host, path): (&HostName, PathBuf),
+/// The content of a kubeconfig with another URL.
+pub(in crate::steps) fn with_server(
+    host: &HostName,
+    path: &Path,
+    content: &SecretBytes,
     [old, new]: [&str; 2],
-    plan: &mut Plan,
-) -> Result<()> {
-    let text = cx.on(host).need_secret(&path).await?;
-    let text = std::str::from_utf8(text.expose())
-        .map_err(|_| FileError::NotText { host: host.clone(), path: path.clone() })?
-        .replace(old, new);
-    let edit = cx.overwrite(step, host, &path, Content::Secret(SecretBytes::new(text.into()))).await?;
-    // The other lines have keys.
-    plan.write(edit.with_diff(format!("server: {old}\n"), format!("server: {new}\n")));
-    Ok(())
+) -> Result<Content> {
+    let not_text = |_| FileError::NotText { host: host.clone(), path: path.to_owned() };
+    let text = replace_url(std::str::from_utf8(content.expose()).map_err(not_text)?, old, new);
+    Ok(Content::Secret(SecretBytes::new(text.into())))
+}
+
+/// URLs of the removed masters. The port of a dead one is unknown, so each port counts that the cluster uses for the API.
+fn stale_urls(cx: &Ctx, maps: &[MapSeen]) -> Vec<String> {
+    let cluster = &cx.cluster;
+    let mut ports: BTreeSet<_> = cluster.masters.all().map(|master| cluster.api_port(master)).collect();
+    let all_maps = maps.iter().chain(cx.observed.endpoints.all_maps());
+    ports.extend(all_maps.filter_map(|seen| Some(seen.endpoint.as_ref()?.port)));
+    let names = ports.into_iter().flat_map(|port| MasterList::of(cluster).stale_spellings(cluster, port));
+    names.map(|name| format!("https://{name}")).collect()
+}
+
+/// Blocks if one of kubeadm's ConfigMaps names a removed master.
+fn check_maps(maps: &[MapSeen], urls: &[String]) -> Option<Finding> {
+    let is_stale = |endpoint: &ApiEndpoint| urls.contains(&endpoint.url());
+    let maps = join(maps.iter().filter(|seen| seen.endpoint.as_ref().is_some_and(is_stale)).map(|seen| seen.map.name));
+    (!maps.is_empty()).then(|| {
+        Finding::block(
+            None,
+            tr!("these ConfigMaps lead to a master that is removed: {maps}", maps),
+            trs!("kube-proxy and nodes that join find the API with them"),
+            trs!("add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual IP that leads to the masters; the next run sets it everywhere"),
+        )
+    })
 }
 
 async fn find_stale(cx: &Ctx, node: &Node, urls: &[String]) -> Result<Vec<Stale>> {
@@ -70,10 +97,13 @@ async fn find_users(cx: &Ctx, node: &Node, urls: &[String], stale: &[Stale]) -> 
     Ok(findings)
 }
 
+#[derive(Default)]
 pub struct StaleKubeconfigs {
     stale: Vec<Stale>,
     /// Blockers: clients of a removed master that banister cannot change.
     findings: Vec<Finding>,
+    /// Whether an earlier step sets a new endpoint. It is unknown before then what is left.
+    follows: bool,
 }
 
 impl StepOn<Cluster> for Kubeconfigs {
@@ -81,23 +111,34 @@ impl StepOn<Cluster> for Kubeconfigs {
     type State = StaleKubeconfigs;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        let names = MasterList::of(&cx.cluster).stale_spellings(&cx.cluster, cx.cluster.ports.api);
-        let urls: Vec<_> = names.iter().map(|name| format!("https://{name}")).collect();
+        let api = if cx.cluster.installed() == Installed::Kubeadm { Some(cx.kube().await?.1) } else { None };
+        let maps = match &api {
+            Some(api) => ApiMap::read_all(api).await?,
+            None => Vec::new(),
+        };
+        if is_pending(cx, &maps) {
+            return Ok(StaleKubeconfigs { follows: true, ..StaleKubeconfigs::default() });
+        }
+        let urls = stale_urls(cx, &maps);
         let masters = if urls.is_empty() { Vec::new() } else { cx.answering().collect() };
         let stale: Vec<_> =
             try_join_all(masters.iter().map(|node| find_stale(cx, node, &urls))).await?.into_iter().flatten().collect();
         let mut findings = try_join_all(masters.iter().map(|node| find_users(cx, node, &urls, &stale))).await?.concat();
-        let maps =
-            if cx.cluster.installed() == Installed::Kubeadm { join(naming_removed(cx).await?) } else { String::new() };
-        if !maps.is_empty() {
-            findings.push(Finding::block(None, tr!("these ConfigMaps lead to a master that is removed: {maps}", maps),
-trs!("kube-proxy and nodes that join find the API with them"),
-trs!("add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual IP that leads to the masters; the next run sets it everywhere")));
+        findings.extend(check_maps(&maps, &urls));
+        if let Some(api) = &api {
+            findings.extend(check_nodes_without_login(cx, api).await?);
         }
-        Ok(StaleKubeconfigs { stale, findings })
+        Ok(StaleKubeconfigs { stale, findings, follows: false })
     }
 
-    fn probe(&self, _: &Ctx, _: &Cluster, StaleKubeconfigs { stale, findings }: &Self::State) -> Probe {
+    fn follows(&self, _: &Ctx, seen: &Self::State) -> bool {
+        seen.follows
+    }
+
+    fn probe(&self, _: &Ctx, _: &Cluster, StaleKubeconfigs { stale, findings, follows }: &Self::State) -> Probe {
+        if *follows {
+            return Probe::Done(tr!("the new endpoint comes first"));
+        }
         if !findings.is_empty() {
             return Probe::Blocked(findings.clone());
         }
@@ -122,9 +163,13 @@ trs!("add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual 
         StaleKubeconfigs { stale, .. }: Self::State,
         plan: &mut Plan,
     ) -> Result<()> {
-        for file in stale {
-            let own = url(file.node.address, cx.cluster.ports.api);
-            set_server(cx, &ABOUT, (&file.node.name, file.path), [&file.url, &own], plan).await?;
+        for Stale { node, path, url: old } in stale {
+            let host = &node.name;
+            let own = url(node.address, cx.cluster.api_port(&node));
+            let content = with_server(host, &path, &cx.on(host).need_secret(&path).await?, [&old, &own])?;
+            let edit = cx.overwrite(&ABOUT, host, &path, content).await?;
+            // The other lines have keys.
+            plan.write(edit.with_diff(format!("server: {old}\n"), format!("server: {own}\n")));
         }
         Ok(())
     }

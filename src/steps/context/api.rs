@@ -2,6 +2,7 @@
 
 use crate::{
     actions::{apiserver::client_of, kube::Calico},
+    inspect::NodeSeen,
     remote::{
         kube::{ApiAt, KubeLook},
         tls::TlsClient,
@@ -40,6 +41,21 @@ impl Ctx {
 
     pub fn calico(&self) -> Calico {
         Calico::from(&self.cluster.usual_layout().kube.calico)
+    }
+
+    /// The node of a host that answered the preflight check, as it was then.
+    pub fn node_of(&self, host: &Node) -> Option<&NodeSeen> {
+        let seen = self.observed.host(&host.name)?;
+        self.observed.nodes.iter().flat_map(|all| &all.nodes).find(|node| node.is_of(&self.cluster, host, seen))
+    }
+
+    /// The host of a node, if it answered the preflight check.
+    pub fn host_of(&self, node: &NodeSeen) -> Option<&Node> {
+        let mut reached = self.observed.hosts.iter().filter_map(|host| Some((&host.name, host.seen.as_ref().ok()?)));
+        reached.find_map(|(name, seen)| {
+            let is_here = seen.facts.addresses.iter().any(|own| node.has_address(*own));
+            is_here.then(|| self.cluster.node(name)).flatten().filter(|host| node.is_of(&self.cluster, host, seen))
+        })
     }
 
     /// Node name and host name of every host that answered the preflight check.

@@ -37,7 +37,7 @@ impl Ctx {
             return Ok(());
         }
         // Earlier steps can have started and stopped some.
-        let detours = Detour::around(&self.balancers().await?, &node.name, self.cluster.ports.api);
+        let detours = Detour::around(&self.balancers().await?, &node.name, self.cluster.api_port(node));
         if detours.is_empty() {
             return Ok(());
         }

@@ -41,7 +41,7 @@ impl Ctx {
         if component.program != Program::Apiserver {
             return Some(daemon);
         }
-        let detours = Detour::around(&self.observed.balancers, &node.name, self.cluster.ports.api);
+        let detours = Detour::around(&self.observed.balancers, &node.name, self.cluster.api_port(node));
         Some(daemon.serving(self.api_at(node), detours))
     }
 

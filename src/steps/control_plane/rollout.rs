@@ -116,7 +116,7 @@ async fn replace_manifest(cx: &Ctx, node: &Node, seen: &ApiserverState, plan: &m
         backup: backup.clone(),
         flags: seen.flags.iter().map(|f| (f.name.to_owned(), f.old.clone())).collect(),
         address: node.address,
-        port: cx.cluster.ports.api,
+        port: cx.cluster.api_port(node),
         ca: kube.ca(),
         admin_conf: kube.admin_conf.clone(),
     });

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::files;
+use super::{endpoint::same_address::bypassing_kubeconfig, files};
 use crate::{
     actions::{Action, bootstrap::Quoting, copy::CopyFile, kubeadm::Join},
     inspect::kubeadm::{KubeletSettings, Settings},
@@ -55,6 +55,7 @@ pub(super) async fn kubeadm_join(cx: &Ctx, node: &Node, phases: &[JoinPhase], pl
         host: node.name.clone(),
         phases: phases.to_vec(),
         config,
+        bypass: bypassing_kubeconfig(cx).await?,
         kubeconfig: CopyFile {
             to_path: kubeconfig,
             secret: true,

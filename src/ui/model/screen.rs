@@ -26,7 +26,10 @@ use crate::{
     },
     inspect::{Finding, Observed},
     pki::San,
-    procedures::{history::Summary, offer::Intent},
+    procedures::{
+        history::Summary,
+        offer::{Form, Intent},
+    },
     remote::clean,
 };
 
@@ -99,8 +102,8 @@ pub enum Field {
     Search,
     Help,
     Address,
-    /// With the master that they replace.
-    NewMasters(Option<HostName>),
+    /// A part of an edit of the cluster file.
+    Form(Form),
     /// The word that approves a quorum change.
     Name(String),
     /// The word that quits during an action.

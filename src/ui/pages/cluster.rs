@@ -7,7 +7,7 @@ use crate::{
     remote::clean,
     ui::{
         draw::{Lines, Tone},
-        menu,
+        menu::{self, List},
         message::ConnectState,
         model::Model,
         panels, text,
@@ -71,7 +71,9 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     for finding in findings {
         sheet.add_finding(finding, true);
     }
-    if model.list.is_some() {
+    if let Some(List::Ways { .. }) = model.list {
+        sheet.foot.line(trs!("The API's endpoint leads only to this master. Which way out?"), Tone::Strong);
+    } else if model.list.is_some() {
         sheet.foot.line(trs!("Which master? Its plan comes next."), Tone::Strong);
     }
     menu::add(model, &mut sheet.foot);
@@ -104,7 +106,7 @@ fn master(model: &Model, observed: &Observed, node: &Node) -> Option<([String; 6
     let api = match seen {
         _ if node.role == Role::Etcd => none,
         None => unknown,
-        Some(seen) if seen.facts.listeners.iter().all(|(port, _)| *port != model.cluster.ports.api) => {
+        Some(seen) if seen.facts.listeners.iter().all(|(port, _)| *port != model.cluster.api_port(node)) => {
             if node.role == Role::New { none } else { (trs!("DOWN"), false) }
         }
         Some(_) if observed.nodes.is_err() => (trs!("FAILS"), false),

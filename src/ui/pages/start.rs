@@ -29,7 +29,7 @@ pub fn items(model: &Model) -> Vec<Item> {
                 Item::new(
                     trs!("Connect to a cluster: enter the address of any of its masters"),
                     "",
-                    Does::Type(Field::Address),
+                    Does::Type(Field::Address, String::new()),
                 ),
                 Item {
                     heading: Some(trs!("Learn on a simulated cluster: no real host is changed")),

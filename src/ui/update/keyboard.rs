@@ -7,9 +7,8 @@ use super::{
     dispatch::{enter, plan, turn},
 };
 use crate::{
-    cluster::file::Edit,
     engine::confirm::Choice,
-    procedures::{Masters, offer::Intent},
+    procedures::offer::Next,
     remote::clean,
     ui::{
         journal::contains,
@@ -74,7 +73,7 @@ pub fn paste(model: &mut Model, text: &str) {
     let line = text.split(['\r', '\n']).next().unwrap_or_default();
     if let Some(secret) = secret(model) {
         *secret = secret.with(line);
-    } else if let Some((Field::Search | Field::Address | Field::NewMasters(_), typed)) = &mut model.field {
+    } else if let Some((Field::Search | Field::Address | Field::Form(_), typed)) = &mut model.field {
         *typed = typed.chars().chain(clean::line(line).chars()).take(LONGEST).collect();
     } else {
         answers::reject_paste(model);
@@ -160,7 +159,7 @@ fn choose(model: &mut Model, item: Option<Item>) {
     match item.does {
         Does::Open(place) => model.effects.push(Effect::Open(place)),
         Does::List(list) => model.list = Some(list),
-        Does::Type(field) => model.field = Some((field, String::new())),
+        Does::Type(field, proposal) => model.field = Some((field, proposal)),
         Does::Plan(intent) => plan(model, intent),
         Does::Train(choice) => training::choose(model, choice),
         Does::Key(action) => run_action(model, action),
@@ -217,9 +216,14 @@ fn submit(model: &mut Model) {
         }
         Field::Address if typed.trim().is_empty() => return,
         Field::Address => return model.effects.push(Effect::Open(Place::Address(typed.trim().into()))),
-        Field::NewMasters(old) => match Edit::adding(&typed, old.clone()) {
-            Some(edit) => return plan(model, Intent { goal: Masters.into(), edit }),
-            None => tr!("Write a short name and an IP address, such as: master04 10.0.0.14"),
+        Field::Form(form) => match form.submit(&typed) {
+            Ok(Next::Plan(intent)) => return plan(model, intent),
+            Ok(Next::Ask { form, proposal }) => {
+                model.field = Some((Field::Form(form), proposal));
+                return;
+            }
+            Ok(_) => return,
+            Err(advice) => advice,
         },
         Field::Name(word) if typed == *word => return answers::approve(model, typed, false),
         Field::Name(word) => tr!("“{typed}” is not {wanted}: the step was not started", typed, wanted = word),

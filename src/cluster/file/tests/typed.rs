@@ -64,6 +64,9 @@ fn harmless_habits_give_the_same_cluster_and_can_be_edited() {
 
 #[test]
 fn an_endpoint_can_be_an_ipv6_address() {
-    assert_eq!(with("endpoint: \"[2001:DB8::1]:6443\"\n").endpoint, Some(("2001:db8::1".into(), 6443)));
+    assert_eq!(
+        with("endpoint: \"[2001:DB8::1]:6443\"\n").endpoint,
+        crate::cluster::ApiEndpoint::read("2001:db8::1", 6443)
+    );
     assert!(refusal("endpoint: 2001:db8::1:6443\n").contains("\"[fd00::9]:6443\""));
 }

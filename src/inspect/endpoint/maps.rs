@@ -1,0 +1,72 @@
+//! The ConfigMaps in which kubeadm keeps the endpoint.
+
+use futures::future::try_join_all;
+
+use crate::{
+    cluster::ApiEndpoint,
+    formats::kubeadm_config::value_of,
+    remote::kube::{KubeError, KubeLook, changed_at},
+};
+
+/// A ConfigMap, its entry with a YAML text, and the key there that has the endpoint.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ApiMap {
+    pub namespace: &'static str,
+    pub name: &'static str,
+    pub entry: &'static str,
+    pub key: &'static str,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MapSeen {
+    pub map: ApiMap,
+    /// Text of the entry.
+    pub text: String,
+    pub endpoint: Option<ApiEndpoint>,
+    /// Time of its last change, in seconds since the epoch.
+    pub changed: Option<i64>,
+}
+
+impl ApiMap {
+    /// kubeadm writes this endpoint to the certificates and kubeconfigs that it creates.
+    pub const SETTINGS: Self = Self {
+        namespace: "kube-system",
+        name: "kubeadm-config",
+        entry: "ClusterConfiguration",
+        key: "controlPlaneEndpoint",
+    };
+    pub const PROXY: Self =
+        Self { namespace: "kube-system", name: "kube-proxy", entry: "kubeconfig.conf", key: "server" };
+    /// `kubeadm join` connects to this endpoint, whatever address it was given.
+    pub const INFO: Self = Self { namespace: "kube-public", name: "cluster-info", entry: "kubeconfig", key: "server" };
+
+    /// Path in the API.
+    pub fn path(self) -> String {
+        format!("/api/v1/namespaces/{}/configmaps/{}", self.namespace, self.name)
+    }
+
+    /// `None` if there is no such ConfigMap or entry.
+    pub async fn read(self, api: &KubeLook) -> Result<Option<MapSeen>, KubeError> {
+        let found = api.find(&self.path()).await?.unwrap_or_default();
+        let Some(text) = found["data"][self.entry].as_str() else { return Ok(None) };
+        // For kubeadm, an endpoint without a port has that of the apiserver.
+        let endpoint = value_of(text, self.key).and_then(|value| ApiEndpoint::read(value, api.route().target.port));
+        Ok(Some(MapSeen { map: self, text: text.to_owned(), endpoint, changed: changed_at(&found) }))
+    }
+
+    /// Those that exist, kubeadm's settings first.
+    pub async fn read_all(api: &KubeLook) -> Result<Vec<MapSeen>, KubeError> {
+        let all = try_join_all([Self::SETTINGS, Self::PROXY, Self::INFO].map(|map| map.read(api))).await?;
+        Ok(all.into_iter().flatten().collect())
+    }
+
+    pub fn among(self, all: &[MapSeen]) -> Option<&MapSeen> {
+        all.iter().find(|seen| seen.map == self)
+    }
+}
+
+impl MapSeen {
+    pub fn names(&self, endpoint: &ApiEndpoint) -> bool {
+        self.endpoint.as_ref() == Some(endpoint)
+    }
+}

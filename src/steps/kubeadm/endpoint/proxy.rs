@@ -1,0 +1,99 @@
+//! Restarts the pods of kube-proxy that use an old endpoint, or an old address of its name.
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+
+use super::is_pending;
+use crate::{
+    actions::kube::{OldProxy, ProxyPods, RestartProxies},
+    inspect::SIDE_BY_SIDE,
+    inspect::endpoint::{ApiMap, Requests, proxy_has_old_hosts},
+    remote::kube::{ApiAt, Pod},
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("kubeadm.kube-proxy", Risk::Disruptive, EtcdNeed::CanLoseOne);
+
+pub struct RestartProxy;
+
+pub struct Proxies {
+    at: ApiAt,
+    /// Whether an earlier step sets another endpoint.
+    follows: bool,
+    /// Those on nodes that are Ready.
+    pods: Vec<Checked>,
+}
+
+struct Checked {
+    proxy: OldProxy,
+    is_stale: bool,
+    is_answered: bool,
+}
+
+/// Asks the process. Where that is not possible, a new endpoint needs a pod that is younger than the ConfigMap.
+async fn check(cx: &Ctx, all: &ProxyPods, pod: &Pod) -> Result<Checked> {
+    let node = cx.observed.nodes.iter().flat_map(|seen| &seen.nodes).find(|node| node.name == pod.node);
+    let host = node.and_then(|node| cx.host_of(node)).map(|host| &host.name);
+    let mut requests = Requests::Unknown;
+    let mut has_old_hosts = false;
+    if let Some((host, endpoint)) = host.zip(all.config.endpoint.as_ref()) {
+        requests = Requests::of_proxy(&cx.remote, host, endpoint).await;
+        has_old_hosts = endpoint.address().is_none() && proxy_has_old_hosts(&cx.remote, host, &endpoint.host).await?;
+    }
+    let is_stale = match requests {
+        Requests::Elsewhere => true,
+        Requests::Unknown | Requests::Unanswered => cx.cluster.endpoint.is_some() && all.is_older(pod),
+        Requests::Answered => false,
+    };
+    Ok(Checked {
+        proxy: OldProxy { pod: pod.clone(), host: host.filter(|_| requests != Requests::Unknown).cloned() },
+        is_stale: is_stale || has_old_hosts,
+        is_answered: requests == Requests::Answered,
+    })
+}
+
+impl StepOn<Cluster> for RestartProxy {
+    const ABOUT: &'static About = &ABOUT;
+    /// A node that keeps its old kube-proxy must not keep a dead master in the cluster.
+    const SKIPPABLE: bool = true;
+    type State = Proxies;
+
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Proxies> {
+        let (at, api) = cx.kube().await?;
+        let Some(all) = ProxyPods::read(&api).await? else {
+            return Ok(Proxies { at, follows: false, pods: Vec::new() });
+        };
+        let follows = is_pending(cx, &ApiMap::read_all(&api).await?);
+        let checks: Vec<_> = all.pods.iter().filter(|_| !follows).map(|pod| check(cx, &all, pod)).collect();
+        let pods = stream::iter(checks).buffered(SIDE_BY_SIDE).try_collect().await?;
+        Ok(Proxies { at, follows, pods })
+    }
+
+    fn probe(&self, _: &Ctx, _: &Cluster, Proxies { pods, .. }: &Proxies) -> Probe {
+        let nodes = join(pods.iter().filter(|pod| pod.is_stale).map(|pod| &pod.proxy.pod.node));
+        if !nodes.is_empty() {
+            return Probe::Todo(tr!("kube-proxy has an old address of the API on {nodes}", nodes));
+        }
+        if pods.is_empty() {
+            return Probe::Done(tr!("no pod of kube-proxy has to restart"));
+        }
+        let answered = pods.iter().filter(|pod| pod.is_answered).count();
+        Probe::Done(tr!(
+            "{answered} of {all} pods of kube-proxy report answers from the endpoint",
+            answered,
+            all = pods.len()
+        ))
+    }
+
+    fn follows(&self, _: &Ctx, seen: &Proxies) -> bool {
+        seen.follows
+    }
+
+    async fn preview(&self, _: &Ctx, _: &Cluster, Proxies { at, pods, .. }: Proxies, plan: &mut Plan) -> Result<()> {
+        plan.add(RestartProxies {
+            at,
+            old: pods.into_iter().filter(|pod| pod.is_stale).map(|pod| pod.proxy).collect(),
+        });
+        plan.view.unavailable = Some(trs!("changes of Services reach each node some seconds later").into());
+        Ok(())
+    }
+}

@@ -1,0 +1,160 @@
+//! A new master takes the address of a dead one that was the endpoint. Until its apiserver runs, the endpoint does not
+//! answer. But kubeadm connects to the server in cluster-info, so that names another master during the join.
+
+use super::{
+    files::{Move, NodeFiles},
+    maps::Maps,
+    nodes::{count_ready, leases, plan_nodes, read_nodes, ready, test_from},
+};
+use crate::{
+    actions::conditions::SETTLES,
+    cluster::{ApiEndpoint, url},
+    inspect::{
+        NodeSeen, api_in,
+        endpoint::{ApiMap, MapSeen, SingleEndpoint},
+    },
+    remote::kube::KubeLook,
+    steps::{clients::kubeconfigs::with_server, prelude::*},
+};
+
+pub const BYPASS: About = About::new("kubeadm.bypass", Risk::Reversible, EtcdNeed::CanLoseOne);
+pub const RETURN: About = About::new("kubeadm.endpoint-back", Risk::Disruptive, EtcdNeed::CanLoseOne);
+
+/// The endpoint that a new master of this run brings back.
+pub fn returning(cx: &Ctx) -> Option<SingleEndpoint<'_>> {
+    let found = cx.cluster.masters.add.iter().find_map(|new| SingleEndpoint::on(&cx.cluster, &cx.observed, new))?;
+    (cx.cluster.installed() == Installed::Kubeadm && found.returns(&cx.cluster)).then_some(found)
+}
+
+/// The administrator's kubeconfig with the apiserver of the source master, if the endpoint depends on a new master.
+pub async fn bypassing_kubeconfig(cx: &Ctx) -> Result<Option<Content>> {
+    if returning(cx).is_none() {
+        return Ok(None);
+    }
+    let source = cx.source();
+    let path = &cx.layout(source).kube.admin_conf;
+    let Some(api) = api_in(&cx.remote, &source.name, path).await? else { return Ok(None) };
+    let content = cx.on(&source.name).need_secret(path).await?;
+    let own = url(source.address, cx.cluster.api_port(source));
+    with_server(&source.name, path, &content, [&api.url, &own]).map(Some)
+}
+
+/// Whether the apiserver of the master that takes the address is ready.
+async fn is_back(cx: &Ctx) -> bool {
+    let Some(new) = returning(cx).and_then(|found| found.successor) else { return true };
+    async { KubeLook::open(&cx.remote, &cx.api_at(new)).await?.ready().await }.await.is_ok()
+}
+
+/// Lets new masters join through an existing one.
+pub struct Bypass;
+
+pub struct Joins {
+    /// The apiserver of an existing master.
+    through: ApiEndpoint,
+    /// cluster-info, if it must change.
+    info: Option<MapSeen>,
+    is_back: bool,
+}
+
+impl StepOn<Cluster> for Bypass {
+    const ABOUT: &'static About = &BYPASS;
+    type State = Joins;
+
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Joins> {
+        let (at, api) = cx.kube().await?;
+        let through = ApiEndpoint::at(at.address, at.port);
+        let info = ApiMap::INFO.read(&api).await?.filter(|info| !info.names(&through));
+        Ok(Joins { through, info, is_back: is_back(cx).await })
+    }
+
+    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Joins) -> Probe {
+        match seen.info {
+            _ if seen.is_back => Probe::Done(tr!("the endpoint answers again")),
+            Some(_) => Probe::Todo(tr!("cluster-info names an endpoint that does not answer yet")),
+            None => Probe::Done(tr!("new masters join through {endpoint}", endpoint = seen.through)),
+        }
+    }
+
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Joins, plan: &mut Plan) -> Result<()> {
+        let Some(info) = seen.info else { return Ok(()) };
+        let maps = Maps::open(cx, &BYPASS).await?;
+        plan.undo(maps.restore(info.map));
+        maps.set(&info, &seen.through, plan).await
+    }
+}
+
+/// Points cluster-info and the new masters at the endpoint again, and waits for the nodes that had lost it.
+pub struct Return(pub ApiEndpoint);
+
+pub struct Returned {
+    /// cluster-info, if it must change.
+    info: Option<MapSeen>,
+    new: Vec<NodeFiles>,
+    missing: Vec<String>,
+    is_back: bool,
+}
+
+/// The nodes whose kubelets are known to use the endpoint.
+fn cut_off(cx: &Ctx) -> Vec<&NodeSeen> {
+    let hosts = returning(cx).map(|found| found.nodes).unwrap_or_default();
+    hosts.into_iter().filter_map(|host| cx.node_of(cx.cluster.node(host)?)).collect()
+}
+
+impl Return {
+    /// Without old endpoints: the address of the other master is right in all other files.
+    fn change(&self) -> Move<'_> {
+        Move { step: &RETURN, to: &self.0, old: Vec::new() }
+    }
+}
+
+impl StepOn<Cluster> for Return {
+    const ABOUT: &'static About = &RETURN;
+    /// A worker can have a problem of its own.
+    const SKIPPABLE: bool = true;
+    type State = Returned;
+
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Returned> {
+        let (at, api) = cx.kube().await?;
+        let new: Vec<_> = cx.cluster.masters.add.iter().collect();
+        Ok(Returned {
+            info: ApiMap::INFO.read(&api).await?.filter(|info| !info.names(&self.0)),
+            new: read_nodes(cx, &self.change(), &new).await?,
+            missing: cx.missing(&ready(&at, &cut_off(cx))).await?,
+            is_back: is_back(cx).await,
+        })
+    }
+
+    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Returned) -> Probe {
+        let nodes = seen.new.iter().filter(|node| !node.is_done()).map(|one| one.node.name.as_str());
+        let stale = join(seen.info.iter().map(|info| info.map.name).chain(nodes));
+        if !seen.is_back {
+            Probe::Todo(tr!("{endpoint} does not answer yet", endpoint = self.0))
+        } else if !stale.is_empty() {
+            Probe::Todo(tr!("without the endpoint {endpoint}: {stale}", endpoint = self.0, stale))
+        } else if !seen.missing.is_empty() {
+            Probe::Todo(seen.missing.join("; "))
+        } else {
+            Probe::Done(tr!("the endpoint answers again"))
+        }
+    }
+
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Returned, plan: &mut Plan) -> Result<()> {
+        let maps = Maps::open(cx, &RETURN).await?;
+        plan.add(test_from(cx, &self.0, &seen.new));
+        if let Some(info) = &seen.info {
+            plan.undo(maps.restore(info.map));
+            maps.set(info, &self.0, plan).await?;
+        }
+        plan_nodes(cx, &self.change(), &maps.at, &seen.new, 1, plan).await?;
+        let nodes = cut_off(cx);
+        if !nodes.is_empty() {
+            plan.wait(leases(&maps.at, &nodes), SETTLES);
+            plan.wait(ready(&maps.at, &nodes), SETTLES);
+        }
+        Ok(())
+    }
+
+    async fn verify(&self, cx: &Ctx, _: &Cluster, _: Returned, found: String) -> Result<Vec<String>> {
+        Ok(vec![found, count_ready(cx, &cx.kube().await?.1).await?])
+    }
+}

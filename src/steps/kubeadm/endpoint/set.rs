@@ -1,0 +1,159 @@
+//! Sets `controlPlaneEndpoint`: first in the apiservers' certificates, then in everything that names the API. kubeadm's own
+//! settings come last, so they show that all is done.
+
+use super::{
+    certificates::plan_certificates,
+    files::{Move, NodeFiles},
+    leftovers::{advice_for, nodes_without_login, other_objects},
+    maps::Maps,
+    nodes::{count_ready, plan_nodes, read_nodes, test_from},
+    same_address::returning,
+};
+use crate::{
+    actions::kube::KubeUndo,
+    cluster::ApiEndpoint,
+    inspect::endpoint::{ApiMap, MapSeen, SingleEndpoint, reach_from},
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("kubeadm.endpoint", Risk::Disruptive, EtcdNeed::CanLoseOne);
+
+pub struct SetEndpoint(pub ApiEndpoint);
+
+pub struct Configured {
+    /// The ConfigMaps with another endpoint. `None` if kubeadm's own is missing.
+    maps: Option<Vec<MapSeen>>,
+    nodes: Vec<NodeFiles>,
+}
+
+/// Whether the endpoint of the cluster file is not set yet.
+pub fn is_pending(cx: &Ctx, maps: &[MapSeen]) -> bool {
+    let settings = ApiMap::SETTINGS.among(maps);
+    cx.cluster.endpoint.as_ref().zip(settings).is_some_and(|(wanted, settings)| !settings.names(wanted))
+}
+
+/// The hosts with a login, masters first. One that leaves needs its kubelet until it is drained.
+fn hosts(cx: &Ctx) -> Vec<&Node> {
+    let all = cx.with_new().chain(cx.living()).chain(&cx.cluster.workers);
+    all.filter(|node| cx.observed.host(&node.name).is_some()).collect()
+}
+
+impl SetEndpoint {
+    fn change(&self, maps: &[MapSeen]) -> Move<'_> {
+        Move { step: &ABOUT, to: &self.0, old: maps.iter().filter_map(|seen| seen.endpoint.clone()).collect() }
+    }
+
+    async fn plan_clients(
+        &self,
+        cx: &Ctx,
+        maps: &Maps<'_>,
+        stale: &[MapSeen],
+        nodes: &[NodeFiles],
+        plan: &mut Plan,
+    ) -> Result<()> {
+        let endpoint = &self.0;
+        let change = self.change(stale);
+        let is_outage = SingleEndpoint::lost(&cx.cluster, &cx.observed).is_some_and(|lost| !lost.answers);
+        // An undo replaces kube-proxy while the kubelets still have the API. The old endpoint of an outage would not help it.
+        if ApiMap::PROXY.among(stale).is_some() && !is_outage {
+            plan.undo(UndoAction::Kube(KubeUndo::RestartProxies { at: maps.at.clone() }));
+        }
+        plan.add(test_from(cx, endpoint, nodes));
+        // When the first node is Ready again, Kubernetes begins to count the time until it evicts the pods of the others.
+        let usual = if is_outage { usize::MAX } else { cx.cluster.workers.len().div_ceil(10) };
+        plan_nodes(cx, &change, &maps.at, nodes, cx.cluster.worker_batch.unwrap_or(usual), plan).await?;
+        for seen in [ApiMap::INFO, ApiMap::PROXY].into_iter().filter_map(|map| map.among(stale)) {
+            maps.set(seen, endpoint, plan).await?;
+        }
+        if !is_outage && nodes.iter().any(NodeFiles::restarts_kubelet) {
+            plan.view.unavailable = Some(trs!("`kubectl logs` and `exec` on each node, for some seconds").into());
+        }
+        plan.view.notes.extend(other_objects(&maps.api, &change.old).await);
+        plan.view.notes.extend(advice_for(&nodes_without_login(cx, &maps.api, endpoint).await?, endpoint));
+        plan.note(trs!("kubeconfigs on other machines, such as yours, keep the old endpoint"));
+        Ok(())
+    }
+}
+
+impl StepOn<Cluster> for SetEndpoint {
+    const ABOUT: &'static About = &ABOUT;
+    type State = Configured;
+
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Configured> {
+        let mut maps = ApiMap::read_all(&cx.kube().await?.1).await?;
+        if ApiMap::SETTINGS.among(&maps).is_none() {
+            return Ok(Configured { maps: None, nodes: Vec::new() });
+        }
+        maps.retain(|seen| !seen.names(&self.0));
+        if returning(cx).is_some() {
+            // Until then, cluster-info and the new masters name another master on purpose.
+            maps.retain(|seen| seen.map == ApiMap::SETTINGS);
+            return Ok(Configured { maps: Some(maps), nodes: Vec::new() });
+        }
+        let nodes = read_nodes(cx, &self.change(&maps), &hosts(cx)).await?;
+        Ok(Configured { maps: Some(maps), nodes })
+    }
+
+    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Configured) -> Probe {
+        let Some(maps) = &seen.maps else {
+            return Probe::Blocked(vec![Finding::block(
+                None,
+                trs!("this cluster has no ConfigMap kubeadm-config"),
+                trs!("banister sets an endpoint only in a cluster of kubeadm."),
+                trs!("Remove `endpoint` from the cluster file."),
+            )]);
+        };
+        let nodes = seen.nodes.iter().filter(|node| !node.is_done()).map(|one| one.node.name.as_str());
+        let stale = join(maps.iter().map(|seen| seen.map.name).chain(nodes));
+        if stale.is_empty() {
+            return Probe::Done(format!("controlPlaneEndpoint: {}", self.0));
+        }
+        Probe::Todo(tr!("without the endpoint {endpoint}: {stale}", endpoint = self.0, stale))
+    }
+
+    async fn safety_check(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
+        if returning(cx).is_some() {
+            return Ok(Vec::new());
+        }
+        let ca = cx.on(&cx.source().name).need_cert(&cx.layout(cx.source()).kube.ca()).await?;
+        let reached = reach_from(&cx.remote, &hosts(cx), &cx.client().await?, &ca, &self.0).await;
+        let blocker = |host: &HostName| {
+            Finding::block(
+                Some(host),
+                tr!("from {host}, {endpoint} leads to no apiserver of this cluster", host, endpoint = self.0),
+                trs!("this node would lose the API"),
+                trs!("set up the DNS name, virtual IP or load balancer first, then run again"),
+            )
+        };
+        Ok(reached.iter().filter(|one| one.addresses.is_empty()).map(|one| blocker(&one.from)).collect())
+    }
+
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Configured, plan: &mut Plan) -> Result<()> {
+        let stale = seen.maps.unwrap_or_default();
+        let maps = Maps::open(cx, &ABOUT).await?;
+        for seen in &stale {
+            plan.undo(maps.restore(seen.map));
+        }
+        plan_certificates(cx, &ABOUT, &self.0, plan).await?;
+        if returning(cx).is_none() {
+            self.plan_clients(cx, &maps, &stale, &seen.nodes, plan).await?;
+        }
+        if let Some(settings) = ApiMap::SETTINGS.among(&stale) {
+            maps.set(settings, &self.0, plan).await?;
+        }
+        Ok(())
+    }
+
+    async fn verify(&self, cx: &Ctx, _: &Cluster, _: Configured, found: String) -> Result<Vec<String>> {
+        let (_, api) = cx.kube().await?;
+        let mut results = vec![found, count_ready(cx, &api).await?];
+        if returning(cx).is_none() {
+            let mut old: Vec<_> =
+                cx.observed.endpoints.all_maps().iter().filter_map(|seen| seen.endpoint.clone()).collect();
+            old.retain(|one| one.host != self.0.host);
+            results.extend(other_objects(&api, &old).await);
+            results.extend(advice_for(&nodes_without_login(cx, &api, &self.0).await?, &self.0));
+        }
+        Ok(results)
+    }
+}
