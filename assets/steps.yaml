@@ -1851,26 +1851,26 @@ kubeadm.files:
   en:
     title: Create the files of {host}
     what: >-
-      Copies the CA certificates and keys and the service-account key from an existing master, and other files that the
-      control plane reads, but no logs. Then kubeadm creates the certificates, kubeconfigs and manifests of the new master.
-      Nothing starts yet.
+      Copies the CA certificates and keys and the service-account key from an existing master, and all files that its pods and
+      its kubelet read, but no logs. kubeadm creates the certificates and kubeconfigs. The manifests are those of the existing
+      master, with the new name and address. Nothing starts yet.
     why: >-
       All masters sign with the same CA keys. If one of these files is missing, kubeadm creates a new CA without a warning,
       and the new master can't join. The copy goes through this machine's memory, so no Secret in the cluster holds the keys.
     runbook: >-
-      The runbook knows only masters without kubeadm. `kubeadm join --control-plane` does the same, but leaves out files such
-      as an audit policy.
+      The runbook knows only masters without kubeadm. `kubeadm join --control-plane` leaves out files such as an audit policy,
+      and all changes by hand to the manifests.
     undo:
       until: any time
       cost: deletes the certificates, keys and manifests that this step created
   zh:
     title: 创建 {host} 的文件
     what: >-
-      从现有 master 复制 CA 证书和密钥、service account 密钥，以及控制平面读取的其他文件（不含日志）。然后由 kubeadm 创建新 master 的证书、kubeconfig 和清单。此时不启动任何组件。
+      从现有 master 复制 CA 证书和密钥、service account 密钥，以及它的 Pod 和 kubelet 读取的所有文件（不含日志）。kubeadm 创建证书和 kubeconfig。清单取自现有 master，只替换名称和地址。此时不启动任何组件。
     why: >-
       所有 master 用相同的 CA 密钥签名。缺少其中任何一个文件时，kubeadm 会不加提示地创建新的 CA，新 master 就无法加入。文件只经过本机内存，集群中不会有保存这些密钥的 Secret。
     runbook: >-
-      手册只涉及不用 kubeadm 的 master。`kubeadm join --control-plane` 做同样的事，但会漏掉审计策略之类的文件。
+      手册只涉及不用 kubeadm 的 master。`kubeadm join --control-plane` 会漏掉审计策略之类的文件，以及对清单的所有手动修改。
     undo:
       until: 随时可以
       cost: 删除这一步创建的证书、密钥和清单
@@ -1939,6 +1939,98 @@ kubeadm.images:
           - 镜像仓库需要集群的 CA
         why: >-
           如果在移除成员之后才失败，etcd 的 voter 就会变少。
+
+kubeadm.settings:
+  expected_seconds: 5
+  en:
+    interrupts: API on the new masters
+    title: Complete kubelet on {host}
+    what: >-
+      Writes the kubelet configuration of the existing masters over the one from kubeadm, and restarts kubelet. Waits for the
+      sockets of static pods that the apiserver needs, such as a KMS plugin.
+    why: >-
+      kubeadm knows only its ConfigMaps, not changes by hand. A failure is still harmless here, because etcd has not changed.
+    runbook: >-
+      The runbook copies kubelet's files from an existing master.
+    undo:
+      until: any time
+      cost: restores the file of kubeadm, and restarts kubelet on the new master
+  zh:
+    interrupts: 新 master 上的 API
+    title: 补全 {host} 的 kubelet
+    what: >-
+      用现有 master 的 kubelet 配置覆盖 kubeadm 写入的配置，并重启 kubelet。等待 apiserver 所需的静态 Pod（例如 KMS 插件）创建套接字。
+    why: >-
+      kubeadm 只知道自己的 ConfigMap，不知道手动修改。此时 etcd 尚未改变，失败不会造成损害。
+    runbook: >-
+      手册从现有 master 复制 kubelet 的文件。
+    undo:
+      until: 随时可以
+      cost: 恢复 kubeadm 写入的文件，并重启新 master 上的 kubelet
+  questions:
+    kubeadm-by-hand:
+      answer: fixed
+      en:
+        ask: You have edited config.yaml of kubelet on all masters. What does `kubeadm join` give to a new one?
+        choices:
+          - The settings in the ConfigMap, without your edit
+          - The file of the first master
+          - The file that most masters have
+        why: >-
+          kubeadm never reads the files of other hosts. `kubeadm upgrade` also replaces the edited file.
+      zh:
+        ask: 你在所有 master 上修改了 kubelet 的 config.yaml。`kubeadm join` 会给新 master 什么配置？
+        choices:
+          - ConfigMap 中的配置，不含你的修改
+          - 第一台 master 的文件
+          - 多数 master 使用的文件
+        why: >-
+          kubeadm 从不读取其他主机的文件。`kubeadm upgrade` 也会替换修改过的文件。
+
+kubeadm.pods:
+  expected_seconds: 3
+  en:
+    title: Add static pods to {host}
+    what: >-
+      Writes the manifests of the further static pods that all masters have, such as kube-vip, with the name and address of the
+      new master. Their files are there already.
+    why: >-
+      Such a pod can take the virtual IP. So it starts only when the new apiserver is ready.
+    runbook: >-
+      The runbook has no further static pods, and `kubeadm join` does not copy them.
+    undo:
+      until: any time
+      cost: stops these pods; if one holds the virtual IP, another master takes it
+  zh:
+    title: 为 {host} 添加静态 Pod
+    what: >-
+      写入所有 master 都有的其他静态 Pod（例如 kube-vip）的清单，并换成新 master 的名称和地址。它们的文件已经就位。
+    why: >-
+      这类 Pod 可能接管虚拟 IP，所以要等新的 apiserver 就绪后才启动。
+    runbook: >-
+      手册中没有其他静态 Pod，`kubeadm join` 也不会复制它们。
+    undo:
+      until: 随时可以
+      cost: 停止这些 Pod；如果其中一个持有虚拟 IP，会由另一台 master 接管
+  questions:
+    kubeadm-virtual-ip:
+      answer: fixed
+      en:
+        ask: Why does kube-vip start last on a new master?
+        choices:
+          - It could take the virtual IP before the apiserver is ready
+          - It needs the labels of the node
+          - kubelet starts only one pod at a time
+        why: >-
+          All clients connect to the master with the virtual IP. Without an apiserver there, they lose the API.
+      zh:
+        ask: 为什么 kube-vip 在新 master 上最后启动？
+        choices:
+          - 它可能在 apiserver 就绪前接管虚拟 IP
+          - 它需要节点的标签
+          - kubelet 一次只启动一个 Pod
+        why: >-
+          所有客户端都连接持有虚拟 IP 的 master。那里没有 apiserver 时，客户端就无法访问 API。
 
 kubeadm.kubelet:
   expected_seconds: 10

@@ -13,6 +13,7 @@ pub mod detour;
 pub mod endpoint;
 mod error;
 pub mod etcd;
+pub mod files;
 pub mod handshake;
 pub mod issue;
 pub mod kube;

@@ -14,6 +14,7 @@ pub mod manifest;
 pub mod new_master;
 pub mod nginx_conf;
 pub mod openssl_conf;
+pub mod renaming;
 mod structured;
 mod text;
 pub mod unit;

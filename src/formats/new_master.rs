@@ -44,11 +44,7 @@ pub fn structured_for_new_master(text: &str, who: &Who) -> Result<String> {
     for _ in 0..1000 {
         let docs = structured::parse(&out)?;
         let texts = structured::texts(&docs);
-        let next = texts.iter().enumerate().find_map(|(number, text)| {
-            // An item of a list can be the value of the flag before it.
-            let flag = number.checked_sub(1).and_then(|before| texts[before].value.strip_prefix("--"));
-            let flag = flag.filter(|flag| !flag.contains(['=', ' '])).unwrap_or_default();
-            let key = if text.key.is_empty() { flag } else { &text.key };
+        let next = keyed(&texts).find_map(|(text, key)| {
             // The `data` of a Secret is base64, so it contains no readable names or addresses.
             if is_secret(&docs, &text.path, &["data"]) {
                 return None;
@@ -61,6 +57,15 @@ pub fn structured_for_new_master(text: &str, who: &Who) -> Result<String> {
         out = structured::replace(&out, path, &part, &new, &what)?;
     }
     Err(EditError::Elusive(trs!("conflicting names or addresses").into()))
+}
+
+/// The strings of a file, each with its key. An item of a list can be the value of the flag before it.
+pub(super) fn keyed(texts: &[Text]) -> impl Iterator<Item = (&Text, &str)> {
+    texts.iter().enumerate().map(|(number, text)| {
+        let flag = number.checked_sub(1).and_then(|before| texts[before].value.strip_prefix("--"));
+        let flag = flag.filter(|flag| !flag.contains(['=', ' '])).unwrap_or_default();
+        (text, if text.key.is_empty() { flag } else { text.key.as_str() })
+    })
 }
 
 /// Converts an environment file or a systemd unit for the new master. Keeps comment lines.
@@ -86,7 +91,7 @@ pub fn is_environment(text: &str) -> bool {
     text.contains('=') && text.replace("\\\n", " ").lines().all(is_valid)
 }
 
-fn is_comment(line: &str) -> bool {
+pub(super) fn is_comment(line: &str) -> bool {
     line.trim_start().starts_with(['#', ';']) || line.trim_start().starts_with("//")
 }
 
@@ -101,7 +106,13 @@ fn change(text: &str, key: &str, who: &Who) -> Option<(Range<usize>, String)> {
     if let Some(new) = value_for(text, key, who) {
         return Some((0..text.len(), new));
     }
+    words(text).into_iter().find_map(|(part, flag)| value_for(&text[part.clone()], flag, who).map(|new| (part, new)))
+}
+
+/// The values in a text with several words, each with its flag or variable. That is empty if it has none.
+pub(super) fn words(text: &str) -> Vec<(Range<usize>, &str)> {
     let space = |c: char| c.is_whitespace() || matches!(c, '"' | '\'' | '`');
+    let mut found = Vec::new();
     let mut from = 0;
     while let Some(begin) = text[from..].find(|c| !space(c)).map(|n| from + n) {
         let end = text[begin..].find(space).map_or(text.len(), |n| begin + n);
@@ -110,12 +121,10 @@ fn change(text: &str, key: &str, who: &Who) -> Option<(Range<usize>, String)> {
             Some((flag, _)) => (flag.trim_start_matches('-'), begin + flag.len() + 1),
             None => (flag_before(&text[..begin]).unwrap_or(""), begin),
         };
-        if let Some(new) = value_for(&text[at..end], flag, who) {
-            return Some((at..end, new));
-        }
+        found.push((at..end, flag));
         from = end;
     }
-    None
+    found
 }
 
 /// Returns the key of a value that has no `=` itself, as in `--flag VALUE` and `NAME="VALUE`.
@@ -241,9 +250,11 @@ const SECRET_KEYS: [&str; 6] = ["key-data", "token", "password", "passwd", "secr
 pub fn masked(text: &str) -> String {
     let mut out = without_assigned(&without_passwords(text));
     let Ok(docs) = structured::parse(&out) else { return out };
-    for Text { path, value, .. } in structured::texts(&docs) {
+    for Text { path, key, value } in structured::texts(&docs) {
         let name = if let Some(Key::Name(name)) = path.last() { name.as_str() } else { "" };
-        if !names_secret(name) && !is_secret(&docs, &path, &["data", "stringData"]) {
+        // As in `{ name: API_TOKEN, value: … }`.
+        let is_variable = name == "value" && is_secret_variable(&key, &value);
+        if !names_secret(name) && !is_variable && !is_secret(&docs, &path, &["data", "stringData"]) {
             continue;
         }
         for line in value.lines().filter(|l| !l.is_empty()) {
@@ -259,6 +270,17 @@ pub fn masked(text: &str) -> String {
 
 fn names_secret(name: &str) -> bool {
     SECRET_KEYS.iter().any(|end| name.to_lowercase().ends_with(end))
+}
+
+/// Whether the value of a variable or flag can be a secret. Paths and switches are none.
+fn is_secret_variable(name: &str, value: &str) -> bool {
+    let name = name.to_lowercase().replace('-', "_");
+    // The BGP peers of kube-vip have their passwords in the list.
+    let can_be = ["_key", "apikey", "pass", "_peers", "bgppeers", "credentials"].iter().any(|end| name.ends_with(end));
+    (can_be || names_secret(&name))
+        && !value.is_empty()
+        && !value.starts_with('/')
+        && !["true", "false"].contains(&value)
 }
 
 fn hidden(secret: &str) -> String {
@@ -279,7 +301,7 @@ fn without_assigned(text: &str) -> String {
         let value = &after[start..end];
         out.extend([before, "="]);
         rest = after;
-        if names_secret(name) && !value.is_empty() && !value.starts_with('/') && !["true", "false"].contains(&value) {
+        if is_secret_variable(name, value) {
             out.extend([&after[..start], &hidden(value)]);
             rest = &after[end..];
         }

@@ -18,6 +18,7 @@ mod observed;
 pub mod outage;
 mod output;
 mod owner;
+pub mod parity;
 mod preflight;
 mod requests;
 mod roles;

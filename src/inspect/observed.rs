@@ -6,6 +6,7 @@ use super::{
     endpoint::Endpoints,
     joining,
     owner::{member_of, owner},
+    parity::Parity,
 };
 use crate::{
     cluster::{Cluster, HostName, Installed, Node},
@@ -25,6 +26,7 @@ pub struct Observed {
     /// haproxy, keepalived and kube-vip on the masters.
     pub balancers: Balancers,
     pub endpoints: Endpoints,
+    pub parity: Parity,
     /// The worst first, and causes before consequences.
     pub findings: Vec<Finding>,
 }

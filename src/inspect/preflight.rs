@@ -13,6 +13,7 @@ use super::{
     joining::{self, Joining},
     nodes::{Ready, apiservers, read_nodes},
     outage::{self, ApiState},
+    parity::{self, Parity},
     pending_requests,
 };
 use crate::{
@@ -74,11 +75,13 @@ pub async fn preflight(
         joining: Joining::default(),
         balancers: Balancers::default(),
         endpoints: Endpoints::default(),
+        parity: Parity::default(),
         findings: Vec::new(),
     };
     Box::pin(balancers::add_to(&mut observed, cluster, remote)).await;
     observed.endpoints = Box::pin(Endpoints::read(cluster, remote, &observed, last.as_ref())).await;
     observed.joining = Box::pin(joining::read(cluster, remote, &observed, last.as_ref())).await;
+    observed.parity = Box::pin(parity::read(cluster, remote, &observed, last.as_ref())).await;
     read_proxies(cluster, remote, &mut observed).await;
     let now = jiff::Timestamp::now().as_second();
     Box::pin(outage::add_to(&mut observed, cluster, remote, &ApiState { unready, renewed }, now)).await;

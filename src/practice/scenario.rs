@@ -8,7 +8,7 @@ use super::{balancers::VirtualIp, faults::Fault, kube::layout::KubeParts};
 use crate::{cluster::Role, lang::Words, old_names};
 
 /// Built-in scenarios by name. The first one is the default.
-const BUILT_IN: [(&str, &str); 10] = [
+const BUILT_IN: [(&str, &str); 11] = [
     ("etcd-3.4", include_str!("../../assets/practice/etcd-3.4.yaml")),
     ("etcd-3.3", include_str!("../../assets/practice/etcd-3.3.yaml")),
     ("etcd-3.5", include_str!("../../assets/practice/etcd-3.5.yaml")),
@@ -18,14 +18,16 @@ const BUILT_IN: [(&str, &str); 10] = [
     ("kubeasz", include_str!("../../assets/practice/kubeasz.yaml")),
     ("dead-master", include_str!("../../assets/practice/dead-master.yaml")),
     ("dead-endpoint", include_str!("../../assets/practice/dead-endpoint.yaml")),
+    ("production", include_str!("../../assets/practice/production.yaml")),
     ("all-expired", include_str!("../../assets/practice/all-expired.yaml")),
 ];
 
 /// Layouts that differ from that of the written runbook, by name.
-const OTHERS: [(&str, &str); 4] = [
+const OTHERS: [(&str, &str); 5] = [
     ("static-pods", include_str!("../../assets/practice/layouts/static-pods.yaml")),
     ("static-pods-etcd-unit", include_str!("../../assets/practice/layouts/static-pods-etcd-unit.yaml")),
     ("static-pods-etcd-shared", include_str!("../../assets/practice/layouts/static-pods-etcd-shared.yaml")),
+    ("static-pods-edited", include_str!("../../assets/practice/layouts/static-pods-edited.yaml")),
     ("units", include_str!("../../assets/practice/layouts/units.yaml")),
 ];
 
@@ -152,8 +154,8 @@ struct Variant {
     like: String,
     /// Texts in the other layout, and their replacements.
     replace: BTreeMap<String, String>,
-    /// Files and units of etcd.
-    etcd: RoleLayout,
+    /// Files and units of etcd, if they differ.
+    etcd: Option<RoleLayout>,
 }
 
 /// File, or a directory if `text`, `pki`, `program` and `says` are all missing.
@@ -252,7 +254,8 @@ impl Other {
         let Variant { like, replace, etcd } = read_yaml(name, own)?;
         let start = text(&like)?.to_owned();
         let other = replace.iter().fold(start, |text, (old, new)| text.replace(old, new));
-        Ok(Self { etcd, ..read_yaml(&like, &other)? })
+        let other: Self = read_yaml(&like, &other)?;
+        Ok(Self { etcd: etcd.unwrap_or(other.etcd), ..other })
     }
 }
 

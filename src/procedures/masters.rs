@@ -269,8 +269,10 @@ const PHASES: &[KindsOfPhase] = &[
             &control_plane::token::ABOUT,
             &calico::pods::ABOUT,
             &kubeadm::kubelet::ABOUT,
+            &kubeadm::settings::ABOUT,
             &kubeadm::member::ABOUT,
             &kubeadm::ready::ABOUT,
+            &kubeadm::pods::ABOUT,
         ],
     },
     KindsOfPhase {

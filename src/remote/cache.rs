@@ -93,6 +93,7 @@ fn is_steady(look: &Look) -> bool {
         Look::ReadFile { .. }
             | Look::ReadSecret { .. }
             | Look::Stat { .. }
+            | Look::StatSmall { .. }
             | Look::ListTree { .. }
             | Look::ListDir { .. }
             | Look::Homes

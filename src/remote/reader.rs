@@ -1,6 +1,7 @@
 //! Typed reads. Each method of [`HostReader`] runs one [`Look`] and parses its output.
 
 use std::{
+    collections::BTreeMap,
     net::IpAddr,
     path::{Path, PathBuf},
     time::{Duration, SystemTime},
@@ -217,6 +218,22 @@ impl HostReader<'_> {
     /// Everything below a directory; nothing if it does not exist.
     pub async fn tree(self, dir: &Path) -> Result<Vec<FileState>> {
         self.file_states(&Look::ListTree { dir: dir.to_owned() }).await
+    }
+
+    /// The states of `paths` and of the entries below `trees`, within the limits of [`Look::StatSmall`].
+    pub async fn stat_small(self, paths: Vec<PathBuf>, trees: Vec<PathBuf>) -> Result<BTreeMap<PathBuf, FileState>> {
+        let look = Look::StatSmall { paths: paths.clone(), trees: trees.clone() };
+        let mut states = self.file_states(&look).await?;
+        if states.len() < paths.len() {
+            return Err(self.incomplete(&look));
+        }
+        // The host must not choose which file is written later.
+        let mut entries = states.split_off(paths.len());
+        let is_below =
+            |path: &Path| trees.iter().any(|tree| path.starts_with(tree)) && path.iter().all(|part| part != "..");
+        entries.retain(|entry| is_below(&entry.path));
+        let named = states.into_iter().zip(paths).map(|(state, path)| FileState { path, ..state });
+        Ok(named.chain(entries).map(|state| (state.path.clone(), state)).collect())
     }
 
     async fn file_states(self, look: &Look) -> Result<Vec<FileState>> {

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use banister::{
     cluster::{HostName, Role},
-    engine::{Phase, event::Outcome},
     inspect::{Code, Severity},
     practice::{
         files::{Entry, Kind},
@@ -19,7 +18,7 @@ use crate::support::harness::TestCluster;
 
 const OTHER_CA: &str = include_str!("../fixtures/pki/ca.crt");
 pub const CONFIG_MAP: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
-const MASTERS: [&str; 3] = ["master01", "master02", "master03"];
+pub const MASTERS: [&str; 3] = ["master01", "master02", "master03"];
 
 /// Writes a file, and creates its directory.
 pub fn lay(desk: &TestCluster, host: &str, path: &str, text: &str) {
@@ -77,37 +76,6 @@ fn a_cluster_without_an_endpoint_blocks_unless_the_file_sets_one() {
         assert!(blocker(&desk, Code::KubeadmEndpoint).await.contains("add `endpoint: NAME:6443` to the cluster file"));
         Arc::make_mut(&mut desk.practice.cluster).endpoint =
             banister::cluster::ApiEndpoint::read("api.example.com", 6443);
-        assert_eq!(desk.blocking().await, []);
-    });
-}
-
-#[test]
-fn a_flag_that_is_only_in_the_manifests_blocks_until_kubeadm_knows_it() {
-    for (component, section, flag, value) in [
-        ("kube-apiserver", "apiServer: EXTRA", "oidc-client-id", "banister"),
-        ("etcd", "etcd: { local: EXTRA }", "quota-backend-bytes", "8589934592"),
-    ] {
-        in_still_time(async {
-            let desk = TestCluster::new("kubeadm");
-            add_flag(&desk, component, &format!("--{flag}={value}"));
-            desk.rest().await;
-            let said = blocker(&desk, Code::KubeadmPodDiffers).await;
-            assert!(said.contains(&format!("master01, master02, master03: --{flag};")), "{said}");
-
-            let extra = format!("{{ extraArgs: [{{ name: {flag}, value: '{value}' }}] }}");
-            edit_settings(&desk, |text| format!("{text}{}\n", section.replace("EXTRA", &extra)));
-            let ran = desk.add_through(Phase::WORKERS).await;
-            assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
-        });
-    }
-}
-
-#[test]
-fn manifests_that_differ_block_only_a_new_master() {
-    in_still_time(async {
-        let mut desk = TestCluster::new("kubeadm");
-        add_flag(&desk, "kube-scheduler", "--v=4");
-        Arc::make_mut(&mut desk.practice.cluster).masters.add.clear();
         assert_eq!(desk.blocking().await, []);
     });
 }

@@ -137,15 +137,11 @@ fn kubelet_does_not_start_with_other_manifests_than_the_masters() {
         let desk = TestCluster::new("kubeadm");
         run_until(&desk, "kubeadm.kubelet@master04").await;
         let file = "master04:/etc/kubernetes/manifests/kube-apiserver.yaml";
-        let text = desk.practice.read_text(file).unwrap().replace("Node,RBAC", "AlwaysAllow");
-        desk.practice.write_text(file, &text).unwrap();
-        let ran = desk.add_through(Phase::WORKERS).await;
-        assert_eq!((ran.outcome, ran.done()), (Outcome::Refused, Vec::new()), "{}", ran.why);
-        assert!(ran.why.contains("kube-apiserver differs from that on master01: --authorization-mode"), "{}", ran.why);
-
-        desk.practice.remove_file(file).unwrap();
+        let text = desk.practice.read_text(file).unwrap();
+        desk.practice.write_text(file, &text.replace("Node,RBAC", "AlwaysAllow")).unwrap();
         let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+        assert_eq!(desk.practice.read_text(file).unwrap(), text);
     });
 }
 

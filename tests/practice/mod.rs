@@ -23,6 +23,7 @@ mod memory;
 mod new_host;
 mod others;
 mod outages;
+mod parity;
 mod procedures;
 mod questions;
 mod remove;

@@ -370,6 +370,7 @@ pub fn observed(blocked: bool) -> Observed {
         joining: Joining::default(),
         balancers: Balancers::default(),
         endpoints: banister::inspect::endpoint::Endpoints::default(),
+        parity: banister::inspect::parity::Parity::default(),
         hosts: vec![
             one("master01", Role::Existing, Ok(seen(37, 12, Some("3.4.23")))),
             one("master02", Role::Existing, Ok(seen(38, -240, Some("3.4.23")))),

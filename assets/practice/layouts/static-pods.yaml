@@ -59,10 +59,22 @@ kubernetes:
     metadata: { name: kubeadm-config, namespace: kube-system }
     data:
       ClusterConfiguration: |
+        apiServer: { certSANs: [127.0.0.1, 100.64.0.1] }
         apiVersion: kubeadm.k8s.io/v1beta4
         controlPlaneEndpoint: api.example.com:6443
         kind: ClusterConfiguration
         kubernetesVersion: v1.36.3
+    ---
+    apiVersion: v1
+    kind: ConfigMap
+    metadata: { name: kubelet-config, namespace: kube-system }
+    data:
+      kubelet: |
+        apiVersion: kubelet.config.k8s.io/v1beta1
+        authentication: { x509: { clientCAFile: /etc/kubernetes/pki/ca.crt } }
+        kind: KubeletConfiguration
+        rotateCertificates: true
+        staticPodPath: /etc/kubernetes/manifests
   node:
     units: [containerd, kubelet]
     files:
@@ -101,8 +113,9 @@ kubernetes:
           Environment="KUBELET_KUBECONFIG_ARGS=--bootstrap-kubeconfig=/etc/kubernetes/bootstrap-kubelet.conf --kubeconfig=/etc/kubernetes/kubelet.conf"
           Environment="KUBELET_CONFIG_ARGS=--config=/var/lib/kubelet/config.yaml"
           EnvironmentFile=-/var/lib/kubelet/kubeadm-flags.env
+          EnvironmentFile=-/etc/default/kubelet
           ExecStart=
-          ExecStart=/usr/bin/kubelet $KUBELET_KUBECONFIG_ARGS $KUBELET_CONFIG_ARGS $KUBELET_KUBEADM_ARGS
+          ExecStart=/usr/bin/kubelet $KUBELET_KUBECONFIG_ARGS $KUBELET_CONFIG_ARGS $KUBELET_KUBEADM_ARGS $KUBELET_EXTRA_ARGS
       - { path: /var/lib/kubelet/kubeadm-flags.env, text: "KUBELET_KUBEADM_ARGS=\"--node-ip={address}\"\n" }
       - path: /var/lib/kubelet/config.yaml
         text: |

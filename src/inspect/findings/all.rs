@@ -47,7 +47,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     hosts::check(&view);
     identity::check(&view);
     joining::check(&view, &observed.joining);
-    parity::check(&view, &observed.joining);
+    parity::check(&view, &observed.parity);
     etcd::check(&view);
     layout::check(&view);
     certs::check(&view);

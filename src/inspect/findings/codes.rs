@@ -122,6 +122,8 @@ codes! {
     ClusterOldEntry = "cluster.old-entry",
     ClusterOrder = "cluster.order",
     MasterNotInFile = "master.not-in-file",
+    MastersDiffer = "master.differs",
+    MasterLacks = "master.cannot-copy",
     MasterUnfinished = "master.unfinished",
     MasterUnconfirmed = "master.unconfirmed",
     MasterEmpty = "master.empty",

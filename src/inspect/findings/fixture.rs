@@ -99,6 +99,7 @@ impl Base {
             joining: Joining::default(),
             balancers: Balancers::default(),
             endpoints: crate::inspect::endpoint::Endpoints::default(),
+            parity: crate::inspect::parity::Parity::default(),
             findings: Vec::new(),
         };
         observed.findings = findings(&self.cluster, &observed, NOW);

@@ -1,75 +1,113 @@
-//! Findings about differences between the masters.
-
-use std::collections::BTreeMap;
+//! Findings about differences between the masters, and about what a new one cannot get from them.
 
 use super::{Code, View, names};
 use crate::{
     cluster::{HostName, Node, Role},
     inspect::{
-        HostSeen, StaticPod,
-        joining::{Joining, Kubeadm},
-        kubeadm::{CONTROL_PLANE, Settings},
+        Severity,
+        parity::{Need, Parity, Why},
     },
-    remote::script::processes::Program,
+    remote::clean,
 };
 
-pub(super) fn check(view: &View<'_>, joining: &Joining) {
-    let Some(Ok(Some(settings))) = &joining.settings else { return };
-    for (node, _) in view.of(Role::New) {
-        if let Some(Ok(host)) = joining.hosts.get(&node.name)
-            && let Some(kubeadm) = &host.kubeadm
-        {
-            return compare_pods(view, settings, node, kubeadm);
-        }
+pub(super) fn check(view: &View<'_>, parity: &Parity) {
+    let new: Vec<_> = view.of(Role::New).map(|(node, _)| node).filter(|node| view.member(node).is_none()).collect();
+    let for_new = |blocks: bool| if blocks && !new.is_empty() { Severity::Block } else { Severity::Warn };
+    for (host, why) in &parity.unreadable {
+        view.on(view.cluster.node(host)).add(
+            Code::HostUnreadable,
+            for_new(true),
+            tr!("its settings cannot be compared with those of the other masters: {why}", why),
+            trs!("It is unknown whether a new master would run like the others."),
+            trs!("Fix this error, then run again."),
+        );
+    }
+    for difference in &parity.differences {
+        let (hosts, settings) = (names(&difference.usual), difference.words());
+        let (place, what) = match difference.odd.as_slice() {
+            [only] => (view.cluster.node(only), tr!("differs from {hosts}: {settings}", hosts, settings)),
+            odd => (None, tr!("{odd} differ from {hosts}: {settings}", odd = names(odd), hosts, settings)),
+        };
+        let why = if difference.is_vital {
+            trs!(
+                "Clients get another result from each master. With other encryption, one cannot read the Secrets that another writes. A new master can be like only one of them."
+            )
+        } else {
+            trs!("The cluster behaves differently when another master answers or leads.")
+        };
+        let fix = trs!(
+            "Compare these manifests and files on the masters, and give all of them the right settings, one master at a time."
+        );
+        view.on(place).add(Code::MastersDiffer, for_new(difference.is_vital), what, why, fix);
+    }
+    let Some(model) = parity.model.as_ref().filter(|_| !new.is_empty()) else { return };
+    for (node, outlook) in new.iter().filter_map(|node| Some((node, parity.new.get(&node.name)?))) {
+        outlook.needs.iter().for_each(|need| block_need(view, node, model, need));
+    }
+    for program in parity.new.values().take(1).flat_map(|outlook| &outlook.unknown) {
+        view.on(view.cluster.node(model)).block(
+            Code::KubeadmPodUnknown,
+            tr!(
+                "has no readable manifest of {component}, and no other healthy master has all",
+                component = program.name()
+            ),
+            trs!("A new master gets the manifests of an existing one."),
+            tr!("Restore it in {dir}.", dir = view.cluster.layout(model).kube.manifests.display()),
+        );
+    }
+    if !parity.by_hand.is_empty() {
+        let settings = parity.by_hand.iter().map(|(component, names)| format!("{component} ({})", names.join(", ")));
+        view.on(None).warn(
+            Code::KubeadmPodDiffers,
+            tr!("`kubeadm upgrade` would undo these settings: {settings}", settings = settings.collect::<Vec<_>>().join(", ")),
+            trs!("The masters have them from changes by hand or from patches, and a new master gets them, too. But an upgrade writes the files again from kubeadm's ConfigMaps."),
+            trs!("Before the next upgrade, enter them in the ConfigMaps kubeadm-config (`extraArgs`, `extraVolumes`) and kubelet-config, or give the upgrade your `--patches`."),
+        );
     }
 }
 
-/// The manifest that a component runs with. If it does not run, kubelet uses the last one.
-fn running_pod(seen: &HostSeen, program: Program) -> Option<&StaticPod> {
-    let manifests = &seen.kube.as_ref()?.manifests;
-    match seen.components.get(program) {
-        Some(component) => manifests.started(program, &component.flags).map(|(_, pod)| pod),
-        None => manifests.pod(program),
-    }
-}
-
-/// Compares the pods of the masters that stay with those that kubeadm would create on `new`.
-fn compare_pods(view: &View<'_>, settings: &Settings, new: &Node, kubeadm: &Kubeadm) {
-    for program in CONTROL_PLANE.into_iter().chain([Program::Etcd]) {
-        let component = program.name();
-        let planned = settings.pod(component, view.cluster, new, kubeadm.etcd_tag.as_deref());
-        let mut hosts: BTreeMap<Vec<String>, Vec<&HostName>> = BTreeMap::new();
-        for (node, seen) in view.of(Role::Existing) {
-            let Some(running) = running_pod(seen, program) else { continue };
-            hosts.entry(settings.differences(running, planned.clone())).or_default().push(&node.name);
-        }
-        if hosts.is_empty() {
-            view.on(None).block(
-                Code::KubeadmPodUnknown,
-                tr!("no master that stays has a readable manifest of {component}", component),
-                trs!("It is unknown whether a new master would run like the others."),
-                tr!("Restore it in {dir}.", dir = view.cluster.usual_layout().kube.manifests.display()),
-            );
-        } else if planned.image.is_empty() {
-            view.on(new).warn(
-                Code::KubeadmPodUnknown,
-                trs!("its kubeadm does not tell the version of etcd"),
-                trs!("It is unknown whether a new master would run like the others."),
-                trs!("Compare `kubeadm config images list` on this host with the image of etcd on the masters."),
-            );
-        }
-        for (differences, hosts) in hosts.into_iter().filter(|(differences, _)| !differences.is_empty()) {
-            view.on(None).block(
-                Code::KubeadmPodDiffers,
-                tr!(
-                    "{component} on a new master would differ from that on {hosts}: {differences}",
-                    component,
-                    hosts = names(hosts),
-                    differences = differences.join(", ")
-                ),
-                trs!("kubeadm creates the manifests from ConfigMap kubeadm-config, without changes by hand or by patches. For example, an apiserver without the encryption flag writes Secrets in plain text."),
-                trs!("Run `kubectl -n kube-system edit configmap kubeadm-config`, and enter the values of the manifests (`extraArgs`, `extraVolumes`, `imageTag`). If the ConfigMap is right, correct the manifests."),
-            );
-        }
-    }
+fn block_need(view: &View<'_>, node: &Node, model: &HostName, need: &Need) {
+    let path = clean::line(&need.path.display().to_string());
+    let program = &need.readers;
+    let lacks = tr!("lacks {path}, which {program} needs", path, program);
+    let by_hand = tr!("Write {path} on this host like that on {model}, with its own values.", path, model);
+    let (what, why, fix) = match &need.why {
+        Why::Socket => (
+            lacks,
+            tr!("On {model}, a service of the host listens on this socket. banister copies only static pods.", model),
+            tr!("Install and start that service here. `ss -xlp` on {model} shows its program.", model),
+        ),
+        Why::OfHost => (
+            lacks,
+            trs!("banister does not copy programs, devices or files of the system.").into(),
+            tr!("Install or create it here, as on {model}.", model),
+        ),
+        Why::Credentials => (
+            lacks,
+            trs!("Each master has its own certificate or key in this file, and kubeadm does not issue it.").into(),
+            tr!("Issue one for this host like that on {model}, and save it at this path.", model),
+        ),
+        Why::TooLarge => (
+            lacks,
+            trs!("banister copies files up to 1 MiB, and directories with up to 200 entries.").into(),
+            tr!("Copy it from {model} with its mode and owner.", model),
+        ),
+        Why::Interface(interface) => (
+            tr!("has no network interface {interface}, which {program} needs", interface, program),
+            trs!("This master could not hold the virtual IP.").into(),
+            trs!("Give the interface this name, or remove `vip_interface` from the manifests of the masters: kube-vip then uses that of the default route.").into(),
+        ),
+        Why::Address(address) => (
+            lacks,
+            tr!("On {model}, it has the address {address}, and this host has none in that network.", model, address),
+            by_hand,
+        ),
+        Why::OwnFlag(flag) => (
+            tr!("its kubelet has no --{flag}", flag),
+            trs!("Each master has its own value, so a copy would describe another machine.").into(),
+            tr!("Write {path} on this host with this flag. Take the other settings from {model}.", path, model),
+        ),
+        Why::NotConverted(why) => (lacks, tr!("The file of {model} cannot be converted: {why}", model, why), by_hand),
+    };
+    view.on(node).block(Code::MasterLacks, what, why, fix);
 }

@@ -152,7 +152,7 @@ fn list(value: &Value) -> Vec<&Value> {
 }
 
 /// Command and arguments. A command line for a shell is split into words.
-fn words(container: &Value) -> Vec<String> {
+pub fn container_words(container: &Value) -> Vec<String> {
     let items = ["command", "args"].into_iter().flat_map(|key| list(&container[key])).filter_map(Value::as_str);
     let words = |item: String| match shell_words::split(&item) {
         Ok(words) if item.contains(" --") => words,
@@ -177,10 +177,10 @@ impl StaticPod {
     pub fn parse(text: &str) -> Result<Self, String> {
         let manifest: Value = yaml::parse(text).map_err(|e| e.to_string())?;
         let containers = list(&manifest["spec"]["containers"]);
-        let has_flags = |c: &&&Value| words(c).iter().any(|w| w.starts_with("--"));
+        let has_flags = |c: &&&Value| container_words(c).iter().any(|w| w.starts_with("--"));
         let container = containers.iter().find(has_flags).or(containers.first());
         let container = container.ok_or_else(|| trs!("no container in it").to_owned())?;
-        let words = words(container);
+        let words = container_words(container);
         let image = clean::line(container["image"].as_str().unwrap_or_default());
         // A colon before the last slash belongs to the registry's port.
         let tag = image.rsplit('/').next().and_then(|name| name.split_once(':')).map(|(_, tag)| tag.to_owned());

@@ -28,7 +28,7 @@ pub use layout::HostModel;
 pub(super) use looks::facts_op;
 pub(super) use looks::{needed_programs, usual_looks};
 pub use manifests::{Manifests, StaticPod};
-pub(super) use manifests::{has_apiserver, on_host};
+pub(super) use manifests::{container_words, has_apiserver, on_host};
 pub use runs::Runs;
 pub use seen::{CertOnDisk, HostObserved, HostSeen};
 pub use shared::{Shared, SharedFlag};

@@ -1,12 +1,16 @@
 //! kubeadm's settings of a cluster, and what it makes of them.
 
+mod files;
 mod kubelet;
+mod plain;
 mod pods;
+mod sans;
 mod settings;
 mod setup;
 
+pub use files::{SHARED, TRUST_STORES, created, is_of_kubeadm, is_trust_store, manifest};
 pub use kubelet::KubeletSettings;
-pub use pods::{CONTROL_PLANE, differences};
-pub use settings::{SHARED, Settings};
+pub use pods::{CONTROL_PLANE, is_compared_flag, is_system_mount};
+pub use settings::{Settings, kubelet_config};
 pub(super) use setup::SetupReader;
 pub use setup::{Setup, Unreachable};

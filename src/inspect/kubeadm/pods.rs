@@ -1,16 +1,19 @@
-//! The static pods that kubeadm creates from its settings, and their differences from others. kubeadm cannot show them
-//! without writing files, so this follows `phases/controlplane` and `phases/etcd` in the source of 1.35 and 1.36.
+//! The static pods that kubeadm creates from its settings. kubeadm cannot show them without writing files, so this follows
+//! `phases/controlplane` and `phases/etcd` in the source of 1.20 to 1.36.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
+    ops::RangeInclusive,
     path::{Path, PathBuf},
 };
 
 use serde_json::Value;
 
-use super::settings::{Settings, text};
+use super::{
+    is_trust_store,
+    settings::{Settings, text},
+};
 use crate::{
-    cluster::{Cluster, Node},
     formats::flags::flags,
     inspect::StaticPod,
     remote::{clean, script::processes::Program},
@@ -24,8 +27,8 @@ const ETCD: &str = "etcd";
 /// Components whose manifests exist before kubelet starts. That of etcd comes with its member.
 pub const CONTROL_PLANE: [Program; 3] = [Program::Apiserver, Program::ControllerManager, Program::Scheduler];
 
-/// Last minor version whose defaults are known. A later one can have dropped some.
-const LAST_KNOWN: u32 = 36;
+/// Minor versions whose defaults are known. Others can lack some.
+const KNOWN: RangeInclusive<u32> = 20..=36;
 
 /// Flags with the name or address of their host, or with the members of etcd at some time.
 const OWN_FLAGS: [&str; 9] = [
@@ -40,25 +43,24 @@ const OWN_FLAGS: [&str; 9] = [
     "initial-cluster-state",
 ];
 
-/// Defaults whose spelling depends on the versions of kubeadm and etcd.
-const VERSIONED_FLAGS: [(&str, &str); 4] = [
+/// Defaults that only some versions of kubeadm and etcd have.
+const VERSIONED_FLAGS: [(&str, &str); 12] = [
+    ("insecure-port", "0"),
+    ("port", "0"),
+    ("feature-gates", "IPv6DualStack=true"),
+    ("feature-gates", "IPv6DualStack=false"),
+    ("node-cidr-mask-size", "24"),
+    ("listen-metrics-urls", "http://127.0.0.1:2381"),
+    ("listen-metrics-urls", "http://[::1]:2381"),
+    ("snapshot-count", "10000"),
     ("feature-gates", "InitialCorruptCheck=true"),
     ("watch-progress-notify-interval", "5s"),
     ("experimental-initial-corrupt-check", "true"),
     ("experimental-watch-progress-notify-interval", "5s"),
 ];
 
-/// Directories that kubeadm mounts depending on its version and on the host's distribution.
-const OWN_MOUNTS: [&str; 8] = [
-    "/etc/ssl/certs",
-    "/etc/pki",
-    "/etc/pki/ca-trust",
-    "/etc/pki/tls/certs",
-    "/etc/ca-certificates",
-    "/usr/share/ca-certificates",
-    "/usr/local/share/ca-certificates",
-    "/usr/libexec/kubernetes/kubelet-plugins/volume/exec",
-];
+/// kubeadm mounts this directory, unless a flag names another one.
+const FLEX_VOLUMES: &str = "/usr/libexec/kubernetes/kubelet-plugins/volume/exec";
 
 /// Default flags, separated by spaces. `{pki}` is the certificate directory.
 const APISERVER_FLAGS: &str = "--allow-privileged=true --client-ca-file={pki}/ca.crt \
@@ -81,7 +83,7 @@ const CONTROLLER_MANAGER_FLAGS: &str = "--client-ca-file={pki}/ca.crt --cluster-
 
 const ETCD_FLAGS: &str = "--cert-file={pki}/etcd/server.crt --client-cert-auth=true --key-file={pki}/etcd/server.key \
     --peer-cert-file={pki}/etcd/peer.crt --peer-client-cert-auth=true --peer-key-file={pki}/etcd/peer.key \
-    --peer-trusted-ca-file={pki}/etcd/ca.crt --snapshot-count=10000 --trusted-ca-file={pki}/etcd/ca.crt";
+    --peer-trusted-ca-file={pki}/etcd/ca.crt --trusted-ca-file={pki}/etcd/ca.crt";
 
 /// Flags and mounts of a component without `extraArgs` and `extraVolumes`.
 #[derive(Default)]
@@ -113,11 +115,11 @@ impl Defaults {
 
 impl Settings {
     /// The setting at a JSON pointer, or kubeadm's default.
-    fn or<'a>(&'a self, pointer: &str, default: &'a str) -> &'a str {
+    pub(super) fn or<'a>(&'a self, pointer: &str, default: &'a str) -> &'a str {
         self.all.pointer(pointer).and_then(text).unwrap_or(default)
     }
 
-    fn section(&self, component: &str) -> &Value {
+    pub(super) fn section(&self, component: &str) -> &Value {
         match component {
             APISERVER => &self.all["apiServer"],
             CONTROLLER_MANAGER => &self.all["controllerManager"],
@@ -134,7 +136,7 @@ impl Settings {
         list.chain(map).map(|(name, value)| (name, value.as_str().unwrap_or_default())).collect()
     }
 
-    fn defaults(&self, component: &str, cluster: &Cluster, node: &Node) -> Defaults {
+    fn defaults(&self, component: &str, api_port: u16) -> Defaults {
         let pki = self.or("/certificatesDir", "/etc/kubernetes/pki").trim_end_matches('/');
         let services = self.or("/networking/serviceSubnet", "10.96.0.0/12");
         let mut pod;
@@ -144,7 +146,7 @@ impl Settings {
                 let domain = self.or("/networking/dnsDomain", "cluster.local");
                 pod.flag("service-account-issuer", &format!("https://kubernetes.default.svc.{domain}"));
                 pod.flag("service-cluster-ip-range", services);
-                pod.flag("secure-port", &cluster.ports.api.to_string());
+                pod.flag("secure-port", &api_port.to_string());
                 if self.extra_args(component).iter().all(|(name, _)| *name != "authorization-config") {
                     pod.flag("authorization-mode", "Node,RBAC");
                 }
@@ -168,32 +170,35 @@ impl Settings {
             _ => {
                 pod = Defaults::with(ETCD_FLAGS, pki);
                 let data = self.or("/etcd/local/dataDir", "/var/lib/etcd");
-                let loopback = if node.address.is_ipv6() { "[::1]" } else { "127.0.0.1" };
                 pod.flag("data-dir", data);
-                pod.flag("listen-metrics-urls", &format!("http://{loopback}:2381"));
                 pod.volumes.extend([("etcd-data", data.to_owned()), ("etcd-certs", format!("{pki}/etcd"))]);
             }
         }
         pod
     }
 
-    /// Empty if it is unknown. `etcd_tag` is the default of the new master's kubeadm.
-    fn image(&self, component: &str, etcd_tag: Option<&str>) -> String {
-        let repository = self.or("/imageRepository", "registry.k8s.io");
-        let image = if component == ETCD {
-            let Some(tag) = text(&self.section(ETCD)["imageTag"]).or(etcd_tag) else { return String::new() };
-            format!("{}/etcd:{tag}", self.or("/etcd/local/imageRepository", repository))
-        } else {
-            format!("{repository}/{component}:{}", self.version().replace('+', "_"))
-        };
-        clean::line(&image)
+    /// Without its tag.
+    fn image(&self, component: &str) -> String {
+        let usual = self.or("/imageRepository", "registry.k8s.io");
+        let repository = if component == ETCD { self.or("/etcd/local/imageRepository", usual) } else { usual };
+        clean::line(&format!("{repository}/{component}"))
     }
 
-    /// The pod that kubeadm would create on a new master, without the flags that are the host's own.
-    pub fn pod(&self, component: &str, cluster: &Cluster, node: &Node, etcd_tag: Option<&str>) -> StaticPod {
-        let Defaults { words, mut volumes } = self.defaults(component, cluster, node);
+    /// The pod that kubeadm would create in place of this one, without the flags that are the host's own.
+    pub(super) fn pod(&self, running: &StaticPod, api_port: u16) -> StaticPod {
+        let component = running.component.as_str();
+        let Defaults { words, mut volumes } = self.defaults(component, api_port);
         let extra = self.extra_args(component);
         let mut all = flags(&words);
+        if self.minor().is_none_or(|minor| !KNOWN.contains(&minor)) {
+            all.retain(|flag, _| running.flags.contains_key(flag));
+        }
+        // Without the key of the CA, kubeadm leaves them empty.
+        for (flag, value) in
+            running.flags.iter().filter(|(flag, value)| flag.starts_with("cluster-signing-") && value.is_empty())
+        {
+            all.insert(flag.clone(), value.clone());
+        }
         all.extend(flags(&extra.iter().map(|(name, value)| format!("--{name}={value}")).collect::<Vec<_>>()));
         let mut mounts = BTreeMap::new();
         for volume in self.section(component)["extraVolumes"].as_array().into_iter().flatten() {
@@ -203,44 +208,19 @@ impl Settings {
             mounts.insert(PathBuf::from(inside), PathBuf::from(on_host));
         }
         mounts.extend(volumes.into_values().map(|path| (PathBuf::from(&path), PathBuf::from(path))));
-        StaticPod { flags: all, mounts, image: self.image(component, etcd_tag), ..StaticPod::default() }
-    }
-
-    /// [`differences`] between a pod that runs and one of [`Self::pod`].
-    pub fn differences(&self, running: &StaticPod, mut planned: StaticPod) -> Vec<String> {
-        let minor = self.version().split('.').nth(1).and_then(|minor| minor.parse::<u32>().ok());
-        if minor.is_some_and(|minor| minor > LAST_KNOWN) {
-            let extra = self.extra_args(&running.component);
-            planned.flags.retain(|flag, _| running.flags.contains_key(flag) || extra.iter().any(|(f, _)| f == flag));
-        }
-        differences(running, &planned)
+        StaticPod { flags: all, mounts, image: self.image(component), ..StaticPod::default() }
     }
 }
 
-/// Flags, mounts and image in which the pods of two masters differ. Only names: the value of a flag can be a secret.
-pub fn differences(running: &StaticPod, new: &StaticPod) -> Vec<String> {
-    let pods = [running, new];
-    let names: BTreeSet<_> = pods.iter().flat_map(|pod| pod.flags.keys()).collect();
-    let flags = names.into_iter().filter(|name| compared_flag(running, name) != compared_flag(new, name));
-    let paths: BTreeSet<_> = pods.iter().flat_map(|pod| pod.mounts.keys()).collect();
-    let mounts = paths.into_iter().filter(|path| compared_mount(running, path) != compared_mount(new, path));
-    let mut found: Vec<_> = flags.map(|name| format!("--{name}")).collect();
-    found.extend(mounts.map(|path| tr!("mount {path}", path = path.display())));
-    if !new.image.is_empty() && new.image != running.image {
-        found.push(tr!("image {new} instead of {running}", new = new.image, running = running.image));
-    }
-    found.iter().map(|difference| clean::line(difference)).collect()
+/// Whether a flag with this value is the same on all masters, whichever version of kubeadm has written it.
+pub fn is_compared_flag(name: &str, value: &str) -> bool {
+    !OWN_FLAGS.contains(&name) && !VERSIONED_FLAGS.contains(&(name, value))
 }
 
-fn compared_flag<'a>(pod: &'a StaticPod, name: &str) -> Option<&'a str> {
-    let value = pod.flags.get(name)?.as_str();
-    (!OWN_FLAGS.contains(&name) && !VERSIONED_FLAGS.contains(&(name, value))).then_some(value)
-}
-
-fn compared_mount<'a>(pod: &'a StaticPod, inside: &Path) -> Option<&'a PathBuf> {
-    let mut own = OWN_MOUNTS.into_iter().chain(pod.flags.get("flex-volume-plugin-dir").map(String::as_str));
-    let is_own = own.any(|own| inside == Path::new(own));
-    pod.mounts.get(inside).filter(|on_host| !is_own || *on_host != inside)
+/// Whether kubeadm mounts this directory depending on its version and on the host's distribution.
+pub fn is_system_mount(pod: &StaticPod, inside: &Path) -> bool {
+    let flex = pod.flags.get("flex-volume-plugin-dir").map_or(FLEX_VOLUMES, String::as_str);
+    is_trust_store(inside) || inside == Path::new(flex)
 }
 
 #[cfg(test)]

@@ -9,11 +9,6 @@ use crate::{
 
 const CONFIG_MAP: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
 
-/// Files in the certificate directory that all masters share. If one of them is missing, kubeadm creates a new CA without
-/// a warning.
-pub const SHARED: [&str; 8] =
-    ["ca.crt", "ca.key", "sa.key", "sa.pub", "front-proxy-ca.crt", "front-proxy-ca.key", "etcd/ca.crt", "etcd/ca.key"];
-
 /// kubeadm's settings of the whole cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settings {
@@ -37,10 +32,25 @@ impl Settings {
         Some(Self { api_version: value("apiVersion")?, endpoint: value("controlPlaneEndpoint"), all })
     }
 
+    pub(super) fn minor(&self) -> Option<u32> {
+        self.version().split('.').nth(1)?.parse().ok()
+    }
+
     /// Version of the control plane, such as `v1.36.3`.
     pub fn version(&self) -> &str {
         text(&self.all["kubernetesVersion"]).unwrap_or_default()
     }
+}
+
+/// Text of the configuration file that kubeadm gives to each kubelet. Before 1.24, its ConfigMap has the version in its name.
+pub async fn kubelet_config(api: &KubeLook, settings: &Settings) -> Result<Option<String>, KubeError> {
+    let minor = settings.minor().unwrap_or_default();
+    for name in ["kubelet-config".to_owned(), format!("kubelet-config-1.{minor}")] {
+        if let Some(found) = api.find(&format!("/api/v1/namespaces/kube-system/configmaps/{name}")).await? {
+            return Ok(found["data"]["kubelet"].as_str().map(str::to_owned));
+        }
+    }
+    Ok(None)
 }
 
 /// For kubeadm, an empty text is the same as none.

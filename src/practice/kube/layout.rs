@@ -21,6 +21,7 @@ use super::{
 };
 use crate::{
     cluster::{Cluster, Node, Role},
+    formats::flags::flag,
     practice::{
         clock::epoch_ms,
         files::{Entry, Kind},
@@ -274,7 +275,11 @@ impl<'a> Builder<'a> {
     fn create_objects(&self, world: &mut World, etcd: u64) {
         let Some(master) = self.cluster.masters.keep.first() else { return };
         let text = |path: &str| world.hosts.get(&master.name).and_then(|h| h.files.text(path)).unwrap_or_default();
-        let sealing = super::apiserver::sealing(Some(text("/etc/kubernetes/encryption.yaml").as_bytes()));
+        let apiserver =
+            world.kube.processes.iter().find(|process| process.host == master.name && process.is_apiserver());
+        let config = apiserver.and_then(|process| flag(&process.args, "encryption-provider-config"));
+        let sealing =
+            super::apiserver::sealing(Some(text(config.unwrap_or("/etc/kubernetes/encryption.yaml")).as_bytes()));
         let texts = [self.fill(&self.layout.objects, master), text(CALICO)];
         let store = world.kube.stores.entry(etcd).or_default();
         for document in texts.iter().flat_map(|text| serde_yaml::Deserializer::from_str(text)) {

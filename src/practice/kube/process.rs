@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use bytes::Bytes;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
@@ -21,6 +22,7 @@ use crate::{
         host::{Host, Power},
         world::World,
     },
+    remote::op::Owner,
 };
 
 /// Time for which a process still serves open requests, after it was told to end.
@@ -263,6 +265,10 @@ fn launch(world: &mut World, at: usize, now: Duration) {
         Ok(api) => api,
         Err(why) => return fail(world, at, now, &why),
     };
+    // A plugin creates its socket. The simulated one is an empty file.
+    if let Some(socket) = flag(&process.args, "listen").and_then(|url| url.strip_prefix("unix://")) {
+        let _ = host.files.put(socket.as_ref(), Bytes::new(), 0o600, Owner::root());
+    }
     let wait = if api.is_some() { STARTS + Duration::from_millis(u64::from(pid % 7) * 300) } else { STARTS_OTHERS };
     process.pid = pid;
     process.phase = Phase::Running(now);

@@ -39,6 +39,7 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         Look::Facts { ports, space, programs } => look::facts(world, host, ports, space, programs),
         Look::ReadFile { path } | Look::ReadSecret { path } => look::read(host, path),
         Look::Stat { paths } => look::stat(host, paths),
+        Look::StatSmall { paths, trees } => look::stat_small(host, paths, trees),
         Look::ListTree { dir } => look::list_tree(host, dir),
         Look::ListDir { dir } => look::list_dir(host, dir),
         Look::ListEntries { dir, except } => tree::list(host, dir, except),

@@ -15,7 +15,10 @@ use crate::{
         kube,
         world::World,
     },
-    remote::etcd::wal,
+    remote::{
+        etcd::wal,
+        script::stat::{LARGEST_FILE, MOST_ENTRIES},
+    },
 };
 
 /// `cat`, with status 44 if the file does not exist.
@@ -36,7 +39,7 @@ pub fn owner(host: &Host, entry: &Entry) -> String {
 }
 
 /// Line of `stat` with the SHA-256, as the function `st` in the shell script prints it.
-fn stat_line(host: &Host, path: &Path) -> String {
+fn stat_line(host: &Host, path: &Path, largest: u64) -> String {
     let Some(own) = host.files.entry(path) else { return format!("absent - - - - - - {}\n", path.display()) };
     let entry = host.files.followed(path).unwrap_or(own);
     let kind = match &entry.kind {
@@ -47,25 +50,34 @@ fn stat_line(host: &Host, path: &Path) -> String {
     let link = if std::ptr::eq(own, entry) { "" } else { "link:" };
     let owner = owner(host, entry);
     let size = size(entry);
-    let sum = sha256(entry).unwrap_or_else(|| "-".into());
+    let sum = sha256(entry).filter(|_| size <= largest).unwrap_or_else(|| "-".into());
     format!("{link}{kind} {:o} {owner} {size} {} {sum} {}\n", entry.mode, entry.mtime, path.display())
 }
 
 pub fn stat(host: &Host, paths: &[PathBuf]) -> Done {
-    Done::out(paths.iter().map(|p| stat_line(host, p)).collect::<String>())
+    Done::out(paths.iter().map(|p| stat_line(host, p, u64::MAX)).collect::<String>())
+}
+
+pub fn stat_small(host: &Host, paths: &[PathBuf], trees: &[PathBuf]) -> Done {
+    let entries = trees.iter().flat_map(|dir| below(host, dir).into_iter().take(MOST_ENTRIES + 1));
+    Done::out(paths.iter().cloned().chain(entries).map(|p| stat_line(host, &p, LARGEST_FILE)).collect::<String>())
+}
+
+pub fn list_tree(host: &Host, dir: &Path) -> Done {
+    stat(host, &below(host, dir))
 }
 
 /// Sorts by bytes, as `sort` does in the C locale.
-pub fn list_tree(host: &Host, dir: &Path) -> Done {
+fn below(host: &Host, dir: &Path) -> Vec<PathBuf> {
     if !host.files.is_dir(dir) {
-        return Done::default();
+        return Vec::new();
     }
     // `find` prints paths that begin with the directory as it was given.
     let real = host.files.real(dir).unwrap_or_else(|| dir.to_owned());
     let below = host.files.below(dir).filter_map(|(p, _)| p.strip_prefix(&real).ok());
     let mut paths: Vec<PathBuf> = below.map(|p| dir.join(p)).collect();
     paths.sort_by(|a, b| a.as_os_str().cmp(b.as_os_str()));
-    stat(host, &paths)
+    paths
 }
 
 pub fn list_dir(host: &Host, dir: &Path) -> Done {

@@ -31,6 +31,10 @@ pub enum Look {
     Stat { paths: Vec<PathBuf> },
     /// Lists all entries below a directory in the format of [`Look::Stat`]; prints nothing if it does not exist.
     ListTree { dir: PathBuf },
+    /// Like [`Look::Stat`] for `paths`, then like [`Look::ListTree`] for each of the `trees`, in little time: it stops after
+    /// [`MOST_ENTRIES`](crate::remote::script::stat::MOST_ENTRIES) and one more, and large files have no sha256. Owners but
+    /// root are numbers, as a container sees them.
+    StatSmall { paths: Vec<PathBuf>, trees: Vec<PathBuf> },
     /// Lists the names in a directory, one per line; prints nothing if it does not exist.
     ListDir { dir: PathBuf },
     /// Lists a directory with times, checksums and the targets of links;
@@ -118,7 +122,7 @@ impl Look {
         match self {
             Self::ContainerState { .. } | Self::PodLog { .. } | Self::Holders { .. } => 30,
             Self::FindPrograms { .. } | Self::KubeadmPhases { .. } | Self::Several { .. } | Self::Idle => 60,
-            Self::FindMentions { .. } | Self::StoredHosts { .. } => 120,
+            Self::FindMentions { .. } | Self::StoredHosts { .. } | Self::StatSmall { .. } => 120,
             Self::ListEntries { .. } | Self::NodeSetup { .. } => 300,
             Self::PackTree { .. } => 1800,
             Self::FollowLog { .. } | Self::FollowPods { .. } => 24 * 3600,
@@ -132,7 +136,7 @@ impl Look {
             Self::Facts { .. } => trs!("read system information").into(),
             Self::ReadFile { path } => tr!("read {path}", path = path.display()),
             Self::ReadSecret { path } => tr!("read {path} (into memory only)", path = path.display()),
-            Self::Stat { paths } => tr!("stat {paths}", paths = list(paths)),
+            Self::Stat { paths } | Self::StatSmall { paths, .. } => tr!("stat {paths}", paths = list(paths)),
             Self::ListTree { dir } => tr!("list {dir}", dir = dir.display()),
             Self::ListDir { dir } => tr!("list the names in {dir}", dir = dir.display()),
             Self::ListEntries { dir, .. } => tr!("list {dir} with checksums", dir = dir.display()),

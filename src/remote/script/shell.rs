@@ -81,6 +81,7 @@ impl Look {
                 format!("[ -e {p} ] || exit {NOT_THERE}\ncat -- {p}", p = qp(path))
             }
             Self::Stat { paths } => stat::stat(paths),
+            Self::StatSmall { paths, trees } => stat::stat_small(paths, trees),
             Self::ListTree { dir } => stat::list_tree(dir),
             Self::ListDir { dir } => format!("[ ! -d {d} ] || ls -1A -- {d}", d = qp(dir)),
             Self::ListEntries { dir, except } => tree::list(dir, except),

@@ -71,6 +71,36 @@ pub fn list_tree(dir: &Path) -> String {
     )
 }
 
+/// Limits of [`Look::StatSmall`](crate::remote::Look::StatSmall): the entries of a directory, and the bytes of a file.
+pub const MOST_ENTRIES: usize = 200;
+pub const LARGEST_FILE: u64 = 1 << 20;
+
+pub fn stat_small(paths: &[PathBuf], trees: &[PathBuf]) -> String {
+    format!(
+        r#"st() {{
+  o=-L
+  if [ -f "$1" ]; then t=file; elif [ -d "$1" ]; then t=dir; elif [ -e "$1" ]; then t=other
+  elif [ -L "$1" ]; then t=link; o=; else return 1; fi
+  s=$(stat $o -c '%a %u %g %s %Y' -- "$1") || {{ if [ -e "$1" ]; then exit 1; else return 1; fi; }}
+  set -- "$1" $s
+  u=$3; [ $u != 0 ] || u=root
+  g=$4; [ $g != 0 ] || g=root
+  h=-; [ $t != file ] || [ $5 -gt {LARGEST_FILE} ] || h=$(sha256sum < "$1" | cut -c1-64)
+  if [ -L "$1" ] && [ $t != link ]; then t=link:$t; fi
+  printf '%s %s\n' "$t $2 $u $g $5 $6 $h" "$1"
+}}
+for p in {paths}; do st "$p" || printf 'absent - - - - - - %s\n' "$p"; done
+for d in {trees}; do
+  [ -d "$d" ] || continue
+  find -H "$d" -xdev -mindepth 1 ! -name '*
+*' | head -n {most} | LC_ALL=C sort | while IFS= read -r p; do st "$p" || :; done
+done"#,
+        paths = qps(paths),
+        trees = qps(trees),
+        most = MOST_ENTRIES + 1
+    )
+}
+
 /// Parses the output of [`Look::Stat`](crate::remote::Look::Stat) and [`Look::ListTree`](crate::remote::Look::ListTree). Each
 /// line is `type mode user group size mtime sha256 path`, with `-` for a field that does not apply. The mode is octal,
 /// and the path can contain spaces. A user or group without a name is a number. In a name, a colon is a space.

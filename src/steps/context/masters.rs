@@ -21,12 +21,13 @@ impl Ctx {
         reached.filter(|old| self.observed.member(&self.cluster, old).is_some_and(Member::healthy))
     }
 
-    /// The existing master that files are copied from: the first one that had a healthy etcd member in the preflight
-    /// check, or else the first one that answered.
+    /// The existing master that files are copied from. With kubeadm, that is the one most like the others. Otherwise it
+    /// is the first one that had a healthy etcd member in the preflight check, or else the first one that answered.
     pub fn source(&self) -> &Node {
         let members = self.observed.etcd.as_ref().ok();
         let healthy = |n: &&Node| members.and_then(|seen| self.member(seen, n)).is_some_and(Member::healthy);
-        let chosen = self.answering().find(healthy).or_else(|| self.answering().next());
+        let model = self.answering().find(|n| self.observed.parity.model.as_ref() == Some(&n.name));
+        let chosen = model.or_else(|| self.answering().find(healthy)).or_else(|| self.answering().next());
         // Cannot panic: without an existing master there are no steps.
         chosen.unwrap_or_else(|| &self.cluster.masters.keep[0])
     }

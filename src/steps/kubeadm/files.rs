@@ -1,92 +1,79 @@
-//! Gives a new master the certificates, keys, kubeconfigs and manifests of its control plane.
+//! Gives a new master the certificates, keys, kubeconfigs and manifests of its control plane, and all that it reads.
 
-use super::join::{absent, has_joined, kubeadm_join, undo_join};
-use std::collections::{BTreeMap, BTreeSet};
-
+use super::{
+    carried::{Carried, blueprint},
+    join::{absent, has_joined, kubeadm_join, kubeadm_settings, undo_join},
+    sans::ExtraSans,
+};
 use crate::{
-    actions::copy::{CopyFile, CopyFiles},
-    cluster::KubeLayout,
-    inspect::kubeadm::{CONTROL_PLANE, SHARED},
-    remote::{op::JoinPhase, script::processes::Program},
+    formats::new_master::masked,
+    inspect::{
+        StaticPod,
+        kubeadm::{CONTROL_PLANE, SHARED, Settings, created},
+        parity::{Blueprint, Made, Wanted},
+    },
+    remote::op::JoinPhase,
     steps::prelude::*,
 };
 
 pub const ABOUT: About = About::new("kubeadm.files", Risk::Reversible, EtcdNeed::CanLoseOne);
 
-/// Certificates that kubeadm creates for each master, in the certificate directory and without their extensions.
-const OWN: [&str; 7] = [
-    "apiserver",
-    "apiserver-kubelet-client",
-    "apiserver-etcd-client",
-    "front-proxy-client",
-    "etcd/server",
-    "etcd/peer",
-    "etcd/healthcheck-client",
-];
-
-const KUBECONFIGS: [&str; 4] = ["admin.conf", "super-admin.conf", "controller-manager.conf", "scheduler.conf"];
-
-/// Flags of the control plane that name a file or directory that it writes. Each host has its own.
-const OUTPUTS: [&str; 6] =
-    ["audit-log-path", "log-file", "log-dir", "write-config-to", "cert-dir", "debug-socket-path"];
-
 pub struct Files;
-
-/// A file of an existing master, and its counterpart on the new one.
-type Pair = (FileState, FileState);
 
 pub enum JoinFiles {
     /// The host is a member of etcd, so its files are in use.
     Joined,
     Blocked(Finding),
-    Files(Compared),
+    Files(Box<Compared>),
 }
 
 pub struct Compared {
-    from: HostName,
-    files: Vec<Pair>,
-    /// Manifests that are missing.
+    /// The keys and CAs of the cluster.
+    shared: Carried,
+    /// What the pods and kubelet read.
+    inputs: Carried,
+    unit_parts: Carried,
+    manifests: Carried,
+    /// Files of kubeadm's phases that are missing.
     missing: Vec<PathBuf>,
+    sans: Option<ExtraSans>,
+    settings: Option<Settings>,
+    left_out: Vec<PathBuf>,
 }
 
-pub fn manifest(kube: &KubeLayout, program: Program) -> PathBuf {
-    kube.manifests.join(format!("{}.yaml", program.name()))
+impl Compared {
+    fn all(&self) -> [&Carried; 4] {
+        [&self.shared, &self.inputs, &self.unit_parts, &self.manifests]
+    }
 }
 
-/// Files that kubeadm's phases create in this step.
-fn created(kube: &KubeLayout) -> Vec<PathBuf> {
-    let manifests = CONTROL_PLANE.into_iter().map(|program| manifest(kube, program));
-    let pairs = OWN.iter().flat_map(|name| ["crt", "key"].map(|ending| kube.pki.join(format!("{name}.{ending}"))));
-    manifests.chain(KUBECONFIGS.iter().map(|name| kube.dir.join(name))).chain(pairs).collect()
-}
-
-fn shared(kube: &KubeLayout) -> Vec<PathBuf> {
-    SHARED.map(|name| kube.pki.join(name)).into()
-}
-
-/// Whether this is one of kubeadm's files.
-fn is_own(kube: &KubeLayout, path: &Path) -> bool {
-    shared(kube).iter().chain(&created(kube)).any(|own| own == path)
-}
-
-/// Other files that the control plane reads, such as an audit policy. kubeadm does not copy them.
-fn named_by_flags(cx: &Ctx, host: &HostName) -> BTreeSet<PathBuf> {
-    let components = cx.observed.host(host).into_iter().flat_map(|seen| seen.components.running());
-    let named = components.filter(|c| CONTROL_PLANE.contains(&c.program));
-    let is_input = |flag: &&String| !OUTPUTS.contains(&flag.replace('_', "-").as_str());
-    let paths = named.flat_map(|c| c.flags.keys().filter(is_input).filter_map(|flag| c.file(flag)));
-    paths.filter(|path| path.is_absolute() && !is_own(&cx.layout(host).kube, path)).collect()
-}
-
-/// The first master that has all shared files, with their states.
-async fn find_source(cx: &Ctx) -> Result<Option<(HostName, Vec<FileState>)>> {
-    for master in cx.answering() {
-        let files = cx.on(&master.name).stat_all(shared(&cx.layout(master).kube)).await?;
+/// The shared files of the first master that has all of them.
+async fn find_shared(cx: &Ctx, node: &Node) -> Result<Option<Carried>> {
+    for master in std::iter::once(cx.source()).chain(cx.answering()) {
+        let paths = SHARED.map(|name| cx.layout(master).kube.pki.join(name));
+        let files = cx.on(&master.name).stat_all(paths.into()).await?;
         if files.iter().all(|file| file.kind == FileKind::File) {
-            return Ok(Some((master.name.clone(), files)));
+            let pki = &cx.layout(node).kube.pki;
+            let wanted =
+                SHARED.iter().zip(files).map(|(name, like)| Wanted { path: pki.join(name), like, made: Made::Copy });
+            return Ok(Some(Carried::read(cx, &master.name, &node.name, wanted.collect()).await?));
         }
     }
     Ok(None)
+}
+
+/// What the preflight check has not found, because a host has changed since.
+fn check_needs(node: &Node, blueprint: &Blueprint) -> Option<Finding> {
+    let unknown = blueprint.unknown.iter().map(|program| program.name().to_owned());
+    let lacking = join(blueprint.needs.iter().map(|need| need.path.display().to_string()).chain(unknown));
+    (!lacking.is_empty()).then(|| {
+        Finding::block(
+            Some(&node.name),
+            tr!("cannot be copied from the masters: {lacking}", lacking),
+            trs!("the new master would not run like the others"),
+            trs!("`banister check` says what to do"),
+        )
+    })
 }
 
 impl StepOn<Node> for Files {
@@ -99,7 +86,9 @@ impl StepOn<Node> for Files {
         if has_joined(cx, node).await? {
             return Ok(JoinFiles::Joined);
         }
-        let Some((from, mut theirs)) = find_source(cx).await? else {
+        let (shared, blueprint, settings) =
+            tokio::try_join!(find_shared(cx, node), blueprint(cx, node), kubeadm_settings(cx))?;
+        let Some(shared) = shared else {
             return Ok(JoinFiles::Blocked(Finding::block(
                 None,
                 tr!("no master that answers has all of {files}", files = join(SHARED)),
@@ -110,103 +99,107 @@ impl StepOn<Node> for Files {
                 trs!("restore the missing files on one master, then run again"),
             )));
         };
-        let named = cx.on(&from).stat_all(named_by_flags(cx, &from).into_iter().collect()).await?;
-        theirs.extend(named.into_iter().filter(|file| file.kind == FileKind::File));
-        let mut paths = shared(kube);
-        paths.extend(theirs[SHARED.len()..].iter().map(|file| file.path.clone()));
-        let mine = cx.on(host).stat_all(paths).await?;
-        let files: Vec<Pair> = theirs.into_iter().zip(mine).collect();
-        let foreign = files
-            .iter()
-            .take(SHARED.len())
-            .find(|(theirs, mine)| mine.kind != FileKind::Absent && mine.sha256 != theirs.sha256);
-        if let Some((_, foreign)) = foreign {
+        if let Some(foreign) = shared.replaced() {
             return Ok(JoinFiles::Blocked(Finding::block(
                 Some(host),
-                tr!("{path} belongs to another cluster", path = foreign.path.display()),
+                tr!("{path} belongs to another cluster", path = foreign.display()),
                 trs!("kubeadm keeps files that exist, and the new master could not join with them"),
                 trs!("if the host is not in use, run `kubeadm reset` there, then run again"),
             )));
         }
-        let missing = absent(cx, host, CONTROL_PLANE.map(|program| manifest(kube, program)).into()).await?;
-        Ok(JoinFiles::Files(Compared { from, files, missing }))
+        if let Some(finding) = check_needs(node, &blueprint) {
+            return Ok(JoinFiles::Blocked(finding));
+        }
+        let Blueprint { inputs, unit_parts, first_pods, left_out, .. } = blueprint;
+        let from = &cx.source().name;
+        let (inputs, unit_parts, manifests, missing) = tokio::try_join!(
+            Carried::read(cx, from, host, inputs),
+            Carried::read(cx, from, host, unit_parts),
+            Carried::read(cx, from, host, first_pods),
+            absent(cx, host, created(kube))
+        )?;
+        let sans = ExtraSans::read(cx, node, settings.as_ref()).await?;
+        let compared = Compared { shared, inputs, unit_parts, manifests, missing, sans, settings, left_out };
+        Ok(JoinFiles::Files(Box::new(compared)))
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, seen: &JoinFiles) -> Probe {
-        let Compared { from, files, missing } = match seen {
+    fn probe(&self, cx: &Ctx, node: &Node, seen: &JoinFiles) -> Probe {
+        let compared = match seen {
             JoinFiles::Joined => return Probe::Done(trs!("a member of etcd, so its files stay").into()),
             JoinFiles::Blocked(finding) => return Probe::Blocked(vec![finding.clone()]),
             JoinFiles::Files(compared) => compared,
         };
-        let differ = files.iter().filter(|(theirs, mine)| theirs.sha256 != mine.sha256).count();
-        match (differ, missing.as_slice()) {
-            (0, []) => {
-                Probe::Done(tr!("{n} files match {host}, and the manifests are in place", n = files.len(), host = from))
-            }
-            (0, [first, ..]) => Probe::Todo(tr!("{path} is missing", path = first.display())),
-            _ => Probe::Todo(tr!("{differ} of {all} shared files are missing or differ", differ, all = files.len())),
+        let all: usize = compared.all().iter().map(|files| files.count()).sum();
+        let differ: usize = compared.all().iter().map(|files| files.stale().count()).sum();
+        let last = cx.layout(node).kube.dir.join("scheduler.conf");
+        if differ > 0 {
+            Probe::Todo(tr!("{differ} of {all} shared files are missing or differ", differ, all))
+        } else if compared.missing.contains(&last) {
+            Probe::Todo(tr!("{path} is missing", path = last.display()))
+        } else if let Some(sans) = &compared.sans {
+            Probe::Todo(sans.words())
+        } else {
+            Probe::Done(tr!("{n} files match {host}, and the manifests are in place", n = all, host = cx.source().name))
         }
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: JoinFiles, plan: &mut Plan) -> Result<()> {
-        let JoinFiles::Files(Compared { from, mut files, .. }) = seen else { return Ok(()) };
+        let JoinFiles::Files(compared) = seen else { return Ok(()) };
         let host = &node.name;
-        files.retain(|(theirs, mine)| theirs.sha256 != mine.sha256);
-        // Each directory of the new master gets mode and owner of its counterpart.
-        let parents: BTreeMap<_, _> =
-            files.iter().filter_map(|(theirs, mine)| mine.path.parent().zip(theirs.path.parent())).collect();
-        let dirs = absent(cx, host, parents.keys().map(PathBuf::from).collect()).await?;
-        let models = cx.on(&from).stat_all(dirs.iter().map(|dir| parents[dir.as_path()].to_owned()).collect()).await?;
-        for (path, model) in dirs.iter().zip(models) {
-            plan.run(host, Do::MakeDir { path: path.clone(), mode: model.mode, owner: model.owner() });
+        let dirs = Carried::make_dirs(cx, &compared.all(), plan).await?;
+        if !compared.missing.is_empty() {
+            plan.undo_run(host, Do::RemoveFiles { paths: compared.missing.clone() });
         }
-        let copies = files
-            .iter()
-            .map(|(theirs, mine)| CopyFile { secret: true, ..cx.copy_as(&ABOUT, &from, theirs, host, &mine.path) });
-        let copies: Vec<_> = copies.collect();
-        if !copies.is_empty() {
-            plan.add(CopyFiles {
-                title: tr!("{n} shared files from {host}", n = copies.len(), host = from),
-                files: copies,
-            });
+        compared.shared.write(cx, &ABOUT, plan, |_| None);
+        compared.inputs.write(cx, &ABOUT, plan, |_| None);
+        compared.unit_parts.write(cx, &ABOUT, plan, |text| Some((None, masked(text))));
+        if compared.unit_parts.stale().next().is_some() {
+            plan.run(host, Do::DaemonReload);
+            plan.undo_run(host, Do::DaemonReload);
         }
-        let phases = [JoinPhase::Certificates, JoinPhase::Kubeconfigs, JoinPhase::Manifests];
-        kubeadm_join(cx, node, &phases, plan).await?;
-
-        let paths = absent(cx, host, created(&cx.layout(node).kube)).await?;
-        if !paths.is_empty() {
-            plan.undo_run(host, Do::RemoveFiles { paths });
+        kubeadm_join(cx, node, &[JoinPhase::Certificates, JoinPhase::Kubeconfigs], plan).await?;
+        if let Some(sans) = &compared.sans {
+            sans.add(cx, node, plan);
         }
-        for (_, mine) in &files {
-            plan.undo_run(host, cx.restore(&ABOUT, &mine.path));
-        }
+        // Last, because a kubelet that runs starts them at once.
+        compared.manifests.write(cx, &ABOUT, plan, |text| manifest_diff(cx, compared.settings.as_ref(), text));
         for path in dirs.into_iter().rev() {
             plan.undo_run(host, Do::RemoveEmptyDir { path });
         }
         undo_join(cx, node, plan);
-        plan.note(trs!("this includes the CA keys and the service-account key: every master signs with them"));
+        add_notes(cx, node, &compared, plan);
         Ok(())
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// For the control plane, the differences from plain kubeadm. A further pod is shown as a whole.
+fn manifest_diff(cx: &Ctx, settings: Option<&Settings>, text: &str) -> Option<(Option<String>, String)> {
+    let pod = StaticPod::parse(text).ok()?;
+    if !CONTROL_PLANE.into_iter().any(|program| pod.is(program)) {
+        return Some((None, masked(text)));
+    }
+    let (plain, whole) = settings?.plain_and_whole(text, cx.cluster.ports.api)?;
+    Some((Some(masked(&plain)), masked(&whole)))
+}
 
-    #[test]
-    fn files_of_kubeadm_are_told_from_others() {
-        let kube = KubeLayout::default();
-        for (path, own) in [
-            ("/etc/kubernetes/pki/ca.crt", true),
-            ("/etc/kubernetes/pki/etcd/server.key", true),
-            ("/etc/kubernetes/pki/apiserver-kubelet-client.crt", true),
-            ("/etc/kubernetes/scheduler.conf", true),
-            ("/etc/kubernetes/pki/oidc-ca.crt", false),
-            ("/etc/kubernetes/pki/etcd/encryption.yaml", false),
-            ("/etc/kubernetes/audit/policy.yaml", false),
-            ("/etc/kubernetes/encryption.yaml", false),
-        ] {
-            assert_eq!(is_own(&kube, Path::new(path)), own, "{path}");
-        }
+fn add_notes(cx: &Ctx, node: &Node, compared: &Compared, plan: &mut Plan) {
+    let parity = &cx.observed.parity;
+    let source = &cx.source().name;
+    plan.note(trs!("this includes the CA keys and the service-account key: every master signs with them"));
+    let inputs = join(compared.inputs.stale().map(|file| file.path.display()));
+    if !inputs.is_empty() {
+        plan.note(tr!("the pods or kubelet on {source} also use: {inputs}", source, inputs));
+    }
+    if !compared.left_out.is_empty() {
+        let files = join(compared.left_out.iter().map(|path| path.display()));
+        plan.note(tr!("not copied, because they are data of {source}: {files}", source, files));
+    }
+    let flags = parity.new.get(&node.name).into_iter().flat_map(|outlook| outlook.kubelet_flags.keys());
+    let flags = join(flags.filter(|flag| *flag != "node-ip").map(|flag| format!("--{flag}")));
+    if !flags.is_empty() {
+        plan.note(tr!("kubelet gets these flags of {source}: {flags}", source, flags));
+    }
+    if !parity.by_hand.is_empty() {
+        plan.note(trs!("the diffs of the control plane show what the masters have beyond kubeadm's settings; `kubeadm upgrade` would undo it"));
     }
 }

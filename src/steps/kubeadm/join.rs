@@ -88,12 +88,15 @@ pub(super) async fn source_kubelet(cx: &Ctx) -> Result<KubeletSettings> {
 async fn join_configuration(cx: &Ctx, node: &Node, settings: &Settings, kubeconfig: &Path) -> Result<String> {
     let kubelet = source_kubelet(cx).await?;
     let mut registration = json!({ "name": cx.cluster.node_name(node), "criSocket": kubelet.runtime.socket() });
+    let mut flags = cx.observed.parity.new.get(&node.name).map(|new| new.kubelet_flags.clone()).unwrap_or_default();
     if kubelet.has_node_ip {
-        let address = node.address.to_string();
+        flags.entry("node-ip".into()).or_insert_with(|| node.address.to_string());
+    }
+    if !flags.is_empty() {
         // Since v1beta4, the same flag can be there several times.
         let is_map = ["v1beta1", "v1beta2", "v1beta3"].iter().any(|old| settings.api_version.ends_with(old));
-        registration["kubeletExtraArgs"] =
-            if is_map { json!({ "node-ip": address }) } else { json!([{ "name": "node-ip", "value": address }]) };
+        let list: Vec<_> = flags.iter().map(|(name, value)| json!({ "name": name, "value": value })).collect();
+        registration["kubeletExtraArgs"] = if is_map { json!(flags) } else { json!(list) };
     }
     let config = json!({
         "apiVersion": settings.api_version,

@@ -2,7 +2,7 @@
 
 use super::{
     join::{absent, add_quoting, has_joined, kubeadm_join, undo_join},
-    role, same,
+    role,
 };
 use crate::{
     actions::{bootstrap::KubeletStarted, conditions::SETTLES, kube::KubeUndo, wait::Wait},
@@ -96,10 +96,6 @@ impl StepOn<Node> for Kubelet {
             return Probe::Todo(trs!("kubelet does not run, or does not start at boot").into());
         }
         Probe::Done(trs!("kubelet runs").into())
-    }
-
-    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        if has_joined(cx, node).await? { Ok(Vec::new()) } else { same::check(cx, node).await }
     }
 
     async fn preview(

@@ -11,7 +11,8 @@ use crate::{
 pub const ABOUT: About = About::new("kube.node", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Prefixes of labels that each node gets by itself, for example from kubelet or the cloud provider.
-const OWN_LABELS: [&str; 6] = [
+const OWN_LABELS: [&str; 7] = [
+    "kube-vip.io/",
     "kubernetes.io/",
     "beta.kubernetes.io/",
     "node.kubernetes.io/",
@@ -20,10 +21,14 @@ const OWN_LABELS: [&str; 6] = [
     "projectcalico.org/",
 ];
 
+/// Labels with such a prefix that only an operator sets.
+const SET_BY_HAND: [&str; 3] =
+    ["kubernetes.io/role", "node.kubernetes.io/role", "node.kubernetes.io/exclude-from-external-load-balancers"];
+
 /// Labels, taints and cordon that all existing masters share, and a note if only some are cordoned.
 fn shared(peers: &[kube::Node]) -> (Marks, Option<String>) {
     let Some((first, rest)) = peers.split_first() else { return (Marks::default(), None) };
-    let own = |key: &str| OWN_LABELS.iter().any(|prefix| key.starts_with(prefix));
+    let own = |key: &str| OWN_LABELS.iter().any(|prefix| key.starts_with(prefix)) && !SET_BY_HAND.contains(&key);
     let on_all = |k: &String, v: &String| rest.iter().all(|p| p.labels.get(k) == Some(v));
     let labels: BTreeMap<_, _> =
         first.labels.iter().filter(|(k, v)| !own(k) && on_all(k, v)).map(|(k, v)| (k.clone(), v.clone())).collect();

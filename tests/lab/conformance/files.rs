@@ -73,6 +73,8 @@ async fn written(twin: &mut Twin) {
     let all = ["new", "etcd's", "empty", "secret", "it's $a \"name\" ", "fresh", "mine", "no", "kept", "kept/new"];
     twin.op_but("what came of it", HOST, stat(&all), STAT).await;
     twin.op_but("and no more", HOST, Look::ListTree { dir: DIR.into() }, STAT).await;
+    let small = Look::StatSmall { paths: vec![at("new"), at("no")], trees: vec![at("kept"), at("new"), at("no")] };
+    twin.op_but("the same within limits", HOST, small, STAT).await;
 }
 
 async fn read_and_listed(twin: &mut Twin) {

@@ -70,6 +70,7 @@ operations! {
     Op::Look(Look::ReadSecret { .. }) => "read secret",
     Op::Look(Look::Stat { .. }) => "stat",
     Op::Look(Look::ListTree { .. }) => "list tree",
+    Op::Look(Look::StatSmall { .. }) => "stat small",
     Op::Look(Look::ListDir { .. }) => "list dir",
     Op::Look(Look::UnitState { .. }) => "unit state",
     Op::Look(Look::UnitLog { .. }) => "unit log",

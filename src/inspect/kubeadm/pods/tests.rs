@@ -1,7 +1,6 @@
 //! Compares the predicted pods with those that the real kubeadm has created.
 
 use super::*;
-use crate::inspect::findings::fixture::Base;
 
 const DEFAULT: &str = include_str!("../../../../tests/fixtures/kubeadm/default.yaml");
 const EXTRAS: &str = include_str!("../../../../tests/fixtures/kubeadm/extras.yaml");
@@ -10,11 +9,9 @@ const EXTRAS: &str = include_str!("../../../../tests/fixtures/kubeadm/extras.yam
 fn found(file: &str) -> Vec<String> {
     let mut documents = file.split("\n---\n");
     let settings = Settings::parse(documents.next().unwrap()).unwrap();
-    let pods: Vec<_> = documents.map(|text| StaticPod::parse(text).unwrap()).collect();
+    let pods: Vec<_> = documents.collect();
     assert_eq!(pods.len(), 4);
-    let cluster = Base::healthy().cluster;
-    let planned = |pod: &StaticPod| settings.pod(&pod.component, &cluster, &cluster.masters.add[0], Some("3.6.8-0"));
-    pods.iter().flat_map(|pod| settings.differences(pod, planned(pod))).collect()
+    pods.iter().flat_map(|pod| settings.unknown_in(pod, 6443)).collect()
 }
 
 #[test]
@@ -31,7 +28,12 @@ fn defaults_of_other_versions_are_no_difference() {
         .replace("--watch-progress", "--experimental-watch-progress")
         .replace("/etc/ssl/certs", flex);
     assert_eq!(found(&older), [""; 0]);
-    let later = DEFAULT.replace("v1.36.3", "v1.37.0").replace("    - --snapshot-count=10000\n", "");
+    let oldest = DEFAULT
+        .replace("    - kube-apiserver\n", "    - kube-apiserver\n    - --insecure-port=0\n")
+        .replace("    - --leader-elect=true\n", "    - --leader-elect=true\n    - --port=0\n")
+        .replace("        memory: 100Mi\n", "        ephemeral-storage: 100Mi\n        memory: 100Mi\n");
+    assert_eq!(found(&oldest), [""; 0]);
+    let later = DEFAULT.replace("v1.36.3", "v1.37.0").replace("    - --allow-privileged=true\n", "");
     assert_eq!(found(&later), [""; 0]);
 }
 
@@ -43,7 +45,9 @@ fn each_change_by_hand_is_named_without_its_value() {
         ("InitialCorruptCheck=true", "InitialCorruptCheck=false", "--feature-gates"),
         ("scheduler: {}", "scheduler: {extraArgs: {v: '4'}}", "--v"),
         ("path: /var/lib/etcd", "path: /mnt/etcd", "mount /var/lib/etcd"),
-        ("etcd:3.6.8-0", "etcd:3.6.9-0", "image registry.k8s.io/etcd:3.6.8-0 instead of registry.k8s.io/etcd:3.6.9-0"),
+        ("registry.k8s.io/etcd", "mirror.example.com/etcd", "image"),
+        ("cpu: 250m", "cpu: '2'", "resources"),
+        ("    name: kube-scheduler\n", "    name: kube-scheduler\n    env: [{ name: GOGC, value: '50' }]\n", "$GOGC"),
     ] {
         assert_eq!(found(&DEFAULT.replace(from, to)), [expected]);
     }

@@ -1,0 +1,86 @@
+//! The SANs that the apiservers of all masters have, although kubeadm does not know them.
+
+use super::files::ABOUT;
+use crate::{
+    actions::issue::{Ca, ForKey, IssueCert},
+    inspect::kubeadm::Settings,
+    pki::{San, SanDiff, with_added},
+    remote::op::Owner,
+    steps::prelude::*,
+};
+
+const CERT: &str = "apiserver.crt";
+
+/// SANs that the certificate of a new master lacks.
+pub(super) struct ExtraSans {
+    /// Those that it has, or that kubeadm will give it.
+    own: Vec<San>,
+    lacking: Vec<San>,
+}
+
+/// The SANs in kubeadm's certificate on all masters, without the names and addresses of masters.
+fn shared(cx: &Ctx) -> Vec<San> {
+    let mut lists: Vec<&Vec<San>> = Vec::new();
+    let mut own: Vec<_> = cx.cluster.masters.all().map(|node| node.address.to_string()).collect();
+    for node in cx.answering().filter(|node| !cx.cluster.unfinished.contains(&node.name)) {
+        let Some(seen) = cx.observed.host(&node.name) else { continue };
+        own.extend([node.name.to_string(), cx.cluster.node_name(node)].into_iter().chain(seen.kubelet.clone()));
+        let served = seen.kube.as_ref().and_then(|kube| kube.apiserver.as_ref());
+        let served = served.filter(|file| file.path == cx.layout(node).kube.pki.join(CERT));
+        lists.extend(served.and_then(|file| file.cert.as_ref().ok()).map(|cert| &cert.sans));
+    }
+    let first = lists.first().copied().into_iter().flatten();
+    let is_shared = |san: &&San| !matches!(san, San::Other(_)) && lists.iter().all(|list| list.contains(san));
+    first.filter(is_shared).filter(|san| !own.contains(&san.to_string())).cloned().collect()
+}
+
+impl ExtraSans {
+    /// `None` if it lacks none.
+    pub async fn read(cx: &Ctx, node: &Node, settings: Option<&Settings>) -> Result<Option<Self>> {
+        let own = match (cx.on(&node.name).cert(&cx.layout(node).kube.pki.join(CERT)).await?, settings) {
+            (Some(cert), _) => cert.sans,
+            (None, Some(settings)) => settings.sans(&cx.cluster.node_name(node), node.address),
+            (None, None) => return Ok(None),
+        };
+        let mut own = with_added(&own, &[]);
+        // This run can set another endpoint first.
+        if let Some(name) = cx.cluster.endpoint.as_ref().map(|endpoint| &endpoint.host) {
+            own = with_added(&own, &[name.parse().map_or_else(|_| San::Dns(name.clone()), San::Ip)]);
+        }
+        let lacking: Vec<_> = shared(cx).into_iter().filter(|san| !own.contains(san)).collect();
+        Ok((!lacking.is_empty()).then_some(Self { own, lacking }))
+    }
+
+    pub fn words(&self) -> String {
+        tr!("{cert} lacks SANs: {names}", cert = CERT, names = join(&self.lacking))
+    }
+
+    /// Re-issues the certificate that kubeadm has created. The undo of that deletes it.
+    pub fn add(&self, cx: &Ctx, node: &Node, plan: &mut Plan) {
+        let host = &node.name;
+        let kube = &cx.layout(node).kube;
+        let path = kube.pki.join(CERT);
+        let sans = with_added(&self.own, &self.lacking);
+        plan.view.certs.push(CertChange {
+            host: host.clone(),
+            path: path.clone(),
+            replaces: None,
+            sans: SanDiff::between(&self.own, &sans),
+            compared: Vec::new(),
+            notes: vec![trs!("all masters have these SANs, but `certSANs` in kubeadm-config does not").into()],
+        });
+        plan.add(IssueCert {
+            ca: Ca { host: host.clone(), cert: kube.ca(), key: kube.pki.join("ca.key") },
+            template_host: host.clone(),
+            template: path.clone(),
+            host: host.clone(),
+            backup: Some(cx.backup_path(ABOUT.kind, &path)),
+            path,
+            mode: 0o644,
+            owner: Owner::root(),
+            sans,
+            lifetime_days: None,
+            key: ForKey::Kept,
+        });
+    }
+}
