@@ -13,6 +13,7 @@ mod host;
 pub mod joining;
 pub mod kubeadm;
 mod layouts;
+pub mod leaving;
 pub mod nodes;
 mod observed;
 pub mod outage;

@@ -11,6 +11,7 @@ use super::{
     findings::findings,
     host::inspect_host,
     joining::{self, Joining},
+    leaving,
     nodes::{Ready, apiservers, read_nodes},
     outage::{self, ApiState},
     parity::{self, Parity},
@@ -91,6 +92,9 @@ pub async fn preflight(
         let pending = pending_requests(api).await;
         observed.findings.splice(at..at, pending);
     }
+    let blockers = Box::pin(leaving::check(cluster, remote, &observed, last.as_ref())).await;
+    let at = observed.findings.partition_point(|finding| finding.severity == Severity::Block);
+    observed.findings.splice(at..at, blockers);
     observed
 }
 

@@ -78,9 +78,10 @@ fn a_master_with_the_only_copy_of_a_key_stays() {
     in_still_time(async {
         let desk = with_living_master();
         desk.practice.write_text("master03:/etc/kubernetes/pki/front-proxy-ca.key", "another key").unwrap();
-        let ran = desk.add_through(Phase::WORKERS).await;
-        assert!(ran.why.contains("no master that stays has the same"), "{}", ran.why);
-        assert_eq!(desk.members().await.voters().total, 4);
+        assert!(desk.blocking().await.iter().any(|f| f.what.contains("no master that stays has the same")));
+        let (prepared, steps) = desk.steps_for(desk.look().await).await;
+        let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;
+        assert!(ran.why.contains("no master that stays has the same"), "the step checks it, too: {}", ran.why);
     });
 }
 
@@ -117,9 +118,7 @@ fn a_key_that_only_the_dead_master_had_blocks_before_it_is_removed() {
 
 #[test]
 fn etcd_restarts_for_its_list_only_on_request_and_with_quorum() {
-    for (is_wanted, is_replaced, outcome) in
-        [(false, true, Outcome::Done), (true, true, Outcome::Done), (true, false, Outcome::Refused)]
-    {
+    for (is_wanted, is_replaced) in [(false, true), (true, true), (true, false)] {
         in_still_time(async {
             let mut scenario = Scenario::find("dead-master").unwrap();
             scenario.cluster.insert("restart_etcd".into(), is_wanted.into());
@@ -128,11 +127,14 @@ fn etcd_restarts_for_its_list_only_on_request_and_with_quorum() {
                 scenario.cluster["masters"].as_sequence_mut().unwrap().pop();
             }
             let desk = TestCluster::of(&scenario, SPEED);
+            if !is_replaced {
+                return assert!(desk.blocking().await.iter().any(|f| f.what.contains("at least three masters")));
+            }
             let ran = desk.add_through(Phase::WORKERS).await;
-            assert_eq!(ran.outcome, outcome, "{}", ran.why);
+            assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
             let is_listed =
                 desk.look().await.observed.findings.iter().any(|f| f.what.contains("etcd.yaml lists master03"));
-            assert_eq!(is_listed, !(is_wanted && is_replaced));
+            assert_eq!(is_listed, !is_wanted);
         });
     }
 }

@@ -449,7 +449,7 @@
 "no pod has to move": "没有需要迁移的 Pod"
 "these pods, until they run elsewhere; emptyDir data is lost: {pods}": "以下 Pod，直到在别处运行；emptyDir 数据会丢失：{pods}"
 "no master that stays has the same {path}": "保留的 master 上都没有相同的 {path}"
-"this step deletes the key, and it can be the only copy": "这一步会删除该私钥，而它可能是唯一的副本"
+"the removal deletes the key, and it can be the only copy": "移除时会删除该密钥，而它可能是唯一的副本"
 "check that this host belongs to the cluster, copy the key to a master that stays, then run again": "确认该主机属于本集群，把私钥复制到一台保留的 master，然后重新运行"
 "{dir} on {host} keeps etcd's data and credentials: wipe the host before you give it away": "{host} 上的 {dir} 仍保存 etcd 数据和凭据：移交主机前先清除"
 "two voters are less available than one: if either fails, the API stops. Do not stay at two": "两个 voter 的可用性低于一个：任何一个故障，API 都会停止。不要停留在两个"

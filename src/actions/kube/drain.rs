@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{kubectl::shown, node::cordon};
 use crate::{
@@ -12,42 +12,12 @@ use crate::{
     },
     guard::Impact,
     remote::{
-        clean,
-        kube::{ApiAt, KubeApi, KubeError, KubeLook, bytes, encoded},
+        kube::{ApiAt, Evictable, KubeApi, KubeError, bytes, encoded},
         script::shell::q,
     },
 };
 
 const DEADLINE: Duration = Duration::from_mins(5);
-
-/// A pod that must leave its node.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Evictable {
-    pub namespace: String,
-    pub name: String,
-    /// Whether a controller starts it again on another node.
-    pub has_owner: bool,
-}
-
-impl Evictable {
-    fn read(pod: &Value) -> Option<Self> {
-        let meta = &pod["metadata"];
-        let owner = meta["ownerReferences"][0]["kind"].as_str();
-        let is_static = meta["annotations"]["kubernetes.io/config.source"] == "file";
-        let stays = is_static
-            || owner == Some("DaemonSet")
-            || matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"));
-        let namespace = clean::line(meta["namespace"].as_str()?);
-        let name = clean::line(meta["name"].as_str()?);
-        (!stays).then_some(Self { namespace, name, has_owner: owner.is_some() })
-    }
-
-    pub async fn on(api: &KubeLook, node: &str) -> Result<Vec<Self>, KubeError> {
-        let path = format!("/api/v1/pods?fieldSelector=spec.nodeName%3D{}", encoded(node));
-        let list = api.find(&path).await?.unwrap_or_default();
-        Ok(list["items"].as_array().into_iter().flatten().filter_map(Self::read).collect())
-    }
-}
 
 #[derive(Debug, Clone)]
 pub struct DrainNode {

@@ -14,7 +14,7 @@ mod undo;
 
 pub use calico::{CERT_ENTRY, Calico, ENTRY, NewCert, SetEndpoints, SetSecret};
 pub use calico_pods::{Pods, RollPods, stale_pods};
-pub use drain::{DrainNode, Evictable};
+pub use drain::DrainNode;
 pub use masters::{StartMaster, Starting, WaitMasters};
 pub use node::{DeleteNode, MarkNode, Marks};
 pub use patch::PatchObject;

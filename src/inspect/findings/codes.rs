@@ -74,6 +74,7 @@ codes! {
     NodeUnclear = "node.unclear",
     NodeName = "node.name-differs",
     NodeNameTaken = "node.name-taken",
+    NodeBarePods = "node.pods-without-controller",
     NodeIsWorker = "node.already-worker",
 
     BalancerUnknown = "balancer.unknown",
@@ -106,6 +107,7 @@ codes! {
     EtcdForgetsPromotion = "etcd.forgets-promotion",
     EtcdNoLearners = "etcd.no-learners",
     EtcdCertsReadAtStart = "etcd.certs-read-at-start",
+    EtcdTooFew = "etcd.too-few-to-restart",
     EtcdVoterCount = "etcd.voter-count",
     EtcdMemberDown = "etcd.member-down",
     EtcdMemberUnhealthy = "etcd.member-unhealthy",
@@ -124,6 +126,7 @@ codes! {
     MasterNotInFile = "master.not-in-file",
     MastersDiffer = "master.differs",
     MasterLacks = "master.cannot-copy",
+    MasterOnlyKey = "master.only-key",
     MasterUnfinished = "master.unfinished",
     MasterUnconfirmed = "master.unconfirmed",
     MasterEmpty = "master.empty",

@@ -5,6 +5,7 @@
 mod client;
 mod config;
 mod error;
+mod evictable;
 mod health;
 mod objects;
 #[cfg(test)]
@@ -13,6 +14,7 @@ mod tests;
 pub use client::{ApiAt, Body, KubeApi, KubeLook};
 pub use config::read_kubeconfig;
 pub use error::KubeError;
+pub use evictable::Evictable;
 pub use health::Health;
 pub use objects::{DaemonSet, Node, Pod, Secret, Taint};
 pub(crate) use objects::{bytes, changed_at, encoded};

@@ -6,7 +6,7 @@ use crate::{
         conditions::{EtcdRestarted, SETTLES},
         etcd::MoveLeaderAway,
     },
-    inspect::FlagSource,
+    inspect::{FlagSource, leaving::check_restart},
     steps::{
         control_plane::{apiserver::find_down, rollout::second_failure},
         prelude::*,
@@ -51,13 +51,8 @@ impl StepOn<Node> for UpdatePod {
         if stale.is_none() {
             return Probe::Done(tr!("--initial-cluster has no removed member"));
         }
-        if cx.cluster.masters.target().count() < 3 {
-            return Probe::Blocked(vec![Finding::block(
-                Some(&node.name),
-                trs!("a restart of etcd needs at least three masters"),
-                trs!("with fewer, etcd has no quorum during the restart"),
-                trs!("remove `restart_etcd` from the cluster file, or add a master"),
-            )]);
+        if let Some(finding) = check_restart(&cx.cluster, Some(&node.name)) {
+            return Probe::Blocked(vec![finding]);
         }
         Probe::Todo(tr!("--initial-cluster is out of date on {hosts}", hosts = node.name))
     }

@@ -1,11 +1,12 @@
 //! Removes a master whose host answers. Its member leaves while it still runs. Also cleans a removed master that has returned.
 
-use std::collections::BTreeSet;
-
 use crate::{
     actions::{etcd::MoveLeaderAway, restart::Daemon},
     cluster::Layout,
-    inspect::read_running,
+    inspect::{
+        leaving::{check_keys, key_paths},
+        read_running,
+    },
     remote::{etcd::Member, script::processes::Program},
     steps::{
         etcd::remove::{Remains, aside, check_still_down, is_ours},
@@ -16,19 +17,7 @@ use crate::{
 
 pub const ABOUT: About = About::new("master.retire", Risk::Quorum, EtcdNeed::CanLoseOne);
 
-/// Keys in the certificate directory that cannot be made again.
-const KEYS: [&str; 4] = ["ca.key", "front-proxy-ca.key", "etcd/ca.key", "sa.key"];
-
 pub struct Retire;
-
-fn key_paths(cx: &Ctx, node: &Node) -> Vec<PathBuf> {
-    let cluster = &cx.cluster;
-    let layout = cx.layout(node);
-    let found =
-        cluster.masters.all().filter_map(|node| cx.observed.host(&node.name)).flat_map(|seen| seen.ca_keys.clone());
-    let usual = KEYS.iter().map(|name| layout.kube.pki.join(name)).chain([layout.etcd.ca_key()]);
-    usual.chain(found).collect::<BTreeSet<_>>().into_iter().collect()
-}
 
 pub struct OldMaster {
     remains: Remains,
@@ -61,21 +50,7 @@ impl StepOn<Node> for Retire {
             let why = trs!("if another voter fails during this step, etcd loses quorum");
             findings.push(Finding::block(None, unhealthy(member), why, trs!("fix the unhealthy member first")));
         }
-        let mut only_here = cx.on(&node.name).stat_all(key_paths(cx, node)).await?;
-        for master in cx.answering() {
-            let there = cx.on(&master.name).stat_all(key_paths(cx, master)).await?;
-            only_here.retain(|key| key.kind == FileKind::File && there.iter().all(|other| other.sha256 != key.sha256));
-        }
-        findings.extend(only_here.iter().map(|key| {
-            Finding::block(
-                Some(&node.name),
-                tr!("no master that stays has the same {path}", path = key.path.display()),
-                trs!("this step deletes the key, and it can be the only copy"),
-                trs!(
-                    "check that this host belongs to the cluster, copy the key to a master that stays, then run again"
-                ),
-            )
-        }));
+        findings.extend(check_keys(&cx.cluster, &cx.remote, &cx.observed, node).await?);
         Ok(findings)
     }
 
@@ -101,7 +76,7 @@ impl StepOn<Node> for Retire {
             plan.run(host, Do::StopPods);
             plan.run(host, Do::SetAside { dir: etcd.data.clone(), to: aside.join("etcd") });
             plan.run(host, Do::SetAside { dir: "/var/lib/kubelet/pki".into(), to: aside.join("kubelet") });
-            plan.run(host, Do::RemoveFiles { paths: key_paths(cx, node) });
+            plan.run(host, Do::RemoveFiles { paths: key_paths(&cx.cluster, &cx.observed, node) });
             // Last, because these files show that work is left.
             plan.run(host, Do::SetAside { dir: kube.dir.clone(), to: aside.join("kubernetes") });
             let dir = cx.cluster.backup_dir.display();

@@ -1,9 +1,9 @@
 //! Moves the pods away from a master that is removed. Its kubelet needs the apiserver and etcd on the same host for that.
 
 use crate::{
-    actions::kube::{DrainNode, Evictable, KubeUndo},
-    inspect::{NodeSeen, Ready},
-    remote::kube::ApiAt,
+    actions::kube::{DrainNode, KubeUndo},
+    inspect::{NodeSeen, Ready, leaving::check_pods},
+    remote::kube::{ApiAt, Evictable},
     steps::{etcd::remove::Remains, prelude::*},
 };
 
@@ -17,10 +17,6 @@ pub struct NodePods {
     node: String,
     gets_pods: bool,
     pods: Vec<Evictable>,
-}
-
-fn names<'a>(pods: impl Iterator<Item = &'a Evictable>) -> String {
-    join(pods.map(|pod| format!("{}/{}", pod.namespace, pod.name)))
 }
 
 impl StepOn<Node> for Drain {
@@ -39,14 +35,8 @@ impl StepOn<Node> for Drain {
     }
 
     fn probe(&self, _: &Ctx, node: &Node, seen: &NodePods) -> Probe {
-        let pods = names(seen.pods.iter().filter(|pod| !pod.has_owner));
-        if !pods.is_empty() {
-            Probe::Blocked(vec![Finding::block(
-                Some(&node.name),
-                tr!("pods without a controller: {pods}", pods),
-                trs!("they would not start again on another node"),
-                trs!("create them elsewhere, delete them with `kubectl delete pod`, then run again"),
-            )])
+        if let Some(finding) = check_pods(&node.name, &seen.pods) {
+            Probe::Blocked(vec![finding])
         } else if seen.gets_pods || !seen.pods.is_empty() {
             Probe::Todo(trs!("its node is not drained yet").into())
         } else {
@@ -61,7 +51,7 @@ impl StepOn<Node> for Drain {
     async fn preview(&self, _: &Ctx, _: &Node, seen: NodePods, plan: &mut Plan) -> Result<()> {
         let at = seen.at;
         let node = seen.node;
-        let pods = names(seen.pods.iter());
+        let pods = join(&seen.pods);
         if !pods.is_empty() {
             plan.view.unavailable =
                 Some(tr!("these pods, until they run elsewhere; emptyDir data is lost: {pods}", pods));

@@ -60,17 +60,16 @@ impl StepOn<Node> for Mark {
         let (at, api) = cx.kube().await?;
         let nodes = api.nodes().await?;
         let find = |node: &Node| nodes.iter().find(|n| n.name == cx.cluster.node_name(node)).cloned();
-        let mut peers = Vec::new();
-        for master in &cx.cluster.masters.keep {
-            let by_address = || nodes.iter().find(|n| n.addresses.contains(&master.address.to_string())).cloned();
-            let Some(peer) = find(master).or_else(by_address) else {
-                return fail(tr!(
-                    "{host}: node {name} does not exist; compare `domain` in the cluster file with `kubectl get nodes`",
-                    host = master.name,
-                    name = cx.cluster.node_name(master)
-                ));
-            };
-            peers.push(peer);
+        let by_address =
+            |master: &Node| nodes.iter().find(|n| n.addresses.contains(&master.address.to_string())).cloned();
+        // The new master serves by now, so a node that was deleted must not fail its run.
+        let peers: Vec<_> = cx.cluster.masters.keep.iter().filter_map(|m| find(m).or_else(|| by_address(m))).collect();
+        if peers.is_empty() {
+            return fail(tr!(
+                "{host}: node {name} does not exist; compare `domain` in the cluster file with `kubectl get nodes`",
+                host = cx.source().name,
+                name = cx.cluster.node_name(cx.source())
+            ));
         }
         let (marks, remark) = shared(&peers);
         Ok(NodeMarks { at, marks, remark, node: find(node) })

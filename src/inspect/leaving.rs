@@ -1,0 +1,104 @@
+//! What blocks the removal of a master that still answers. Its steps come last, so the preflight check says it first.
+
+use std::{collections::BTreeSet, path::PathBuf};
+
+use super::{Code, Finding, Leaving, NodeOf, Observed, Ready};
+use crate::{
+    cluster::{Cluster, EtcdRuns, HostName, Node},
+    remote::{
+        FileKind, Reader, RemoteError,
+        kube::{Evictable, KubeLook},
+    },
+};
+
+/// Keys in the certificate directory that cannot be made again.
+const KEYS: [&str; 4] = ["ca.key", "front-proxy-ca.key", "etcd/ca.key", "sa.key"];
+
+/// The steps check all of it again, and report what cannot be read now.
+pub(super) async fn check(
+    cluster: &Cluster,
+    remote: &Reader,
+    observed: &Observed,
+    api: Option<&KubeLook>,
+) -> Vec<Finding> {
+    let members: Vec<_> = cluster.masters.remove.iter().filter(|old| observed.member(cluster, old).is_some()).collect();
+    let mut findings = Vec::new();
+    if cluster.restart_etcd && cluster.etcd_runs() == EtcdRuns::StaticPod && !members.is_empty() {
+        findings.extend(check_restart(cluster, None));
+    }
+    for host in members {
+        let Some(seen) = observed.host(&host.name) else { continue };
+        findings.extend(check_keys(cluster, remote, observed, host).await.unwrap_or_default());
+        let leaving =
+            Leaving { cluster, host, seen: Some(seen), member: observed.member(cluster, host), is_succeeded: false };
+        if let (Some(api), Ok(nodes)) = (api, &observed.nodes)
+            && let NodeOf::Found(node) = leaving.node(&nodes.nodes)
+            && node.ready == Ready::Yes
+        {
+            findings.extend(check_pods(&host.name, &Evictable::on(api, &node.name).await.unwrap_or_default()));
+        }
+    }
+    findings
+}
+
+/// The keys on a master that sign for the whole cluster.
+pub fn key_paths(cluster: &Cluster, observed: &Observed, node: &Node) -> Vec<PathBuf> {
+    let layout = cluster.layout(node);
+    let found =
+        cluster.masters.all().filter_map(|node| observed.host(&node.name)).flat_map(|seen| seen.ca_keys.clone());
+    let usual = KEYS.iter().map(|name| layout.kube.pki.join(name)).chain([layout.etcd.ca_key()]);
+    usual.chain(found).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// Blocks for each key that only this master has.
+pub async fn check_keys(
+    cluster: &Cluster,
+    remote: &Reader,
+    observed: &Observed,
+    node: &Node,
+) -> Result<Vec<Finding>, RemoteError> {
+    let mut only_here = remote.on(&node.name).stat_all(key_paths(cluster, observed, node)).await?;
+    only_here.retain(|key| key.kind == FileKind::File);
+    let staying: Vec<_> = cluster.masters.keep.iter().filter(|master| observed.host(&master.name).is_some()).collect();
+    // Other findings say that none stays, or that none answers.
+    if staying.is_empty() {
+        return Ok(Vec::new());
+    }
+    for master in staying {
+        let there = remote.on(&master.name).stat_all(key_paths(cluster, observed, master)).await?;
+        only_here.retain(|key| there.iter().all(|other| other.sha256 != key.sha256));
+    }
+    let finding = |path: &PathBuf| {
+        let finding = Finding::block(
+            Some(&node.name),
+            tr!("no master that stays has the same {path}", path = path.display()),
+            trs!("the removal deletes the key, and it can be the only copy"),
+            trs!("check that this host belongs to the cluster, copy the key to a master that stays, then run again"),
+        );
+        Finding { code: Code::MasterOnlyKey, ..finding }
+    };
+    Ok(only_here.iter().map(|key| finding(&key.path)).collect())
+}
+
+/// Blocks if a drain would end a pod for good.
+pub fn check_pods(host: &HostName, pods: &[Evictable]) -> Option<Finding> {
+    let lost: Vec<_> = pods.iter().filter(|pod| !pod.has_owner).map(ToString::to_string).collect();
+    let finding = Finding::block(
+        Some(host),
+        tr!("pods without a controller: {pods}", pods = lost.join(", ")),
+        trs!("they would not start again on another node"),
+        trs!("create them elsewhere, delete them with `kubectl delete pod`, then run again"),
+    );
+    (!lost.is_empty()).then_some(Finding { code: Code::NodeBarePods, ..finding })
+}
+
+/// Blocks if the masters that stay are too few for `restart_etcd`.
+pub fn check_restart(cluster: &Cluster, host: Option<&HostName>) -> Option<Finding> {
+    let finding = Finding::block(
+        host,
+        trs!("a restart of etcd needs at least three masters"),
+        trs!("with fewer, etcd has no quorum during the restart"),
+        trs!("remove `restart_etcd` from the cluster file, or add a master"),
+    );
+    (cluster.masters.target().count() < 3).then_some(Finding { code: Code::EtcdTooFew, ..finding })
+}
