@@ -14,9 +14,10 @@ use super::{
     wait::{Condition, check_unit},
 };
 use crate::{
-    cluster::HostName,
+    cluster::{HostName, KubeLayout},
     formats::kubeconfig::{Kubeconfig, Pem, beside},
     guard::Impact,
+    inspect::outage::last_error,
     remote::{
         FileKind, Reader, RemoteError,
         kube::{ApiAt, KubeLook, Node, bytes},
@@ -195,18 +196,9 @@ impl Action for MarkRole {
 pub struct Quoting<A> {
     pub action: A,
     pub host: HostName,
-    /// kubelet's unit.
-    pub unit: String,
+    pub kube: KubeLayout,
     /// kubelet, or the program of the pod.
     pub program: Program,
-}
-
-impl<A: Action> Quoting<A> {
-    async fn last_error(&self, remote: &Reader) -> Option<String> {
-        let log = remote.on(&self.host).unit_log(&self.unit, 200).await.ok()?;
-        let is_error = |line: &&str| line.contains(" err=") && line.contains(self.program.name());
-        log.lines().rev().find(is_error).map(|line| line.chars().take(400).collect())
-    }
 }
 
 impl<A: Action> Action for Quoting<A> {
@@ -221,12 +213,15 @@ impl<A: Action> Action for Quoting<A> {
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         match self.action.run(cx).await {
             Err(error @ (ActionError::NotVerified(_) | ActionError::Remote(RemoteError::Failed { .. }))) => {
-                let Some(line) = self.last_error(&cx.reader()).await else { return Err(error) };
-                let (host, program) = (&self.host, self.program.name());
+                let Some(found) = last_error(&cx.reader(), &self.host, &self.kube, self.program).await else {
+                    return Err(error);
+                };
+                let (host, program, line) = (&self.host, self.program.name(), found.text);
                 // Without the pod, the error of a wait only says that its port is closed.
-                fail(match self.program {
-                    Program::Kubelet => tr!("{error}; last error of kubelet on {host}: {line}", error, host, line),
-                    _ => tr!("{program} does not start on {host}: {line}", program, host, line),
+                fail(if found.is_fatal && self.program != Program::Kubelet {
+                    tr!("{program} does not start on {host}: {line}", program, host, line)
+                } else {
+                    tr!("{error}; last error of {program} on {host}: {line}", error, program, host, line)
                 })
             }
             result => result,

@@ -43,7 +43,10 @@ pub fn operator(lab: &Lab) -> Operator {
 
 pub fn add(operator: &Operator, Host { name, address }: &Host) {
     operator.edit("prod", |text| {
-        text.replace("workers:", &format!("  - {{ name: {name}, address: {address} }}\nworkers:"))
+        let (before, masters) = text.split_once("masters:\n").expect("masters");
+        let end: usize = masters.split_inclusive('\n').take_while(|line| line.starts_with(' ')).map(str::len).sum();
+        let (masters, after) = masters.split_at(end);
+        format!("{before}masters:\n{masters}  - {{ name: {name}, address: {address} }}\n{after}")
     });
 }
 

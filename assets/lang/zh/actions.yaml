@@ -177,7 +177,7 @@
 "restart kubelet, unless the apiserver runs": "重启 kubelet，除非 apiserver 已在运行"
 "restart kubelet, unless it has registered its node": "重启 kubelet，除非它已注册节点"
 "{action}, if it is registered": "{action}（如果已注册）"
-"{error}; last error of kubelet on {host}: {line}": "{error}；{host} 上 kubelet 的最后一个错误：{line}"
+"{error}; last error of {program} on {host}: {line}": "{error}；{host} 上 {program} 的最后一个错误：{line}"
 "{program} does not start on {host}: {line}": "{program} 无法在 {host} 上启动：{line}"
 "test TLS to {endpoint} from each node": "从每个节点测试到 {endpoint} 的 TLS"
 "update the kubeconfigs on {hosts}": "更新 {hosts} 上的 kubeconfig"
