@@ -74,6 +74,13 @@ pub struct Node {
     pub ssh: SshSettings,
 }
 
+impl Node {
+    /// Its address in the network for SSH, if that is another one. kubelet can register with it.
+    pub fn ssh_address(&self) -> Option<IpAddr> {
+        self.ssh.host.as_ref()?.parse().ok()
+    }
+}
+
 impl AsRef<HostName> for Node {
     fn as_ref(&self) -> &HostName {
         &self.name

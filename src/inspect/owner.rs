@@ -111,7 +111,8 @@ impl Leaving<'_> {
             || self.seen.is_some_and(|seen| seen.has_master_files)
             || (self.member.is_some() && !self.is_worker(node));
         if self.has_name(node) {
-            is_master && (self.has_address(node) || is_on_host)
+            let has_ssh_address = self.host.ssh_address().is_some_and(|address| node.has_address(address));
+            is_master && (self.has_address(node) || is_on_host || has_ssh_address)
         } else {
             self.has_address(node) && node.is_control_plane()
         }

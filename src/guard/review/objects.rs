@@ -23,7 +23,12 @@ impl Review<'_> {
         });
         let is_its_own = hosts.any(|host| {
             let others = self.site.observed.host(&host.name).into_iter().flat_map(|seen| &seen.facts.addresses);
-            others.chain([&host.address]).any(|address| node.addresses.contains(&address.to_string()))
+            let for_ssh = host.ssh_address().filter(|_| cluster.node_name(host) == name);
+            others
+                .copied()
+                .chain(for_ssh)
+                .chain([host.address])
+                .any(|address| node.addresses.contains(&address.to_string()))
         });
         // kubelet reports the addresses a moment after it has registered.
         if !is_its_own && !node.addresses.is_empty() {

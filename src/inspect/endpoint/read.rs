@@ -69,19 +69,21 @@ pub async fn served_to(
     Ok(join_all(probes).await.into_iter().flatten().collect())
 }
 
-/// Connects to an endpoint from these hosts. An apiserver counts if its certificate is from `ca`; it can still lack the name.
+/// Connects to an endpoint from these hosts. An apiserver counts if its certificate is from one of the CAs in the file `ca`; it can still lack the name.
 pub async fn reach_from(
     remote: &Reader,
     nodes: &[&Node],
     client: &TlsClient,
-    ca: &CertInfo,
+    ca: &[u8],
     endpoint: &ApiEndpoint,
 ) -> Vec<Reached> {
+    let (first, rest) = CertInfo::with_rest(ca).ok().unzip();
+    let cas = &first.into_iter().chain(rest.into_iter().flatten()).collect::<Vec<_>>();
     let mut tests = Vec::new();
     for node in nodes {
         tests.push(async move {
             let served = served_to(remote, &node.name, client, endpoint).await.unwrap_or_default();
-            let ours = served.into_iter().filter(|(_, served)| served.cert.is_from(ca));
+            let ours = served.into_iter().filter(|(_, served)| cas.iter().any(|ca| served.cert.is_from(ca)));
             Reached { from: node.name.clone(), addresses: ours.map(|(address, _)| address).collect() }
         });
     }
@@ -164,7 +166,7 @@ impl Tester<'_> {
     async fn reach(&self, nodes: &[&Node], endpoint: &ApiEndpoint) -> Vec<Reached> {
         let kube = &self.cluster.layout(self.asked).kube;
         let client = read_kubeconfig(self.remote, self.asked, &kube.admin_conf).await;
-        let ca = self.remote.on(self.asked).need_cert(&kube.ca()).await;
+        let ca = self.remote.on(self.asked).need_bytes(&kube.ca()).await;
         let (Ok((client, _)), Ok(ca)) = (client, ca) else { return Vec::new() };
         reach_from(self.remote, nodes, &client, &ca, endpoint).await
     }

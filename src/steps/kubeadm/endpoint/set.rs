@@ -115,7 +115,7 @@ impl StepOn<Cluster> for SetEndpoint {
         if returning(cx).is_some() {
             return Ok(Vec::new());
         }
-        let ca = cx.on(&cx.source().name).need_cert(&cx.layout(cx.source()).kube.ca()).await?;
+        let ca = cx.on(&cx.source().name).need_bytes(&cx.layout(cx.source()).kube.ca()).await?;
         let reached = reach_from(&cx.remote, &hosts(cx), &cx.client().await?, &ca, &self.0).await;
         let blocker = |host: &HostName| {
             Finding::block(
