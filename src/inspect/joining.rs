@@ -75,8 +75,6 @@ pub struct Kubeadm {
     /// Why etcd's manifest of the source cannot be changed for this host.
     pub etcd_error: Option<String>,
     pub setup: Setup,
-    /// Tag of etcd's image, unless the settings have one.
-    pub etcd_tag: Option<String>,
 }
 
 /// `api` is the apiserver that has listed the nodes.
@@ -227,7 +225,7 @@ impl JoinReader<'_> {
         let (programs, source_programs, kubeadm, missing_keys, setup) = tokio::try_join!(
             remote.on(&node.name).programs(&names),
             remote.on(&source.name).programs(&names),
-            remote.on(&node.name).kubeadm(settings.version()),
+            remote.on(&node.name).kubeadm(),
             self.missing_keys(),
             setup.read(node)
         )?;
@@ -245,7 +243,6 @@ impl JoinReader<'_> {
             missing_keys,
             etcd_error: self.etcd_error(node),
             setup,
-            etcd_tag: kubeadm.etcd_tag,
         })
     }
 

@@ -366,9 +366,9 @@ impl HostReader<'_> {
         Ok(stored_hosts::parse(&out.stdout))
     }
 
-    /// What kubeadm can do for this version of Kubernetes.
-    pub async fn kubeadm(self, version: &str) -> Result<Option<KubeadmAbilities>> {
-        let out = self.find(&Look::KubeadmPhases { version: version.to_owned() }).await?;
+    /// What kubeadm can do; `None` if it is not installed.
+    pub async fn kubeadm(self) -> Result<Option<KubeadmAbilities>> {
+        let out = self.find(&Look::KubeadmPhases).await?;
         Ok(out.map(|out| kubeadm::parse(&out.text())))
     }
 

@@ -147,7 +147,7 @@
 "wait for earlier commands to end": "等待之前的命令结束"
 "run a temporary single-node etcd on {peer_url}": "在 {peer_url} 上运行临时单节点 etcd"
 "find programs: {programs}": "查找程序：{programs}"
-"ask kubeadm for its phases and images": "查询 kubeadm 的阶段和镜像"
+"ask kubeadm for its phases": "向 kubeadm 查询其支持的阶段"
 "check the container runtime, its images and the kernel settings": "检查容器运行时、其镜像和内核设置"
 "pull image {image}": "拉取镜像 {image}"
 "remove image {image}": "删除镜像 {image}"

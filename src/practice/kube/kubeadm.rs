@@ -75,7 +75,7 @@ fn bootstrap(host: &mut Host, config: &Path, server: Option<ApiEndpoint>) {
     }
 }
 
-pub fn phases(world: &World, host: &Host) -> Done {
+pub fn phases(host: &Host) -> Done {
     if !host.files.is_program(Path::new(PROGRAM)) {
         return Done::not_there();
     }
@@ -83,20 +83,7 @@ pub fn phases(world: &World, host: &Host) -> Done {
     for phase in JoinPhase::NEEDED.into_iter().filter(|phase| has_phase(host, *phase)) {
         let _ = writeln!(out, "phase={}", phase.words());
     }
-    let etcd = world.kube.joined.values().flatten().find(|(path, _)| path == Path::new(ETCD));
-    if let Some(Kind::File(manifest)) = etcd.map(|(_, entry)| &entry.kind)
-        && let Some(version) = image_tag(manifest)
-    {
-        let _ = writeln!(out, "etcd={version}");
-    }
     Done::out(out)
-}
-
-/// Tag of the first image in a manifest.
-fn image_tag(manifest: &[u8]) -> Option<String> {
-    let pod: Value = serde_yaml::from_slice(manifest).ok()?;
-    let image = pod["spec"]["containers"][0]["image"].as_str()?;
-    image.rsplit(':').next().map(str::to_owned)
 }
 
 fn cluster_configuration(world: &World) -> Option<Value> {

@@ -49,7 +49,7 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         Look::UnitLog { unit, lines } => look::journal(host, unit, *lines),
         Look::PortsMissing { ports } => firewall::missing(host, ports),
         Look::FindPrograms { programs } => package::find(world, host, programs),
-        Look::KubeadmPhases { .. } => kube::kubeadm::phases(world, host),
+        Look::KubeadmPhases => kube::kubeadm::phases(host),
         Look::NodeSetup { runtime, images } => node_setup::read(world, host, runtime, images),
         Look::EtcdVersion { bin } => look::etcd_version(host, bin),
         Look::SnapshotStatus { bin, path } => tools::snapshot_status(host, bin, path)?,

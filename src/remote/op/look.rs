@@ -60,9 +60,9 @@ pub enum Look {
     /// Finds programs with their versions and packages; [`parse_programs`](crate::remote::script::package::parse_programs)
     /// parses the output.
     FindPrograms { programs: Vec<String> },
-    /// Prints `phase=WORDS` for each [`JoinPhase`](super::JoinPhase) that kubeadm can run on its own, then `etcd=TAG` with
-    /// its default image for this version of Kubernetes. Exits with status 44 if kubeadm is not installed.
-    KubeadmPhases { version: String },
+    /// Prints `phase=WORDS` for each [`JoinPhase`](super::JoinPhase) that kubeadm can run on its own, then `super-admin=1`
+    /// if it creates that kubeconfig. Exits with status 44 if kubeadm is not installed.
+    KubeadmPhases,
     /// Prints what kubelet needs of its host, and which of these images the runtime lacks; see
     /// [`crate::remote::script::node_setup`] for the keys.
     NodeSetup { runtime: Runtime, images: Vec<String> },
@@ -121,7 +121,7 @@ impl Look {
     pub(super) fn deadline(&self) -> u64 {
         match self {
             Self::ContainerState { .. } | Self::PodLog { .. } | Self::Holders { .. } => 30,
-            Self::FindPrograms { .. } | Self::KubeadmPhases { .. } | Self::Several { .. } | Self::Idle => 60,
+            Self::FindPrograms { .. } | Self::KubeadmPhases | Self::Several { .. } | Self::Idle => 60,
             Self::FindMentions { .. } | Self::StoredHosts { .. } | Self::StatSmall { .. } => 120,
             Self::ListEntries { .. } | Self::NodeSetup { .. } => 300,
             Self::PackTree { .. } => 1800,
@@ -151,7 +151,7 @@ impl Look {
             Self::FollowLog { unit, .. } => tr!("follow the journal of {unit}.service", unit),
             Self::PortsMissing { ports } => tr!("check whether TCP ports {ports} are open", ports = join(ports)),
             Self::FindPrograms { programs } => tr!("find programs: {programs}", programs = programs.join(", ")),
-            Self::KubeadmPhases { .. } => trs!("ask kubeadm for its phases and images").into(),
+            Self::KubeadmPhases => trs!("ask kubeadm for its phases").into(),
             Self::NodeSetup { .. } => trs!("check the container runtime, its images and the kernel settings").into(),
             Self::EtcdVersion { bin } => tr!("read the version of {bin}/etcd", bin = bin.display()),
             Self::SnapshotStatus { path, .. } => tr!("read the status of snapshot {path}", path = path.display()),

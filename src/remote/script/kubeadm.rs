@@ -1,7 +1,7 @@
 //! What the installed kubeadm can do: its script and its parser.
 
 use super::shell::{NOT_THERE, q};
-use crate::remote::{clean, op::JoinPhase};
+use crate::remote::op::JoinPhase;
 
 #[derive(Debug, Default)]
 pub struct KubeadmAbilities {
@@ -9,19 +9,15 @@ pub struct KubeadmAbilities {
     pub phases: Vec<JoinPhase>,
     /// Whether its `admin.conf` has rights only through the group `kubeadm:cluster-admins`.
     pub uses_admin_group: bool,
-    /// Tag of its default image of etcd.
-    pub etcd_tag: Option<String>,
 }
 
 /// For a phase that is hidden or unknown, kubeadm prints the help of the command above it, which has no `--config`.
-pub fn script(version: &str) -> String {
+pub fn script() -> String {
     format!(
         "command -v kubeadm >/dev/null || exit {NOT_THERE}\nfor p in {phases}; do\n  \
          if kubeadm join phase $p --help 2>&1 | grep -q '^  *--config '; then echo \"phase=$p\"; fi\ndone\n\
-         if kubeadm init phase kubeconfig --help 2>&1 | grep -q super-admin; then echo super-admin=1; fi\n\
-         kubeadm config images list {version} 2>/dev/null | sed -n 's|.*/etcd:|etcd=|p'",
-        phases = JoinPhase::NEEDED.map(|phase| q(phase.words())).join(" "),
-        version = q(&format!("--kubernetes-version={version}"))
+         if kubeadm init phase kubeconfig --help 2>&1 | grep -q super-admin; then echo super-admin=1; fi",
+        phases = JoinPhase::NEEDED.map(|phase| q(phase.words())).join(" ")
     )
 }
 
@@ -30,6 +26,5 @@ pub fn parse(stdout: &str) -> KubeadmAbilities {
     KubeadmAbilities {
         phases: JoinPhase::NEEDED.into_iter().filter(has).collect(),
         uses_admin_group: stdout.lines().any(|line| line == "super-admin=1"),
-        etcd_tag: stdout.lines().find_map(|line| line.strip_prefix("etcd=")).map(clean::line),
     }
 }

@@ -98,7 +98,7 @@ impl Look {
             ),
             Self::PortsMissing { ports } => ports_missing(ports),
             Self::FindPrograms { programs } => package::find(programs),
-            Self::KubeadmPhases { version } => kubeadm::script(version),
+            Self::KubeadmPhases => kubeadm::script(),
             Self::NodeSetup { runtime, images } => node_setup::script(runtime, images),
             Self::EtcdVersion { bin } => etcd_version::script(bin),
             Self::SnapshotStatus { bin, path } => {

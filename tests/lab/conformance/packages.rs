@@ -40,7 +40,7 @@ pub async fn all(twin: &mut Twin) {
         })
         .await;
     }
-    twin.op("without kubeadm", "master01", Look::KubeadmPhases { version: "v1.36.3".into() }).await;
+    twin.op("without kubeadm", "master01", Look::KubeadmPhases).await;
     for op in [
         install(Manager::Apt, "no-such-package", "1.0"),
         install(Manager::Apt, "docker.io", "0.1"),

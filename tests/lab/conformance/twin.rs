@@ -105,7 +105,7 @@ operations! {
     Op::Do(Do::RestoreTree { .. }) => "put back",
     Op::Look(Look::FindMentions { .. }) => "mentions",
     Op::Look(Look::FindPrograms { .. }) => "look for programs",
-    Op::Look(Look::KubeadmPhases { .. }) => "kubeadm phases",
+    Op::Look(Look::KubeadmPhases) => "kubeadm phases",
     Op::Look(Look::NodeSetup { .. }) => "node setup",
     Op::Do(Do::PullImage { .. }) => "pull an image",
     Op::Do(Do::RemoveImage { .. }) => "remove an image",
