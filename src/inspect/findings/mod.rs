@@ -22,6 +22,7 @@ mod members;
 mod mistakes;
 mod new_host;
 mod nodes;
+mod outage_texts;
 mod outages;
 mod parity;
 mod view;

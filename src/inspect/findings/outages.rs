@@ -1,7 +1,7 @@
 //! Findings about components that do not work. Each cause is one finding, with the outages and other findings that follow
 //! from it.
 
-use super::{Code, View, members::waits_for_new_masters, names};
+use super::{Code, View, members::waits_for_new_masters, names, outage_texts as texts};
 use crate::{
     cluster::{Node, Role},
     inspect::{
@@ -10,8 +10,6 @@ use crate::{
     },
     remote::{etcd::Member, script::processes::Program},
 };
-
-mod texts;
 
 /// Maximum number of hosts that one finding names.
 const NAMED: usize = 8;

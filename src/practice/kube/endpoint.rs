@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::{
     cluster::{ApiEndpoint, HostName},
-    formats::kubeadm_config::{value_of, with_value},
+    formats::kubeadm_config::value_of,
     practice::{
         clock::epoch_ms,
         files::{Entry, Kind},
@@ -69,7 +69,7 @@ pub fn set_in_files(world: &mut World, address: IpAddr) {
 pub fn set_in_api(world: &mut World, address: IpAddr) {
     let endpoint = ApiEndpoint::at(address, PORT);
     for store in world.kube.stores.values_mut() {
-        for map in [ApiMap::SETTINGS, ApiMap::PROXY, ApiMap::INFO] {
+        for map in [SETTINGS, PROXY, INFO] {
             let text = match store.objects.get(&map.path()).and_then(|object| object.value["data"][map.entry].as_str())
             {
                 Some(text) => text.replace(NAME, &endpoint.to_string()),
@@ -86,8 +86,8 @@ pub fn set_in_api(world: &mut World, address: IpAddr) {
 /// Like `kubeadm join`, connects to the server of a kubeconfig, and then to the one in cluster-info, which it returns.
 pub(super) fn discover(world: &World, host: &HostName, kubeconfig: &Path) -> Result<Option<ApiEndpoint>, String> {
     let first = world.hosts.get(host).and_then(|host| server_in(&host.files.text(kubeconfig)?));
-    let info = world.kube.stores.values().find_map(|store| store.objects.get(&ApiMap::INFO.path()));
-    let second = info.and_then(|info| server_in(info.value["data"][ApiMap::INFO.entry].as_str()?));
+    let info = world.kube.stores.values().find_map(|store| store.objects.get(&INFO.path()));
+    let second = info.and_then(|info| server_in(info.value["data"][INFO.entry].as_str()?));
     let is_known = |address: &IpAddr| world.hosts.values().any(|host| host.address == *address);
     let mut addresses = first.iter().chain(&second).filter_map(ApiEndpoint::address).filter(is_known);
     match addresses.find(|address| !serves(world, *address)) {
