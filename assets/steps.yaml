@@ -1944,9 +1944,10 @@ kubeadm.settings:
   expected_seconds: 5
   en:
     interrupts: API on the new masters
-    title: Complete kubelet on {host}
+    title: Complete the setup of {host}
     what: >-
-      Writes the kubelet configuration of the existing masters over the one from kubeadm, and restarts kubelet. Waits for the
+      Writes the kubelet configuration of the existing masters over the one from kubeadm, and restarts kubelet. Adds the SANs
+      that all masters have to the certificate of the apiserver. Waits for the
       sockets of static pods that the apiserver needs, such as a KMS plugin.
     why: >-
       kubeadm knows only its ConfigMaps, not changes by hand. A failure is still harmless here, because etcd has not changed.
@@ -1954,12 +1955,12 @@ kubeadm.settings:
       The runbook copies kubelet's files from an existing master.
     undo:
       until: any time
-      cost: restores the file of kubeadm, and restarts kubelet on the new master
+      cost: restores the files of kubeadm, and restarts kubelet on the new master
   zh:
     interrupts: 新 master 上的 API
-    title: 补全 {host} 的 kubelet
+    title: 补全 {host} 的配置
     what: >-
-      用现有 master 的 kubelet 配置覆盖 kubeadm 写入的配置，并重启 kubelet。等待 apiserver 所需的静态 Pod（例如 KMS 插件）创建套接字。
+      用现有 master 的 kubelet 配置覆盖 kubeadm 写入的配置，并重启 kubelet。把所有 master 都有的 SAN 加入 apiserver 证书。等待 apiserver 所需的静态 Pod（例如 KMS 插件）创建套接字。
     why: >-
       kubeadm 只知道自己的 ConfigMap，不知道手动修改。此时 etcd 尚未改变，失败不会造成损害。
     runbook: >-

@@ -128,21 +128,20 @@ fn install_with_kubeadm(cx: &Arc<Ctx>, new: &[Node]) -> Vec<SharedStep> {
         steps.push(on_host(cx, node, kubeadm::files::Files));
     }
     for node in new.iter().filter(|node| !has_other_name(cx, node)) {
-        let outlook = cx.observed.parity.new.get(&node.name);
         if !has_joined(cx, node) {
             steps.push(on_host(cx, node, kubeadm::kubelet::Kubelet));
-            if outlook.is_none_or(|outlook| outlook.completes_kubelet) {
-                steps.push(on_host(cx, node, kubeadm::settings::CompleteKubelet));
+            if kubeadm::settings::Complete::is_needed(cx, node) {
+                steps.push(on_host(cx, node, kubeadm::settings::Complete));
             }
             if cx.cluster.etcd_runs() == EtcdRuns::StaticPod {
                 steps.push(on_host(cx, node, kubeadm::member::JoinEtcd));
             }
         }
         steps.push(on_host(cx, node, kubeadm::ready::Ready));
-        if outlook.is_some_and(|outlook| outlook.has_later_pods) {
+        steps.push(on_host(cx, node, node::mark::Mark));
+        if cx.observed.parity.new.get(&node.name).is_some_and(|outlook| outlook.has_later_pods) {
             steps.push(on_host(cx, node, kubeadm::pods::FurtherPods));
         }
-        steps.push(on_host(cx, node, node::mark::Mark));
     }
     steps
 }

@@ -6,13 +6,13 @@ use banister::{
     cluster::HostName,
     engine::{Phase, event::Outcome},
     inspect::{Code, Finding, Severity},
-    pki::{CertInfo, San},
+    pki::{CertInfo, PrivateKey, Reissue, San, reissue, with_added},
     practice::{Scenario, units},
     remote::op::UnitVerb,
 };
 
 use super::{
-    joining::{MASTERS, add_flag, blocker, edit, edit_settings, lay},
+    joining::{MASTERS, add_flag, blocker, edit, lay},
     matrix::in_still_time,
 };
 use crate::support::harness::{Ran, SPEED, TestCluster};
@@ -54,6 +54,25 @@ fn pod(name: &str, fields: &str, mounted: &str) -> String {
     format!(
         "metadata: {{ name: {name} }}\nspec:\n  containers:\n  - name: {name}\n    image: example.com/{name}:1\n    {fields}\n    volumeMounts: [{{ name: v, mountPath: {mounted} }}]\n  volumes: [{{ name: v, hostPath: {{ path: {mounted} }} }}]\n"
     )
+}
+
+/// Adds a SAN to the certificates of the apiservers, without telling kubeadm.
+fn add_san(desk: &TestCluster, san: &San) {
+    let [cert, ca, key] = ["apiserver.crt", "ca.crt", "ca.key"]
+        .map(|name| read(desk, "master01", &format!("/etc/kubernetes/pki/{name}")).unwrap());
+    let issued = reissue(&Reissue {
+        cert: cert.as_bytes(),
+        ca: ca.as_bytes(),
+        ca_key: &PrivateKey::from_pem(key.as_bytes()).unwrap(),
+        sans: &with_added(&CertInfo::from_pem(cert.as_bytes()).unwrap().sans, std::slice::from_ref(san)),
+        new_key: None,
+        lifetime_days: None,
+        now: jiff::Timestamp::now().as_second(),
+    });
+    let pem = issued.unwrap().pem;
+    for host in MASTERS {
+        lay(desk, host, "/etc/kubernetes/pki/apiserver.crt", &pem);
+    }
 }
 
 fn restart_kubelets(desk: &TestCluster) {
@@ -142,7 +161,7 @@ fn files_pods_kubelet_and_sans_come_with_a_new_master_and_go_with_the_undo() {
 
         edit(&desk, &MASTERS, KUBELET, "kind:", "maxPods: 50\nkind:");
         lay_on_all(&desk, "/etc/default/kubelet", "KUBELET_EXTRA_ARGS=--address=ADDRESS\n");
-        edit_settings(&desk, |text| text.replace("certSANs: [127.0.0.1, 100.64.0.1]", "certSANs: [127.0.0.1]"));
+        add_san(&desk, &San::Dns("k8s.example.org".into()));
         restart_kubelets(&desk);
         desk.rest().await;
         assert_eq!(found(&desk, Code::MastersDiffer).await, []);
@@ -161,7 +180,7 @@ fn files_pods_kubelet_and_sans_come_with_a_new_master_and_go_with_the_undo() {
             assert_eq!(new(path), None, "{path}");
         }
         let cert = CertInfo::from_pem(new("/etc/kubernetes/pki/apiserver.crt").unwrap().as_bytes()).unwrap();
-        assert!(cert.sans.contains(&San::Ip([100, 64, 0, 1].into())), "{:?}", cert.sans);
+        assert!(cert.sans.contains(&San::Dns("k8s.example.org".into())), "{:?}", cert.sans);
         assert!(!format!("{:?}", ran.events).contains("s3cr3t-value"));
         assert_eq!(found(&desk, Code::MastersDiffer).await, []);
 

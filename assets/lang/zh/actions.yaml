@@ -160,6 +160,7 @@
 "wait until {nodes} nodes are Ready (at most {seconds} s)": "等待 {nodes} 个节点 Ready（最多 {seconds} 秒）"
 "# repeat until the API answers and reports {nodes} nodes as Ready": "# 重复检查，直到 API 响应并报告 {nodes} 个节点 Ready"
 "wait until {n} ports serve their new certificates (at most {seconds} s)": "等待 {n} 个端口提供新证书（最多 {seconds} 秒）"
+"wait until these pods run: {pods} (at most {seconds} s)": "等待这些 Pod 运行：{pods}（最多 {seconds} 秒）"
 "wait for {paths} (at most {seconds} s)": "等待 {paths} 出现（最多 {seconds} 秒）"
 "# repeat until these ports serve the certificates in these files:\n{list}": "# 重复检查，直到这些端口提供这些文件中的证书：\n{list}"
 "{so_far} of {all}: {name}": "{so_far}/{all}：{name}"

@@ -293,7 +293,7 @@ impl<'a> Search<'a> {
             let known = || inputs.get(&lead.path).map(|input| &input.state);
             let Some(state) = states.get(&lead.path).or_else(known).cloned() else { continue };
             let is_crowded = crowded.contains(&lead.path);
-            // A directory with so many entries is one for data, if the pod can write it.
+            // A crowded directory is one for data, if the pod can write it.
             let usage = if is_crowded && lead.entries == Some(Use::Unclear) { Use::Output } else { lead.usage };
             let readers = BTreeSet::new();
             let new = Input { state, usage, readers, flag: None, origin: None, content: None, is_crowded };

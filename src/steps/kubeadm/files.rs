@@ -3,7 +3,6 @@
 use super::{
     carried::{Carried, blueprint},
     join::{absent, has_joined, kubeadm_join, kubeadm_settings, undo_join},
-    sans::ExtraSans,
 };
 use crate::{
     formats::new_master::masked,
@@ -36,7 +35,6 @@ pub struct Compared {
     manifests: Carried,
     /// Files of kubeadm's phases that are missing.
     missing: Vec<PathBuf>,
-    sans: Option<ExtraSans>,
     settings: Option<Settings>,
     left_out: Vec<PathBuf>,
 }
@@ -118,8 +116,7 @@ impl StepOn<Node> for Files {
             Carried::read(cx, from, host, first_pods),
             absent(cx, host, created(kube))
         )?;
-        let sans = ExtraSans::read(cx, node, settings.as_ref()).await?;
-        let compared = Compared { shared, inputs, unit_parts, manifests, missing, sans, settings, left_out };
+        let compared = Compared { shared, inputs, unit_parts, manifests, missing, settings, left_out };
         Ok(JoinFiles::Files(Box::new(compared)))
     }
 
@@ -136,8 +133,6 @@ impl StepOn<Node> for Files {
             Probe::Todo(tr!("{differ} of {all} shared files are missing or differ", differ, all))
         } else if compared.missing.contains(&last) {
             Probe::Todo(tr!("{path} is missing", path = last.display()))
-        } else if let Some(sans) = &compared.sans {
-            Probe::Todo(sans.words())
         } else {
             Probe::Done(tr!("{n} files match {host}, and the manifests are in place", n = all, host = cx.source().name))
         }
@@ -158,9 +153,6 @@ impl StepOn<Node> for Files {
             plan.undo_run(host, Do::DaemonReload);
         }
         kubeadm_join(cx, node, &[JoinPhase::Certificates, JoinPhase::Kubeconfigs], plan).await?;
-        if let Some(sans) = &compared.sans {
-            sans.add(cx, node, plan);
-        }
         // Last, because a kubelet that runs starts them at once.
         compared.manifests.write(cx, &ABOUT, plan, |text| manifest_diff(cx, compared.settings.as_ref(), text));
         for path in dirs.into_iter().rev() {

@@ -1,10 +1,16 @@
 //! Gives a new master the further static pods of the others, such as kube-vip. That is safe only when its apiserver serves.
 
-use super::carried::{Carried, blueprint};
+use super::{
+    carried::{Carried, blueprint},
+    settings::STARTS,
+};
 use crate::{
-    actions::conditions::{ApiserverHealthy, SETTLES},
+    actions::{
+        conditions::{ApiserverHealthy, SETTLES},
+        static_pods::PodsRun,
+    },
     formats::new_master::masked,
-    inspect::{Components, parity::read_pods},
+    inspect::{Components, StaticPod, parity::read_pods},
     steps::prelude::*,
 };
 
@@ -16,33 +22,53 @@ pub struct Pods {
     names: Vec<String>,
     /// Manifests of those that the new master does not have. One that the operator has written stays.
     lacking: Carried,
+    /// Those that run on the source master.
+    running: PodsRun,
+    stopped: Vec<String>,
 }
 
 impl StepOn<Node> for FurtherPods {
     const ABOUT: &'static About = &ABOUT;
+    /// The master serves without them.
+    const SKIPPABLE: bool = true;
     type State = Pods;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Pods> {
         let host = &node.name;
-        let mut pods = blueprint(cx, node).await?.later_pods;
-        let there =
-            read_pods(&cx.remote.cached(), host, &cx.layout(node).kube.manifests, &Components::default()).await?;
+        let source = &cx.source().name;
+        let pods = blueprint(cx, node).await?.later_pods;
+        let dir = &cx.layout(node).kube.manifests;
+        let there = read_pods(&cx.remote.cached(), host, dir, &Components::default()).await?;
         let names = pods.keys().cloned().collect();
-        pods.retain(|name, _| !there.contains_key(name));
-        let lacking = Carried::read(cx, &cx.source().name, host, pods.into_values().collect()).await?;
-        Ok(Pods { names, lacking })
+        let mut running = PodsRun { host: host.clone(), containers: Vec::new() };
+        let mut lacking = Vec::new();
+        for (name, wanted) in pods {
+            let Ok(theirs) = StaticPod::parse(wanted.text()) else { continue };
+            if cx.on(source).pod_log(&theirs.main_container(), false).await?.is_running {
+                running.containers.push(there.get(&name).map_or(&theirs, |own| &own.pod).main_container());
+            }
+            if !there.contains_key(&name) {
+                lacking.push(wanted);
+            }
+        }
+        let stopped = cx.missing(&running).await?;
+        Ok(Pods { names, lacking: Carried::read(cx, source, host, lacking).await?, running, stopped })
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, Pods { names, lacking }: &Pods) -> Probe {
-        match lacking.stale().next() {
-            Some(first) => Probe::Todo(tr!("{path} is missing", path = first.path.display())),
-            None => Probe::Done(tr!("same as on the existing masters: {words}", words = join(names))),
+    fn probe(&self, _: &Ctx, _: &Node, Pods { names, lacking, stopped, .. }: &Pods) -> Probe {
+        match (lacking.stale().next(), stopped.first()) {
+            (Some(first), _) => Probe::Todo(tr!("{path} is missing", path = first.path.display())),
+            (None, Some(first)) => Probe::Todo(first.clone()),
+            (None, None) => Probe::Done(tr!("same as on the existing masters: {words}", words = join(names))),
         }
     }
 
-    async fn preview(&self, cx: &Ctx, node: &Node, Pods { lacking, .. }: Pods, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, node: &Node, Pods { lacking, running, .. }: Pods, plan: &mut Plan) -> Result<()> {
         plan.wait(ApiserverHealthy(cx.api_at(node)), SETTLES);
         lacking.write(cx, &ABOUT, plan, |text| Some((None, masked(text))));
+        if !running.containers.is_empty() {
+            plan.wait(running, STARTS);
+        }
         Ok(())
     }
 }

@@ -1,9 +1,8 @@
 //! The SANs that the apiservers of all masters have, although kubeadm does not know them.
 
-use super::files::ABOUT;
+use super::settings::ABOUT;
 use crate::{
     actions::issue::{Ca, ForKey, IssueCert},
-    inspect::kubeadm::Settings,
     pki::{San, SanDiff, with_added},
     remote::op::Owner,
     steps::prelude::*,
@@ -34,18 +33,30 @@ fn shared(cx: &Ctx) -> Vec<San> {
     first.filter(is_shared).filter(|san| !own.contains(&san.to_string())).cloned().collect()
 }
 
+/// Those that kubeadm gives to a new master. `None` if its settings are unknown.
+fn of_kubeadm(cx: &Ctx, node: &Node) -> Option<Vec<San>> {
+    let settings = cx.observed.joining.settings.as_ref()?.as_ref().ok()?.as_ref()?;
+    let mut sans = settings.sans(&cx.cluster.node_name(node), node.address);
+    // This run can set another endpoint first.
+    let endpoint = cx.cluster.endpoint.as_ref().map(|endpoint| &endpoint.host);
+    sans.extend(endpoint.map(|name| name.parse().map_or_else(|_| San::Dns(name.clone()), San::Ip)));
+    Some(with_added(&sans, &[]))
+}
+
 impl ExtraSans {
+    /// Whether the certificate from kubeadm will lack some.
+    pub fn are_expected(cx: &Ctx, node: &Node) -> bool {
+        of_kubeadm(cx, node).is_some_and(|own| shared(cx).iter().any(|san| !own.contains(san)))
+    }
+
     /// `None` if it lacks none.
-    pub async fn read(cx: &Ctx, node: &Node, settings: Option<&Settings>) -> Result<Option<Self>> {
-        let own = match (cx.on(&node.name).cert(&cx.layout(node).kube.pki.join(CERT)).await?, settings) {
-            (Some(cert), _) => cert.sans,
-            (None, Some(settings)) => settings.sans(&cx.cluster.node_name(node), node.address),
-            (None, None) => return Ok(None),
-        };
-        let mut own = with_added(&own, &[]);
-        // This run can set another endpoint first.
-        if let Some(name) = cx.cluster.endpoint.as_ref().map(|endpoint| &endpoint.host) {
-            own = with_added(&own, &[name.parse().map_or_else(|_| San::Dns(name.clone()), San::Ip)]);
+    pub async fn read(cx: &Ctx, node: &Node) -> Result<Option<Self>> {
+        let now = cx.on(&node.name).cert(&cx.layout(node).kube.pki.join(CERT)).await?.map(|cert| cert.sans);
+        let mut own = of_kubeadm(cx, node).unwrap_or_default();
+        if let Some(now) = now {
+            // The same order before and after kubeadm's phase, so that one approval holds.
+            own.retain(|san| now.contains(san));
+            own = with_added(&own, &now);
         }
         let lacking: Vec<_> = shared(cx).into_iter().filter(|san| !own.contains(san)).collect();
         Ok((!lacking.is_empty()).then_some(Self { own, lacking }))
@@ -55,7 +66,7 @@ impl ExtraSans {
         tr!("{cert} lacks SANs: {names}", cert = CERT, names = join(&self.lacking))
     }
 
-    /// Re-issues the certificate that kubeadm has created. The undo of that deletes it.
+    /// Re-issues the certificate that kubeadm has created.
     pub fn add(&self, cx: &Ctx, node: &Node, plan: &mut Plan) {
         let host = &node.name;
         let kube = &cx.layout(node).kube;
@@ -69,6 +80,7 @@ impl ExtraSans {
             compared: Vec::new(),
             notes: vec![trs!("all masters have these SANs, but `certSANs` in kubeadm-config does not").into()],
         });
+        plan.undo_run(host, cx.restore(&ABOUT, &path));
         plan.add(IssueCert {
             ca: Ca { host: host.clone(), cert: kube.ca(), key: kube.pki.join("ca.key") },
             template_host: host.clone(),

@@ -1,26 +1,37 @@
-//! Gives the kubelet of a new master the configuration of the others, and waits for the pods that its apiserver needs.
+//! Completes what kubeadm has written on a new master: kubelet's configuration and the apiserver's SANs. Then waits for the
+//! pods that the apiserver needs.
 
 use super::{
     carried::{Carried, blueprint},
     join::has_joined,
+    sans::ExtraSans,
 };
 use crate::{
-    actions::files::PathsExist, formats::new_master::masked, inspect::parity::changed_settings, steps::prelude::*,
+    actions::static_pods::PathsExist, formats::new_master::masked, inspect::parity::changed_settings, steps::prelude::*,
 };
 
 pub const ABOUT: About = About::new("kubeadm.settings", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Time for a pod to start, with the download of its image.
-const STARTS: Duration = Duration::from_mins(5);
+pub(super) const STARTS: Duration = Duration::from_mins(5);
 
 /// Policies of kubelet, and the files in which it remembers them. It does not start with another policy than it finds there.
 const POLICIES: [(&str, &str); 2] =
     [("cpuManagerPolicy", "cpu_manager_state"), ("memoryManagerPolicy", "memory_manager_state")];
 
-pub struct CompleteKubelet;
+pub struct Complete;
+
+impl Complete {
+    /// Whether a new master needs more than kubeadm gives it.
+    pub fn is_needed(cx: &Ctx, node: &Node) -> bool {
+        let outlook = cx.observed.parity.new.get(&node.name);
+        outlook.is_none_or(|outlook| outlook.completes_kubelet) || ExtraSans::are_expected(cx, node)
+    }
+}
 
 #[derive(Default)]
 pub struct Lacking {
+    sans: Option<ExtraSans>,
     config: Option<Config>,
     /// All sockets that pods serve, if one of them is missing.
     sockets: Option<PathsExist>,
@@ -34,7 +45,7 @@ struct Config {
     changed: Vec<String>,
 }
 
-impl StepOn<Node> for CompleteKubelet {
+impl StepOn<Node> for Complete {
     const ABOUT: &'static About = &ABOUT;
     type State = Lacking;
 
@@ -44,6 +55,7 @@ impl StepOn<Node> for CompleteKubelet {
         if has_joined(cx, node).await? {
             return Ok(lacking);
         }
+        lacking.sans = ExtraSans::read(cx, node).await?;
         let blueprint = blueprint(cx, node).await?;
         if let Some(wanted) = blueprint.kubelet_config {
             let now = cx.on(host).lossy_text(&wanted.path).await?;
@@ -66,7 +78,10 @@ impl StepOn<Node> for CompleteKubelet {
         Ok(lacking)
     }
 
-    fn probe(&self, cx: &Ctx, _: &Node, Lacking { config, sockets }: &Lacking) -> Probe {
+    fn probe(&self, cx: &Ctx, _: &Node, Lacking { sans, config, sockets }: &Lacking) -> Probe {
+        if let Some(sans) = sans {
+            return Probe::Todo(sans.words());
+        }
         match (config, sockets) {
             (Some(config), _) => Probe::Todo(tr!("missing: {words}", words = join(&config.changed))),
             (None, Some(sockets)) => {
@@ -80,10 +95,13 @@ impl StepOn<Node> for CompleteKubelet {
         &self,
         cx: &Ctx,
         node: &Node,
-        Lacking { config, sockets }: Lacking,
+        Lacking { sans, config, sockets }: Lacking,
         plan: &mut Plan,
     ) -> Result<()> {
         let host = &node.name;
+        if let Some(sans) = sans {
+            sans.add(cx, node, plan);
+        }
         if let Some(Config { file, path, plain, changed }) = config {
             file.write(cx, &ABOUT, plan, |text| Some((Some(masked(&plain)), masked(text))));
             let states = POLICIES.iter().filter(|(policy, _)| changed.iter().any(|name| name == policy));
