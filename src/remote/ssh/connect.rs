@@ -32,7 +32,7 @@ use super::{
     program::Dialog,
     revoked,
     session::{Link, NotOpened, Session},
-    settings::{Resolved, UnknownKeys},
+    settings::{FIRST_ANSWER, Resolved, UnknownKeys},
     stall::Unstalled,
     system::{self, System},
     tunnel::Tunnel,
@@ -129,7 +129,8 @@ fn config(settings: &Resolved, records: &Records) -> Config {
     Config {
         client_id: SshId::Standard(concat!("SSH-2.0-banister_", env!("CARGO_PKG_VERSION")).into()),
         keepalive_interval: Some(KEEPALIVE),
-        keepalive_max: settings.keepalives.try_into().unwrap_or(usize::MAX),
+        // `Unstalled` ends the connection.
+        keepalive_max: 0,
         gex: GexParams::new(2048, 3072, 8192).unwrap_or_default(),
         preferred,
         ..Config::default()
@@ -154,7 +155,9 @@ async fn attempt(shared: &Shared, to: &Endpoint, started: Instant, told: bool) -
     let binary_list = records.binary_list.clone();
     let silence = Duration::from_secs(settings.keepalives);
     let client = Client { records, noticed: noticed.clone() };
-    let shaking = Box::pin(connect_stream(config, Unstalled::new(stream, STALL.max(silence)), client));
+    let stream = Unstalled::new(stream, STALL.max(silence));
+    let limit = stream.silence.clone();
+    let shaking = Box::pin(connect_stream(config, stream, client));
     let shaken = match &proxy {
         Some(proxy) => proxy.during((shared, to, settings), settings.handshake, shaking).await,
         None => timeout(settings.handshake, shaking).await,
@@ -187,6 +190,10 @@ async fn attempt(shared: &Shared, to: &Endpoint, started: Instant, told: bool) -
     drop(proxy);
     match Box::pin(Login::new(&mut handle, shared, to, settings).run()).await {
         Ok(Done { method, one_time }) => {
+            if timeout(Duration::from_secs(FIRST_ANSWER), handle.send_ping()).await.is_err() {
+                return Err(unreachable(to, settings, tr!("no answer within {deadline} s", deadline = FIRST_ANSWER)));
+            }
+            let _ = limit.set(settings.keepalives);
             let via = bastion.map(|b| b.name.to_string());
             let facts = Connected { user: settings.user.clone(), method, via, took: started.elapsed() };
             Ok(Attempt::In(Box::new(Session::new(Link::Russh(handle, noticed, silence), one_time, facts))))

@@ -99,8 +99,9 @@ impl SshRemote {
     }
 
     async fn connect(&self, host: &Endpoint) -> Result<Connected, RemoteError> {
+        let began = tokio::time::Instant::now();
         let mut session = host.session(&self.shared).await?;
-        if !session.answers().await {
+        if session.since < began && !session.answers().await {
             session = host.session(&self.shared).await?;
         }
         host.root_shell(&self.shared).await?;

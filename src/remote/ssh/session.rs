@@ -56,6 +56,8 @@ pub(super) struct Session {
     /// Each running relay has a reference.
     relaying: Arc<()>,
     dead: AtomicBool,
+    /// When the login was complete.
+    pub since: Instant,
     /// Another login may need the user, so bulk streams use this session too.
     pub is_only: bool,
     /// Details of the login, for the caller.
@@ -91,7 +93,16 @@ pub(super) enum NotOpened {
 impl Session {
     pub fn new(link: Link, is_only: bool, facts: Connected) -> Self {
         let [execs, relays] = [EXECS, RELAYS].map(|places| Arc::new(Semaphore::new(places)));
-        Self { link, execs, relays, relaying: Arc::default(), dead: AtomicBool::new(false), is_only, facts }
+        Self {
+            link,
+            execs,
+            relays,
+            relaying: Arc::default(),
+            dead: AtomicBool::new(false),
+            since: Instant::now(),
+            is_only,
+            facts,
+        }
     }
 
     /// Whether the connection is still up, as far as is known, and takes new channels.

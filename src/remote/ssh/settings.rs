@@ -21,6 +21,8 @@ use crate::cluster::{SshSettings, host_port};
 const KEEPALIVES: u64 = 3;
 /// The same behind a `ProxyCommand`, which often leads through a cloud's service.
 const KEEPALIVES_BY_PROXY: u64 = 15;
+/// Seconds that sshd may be silent after a login: it runs PAM's session modules, which can wait 25 s for systemd.
+pub(super) const FIRST_ANSWER: u64 = 60;
 /// No operation waits longer.
 const MOST_KEEPALIVES: u64 = 3600;
 /// Deadline for the TCP connection, unless `ConnectTimeout` is longer.

@@ -1,10 +1,11 @@
 //! A stream whose writes fail if they make no progress. russh detects a dead host by unanswered keepalives, but sends
 //! none while the socket accepts no data. So a host that freezes during an upload would block all callers until the
-//! operation's deadline.
+//! operation's deadline. Its reads fail after a time of silence that can change, which that of russh cannot.
 
 use std::{
     io,
     pin::Pin,
+    sync::{Arc, OnceLock},
     task::{Context, Poll},
     time::Duration,
 };
@@ -19,11 +20,16 @@ pub(super) struct Unstalled<S> {
     inner: S,
     patience: Duration,
     timer: Option<Pin<Box<Sleep>>>,
+    /// Seconds without data that a read survives. No limit until it is set.
+    pub silence: Arc<OnceLock<u64>>,
+    /// Counted one by one, so that a pause of this process is not the host's silence.
+    silent_seconds: u64,
+    second: Option<Pin<Box<Sleep>>>,
 }
 
 impl<S> Unstalled<S> {
     pub fn new(inner: S, patience: Duration) -> Self {
-        Self { inner, patience, timer: None }
+        Self { inner, patience, timer: None, silence: Arc::default(), silent_seconds: 0, second: None }
     }
 
     fn watch<T>(&mut self, cx: &mut Context<'_>, polled: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
@@ -40,7 +46,21 @@ impl<S> Unstalled<S> {
 
 impl<S: AsyncRead + Unpin> AsyncRead for Unstalled<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.inner).poll_read(cx, buf)
+        let polled = Pin::new(&mut self.inner).poll_read(cx, buf);
+        if polled.is_ready() {
+            self.silent_seconds = 0;
+            self.second = None;
+            return polled;
+        }
+        while self.silence.get().is_none_or(|most| self.silent_seconds <= *most) {
+            let second = self.second.get_or_insert_with(|| Box::pin(tokio::time::sleep(Duration::from_secs(1))));
+            if second.as_mut().poll(cx).is_pending() {
+                return Poll::Pending;
+            }
+            self.second = None;
+            self.silent_seconds += 1;
+        }
+        Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
     }
 }
 
@@ -82,5 +102,18 @@ mod tests {
         let _theirs = slow.await.unwrap();
         let stuck = ours.write_all(&[0; 8]).await.unwrap_err();
         assert_eq!(stuck.kind(), io::ErrorKind::TimedOut);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn silence_counts_only_after_its_limit_is_set() {
+        let (ours, mut theirs) = tokio::io::duplex(4);
+        let mut ours = Unstalled::new(ours, Duration::from_secs(5));
+        assert!(tokio::time::timeout(Duration::from_secs(30), ours.read_u8()).await.is_err());
+        theirs.write_u8(1).await.unwrap();
+        ours.read_u8().await.unwrap();
+        ours.silence.set(3).unwrap();
+        let began = tokio::time::Instant::now();
+        assert_eq!(ours.read_u8().await.unwrap_err().kind(), io::ErrorKind::TimedOut);
+        assert_eq!(began.elapsed().as_secs(), 4);
     }
 }

@@ -17,7 +17,7 @@ use super::{
     endpoint::{Endpoint, Shared},
     program::{self, Dialog},
     root_shell::{BEGIN, until_begin},
-    settings::{Resolved, UnknownKeys},
+    settings::{FIRST_ANSWER, Resolved, UnknownKeys},
 };
 
 /// Deadline for the login without questions: the user may have to touch a security key.
@@ -67,7 +67,7 @@ fn options(to: &Resolved, known_hosts: &[&PathBuf]) -> Vec<String> {
         format!("UserKnownHostsFile={}", files.join(" ")),
         format!("StrictHostKeyChecking={strict}"),
         "ServerAliveInterval=1".into(),
-        format!("ServerAliveCountMax={}", to.keepalives),
+        format!("ServerAliveCountMax={}", to.keepalives.max(FIRST_ANSWER)),
         format!("ConnectTimeout={}", to.handshake.as_secs()),
         match &to.proxy {
             _ if !to.jumps.is_empty() => format!("ProxyJump={}", to.jumps.join(",")),

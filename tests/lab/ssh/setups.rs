@@ -42,6 +42,7 @@ const HOST_CERTIFICATE: &str = "HostCertificate $D/host-cert.pub";
 pub const SETUPS: &[Setup] = &[
     Setup { is_slow: true, ..setup("slow-host-key", "", "IdentityFile $D/key; UserKnownHostsFile $D/empty").asks(1) },
     Setup { is_slow: true, ..setup("slow-password", "PasswordAuthentication yes; LoginGraceTime 10", "").asks(1) },
+    setup("slow-session", "", "IdentityFile $D/key; User sleeper"),
     setup("key", "", KEY),
     setup("wrong-key", "", "IdentityFile $D/ca").refused("refused"),
     setup("tokens", "", "IdentityFile ${HOME}/../../../../../../$D/key-of-%n"),

@@ -34,7 +34,7 @@ const SECRET: &str = "open-sesame";
 /// Longer than the deadline of the first script.
 const SLOW: Duration = Duration::from_secs(21);
 /// Setups at the same time; the slow ones mostly wait.
-const AT_ONCE: usize = 5;
+const AT_ONCE: usize = 6;
 
 #[test]
 fn banister_gets_in_where_ssh_does() {
