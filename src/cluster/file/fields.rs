@@ -214,7 +214,7 @@ impl<'r> Fields<'r> {
         let (line, text) = match value.kind {
             Kind::Reported => return None,
             Kind::Null => (line, String::new()),
-            Kind::Text(text) => (value.line, text.trim_matches([' ', '\t']).to_owned()),
+            Kind::Text(text) => (value.line, text.trim_matches([' ', '\t', '\u{3000}']).to_owned()),
             other => {
                 let what = tr!("{label} must be a single value, not {other}", label, other = kind_word(&other));
                 self.reader.report(value.line, what, trs!("write `key: value` on one line"));

@@ -79,13 +79,16 @@ fn correct_line(line: &str, all: &mut Corrected) -> Option<(char, char)> {
         let hides_key = quote.is_none() && is_flow && c == '，' && starts_with_key(&line[at + c.len_utf8()..]);
         let ends_note = is_flow && (hides_key || matches!(c, ',' | '}') || (c == '｝' && !is_closed));
         in_note &= quote.is_some() || !ends_note;
-        let new = meant(c).filter(|_| quote.is_none() && !in_note);
+        let new = meant(c).filter(|new| match quote {
+            Some(open) => *new == open && !line[at..].contains(open),
+            None => !in_note || (before == ':' && *new == ' '),
+        });
         let now = new.unwrap_or(c);
         first = first.or(new.map(|new| (c, new)));
         all.hides_key |= hides_key;
         all.text.push(now);
         match (quote, c) {
-            (Some(open), _) if c == open && before != '\\' => quote = None,
+            (Some(open), _) if now == open && before != '\\' => quote = None,
             (None, '"' | '\'') if matches!(before, ' ' | '[' | '{' | ',') => quote = Some(c),
             (None, _) if now == '#' && matches!(before, ' ' | '\t' | '\u{feff}') => {
                 all.text += &line[at + c.len_utf8()..];

@@ -116,7 +116,7 @@ async fn through_ssh(
 }
 
 /// Adds those algorithms that ssh offers by default, and russh does not.
-fn config(settings: &Resolved, records: &Records) -> Config {
+fn config(records: &Records) -> Config {
     let mut preferred = Preferred::default();
     let nist = [kex::ECDH_SHA2_NISTP256, kex::ECDH_SHA2_NISTP384, kex::ECDH_SHA2_NISTP521];
     // Before the slow groups.
@@ -151,7 +151,7 @@ async fn attempt(shared: &Shared, to: &Endpoint, started: Instant, told: bool) -
     }
     let (stream, proxy) = transport(shared, to, bastion.as_deref()).await?;
     let noticed = Arc::new(Noticed::default());
-    let config = Arc::new(config(settings, &records));
+    let config = Arc::new(config(&records));
     let binary_list = records.binary_list.clone();
     let silence = Duration::from_secs(settings.keepalives);
     let client = Client { records, noticed: noticed.clone() };

@@ -106,7 +106,7 @@ fn a_certificate_counts_only_from_a_recorded_ca_for_this_host_and_time() {
     ] {
         assert_eq!(records.verdict_on_certificate(&certificate, now), Verdict::Unknown);
     }
-    for files in [[&*format!("{trusted}@revoked * {ca_key}\n"), ""], [&format!("m1.lan {B}\n"), &trusted]] {
+    for files in [[&*format!("{trusted}@revoked * {ca_key}\n"), ""], [&*format!("m1.lan {B}\n"), &*trusted]] {
         assert!(matches!(read(files, 22).verdict_on_certificate(&good, 15), Verdict::Changed(_)), "{files:?}");
     }
     let plain = read([&format!("m1.lan {A}\n"), ""], 2222);
