@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Code, View, names};
 use crate::{
-    cluster::{Node, Role},
+    cluster::{Installed, Node, Role},
     inspect::Severity,
     remote::Facts,
 };
@@ -20,9 +20,15 @@ pub(super) fn check(view: &View<'_>) {
 
 /// Checks that the kubelets of existing masters have the node names from the cluster file.
 fn check_node_names(view: &View<'_>) {
+    // kubeadm names each node by itself. So the file is right if it fits one master, and a longer name of another does no harm.
+    let file_fits = view.cluster.installed() == Installed::Kubeadm
+        && view.of(Role::Existing).any(|(node, seen)| seen.kubelet == Some(view.cluster.node_name(node)));
     for (node, seen) in view.of(Role::Existing) {
         let expected = view.cluster.node_name(node);
         let Some(name) = seen.kubelet.as_ref().filter(|n| **n != expected) else { continue };
+        if file_fits && name.starts_with(&format!("{}.", node.name)) {
+            continue;
+        }
         view.on(node).warn(
             Code::NodeName,
             tr!("kubelet registers as {name}, but the cluster file says {expected}", name, expected),
