@@ -140,7 +140,7 @@ async fn read(
         progress(tr!("[check] reading the cluster from host {host}", host = host.name));
         let start = Arc::new(provisional(name.as_str(), host, ssh.clone()));
         let session = Session::new(&Hosts::Real(start.clone()), asker.clone(), None);
-        match discover(&start, &session.reader()).await {
+        match Box::pin(discover(&start, &session.reader())).await {
             Ok(mut found) => {
                 if start.masters.keep.iter().any(|given| given.ssh.host.is_some()) {
                     found.findings.extend(follow_alias(&session, &mut found.cluster, &start).await);

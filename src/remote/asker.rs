@@ -1,16 +1,16 @@
 //! Questions to the user during a login.
 
 use std::{
-    pin::pin,
-    sync::{
-        Arc,
-        atomic::{AtomicUsize, Ordering},
-    },
+    collections::HashMap,
+    sync::{Arc, LazyLock, Mutex, PoisonError},
     time::Duration,
 };
 
 use async_trait::async_trait;
-use tokio::time::error::Elapsed;
+use tokio::{
+    runtime::{self, Handle},
+    time::error::Elapsed,
+};
 
 use crate::cluster::HostName;
 
@@ -49,18 +49,30 @@ impl Asker for NoOperator {
     }
 }
 
-/// Numbers of the [`Attended`] questions in this process, which has one user.
-static BEGUN: AtomicUsize = AtomicUsize::new(0);
-static ENDED: AtomicUsize = AtomicUsize::new(0);
+/// Numbers of [`Attended`] questions.
+#[derive(Default)]
+struct Questions {
+    begun: usize,
+    ended: usize,
+}
+
+/// A runtime has one user. Only tests have several runtimes.
+fn questions_of<T>(runtime: runtime::Id, with: impl FnOnce(&mut Questions) -> T) -> T {
+    static ALL: LazyLock<Mutex<HashMap<runtime::Id, Questions>>> = LazyLock::new(Mutex::default);
+    with(ALL.lock().unwrap_or_else(PoisonError::into_inner).entry(runtime).or_default())
+}
 
 /// Like the function of tokio, for work that may have to log in. The time starts again if the user was asked during it.
-pub async fn timeout<T>(deadline: Duration, work: impl Future<Output = T>) -> Result<T, Elapsed> {
-    let mut work = pin!(work);
-    loop {
-        let ended = ENDED.load(Ordering::SeqCst);
-        match tokio::time::timeout(deadline, &mut work).await {
-            Err(_) if BEGUN.load(Ordering::SeqCst) != ended => {}
-            result => return result,
+pub fn timeout<T>(deadline: Duration, work: impl Future<Output = T>) -> impl Future<Output = Result<T, Elapsed>> {
+    let mut work = Box::pin(work);
+    async move {
+        let runtime = Handle::current().id();
+        loop {
+            let ended = questions_of(runtime, |questions| questions.ended);
+            match tokio::time::timeout(deadline, &mut work).await {
+                Err(_) if questions_of(runtime, |questions| questions.begun) != ended => {}
+                result => return result,
+            }
         }
     }
 }
@@ -68,18 +80,19 @@ pub async fn timeout<T>(deadline: Duration, work: impl Future<Output = T>) -> Re
 /// An [`Asker`] whose questions stop every [`timeout`].
 pub struct Attended(pub Arc<dyn Asker>);
 
-struct OpenQuestion;
+struct OpenQuestion(runtime::Id);
 
 impl OpenQuestion {
     fn begin() -> Self {
-        BEGUN.fetch_add(1, Ordering::SeqCst);
-        Self
+        let runtime = Handle::current().id();
+        questions_of(runtime, |questions| questions.begun += 1);
+        Self(runtime)
     }
 }
 
 impl Drop for OpenQuestion {
     fn drop(&mut self) {
-        ENDED.fetch_add(1, Ordering::SeqCst);
+        questions_of(self.0, |questions| questions.ended += 1);
     }
 }
 

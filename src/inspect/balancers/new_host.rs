@@ -78,9 +78,9 @@ struct Comparison<'a> {
     users: BTreeSet<String>,
 }
 
-fn blocker(host: &HostName, what: String, fix: impl Into<String>) -> Finding {
+fn blocker(host: &HostName, what: impl AsRef<str>, fix: impl Into<String>) -> Finding {
     let why = trs!("A new master gets haproxy and keepalived like the others, so that it can serve the virtual IP.");
-    Finding { code: Code::BalancerNewHost, ..Finding::block(Some(host), clean::line(&what), why, fix) }
+    Finding { code: Code::BalancerNewHost, ..Finding::block(Some(host), clean::line(what.as_ref()), why, fix) }
 }
 
 /// The scripts that a command runs: its first word, and the one after a shell.

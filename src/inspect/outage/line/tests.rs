@@ -109,8 +109,8 @@ E1226 10:00:00.200000     812 run.go:72] "command failed" err="failed to run Kub
             missing("/var/lib/kubelet/pki/kubelet-client-current.pem"),
         ),
         (
-            r#"E1226 10:00:00.100000     812 bootstrap.go:265] part of the existing bootstrap client certificate is expired: 2026-12-01 10:00:00 +0000 UTC
-F1226 10:00:00.200000     812 server.go:269] failed to run Kubelet: unable to load bootstrap kubeconfig: stat /etc/kubernetes/bootstrap-kubelet.conf: no such file or directory"#,
+            r"E1226 10:00:00.100000     812 bootstrap.go:265] part of the existing bootstrap client certificate is expired: 2026-12-01 10:00:00 +0000 UTC
+F1226 10:00:00.200000     812 server.go:269] failed to run Kubelet: unable to load bootstrap kubeconfig: stat /etc/kubernetes/bootstrap-kubelet.conf: no such file or directory",
             "part of the existing bootstrap client certificate is expired",
             Cause::Expired,
         ),
