@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use super::Review;
 use crate::{
-    cluster::{EtcdLayout, EtcdPair, HostName, Role, quorum},
+    cluster::{EtcdLayout, EtcdPair, HostName, Installed, KubeLayout, Role, quorum},
     guard::{GuardError, Impact, MemberKey, Rule, Thing},
-    inspect::read_running,
+    inspect::{POD_PROGRAMS, kubeadm::manifest, read_running},
     remote::{
         etcd::{Member, Membership, wal::StoredMember},
         op::{Effect, Service},
@@ -35,6 +35,13 @@ fn needed(etcd: &EtcdLayout) -> Vec<PathBuf> {
         None => paths.extend([etcd.unit_file.clone(), etcd.bin.join("etcd")]),
     }
     paths
+}
+
+/// Whether this is the manifest of another pod than kubeadm's. One such as kube-vip must stop before the apiserver does.
+fn is_further_pod(kube: &KubeLayout, path: &Path) -> bool {
+    kube.installed == Installed::Kubeadm
+        && path.parent() == Some(kube.manifests.as_path())
+        && POD_PROGRAMS.into_iter().all(|program| manifest(kube, program) != path)
 }
 
 pub(super) fn overlap(one: &Path, other: &Path) -> bool {
@@ -202,7 +209,9 @@ impl Review<'_> {
             let reloads = Effect::Restarts(Service::Balancer(path.to_owned()));
             self.terms.impacts.contains(&Impact::OnHost(host.clone(), reloads))
         };
-        let what = match self.taken_away(host, effect).filter(|path| !is_of_balancer(path)) {
+        let kube = &self.site.cluster.layout(host).kube;
+        let is_needed = |path: &&Path| !is_of_balancer(path) && !is_further_pod(kube, path);
+        let what = match self.taken_away(host, effect).filter(is_needed) {
             Some(path) if !Thing::file(host, path).is_live() => path.display().to_string(),
             None if *effect == Effect::Uninstalls => trs!("its packages").into(),
             _ => return Ok(()),
