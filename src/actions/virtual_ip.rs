@@ -18,6 +18,9 @@ use crate::{
     remote::{Do, Op, Reader, Target, tls::TlsClient},
 };
 
+/// Time for one request. A cluster is often busy while its masters change.
+const ANSWERS: Duration = Duration::from_secs(8);
+
 /// Each of these addresses has one holder, and the API answers through it.
 #[derive(Debug, Clone)]
 pub struct AddressesServed {
@@ -53,7 +56,8 @@ impl AddressesServed {
             });
             let Some(route) = route else { continue };
             let to = Target { address: *address, port: route.port };
-            let answer = ready(remote, &self.client.clone().with_name(&route.name), &self.via, to).await;
+            let answer =
+                ready(remote, &self.client.clone().with_deadline(ANSWERS).with_name(&route.name), &self.via, to).await;
             answer.map_err(|why| tr!("the API does not answer at {to}: {why}", to, why))?;
             results.push(tr!("the API answers at {to}", to));
         }
@@ -145,8 +149,13 @@ impl Condition for ProxyServes {
     }
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
-        let answer =
-            ready(&observer.remote, &self.client.clone().with_name(Route::USUAL_NAME), &self.host, self.to).await;
+        let answer = ready(
+            &observer.remote,
+            &self.client.clone().with_deadline(ANSWERS).with_name(Route::USUAL_NAME),
+            &self.host,
+            self.to,
+        )
+        .await;
         Ok(Vec::from_iter(answer.err().map(|why| tr!("the API does not answer at {to}: {why}", to = self.to, why))))
     }
 }

@@ -34,7 +34,7 @@ const KEEPALIVED: &str = "/etc/keepalived/keepalived.conf";
 /// master04 is new, and master01 holds the address.
 fn scenario(programs: &[Program], static_pods: bool) -> Scenario {
     let virtual_ip = Some(VirtualIp { address: ADDRESS.into(), programs: programs.to_vec(), static_pods });
-    Scenario { virtual_ip, ..Scenario::find("kubeadm").unwrap() }
+    Scenario { virtual_ip, keys: 4, ..Scenario::find("kubeadm").unwrap() }
 }
 
 fn replacing_the_holder(mut scenario: Scenario) -> Scenario {
