@@ -41,7 +41,8 @@ pub fn a_renewal_keeps_the_pair_that_kubelet_needs(lab: &Lab, renew: impl FnOnce
 /// Needs a renewal to undo, and leaves the files as they were.
 pub fn no_old_certificate_returns_to_a_new_key(lab: &Lab, operator: &Operator) {
     lab.on("master01", "cp -p /etc/kubernetes/pki/etcd/server.{crt,key} /root && kubeadm certs renew etcd-server");
-    assert_undo_is_blocked(lab, operator, "server.crt on master01 is not as banister left it (rule 3");
+    // The reason is its key or its checksum: that depends on the time since the crash of the renewal.
+    assert_undo_is_blocked(lab, operator, "nothing was undone: /etc/kubernetes/pki/etcd/server.crt on master01");
     lab.on("master01", "mv /root/server.{crt,key} /etc/kubernetes/pki/etcd");
 }
 

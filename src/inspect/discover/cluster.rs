@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 use super::hosts::{self, Members, Names, common_domain};
 use crate::{
-    cluster::{Change, Cluster, HostName, Node, Ports, Role, SshSettings},
+    cluster::{Change, Cluster, HostName, Installed, Node, Ports, Role, SshSettings},
     inspect::{
         Code, Component, Finding, HostModel, NodeSeen, Severity, api_in,
         balancers::virtual_ips_on,
@@ -84,7 +84,7 @@ pub async fn discover(start: &Cluster, remote: &Reader) -> Result<Discovered, No
     found.sort_out_etcd_hosts(model.etcd.is_some(), own);
     let own_name = kubelet.and_then(|kubelet| kubelet.flag("hostname-override"));
     let own_name = own_name.unwrap_or(&facts.hostname).to_lowercase();
-    cluster.domain = found.domain(&own_name);
+    cluster.domain = found.domain(&own_name, model.layout.kube.installed);
     found.name_hosts(&mut cluster, own, &own_name, &own_ssh(given, &facts));
 
     let mut findings = unknown_starts(host, &model);
@@ -195,11 +195,12 @@ impl Found {
         }
     }
 
-    fn domain(&mut self, own_name: &str) -> Option<String> {
+    fn domain(&mut self, own_name: &str, installed: Installed) -> Option<String> {
         let known: Vec<&str> = self.nodes.iter().map(|n| n.name.as_str()).collect();
         let known = if known.is_empty() { vec![own_name] } else { known };
         let domain = common_domain(&known);
-        if domain.is_none() && known.iter().any(|name| name.contains('.')) {
+        // With kubeadm, each node has a name of its own, and banister finds it by its address.
+        if domain.is_none() && installed != Installed::Kubeadm && known.iter().any(|name| name.contains('.')) {
             let nodes = list(&known);
             self.warnings
                 .push(tr!("the nodes have no common domain, which banister does not support yet: {nodes}", nodes));
