@@ -15,7 +15,7 @@ use crate::{
         Code, Component, Finding, HostModel, NodeSeen, Severity, api_in,
         balancers::virtual_ips_on,
         layouts::ports_of,
-        nodes::get_as_kubectl,
+        nodes::{get_as_kubectl, read_nodes_as_kubectl},
         preflight::{WITHOUT_ETCD, WITHOUT_LEADER, has_no_leader},
     },
     remote::{
@@ -133,7 +133,17 @@ impl Found {
             }
         }
         found.confirmed = found.masters.keys().copied().chain([own]).collect();
-        let nodes = hosts::read_nodes(remote, host, model, SocketAddr::new(own, ports.api), &found.masters);
+        let nodes = Box::pin(hosts::read_nodes(remote, host, model, SocketAddr::new(own, ports.api), &found.masters));
+        // Without the etcd on this host, its apiserver hangs. The other masters can still be healthy.
+        let is_etcd_down = found.etcd_error.is_some();
+        let through_endpoint = Box::pin(read_nodes_as_kubectl(remote, host, &model.layout.kube.admin_conf));
+        let nodes = async {
+            tokio::select! {
+                biased;
+                nodes = nodes => nodes,
+                Ok(nodes) = through_endpoint, if is_etcd_down => Ok(nodes),
+            }
+        };
         let nodes = timeout(patience, nodes).await.unwrap_or_else(|_| Err(tr!("no answer")));
         match nodes {
             Ok(nodes) => found.nodes = nodes,
@@ -181,7 +191,7 @@ impl Found {
     fn sort_out_etcd_hosts(&mut self, has_own_etcd: bool, own: IpAddr) {
         let control_plane: Vec<_> =
             self.nodes.iter().filter(|n| n.is_control_plane()).filter_map(|n| n.address).collect();
-        if !has_own_etcd && !control_plane.iter().any(|address| self.masters.contains_key(address)) {
+        if !has_own_etcd && !control_plane.iter().chain([&own]).any(|address| self.masters.contains_key(address)) {
             self.etcd_hosts = std::mem::take(&mut self.masters);
         }
         if self.etcd_error.is_some() || !self.masters.contains_key(&own) {
