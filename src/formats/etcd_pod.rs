@@ -174,8 +174,7 @@ spec:
 
     #[test]
     fn a_new_member_never_forms_its_own_cluster() {
-        let with =
-            |lines: &str| converted(&SOURCE.replace("    - --name=m1\n", &format!("    - --name=m1\n{lines}\n")));
+        let with = |lines: &str| converted(&SOURCE.replace("# by hand\n", &format!("# by hand\n{lines}\n")));
         for line in ["    - --force-new-cluster", "    - '--force-new-cluster=true' # once", "    - -force-new-cluster"]
         {
             assert_eq!(with(line), converted(SOURCE), "{line}");

@@ -102,7 +102,9 @@ impl<'a> SingleEndpoint<'a> {
 fn is_down(cluster: &Cluster, observed: &Observed, master: &Node, port: u16) -> bool {
     match observed.host(&master.name) {
         Some(seen) => {
-            port == cluster.api_port(master) && seen.unread.is_none() && !seen.components.runs(Program::Apiserver)
+            let listens = seen.facts.listeners.iter().any(|(open, _)| *open == port);
+            let runs = listens || seen.components.runs(Program::Apiserver);
+            port == cluster.api_port(master) && seen.unread.is_none() && !runs
         }
         None => observed.member(cluster, master).map_or(master.role == Role::Removed, |member| !member.healthy()),
     }

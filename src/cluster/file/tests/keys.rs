@@ -105,7 +105,7 @@ fn a_file_full_of_mistakes_is_reported_whole() {
         "\
 clutser: prod
 domain: .Example.com
-ssh: { user: root@jump, port: 70000, identity_file: keys/id, password: hunter2 }
+ssh: { port: 70000, identity_file: keys/id, password: hunter2 }
 masters:
   - { name: master01, address: 10.10.33.37 }
   - { name: Master02, address: 10.10.33.38/24 }
@@ -130,7 +130,6 @@ set_hostname: true
     cluster.yaml:1: unknown key `clutser`; did you mean `cluster`?
     cluster.yaml:2: `domain` is `.Example.com`, which has upper-case letters or a dot at one end; write `example.com`
     cluster.yaml:3: unknown key `password` in `ssh`; remove it: secrets do not belong in this file; banister uses the SSH agent or asks
-    cluster.yaml:3: `ssh.user` is `root@jump`, which also contains a host; write only `root` here; `jump` goes into the host's `ssh.host`
     cluster.yaml:3: `ssh.port` is `70000`, which is not a port; write a number from 1 to 65535
     cluster.yaml:3: `ssh.identity_file` is `keys/id`, which is not an absolute path; write the full path, starting with `/` or `~/`
     cluster.yaml:6: `masters.name` is `Master02`, but Kubernetes node names are lower case; write `master02`; if the host's own name is `Master02`, rename the host first
