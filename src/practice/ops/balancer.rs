@@ -104,14 +104,15 @@ pub fn restore(
     backup: &Path,
     reload: Option<&Balancer>,
 ) -> Result<(), Done> {
-    match world.hosts.get_mut(name).map_or(Ok(()), |host| files::restore(host, path, backup)) {
-        Err(failure) if failure.status != NOT_THERE => return Err(failure),
-        _ => {}
+    let restored = world.hosts.get_mut(name).map_or(Ok(()), |host| files::restore(host, path, backup));
+    if restored.as_ref().is_err_and(|failure| failure.status != NOT_THERE) {
+        return restored;
     }
     if let Some(balancer) = reload {
         balancers::load(world, name, balancer.program, None);
     }
-    Ok(())
+    // The script says that there is no backup, and succeeds.
+    restored.map_err(|failure| Done { status: 0, ..failure })
 }
 
 pub fn set_nonlocal_bind(host: &mut Host, is_ipv6: bool, is_on: bool) {
