@@ -122,7 +122,7 @@ pub fn join(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path)
     let settings = cluster_configuration(world).unwrap_or_default();
     let server = endpoint::discover(world, name, &config.with_file_name("admin.conf")).map_err(fatal)?;
     let Some(host) = world.hosts.get_mut(name).filter(|host| host.files.is_program(Path::new(PROGRAM))) else {
-        return Err(Done::failed(127, sh(2, "kubeadm: not found")));
+        return Err(Done::failed(127, sh(1, "kubeadm: not found")));
     };
     // A master that was built as one has all files already.
     let joined = world.kube.joined.get(name).map(Vec::as_slice).unwrap_or_default();

@@ -47,7 +47,7 @@ pub fn read(world: &World, host: &Host, runtime: &Runtime, images: &[String]) ->
 pub fn pull(world: &mut World, name: &HostName, image: &str) -> Result<(), Done> {
     let registry = image.split('/').next().unwrap_or_default();
     let Some(host) = world.hosts.get(name).filter(|host| host.program("crictl").is_some()) else {
-        return Err(Done::failed(127, sh(2, "crictl: not found")));
+        return Err(Done::failed(127, sh(1, "crictl: not found")));
     };
     if look::resolve(host, registry).stdout.is_empty() {
         return Err(Done::failed(1, format!("pulling image: dial tcp: lookup {registry}: no such host\n")));

@@ -57,7 +57,7 @@ const OF_KUBELET: &str = "^[0-9]+ [0-9]+ [0-9:]+ [^ ]*/pods/";
 const SCRIPT: &str = r#"exec 2>/dev/null
 nl='
 '
-places=' no place ' names='/no file'
+places=' no place ' names=/no-file-$$
 for p do
   [ ! -f "$p" ] || names=$names$nl$p
   r=$(readlink -e -- "$p") || continue
