@@ -5,8 +5,6 @@ KUBEADM_VERSION=1.36.3
 KUBEADM_ETCD=3.6.15
 KUBEADM_CONTAINERD=2.2.10
 KUBEADM_CRI_TOOLS=1.34.0
-# The older version that CI uses.
-KUBEADM_OLD=1.24
 
 # kubeadm_release MINOR_VERSION: the versions of Kubernetes and etcd. A further line is all that another version needs.
 kubeadm_release() {

@@ -50,7 +50,7 @@ cmd_prepare() {
     docker_seed
   fi
   if ((kubeadm)); then
-    ((${#releases[@]})) || releases=("$KUBEADM_OLD" "${KUBEADM_VERSION%.*}")
+    ((${#releases[@]})) || releases=("${KUBEADM_VERSION%.*}")
     kubeadm_base
     for version in "${releases[@]}"; do
       kubeadm_programs "$version"
