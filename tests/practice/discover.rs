@@ -13,7 +13,7 @@ use crate::support::harness::TestCluster;
 
 async fn discover_from(desk: &TestCluster, host: &str) -> Result<Discovered, NotDiscovered> {
     let node = desk.cluster().node(&HostName::new(host)).unwrap().clone();
-    discover(&provisional(&desk.cluster().name, node, SshSettings::default()), &desk.reader()).await
+    Box::pin(discover(&provisional(&desk.cluster().name, node, SshSettings::default()), &desk.reader())).await
 }
 
 #[tokio::test(start_paused = true)]

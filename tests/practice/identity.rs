@@ -268,7 +268,7 @@ fn members_in_a_config_map_add_no_master_in_an_outage() {
         desk.practice.write_text("master01:/var/lib/etcd/member/snap/db", &text).unwrap();
 
         let start = provisional("c", desk.cluster().masters.keep[0].clone(), SshSettings::default());
-        let found = discover(&start, &desk.reader()).await.unwrap().cluster;
+        let found = Box::pin(discover(&start, &desk.reader())).await.unwrap().cluster;
         assert!(false_ones.iter().all(|(name, _)| found.unconfirmed.contains(&HostName::new(name))));
         let checked = check(&found, &desk.reader()).await;
         let masters: Vec<_> = checked.cluster.masters.all().map(|node| node.name.as_str()).collect();

@@ -281,7 +281,7 @@ fn no_scenario_has_masters_that_differ_but_an_edit_is_found_without_kubeadm_too(
                         &HostName::new("master02"),
                         "kube-apiserver",
                         "--max-requests-inflight=9",
-                    )
+                    );
                 });
                 let [only] = &found(&desk, Code::MastersDiffer).await[..] else { panic!() };
                 assert_eq!(
