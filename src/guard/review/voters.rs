@@ -112,7 +112,7 @@ impl Review<'_> {
             Err(why) => return Ok(if data.is_some() { Err(why) } else { Ok(None) }),
         };
         let by_id = |m: &&Member| stored == Some(StoredMember { cluster: seen.cluster_id, member: m.id });
-        // Steps prepare the host of a member that has not started. For an undo, it means that somebody else is joining it.
+        // Steps prepare the host of a member that has not started. For an undo, another run or a person is joining it.
         let by_place = |m: &&Member| (m.started() || self.terms.is_undo) && self.host_of(m).as_ref() == Some(host);
         let by_name = |m: &&Member| data.is_some() && stored.is_none() && m.name == host.as_str();
         let mut staying = seen.members.iter().filter(|m| !self.judged.removed.contains(&m.id));

@@ -57,8 +57,6 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     balancers::check(&view, &observed.balancers);
     endpoint::check(&view, observed);
     outages::check(&view);
-    balancers::check(&view, &observed.balancers);
-    endpoint::check(&view, observed);
     let mut found = view.found.into_inner();
     let position = |f: &Finding| f.host.as_ref().map(|name| cluster.hosts().position(|n| &n.name == name));
     found.sort_by_key(|f| (Reverse(f.severity), causes::rank(f.code), position(f)));

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::{
     cluster::{ApiEndpoint, HostName},
-    formats::kubeadm_config::value_of,
+    formats::kubeadm_config::{value_of, with_value},
     practice::{
         clock::epoch_ms,
         files::{Entry, Kind},

@@ -45,7 +45,7 @@ fn an_add_that_another_machine_has_finished_is_not_undone() {
 
 /// `kubeadm join` by hand has added the member, but its etcd has not started yet.
 #[test]
-fn an_add_that_somebody_continues_by_hand_is_not_undone() {
+fn an_add_that_is_continued_by_hand_is_not_undone() {
     in_still_time(async {
         let practice = cluster(Kubeadm, "10.0.0", 2, true);
         let first = stopped_add(&practice).await;
