@@ -68,16 +68,20 @@ fn assert_everything_runs(lab: &Lab, operator: &Operator, address: &str, agent: 
     }
 }
 
-/// Renews valid certificates, with a crash in the middle, and undoes that. No client notices it. `renewed` runs as soon as the
-/// renewal has ended.
+/// Checksums of the settings and certificates on each node.
+fn files(lab: &Lab) -> Vec<String> {
+    let sums = "find /etc/kubernetes /etc/etcd -type f -exec sha256sum {} + | sort";
+    lab.nodes().iter().map(|host| lab.on(&host.name, sums)).collect()
+}
+
+fn scheduler(lab: &Lab) -> String {
+    lab.on("master02", "pidof kube-scheduler")
+}
+
+/// Renews valid certificates, with a crash in the middle. No client notices it. `renewed` runs as soon as the renewal has ended.
 pub fn while_clients_work(lab: &Lab, operator: &Operator, address: &str, renewed: impl FnOnce()) {
-    let files = || {
-        let sums = "find /etc/kubernetes /etc/etcd -type f -exec sha256sum {} + | sort";
-        lab.nodes().iter().map(|host| lab.on(&host.name, sums)).collect::<Vec<_>>()
-    };
-    let scheduler = || lab.on("master02", "pidof kube-scheduler");
-    let before = files();
-    let first = scheduler();
+    let before = files(lab);
+    let first = scheduler(lab);
     let writer = Writer::start(lab);
     let reader = Reader::start(lab, "node01");
     renew(operator, address, "--all", Some("1 of 4: "));
@@ -85,13 +89,18 @@ pub fn while_clients_work(lab: &Lab, operator: &Operator, address: &str, renewed
     renewed();
     assert_eq!(reader.end(), Vec::<String>::new(), "requests that failed");
     assert_eq!(writer.end().failed, 0, "writes that etcd did not acknowledge");
-    let second = scheduler();
-    assert!(files() != before && second != first);
+    assert!(files(lab) != before && scheduler(lab) != first);
     renew(operator, address, "--within=90d", None).saying("nothing to do: all");
+}
 
+fn while_valid_and_undone(lab: &Lab, address: &str) {
+    let operator = Operator::of(lab);
+    let before = files(lab);
+    while_clients_work(lab, &operator, address, || ());
+    let renewed = scheduler(lab);
     operator.desk.run(&["undo", "--no-tui", "--auto-approve", "disruptive"], address.as_ref()).with_code(0);
-    assert_eq!(files(), before);
-    assert_ne!(scheduler(), second, "it reads the restored files");
+    assert_eq!(files(lab), before);
+    assert_ne!(scheduler(lab), renewed, "it reads the restored files");
     assert_eq!(operator.check(address, &[]).0, Some(0));
 }
 
@@ -160,7 +169,14 @@ fn hand_built_after_expiry_and_a_crash_of_banister() {
 #[ignore = "repeats a test on the other cluster; tests/lab/run --all-faults runs it"]
 fn hand_built_while_valid() {
     let lab = Lab::kubernetes(3, 0, 1);
-    while_clients_work(&lab, &Operator::of(&lab), &format!("root@{}", lab.masters[0].address), || ());
+    while_valid_and_undone(&lab, &format!("root@{}", lab.masters[0].address));
+}
+
+#[test]
+#[ignore = "another cluster; tests/lab/run --all-faults"]
+fn production_while_valid() {
+    let lab = Lab::production(0);
+    while_valid_and_undone(&lab, &format!("ops@{}:2222", lab.masters[0].address));
 }
 
 /// On each host in parallel, as an expert would do it: without backups and checks.
