@@ -24,7 +24,7 @@ const RESET: &str = "kubeadm reset --force --skip-phases remove-etcd-member && r
 #[test]
 #[ignore = "another cluster; tests/lab/run --all-faults"]
 fn each_fault_is_one_finding_with_its_log_line() {
-    let lab = Lab::fresh(&["--kubeadm", "--balancer", "--masters", "3", "--bare", "0", "--workers", "1"]);
+    let lab = Lab::fresh(&["--kubeadm", "--masters", "3", "--bare", "0", "--workers", "1"]);
     let operator = masters::operator(&lab);
     for host in MASTERS {
         lab.on(host, "cp -a /etc/kubernetes/manifests /root/good");

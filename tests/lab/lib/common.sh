@@ -14,6 +14,8 @@ LAB_NET=${BANISTER_LAB_NET:-10.213.33}
 LAB_NET=${LAB_NET%.*}.$((${LAB_NET##*.} + LAB_NUMBER))
 LAB_VIP=$LAB_NET.36
 LAB_DOMAIN=example.com
+# The hosts of all labs are in this cgroup. systemd needs the ending.
+LAB_CGROUP=banister.slice
 
 # A unix socket's path is short by law: the daemon's run-time files live in /run, named after the cache they belong to.
 LAB_ID=$(printf '%s' "$LAB_CACHE" | sha256sum | cut -c1-8)

@@ -9,7 +9,9 @@ etcd_names() {
 }
 
 seed_etcd() {
-  local host=$1 seed=$2 address=${ADDRESS[$1]}
+  local host=$1 seed=$2 address=${ADDRESS[$1]} timeouts=
+  # Beside Kubernetes, etcd can wait for a processor longer than its default of 1 s. These are kubespray's values.
+  ((!UP_KUBE)) || timeouts=' --heartbeat-interval 250 --election-timeout 5000'
   mkdir -p "$seed/etcd/ssl" "$seed/bin"
   echo etcd.service >>"$seed/units"
   cp "$(etcd_dir "$UP_ETCD")"/* "$seed/bin/"
@@ -33,7 +35,7 @@ ETCD_OPTS="--name $host \\
   --peer-trusted-ca-file /etc/etcd/ssl/ca.crt \\
   --peer-cert-file /etc/etcd/ssl/peer.crt \\
   --peer-key-file /etc/etcd/ssl/peer.key \\
-  --auto-compaction-retention 1 \\
+  --auto-compaction-retention 1$timeouts \\
   --data-dir=/var/lib/etcd \\
   --metrics basic"
 TEXT

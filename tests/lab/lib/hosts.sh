@@ -1,11 +1,20 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2034  # used by the files beside this one
 # The hosts: up, down, and the faults a machine can have.
 
 # What makes a container a machine. Without CAP_SYS_RESOURCE, as the lab's own machine may not have it.
+# All hosts share one disk, so a copy on one would make etcd on the others wait. With no-sync.json, each sync returns at once.
 # shellcheck disable=SC2054  # tmpfs options have commas
-HOST_OPTIONS=(--cap-add ALL --cap-drop SYS_RESOURCE --security-opt seccomp=unconfined --security-opt apparmor=unconfined
-  --security-opt systempaths=unconfined --cgroupns=private --tmpfs /run:exec,mode=755 --tmpfs /run/lock
-  --stop-signal SIGRTMIN+3 --log-driver none)
+HOST_OPTIONS=(--cap-add ALL --cap-drop SYS_RESOURCE --security-opt "seccomp=$LAB_HOME/no-sync.json"
+  --security-opt apparmor=unconfined --security-opt systempaths=unconfined --cgroupns=private
+  --cgroup-parent "$LAB_CGROUP" --tmpfs /run:exec,mode=755 --tmpfs /run/lock --stop-signal SIGRTMIN+3 --log-driver none)
+
+# By default, all hosts together get as much of a busy machine as a single build or test does. Their probes then fail.
+prefer_hosts() {
+  local one=/sys/fs/cgroup/cpu/$LAB_CGROUP/cpu.shares two=/sys/fs/cgroup/$LAB_CGROUP/cpu.weight
+  [[ ! -w $one ]] || echo 4096 >"$one"
+  [[ ! -w $two ]] || echo 400 >"$two"
+}
 
 # How the hosts are reached, and their kind. Those of a kubeadm cluster differ.
 LAB_SSH_USER=root LAB_SSH_PORT=22 LAB_KUBEADM=0 LAB_PRODUCTION=0
@@ -156,6 +165,7 @@ cmd_up() {
     jobs+=($!)
   done
   for host in "${jobs[@]}"; do wait "$host" || die "a host did not start"; done
+  prefer_hosts
   for host in "${HOSTS[@]}"; do
     wait_for 60 "$host to be up" host_runs "$host" || die "$host is not up"
   done

@@ -409,6 +409,7 @@ spec:
 TEXT
 }
 
+# encryption_yaml KEY
 encryption_yaml() {
   cat <<TEXT
 apiVersion: apiserver.config.k8s.io/v1
@@ -420,7 +421,7 @@ resources:
   - aescbc:
       keys:
       - name: key1
-        secret: $(openssl rand -base64 32)
+        secret: $1
   - identity: {}
 TEXT
 }

@@ -6,7 +6,7 @@ make_kube() {
   for host in "${MASTERS[@]}"; do addresses+=("${ADDRESS[$host]}"); done
   mkdir -p "$LAB_STATE/kube"
   kube_pki "$LAB_STATE/kube" "${addresses[@]}"
-  encryption_yaml >"$LAB_STATE/kube/encryption.yaml"
+  encryption_yaml "$(openssl rand -base64 32)" >"$LAB_STATE/kube/encryption.yaml"
   calico_yaml >"$LAB_STATE/kube/calico.yaml"
   admin_conf "${addresses[0]}" >"$LAB_STATE/kube/admin.conf"
   cp "$LAB_STATE/kube/pki/ca.pem" "$LAB_STATE/kube/ca.pem"

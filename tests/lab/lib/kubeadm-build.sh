@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2034  # used by the files beside this one
 # The programs of kubeadm clusters. The newest version is built from Go modules, the others come from conda-forge.
 
 KUBEADM_VERSION=1.36.3

@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2034  # used by the files beside this one
 # shellcheck disable=SC2153  # ADDRESS and MASTERS are set by name_hosts
 # The cluster that kubeadm makes: options of `up`, what a host's seed holds, kubeadm's runs, the administrator's files.
 

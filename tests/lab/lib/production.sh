@@ -1,9 +1,9 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2034  # used by the files beside this one
 # shellcheck disable=SC2153  # ADDRESS and MASTERS are set by name_hosts
 # What `up --kubeadm --production` adds. The files that are the same on all masters are in production/.
 
 BALANCER_PORT=8443
-# shellcheck disable=SC2034  # used by the files beside this one
 LONG_NAME=master02.corp.$LAB_DOMAIN
 # kubeadm applies the hand edit of the manifest as a patch, which saves a restart. Afterwards, nothing tells of the patch.
 PATCHES=/root/patches
@@ -41,28 +41,12 @@ seed_production() {
   local host=$1 root=$2/root other
   cp -r "$LAB_HOME/production/." "$root/"
   sed -i "s|PAUSE_IMAGE|$(pause_image)|" "$root/etc/kubernetes/manifests/cluster-agent.yaml"
-  encryption_configuration | install -D -m 600 /dev/stdin "$root/etc/kubernetes/enc/enc.yaml"
+  encryption_yaml "$UP_ENCRYPTION_KEY" | install -D -m 600 /dev/stdin "$root/etc/kubernetes/enc/enc.yaml"
   keepalived_conf "$host" >"$root/etc/keepalived/keepalived.conf"
   for other in "${MASTERS[@]}"; do
     echo "    server $other ${ADDRESS[$other]}:6443 check verify none"
   done >>"$root/etc/haproxy/haproxy.cfg"
   printf '%s.service\n' "${BALANCER_PACKAGES[@]}" >>"$2/units"
-}
-
-encryption_configuration() {
-  cat <<YAML
-apiVersion: apiserver.config.k8s.io/v1
-kind: EncryptionConfiguration
-resources:
-  - resources:
-      - secrets
-    providers:
-      - aescbc:
-          keys:
-            - name: key1
-              secret: $UP_ENCRYPTION_KEY
-      - identity: {}
-YAML
 }
 
 # keepalived_conf MASTER: the priorities are 120, 110 and 100.

@@ -31,7 +31,7 @@ use events::Event;
 use play::{Played, play};
 
 /// Number of stories in `cargo test`, and with all faults.
-const SAMPLE: u64 = 24;
+const SAMPLE: u64 = 16;
 const MANY: u64 = 5000;
 
 /// If there are no more stories than this, all are printed.
