@@ -67,7 +67,7 @@ pub fn documents<T: DeserializeOwned>(text: &str) -> Result<Vec<T>, YamlError> {
 
 /// `serde_yaml` has the same limit, but first reads all brackets, in a time that grows with the square of their depth.
 fn check_depth(text: &str) -> Result<(), YamlError> {
-    if text.matches(['[', '{']).count() <= DEEPEST {
+    if memchr::memchr2_iter(b'[', b'{', text.as_bytes()).count() <= DEEPEST {
         return Ok(());
     }
     let mut depth = 0_usize;
