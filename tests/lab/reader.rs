@@ -14,10 +14,11 @@ cd /run/reader
 pki=/etc/kubernetes/pki
 server=https://127.0.0.1:6443 ca=$pki/ca.pem cert=$pki/admin.pem key=$pki/admin-key.pem
 object=namespaces/kube-system/configmaps/calico-config
+pause=0.5 # five control planes need the processors
 if [ -e $pki/ca.crt ]; then # kubeadm
   server=$(sed -n 's/^ *server: //p' /etc/kubernetes/kubelet.conf)
   ca=$pki/ca.crt cert=/var/lib/kubelet/pki/kubelet-client-current.pem
-  key=$cert object=nodes/$(hostname)
+  key=$cert object=nodes/$(hostname) pause=0.15
 fi
 api() {
   if [ -e written ]; then
@@ -37,7 +38,7 @@ while [ ! -e stop ]; do
     api 2>error || echo "$(date +%T.%3N) $(cat error)" >>failed
   fi
   echo answered >>requests
-  sleep 0.15
+  sleep $pause
 done
 touch ended
 "#;

@@ -19,17 +19,27 @@ use crate::{
     writer::Writer,
 };
 
+fn scales_out(lab: &Lab, desk: &Desk) {
+    screens::adds_two_masters(lab, desk);
+    know_the_new_member(lab);
+    report::names_all_and_no_secret(lab, desk);
+    assert_desk_is_tidy(desk, &[]);
+    assert_nothing_left_by(lab, desk, || desk.add_all(&lab.cluster_file(), "all"));
+}
+
 #[test]
-fn three_masters_become_five_lose_two_for_a_while_and_become_three_again() {
+fn three_masters_become_five_on_the_screens() {
+    scales_out(&Lab::kubernetes(3, 2, 2), &Desk::new());
+}
+
+#[ignore = "30 minutes; tests/lab/run --all-faults runs it"]
+#[test]
+fn five_masters_lose_two_for_a_while_and_become_three_again() {
     let lab = Lab::kubernetes(3, 2, 4);
     let desk = Desk::new();
     let pristine = settings(&lab);
     let proxies = workers::files(&lab);
-    screens::adds_two_masters(&lab, &desk);
-    know_the_new_member(&lab);
-    report::names_all_and_no_secret(&lab, &desk);
-    assert_desk_is_tidy(&desk, &[]);
-    assert_nothing_left_by(&lab, &desk, || desk.add_all(&lab.cluster_file(), "all"));
+    scales_out(&lab, &desk);
     workers::past_bad_ones(&lab, &proxies);
     outage::two_of_five_down(&lab);
     is_undone(&lab, &desk, Writer::start(&lab), &pristine);

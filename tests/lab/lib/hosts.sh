@@ -352,6 +352,7 @@ start_host() {
     [[ $role != bare ]] || echo firewalld.service >>"$seed/units"
     [[ $role != master ]] || seed_etcd "$host" "$seed"
     ((!UP_KUBE)) || seed_kube "$host" "$role" "$seed"
+    ((!UP_KUBE)) || options+=(--cpu-shares "${KUBE_SHARES[$role]}")
     options+=(--volume "$volume:/var/lib/docker")
   fi
   # Docker warns that forwarding is off, which is meant: nothing leaves the lab's network.

@@ -205,6 +205,7 @@ manifest_apiserver() {
           "--etcd-keyfile=/etc/etcd/ssl/client.key",
           "--etcd-servers=$(endpoints)"
         ],
+        "resources": { "requests": { "cpu": "250m" } },
         "livenessProbe": {
           "httpGet": { "host": "127.0.0.1", "path": "/livez", "port": 6443, "scheme": "HTTPS" },
           "initialDelaySeconds": 30,

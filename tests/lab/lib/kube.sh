@@ -1,6 +1,10 @@
 # shellcheck shell=bash
 # The Kubernetes cluster: its PKI and files into the seeds, then what only a running cluster can be told.
 
+# An apiserver ends if its start takes longer than 30 s, and a scale-out starts two at once. So workers wait first.
+# shellcheck disable=SC2034  # used by the files beside this one
+declare -gA KUBE_SHARES=([bare]=4096 [master]=2048 [worker]=512)
+
 make_kube() {
   local host addresses=()
   for host in "${MASTERS[@]}"; do addresses+=("${ADDRESS[$host]}"); done
