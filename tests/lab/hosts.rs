@@ -51,7 +51,7 @@ impl Lab {
     /// Creates a lab with Kubernetes.
     pub fn kubernetes(masters: usize, bare: usize, workers: usize) -> Self {
         let [masters, bare, workers] = [masters, bare, workers].map(|n| n.to_string());
-        Self::fresh(&["--kube", "--masters", &masters, "--bare", &bare, "--workers", &workers])
+        Self::fresh(&["--kube", "--late-elections", "--masters", &masters, "--bare", &bare, "--workers", &workers])
     }
 
     /// Creates the production cluster of kubeadm: three masters behind a virtual IP, a worker, and hosts that can join.

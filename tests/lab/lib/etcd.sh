@@ -11,7 +11,7 @@ etcd_names() {
 seed_etcd() {
   local host=$1 seed=$2 address=${ADDRESS[$1]} timeouts=
   # Beside Kubernetes, etcd can wait for a processor longer than its default of 1 s. These are kubespray's values.
-  ((!UP_KUBE)) || timeouts=' --heartbeat-interval 250 --election-timeout 5000'
+  ((!UP_LATE_ELECTIONS)) || timeouts=' --heartbeat-interval 250 --election-timeout 5000'
   mkdir -p "$seed/etcd/ssl" "$seed/bin"
   echo etcd.service >>"$seed/units"
   cp "$(etcd_dir "$UP_ETCD")"/* "$seed/bin/"

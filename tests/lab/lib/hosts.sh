@@ -116,13 +116,14 @@ cmd_status() {
 }
 
 cmd_up() {
-  UP_ETCD='' UP_MASTERS='' UP_BARE=2 UP_WORKERS=2 UP_KUBE=0 UP_KUBEADM=0
+  UP_ETCD='' UP_MASTERS='' UP_BARE=2 UP_WORKERS=2 UP_KUBE=0 UP_KUBEADM=0 UP_LATE_ELECTIONS=0
   UP_KUBERNETES='' UP_PRODUCTION=0 UP_ENDPOINT='' UP_CERTIFICATES=''
   local arguments=("$@")
   while (($#)); do
     case $1 in
       --etcd) UP_ETCD=${2:?}; shift 2 ;;
       --kube) UP_KUBE=1; shift ;;
+      --late-elections) UP_LATE_ELECTIONS=1; shift ;;
       --kubeadm) UP_KUBEADM=1; shift ;;
       --kubernetes) UP_KUBERNETES=${2:?}; shift 2 ;;
       --no-endpoint) UP_ENDPOINT+=none; shift ;;

@@ -11,7 +11,9 @@ kubeadm_options() {
     [[ -z $UP_KUBERNETES$UP_ENDPOINT$UP_CERTIFICATES ]] || die "up: one of these options needs --kubeadm"
     return 0
   fi
-  if ((UP_KUBE)) || [[ -n $UP_ETCD ]]; then die "up: --kubeadm excludes --kube and --etcd"; fi
+  if ((UP_KUBE || UP_LATE_ELECTIONS)) || [[ -n $UP_ETCD ]]; then
+    die "up: --kubeadm excludes --kube, --etcd and --late-elections"
+  fi
   [[ $UP_ENDPOINT =~ ^(|none|address|virtual)$ ]] ||
     die "up: use only one of --production, --endpoint-address and --no-endpoint"
   [[ -z $UP_CERTIFICATES || $UP_CERTIFICATES =~ ^([0-9]+[hms])+$ ]] ||
