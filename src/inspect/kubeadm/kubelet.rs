@@ -15,6 +15,8 @@ const CONTAINERD: &str = "unix:///run/containerd/containerd.sock";
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KubeletSettings {
     pub runtime: Runtime,
+    /// That of the runtime, as these settings spell it. Before 1.24, kubeadm wrote no scheme.
+    pub socket: String,
     /// `systemd` or `cgroupfs`.
     pub driver: String,
     /// Image of the sandbox, if kubelet chooses it and not the runtime.
@@ -37,7 +39,8 @@ impl KubeletSettings {
         let flag = |name: &str| kubelet.and_then(|kubelet| kubelet.flag(name));
         let setting = |name, key: &str| flag(name).or(config[key].as_str()).filter(|v| !v.is_empty()).map(clean::line);
         let is_off = |name, key: &str| flag(name).map_or(config[key] == false, |value| value == "false");
-        let runtime = match setting("container-runtime-endpoint", "containerRuntimeEndpoint") {
+        let socket = setting("container-runtime-endpoint", "containerRuntimeEndpoint");
+        let runtime = match &socket {
             Some(socket) if socket.ends_with("/dockershim.sock") => Runtime::Dockershim,
             Some(socket) => Runtime::Cri(format!("unix://{}", socket.trim_start_matches("unix://"))),
             // kubeadm sets this flag only for docker.
@@ -46,6 +49,7 @@ impl KubeletSettings {
         };
         let uses_docker = runtime == Runtime::Dockershim;
         Ok(Self {
+            socket: socket.filter(|_| !uses_docker).unwrap_or_else(|| runtime.socket().into()),
             runtime,
             driver: setting("cgroup-driver", "cgroupDriver").unwrap_or_else(|| "cgroupfs".into()),
             sandbox: flag("pod-infra-container-image").filter(|_| uses_docker).map(clean::line),

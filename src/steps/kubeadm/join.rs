@@ -87,7 +87,7 @@ pub(super) async fn source_kubelet(cx: &Ctx) -> Result<KubeletSettings> {
 /// Text of the configuration for `kubeadm join`. A kubeconfig with credentials takes the place of a token.
 async fn join_configuration(cx: &Ctx, node: &Node, settings: &Settings, kubeconfig: &Path) -> Result<String> {
     let kubelet = source_kubelet(cx).await?;
-    let mut registration = json!({ "name": cx.cluster.node_name(node), "criSocket": kubelet.runtime.socket() });
+    let mut registration = json!({ "name": cx.cluster.node_name(node), "criSocket": kubelet.socket });
     let mut flags = cx.observed.parity.new.get(&node.name).map(|new| new.kubelet_flags.clone()).unwrap_or_default();
     if kubelet.has_node_ip {
         flags.entry("node-ip".into()).or_insert_with(|| node.address.to_string());
