@@ -3,6 +3,7 @@ layout: static-pods-edited
 etcd: 3.6.15
 keys: 400
 new: [master04]
+virtual_ip: { address: 10.10.33.36, programs: [haproxy, keepalived] }
 cluster:
   cluster: practice-production
   domain: corp.example.com

@@ -92,9 +92,9 @@ async fn found(desk: &TestCluster, code: Code) -> Vec<Finding> {
     desk.look().await.observed.findings.iter().filter(|finding| finding.code == code).cloned().collect()
 }
 
-/// The production cluster with three living masters, to which master04 is added.
+/// The production cluster with three living masters and no virtual IP, to which master04 is added.
 fn production() -> TestCluster {
-    let mut scenario = Scenario { faults: Vec::new(), ..Scenario::find("production").unwrap() };
+    let mut scenario = Scenario { faults: Vec::new(), virtual_ip: None, ..Scenario::find("production").unwrap() };
     scenario.cluster["masters"][2].as_mapping_mut().unwrap().remove("remove");
     TestCluster::of(&scenario, SPEED)
 }
@@ -117,6 +117,7 @@ fn the_replacement_in_a_production_cluster_is_like_the_others() {
         let modes = ["/etc/kubernetes/enc", ENCRYPTION, "/var/log/kubernetes", "/var/log/kubernetes/audit.log"];
         assert_eq!(modes.map(|path| mode(&desk, path)), [Some(0o700), Some(0o600), Some(0o700), None]);
         let steps = ran.done();
+        assert!(read(&desk, "master04", "/etc/keepalived/keepalived.conf").unwrap().contains("10.10.33.36/24"));
         let at = |step: &str| steps.iter().position(|done| done == step).expect(step);
         assert!(at("kubeadm.ready@master04") < at("kubeadm.pods@master04"), "{steps:?}");
         let told = format!("{:?}{:?}", ran.events, desk.run_log());
