@@ -13,5 +13,5 @@ mod tty;
 mod tui;
 
 pub use paths::Home;
-pub use session::Session;
+pub use session::{Session, Start};
 pub use start::main;

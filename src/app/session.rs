@@ -6,10 +6,11 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::{Home, debug::Logged, paths};
 use crate::{
-    cluster::{Cluster, HostName, SshSettings},
-    inspect::{Checked, check_with},
+    cluster::{Cluster, HostName, Node, SshSettings},
+    engine::blockers_at_start,
+    inspect::{Checked, Code, check_with},
     practice::Practice,
-    procedures::{self, Prepared, RunLogDir, Task, Workplace},
+    procedures::{self, Masters, Prepared, RunLogDir, Task, Workplace},
     remote::{
         Asker, Attended, Reader, SharedRemote,
         ssh::{ConnectState, Connected, Environment, SshRemote},
@@ -48,6 +49,14 @@ pub struct Session {
     home: Home,
     /// The time in the names of backup directories and run logs, if not the current one.
     date: Option<jiff::Timestamp>,
+}
+
+/// A task before its first change.
+pub struct Start {
+    /// With the findings as severe as they are for this task, and with the blockers of its steps.
+    pub checked: Checked,
+    /// `None` if it is blocked.
+    pub prepared: Option<Result<Prepared, String>>,
 }
 
 /// Receives the state of each connection.
@@ -107,6 +116,34 @@ impl Session {
     pub async fn check_with(&self, progress: &(dyn Fn(&HostName) + Sync)) -> Checked {
         self.connect().await;
         check_with(&self.cluster, &self.reader(), progress).await
+    }
+
+    /// Finds all that blocks a task before its first change, and makes its steps if nothing does.
+    pub async fn start(&self, task: &Task, checked: Checked) -> Start {
+        let mut checked = task.goal.judge(checked);
+        if !checked.observed.blocking().is_empty() || checked.etcd.is_none() {
+            return Start { checked, prepared: None };
+        }
+        let prepared = Box::pin(self.prepare(task, &checked)).await;
+        if let Ok(prepared) = &prepared {
+            checked.block(blockers_at_start(&prepared.steps).await);
+        }
+        let prepared = checked.observed.blocking().is_empty().then_some(prepared);
+        Start { checked, prepared }
+    }
+
+    /// Adds the blockers of the steps that would change the masters as the cluster file says.
+    pub async fn with_blockers_of_steps(&self, mut checked: Checked) -> Checked {
+        let masters = &checked.cluster.masters;
+        let has_kubelet = |node: &Node| checked.observed.host(&node.name).is_some_and(|seen| seen.kubelet.is_some());
+        // Without Kubernetes, only the phases of etcd make sense.
+        if (masters.add.is_empty() && masters.remove.is_empty()) || !masters.keep.iter().any(has_kubelet) {
+            return checked;
+        }
+        let mut blockers = self.start(&Task::whole(Masters), checked.clone()).await.checked.observed.blocking();
+        blockers.retain(|finding| finding.code == Code::StepUnsafe && !checked.observed.findings.contains(finding));
+        checked.block(blockers);
+        checked
     }
 
     /// See [`procedures::prepare`].

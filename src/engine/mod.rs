@@ -2,6 +2,7 @@
 //! [`Confirmed`], which needs the approval of an [`Operator`].
 
 pub mod approval;
+mod blockers;
 mod changes;
 pub mod confirm;
 mod edit;
@@ -18,6 +19,7 @@ pub mod step;
 pub mod texts;
 pub mod undo;
 
+pub use blockers::blockers_at_start;
 pub use confirm::{Confirmed, Operator};
 pub use edit::Edit;
 pub use event::{Ending, Event, Outcome};

@@ -14,7 +14,7 @@ use super::{
 };
 
 /// Number of steps that are planned in parallel. By default, sshd runs ten commands of a connection at a time.
-const AT_ONCE: usize = 4;
+pub(super) const AT_ONCE: usize = 4;
 /// A step that takes longer to plan in advance gets its own question.
 const PATIENCE: Duration = Duration::from_secs(90);
 

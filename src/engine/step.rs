@@ -149,6 +149,11 @@ pub trait Step: Send + Sync {
         false
     }
 
+    /// What would block it later, whatever the steps before it do. This blocks the whole run at its start.
+    async fn blockers_at_start(&self) -> Result<Vec<Finding>, ActionError> {
+        Ok(Vec::new())
+    }
+
     /// Checks the live cluster, not the run log.
     async fn probe(&self) -> Result<Probe, ActionError>;
 

@@ -5,7 +5,7 @@ use std::{cmp::Reverse, sync::Arc};
 use futures::{StreamExt as _, future::join_all, stream};
 
 use super::{
-    Observed, entries,
+    Finding, Observed, entries,
     host::usual_looks,
     layouts,
     owner::{member_of, owner},
@@ -28,6 +28,13 @@ pub struct Checked {
     pub observed: Arc<Observed>,
     /// `None` if no existing master has a usable etcd client certificate.
     pub etcd: Option<EtcdLook>,
+}
+
+impl Checked {
+    /// Adds blockers that were found later.
+    pub fn block(&mut self, blockers: Vec<Finding>) {
+        Arc::make_mut(&mut self.observed).findings.splice(0..0, blockers);
+    }
 }
 
 /// Reads all hosts and etcd in parallel, and changes nothing. Never fails: a host that cannot be read is a finding.

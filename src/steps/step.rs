@@ -60,6 +60,21 @@ pub trait StepOn<T: Target>: Send + Sync + 'static {
         async { Ok(Vec::new()) }
     }
 
+    /// See [`Step::blockers_at_start`].
+    fn blockers_at_start(&self, _: &Ctx, _: &T) -> impl Answer<Vec<Finding>> {
+        async { Ok(Vec::new()) }
+    }
+
+    /// The blockers of its probe.
+    fn blockers_now(&self, cx: &Ctx, target: &T) -> impl Answer<Vec<Finding>> {
+        async {
+            Ok(match self.probe(cx, target, &self.read(cx, target).await?) {
+                Probe::Blocked(findings) => findings,
+                Probe::Done(_) | Probe::Todo(_) => Vec::new(),
+            })
+        }
+    }
+
     /// See [`Step::ends_question`].
     fn ends_question(&self, _: &Ctx, _: &T) -> bool {
         false
@@ -154,6 +169,10 @@ impl<T: Target, S: StepOn<T>> Step for Bound<T, S> {
 
     fn follows(&self) -> bool {
         self.follows.load(Ordering::Relaxed)
+    }
+
+    async fn blockers_at_start(&self) -> Result<Vec<Finding>> {
+        self.step.blockers_at_start(&self.cx, &self.target).await
     }
 
     async fn probe(&self) -> Result<Probe> {

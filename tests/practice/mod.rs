@@ -33,6 +33,7 @@ mod renew_limits;
 mod renew_users;
 mod scale_out;
 mod secrets;
+mod start;
 mod stories;
 mod two_person_approval;
 mod undo;

@@ -77,3 +77,5 @@
 "Back up": "备份"
 "Start": "启动"
 "Clients": "客户端"
+"The run would stop halfway, at step {step}.": "运行会在步骤 {step} 处中途停止。"
+"Fix this, then run again.": "解决此问题，然后重新运行。"

@@ -19,7 +19,8 @@ use crate::{
 
 /// Runs the preflight check and prints the result.
 pub async fn print(hosts: &Hosts, fail_on: Severity) -> Outcome {
-    let (_, checked) = check(hosts).await;
+    let (session, checked) = check(hosts).await;
+    let checked = session.with_blockers_of_steps(checked).await;
     welcome::keep_check(&checked);
     let now = jiff::Timestamp::now().as_second();
     let width = crossterm::terminal::size().map_or(show::DEFAULT_WIDTH, |(columns, _)| usize::from(columns));
@@ -39,7 +40,8 @@ pub async fn print_json(hosts: &Hosts, fail_on: Severity) -> Outcome {
     for notice in &hosts.cluster().notices {
         eprintln!("{}", clean::line(&notice.text));
     }
-    let checked = Session::new(hosts, asker(), None).check().await;
+    let session = Session::new(hosts, asker(), None);
+    let checked = session.with_blockers_of_steps(session.check().await).await;
     let Checked { cluster, observed, .. } = &checked;
     let now =
         Situation { cluster, observed, history: &paths::history(cluster), time: jiff::Timestamp::now().as_second() };

@@ -21,7 +21,7 @@ use crate::{
     app::{
         cli::OnFailure,
         options::Flags,
-        session::{Hosts, Session},
+        session::{Hosts, Session, Start},
         tty::Tty,
     },
     cluster::HostName,
@@ -31,7 +31,7 @@ use crate::{
         event::Outcome,
     },
     inspect::Checked,
-    procedures::Task,
+    procedures::{Prepared, Task},
     remote::{Asker, NoOperator, RemoteError, clean, script::lock::Lock, ssh::ConnectState},
     ui::plain::{self, Plain},
 };
@@ -45,14 +45,13 @@ const PROGRESS_HOSTS: usize = 20;
 /// Runs the steps and prints plain lines to standard output.
 pub async fn run(hosts: &Hosts, task: &Task, flags: Flags, powered_off: &[String]) -> Outcome {
     let (session, checked) = check(hosts).await;
-    let checked = task.goal.judge(checked);
+    let Start { checked, prepared } = session.start(task, checked).await;
     print_lines(plain::preflight(&checked.observed));
-    let blocking = checked.observed.blocking().len();
-    if blocking > 0 || checked.etcd.is_none() {
-        let count = tr!("{n} finding" | "{n} findings" % blocking);
+    let Some(prepared) = prepared else {
+        let count = tr!("{n} finding" | "{n} findings" % checked.observed.blocking().len());
         print_lines([tr!("[run] blocked by {count}; nothing was changed", count)]);
         return Outcome::Refused;
-    }
+    };
     let must_be_off = if hosts.practice() { Vec::new() } else { task.goal.must_be_off(&checked) };
     if let Some(host) = must_be_off.iter().find(|host| powered_off.iter().all(|off| off != host.plain())) {
         print_lines([tr!(
@@ -62,17 +61,17 @@ pub async fn run(hosts: &Hosts, task: &Task, flags: Flags, powered_off: &[String
         return Outcome::Refused;
     }
     let operator = ByFlags { flags, two_person_approval: hosts.cluster().two_person_approval };
-    run_checked(&session, task, &checked, operator).await.unwrap_or_else(|e| {
+    run_prepared(prepared, operator).await.unwrap_or_else(|e| {
         print_lines([tr!("[run] failed: {e}", e)]);
         Outcome::Failed
     })
 }
 
 /// Runs a task that nothing blocks. Fails if the run cannot start.
-async fn run_checked(session: &Session, task: &Task, checked: &Checked, operator: ByFlags) -> Result<Outcome, String> {
+async fn run_prepared(prepared: Result<Prepared, String>, operator: ByFlags) -> Result<Outcome, String> {
+    let prepared = prepared?;
     let (events, arriving) = mpsc::unbounded_channel();
     let stop = Arc::new(AtomicBool::new(false));
-    let prepared = session.prepare(task, checked).await?;
     let mut engine = prepared.engine(Arc::new(operator), events, stop.clone())?;
     print_lines([tr!("[run] run log: {path}", path = engine.run_log.path().display())]);
     let printer = tokio::spawn(print_events(arriving));

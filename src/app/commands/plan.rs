@@ -2,7 +2,7 @@
 
 use super::no_tui::{check, print_lines};
 use crate::{
-    app::session::Hosts,
+    app::session::{Hosts, Start},
     engine::{Outcome, Probe},
     procedures::Task,
     ui::plain,
@@ -11,12 +11,17 @@ use crate::{
 /// Prints each step with its current operations, diffs and undo.
 pub async fn plan(hosts: &Hosts, task: &Task) -> Outcome {
     let (session, checked) = check(hosts).await;
-    let checked = task.goal.judge(checked);
+    let Start { checked, prepared } = session.start(task, checked).await;
     print_lines(plain::preflight(&checked.observed));
     if checked.etcd.is_none() {
         return Outcome::Refused;
     }
-    let steps = match session.prepare(task, &checked).await {
+    // The steps of a blocked task still show what it would do.
+    let prepared = match prepared {
+        Some(prepared) => prepared,
+        None => session.prepare(task, &checked).await,
+    };
+    let steps = match prepared {
         Ok(prepared) => prepared.steps,
         Err(e) => {
             print_lines([tr!("[plan] failed: {e}", e)]);

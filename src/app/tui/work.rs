@@ -13,7 +13,7 @@ use crate::{
         address,
         commands::report,
         paths,
-        session::{Hosts, Session},
+        session::{Hosts, Session, Start},
         tui::{edit, two_person_approval::TwoPersonApproval, welcome},
     },
     cluster::Cluster,
@@ -121,13 +121,13 @@ impl Tui<'_> {
                 Some((checked, _)) => checked,
                 None => session.check().await,
             };
-            let for_task = task.goal.judge(checked.clone());
+            let Start { checked: for_task, prepared } = session.start(&task, checked.clone()).await;
             let cluster = checked.cluster.clone();
             let findings = for_task.observed.findings.clone();
             let outline = Outline { cluster, findings, steps: Vec::new(), file };
             let mut ready = Ready { hosts, session, checked, prepared: None, outline };
-            if for_task.observed.blocking().is_empty() {
-                let prepared = match ready.session.prepare(&task, &for_task).await {
+            if let Some(prepared) = prepared {
+                let prepared = match prepared {
                     Ok(prepared) => prepared,
                     Err(why) => return Some(Inner::Msg(Msg::Problem(why))),
                 };

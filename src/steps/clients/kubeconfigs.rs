@@ -135,6 +135,10 @@ impl StepOn<Cluster> for Kubeconfigs {
         seen.follows
     }
 
+    async fn blockers_at_start(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
+        self.blockers_now(cx, cluster).await
+    }
+
     fn probe(&self, _: &Ctx, _: &Cluster, StaleKubeconfigs { stale, findings, follows }: &Self::State) -> Probe {
         if *follows {
             return Probe::Done(tr!("the new endpoint comes first"));

@@ -99,6 +99,18 @@ impl StepOn<Cluster> for Proxies {
         Ok(all_or_findings(workers.map(|(node, seen)| seen.map_err(|e| blocker(&node, &e)))))
     }
 
+    async fn blockers_at_start(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
+        // No proxy lists one of these masters yet.
+        if self.0.serving.iter().all(|master| cx.observed.member(&cx.cluster, master).is_none()) {
+            return Ok(Vec::new());
+        }
+        let workers = read_all(cx, &self.0, &cx.client().await?).await.into_iter();
+        let failed = workers.filter_map(|(node, seen)| Some((node, seen.err()?)));
+        // A worker that does not answer can be back in time. The preflight check warns of it.
+        let lasting = failed.filter(|(_, error)| !matches!(error, ActionError::Remote(_)));
+        Ok(lasting.map(|(node, error)| blocker(&node, &error)).collect())
+    }
+
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
         let seen = match seen {
             Ok(seen) if seen.is_empty() => return Probe::Done(trs!("no worker has a proxy for the API").into()),

@@ -26,6 +26,10 @@ impl StepOn<Cluster> for Sign {
         Certs::read(cx, &cx.source().name).await
     }
 
+    async fn blockers_at_start(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
+        self.blockers_now(cx, cluster).await
+    }
+
     fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Certs) -> Probe {
         let host = &seen.ca.host;
         let cert = seen.issued_path.display();

@@ -37,6 +37,13 @@ impl StepOn<Cluster> for OpensslConf {
         Ok(Some(Conf { host: node.name.clone(), missing, edit }))
     }
 
+    async fn blockers_at_start(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
+        match self.probe(cx, cluster, &self.read(cx, cluster).await?) {
+            Probe::Done(_) => Ok(Vec::new()),
+            _ => self.safety_check(cx, cluster).await,
+        }
+    }
+
     fn probe(&self, cx: &Ctx, _: &Cluster, conf: &Self::State) -> Probe {
         let file = path_of(cx, conf.as_ref());
         let path = file.display();

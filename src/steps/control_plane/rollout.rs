@@ -172,6 +172,12 @@ impl StepOn<Node> for Rollout {
         Ok(ApiserverState { dir, after, flags, certs, goal, running })
     }
 
+    async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        let Dir { apiserver, stray } = manifests::read(cx, &node.name).await?;
+        edit_manifest(&cx.cluster, &self.0, &apiserver.text).map_err(cannot_edit(&node.name, &apiserver.path))?;
+        Ok(stray)
+    }
+
     fn probe(&self, cx: &Ctx, _: &Node, seen: &ApiserverState) -> Probe {
         let file = &seen.dir.apiserver;
         if !seen.dir.stray.is_empty() {

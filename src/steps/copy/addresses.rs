@@ -99,6 +99,10 @@ impl StepOn<Node> for Addresses {
         Ok(AddressFiles { made, elsewhere, running })
     }
 
+    async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        Ok(blockers(cx, node, &self.read(cx, node).await?))
+    }
+
     fn probe(&self, cx: &Ctx, node: &Node, seen: &AddressFiles) -> Probe {
         let blockers = blockers(cx, node, seen);
         if !blockers.is_empty() {

@@ -20,11 +20,9 @@ pub struct KubeletFiles {
     blockers: Vec<Finding>,
 }
 
-impl StepOn<Node> for Kubelet {
-    const ABOUT: &'static About = &ABOUT;
-    type State = KubeletFiles;
-
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<KubeletFiles> {
+impl KubeletFiles {
+    /// `hostname` is that of the new master when this step runs.
+    async fn read(cx: &Ctx, node: &Node, hostname: &str) -> Result<Self> {
         let who = cx.who(node);
         let source = &cx.source().name;
         let name = cx.cluster.node_name(node);
@@ -49,7 +47,7 @@ impl StepOn<Node> for Kubelet {
                 trs!("set `domain` in the cluster file so that NAME.DOMAIN matches `kubectl get nodes`").into(),
             );
         }
-        let add_flag = !by_flag && cx.on(&node.name).hostname().await? != name;
+        let add_flag = !by_flag && hostname != name;
         let mut texts: Vec<_> = special.kubelet.iter().map(|f| plain_for_new_master(f.text(), &who)).collect();
         if add_flag && !texts.iter_mut().any(|t| kubelet_env::append(t, &format!("--{NAME_FLAG}={name}"))) {
             block(
@@ -92,13 +90,28 @@ impl StepOn<Node> for Kubelet {
                 );
             }
         }
-        Ok(KubeletFiles {
+        Ok(Self {
             made,
             loaded: cx.on(&node.name).unit(&cx.layout(node).kube.kubelet_unit()).await?.load == "loaded",
             running: host_checks::kubelet_runs(cx, node).await?,
             named_by: if by_flag || add_flag { "--hostname-override" } else { trs!("the hostname") },
             blockers,
         })
+    }
+}
+
+impl StepOn<Node> for Kubelet {
+    const ABOUT: &'static About = &ABOUT;
+    type State = KubeletFiles;
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<KubeletFiles> {
+        KubeletFiles::read(cx, node, &cx.on(&node.name).hostname().await?).await
+    }
+
+    async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        let hostname =
+            if cx.cluster.set_hostname { node.name.to_string() } else { cx.on(&node.name).hostname().await? };
+        Ok(KubeletFiles::read(cx, node, &hostname).await?.blockers)
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, seen: &KubeletFiles) -> Probe {

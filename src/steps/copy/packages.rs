@@ -207,6 +207,14 @@ impl StepOn<Node> for Packages {
         Ok(Installed { theirs, mine, wrong, settings, idle })
     }
 
+    async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        match self.probe(cx, node, &self.read(cx, node).await?) {
+            Probe::Blocked(findings) => Ok(findings),
+            Probe::Todo(_) => self.safety_check(cx, node).await,
+            Probe::Done(_) => Ok(Vec::new()),
+        }
+    }
+
     fn probe(&self, _: &Ctx, node: &Node, seen: &Installed) -> Probe {
         let lacking = seen.lacking();
         let blockers = seen.blockers(node);

@@ -132,6 +132,10 @@ impl StepOn<Node> for CopyPki {
         Ok(PkiFiles { findings, files: compare(cx, node).await? })
     }
 
+    async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        self.blockers_now(cx, node).await
+    }
+
     fn probe(&self, cx: &Ctx, _: &Node, PkiFiles { findings, files }: &Self::State) -> Probe {
         if !findings.is_empty() {
             return Probe::Blocked(findings.clone());

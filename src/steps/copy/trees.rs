@@ -123,13 +123,18 @@ impl StepOn<Node> for Trees {
     }
 
     async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        let mut findings = host_checks::check_stopped(cx, node).await?;
+        Ok([host_checks::check_stopped(cx, node).await?, self.blockers_at_start(cx, node).await?].concat())
+    }
+
+    async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        let mut findings = Vec::new();
         let seen = self.read(cx, node).await?;
         let needed: u64 = seen.wrong().map(Tree::size).sum();
         let space = seen.trees.iter().map(|t| t.root.clone()).collect();
         let facts = cx.on(&node.name).facts(&[], space).await?;
         if let Some((dir, free)) = facts.free.iter().min_by_key(|(_, free)| **free)
             && *free < needed + MARGIN
+            && seen.wrong().next().is_some()
         {
             findings.push(Finding::block(
                 Some(&node.name),

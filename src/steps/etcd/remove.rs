@@ -189,9 +189,7 @@ impl StepOn<Node> for Remove {
                 cx.cluster.installed() == Installed::Kubeadm && !cx.cluster.unfinished.contains(&new.name)
             })
         {
-            if let Probe::Blocked(reasons) = Files.probe(cx, new, &Files.read(cx, new).await?) {
-                findings.extend(reasons);
-            }
+            findings.extend(Files.blockers_now(cx, new).await?);
         }
         Ok(findings)
     }

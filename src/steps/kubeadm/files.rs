@@ -120,6 +120,10 @@ impl StepOn<Node> for Files {
         Ok(JoinFiles::Files(Box::new(compared)))
     }
 
+    async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        self.blockers_now(cx, node).await
+    }
+
     fn probe(&self, cx: &Ctx, node: &Node, seen: &JoinFiles) -> Probe {
         let compared = match seen {
             JoinFiles::Joined => return Probe::Done(trs!("a member of etcd, so its files stay").into()),

@@ -13,13 +13,25 @@ use crate::{
     banister::Desk,
     discover,
     hosts::{Lab, say},
+    masters::APPLY,
     matrix::{KUBERNETES, ScaleOut},
     reader::Reader,
     results::{assert_desk_is_tidy, assert_nothing_left_by, differences},
     writer::Writer,
 };
 
+/// Only a step of the third phase compares the programs.
+fn a_late_step_blocks_at_the_start(lab: &Lab) {
+    let file = lab.cluster_file_of(4, "packages: preinstalled\n");
+    let desk = Desk::new();
+    for command in [&["check"][..], &["plan"], &APPLY] {
+        desk.run(command, &file).with_code(4).saying("kubelet must be preinstalled");
+    }
+    assert_eq!(lab.on("master01", "ls -d /root/backup/banister-*; true"), "");
+}
+
 fn scales_out(lab: &Lab, desk: &Desk) {
+    a_late_step_blocks_at_the_start(lab);
     screens::adds_two_masters(lab, desk);
     know_the_new_member(lab);
     report::names_all_and_no_secret(lab, desk);

@@ -148,13 +148,13 @@ impl Attendant {
         };
         let stop_after = if let End::AfterPhase(phase) = self.command.end { Some(phase) } else { None };
         let task = Task { goal, stop_after };
-        let checked = task.goal.judge(session.check().await);
-        let blocker = checked.observed.blocking().first().map(banister::inspect::Finding::headline);
-        if blocker.is_some() || checked.etcd.is_none() {
+        let start = session.start(&task, session.check().await).await;
+        let Some(prepared) = start.prepared else {
+            let blocker = start.checked.observed.blocking().first().map(banister::inspect::Finding::headline);
             return Ended { ending: Ending::Blocked, why: blocker.unwrap_or_else(|| "no client for etcd".into()) };
-        }
+        };
         let run = async {
-            let prepared = session.prepare(&task, &checked).await?;
+            let prepared = prepared?;
             Ok(prepared.engine(self.clone(), events, Arc::default())?.run(&prepared.steps).await)
         };
         let banister::engine::Ending { outcome, why } =

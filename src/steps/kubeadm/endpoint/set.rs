@@ -94,6 +94,10 @@ impl StepOn<Cluster> for SetEndpoint {
         Ok(Configured { maps: Some(maps), nodes })
     }
 
+    async fn blockers_at_start(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
+        self.blockers_now(cx, cluster).await
+    }
+
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Configured) -> Probe {
         let Some(maps) = &seen.maps else {
             return Probe::Blocked(vec![Finding::block(
