@@ -56,6 +56,8 @@ fn finds(lab: &Lab, operator: &Operator, code: i32, expected: &[&[&str]]) -> Dur
         let ran = operator.desk.run(&["check", "-o", "json"], address.as_ref());
         let result: Value = ran.said.lines().find_map(|line| serde_json::from_str(line).ok()).ok_or(ran.last())?;
         let found = result["findings"].as_array().into_iter().flatten().filter(|f| f["severity"] != "info");
+        // In this cluster, the endpoint is the first master.
+        let found = found.filter(|f| f["code"] != "api.one-master");
         let found: Vec<_> = found.map(Value::to_string).collect();
         let is_found = |words: &&[&str]| found.iter().any(|f| words.iter().all(|word| f.contains(word)));
         if ran.code == Some(code) && found.len() == expected.len() && expected.iter().all(is_found) {

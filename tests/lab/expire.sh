@@ -22,7 +22,7 @@ expired() {
   cat old
 }
 
-for file in /etc/{kubernetes/pki{,/etcd},etcd/ssl}/*.{crt,pem} /var/lib/kubelet/pki/*-current.pem /etc/cni/net.d/*/etcd-cert; do
+for file in /etc/{kubernetes/{pki,ssl}{,/etcd},etcd/ssl}/*.{crt,pem} /var/lib/kubelet/pki/*-current.pem /etc/cni/net.d/*/etcd-cert; do
   case $file in *ca.* | *key.pem) continue ;; esac
   cp "$file" old
   { expired; sed -n '/BEGIN.*KEY/,/END.*KEY/p' old; } >new

@@ -21,5 +21,6 @@ mod renew;
 mod results;
 mod ssh;
 mod terminal;
+mod unusual;
 mod versions;
 mod writer;

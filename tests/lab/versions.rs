@@ -29,7 +29,7 @@ fn story(version: &str) {
 
     say("=== add");
     masters::add(&operator, third);
-    a_host_without_its_runtime_blocks(&lab, &operator, &third.name);
+    a_host_without_kubeadm_and_its_runtime_blocks(&lab, &operator, &third.name, version);
     operator.desk.run(&APPLY, "prod".as_ref()).with_code(0);
     assert_is_like_the_first(&lab, &third.name);
 
@@ -59,10 +59,13 @@ fn story(version: &str) {
     assert_eq!(lab.members().0, ["master01", &third.name]);
 }
 
-fn a_host_without_its_runtime_blocks(lab: &Lab, operator: &Operator, host: &str) {
-    lab.on(host, "systemctl stop containerd");
-    operator.desk.run(&APPLY, "prod".as_ref()).with_code(4).saying("containerd does not answer");
-    lab.on(host, "systemctl start containerd");
+/// One finding names both, and its command has the version of the cluster.
+fn a_host_without_kubeadm_and_its_runtime_blocks(lab: &Lab, operator: &Operator, host: &str, version: &str) {
+    let path = lab.on(host, "command -v kubeadm");
+    lab.on(host, &format!("systemctl stop containerd; mv {} /root", path.trim()));
+    let ran = operator.desk.run(&APPLY, "prod".as_ref()).with_code(4).saying("blocked by 1 finding");
+    ran.saying("kubeadm is not installed").saying("containerd does not answer").saying(&format!("/v{version}"));
+    lab.on(host, &format!("systemctl start containerd; mv /root/kubeadm {}", path.trim()));
 }
 
 fn assert_is_like_the_first(lab: &Lab, host: &str) {
@@ -73,7 +76,6 @@ fn assert_is_like_the_first(lab: &Lab, host: &str) {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
 fn kubeadm_1_24() {
     story("1.24");
 }

@@ -117,7 +117,7 @@ cmd_status() {
 
 cmd_up() {
   UP_ETCD='' UP_MASTERS='' UP_BARE=2 UP_WORKERS=2 UP_KUBE=0 UP_KUBEADM=0 UP_LATE_ELECTIONS=0
-  UP_KUBERNETES='' UP_PRODUCTION=0 UP_ENDPOINT='' UP_CERTIFICATES=''
+  UP_KUBERNETES='' UP_PRODUCTION=0 UP_UNUSUAL=0 UP_ENDPOINT='' UP_CERTIFICATES=''
   local arguments=("$@")
   while (($#)); do
     case $1 in
@@ -129,6 +129,7 @@ cmd_up() {
       --no-endpoint) UP_ENDPOINT+=none; shift ;;
       --endpoint-address) UP_ENDPOINT+=address; shift ;;
       --production) UP_PRODUCTION=1 UP_ENDPOINT+=virtual; shift ;;
+      --unusual) UP_UNUSUAL=1; shift ;;
       --certificates) UP_CERTIFICATES=${2:?}; shift 2 ;;
       --masters) UP_MASTERS=${2:?}; shift 2 ;;
       --bare) UP_BARE=${2:?}; shift 2 ;;
@@ -267,7 +268,7 @@ write_env() {
       LAB_KUBE_VERSION "$LAB_KUBE_VERSION" LAB_ETCD_VERSION "$UP_ETCD" LAB_ETCD_BIN "$LAB_ETCD_BIN" \
       LAB_SSH_USER "$LAB_SSH_USER" LAB_SSH_PORT "$LAB_SSH_PORT" LAB_PRODUCTION "$UP_PRODUCTION" LAB_VIP "$LAB_VIP" \
       LAB_HOSTS "${HOSTS[*]}" LAB_MASTERS "${MASTERS[*]}" LAB_BARE "${BARE[*]}" LAB_WORKERS "${WORKERS[*]}" \
-      LAB_ENDPOINTS "$(endpoints)"
+      LAB_ENDPOINTS "$(endpoints)" LAB_PKI "$LAB_PKI" LAB_API_PORT "$LAB_API_PORT"
     for host in "${HOSTS[@]}"; do printf 'LAB_ADDRESS_%s=%s\n' "$host" "${ADDRESS[$host]}"; done
   } >"$LAB_STATE/env.new"
   mv "$LAB_STATE/env.new" "$LAB_STATE/env"

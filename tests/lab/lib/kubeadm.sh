@@ -4,11 +4,14 @@
 # The cluster that kubeadm makes: options of `up`, what a host's seed holds, kubeadm's runs, the administrator's files.
 
 POD_NET=10.244
+LAB_PKI=/etc/kubernetes/pki
+LAB_API_PORT=6443
 
 # Checks the options of `up` that only one kind of cluster has.
 kubeadm_options() {
   if ((!UP_KUBEADM)); then
-    [[ -z $UP_KUBERNETES$UP_ENDPOINT$UP_CERTIFICATES ]] || die "up: one of these options needs --kubeadm"
+    [[ -z $UP_KUBERNETES$UP_ENDPOINT$UP_CERTIFICATES && $UP_UNUSUAL == 0 ]] ||
+      die "up: one of these options needs --kubeadm"
     return 0
   fi
   if ((UP_KUBE || UP_LATE_ELECTIONS)) || [[ -n $UP_ETCD ]]; then
@@ -28,6 +31,10 @@ kubeadm_options() {
   release=$(kubeadm_release "$UP_KUBERNETES") || exit
   read -r LAB_KUBE_VERSION UP_ETCD <<<"$release"
   [[ -z $UP_CERTIFICATES ]] || since 31 || die "up: --certificates needs Kubernetes 1.31 or newer: use lab expire"
+  if ((UP_UNUSUAL)); then
+    if ((UP_PRODUCTION)) || ! since 31; then die "up: --unusual needs Kubernetes 1.31 or newer, and excludes --production"; fi
+    LAB_PKI=/etc/kubernetes/ssl LAB_API_PORT=7443
+  fi
 }
 
 # With the token and the key known in advance, every host's kubeadm.yaml is in its seed.
@@ -42,9 +49,9 @@ make_kubeadm() {
 # The address and port that nodes use for the API.
 api_endpoint() {
   case $UP_ENDPOINT in
-    none | address) echo "${ADDRESS[${MASTERS[0]}]}:6443" ;;
+    none | address) echo "${ADDRESS[${MASTERS[0]}]}:$LAB_API_PORT" ;;
     virtual) echo "api.$LAB_DOMAIN:$BALANCER_PORT" ;;
-    *) echo "api.$LAB_DOMAIN:6443" ;;
+    *) echo "api.$LAB_DOMAIN:$LAB_API_PORT" ;;
   esac
 }
 
@@ -142,6 +149,7 @@ bootstrapTokens:
 certificateKey: "$UP_CERTIFICATE_KEY"
 localAPIEndpoint:
   advertiseAddress: ${ADDRESS[$1]}
+  bindPort: $LAB_API_PORT
 $(node_registration "$1")
 YAML
   ((!UP_PRODUCTION)) || patches_setting
@@ -149,6 +157,7 @@ YAML
 ---
 $(document ClusterConfiguration)
 kubernetesVersion: v$LAB_KUBE_VERSION
+certificatesDir: $LAB_PKI
 etcd:
   local:
     imageTag: $UP_ETCD-0
@@ -157,6 +166,7 @@ networking:
 YAML
   [[ $UP_ENDPOINT == none ]] || echo "controlPlaneEndpoint: $(api_endpoint)"
   ((!UP_PRODUCTION)) || apiserver_settings
+  ((!UP_UNUSUAL)) || echo 'encryptionAlgorithm: ECDSA-P256'
   [[ -z $UP_CERTIFICATES ]] || cat <<YAML
 certificateValidityPeriod: $UP_CERTIFICATES
 controllerManager:
@@ -175,6 +185,7 @@ evictionHard:
   memory.available: 1Mi
 YAML
   ! since 31 || echo 'failCgroupV1: false'
+  ((!UP_UNUSUAL)) || echo 'serverTLSBootstrap: true'
   cat <<'YAML'
 ---
 apiVersion: kubeproxy.config.k8s.io/v1alpha1
@@ -191,6 +202,7 @@ YAML
 join_configuration() {
   cat <<YAML
 $(document JoinConfiguration)
+caCertPath: $LAB_PKI/ca.crt
 discovery:
   bootstrapToken:
     apiServerEndpoint: $(api_endpoint)
@@ -204,6 +216,7 @@ YAML
 controlPlane:
   localAPIEndpoint:
     advertiseAddress: ${ADDRESS[$1]}
+    bindPort: $LAB_API_PORT
   certificateKey: "$UP_CERTIFICATE_KEY"
 YAML
 }
@@ -226,6 +239,7 @@ kubeadm_ready() {
   wait_for 120 'every node to be ready' nodes_ready || kubeadm_failed "${MASTERS[0]}"
   ((!UP_PRODUCTION)) || production_ready
   wait_for 120 'the pods of kube-system' system_pods_ready || kubeadm_failed "${MASTERS[0]}"
+  ((!UP_UNUSUAL)) || wait_for 120 'the serving certificates of the kubelets' approve_requests || die 'a kubelet has no certificate'
   seed_data
   say "Kubernetes $LAB_KUBE_VERSION runs"
 }
@@ -236,6 +250,15 @@ run_kubeadm() {
   if ((UP_PRODUCTION)) && ! since 22 && [[ $1 == master* ]]; then arguments+=(--experimental-patches "$PATCHES"); fi
   in_docker exec "$LAB_NAME-$1" sh -c "kubeadm ${arguments[*]} --config /root/kubeadm.yaml >/var/log/kubeadm.log 2>&1" ||
     kubeadm_failed "$1"
+}
+
+# Approves what waits. Succeeds when each kubelet has its serving certificate.
+approve_requests() {
+  local host request
+  for request in $(lab_kubectl get csr --output name); do lab_kubectl certificate approve "$request"; done
+  for host in "${MASTERS[@]}" "${WORKERS[@]}"; do
+    in_docker exec "$LAB_NAME-$host" test -e /var/lib/kubelet/pki/kubelet-server-current.pem || return
+  done
 }
 
 system_pods_ready() { lab_kubectl --namespace kube-system wait --for=condition=Ready pods --all --timeout=10s; }
@@ -256,14 +279,14 @@ load_cluster() {
   local host tmp
   tmp=$(mktemp -d "$LAB_STATE/tmp.XXXXXX")
   for host in $LAB_MASTERS $LAB_BARE; do
-    in_docker exec "$LAB_NAME-$host" tar --create --directory /etc/kubernetes admin.conf pki/ca.crt pki/etcd 2>/dev/null |
+    in_docker exec "$LAB_NAME-$host" tar --create --directory /etc/kubernetes admin.conf --directory "$LAB_PKI" ca.crt etcd 2>/dev/null |
       tar --extract --directory "$tmp" 2>/dev/null || continue
-    sed -i "s,server: .*,server: https://$(address_of "$host"):6443," "$tmp/admin.conf"
+    sed -i "s,server: .*,server: https://$(address_of "$host"):$LAB_API_PORT," "$tmp/admin.conf"
     mv "$tmp/admin.conf" "$LAB_STATE/kube/admin.conf"
-    mv "$tmp/pki/ca.crt" "$LAB_STATE/kube/ca.pem"
-    mv "$tmp/pki/etcd/ca.crt" "$LAB_STATE/etcd/ca.crt"
-    mv "$tmp/pki/etcd/healthcheck-client.crt" "$LAB_STATE/etcd/client.crt"
-    mv "$tmp/pki/etcd/healthcheck-client.key" "$LAB_STATE/etcd/client.key"
+    mv "$tmp/ca.crt" "$LAB_STATE/kube/ca.pem"
+    mv "$tmp/etcd/ca.crt" "$LAB_STATE/etcd/ca.crt"
+    mv "$tmp/etcd/healthcheck-client.crt" "$LAB_STATE/etcd/client.crt"
+    mv "$tmp/etcd/healthcheck-client.key" "$LAB_STATE/etcd/client.key"
     break
   done
   rm -rf "$tmp"

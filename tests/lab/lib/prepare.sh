@@ -30,7 +30,7 @@ cmd_prepare() {
     case $1 in
       --etcd) versions+=("${2:?--etcd wants a version}"); shift 2 ;;
       --kube) kube=1; shift ;;
-      --kubeadm) kubeadm=1; shift ;;
+      --kubeadm) kubeadm=1 releases+=("${KUBEADM_VERSION%.*}"); shift ;;
       --kubernetes) kubeadm=1 releases+=("${2:?--kubernetes wants a version}"); shift 2 ;;
       *) die "prepare: unknown argument $1" ;;
     esac
@@ -50,7 +50,6 @@ cmd_prepare() {
     docker_seed
   fi
   if ((kubeadm)); then
-    ((${#releases[@]})) || releases=("${KUBEADM_VERSION%.*}")
     kubeadm_base
     for version in "${releases[@]}"; do
       kubeadm_programs "$version"
