@@ -161,7 +161,8 @@ fn each_master_can_have_its_own_port_and_ssh_another_network() {
     let operator = Operator::of(&lab);
     let outside = move_ssh_to_another_network(&lab, &operator);
     operator.check(&format!("ops@{outside}:2222"), &["--save", "prod"]);
-    assert_eq!(operator.check("prod", &[]), (Some(0), vec!["warning api.one-master ".into()]));
+    let warnings = ["warning api.one-master ", "warning master.differs master03"];
+    assert_eq!(operator.check("prod", &[]), (Some(0), warnings.map(str::to_owned).into()));
 
     operator.edit("prod", |text| format!("{text}endpoint: {}:7443\n", other.address));
     operator.desk.run(&APPLY, "prod".as_ref()).with_code(0).saying("4 of 4 pods of kube-proxy report answers");
