@@ -170,9 +170,9 @@ etcd.host:
   en:
     title: Prepare {host}
     what: >-
-      Sets firewall, SELinux and hostname on the new master. With `firewall` in the cluster file, you choose to disable
-      the firewall and SELinux, to open only the needed ports, or to change nothing. The hostname becomes the name in
-      the cluster file, unless `set_hostname` is false.
+      Sets firewall, SELinux and hostname on the new master. Firewall and SELinux become as on the existing masters, unless
+      `firewall` in the cluster file says otherwise. The hostname becomes the name in the cluster file, unless
+      `set_hostname` is false.
     why: >-
       etcd members connect to each other in both directions. Without this step, you would notice a closed port only
       after the host has joined etcd, when it can cost quorum. The etcd member, the host and the Kubernetes node use the
@@ -180,14 +180,14 @@ etcd.host:
     runbook: >-
       Chapter 2 chains three commands with &&. The second one says system instead of systemctl, and setenforce fails if
       SELinux is already off, which ends the chain. setenforce also lasts only until the next reboot, so the
-      configuration file must change, too. If you must not disable the firewall, use `firewall: open-ports`.
+      configuration file must change, too. banister turns both off only if the existing masters have them off.
     undo:
       until: etcd starts on this host
       cost: none; restores the old settings of firewall, SELinux and hostname
   zh:
     title: 准备 {host}
     what: >-
-      设置新 master 的防火墙、SELinux 和主机名。集群文件中的 `firewall` 决定如何处理：关闭防火墙和 SELinux、只开放所需端口，或不作改动。主机名改为集群文件中的名称，除非 `set_hostname` 为 false。
+      设置新 master 的防火墙、SELinux 和主机名。防火墙和 SELinux 与现有 master 保持一致，除非集群文件中的 `firewall` 另有设置。主机名改为集群文件中的名称，除非 `set_hostname` 为 false。
     why: >-
       etcd 成员之间双向连接。不做这一步，端口不通的问题要到主机加入 etcd 之后才会暴露，那时可能失去 quorum。etcd 成员、主机和 Kubernetes 节点使用同一个名称。
     runbook: >-
@@ -794,12 +794,12 @@ etcd.conf:
 
 kube.packages:
   expected_seconds: 30
-  en:
+  en: &packages-en
     title: Install packages on {host}
     what: >-
-      Installs docker, kubelet and kubectl in exactly the versions of the existing masters. They come from yum, dnf or
-      apt, or are copied if they belong to no package on the existing masters. Programs that already have the right
-      version stay. Starts nothing.
+      Installs the container runtime, kubelet and kubectl in exactly the versions of the existing masters. They come from
+      yum, dnf or apt, or are copied if they belong to no package on the existing masters. Programs that already have the
+      right version stay. Starts nothing.
     why: >-
       kubelet must not be newer than the apiserver, and the same versions on all masters are safest. If you name no
       version, a package manager installs the newest one. With `packages` in the cluster file, you choose one method for
@@ -809,10 +809,10 @@ kube.packages:
     undo:
       until: kubelet starts on this host
       cost: removes new packages and copied files; packages that had another version keep the new one
-  zh:
+  zh: &packages-zh
     title: 在 {host} 上安装软件包
     what: >-
-      安装 docker、kubelet 和 kubectl，版本与现有 master 完全相同。用 yum、dnf 或 apt 安装；在现有 master 上不属于任何软件包的程序，直接复制。版本已经正确的程序不变。不启动任何服务。
+      安装容器运行时、kubelet 和 kubectl，版本与现有 master 完全相同。用 yum、dnf 或 apt 安装；在现有 master 上不属于任何软件包的程序，直接复制。版本已经正确的程序不变。不启动任何服务。
     why: >-
       kubelet 的版本不得高于 apiserver，所有 master 版本相同最稳妥。不指定版本时，包管理器会安装最新版本。集群文件中的 `packages` 可以为所有程序指定同一种安装方式。
     runbook: >-
@@ -821,7 +821,7 @@ kube.packages:
       until: 该主机启动 kubelet 之前
       cost: 删除新装的软件包和复制的文件；原来是其他版本的软件包保留新版本
   questions:
-    packages-version:
+    packages-version: &packages-question
       answer: fixed
       en:
         ask: Which version of kubelet does {host} get?
@@ -843,7 +843,7 @@ kube.packages:
 
 kube.trees:
   expected_seconds: 15
-  en:
+  en: &trees-en
     title: Copy Kubernetes to {host}
     what: >-
       Copies the Kubernetes, Calico and CNI directories from an existing master through this machine. Leaves out files
@@ -860,7 +860,7 @@ kube.trees:
     undo:
       until: kubelet starts on this host
       cost: none; removes the copies and restores the old directories
-  zh:
+  zh: &trees-zh
     title: 复制 Kubernetes 目录到 {host}
     what: >-
       把 Kubernetes、Calico 和 CNI 目录从现有 master 经本机复制到新 master。不复制只属于某个节点或提到现有 master 的文件，这些文件由后续步骤创建。每个目录先与源目录比对，再替换旧目录，旧目录保留。写入 Calico 的节点名时不带换行符。
@@ -872,7 +872,7 @@ kube.trees:
       until: 该主机启动 kubelet 之前
       cost: 无；删除复制的目录，恢复旧目录
   questions:
-    trees-leave-out:
+    trees-leave-out: &trees-question
       answer: fixed
       en:
         ask: Which of these must not be copied from an existing master to {host}?
@@ -909,6 +909,66 @@ kube.trees:
           - 小写字母
         why: >-
           Calico 把整个文件内容当作节点名。编辑器会在末尾加上换行符，而没有节点叫这样的名称。
+
+etcd.packages:
+  expected_seconds: 30
+  en: *packages-en
+  zh: *packages-zh
+  questions:
+    early-packages: *packages-question
+
+etcd.trees:
+  expected_seconds: 15
+  en: *trees-en
+  zh: *trees-zh
+  questions:
+    early-trees: *trees-question
+
+kube.units:
+  expected_seconds: 20
+  en:
+    title: Set up the units on {host}
+    what: >-
+      Creates the units of the control plane and of kube-proxy as on the existing masters, with this node's name and
+      address. Copies their programs, and creates the directories of their logs. Starts nothing.
+    why: >-
+      On this cluster, systemd starts these programs, not kubelet. All masters must run the same programs with the same
+      flags, because a client can reach any of them.
+    runbook: >-
+      The runbook has no such step: its control plane runs in static pods.
+    undo:
+      until: the control plane starts on this host
+      cost: none; removes the new files and restores the old ones
+  zh:
+    title: 在 {host} 上配置 unit
+    what: >-
+      按现有 master 创建控制平面和 kube-proxy 的 unit，使用本节点的名称和地址。复制它们的程序，并创建日志目录。不启动任何服务。
+    why: >-
+      在这个集群中，这些程序由 systemd 而不是 kubelet 启动。客户端可能连接到任意一台 master，因此所有 master 必须以相同的参数运行相同的程序。
+    runbook: >-
+      手册中没有这一步：它的控制平面以静态 Pod 运行。
+    undo:
+      until: 该主机启动控制平面之前
+      cost: 无；删除新文件，恢复旧文件
+  questions:
+    units-own:
+      answer: fixed
+      en:
+        ask: Which flag of the apiserver differs on {host}?
+        choices:
+          - --advertise-address
+          - --service-account-key-file
+          - --service-cluster-ip-range
+        why: >-
+          Each apiserver announces its own address. Keys and networks must be the same on all masters.
+      zh:
+        ask: "{host} 上 apiserver 的哪个参数与其他 master 不同？"
+        choices:
+          - --advertise-address
+          - --service-account-key-file
+          - --service-cluster-ip-range
+        why: >-
+          每个 apiserver 通告自己的地址。密钥和网段在所有 master 上必须相同。
 
 kube.addresses:
   expected_seconds: 5
@@ -977,7 +1037,7 @@ kube.kubelet:
     title: Set up kubelet on {host}
     what: >-
       Creates kubelet's unit, drop-ins and environment file as on the existing masters, with this node's name and
-      address. Reloads systemd, but does not start kubelet yet.
+      address. Where each kubelet has its own certificate, issues one. Reloads systemd, but does not start kubelet yet.
     why: >-
       kubelet must register with the name of its own node, which must match the host and its certificates. If two
       kubelets use the same name, each one overwrites the other's node.
@@ -990,7 +1050,7 @@ kube.kubelet:
   zh:
     title: 在 {host} 上配置 kubelet
     what: >-
-      按现有 master 创建 kubelet 的 unit、drop-in 和环境变量文件，使用本节点的名称和地址。重新加载 systemd，但不启动 kubelet。
+      按现有 master 创建 kubelet 的 unit、drop-in 和环境变量文件，使用本节点的名称和地址。如果每个 kubelet 都有自己的证书，则签发一份。重新加载 systemd，但不启动 kubelet。
     why: >-
       kubelet 必须以本节点的名称注册，并与主机和证书一致。两个 kubelet 使用同一名称时，会互相覆盖对方的节点。
     runbook: >-
@@ -1568,7 +1628,7 @@ workers.nginx:
     interrupts: API from some workers
     title: Add masters to workers' proxies
     what: >-
-      Adds the new masters to the proxy's nginx.conf on every worker. nginx tests the file before the proxy's container
+      Adds the new masters to the file of nginx or haproxy on every worker. nginx tests the file before the proxy's container
       restarts. banister changes a few workers at a time, and continues only if the API answers through each proxy. At
       the first failure, it restores that worker and stops.
     why: >-
@@ -1585,7 +1645,7 @@ workers.nginx:
     interrupts: 部分 worker 对 API 的访问
     title: 向 worker 代理添加新 master
     what: >-
-      在每台 worker 上，把新 master 添加到代理的 nginx.conf。先由 nginx 检查文件，再重启代理的容器。每批处理几台 worker，API 经每个代理都有响应后才继续。出现第一个失败时，恢复那台 worker 并停止。
+      在每台 worker 上，把新 master 添加到 nginx 或 haproxy 的配置文件。先由 nginx 检查文件，再重启代理的容器。每批处理几台 worker，API 经每个代理都有响应后才继续。出现第一个失败时，恢复那台 worker 并停止。
     why: >-
       worker 只通过这个代理访问 API，而代理还没有新 master 的地址。容器必须重启，因为容器中仍是旧文件，reload 读到的还是它。如果在所有 worker 上同时使用未经检查的文件，可能一次失去所有节点。
     runbook: >-

@@ -1,4 +1,4 @@
-//! Updates the workers' proxies. nginx tests the new configuration, then it is installed, and the API is checked
+//! Updates the workers' proxies. Each one tests the new configuration, then it is installed, and the API is checked
 //! through the proxy.
 
 use std::{
@@ -9,18 +9,18 @@ use std::{
 
 use super::{
     ActionContext, ActionError, Shown,
-    apiserver::{loopback, ready},
+    apiserver::ready,
     batch::{Failed, PerHost},
     fail,
     run::run_op,
     wait::{Check, Timer, poll},
 };
 use crate::{
-    cluster::{Cluster, HostName},
+    cluster::HostName,
     guard::Impact,
     remote::{
-        Content, Do, Op, Put, Reader,
-        op::{Owner, sha256_hex},
+        Content, Do, Op, Put, Reader, SecretBytes, Target,
+        op::{Balancer, Owner, sha256_hex},
         tls::TlsClient,
     },
 };
@@ -34,15 +34,25 @@ const RESTARTS: Duration = Duration::from_secs(30);
 /// Settings that the updates of all workers share.
 #[derive(Debug)]
 pub struct ProxySettings {
-    pub cluster: Arc<Cluster>,
-    /// For requests to the API.
-    pub client: TlsClient,
     /// Number of all workers, including those that are up to date.
     pub workers: usize,
     /// Maximum time until the API answers through a restarted proxy.
     pub deadline: Duration,
-    /// Whether open connections stay. Otherwise the container restarts, which also ends those to a dead master.
+    /// Whether open connections stay. Otherwise a [`Proxy::Docker`] restarts, which also ends those to a dead master.
     pub reloads: bool,
+}
+
+/// How a proxy gets a new file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Proxy {
+    /// nginx in the docker container with this name. A second container tests the file, so this one can be stopped.
+    Docker(String),
+    /// nginx or haproxy that runs, in any other way. It tests the file itself, and keeps its connections.
+    Reloading {
+        balancer: Balancer,
+        /// From [`Look::BalancerComplaints`](crate::remote::Look::BalancerComplaints).
+        tolerated: Option<String>,
+    },
 }
 
 /// Updates the proxy of one worker. If that fails, the worker gets its old configuration again.
@@ -52,6 +62,11 @@ pub struct UpdateProxy {
     pub host: HostName,
     /// Number of this worker among all, counted from 1. Those that are up to date come first.
     pub number: usize,
+    pub proxy: Proxy,
+    /// Where the API answers through it, and a client for that.
+    pub api: Target,
+    pub client: TlsClient,
+    pub file: PathBuf,
     /// Backup path for the old file.
     pub backup: PathBuf,
     /// Current text of the file.
@@ -63,36 +78,49 @@ pub struct UpdateProxy {
 }
 
 impl UpdateProxy {
-    fn file(&self) -> &Path {
-        &self.settings.cluster.layout(&self.host).kube.nginx_conf
-    }
-
-    fn container(&self) -> &str {
-        &self.settings.cluster.layout(&self.host).kube.nginx_container
+    pub fn restarts(&self) -> bool {
+        matches!(self.proxy, Proxy::Docker(_)) && !self.settings.reloads
     }
 
     fn write(&self, text: &str, backup: Option<PathBuf>) -> Op {
         let content = Content::Text(text.to_owned());
-        Put::WriteFile { path: self.file().into(), content, mode: self.mode, owner: self.owner.clone(), backup }.into()
+        Put::WriteFile { path: self.file.clone(), content, mode: self.mode, owner: self.owner.clone(), backup }.into()
+    }
+
+    /// haproxy's file can contain passwords.
+    fn reload(&self, balancer: &Balancer, tolerated: Option<&String>, text: &str) -> Op {
+        let reload = Put::ReloadBalancer {
+            balancer: balancer.clone(),
+            path: self.file.clone(),
+            content: Content::Secret(SecretBytes::new(text.into())),
+            mode: self.mode,
+            owner: self.owner.clone(),
+            backup: self.backup.clone(),
+            tolerated: tolerated.cloned(),
+        };
+        reload.into()
     }
 
     fn ops(&self) -> Vec<Op> {
-        let restart = Do::RestartContainer { container: self.container().into() }.into();
+        let container = match &self.proxy {
+            Proxy::Docker(container) => container,
+            Proxy::Reloading { balancer, tolerated } => {
+                return vec![self.reload(balancer, tolerated.as_ref(), &self.after)];
+            }
+        };
+        let restart = Do::RestartContainer { container: container.clone() }.into();
         if self.before == self.after {
             return vec![restart];
         }
-        let test = Put::TestNginx {
-            container: self.container().into(),
-            file: self.file().into(),
-            content: self.after.clone(),
-        };
+        let test =
+            Put::TestNginx { container: container.clone(), file: self.file.clone(), content: self.after.clone() };
         let backup = self.backup.clone();
-        if !self.settings.reloads {
+        if self.restarts() {
             return vec![test.into(), self.write(&self.after, Some(backup)), restart];
         }
         let reload = Put::ReloadNginx {
-            container: self.container().into(),
-            path: self.file().into(),
+            container: container.clone(),
+            path: self.file.clone(),
             content: Content::Text(self.after.clone()),
             mode: self.mode,
             owner: self.owner.clone(),
@@ -103,26 +131,46 @@ impl UpdateProxy {
 
     /// Restores the file as it was before this action. The backup may be older, from an earlier run.
     async fn restore(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        run_op(&cx.naming(&self.host), &self.host, &self.write(&self.before, None)).await?;
-        restart_if_stale(cx, &self.host, self.file(), self.container()).await
+        let named = cx.naming(&self.host);
+        match &self.proxy {
+            Proxy::Docker(container) => {
+                run_op(&named, &self.host, &self.write(&self.before, None)).await?;
+                restart_if_stale(cx, &self.host, &self.file, container).await
+            }
+            Proxy::Reloading { balancer, tolerated } => {
+                run_op(&named, &self.host, &self.reload(balancer, tolerated.as_ref(), &self.before)).await
+            }
+        }
     }
 
-    /// Waits until the container uses the new file, and the API answers through it.
+    /// Waits until the proxy uses the new file, and the API answers through it. A reload ends only when the first holds.
     async fn wait_for_api(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let ProxySettings { cluster, client, deadline, .. } = &*self.settings;
         let host = &self.host;
         let sha = sha256_hex(self.after.as_bytes());
         let remote = cx.reader();
-        poll(cx, Timer::start(*deadline, PAUSE), || async {
-            let missing = match behind(&remote, host, self.file(), self.container(), &sha).await? {
+        poll(cx, Timer::start(self.settings.deadline, PAUSE), || async {
+            let stale = match &self.proxy {
+                Proxy::Docker(container) => behind(&remote, host, &self.file, container, &sha).await?,
+                Proxy::Reloading { .. } => None,
+            };
+            let missing = match stale {
                 Some(behind) => Some(behind),
-                None => ready(&remote, client, host, loopback(cluster)).await.err(),
+                None => ready(&remote, &self.client, host, self.api).await.err(),
             };
             Ok(Check::unless(missing.map(|missing| format!("{host}: {missing}"))))
         })
         .await?;
         cx.say(tr!("{host}: proxy uses the new file, API answers through it", host));
         Ok(())
+    }
+
+    fn commands(&self) -> String {
+        tr!(
+            "# on each worker, in parallel; shown for {host}\n{scripts}\n\n# then check the file in the container, and GET https://{cluster}/readyz on the worker with the cluster's CA;\n# if this fails, restore the old file on that worker and restart its proxy",
+            host = self.host,
+            scripts = self.ops().iter().map(Op::script).collect::<Vec<_>>().join("\n\n"),
+            cluster = self.api
+        )
     }
 }
 
@@ -143,21 +191,21 @@ impl PerHost for UpdateProxy {
             [_, .., last] => tr!("{first} to {last}", first = first.number, last = last.number),
             _ => first.number.to_string(),
         };
-        // The commands for all workers are the same except for a checksum, so show them once.
-        let scripts = first.ops().iter().map(Op::script).collect::<Vec<_>>().join("\n\n");
+        // The commands for workers with the same proxy differ only in a checksum, so show them once.
+        let mut different: Vec<&Self> = Vec::new();
+        for worker in batch {
+            if different.iter().all(|shown| (&shown.proxy, &shown.file) != (&worker.proxy, &worker.file)) {
+                different.push(worker);
+            }
+        }
         Shown {
             host: (batch.len() == 1).then(|| first.host.clone()),
-            title: if first.settings.reloads {
-                tr!("worker {range} of {all}: test, replace, reload, verify ({names})", range, all, names)
-            } else {
+            title: if batch.iter().any(Self::restarts) {
                 tr!("worker {range} of {all}: test, replace, restart, verify ({names})", range, all, names)
+            } else {
+                tr!("worker {range} of {all}: test, replace, reload, verify ({names})", range, all, names)
             },
-            commands: tr!(
-                "# on each worker, in parallel; shown for {host}\n{scripts}\n\n# then check the file in the container, and GET https://{cluster}/readyz on the worker with the cluster's CA;\n# if this fails, restore the old file on that worker and restart its proxy",
-                host = first.host,
-                scripts,
-                cluster = loopback(&first.settings.cluster)
-            ),
+            commands: different.into_iter().map(Self::commands).collect::<Vec<_>>().join("\n\n"),
         }
     }
 
@@ -173,8 +221,8 @@ impl PerHost for UpdateProxy {
             self.wait_for_api(cx).await
         };
         let Err(error) = done.await else { return Ok(()) };
-        if touched {
-            named.observer().show_log(cx.reader().on(host).container_log(self.container(), 8).await);
+        if touched && let Proxy::Docker(container) = &self.proxy {
+            named.observer().show_log(cx.reader().on(host).container_log(container, 8).await);
         }
         if touched && self.before != self.after {
             cx.say(match self.restore(cx).await {

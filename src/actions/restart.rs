@@ -252,7 +252,7 @@ impl Action for RestartUnless {
         Shown {
             host: Some(self.daemon.host.clone()),
             title: tr!(
-                "restart the apiserver through kubelet, unless it is up to date within {seconds} s",
+                "restart the apiserver, unless it is up to date within {seconds} s",
                 seconds = self.patience.as_secs()
             ),
             commands: self.daemon.restart_op().script(),

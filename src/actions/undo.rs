@@ -305,7 +305,7 @@ mod tests {
             "m4: remove user etcd",
             "m4: systemctl stop etcd.service, systemctl disable etcd.service, systemctl reset-failed etcd.service",
             "m4: systemctl daemon-reload",
-            "m4: restore firewalld and SELinux",
+            "m4: turn on firewalld, SELinux",
             "m4: close TCP ports 2379, 2380",
             "etcd: remove member m4 (https://10.0.0.4:2380), if it exists",
             "m4: stop and remove all containers that kubelet created",

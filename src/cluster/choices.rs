@@ -5,8 +5,10 @@ use std::path::PathBuf;
 /// Firewall and SELinux on new masters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
 pub enum FirewallChoice {
-    /// Stop and disable firewalld, and set SELinux to permissive, also after a reboot.
+    /// As the existing masters have them, also their rules.
     #[default]
+    Match,
+    /// Stop and disable the firewall, and set SELinux to permissive, also after a reboot.
     Disable,
     /// Keep both on, and open the ports of the control plane.
     OpenPorts,
@@ -29,7 +31,7 @@ pub enum BinarySource {
     },
 }
 
-/// Source of docker, kubelet and kubectl for new masters.
+/// Source of the container runtime, kubelet and kubectl for new masters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
 pub enum PackageChoice {
     /// Keeps installed programs if their version is right. Otherwise copies them from an existing master if they belong

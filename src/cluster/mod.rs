@@ -3,6 +3,7 @@
 pub mod backup_name;
 mod change;
 mod choices;
+mod dns_names;
 mod endpoint;
 pub mod file;
 mod layout;
@@ -13,10 +14,11 @@ mod wanted;
 pub use backup_name::BackupName;
 pub use change::Change;
 pub use choices::{BinarySource, FirewallChoice, PackageChoice};
+pub use dns_names::DnsNames;
 pub use endpoint::ApiEndpoint;
 pub use layout::{
     CalicoLayout, EtcdFiles, EtcdKeys, EtcdLayout, EtcdPair, EtcdRuns, Installed, KeyPair, Keys, KubeKeys, KubeLayout,
-    Layout, Layouts, Ports, is_shared_dir,
+    KubeUnits, Layout, Layouts, Ports, is_shared_dir,
 };
 pub use node::{HostName, Node, Role, SshSettings, host_port};
 pub use quorum::{Voters, quorum, tolerated};

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, net::IpAddr, path::PathBuf};
 
 use super::{
-    ApiEndpoint, BinarySource, Change, EtcdRuns, FirewallChoice, HostName, Installed, Layout, Layouts, Node,
+    ApiEndpoint, BinarySource, Change, DnsNames, EtcdRuns, FirewallChoice, HostName, Installed, Layout, Layouts, Node,
     PackageChoice, Ports, Role, SshSettings,
 };
 use crate::lang::Lang;
@@ -41,6 +41,8 @@ pub struct Cluster {
     pub ports: Ports,
     /// Read them with [`Cluster::api_port`]. The preflight check finds them.
     pub api_ports: BTreeMap<HostName, u16>,
+    /// The preflight check finds them.
+    pub dns_names: DnsNames,
     /// Directory for dated backups on each existing master. Default `/root/backup`.
     pub backup_dir: PathBuf,
     pub firewall: FirewallChoice,
@@ -177,6 +179,12 @@ impl Cluster {
     /// `https://ADDRESS:CLIENT_PORT`.
     pub fn client_url(&self, node: &Node) -> String {
         url(node.address, self.ports.etcd_client)
+    }
+
+    /// Names that can lead to a host: its own, that of its node, then those that etcd and its clients use.
+    pub fn names_of(&self, node: &Node) -> Vec<String> {
+        let own = [node.name.plain().to_owned(), self.node_name(node)];
+        own.into_iter().chain(self.dns_names.of(node.address).map(str::to_owned)).collect()
     }
 
     /// Name in Kubernetes: `NAME.DOMAIN`, or only the name if there is no domain.

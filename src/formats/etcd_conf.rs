@@ -1,19 +1,9 @@
 //! Reads and edits etcd's environment file: either `ETCD_OPTS="--flag value \ …"` as in the runbook, or one
 //! `ETCD_FLAG=value` per line. Changes only values; spacing, comments and continued lines stay as they are.
 
-use std::{collections::BTreeMap, net::IpAddr, ops::Range};
+use std::{collections::BTreeMap, ops::Range};
 
-use super::{EditError, Result, line_of, url_host};
-use crate::cluster::HostName;
-
-/// Flags with a list of URLs that contain the member's own address.
-const OWN_URLS: [&str; 5] = [
-    "listen-client-urls",
-    "advertise-client-urls",
-    "listen-peer-urls",
-    "initial-advertise-peer-urls",
-    "listen-metrics-urls",
-];
+use super::{EditError, Result, check_size, line_of};
 
 /// Returns the values of all flags, also from the text of a unit. A flag without a value is `true`. If a flag is set
 /// more than once, the last value counts.
@@ -33,43 +23,11 @@ pub fn set_flag(text: &str, flag: &str, value: &str) -> Result<String> {
     Ok(format!("{}{value}{}", &text[..range.start], &text[range.end..]))
 }
 
-/// Makes the file of a new master from the file of an existing one: with its own name and addresses, the current
-/// members and state `existing`. Fails if any other text still mentions the name or address of the source.
-pub fn for_new_master(
-    text: &str,
-    source: (&HostName, IpAddr),
-    new_master: (&str, IpAddr),
-    members: &[(String, String)],
-) -> Result<String> {
-    let mut out = set_flag(text, "name", new_master.0)?;
-    for own in OWN_URLS {
-        if let Some(place) = find(&out, own)? {
-            let mine =
-                out[place].split(',').map(|url| with_host(url, source.1, new_master.1)).collect::<Vec<_>>().join(",");
-            out = set_flag(&out, own, &mine)?;
-        }
-    }
-    out = set_flag(&out, "initial-cluster", &join(members))?;
-    out = match find(&out, "initial-cluster-state")? {
-        Some(_) => set_flag(&out, "initial-cluster-state", "existing")?,
-        None => insert_after(&out, "initial-cluster", "initial-cluster-state", "existing")?,
-    };
-    let members_at = find(&out, "initial-cluster")?;
-    for needle in [source.1.to_string(), source.0.to_string()] {
-        if let Some(line) = leftover(&out, &needle, members_at.as_ref()) {
-            return Err(EditError::Leftover { line, needle });
-        }
-    }
-    Ok(out)
-}
-
-/// Returns the first line that mentions `needle` as a whole word outside the range `except`, counted from 1.
-pub fn leftover(text: &str, needle: &str, except: Option<&Range<usize>>) -> Option<usize> {
+/// Returns the first line that mentions `needle` as a whole word, counted from 1.
+pub fn leftover(text: &str, needle: &str) -> Option<usize> {
     let inside = |c: char| c.is_alphanumeric() || c == '-' || c == '.';
     let is_leftover = |at: &usize| {
-        !text[..*at].chars().next_back().is_some_and(inside)
-            && !text[at + needle.len()..].starts_with(inside)
-            && !except.is_some_and(|r| r.contains(at))
+        !text[..*at].chars().next_back().is_some_and(inside) && !text[at + needle.len()..].starts_with(inside)
     };
     text.match_indices(needle).map(|(at, _)| at).find(is_leftover).map(|at| line_of(text, at))
 }
@@ -79,19 +37,8 @@ pub fn join(members: &[(String, String)]) -> String {
     members.iter().map(|(name, url)| format!("{name}={url}")).collect::<Vec<_>>().join(",")
 }
 
-/// Replaces the host of a URL if it is `from`, or a DNS name other than `localhost`.
-fn with_host(url: &str, from: IpAddr, to: IpAddr) -> String {
-    let Some((scheme, rest)) = url.split_once("://") else { return url.to_owned() };
-    let end = if rest.starts_with('[') { rest.find(']').map(|n| n + 1) } else { rest.find([':', '/']) };
-    let (host, tail) = rest.split_at(end.unwrap_or(rest.len()));
-    let address = host.trim_matches(['[', ']']).parse::<IpAddr>();
-    if host == "localhost" || address.is_ok_and(|ip| ip != from) {
-        return url.to_owned();
-    }
-    format!("{scheme}://{}{tail}", url_host(to))
-}
-
-fn insert_after(text: &str, after: &str, flag: &str, value: &str) -> Result<String> {
+/// Adds a flag after another one, in the same form.
+pub(super) fn insert_after(text: &str, after: &str, flag: &str, value: &str) -> Result<String> {
     let range = find(text, after)?.ok_or_else(|| EditError::Missing(format!("--{after}")))?;
     let line_start = text[..range.start].rfind('\n').map_or(0, |n| n + 1);
     if text[line_start..range.start].contains("--") {
@@ -114,6 +61,7 @@ fn variable(flag: &str) -> String {
 
 /// Finds the value of a flag that may be set only once.
 fn find(text: &str, flag: &str) -> Result<Option<Range<usize>>> {
+    check_size(text)?;
     let mut found = find_all(text);
     found.retain(|(name, _)| name == flag);
     if found.len() > 1 {
@@ -176,6 +124,10 @@ fn words(text: &str) -> Vec<Range<usize>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{
+        cluster::HostName,
+        formats::etcd_member::{NewMember, Syntax, for_new_master},
+    };
 
     const RUNBOOK: &str = r#"# etcd of master01, --name in a comment does not count
 ETCD_IMAGE_TAG=v3.4.23
@@ -191,10 +143,6 @@ ETCD_OPTS="--name master01 \
   --metrics basic"
 "#;
 
-    fn host(n: &str, ip: &str) -> (HostName, IpAddr) {
-        (HostName::new(n), ip.parse().unwrap())
-    }
-
     fn three() -> Vec<(String, String)> {
         [("master01", 37), ("master02", 38), ("master04", 40)]
             .map(|(n, i)| (n.to_owned(), format!("https://10.10.33.{i}:2380")))
@@ -202,9 +150,8 @@ ETCD_OPTS="--name master01 \
     }
 
     fn joined(text: &str) -> Result<String, EditError> {
-        let s = host("master01", "10.10.33.37");
-        let j = host("master04", "10.10.33.40");
-        for_new_master(text, (&s.0, s.1), (j.0.as_str(), j.1), &three())
+        let new = NewMember { name: "master04", address: [10, 10, 33, 40].into(), members: &three(), files: &[] };
+        for_new_master(Syntax::Words, text, &HostName::new("master01"), [10, 10, 33, 37].into(), &new)
     }
 
     #[test]

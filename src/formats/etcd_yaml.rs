@@ -1,9 +1,11 @@
-//! Reads the file of `etcd --config-file`. Its keys are etcd's flags, except for those about TLS.
+//! Reads and edits the file of `etcd --config-file`. Its keys are etcd's flags, except for those about TLS.
 
 use serde_json::{Map, Value};
 
 use super::{
+    EditError, Result,
     flags::Flags,
+    structured::{self, Key},
     yaml::{self, YamlError},
 };
 
@@ -23,6 +25,35 @@ pub fn flags(text: &str) -> Result<Flags, YamlError> {
         }
     }
     Ok(flags)
+}
+
+/// The value of a flag; `None` if it is not set.
+pub fn flag(text: &str, flag: &str) -> Result<Option<String>> {
+    Ok(flags(text).map_err(|error| EditError::Unreadable(error.to_string()))?.remove(flag))
+}
+
+/// Replaces the value of a flag, which must be a string. Fails if it is not set.
+pub fn set_flag(text: &str, flag: &str, value: &str) -> Result<String> {
+    let is_its = |path: &[Key]| match path {
+        [_, Key::Name(key)] => key == flag,
+        [_, Key::Name(section), Key::Name(key)] => {
+            SECTIONS.iter().any(|(name, prefix)| name == section && flag.strip_prefix(prefix) == Some(key))
+        }
+        _ => false,
+    };
+    let texts = structured::texts(&structured::parse(text)?);
+    let old = texts.iter().find(|old| is_its(&old.path)).ok_or_else(|| EditError::Missing(format!("`{flag}`")))?;
+    structured::replace(text, &old.path, &(0..old.value.len()), value, flag)
+}
+
+/// Adds a key at the end. `value` must need no quotes.
+pub(super) fn with_key(text: &str, key: &str, value: &str) -> Result<String> {
+    let newline = if text.contains("\r\n") { "\r\n" } else { "\n" };
+    let before = if text.ends_with('\n') { "" } else { newline };
+    let added = format!("{text}{before}{key}: {value}{newline}");
+    let mut expected = flags(text).unwrap_or_default();
+    expected.insert(key.to_owned(), value.to_owned());
+    if flags(&added) == Ok(expected) { Ok(added) } else { Err(EditError::Missing(format!("`{key}`"))) }
 }
 
 fn flags_in(keys: &Map<String, Value>, prefix: &str) -> Flags {

@@ -58,10 +58,16 @@ pub struct Url {
 /// Parses a list such as `https://10.0.0.1:2379,https://10.0.0.2:2379` or `m1=https://10.0.0.1:2380`. Leaves out URLs
 /// with a DNS name or without a port.
 pub fn urls(list: &str) -> Vec<Url> {
+    urls_with(list, |_| None)
+}
+
+/// Like [`urls`], with the DNS names that `resolve` knows.
+pub fn urls_with(list: &str, resolve: impl Fn(&str) -> Option<IpAddr>) -> Vec<Url> {
     let parse = |item: &str| {
         let (name, url) = item.split_once('=').unwrap_or(("", item));
         let url: hyper::Uri = url.trim().parse().ok()?;
-        let address = url.host()?.trim_matches(['[', ']']).parse().ok()?;
+        let host = url.host()?.trim_matches(['[', ']']);
+        let address = host.parse().ok().or_else(|| resolve(host))?;
         Some(Url { name: name.trim().to_owned(), address, port: url.port_u16()? })
     };
     list.split(',').filter_map(parse).collect()

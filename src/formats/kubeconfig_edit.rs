@@ -5,19 +5,32 @@ use std::ops::Range;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde_json::Value;
 
-use super::kubeconfig::{decode, first_document};
+use super::kubeconfig::{Kubeconfig, Pem, decode, first_document};
 
-const KEY: &str = "client-certificate-data";
+const CERTIFICATE: &str = "client-certificate-data";
+const KEY: &str = "client-key-data";
 
 /// The text with `new` for each user whose data is `old`. Both are decoded. `None` if no user has it, or if it is written
 /// in an unusual way, such as with an anchor.
 pub fn with_certificate(text: &str, old: &[u8], new: &[u8]) -> Option<String> {
+    with_data(text, CERTIFICATE, old, new)
+}
+
+/// The text with another certificate and key for the user of the current context, who must have both inside.
+pub fn with_identity(text: &str, cert: &[u8], key: &[u8]) -> Option<String> {
+    let config = Kubeconfig::parse(text.as_bytes()).ok()?;
+    let user = config.current_user()?;
+    let (Pem::Inside(old_cert), Pem::Inside(old_key)) = (user.cert()?, user.key()?) else { return None };
+    with_data(&with_certificate(text, &decode(old_cert)?, cert)?, KEY, &decode(old_key)?, key)
+}
+
+fn with_data(text: &str, field: &str, old: &[u8], new: &[u8]) -> Option<String> {
     let old_data = STANDARD.encode(old);
     let new_data = STANDARD.encode(new);
     let mut edited = String::with_capacity(text.len() + new_data.len());
     let mut copied = 0;
-    for (at, _) in text.match_indices(KEY) {
-        let Some(value) = value_at(text, at + KEY.len(), &old_data) else { continue };
+    for (at, _) in text.match_indices(field) {
+        let Some(value) = value_at(text, at + field.len(), &old_data) else { continue };
         edited += text.get(copied..value.start)?;
         edited += &wrapped_like(&text[value.clone()], &new_data);
         copied = value.end;
@@ -25,24 +38,24 @@ pub fn with_certificate(text: &str, old: &[u8], new: &[u8]) -> Option<String> {
     edited += &text[copied..];
 
     // The parser has the last word.
-    let mut wanted = normalized(text)?;
+    let mut wanted = normalized(text, field)?;
     let mut is_found = false;
-    for data in certificates(&mut wanted).filter(|data| **data == *old_data) {
+    for data in values(&mut wanted, field).filter(|data| **data == *old_data) {
         *data = new_data.as_str().into();
         is_found = true;
     }
-    (is_found && normalized(&edited)? == wanted).then_some(edited)
+    (is_found && normalized(&edited, field)? == wanted).then_some(edited)
 }
 
-fn certificates(config: &mut Value) -> impl Iterator<Item = &mut Value> {
+fn values<'a>(config: &'a mut Value, field: &'a str) -> impl Iterator<Item = &'a mut Value> {
     let users = config.get_mut("users").and_then(Value::as_array_mut).into_iter().flatten();
-    users.filter_map(|user| user.get_mut("user")?.get_mut(KEY))
+    users.filter_map(move |user| user.get_mut("user")?.get_mut(field))
 }
 
-/// The content, with each certificate in one line.
-fn normalized(text: &str) -> Option<Value> {
+/// The content, with each value of this field in one line.
+fn normalized(text: &str, field: &str) -> Option<Value> {
     let mut config: Value = first_document(text).ok()?;
-    for data in certificates(&mut config) {
+    for data in values(&mut config, field) {
         if let Some(pem) = data.as_str().and_then(decode) {
             *data = STANDARD.encode(pem).into();
         }
@@ -124,14 +137,16 @@ mod tests {
     /// A kubeconfig with these users. All else depends only on the seed.
     fn config(seed: u64, users: &[Vec<u8>]) -> String {
         let mut random = Random(seed);
-        let mut lines = vec![format!("{}# {KEY}: é", ["", "\u{feff}"][random.below(2)]), "users:".into()];
+        let mut lines = vec![format!("{}# {CERTIFICATE}: é", ["", "\u{feff}"][random.below(2)]), "users:".into()];
         for (n, pem) in users.iter().enumerate() {
             let [before, between, after] = STYLES[random.below(STYLES.len())];
             let data = STANDARD.encode(pem);
             let parts: Vec<_> =
                 data.as_bytes().chunks([64, 76, 7][random.below(3)]).map(String::from_utf8_lossy).collect();
             let value = parts.join(between);
-            lines.push(format!("- name: u{n}\n  user:\n    {KEY}: {before}{value}{after}\n    client-key-data: eA=="));
+            lines.push(format!(
+                "- name: u{n}\n  user:\n    {CERTIFICATE}: {before}{value}{after}\n    client-key-data: eA=="
+            ));
         }
         lines.push(["", "---\n", "preferences: {}"][random.below(3)].into());
         lines.join("\n").replace('\n', ["\n", "\r\n"][random.below(2)])
@@ -157,16 +172,19 @@ mod tests {
                 _ => damaged[at] = ['\\', '"', '\n', '*', '[', '：', ' '][random.below(7)],
             }
             if let Some(edited) = with_certificate(&damaged.iter().collect::<String>(), &old, &new) {
-                assert!(normalized(&edited).unwrap().to_string().contains(&STANDARD.encode(&new)), "{seed}");
+                assert!(
+                    normalized(&edited, CERTIFICATE).unwrap().to_string().contains(&STANDARD.encode(&new)),
+                    "{seed}"
+                );
             }
         }
     }
 
     #[test]
     fn json_is_edited_and_an_anchor_is_refused() {
-        let json = |data| format!(r#"{{"users":[{{"name":"a","user":{{"{KEY}":"{data}"}}}}]}}"#);
+        let json = |data| format!(r#"{{"users":[{{"name":"a","user":{{"{CERTIFICATE}":"{data}"}}}}]}}"#);
         assert_eq!(with_certificate(&json("b2xk"), b"old", b"new"), Some(json("bmV3")));
-        let anchor = format!("users:\n- user:\n    {KEY}: &a b2xk\n- user:\n    {KEY}: *a\n");
+        let anchor = format!("users:\n- user:\n    {CERTIFICATE}: &a b2xk\n- user:\n    {CERTIFICATE}: *a\n");
         assert_eq!(Kubeconfig::parse(anchor.as_bytes()).unwrap().client_certs().len(), 2);
         assert_eq!(with_certificate(&anchor, b"old", b"new"), None);
     }

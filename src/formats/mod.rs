@@ -1,8 +1,11 @@
 //! Reads and edits configuration files as text. An edit changes single values, and keeps everything else byte for byte.
 
 pub mod balancers;
+#[cfg(test)]
+mod chance;
 mod error;
 pub mod etcd_conf;
+pub mod etcd_member;
 pub mod etcd_pod;
 pub mod etcd_yaml;
 pub mod flags;
@@ -14,6 +17,8 @@ pub mod manifest;
 pub mod new_master;
 pub mod nginx_conf;
 pub mod openssl_conf;
+#[cfg(test)]
+mod properties;
 pub mod renaming;
 mod structured;
 mod text;
@@ -22,4 +27,4 @@ pub mod yaml;
 
 pub use error::EditError;
 use error::Result;
-use text::{line_of, url_host};
+use text::{check_size, line_of, url_host};

@@ -8,6 +8,7 @@ use serde_yaml::Value;
 use super::{
     EditError, Result,
     structured::{self, Key, Text, with_host},
+    url_host,
 };
 
 /// Source and target of a conversion, and all masters.
@@ -26,6 +27,9 @@ pub struct Who {
 /// Settings that list etcd's members, even if the list is incomplete. In lower case, without dashes and underscores.
 const MEMBER_LISTS: [&str; 3] = ["etcdservers", "etcdendpoints", "etcdhosts"];
 
+/// Maximum number of values that change in a file of JSON or YAML, or in one line of another file.
+const MOST_CHANGES: usize = 1000;
+
 /// Reference to the existing master in the file of a new master.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mention {
@@ -41,7 +45,7 @@ pub struct Mention {
 pub fn structured_for_new_master(text: &str, who: &Who) -> Result<String> {
     let mut out = text.to_owned();
     // Each pass changes one value. The limit is for a value that two rules change in turn, without end.
-    for _ in 0..1000 {
+    for _ in 0..MOST_CHANGES {
         let docs = structured::parse(&out)?;
         let texts = structured::texts(&docs);
         let next = keyed(&texts).find_map(|(text, key)| {
@@ -72,7 +76,9 @@ pub(super) fn keyed(texts: &[Text]) -> impl Iterator<Item = (&Text, &str)> {
 pub fn plain_for_new_master(text: &str, who: &Who) -> String {
     let lines = text.split_inclusive('\n').map(|line| {
         let mut line = line.to_owned();
-        while let Some((part, new)) = (!is_comment(&line)).then(|| change(&line, "", who)).flatten() {
+        // The limit is for a value that two rules change in turn, without end.
+        for _ in 0..MOST_CHANGES {
+            let Some((part, new)) = (!is_comment(&line)).then(|| change(&line, "", who)).flatten() else { break };
             line.replace_range(part, &new);
         }
         line
@@ -152,9 +158,20 @@ fn value_for(value: &str, key: &str, who: &Who) -> Option<String> {
     if listed == 1 && !value.contains(',') && has(from) {
         return Some(with_host(value, from, to)).filter(|new| new != value);
     }
+    if let Some(url) = with_address_for_name(value, who) {
+        return Some(url);
+    }
     let renamed = [(&who.source.1, &who.new_master.1), (&who.source.0, &who.new_master.0)];
     let (_, new) = renamed.into_iter().find(|(old, _)| *old == value)?;
     (new != value).then(|| new.clone())
+}
+
+/// For a single URL with the source master's name, in any domain: the URL with the new master's address, which needs no DNS.
+fn with_address_for_name(url: &str, who: &Who) -> Option<String> {
+    let (scheme, rest) =
+        url.split_once("://").filter(|_| !url.contains([',', ' ', '=']) && who.source != who.new_master)?;
+    let (host, tail) = rest.split_at(rest.find([':', '/']).unwrap_or(rest.len()));
+    (host.split('.').next() == Some(&who.source.0)).then(|| format!("{scheme}://{}{tail}", url_host(who.new_master.2)))
 }
 
 /// Adds the missing masters to a list, in the form of the others.
@@ -207,7 +224,7 @@ fn lists_all(line: &str, by_address: bool, who: &Who) -> bool {
     let has = |word: &str| word_at(line, word).is_some();
     match who.existing.len() {
         1 => by_address && who.all[1..].iter().any(|ip| has(&ip.to_string())),
-        _ => who.existing.iter().all(|(name, ip)| if by_address { has(&ip.to_string()) } else { has(name) }),
+        _ => who.existing.iter().all(|(name, ip)| has(&ip.to_string()) || has(name)),
     }
 }
 

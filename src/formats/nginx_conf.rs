@@ -3,10 +3,12 @@
 
 use std::{mem::take, net::SocketAddr, ops::Range};
 
-use super::{EditError, Result, line_of};
+use super::{EditError, Result, check_size, line_of};
 
-/// Ways to write one master in a configuration: `address:port` first, then by name. The order is the same for all
-/// masters, so that a new master is written like the existing ones.
+/// Maximum number of blocks inside each other.
+const DEEPEST: usize = 128;
+
+/// Ways to write one master in a configuration: `address:port` first, then by name.
 pub type Spellings = Vec<String>;
 
 /// Returns the number of servers in each upstream that lists all existing masters.
@@ -14,12 +16,12 @@ pub fn server_counts(text: &str, existing: &[Spellings]) -> Result<Vec<usize>> {
     Ok(find(text, existing)?.iter().map(|block| block.servers.len()).collect())
 }
 
-/// Adds the new masters to each upstream that lists all existing masters.
+/// Adds the new masters to each upstream that lists all existing masters. They get their addresses, which need no DNS.
 pub fn with_servers(text: &str, existing: &[Spellings], new_masters: &[Spellings]) -> Result<String> {
     let mut out = text.to_owned();
     // Start with the last block, so that the offsets of the earlier ones stay valid.
     for block in find(text, existing)?.into_iter().rev() {
-        let Some((template, spelling)) = template(&block, existing) else {
+        let Some(template) = template(&block, existing) else {
             let why = tr!(
                 "upstream {name} marks every master as down or backup; add the new masters by hand",
                 name = block.name
@@ -35,7 +37,7 @@ pub fn with_servers(text: &str, existing: &[Spellings], new_masters: &[Spellings
         let (at, separator) = end_of(text, last);
         let missing = new_masters.iter().filter(|master| !block.lists(master));
         let added = missing.map(|master| {
-            let name = master.get(spelling).or(master.first()).map_or("", String::as_str);
+            let name = master.first().map_or("", String::as_str);
             format!("{separator}{before}{name}{after}")
         });
         out.insert_str(at, &added.collect::<String>());
@@ -66,11 +68,15 @@ fn end_of(text: &str, last: &Server) -> (usize, String) {
     (last.end, " ".into())
 }
 
-/// Returns the server to copy for new ones, and the index of its spelling. Skips servers marked `down` or `backup`.
-fn template<'a>(block: &'a Block, existing: &[Spellings]) -> Option<(&'a Server, usize)> {
+/// Returns the server to copy for new ones. Skips servers marked `down` or `backup`.
+fn template<'a>(block: &'a Block, existing: &[Spellings]) -> Option<&'a Server> {
     let mut plain = block.servers.iter().rev().filter(|s| !s.words.iter().any(|(w, _)| w == "down" || w == "backup"));
-    let spelling = |s: &Server| existing.iter().find_map(|o| o.iter().position(|name| same(name, &s.words[1].0)));
-    plain.find_map(|s| Some((s, spelling(s)?)))
+    plain.find(|server| existing.iter().any(|master| server.is(master)))
+}
+
+/// The paths and patterns after each `include`.
+pub fn includes(text: &str) -> Result<Vec<String>> {
+    Ok(parse(text)?.1.into_iter().map(|(path, _)| path).collect())
 }
 
 fn find(text: &str, existing: &[Spellings]) -> Result<Vec<Block>> {
@@ -95,7 +101,7 @@ fn find(text: &str, existing: &[Spellings]) -> Result<Vec<Block>> {
             "no upstream in this file lists the masters; set `layout.kubernetes.nginx_conf` to the included file that does, or add the masters by hand"
         )
     };
-    Err(EditError::unclear(line_of(text, includes.first().copied().unwrap_or(0)), why))
+    Err(EditError::unclear(line_of(text, includes.first().map_or(0, |(_, place)| place.start)), why))
 }
 
 struct Block {
@@ -140,8 +146,9 @@ type Word = (String, Range<usize>);
 /// Words up to a semicolon or a brace, that sign, and its offset.
 type Directive = (Vec<Word>, char, usize);
 
-/// Returns the upstream blocks, and the offset of each `include`.
-fn parse(text: &str) -> Result<(Vec<Block>, Vec<usize>)> {
+/// Returns the upstream blocks, and the word after each `include`.
+fn parse(text: &str) -> Result<(Vec<Block>, Vec<Word>)> {
+    check_size(text)?;
     let unclear = |at: usize, why: &str| Err(EditError::unclear(line_of(text, at), why));
     let mut blocks = Vec::new();
     let mut includes = Vec::new();
@@ -152,13 +159,19 @@ fn parse(text: &str) -> Result<(Vec<Block>, Vec<usize>)> {
     for (words, sign, at) in directives {
         let names: Vec<&str> = words.iter().map(|(word, _)| word.as_str()).collect();
         match (sign, &names[..]) {
-            (';', ["include", ..]) => includes.push(words[0].1.start),
+            (';', ["include", _]) => includes.push(words[1].clone()),
             (';', ["server", _, ..]) => {
                 if let Some((block, depth)) = &mut current
                     && open.len() == *depth
                 {
                     block.servers.push(Server { words, end: at + 1 });
                 }
+            }
+            ('{', _) if open.len() == DEEPEST => {
+                return unclear(
+                    at,
+                    &tr!("more than {levels} blocks are inside each other; fix the file", levels = DEEPEST),
+                );
             }
             ('{', names) => {
                 open.push(at);
@@ -294,11 +307,11 @@ mod tests {
     }
 
     #[test]
-    fn names_stay_names_and_a_spare_is_not_the_model() {
+    fn a_new_master_needs_no_dns_and_a_spare_is_not_the_model() {
         let text = "upstream a {\n server MASTER37:6443;\n server master38:6443;\n server master39:6443 backup;\n}\n";
         assert_eq!(
             added(text).unwrap(),
-            text.replace("backup;\n", "backup;\n server master40:6443;\n server master41:6443;\n")
+            text.replace("backup;\n", "backup;\n server 10.10.33.40:6443;\n server 10.10.33.41:6443;\n")
         );
     }
 

@@ -3,11 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use super::{EditError, Result};
+use super::{EditError, Result, check_size};
 use crate::pki::San;
 
 /// Returns the SANs in the order of the file. Ignores commented lines.
 pub fn names(text: &str) -> Result<Vec<San>> {
+    check_size(text)?;
     let place = find(text)?;
     Ok(match place.value.strip_prefix('@') {
         Some(section) => section_lines(text, section).iter().filter_map(|l| san(split_key(l.key).0, l.value)).collect(),

@@ -2,6 +2,18 @@
 
 use std::net::IpAddr;
 
+use super::{EditError, Result};
+
+/// Maximum size of a file that is neither JSON nor YAML, in bytes.
+const LARGEST: usize = 1 << 20;
+
+pub(super) fn check_size(text: &str) -> Result<()> {
+    if text.len() > LARGEST {
+        return Err(EditError::unclear(1, trs!("the file is larger than 1 MiB; split it")));
+    }
+    Ok(())
+}
+
 /// Line of an offset, counted from 1.
 pub(super) fn line_of(text: &str, at: usize) -> usize {
     text[..at].matches('\n').count() + 1

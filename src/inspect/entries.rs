@@ -60,7 +60,7 @@ pub(super) async fn unlisted(file: &Cluster, remote: &Reader, members: Option<&M
     let nodes = read_nodes(remote, &apiservers(file), &mut None).await;
     let mut names = Names::default();
     let mut found = Vec::new();
-    for (address, member) in member_addresses(&seen).0 {
+    for (address, member) in member_addresses(&seen, &file.dns_names).0 {
         let node = nodes.iter().flat_map(|seen| &seen.nodes).find(|node| node.address == Some(address));
         let name = names.choose(node.map_or(&member, |node| &node.name), address);
         // Otherwise the file has a wrong address or port, which blocks.

@@ -9,7 +9,7 @@ use futures::future::join_all;
 
 use super::{
     Observed,
-    host::has_apiserver,
+    host::Presence,
     kubeadm::{SHARED, Settings, Setup, SetupReader},
     read_running,
 };
@@ -140,7 +140,7 @@ impl JoinReader<'_> {
         if !is_node && kubelet.is_none() && self.has_unused_ca(host, foreign.as_deref()).await? {
             foreign = None;
         }
-        let has_apiserver = has_apiserver(self.remote, host, &kube.manifests).await?;
+        let has_apiserver = Presence::read(self.remote, host, kube).await? == Presence::Enabled;
         let kubeadm = match self.settings {
             Some(settings) => Some(Box::pin(self.kubeadm(node, settings)).await?),
             None => None,

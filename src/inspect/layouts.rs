@@ -5,6 +5,7 @@ use futures::future::join_all;
 use super::{
     Observed,
     host::{Component, HostModel},
+    names,
     owner::member_of,
 };
 use crate::{
@@ -26,6 +27,7 @@ pub(super) async fn read_masters(cluster: &mut Cluster, remote: &Reader) {
     if let Some(model) = confirmed.iter().filter(|model| gaps(model) < 2).min_by_key(|model| gaps(model)) {
         cluster.layouts.set_usual(model.layout.clone());
     }
+    read_names(cluster, remote, &models).await;
     let mut incomplete = Vec::new();
     for (host, model) in models {
         note_port(cluster, &host, &model);
@@ -36,6 +38,18 @@ pub(super) async fn read_masters(cluster: &mut Cluster, remote: &Reader) {
         }
     }
     read_hosts(cluster, remote, &incomplete).await;
+}
+
+async fn read_names(cluster: &mut Cluster, remote: &Reader, models: &[(HostName, HostModel)]) {
+    let confirmed: Vec<_> = models.iter().filter(|(host, _)| !cluster.unconfirmed.contains(host)).collect();
+    for (host, model) in &confirmed {
+        if let Some(address) = cluster.node(host).map(|node| node.address) {
+            names::add_own(&mut cluster.dns_names, model, address);
+        }
+    }
+    for (host, model) in confirmed {
+        names::add_listed(&mut cluster.dns_names, remote, host, model).await;
+    }
 }
 
 /// Adds the layouts of the removed masters and of the etcd hosts. A cached reader has all answers from the check of these hosts.

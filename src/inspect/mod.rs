@@ -14,6 +14,7 @@ pub mod joining;
 pub mod kubeadm;
 mod layouts;
 pub mod leaving;
+pub mod names;
 pub mod nodes;
 mod observed;
 pub mod outage;
@@ -21,6 +22,7 @@ mod output;
 mod owner;
 pub mod parity;
 mod preflight;
+pub mod protection;
 mod requests;
 mod roles;
 
@@ -29,11 +31,11 @@ pub use discover::{Discovered, NotDiscovered, discover, provisional};
 pub use finding::{Finding, SOON_DAYS, Severity};
 pub use findings::{Code, differing_lists, findings};
 pub use host::{
-    CertOnDisk, Component, Components, EtcdOnHost, FlagSource, HostModel, HostObserved, HostSeen, KubeOnHost,
-    Manifests, POD_PROGRAMS, Running, Runs, Shared, SharedFlag, StaticPod, UnitSettings, certificates_of, drop_ins,
-    inspect_host, inspect_kube, is_rotated,
+    CONTROL_PLANE, CertOnDisk, Component, Components, ControlPlane, EtcdOnHost, FlagSource, HostModel, HostObserved,
+    HostSeen, KubeOnHost, Manifests, POD_PROGRAMS, Running, Runs, Shared, SharedFlag, StaticPod, UnitSettings,
+    certificates_of, drop_ins, inspect_host, inspect_kube, is_rotated,
     kubelet::{self, ApiOfNode, api_in},
-    read_running,
+    read_running, read_unit, unit_of,
 };
 pub use nodes::{NodeSeen, NodesLook, NodesSeen, Ready, api_at, apiservers, read_nodes};
 pub use observed::Observed;

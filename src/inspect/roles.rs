@@ -6,7 +6,7 @@ use futures::future::join_all;
 
 use super::{
     Finding, entries,
-    host::has_apiserver,
+    host::Presence,
     owner::{member_of, owner},
 };
 use crate::{
@@ -21,7 +21,7 @@ pub(super) struct MasterTraces {
     pub reached: bool,
     /// Entries of the backup directory.
     backups: Vec<String>,
-    /// Whether it has the apiserver's manifest, or kubelet starts at boot. `true` if that is unknown.
+    /// Whether it has the apiserver's manifest or unit, or kubelet starts at boot. `true` if that is unknown.
     kubernetes: bool,
     /// Whether it is known to have both. Its processes do not tell, because expired certificates can stop them.
     is_started: bool,
@@ -66,7 +66,7 @@ impl MasterTraces {
         let kubelet = kube.kubelet_unit();
         let (backups, apiserver, data, kubelet) = tokio::join!(
             names(&file.backup_dir),
-            has_apiserver(remote, &node.name, &kube.manifests),
+            Presence::read(remote, &node.name, kube),
             names(&etcd.data),
             host.unit(&kubelet),
         );
@@ -77,10 +77,10 @@ impl MasterTraces {
             name: node.name.clone(),
             reached: backups.is_some(),
             backups: backups.unwrap_or_default(),
-            kubernetes: starts || apiserver != Some(false),
-            is_started: starts && apiserver == Some(true),
+            kubernetes: starts || apiserver != Some(Presence::Absent),
+            is_started: (starts || !kube.has_kubelet) && apiserver == Some(Presence::Enabled),
             etcd_data: etcd_data == Some(true),
-            is_empty: apiserver == Some(false) && etcd_data == Some(false),
+            is_empty: apiserver == Some(Presence::Absent) && etcd_data == Some(false),
         }
     }
 }

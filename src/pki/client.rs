@@ -3,12 +3,14 @@
 use rcgen::{CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose};
 use secrecy::zeroize::Zeroizing;
 
-use super::{PkiError, PrivateKey, Reissue, Result, issue::issue_like};
+use super::{PkiError, PrivateKey, Reissue, Result, San, issue::issue_like};
 
 #[derive(Debug)]
 pub struct NewClient<'a> {
     pub user: &'a str,
     pub group: &'a str,
+    /// With SANs, the certificate is also one for a server.
+    pub sans: &'a [San],
     /// CA certificate, PEM.
     pub ca: &'a [u8],
     pub ca_key: &'a PrivateKey,
@@ -17,8 +19,14 @@ pub struct NewClient<'a> {
     pub now: i64,
 }
 
-/// The certificate, then its key (ECDSA P-256), as PEM. Both are like those that a kubelet gets from the API.
-pub fn issue_client(request: &NewClient<'_>) -> Result<Zeroizing<Vec<u8>>> {
+/// A certificate and its key, as PEM.
+pub struct Client {
+    pub cert: String,
+    pub key: Zeroizing<String>,
+}
+
+/// The key is ECDSA P-256. Both are like those that a kubelet gets from the API.
+pub fn issue_client(request: &NewClient<'_>) -> Result<Client> {
     let cannot = |_| PkiError::CannotGenerate { key_type: "ECDSA P-256".into() };
     let key = KeyPair::generate().map_err(cannot)?;
     let mut params = CertificateParams::default();
@@ -28,17 +36,17 @@ pub fn issue_client(request: &NewClient<'_>) -> Result<Zeroizing<Vec<u8>>> {
     params.is_ca = IsCa::ExplicitNoCa;
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
+    params.extended_key_usages.extend((!request.sans.is_empty()).then_some(ExtendedKeyUsagePurpose::ServerAuth));
     let template = params.self_signed(&key).map_err(cannot)?.pem();
     let wanted = Reissue {
         cert: template.as_bytes(),
         ca: request.ca,
         ca_key: request.ca_key,
-        sans: &[],
+        sans: request.sans,
         new_key: None,
         lifetime_days: Some(request.lifetime_days),
         now: request.now,
     };
     let issued = issue_like(&wanted, |_, _| Ok(()))?;
-    let key = Zeroizing::new(key.serialize_pem());
-    Ok(Zeroizing::new([issued.pem.as_bytes(), key.as_bytes()].concat()))
+    Ok(Client { cert: issued.pem, key: Zeroizing::new(key.serialize_pem()) })
 }

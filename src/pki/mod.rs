@@ -15,7 +15,7 @@ pub(crate) mod testing;
 mod tests;
 
 pub use chain::{is_signed_by, verify_chain};
-pub use client::{NewClient, issue_client};
+pub use client::{Client, NewClient, issue_client};
 pub use error::PkiError;
 use error::Result;
 pub use info::CertInfo;

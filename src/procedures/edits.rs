@@ -117,7 +117,7 @@ fn cannot_remove(now: &Situation) -> Option<Verdict> {
     if !now.observed.etcd.as_ref().is_ok_and(|etcd| etcd.voters().margin() >= 0) {
         return Some(Verdict::No(tr!("blocked: etcd has no quorum; fix that first")));
     }
-    let is_known = can_change_members(now.cluster, &now.cluster.usual_layout().etcd);
+    let is_known = can_change_members(now.cluster, now.cluster.usual_layout());
     (!is_known).then(|| Verdict::No(tr!("not possible here: use your cluster's installer")))
 }
 

@@ -9,7 +9,7 @@ use crate::{
         Ctx, balancers, calico,
         clients::{self, balancer::Balancer, lists::MasterList},
         control_plane, copy, etcd, host, kubeadm, node,
-        step::{on_cluster, on_host},
+        step::{on_cluster, on_host, on_host_as},
     },
 };
 
@@ -68,6 +68,10 @@ fn join_etcd_as_unit(cx: &Arc<Ctx>, list: &MasterList) -> Vec<SharedStep> {
     let mut steps = Vec::new();
     for node in new {
         steps.push(on_host(cx, node, host::prepare::PrepareHost));
+        if copy::copied::holds_etcd(cx) {
+            steps.push(on_host_as(&copy::packages::EARLY, cx, node, copy::packages::Packages));
+            steps.push(on_host_as(&copy::trees::EARLY, cx, node, copy::trees::Trees));
+        }
         steps.push(on_host(cx, node, etcd::install::Install));
     }
     for node in cx.answering() {
@@ -88,12 +92,20 @@ fn join_etcd_as_unit(cx: &Arc<Ctx>, list: &MasterList) -> Vec<SharedStep> {
 /// New masters get the packages and files of an existing one. All clients get lists with them.
 fn install_by_copying(cx: &Arc<Ctx>, list: &MasterList) -> Vec<SharedStep> {
     let new = &list.new;
+    let kube = &cx.layout(cx.source()).kube;
     let mut steps = Vec::new();
     for node in new {
-        steps.push(on_host(cx, node, copy::packages::Packages));
-        steps.push(on_host(cx, node, copy::trees::Trees));
+        if !copy::copied::holds_etcd(cx) {
+            steps.push(on_host(cx, node, copy::packages::Packages));
+            steps.push(on_host(cx, node, copy::trees::Trees));
+        }
         steps.push(on_host(cx, node, copy::addresses::Addresses));
-        steps.push(on_host(cx, node, copy::kubelet::Kubelet));
+        if kube.units.all().next().is_some() {
+            steps.push(on_host(cx, node, copy::services::Units));
+        }
+        if kube.has_kubelet {
+            steps.push(on_host(cx, node, copy::kubelet::Kubelet));
+        }
     }
 
     steps.push(on_cluster(cx, control_plane::openssl::OpensslConf));
@@ -110,7 +122,7 @@ fn install_by_copying(cx: &Arc<Ctx>, list: &MasterList) -> Vec<SharedStep> {
     steps.push(on_cluster(cx, calico::secret::UpdateSecret::ForNewMasters));
     steps.push(on_cluster(cx, calico::endpoints::UpdateEndpoints(list.clone())));
     steps.push(on_cluster(cx, copy::start::StartMasters));
-    for node in new {
+    for node in new.iter().filter(|_| kube.has_kubelet) {
         steps.push(on_host(cx, node, node::mark::Mark));
     }
     steps.push(on_cluster(cx, control_plane::token::TestTokens));

@@ -225,6 +225,8 @@ const PHASES: &[KindsOfPhase] = &[
         kinds: &[
             &kubeadm::images::ABOUT,
             &host::prepare::ABOUT,
+            &copy::packages::EARLY,
+            &copy::trees::EARLY,
             &etcd::install::ABOUT,
             &etcd::certs::ABOUT,
             &etcd::new_master_certs::ABOUT,
@@ -250,6 +252,7 @@ const PHASES: &[KindsOfPhase] = &[
             &copy::packages::ABOUT,
             &copy::trees::ABOUT,
             &copy::addresses::ABOUT,
+            &copy::services::ABOUT,
             &copy::kubelet::ABOUT,
             &kubeadm::files::ABOUT,
         ],

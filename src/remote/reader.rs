@@ -21,12 +21,14 @@ use super::{
     script::{
         balancer::{Address, parse_addresses},
         etcd_version, facts,
+        firewall::Rules,
         holders::{self, Holder},
         kubeadm::{self, KubeadmAbilities},
         node_setup::{self, NodeSetup},
         package::{Programs, parse_programs},
         pod_log::{self, PodLog, StaticContainer},
         processes::{Process, Program, parse_processes},
+        proxy::{self, ProxyProcess},
         shell::NOT_THERE,
         stat,
         stored_hosts::{self, StoredHosts},
@@ -304,6 +306,15 @@ impl HostReader<'_> {
     pub async fn closed_ports(self, ports: Vec<u16>) -> Result<Vec<u16>> {
         let out = self.ok(&Look::PortsMissing { ports }).await?;
         Ok(out.text().lines().filter_map(|line| line.trim().parse().ok()).collect())
+    }
+
+    pub async fn firewall_rules(self) -> Result<Rules> {
+        Ok(Rules::parse(&self.ok(&Look::FirewallRules).await?.text()))
+    }
+
+    /// The instances of nginx and haproxy that run.
+    pub async fn proxies(self) -> Result<Vec<ProxyProcess>> {
+        Ok(proxy::parse(&self.ok(&Look::Proxies).await?.text()))
     }
 
     /// Fails with [`RemoteError::Busy`] while an earlier command still changes something.

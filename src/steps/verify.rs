@@ -84,7 +84,7 @@ async fn ask_workers(cx: &Ctx, client: &TlsClient, answers: &mut Answers) {
     for (node, result) in read_all(cx, &MasterList::of(&cx.cluster), client).await {
         match result {
             Ok(seen) if seen.done() => {
-                let servers = seen.servers.iter().min().copied().unwrap_or(0);
+                let servers = seen.text.servers.iter().min().copied().unwrap_or(0);
                 good.entry(servers).or_default().push(node.name.to_string());
             }
             Ok(seen) => answers.wrong.push(format!("{}: {}", node.name, seen.why())),

@@ -32,5 +32,6 @@ if [ -d etcd ]; then
 fi
 
 # A Kubernetes host's tree, then what it starts by itself.
+[ ! -f remove ] || xargs rm -rf <remove
 [ ! -d root ] || cp -a root/. /
 while read -r unit; do systemctl enable "$unit"; done <units

@@ -103,6 +103,11 @@ impl Lab {
         &self.env["LAB_VIP"]
     }
 
+    /// Whether it is the cluster of `--units`.
+    pub fn has_units(&self) -> bool {
+        self.env["LAB_UNITS"] == "1"
+    }
+
     /// The cluster file that fits.
     pub fn cluster_file(&self) -> PathBuf {
         self.state().join("cluster.yaml")

@@ -21,6 +21,7 @@ mod renew;
 mod results;
 mod ssh;
 mod terminal;
+mod units;
 mod unusual;
 mod versions;
 mod writer;

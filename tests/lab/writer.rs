@@ -45,7 +45,10 @@ pub struct Written {
 
 /// A client of one member alone: etcd-client does not fail over by itself.
 async fn connect(lab: &Keys, host: &Host) -> Result<Client, etcd_client::Error> {
+    // Where the certificate has only DNS names, this machine knows none of them.
+    let name = if lab.has_only_names { "localhost".into() } else { host.address.to_string() };
     let tls = TlsOptions::new()
+        .domain_name(name)
         .ca_certificate(Certificate::from_pem(&lab.ca))
         .identity(Identity::from_pem(&lab.cert, &lab.key));
     let options =
@@ -59,11 +62,17 @@ struct Keys {
     ca: Vec<u8>,
     cert: Vec<u8>,
     key: Vec<u8>,
+    has_only_names: bool,
 }
 
 impl Keys {
     fn of(lab: &Lab) -> Self {
-        Self { ca: lab.read("etcd/ca.crt"), cert: lab.read("etcd/client.crt"), key: lab.read("etcd/client.key") }
+        Self {
+            ca: lab.read("etcd/ca.crt"),
+            cert: lab.read("etcd/client.crt"),
+            key: lab.read("etcd/client.key"),
+            has_only_names: lab.has_units(),
+        }
     }
 }
 

@@ -74,7 +74,8 @@ fn a_config_file_tells_the_paths_and_flags() {
         let after = desk.look().await.cluster;
         let found = &after.layout(&host).etcd;
         assert_eq!((&found.data, &found.files, found.flags_file()), (&layout.data, &layout.files, Path::new(FILE)));
-        // The cluster file of this scenario adds masters, and the steps cannot edit this file.
+        assert_eq!(blockers(&desk).await, []);
+        write(&desk, FILE, &format!("{text}wal-dir: /srv/wal\n"));
         assert_eq!(blockers(&desk).await, [Code::ClusterLayout]);
         write(&desk, FILE, &format!("{text}force-new-cluster: true\n"));
         assert!(blockers(&desk).await.contains(&Code::EtcdForceNewCluster));

@@ -9,7 +9,8 @@ use std::{
 use async_trait::async_trait;
 use banister::{
     cluster::{
-        BinarySource, Change, Cluster, FirewallChoice, HostName, Layouts, Node, PackageChoice, Ports, Role, SshSettings,
+        BinarySource, Change, Cluster, DnsNames, FirewallChoice, HostName, Layouts, Node, PackageChoice, Ports, Role,
+        SshSettings,
     },
     remote::{
         Asker, Look, Op,
@@ -84,6 +85,7 @@ impl TestCluster {
                 layouts: Layouts::default(),
                 ports: Ports::default(),
                 api_ports: [].into(),
+                dns_names: DnsNames::default(),
                 backup_dir: "/root/backup".into(),
                 firewall: FirewallChoice::default(),
                 binaries: BinarySource::default(),

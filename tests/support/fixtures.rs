@@ -5,8 +5,8 @@ use std::{sync::Arc, time::Duration};
 use banister::{
     actions::{ActionProgress, Shown},
     cluster::{
-        BinarySource, Change, Cluster, FirewallChoice, HostName, Layouts, Node, Notice, PackageChoice, Ports, Role,
-        SshSettings, Voters,
+        BinarySource, Change, Cluster, DnsNames, FirewallChoice, HostName, Layouts, Node, Notice, PackageChoice, Ports,
+        Role, SshSettings, Voters,
     },
     engine::{
         Event, PlanView, Risk, StepId,
@@ -137,6 +137,7 @@ pub fn cluster() -> Cluster {
         layouts: Layouts::default(),
         ports: Ports::default(),
         api_ports: [].into(),
+        dns_names: DnsNames::default(),
         backup_dir: "/root/backup".into(),
         firewall: FirewallChoice::Disable,
         binaries: BinarySource::Existing,

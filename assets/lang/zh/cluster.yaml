@@ -71,7 +71,6 @@
 "which is not a boolean": "不是布尔值"
 "write `true` or `false`": "写 `true` 或 `false`"
 "which is not a valid value": "不是有效值"
-"write `disable` (disables firewall and SELinux), `open-ports` (keeps both, opens the ports) or `keep` (changes neither)": "写 `disable`（停用防火墙和 SELinux）、`open-ports`（保留两者并开放端口）或 `keep`（都不改动）"
 "write `auto`, `repository` (the package manager), `copy` (from an existing master) or `preinstalled` (installs nothing)": "写 `auto`、`repository`（包管理器）、`copy`（从现有 master 复制）或 `preinstalled`（不安装）"
 "write a number from 1 to 1000, or remove the line to use a tenth of the workers": "写 1 到 1000 的数字，或删除这一行以使用 worker 总数的十分之一"
 "which also contains a host": "其中还包含主机"
@@ -199,3 +198,4 @@
 "list all masters, each as `- { name: …, address: … }`": "列出所有 master，每台写成 `- { name: …, address: … }`"
 "all masters have `remove: true`": "所有 master 都设置了 `remove: true`"
 "keep one of them: banister does not remove a whole cluster": "至少保留一台：banister 不会移除整个集群"
+"write `match` (as on the existing masters), `disable` (disables firewall and SELinux), `open-ports` (keeps both, opens the ports) or `keep` (changes neither)": "请写 `match`（与现有 master 相同）、`disable`（关闭防火墙和 SELinux）、`open-ports`（两者保持开启，开放端口）或 `keep`（都不改动）"

@@ -40,3 +40,4 @@
 "the file is too large, or its aliases (`*name`) expand to too much data": "文件过大，或其别名（`*name`）展开后过大"
 "the file has more than {levels} levels": "文件的嵌套超过 {levels} 层"
 "line {line} cannot be parsed": "第 {line} 行无法解析"
+"more than {levels} blocks are inside each other; fix the file": "嵌套的块超过 {levels} 层；请修复该文件"

@@ -25,24 +25,26 @@ use crate::{
 /// Maximum time between two checks.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// After this number of restarts by systemd, kubelet counts as failed.
+/// After this number of restarts by systemd, a unit counts as failed.
 const TOO_MANY_RESTARTS: u32 = 5;
 
-/// Enables and starts the container runtime of a new master, then its kubelet.
+/// Enables and starts the container runtime of a new master, then its other units.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StartMaster {
     pub host: HostName,
     /// systemd unit of the container runtime.
-    pub runtime: String,
-    /// systemd unit of kubelet.
-    pub kubelet: String,
+    pub runtime: Option<String>,
+    pub units: Vec<String>,
 }
 
 impl StartMaster {
     fn ops(&self) -> Vec<Do> {
         let mut ops = vec![Do::DaemonReload];
-        for unit in [&self.runtime, &self.kubelet] {
-            ops.extend([UnitVerb::Enable, UnitVerb::Start].map(|verb| Do::Systemctl { verb, unit: unit.clone() }));
+        for unit in self.runtime.iter().chain(&self.units) {
+            // A package starts containerd, before it has the settings of the masters. Its containers survive a restart.
+            let reads_again = Some(unit) == self.runtime.as_ref() && unit != "docker";
+            let start = if reads_again { UnitVerb::Restart } else { UnitVerb::Start };
+            ops.extend([UnitVerb::Enable, start].map(|verb| Do::Systemctl { verb, unit: unit.clone() }));
         }
         ops
     }
@@ -63,11 +65,11 @@ impl PerHost for StartMaster {
     }
 
     fn shown(batch: &[Self]) -> Shown {
-        let Some(Self { runtime, kubelet, .. }) = batch.first() else { return Shown::default() };
+        let Some(Self { runtime, units, .. }) = batch.first() else { return Shown::default() };
         let names = listed(batch.iter().map(|master| &master.host));
         Shown {
             host: None,
-            title: tr!("enable and start {runtime} and {kubelet} on {names}", runtime, kubelet, names),
+            title: tr!("enable and start {units} on {names}", units = listed(runtime.iter().chain(units)), names),
             commands: batch.iter().map(Self::commands).collect::<Vec<_>>().join("\n"),
         }
     }
@@ -86,12 +88,12 @@ impl PerHost for StartMaster {
 pub struct Starting {
     pub host: HostName,
     pub address: IpAddr,
-    /// Node name in Kubernetes.
-    pub node: String,
+    /// Node name in Kubernetes; `None` without a kubelet.
+    pub node: Option<String>,
     /// Ports that must listen, with the program that uses them on the existing masters.
     pub listeners: Vec<(u16, String)>,
-    /// systemd unit of kubelet.
-    pub kubelet: String,
+    /// Its units of Kubernetes.
+    pub units: Vec<String>,
 }
 
 /// Waits until new masters serve and their nodes are Ready. Cordons each node as soon as it registers, so that no pod
@@ -104,15 +106,28 @@ pub struct WaitMasters {
     pub deadline: Duration,
 }
 
+impl WaitMasters {
+    fn nodes(&self) -> impl Iterator<Item = &String> {
+        self.masters.iter().filter_map(|master| master.node.as_ref())
+    }
+}
+
 impl Action for WaitMasters {
     fn impacts(&self) -> Vec<Impact> {
-        let cordons = |master: &Starting| Impact::ChangesNode { at: self.at.clone(), node: master.node.clone() };
-        self.masters.iter().map(cordons).collect()
+        self.nodes().map(|node| Impact::ChangesNode { at: self.at.clone(), node: node.clone() }).collect()
     }
 
     fn shown(&self) -> Shown {
-        let nodes: Vec<_> = self.masters.iter().map(|m| shell::q(&m.node)).collect();
+        let nodes: Vec<_> = self.nodes().map(|node| shell::q(node)).collect();
         let hosts: Vec<_> = self.masters.iter().map(|m| m.host.as_str()).collect();
+        if nodes.is_empty() {
+            let title = tr!(
+                "wait for {hosts} to be healthy (at most {seconds} s)",
+                hosts = hosts.join(", "),
+                seconds = self.deadline.as_secs()
+            );
+            return Shown { host: None, title, commands: String::new() };
+        }
         shown(
             &self.at,
             tr!(
@@ -132,8 +147,10 @@ impl Action for WaitMasters {
         // The list is empty after a check that has failed: that one shows its own cause.
         let late = std::mem::take(&mut *locked(&late));
         for master in late {
-            let log = cx.reader().on(&master.host).unit_log(&master.kubelet, 15).await;
-            cx.naming(&master.host).observer().show_log(log);
+            for unit in &master.units {
+                let log = cx.reader().on(&master.host).unit_log(unit, 15).await;
+                cx.naming(&master.host).observer().show_log(log);
+            }
         }
         result
     }
@@ -147,9 +164,10 @@ async fn check_late(cx: &ActionContext, api: &KubeApi, late: &Mutex<Vec<&Startin
     let mut left = Vec::new();
     for (master, check) in masters.into_iter().zip(checks) {
         match check? {
-            Check::Done(()) => {
-                cx.say(tr!("{host}: healthy, node {node} is Ready", host = master.host, node = master.node));
-            }
+            Check::Done(()) => cx.say(match &master.node {
+                Some(node) => tr!("{host}: healthy, node {node} is Ready", host = master.host, node),
+                None => tr!("{hosts}: control plane running", hosts = master.host),
+            }),
             Check::NotYet(now) => {
                 missing.push(format!("{}: {now}", master.host));
                 left.push(master);
@@ -163,7 +181,9 @@ async fn check_late(cx: &ActionContext, api: &KubeApi, late: &Mutex<Vec<&Startin
 impl Starting {
     /// Checks the master once. An error means that more waiting does not help.
     async fn check(&self, cx: &ActionContext, api: &KubeApi) -> Result<Check, ActionError> {
-        check_unit(&cx.naming(&self.host).observer(), &self.host, &self.kubelet, TOO_MANY_RESTARTS).await?;
+        for unit in &self.units {
+            check_unit(&cx.naming(&self.host).observer(), &self.host, unit, TOO_MANY_RESTARTS).await?;
+        }
         let silent = self.silent(cx).await?;
         if !silent.is_empty() {
             return Ok(Check::NotYet(tr!("not listening yet: {words}", words = silent.join(", "))));
@@ -183,19 +203,20 @@ impl Starting {
     /// Checks apiserver and node through the master's own API. Cordons a node that is not Ready.
     async fn check_node(&self, own: &KubeApi) -> Result<(), String> {
         own.ready().await.map_err(|e| tr!("the apiserver is not healthy yet: {e}", e))?;
-        let node = own.node(&self.node).await.map_err(|e| e.to_string())?;
-        let node = node.ok_or_else(|| tr!("node {node} is not registered yet", node = self.node))?;
+        let Some(name) = &self.node else { return Ok(()) };
+        let node = own.node(name).await.map_err(|e| e.to_string())?;
+        let node = node.ok_or_else(|| tr!("node {node} is not registered yet", node = name))?;
         if !node.addresses.contains(&self.address.to_string()) {
             return Err(tr!(
                 "node {node} has the address {addresses}, not {address}",
-                node = self.node,
+                node = name,
                 addresses = node.addresses.join(", "),
                 address = self.address
             ));
         }
         if node.ready.is_err() && !node.unschedulable {
-            node::cordon(own, &self.node).await.map_err(|e| e.to_string())?;
+            node::cordon(own, name).await.map_err(|e| e.to_string())?;
         }
-        node.ready.map_err(|why| tr!("node {node} is not Ready: {why}", node = self.node, why))
+        node.ready.map_err(|why| tr!("node {node} is not Ready: {why}", node = name, why))
     }
 }

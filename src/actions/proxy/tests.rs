@@ -60,14 +60,15 @@ impl Remote for FakeWorker {
 }
 
 fn update(client: TlsClient) -> UpdateProxy {
-    let text = "cluster: c\nmasters: [{name: m1, address: 10.0.0.1}, {name: m2, address: 10.0.0.2}]\nworkers: [{name: w1, address: 10.0.0.3}]\n";
-    let cluster = crate::cluster::file::parse(text, Path::new("c.yaml"), None).unwrap();
-    let settings =
-        ProxySettings { cluster: Arc::new(cluster), client, workers: 1, deadline: Duration::ZERO, reloads: false };
+    let settings = ProxySettings { workers: 1, deadline: Duration::ZERO, reloads: false };
     UpdateProxy {
         settings: Arc::new(settings),
         host: HostName::new("w1"),
         number: 1,
+        proxy: Proxy::Docker("nginx-proxy".into()),
+        api: Target { address: [127, 0, 0, 1].into(), port: 6443 },
+        client,
+        file: "/opt/nginx/nginx.conf".into(),
         backup: "/b/nginx.conf".into(),
         before: OLD.into(),
         after: "new".into(),

@@ -91,6 +91,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         ports,
         api_ports: BTreeMap::new(),
         backup_dir,
+        dns_names: crate::cluster::DnsNames::default(),
         firewall: firewall.unwrap_or_default(),
         binaries,
         packages: packages.unwrap_or_default(),

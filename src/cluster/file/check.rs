@@ -210,7 +210,7 @@ fn choice<T: ValueEnum>(text: &str, old: Names, fix: &str) -> Checked<T> {
 
 pub(super) fn firewall(text: &str) -> Checked<FirewallChoice> {
     let fix = trs!(
-        "write `disable` (disables firewall and SELinux), `open-ports` (keeps both, opens the ports) or `keep` (changes neither)"
+        "write `match` (as on the existing masters), `disable` (disables firewall and SELinux), `open-ports` (keeps both, opens the ports) or `keep` (changes neither)"
     );
     choice(text, old_names::FIREWALL, fix)
 }

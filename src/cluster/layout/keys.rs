@@ -126,6 +126,8 @@ impl KubeKeys {
         let default = KubeLayout::default();
         let pki = self.pki.unwrap_or(default.pki);
         KubeLayout {
+            has_kubelet: true,
+            units: super::KubeUnits::default(),
             installed: default.installed,
             dir: self.dir.unwrap_or(default.dir),
             manifests: self.manifests.unwrap_or(default.manifests),

@@ -29,12 +29,35 @@ pub struct KubeLayout {
     pub admin_conf: PathBuf,
     /// Default `/etc/systemd/system/kubelet.service`.
     pub kubelet_unit_file: PathBuf,
+    /// `false` for a master that runs only the control plane, as units.
+    pub has_kubelet: bool,
+    pub units: KubeUnits,
     /// `nginx.conf` on a worker. Default `/opt/nginx/nginx.conf`.
     pub nginx_conf: PathBuf,
     /// Container of the proxy on a worker. Default `nginx-proxy`.
     pub nginx_container: String,
     /// Only used if Calico stores its data in etcd.
     pub calico: CalicoLayout,
+}
+
+/// The programs of a master that are systemd units, by their names without `.service`. The others are pods.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct KubeUnits {
+    pub apiserver: Option<String>,
+    pub manager: Option<String>,
+    pub scheduler: Option<String>,
+    pub proxy: Option<String>,
+}
+
+impl KubeUnits {
+    pub fn control_plane(&self) -> impl DoubleEndedIterator<Item = &String> {
+        [&self.apiserver, &self.manager, &self.scheduler].into_iter().flatten()
+    }
+
+    /// In the order in which they start.
+    pub fn all(&self) -> impl DoubleEndedIterator<Item = &String> {
+        self.control_plane().chain(&self.proxy)
+    }
 }
 
 /// Names of Calico's objects. The defaults are those of Calico's own manifests.
@@ -75,6 +98,8 @@ impl Default for KubeLayout {
             issue_dir: "/opt/kubernetes/pki".into(),
             admin_conf: "/etc/kubernetes/admin.conf".into(),
             kubelet_unit_file: "/etc/systemd/system/kubelet.service".into(),
+            has_kubelet: true,
+            units: KubeUnits::default(),
             nginx_conf: "/opt/nginx/nginx.conf".into(),
             nginx_container: "nginx-proxy".into(),
             calico: CalicoLayout::default(),

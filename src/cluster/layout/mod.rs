@@ -9,5 +9,5 @@ mod ports;
 pub use etcd::{EtcdFiles, EtcdLayout, EtcdPair, EtcdRuns, KeyPair};
 pub use hosts::{Layout, Layouts};
 pub use keys::{EtcdKeys, Keys, KubeKeys, is_shared_dir};
-pub use kube::{CalicoLayout, Installed, KubeLayout};
+pub use kube::{CalicoLayout, Installed, KubeLayout, KubeUnits};
 pub use ports::Ports;

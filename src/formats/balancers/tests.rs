@@ -7,7 +7,7 @@ use super::{
     keepalived::{self, Keepalived, NewHost},
     *,
 };
-use crate::formats::EditError;
+use crate::formats::{EditError, chance::Chance};
 
 const HAPROXY: &str = "global\n    user haproxy\ndefaults\n    errorfile 503 /etc/haproxy/503.http\nlisten stats\n    bind 10.0.0.1:9000\n    stats auth admin:hunter2\nfrontend api\n    bind *:8443\n    default_backend masters\nbackend masters\n    server a 10.0.0.1:6443 check\n    server b m2:6443 check\n    server c 10.0.0.3:6443  check id 3 addr 10.0.0.3 # was hunter2\nbackend ingress\n    server a 10.0.0.1:443\n";
 
@@ -119,35 +119,16 @@ fn no_password_is_shown() {
     assert!(masked(KEEPALIVED).contains("        10.0.0.3\n"));
 }
 
-/// Numbers that depend only on the seed.
-struct Chance(u64);
-
-impl Chance {
-    fn below(&mut self, limit: usize) -> usize {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        usize::try_from(self.0 >> 33).unwrap() % limit
+/// The same settings with other blanks, comments and newlines.
+fn restyle(chance: &mut Chance, text: &str) -> String {
+    let newline = chance.pick(&["\n", "\r\n"]);
+    let mut out = String::new();
+    for line in text.lines() {
+        let indent = chance.pick(&["", "\t", "      "]);
+        let end = chance.pick(&["", " ", " # server x 10.0.0.4:6443 {", "\t#\"é"]);
+        out.extend([indent, line.trim(), end, newline, chance.pick(&["", newline])]);
     }
-
-    /// The same settings with other blanks, comments and newlines.
-    fn restyle(&mut self, text: &str) -> String {
-        let newline = ["\n", "\r\n"][self.below(2)];
-        let mut out = String::new();
-        for line in text.lines() {
-            let indent = ["", "\t", "      "][self.below(3)];
-            let end = ["", " ", " # server x 10.0.0.4:6443 {", "\t#\"é"][self.below(4)];
-            out.extend([indent, line.trim(), end, newline, ["", newline][self.below(2)]]);
-        }
-        out
-    }
-
-    fn damage(&mut self, text: &str) -> String {
-        let mut chars: Vec<_> = text.chars().collect();
-        for _ in 0..=self.below(4) {
-            let at = self.below(chars.len());
-            chars[at] = ['{', '}', '"', '\n', '\\', '#', ' ', 'é', ':'][self.below(9)];
-        }
-        chars.into_iter().collect()
-    }
+    out
 }
 
 #[test]
@@ -156,7 +137,7 @@ fn adding_and_removing_a_master_keeps_every_other_byte() {
     for seed in 0..200 {
         let mut chance = Chance(seed);
         for (sample, edit) in [(HAPROXY, servers as Edit), (KEEPALIVED, peers as Edit)] {
-            let text = chance.restyle(sample);
+            let text = restyle(&mut chance, sample);
             let added = edit(&text, &[4, 5], &[]).unwrap();
             assert_eq!(added.lines().count(), text.lines().count() + 2, "seed {seed}");
             assert_eq!(edit(&added, &[4, 5], &[]).unwrap(), added, "seed {seed}");

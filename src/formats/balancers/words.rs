@@ -2,10 +2,7 @@
 
 use std::ops::Range;
 
-use crate::formats::{EditError, Result};
-
-/// Maximum size of a file, in bytes.
-const LARGEST: usize = 1 << 20;
+use crate::formats::{EditError, Result, check_size};
 
 #[derive(Debug, Clone)]
 pub(super) struct Word {
@@ -35,9 +32,7 @@ pub(super) struct Syntax {
 
 /// Splits a text into lines and words. Leaves out the lines without words.
 pub(super) fn lines(text: &str, syntax: Syntax) -> Result<Vec<Line>> {
-    if text.len() > LARGEST {
-        return Err(EditError::unclear(1, trs!("the file is larger than 1 MiB; split it")));
-    }
+    check_size(text)?;
     let mut all = Vec::new();
     let mut start = 0;
     for (number, line) in (1..).zip(text.split_inclusive('\n')) {

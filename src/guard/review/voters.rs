@@ -191,7 +191,9 @@ impl Review<'_> {
     fn note_stop(&mut self, host: &HostName, effect: &Effect) {
         let kube = &self.site.cluster.layout(host).kube;
         let stops = match effect {
-            Effect::Stops(Service::Unit(unit)) => *unit == kube.kubelet_unit(),
+            Effect::Stops(Service::Unit(unit)) => {
+                *unit == kube.kubelet_unit() || Some(unit) == kube.units.apiserver.as_ref()
+            }
             Effect::Stops(service) => *service == Service::AllPods,
             _ => false,
         };

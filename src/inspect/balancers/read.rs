@@ -66,6 +66,7 @@ async fn stopped_on(remote: &Reader, host: Reached<'_>, like: &Setup) -> Option<
     let name = &host.node.name;
     let mut setup = match &like.balancer.starter {
         Starter::Unit(_) => Setup::stopped(name, like.program(), like.balancer.starter.clone(), Vec::new()),
+        Starter::Container => return None,
         // Its manifest can be parked.
         Starter::Pod(manifest) => {
             Setup::of_pod(remote, name, host.manifests, like.program()).await.ok()?.unwrap_or(Setup {

@@ -16,11 +16,11 @@ use crate::{
             haproxy::Haproxy,
             keepalived::{Instance, Keepalived},
         },
-        yaml,
+        nginx_conf, yaml,
     },
     inspect::{Component, Manifests, Runs, host::on_host},
     remote::{
-        FileKind, HostReader, Reader, RemoteError, SecretBytes, clean,
+        FileKind, FileState, HostReader, Reader, RemoteError, SecretBytes, clean,
         op::{Balancer, ConfPath, Starter},
         script::processes::{Process, Program},
     },
@@ -30,7 +30,10 @@ use crate::{
 pub const KEEPALIVED_CONF: [&str; 2] = ["/etc/keepalived/keepalived.conf", "/usr/local/etc/keepalived/keepalived.conf"];
 
 /// Maximum number of files of one program.
-const MOST_FILES: usize = 32;
+const MOST_FILES: usize = 64;
+
+/// Seconds by which the time of a file and that of a process can be wrong.
+const INEXACT: i64 = 3;
 
 /// The processes of a program.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -117,7 +120,13 @@ fn address_of_kube_vip(manifest: &str) -> Option<IpAddr> {
 
 impl Setup {
     pub(super) fn stopped(host: &HostName, program: Program, starter: Starter, roots: Vec<PathBuf>) -> Self {
-        let balancer = Balancer { program, executable: program.name().to_owned(), starter, files: Vec::new() };
+        let balancer = Balancer {
+            program,
+            executable: program.name().to_owned(),
+            arguments: Vec::new(),
+            starter,
+            files: Vec::new(),
+        };
         Self {
             host: host.clone(),
             balancer,
@@ -248,6 +257,11 @@ impl Setup {
             let unclear = |error: EditError| Unread::Because(in_file(&path, &error));
             if self.program() == Program::Haproxy {
                 Haproxy::parse(text).map_err(unclear)?;
+            } else if self.program() == Program::Nginx {
+                let dir = self.roots.first().unwrap_or(&seen_as).with_file_name("");
+                for pattern in nginx_conf::includes(text).map_err(unclear)? {
+                    queue.extend(self.expand(host, &dir.join(pattern)).await?);
+                }
             } else {
                 let conf = Keepalived::parse(text).map_err(unclear)?;
                 for pattern in conf.includes() {
@@ -267,6 +281,12 @@ impl Setup {
 
     pub fn is_running(&self) -> bool {
         self.processes.is_some()
+    }
+
+    /// Whether a file has changed since its newest process has started. `boot` is that of its host, or 0 if unknown.
+    pub fn is_older_than(&self, file: &FileState, boot: i64) -> bool {
+        let loaded = self.processes.as_ref().map(|processes| boot.saturating_add_unsigned(processes.last_start / 100));
+        boot > 0 && loaded.is_some_and(|loaded| file.changed > loaded + INEXACT)
     }
 
     /// Its virtual addresses.

@@ -10,11 +10,12 @@ use tokio::time::timeout;
 
 use super::hosts::{self, Members, Names, common_domain};
 use crate::{
-    cluster::{Change, Cluster, HostName, Installed, Node, Ports, Role, SshSettings},
+    cluster::{Change, Cluster, DnsNames, HostName, Installed, Node, Ports, Role, SshSettings},
     inspect::{
         Code, Component, Finding, HostModel, NodeSeen, Severity, api_in,
         balancers::virtual_ips_on,
         layouts::ports_of,
+        names,
         nodes::{get_as_kubectl, read_nodes_as_kubectl},
         preflight::{WITHOUT_ETCD, WITHOUT_LEADER, has_no_leader},
     },
@@ -113,23 +114,29 @@ impl Found {
     async fn read(remote: &Reader, host: &HostName, model: &HostModel, own: IpAddr, ports: Ports) -> Self {
         let mut found = Self::default();
         let mut patience = Duration::MAX;
-        match hosts::read_members(remote, host, model, SocketAddr::new(own, ports.etcd_client)).await {
+        let mut dns = DnsNames::default();
+        names::add_own(&mut dns, model, own);
+        names::add_listed(&mut dns, remote, host, model).await;
+        match hosts::read_members(remote, host, model, SocketAddr::new(own, ports.etcd_client), &dns).await {
             Ok(seen) => {
-                let (masters, lost) = hosts::member_addresses(&seen);
+                for member in &seen.members {
+                    names::resolve(&mut dns, remote, host, &member.peer_urls.join(",")).await;
+                }
+                let (masters, lost) = hosts::member_addresses(&seen, &dns);
                 found.masters = masters;
                 if has_no_leader(&seen) {
                     patience = WITHOUT_LEADER;
                 }
                 if !lost.is_empty() {
                     let what =
-                        tr!("etcd members without an IP address in their URLs are left out: {members}", members = lost);
+                        tr!("etcd members whose URLs lead to no IP address are left out: {members}", members = lost);
                     found.warnings.push(what);
                 }
             }
             Err(why) => {
                 found.etcd_error = Some(why);
                 patience = WITHOUT_ETCD;
-                found.masters = hosts::configured_members(model);
+                found.masters = hosts::configured_members(model, &dns);
             }
         }
         found.confirmed = found.masters.keys().copied().chain([own]).collect();

@@ -7,10 +7,11 @@ use std::{
 };
 
 use crate::{
-    cluster::HostName,
-    formats::flags::urls,
+    cluster::{DnsNames, HostName},
+    formats::flags::{Url, urls, urls_with},
     inspect::{
         Component, HostModel, NodeSeen,
+        names::names_in,
         nodes::{self, read_nodes_as_kubectl},
     },
     remote::{
@@ -31,12 +32,13 @@ pub(super) async fn read_members(
     host: &HostName,
     model: &HostModel,
     own: SocketAddr,
+    names: &DnsNames,
 ) -> Result<Membership, String> {
     let apiserver = model.apiserver().map(|p| (p, ["etcd-cafile", "etcd-certfile", "etcd-keyfile"]));
     // A member is also a client of the others, so its peer certificate is a client certificate.
     let etcd = model.etcd.as_ref().map(|p| (p, ["trusted-ca-file", "peer-cert-file", "peer-key-file"]));
     let mut servers: Vec<_> = etcd.iter().map(|_| own).collect();
-    for url in model.apiserver().into_iter().flat_map(|p| p.urls("etcd-servers")) {
+    for url in listed(model.apiserver(), "etcd-servers", names) {
         let server = SocketAddr::new(url.address, url.port);
         if !servers.contains(&server) {
             servers.push(server);
@@ -45,7 +47,7 @@ pub(super) async fn read_members(
     let mut reasons = Vec::new();
     for (component, flags) in apiserver.into_iter().chain(etcd) {
         let tls = match read_client(remote, host, component, flags).await {
-            Ok(tls) => tls,
+            Ok(tls) => tls.with_names(names.clone()),
             Err(why) => {
                 reasons.push(why);
                 continue;
@@ -91,13 +93,14 @@ async fn read_client(
     Ok(TlsClient::new(roots).with_identity(identity))
 }
 
-/// Members by address, and the names of those whose URLs contain only DNS names.
-pub fn member_addresses(seen: &Membership) -> (Members, String) {
+/// Members by address, and the names of those whose URLs contain only unknown DNS names.
+pub fn member_addresses(seen: &Membership, names: &DnsNames) -> (Members, String) {
     let mut found = Members::new();
     let mut lost = Vec::new();
     for member in &seen.members {
-        let all = member.peer_urls.iter().chain(&member.client_urls).flat_map(|url| urls(url));
-        match all.map(|url| url.address).find(|address| !address.is_loopback()) {
+        let all = member.peer_urls.iter().chain(&member.client_urls);
+        let named = all.clone().flat_map(|url| names_in(url)).filter_map(|name| names.address_of(&name));
+        match all.flat_map(|url| urls(url)).map(|url| url.address).chain(named).find(|address| !address.is_loopback()) {
             Some(address) => drop(found.insert(address, member.name.clone())),
             None => lost.push(if member.started() { member.name.clone() } else { format!("{:x}", member.id) }),
         }
@@ -105,12 +108,18 @@ pub fn member_addresses(seen: &Membership) -> (Members, String) {
     (found, lost.join(", "))
 }
 
+/// The URLs in a flag, with addresses in place of the known names.
+fn listed(component: Option<&Component>, flag: &str, names: &DnsNames) -> Vec<Url> {
+    let list = component.and_then(|component| component.flag(flag)).unwrap_or_default();
+    urls_with(list, |name| names.address_of(&name.to_lowercase()))
+}
+
 /// Members that the flags of this host name. The first member of a cluster often names only itself.
-pub(super) fn configured_members(model: &HostModel) -> Members {
-    let servers = model.apiserver().into_iter().flat_map(|p| p.urls("etcd-servers"));
+pub(super) fn configured_members(model: &HostModel, names: &DnsNames) -> Members {
+    let servers = listed(model.apiserver(), "etcd-servers", names);
     // These come last, because they have names.
-    let members = model.etcd.iter().flat_map(|p| p.urls("initial-cluster"));
-    let all = servers.chain(members).filter(|url| !url.address.is_loopback());
+    let members = listed(model.etcd.as_ref(), "initial-cluster", names);
+    let all = servers.into_iter().chain(members).filter(|url| !url.address.is_loopback());
     all.map(|url| (url.address, clean::line(&url.name))).collect()
 }
 

@@ -49,7 +49,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     joining::check(&view, &observed.joining);
     parity::check(&view, &observed.parity);
     etcd::check(&view);
-    layout::check(&view);
+    layout::check(&view, &observed.balancers);
     certs::check(&view);
     members::check(&view);
     mistakes::check(&view);

@@ -4,10 +4,11 @@ use std::{collections::BTreeSet, net::IpAddr};
 
 use super::{Code, View, names};
 use crate::{
-    cluster::{FirewallChoice, HostName, Node, Role},
+    cluster::{HostName, Node, Role},
     inspect::{
         Severity,
         balancers::{Balancers, Setup, Unknown, VirtualIp},
+        protection::{Passage, Protection},
     },
     remote::{clean, op::Starter, script::processes::Program},
 };
@@ -139,6 +140,7 @@ impl Rules<'_, '_> {
                     "Run `systemctl enable --now {unit}` on this host; `journalctl -u {unit}` tells why it has stopped.",
                     unit
                 ),
+                Starter::Container => continue,
                 Starter::Pod(manifest) => {
                     tr!("Check {path} on this host, and its log in /var/log/pods.", path = manifest.display())
                 }
@@ -243,10 +245,13 @@ impl Rules<'_, '_> {
     /// banister can open TCP ports, but VRRP has none.
     fn check_firewalls(&self) {
         let Some(model) = self.balancers.model(Program::Keepalived) else { return };
-        for (node, seen) in self.view.of(Role::New).filter(|_| self.view.cluster.firewall != FirewallChoice::Disable) {
-            let command = if seen.facts.firewalld == "active" {
+        for (node, seen) in self.view.of(Role::New) {
+            let Protection { wanted, passage, .. } = super::firewall::protection(self.view, &seen.facts);
+            let command = if passage == Passage::Rules {
+                continue;
+            } else if wanted.firewalld {
                 "firewall-cmd --permanent --add-protocol=vrrp && firewall-cmd --reload".to_owned()
-            } else if seen.facts.ufw == "active" {
+            } else if wanted.ufw {
                 let allow = |master: &&Node| format!("ufw allow from {}", master.address);
                 self.staying.iter().map(allow).collect::<Vec<_>>().join(" && ")
             } else {

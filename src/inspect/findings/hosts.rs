@@ -1,8 +1,8 @@
-//! Findings about the hosts: connection, root access, programs, clock, disk space, firewall, architecture.
+//! Findings about the hosts: connection, root access, programs, clock, disk space, architecture.
 
-use super::{Code, View};
+use super::{Code, View, firewall};
 use crate::{
-    cluster::{BinarySource, FirewallChoice, Node, Role},
+    cluster::{BinarySource, Node, Role},
     inspect::{HostSeen, Severity, host::needed_programs, show::bytes},
     lang::{self, Lang},
     remote::{
@@ -29,7 +29,7 @@ pub(super) fn check(view: &View<'_>) {
     check_own_clock(view);
     for (node, seen) in view.masters() {
         check_space(view, node, &seen.facts, seen.etcd.as_ref().and_then(|e| e.version.as_deref()));
-        check_firewall(view, node, &seen.facts);
+        firewall::check(view, node, &seen.facts);
     }
     compare_architectures(view);
 }
@@ -270,63 +270,6 @@ fn check_space(view: &View<'_>, node: &Node, facts: &Facts, version: Option<&str
                 tr!("Check with `df -h {shown}` that {need} are free.", shown, need = bytes(need)),
             ),
         }
-    }
-}
-
-fn check_firewall(view: &View<'_>, node: &Node, facts: &Facts) {
-    let ufw = facts.ufw == "active";
-    let on = [
-        (facts.firewalld == "active", "firewalld"),
-        (ufw, "ufw"),
-        (facts.selinux == "Enforcing", trs!("SELinux (enforcing)")),
-    ];
-    let on: Vec<_> = on.into_iter().filter(|(is_on, _)| *is_on).map(|(_, name)| name).collect();
-    if on.is_empty() {
-        return;
-    }
-    let client = view.cluster.ports.etcd_client;
-    let peer = view.cluster.ports.etcd_peer;
-    let on = tr!("{on} active", on = on.join(", "));
-    match (node.role, view.cluster.firewall) {
-        (Role::New, FirewallChoice::Keep) => view.on(node).warn(
-            Code::HostFirewall,
-            tr!("{on}, but `firewall: keep` does not open ports", on),
-            tr!("If ports {client} and {peer} are blocked, the TLS test fails and this host cannot join.",
-                client,
-                peer
-            ),
-            tr!("Open TCP ports {client} and {peer} on this host for all masters, or set `firewall: open-ports` or `firewall: disable` in the cluster file.",
-                client,
-                peer
-            ),
-        ),
-        (Role::New, FirewallChoice::Disable) if ufw => view.on(node).warn(
-            Code::HostFirewall,
-            tr!("{on}, but `firewall: disable` does not disable ufw", on),
-            tr!("ufw can still block ports {client} and {peer}.", client, peer),
-            trs!("Run `ufw disable` on this host, or set `firewall: open-ports` in the cluster file, which also opens the ports in ufw."),
-        ),
-        (Role::New, FirewallChoice::Disable) => view.on(node).info(
-            Code::HostFirewall,
-            on,
-            trs!("The cluster file says `firewall: disable`, so banister turns this off when it prepares the host."),
-            trs!("No action needed. To keep it on, set `firewall: open-ports` in the cluster file."),
-        ),
-        (Role::New, FirewallChoice::OpenPorts) => view.on(node).info(
-            Code::HostFirewall,
-            on,
-            trs!("banister leaves this on and opens the control plane's ports."),
-            trs!("No action needed: the TLS test checks whether the ports are open."),
-        ),
-        _ => view.on(node).info(
-            Code::HostFirewall,
-            on,
-            trs!("banister does not change this. The TLS test checks whether the new members can connect."),
-            tr!("If the TLS test fails, open TCP ports {client} and {peer} on this host for the new masters.",
-                client,
-                peer
-            ),
-        ),
     }
 }
 

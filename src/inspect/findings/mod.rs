@@ -11,6 +11,7 @@ mod endpoint;
 mod etcd;
 mod etcd_certs;
 mod expiry;
+mod firewall;
 #[cfg(test)]
 pub(crate) mod fixture;
 mod hosts;

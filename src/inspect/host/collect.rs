@@ -7,10 +7,10 @@ use std::{
 };
 
 use super::{
-    CertOnDisk, Components, EtcdOnHost, HostModel, HostObserved, HostSeen,
+    CertOnDisk, Components, EtcdOnHost, HostModel, HostObserved, HostSeen, Presence,
     answer::{Key, key_of, or_default},
     certificates::{self, OfKubelet, ca_keys, certificate_looks, read_certificates},
-    has_apiserver, inspect_kube,
+    inspect_kube,
     kubelet::{self, ApiOfNode, Named, Serving},
     looks::{CALICO_NAME, facts_op, usual_looks},
     read_running,
@@ -81,7 +81,7 @@ impl Inspection<'_> {
             seen.kubelet = self.kubelet(&seen.facts).await?;
         }
         if role == Role::Removed {
-            seen.has_master_files = self.has_master_files().await?;
+            seen.has_master_files = self.has_master_files(&seen.components).await?;
         }
         if role == Role::Existing {
             seen.kube = inspect_kube(self.cluster, self.node, self.remote).await?;
@@ -159,16 +159,18 @@ impl Inspection<'_> {
     }
 
     /// A removal moves the apiserver's certificate last, so one that was interrupted still finds it.
-    async fn has_master_files(&self) -> Result<bool, RemoteError> {
+    async fn has_master_files(&self, components: &Components) -> Result<bool, RemoteError> {
         let Layout { etcd, kube } = self.layout();
         let name = &self.node.name;
         let has = async |dir: &Path, word: &str| {
             let names = or_default(self.remote.on(name).names(dir).await)?;
             Ok::<_, RemoteError>(names.iter().any(|name| name.contains(word)))
         };
+        let served = components.get(Program::Apiserver).and_then(|apiserver| apiserver.file("tls-cert-file"));
+        let served = served.and_then(|path| Some(path.file_name()?.to_string_lossy().into_owned()));
         Ok(has(&etcd.data, "member").await?
-            || has_apiserver(self.remote, name, &kube.manifests).await?
-            || has(&kube.pki, "apiserver").await?)
+            || Presence::read(self.remote, name, kube).await? == Presence::Enabled
+            || has(&kube.pki, served.as_deref().unwrap_or("apiserver")).await?)
     }
 
     /// Whether a worker has a proxy for the API: kubelet connects to its own host, or nginx's file is there.

@@ -15,7 +15,7 @@ use crate::{
     },
     remote::{
         Facts, clean,
-        script::processes::{Process, Program},
+        script::processes::{Origin, Process, Program},
     },
 };
 
@@ -25,17 +25,21 @@ pub enum FlagSource {
     Manifest(PathBuf),
     EnvFile(PathBuf),
     UnitFile(PathBuf),
+    /// The file of etcd's `--config-file`.
+    ConfigFile(PathBuf),
 }
 
 impl FlagSource {
     pub fn path(&self) -> &Path {
-        let (Self::Manifest(path) | Self::EnvFile(path) | Self::UnitFile(path)) = self;
+        let (Self::Manifest(path) | Self::EnvFile(path) | Self::UnitFile(path) | Self::ConfigFile(path)) = self;
         path
     }
 
     pub fn of_etcd(layout: &EtcdLayout) -> Self {
         let path = layout.config.clone();
-        if layout.is_pod() {
+        if let Some(file) = &layout.config_file {
+            Self::ConfigFile(file.clone())
+        } else if layout.is_pod() {
             Self::Manifest(path)
         } else if path == layout.unit_file {
             Self::UnitFile(path)
@@ -48,6 +52,7 @@ impl FlagSource {
     pub fn flag(&self, text: &str, name: &str) -> Result<Option<String>, EditError> {
         match self {
             Self::Manifest(_) => manifest::flag(text, name),
+            Self::ConfigFile(_) => etcd_yaml::flag(text, name),
             Self::EnvFile(_) | Self::UnitFile(_) => etcd_conf::flag(text, name),
         }
     }
@@ -56,6 +61,7 @@ impl FlagSource {
     pub fn with_flag(&self, text: &str, name: &str, value: &str) -> Result<String, EditError> {
         match self {
             Self::Manifest(_) => manifest::set_flag(text, name, value),
+            Self::ConfigFile(_) => etcd_yaml::set_flag(text, name, value),
             Self::EnvFile(_) | Self::UnitFile(_) => etcd_conf::set_flag(text, name, value),
         }
     }
@@ -69,6 +75,7 @@ pub struct Running {
     pub start: u64,
     /// TCP ports that it listens on.
     pub ports: Vec<u16>,
+    pub origin: Option<Origin>,
 }
 
 /// What the unit of a component says besides flags.
@@ -101,9 +108,14 @@ pub struct Component {
 
 impl From<Process> for Component {
     fn from(process: Process) -> Self {
-        let Process { program, pid, start, cgroup, ports, args, env } = process;
+        let Process { program, pid, start, cgroup, ports, args, env, started_in } = process;
         let flags = flags_of(program, &args, env);
-        Self { process: Some(Running { pid, start, ports }), ..Self::new(program, Runs::of(&cgroup), flags) }
+        let mut component = Self::new(program, Runs::of(&cgroup), flags);
+        // In a container, these paths are not those of the host.
+        let origin = started_in.filter(|_| matches!(component.runs, Runs::Unit(_)));
+        component.process = Some(Running { pid, start, ports, origin });
+        component.resolve_paths();
+        component
     }
 }
 
@@ -152,11 +164,16 @@ impl Component {
 
     /// `None` if the unit was never set up.
     pub(super) fn stopped_unit(program: Program, name: &str, files: &UnitFiles) -> Option<Self> {
+        Some(Self::of_unit(program, name, files)).filter(|component| is_set_up(&component.flags))
+    }
+
+    /// With the flags of the unit's next start.
+    pub(super) fn of_unit(program: Program, name: &str, files: &UnitFiles) -> Self {
         let variables = files.variables();
         let flags = flags_of(program, &files.command(&variables), variables);
         let mut component = Self::new(program, Runs::Unit(name.to_owned()), flags);
         component.set_unit(files);
-        is_set_up(&component.flags).then_some(component)
+        component
     }
 
     pub(super) fn set_manifest(&mut self, manifest: PathBuf, pod: &StaticPod) {
@@ -195,13 +212,20 @@ impl Component {
 
     /// Makes the paths in the flags of etcd's unit absolute.
     fn resolve_paths(&mut self) {
-        let Some(unit) = self.unit.as_ref().filter(|_| self.program == Program::Etcd) else { return };
+        let directory =
+            self.origin().map(|origin| &origin.directory).or(self.unit.as_ref().map(|unit| &unit.directory));
+        let Some(directory) = directory.filter(|_| self.program == Program::Etcd).cloned() else { return };
         for (flag, value) in &mut self.flags {
             // A variable from a file that cannot be read has no value here.
             if (flag.ends_with("-dir") || flag.ends_with("-file")) && !value.is_empty() && !value.contains('$') {
-                *value = unit.directory.join(&*value).display().to_string();
+                *value = directory.join(&*value).display().to_string();
             }
         }
+    }
+
+    /// Program and directory of etcd's process, if a unit has started it.
+    pub fn origin(&self) -> Option<&Origin> {
+        self.process.as_ref()?.origin.as_ref()
     }
 
     /// The file of etcd's `--config-file`.

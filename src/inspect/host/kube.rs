@@ -6,7 +6,7 @@ use std::{
 };
 
 use super::{
-    CertOnDisk, Manifests, Shared, SharedFlag,
+    CertOnDisk, ControlPlane, Manifests, Shared, SharedFlag,
     answer::{ask, key_of, on_disk},
 };
 use crate::{
@@ -30,21 +30,20 @@ pub struct KubeOnHost {
 pub async fn inspect_kube(cluster: &Cluster, node: &Node, remote: &Reader) -> Result<Option<KubeOnHost>, RemoteError> {
     let host = &node.name;
     let layout = &cluster.layout(host).kube;
-    let manifests = Manifests::read(remote, host, &layout.manifests).await?;
-    if manifests.files.is_empty() {
+    let plane = ControlPlane::read(remote, host, layout).await?;
+    if plane.is_empty() {
         return Ok(None);
     }
     // Of two flags for the same purpose, the later one counts.
-    let named =
-        SharedFlag::ALL.iter().filter_map(|flag| Some((flag.kind, manifests.pod(flag.program)?.file(flag.flag)?)));
+    let named = SharedFlag::ALL.iter().filter_map(|flag| Some((flag.kind, plane.get(flag.program)?.file(flag.flag)?)));
     let paths: BTreeMap<_, _> = named.collect();
     remote.on(host).prepare_secrets(paths.values().cloned().collect()).await;
     let mut shared = BTreeMap::new();
     for (kind, path) in paths {
         shared.insert(kind, read_fingerprint(remote, host, &path, kind).await?);
     }
-    let apiserver = serving_pair(remote, host, layout, &manifests).await?;
-    Ok(Some(KubeOnHost { manifests, shared, apiserver }))
+    let apiserver = serving_pair(remote, host, layout, &plane).await?;
+    Ok(Some(KubeOnHost { manifests: plane.manifests, shared, apiserver }))
 }
 
 /// The apiserver's certificate, compared with its key and the cluster CA.
@@ -52,9 +51,9 @@ async fn serving_pair(
     remote: &Reader,
     host: &HostName,
     layout: &KubeLayout,
-    manifests: &Manifests,
+    plane: &ControlPlane,
 ) -> Result<Option<CertOnDisk>, RemoteError> {
-    let file = |flag: &str| manifests.pod(Program::Apiserver)?.file(flag);
+    let file = |flag: &str| plane.get(Program::Apiserver)?.file(flag);
     let (Some(cert), Some(key)) = (file("tls-cert-file"), file("tls-private-key-file")) else { return Ok(None) };
     let ca = file("client-ca-file").unwrap_or_else(|| layout.ca());
     let read = async |path: PathBuf| ask(remote, host, &path).await;

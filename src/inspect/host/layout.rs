@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use super::{Component, Components, Runs};
 use crate::{
     cluster::{
-        Cluster, EtcdFiles, EtcdLayout, EtcdRuns, HostName, Installed, KeyPair, Keys, KubeLayout, Layout, is_shared_dir,
+        Cluster, EtcdFiles, EtcdLayout, EtcdRuns, HostName, Installed, KeyPair, Keys, KubeLayout, KubeUnits, Layout,
+        is_shared_dir,
     },
     remote::{FileKind, FileState, Reader, RemoteError, script::processes::Program},
 };
@@ -115,8 +116,9 @@ fn pair_of(component: Option<&Component>, cert: &str, key: &str) -> Option<KeyPa
 }
 
 /// Where the key of a CA can be.
-fn ca_keys(ca: &Path) -> [PathBuf; 2] {
-    ["ca.key", "ca-key.pem"].map(|name| ca.with_file_name(name))
+fn ca_keys(ca: &Path) -> [PathBuf; 4] {
+    let own = ca.file_stem().unwrap_or_default().to_string_lossy();
+    [&format!("{own}.key"), &format!("{own}-key.pem"), "ca.key", "ca-key.pem"].map(|name| ca.with_file_name(name))
 }
 
 impl Sources<'_> {
@@ -194,9 +196,10 @@ impl Sources<'_> {
         };
         let given_name = if keys.unit_file.is_some() { keys.unit.as_ref() } else { None };
         let unit = self.etcd.and_then(|etcd| etcd.unit.as_ref());
-        let program = unit
-            .and_then(|unit| unit.executable.as_deref())
-            .filter(|path| path.is_absolute() && path.ends_with("etcd"));
+        // A unit can start a script, and its program can be a link to that of one version.
+        let running = self.etcd.and_then(Component::origin).map(|origin| origin.executable.as_path());
+        let mut programs = unit.and_then(|unit| unit.executable.as_deref()).into_iter().chain(running);
+        let program = programs.find(|path| path.is_absolute() && path.ends_with("etcd"));
         // An etcd that runs as root can have files of another user.
         let user = unit.and_then(|unit| unit.user.clone().or_else(|| Some(pki?.user.clone())));
         EtcdLayout {
@@ -284,6 +287,21 @@ impl Sources<'_> {
         }
     }
 
+    fn units(&self) -> KubeUnits {
+        let likely = &self.likely.kube.units;
+        let unit = |program, likely: &Option<String>| match self.components.get(program).map(|found| &found.runs) {
+            Some(Runs::Unit(name)) => Some(name.clone()),
+            Some(_) => None,
+            None => likely.clone(),
+        };
+        KubeUnits {
+            apiserver: unit(Program::Apiserver, &likely.apiserver),
+            manager: unit(Program::ControllerManager, &likely.manager),
+            scheduler: unit(Program::Scheduler, &likely.scheduler),
+            proxy: unit(Program::Proxy, &likely.proxy),
+        }
+    }
+
     fn kube(&self, files: &Files) -> KubeLayout {
         let keys = &self.keys.kube;
         let likely = &self.likely.kube;
@@ -293,7 +311,10 @@ impl Sources<'_> {
         let named_ca = self.apiserver.and_then(|apiserver| apiserver.file("client-ca-file"));
         let static_pods = self.components.static_pods.as_deref().and_then(own_dir);
         let kubelet_unit = self.kubelet.and_then(|kubelet| Some(kubelet.unit.as_ref()?.file.clone()));
+        let units = self.units();
         let mut layout = KubeLayout {
+            has_kubelet: self.kubelet.is_some() || units.apiserver.is_none(),
+            units,
             installed: self.installed(),
             manifests: choose(keys.manifests.as_ref(), static_pods, &likely.manifests),
             ca_file: choose(given_ca.as_ref(), named_ca, &likely.ca_file),

@@ -105,11 +105,7 @@ impl Manifests {
 
 /// Whether a directory has the manifest of an apiserver, or what can be one: a file that is broken, or hidden by an
 /// interrupted restart, only has its name to tell.
-pub(in crate::inspect) async fn has_apiserver(
-    remote: &Reader,
-    host: &HostName,
-    dir: &Path,
-) -> Result<bool, RemoteError> {
+pub(super) async fn has_apiserver(remote: &Reader, host: &HostName, dir: &Path) -> Result<bool, RemoteError> {
     let names = or_default(remote.on(host).names(dir).await)?;
     Ok(names.iter().any(|name| name.contains("apiserver"))
         || Manifests::read(remote, host, dir).await?.of(Program::Apiserver).is_some())

@@ -42,6 +42,7 @@ fn systemctl(world: &mut World, name: &HostName, verb: UnitVerb, unit: &str) -> 
 pub fn start(world: &mut World, name: &HostName, balancer: &Balancer) -> Result<(), Done> {
     match &balancer.starter {
         Starter::Unit(unit) => systemctl(world, name, UnitVerb::Start, unit)?,
+        Starter::Container => return Err(only_reloaded(balancer)),
         Starter::Pod(manifest) => {
             world.hosts.get_mut(name).map_or(Ok(()), |host| container::unpark(host, manifest))?;
             kubelet::read_manifests(world, name, world.clock.now());
@@ -62,6 +63,7 @@ pub fn start(world: &mut World, name: &HostName, balancer: &Balancer) -> Result<
 pub fn stop(world: &mut World, name: &HostName, balancer: &Balancer) -> Result<(), Done> {
     match &balancer.starter {
         Starter::Unit(unit) => systemctl(world, name, UnitVerb::Stop, unit)?,
+        Starter::Container => return Err(only_reloaded(balancer)),
         Starter::Pod(manifest) => {
             if let Some(host) = world.hosts.get_mut(name).filter(|host| host.files.entry(manifest).is_some()) {
                 host.files.rename(manifest, &parked(manifest)).map_err(super::complain("mv"))?;
@@ -118,4 +120,8 @@ pub fn restore(
 pub fn set_nonlocal_bind(host: &mut Host, is_ipv6: bool, is_on: bool) {
     let kind = Kind::File(format!("{}\n", u8::from(is_on)).into());
     host.files.lay(&nonlocal_bind(is_ipv6), Entry { kind, mode: 0o644, owner: Owner::root(), mtime: host.files.now });
+}
+
+fn only_reloaded(balancer: &Balancer) -> Done {
+    Done::failed(1, format!("the container of {} can only be reloaded\n", balancer.name()))
 }

@@ -33,6 +33,7 @@ pub fn list(world: &World, name: &HostName, programs: &[Program]) -> Done {
                 ports: ports(world, name, unit, program),
                 args: [&[path.to_owned()][..], &state.args].concat(),
                 env: if program == Program::Etcd { state.env.clone() } else { BTreeMap::new() },
+                started_in: None,
             });
         }
     }
@@ -53,6 +54,7 @@ pub fn list(world: &World, name: &HostName, programs: &[Program]) -> Done {
                 },
                 args: process.args.clone(),
                 env: BTreeMap::new(),
+                started_in: None,
             });
         }
     }
@@ -90,7 +92,7 @@ fn ports(world: &World, host: &HostName, unit: &str, program: Program) -> Vec<u1
 
 /// Lines of a process, as the shell script prints them.
 fn text(process: &Process) -> String {
-    let Process { program, pid, start, cgroup, ports, args, env } = process;
+    let Process { program, pid, start, cgroup, ports, args, env, .. } = process;
     let mut ports: Vec<_> = ports.iter().map(|port| format!("port {port}\n")).collect();
     ports.sort_unstable();
     ports.dedup();

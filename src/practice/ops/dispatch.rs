@@ -48,6 +48,7 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         Look::UnitState { unit } => Done::out(units::show(host, unit)),
         Look::UnitLog { unit, lines } => look::journal(host, unit, *lines),
         Look::PortsMissing { ports } => firewall::missing(host, ports),
+        Look::FirewallRules => firewall::rules(host),
         Look::FindPrograms { programs } => package::find(world, host, programs),
         Look::KubeadmPhases => kube::kubeadm::phases(host),
         Look::NodeSetup { runtime, images } => node_setup::read(world, host, runtime, images),
@@ -70,7 +71,8 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         // The simulated database is in memory. A scenario can put the lines that a search would find into its file.
         Look::StoredHosts { database } => look::read(host, database),
         Look::StoredMember { data } => look::stored_member(host, data),
-        Look::Idle | Look::BalancerComplaints { .. } => Done::default(),
+        // The only proxy of a simulated worker is the container that the layout names.
+        Look::Idle | Look::BalancerComplaints { .. } | Look::Proxies => Done::default(),
         Look::FollowLog { .. } | Look::FollowPods { .. } => not_simulated(&op.summary()),
     })
 }
@@ -102,8 +104,10 @@ fn run_do(world: &mut World, name: &HostName, op: &Do) -> Result<Done, Done> {
         Do::SetHostname { name } => users::set_hostname(host, name)?,
         Do::AddUser { name, home } => users::add_user(host, name, home)?,
         Do::RemoveUser { name } => users::remove_user(host, name)?,
-        Do::FirewallOff => firewall::off(world, name)?,
-        Do::FirewallOn { firewalld, ufw, selinux } => firewall::on(world, name, *firewalld, *ufw, *selinux)?,
+        Do::FirewallOff(parts) => firewall::off(world, name, *parts)?,
+        Do::FirewallOn(parts) => firewall::on(world, name, *parts)?,
+        Do::AddRules { rules } => firewall::set_rules(host, rules, true)?,
+        Do::RemoveRules { rules } => firewall::set_rules(host, rules, false)?,
         Do::OpenPorts { ports } => firewall::set_ports(host, ports, true),
         Do::ClosePorts { ports } => firewall::set_ports(host, ports, false),
         Do::InstallPackages { manager, packages } => return package::install(world, name, *manager, packages),

@@ -6,7 +6,10 @@ use super::Done;
 use crate::{
     cluster::HostName,
     practice::{host::Host, units, world::World},
-    remote::op::{Owner, UnitVerb},
+    remote::{
+        op::{Owner, UnitVerb},
+        script::firewall::{Protections, Rule, Setting},
+    },
 };
 
 const SELINUX: &str = "/etc/selinux/config";
@@ -16,10 +19,10 @@ fn systemctl(world: &mut World, name: &HostName, verb: UnitVerb) -> Result<(), D
     if status == 0 { Ok(()) } else { Err(Done::failed(status, stderr)) }
 }
 
-pub fn off(world: &mut World, name: &HostName) -> Result<(), Done> {
+pub fn off(world: &mut World, name: &HostName, parts: Protections) -> Result<(), Done> {
     let Some(host) = world.hosts.get(name) else { return Ok(()) };
-    let enabled = units::enabled(host, "firewalld");
-    let active = host.firewalld_active();
+    let enabled = parts.firewalld && units::enabled(host, "firewalld");
+    let active = parts.firewalld && host.firewalld_active();
     if enabled {
         systemctl(world, name, UnitVerb::Disable)?;
     }
@@ -27,13 +30,16 @@ pub fn off(world: &mut World, name: &HostName) -> Result<(), Done> {
         systemctl(world, name, UnitVerb::Stop)?;
     }
     let Some(host) = world.hosts.get_mut(name) else { return Ok(()) };
-    if let Some((active, _)) = &mut host.ufw {
+    if parts.ufw
+        && let Some((active, _)) = &mut host.ufw
+    {
         *active = false;
     }
-    set_selinux(host, false)
+    if parts.selinux { set_selinux(host, false) } else { Ok(()) }
 }
 
-pub fn on(world: &mut World, name: &HostName, firewalld: bool, ufw: bool, selinux: bool) -> Result<(), Done> {
+pub fn on(world: &mut World, name: &HostName, parts: Protections) -> Result<(), Done> {
+    let Protections { firewalld, ufw, selinux } = parts;
     if firewalld {
         systemctl(world, name, UnitVerb::Enable)?;
         systemctl(world, name, UnitVerb::Start)?;
@@ -83,4 +89,39 @@ pub fn set_ports(host: &mut Host, ports: &[u16], open: bool) {
             set.retain(|port| !ports.contains(port));
         }
     }
+}
+
+/// A simulated firewall has only TCP ports.
+pub fn rules(host: &Host) -> Done {
+    let mut lines = vec!["ssh 22".to_owned()];
+    if let Some(firewalld) = &host.firewalld {
+        let ports = if host.firewalld_active() { &firewalld.open } else { &firewalld.permanent };
+        let ports: Vec<_> = ports.iter().map(|port| format!("{port}/tcp")).collect();
+        lines.push(format!("default public\nfirewalld public\nfirewalld   ports: {}", ports.join(" ")));
+    }
+    lines.extend(host.ufw.iter().flat_map(|(_, ports)| ports).map(|port| format!("ufw allow {port}/tcp")));
+    Done::out(lines.join("\n") + "\n")
+}
+
+pub fn set_rules(host: &mut Host, rules: &[Rule], is_added: bool) -> Result<(), Done> {
+    let is_active = host.firewalld_active();
+    for rule in rules {
+        let unknown = || Done::failed(127, format!("{rule}: the practice cluster does not know this rule\n"));
+        let (value, sets) = match (rule, &mut host.firewalld, &mut host.ufw) {
+            (Rule::Firewalld { zone: None, setting: Setting::Port, value }, Some(firewalld), _) => {
+                (Some(value), [Some(&mut firewalld.permanent), is_active.then_some(&mut firewalld.open)])
+            }
+            (Rule::Ufw(words), _, Some((_, allowed))) => (words.get(1), [Some(allowed), None]),
+            _ => return Err(unknown()),
+        };
+        let port = value.and_then(|value| value.strip_suffix("/tcp")?.parse().ok()).ok_or_else(unknown)?;
+        for set in sets.into_iter().flatten() {
+            if is_added {
+                set.insert(port)
+            } else {
+                set.remove(&port)
+            };
+        }
+    }
+    Ok(())
 }

@@ -47,7 +47,8 @@ pub async fn client_of(
     let ca = etcd.ca();
     let cert = etcd.cert(pair);
     let key = etcd.key(pair);
-    ClientFiles { host: node.name.clone(), what, ca, cert, key }.read(remote).await
+    let client = ClientFiles { host: node.name.clone(), what, ca, cert, key }.read(remote).await?;
+    Ok(client.with_names(cluster.dns_names.clone()))
 }
 
 /// Settings for connections to the cluster's etcd.
@@ -156,7 +157,7 @@ impl EtcdApi {
             && let Some(files) = tls().files
             && let Ok(renewed) = files.read(&self.remote).await
         {
-            *locked(&self.tls) = renewed;
+            *locked(&self.tls) = renewed.with_names(self.access.tls.names.clone());
             // The open connections would reconnect with the old certificate.
             locked(&self.clients).clear();
         }

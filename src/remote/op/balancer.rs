@@ -1,4 +1,4 @@
-//! haproxy, keepalived or kube-vip on a master, as operations name it.
+//! haproxy, keepalived or kube-vip on a master, or the proxy of a worker, as operations name it.
 
 use std::path::PathBuf;
 
@@ -12,6 +12,9 @@ pub struct Balancer {
     pub program: Program,
     /// Its path or name, as its process has it.
     pub executable: String,
+    /// The flags with which nginx finds its files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub arguments: Vec<String>,
     pub starter: Starter,
     /// Its configuration, in the order in which it is read.
     pub files: Vec<ConfPath>,
@@ -25,6 +28,8 @@ pub enum Starter {
     Unit(String),
     /// Manifest of a static pod.
     Pod(PathBuf),
+    /// A static pod or a plain container that is only reloaded, so its manifest does not matter.
+    Container,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,11 +44,11 @@ impl Balancer {
         self.program.name()
     }
 
-    /// `None` for a static pod.
+    /// `None` in a container.
     pub fn unit(&self) -> Option<&str> {
         match &self.starter {
             Starter::Unit(unit) => Some(unit),
-            Starter::Pod(_) => None,
+            Starter::Pod(_) | Starter::Container => None,
         }
     }
 

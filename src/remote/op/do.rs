@@ -9,6 +9,7 @@ use super::{
     words::{join, list, octal},
 };
 use crate::remote::script::{
+    firewall::{Protections, Rule},
     holders::PodContainer,
     lock::{Holder, Over},
     package::{Manager, Package},
@@ -64,11 +65,15 @@ pub enum Do {
     AddUser { name: String, home: PathBuf },
     /// Removes a user and its group if they are local; keeps those of a directory service.
     RemoveUser { name: String },
-    /// Turns off firewalld and ufw, and makes SELinux permissive, now and after a reboot. Skips parts that are missing
-    /// or already off.
-    FirewallOff,
-    /// Undoes [`Do::FirewallOff`]. Each field says whether that part was on before.
-    FirewallOn { firewalld: bool, ufw: bool, selinux: bool },
+    /// Turns off these firewalls, and makes SELinux permissive, now and after a reboot. Skips parts that are missing or
+    /// already off.
+    FirewallOff(Protections),
+    /// The reverse of [`Do::FirewallOff`].
+    FirewallOn(Protections),
+    /// Adds rules to firewalld or ufw, now and after a reboot. The firewall can be off.
+    AddRules { rules: Vec<Rule> },
+    /// Undoes [`Do::AddRules`].
+    RemoveRules { rules: Vec<Rule> },
     /// Opens TCP ports in a running firewalld or ufw, now and after a reboot.
     OpenPorts { ports: Vec<u16> },
     /// Undoes [`Do::OpenPorts`].
@@ -165,13 +170,15 @@ impl Do {
             Self::UnparkManifest { .. } => 20,
             Self::RestartPod { seconds, .. } => seconds + 20,
             Self::RestartContainer { .. } => 90,
-            Self::Systemctl { .. } | Self::FirewallOff | Self::OpenPorts { .. } | Self::ClosePorts { .. } => 120,
+            Self::Systemctl { .. } | Self::FirewallOff(_) | Self::OpenPorts { .. } | Self::ClosePorts { .. } => 120,
             Self::StartBalancer { .. } | Self::StopBalancer { .. } => 180,
             Self::StopUnit { .. } => 3 * 120,
             Self::BackupTrees { .. }
             | Self::SnapshotSave { .. }
             | Self::SnapshotTrial { .. }
             | Self::TlsTestEtcd { .. }
+            | Self::AddRules { .. }
+            | Self::RemoveRules { .. }
             | Self::StopPods
             | Self::RemoveImage { .. }
             | Self::KubeadmJoin { .. } => 600,
@@ -223,8 +230,10 @@ impl Do {
             Self::SetHostname { name } => tr!("set hostname to {name}", name),
             Self::AddUser { name, .. } => tr!("create system user {name}", name),
             Self::RemoveUser { name } => tr!("remove user {name}", name),
-            Self::FirewallOff => trs!("turn off firewalld and SELinux").into(),
-            Self::FirewallOn { .. } => trs!("restore firewalld and SELinux").into(),
+            Self::FirewallOff(parts) => tr!("turn off {names}", names = parts.names()),
+            Self::FirewallOn(parts) => tr!("turn on {names}", names = parts.names()),
+            Self::AddRules { rules } => tr!("add firewall rules: {rules}", rules = join(rules)),
+            Self::RemoveRules { rules } => tr!("remove firewall rules: {rules}", rules = join(rules)),
             Self::OpenPorts { ports } => tr!("open TCP ports {ports}", ports = join(ports)),
             Self::ClosePorts { ports } => tr!("close TCP ports {ports}", ports = join(ports)),
             Self::InstallPackages { manager, packages } => {

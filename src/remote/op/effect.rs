@@ -128,7 +128,7 @@ impl Do {
             Self::Systemctl { verb: UnitVerb::Restart, unit } => Effect::Restarts(Service::Unit(unit.clone())),
             Self::SetHostname { .. } => Effect::Renames,
             Self::RemoveUser { name } => Effect::RemovesUser(name.clone()),
-            Self::FirewallOn { .. } | Self::ClosePorts { .. } => Effect::Stops(Service::Network),
+            Self::FirewallOn(_) | Self::ClosePorts { .. } | Self::RemoveRules { .. } => Effect::Stops(Service::Network),
             Self::InstallPackages { .. } => Effect::Installs,
             Self::RemovePackages { .. } | Self::RemoveImage { .. } => Effect::Uninstalls,
             Self::SnapshotSave { path, .. } | Self::Link { path, .. } => Effect::writes(path, None),
@@ -141,7 +141,8 @@ impl Do {
             | Self::RemoveEmptyDir { .. }
             | Self::DaemonReload
             | Self::AddUser { .. }
-            | Self::FirewallOff
+            | Self::FirewallOff(_)
+            | Self::AddRules { .. }
             | Self::OpenPorts { .. }
             | Self::SnapshotTrial { .. }
             | Self::TlsTestEtcd { .. }

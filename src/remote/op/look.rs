@@ -57,6 +57,10 @@ pub enum Look {
     FollowLog { unit: String, lines: u32 },
     /// Prints the ports that a running firewalld or ufw does not allow yet, one per line.
     PortsMissing { ports: Vec<u16> },
+    /// Prints the rules of firewalld and ufw; [`Rules::parse`](crate::remote::script::firewall::Rules::parse) parses them.
+    FirewallRules,
+    /// Lists the main processes of nginx and haproxy; [`parse`](crate::remote::script::proxy::parse) parses the output.
+    Proxies,
     /// Finds programs with their versions and packages; [`parse_programs`](crate::remote::script::package::parse_programs)
     /// parses the output.
     FindPrograms { programs: Vec<String> },
@@ -121,7 +125,11 @@ impl Look {
     pub(super) fn deadline(&self) -> u64 {
         match self {
             Self::ContainerState { .. } | Self::PodLog { .. } | Self::Holders { .. } => 30,
-            Self::FindPrograms { .. } | Self::KubeadmPhases | Self::Several { .. } | Self::Idle => 60,
+            Self::FindPrograms { .. }
+            | Self::FirewallRules
+            | Self::KubeadmPhases
+            | Self::Several { .. }
+            | Self::Idle => 60,
             Self::FindMentions { .. } | Self::StoredHosts { .. } | Self::StatSmall { .. } => 120,
             Self::ListEntries { .. } | Self::NodeSetup { .. } => 300,
             Self::PackTree { .. } => 1800,
@@ -151,6 +159,8 @@ impl Look {
             Self::FollowLog { unit, .. } => tr!("follow the journal of {unit}.service", unit),
             Self::PortsMissing { ports } => tr!("check whether TCP ports {ports} are open", ports = join(ports)),
             Self::FindPrograms { programs } => tr!("find programs: {programs}", programs = programs.join(", ")),
+            Self::FirewallRules => trs!("read the rules of the firewall").into(),
+            Self::Proxies => tr!("list processes: {programs}", programs = "nginx, haproxy"),
             Self::KubeadmPhases => trs!("ask kubeadm for its phases").into(),
             Self::NodeSetup { .. } => trs!("check the container runtime, its images and the kernel settings").into(),
             Self::EtcdVersion { bin } => tr!("read the version of {bin}/etcd", bin = bin.display()),

@@ -11,6 +11,6 @@ pub(super) fn octal(mode: u32) -> String {
     format!("{mode:04o}")
 }
 
-pub(super) fn join(ports: &[u16]) -> String {
-    ports.iter().map(u16::to_string).collect::<Vec<_>>().join(", ")
+pub(super) fn join(items: &[impl ToString]) -> String {
+    items.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }

@@ -1,4 +1,4 @@
-//! Scripts for haproxy, keepalived and kube-vip, as units and as static pods.
+//! Scripts for haproxy, keepalived, kube-vip and nginx, as units and in containers.
 
 use std::{
     net::IpAddr,
@@ -60,27 +60,41 @@ const CONTAINERS: &str = r#"containers() {
 main() { for p in $(containers); do if mounts "$p"; then echo "$p"; break; fi; done; }
 inside() {
   id=$(grep -o '[0-9a-f]\{64\}' "/proc/$pid/cgroup" | tail -n 1)
-  if docker inspect "$id" >/dev/null 2>&1; then docker exec "$id" "$@"; else crictl exec "$id" "$@"; fi
+  if docker inspect "$id" >/dev/null 2>&1; then docker exec "$id" "$@"
+  elif crictl inspect "$id" >/dev/null 2>&1; then crictl exec "$id" "$@"
+  else nsenter -t "$pid" -m -n -p -r -w -S "$(stat -c %u "/proc/$pid")" -G "$(stat -c %g "/proc/$pid")" -- "$@"; fi
 }"#;
 
-/// Sets `$pid` to its main process, if it runs. Defines `check`, which tests its files, and `signal`, which makes it read
-/// them again.
+/// Sets `$pid` to its main process, if it runs. Defines `check`, which tests its files, `signal`, which makes it read
+/// them again, and `workers`, which lists the processes that a reload replaces.
 fn find(balancer: &Balancer) -> String {
     let name = balancer.name();
     let executable = q(&balancer.executable);
-    let is_haproxy = balancer.program == Program::Haproxy;
-    // keepalived finds its other files by itself.
-    let files = balancer.files.iter().take(if is_haproxy { usize::MAX } else { 1 });
-    let files = files.map(|file| format!("-f {}", qp(&file.seen_as))).collect::<Vec<_>>().join(" ");
-    let (test, signal) = if is_haproxy { ("-c", "USR2") } else { ("-t", "HUP") };
+    let files = |most| balancer.files.iter().take(most).map(|file| format!("-f {}", qp(&file.seen_as))).collect();
+    let (test, flags, signal): (_, Vec<_>, _) = match balancer.program {
+        Program::Haproxy => ("-c", files(usize::MAX), "USR2"),
+        Program::Nginx => ("-t", balancer.arguments.iter().map(|word| q(word)).collect(), "HUP"),
+        // keepalived finds its other files by itself.
+        _ => ("-t", files(1), "HUP"),
+    };
+    let files = flags.join(" ");
+    // A worker can run other instances of nginx, and under other names.
+    let (process, workers) = if balancer.program == Program::Nginx {
+        let file = balancer.executable.rsplit('/').next().unwrap_or(name);
+        (q(file.get(..15).unwrap_or(file)), r#""PPid:.$pid" /proc/[0-9]*/status"#)
+    } else {
+        (name.to_owned(), r#""$name" /proc/[0-9]*/comm"#)
+    };
     let functions = match &balancer.starter {
         Starter::Unit(unit) => format!(
             r#"main() {{ systemctl show {unit}.service -p MainPID | sed -n 's/^MainPID=\([1-9]\)/\1/p'; }}
 check() {{ "$(command -v {executable} || echo {name})" {test} {files}; }}
-signal() {{ systemctl reload {unit}.service; }}"#,
+signal() {{
+  if [ "$(systemctl show {unit}.service -p CanReload)" = CanReload=no ]; then kill -{signal} "$pid"; else systemctl reload {unit}.service; fi
+}}"#,
             unit = q(unit)
         ),
-        Starter::Pod(_) => {
+        Starter::Pod(_) | Starter::Container => {
             let same = balancer
                 .files
                 .iter()
@@ -94,7 +108,7 @@ signal() {{ kill -{signal} "$pid"; }}"#,
             )
         }
     };
-    format!("name={name}\n{functions}\npid=$(main)")
+    format!("name={process}\n{functions}\nworkers() {{ grep -lsx {workers} || :; }}\npid=$(main)")
 }
 
 /// `complaints` prints a checksum of the messages in `$said`, without line numbers and process IDs.
@@ -104,12 +118,11 @@ pub fn complaints(balancer: &Balancer) -> String {
     format!("{}\n{COMPLAINTS}\nsaid=$(check 2>&1) || complaints", find(balancer))
 }
 
-/// haproxy starts a new process for new files, and only if it can use them. The old one finishes its connections.
-const RELOAD: &str = r#"workers() { grep -lsx "$name" /proc/[0-9]*/comm || :; }
-reload() {
+/// haproxy and nginx start a new process for new files, and only if they can use them. The old one finishes its connections.
+const RELOAD: &str = r#"reload() {
   old=$(workers)
   signal || return 1
-  [ "$name" = haproxy ] || return 0
+  [ "$name" != keepalived ] || return 0
   for _ in $(seq 75); do
     fresh_ones=$(workers | grep -vxF "$old" || :)
     sleep 0.2
@@ -123,7 +136,7 @@ reload() {
 fn place(balancer: &Balancer) -> &'static str {
     match balancer.starter {
         Starter::Unit(_) => r#"place() { cp -a -- "$1" text; sync text; mv -fT -- text "../$n"; }"#,
-        Starter::Pod(_) => {
+        Starter::Pod(_) | Starter::Container => {
             r#"place() {
   cp -a -- "$1" text; sync text
   [ -z "$pid" ] || ln -- "../$n" mounted
@@ -143,7 +156,7 @@ fn changing(balancer: &Balancer) -> String {
 fn need_current(balancer: &Balancer) -> &'static str {
     match balancer.starter {
         Starter::Unit(_) => "",
-        Starter::Pod(_) => {
+        Starter::Pod(_) | Starter::Container => {
             r#"[ -n "$pid" ] || [ -z "$(containers)" ] || stop "the pod of $name has an older version of $f: restart it, then run again""#
         }
     }
@@ -255,10 +268,13 @@ rm -f {mark}"#,
     )
 }
 
+const ONLY_RELOADED: &str = r#"{ echo "the container of $name can only be reloaded" >&2; exit 1; }"#;
+
 fn start_command(balancer: &Balancer) -> String {
     match &balancer.starter {
         Starter::Unit(unit) => format!("systemctl start {}.service", q(unit)),
         Starter::Pod(manifest) => unpark(manifest),
+        Starter::Container => ONLY_RELOADED.into(),
     }
 }
 
@@ -303,6 +319,7 @@ pub fn stop(balancer: &Balancer, addresses: &[IpAddr], is_pause: bool) -> String
             )
         }
         Starter::Unit(unit) => format!("systemctl stop {}.service || exit 1", q(unit)),
+        Starter::Container => ONLY_RELOADED.into(),
         Starter::Pod(manifest) => format!(
             r#"[ ! -e {manifest} ] || mv -f -- {manifest} {parked} || exit 1
 [ -z "$pid" ] || {{ kill -{signal} "$pid"; ends 900; }} || {{ echo "$name still runs, check the journal of kubelet" >&2; exit 1; }}"#,
@@ -355,7 +372,13 @@ mod tests {
         place.program("systemctl", &format!("case $1 in show) echo MainPID=7 ;; reload) : > {} ;; esac", qp(&mark)));
         let files = vec![ConfPath { on_host: path.clone(), seen_as: path.clone() }];
         let starter = Starter::Unit("keepalived".into());
-        let balancer = Balancer { program: Program::Keepalived, executable: "keepalived".into(), starter, files };
+        let balancer = Balancer {
+            program: Program::Keepalived,
+            executable: "keepalived".into(),
+            arguments: Vec::new(),
+            starter,
+            files,
+        };
         let tolerated = String::from_utf8(place.shell(&complaints(&balancer)).output().unwrap().stdout).unwrap();
         let script = format!(
             "set -eu\n{REAL}\n{TARGET}\ntarget {}\nfresh\nprintf %s {} > new{}",

@@ -22,9 +22,8 @@ pub fn follow(components: &[String], lines: u32) -> String {
     let names = components.iter().map(|c| q(c)).collect::<Vec<_>>().join(" ");
     format!(
         r#"list() {{
-  if command -v docker >/dev/null; then
-    ids=$(docker ps -q --filter label=io.kubernetes.pod.namespace=kube-system 2>/dev/null)
-    [ -z "$ids" ] || docker inspect --format '{{{{index .Config.Labels "io.kubernetes.container.name"}}}} {{{{index .Config.Labels "io.kubernetes.pod.name"}}}} {{{{.LogPath}}}}' $ids 2>/dev/null
+  if ids=$(docker ps -q --filter label=io.kubernetes.pod.namespace=kube-system 2>/dev/null) && [ -n "$ids" ]; then
+    docker inspect --format '{{{{index .Config.Labels "io.kubernetes.container.name"}}}} {{{{index .Config.Labels "io.kubernetes.pod.name"}}}} {{{{.LogPath}}}}' $ids 2>/dev/null
   else
     for d in /var/log/pods/kube-system_*/*/; do
       f=$(ls -t "$d"*.log 2>/dev/null | head -n 1)

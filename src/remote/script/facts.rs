@@ -18,6 +18,7 @@
 //! | `entries` | number of entries, a space, the requested path | `ls -A`, if the path is a directory |
 //! | `firewalld`, `ufw` | `active`, `inactive`, `absent` | the unit; `ufw.conf` |
 //! | `selinux` | `Enforcing`, `Permissive`, `Disabled`, `absent` | selinuxfs, `getenforce`; like the firewalls, only with ports |
+//! | `filter` | a unit that loads firewall rules at boot | its link in `/etc/systemd/system`; only with ports |
 //! | `listen` | port, a space, program (may be empty) | `ss -ltnp`, else `/proc/net/tcp` and `tcp6` |
 //! | `program` | requested name, a space, path | `command -v` |
 //! | `end` | `1`, always the last line: without it the answer was cut off | |
@@ -66,6 +67,8 @@ pub struct Facts {
     pub ufw: String,
     /// `Enforcing`, `Permissive`, `Disabled` or `absent`.
     pub selinux: String,
+    /// The unit that loads rules of nftables or iptables at boot.
+    pub packet_filter: Option<String>,
     /// Port and program of each listener on the requested ports. The program is empty if it is unknown.
     pub listeners: Vec<(u16, String)>,
     /// Paths of the programs that were found, by name.
@@ -158,6 +161,9 @@ elif [ -r /etc/ufw/ufw.conf ] && [ "$(bn_value ENABLED /etc/ufw/ufw.conf)" = yes
 else
   echo ufw=inactive
 fi
+for bn_w in nftables iptables netfilter-persistent; do
+  for bn_f in /etc/systemd/system/*.wants/$bn_w.service; do [ ! -e "$bn_f" ] || echo "filter=$bn_w"; done
+done
 case $(bn_line /sys/fs/selinux/enforce) in
   1) echo selinux=Enforcing;;
   0) echo selinux=Permissive;;
@@ -254,6 +260,7 @@ pub fn parse(stdout: &str, asked_at: SystemTime, answered_at: SystemTime) -> Res
             "entries" => facts.entries.extend(counted(&value)),
             "firewalld" => facts.firewalld = value,
             "ufw" => facts.ufw = value,
+            "filter" => facts.packet_filter = Some(value),
             "selinux" => facts.selinux = value,
             "listen" => {
                 let (port, program) = value.split_once(' ').unwrap_or((&value, ""));

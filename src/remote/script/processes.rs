@@ -1,6 +1,6 @@
 //! Finds the processes of etcd, Kubernetes and the container runtimes in `/proc`, which shows how each one was started.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +22,8 @@ pub enum Program {
     Haproxy,
     Keepalived,
     KubeVip,
+    /// Not in [`Self::ALL`]: only [`Look::Proxies`](crate::remote::Look::Proxies) finds it.
+    Nginx,
 }
 
 impl Program {
@@ -58,6 +60,7 @@ impl Program {
             Self::Haproxy => "haproxy",
             Self::Keepalived => "keepalived",
             Self::KubeVip => "kube-vip",
+            Self::Nginx => "nginx",
         }
     }
 }
@@ -78,6 +81,25 @@ pub struct Process {
     pub args: Vec<String>,
     /// Variables whose names begin with `ETCD_`; only of etcd, and without passwords.
     pub env: BTreeMap<String, String>,
+    /// Only of etcd, which a script can start.
+    pub started_in: Option<Origin>,
+}
+
+/// Where a process comes from, as it sees that itself.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Origin {
+    pub executable: PathBuf,
+    /// Relative paths start here.
+    pub directory: PathBuf,
+}
+
+impl Origin {
+    /// Parses both paths, each before a tab. An upgrade can have replaced the program.
+    fn parse(text: &str) -> Option<Self> {
+        let mut paths = text.split('\t').map(|path| PathBuf::from(clean::line(path.trim_end_matches(" (deleted)"))));
+        let origin = Self { executable: paths.next()?, directory: paths.next()? };
+        (origin.executable.is_absolute() && origin.directory.is_absolute()).then_some(origin)
+    }
 }
 
 impl Process {
@@ -92,7 +114,7 @@ impl Process {
         let ports = Vec::new();
         let args = Vec::new();
         let env = BTreeMap::new();
-        Some(Self { program, pid, start, cgroup, ports, args, env })
+        Some(Self { program, pid, start, cgroup, ports, args, env, started_in: None })
     }
 
     pub fn flag(&self, name: &str) -> Option<&str> {
@@ -141,7 +163,9 @@ for d in /proc/[0-9]*; do
     case $fds in *"socket:[$i]"*) echo "port $((0x$p))" ;; esac
   done
   printf '%s\n' "$args" | while IFS= read -r word; do printf 'arg %s\n' "$word"; done
-  [ "$n" != etcd ] || words "$d/environ" | sed -n '/^[^=]*PASS/d;/^[^=]*SECRET/d;s/^ETCD_/env &/p'
+  [ "$n" = etcd ] || continue
+  words "$d/environ" | sed -n '/^[^=]*PASS/d;/^[^=]*SECRET/d;s/^ETCD_/env &/p'
+  printf 'origin %s\n' "$(readlink "$d/exe" "$d/cwd" | tr '\t\n' ' \t')"
 done"#;
 
 pub fn script(programs: &[Program]) -> String {
@@ -165,6 +189,7 @@ pub fn parse_processes(text: &str) -> Vec<Process> {
             "port" => process.ports.extend(value.parse::<u16>()),
             "arg" => process.args.push(clean::line(value)),
             "env" => process.env.extend(value.split_once('=').map(|(k, v)| (k.to_owned(), clean::line(v)))),
+            "origin" => process.started_in = Origin::parse(value),
             _ => {}
         }
     }
@@ -226,6 +251,8 @@ mod tests {
         start(&place, 700, "etcd", "/usr/bin/etcd\0--name\0m1\0--x=\0", cgroup);
         place.put("proc/700/environ", "HOME=/\0ETCD_NAME=m1\0ETCD_ROOT_PASSWORD=x\0ETCD_DATA_DIR=/d", 0o600);
         place.link("proc/700/fd/3", "socket:[77]");
+        place.link("proc/700/exe", "/opt/etcd/etcd (deleted)");
+        place.link("proc/700/cwd", "/srv");
         let rest = "00000000:00000000 00:00000000 00000000     0        0";
         let line = |port: &str, state: &str, inode: u32| {
             format!("   0: 0100007F:{port} 00000000:0000 {state} {rest} {inode} 1 0000000000000000 100 0 0 10 0\n")
@@ -241,6 +268,7 @@ mod tests {
         let [etcd] = &found[..] else { panic!("{found:?}") };
         assert_eq!((etcd.pid, etcd.start, etcd.cgroup.as_str()), (700, 22, "/system.slice/etcd.service"));
         assert_eq!((etcd.ports.as_slice(), etcd.args.join(" ")), (&[2379][..], "/usr/bin/etcd --name m1 --x=".into()));
+        assert_eq!(etcd.started_in, Some(Origin { executable: "/opt/etcd/etcd".into(), directory: "/srv".into() }));
         assert_eq!(format!("{:?}", etcd.env), r#"{"ETCD_DATA_DIR": "/d", "ETCD_NAME": "m1"}"#);
     }
 

@@ -5,8 +5,8 @@
 use std::path::{Path, PathBuf};
 
 use super::{
-    balancer, container, etcd_version, facts, files, holders, kubeadm, lock, node_setup, package, pod_log, processes,
-    stat, stored_hosts, tree, unit,
+    balancer, container, etcd_version, facts, files, firewall, holders, kubeadm, lock, node_setup, package, pod_log,
+    processes, proxy, stat, stored_hosts, tree, unit,
 };
 use crate::remote::{
     clean,
@@ -96,7 +96,9 @@ impl Look {
                 "o=short-iso-precise\njournalctl -n 0 -o $o </dev/null >/dev/null 2>&1 || o=short-iso\n{}",
                 until_closed(&format!("journalctl -u {}.service -n {lines} -f --no-pager -o $o 2>/dev/null", q(unit)))
             ),
-            Self::PortsMissing { ports } => ports_missing(ports),
+            Self::PortsMissing { ports } => firewall::ports_missing(ports),
+            Self::FirewallRules => firewall::read_rules(),
+            Self::Proxies => proxy::SCRIPT.into(),
             Self::FindPrograms { programs } => package::find(programs),
             Self::KubeadmPhases => kubeadm::script(),
             Self::NodeSetup { runtime, images } => node_setup::script(runtime, images),
@@ -153,10 +155,12 @@ impl Do {
                 line = q(&format!("^{name}:")),
                 n = q(name)
             ),
-            Self::FirewallOff => FIREWALL_OFF.into(),
-            Self::FirewallOn { firewalld, ufw, selinux } => firewall_on(*firewalld, *ufw, *selinux),
-            Self::OpenPorts { ports } => ports_script(ports, "add", "allow"),
-            Self::ClosePorts { ports } => ports_script(ports, "remove", "delete allow"),
+            Self::FirewallOff(parts) => firewall::turn_off(*parts),
+            Self::FirewallOn(parts) => firewall::turn_on(*parts),
+            Self::OpenPorts { ports } => firewall::set_ports(ports, true),
+            Self::ClosePorts { ports } => firewall::set_ports(ports, false),
+            Self::AddRules { rules } => firewall::set_rules(rules, true),
+            Self::RemoveRules { rules } => firewall::set_rules(rules, false),
             Self::InstallPackages { manager, packages } => package::install(*manager, packages),
             Self::RemovePackages { manager, packages } => package::remove(*manager, packages),
             Self::SnapshotSave { access, path } => format!(
@@ -268,44 +272,6 @@ fn add_user(name: &str, home: &Path) -> String {
     let h = qp(home);
     format!(
         "set -e\ngetent group {n} >/dev/null || groupadd --system {n}\ngetent passwd {n} >/dev/null || useradd --system --gid {n} --home-dir {h} --no-create-home --shell \"$(command -v nologin || echo /usr/sbin/nologin)\" {n}"
-    )
-}
-
-/// Skips parts that are missing or already off. Also changes the SELinux configuration file, or a reboot would turn it
-/// on again. The permanent changes come first: if one fails, the services still run, so the next run sees that there is
-/// something to do.
-const FIREWALL_OFF: &str = r#"set -e
-if [ "$(systemctl is-enabled firewalld 2>/dev/null)" = enabled ]; then systemctl --quiet disable firewalld; fi
-if [ "$(systemctl is-active firewalld 2>/dev/null)" = active ]; then systemctl stop firewalld; fi
-if command -v ufw >/dev/null && ufw status | grep -q '^Status: active'; then ufw --force disable; fi
-if grep -qs '^SELINUX=enforcing' /etc/selinux/config; then sed -i 's/^SELINUX=enforcing/SELINUX=permissive/' /etc/selinux/config; fi
-if command -v getenforce >/dev/null && [ "$(getenforce)" = Enforcing ]; then setenforce 0; fi"#;
-
-fn firewall_on(firewalld: bool, ufw: bool, selinux: bool) -> String {
-    let mut lines = vec!["set -e"];
-    if firewalld {
-        lines.push("systemctl --quiet enable firewalld\nsystemctl start firewalld");
-    }
-    if ufw {
-        lines.push("ufw --force enable");
-    }
-    if selinux {
-        lines.push("if grep -qs '^SELINUX=permissive' /etc/selinux/config; then sed -i 's/^SELINUX=permissive/SELINUX=enforcing/' /etc/selinux/config; fi\nsetenforce 1");
-    }
-    lines.join("\n")
-}
-
-fn ports_script(ports: &[u16], firewalld: &str, ufw: &str) -> String {
-    let list = ports.iter().map(u16::to_string).collect::<Vec<_>>().join(" ");
-    format!(
-        "set -e\nfor p in {list}; do\n  if [ \"$(systemctl is-active firewalld 2>/dev/null)\" = active ]; then\n    firewall-cmd --quiet --permanent --{firewalld}-port=$p/tcp\n    firewall-cmd --quiet --{firewalld}-port=$p/tcp\n  fi\n  if command -v ufw >/dev/null && ufw status | grep -q '^Status: active'; then ufw {ufw} $p/tcp; fi\ndone"
-    )
-}
-
-fn ports_missing(ports: &[u16]) -> String {
-    let list = ports.iter().map(u16::to_string).collect::<Vec<_>>().join(" ");
-    format!(
-        "for p in {list}; do\n  if [ \"$(systemctl is-active firewalld 2>/dev/null)\" = active ]; then\n    firewall-cmd --quiet --permanent --query-port=$p/tcp && firewall-cmd --quiet --query-port=$p/tcp || {{ echo $p; continue; }}\n  fi\n  if command -v ufw >/dev/null && ufw status | grep -q '^Status: active'; then\n    ufw status | grep -q \"^$p/tcp  *ALLOW\" || echo $p\n  fi\ndone"
     )
 }
 

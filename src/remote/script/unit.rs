@@ -19,6 +19,11 @@ pub struct UnitState {
 }
 
 impl UnitState {
+    /// Whether it runs or is about to start: systemd restarts a failed one again and again.
+    pub fn runs(&self) -> bool {
+        matches!(self.active.as_str(), "active" | "activating" | "reloading")
+    }
+
     /// Whether the unit starts at every boot: through a permanent link, or because something else pulls it in
     /// (systemctl(1), `is-enabled`).
     pub fn boots(&self) -> bool {

@@ -11,7 +11,7 @@ use super::{
     verify::{Judge, Presented},
 };
 use crate::{
-    cluster::HostName,
+    cluster::{DnsNames, HostName},
     remote::{BoxStream, Reader, RemoteError},
 };
 
@@ -38,7 +38,7 @@ impl ClientFiles {
         let host = self.host.clone();
         let what = self.what.clone();
         let (roots, identity) = parse().map_err(|e| RemoteError::Unexpected { host, what, why: e.to_string() })?;
-        Ok(TlsClient { roots, identity: Some(identity), deadline: DEADLINE, name: None, files: Some(self) })
+        Ok(TlsClient { files: Some(self), ..TlsClient::new(roots).with_identity(identity) })
     }
 }
 
@@ -50,6 +50,8 @@ pub struct TlsClient {
     pub(super) deadline: Duration,
     /// Name that the server's certificate must have instead of the address.
     name: Option<ServerName<'static>>,
+    /// Names that a certificate can have in place of the address.
+    pub(in crate::remote) names: DnsNames,
     /// Where the CA and the certificate can be read again, because they may be renewed.
     pub(in crate::remote) files: Option<ClientFiles>,
 }
@@ -59,7 +61,7 @@ pub(super) type Tls = TlsStream<BoxStream>;
 impl TlsClient {
     /// Creates a client without a certificate of its own.
     pub fn new(roots: Roots) -> Self {
-        Self { roots, identity: None, deadline: DEADLINE, name: None, files: None }
+        Self { roots, identity: None, deadline: DEADLINE, name: None, names: DnsNames::default(), files: None }
     }
 
     #[must_use]
@@ -72,6 +74,13 @@ impl TlsClient {
     #[must_use]
     pub fn with_name(mut self, name: &str) -> Self {
         self.name = ServerName::try_from(name.to_owned()).ok();
+        self
+    }
+
+    /// Also accepts a certificate that is only valid for a name of the address.
+    #[must_use]
+    pub fn with_names(mut self, names: DnsNames) -> Self {
+        self.names = names;
         self
     }
 

@@ -23,6 +23,7 @@ use rustls::{
 
 use super::{Roots, TlsClient};
 use crate::{
+    cluster::DnsNames,
     pki::{CertInfo, PkiError, San},
     remote::clean,
 };
@@ -40,6 +41,7 @@ pub(super) struct Presented {
 #[derive(Debug)]
 pub(super) struct Judge {
     roots: Roots,
+    names: DnsNames,
     /// Our certificate.
     own: Option<Arc<CertifiedKey>>,
     /// `false` accepts every certificate: only for a test that sends no data.
@@ -53,6 +55,7 @@ impl Judge {
     pub fn new(client: &TlsClient, strict: bool) -> Arc<Self> {
         Arc::new(Self {
             roots: client.roots.clone(),
+            names: client.names.clone(),
             own: client.identity.as_ref().map(|own| own.key.clone()),
             strict,
             algorithms: ring::default_provider().signature_verification_algorithms,
@@ -69,6 +72,12 @@ impl Judge {
     /// `None` until the server has sent its certificate.
     pub fn seen(&self) -> Option<Presented> {
         self.seen.get().cloned()
+    }
+
+    fn is_valid_for(&self, cert: &ParsedCertificate<'_>, name: &ServerName<'_>) -> bool {
+        let address = name.to_str().parse().ok();
+        let mut others = address.into_iter().flat_map(|address| self.names.of(address)).flat_map(ServerName::try_from);
+        verify_server_name(cert, name).is_ok() || others.any(|other| verify_server_name(cert, &other).is_ok())
     }
 
     /// Returns a time at which all certificates of the chain and its CA were valid, if there is one.
@@ -206,7 +215,7 @@ impl ServerCertVerifier for Judge {
                         problems.push(self.chain_words(&e, info, now));
                     }
                 }
-                if verify_server_name(&parsed, name).is_err() {
+                if !self.is_valid_for(&parsed, name) {
                     problems.push(name_problem(info, name));
                 }
             }

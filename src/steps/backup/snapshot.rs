@@ -5,6 +5,7 @@ use crate::{
     actions::{copy::FetchFile, snapshot::VerifySnapshot},
     cluster::EtcdPair,
     inspect::{Component, Runs, read_running},
+    pki::San,
     remote::{
         etcd::Membership,
         op::{EtcdctlAccess, sha256_of},
@@ -85,6 +86,19 @@ pub struct SnapshotState {
     snapshot: Option<Fetched>,
 }
 
+/// URL of a host's member for etcdctl: with a name, if its certificate lacks the address.
+fn endpoint(cx: &Ctx, node: &Node) -> String {
+    let etcd = cx.observed.host(&node.name).and_then(|seen| seen.etcd.as_ref());
+    let cert = etcd.and_then(|etcd| etcd.certs.get(&EtcdPair::Server)?.cert.as_ref().ok());
+    let sans = cert.map_or(&[][..], |cert| &cert.sans);
+    let names = cx.cluster.dns_names.of(node.address).filter(|_| !sans.contains(&San::Ip(node.address)));
+    // A wildcard can stand for a name that is not among them.
+    match names.max_by_key(|name| sans.contains(&San::Dns((*name).to_owned()))) {
+        Some(name) => format!("https://{name}:{}", cx.cluster.ports.etcd_client),
+        None => cx.cluster.client_url(node),
+    }
+}
+
 impl StepOn<Cluster> for Snapshot {
     const ABOUT: &'static About = &ABOUT;
     type State = SnapshotState;
@@ -120,7 +134,7 @@ impl StepOn<Cluster> for Snapshot {
         let bin = tools(cx, host).await?;
         let access = EtcdctlAccess {
             bin: bin.clone(),
-            endpoint: cx.cluster.client_url(node),
+            endpoint: endpoint(cx, node),
             ca: etcd.ca(),
             cert: etcd.cert(EtcdPair::Client),
             key: etcd.key(EtcdPair::Client),

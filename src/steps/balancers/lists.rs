@@ -12,9 +12,6 @@ pub const ABOUT: About = About::new("balancer.lists", Risk::Reversible, EtcdNeed
 pub const EARLY: About = ABOUT.renamed("leave.dead-balancers");
 pub const LATE: About = ABOUT.renamed("leave.balancers");
 
-/// Seconds by which the time of a file and that of a process can be wrong.
-const INEXACT: i64 = 3;
-
 pub struct Lists(pub MasterList);
 
 pub struct Outdated {
@@ -25,12 +22,11 @@ pub struct Outdated {
 /// A reload for a haproxy whose file was changed after its start, for example by hand.
 async fn find_unloaded(cx: &Ctx, setup: &Setup) -> Result<Option<ListEdit>> {
     let boot = cx.observed.host(&setup.host).map_or(0, |seen| seen.facts.boot);
-    let Some(processes) = setup.processes.as_ref().filter(|_| boot > 0 && setup.program() == Program::Haproxy) else {
+    if boot == 0 || !setup.is_running() || setup.program() != Program::Haproxy {
         return Ok(None);
-    };
-    let loaded = boot.saturating_add_unsigned(processes.last_start / 100);
+    }
     let states = cx.on(&setup.host).stat_all(setup.files().map(|(path, _)| path.to_owned()).collect()).await?;
-    let newer = setup.files().zip(states).find(|(_, state)| state.changed > loaded + INEXACT);
+    let newer = setup.files().zip(states).find(|(_, state)| setup.is_older_than(state, boot));
     Ok(newer.map(|((path, text), _)| ListEdit::unchanged(setup, path, text)))
 }
 

@@ -5,10 +5,12 @@ use std::collections::BTreeSet;
 use super::edits::{reload, restore};
 use crate::{
     actions::virtual_ip::{ProxyServes, Trial},
-    cluster::FirewallChoice,
     engine::plan::FileDiff,
     formats::balancers::masked,
-    inspect::balancers::{Balancers, Install, NewFile, NewHost},
+    inspect::{
+        balancers::{Balancers, Install, NewFile, NewHost},
+        protection::{Passage, Protection},
+    },
     remote::{
         Op, Put, Target,
         op::{Owner, UnitVerb},
@@ -101,7 +103,9 @@ impl Planner<'_> {
         let ports: BTreeSet<_> = self.balancers.binds(&install.model).iter().map(|bind| bind.port).collect();
         // The step that prepares the host opens that of the API.
         let ports: Vec<_> = ports.into_iter().filter(|port| *port != self.cx.cluster.ports.api).collect();
-        if self.cx.cluster.firewall != FirewallChoice::OpenPorts || ports.is_empty() {
+        let seen = self.cx.observed.host(&self.node.name);
+        let passage = seen.map(|seen| Protection::of(&self.cx.cluster, &self.cx.observed, &seen.facts).passage);
+        if passage != Some(Passage::Ports) || ports.is_empty() {
             return Ok(());
         }
         let ports = self.cx.on(&self.node.name).closed_ports(ports).await?;

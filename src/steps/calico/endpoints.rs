@@ -12,7 +12,7 @@ use crate::{
     remote::{SecretBytes, kube::ApiAt},
     steps::{
         context::cannot_edit,
-        etcd::members::{stale_urls, with_all_members},
+        etcd::members::{client_urls, stale_urls, with_all_members},
         prelude::*,
     },
 };
@@ -127,8 +127,16 @@ async fn check_settings(cx: &Ctx, masters: &MasterList, node: &Node) -> Result<V
 
 /// Takes a URL out of the lists in a text. Members that the text lacks take its place.
 fn without_url(cx: &Ctx, masters: &MasterList, text: &str, url: &str) -> String {
-    let members = masters.serving.iter().map(|node| cx.cluster.client_url(node));
-    match members.filter(|member| !text.contains(member)).collect::<Vec<_>>().join(",").as_str() {
+    let is_missing = |node: &&Node| !client_urls(&cx.cluster, node).iter().any(|url| text.contains(url));
+    match masters
+        .serving
+        .iter()
+        .filter(is_missing)
+        .map(|node| cx.cluster.client_url(node))
+        .collect::<Vec<_>>()
+        .join(",")
+        .as_str()
+    {
         "" => text.replace(&format!("{url},"), "").replace(&format!(",{url}"), ""),
         missing => text.replace(url, missing),
     }

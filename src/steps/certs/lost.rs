@@ -5,7 +5,10 @@ use super::{
     renew::{ABOUT, USUAL_LIFETIME},
 };
 use crate::{
-    actions::{issue::Ca, kubelet_cert::IssueKubeletCert},
+    actions::{
+        issue::Ca,
+        kubelet_cert::{IssueKubeletCert, Store},
+    },
     inspect::{
         HostSeen,
         kubelet::{Named, named},
@@ -54,6 +57,8 @@ impl Lost {
             path: path.with_file_name(TARGET),
             // Later steps know by this backup that the link leads to a new certificate.
             backup: cx.backup_path(ABOUT.kind, path),
+            store: Store::OneFile,
+            sans: Vec::new(),
             ca,
             lifetime_days: cx.cluster.lifetime_days.unwrap_or(USUAL_LIFETIME),
         };

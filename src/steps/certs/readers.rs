@@ -35,7 +35,8 @@ pub(super) async fn startup_files(
         | Program::Crio
         | Program::Haproxy
         | Program::Keepalived
-        | Program::KubeVip => return Ok(Vec::new()),
+        | Program::KubeVip
+        | Program::Nginx => return Ok(Vec::new()),
         Program::Apiserver => reloads(remote, host).await?,
         Program::ControllerManager | Program::Scheduler | Program::Kubelet | Program::Proxy => false,
     };

@@ -43,10 +43,10 @@ impl MasterList {
     }
 }
 
-/// Forms in which a list can name a port of a node.
-pub fn spellings(cluster: &Cluster, node: &Node, port: u16) -> [String; 3] {
+/// Forms in which a list can name a port of a node. The first has its address.
+pub fn spellings(cluster: &Cluster, node: &Node, port: u16) -> Vec<String> {
     let address = std::net::SocketAddr::new(node.address, port).to_string();
-    [address, format!("{}:{port}", node.name.plain()), format!("{}:{port}", cluster.node_name(node))]
+    std::iter::once(address).chain(cluster.names_of(node).iter().map(|name| format!("{name}:{port}"))).collect()
 }
 
 /// Start of the kinds of these steps.

@@ -1,13 +1,14 @@
-//! Writes a list of masters to the proxy of every worker, a few workers at a time. nginx tests each file first, and the
+//! Writes a list of masters to the proxy of every worker, a few workers at a time. The proxy tests each file first, and the
 //! first failure stops the step.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use super::worker_proxy::{WorkerProxy, proxied, read_all};
 use crate::{
-    actions::proxy::{ProxySettings, UpdateProxy},
+    actions::proxy::{Proxy, ProxySettings, UpdateProxy},
     engine::plan::FileDiff,
-    remote::tls::TlsClient,
+    formats::balancers::masked,
+    remote::script::processes::Program,
     steps::{
         control_plane::apiserver::{find_down, port_taken},
         prelude::*,
@@ -32,29 +33,44 @@ fn blocker(node: &Node, error: &ActionError) -> Finding {
     Finding::block(Some(&node.name), error.to_string(), why, fix)
 }
 
+fn container_of(seen: &WorkerProxy) -> Option<&String> {
+    if let Proxy::Docker(container) = &seen.proxy { Some(container) } else { None }
+}
+
+fn undo(cx: &Ctx, seen: &WorkerProxy) -> UndoAction {
+    let host = &seen.node.name;
+    let path = seen.file.path.clone();
+    let backup = cx.backup_path(ABOUT.kind, &path);
+    match seen.proxy.clone() {
+        Proxy::Docker(container) => UndoAction::RestoreProxy { host: host.to_string(), path, backup, container },
+        Proxy::Reloading { balancer, .. } => {
+            UndoAction::run(host, Do::RestoreBalancerFile { path, backup, balancer: Some(balancer) })
+        }
+    }
+}
+
 /// No request may fail while a living master leaves. But only a restart repairs a container that has an old file.
 fn reloads(cx: &Ctx, list: &MasterList, todo: &[WorkerProxy]) -> bool {
-    cx.living().any(|old| !list.serving.contains(old)) && todo.iter().all(|seen| seen.behind.is_none())
+    cx.living().any(|old| !list.serving.contains(old))
+        && todo.iter().all(|seen| seen.behind.is_none() || container_of(seen).is_none())
 }
 
 /// Adds the actions for the workers `todo`.
-fn update(cx: &Ctx, list: &MasterList, client: &TlsClient, plan: &mut Plan, todo: &[WorkerProxy]) {
+fn update(cx: &Ctx, list: &MasterList, plan: &mut Plan, todo: &[WorkerProxy]) {
     let all = proxied(cx).len();
-    let settings = Arc::new(ProxySettings {
-        cluster: cx.cluster.clone(),
-        client: client.clone(),
-        workers: all,
-        deadline: ANSWERS,
-        reloads: reloads(cx, list, todo),
-    });
+    let settings = Arc::new(ProxySettings { workers: all, deadline: ANSWERS, reloads: reloads(cx, list, todo) });
     let up_to_date = all - todo.len();
     let updates = todo.iter().zip(up_to_date + 1..).map(|(worker, number)| UpdateProxy {
         settings: settings.clone(),
         host: worker.node.name.clone(),
         number,
-        backup: cx.backup_path(ABOUT.kind, &cx.layout(&worker.node).kube.nginx_conf),
-        before: worker.before.clone(),
-        after: worker.after.clone(),
+        proxy: worker.proxy.clone(),
+        api: worker.api,
+        client: worker.client.clone(),
+        file: worker.file.path.clone(),
+        backup: cx.backup_path(ABOUT.kind, &worker.file.path),
+        before: worker.text.before.clone(),
+        after: worker.text.after.clone(),
         mode: worker.file.mode,
         owner: worker.file.owner(),
     });
@@ -62,10 +78,10 @@ fn update(cx: &Ctx, list: &MasterList, client: &TlsClient, plan: &mut Plan, todo
 }
 
 /// Adds the diffs. Workers with the same file share one.
-fn show_diffs(plan: &mut Plan, path: &Path, todo: &[WorkerProxy]) {
-    let mut alike: BTreeMap<&str, Vec<&WorkerProxy>> = BTreeMap::new();
-    for seen in todo.iter().filter(|s| s.before != s.after) {
-        alike.entry(&seen.before).or_default().push(seen);
+fn show_diffs(plan: &mut Plan, todo: &[WorkerProxy]) {
+    let mut alike: BTreeMap<_, Vec<&WorkerProxy>> = BTreeMap::new();
+    for seen in todo.iter().filter(|seen| seen.text.changes()) {
+        alike.entry((&seen.file.path, &seen.text.before)).or_default().push(seen);
     }
     let mut groups: Vec<_> = alike.into_values().collect();
     groups.sort_by_key(|g| g[0].node.name.clone());
@@ -75,11 +91,14 @@ fn show_diffs(plan: &mut Plan, path: &Path, todo: &[WorkerProxy]) {
             let names = join(group[1..].iter().map(|s| &s.node.name));
             plan.note(tr!("same diff as on {name}: {names}", name = first.node.name, names));
         }
+        let is_haproxy =
+            matches!(&first.proxy, Proxy::Reloading { balancer, .. } if balancer.program == Program::Haproxy);
+        let shown = |text: &str| if is_haproxy { masked(text) } else { text.to_owned() };
         plan.view.diffs.push(FileDiff {
             host: first.node.name.clone(),
-            path: path.to_owned(),
-            before: Some(first.before.clone()),
-            after: first.after.clone(),
+            path: first.file.path.clone(),
+            before: Some(shown(&first.text.before)),
+            after: shown(&first.text.after),
             whole: None,
         });
     }
@@ -133,25 +152,20 @@ impl StepOn<Cluster> for Proxies {
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         let mut todo = seen.map_err(ActionError::Blocked)?;
         todo.retain(|s| !s.done());
-        let kube = &cx.cluster.usual_layout().kube;
-        update(cx, &self.0, &cx.client().await?, plan, &todo);
-        for seen in todo.iter().filter(|s| s.before != s.after) {
-            plan.undo(UndoAction::RestoreProxy {
-                host: seen.node.name.to_string(),
-                path: kube.nginx_conf.clone(),
-                backup: cx.backup_path(ABOUT.kind, &kube.nginx_conf),
-                container: kube.nginx_container.clone(),
-            });
+        update(cx, &self.0, plan, &todo);
+        for seen in todo.iter().filter(|seen| seen.text.changes()) {
+            plan.undo(undo(cx, seen));
         }
-        show_diffs(plan, &kube.nginx_conf, &todo);
-        let nginx_container = &kube.nginx_container;
-        plan.view.unavailable = Some(if reloads(cx, &self.0, &todo) {
-            tr!("nothing; only if nginx cannot reload, {nginx_container} restarts for 1–2 s", nginx_container)
-        } else {
-            tr!(
+        show_diffs(plan, &todo);
+        plan.view.unavailable = Some(match todo.iter().find_map(container_of) {
+            None => tr!("nothing: each proxy reloads, and keeps its connections"),
+            Some(nginx_container) if reloads(cx, &self.0, &todo) => {
+                tr!("nothing; only if nginx cannot reload, {nginx_container} restarts for 1–2 s", nginx_container)
+            }
+            Some(nginx_container) => tr!(
                 "API access from each worker, for 1–2 s while {nginx_container} restarts; pods keep running",
                 nginx_container
-            )
+            ),
         });
         // New masters that do not answer yet are only reported, because nginx skips them.
         let silent = join(find_down(cx, &self.0.new).await?.iter().map(|(n, _)| &n.name));

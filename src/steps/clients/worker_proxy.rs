@@ -1,13 +1,21 @@
 //! Reads the proxy through which a worker reaches the API.
 
+use std::net::IpAddr;
+
 use super::lists::spellings;
 use crate::{
     actions::{
         apiserver::{loopback, ready},
-        proxy,
+        proxy::{self, Proxy},
     },
-    formats::nginx_conf,
-    remote::{op::sha256_hex, tls::TlsClient},
+    cluster::DnsNames,
+    formats::{
+        EditError,
+        balancers::{ListChange, Master, haproxy},
+        nginx_conf,
+    },
+    inspect::{balancers::LocalProxy, kubelet::host_in},
+    remote::{RemoteError, Target, op::sha256_hex, script::processes::Program, tls::TlsClient},
     steps::{context::cannot_edit, prelude::*},
 };
 
@@ -17,19 +25,57 @@ const AT_ONCE: usize = 16;
 /// Current and expected state of a worker's proxy.
 pub struct WorkerProxy {
     pub node: Node,
+    pub proxy: Proxy,
+    /// The file with the masters.
     pub file: FileState,
-    pub before: String,
-    /// Expected text of the file.
-    pub after: String,
-    /// Number of servers in each upstream.
-    pub servers: Vec<usize>,
-    /// Reason why the container does not use the current file, or why the API does not answer through it.
+    pub text: Listed,
+    /// Where kubelet connects to the proxy, and a client that accepts the same certificates.
+    pub api: Target,
+    pub client: TlsClient,
+    /// Reason why the proxy does not use the current file, or why the API does not answer through it.
     pub behind: Option<String>,
+}
+
+/// A file before and after it gets a list of masters.
+pub struct Listed {
+    pub before: String,
+    pub after: String,
+    /// Number of servers in each list of masters, before.
+    pub servers: Vec<usize>,
+}
+
+impl Listed {
+    pub fn changes(&self) -> bool {
+        self.before != self.after
+    }
+
+    fn of_nginx(cluster: &Cluster, list: &MasterList, text: &str) -> Result<Self, EditError> {
+        let port = cluster.ports.api;
+        let spelled = |nodes: &[Node]| nodes.iter().map(|n| spellings(cluster, n, port)).collect::<Vec<_>>();
+        let existing = spelled(&list.serving);
+        let after = nginx_conf::with_servers(text, &existing, &spelled(&list.new))?;
+        let after = nginx_conf::without_servers(&after, &existing, &list.stale_spellings(cluster, port))?;
+        Ok(Self { before: text.to_owned(), after, servers: nginx_conf::server_counts(text, &existing)? })
+    }
+
+    fn of_haproxy(cluster: &Cluster, list: &MasterList, text: &str) -> Result<Self, EditError> {
+        let port = cluster.ports.api;
+        let master = |node: &Node| {
+            let names = cluster.names_of(node);
+            Master { name: node.name.plain().to_owned(), address: node.address, names, addresses: vec![node.address] }
+        };
+        let add: Vec<_> = list.listed().map(master).collect();
+        let remove = list.gone.iter().map(|old| master(old).without_those_of(&add)).collect();
+        let change = ListChange { known: cluster.masters.all().map(master).collect(), add, remove };
+        let conf = haproxy::Haproxy::parse(text)?;
+        let servers = conf.pools(&change.known, port).iter().map(|pool| pool.servers.len()).collect();
+        Ok(Self { before: text.to_owned(), after: haproxy::with_change(text, &change, port)?, servers })
+    }
 }
 
 impl WorkerProxy {
     pub fn done(&self) -> bool {
-        self.before == self.after && self.behind.is_none()
+        !self.text.changes() && self.behind.is_none()
     }
 
     /// Reason why the worker is not done.
@@ -47,42 +93,154 @@ pub fn proxied(cx: &Ctx) -> Vec<Node> {
 pub async fn read_all(cx: &Ctx, list: &MasterList, client: &TlsClient) -> Vec<(Node, Result<WorkerProxy>)> {
     let mut seen = Vec::new();
     for some in proxied(cx).chunks(AT_ONCE) {
-        let results = futures::future::join_all(some.iter().map(|w| read(cx, list, client, w))).await;
+        let workers = some.iter().map(|node| Worker { cx, list, client, node });
+        let results = futures::future::join_all(workers.map(Worker::read).collect::<Vec<_>>()).await;
         seen.extend(some.iter().cloned().zip(results));
     }
     seen
 }
 
-pub async fn read(cx: &Ctx, list: &MasterList, client: &TlsClient, worker: &Node) -> Result<WorkerProxy> {
-    let cluster = &cx.cluster;
-    let host = &worker.name;
-    let path = &cluster.layout(worker).kube.nginx_conf;
-    let container = &cluster.layout(worker).kube.nginx_container;
-    let before = cx.on(host).need_text(path).await?;
-    let file = cx.on(host).stat(path).await?;
-    let port = cluster.ports.api;
-    let spelled = |nodes: &[Node]| nodes.iter().map(|n| spellings(cluster, n, port).to_vec()).collect::<Vec<_>>();
-    let existing = spelled(&list.serving);
-    let new_masters = spelled(&list.new);
-    let after = nginx_conf::with_servers(&before, &existing, &new_masters).map_err(cannot_edit(host, path))?;
-    let after = nginx_conf::without_servers(&after, &existing, &list.stale_spellings(cluster, port))
-        .map_err(cannot_edit(host, path))?;
-    let servers = nginx_conf::server_counts(&before, &existing).map_err(cannot_edit(host, path))?;
-    let seen = cx.on(host).container(container, path).await?;
-    if seen.inside.is_none() {
-        let why = match seen.state.as_str() {
-            "absent" => tr!("container {container} does not exist", container),
-            _ => tr!("container {container} does not mount {path}", container, path = path.display()),
+#[derive(Clone, Copy)]
+struct Worker<'a> {
+    cx: &'a Ctx,
+    list: &'a MasterList,
+    client: &'a TlsClient,
+    node: &'a Node,
+}
+
+impl Worker<'_> {
+    /// The container that the layout names comes first, because it is also found while it is stopped.
+    async fn read(self) -> Result<WorkerProxy> {
+        let host = &self.node.name;
+        let kube = &self.cx.layout(self.node).kube;
+        let (path, container) = (&kube.nginx_conf, &kube.nginx_container);
+        let why = match self.cx.on(host).text(path).await? {
+            None => tr!("{path} does not exist", path = path.display()),
+            Some(text) => match self.cx.on(host).container(container, path).await {
+                Ok(seen) if seen.inside.is_some() => return self.read_container(&text).await,
+                Ok(seen) if seen.state != "absent" => {
+                    tr!("container {container} does not mount {path}", container, path = path.display())
+                }
+                Ok(_) => tr!("container {container} does not exist", container),
+                Err(RemoteError::Failed { .. }) => tr!("docker does not answer"),
+                Err(error) => return Err(error.into()),
+            },
         };
-        return fail(tr!(
-            "{name}: {why}; start the proxy as on the other workers, or fix `layout.kubernetes`",
-            name = host,
-            why
-        ));
+        match self.read_running().await? {
+            Some(found) => Ok(found),
+            None => fail(tr!(
+                "{name}: {why}, and no other nginx or haproxy runs with a list of the masters; start the proxy as on the other workers, or fix `layout.kubernetes`",
+                name = host,
+                why
+            )),
+        }
     }
-    let behind = match proxy::behind(&cx.remote, host, path, container, &sha256_hex(before.as_bytes())).await? {
-        Some(behind) => Some(behind),
-        None => ready(&cx.remote, client, host, loopback(cluster)).await.err(),
-    };
-    Ok(WorkerProxy { node: worker.clone(), file, before, after, servers, behind })
+
+    async fn read_container(self, text: &str) -> Result<WorkerProxy> {
+        let Self { cx, list, node, .. } = self;
+        let host = &node.name;
+        let kube = &cx.layout(node).kube;
+        let (path, container) = (&kube.nginx_conf, &kube.nginx_container);
+        let file = cx.on(host).stat(path).await?;
+        let listed = Listed::of_nginx(&cx.cluster, list, text).map_err(cannot_edit(host, path))?;
+        let behind = proxy::behind(&cx.remote, host, path, container, &sha256_hex(text.as_bytes())).await?;
+        Ok(self.with_api(Proxy::Docker(container.clone()), file, listed, behind).await)
+    }
+
+    /// The nginx or haproxy whose files list the masters.
+    async fn read_running(self) -> Result<Option<WorkerProxy>> {
+        let host = &self.node.name;
+        let mut found = Vec::new();
+        let mut errors = Vec::new();
+        for proxy in LocalProxy::read_all(&self.cx.remote, host).await? {
+            match proxy {
+                Err(why) => errors.push(ActionError::NotVerified(format!("{host}: {why}"))),
+                Ok(proxy) => {
+                    for (path, text) in proxy.setup.files() {
+                        match self.listed(proxy.setup.program(), text) {
+                            Ok(listed) => found.extend(listed.map(|listed| (proxy.clone(), path.to_owned(), listed))),
+                            Err(error) => errors.push(cannot_edit(host, path)(error)),
+                        }
+                    }
+                }
+            }
+        }
+        if found.len() > 1 {
+            let paths = join(found.iter().map(|(_, path, _)| path.display()));
+            return fail(tr!(
+                "{host}: several files list the masters ({paths}); keep the list in one, then run again",
+                host,
+                paths
+            ));
+        }
+        match (found.pop(), errors.pop()) {
+            (Some((proxy, path, listed)), _) => self.read_reloading(proxy, &path, listed).await.map(Some),
+            (None, Some(error)) => Err(error),
+            (None, None) => Ok(None),
+        }
+    }
+
+    /// `None` if the text has no list of masters.
+    fn listed(self, program: Program, text: &str) -> Result<Option<Listed>, EditError> {
+        let cluster = &self.cx.cluster;
+        let lower = text.to_lowercase();
+        let mut names = cluster.masters.all().flat_map(|master| spellings(cluster, master, cluster.ports.api));
+        let listed = match program {
+            Program::Haproxy => Listed::of_haproxy(cluster, self.list, text)?,
+            _ if names.any(|name| lower.contains(&name)) => Listed::of_nginx(cluster, self.list, text)?,
+            _ => return Ok(None),
+        };
+        Ok(Some(listed).filter(|listed| !listed.servers.is_empty()))
+    }
+
+    async fn read_reloading(self, found: LocalProxy, path: &Path, listed: Listed) -> Result<WorkerProxy> {
+        let Self { cx, node, .. } = self;
+        let host = &node.name;
+        let name = found.setup.balancer.name();
+        if LocalProxy::is_in_image(path) {
+            return fail(tr!(
+                "{host}: the list of masters is in the image of {name}; mount its file from the host, then run again",
+                host,
+                name
+            ));
+        }
+        if found.replaced.iter().any(|replaced| replaced == path) {
+            return fail(tr!(
+                "{host}: the container of {name} has an older version of {path}; restart it, then run again",
+                host,
+                name,
+                path = path.display()
+            ));
+        }
+        let file = cx.on(host).stat(path).await?;
+        let boot = cx.observed.host(host).map_or(0, |seen| seen.facts.boot);
+        let behind = found
+            .setup
+            .is_older_than(&file, boot)
+            .then(|| tr!("{name} has not read its file since the last change", name));
+        let mut balancer = found.setup.balancer;
+        balancer.files.retain(|file| balancer.program == Program::Haproxy || file.on_host == path);
+        let tolerated = if listed.changes() { cx.on(host).complaints(&balancer).await? } else { None };
+        Ok(self.with_api(Proxy::Reloading { balancer, tolerated }, file, listed, behind).await)
+    }
+
+    /// Unless the proxy is `behind` already, asks the API through it, as kubelet does.
+    async fn with_api(self, proxy: Proxy, file: FileState, text: Listed, behind: Option<String>) -> WorkerProxy {
+        let Self { cx, node, .. } = self;
+        let mut api = loopback(&cx.cluster);
+        let mut names = DnsNames::default();
+        if let Some(own) =
+            cx.observed.host(&node.name).and_then(|seen| seen.api.as_ref()).filter(|own| own.is_on(node.address))
+        {
+            let address = own.addresses.iter().copied().min_by_key(IpAddr::is_ipv6).unwrap_or(api.address);
+            api = Target { address, port: own.port() };
+            names.add(address, host_in(&own.url));
+        }
+        let client = self.client.clone().with_names(names);
+        let behind = match behind {
+            Some(behind) => Some(behind),
+            None => ready(&cx.remote, &client, &node.name, api).await.err(),
+        };
+        WorkerProxy { node: node.clone(), proxy, file, text, api, client, behind }
+    }
 }

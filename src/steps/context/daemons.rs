@@ -38,11 +38,13 @@ impl Ctx {
     /// `None` if the component runs in a way that only its administrator knows.
     pub fn daemon(&self, node: &Node, component: &Component) -> Option<Daemon> {
         let daemon = Daemon::of(&node.name, component)?;
-        if component.program != Program::Apiserver {
-            return Some(daemon);
-        }
+        Some(if component.program == Program::Apiserver { self.serving(node, daemon) } else { daemon })
+    }
+
+    /// An apiserver whose restart leads requests to the others, and ends when it is healthy.
+    pub fn serving(&self, node: &Node, apiserver: Daemon) -> Daemon {
         let detours = Detour::around(&self.observed.balancers, &node.name, self.cluster.api_port(node));
-        Some(daemon.serving(self.api_at(node), detours))
+        apiserver.serving(self.api_at(node), detours)
     }
 
     /// The kubelet of a host, also if it is not installed yet.

@@ -1,6 +1,6 @@
 //! The apiserver of a master: its certificates, its port and its health.
 
-use super::manifests;
+use super::{manifests, shared_keys};
 use crate::{
     actions::{
         apiserver::{Unhealthy, ask_health, own},
@@ -9,23 +9,24 @@ use crate::{
     cluster::KubeLayout,
     inspect::StaticPod,
     pki::{CertInfo, San},
-    remote::Facts,
+    remote::{Facts, script::processes::Program},
     steps::{etcd::members::required_sans, host::ports::port_in_use, prelude::*},
 };
 
 /// Finds an existing master that can sign the apiserver's certificate: with the CA key in the issuing directory, or else
 /// with the one in the PKI directory. Returns the path of the certificate that was issued last there, too.
-async fn find_ca(cx: &Ctx) -> Result<(Ca, PathBuf)> {
+pub(in crate::steps) async fn find_ca(cx: &Ctx) -> Result<(Ca, PathBuf)> {
     if let Some(node) = first_with(cx, |kube| vec![kube.issuing_ca(), kube.issuing_ca_key()]).await? {
         let kube = &cx.layout(node).kube;
         let ca = Ca { host: node.name.clone(), cert: kube.issuing_ca(), key: kube.issuing_ca_key() };
         return Ok((ca, kube.issued_cert()));
     }
-    let key_in_pki = |kube: &KubeLayout| kube.pki.join("ca-key.pem");
-    if let Some(node) = first_with(cx, |kube| vec![kube.ca(), key_in_pki(kube)]).await? {
-        let kube = &cx.layout(node).kube;
-        let ca = Ca { host: node.name.clone(), cert: kube.ca(), key: key_in_pki(kube) };
-        return Ok((ca, kube.pki.join("apiserver.pem")));
+    for name in ["ca-key.pem", "ca.key"] {
+        if let Some(node) = first_with(cx, |kube| vec![kube.ca(), kube.pki.join(name)]).await? {
+            let kube = &cx.layout(node).kube;
+            let ca = Ca { host: node.name.clone(), cert: kube.ca(), key: kube.pki.join(name) };
+            return Ok((ca, cert_path(cx, &node.name).await?));
+        }
     }
     let kube = &cx.layout(cx.source()).kube;
     Err(ActionError::Pki {
@@ -38,12 +39,19 @@ async fn find_ca(cx: &Ctx) -> Result<(Ca, PathBuf)> {
     })
 }
 
-/// Path on the host of the certificate that the apiserver serves, according to its manifest and mounts.
+/// Path on the host of the certificate that the apiserver serves, according to its unit, or its manifest and mounts.
 pub async fn cert_path(cx: &Ctx, host: &HostName) -> Result<PathBuf> {
-    let found = manifests::read(cx, host).await?.apiserver;
-    let pod = StaticPod::parse(&found.text)
-        .map_err(|why| ActionError::NotVerified(format!("{host}: {}: {why}", found.path.display())))?;
-    Ok(pod.file("tls-cert-file").unwrap_or_else(|| cx.layout(host).kube.pki.join("apiserver.pem")))
+    let kube = &cx.layout(host).kube;
+    let named = if kube.units.apiserver.is_some() {
+        let plane = shared_keys::read_control_plane(cx, host).await?;
+        plane.get(Program::Apiserver).and_then(|apiserver| apiserver.file("tls-cert-file"))
+    } else {
+        let found = manifests::read(cx, host).await?;
+        let pod = StaticPod::parse(&found.text)
+            .map_err(|why| ActionError::NotVerified(format!("{host}: {}: {why}", found.path().display())))?;
+        pod.file("tls-cert-file")
+    };
+    Ok(named.unwrap_or_else(|| kube.pki.join("apiserver.pem")))
 }
 
 /// Certificates for the apiserver of one master.

@@ -4,29 +4,16 @@ use std::collections::BTreeMap;
 
 use serde_yaml::Value;
 
+use super::flag_file::FlagFile;
 use crate::{
     formats::yaml,
-    inspect::{Manifests, StaticPod},
+    inspect::{FlagSource, Manifests, StaticPod},
     remote::script::{container::parked, processes::Program},
     steps::prelude::*,
 };
 
-pub struct Manifest {
-    pub path: PathBuf,
-    pub text: String,
-    /// Whether an interrupted run left the file under its hidden name, which kubelet ignores.
-    pub parked: bool,
-}
-
-/// The manifests directory of a master.
-pub struct Dir {
-    pub apiserver: Manifest,
-    /// Files that could start a second pod or replace the right one.
-    pub stray: Vec<Finding>,
-}
-
 /// Reads the manifests directory. kubelet uses every file whose name does not begin with a dot.
-pub async fn read(cx: &Ctx, host: &HostName) -> Result<Dir> {
+pub(super) async fn read(cx: &Ctx, host: &HostName) -> Result<FlagFile> {
     let dir = &cx.layout(host).kube.manifests;
     let states = cx.on(host).tree(dir).await?;
     let files = states.into_iter().filter(|s| s.path.parent() == Some(dir) && s.kind != FileKind::Dir);
@@ -35,13 +22,13 @@ pub async fn read(cx: &Ctx, host: &HostName) -> Result<Dir> {
     let mut texts: BTreeMap<PathBuf, String> = used.into_iter().zip(texts).collect();
     let stray = stray(host, &texts);
     if let Some((path, text)) = chosen(dir, &texts).and_then(|path| texts.remove_entry(&path)) {
-        return Ok(Dir { apiserver: Manifest { path, text, parked: false }, stray });
+        return Ok(FlagFile { source: FlagSource::Manifest(path), text, parked: false, stray });
     }
     for there in hidden {
         let Some(path) = unparked(&there) else { continue };
         let text = cx.on(host).need_text(&there).await?;
         if StaticPod::parse(&text).is_ok_and(|pod| pod.is(Program::Apiserver)) {
-            return Ok(Dir { apiserver: Manifest { path, text, parked: true }, stray });
+            return Ok(FlagFile { source: FlagSource::Manifest(path), text, parked: true, stray });
         }
     }
     fail(tr!(
@@ -88,7 +75,7 @@ fn stray(host: &HostName, texts: &BTreeMap<PathBuf, String>) -> Vec<Finding> {
         };
         Some(Finding::block(
             Some(host),
-            tr!("{host}: {path} must not be in the manifests directory", host, path = path.display()),
+            tr!("{path} must not be in the manifests directory", path = path.display()),
             why,
             trs!("move it to another directory, then run again"),
         ))
@@ -130,7 +117,7 @@ mod tests {
             stray(&HostName::new("m"), &files(all)).into_iter().map(|f| f.what).collect()
         };
         let bak = named(&[("kube-apiserver.json", "kube-apiserver"), ("kube-apiserver.json.bak", "kube-apiserver")]);
-        assert_eq!(bak, ["m: /m/kube-apiserver.json.bak must not be in the manifests directory"]);
+        assert_eq!(bak, ["/m/kube-apiserver.json.bak must not be in the manifests directory"]);
         let twice = named(&[("kube-apiserver.json", "kube-apiserver"), ("old.yaml", "kube-apiserver")]);
         assert_eq!(twice.len(), 2, "nobody knows which of the two is meant: {twice:?}");
     }

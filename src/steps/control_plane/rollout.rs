@@ -3,7 +3,7 @@
 
 use super::{
     apiserver::{Certs, find_down, lacking},
-    manifests::{self, Dir},
+    flag_file::{FlagFile, SERVERS},
 };
 use crate::{
     actions::{
@@ -11,7 +11,8 @@ use crate::{
         copy::CopyFile,
         restart::Daemon,
     },
-    formats::{EditError, manifest},
+    formats::{EditError, new_master::masked},
+    inspect::FlagSource,
     pki::SanDiff,
     remote::script::{container::parked, processes::Program},
     steps::{
@@ -35,8 +36,8 @@ pub struct Rollout(pub MasterList);
 
 /// Current and expected state of a master.
 pub struct ApiserverState {
-    dir: Dir,
-    /// New text of the manifest.
+    file: FlagFile,
+    /// New text of that file.
     after: String,
     /// Flags that the process must have. The first one is `--etcd-servers`.
     flags: Vec<Flag>,
@@ -104,12 +105,11 @@ async fn replace_cert(cx: &Ctx, node: &Node, certs: &Certs, plan: &mut Plan) -> 
 /// Adds the new manifest to the plan.
 async fn replace_manifest(cx: &Ctx, node: &Node, seen: &ApiserverState, plan: &mut Plan) -> Result<()> {
     let host = &node.name;
-    let file = &seen.dir.apiserver;
+    let file = &seen.file;
     let kube = &cx.layout(node).kube;
-    let there = if file.parked { parked(&file.path) } else { file.path.clone() };
-    let state = cx.on(host).stat(&there).await?;
-    let path = file.path.clone();
-    let backup = cx.backup_path(ABOUT.kind, &file.path);
+    let path = file.path().to_owned();
+    let state = cx.on(host).stat(&if file.parked { parked(&path) } else { path.clone() }).await?;
+    let backup = cx.backup_path(ABOUT.kind, &path);
     plan.undo(UndoAction::RestoreManifest {
         host: host.to_string(),
         path: path.clone(),
@@ -125,6 +125,24 @@ async fn replace_manifest(cx: &Ctx, node: &Node, seen: &ApiserverState, plan: &m
     Ok(())
 }
 
+/// Adds the new file of the apiserver's unit to the plan, and the restart. `old` is the process that serves now.
+async fn replace_unit_file(
+    cx: &Ctx,
+    apiserver: &Daemon,
+    seen: &ApiserverState,
+    old: Option<(u32, u64)>,
+    plan: &mut Plan,
+) -> Result<()> {
+    let host = &apiserver.host;
+    let edit = cx.overwrite(&ABOUT, host, seen.file.path(), Content::Text(seen.after.clone())).await?;
+    plan.write(edit.with_diff(masked(&seen.file.text), masked(&seen.after)));
+    plan.run(host, Do::DaemonReload);
+    plan.restart_without_wait(apiserver);
+    plan.undo_run(host, Do::DaemonReload);
+    plan.undo(UndoAction::Restart { restart: Box::new(apiserver.restart()), unless: old.unwrap_or_default() });
+    Ok(())
+}
+
 fn unavailable(cx: &Ctx, list: &MasterList, node: &Node) -> String {
     let others = join(list.answering(cx).map(|n| &n.name).filter(|name| **name != node.name));
     if others.is_empty() {
@@ -136,16 +154,21 @@ fn unavailable(cx: &Ctx, list: &MasterList, node: &Node) -> String {
     tr!("the apiserver on {name}; the API stays available through {others}", name = node.name, others)
 }
 
-/// A manifest with all etcd members and the right number of apiservers, and these flags.
-fn edit_manifest(cluster: &Cluster, list: &MasterList, text: &str) -> Result<(String, Vec<Flag>), EditError> {
-    let old = manifest::flag(text, "etcd-servers")?.ok_or_else(|| EditError::Missing("--etcd-servers".into()))?;
-    let mut flags = vec![Flag { name: "etcd-servers", new: with_all_members(cluster, list, &old), old }];
-    if let Some(old) = manifest::flag(text, "apiserver-count")? {
+/// The text of a file with all etcd members and the right number of apiservers, and these flags.
+fn edit_flags(
+    cluster: &Cluster,
+    list: &MasterList,
+    file: &FlagSource,
+    text: &str,
+) -> Result<(String, Vec<Flag>), EditError> {
+    let old = file.flag(text, SERVERS)?.ok_or_else(|| EditError::Missing(format!("--{SERVERS}")))?;
+    let mut flags = vec![Flag { name: SERVERS, new: with_all_members(cluster, list, &old), old }];
+    if let Some(old) = file.flag(text, "apiserver-count")?.filter(|count| !count.contains('$')) {
         flags.push(Flag { name: "apiserver-count", old, new: list.listed().count().to_string() });
     }
     let mut out = text.to_owned();
     for flag in flags.iter().filter(|f| f.old != f.new) {
-        out = manifest::set_flag(&out, flag.name, &flag.new)?;
+        out = file.with_flag(&out, flag.name, &flag.new)?;
     }
     Ok((out, flags))
 }
@@ -156,9 +179,9 @@ impl StepOn<Node> for Rollout {
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<ApiserverState> {
         let host = &node.name;
-        let dir = manifests::read(cx, host).await?;
+        let file = FlagFile::read(cx, host).await?;
         let (after, flags) =
-            edit_manifest(&cx.cluster, &self.0, &dir.apiserver.text).map_err(cannot_edit(host, &dir.apiserver.path))?;
+            edit_flags(&cx.cluster, &self.0, &file.source, &file.text).map_err(cannot_edit(host, file.path()))?;
         let certs = if self.0.new.is_empty() { None } else { Some(Certs::read(cx, host).await?) };
         let goal = ApiserverUpdated {
             host: host.clone(),
@@ -169,25 +192,25 @@ impl StepOn<Node> for Rollout {
             not: None,
         };
         let running = goal.verify(&cx.remote).await;
-        Ok(ApiserverState { dir, after, flags, certs, goal, running })
+        Ok(ApiserverState { file, after, flags, certs, goal, running })
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        let Dir { apiserver, stray } = manifests::read(cx, &node.name).await?;
-        edit_manifest(&cx.cluster, &self.0, &apiserver.text).map_err(cannot_edit(&node.name, &apiserver.path))?;
-        Ok(stray)
+        let file = FlagFile::read(cx, &node.name).await?;
+        edit_flags(&cx.cluster, &self.0, &file.source, &file.text).map_err(cannot_edit(&node.name, file.path()))?;
+        Ok(file.stray)
     }
 
     fn probe(&self, cx: &Ctx, _: &Node, seen: &ApiserverState) -> Probe {
-        let file = &seen.dir.apiserver;
-        if !seen.dir.stray.is_empty() {
-            return Probe::Blocked(seen.dir.stray.clone());
+        let file = &seen.file;
+        if !file.stray.is_empty() {
+            return Probe::Blocked(file.stray.clone());
         }
         if seen.certs.iter().any(|certs| is_stale(cx, certs)) || file.parked || seen.after != file.text {
             let missing = join(seen.certs.iter().flat_map(|certs| lacking(cx, &certs.in_use.sans)));
             let names = if missing.is_empty() { trs!("SANs complete").into() } else { tr!("lacks {missing}", missing) };
             return Probe::Todo(tr!(
-                "certificate: {names}; manifest: {members} etcd servers",
+                "certificate: {names}; flags: {members} etcd servers",
                 names,
                 members = seen.flags[0].old.split(',').count()
             ));
@@ -202,8 +225,12 @@ impl StepOn<Node> for Rollout {
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: ApiserverState, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
-        let file = &seen.dir.apiserver;
-        let apiserver = Daemon::static_pod(host, Program::Apiserver, file.path.clone(), NEW_PROCESS);
+        let file = &seen.file;
+        let unit = cx.layout(node).kube.units.apiserver.as_ref();
+        let apiserver = match unit {
+            Some(unit) => cx.serving(node, Daemon::unit(host, Program::Apiserver, unit)),
+            None => Daemon::static_pod(host, Program::Apiserver, file.path().to_owned(), NEW_PROCESS),
+        };
         if file.parked {
             plan.start(&apiserver);
         }
@@ -217,16 +244,26 @@ impl StepOn<Node> for Rollout {
         if changed && self.0.answering(cx).skip(1).eq([node]) {
             plan.add(WaitUntilUsed);
         }
-        if changed {
+        if changed && unit.is_some() {
+            replace_unit_file(cx, &apiserver, &seen, old, plan).await?;
+        } else if changed {
             replace_manifest(cx, node, &seen, plan).await?;
         } else if !file.parked {
+            // An interrupted run can have written the file of a unit, and nothing more.
+            if unit.is_some() {
+                plan.run(host, Do::DaemonReload);
+            }
             plan.restart_unless(&apiserver, seen.goal.clone(), PATIENCE);
         }
         let goal = ApiserverUpdated { not: if changed { old } else { None }, ..seen.goal };
         plan.wait(goal, NEW_PROCESS);
         cx.add_detours(node, plan).await?;
         plan.view.unavailable = Some(unavailable(cx, &self.0, node));
-        plan.note(trs!("kubelet starts the new apiserver; the old one finishes open requests but accepts no new ones"));
+        plan.note(if unit.is_some() {
+            trs!("systemd starts the new apiserver when the old one has finished its open requests, which can take a minute")
+        } else {
+            trs!("kubelet starts the new apiserver; the old one finishes open requests but accepts no new ones")
+        });
         plan.note(trs!(
             "a client that connects to the new apiserver while it starts must wait, often for some seconds"
         ));
@@ -288,15 +325,19 @@ mod tests {
         crate::cluster::file::parse(text, Path::new("c.yaml"), None).unwrap()
     }
 
+    fn edit_manifest(text: &str) -> Result<(String, Vec<Flag>), EditError> {
+        edit_flags(&cluster(), &MasterList::of(&cluster()), &FlagSource::Manifest("/m".into()), text)
+    }
+
     #[test]
     fn the_count_of_apiservers_follows_where_it_is_used() {
         let text = r#"{"spec":{"containers":[{"command":["kube-apiserver","--apiserver-count=2","--etcd-servers=https://10.0.0.1:2379,https://10.0.0.2:2379"]}]}}"#;
-        let (out, flags) = edit_manifest(&cluster(), &MasterList::of(&cluster()), text).unwrap();
+        let (out, flags) = edit_manifest(text).unwrap();
         assert!(out.contains("--apiserver-count=3") && out.contains("https://10.0.0.3:2379\""));
         assert_eq!((flags[1].name, flags[1].old.as_str()), ("apiserver-count", "2"));
-        assert_eq!(edit_manifest(&cluster(), &MasterList::of(&cluster()), &out).unwrap().0, out);
+        assert_eq!(edit_manifest(&out).unwrap().0, out);
         let without = text.replace("--etcd-servers", "--x");
-        assert!(matches!(edit_manifest(&cluster(), &MasterList::of(&cluster()), &without), Err(EditError::Missing(_))));
+        assert!(matches!(edit_manifest(&without), Err(EditError::Missing(_))));
     }
 
     #[test]

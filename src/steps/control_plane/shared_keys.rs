@@ -1,9 +1,9 @@
 //! Compares the files that must be the same on every master: CA, service-account keys, front-proxy CA, encryption
-//! configuration. Their paths come from the manifests, because they differ between clusters. Keys and certificates are
+//! configuration. Their paths come from the manifests or units, because they differ between clusters. Keys and certificates are
 //! compared by public key, other files by content.
 
 use crate::{
-    inspect::{Manifests, SharedFlag, StaticPod},
+    inspect::{Component, ControlPlane, SharedFlag},
     remote::script::processes::Program,
     steps::{prelude::*, safety::all_or_findings},
 };
@@ -15,63 +15,64 @@ pub struct SharedFile {
     pub path: PathBuf,
 }
 
-/// The manifests of a master, as they are now.
+/// The control plane of a master, as its files are now.
 struct Master<'a> {
     host: &'a HostName,
     /// `None` for a new master: it gets those of the source master.
-    manifests: Option<Manifests>,
+    plane: Option<ControlPlane>,
 }
 
 impl<'a> Master<'a> {
     async fn read(cx: &Ctx, node: &'a Node) -> Result<Self> {
         let host = &node.name;
         let is_new = cx.cluster.masters.add.contains(node);
-        let manifests = if is_new { None } else { Some(read_manifests(cx, host).await?) };
-        Ok(Self { host, manifests })
+        let plane = if is_new { None } else { Some(read_control_plane(cx, host).await?) };
+        Ok(Self { host, plane })
     }
 
     fn path_of(&self, file: &SharedFile) -> PathBuf {
-        let pod = self.manifests.as_ref().and_then(|manifests| manifests.pod(file.flag.program));
-        pod.and_then(|pod| pod.file(file.flag.flag)).unwrap_or_else(|| file.path.clone())
+        let component = self.plane.as_ref().and_then(|plane| plane.get(file.flag.program));
+        component.and_then(|component| component.file(file.flag.flag)).unwrap_or_else(|| file.path.clone())
     }
 }
 
-/// Reads the manifests that a host has now.
-pub(in crate::steps) async fn read_manifests(cx: &Ctx, host: &HostName) -> Result<Manifests> {
-    Ok(Manifests::read(&cx.remote.cached(), host, &cx.layout(host).kube.manifests).await?)
+/// Reads the manifests and units that a host has now.
+pub(in crate::steps) async fn read_control_plane(cx: &Ctx, host: &HostName) -> Result<ControlPlane> {
+    Ok(ControlPlane::read(&cx.remote.cached(), host, &cx.layout(host).kube).await?)
 }
 
-/// Static pod of a program; `None` if it has no manifest. A broken file with the program's name is an error.
-pub(in crate::steps) fn find_pod<'a>(
+/// `None` if a program has neither a unit nor a manifest. A broken manifest with the program's name is an error.
+pub(in crate::steps) fn find_component(
     host: &HostName,
-    manifests: &'a Manifests,
+    plane: &ControlPlane,
     program: Program,
-) -> Result<Option<&'a StaticPod>> {
-    let pod = manifests.pod(program);
+) -> Result<Option<Component>> {
+    let component = plane.get(program);
+    let manifests = &plane.manifests;
     let mut named = manifests.files.iter().filter(|(name, _)| name.starts_with(program.name()));
     match named.find_map(|(name, pod)| Some((manifests.dir.join(name), pod.as_ref().err()?))) {
-        Some((path, why)) if pod.is_none() => {
+        Some((path, why)) if component.is_none() => {
             fail(tr!("{host}: {path}: {why}; fix it, then run again", host, path = path.display(), why))
         }
-        _ => Ok(pod),
+        _ => Ok(component),
     }
 }
 
-/// The files to compare, with the paths from the source master's manifests.
+/// The files to compare, with the paths from the source master's flags.
 pub async fn find_shared(cx: &Ctx) -> Result<Vec<SharedFile>> {
     let host = &cx.source().name;
-    let manifests = read_manifests(cx, host).await?;
+    let plane = read_control_plane(cx, host).await?;
     let mut found: Vec<SharedFile> = Vec::new();
     for flag in SharedFlag::ALL {
-        let Some(pod) = find_pod(host, &manifests, flag.program)? else {
+        let Some(component) = find_component(host, &plane, flag.program)? else {
             return fail(tr!(
                 "{host}: no {component}.json or .yaml in {manifests}; set `layout.kubernetes.manifests` to the right directory",
                 host,
-                manifests = manifests.dir.display(),
+                manifests = plane.manifests.dir.display(),
                 component = flag.program.name()
             ));
         };
-        if let Some(path) = pod.file(flag.flag)
+        if let Some(path) = component.file(flag.flag)
             && !found.iter().any(|file| file.path == path)
         {
             found.push(SharedFile { flag, path });

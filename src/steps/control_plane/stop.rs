@@ -2,8 +2,8 @@
 
 use crate::{
     actions::conditions::{ApiserverEnded, SETTLES},
-    inspect::{Runs, read_running},
-    remote::script::processes::Program,
+    inspect::{CONTROL_PLANE, Runs, read_running},
+    remote::{op::UnitVerb, script::processes::Program},
     steps::{
         etcd::remove::{aside, is_ours},
         host::retire::Retire,
@@ -17,6 +17,8 @@ pub struct Stop;
 
 pub struct ControlPlane {
     manifests: Vec<PathBuf>,
+    /// Those that run, or start at boot.
+    units: Vec<String>,
     /// Whether its apiserver runs.
     runs: bool,
 }
@@ -28,17 +30,26 @@ impl StepOn<Node> for Stop {
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let components = read_running(&cx.remote, &node.name).await?;
         let runs = |program| components.iter().any(|component| component.program == program);
+        if !is_ours(cx, node).await? {
+            return Ok(ControlPlane { manifests: Vec::new(), units: Vec::new(), runs: false });
+        }
+        let mut units = Vec::new();
+        for unit in cx.layout(node).kube.units.control_plane() {
+            let state = cx.on(&node.name).unit(unit).await?;
+            if state.enabled == "enabled" || state.runs() {
+                units.push(unit.clone());
+            }
+        }
         // Without a kubelet, a manifest has no effect. Then the next step ends the containers.
-        if !runs(Program::Kubelet) || !is_ours(cx, node).await? {
-            return Ok(ControlPlane { manifests: Vec::new(), runs: false });
+        if !runs(Program::Kubelet) {
+            return Ok(ControlPlane { manifests: Vec::new(), units, runs: false });
         }
         let is_used = |path: &PathBuf| {
             components.iter().any(|c| c.program != Program::Etcd && c.runs == Runs::StaticPod(path.clone()))
         };
         // One that starts or crashes has no process now.
-        let manifests = super::shared_keys::read_manifests(cx, &node.name).await?;
-        let programs = [Program::Apiserver, Program::ControllerManager, Program::Scheduler];
-        let defining = programs.into_iter().flat_map(|program| manifests.defining(program));
+        let manifests = super::shared_keys::read_control_plane(cx, &node.name).await?.manifests;
+        let defining = CONTROL_PLANE.into_iter().flat_map(|program| manifests.defining(program));
         let defining: Vec<_> = defining.map(|(name, _)| manifests.dir.join(name)).collect();
         // A broken file only has its name to tell.
         let is_named = |path: &PathBuf| {
@@ -54,14 +65,14 @@ impl StepOn<Node> for Stop {
             .map(|file| file.path)
             .filter(|path| is_used(path) || defining.contains(path) || is_named(path))
             .collect();
-        Ok(ControlPlane { manifests, runs: runs(Program::Apiserver) })
+        Ok(ControlPlane { manifests, units, runs: runs(Program::Apiserver) })
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, ControlPlane { manifests, runs }: &Self::State) -> Probe {
-        if *runs || !manifests.is_empty() {
+    fn probe(&self, _: &Ctx, _: &Node, ControlPlane { manifests, units, runs }: &Self::State) -> Probe {
+        if *runs || !manifests.is_empty() || !units.is_empty() {
             Probe::Todo(tr!("its control plane still runs"))
         } else {
-            Probe::Done(tr!("kubelet runs no control plane there"))
+            Probe::Done(tr!("no control plane runs there"))
         }
     }
 
@@ -77,7 +88,7 @@ impl StepOn<Node> for Stop {
         &self,
         cx: &Ctx,
         node: &Node,
-        ControlPlane { manifests: paths, .. }: Self::State,
+        ControlPlane { manifests: paths, units, .. }: Self::State,
         plan: &mut Plan,
     ) -> Result<()> {
         let host = &node.name;
@@ -93,6 +104,15 @@ impl StepOn<Node> for Stop {
             plan.undo_run(host, Do::RemoveTree { path: to.clone() });
             plan.run(host, Do::BackupTrees { from: paths.clone(), except: cx.layout(node).etcd.data.clone(), to });
             plan.run(host, Do::RemoveFiles { paths });
+        }
+        // The others need the apiserver, so they stop first and start last.
+        for unit in units.iter().rev() {
+            plan.run(host, Do::StopUnit { unit: unit.clone() });
+        }
+        for unit in units {
+            for verb in [UnitVerb::Enable, UnitVerb::Start] {
+                plan.undo_run(host, Do::Systemctl { verb, unit: unit.clone() });
+            }
         }
         plan.wait(ApiserverEnded(host.clone()), SETTLES);
         plan.view.unavailable = Some(tr!("the API on {host}; its clients connect to the other masters", host));

@@ -1,15 +1,13 @@
 //! Rewrites files that mention the source master for the new master, then searches the new master for other mentions.
 
 use super::{
-    copied::{self, Existing},
-    derived_file::{DerivedFile, describe},
+    copied,
+    derived_file::{self, DerivedFile, describe, for_new_master},
+    directories::Missing,
     host_checks,
 };
 use crate::{
-    formats::{
-        EditError,
-        new_master::{Mention, Who, is_environment, mentions, plain_for_new_master, structured_for_new_master},
-    },
+    formats::new_master::{Mention, mentions},
     steps::{context::cannot_edit, prelude::*},
 };
 
@@ -41,31 +39,8 @@ impl AddressFiles {
     }
 }
 
-/// Text for the new master. Changes values in JSON and YAML, and flags and variables in environment files. Other files
-/// stay as they are, so each mention of the source master in them needs a known reason.
-fn for_new_master(file: &Existing, who: &Who) -> Result<String, EditError> {
-    match structured_for_new_master(file.text(), who) {
-        Err(EditError::Unreadable(_)) if is_environment(file.text()) => Ok(plain_for_new_master(file.text(), who)),
-        Err(EditError::Unreadable(_)) => Ok(file.text().to_owned()),
-        made => made,
-    }
-}
-
-/// Findings for mentions without a known reason.
 fn blockers(cx: &Ctx, node: &Node, seen: &AddressFiles) -> Vec<Finding> {
-    let finding = |what: String| {
-        Finding::block(
-            Some(&node.name),
-            what,
-            trs!("its purpose is unknown, and the new master may fail when the other one is down"),
-            tr!(
-                "fix the file on {name}, or write the one on {new_master} by hand without this; then run again",
-                name = cx.source().name,
-                new_master = node.name
-            ),
-        )
-    };
-    seen.unexplained().into_iter().map(finding).collect()
+    derived_file::blockers(cx, node, seen.unexplained().into_iter())
 }
 
 impl StepOn<Node> for Addresses {
@@ -74,7 +49,7 @@ impl StepOn<Node> for Addresses {
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<AddressFiles> {
         let who = cx.who(node);
-        let running = host_checks::kubelet_runs(cx, node).await?;
+        let running = host_checks::is_running(cx, node).await?;
         // A master that leaves goes from the lists on one master after the other, so their files differ for a while.
         let is_node =
             cx.observed.nodes.iter().flat_map(|seen| &seen.nodes).any(|seen| seen.address == Some(node.address));
@@ -86,11 +61,11 @@ impl StepOn<Node> for Addresses {
         let ours = |path: &PathBuf| !running || path.starts_with(&cx.layout(node).kube.dir);
         let mut made = Vec::new();
         for file in special.named.iter().filter(|f| ours(&f.path)) {
-            let text = for_new_master(file, &who).map_err(cannot_edit(&cx.source().name, &file.path))?;
+            let text = for_new_master(cx, file, &who).map_err(cannot_edit(&cx.source().name, &file.path))?;
             made.push(DerivedFile::read(cx, node, &who, file, text).await?);
         }
         let mut paths = copied::find_mentions(cx, &node.name).await?;
-        let known: Vec<_> = special.named.iter().chain(&special.kubelet).map(|f| &f.path).collect();
+        let known: Vec<_> = special.made().collect();
         paths.retain(|path| !known.contains(&path) && ours(path));
         let mut elsewhere = Vec::new();
         for file in copied::read_all(cx, &node.name, paths).await? {
@@ -127,9 +102,12 @@ impl StepOn<Node> for Addresses {
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: AddressFiles, plan: &mut Plan) -> Result<()> {
         let source = &cx.source().name;
+        let missing = Missing::above(cx, node, seen.stale().map(|made| made.source.path.clone()).collect()).await?;
+        missing.make(plan, &node.name);
         for made in seen.stale() {
             made.write(plan, cx, node, &ABOUT);
         }
+        missing.remove(plan, &node.name);
         if seen.stale().any(DerivedFile::absent) {
             plan.note(tr!(
                 "for files that are new on {name}, the diff is against the file on {source}",

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use super::{identity, inputs};
 use crate::{
     formats::{new_master::mentions, unit},
-    inspect::drop_ins,
-    remote::{FileError, SecretBytes},
+    inspect::{Component, drop_ins},
+    remote::{FileError, RemoteError, SecretBytes, script::processes::Program},
     steps::prelude::*,
 };
 
@@ -58,15 +59,30 @@ pub struct Special {
     pub named: Vec<Existing>,
     /// kubelet's unit, drop-ins and environment files. `kubelet` writes them for the new master.
     pub kubelet: Vec<Existing>,
-    /// Kubeconfigs with the source master's own node certificate. The new master's cannot be made from them.
-    pub identities: Vec<PathBuf>,
+    /// The same for the other units. `services` writes them.
+    pub units: Vec<Existing>,
+    /// Certificates of the source master's own node. `kubelet` issues those of the new master.
+    pub identities: Vec<identity::Own>,
+    /// Further files that the units read, and that do not mention the source master. `pki` copies them.
+    pub inputs: Vec<PathBuf>,
 }
 
 impl Special {
+    /// The files that the new master gets in another way than as a copy.
+    pub fn made(&self) -> impl Iterator<Item = &PathBuf> {
+        let files = self.named.iter().chain(&self.kubelet).chain(&self.units).map(|file| &file.path);
+        files.chain(self.identities.iter().flat_map(identity::Own::paths))
+    }
+
     /// Paths to leave out when a directory is copied.
     pub fn left_out(&self, cx: &Ctx) -> Vec<PathBuf> {
-        let made = self.named.iter().chain(&self.kubelet).map(|f| f.path.clone());
-        never(cx).into_iter().chain(made).chain(self.identities.iter().cloned()).collect()
+        let mut paths = never(cx);
+        for path in self.made() {
+            if !paths.contains(path) {
+                paths.push(path.clone());
+            }
+        }
+        paths
     }
 }
 
@@ -78,25 +94,64 @@ pub(super) fn roots(cx: &Ctx) -> Vec<PathBuf> {
         roots.push(kube.manifests.clone());
     }
     roots.extend(TREES.map(PathBuf::from));
+    let runtimes =
+        [Program::Containerd, Program::Crio].into_iter().filter(|runtime| inputs::on_source(cx, *runtime).is_some());
+    roots.extend(runtimes.map(|runtime| Path::new("/etc").join(runtime.name())));
     roots
 }
 
-/// Paths that are never copied here. [`pki`](super::pki) copies the certificates.
+/// Whether a path comes with the copied directories.
+pub(super) fn is_in_trees(cx: &Ctx, path: &Path) -> bool {
+    roots(cx).iter().any(|root| path.starts_with(root)) && !never(cx).iter().any(|left_out| path.starts_with(left_out))
+}
+
+/// etcd's files inside of Kubernetes' directory, on the source master.
+fn files_of_etcd(cx: &Ctx) -> impl Iterator<Item = &Path> {
+    let layout = cx.layout(cx.source());
+    let all = layout.etcd.files.all().map(PathBuf::as_path).chain([layout.etcd.flags_file()]);
+    all.filter(|path| path.starts_with(&layout.kube.dir))
+}
+
+/// Whether etcd needs files in a directory that is replaced as a whole. That must happen before it starts.
+pub fn holds_etcd(cx: &Ctx) -> bool {
+    files_of_etcd(cx).next().is_some()
+}
+
+/// Paths that are never copied here. [`pki`](super::pki) copies the certificates, and etcd has its own steps.
 pub(super) fn never(cx: &Ctx) -> Vec<PathBuf> {
-    NEVER.iter().map(PathBuf::from).chain([cx.layout(cx.source()).kube.pki.clone()]).collect()
+    let pki = &cx.layout(cx.source()).kube.pki;
+    let of_etcd: BTreeSet<_> = files_of_etcd(cx).filter(|path| !path.starts_with(pki)).collect();
+    NEVER.iter().map(Path::new).chain([pki.as_path()]).chain(of_etcd).map(Path::to_owned).collect()
 }
 
 /// Finds the files on the source master that must not be copied unchanged.
 pub(super) async fn find_special(cx: &Ctx, new_master: &Node) -> Result<Special> {
     let host = &cx.source().name;
     let who = cx.who(new_master);
-    let kubelet = kubelet_files(cx, host).await?;
-    let identities = find_identities(cx, host).await?;
+    let services = inputs::units(cx).await?;
+    let config = inputs::config_of(cx, inputs::on_source(cx, Program::Kubelet)).await?;
+    let mut special = Special {
+        named: Vec::new(),
+        kubelet: kubelet_files(cx, host).await?,
+        units: files_of_units(cx, &services).await?,
+        identities: identity::find(cx, &config).await?,
+        inputs: Vec::new(),
+    };
+    let mut further = inputs::files(cx, &services, &config).await?;
+    further.retain(|path| special.made().all(|made| made != path) && !is_of_etcd(cx, new_master, path));
     let mut paths = find_mentions(cx, host).await?;
-    paths.retain(|path| !identities.contains(path) && !kubelet.iter().any(|f| f.path == *path));
-    let mut named = read_all(cx, host, paths).await?;
-    named.retain(|f| !mentions(f.text(), &who).is_empty());
-    Ok(Special { named, kubelet, identities })
+    paths.retain(|path| special.made().all(|made| made != path));
+    paths.extend(further.iter().cloned());
+    special.named = read_all(cx, host, paths).await?;
+    special.named.retain(|f| !mentions(f.text(), &who).is_empty());
+    special.inputs = further.into_iter().filter(|path| special.named.iter().all(|file| file.path != *path)).collect();
+    Ok(special)
+}
+
+/// Whether the steps for etcd write this file on the new master. Its etcd runs with it.
+pub(super) fn is_of_etcd(cx: &Ctx, new_master: &Node, path: &Path) -> bool {
+    let files = &cx.layout(new_master).etcd.files;
+    path != files.ca.key && files.all().any(|own| own == path)
 }
 
 /// Paths of the text files on a host that contain the address or name of the source master.
@@ -106,7 +161,12 @@ pub(super) async fn find_mentions(cx: &Ctx, host: &HostName) -> Result<BTreeSet<
 }
 
 /// Paths of the text files on a host that contain one of `words`.
-async fn search(cx: &Ctx, host: &HostName, roots: Vec<PathBuf>, words: Vec<String>) -> Result<BTreeSet<PathBuf>> {
+pub(super) async fn search(
+    cx: &Ctx,
+    host: &HostName,
+    roots: Vec<PathBuf>,
+    words: Vec<String>,
+) -> Result<BTreeSet<PathBuf>> {
     Ok(cx.on(host).mentions(roots, never(cx), words).await?.into_iter().collect())
 }
 
@@ -127,63 +187,47 @@ pub async fn read(cx: &Ctx, host: &HostName, path: &Path) -> Result<Option<Exist
     Ok(Some(Existing { path: path.to_owned(), text }))
 }
 
-/// kubelet's unit, its drop-ins, and the environment files that they name.
 async fn kubelet_files(cx: &Ctx, host: &HostName) -> Result<Vec<Existing>> {
-    let unit = &cx.layout(host).kube.kubelet_unit_file;
-    let Some(text) = read(cx, host, unit).await? else {
-        return fail(tr!(
+    let kube = &cx.layout(host).kube;
+    if !kube.has_kubelet {
+        return Ok(Vec::new());
+    }
+    match unit_files(cx, host, &kube.kubelet_unit_file).await {
+        Err(ActionError::Remote(RemoteError::File(FileError::Missing { path, .. }))) => fail(tr!(
             "{host}: {unit} does not exist; set `layout: {{ kubernetes: {{ kubelet_unit_file: … }} }}` to the path that `systemctl show -p FragmentPath kubelet` prints",
             host,
-            unit = unit.display()
-        ));
-    };
-    let mut files = vec![text];
+            unit = path.display()
+        )),
+        files => files,
+    }
+}
+
+/// The files of these units on the source master, each once.
+pub(super) async fn files_of_units(cx: &Ctx, units: &[Component]) -> Result<Vec<Existing>> {
+    let mut all: Vec<Existing> = Vec::new();
+    for unit in units.iter().filter_map(|component| component.unit.as_ref()).collect::<Vec<_>>() {
+        for file in unit_files(cx, &cx.source().name, &unit.file).await? {
+            if all.iter().all(|known| known.path != file.path) {
+                all.push(file);
+            }
+        }
+    }
+    Ok(all)
+}
+
+/// A unit, its drop-ins, and the environment files that they name.
+pub async fn unit_files(cx: &Ctx, host: &HostName, unit: &Path) -> Result<Vec<Existing>> {
+    let missing = || FileError::Missing { host: host.clone(), path: unit.to_owned() };
+    let mut files = vec![read(cx, host, unit).await?.ok_or_else(missing)?];
     for path in drop_ins(&cx.remote, host, unit).await? {
         files.extend(read(cx, host, &path).await?);
     }
-    let environment: Vec<PathBuf> = files.iter().flat_map(|f| unit::environment_files(f.text())).collect();
-    for path in environment {
+    let text = files.iter().map(Existing::text).collect::<Vec<_>>().join("\n");
+    let text = unit::with_specifiers(&text, &unit.file_stem().unwrap_or_default().to_string_lossy());
+    for path in unit::environment_files(&text) {
         if !files.iter().any(|f| f.path == path) {
             files.extend(read(cx, host, &path).await?);
         }
     }
     Ok(files)
-}
-
-/// Kubeconfigs with a node certificate: one that kubelet rotates, or one for `system:node:`.
-async fn find_identities(cx: &Ctx, host: &HostName) -> Result<Vec<PathBuf>> {
-    let roots = vec![cx.layout(host).kube.dir.clone(), "/var/lib/kubelet".into()];
-    let paths = search(cx, host, roots, vec!["client-certificate".to_owned()]).await?;
-    let files = read_all(cx, host, paths).await?;
-    Ok(files.into_iter().filter(|f| is_identity(f.text())).map(|f| f.path).collect())
-}
-
-fn is_identity(text: &str) -> bool {
-    use base64::Engine as _;
-    let value = |line: &str, key: &str| {
-        let (_, rest) = line.split_once(key)?;
-        Some(rest.trim_start_matches(['"', ':', ' ']).trim_end_matches(['"', ',', ' ']).to_owned())
-    };
-    text.lines().any(|line| {
-        if value(line, "client-certificate").is_some_and(|v| v.starts_with("/var/lib/kubelet/pki/")) {
-            return true;
-        }
-        let der = value(line, "client-certificate-data").map(|v| base64::engine::general_purpose::STANDARD.decode(v));
-        let Some(Ok(pem)) = der else { return false };
-        crate::pki::CertInfo::from_pem(&pem).is_ok_and(|cert| cert.subject.contains("system:node:"))
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_rotated_certificate_is_an_identity_and_a_shared_one_is_not() {
-        assert!(is_identity(
-            "users:\n- user:\n    client-certificate: /var/lib/kubelet/pki/kubelet-client-current.pem\n"
-        ));
-        assert!(!is_identity("users:\n- user:\n    client-certificate: /etc/kubernetes/pki/admin.pem\n"));
-        assert!(!is_identity("users:\n- user:\n    client-certificate-data: bm90aGluZw==\n"));
-    }
 }

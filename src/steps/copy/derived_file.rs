@@ -2,9 +2,13 @@
 
 use super::copied::{self, Existing};
 use crate::{
-    formats::new_master::{Mention, Who, masked, mentions},
+    formats::{
+        EditError,
+        new_master::{Mention, Who, is_environment, masked, mentions, plain_for_new_master, structured_for_new_master},
+    },
+    inspect::FlagSource,
     remote::SecretBytes,
-    steps::prelude::*,
+    steps::{etcd::members::with_all_members, prelude::*},
 };
 
 /// A file of the new master.
@@ -80,4 +84,45 @@ impl DerivedFile {
 /// A mention of the source master without a known reason, as text.
 pub(super) fn describe(path: &Path, mention: &Mention) -> String {
     tr!("{path}:{line} still mentions {what}", path = path.display(), line = mention.line, what = mention.what)
+}
+
+/// Findings for mentions without a known reason.
+pub(super) fn blockers(cx: &Ctx, node: &Node, unexplained: impl Iterator<Item = String>) -> Vec<Finding> {
+    let finding = |what: String| {
+        Finding::block(
+            Some(&node.name),
+            what,
+            trs!("its purpose is unknown, and the new master may fail when the other one is down"),
+            tr!(
+                "fix the file on {name}, or write the one on {new_master} by hand without this; then run again",
+                name = cx.source().name,
+                new_master = node.name
+            ),
+        )
+    };
+    unexplained.map(finding).collect()
+}
+
+/// Text for the new master. Changes values in JSON and YAML, and flags and variables in environment files. Other files
+/// stay as they are, so each mention of the source master in them needs a known reason.
+pub(super) fn for_new_master(cx: &Ctx, file: &Existing, who: &Who) -> Result<String, EditError> {
+    match structured_for_new_master(file.text(), who) {
+        Err(EditError::Unreadable(_)) if is_environment(file.text()) => Ok(unit_for_new_master(cx, file, who)),
+        Err(EditError::Unreadable(_)) => Ok(file.text().to_owned()),
+        made => Ok(with_members(cx, &FlagSource::Manifest(file.path.clone()), file.text(), made?)),
+    }
+}
+
+/// Like [`for_new_master`], for a unit or one of its environment files.
+pub(super) fn unit_for_new_master(cx: &Ctx, file: &Existing, who: &Who) -> String {
+    with_members(cx, &FlagSource::UnitFile(file.path.clone()), file.text(), plain_for_new_master(file.text(), who))
+}
+
+/// Gives `made` the `--etcd-servers` that the source master will have. The conversion only knows lists of addresses.
+fn with_members(cx: &Ctx, source: &FlagSource, original: &str, made: String) -> String {
+    let list = source.flag(original, "etcd-servers").ok().flatten().filter(|list| !list.contains('$'));
+    let masters = MasterList { gone: Vec::new(), ..MasterList::of(&cx.cluster) };
+    let list = list.filter(|list| list.contains(',') || masters.serving.len() == 1);
+    let all = list.map(|list| with_all_members(&cx.cluster, &masters, &list));
+    all.and_then(|all| source.with_flag(&made, "etcd-servers", &all).ok()).unwrap_or(made)
 }

@@ -3,20 +3,27 @@
 use super::copied::KUBELET;
 use crate::steps::{host::ports::port_in_use, prelude::*};
 
-/// Whether kubelet runs or is about to start: systemd restarts a failed one again and again.
-pub(super) async fn kubelet_runs(cx: &Ctx, node: &Node) -> Result<bool> {
-    Ok(runs(&cx.on(&node.name).unit(&cx.layout(node).kube.kubelet_unit()).await?.active))
+/// The units that use the files of Kubernetes.
+fn units(cx: &Ctx, node: &Node) -> Vec<String> {
+    let kube = &cx.layout(node).kube;
+    kube.has_kubelet.then(|| kube.kubelet_unit()).into_iter().chain(kube.units.control_plane().cloned()).collect()
 }
 
-fn runs(active: &str) -> bool {
-    matches!(active, "active" | "activating" | "reloading")
+/// Whether kubelet or a unit of the control plane runs, or is about to start.
+pub(super) async fn is_running(cx: &Ctx, node: &Node) -> Result<bool> {
+    for unit in units(cx, node) {
+        if cx.on(&node.name).unit(&unit).await?.runs() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Whether kubelet runs or starts at boot although there are no Kubernetes files yet, as some packages set it up. It
 /// must be stopped before files are copied: after a reboot it would use an incomplete set of files.
 pub(super) async fn is_idle(cx: &Ctx, node: &Node) -> Result<bool> {
     let unit = cx.on(&node.name).unit(KUBELET).await?;
-    if unit.enabled != "enabled" && !runs(&unit.active) {
+    if unit.enabled != "enabled" && !unit.runs() {
         return Ok(false);
     }
     let files = cx.on(&node.name).tree(&cx.layout(node).kube.dir).await?;
@@ -25,17 +32,18 @@ pub(super) async fn is_idle(cx: &Ctx, node: &Node) -> Result<bool> {
 
 /// Blocks while kubelet runs, because it could start manifests that are not complete yet.
 pub(super) async fn check_stopped(cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-    Ok(if kubelet_runs(cx, node).await? { vec![must_stop(cx, node)] } else { Vec::new() })
+    Ok(if is_running(cx, node).await? { vec![must_stop(cx, node)] } else { Vec::new() })
 }
 
 /// Finding for a kubelet that runs too early.
 pub(super) fn must_stop(cx: &Ctx, node: &Node) -> Finding {
     Finding::block(
         Some(&node.name),
-        tr!("kubelet runs on {name}", name = node.name),
+        tr!("{units} runs on {name}", units = units(cx, node).join(" / "), name = node.name),
         trs!("it could start incomplete manifests while files are being replaced"),
         tr!(
-            "if {name} is already a complete master, run `mkdir {mark}` on it; if not, run `systemctl stop kubelet` on {name}; then run again",
+            "if {name} is already a complete master, run `mkdir {mark}` on it; if not, run `systemctl stop {units}` on {name}; then run again",
+            units = units(cx, node).join(" "),
             name = node.name,
             mark = cx.complete_mark().display()
         ),

@@ -1,6 +1,6 @@
-//! Writes kubelet's unit and environment files with the new master's node name. Does not start it.
+//! Writes kubelet's unit and environment files with the new master's node name, and issues its certificates. Does not start it.
 
-use super::{copied, derived_file::DerivedFile, host_checks};
+use super::{copied, derived_file::DerivedFile, directories::Missing, host_checks, identity::Unissued};
 use crate::{
     formats::{kubelet_env, new_master::plain_for_new_master},
     inspect::kubelet::{NAME_FLAG, Named, named},
@@ -13,6 +13,7 @@ pub struct Kubelet;
 
 pub struct KubeletFiles {
     made: Vec<DerivedFile>,
+    unissued: Unissued,
     loaded: bool,
     running: bool,
     /// Source of the node name, as shown to the operator.
@@ -21,6 +22,10 @@ pub struct KubeletFiles {
 }
 
 impl KubeletFiles {
+    fn stale(&self) -> impl Iterator<Item = &PathBuf> {
+        self.made.iter().filter(|m| !m.right()).map(|m| &m.source.path).chain(self.unissued.paths())
+    }
+
     /// `hostname` is that of the new master when this step runs.
     async fn read(cx: &Ctx, node: &Node, hostname: &str) -> Result<Self> {
         let who = cx.who(node);
@@ -74,26 +79,13 @@ impl KubeletFiles {
                 ),
             );
         }
-        for path in &special.identities {
-            if cx.on(&node.name).stat(path).await?.kind == FileKind::Absent {
-                block(
-                    tr!(
-                        "{path} contains {source}'s node certificate, so it is not copied",
-                        path = path.display(),
-                        source
-                    ),
-                    trs!("with another node's certificate, kubelet would act as that node"),
-                    tr!(
-                        "create this file with a certificate for system:node:{new_master}, then run again",
-                        new_master = name
-                    ),
-                );
-            }
-        }
+        let mut unissued = Unissued::read(cx, node, special.identities).await?;
+        blockers.append(&mut unissued.blockers);
         Ok(Self {
             made,
+            unissued,
             loaded: cx.on(&node.name).unit(&cx.layout(node).kube.kubelet_unit()).await?.load == "loaded",
-            running: host_checks::kubelet_runs(cx, node).await?,
+            running: host_checks::is_running(cx, node).await?,
             named_by: if by_flag || add_flag { "--hostname-override" } else { trs!("the hostname") },
             blockers,
         })
@@ -115,7 +107,7 @@ impl StepOn<Node> for Kubelet {
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, seen: &KubeletFiles) -> Probe {
-        let stale = seen.made.iter().filter(|m| !m.right()).map(|m| m.source.path.display().to_string());
+        let stale = seen.stale().map(|path| path.display().to_string());
         let lacking = join(stale.chain((!seen.loaded).then(|| trs!("the unit is not loaded").into())));
         let name = cx.cluster.node_name(node);
         match (seen.blockers.is_empty(), lacking.is_empty(), seen.running) {
@@ -132,9 +124,13 @@ impl StepOn<Node> for Kubelet {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: KubeletFiles, plan: &mut Plan) -> Result<()> {
+        let missing = Missing::above(cx, node, seen.stale().cloned().collect()).await?;
+        missing.make(plan, &node.name);
         for made in seen.made.iter().filter(|m| !m.right()) {
             made.write(plan, cx, node, &ABOUT);
         }
+        seen.unissued.plan(cx, &node.name, plan);
+        missing.remove(plan, &node.name);
         plan.run(&node.name, Do::DaemonReload);
         plan.undo_run(&node.name, Do::DaemonReload);
         plan.note(tr!(

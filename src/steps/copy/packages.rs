@@ -1,30 +1,46 @@
-//! Installs docker, kubelet and kubectl in the versions of the existing masters, with the package manager or as copies.
+//! Installs the container runtime, kubelet and kubectl in the versions of the existing masters,
+//! with the package manager or as copies.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{copied::KUBELET, host_checks};
+use super::{copied::KUBELET, directories::Missing, host_checks, inputs, programs, units};
 use crate::{
     actions::copy::CopyFile,
     cluster::PackageChoice,
     formats::new_master::masked,
+    inspect::{drop_ins, read_unit},
     remote::{
         op::UnitVerb,
-        script::package::{Manager, Package, Program, Programs},
+        script::{
+            package::{Manager, Package, Program, Programs},
+            processes,
+        },
     },
     steps::prelude::*,
 };
 
 pub const ABOUT: About = About::new("kube.packages", Risk::Reversible, EtcdNeed::CanLoseOne);
+/// Before etcd, if the directories are copied then.
+pub const EARLY: About = ABOUT.renamed("etcd.packages");
 
 /// Programs of a master. The new master needs those that the source master has.
-const PROGRAMS: [&str; 6] = ["dockerd", "docker", "containerd", "runc", "kubelet", "kubectl"];
+const PROGRAMS: [&str; 8] = ["dockerd", "docker", "containerd", "crio", "runc", "crictl", "kubelet", "kubectl"];
 
-/// Further programs to copy together with docker.
-const HELPERS: [&str; 6] =
-    ["containerd-shim", "containerd-shim-runc-v1", "containerd-shim-runc-v2", "ctr", "docker-init", "docker-proxy"];
+/// Further programs to copy together with a runtime.
+const HELPERS: [&str; 9] = [
+    "conmon",
+    "crun",
+    "pinns",
+    "containerd-shim",
+    "containerd-shim-runc-v1",
+    "containerd-shim-runc-v2",
+    "ctr",
+    "docker-init",
+    "docker-proxy",
+];
 
-/// Units to copy together with docker, and the directories to search for them.
-const UNITS: [&str; 3] = ["docker.service", "docker.socket", "containerd.service"];
+/// Units to copy together with a runtime, and the directories to search for them.
+const UNITS: [&str; 4] = ["docker.service", "docker.socket", "containerd.service", "crio.service"];
 const UNIT_DIRS: [&str; 3] = ["/etc/systemd/system", "/lib/systemd/system", "/usr/lib/systemd/system"];
 
 /// docker's settings. They must match kubelet's, for example the cgroup driver.
@@ -54,6 +70,8 @@ pub struct Installed {
     mine: Programs,
     /// Programs that are missing or have another version, and how to install them.
     wrong: Vec<(Program, Way)>,
+    /// Files of kubelet and the runtime outside of the search path that are missing or different.
+    loose: programs::Lacking,
     /// `None` unless they differ.
     settings: Option<DockerSettings>,
     /// Whether kubelet runs or starts at boot without any Kubernetes files.
@@ -109,7 +127,8 @@ impl Installed {
         });
         let settings = self.settings.iter().map(|_| DOCKER_CONFIG.to_owned());
         let idle = self.idle.then(|| trs!("kubelet is running or enabled, but its files are missing").to_owned());
-        join(wrong.chain(settings).chain(idle))
+        let loose = self.loose.copies.iter().map(|copy| copy.to_path.display().to_string());
+        join(wrong.chain(loose).chain(settings).chain(idle))
     }
 
     fn blockers(&self, node: &Node) -> Vec<Finding> {
@@ -119,7 +138,8 @@ impl Installed {
         });
         let why = trs!("a new master must run the same versions as the others");
         let not: BTreeMap<_, _> = not.collect();
-        not.into_iter().map(|(what, fix)| Finding::block(Some(&node.name), what, why, fix)).collect()
+        let not = not.into_iter().map(|(what, fix)| Finding::block(Some(&node.name), what, why, fix));
+        not.chain(self.loose.blockers.clone()).collect()
     }
 
     fn notes(&self, source: &HostName) -> Vec<String> {
@@ -146,33 +166,72 @@ impl Installed {
     }
 }
 
-/// Copy actions for the files that are missing or different on the new master. With docker, its helpers and units are
+/// The units of the runtimes and their drop-ins, each with the same path twice.
+async fn runtime_units(cx: &Ctx) -> Result<Vec<(PathBuf, PathBuf)>> {
+    let mut paths = Vec::new();
+    for unit in UNITS {
+        paths.extend(UNIT_DIRS.map(|dir| Path::new(dir).join(unit)));
+        paths.extend(drop_ins(&cx.remote, &cx.source().name, &Path::new(UNIT_DIRS[0]).join(unit)).await?);
+    }
+    Ok(paths.into_iter().map(|path| (path.clone(), path)).collect())
+}
+
+/// Copy actions for the files that are missing or different on the new master. With a runtime, its helpers and units are
 /// copied too.
 async fn find_copies(cx: &Ctx, node: &Node, seen: &Installed) -> Result<Vec<CopyFile>> {
     let copied: Vec<_> = seen.wrong.iter().filter(|(_, way)| *way == Way::Copy).map(|(p, _)| p).collect();
     // Links on the source master are resolved.
     let both = |p: &Program| (p.real.clone(), p.path.clone());
     let mut paths: Vec<_> = copied.iter().map(|p| both(p)).collect();
-    if copied.iter().any(|p| matches!(p.name.as_str(), "dockerd" | "containerd")) {
+    if copied.iter().any(|p| matches!(p.name.as_str(), "dockerd" | "containerd" | "crio")) {
         let helpers = HELPERS.iter().filter(|name| seen.mine.get(name).is_none());
         paths.extend(helpers.filter_map(|name| seen.theirs.get(name)).map(both));
-        let units = UNITS.iter().flat_map(|unit| UNIT_DIRS.map(|dir| Path::new(dir).join(unit)));
-        paths.extend(units.map(|path| (path.clone(), path)));
+        paths.extend(runtime_units(cx).await?);
     }
-    if paths.is_empty() {
-        return Ok(Vec::new());
-    }
-    let (from, to): (Vec<_>, Vec<_>) = paths.into_iter().unzip();
+    Ok([programs::copies(cx, &ABOUT, node, paths).await?, seen.loose.copies.clone()].concat())
+}
+
+/// kubelet and the runtime of the source master, if their units start them from outside of the search path.
+async fn find_loose(cx: &Ctx, node: &Node, theirs: &Programs) -> Result<programs::Lacking> {
     let source = &cx.source().name;
-    let theirs = cx.on(source).stat_all(from).await?;
-    let mine = cx.on(&node.name).stat_all(to).await?;
-    let differing = theirs.iter().zip(mine).filter(|(t, m)| t.sha256.is_some() && t.sha256 != m.sha256);
-    let copy = |(theirs, mine): (&FileState, FileState)| CopyFile {
-        backup: Some(cx.backup_path(ABOUT.kind, &mine.path)),
-        to_path: mine.path,
-        ..cx.copy(&ABOUT, source, theirs, &node.name)
+    let kube = &cx.layout(source).kube;
+    if !kube.has_kubelet {
+        return Ok(programs::Lacking::default());
+    }
+    let runtime = units::runtime(cx).await?;
+    let program = match runtime.as_str() {
+        "docker" => processes::Program::Dockerd,
+        "containerd" => processes::Program::Containerd,
+        _ => processes::Program::Crio,
     };
-    Ok(differing.map(copy).collect())
+    let mut loose = Vec::new();
+    let mut further = Vec::new();
+    for (program, name) in [(processes::Program::Kubelet, kube.kubelet_unit()), (program, runtime)] {
+        let started =
+            inputs::on_source(cx, program).and_then(programs::executable).filter(|path| path.ends_with(program.name()));
+        let is_started = |found: &Program| started.is_none_or(|path| [&found.path, &found.real].contains(&path));
+        if theirs.get(program.name()).is_some_and(|found| !found.version.is_empty() && is_started(found)) {
+            continue;
+        }
+        let unit = read_unit(&cx.remote, source, program, &name).await?;
+        let Some((path, unit)) = unit.and_then(|unit| Some((programs::executable(&unit)?.clone(), unit))) else {
+            return fail(tr!(
+                "{source}: {needed} is missing or reports no version; repair it, then run again",
+                source,
+                needed = program.name()
+            ));
+        };
+        if program != processes::Program::Kubelet {
+            let beside = HELPERS.iter().chain(&["runc", "containerd"]).map(|helper| path.with_file_name(helper));
+            further = beside.map(|helper| (helper.clone(), helper)).collect();
+            further.extend(runtime_units(cx).await?);
+        }
+        loose.push(unit);
+    }
+    let mut lacking = programs::of_units(cx, &ABOUT, node, &loose).await?;
+    further.retain(|(path, _)| lacking.copies.iter().all(|copy| copy.to_path != *path));
+    lacking.copies.extend(programs::copies(cx, &ABOUT, node, further).await?);
+    Ok(lacking)
 }
 
 impl StepOn<Node> for Packages {
@@ -182,15 +241,7 @@ impl StepOn<Node> for Packages {
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Installed> {
         let source = &cx.source().name;
         let (theirs, mine) = tokio::try_join!(find_programs(cx, source), find_programs(cx, &node.name))?;
-        for needed in ["dockerd", "kubelet"] {
-            if theirs.get(needed).is_none_or(|p| p.version.is_empty()) {
-                return fail(tr!(
-                    "{source}: {needed} is missing or reports no version; banister only supports masters with docker",
-                    source,
-                    needed
-                ));
-            }
-        }
+        let loose = find_loose(cx, node, &theirs).await?;
         let way = |t: &Program| choose_way(cx.cluster.packages, t, mine.get(&t.name), mine.manager, source);
         let expected = PROGRAMS.iter().filter_map(|name| theirs.get(name));
         let wrong = expected.filter(|t| mine.get(&t.name).is_none_or(|m| m.version != t.version));
@@ -204,7 +255,7 @@ impl StepOn<Node> for Packages {
             None => None,
         };
         let idle = host_checks::is_idle(cx, node).await?;
-        Ok(Installed { theirs, mine, wrong, settings, idle })
+        Ok(Installed { theirs, mine, wrong, loose, settings, idle })
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
@@ -225,8 +276,8 @@ impl StepOn<Node> for Packages {
             return Probe::Todo(tr!("missing or different: {lacking}", lacking));
         }
         Probe::Done(tr!(
-            "docker, kubelet and kubectl have the same versions as the existing masters ({version})",
-            version = seen.theirs.get("kubelet").map_or("", |p| p.version.as_str())
+            "the programs have the same versions as on the existing masters: {names}",
+            names = join(PROGRAMS.iter().filter(|name| seen.theirs.get(name).is_some()))
         ))
     }
 
@@ -266,10 +317,16 @@ impl StepOn<Node> for Packages {
             }
             plan.note(trs!("kubelet stays stopped until phase 5, so that it cannot start with incomplete files"));
         }
-        for copy in find_copies(cx, node, &seen).await? {
+        let copies = find_copies(cx, node, &seen).await?;
+        let missing =
+            Missing::among(cx, node, copies.iter().filter_map(|copy| Some(copy.to_path.parent()?.into())).collect())
+                .await?;
+        missing.make(plan, host);
+        for copy in copies {
             plan.undo_run(host, cx.restore(&ABOUT, &copy.to_path));
             plan.add(copy);
         }
+        missing.remove(plan, host);
         if let Some(DockerSettings { text, now }) = seen.settings {
             let path = Path::new(DOCKER_CONFIG);
             let dir = PathBuf::from("/etc/docker");
@@ -290,7 +347,7 @@ impl StepOn<Node> for Packages {
     }
 
     async fn verify(&self, cx: &Ctx, node: &Node, seen: Installed, _: String) -> Result<Vec<String>> {
-        if host_checks::kubelet_runs(cx, node).await? {
+        if host_checks::is_running(cx, node).await? {
             return fail(tr!(
                 "{name}: kubelet is running; run `systemctl disable --now kubelet` on {name}, then run again",
                 name = node.name

@@ -1,5 +1,8 @@
 //! Copies the cluster's certificates and keys to a new master, and verifies that all masters have the same ones.
 
+use std::collections::BTreeSet;
+
+use super::{copied, directories::Missing};
 use crate::{
     actions::copy::{CopyFile, CopyFiles},
     steps::{control_plane::shared_keys, prelude::*},
@@ -59,8 +62,8 @@ fn find_difference(theirs: &FileState, mode: u32, mine: &FileState) -> Option<St
     })
 }
 
-/// Everything in the source master's PKI directory, and the other files that all masters must share. Links to files are
-/// followed.
+/// Everything in the source master's PKI directory, the other files that all masters must share, and the further
+/// ones that the units read. Links to files are followed.
 async fn compare(cx: &Ctx, node: &Node) -> Result<Vec<Compared>> {
     let source = &cx.source().name;
     let pki = &cx.layout(cx.source()).kube.pki;
@@ -74,13 +77,17 @@ async fn compare(cx: &Ctx, node: &Node) -> Result<Vec<Compared>> {
     }
     let mut theirs = vec![cx.on(source).stat(pki).await?];
     theirs.extend(listed);
-    let shared = shared_keys::find_shared(cx).await?.into_iter().map(|f| f.path);
-    let outside: Vec<_> = shared.filter(|path| !path.starts_with(pki)).collect();
+    let special = copied::find_special(cx, node).await?;
+    let shared = shared_keys::find_shared(cx).await?.into_iter().map(|f| f.path).chain(special.inputs.clone());
+    let outside: BTreeSet<_> = shared.filter(|path| !path.starts_with(pki)).collect();
+    let outside = Vec::from_iter(outside);
     if !outside.is_empty() {
         // A link to a file is copied as a regular file.
         let files = cx.on(source).stat_all(outside).await?.into_iter().filter(|s| s.sha256.is_some());
         theirs.extend(files.map(|s| FileState { kind: FileKind::File, ..s }));
     }
+    let is_made = |path: &PathBuf| special.made().any(|made| made == path) || copied::is_of_etcd(cx, node, path);
+    theirs.retain(|state| !is_made(&state.path));
     // The list does not contain files behind a link to a directory, so reject such a link.
     let odd = |s: &&FileState| match s.kind {
         FileKind::File => false,
@@ -153,6 +160,10 @@ impl StepOn<Node> for CopyPki {
         let wrong = files.into_iter().filter(|f| f.wrong.is_some());
         let (dirs, files): (Vec<_>, Vec<_>) = wrong.partition(|f| f.theirs.kind == FileKind::Dir);
         plan.note(trs!("this includes the CA key and the service-account key: every master signs with them"));
+        let pki = &cx.layout(cx.source()).kube.pki;
+        let outside = files.iter().map(|file| file.theirs.path.clone()).filter(|path| !path.starts_with(pki));
+        let missing = Missing::above(cx, node, outside.collect()).await?;
+        missing.make(plan, host);
         for dir in &dirs {
             plan.run(host, Do::MakeDir { path: dir.theirs.path.clone(), mode: dir.mode, owner: dir.theirs.owner() });
         }
@@ -163,12 +174,13 @@ impl StepOn<Node> for CopyPki {
         for dir in dirs.iter().rev() {
             plan.undo_run(host, Do::RemoveEmptyDir { path: dir.theirs.path.clone() });
         }
+        missing.remove(plan, host);
         if !files.is_empty() {
             plan.add(CopyFiles {
                 title: tr!(
                     "{files} files from {name}:{pki}",
                     files = files.len(),
-                    pki = cx.layout(cx.source()).kube.pki.display(),
+                    pki = pki.display(),
                     name = cx.source().name
                 ),
                 files: files.iter().map(|f| copy(cx, node, f)).collect(),

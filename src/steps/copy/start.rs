@@ -1,4 +1,4 @@
-//! Starts the container runtime and kubelet on all new masters in parallel, and waits until they are up.
+//! Starts the container runtime, kubelet and the other units on all new masters in parallel, and waits until they are up.
 
 use super::{start_checks, units};
 use crate::{
@@ -24,11 +24,18 @@ struct Down {
 pub struct NewMasters {
     at: ApiAt,
     api: KubeLook,
-    /// Unit of the container runtime.
-    runtime: String,
+    /// Unit of the container runtime; `None` if the masters have no kubelet.
+    runtime: Option<String>,
     /// Ports on which the source master's control plane listens. The new masters must listen on them too.
     listeners: Vec<(u16, String)>,
     down: Vec<Down>,
+}
+
+/// The units of a new master besides etcd and the runtime, in the order in which they start.
+fn kubernetes_units(cx: &Ctx, node: &Node) -> Vec<String> {
+    let kube = &cx.layout(node).kube;
+    let copied = kube.units.all().filter(|_| kube.installed == Installed::Copies).cloned();
+    copied.chain(kube.has_kubelet.then(|| kube.kubelet_unit())).collect()
 }
 
 /// First thing that is missing on a new master; `None` if it is up.
@@ -36,11 +43,11 @@ pub(in crate::steps) async fn find_missing(
     cx: &Ctx,
     new_master: &Node,
     api: &KubeLook,
-    runtime: &str,
+    runtime: Option<&str>,
     expected: &[(u16, String)],
 ) -> Result<Option<String>> {
-    for unit in [runtime, &cx.layout(new_master).kube.kubelet_unit()] {
-        let state = cx.on(&new_master.name).unit(unit).await?;
+    for unit in [Vec::from_iter(runtime.map(str::to_owned)), kubernetes_units(cx, new_master)].concat() {
+        let state = cx.on(&new_master.name).unit(&unit).await?;
         if state.active != "active" || !state.boots() {
             return Ok(Some(tr!(
                 "{unit} is {active} and {enabled}",
@@ -58,6 +65,9 @@ pub(in crate::steps) async fn find_missing(
     if let Err(e) = api.ready().await {
         return Ok(Some(e.to_string()));
     }
+    if !cx.layout(new_master).kube.has_kubelet {
+        return Ok(None);
+    }
     let name = cx.cluster.node_name(new_master);
     Ok(match api.node(&name).await? {
         None => Some(tr!("node {name} is not registered", name)),
@@ -69,15 +79,18 @@ fn word(state: &str) -> &str {
     if state.is_empty() { trs!("not installed") } else { state }
 }
 
-/// Adds the undo for one new master: stops kubelet, its remaining pods and the runtime, then deletes the node.
+/// Adds the undo for one new master: stops its units, its remaining pods and the runtime, then deletes the node.
 async fn add_undo(cx: &Ctx, plan: &mut Plan, new_master: &Node, seen: &NewMasters) -> Result<()> {
     let host = &new_master.name;
-    plan.undo_run(host, cx.kubelet(host).stop_op());
+    for unit in kubernetes_units(cx, new_master).into_iter().rev() {
+        plan.undo_run(host, Do::StopUnit { unit });
+    }
+    let Some(runtime) = &seen.runtime else { return Ok(()) };
     plan.undo(UndoAction::Kube(KubeUndo::StopPods { host: host.to_string() }));
     // Leave a runtime that already starts at boot. Whether it runs says nothing, because even a read can start it through
     // its socket.
-    if cx.on(host).unit(&seen.runtime).await?.enabled != "enabled" {
-        plan.undo_run(host, Do::StopUnit { unit: seen.runtime.clone() });
+    if cx.on(host).unit(runtime).await?.enabled != "enabled" {
+        plan.undo_run(host, Do::StopUnit { unit: runtime.clone() });
     }
     let at = seen.at.clone();
     let node = cx.cluster.node_name(new_master);
@@ -90,10 +103,12 @@ impl StepOn<Cluster> for StartMasters {
     type State = NewMasters;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<NewMasters> {
+        let has_kubelet = cx.layout(cx.source()).kube.has_kubelet;
+        let runtime = async { if has_kubelet { units::runtime(cx).await.map(Some) } else { Ok(None) } };
         let ((at, api), runtime, listeners) =
-            tokio::try_join!(cx.kube(), units::runtime(cx), units::listeners(cx, &cx.source().name))?;
+            tokio::try_join!(cx.kube(), runtime, units::listeners(cx, &cx.source().name))?;
         let new = &cx.cluster.masters.add;
-        let looks = new.iter().map(|node| find_missing(cx, node, &api, &runtime, &listeners));
+        let looks = new.iter().map(|node| find_missing(cx, node, &api, runtime.as_deref(), &listeners));
         let missing = futures::future::try_join_all(looks).await?;
         let down = new
             .iter()
@@ -101,6 +116,26 @@ impl StepOn<Cluster> for StartMasters {
             .filter_map(|(node, missing)| Some(Down { node: node.clone(), missing: missing? }))
             .collect();
         Ok(NewMasters { at, api, runtime, listeners, down })
+    }
+
+    /// kubelet reaches docker through this unit since 1.24.
+    async fn blockers_at_start(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
+        let mut findings = Vec::new();
+        if !units::endpoint(cx).await?.contains("cri-dockerd") {
+            return Ok(findings);
+        }
+        for node in &cx.cluster.masters.add {
+            if !cx.on(&node.name).unit("cri-docker").await?.runs() {
+                let fix = tr!("install it as on {source}, then run again", source = cx.source().name);
+                findings.push(Finding::block(
+                    Some(&node.name),
+                    tr!("cri-dockerd does not run"),
+                    trs!("kubelet needs it to reach docker"),
+                    fix,
+                ));
+            }
+        }
+        Ok(findings)
     }
 
     /// The labels that a node needs are known when it exists.
@@ -111,7 +146,10 @@ impl StepOn<Cluster> for StartMasters {
     fn probe(&self, cx: &Ctx, _: &Cluster, seen: &NewMasters) -> Probe {
         if seen.down.is_empty() {
             let hosts = listed(cx.cluster.masters.add.iter().map(|n| &n.name));
-            return Probe::Done(tr!("{hosts}: control plane running, node Ready", hosts));
+            return Probe::Done(match seen.runtime {
+                Some(_) => tr!("{hosts}: control plane running, node Ready", hosts),
+                None => tr!("{hosts}: control plane running", hosts),
+            });
         }
         let missing: Vec<_> =
             seen.down.iter().map(|Down { node, missing }| format!("{}: {missing}", node.name)).collect();
@@ -119,8 +157,6 @@ impl StepOn<Cluster> for StartMasters {
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: NewMasters, plan: &mut Plan) -> Result<()> {
-        let runtime = &seen.runtime;
-        let kubelet = |node: &Node| cx.layout(node).kube.kubelet_unit();
         let down: Vec<&Node> = seen.down.iter().map(|Down { node, .. }| node).collect();
         plan.view.unavailable = Some(trs!("nothing: no client uses the new masters yet").into());
         let ports = seen.listeners.iter().map(|(port, program)| tr!("{program} on {port}", program, port));
@@ -132,15 +168,18 @@ impl StepOn<Cluster> for StartMasters {
         for new_master in &down {
             add_undo(cx, plan, new_master, &seen).await?;
         }
-        let start =
-            |node: &&Node| StartMaster { host: node.name.clone(), runtime: runtime.clone(), kubelet: kubelet(node) };
+        let start = |node: &&Node| StartMaster {
+            host: node.name.clone(),
+            runtime: seen.runtime.clone(),
+            units: kubernetes_units(cx, node),
+        };
         plan.in_parallel(down.iter().map(start).collect());
         let starting = |node: &&Node| Starting {
             host: node.name.clone(),
             address: node.address,
-            node: cx.cluster.node_name(node),
+            node: seen.runtime.as_ref().map(|_| cx.cluster.node_name(node)),
             listeners: seen.listeners.clone(),
-            kubelet: kubelet(node),
+            units: kubernetes_units(cx, node),
         };
         plan.add(WaitMasters { at: seen.at.clone(), masters: down.iter().map(starting).collect(), deadline: DEADLINE });
         Ok(())
@@ -152,7 +191,10 @@ impl StepOn<Cluster> for StartMasters {
         Ok(futures::future::try_join_all(looks).await?.concat())
     }
 
-    async fn verify(&self, cx: &Ctx, _: &Cluster, seen: NewMasters, _: String) -> Result<Vec<String>> {
+    async fn verify(&self, cx: &Ctx, _: &Cluster, seen: NewMasters, found: String) -> Result<Vec<String>> {
+        if seen.runtime.is_none() {
+            return Ok(vec![found]);
+        }
         let mut results = Vec::new();
         for new_master in &cx.cluster.masters.add {
             let name = cx.cluster.node_name(new_master);

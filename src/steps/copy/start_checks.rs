@@ -1,12 +1,13 @@
 //! Safety checks before kubelet starts on a new master for the first time.
 
-use std::collections::BTreeSet;
-
 use super::{pki, units};
 use crate::{
     pki::San,
     remote::{etcd::Membership, kube::KubeLook, script::processes::Program},
-    steps::{control_plane::shared_keys, host::ports::port_in_use, prelude::*, safety::check_voter},
+    steps::{
+        control_plane::shared_keys, etcd::members::with_all_members, host::ports::port_in_use, prelude::*,
+        safety::check_voter,
+    },
 };
 
 /// Findings that block the start of this new master.
@@ -18,7 +19,9 @@ pub(super) async fn check_start(
 ) -> Result<Vec<Finding>> {
     let mut findings: Vec<_> = check_voter(cx, new_master, seen).into_iter().collect();
     findings.extend(check_manifests(cx, new_master).await?);
-    findings.extend(check_identity(cx, new_master, api).await?);
+    if cx.layout(new_master).kube.has_kubelet {
+        findings.extend(check_identity(cx, new_master, api).await?);
+    }
     findings.extend(check_certificates(cx, new_master).await?);
     findings.extend(check_ports(cx, new_master).await?);
     Ok(findings)
@@ -32,8 +35,8 @@ async fn check_manifests(cx: &Ctx, new_master: &Node) -> Result<Vec<Finding>> {
         let fix = trs!("fix its manifests, or run again to repeat phase 3");
         findings.push(Finding::block(Some(host), what, why, fix));
     };
-    let manifests = shared_keys::read_manifests(cx, host).await?;
-    let Some(apiserver) = shared_keys::find_pod(host, &manifests, Program::Apiserver)? else {
+    let plane = shared_keys::read_control_plane(cx, host).await?;
+    let Some(apiserver) = shared_keys::find_component(host, &plane, Program::Apiserver)? else {
         block(tr!("{host} has no apiserver manifest", host), trs!("kubelet would start no apiserver"));
         return Ok(findings);
     };
@@ -44,9 +47,8 @@ async fn check_manifests(cx: &Ctx, new_master: &Node) -> Result<Vec<Finding>> {
         );
     }
     let servers = apiserver.flags.get("etcd-servers").map_or("", String::as_str);
-    let known: BTreeSet<_> = servers.split(',').map(|s| s.trim().trim_end_matches('/')).collect();
-    let members = cx.cluster.masters.target().map(|n| cx.cluster.client_url(n));
-    let missing: Vec<_> = members.filter(|url| !known.contains(url.as_str())).collect();
+    let all = with_all_members(&cx.cluster, &MasterList { gone: Vec::new(), ..MasterList::of(&cx.cluster) }, servers);
+    let missing: Vec<_> = all.split(',').filter(|url| !servers.split(',').any(|known| known == *url)).collect();
     if !missing.is_empty() {
         block(
             tr!("--etcd-servers of {host}'s apiserver lacks {missing}", host, missing = listed(missing)),
@@ -55,8 +57,8 @@ async fn check_manifests(cx: &Ctx, new_master: &Node) -> Result<Vec<Finding>> {
     }
     for program in [Program::ControllerManager, Program::Scheduler] {
         let component = program.name();
-        let pod = shared_keys::find_pod(host, &manifests, program)?;
-        let Some(master) = pod.and_then(|p| p.flags.get("master")) else { continue };
+        let pod = shared_keys::find_component(host, &plane, program)?;
+        let Some(master) = pod.as_ref().and_then(|p| p.flags.get("master")) else { continue };
         if let Some(other) = cx.cluster.masters.target().find(|n| n.name != new_master.name && mentions(master, n)) {
             block(
                 tr!("{host}'s {component} connects to {name} ({master})", host, component, name = other.name, master),
@@ -121,8 +123,8 @@ async fn check_certificates(cx: &Ctx, new_master: &Node) -> Result<Option<Findin
             trs!("run again to copy the certificates first"),
         )));
     }
-    let manifests = shared_keys::read_manifests(cx, host).await?;
-    let pod = shared_keys::find_pod(host, &manifests, Program::Apiserver)?;
+    let plane = shared_keys::read_control_plane(cx, host).await?;
+    let pod = shared_keys::find_component(host, &plane, Program::Apiserver)?;
     let Some(path) = pod.and_then(|p| p.file("tls-cert-file")) else { return Ok(None) };
     let cert = cx.on(host).need_cert(&path).await?;
     Ok((!cert.sans.contains(&San::Ip(new_master.address))).then(|| {

@@ -4,6 +4,8 @@ use super::{copied, host_checks};
 use crate::{actions::tree::CopyTree, remote::script::tree::Listing, steps::prelude::*};
 
 pub const ABOUT: About = About::new("kube.trees", Risk::Reversible, EtcdNeed::CanLoseOne);
+/// Before etcd, if that has files in these directories.
+pub const EARLY: About = ABOUT.renamed("etcd.trees");
 /// Used instead of `ABOUT.kind` in the backup path of Calico's nodename file; `preview` says why.
 const KEPT_NODENAME: &str = "kube.nodename";
 
@@ -85,7 +87,7 @@ impl StepOn<Node> for Trees {
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<CopiedTrees> {
         let except = copied::find_special(cx, node).await?.left_out(cx);
-        let running = host_checks::kubelet_runs(cx, node).await?;
+        let running = host_checks::is_running(cx, node).await?;
         let mut trees = Vec::new();
         for root in copied::roots(cx) {
             let (source, mine) = tokio::try_join!(

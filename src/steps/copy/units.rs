@@ -1,15 +1,33 @@
 //! Units and ports of a master: container runtime, kubelet, and the control plane's listeners.
 
+use super::inputs;
 use crate::{
     inspect::kubelet::{Named, named},
+    remote::script::processes::Program,
     steps::prelude::*,
 };
 
 /// Units of container runtimes, the most likely one first.
 const RUNTIMES: [&str; 4] = ["docker", "containerd", "crio", "cri-o"];
 
-/// Unit of the container runtime: the one that the source master's kubelet unit names, or else one that runs there.
+/// The socket at which the source master's kubelet finds its runtime; empty if its settings do not name one.
+pub(super) async fn endpoint(cx: &Ctx) -> Result<String> {
+    let kubelet = inputs::on_source(cx, Program::Kubelet);
+    Ok(match kubelet.and_then(|kubelet| kubelet.flag("container-runtime-endpoint")) {
+        Some(endpoint) => endpoint.to_owned(),
+        None => {
+            inputs::config_of(cx, kubelet).await?["containerRuntimeEndpoint"].as_str().unwrap_or_default().to_owned()
+        }
+    })
+}
+
+/// Unit of the container runtime: the one behind the [`endpoint`], or the one that the source master's kubelet unit names,
+/// or else one that runs there.
 pub(in crate::steps) async fn runtime(cx: &Ctx) -> Result<String> {
+    let endpoint = endpoint(cx).await?;
+    if let Some(named) = RUNTIMES.into_iter().find(|runtime| endpoint.contains(runtime)) {
+        return Ok(named.into());
+    }
     let host = &cx.source().name;
     let text = cx.on(host).text(&cx.layout(host).kube.kubelet_unit_file).await?.unwrap_or_default();
     if let Some(named) = named_runtime(&text) {

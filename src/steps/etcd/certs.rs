@@ -35,6 +35,23 @@ pub struct Lacking {
     sans: Vec<San>,
 }
 
+/// Keeps one of the certificates that are the same file: at one path, or through a link.
+async fn without_repeats(cx: &Ctx, node: &Node, lacking: Vec<Lacking>) -> Result<Vec<Lacking>> {
+    let path = |one: &Lacking| cx.layout(node).etcd.cert(one.pair);
+    let mut kept: Vec<Lacking> = Vec::new();
+    for one in lacking {
+        let mut is_repeat = false;
+        for other in kept.iter().filter(|other| other.now.fingerprint == one.now.fingerprint).collect::<Vec<_>>() {
+            let paths = vec![path(&one), path(other)];
+            is_repeat |= paths[0] == paths[1] || cx.on(&node.name).stat_all(paths).await?.iter().any(|file| file.link);
+        }
+        if !is_repeat {
+            kept.push(one);
+        }
+    }
+    Ok(kept)
+}
+
 /// An existing master whose certificate for the same key has all SANs. This host then gets a copy of it.
 async fn find_twin<'a>(cx: &'a Ctx, node: &Node, lacking: &Lacking) -> Result<Option<&'a Node>> {
     for other in cx.answering().filter(|m| m.name != node.name) {
@@ -100,7 +117,7 @@ impl StepOn<Node> for Reissue {
                 lacking.push(Lacking { pair, now, sans });
             }
         }
-        Ok(lacking)
+        without_repeats(cx, node, lacking).await
     }
 
     /// The other masters can get copies of the first one's new certificates.

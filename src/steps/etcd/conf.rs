@@ -46,9 +46,15 @@ impl StepOn<Cluster> for UpdateConf {
         Probe::Todo(tr!("--initial-cluster is out of date on {hosts}", hosts))
     }
 
-    async fn preview(&self, _: &Ctx, _: &Cluster, stale: Self::State, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, stale: Self::State, plan: &mut Plan) -> Result<()> {
         for edit in stale {
+            let host = edit.host.clone();
+            let is_unit = edit.file.path == cx.layout(&host).etcd.unit_file;
             plan.write(edit);
+            if is_unit {
+                plan.run(&host, Do::DaemonReload);
+                plan.undo_run(&host, Do::DaemonReload);
+            }
         }
         plan.note(trs!("etcd is not restarted: it ignores this flag once it has data"));
         Ok(())

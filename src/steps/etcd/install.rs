@@ -7,13 +7,17 @@ use bytes::Bytes;
 use crate::{
     actions::copy::{CopyFile, SendFile},
     cluster::{BinarySource, EtcdLayout},
-    formats::{EditError, etcd_conf::leftover},
+    formats::{EditError, etcd_conf::leftover, new_master::masked},
     remote::{
         Put,
         etcd::Version,
         op::{Owner, sha256_hex},
     },
-    steps::{context::cannot_edit, prelude::*},
+    steps::{
+        context::cannot_edit,
+        copy::{copied::unit_files, directories::Missing},
+        prelude::*,
+    },
 };
 
 pub const ABOUT: About = About::new("etcd.install", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -36,13 +40,45 @@ enum Transfer {
     Send(SendFile),
 }
 
+/// The unit, a drop-in or an environment file. It is the same on all members.
+struct UnitFile {
+    /// Path on the new master, with the mode and owner that it needs.
+    state: FileState,
+    text: String,
+    now: Option<String>,
+}
+
+/// Leaves out the file with the flags, which the new master gets when it joins.
+async fn read_unit(cx: &Ctx, node: &Node) -> Result<Vec<UnitFile>> {
+    let source = cx.source();
+    let theirs = &cx.layout(source).etcd;
+    let mut files = Vec::new();
+    for file in unit_files(cx, &source.name, &theirs.unit_file).await? {
+        if file.path == theirs.flags_file() {
+            continue;
+        }
+        for needle in [source.address.to_string(), source.name.to_string()] {
+            if let Some(line) = leftover(file.text(), &needle) {
+                return Err(cannot_edit(&source.name, &file.path)(EditError::Leftover { line, needle }));
+            }
+        }
+        let path = if file.path == theirs.unit_file { &cx.layout(node).etcd.unit_file } else { &file.path };
+        let now = cx.on(&node.name).text(path).await?;
+        if now.as_deref() != Some(file.text()) {
+            let like = cx.on(&source.name).stat(&file.path).await?;
+            let state = FileState { path: path.clone(), user: "root".into(), group: "root".into(), ..like };
+            files.push(UnitFile { state, text: file.text().to_owned(), now });
+        }
+    }
+    Ok(files)
+}
+
 /// Current and expected state of the new master.
 pub struct Installation {
     /// Binaries that are missing or different, each with the current file.
     binaries: Vec<(Binary, FileState)>,
-    unit: String,
-    unit_state: FileState,
-    unit_now: Option<String>,
+    /// Files of the unit that are missing or different.
+    files: Vec<UnitFile>,
     /// etcd's directories, each as a pair: on the source master and on the new master.
     dirs: Vec<(FileState, FileState)>,
 }
@@ -103,12 +139,6 @@ impl StepOn<Node> for Install {
         let etcd = &cx.layout(node).etcd;
         let on_source = &cx.layout(source).etcd;
         let binaries = read_binaries(cx, node).await?;
-        let unit = cx.on(&source.name).need_text(&on_source.unit_file).await?;
-        for needle in [source.address.to_string(), source.name.to_string()] {
-            if let Some(line) = leftover(&unit, &needle, None) {
-                return Err(cannot_edit(&source.name, &on_source.unit_file)(EditError::Leftover { line, needle }));
-            }
-        }
         let there = cx.on(host).stat_all(binaries.iter().map(|b| b.path.clone()).collect()).await?;
         let differs = |(binary, there): &(Binary, FileState)| there.sha256.as_ref() != Some(&binary.sha256);
         let dirs = |etcd: &EtcdLayout| vec![etcd.dir.clone(), etcd.pki.clone(), etcd.data.clone()];
@@ -116,16 +146,18 @@ impl StepOn<Node> for Install {
         let mine = cx.on(host).stat_all(dirs(etcd)).await?;
         Ok(Installation {
             binaries: binaries.into_iter().zip(there).filter(differs).collect(),
-            unit_now: cx.on(host).text(&etcd.unit_file).await?,
-            unit,
-            unit_state: cx.on(&source.name).stat(&on_source.unit_file).await?,
+            files: read_unit(cx, node).await?,
             dirs: theirs.into_iter().zip(mine).filter(|(theirs, _)| theirs.kind == FileKind::Dir).collect(),
         })
     }
 
+    async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        read_unit(cx, node).await.map(|_| Vec::new())
+    }
+
     fn probe(&self, _: &Ctx, _: &Node, seen: &Installation) -> Probe {
         let binaries = seen.binaries.iter().map(|(b, _)| b.path.display().to_string());
-        let unit = (seen.unit_now.as_ref() != Some(&seen.unit)).then(|| trs!("the unit file").to_owned());
+        let unit = seen.files.iter().map(|file| file.state.path.display().to_string());
         // Compare the owner's name, because the UID can differ on the new master.
         let dirs = seen.dirs.iter().filter(|(s, m)| (s.kind, s.mode, &s.user) != (m.kind, m.mode, &m.user));
         let lacking = join(binaries.chain(unit).chain(dirs.map(|(_, mine)| mine.path.display().to_string())));
@@ -142,6 +174,13 @@ impl StepOn<Node> for Install {
         for (theirs, mine) in &seen.dirs {
             plan.run(host, Do::MakeDir { path: mine.path.clone(), mode: theirs.mode, owner: theirs.owner() });
         }
+        let files =
+            seen.binaries.iter().map(|(binary, _)| &binary.path).chain(seen.files.iter().map(|file| &file.state.path));
+        let parents = files.map(PathBuf::as_path).chain([etcd.flags_file()]).filter_map(Path::parent);
+        let parents =
+            parents.filter(|dir| seen.dirs.iter().all(|(_, own)| own.path != *dir)).map(Path::to_owned).collect();
+        let missing = Missing::among(cx, node, parents).await?;
+        missing.make(plan, host);
         for (_, mine) in seen.dirs.iter().rev().filter(|(_, mine)| mine.kind == FileKind::Absent) {
             plan.undo_run(host, Do::RemoveEmptyDir { path: mine.path.clone() });
         }
@@ -157,21 +196,20 @@ impl StepOn<Node> for Install {
                 plan.undo_run(host, cx.restore(&ABOUT, &binary.path));
             }
         }
-        if seen.unit_now.as_ref() != Some(&seen.unit) {
-            let file = FileState {
-                path: etcd.unit_file.clone(),
-                user: "root".into(),
-                group: "root".into(),
-                ..seen.unit_state
-            };
-            let edit = cx.write_like(&ABOUT, host, file, Content::Text(seen.unit.clone()));
-            plan.write(edit.with_whole_diff(seen.unit_now, seen.unit));
+        let has_files = !seen.files.is_empty();
+        for UnitFile { state, text, now } in seen.files {
+            let shown = masked(&text);
+            let edit = cx.write_like(&ABOUT, host, state, Content::Text(text));
+            plan.write(edit.with_whole_diff(now.as_deref().map(masked), shown));
+        }
+        if has_files {
             plan.run(host, Do::DaemonReload);
             plan.undo_run(host, Do::DaemonReload);
         }
         if !made.is_empty() {
             plan.undo_run(host, Do::RemoveFiles { paths: made });
         }
+        missing.remove(plan, host);
         if !cx.on(host).has_user(&etcd.user).await? {
             plan.undo_run(host, Do::RemoveUser { name: etcd.user.clone() });
         }

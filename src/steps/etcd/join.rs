@@ -1,14 +1,17 @@
 //! Joins one new master to etcd: writes its etcd.conf, adds the member, starts etcd and waits until it has caught up.
 
+use std::{collections::BTreeSet, net::IpAddr};
+
 use super::members::{initial_cluster, learners, verify_served};
 use crate::{
     actions::{
         etcd::{MemberAdd, MemberInSync},
         restart::Daemon,
     },
-    cluster::Voters,
+    cluster::{EtcdLayout, Voters},
     engine::plan::QuorumChange,
-    formats::etcd_conf,
+    formats::etcd_member::{self, NewMember, Syntax},
+    inspect::names::names_in,
     remote::{
         UnitState,
         etcd::{Member, Membership},
@@ -28,14 +31,55 @@ pub struct Join;
 /// etcd.conf for the new master, made from the source master's file and the current member list.
 async fn make_conf(cx: &Ctx, node: &Node, seen: &Membership) -> Result<String> {
     let source = cx.source();
-    let path = &cx.layout(source).etcd.config;
+    let theirs = &cx.layout(source).etcd;
+    let path = theirs.flags_file();
     let peer_url = cx.peer_url(seen, node);
     let text = cx.on(&source.name).need_text(path).await?;
     let members = initial_cluster(cx, seen, [node]);
     let own = members.iter().find(|(_, url)| *url == peer_url);
-    let new_master = (own.map_or(node.name.as_str(), |(name, _)| name), node.address);
-    etcd_conf::for_new_master(&text, (&source.name, source.address), new_master, &members)
+    let name = own.map_or(node.name.as_str(), |(name, _)| name);
+    let files = renamed_files(theirs, &cx.layout(node).etcd);
+    let new = NewMember { name, address: node.address, members: &members, files: &files };
+    let syntax = if theirs.config_file.is_some() { Syntax::Yaml } else { Syntax::Words };
+    etcd_member::for_new_master(syntax, &text, &source.name, source.address, &new)
         .map_err(cannot_edit(&source.name, path))
+}
+
+/// The flags whose files are named after their host, with the paths of the new master.
+fn renamed_files(theirs: &EtcdLayout, own: &EtcdLayout) -> Vec<(&'static str, String)> {
+    let (theirs, own) = (&theirs.files, &own.files);
+    let all = [
+        ("cert-file", &theirs.server.cert, &own.server.cert),
+        ("key-file", &theirs.server.key, &own.server.key),
+        ("peer-cert-file", &theirs.peer.cert, &own.peer.cert),
+        ("peer-key-file", &theirs.peer.key, &own.peer.key),
+    ];
+    let renamed = all.into_iter().filter(|(_, theirs, own)| theirs.file_name() != own.file_name());
+    renamed.map(|(flag, _, own)| (flag, own.display().to_string())).collect()
+}
+
+/// Blocks unless the new master can resolve the names by which its etcd and its apiserver will know the members.
+async fn check_names(cx: &Ctx, node: &Node, seen: &Membership) -> Result<Option<Finding>> {
+    let apiserver = cx.observed.host(&cx.source().name).and_then(|seen| seen.components.get(Program::Apiserver));
+    let peers = seen.members.iter().flat_map(|member| &member.peer_urls).map(String::as_str);
+    let used: BTreeSet<_> =
+        peers.chain(apiserver.and_then(|found| found.flag("etcd-servers"))).flat_map(names_in).collect();
+    let mut lines = Vec::new();
+    for master in cx.answering().chain(cx.living()).collect::<Vec<_>>() {
+        for name in cx.cluster.dns_names.of(master.address).filter(|name| used.contains(*name)).collect::<Vec<_>>() {
+            if cx.on(&node.name).resolve(name).await?.iter().all(IpAddr::is_loopback) {
+                lines.push(format!("`{} {name}`", master.address));
+            }
+        }
+    }
+    Ok((!lines.is_empty()).then(|| {
+        Finding::block(
+            Some(&node.name),
+            trs!("cannot resolve the names of etcd's members"),
+            trs!("its etcd and its apiserver connect to these names"),
+            tr!("fix its DNS, or add these lines to its /etc/hosts: {lines}", lines = join(lines)),
+        )
+    }))
 }
 
 fn add_undo(cx: &Ctx, node: &Node, peer_url: String, plan: &mut Plan) {
@@ -45,7 +89,10 @@ fn add_undo(cx: &Ctx, node: &Node, peer_url: String, plan: &mut Plan) {
     plan.undo(UndoAction::MemberRemove { host: cx.source().name.to_string(), name: host.to_string(), peer_url });
     plan.undo_run(host, Daemon::unit(host, Program::Etcd, &etcd.unit).stop_op());
     plan.undo_run(host, cx.move_etcd_data(node));
-    plan.undo_run(host, cx.restore(&ABOUT, &etcd.config));
+    plan.undo_run(host, cx.restore(&ABOUT, etcd.flags_file()));
+    if etcd.flags_file() == etcd.unit_file {
+        plan.undo_run(host, Do::DaemonReload);
+    }
 }
 
 fn quorum_change(seen: &Membership, learner: bool, is_member: bool) -> QuorumChange {
@@ -83,6 +130,15 @@ impl StepOn<Node> for Join {
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         BeforeJoin::read(cx, node).await
+    }
+
+    async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        let Ok(members) = &cx.observed.etcd else { return Ok(Vec::new()) };
+        if cx.member(members, node).is_some_and(Member::healthy) {
+            return Ok(Vec::new());
+        }
+        make_conf(cx, node, members).await?;
+        Ok(Vec::from_iter(check_names(cx, node, members).await?))
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, BeforeJoin { members, unit }: &Self::State) -> Probe {
@@ -125,16 +181,19 @@ impl StepOn<Node> for Join {
         }
         plan.view.risk = self.risk(cx);
         let conf = make_conf(cx, node, &members).await?;
-        let before = cx.on(host).text(&etcd.config).await?;
-        let theirs = cx.on(&cx.source().name).stat(&cx.layout(cx.source()).etcd.config).await?;
+        let before = cx.on(host).text(etcd.flags_file()).await?;
+        let theirs = cx.on(&cx.source().name).stat(cx.layout(cx.source()).etcd.flags_file()).await?;
         if before.as_ref() != Some(&conf) {
             let edit = cx.write_like(
                 &ABOUT,
                 host,
-                FileState { path: etcd.config.clone(), ..theirs },
+                FileState { path: etcd.flags_file().into(), ..theirs },
                 Content::Text(conf.clone()),
             );
             plan.write_without_undo(edit.with_whole_diff(before, conf));
+        }
+        if etcd.flags_file() == etcd.unit_file {
+            plan.run(host, Do::DaemonReload);
         }
         plan.run(host, Do::MakeDir { path: etcd.data.clone(), mode: 0o700, owner: Owner::both(&etcd.user) });
         if member.is_none() {

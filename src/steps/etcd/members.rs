@@ -86,22 +86,29 @@ pub fn initial_cluster<'a>(
     members
 }
 
+/// Each form that the client URL of a node's member can have.
+pub fn client_urls(cluster: &Cluster, node: &Node) -> Vec<String> {
+    spellings(cluster, node, cluster.ports.etcd_client).iter().map(|name| format!("https://{name}")).collect()
+}
+
 pub fn stale_urls(cluster: &Cluster, masters: &MasterList) -> Vec<String> {
     masters.stale_spellings(cluster, cluster.ports.etcd_client).iter().map(|name| format!("https://{name}")).collect()
 }
 
-/// A list of etcd's client URLs without the stale ones, plus the missing masters in the same form. A list with only the local
-/// etcd stays as it is.
+/// A list of etcd's client URLs without the stale ones, plus the missing masters. A new master gets its address, which needs
+/// no DNS. The certificate of another one can lack that, so it gets the form of the list. A list with only the local etcd stays.
 pub fn with_all_members(cluster: &Cluster, masters: &MasterList, list: &str) -> String {
     let listed: Vec<&str> = list.split(',').map(|s| s.trim().trim_end_matches('/')).collect();
     let own_only = |s: &&str| s.contains("//127.0.0.1:") || s.contains("//[::1]:") || s.contains("//localhost:");
     if listed.iter().all(own_only) {
         return list.to_owned();
     }
-    let spelled = |n: &Node| spellings(cluster, n, cluster.ports.etcd_client).map(|s| format!("https://{s}"));
+    let spelled = |n: &Node| client_urls(cluster, n);
     let form = |n: &Node| spelled(n).iter().position(|s| listed.contains(&s.as_str()));
     let usual = masters.serving.iter().find_map(form).unwrap_or(0);
-    let missing = masters.listed().filter(|n| form(n).is_none()).map(|n| spelled(n)[usual].clone());
+    let url = |n: &Node| spelled(n).into_iter().nth(usual).filter(|_| !masters.new.contains(n));
+    let missing =
+        masters.listed().filter(|n| form(n).is_none()).map(|n| url(n).unwrap_or_else(|| cluster.client_url(n)));
     let stale = stale_urls(cluster, masters);
     let stays = |url: &&str| !url.is_empty() && stale.iter().all(|old| old != url.trim().trim_end_matches('/'));
     list.trim().split(',').filter(stays).map(str::to_owned).chain(missing).collect::<Vec<_>>().join(",")

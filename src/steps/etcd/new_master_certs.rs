@@ -14,6 +14,7 @@ use crate::{
     remote::op::Owner,
     steps::{
         certs::reissue::{etcd_ca, key_note, reissue},
+        copy::directories::Missing,
         prelude::*,
     },
 };
@@ -175,11 +176,18 @@ impl StepOn<Node> for NewMasterCerts {
         let states = cx.on(&cx.source().name).stat_all(vec![on_source(cx).pki.clone(), on_source(cx).ca()]).await?;
         let owner = Owner::both(&etcd.user);
         plan.run(&node.name, Do::MakeDir { path: etcd.pki.clone(), mode: states[0].mode, owner });
+        let elsewhere = etcd.files.all().filter_map(|file| file.parent()).filter(|dir| *dir != etcd.pki);
+        let missing = Missing::among(cx, node, elsewhere.map(Path::to_owned).collect::<Vec<_>>()).await?;
+        missing.make(plan, &node.name);
         plan.add(copy(cx, node, &states[1], &etcd.ca(), false));
         plan.undo_run(&node.name, cx.restore(&ABOUT, &etcd.ca()));
+        let mut written = BTreeSet::new();
         for pair in EtcdPair::ALL {
-            add_pair(cx, node, pair, plan).await?;
+            if written.insert(etcd.cert(pair)) {
+                add_pair(cx, node, pair, plan).await?;
+            }
         }
+        missing.remove(plan, &node.name);
         plan.note(tr!("{ca_key} is not copied: etcd does not need it", ca_key = etcd.ca_key().display()));
         Ok(())
     }

@@ -49,7 +49,7 @@ pub async fn is_ours(cx: &Ctx, node: &Node) -> Result<bool> {
     )?;
     Ok(theirs.kind == FileKind::File
         && theirs.sha256 == ours.sha256
-        && dir.iter().any(|file| file.kind == FileKind::File))
+        && (!kube.pki.starts_with(&kube.dir) || dir.iter().any(|file| file.kind == FileKind::File)))
 }
 
 /// Blocks if a member that did not answer the preflight check does now: the steps for a dead master move no clients away.

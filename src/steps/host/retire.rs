@@ -72,6 +72,9 @@ impl StepOn<Node> for Retire {
             if !etcd.is_pod() {
                 plan.stop(&Daemon::unit(host, Program::Etcd, &etcd.unit));
             }
+            for unit in kube.units.all().rev() {
+                plan.run(host, Do::StopUnit { unit: unit.clone() });
+            }
             plan.stop(&cx.kubelet(host));
             plan.run(host, Do::StopPods);
             plan.run(host, Do::SetAside { dir: etcd.data.clone(), to: aside.join("etcd") });
@@ -79,6 +82,9 @@ impl StepOn<Node> for Retire {
             plan.run(host, Do::RemoveFiles { paths: key_paths(&cx.cluster, &cx.observed, node) });
             // Last, because these files show that work is left.
             plan.run(host, Do::SetAside { dir: kube.dir.clone(), to: aside.join("kubernetes") });
+            if !kube.pki.starts_with(&kube.dir) {
+                plan.run(host, Do::SetAside { dir: kube.pki.clone(), to: aside.join("pki") });
+            }
             let dir = cx.cluster.backup_dir.display();
             plan.note(tr!(
                 "{dir} on {host} keeps etcd's data and credentials: wipe the host before you give it away",

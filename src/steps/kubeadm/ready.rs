@@ -57,7 +57,7 @@ impl StepOn<Node> for Ready {
         let (role, status, mut missing) = tokio::try_join!(
             role::read(cx, node, &at, &api),
             NewStatus::adding(cx, &api, node),
-            find_missing(cx, node, &api, &runtime, &listeners)
+            find_missing(cx, node, &api, Some(&runtime), &listeners)
         )?;
         let name = cx.cluster.node_name(node);
         if missing.is_none() && !role.is_done(&api.find(&kube::Node::path(&name)).await?.unwrap_or_default()) {
@@ -114,9 +114,9 @@ impl StepOn<Node> for Ready {
         let starting = Starting {
             host: host.clone(),
             address: node.address,
-            node: name,
+            node: Some(name),
             listeners: seen.listeners,
-            kubelet: kube.kubelet_unit(),
+            units: vec![kube.kubelet_unit()],
         };
         plan.add(WaitMasters { at: seen.at, masters: vec![starting], deadline: SETTLES });
         Ok(())

@@ -31,7 +31,8 @@ pub async fn all(twin: &mut Twin) {
     let backup = PathBuf::from(DIR).join("keepalived.conf");
     let files = vec![ConfPath { on_host: path.clone(), seen_as: path.clone() }];
     let starter = Starter::Unit("none".into());
-    let absent = Balancer { program: Program::Keepalived, executable: "true".into(), starter, files };
+    let absent =
+        Balancer { program: Program::Keepalived, executable: "true".into(), arguments: Vec::new(), starter, files };
     let balancer = || absent.clone();
     twin.op("a directory", HOST, Do::MakeDir { path: dir, mode: 0o755, owner: Owner::root() }).await;
     let write = Put::ReloadBalancer {

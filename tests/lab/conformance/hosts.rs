@@ -1,8 +1,14 @@
 //! Facts of a host, its name, users, firewall and the cluster lock.
 
-use banister::remote::{
-    Do, Look, Op,
-    script::lock::{Holder, Over, PATH},
+use banister::{
+    cluster::HostName,
+    remote::{
+        Do, Look, Op,
+        script::{
+            firewall::{Protections, Rule},
+            lock::{Holder, Over, PATH},
+        },
+    },
 };
 
 use super::{
@@ -81,7 +87,8 @@ async fn walls(twin: &mut Twin) {
     let open = || Do::OpenPorts { ports: vec![2379, 6443] };
     let close = || Do::ClosePorts { ports: vec![2379, 6443] };
     let state = || Look::UnitState { unit: "firewalld".into() };
-    let on = |firewalld| Do::FirewallOn { firewalld, ufw: false, selinux: false };
+    let on = |firewalld| Do::FirewallOn(Protections { firewalld, ufw: false, selinux: false });
+    let off = || Do::FirewallOff(Protections::ALL);
     // firewalld's own default zone lets ssh in as a service, not as a port.
     let but_ssh = |op: Look| {
         move |side: super::twin::Side| {
@@ -101,14 +108,26 @@ async fn walls(twin: &mut Twin) {
     twin.op("again", "master04", close()).await;
     twin.both("master04: closed ports", but_ssh(missing())).await;
     twin.op_but("its unit", "master04", state(), &[Norm::Unit]).await;
-    twin.op("off", "master04", Do::FirewallOff).await;
-    twin.op("again", "master04", Do::FirewallOff).await;
+    twin.op("off", "master04", off()).await;
+    twin.op("again", "master04", off()).await;
     twin.op_but("its unit", "master04", state(), &[Norm::Unit]).await;
     twin.op("nothing is closed", "master04", missing()).await;
+    // The rules for a firewall that is off count when it starts.
+    let rules: Vec<_> = Rule::opening(2379, Protections { firewalld: true, ..Protections::default() }).collect();
+    let has_rule = |side: super::twin::Side| async move {
+        let seen = side.reader().on(&HostName::new("master04")).firewall_rules().await.expect("its rules");
+        format!("{:?} {}", seen.ssh_port, seen.in_use.iter().any(|rule| rule.to_string() == "port 2379/tcp"))
+    };
+    twin.op("while it is off", "master04", Do::AddRules { rules: rules.clone() }).await;
+    twin.tried(Look::FirewallRules);
+    twin.both("master04: its rules", has_rule).await;
     twin.op("on again", "master04", on(true)).await;
     twin.op_but("its unit", "master04", state(), &[Norm::Unit]).await;
     twin.both("master04: closed ports", but_ssh(missing())).await;
-    for op in [Op::from(missing()), open().into(), close().into(), Do::FirewallOff.into(), on(false).into()] {
+    twin.op("while it is on", "master04", Do::RemoveRules { rules }).await;
+    twin.both("master04: its rules", has_rule).await;
+    twin.op("where there is none", "master04", Look::Proxies).await;
+    for op in [Op::from(missing()), open().into(), close().into(), off().into(), on(false).into()] {
         twin.op(&format!("{} where there is no wall", word(&op)), "master01", op).await;
     }
 }

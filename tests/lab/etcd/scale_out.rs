@@ -28,6 +28,33 @@ fn adds(etcd: &str) {
     say(format!("etcd {etcd}: three members became five"));
 }
 
+#[test]
+#[ignore = "the version of the written runbook; tests/lab/run --all-faults runs it"]
+fn etcd_3_2_from_three_to_five() {
+    adds("3.2.20");
+}
+
+#[test]
+#[ignore = "another cluster; tests/lab/run --all-faults runs it"]
+fn new_masters_get_the_firewall_of_the_existing_ones() {
+    let lab = Lab::up("3.4.23");
+    let rules = "for rule in port=2379-2380/tcp port=8472/udp protocol=vrrp; do firewall-offline-cmd --add-$rule; done";
+    for master in &lab.masters {
+        lab.on(&master.name, &format!("set -e; {rules}; systemctl enable --now firewalld"));
+    }
+    lab.on("master05", "systemctl disable --now firewalld");
+    let desk = Desk::new();
+    desk.add(&lab.cluster_file(), "all").with_code(0);
+    let state =
+        "systemctl is-enabled firewalld; firewall-cmd --query-port 8472/udp; firewall-cmd --query-protocol vrrp; true";
+    for host in &lab.new_masters {
+        assert_eq!(lab.on(&host.name, state), "enabled\nyes\nyes\n", "{}", host.name);
+    }
+    desk.run(&["undo", "--no-tui", "--auto-approve", "all"], &lab.cluster_file()).with_code(0);
+    assert_eq!(lab.on("master04", state), "enabled\nno\nno\n");
+    assert_eq!(lab.on("master05", state), "disabled\n");
+}
+
 /// No learners: the voter path.
 #[test]
 #[ignore = "repeats the end of a test with failures; tests/lab/run --all-faults runs it"]

@@ -135,6 +135,7 @@ check_left_out() {
 cmd_check() {
   load_cluster
   ((LAB_KUBE)) || die "this lab has no Kubernetes: lab up --kube"
+  ((!LAB_UNITS)) || die "check does not know the cluster of --units: use banister check"
   local count=$#
   CHECK_MASTERS=$*
   [[ $1 == master* ]] || count=$1 CHECK_MASTERS=$(masters_of "$1")

@@ -62,8 +62,10 @@ TEXT
 lab_etcdctl() {
   local at=()
   # Later versions use this API anyway, and 3.6 warns of the variable.
-  [[ $LAB_ETCD_VERSION != 3.3.* ]] || local -x ETCDCTL_API=3
+  [[ $LAB_ETCD_VERSION != 3.[23].* ]] || local -x ETCDCTL_API=3
   [[ " $* " == *" --endpoints"* ]] || at=(--endpoints "$LAB_ENDPOINTS")
+  # That certificate has only names, which this machine does not know.
+  ((!LAB_UNITS)) || at+=(--insecure-skip-tls-verify)
   "$LAB_ETCD_BIN/etcdctl" --cacert "$LAB_STATE/etcd/ca.crt" --cert "$LAB_STATE/etcd/client.crt" \
     --key "$LAB_STATE/etcd/client.key" "${at[@]}" "$@"
 }

@@ -17,7 +17,7 @@ prefer_hosts() {
 }
 
 # How the hosts are reached, and their kind. Those of a kubeadm cluster differ.
-LAB_SSH_USER=root LAB_SSH_PORT=22 LAB_KUBEADM=0 LAB_PRODUCTION=0
+LAB_SSH_USER=root LAB_SSH_PORT=22 LAB_KUBEADM=0 LAB_PRODUCTION=0 LAB_UNITS=0
 
 # Everything about a running lab is read from its env file.
 load_env() {
@@ -117,7 +117,7 @@ cmd_status() {
 
 cmd_up() {
   UP_ETCD='' UP_MASTERS='' UP_BARE=2 UP_WORKERS=2 UP_KUBE=0 UP_KUBEADM=0 UP_LATE_ELECTIONS=0
-  UP_KUBERNETES='' UP_PRODUCTION=0 UP_UNUSUAL=0 UP_ENDPOINT='' UP_CERTIFICATES=''
+  UP_KUBERNETES='' UP_PRODUCTION=0 UP_UNUSUAL=0 UP_UNITS=0 UP_ENDPOINT='' UP_CERTIFICATES=''
   local arguments=("$@")
   while (($#)); do
     case $1 in
@@ -125,6 +125,7 @@ cmd_up() {
       --kube) UP_KUBE=1; shift ;;
       --late-elections) UP_LATE_ELECTIONS=1; shift ;;
       --kubeadm) UP_KUBEADM=1; shift ;;
+      --units) UP_KUBEADM=1 UP_UNITS=1; shift ;;
       --kubernetes) UP_KUBERNETES=${2:?}; shift 2 ;;
       --no-endpoint) UP_ENDPOINT+=none; shift ;;
       --endpoint-address) UP_ENDPOINT+=address; shift ;;
@@ -145,6 +146,7 @@ cmd_up() {
   ((!UP_KUBE)) || needs+=(--kube)
   ((!UP_KUBEADM)) || needs=(--kubernetes "$UP_KUBERNETES")
   with_lock "$LAB_CACHE" cmd_prepare "${needs[@]}"
+  ((!UP_UNITS)) || with_lock "$LAB_CACHE" nginx_root
   remove_hosts "$LAB_NAME"
   drop_older_images "$LAB_IMAGE"
   ((!UP_KUBEADM)) || drop_older_images "$KUBEADM_IMAGE"
@@ -154,7 +156,7 @@ cmd_up() {
   write_env
   make_keys
   write_cluster_file
-  if ((UP_KUBEADM)); then make_kubeadm; else make_pki; fi
+  if ((UP_UNITS)); then make_units; elif ((UP_KUBEADM)); then make_kubeadm; else make_pki; fi
   ((!UP_KUBE)) || make_kube
   say "starting ${#HOSTS[@]} hosts"
   in_docker network inspect "$LAB_NETWORK" >/dev/null 2>&1 ||
@@ -173,7 +175,7 @@ cmd_up() {
   done
   rm -rf "$LAB_STATE/hosts"
   say "every host is up"
-  if ((UP_KUBEADM)); then kubeadm_ready; else etcd_ready; fi
+  if ((UP_UNITS)); then units_ready; elif ((UP_KUBEADM)); then kubeadm_ready; else etcd_ready; fi
   ((!UP_KUBE)) || kube_ready
   ((!UP_KUBE)) || say "Kubernetes $KUBE_VERSION runs"
   say "up: etcd $UP_ETCD, masters ${MASTERS[*]}, bare ${BARE[*]:-none}, workers ${WORKERS[*]:-none}; state in $LAB_STATE"
@@ -268,7 +270,7 @@ write_env() {
       LAB_KUBE_VERSION "$LAB_KUBE_VERSION" LAB_ETCD_VERSION "$UP_ETCD" LAB_ETCD_BIN "$LAB_ETCD_BIN" \
       LAB_SSH_USER "$LAB_SSH_USER" LAB_SSH_PORT "$LAB_SSH_PORT" LAB_PRODUCTION "$UP_PRODUCTION" LAB_VIP "$LAB_VIP" \
       LAB_HOSTS "${HOSTS[*]}" LAB_MASTERS "${MASTERS[*]}" LAB_BARE "${BARE[*]}" LAB_WORKERS "${WORKERS[*]}" \
-      LAB_ENDPOINTS "$(endpoints)" LAB_PKI "$LAB_PKI" LAB_API_PORT "$LAB_API_PORT"
+      LAB_ENDPOINTS "$(endpoints)" LAB_PKI "$LAB_PKI" LAB_API_PORT "$LAB_API_PORT" LAB_UNITS "$UP_UNITS"
     for host in "${HOSTS[@]}"; do printf 'LAB_ADDRESS_%s=%s\n' "$host" "${ADDRESS[$host]}"; done
   } >"$LAB_STATE/env.new"
   mv "$LAB_STATE/env.new" "$LAB_STATE/env"
@@ -340,7 +342,7 @@ start_host() {
   : >"$seed/units"
   mkdir -p "$volume"
   if ((UP_KUBEADM)); then
-    seed_kubeadm "$host" "$role" "$seed/root"
+    if ((UP_UNITS)); then seed_units "$host" "$role" "$seed"; else seed_kubeadm "$host" "$role" "$seed/root"; fi
     fill_containerd_volume "$volume"
     image=$KUBEADM_IMAGE
     # Privileged pods, such as kube-proxy, need the devices.

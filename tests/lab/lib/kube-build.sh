@@ -16,14 +16,11 @@ kube_binaries() {
 fetch_kubernetes() {
   local tmp client=$1
   [[ $1 != "$KUBE_VERSION" ]] || client=$KUBECTL_VERSION
-  command -v micromamba >/dev/null || die "micromamba not found: install it, so that the lab can fetch Kubernetes $1"
   say "fetching Kubernetes $1 from conda-forge"
   tmp=$(mktemp -d "$LAB_CACHE/tmp.XXXXXX")
   (
     trap 'rm -rf "$tmp"' EXIT
-    micromamba create --yes --quiet --no-deps --root-prefix "$tmp/mamba" --prefix "$tmp/root" --override-channels \
-      --channel conda-forge kubernetes-{server,node}="$1" kubernetes-client="$client" >"$tmp/log" 2>&1 ||
-      { tail "$tmp/log" >&2; die "fetching Kubernetes $1 failed"; }
+    from_conda "$tmp" kubernetes-{server,node}="$1" kubernetes-client="$client"
     install -D --target-directory "$tmp/bin" "$tmp"/root/bin/kube{-apiserver,-controller-manager,-scheduler,-proxy,adm,let,ctl}
     build_pause "$tmp/bin"
     mv "$tmp/bin" "$2"

@@ -17,6 +17,9 @@ kubeadm_options() {
   if ((UP_KUBE || UP_LATE_ELECTIONS)) || [[ -n $UP_ETCD ]]; then
     die "up: --kubeadm excludes --kube, --etcd and --late-elections"
   fi
+  if ((UP_UNITS)) && [[ -n $UP_KUBERNETES$UP_ENDPOINT$UP_CERTIFICATES || $UP_UNUSUAL == 1 ]]; then
+    die "up: --units excludes the options of kubeadm"
+  fi
   [[ $UP_ENDPOINT =~ ^(|none|address|virtual)$ ]] ||
     die "up: use only one of --production, --endpoint-address and --no-endpoint"
   [[ -z $UP_CERTIFICATES || $UP_CERTIFICATES =~ ^([0-9]+[hms])+$ ]] ||
@@ -275,7 +278,7 @@ kubeadm_failed() {
 # because they may have been renewed. If none runs, the last copy stays.
 load_cluster() {
   load_env
-  ((LAB_KUBEADM)) || return 0
+  ((LAB_KUBEADM && !LAB_UNITS)) || return 0
   local host tmp
   tmp=$(mktemp -d "$LAB_STATE/tmp.XXXXXX")
   for host in $LAB_MASTERS $LAB_BARE; do

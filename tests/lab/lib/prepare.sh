@@ -11,7 +11,7 @@ etcd_package() {
     3.3.25) echo bullseye 3.3.25 ;;
     3.4.23) echo bookworm 3.4.23 ;;
     3.5.16) echo trixie 3.5.16 ;;
-    *) die "etcd $1 is not available: use 3.3.25, 3.4.23 or 3.5.16" ;;
+    *) die "etcd $1 is not available: use 3.2.20, 3.3.25, 3.4.23 or 3.5.16" ;;
   esac
 }
 
@@ -101,6 +101,7 @@ fetch_etcd() {
   local version=$1 suite upstream dir tmp package exact
   dir=$(etcd_dir "$version")
   [[ ! -d $dir ]] || return 0
+  [[ $version != 3.2.20 ]] || { fetch_old_etcd "$version" "$dir"; return; }
   read -r suite upstream < <(etcd_package "$version")
   say "fetching etcd $version from Debian $suite"
   tmp=$(mktemp -d "$LAB_CACHE/tmp.XXXXXX")
@@ -117,6 +118,26 @@ fetch_etcd() {
     mkdir bin
     install -m 0755 root/usr/bin/etcd* bin/
     mv bin "$dir"
+  )
+}
+
+# from_conda SCRATCH PACKAGE...: unpacks them to SCRATCH/root.
+from_conda() {
+  command -v micromamba >/dev/null || die "micromamba not found: install it, so that the lab can fetch $2"
+  micromamba create --yes --quiet --no-deps --root-prefix "$1/mamba" --prefix "$1/root" --override-channels \
+    --channel conda-forge "${@:2}" >"$1/log" 2>&1 || { tail "$1/log" >&2; die "fetching $2 failed"; }
+}
+
+# fetch_old_etcd VERSION DIRECTORY: the version of the written runbook, which Debian does not have.
+fetch_old_etcd() {
+  local tmp
+  say "fetching etcd $1 from conda-forge"
+  tmp=$(mktemp -d "$LAB_CACHE/tmp.XXXXXX")
+  (
+    trap 'rm -rf "$tmp"' EXIT
+    from_conda "$tmp" "etcd=$1"
+    install -D --target-directory "$tmp/bin" "$tmp"/root/bin/etcd{,ctl}
+    mv "$tmp/bin" "$2"
   )
 }
 

@@ -19,6 +19,7 @@ use banister::{
         Content, Do, Put,
         kube::ApiAt,
         op::{Owner, UnitVerb},
+        script::firewall::Protections,
         script::lock::Lock,
     },
 };
@@ -111,7 +112,7 @@ fn rule_1_no_host_or_node_of_another_cluster_changes() {
         let other = cluster(Kubeadm, "10.0.0", 1, false).read_text("master01:/etc/kubernetes/pki/ca.crt");
         desk.practice.write_text("node01:/etc/kubernetes/pki/ca.crt", &other.unwrap()).unwrap();
         let reason = "ca.crt on node01 is the CA of another cluster (rule 1";
-        assert_op_is_refused(&desk, reason, "node01", Do::FirewallOff).await;
+        assert_op_is_refused(&desk, reason, "node01", Do::FirewallOff(Protections::ALL)).await;
     });
 }
 

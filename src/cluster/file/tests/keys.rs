@@ -25,7 +25,7 @@ fn the_sample_reads_with_the_runbooks_layout() {
     assert_eq!(ssh.known_hosts, Some(PathBuf::from("/home/ops/.ssh/known_hosts")));
     assert_eq!((cluster.usual_layout(), cluster.ports), (&Layout::default(), Ports::default()));
     assert_eq!(cluster.backup_dir, Path::new("/root/backup"));
-    assert_eq!(cluster.firewall, FirewallChoice::Disable);
+    assert_eq!(cluster.firewall, FirewallChoice::Match);
     assert_eq!(cluster.binaries, BinarySource::Existing);
     assert!(cluster.set_hostname);
     assert_eq!((cluster.lifetime_days, cluster.lang), (None, None));

@@ -1,6 +1,7 @@
 use Severity::{Block, Warn};
 
 use super::*;
+use crate::cluster::FirewallChoice;
 use crate::{
     cluster::HostName,
     inspect::findings::fixture::{Base, NOW},
@@ -123,10 +124,21 @@ fn a_firewall_warns_only_where_nothing_will_be_done_about_it() {
     base.cluster.firewall = FirewallChoice::OpenPorts;
     base.assert_quiet();
     base.cluster.firewall = FirewallChoice::Keep;
-    let found = base.only(Warn, "firewalld, SELinux (enforcing) active");
+    let found = base.only(Warn, "firewalld, SELinux active");
     assert!(found.fix.contains("2379 and 2380") && found.fix.contains("firewall: open-ports"));
-    let base = Base::with(|b| b.facts("master05").ufw = "active".into());
-    base.assert_found(Warn, "does not disable ufw", "ufw disable");
+}
+
+#[test]
+fn a_new_master_without_the_protection_of_the_others_is_a_warning() {
+    let mut base = Base::healthy();
+    for master in ["master01", "master02", "master03"] {
+        base.facts(master).ufw = "active".into();
+        base.facts(master).packet_filter = Some("nftables".into());
+    }
+    base.assert_found(Warn, "lacks ufw, which all existing masters have on", "firewall: keep");
+    base.assert_found(Warn, "lacks nftables.service", "firewall: keep");
+    base.cluster.firewall = FirewallChoice::Disable;
+    base.assert_quiet();
 }
 
 #[test]

@@ -1,0 +1,113 @@
+//! Findings about firewalls and SELinux on the masters.
+
+use super::{Code, View};
+use crate::{
+    cluster::{FirewallChoice, Node, Role},
+    inspect::protection::{Passage, Protection},
+    remote::{Facts, script::firewall::Protections},
+};
+
+pub(super) fn protection(view: &View<'_>, new: &Facts) -> Protection {
+    Protection::among(view.cluster.firewall, new, view.of(Role::Existing).map(|(_, seen)| &seen.facts))
+}
+
+pub(super) fn check(view: &View<'_>, node: &Node, facts: &Facts) {
+    let client = view.cluster.ports.etcd_client;
+    let peer = view.cluster.ports.etcd_peer;
+    let now = Protections::of(facts);
+    let on = tr!("{on} active", on = now.names());
+    if node.role == Role::New {
+        check_new(view, node, protection(view, facts), on);
+        check_own_rules(view, node, facts);
+    } else if !now.is_none() {
+        view.on(node).info(
+            Code::HostFirewall,
+            on,
+            trs!("banister does not change this. The TLS test checks whether the new members can connect."),
+            tr!(
+                "If the TLS test fails, open TCP ports {client} and {peer} on this host for the new masters.",
+                client,
+                peer
+            ),
+        );
+    }
+}
+
+/// `on` names the protections that the host has now.
+fn check_new(view: &View<'_>, node: &Node, protection: Protection, on: String) {
+    let host = view.on(node);
+    let client = view.cluster.ports.etcd_client;
+    let peer = view.cluster.ports.etcd_peer;
+    let choice = view.cluster.firewall;
+    if !protection.lacking.is_none() {
+        host.warn(
+            Code::HostFirewall,
+            tr!("lacks {names}, which all existing masters have on", names = protection.lacking.names()),
+            trs!("It would be less protected than they are. banister cannot install a firewall, or enable a disabled SELinux."),
+            trs!("Install or enable it on this host, then run again. To accept the difference, set `firewall: keep` in the cluster file."),
+        );
+    }
+    if !protection.to_turn_off().is_none() {
+        host.info(
+            Code::HostFirewall,
+            tr!("{on} active", on = protection.to_turn_off().names()),
+            if choice == FirewallChoice::Disable {
+                trs!("The cluster file says `firewall: disable`, so banister turns this off when it prepares the host.")
+            } else {
+                trs!("No existing master has this on, so banister turns it off when it prepares the host.")
+            },
+            trs!("No action needed. To keep it on, set `firewall: open-ports` in the cluster file."),
+        );
+    }
+    if !protection.to_turn_on().is_none() {
+        host.info(
+            Code::HostFirewall,
+            tr!("{names} off", names = protection.to_turn_on().names()),
+            trs!("All existing masters have this on, so banister turns it on when it prepares the host."),
+            trs!("No action needed. To leave it off, set `firewall: keep` in the cluster file."),
+        );
+    }
+    let why = match protection.passage {
+        Passage::Untouched if choice == FirewallChoice::Keep && !protection.now.is_none() => {
+            return host.warn(
+                Code::HostFirewall,
+                tr!("{on}, but `firewall: keep` does not open ports", on),
+                tr!("If ports {client} and {peer} are blocked, the TLS test fails and this host cannot join.",
+                    client,
+                    peer
+                ),
+                tr!("Open TCP ports {client} and {peer} on this host for all masters, or set `firewall: open-ports` or `firewall: disable` in the cluster file.",
+                    client,
+                    peer
+                ),
+            );
+        }
+        Passage::Ports => trs!("banister leaves this on and opens the control plane's ports."),
+        Passage::Rules if protection.now.has_firewall() => {
+            trs!("banister leaves this on and adds the rules of the existing masters.")
+        }
+        Passage::Untouched | Passage::Rules => return,
+    };
+    host.info(Code::HostFirewall, on, why, trs!("No action needed: the TLS test checks whether the ports are open."));
+}
+
+/// banister neither reads nor changes rules that a unit loads without firewalld or ufw.
+fn check_own_rules(view: &View<'_>, node: &Node, facts: &Facts) {
+    let mut masters = view.of(Role::Existing).map(|(_, seen)| &seen.facts.packet_filter);
+    let usual = masters.next().filter(|first| masters.all(|other| other == *first)).and_then(Option::as_ref);
+    match (&facts.packet_filter, usual) {
+        (Some(unit), _) => view.on(node).info(
+            Code::HostFirewall,
+            tr!("{unit}.service loads firewall rules", unit),
+            trs!("banister does not change this. The TLS test checks whether the new members can connect."),
+            trs!("Allow the same ports there as on the existing masters."),
+        ),
+        (None, Some(unit)) if view.cluster.firewall == FirewallChoice::Match => view.on(node).warn(
+            Code::HostFirewall,
+            tr!("lacks {names}, which all existing masters have on", names = format!("{unit}.service")),
+            trs!("It would be less protected than they are. banister does not copy such rules."),
+            trs!("Install or enable it on this host, then run again. To accept the difference, set `firewall: keep` in the cluster file."),
+        ),
+        (None, _) => {}
+    }
+}

@@ -1,0 +1,384 @@
+//! Scripts for firewalld, ufw and SELinux, and the rules of a firewall.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::{facts::Facts, shell::q};
+use crate::remote::clean;
+
+/// Maximum number of rules that are read from one host.
+const MOST_RULES: usize = 200;
+
+/// Which of a host's protections are on, or are meant by an operation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Protections {
+    pub firewalld: bool,
+    pub ufw: bool,
+    /// Whether it is enforcing.
+    pub selinux: bool,
+}
+
+impl Protections {
+    pub const ALL: Self = Self { firewalld: true, ufw: true, selinux: true };
+
+    pub fn of(facts: &Facts) -> Self {
+        Self {
+            firewalld: facts.firewalld == "active",
+            ufw: facts.ufw == "active",
+            selinux: facts.selinux == "Enforcing",
+        }
+    }
+
+    pub fn has_firewall(self) -> bool {
+        self.firewalld || self.ufw
+    }
+
+    pub fn is_none(self) -> bool {
+        self == Self::default()
+    }
+
+    #[must_use]
+    pub fn without(self, other: Self) -> Self {
+        Self {
+            firewalld: self.firewalld && !other.firewalld,
+            ufw: self.ufw && !other.ufw,
+            selinux: self.selinux && !other.selinux,
+        }
+    }
+
+    /// Separated by commas.
+    pub fn names(self) -> String {
+        self.choose(["firewalld", "ufw", "SELinux"]).join(", ")
+    }
+
+    /// Of one item for each field, those that are on.
+    fn choose(self, items: [&'static str; 3]) -> Vec<&'static str> {
+        let all = [self.firewalld, self.ufw, self.selinux].into_iter().zip(items);
+        all.filter(|(is_on, _)| *is_on).map(|(_, item)| item).collect()
+    }
+}
+
+/// The lasting change of each part comes first: if it fails, the part is still on, and the next run sees that.
+pub fn turn_off(parts: Protections) -> String {
+    let scripts = parts.choose([
+        r#"if [ "$(systemctl is-enabled firewalld 2>/dev/null)" = enabled ]; then systemctl --quiet disable firewalld; fi
+if [ "$(systemctl is-active firewalld 2>/dev/null)" = active ]; then systemctl stop firewalld; fi"#,
+        "if command -v ufw >/dev/null && ufw status | grep -q '^Status: active'; then ufw --force disable; fi",
+        r#"if grep -qs '^SELINUX=enforcing' /etc/selinux/config; then sed -i 's/^SELINUX=enforcing/SELINUX=permissive/' /etc/selinux/config; fi
+if command -v getenforce >/dev/null && [ "$(getenforce)" = Enforcing ]; then setenforce 0; fi"#,
+    ]);
+    [vec!["set -e"], scripts].concat().join("\n")
+}
+
+pub fn turn_on(parts: Protections) -> String {
+    let scripts = parts.choose([
+        "systemctl --quiet enable firewalld\nsystemctl start firewalld",
+        "ufw --force enable",
+        "if grep -qs '^SELINUX=permissive' /etc/selinux/config; then sed -i 's/^SELINUX=permissive/SELINUX=enforcing/' /etc/selinux/config; fi\nsetenforce 1",
+    ]);
+    [vec!["set -e"], scripts].concat().join("\n")
+}
+
+fn list(ports: &[u16]) -> String {
+    ports.iter().map(u16::to_string).collect::<Vec<_>>().join(" ")
+}
+
+pub fn set_ports(ports: &[u16], is_open: bool) -> String {
+    let list = list(ports);
+    let (firewalld, ufw) = if is_open { ("add", "allow") } else { ("remove", "delete allow") };
+    format!(
+        "set -e\nfor p in {list}; do\n  if [ \"$(systemctl is-active firewalld 2>/dev/null)\" = active ]; then\n    firewall-cmd --quiet --permanent --{firewalld}-port=$p/tcp\n    firewall-cmd --quiet --{firewalld}-port=$p/tcp\n  fi\n  if command -v ufw >/dev/null && ufw status | grep -q '^Status: active'; then ufw {ufw} $p/tcp; fi\ndone"
+    )
+}
+
+pub fn ports_missing(ports: &[u16]) -> String {
+    let list = list(ports);
+    format!(
+        "for p in {list}; do\n  if [ \"$(systemctl is-active firewalld 2>/dev/null)\" = active ]; then\n    firewall-cmd --quiet --permanent --query-port=$p/tcp && firewall-cmd --quiet --query-port=$p/tcp || {{ echo $p; continue; }}\n  fi\n  if command -v ufw >/dev/null && ufw status | grep -q '^Status: active'; then\n    ufw status | grep -q \"^$p/tcp  *ALLOW\" || echo $p\n  fi\ndone"
+    )
+}
+
+/// A setting of one of firewalld's zones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Setting {
+    Port,
+    Service,
+    Protocol,
+    RichRule,
+    Masquerade,
+    Source,
+    Interface,
+}
+
+impl Setting {
+    /// As in `--add-port`.
+    fn word(self) -> &'static str {
+        match self {
+            Self::Port => "port",
+            Self::Service => "service",
+            Self::Protocol => "protocol",
+            Self::RichRule => "rich-rule",
+            Self::Masquerade => "masquerade",
+            Self::Source => "source",
+            Self::Interface => "interface",
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Rule {
+    Firewalld {
+        /// `None` for the host's default zone.
+        zone: Option<String>,
+        setting: Setting,
+        value: String,
+    },
+    /// The arguments of `ufw`, without a comment.
+    Ufw(Vec<String>),
+}
+
+impl Rule {
+    /// The rules that open a TCP port in these firewalls.
+    pub fn opening(port: u16, firewalls: Protections) -> impl Iterator<Item = Self> {
+        let value = format!("{port}/tcp");
+        let ufw = firewalls.ufw.then(|| Self::Ufw(vec!["allow".into(), value.clone()]));
+        firewalls
+            .firewalld
+            .then_some(Self::Firewalld { zone: None, setting: Setting::Port, value })
+            .into_iter()
+            .chain(ufw)
+    }
+
+    pub fn is_for(&self, firewalls: Protections) -> bool {
+        if matches!(self, Self::Ufw(_)) { firewalls.ufw } else { firewalls.firewalld }
+    }
+
+    /// Whether it lets chosen addresses reach this port.
+    pub fn lets_some_reach(&self, port: u16) -> bool {
+        let text = self.to_string();
+        let names_port = text.split(|c: char| !c.is_ascii_digit()).any(|number| number == port.to_string());
+        let is_for_all_ports = !text.contains("port") && !text.contains("service") && !text.contains("protocol");
+        let has_source = match self {
+            Self::Firewalld { zone, setting: Setting::Source, .. } => return zone.as_deref() == Some("trusted"),
+            Self::Firewalld { zone: Some(_), setting: Setting::Port, .. } => return names_port,
+            Self::Firewalld { value, .. } => value.contains(" source ") && value.ends_with(" accept"),
+            Self::Ufw(words) => words[0] == "allow" && words.iter().any(|word| word == "from"),
+        };
+        has_source && (names_port || is_for_all_ports)
+    }
+
+    /// The zone, service or application profile that a host must know for it.
+    fn needs(&self) -> Vec<&str> {
+        match self {
+            Self::Firewalld { zone, setting, value } => {
+                zone.iter().chain((*setting == Setting::Service).then_some(value)).map(String::as_str).collect()
+            }
+            Self::Ufw(words) => {
+                let after_app = words.windows(2).filter(|pair| pair[0] == "app").map(|pair| &pair[1]);
+                let alone = words.get(1).filter(|word| words.len() == 2 && !word.starts_with(char::is_numeric));
+                after_app.chain(alone).map(String::as_str).collect()
+            }
+        }
+    }
+}
+
+impl std::fmt::Display for Rule {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Firewalld { zone, setting, value } => {
+                let zone = zone.as_ref().map(|zone| format!("{zone}: ")).unwrap_or_default();
+                f.write_str(format!("{zone}{} {value}", setting.word()).trim_end())
+            }
+            Self::Ufw(words) => f.write_str(&words.join(" ")),
+        }
+    }
+}
+
+/// Without `firewall-cmd`, which needs the service, the files are read and changed.
+const IS_RUNNING: &str = r#"[ "$(systemctl is-active firewalld 2>/dev/null)" = active ]"#;
+
+/// sudo takes `SSH_CONNECTION` out of the environment, so a parent process has it.
+pub fn read_rules() -> String {
+    format!(
+        r#"p=$$
+while [ "${{p:-0}}" -gt 1 ]; do
+  tr '\0' '\n' </proc/$p/environ | sed -n 's/^SSH_CONNECTION=.* /ssh /p'
+  p=$(sed -n 's/^PPid:.//p' /proc/$p/status)
+done 2>/dev/null
+set -e
+if command -v firewall-cmd >/dev/null; then
+  if {IS_RUNNING}; then c=firewall-cmd; else c=firewall-offline-cmd; fi
+  default=$($c --get-default-zone) services=$($c --get-services) zones=$($c --list-all-zones)
+  printf 'default %s\nservices %s\n' "$default" "$services"
+  printf '%s\n' "$zones" | sed 's/^/firewalld /'
+fi
+if command -v ufw >/dev/null; then
+  ufw app list | sed -n 's/^  /profile /p'
+  ufw show added | sed -n '/^ufw /p'
+fi"#
+    )
+}
+
+/// Adds or removes rules, now and after a reboot. The firewall can be off.
+pub fn set_rules(rules: &[Rule], is_added: bool) -> String {
+    let mut lines = vec!["set -e".to_owned()];
+    if rules.iter().any(|rule| matches!(rule, Rule::Firewalld { .. })) {
+        lines.push(format!(
+            r#"if {IS_RUNNING}; then
+  service=service; wall() {{ firewall-cmd --quiet --permanent "$@"; firewall-cmd --quiet "$@"; }}
+else
+  service=service-from-zone; wall() {{ firewall-offline-cmd --quiet "$@"; }}
+fi"#
+        ));
+    }
+    for rule in rules {
+        lines.push(match rule {
+            Rule::Firewalld { zone, setting, value } => {
+                let zone = zone.as_ref().map(|zone| format!(" --zone={}", q(zone))).unwrap_or_default();
+                let value = if value.is_empty() { String::new() } else { format!("={}", q(value)) };
+                match (is_added, setting) {
+                    (true, _) => format!("wall{zone} --add-{}{value}", setting.word()),
+                    (false, Setting::Service) => format!("wall{zone} --remove-$service{value}"),
+                    (false, _) => format!("wall{zone} --remove-{}{value}", setting.word()),
+                }
+            }
+            Rule::Ufw(words) => {
+                let mut words: Vec<_> = words.iter().map(|word| q(word)).collect();
+                if !is_added {
+                    words.insert(usize::from(words[0] == "route"), "delete".into());
+                }
+                format!("ufw {}", words.join(" "))
+            }
+        });
+    }
+    lines.join("\n")
+}
+
+/// What the firewalls of a host allow, also while they are off.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Rules {
+    /// Of firewalld, only those of the zones that are in use. Of ufw, only those that allow something.
+    pub in_use: BTreeSet<Rule>,
+    /// The port at which sshd has accepted this login.
+    pub ssh_port: Option<u16>,
+    /// Those of all zones.
+    present: BTreeSet<Rule>,
+    /// Names of zones, services and application profiles.
+    known: BTreeSet<String>,
+}
+
+impl Rules {
+    /// Parses the output of [`Look::FirewallRules`](crate::remote::Look::FirewallRules).
+    pub fn parse(text: &str) -> Self {
+        let mut seen = Self::default();
+        let mut default = String::new();
+        let mut zones: Vec<(String, Vec<(Setting, String)>)> = Vec::new();
+        for (key, raw) in text.lines().filter_map(|line| line.split_once(' ')) {
+            let value = clean::line(raw.trim());
+            match (key, zones.last_mut()) {
+                ("ssh", _) => seen.ssh_port = value.parse().ok(),
+                ("default", _) => default = value,
+                ("services", _) => seen.known.extend(raw.split_whitespace().map(clean::line)),
+                ("profile", _) => seen.known.extend([value]),
+                ("ufw", _) => seen.in_use.extend(ufw_rule(&value)),
+                ("firewalld", Some((_, settings))) if raw.starts_with([' ', '\t']) => {
+                    settings.extend(settings_in(&value));
+                }
+                ("firewalld", _) => zones.extend(value.split_whitespace().next().map(|zone| (zone.into(), Vec::new()))),
+                _ => {}
+            }
+        }
+        for (name, mut settings) in zones {
+            let zone = Some(name.clone()).filter(|name| *name != default);
+            let named = |(setting, value)| Rule::Firewalld { zone: Some(name.clone()), setting, value };
+            seen.present.extend(settings.iter().cloned().map(named));
+            if zone.is_none()
+                || settings.iter().any(|(setting, _)| matches!(setting, Setting::Source | Setting::Interface))
+            {
+                // Only the interfaces of a pod network have the same names on all hosts.
+                settings.retain(|(setting, _)| *setting != Setting::Interface || zone.as_deref() == Some("trusted"));
+                let rule = |(setting, value)| Rule::Firewalld { zone: zone.clone(), setting, value };
+                seen.in_use.extend(settings.into_iter().map(rule));
+            }
+            seen.known.insert(name);
+        }
+        seen.present.extend(seen.in_use.clone());
+        seen.in_use = seen.in_use.into_iter().take(MOST_RULES).collect();
+        seen
+    }
+
+    pub fn has(&self, rule: &Rule) -> bool {
+        self.present.contains(rule)
+    }
+
+    /// Whether this host knows the names in a rule.
+    pub fn can_take(&self, rule: &Rule) -> bool {
+        rule.needs().into_iter().all(|name| self.known.contains(name))
+    }
+}
+
+/// Parses one line below a zone in the output of `--list-all-zones`.
+fn settings_in(line: &str) -> Vec<(Setting, String)> {
+    if line.starts_with("rule ") {
+        return vec![(Setting::RichRule, line.to_owned())];
+    }
+    let (setting, values) = match line.split_once(':') {
+        Some(("masquerade", " yes")) => return vec![(Setting::Masquerade, String::new())],
+        Some(("ports", values)) => (Setting::Port, values),
+        Some(("services", values)) => (Setting::Service, values),
+        Some(("protocols", values)) => (Setting::Protocol, values),
+        Some(("sources", values)) => (Setting::Source, values),
+        Some(("interfaces", values)) => (Setting::Interface, values),
+        _ => return Vec::new(),
+    };
+    values.split_whitespace().map(|value| (setting, value.to_owned())).collect()
+}
+
+/// The words are arguments of `ufw` on another host, so they must be a rule, and no option or other command.
+fn ufw_rule(line: &str) -> Option<Rule> {
+    let words: Vec<_> = shell_words::split(line).ok()?.into_iter().take_while(|word| word != "comment").collect();
+    let action = words.get(usize::from(words.first()? == "route"))?;
+    let is_rule = (action == "allow" || action == "limit") && words.iter().all(|word| !word.starts_with('-'));
+    is_rule.then_some(Rule::Ufw(words))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HOST: &str = "ssh 2222\ndefault public\nservices ssh etcd-server\n\
+        firewalld internal\nfirewalld   interfaces: \nfirewalld   services: mdns\nfirewalld \n\
+        firewalld public (active)\nfirewalld   interfaces: eth0\nfirewalld   services: ssh\nfirewalld   ports: 179/tcp 8472/udp\n\
+        firewalld   masquerade: yes\nfirewalld   rich rules: \n\
+        firewalld \trule family=\"ipv4\" source address=\"10.0.0.2\" port port=\"2380\" protocol=\"tcp\" accept\n\
+        firewalld trusted (active)\nfirewalld   interfaces: cali+\nfirewalld   masquerade: no\n\
+        profile OpenSSH\nufw allow 'Nginx Full'\nufw allow OpenSSH comment 'a b'\nufw route allow in on cni0\n\
+        ufw deny 23\nufw --force reset\nufw allow --dry-run 1\n";
+
+    #[test]
+    fn the_rules_in_use_are_read_and_nothing_else_becomes_an_argument() {
+        let seen = Rules::parse(HOST);
+        let shown: Vec<_> = seen.in_use.iter().map(ToString::to_string).collect();
+        let rich = r#"rich-rule rule family="ipv4" source address="10.0.0.2" port port="2380" protocol="tcp" accept"#;
+        let firewalld =
+            ["port 179/tcp", "port 8472/udp", "service ssh", rich, "masquerade", "trusted: interface cali+"];
+        assert_eq!(shown, [&firewalld[..], &["allow Nginx Full", "allow OpenSSH", "route allow in on cni0"]].concat());
+        assert_eq!(seen.ssh_port, Some(2222));
+        let unknown: Vec<_> = seen.in_use.iter().filter(|rule| !seen.can_take(rule)).map(ToString::to_string).collect();
+        assert_eq!(unknown, ["allow Nginx Full"]);
+        let is_limited = |port| seen.in_use.iter().any(|rule| rule.lets_some_reach(port));
+        assert_eq!([is_limited(2380), is_limited(2379), is_limited(179)], [true, false, false]);
+    }
+
+    #[test]
+    fn a_rule_is_removed_with_the_words_that_have_added_it() {
+        let rules: Vec<_> = Rules::parse(HOST).in_use.into_iter().collect();
+        let removal = set_rules(&rules, false);
+        for line in ["ufw delete allow 'Nginx Full'", "ufw route delete allow in on cni0", "wall --remove-masquerade"] {
+            assert!(removal.lines().any(|found| found == line), "{removal}");
+        }
+    }
+}

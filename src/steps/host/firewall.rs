@@ -1,0 +1,118 @@
+//! Changes a new master's firewall and SELinux, as its [`Protection`] says.
+
+use std::collections::BTreeSet;
+
+use futures::future::try_join_all;
+
+use crate::{
+    formats::renaming::has_word,
+    inspect::protection::{Passage, Protection},
+    remote::{
+        Facts,
+        script::firewall::{Protections, Rule},
+    },
+    steps::prelude::*,
+};
+
+/// What still has to change.
+#[derive(Debug, Default)]
+pub struct FirewallChanges {
+    off: Protections,
+    on: Protections,
+    ports: Vec<u16>,
+    rules: Vec<Rule>,
+    /// Rules of the masters with a zone, service or profile that this host does not know.
+    left_out: Vec<Rule>,
+}
+
+/// etcd's client and peer port, the apiserver's and kubelet's.
+fn needed_ports(cx: &Ctx) -> [u16; 4] {
+    let ports = cx.cluster.ports;
+    [ports.etcd_client, ports.etcd_peer, ports.api, 10250]
+}
+
+/// The rules that all masters with these firewalls have, and those about a master: none needs a rule about itself.
+async fn rules_of_masters(cx: &Ctx, firewalls: Protections) -> Result<BTreeSet<Rule>> {
+    let has_same = |master: &&Node| {
+        let on = cx.observed.host(&master.name).map(|seen| Protections::of(&seen.facts)).unwrap_or_default();
+        (on.firewalld && firewalls.firewalld) || (on.ufw && firewalls.ufw)
+    };
+    let reads: Vec<_> = cx.answering().filter(has_same).map(|master| cx.on(&master.name).firewall_rules()).collect();
+    let all = try_join_all(reads).await?;
+    let is_about_master =
+        |rule: &Rule| cx.cluster.masters.all().any(|master| has_word(&rule.to_string(), &master.address.to_string()));
+    let counts = |rule: &&Rule| all.iter().all(|seen| seen.in_use.contains(rule)) || is_about_master(rule);
+    Ok(all.iter().flat_map(|seen| &seen.in_use).filter(|rule| rule.is_for(firewalls)).filter(counts).cloned().collect())
+}
+
+impl FirewallChanges {
+    pub async fn read(cx: &Ctx, node: &Node, facts: &Facts) -> Result<Self> {
+        let protection = Protection::of(&cx.cluster, &cx.observed, facts);
+        let mut changes = Self { off: protection.to_turn_off(), on: protection.to_turn_on(), ..Self::default() };
+        match protection.passage {
+            Passage::Untouched => {}
+            Passage::Ports => changes.ports = cx.on(&node.name).closed_ports(needed_ports(cx).into()).await?,
+            Passage::Rules => changes.add_rules(cx, node, protection.wanted).await?,
+        }
+        Ok(changes)
+    }
+
+    async fn add_rules(&mut self, cx: &Ctx, node: &Node, firewalls: Protections) -> Result<()> {
+        let own = cx.on(&node.name).firewall_rules().await?;
+        let (mut wanted, left_out): (BTreeSet<_>, _) =
+            rules_of_masters(cx, firewalls).await?.into_iter().partition(|rule| own.can_take(rule));
+        // A port that the masters open only for some addresses is not opened for all.
+        let mut ports = needed_ports(cx).to_vec();
+        ports.retain(|port| !wanted.iter().any(|rule| rule.lets_some_reach(*port)));
+        if self.on.has_firewall() {
+            let Some(ssh) = own.ssh_port else {
+                return fail(tr!(
+                    "{host}: the port of this login is unknown, so {on} could lock banister out; turn it on by hand, or set `firewall: keep`",
+                    host = node.name,
+                    on = self.on.names()
+                ));
+            };
+            ports.push(ssh);
+        }
+        wanted.extend(ports.into_iter().flat_map(|port| Rule::opening(port, firewalls)));
+        self.rules = wanted.into_iter().filter(|rule| !own.has(rule)).collect();
+        self.left_out = left_out.into_iter().collect();
+        Ok(())
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.off.is_none() && self.on.is_none() && self.ports.is_empty() && self.rules.is_empty()
+    }
+
+    /// A firewall gets its rules before it starts, and loses them after it has stopped.
+    pub fn plan(self, host: &HostName, plan: &mut Plan) {
+        if !self.off.is_none() {
+            plan.run(host, Do::FirewallOff(self.off));
+            plan.undo_run(host, Do::FirewallOn(self.off));
+            plan.note(trs!(
+                "to keep the firewall and open the ports instead, set `firewall: open-ports` in the cluster file"
+            ));
+        }
+        if !self.ports.is_empty() {
+            plan.run(host, Do::OpenPorts { ports: self.ports.clone() });
+            plan.undo_run(host, Do::ClosePorts { ports: self.ports });
+        }
+        if !self.rules.is_empty() {
+            plan.run(host, Do::AddRules { rules: self.rules.clone() });
+        }
+        if !self.on.is_none() {
+            plan.run(host, Do::FirewallOn(self.on));
+            plan.undo_run(host, Do::FirewallOff(self.on));
+        }
+        if !self.rules.is_empty() {
+            plan.undo_run(host, Do::RemoveRules { rules: self.rules });
+        }
+        if !self.left_out.is_empty() {
+            plan.note(tr!(
+                "{host} does not know the names in these rules of the masters; add them by hand: {rules}",
+                host,
+                rules = join(&self.left_out)
+            ));
+        }
+    }
+}
