@@ -40,6 +40,14 @@ impl Syntax {
         }
     }
 
+    /// The text in which no mention of another member may remain, with the same line numbers.
+    fn to_search(self, text: &str) -> String {
+        match self {
+            Self::Words => text.to_owned(),
+            Self::Yaml => text.lines().map(before_comment).collect::<Vec<_>>().join("\n"),
+        }
+    }
+
     fn set_state(self, text: &str, value: &str) -> Result<String> {
         match (self.flag(text, STATE)?, self) {
             (Some(_), _) => self.set(text, STATE, value),
@@ -60,7 +68,7 @@ pub struct NewMember<'a> {
 }
 
 /// The text with the name and addresses of the new member, the current members and state `existing`. Fails if any other
-/// text still mentions the name or address of the `source`.
+/// text still mentions the name or address of the `source`, except in a comment of YAML.
 pub fn for_new_master(
     syntax: Syntax,
     text: &str,
@@ -78,13 +86,17 @@ pub fn for_new_master(
     for (flag, path) in new.files {
         out = syntax.set(&out, flag, path)?;
     }
-    let without_members = syntax.set(&out, MEMBERS, "none")?;
+    let without_members = syntax.to_search(&syntax.set(&out, MEMBERS, "none")?);
     for needle in [address.to_string(), source.to_string()] {
         if let Some(line) = etcd_conf::leftover(&without_members, &needle) {
             return Err(EditError::Leftover { line, needle });
         }
     }
     syntax.set_state(&syntax.set(&out, MEMBERS, &etcd_conf::join(new.members))?, "existing")
+}
+
+fn before_comment(line: &str) -> &str {
+    if line.starts_with('#') { "" } else { line.split_once(" #").map_or(line, |(code, _)| code) }
 }
 
 /// Replaces the host of a URL if it is `from`, or a DNS name other than `localhost`.

@@ -139,8 +139,13 @@ fn flag_before(text: &str) -> Option<&str> {
     last.strip_prefix("--").or_else(|| last.strip_suffix('=')).filter(|f| !f.contains('='))
 }
 
+/// A key in lower case, without dashes and underscores.
+fn plain_key(key: &str) -> String {
+    key.chars().filter(|c| !matches!(c, '-' | '_')).flat_map(char::to_lowercase).collect()
+}
+
 fn value_for(value: &str, key: &str, who: &Who) -> Option<String> {
-    let key: String = key.chars().filter(|c| !matches!(c, '-' | '_')).flat_map(char::to_lowercase).collect();
+    let key = plain_key(key);
     if key == "apiservercount" {
         let count = who.all.len().to_string();
         return (value.parse::<usize>().is_ok() && value != count).then_some(count);
@@ -207,6 +212,7 @@ pub fn mentions(text: &str, who: &Who) -> Vec<Mention> {
         let explained = match () {
             () if is_comment(line) || comment_before(line, at) => Some(trs!("a comment")),
             () if lists_all(line, what == address, who) => Some(trs!("a list of all masters")),
+            () if only_in_member_lists(line, what) => Some(trs!("a list of all masters")),
             () if one_of_lines(text, line, what, who) => Some(trs!("part of a list of all masters, one per line")),
             () => None,
         };
@@ -226,6 +232,14 @@ fn lists_all(line: &str, by_address: bool, who: &Who) -> bool {
         1 => by_address && who.all[1..].iter().any(|ip| has(&ip.to_string())),
         _ => who.existing.iter().all(|(name, ip)| has(&ip.to_string()) || has(name)),
     }
+}
+
+/// Whether a name is only in lists of etcd's members. The others in such a list can be masters that leave.
+fn only_in_member_lists(line: &str, name: &str) -> bool {
+    let is_list = |value: &str, flag| value.contains(',') && MEMBER_LISTS.contains(&plain_key(flag).as_str());
+    let lists = words(line).into_iter().filter(|(part, flag)| is_list(&line[part.clone()], flag));
+    let in_lists: usize = lists.map(|(part, _)| line[part].matches(name).count()).sum();
+    name.parse::<IpAddr>().is_err() && in_lists == line.matches(name).count()
 }
 
 /// Whether every other existing master has the same line, apart from its address or name and the numbering.

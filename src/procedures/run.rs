@@ -102,6 +102,7 @@ pub async fn prepare(task: &Task, checked: &Checked, workplace: Workplace) -> Re
         backup_name,
         local_dir: workplace.backups.clone(),
         renew_within: None,
+        added: Vec::new(),
     });
     let steps = in_phases(task, &cx, procedure.steps(&cx, &earlier))?;
     Ok(Prepared { cx, steps, goal: procedure.clone(), workplace, identity, ledger, earlier })

@@ -1,8 +1,10 @@
 //! The story of a hand-built cluster as today's guides make it. Each worker has another kind of proxy.
 
+use std::time::Duration;
+
 use super::{
     discover::Operator,
-    hosts::{Host, Lab, say},
+    hosts::{Host, Lab, say, text, wait_for},
     masters::{self, APPLY, UNDO},
     writer::Writer,
 };
@@ -23,8 +25,12 @@ fn assert_masters(lab: &Lab, operator: &Operator, masters: &[&Host]) {
     for name in names {
         let servers = lab.on(name, r"tr '\0' '\n' </proc/$(pidof kube-apiserver)/cmdline | grep etcd-servers");
         assert_eq!(servers.split(',').count(), masters.len(), "{name}: {servers}");
-        // The apiserver verifies kubelet's certificate.
-        lab.on(name, &format!("kubectl get --raw /api/v1/nodes/{name}/proxy/healthz && pidof kube-proxy"));
+        // The apiserver verifies kubelet's certificate. It closes its connections when it loads a new one of its own.
+        let ask = format!("kubectl get --raw /api/v1/nodes/{name}/proxy/healthz && pidof kube-proxy");
+        wait_for(&ask, Duration::from_mins(1), || {
+            let out = lab.try_on(name, &ask);
+            out.status.success().then_some(()).ok_or_else(|| text(&out.stderr))
+        });
     }
     assert_eq!(operator.check("prod", &[]).0, Some(0));
 }
@@ -59,7 +65,7 @@ fn masters_change_with_containerd_units_and_dns_names() {
 
 #[test]
 #[ignore = "another cluster; tests/lab/run --all-faults"]
-fn an_added_master_is_undone() {
+fn an_added_master_is_undone_and_certificates_are_renewed() {
     let lab = Lab::fresh(&["--units", "--masters", "2", "--bare", "1", "--workers", "2"]);
     let ([first, second], new) = (<&[_; 2]>::try_from(&lab.masters[..]).expect("two"), &lab.new_masters[0]);
     let operator = masters::operator(&lab);
@@ -73,4 +79,11 @@ fn an_added_master_is_undone() {
         lab.on(&new.name, "ls -d /opt/kubernetes /usr/local/bin/* 2>/dev/null; pidof etcd containerd; true"),
         ""
     );
+
+    say("=== renew");
+    let served = "openssl s_client -connect 127.0.0.1:6443 </dev/null 2>/dev/null | openssl x509 -noout -serial";
+    let before = lab.on(&first.name, served);
+    operator.desk.run(&["renew", "--all", "--no-tui", "--auto-approve", "disruptive"], "prod".as_ref()).with_code(0);
+    assert_ne!(lab.on(&first.name, served), before);
+    assert_masters(&lab, &operator, &[first, second]);
 }

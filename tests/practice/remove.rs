@@ -7,7 +7,7 @@ use banister::{
         HostName,
         file::{self, Edit},
     },
-    engine::{Phase, confirm::Choice, event::Outcome},
+    engine::{Phase, blockers_at_start, confirm::Choice, event::Outcome},
     inspect::{Code, Finding},
     practice::{Fault, Scenario, host::Power},
 };
@@ -27,7 +27,9 @@ pub fn scenario(is_dead: bool) -> Scenario {
 }
 
 pub async fn apply(desk: &TestCluster) -> Vec<String> {
-    let ran = desk.add_through(Phase::WORKERS).await;
+    let (prepared, steps) = desk.steps().await;
+    assert_eq!(blockers_at_start(&steps).await, []);
+    let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
     desk.rest().await;
     ran.done()

@@ -97,6 +97,15 @@ fn a_list_of_one_line_each_is_explained_and_a_longer_address_is_another() {
 }
 
 #[test]
+fn a_name_in_a_list_of_members_is_explained_also_if_the_others_leave() {
+    let list = "--etcd-servers=https://master01.example.com:2379,https://master02.example.com:2379";
+    let is_explained = |text: &str| mentions(text, &one_master())[0].explained.is_some();
+    assert!(is_explained(list));
+    assert!(!is_explained(&format!("{list} --external-hostname=master01.example.com")));
+    assert!(!is_explained(&list.replace("etcd-servers", "peers")));
+}
+
+#[test]
 fn no_key_or_token_is_shown() {
     let text = "users:\n- user:\n    client-certificate-data: cHVibGlj\n    client-key-data: cHJpdmF0ZQ==\n    token: abcdef.123456\n";
     let shown = masked(text);

@@ -76,7 +76,16 @@ impl LocalProxy {
             }
         }
         setup.read_files(remote.on(host)).await?;
-        Ok(Self { setup, replaced: process.replaced })
+        let mut replaced = Vec::new();
+        for file in
+            setup.balancer.files.iter().filter(|file| process.unlinked.contains(&file.seen_as)).collect::<Vec<_>>()
+        {
+            let inside = PathBuf::from(format!("/proc/{}/root{}", process.pid, file.seen_as.display()));
+            if remote.on(host).secret(&inside).await? != remote.on(host).secret(&file.on_host).await? {
+                replaced.push(file.on_host.clone());
+            }
+        }
+        Ok(Self { setup, replaced })
     }
 
     /// Whether a file of its setup is only in the image of its container, where a change would not last.

@@ -201,7 +201,7 @@ fn check_existing(view: &View<'_>, node: &Node, member: &Member) {
         check_health(view, node, member);
     }
     check_name(view, node, member);
-    if !member.peer_urls.contains(&view.cluster.peer_url(node)) {
+    if !member.peer_urls.iter().any(|url| is_peer_url_of(view, node, url)) {
         view.on(node).warn(
             Code::EtcdPeerUrl,
             tr!(
@@ -213,6 +213,13 @@ fn check_existing(view: &View<'_>, node: &Node, member: &Member) {
             trs!("If the cluster file is wrong, correct the address or `layout.etcd.peer_port`. If not, check that the new masters can resolve the name."),
         );
     }
+}
+
+/// Whether a URL has the peer port, and the address of a host or a name that the hosts have for it.
+fn is_peer_url_of(view: &View<'_>, node: &Node, url: &str) -> bool {
+    let cluster = view.cluster;
+    let by_name = |name| url.eq_ignore_ascii_case(&format!("https://{name}:{}", cluster.ports.etcd_peer));
+    url == cluster.peer_url(node) || cluster.dns_names.of(node.address).any(by_name)
 }
 
 /// Checks the member's name. It can differ from the host's, but the name of another host may be a mistake.

@@ -49,8 +49,8 @@ pub struct ProxyProcess {
     pub last_start: u64,
     /// Paths on the host, by their paths in the container.
     pub mounts: BTreeMap<PathBuf, PathBuf>,
-    /// Files on the host that were replaced after the container has mounted them.
-    pub replaced: Vec<PathBuf>,
+    /// Files in the container that have lost their name on the host. They can have got it again.
+    pub unlinked: Vec<PathBuf>,
 }
 
 /// A part of a file system, and where it appears.
@@ -91,14 +91,14 @@ impl ProxyProcess {
             args: Vec::new(),
             last_start: 0,
             mounts: BTreeMap::new(),
-            replaced: Vec::new(),
+            unlinked: Vec::new(),
         })
     }
 
     fn add_mount(&mut self, mount: &Mount, host: &[Mount]) {
         let Some(path) = mount.on_host(host).filter(|_| mount.at != Path::new("/")) else { return };
         if mount.is_deleted {
-            self.replaced.push(path.clone());
+            self.unlinked.push(mount.at.clone());
         }
         self.mounts.insert(mount.at.clone(), path);
     }
@@ -154,6 +154,6 @@ mod tests {
         let [nginx, haproxy] = &found[..] else { panic!("{found:?}") };
         assert_eq!((nginx.program, nginx.is_root, haproxy.pid), (Program::Nginx, true, 30));
         assert_eq!(format!("{:?}", nginx.mounts), r#"{"/a.conf": "/etc/a.conf", "/lb": "/data/my lb"}"#);
-        assert_eq!(nginx.replaced, [Path::new("/etc/a.conf")]);
+        assert_eq!(nginx.unlinked, [Path::new("/a.conf")]);
     }
 }

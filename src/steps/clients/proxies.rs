@@ -119,8 +119,8 @@ impl StepOn<Cluster> for Proxies {
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
-        // No proxy lists one of these masters yet.
-        if self.0.serving.iter().all(|master| cx.observed.member(&cx.cluster, master).is_none()) {
+        // No proxy lists these masters yet. The step that adds them looks at the same files.
+        if !cx.added.is_empty() {
             return Ok(Vec::new());
         }
         let workers = read_all(cx, &self.0, &cx.client().await?).await.into_iter();

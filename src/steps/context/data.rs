@@ -26,6 +26,8 @@ pub struct Ctx {
     pub local_dir: PathBuf,
     /// Certificates with fewer days left are renewed. `None` means all.
     pub renew_within: Option<u16>,
+    /// After [`Self::after_adding`]: the masters that count as existing, but are not yet when the run starts.
+    pub added: Vec<HostName>,
 }
 
 impl Ctx {

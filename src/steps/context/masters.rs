@@ -36,7 +36,8 @@ impl Ctx {
     #[must_use]
     pub fn after_adding(&self) -> Self {
         let cluster = Arc::new((*self.cluster).clone().adding(|_| false));
-        Self { cluster, ..self.with_backups_in("leave") }
+        let added = self.cluster.masters.add.iter().map(|node| node.name.clone()).collect();
+        Self { cluster, added, ..self.with_backups_in("leave") }
     }
 
     /// Names and addresses of the source master, of `node` and of all masters.

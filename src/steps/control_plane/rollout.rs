@@ -196,6 +196,9 @@ impl StepOn<Node> for Rollout {
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        if cx.added.contains(&node.name) {
+            return Ok(Vec::new());
+        }
         let file = FlagFile::read(cx, &node.name).await?;
         edit_flags(&cx.cluster, &self.0, &file.source, &file.text).map_err(cannot_edit(&node.name, file.path()))?;
         Ok(file.stray)

@@ -119,8 +119,8 @@ pub(super) fn unit_for_new_master(cx: &Ctx, file: &Existing, who: &Who) -> Strin
 }
 
 /// Gives `made` the `--etcd-servers` that the source master will have. The conversion only knows lists of addresses.
-fn with_members(cx: &Ctx, source: &FlagSource, original: &str, made: String) -> String {
-    let list = source.flag(original, "etcd-servers").ok().flatten().filter(|list| !list.contains('$'));
+fn with_members(cx: &Ctx, source: &FlagSource, of_source: &str, made: String) -> String {
+    let list = source.flag(of_source, "etcd-servers").ok().flatten().filter(|list| !list.contains('$'));
     let masters = MasterList { gone: Vec::new(), ..MasterList::of(&cx.cluster) };
     let list = list.filter(|list| list.contains(',') || masters.serving.len() == 1);
     let all = list.map(|list| with_all_members(&cx.cluster, &masters, &list));

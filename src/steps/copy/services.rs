@@ -23,6 +23,11 @@ pub struct UnitsOnHost {
 }
 
 impl UnitsOnHost {
+    /// A master that leaves goes from the lists on one master after the other, so their files differ for a while.
+    fn is_past(&self, cx: &Ctx) -> bool {
+        self.running && self.unloaded.is_empty() && !cx.cluster.masters.remove.is_empty()
+    }
+
     fn stale(&self) -> impl Iterator<Item = &DerivedFile> {
         self.made.iter().filter(|file| !file.right() && !file.by_hand)
     }
@@ -81,16 +86,15 @@ impl StepOn<Node> for Units {
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        Ok(self.read(cx, node).await?.blockers)
+        let seen = self.read(cx, node).await?;
+        Ok(if seen.is_past(cx) { Vec::new() } else { seen.blockers })
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, seen: &UnitsOnHost) -> Probe {
         let paths = seen.paths().chain(seen.dirs.paths()).map(|path| path.display().to_string());
         let lacking = join(paths.chain(seen.unloaded.iter().cloned()));
         let units = listed(cx.layout(node).kube.units.all());
-        // A master that leaves goes from the lists on one master after the other, so their files differ for a while.
-        let is_past = seen.running && seen.unloaded.is_empty() && !cx.cluster.masters.remove.is_empty();
-        if is_past || (lacking.is_empty() && seen.blockers.is_empty()) {
+        if seen.is_past(cx) || (lacking.is_empty() && seen.blockers.is_empty()) {
             Probe::Done(tr!("{units}: programs and units are as on {source}", units, source = cx.source().name))
         } else if !seen.blockers.is_empty() {
             Probe::Blocked(seen.blockers.clone())

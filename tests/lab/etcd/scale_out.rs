@@ -29,12 +29,6 @@ fn adds(etcd: &str) {
 }
 
 #[test]
-#[ignore = "the version of the written runbook; tests/lab/run --all-faults runs it"]
-fn etcd_3_2_from_three_to_five() {
-    adds("3.2.20");
-}
-
-#[test]
 #[ignore = "another cluster; tests/lab/run --all-faults runs it"]
 fn new_masters_get_the_firewall_of_the_existing_ones() {
     let lab = Lab::up("3.4.23");

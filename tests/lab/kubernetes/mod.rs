@@ -44,6 +44,20 @@ fn three_masters_become_five_on_the_screens() {
     scales_out(&Lab::kubernetes(3, 2, 2), &Desk::new());
 }
 
+#[ignore = "the version of the written runbook; tests/lab/run --all-faults runs it"]
+#[test]
+fn three_masters_become_five_with_etcd_3_2() {
+    let lab = Lab::fresh(&["--kube", "--etcd", "3.2.20"]);
+    let desk = Desk::new();
+    let writer = Writer::start(&lab);
+    desk.add_all(&lab.cluster_file(), "all").with_code(0);
+    let acknowledged = writer.end();
+    lab.check(5);
+    acknowledged.assert_on_each(&lab, &lab.all_masters());
+    know_the_new_member(&lab);
+    assert_nothing_left_by(&lab, &desk, || desk.add_all(&lab.cluster_file(), "all"));
+}
+
 #[ignore = "30 minutes; tests/lab/run --all-faults runs it"]
 #[test]
 fn five_masters_lose_two_for_a_while_and_become_three_again() {

@@ -142,7 +142,7 @@ set_hostname: true
     cluster.yaml:12: unknown key `address:10.10.33.42` in `masters`; add a space after the colon: `address: 10.10.33.42`
     cluster.yaml:13: `masters.address` is `https://10.10.33.43:2379`, a URL; write only the IP address, such as `10.10.33.40`
     cluster.yaml:14: `workers` must be a list, not a single value; start each host with `- `, as in `- { name: master01, address: 10.0.0.1 }`
-    cluster.yaml:15: `firewall` is `maybe`, which is not a valid value; write `disable` (disables firewall and SELinux), `open-ports` (keeps both, opens the ports) or `keep` (changes neither)
+    cluster.yaml:15: `firewall` is `maybe`, which is not a valid value; write `match` (as on the existing masters), `disable` (disables firewall and SELinux), `open-ports` (keeps both, opens the ports) or `keep` (changes neither)
     cluster.yaml:17: `layout.etcd.dir` is `etc/etcd`, which is not an absolute path; write the full path, starting with `/`
     cluster.yaml:17: `layout.etcd.data` is `/`, the root directory; write the path of a directory or file below it
     cluster.yaml:17: `layout.etcd.peer_port` and `layout.etcd.client_port` are both 2379; write the ports that the running cluster uses
@@ -320,7 +320,7 @@ fn paths_and_ports_that_contradict_each_other() {
 #[test]
 fn choices_list_what_can_be_chosen() {
     insta::assert_snapshot!(refusal("firewall: on\netcd_binaries: upstream\nset_hostname: never\nworker_batch: 0\n"), @"
-    cluster.yaml:9: `firewall` is `on`, which is not a valid value; write `disable` (disables firewall and SELinux), `open-ports` (keeps both, opens the ports) or `keep` (changes neither)
+    cluster.yaml:9: `firewall` is `on`, which is not a valid value; write `match` (as on the existing masters), `disable` (disables firewall and SELinux), `open-ports` (keeps both, opens the ports) or `keep` (changes neither)
     cluster.yaml:10: `etcd_binaries` is neither `copy` nor a tarball; write `copy` (from an existing master) or `{ tarball: PATH, sha256: HEX }`
     cluster.yaml:11: `set_hostname` is `never`, which is not a boolean; write `true` or `false`
     cluster.yaml:12: `worker_batch` is `0`, which is not a valid number; write a number from 1 to 1000, or remove the line to use a tenth of the workers

@@ -135,6 +135,8 @@ fn a_new_master_without_the_protection_of_the_others_is_a_warning() {
         base.facts(master).ufw = "active".into();
         base.facts(master).packet_filter = Some("nftables".into());
     }
+    base.facts("master05").ufw = "active".into();
+    base.facts("master04").packet_filter = Some("nftables".into());
     base.assert_found(Warn, "lacks ufw, which all existing masters have on", "firewall: keep");
     base.assert_found(Warn, "lacks nftables.service", "firewall: keep");
     base.cluster.firewall = FirewallChoice::Disable;

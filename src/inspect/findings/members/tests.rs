@@ -96,6 +96,9 @@ fn a_member_by_dns_name_is_found_by_its_name() {
     m.peer_urls = vec!["https://master03.example.com:2380".into()];
     base.only(Warn, "its peer URL is https://master03.example.com:2380");
     base.assert_unblocked();
+    let address = base.cluster.masters.keep[2].address;
+    base.cluster.dns_names.add(address, "master03.example.com".into());
+    base.assert_quiet();
     // The same name at another address is a different host.
     base.member("master03").peer_urls = vec!["https://10.9.9.9:2380".into()];
     base.only(Block, "is not on any host in the cluster file");
