@@ -310,13 +310,67 @@ impl Rules {
         seen
     }
 
-    pub fn has(&self, rule: &Rule) -> bool {
-        self.present.contains(rule)
+    /// The rules to add, so that the host has those `wanted`. firewalld merges ranges of ports that overlap, so no port is
+    /// added twice: an undo would also close the one that was open before.
+    pub fn missing(&self, wanted: BTreeSet<Rule>) -> Vec<Rule> {
+        let mut open: Vec<_> = self.present.iter().filter_map(PortRange::of).collect();
+        let mut missing = Vec::new();
+        for rule in wanted.into_iter().filter(|rule| !self.present.contains(rule)) {
+            match PortRange::of(&rule) {
+                None => missing.push(rule),
+                Some(range) => {
+                    missing.extend(range.without(&open).iter().map(PortRange::to_rule));
+                    open.push(range);
+                }
+            }
+        }
+        missing
     }
 
     /// Whether this host knows the names in a rule.
     pub fn can_take(&self, rule: &Rule) -> bool {
         rule.needs().into_iter().all(|name| self.known.contains(name))
+    }
+}
+
+/// Ports that are open in a zone of firewalld.
+#[derive(Debug, Clone)]
+struct PortRange {
+    zone: Option<String>,
+    protocol: String,
+    first: u16,
+    last: u16,
+}
+
+impl PortRange {
+    fn of(rule: &Rule) -> Option<Self> {
+        let Rule::Firewalld { zone, setting: Setting::Port, value } = rule else { return None };
+        let (ports, protocol) = value.split_once('/')?;
+        let (first, last) = ports.split_once('-').unwrap_or((ports, ports));
+        let (first, last) = (first.parse().ok()?, last.parse().ok()?);
+        Some(Self { zone: zone.clone(), protocol: protocol.to_owned(), first, last })
+    }
+
+    fn to_rule(&self) -> Rule {
+        let Self { zone, protocol, first, last } = self;
+        let value = if first == last { format!("{first}/{protocol}") } else { format!("{first}-{last}/{protocol}") };
+        Rule::Firewalld { zone: zone.clone(), setting: Setting::Port, value }
+    }
+
+    /// The parts of this range that none of the others has.
+    fn without(&self, others: &[Self]) -> Vec<Self> {
+        let mut parts = vec![self.clone()];
+        for other in others.iter().filter(|other| other.zone == self.zone && other.protocol == self.protocol) {
+            parts = parts.iter().flat_map(|part| part.around(other)).collect();
+        }
+        parts
+    }
+
+    /// The part below another range, and the part above it.
+    fn around(&self, other: &Self) -> Vec<Self> {
+        let below = (self.first < other.first).then(|| Self { last: self.last.min(other.first - 1), ..self.clone() });
+        let above = (self.last > other.last).then(|| Self { first: self.first.max(other.last + 1), ..self.clone() });
+        below.into_iter().chain(above).collect()
     }
 }
 
@@ -371,6 +425,17 @@ mod tests {
         assert_eq!(unknown, ["allow Nginx Full"]);
         let is_limited = |port| seen.in_use.iter().any(|rule| rule.lets_some_reach(port));
         assert_eq!([is_limited(2380), is_limited(2379), is_limited(179)], [true, false, false]);
+    }
+
+    #[test]
+    fn no_port_is_added_twice() {
+        let with_ports =
+            |ports| Rules::parse(&format!("default public\nfirewalld public\nfirewalld   ports: {ports}\n"));
+        let wanted = with_ports("2379-2380/tcp 2379/tcp 2379/udp 30000-32767/tcp 6443/tcp").in_use;
+        let missing = |own| with_ports(own).missing(wanted.clone()).iter().map(Rule::to_string).collect::<Vec<_>>();
+        let expected = ["port 2379-2380/tcp", "port 2379/udp", "port 30000-30999/tcp", "port 31001-32767/tcp"];
+        assert_eq!(missing("6000-7000/tcp 31000/tcp"), expected);
+        assert_eq!(missing("2379/tcp 2380-65535/tcp 2379/udp"), [""; 0]);
     }
 
     #[test]

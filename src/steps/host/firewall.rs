@@ -75,7 +75,7 @@ impl FirewallChanges {
             ports.push(ssh);
         }
         wanted.extend(ports.into_iter().flat_map(|port| Rule::opening(port, firewalls)));
-        self.rules = wanted.into_iter().filter(|rule| !own.has(rule)).collect();
+        self.rules = own.missing(wanted);
         self.left_out = left_out.into_iter().collect();
         Ok(())
     }
