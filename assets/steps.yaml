@@ -5,6 +5,8 @@
 # what              the changes, two to four sentences; a question before the step shows the first one alone
 # why               reason for the step and for the way it is done, two to five sentences
 # runbook           the matching instruction of the written runbook, and its mistakes
+# interrupts        what can be unavailable during the step, in a few words
+# undo.short        what the undo does, or why there is none; at most 58 columns
 # undo.until        until when you can undo the step
 # undo.cost         impact of the undo
 #
@@ -30,6 +32,7 @@ backup.files:
       Chapter 1 copies /etc/etcd and /etc/kubernetes to /root/backup, but checks neither the free space nor the result.
       A second run there mixes old and new files. banister uses a new directory for each scale-out.
     undo:
+      short: "not needed: it only adds a backup"
       until: any time
       cost: deletes the backup; later steps can then no longer be undone
   zh:
@@ -41,6 +44,7 @@ backup.files:
     runbook: >-
       第 1 章把 /etc/etcd 和 /etc/kubernetes 复制到 /root/backup，但不检查可用空间，也不检查结果。重复执行会使新旧文件混在一起。banister 每次扩容都使用新目录。
     undo:
+      short: 不需要：只新增备份
       until: 随时可以
       cost: 删除备份；此后后续步骤无法回滚
   questions:
@@ -102,6 +106,7 @@ backup.snapshot:
       Chapter 1 has no closing quote after the key's path, so the shell waits for more input. The endpoint has no
       https://, so TLS is not used as intended. Use exactly one endpoint, with https://. The text never checks the file.
     undo:
+      short: "not needed: it only adds a backup"
       until: any time
       cost: deletes the snapshot on the host; the copy on this machine stays until you delete it
   zh:
@@ -113,6 +118,7 @@ backup.snapshot:
     runbook: >-
       第 1 章的命令在密钥路径后缺少右引号，shell 会一直等待输入。endpoint 前没有 https://，TLS 未按预期使用。正确做法是只写一个带 https:// 的 endpoint。手册没有检查生成的文件。
     undo:
+      short: 不需要：只新增备份
       until: 随时可以
       cost: 删除主机上的快照；本机的副本保留，由你自行删除
   questions:
@@ -182,6 +188,7 @@ etcd.host:
       SELinux is already off, which ends the chain. setenforce also lasts only until the next reboot, so the
       configuration file must change, too. banister turns both off only if the existing masters have them off.
     undo:
+      short: restores firewall, SELinux and hostname
       until: etcd starts on this host
       cost: none; restores the old settings of firewall, SELinux and hostname
   zh:
@@ -193,6 +200,7 @@ etcd.host:
     runbook: >-
       第 2 章用 && 连接三条命令。第二条把 systemctl 误写成 system；SELinux 已关闭时 setenforce 会失败，后面的命令不再执行。setenforce 重启后失效，还需要修改配置文件。如果不允许关闭防火墙，使用 `firewall: open-ports`。
     undo:
+      short: 恢复防火墙、SELinux 和主机名
       until: 该主机启动 etcd 之前
       cost: 无；恢复防火墙、SELinux 和主机名的原有设置
   questions:
@@ -247,6 +255,7 @@ etcd.install:
       the line with --data-dir has no backslash at the end, so systemd before version 239 ignores all options. banister
       copies the files that run on the existing masters.
     undo:
+      short: removes the new files
       until: etcd starts on this host
       cost: none; removes the new files and restores the old ones
   zh:
@@ -258,6 +267,7 @@ etcd.install:
     runbook: >-
       第 2 章解压 3.2.20 版而不核对校验和，并手写 unit 和 etcd.conf。其中 --data-dir 一行末尾缺少反斜杠，239 之前的 systemd 会忽略全部参数。banister 直接复制现有 master 正在使用的文件。
     undo:
+      short: 删除新文件
       until: 该主机启动 etcd 之前
       cost: 无；删除新文件，恢复旧文件
   questions:
@@ -311,6 +321,7 @@ etcd.certs:
       masters, which interrupts writes and is not needed. Its lists of SANs contain 127.0.0.1 twice, and also ::.
       banister keeps the current SANs and removes duplicates.
     undo:
+      short: restores the old certificates
       until: a new master joins etcd; the old certificates lack its address
       cost: none; restores the old files, and etcd uses them from the next TLS handshake on
   zh:
@@ -323,6 +334,7 @@ etcd.certs:
     runbook: >-
       第 2 章新建 CA 并覆盖旧 CA。这样几秒内旧 CA 的所有客户端都会断开，API 要到每个 apiserver 重启后才恢复。手册还重启现有 master 上的 etcd，既中断写入，又没有必要。手册的 SAN 列表中 127.0.0.1 重复，还有 ::。banister 保留现有 SAN，去掉重复项。
     undo:
+      short: 恢复旧证书
       until: 新 master 加入 etcd 之前；旧证书中没有它的地址
       cost: 无；恢复旧文件，etcd 从下一次 TLS 握手起使用
   questions:
@@ -401,6 +413,7 @@ etcd.new-master-certs:
       banister does not copy it. The text names signing profiles, but does not show them. banister reads the usages from
       the current certificates.
     undo:
+      short: removes the new files
       until: etcd starts on this host
       cost: none; removes the new files and restores the old ones
   zh:
@@ -412,6 +425,7 @@ etcd.new-master-certs:
     runbook: >-
       第 2 章把 CA 私钥复制到每个节点。etcd 不需要它，每多一份副本就多一分泄露的风险，因此 banister 不复制。手册提到签发 profile，却没有给出内容。banister 从现有证书中读取用途。
     undo:
+      short: 删除新文件
       until: 该主机启动 etcd 之前
       cost: 无；删除新文件，恢复旧文件
   questions:
@@ -464,6 +478,7 @@ etcd.test-tls:
       The text has no such test. It also gives the new member's peer URL port 2378 instead of 2380, and you notice this
       only after `member add`.
     undo:
+      short: "not needed: it only tests"
       until: nothing to undo
       cost: none
   zh:
@@ -475,6 +490,7 @@ etcd.test-tls:
     runbook: >-
       手册没有这项测试。手册还把新成员 peer URL 的端口 2380 误写成 2378，要到 `member add` 之后才会发现。
     undo:
+      short: 不需要：只做测试
       until: 无需回滚
       cost: 无
   questions:
@@ -528,6 +544,7 @@ etcd.join:
       loses quorum. The text also changes the lists on the existing masters and restarts etcd there first, which is not
       needed.
     undo:
+      short: removes the member again
       until: the member becomes a voter; after that, the undo changes quorum
       cost: removes the member, stops etcd on the host and deletes its copy of the data
   zh:
@@ -539,6 +556,7 @@ etcd.join:
     runbook: >-
       第 2 章一次加入两个新成员。此时 etcd 有五个 voter，只有三个在运行，再有一个故障就会失去 quorum。手册还先修改现有 master 上的成员列表并重启 etcd，这没有必要。
     undo:
+      short: 重新移除该成员
       until: 该成员成为 voter 之前；之后回滚会变更 quorum
       cost: 移除该成员，停止该主机上的 etcd，并删除其数据副本
   questions:
@@ -658,6 +676,7 @@ etcd.promote:
       The text is for a version without learners, where new members vote from the start. So it has no such step. From
       etcd 3.4 on, learners make the join safe.
     undo:
+      short: removes the voter again
       until: any time while the other voters keep quorum and no apiserver uses this member
       cost: removes the voter; to join again, it needs an empty data directory
   zh:
@@ -669,6 +688,7 @@ etcd.promote:
     runbook: >-
       手册针对没有 learner 的版本，新成员一加入就有投票权，因此没有这一步。从 etcd 3.4 起，learner 使加入过程更安全。
     undo:
+      short: 重新移除该 voter
       until: 只要其余 voter 保有 quorum，且没有 apiserver 使用该成员，随时可以
       cost: 移除该 voter；再次加入时需要空的数据目录
   questions:
@@ -751,6 +771,7 @@ etcd.conf:
       right, but the restart is not needed: etcd reads the option only when it creates its data directory. One peer URL
       in the text's list has port 2378 instead of 2380, and would get into every file.
     undo:
+      short: restores the old files
       until: any time
       cost: none; restores the old files without a restart
   zh:
@@ -762,6 +783,7 @@ etcd.conf:
     runbook: >-
       第 2 章在加入成员之前修改这个文件，并为此重启现有 master 上的 etcd。修改正确，但无需重启：etcd 只在创建数据目录时读取这个参数。手册的列表中有一个 peer URL 的端口误写成 2378（应为 2380），照抄会写入每个文件。
     undo:
+      short: 恢复旧文件
       until: 随时可以
       cost: 无；恢复旧文件，不重启
   questions:
@@ -807,6 +829,7 @@ kube.packages:
     runbook: >-
       Chapter 3 names no versions. When it was written, this installed the right ones; today it does not.
     undo:
+      short: removes the new packages
       until: kubelet starts on this host
       cost: removes new packages and copied files; packages that had another version keep the new one
   zh: &packages-zh
@@ -818,6 +841,7 @@ kube.packages:
     runbook: >-
       第 3 章安装时不指定版本。编写手册时装上的版本正确，现在则不然。
     undo:
+      short: 删除新安装的软件包
       until: 该主机启动 kubelet 之前
       cost: 删除新装的软件包和复制的文件；原来是其他版本的软件包保留新版本
   questions:
@@ -858,6 +882,7 @@ kube.trees:
       parts of the copy, once with a wrong path: device-plugins is in /var/lib/kubelet. It leaves Calico's node name
       empty, because an editor would add a newline. As in the text, the certificates follow in phase 5.
     undo:
+      short: removes the new files
       until: kubelet starts on this host
       cost: none; removes the copies and restores the old directories
   zh: &trees-zh
@@ -869,6 +894,7 @@ kube.trees:
     runbook: >-
       第 3 章用 scp 复制整个 /var/lib/kubelet，目标已存在时会多出一层目录。随后又删除其中一部分，有一处路径写错：device-plugins 在 /var/lib/kubelet 中。Calico 的节点名留空，因为编辑器会加上换行符。证书与手册一样，在第 5 阶段处理。
     undo:
+      short: 删除新文件
       until: 该主机启动 kubelet 之前
       cost: 无；删除复制的目录，恢复旧目录
   questions:
@@ -937,6 +963,7 @@ kube.units:
     runbook: >-
       The runbook has no such step: its control plane runs in static pods.
     undo:
+      short: removes the new files
       until: the control plane starts on this host
       cost: none; removes the new files and restores the old ones
   zh:
@@ -948,6 +975,7 @@ kube.units:
     runbook: >-
       手册中没有这一步：它的控制平面以静态 Pod 运行。
     undo:
+      short: 删除新文件
       until: 该主机启动控制平面之前
       cost: 无；删除新文件，恢复旧文件
   questions:
@@ -987,6 +1015,7 @@ kube.addresses:
       skips Calico. banister also lists all members in Calico's files on the new master, and phase 5 updates the running
       Calico.
     undo:
+      short: removes the new files
       until: kubelet starts on this host
       cost: none; removes the new files and restores the old ones
   zh:
@@ -998,6 +1027,7 @@ kube.addresses:
     runbook: >-
       第 3 章只查找地址，修改由你完成。手册中 kubeconfig 的 server 没有协议前缀；banister 保持每个文件原有的写法。手册只修改新 master 上 apiserver 的 etcd 成员列表，并跳过 Calico。banister 还在新 master 的 Calico 文件中列出全部成员，并在第 5 阶段更新运行中的 Calico。
     undo:
+      short: 删除新文件
       until: 该主机启动 kubelet 之前
       cost: 无；删除新文件，恢复旧文件
   questions:
@@ -1045,6 +1075,7 @@ kube.kubelet:
       Chapter 3 prints a unit file to type in. banister copies the one that the existing masters really use, because it
       has changed since.
     undo:
+      short: removes the new files
       until: kubelet starts on this host
       cost: none; removes the new files and restores the old ones
   zh:
@@ -1056,6 +1087,7 @@ kube.kubelet:
     runbook: >-
       第 3 章给出一份需要手工输入的 unit 文件。现有 master 实际使用的文件后来改过，因此 banister 复制的是后者。
     undo:
+      short: 删除新文件
       until: 该主机启动 kubelet 之前
       cost: 无；删除新文件，恢复旧文件
   questions:
@@ -1107,6 +1139,7 @@ apiserver.openssl:
       Chapter 4 appends the lines with echo, so a second run adds them again. Its numbers skip IP.2, which does no harm,
       so banister keeps them.
     undo:
+      short: restores the old files
       until: any time
       cost: none; restores the old file
   zh:
@@ -1118,6 +1151,7 @@ apiserver.openssl:
     runbook: >-
       第 4 章用 echo 追加，重复执行会重复追加。手册的编号跳过了 IP.2，这没有影响，因此 banister 保持不变。
     undo:
+      short: 恢复旧文件
       until: 随时可以
       cost: 无；恢复旧文件
   questions:
@@ -1157,6 +1191,7 @@ apiserver.cert:
       Chapter 4 deletes the private key, but the next command needs it. It signs for 36135 days (99 years). banister
       keeps the current lifetime, and warns if it is over 825 days.
     undo:
+      short: restores the old certificate
       until: an apiserver uses the new certificate
       cost: none; restores the old certificate
   zh:
@@ -1168,6 +1203,7 @@ apiserver.cert:
     runbook: >-
       第 4 章删除了私钥，但下一条命令还要用它。手册签发的有效期为 36135 天（99 年）。banister 沿用当前的有效期，超过 825 天时给出警告。
     undo:
+      short: 恢复旧证书
       until: apiserver 使用新证书之前
       cost: 无；恢复旧证书
   questions:
@@ -1218,6 +1254,7 @@ apiserver.rollout:
       Chapter 4 replaces the certificate on one master and restarts nothing, and the existing apiservers never get the
       new etcd members. Do not leave a backup in the manifests directory: kubelet would start it as a second pod.
     undo:
+      short: restores the old files, and restarts the apiserver
       until: the workers' proxies list the new masters
       cost: restarts this apiserver once more
   zh:
@@ -1230,6 +1267,7 @@ apiserver.rollout:
     runbook: >-
       第 4 章只更换一台 master 的证书，没有重启任何服务，现有 apiserver 也一直没有新的 etcd 成员。不要把备份留在 manifests 目录中：kubelet 会把它当作第二个 Pod 启动。
     undo:
+      short: 恢复旧文件并重启 apiserver
       until: worker 的代理列出新 master 之前
       cost: 这个 apiserver 再重启一次
   questions:
@@ -1310,6 +1348,7 @@ kube.pki:
       Chapter 5 copies the directory with scp and compares nothing. The FAQ at its end describes the result of a new CA:
       two clusters on one database.
     undo:
+      short: removes the new files
       until: kubelet starts on this host
       cost: none; removes the copied files
   zh:
@@ -1321,6 +1360,7 @@ kube.pki:
     runbook: >-
       第 5 章用 scp 复制目录，不作任何比对。手册末尾的 FAQ 说明了更换 CA 的后果：两个集群共用一个数据库。
     undo:
+      short: 删除新文件
       until: 该主机启动 kubelet 之前
       cost: 无；删除复制的文件
   questions:
@@ -1361,6 +1401,7 @@ kube.start:
       Chapter 5 ends a line with systemctl kubelet; the word enable is missing, so kubelet does not start after a
       reboot. The text starts one master after the other, and only checks the list of nodes.
     undo:
+      short: stops the new masters, and deletes their nodes
       until: the workers' proxies list the new masters
       cost: stops kubelet and all pods on the new masters and removes their nodes; the other masters keep serving
   zh:
@@ -1373,6 +1414,7 @@ kube.start:
     runbook: >-
       第 5 章有一行以 systemctl kubelet 结尾，漏写了 enable，因此主机重启后 kubelet 不会启动。手册逐台启动 master，并且只检查节点列表。
     undo:
+      short: 停止新 master 并删除其节点
       until: worker 的代理列出新 master 之前
       cost: 停止新 master 上的 kubelet 和所有 Pod，并删除这些节点；其他 master 继续服务
   questions:
@@ -1426,6 +1468,7 @@ kube.node:
     runbook: >-
       Chapter 5 shows the new masters cordoned and with the master role, but not the commands for this.
     undo:
+      short: removes the added labels and taints
       until: any time
       cost: none; removes the added labels and taints and restores the cordon
   zh:
@@ -1437,6 +1480,7 @@ kube.node:
     runbook: >-
       第 5 章中新 master 已设为不可调度并带有 master 角色，但没有给出相应的命令。
     undo:
+      short: 删除新增的标签和污点
       until: 随时可以
       cost: 无；删除添加的 label 和 taint，恢复原来的可调度状态
   questions:
@@ -1466,6 +1510,7 @@ kube.token:
       Chapter 5 has the same test, but the command has no closing quote, and -k turns certificate checks off, so a wrong
       certificate goes unnoticed. It tests only the new masters, with a single token.
     undo:
+      short: "not needed: it only checks"
       until: nothing to undo
       cost: none
   zh:
@@ -1477,6 +1522,7 @@ kube.token:
     runbook: >-
       第 5 章有同样的测试，但命令缺少右引号，而且 -k 关闭了证书校验，证书错误不会被发现。手册只测试新 master，且只用一个 token。
     undo:
+      short: 不需要：只做检查
       until: 无需回滚
       cost: 无
 
@@ -1498,6 +1544,7 @@ calico.secret:
       enough. If a manifest file also contains this Secret, update it, too: kubectl apply would restore the old
       certificate.
     undo:
+      short: restores the old Secret
       until: any time
       cost: restores the old Secret, and restarts pods whose etcd endpoints differ from the ConfigMap
   zh:
@@ -1510,6 +1557,7 @@ calico.secret:
     runbook: >-
       第 5 章把 Secret 保存到一个目录，却用另一个目录中的副本继续操作。一次备份、一次修改就够了。如果某个 manifest 文件也包含这个 Secret，一并更新：否则 kubectl apply 会恢复旧证书。
     undo:
+      short: 恢复旧 Secret
       until: 随时可以
       cost: 恢复旧 Secret，并重启 etcd endpoint 与 ConfigMap 不一致的 Pod
   questions:
@@ -1538,6 +1586,7 @@ calico.endpoints:
     runbook: >-
       The text says that you can skip this. That is true only while the existing masters run.
     undo:
+      short: restores Calico's old list of members
       until: any time
       cost: none; restores the old ConfigMap and files
   zh:
@@ -1549,6 +1598,7 @@ calico.endpoints:
     runbook: >-
       手册说可以跳过。这只在现有 master 仍在运行时成立。
     undo:
+      short: 恢复 Calico 原来的成员列表
       until: 随时可以
       cost: 无；恢复旧的 ConfigMap 和文件
   questions:
@@ -1587,6 +1637,7 @@ calico.pods:
       Chapter 5 applies the Secret and stops there, so the change takes effect at some later restart, when you do not
       expect it.
     undo:
+      short: the undo of Calico's settings restarts the pods again
       until: any time
       cost: none by itself; the pods restart once more when you undo the changes of the Secret and the ConfigMap
   zh:
@@ -1599,6 +1650,7 @@ calico.pods:
     runbook: >-
       第 5 章 apply Secret 后就结束了，改动要到以后某次重启时才生效，那时你可能毫无准备。
     undo:
+      short: 回滚 Calico 配置时会再次重启 Pod
       until: 随时可以
       cost: 本身没有影响；回滚 Secret 和 ConfigMap 时，Pod 会再重启一次
   questions:
@@ -1639,6 +1691,7 @@ workers.nginx:
       Chapter 6 edits the file and restarts the proxy on every worker, without a test and without waiting. It is the
       only step of the text that changes all nodes.
     undo:
+      short: gives each proxy its old list again
       until: any time
       cost: restarts the proxies once more, a few at a time
   zh:
@@ -1651,6 +1704,7 @@ workers.nginx:
     runbook: >-
       第 6 章在每台 worker 上修改文件并重启代理，不检查也不等待。这是手册中唯一改动所有节点的步骤。
     undo:
+      short: 恢复各代理原来的列表
       until: 随时可以
       cost: 代理分批再重启一次
   questions:
@@ -1723,6 +1777,7 @@ verify.final:
       The text ends with the list of nodes. Ready nodes say little about etcd, certificates or the connections between
       hosts.
     undo:
+      short: "not needed: it only checks"
       until: nothing to undo
       cost: none
   zh:
@@ -1734,6 +1789,7 @@ verify.final:
     runbook: >-
       手册以查看节点列表结束。节点 Ready 并不能说明 etcd、证书和主机间的连接是否正常。
     undo:
+      short: 不需要：只做检查
       until: 无需回滚
       cost: 无
 
@@ -1750,6 +1806,7 @@ certs.renew:
     runbook: >-
       The runbook renews nothing. `kubeadm certs renew` leaves out kubelets and workers, and restarts nothing.
     undo:
+      short: restores the old certificates
       until: the old certificates expire
       cost: the old certificates are in use again
   zh:
@@ -1761,6 +1818,7 @@ certs.renew:
     runbook: >-
       手册没有更新证书的步骤。`kubeadm certs renew` 不处理 kubelet 和 worker，也不重启任何组件。
     undo:
+      short: 恢复旧证书
       until: 在旧证书过期之前
       cost: 重新使用旧证书
   questions:
@@ -1798,6 +1856,7 @@ certs.nodes:
     runbook: >-
       The runbook renews nothing. `kubeadm certs renew` leaves out the kubelets.
     undo:
+      short: restores self-signed certificates, and restarts kubelets
       until: any time
       cost: restores self-signed certificates, and restarts the kubelets again
   zh:
@@ -1810,6 +1869,7 @@ certs.nodes:
     runbook: >-
       手册没有更新证书的步骤。`kubeadm certs renew` 不处理 kubelet。
     undo:
+      short: 恢复自签名证书并重启 kubelet
       until: 随时可以
       cost: 恢复自签名证书，并再次重启 kubelet
   questions:
@@ -1843,6 +1903,7 @@ certs.verify:
     runbook: >-
       The runbook renews nothing. `kubeadm certs renew` reports success even if it has skipped certificates.
     undo:
+      short: "not needed: it only checks"
       until: nothing to undo
       cost: none
   zh:
@@ -1854,6 +1915,7 @@ certs.verify:
     runbook: >-
       手册没有更新证书的步骤。`kubeadm certs renew` 即使跳过了证书也报告成功。
     undo:
+      short: 不需要：只做检查
       until: 无需回滚
       cost: 无
 
@@ -1872,6 +1934,7 @@ certs.restart:
     runbook: >-
       The runbook renews nothing. Often, the files are new but the processes are old, and the failure comes weeks later.
     undo:
+      short: "not needed: it only restarts"
       until: any time
       cost: nothing to undo
   zh:
@@ -1884,6 +1947,7 @@ certs.restart:
     runbook: >-
       手册没有更新证书的步骤。常见的情况是文件已更新，进程却还是旧的，几周后才出现故障。
     undo:
+      short: 不需要：只做重启
       until: 随时可以
       cost: 无需回滚
   questions:
@@ -1921,6 +1985,7 @@ kubeadm.files:
       The runbook knows only masters without kubeadm. `kubeadm join --control-plane` leaves out files such as an audit policy,
       and all changes by hand to the manifests.
     undo:
+      short: removes the new files
       until: any time
       cost: deletes the certificates, keys and manifests that this step created
   zh:
@@ -1932,6 +1997,7 @@ kubeadm.files:
     runbook: >-
       手册只涉及不用 kubeadm 的 master。`kubeadm join --control-plane` 会漏掉审计策略之类的文件，以及对清单的所有手动修改。
     undo:
+      short: 删除新文件
       until: 随时可以
       cost: 删除这一步创建的证书、密钥和清单
   questions:
@@ -1967,6 +2033,7 @@ kubeadm.images:
     runbook: >-
       The runbook lets kubelet pull them at its first start.
     undo:
+      short: removes these images
       until: as long as the host is not a master
       cost: removes these images
   zh:
@@ -1978,6 +2045,7 @@ kubeadm.images:
     runbook: >-
       手册让 kubelet 在首次启动时拉取镜像。
     undo:
+      short: 删除这些镜像
       until: 该主机成为 master 之前
       cost: 删除这些镜像
   questions:
@@ -2014,6 +2082,7 @@ kubeadm.settings:
     runbook: >-
       The runbook copies kubelet's files from an existing master.
     undo:
+      short: restores kubeadm's files, and restarts kubelet
       until: any time
       cost: restores the files of kubeadm, and restarts kubelet on the new master
   zh:
@@ -2026,6 +2095,7 @@ kubeadm.settings:
     runbook: >-
       手册从现有 master 复制 kubelet 的文件。
     undo:
+      short: 恢复 kubeadm 的文件并重启 kubelet
       until: 随时可以
       cost: 恢复 kubeadm 写入的文件，并重启新 master 上的 kubelet
   questions:
@@ -2060,6 +2130,7 @@ kubeadm.pods:
     runbook: >-
       The runbook has no further static pods, and `kubeadm join` does not copy them.
     undo:
+      short: stops these pods
       until: any time
       cost: stops these pods; if one holds the virtual IP, another master takes it
   zh:
@@ -2071,6 +2142,7 @@ kubeadm.pods:
     runbook: >-
       手册中没有其他静态 Pod，`kubeadm join` 也不会复制它们。
     undo:
+      short: 停止这些 Pod
       until: 随时可以
       cost: 停止这些 Pod；如果其中一个持有虚拟 IP，会由另一台 master 接管
   questions:
@@ -2106,6 +2178,7 @@ kubeadm.kubelet:
     runbook: >-
       The runbook starts kubelet last, because its etcd is a systemd unit.
     undo:
+      short: stops kubelet and its pods, and deletes the node
       until: any time
       cost: stops kubelet and all its pods on the new master, and deletes the node
   zh:
@@ -2118,6 +2191,7 @@ kubeadm.kubelet:
     runbook: >-
       手册最后才启动 kubelet，因为那里的 etcd 是 systemd unit。
     undo:
+      short: 停止 kubelet 及其 Pod，并删除节点
       until: 随时可以
       cost: 停止新 master 上的 kubelet 及其所有 Pod，并删除节点
   questions:
@@ -2153,6 +2227,7 @@ kubeadm.etcd:
     runbook: >-
       The runbook adds the member by hand and restarts etcd on the existing masters, which is not needed.
     undo:
+      short: removes the member again
       until: any time while the remaining voters keep quorum
       cost: removes the member; its copy of the data moves to the backup
   zh:
@@ -2164,6 +2239,7 @@ kubeadm.etcd:
     runbook: >-
       手册手动添加成员，还重启现有 master 上的 etcd，这没有必要。
     undo:
+      short: 重新移除该成员
       until: 只要其余 voter 保持 quorum，随时可以
       cost: 移除该成员，其数据副本移到备份目录
   questions:
@@ -2192,6 +2268,7 @@ kubeadm.ready:
     runbook: >-
       The runbook sets label and taint by hand, and checks only the node.
     undo:
+      short: the undo of the earlier steps deletes the node
       until: any time
       cost: none; the node is deleted with the previous steps
   zh:
@@ -2204,6 +2281,7 @@ kubeadm.ready:
     runbook: >-
       手册手动设置标签和污点，并且只检查节点。
     undo:
+      short: 回滚之前的步骤时会删除该节点
       until: 随时可以
       cost: 无；回滚前面的步骤时会删除节点
   questions:
@@ -2239,6 +2317,7 @@ master.remove:
     runbook: >-
       The runbook removes no master. Deleting the node alone leaves the etcd member.
     undo:
+      short: "not possible: the host can only join as a new master"
       until: not possible, because the member's identity is gone
       cost: add the host again as a new master
   zh:
@@ -2250,6 +2329,7 @@ master.remove:
     runbook: >-
       手册没有移除 master 的步骤。只删除节点会留下 etcd 成员。
     undo:
+      short: 无法回滚：该主机只能作为新 master 加入
       until: 无法回滚，因为该成员的身份已不存在
       cost: 把该主机重新作为新 master 加入
   questions:
@@ -2285,6 +2365,7 @@ balancer.lists:
     runbook: >-
       The runbook has no virtual IP, but a proxy on each worker.
     undo:
+      short: gives the balancers their old lists again
       until: any time
       cost: the new masters get no requests
   zh:
@@ -2296,6 +2377,7 @@ balancer.lists:
     runbook: >-
       手册没有虚拟 IP，而是在每台 worker 上运行代理。
     undo:
+      short: 恢复负载均衡器原来的列表
       until: 随时可以
       cost: 新 master 收不到请求
   questions:
@@ -2331,6 +2413,7 @@ balancer.start:
     runbook: >-
       The runbook has no virtual IP, but a proxy on each worker.
     undo:
+      short: stops the balancers on the new master
       until: any time
       cost: the new master cannot hold the virtual IP
   zh:
@@ -2342,6 +2425,7 @@ balancer.start:
     runbook: >-
       手册没有虚拟 IP，而是在每台 worker 上运行代理。
     undo:
+      short: 停止新 master 上的负载均衡器
       until: 随时可以
       cost: 新 master 无法持有虚拟 IP
   questions:
@@ -2376,6 +2460,7 @@ leave.dead-balancers:
     runbook: >-
       The runbook has no virtual IP, but a proxy on each worker.
     undo:
+      short: gives the balancers their old lists again
       until: a member is removed
       cost: haproxy tries the dead masters again
   zh:
@@ -2387,6 +2472,7 @@ leave.dead-balancers:
     runbook: >-
       手册没有虚拟 IP，而是在每台 worker 上运行代理。
     undo:
+      short: 恢复负载均衡器原来的列表
       until: 成员被移除之前
       cost: haproxy 会再次尝试故障 master
   questions:
@@ -2421,6 +2507,7 @@ leave.balancers:
     runbook: >-
       The runbook has no virtual IP, but a proxy on each worker.
     undo:
+      short: gives the balancers their old lists again
       until: the master is removed
       cost: the old masters get requests again
   zh:
@@ -2432,6 +2519,7 @@ leave.balancers:
     runbook: >-
       手册没有虚拟 IP，而是在每台 worker 上运行代理。
     undo:
+      short: 恢复负载均衡器原来的列表
       until: master 被移除之前
       cost: 旧 master 会再次收到请求
   questions:
@@ -2468,6 +2556,7 @@ leave.virtual-ip:
     runbook: >-
       The runbook has no virtual IP, but a proxy on each worker.
     undo:
+      short: starts the balancers again
       until: the master is removed
       cost: the virtual IP can move to it again
   zh:
@@ -2480,6 +2569,7 @@ leave.virtual-ip:
     runbook: >-
       手册没有虚拟 IP，而是在每台 worker 上运行代理。
     undo:
+      short: 重新启动负载均衡器
       until: master 被移除之前
       cost: 虚拟 IP 可能再次漂移到它
   questions:
@@ -2515,6 +2605,7 @@ balancer.update:
     runbook: >-
       The runbook has a proxy on each worker instead.
     undo:
+      short: "by hand: change your load balancer again"
       until: any time, by hand
       cost: change the load balancer again
   zh:
@@ -2526,6 +2617,7 @@ balancer.update:
     runbook: >-
       手册改用每台 worker 上的代理。
     undo:
+      short: 手动：再次修改你的负载均衡器
       until: 随时可以，需手动操作
       cost: 再次修改负载均衡器
   questions:
@@ -2560,6 +2652,7 @@ master.drain:
     runbook: >-
       The runbook removes no master.
     undo:
+      short: uncordons the node; evicted pods do not return
       until: the master is removed
       cost: the node gets pods again; evicted ones do not return
   zh:
@@ -2572,6 +2665,7 @@ master.drain:
     runbook: >-
       手册没有移除 master 的步骤。
     undo:
+      short: 恢复节点调度；已驱逐的 Pod 不会迁回
       until: 在该 master 被移除之前
       cost: 节点重新接受 Pod；已驱逐的不会迁回
   questions:
@@ -2607,6 +2701,7 @@ master.retire:
     runbook: >-
       The runbook removes no master. `kubeadm reset` deletes the data even if the member could not be removed.
     undo:
+      short: "not possible: the host can only join as a new master"
       until: not possible, because the member's identity is gone
       cost: add the host again as a new master
   zh:
@@ -2618,6 +2713,7 @@ master.retire:
     runbook: >-
       手册没有移除 master 的步骤。`kubeadm reset` 即使移除成员失败也会删除数据。
     undo:
+      short: 无法回滚：该主机只能作为新 master 加入
       until: 无法回滚，因为该成员的身份已不存在
       cost: 把该主机重新作为新 master 加入
   questions:
@@ -2654,6 +2750,7 @@ kubeadm.endpoint:
     runbook: >-
       The runbook has a proxy on each worker instead. kubeadm has no command for this.
     undo:
+      short: restores the old address; kubelets and kube-proxy restart
       until: while the old address leads to a master
       cost: kubelets and kube-proxy restart; the SAN stays
   zh:
@@ -2667,6 +2764,7 @@ kubeadm.endpoint:
     runbook: >-
       手册改用每台 worker 上的代理。kubeadm 没有对应的命令。
     undo:
+      short: 恢复旧地址；kubelet 和 kube-proxy 会重启
       until: 只要旧地址仍通向 master
       cost: kubelet 和 kube-proxy 会重启；SAN 保留
   questions:
@@ -2703,6 +2801,7 @@ kubeadm.kube-proxy:
     runbook: >-
       The runbook has a proxy on each worker instead.
     undo:
+      short: "not needed: it only restarts"
       until: not needed
       cost: none; the undo of the endpoint restarts the pods again
   zh:
@@ -2716,6 +2815,7 @@ kubeadm.kube-proxy:
     runbook: >-
       手册改用每台 worker 上的代理。
     undo:
+      short: 不需要：只做重启
       until: 不需要
       cost: 无；回滚入口地址时会再次重启这些 Pod
   questions:
@@ -2750,6 +2850,7 @@ kubeadm.bypass:
     runbook: >-
       The runbook does not use kubeadm.
     undo:
+      short: restores the old endpoint
       until: any time
       cost: no node can join
   zh:
@@ -2761,6 +2862,7 @@ kubeadm.bypass:
     runbook: >-
       手册不使用 kubeadm。
     undo:
+      short: 恢复原来的 endpoint
       until: 随时
       cost: 节点无法加入
   questions:
@@ -2797,6 +2899,7 @@ kubeadm.endpoint-back:
     runbook: >-
       The runbook replaces no master.
     undo:
+      short: uses the address of an existing master again
       until: any time
       cost: kubelet on a new master can restart
   zh:
@@ -2809,6 +2912,7 @@ kubeadm.endpoint-back:
     runbook: >-
       手册没有替换 master 的步骤。
     undo:
+      short: 重新使用现有 master 的地址
       until: 随时
       cost: 新 master 上的 kubelet 可能重启
   questions:
@@ -2844,6 +2948,7 @@ master.stop:
     runbook: >-
       The runbook removes no master.
     undo:
+      short: starts its control plane again
       until: the member is removed
       cost: its control plane starts again
   zh:
@@ -2856,6 +2961,7 @@ master.stop:
     runbook: >-
       手册没有移除 master 的步骤。
     undo:
+      short: 重新启动其控制平面
       until: 移除成员之前
       cost: 它的控制平面重新启动
   questions:
@@ -2889,6 +2995,7 @@ leave.kubeconfigs:
     runbook: >-
       The runbook removes no master.
     undo:
+      short: restores the old files
       until: the member is removed
       cost: none
   zh:
@@ -2900,6 +3007,7 @@ leave.kubeconfigs:
     runbook: >-
       手册没有移除 master 的步骤。
     undo:
+      short: 恢复旧文件
       until: 移除成员之前
       cost: 无
   questions:
@@ -2935,6 +3043,7 @@ leave.proxies:
     runbook: >-
       The runbook removes no master.
     undo:
+      short: gives each proxy its old list again
       until: the member is removed
       cost: each proxy restarts again
   zh: &proxies-zh
@@ -2947,6 +3056,7 @@ leave.proxies:
     runbook: >-
       手册没有移除 master 的步骤。
     undo:
+      short: 恢复各代理原来的列表
       until: 移除成员之前
       cost: 每个代理再重启一次
   questions:
@@ -2982,6 +3092,7 @@ leave.apiserver:
     runbook: >-
       The runbook removes no master.
     undo:
+      short: restores the old files, and restarts the apiserver
       until: the member is removed
       cost: this apiserver restarts again
   zh: &apiserver-zh
@@ -2994,6 +3105,7 @@ leave.apiserver:
     runbook: >-
       手册没有移除 master 的步骤。
     undo:
+      short: 恢复旧文件并重启 apiserver
       until: 移除成员之前
       cost: 该 apiserver 再重启一次
   questions:
@@ -3029,6 +3141,7 @@ leave.calico:
     runbook: >-
       The runbook removes no master.
     undo:
+      short: restores Calico's old list of members
       until: the member is removed
       cost: none
   zh: &calico-zh
@@ -3041,6 +3154,7 @@ leave.calico:
     runbook: >-
       手册没有移除 master 的步骤。
     undo:
+      short: 恢复 Calico 原来的成员列表
       until: 移除成员之前
       cost: 无
   questions:
@@ -3075,6 +3189,7 @@ leave.calico-pods:
     runbook: >-
       The runbook removes no master.
     undo:
+      short: the undo of Calico's settings restarts the pods again
       until: the member is removed
       cost: Calico's pods restart again
   zh: &calico-pods-zh
@@ -3087,6 +3202,7 @@ leave.calico-pods:
     runbook: >-
       手册没有移除 master 的步骤。
     undo:
+      short: 回滚 Calico 配置时会再次重启 Pod
       until: 移除成员之前
       cost: Calico 的 Pod 再重启一次
   questions:
@@ -3120,6 +3236,7 @@ leave.etcd-conf:
     runbook: >-
       The runbook removes no master.
     undo:
+      short: restores the old files
       until: the member is removed
       cost: none
   zh:
@@ -3131,6 +3248,7 @@ leave.etcd-conf:
     runbook: >-
       手册没有移除 master 的步骤。
     undo:
+      short: 恢复旧文件
       until: 移除成员之前
       cost: 无
   questions:
@@ -3194,6 +3312,7 @@ leave.etcd-pod:
     runbook: >-
       The runbook removes no master.
     undo:
+      short: "not needed: the members stay the same"
       until: not needed
       cost: the old manifest stays in the backup directory
   zh:
@@ -3206,6 +3325,7 @@ leave.etcd-pod:
     runbook: >-
       手册没有移除 master 的步骤。
     undo:
+      short: 不需要：成员不变
       until: 不需要
       cost: 旧清单保留在备份目录中
   questions:

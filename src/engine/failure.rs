@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{confirm::Failure, plan::UndoCard, step::SharedStep};
+use super::{confirm::Failure, plan::UndoCard, step::SharedStep, texts};
 use crate::{
     actions::{Action, ActionError, UndoAction},
     cluster::HostName,
@@ -47,6 +47,7 @@ pub(super) fn failure(
         output,
         undo: (begun && !undo.is_empty() && against.is_none()).then(|| UndoCard {
             actions: undo.iter().map(UndoAction::shown).collect(),
+            short: texts::text(step.about().kind).undo.short.clone(),
             until: trs!("now, or later with banister undo").into(),
             cost: String::new(),
         }),

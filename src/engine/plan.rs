@@ -158,6 +158,8 @@ pub struct CertChange {
 pub struct UndoCard {
     #[serde(skip)]
     pub actions: Vec<Shown>,
+    /// What the undo does, or why there is none. At most [`texts::UNDO_COLUMNS`] wide.
+    pub short: String,
     /// Time until which undo is possible, as text.
     pub until: String,
     /// Impact of the undo.
@@ -188,7 +190,9 @@ pub struct PlanView {
     pub quorum: Option<QuorumChange>,
     /// Estimated duration.
     pub expected: Duration,
-    /// Warnings and remarks, one per line.
+    /// A question that the operator must be able to answer with yes. The first note has the reason.
+    pub condition: Option<String>,
+    /// Warnings and remarks, one per line. The important ones come first.
     pub notes: Vec<String>,
 }
 
@@ -202,6 +206,7 @@ impl PlanView {
         now.risk <= self.risk
             && (&now.actions, &now.diffs, &now.undo) == (&self.actions, &self.diffs, &self.undo)
             && (&now.unavailable, now.quorum) == (&self.unavailable, self.quorum)
+            && now.condition == self.condition
             && now.certs.len() == self.certs.len()
             && now.certs.iter().zip(&self.certs).all(is_same)
             && now.notes.iter().all(|note| self.notes.contains(note))

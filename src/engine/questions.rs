@@ -81,11 +81,20 @@ async fn preview_all(steps: &[PhasedStep], progress: &(dyn Fn(usize) + Sync)) ->
 
 /// Plans all steps as far as that is possible now, and numbers their questions. Changes nothing.
 pub async fn foresee(steps: &[PhasedStep], style: Style, progress: &(dyn Fn(usize) + Sync)) -> Vec<Foreseen> {
+    number(steps, style, preview_all(steps, progress).await)
+}
+
+/// Like [`foresee`], but reads no host: each step counts as still to do.
+pub fn sketch(steps: &[PhasedStep], style: Style) -> Vec<Foreseen> {
+    number(steps, style, vec![Ahead::Unknown; steps.len()])
+}
+
+fn number(steps: &[PhasedStep], style: Style, aheads: Vec<Ahead>) -> Vec<Foreseen> {
     let mut all = Vec::new();
     let mut questions = 0;
     // Phase of the last question, if it can cover more steps.
     let mut open = None;
-    for (step, mut ahead) in steps.iter().zip(preview_all(steps, progress).await) {
+    for (step, mut ahead) in steps.iter().zip(aheads) {
         let mut info = StepInfo::of(step);
         match &ahead {
             Ahead::Done(_) if questions > 0 && step.follows() => ahead = Ahead::Unknown,

@@ -14,6 +14,9 @@ use crate::{
 /// Maximum width of a title in the step list, in columns.
 pub const TITLE_COLUMNS: usize = 34;
 
+/// Maximum width of [`UndoCard::short`], in columns.
+pub const UNDO_COLUMNS: usize = 58;
+
 /// Placeholder for the host name in a title.
 const HOST: &str = "{host}";
 

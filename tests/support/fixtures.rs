@@ -209,6 +209,7 @@ pub fn join_plan(risk: Risk) -> PlanView {
                 action("master04", "Stop etcd", "systemctl disable --now etcd"),
                 action("master04", "Clear /var/lib/etcd", "rm -rf -- /var/lib/etcd/member"),
             ],
+            short: "removes the member again".into(),
             until: "any time; after the promotion, the undo changes quorum".into(),
             cost: "quorum falls back to 2 of 3".into(),
         },
@@ -217,6 +218,7 @@ pub fn join_plan(risk: Risk) -> PlanView {
         }),
         quorum: Some(QuorumChange { before: voters(3, 3, 0), during: voters(4, 3, 0), after: voters(4, 4, 0) }),
         expected: Duration::from_secs(40),
+        condition: None,
         notes: vec!["an even number of voters until master05 has joined: 4 tolerate no more failures than 3".into()],
     }
 }
