@@ -26,6 +26,10 @@ mkdir -p bin
 
 # The small ones first: if something is wrong, it shows early.
 module cri-tools
+# It names release candidates of Kubernetes' libraries, which not every module proxy has. These are their releases.
+for library in api apimachinery cli-runtime client-go component-base cri-api cri-client kubectl kubelet; do
+  go mod edit -replace "k8s.io/$library=k8s.io/$library@v0.${cri_tools#1.}"
+done
 go get "sigs.k8s.io/cri-tools@v$cri_tools"
 build '' sigs.k8s.io/cri-tools/cmd/crictl
 
