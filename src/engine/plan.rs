@@ -197,6 +197,12 @@ pub struct PlanView {
 }
 
 impl PlanView {
+    /// The hosts of its actions, files and certificates, with repetitions.
+    pub fn hosts(&self) -> impl Iterator<Item = &HostName> {
+        let files = self.diffs.iter().map(|diff| &diff.host).chain(self.certs.iter().map(|cert| &cert.host));
+        self.actions.iter().filter_map(|action| action.host.as_ref()).chain(files)
+    }
+
     /// Whether an approval of this plan also holds for `now`: the same changes and impact, and no new remark. The dates of a
     /// new certificate depend on the time of planning, so they do not count.
     pub fn covers(&self, now: &Self) -> bool {

@@ -75,6 +75,11 @@ pub fn title(kind: &str, host: Option<&HostName>) -> String {
     format!("{before}{}{after}", cut(host.map_or(trs!("a host"), HostName::as_str), room))
 }
 
+/// Title of the steps of one kind on several hosts. It is not cut.
+pub fn title_for(kind: &str, hosts: &str) -> String {
+    text(kind).title.replace(HOST, hosts)
+}
+
 fn cut(text: &str, columns: usize) -> String {
     if text.width() <= columns {
         return text.to_owned();

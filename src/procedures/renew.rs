@@ -11,7 +11,7 @@ use super::{
 use crate::{
     cluster::{BackupName, Cluster},
     engine::{Phase, SharedStep, undo::Begun},
-    inspect::{Code, Finding, HostSeen, SOON_DAYS, Severity, is_rotated},
+    inspect::{Code, Finding, SOON_DAYS, Severity},
     steps::{
         Ctx, backup, calico,
         certs::{
@@ -152,7 +152,5 @@ impl Renew {
 /// Days until the first certificate expires that needs a renewal then. `None` if no certificate could be read.
 fn days_left(now: &Situation) -> Option<i64> {
     let hosts = now.observed.hosts.iter().filter_map(|host| host.seen.as_ref().ok());
-    let all = hosts.flat_map(HostSeen::readable_certificates);
-    let own = all.filter(|(path, cert)| !cert.is_ca && (!is_rotated(path) || !cert.valid_at(now.time)));
-    own.map(|(_, cert)| cert.days_left(now.time)).min()
+    hosts.filter_map(|seen| seen.days_until_renewal(now.time)).min()
 }

@@ -1,40 +1,51 @@
 //! The rows that are on every page: cluster, etcd and pages at the top; message, input line and keys at the bottom.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
+
+use ratatui::text::{Line, Span};
 
 use super::{
-    draw::{Lines, Tone, span},
+    draw::{Lines, Tone, bar, span},
+    keys::Action,
     menu,
     message::Ask,
     model::{Field, Model, Page, STALE, Stage, Stopping},
-    pages, text,
+    pages,
+    steps::StepRow,
+    text,
     update::LEAVE,
 };
 use crate::{
     cluster::{EtcdRuns, Voters, quorum},
+    engine::event::StepState,
     procedures::offer::Form,
     remote::clean,
 };
+
+/// Rows of a message, at most.
+const MESSAGE: usize = 4;
 
 pub fn top(model: &Model, width: u16) -> Lines {
     let mut lines = Lines::new(usize::from(width) - 2);
     let clock = model.now.clock.strftime("%H:%M");
     if model.stage == Stage::Start {
         lines.spread(concat!("banister ", env!("CARGO_PKG_VERSION")), Tone::Strong, span(clock.to_string(), Tone::Dim));
-        lines.blank();
         return lines;
     }
     let name = format!("{}{}", if model.practice { trs!("PRACTICE · ") } else { "" }, clean::line(&model.cluster.name));
-    let (about, place) = describe(model);
+    let (about, mut place) = describe(model, lines.width);
     // The name is never cut: an operator must know which cluster this is.
     let room = lines.width.saturating_sub(text::width(&name));
-    let right = Some(format!("  {place}  {clock}")).filter(|right| text::width(right) <= room).unwrap_or_default();
     let about = if about.is_empty() { about } else { format!(" · {}", clean::line(&about)) };
-    lines.push(vec![
-        span(name, Tone::Strong),
-        span(text::pad(&about, room - text::width(&right)), Tone::Plain),
-        span(right, Tone::Plain),
-    ]);
+    let clock = span(format!("  {clock}"), Tone::Dim);
+    if text::width(&about) + place.width() + clock.width() < room {
+        place.push_span(clock);
+    }
+    if place.width() >= room {
+        place = Line::default();
+    }
+    let about = text::pad(&about, room.saturating_sub(place.width() + 1)) + " ";
+    lines.push([vec![span(name, Tone::Strong), span(about, Tone::Plain)], place.spans].concat());
     add_etcd(model, &mut lines);
     let tab = |page: &Page| {
         let title = page.title(model);
@@ -44,7 +55,7 @@ pub fn top(model: &Model, width: u16) -> Lines {
             span(format!(" {title}  "), Tone::Dim)
         }
     };
-    let mut tabs: ratatui::text::Line<'_> = model.pages().iter().map(tab).collect();
+    let mut tabs: Line<'_> = model.pages().iter().map(tab).collect();
     let room = lines.width.saturating_sub(tabs.width());
     let hint = trs!("Tab next page");
     if tabs.spans.len() > 1 && room >= text::width(hint) {
@@ -55,22 +66,39 @@ pub fn top(model: &Model, width: u16) -> Lines {
 }
 
 /// What the page is about, and how far it is.
-fn describe(model: &Model) -> (String, String) {
+fn describe(model: &Model, width: usize) -> (String, Line<'static>) {
     let run = &model.run;
     if let Some(drill) = model.training.drill.as_ref()
         && model.page == Page::Task
     {
-        return (drill.drill.title.get().into(), tr!("{points} of 100 points", points = drill.points()));
+        return (drill.drill.title.get().into(), tr!("{points} of 100 points", points = drill.points()).into());
     }
-    let question = if run.asking.is_some() { run.steps.get(run.current).and_then(|step| step.question) } else { None };
-    let place = match (model.stage, question) {
-        (Stage::Start | Stage::Connecting | Stage::Cluster, _) => return (layout(model), String::new()),
-        (Stage::Plan, _) => tr!("PLAN"),
-        (Stage::Result, _) => String::new(),
-        (Stage::Run, Some(number)) => tr!("question {number} of {all}", number, all = run.questions()),
-        (Stage::Run, None) => tr!("step {number} of {all}", number = run.current + 1, all = run.steps.len()),
+    let place = match model.stage {
+        Stage::Start | Stage::Connecting | Stage::Cluster => return (layout(model), Line::default()),
+        Stage::Plan => tr!("PLAN").into(),
+        Stage::Result => Line::default(),
+        Stage::Run => {
+            let step = tr!("step {number} of {all}", number = run.current + 1, all = run.steps.len());
+            let [done, rest] = bar(run.done() as u64, run.steps.len() as u64, (width / 4).saturating_sub(11).min(24));
+            vec![span(step + " ", Tone::Plain), done, rest].into()
+        }
     };
     (pages::plan::title(run), place)
+}
+
+/// The time that the run still needs, after the number of the open question if there is `room`.
+fn outlook(model: &Model, room: usize) -> String {
+    let run = &model.run;
+    let left = |step: &StepRow| match step.state {
+        StepState::Running => step.expected().saturating_sub(model.age(step.since)),
+        StepState::Verifying | StepState::Skipped => Duration::ZERO,
+        _ => step.expected(),
+    };
+    let minutes = run.steps.iter().map(left).sum::<Duration>().as_secs().div_ceil(60).max(1);
+    let left = tr!("{minutes} min left", minutes);
+    let number = run.asking.as_ref().and_then(|_| run.steps.get(run.current)?.question);
+    let question = number.map(|number| tr!("question {number} of {all}", number, all = run.questions()));
+    question.map(|question| format!("{question} · {left}")).filter(|both| text::width(both) < room).unwrap_or(left)
 }
 
 fn layout(model: &Model) -> String {
@@ -85,10 +113,27 @@ fn layout(model: &Model) -> String {
 }
 
 fn add_etcd(model: &Model, lines: &mut Lines) {
+    let (state, tone) = describe_etcd(model);
+    let age = model.etcd.last.as_ref().map(|(_, at)| model.age(*at)).filter(|age| *age >= STALE);
+    let aside = match (age, &model.observed) {
+        (Some(age), _) => span(tr!("STALE: {age} old", age = text::age(age.as_secs())), Tone::Bad),
+        _ if model.stage == Stage::Run => {
+            span(outlook(model, lines.width.saturating_sub(text::width(&state))), Tone::Plain)
+        }
+        _ if model.checking => span(trs!("checking"), Tone::Dim),
+        (_, Some((_, at))) if model.stage == Stage::Cluster => {
+            span(tr!("checked {age} ago", age = text::age(model.age(*at).as_secs())), Tone::Dim)
+        }
+        _ => Span::default(),
+    };
+    lines.spread(&state, tone, aside);
+}
+
+fn describe_etcd(model: &Model) -> (String, Tone) {
     let Some((membership, at)) = &model.etcd.last else {
         return match model.etcd.error {
-            Some(_) => lines.line(trs!("✗ etcd does not answer · QUORUM UNKNOWN"), Tone::Bad),
-            None => lines.line(trs!("· etcd not checked yet"), Tone::Dim),
+            Some(_) => (tr!("✗ etcd does not answer · QUORUM UNKNOWN"), Tone::Bad),
+            None => (tr!("· etcd not checked yet"), Tone::Dim),
         };
     };
     let voters @ Voters { total, healthy, learners } = membership.voters();
@@ -107,18 +152,7 @@ fn add_etcd(model: &Model, lines: &mut Lines) {
         quorum = quorum(total),
         spare
     );
-    if model.age(*at) >= STALE {
-        let age = text::age(model.age(*at).as_secs());
-        return lines.spread(&format!("? {state}"), Tone::Warn, span(tr!("STALE: {age} old", age), Tone::Bad));
-    }
-    let checked = match &model.observed {
-        _ if model.checking => tr!("checking"),
-        Some((_, at)) if model.stage == Stage::Cluster => {
-            tr!("checked {age} ago", age = text::age(model.age(*at).as_secs()))
-        }
-        _ => String::new(),
-    };
-    lines.spread(&format!("{sign} {state}"), tone, span(checked, Tone::Dim));
+    if model.age(*at) >= STALE { (format!("? {state}"), Tone::Warn) } else { (format!("{sign} {state}"), tone) }
 }
 
 pub fn bottom(model: &Model, width: u16) -> Lines {
@@ -134,9 +168,9 @@ pub fn bottom(model: &Model, width: u16) -> Lines {
         (_, Some(remark)) => lines.prose(remark, Tone::Warn),
         (Stopping::Soon | Stopping::AndQuit, _) => lines.line(trs!("STOPPING after this step"), Tone::Warn),
         _ if waits => lines.line(trs!("? The run waits for you: Esc shows the question."), Tone::Warn),
-        _ if model.field.is_none() => lines.blank(),
         _ => {}
     }
+    lines.shorten(MESSAGE);
     if let Some((field, typed)) = &model.field {
         let label = match field {
             Field::Search => tr!("Search:"),
@@ -174,14 +208,17 @@ fn keys(model: &Model) -> Vec<(&'static str, &'static str)> {
             return vec![("Enter", trs!("confirm")), cancel, ("Ctrl-C", leave)];
         }
         (_, Some(_), _) => vec![cancel],
-        _ if model.page >= Page::Etcd => vec![back, search],
+        _ if model.page.is_live() => vec![back, search],
+        _ if model.details => vec![back, search, copy],
         (.., Stage::Plan) if pages::plan::can_start(model) => {
-            vec![("Enter", trs!("start: the first question follows")), back]
+            vec![("Enter", trs!("start: a question follows")), ("d", trs!("details")), back]
         }
         (.., Stage::Plan | Stage::Connecting) => vec![again, back],
         (.., Stage::Result) => vec![("Esc", trs!("cluster view"))],
         _ if model.list.is_some() => vec![back, search],
-        (.., Stage::Start | Stage::Cluster) if model.page == Page::Main => vec![again, search],
+        (.., Stage::Start) => vec![again, search],
+        (.., Stage::Cluster) if model.page == Page::Main => vec![("d", trs!("all findings")), again, search],
+        _ if Action::Details.applies(model) => vec![("d", trs!("commands and diffs")), search, copy],
         _ => vec![search, copy],
     };
     if model.quiz().is_some_and(|quiz| quiz.chosen.is_some()) {

@@ -11,27 +11,33 @@ use super::{
 use crate::{
     actions::Shown,
     cluster::{Cluster, Voters, quorum},
-    engine::{Risk, plan::CertChange, texts},
+    engine::{PlanView, Risk, plan::CertChange, texts},
     inspect::show,
     pki::San,
     remote::clean,
 };
 
-/// Number of lines before the content: an empty one and the title.
-pub const TITLE: usize = 2;
+/// Which texts explain a step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reasons {
+    /// The reasons for a step do not apply to its undo.
+    None,
+    Own,
+    /// For a trainee on the cluster that the written runbook describes.
+    WithRunbook,
+}
 
-/// The summary, and the long part that follows the summaries of all steps. The reasons for a step
-/// do not apply to its undo.
+/// The summary, and the long part that follows the summaries of all steps.
 pub fn of_step(
     cluster: &Cluster,
     number: usize,
     row: &StepRow,
-    is_undo: bool,
+    reasons: Reasons,
     width: usize,
 ) -> [Vec<Line<'static>>; 2] {
     let lines = &mut Lines::new(width);
     let text = texts::text(row.info.id.kind);
-    let (risk, tone) = describe_risk(row.info.risk);
+    let (risk, tone) = describe_risk(row.info.risk, !row.is_lasting());
     lines.blank();
     lines.spread(&format!("{number} {}", row.info.title), Tone::Strong, span(risk, tone));
     let Some(prepared) = &row.plan else {
@@ -40,17 +46,8 @@ pub fn of_step(
         return [std::mem::take(&mut lines.all), Vec::new()];
     };
     let plan = &prepared.view;
-    if let Some(change) = plan.quorum
-        && plan.risk == Risk::Quorum
-    {
-        let during = (change.during != change.after).then(|| (tr!("during"), change.during));
-        add_voters(
-            [Some((tr!("now"), change.before)), during, Some((tr!("afterwards"), change.after))].into_iter().flatten(),
-            lines,
-        );
-        lines.blank();
-    }
-    let tone = if plan.risk == Risk::Reversible { Tone::Plain } else { Tone::Warn };
+    add_quorum_change(plan, lines);
+    let tone = if plan.unavailable.is_some() { Tone::Warn } else { Tone::Plain };
     lines.fact(trs!("unavailable"), plan.unavailable.as_deref().unwrap_or(trs!("nothing")), tone);
     lines.fact(
         if plan.undo.actions.is_empty() { trs!("undo") } else { trs!("undo until") },
@@ -74,11 +71,12 @@ pub fn of_step(
     let summary = std::mem::take(&mut lines.all);
     lines.blank();
     lines.line(tr!("Reasons and commands of step {number}", number), Tone::Heading);
-    if !is_undo {
-        for (label, content) in [(trs!("what"), &text.what), (trs!("why"), &text.why), (trs!("runbook"), &text.runbook)]
-        {
-            lines.fact(label, content, Tone::Plain);
-        }
+    if reasons != Reasons::None {
+        lines.fact(trs!("what"), &text.what, Tone::Plain);
+        lines.fact(trs!("why"), &text.why, Tone::Plain);
+    }
+    if reasons == Reasons::WithRunbook {
+        lines.fact(trs!("runbook"), &text.runbook, Tone::Plain);
     }
     for (at, action) in plan.undo.actions.iter().enumerate() {
         lines.fact(if at == 0 { trs!("undo") } else { "" }, &action.line(), Tone::Plain);
@@ -87,26 +85,38 @@ pub fn of_step(
     [summary, std::mem::take(&mut lines.all)]
 }
 
-pub fn describe_risk(risk: Risk) -> (&'static str, Tone) {
+pub fn describe_risk(risk: Risk, can_undo: bool) -> (&'static str, Tone) {
     match risk {
         Risk::ReadOnly => (trs!("read-only"), Tone::Dim),
-        Risk::Reversible => (trs!("reversible"), Tone::Dim),
+        Risk::Reversible if can_undo => (trs!("reversible"), Tone::Dim),
+        Risk::Reversible => (trs!("no interruption"), Tone::Dim),
         Risk::Disruptive => (trs!("! DISRUPTIVE"), Tone::Warn),
         Risk::Quorum => (trs!("◆ CHANGES QUORUM"), Tone::Bad),
     }
 }
 
-pub fn add_voters(states: impl Iterator<Item = (String, Voters)>, lines: &mut Lines) {
+/// Adds nothing for a plan that does not change quorum.
+pub fn add_quorum_change(plan: &PlanView, lines: &mut Lines) {
+    let (Some(change), Risk::Quorum) = (plan.quorum, plan.risk) else { return };
+    let mut states = vec![(tr!("now"), change.before)];
+    if change.during != change.after && change.during != change.before {
+        states.push((tr!("during"), change.during));
+    }
+    states.push((tr!("afterwards"), change.after));
+    add_voters(states, lines);
+}
+
+/// Adds a row for each state: `●` is a healthy voter, `✗` any other voter, `○` a learner.
+pub fn add_voters(states: Vec<(String, Voters)>, lines: &mut Lines) {
     let row = |(when, voters): (String, Voters)| {
-        let [total, healthy, needed] = [voters.total, voters.healthy, quorum(voters.total)].map(|n| n.to_string());
+        let Voters { total, healthy, learners } = voters;
+        let signs = ["● ".repeat(healthy), "✗ ".repeat(total.saturating_sub(healthy)), "○ ".repeat(learners)].concat();
         let spare = if voters.margin() < 0 { tr!("QUORUM LOST") } else { voters.margin().to_string() };
-        (
-            [format!("  {when}"), total, healthy, needed, spare],
-            if voters.margin() > 0 { Tone::Plain } else { Tone::Warn },
-        )
+        let tone = if voters.margin() > 0 { Tone::Plain } else { Tone::Warn };
+        ([when, format!("{healthy}/{total} {signs}"), quorum(total).to_string(), spare], tone)
     };
-    let head = ["  etcd", trs!("voters"), trs!("healthy"), "quorum", trs!("can lose")];
-    lines.table(head, &states.map(row).collect::<Vec<_>>());
+    let head = ["etcd       ", trs!("healthy voters"), "quorum", trs!("can lose")];
+    lines.table(head, &states.into_iter().map(row).collect::<Vec<_>>());
 }
 
 pub fn add_actions(actions: &[Shown], lines: &mut Lines) {

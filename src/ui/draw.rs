@@ -11,8 +11,9 @@ use super::text;
 use crate::remote::clean;
 
 /// Meaning of a piece of text. [`style`] defines how it looks.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Tone {
+    #[default]
     Plain,
     /// Less important.
     Dim,
@@ -39,13 +40,13 @@ pub fn style(tone: Tone) -> Style {
     match tone {
         Tone::Plain => plain,
         Tone::Dim => plain.add_modifier(Modifier::DIM),
-        Tone::Strong | Tone::Key => plain.add_modifier(Modifier::BOLD),
+        Tone::Strong => plain.add_modifier(Modifier::BOLD),
         Tone::Heading => plain.add_modifier(Modifier::BOLD | Modifier::UNDERLINED),
         Tone::Good => plain.fg(Color::Green),
         // Not bold: many palettes show bold yellow as bright yellow, which is unreadable on white.
         Tone::Warn => plain.fg(Color::Yellow),
         Tone::Bad => plain.fg(Color::Red).add_modifier(Modifier::BOLD),
-        Tone::Active => plain.fg(Color::Cyan).add_modifier(Modifier::BOLD),
+        Tone::Active | Tone::Key => plain.fg(Color::Cyan).add_modifier(Modifier::BOLD),
         Tone::Alarm => plain.fg(Color::Red).add_modifier(Modifier::BOLD | Modifier::REVERSED),
         Tone::Selected => plain.add_modifier(Modifier::REVERSED),
     }
@@ -55,8 +56,10 @@ pub fn span(content: impl Into<String>, tone: Tone) -> Span<'static> {
     Span::styled(content.into(), style(tone))
 }
 
-pub fn line(content: impl Into<String>, tone: Tone) -> Line<'static> {
-    Line::from(span(content, tone))
+/// A bar of `columns` cells, filled by `done / total`.
+pub fn bar(done: u64, total: u64, columns: usize) -> [Span<'static>; 2] {
+    let filled = text::share(done, total, columns);
+    [span("━".repeat(filled), Tone::Active), span("─".repeat(columns - filled), Tone::Dim)]
 }
 
 /// Lines of a page or of a part of it.
@@ -102,7 +105,7 @@ impl Lines {
 
     /// Adds a labelled text of a page, which can come from a host.
     pub fn fact(&mut self, label: &str, content: &str, tone: Tone) {
-        self.labelled(&format!("  {label}"), 15, &clean::text(content), tone);
+        self.labelled(label, 13, &clean::text(content), tone);
     }
 
     /// Adds a table whose last column wraps.
@@ -118,6 +121,50 @@ impl Lines {
                 self.line(start + &row[N - 1], *tone);
             } else {
                 self.marked(span(start, *tone), column, &row[N - 1], *tone);
+            }
+        }
+    }
+
+    /// Adds a progress bar with its words.
+    pub fn gauge(&mut self, done: u64, total: u64, words: &str) {
+        let [filled, rest] = bar(done, total, self.width.saturating_sub(text::width(words) + 1).min(24));
+        self.push(vec![filled, rest, span(format!(" {words}"), Tone::Plain)]);
+    }
+
+    /// Adds a paragraph that is not needed, if all lines then fit into `rows`.
+    pub fn explain(&mut self, content: &str, rows: usize) {
+        let before = self.all.len();
+        self.blank();
+        self.prose(content, Tone::Dim);
+        if self.all.len() > rows {
+            self.all.truncate(before);
+        }
+    }
+
+    /// Keeps the first lines. The last of them ends with `…` if there were more.
+    pub fn shorten(&mut self, rows: usize) {
+        if self.all.len() <= rows {
+            return;
+        }
+        self.all.truncate(rows);
+        let Some(line) = self.all.last_mut() else { return };
+        let mut end = line.spans.pop().unwrap_or_default();
+        end.content = text::fit(&format!("{} …", end.content), self.width.saturating_sub(line.width())).into();
+        line.push_span(end);
+    }
+
+    /// Keeps the lines of a list around one of them. The first and the last row count those that are left out.
+    pub fn keep_around(&mut self, at: usize, rows: usize) {
+        let hidden = self.all.len().saturating_sub(rows);
+        let before = at.saturating_sub(rows / 2).min(hidden);
+        self.all.drain(..before);
+        if rows < 3 {
+            return self.shorten(rows);
+        }
+        self.all.truncate(rows);
+        for (row, count) in [(0, before), (rows - 1, hidden - before)] {
+            if count > 0 {
+                self.all[row] = span(tr!("  … {count} more", count = count + 1), Tone::Dim).into();
             }
         }
     }
@@ -154,20 +201,26 @@ impl Lines {
     }
 }
 
-/// Draws `left` at the start and `right` at the end of the first row. `left` is cut if both don't fit.
-pub fn row(left: &Line<'_>, right: &Line<'_>, area: Rect, buf: &mut Buffer) {
-    if area.height > 0 {
-        let right_width = u16::try_from(right.width()).unwrap_or(u16::MAX).min(area.width);
-        let left_width = area.width - right_width;
-        buf.set_line(area.x, area.y, left, left_width);
-        buf.set_line(area.x + left_width, area.y, right, right_width);
+/// Draws a line into the first row. One that is too long ends with `…`.
+pub fn paint_line(line: &Line<'_>, row: Rect, buf: &mut Buffer) {
+    if row.is_empty() {
+        return;
+    }
+    let columns = usize::from(row.width);
+    // No text has more columns than bytes, and bytes are fast to count.
+    let bytes: usize = line.iter().map(|span| span.content.len()).sum();
+    if bytes <= columns || line.width() <= columns || text::width(line.to_string().trim_end()) <= columns {
+        buf.set_line(row.x, row.y, line, row.width);
+    } else {
+        let (x, y) = buf.set_line(row.x, row.y, line, row.width - 1);
+        buf.set_string(x, y, "…", style(Tone::Dim));
     }
 }
 
 /// Draws lines from the top, as many as fit, and marks the words of a search.
 pub fn paint<'a>(lines: impl IntoIterator<Item = &'a Line<'static>>, words: &[String], area: Rect, buf: &mut Buffer) {
     for (row, line) in area.rows().zip(lines) {
-        buf.set_line(row.x, row.y, line, row.width);
+        paint_line(line, row, buf);
         for word in words {
             let content = line.to_string().to_lowercase();
             for (at, found) in content.match_indices(word) {

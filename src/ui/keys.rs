@@ -29,13 +29,15 @@ pub enum Action {
     Undo,
     Skip,
     Copy,
+    Details,
     Help,
     Quit,
     Suspend,
 }
 
 /// Keys and their meanings in the help. Approvals are not in it, because Enter runs its lines.
-pub const HELP: [(Action, &str, &str); 16] = [
+pub const HELP: [(Action, &str, &str); 17] = [
+    (Action::Details, "d", mark!("show or hide details: commands and diffs, or all findings")),
     (Action::NextPage, "Tab", mark!("next page; a question stays open")),
     (Action::PreviousPage, "Shift-Tab", mark!("previous page")),
     (Action::Back, "Esc", mark!("go back; never stops a run")),
@@ -81,6 +83,7 @@ impl Action {
             (_, Some('u')) => Self::Undo,
             (_, Some('s')) => Self::Skip,
             (_, Some('c')) => Self::Copy,
+            (_, Some('d')) => Self::Details,
             (_, Some('?')) => Self::Help,
             _ => return None,
         })
@@ -95,6 +98,13 @@ impl Action {
             Self::Again => !is_run || model.run.choosing,
             Self::NextMatch | Self::PreviousMatch => !model.search.0.is_empty(),
             Self::Suspend => !is_run,
+            Self::Details => match model.stage {
+                Stage::Plan => true,
+                _ if model.page != Page::Main => false,
+                Stage::Cluster => model.list.is_none(),
+                Stage::Run => !model.run.choosing && model.quiz().is_none(),
+                Stage::Start | Stage::Connecting | Stage::Result => false,
+            },
             _ => true,
         }
     }

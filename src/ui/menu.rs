@@ -15,6 +15,7 @@ use crate::{lang, procedures::offer::Intent};
 /// A menu that another one opens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum List {
+    Clusters,
     Walks,
     Drills,
     /// The hosts of the offer at this place in the menu.
@@ -76,7 +77,7 @@ fn of_page(model: &Model) -> Vec<Item> {
         _ if !model.asks.is_empty() || model.fatal.is_some() => Vec::new(),
         (Page::Task, _) => training::drill_items(model),
         (Page::Main, Stage::Start) => pages::start::items(model),
-        (Page::Main, Stage::Cluster) => offers::items(model),
+        (Page::Main, Stage::Cluster) if !model.details => offers::items(model),
         (Page::Main, Stage::Run) => training::quiz_items(model),
         (Page::Main, Stage::Result) if !model.checking => {
             offers::items(model).into_iter().filter(|item| item.tone == Tone::Active).collect()
@@ -109,7 +110,7 @@ pub fn add(model: &Model, lines: &mut Lines) -> Range<usize> {
         let number = if at < 9 && !model.is_typing(&Field::Help) { (at + 1).to_string() } else { " ".into() };
         let lead = format!("{} {number} ", if at == chosen { '▶' } else { ' ' });
         let tone = match item.does {
-            _ if at == chosen => Tone::Strong,
+            _ if at == chosen => Tone::Active,
             Does::Nothing => Tone::Dim,
             _ => Tone::Plain,
         };

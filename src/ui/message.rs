@@ -29,6 +29,11 @@ pub struct Now {
 }
 
 impl Now {
+    /// The operator's time of day at another moment of [`Self::at`].
+    pub(super) fn clock_at(&self, at: Duration) -> impl fmt::Display {
+        self.clock.time().wrapping_sub(self.at).wrapping_add(at).strftime("%H:%M:%S")
+    }
+
     /// Converts microseconds since the epoch to the operator's time of day, in microseconds.
     pub(super) fn time_of_day(&self, micros: i64) -> i64 {
         let date = self.clock.date().duration_since(jiff::civil::date(1970, 1, 1)).as_secs();
@@ -54,6 +59,7 @@ pub enum ConnectState {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Start {
     pub clusters: Vec<Known>,
+    pub emergencies: Vec<Lesson>,
     pub walks: Vec<Lesson>,
     pub drills: Vec<Lesson>,
 }
@@ -85,6 +91,8 @@ pub enum Place {
     /// With the run to continue, if any.
     File(PathBuf, Option<Goal>),
     Address(String),
+    /// A scenario, without a quiz.
+    Practice(String),
     Walk(String),
     Drill(String),
 }
@@ -97,6 +105,8 @@ pub struct Outline {
     pub findings: Vec<Finding>,
     pub steps: Vec<Foreseen>,
     pub file: Option<FileDiff>,
+    /// Otherwise, the steps have not read the hosts yet, and another outline follows.
+    pub is_complete: bool,
 }
 
 /// Question of the login, or about the cluster lock.

@@ -10,11 +10,15 @@
 //! [`plain`] prints events and plans as lines, for `--no-tui`, `banister plan` and the transcript.
 
 mod bars;
+mod brief;
 pub mod comparison;
 mod details;
 mod draw;
+mod frame;
+mod hosts;
 mod journal;
 mod keys;
+mod layout;
 mod menu;
 mod message;
 mod model;

@@ -8,12 +8,39 @@ use super::{
 };
 use crate::{
     inspect::{Code, Finding},
-    procedures::offer::{HostChoice, Next, Offer, Situation, Verdict, Way},
+    procedures::{
+        Procedure as _, Renew,
+        offer::{HostChoice, Next, Offer, Situation, Verdict, Way},
+    },
 };
 
-pub fn items(model: &Model) -> Vec<Item> {
+fn offers(model: &Model) -> Vec<Offer> {
     let Some((observed, _)) = &model.observed else { return Vec::new() };
-    let offers = Situation { cluster: &model.cluster, observed, history: &model.history, time: model.now.epoch }.menu();
+    Situation { cluster: &model.cluster, observed, history: &model.history, time: model.now.epoch }.menu()
+}
+
+/// The fix of a finding. If that is a line of the menu, it names the line instead of a command.
+pub fn fix(model: &Model, finding: &Finding) -> String {
+    let offers = offers(model);
+    let line = |at: usize| format!("{} “{}”", at + 1, offers[at].title);
+    let renews =
+        |offer: &Offer| matches!(offer.next(), Some(Next::Plan(intent)) if intent.goal.id() == Renew::ALL.id());
+    // The first line replaces a dead master, or rejoins an empty one.
+    let replaces = offers.first().is_some_and(|offer| offer.next().is_some());
+    // Commands are the same in all languages.
+    match (finding.code, offers.iter().position(renews)) {
+        _ if model.list.is_some() || !finding.fix.contains("`banister ") => finding.fix.clone(),
+        (_, Some(at)) if finding.fix.contains("`banister renew`") => tr!("Choose {line} below.", line = line(at)),
+        (Code::MasterEmpty, _) if replaces => tr!("Choose {line} below.", line = line(0)),
+        (Code::HostNoAnswer, _) if replaces => {
+            tr!("Start the host. If it is gone for good, power it off and choose {line} below.", line = line(0))
+        }
+        _ => finding.fix.clone(),
+    }
+}
+
+pub fn items(model: &Model) -> Vec<Item> {
+    let offers = offers(model);
     let next_of = |at: usize| offers.get(at).and_then(Offer::next);
     let chosen = match model.list {
         Some(List::Hosts(offer) | List::Ways { offer, host: None }) => next_of(offer).map(|next| (offer, next)),

@@ -5,9 +5,11 @@ use std::{sync::Arc, time::Duration};
 use ratatui::text::Line;
 use similar::{ChangeTag, TextDiff};
 
+use super::draw::Tone;
 use crate::{
     actions::{ActionProgress, Shown},
     engine::{
+        Phase, Risk,
         event::{StepInfo, StepState},
         plan::{FileDiff, PlanView},
         questions::{Ahead, Foreseen},
@@ -31,12 +33,38 @@ pub struct StepRow {
     pub plan: Option<Arc<Prepared>>,
     /// Its plan as lines. They are many, so they are not made again for each frame.
     pub details: [Vec<Line<'static>>; 2],
-    /// Index and progress of the running action.
-    pub action: Option<(usize, Option<ActionProgress>)>,
+    pub doing: Option<Doing>,
     /// Source of its approval.
     pub approved: Option<String>,
     /// Results of the verification.
     pub results: Vec<String>,
+}
+
+/// The action that runs, or a wait of the engine.
+#[derive(Debug, Clone)]
+pub struct Doing {
+    /// Index in the plan.
+    pub action: Option<usize>,
+    pub progress: Option<ActionProgress>,
+    /// Start of the action or of its wait, in the model's monotonic time.
+    pub since: Duration,
+}
+
+impl Doing {
+    pub fn new(action: Option<usize>, since: Duration) -> Self {
+        Self { action, progress: None, since }
+    }
+
+    pub fn advance(&mut self, progress: ActionProgress, now: Duration) {
+        if let ActionProgress::Waiting { seconds, .. } = progress {
+            let since = now.saturating_sub(Duration::from_secs(seconds));
+            // The seconds are rounded: a smaller difference is still the same wait.
+            if since.abs_diff(self.since) >= Duration::from_secs(2) {
+                self.since = since;
+            }
+        }
+        self.progress = Some(progress);
+    }
 }
 
 impl StepRow {
@@ -47,7 +75,7 @@ impl StepRow {
             Ahead::Unknown => (StepState::Waiting, None),
         };
         let (details, results) = Default::default();
-        Self { info, state, question, since: Duration::ZERO, plan, details, action: None, approved: None, results }
+        Self { info, state, question, since: Duration::ZERO, plan, details, doing: None, approved: None, results }
     }
 
     pub fn view(&self) -> Option<&PlanView> {
@@ -56,6 +84,42 @@ impl StepRow {
 
     pub fn is_done(&self) -> bool {
         matches!(self.state, StepState::Done(_) | StepState::AlreadyDone(_))
+    }
+
+    /// `None` unless this run has done it.
+    pub fn took(&self) -> Option<Duration> {
+        if let StepState::Done(took) = self.state { Some(took) } else { None }
+    }
+
+    /// Whether it changes something that no undo reverses.
+    pub fn is_lasting(&self) -> bool {
+        self.info.phase != Phase::BACKUP && self.view().is_some_and(|plan| plan.undo.actions.is_empty())
+    }
+
+    /// What is unavailable while it runs, in a few words.
+    pub fn interrupts(&self) -> Option<&str> {
+        let usual = texts::text(self.info.id.kind).interrupts.as_deref();
+        match self.view() {
+            Some(plan) => plan.unavailable.as_deref().map(|exact| usual.unwrap_or(exact)),
+            None if self.info.risk >= Risk::Disruptive => usual,
+            None => None,
+        }
+    }
+
+    /// The signs differ in shape, not only in color.
+    pub fn sign(&self) -> (char, Tone) {
+        match self.state {
+            StepState::Waiting if self.info.risk == Risk::Quorum => ('◆', Tone::Plain),
+            StepState::Waiting => ('·', Tone::Dim),
+            StepState::Probing => ('○', Tone::Active),
+            StepState::AlreadyDone(_) => ('-', Tone::Dim),
+            StepState::Asking => ('?', Tone::Warn),
+            StepState::Running | StepState::Verifying => ('▶', Tone::Active),
+            StepState::Done(_) => ('✓', Tone::Good),
+            StepState::Failed(_) => ('✗', Tone::Bad),
+            StepState::Undone => ('↶', Tone::Warn),
+            StepState::Skipped => ('»', Tone::Warn),
+        }
     }
 
     /// Time that it still needs.
@@ -95,6 +159,7 @@ pub fn as_text(act: &Shown) -> String {
 fn cleaned(plan: &PlanView) -> PlanView {
     let mut plan = plan.clone();
     clean_actions(plan.actions.iter_mut().chain(&mut plan.undo.actions));
+    plan.condition = plan.condition.as_deref().map(clean::line);
     plan.undo.until = clean::text(&plan.undo.until);
     plan.undo.cost = clean::text(&plan.undo.cost);
     plan.unavailable = plan.unavailable.as_deref().map(clean::text);

@@ -124,6 +124,11 @@ pub fn age(seconds: u64) -> String {
     }
 }
 
+/// The days that a certificate has left.
+pub fn days(days: i64) -> String {
+    if days < 0 { tr!("EXPIRED") } else { tr!("{days} days", days) }
+}
+
 /// Formats a short duration as `0.8 ms`, `12 ms` or `1.2 s`.
 pub fn latency(d: Duration) -> String {
     match d.as_millis() {
@@ -153,19 +158,13 @@ pub fn sparkline_of(values: &[Option<u64>], most: u64) -> String {
     values.iter().map(|v| v.map_or('×', bar)).collect()
 }
 
-/// Draws a bar of `columns` cells, filled by `done / total`.
-pub fn bar(done: u64, total: u64, columns: usize) -> String {
-    let filled = share(done, total, columns);
-    format!("{}{}", "█".repeat(filled), "░".repeat(columns - filled))
-}
-
 /// Percentage, rounded down: 100 means complete.
 pub fn percent(done: u64, total: u64) -> usize {
     share(done, total, 100)
 }
 
 /// `done / total` of a number, rounded down.
-fn share(done: u64, total: u64, number: usize) -> usize {
+pub fn share(done: u64, total: u64, number: usize) -> usize {
     let part = u128::from(done.min(total)) * number as u128 / u128::from(total.max(1));
     usize::try_from(part).unwrap_or(number)
 }
@@ -220,8 +219,7 @@ mod tests {
         assert_eq!(duration(Duration::from_secs(12)), "12 s");
         assert_eq!(duration(Duration::from_secs(185)), "3 min 05 s");
         assert_eq!(latency(Duration::from_micros(800)), "0.8 ms");
-        assert_eq!(bar(1, 2, 4), "██░░");
-        assert_eq!(bar(9, 0, 3), "░░░");
+        assert_eq!([share(1, 2, 4), share(9, 0, 3)], [2, 0]);
         assert_eq!(percent(999, 1000), 99);
     }
 }

@@ -91,7 +91,7 @@ fn ctrl_z_and_fg_restore_the_page() {
     terminal.until("the shell", |screen| !screen.alternate_screen() && screen.contents().contains("Stopped"));
     terminal.press("fg\n");
     terminal.sees("Guided walk");
-    terminal.press("3");
+    terminal.press("7");
     terminal.sees("*** hard");
 }
 

@@ -41,11 +41,14 @@ pub const SCENES: &[&str] = &[
     "secret",
     "cluster",
     "cluster-blocked",
+    "findings",
+    "plan-estimate",
     "plan",
     "plan-blocked",
     "question-group",
     "question-restart",
     "question-quorum",
+    "question-details",
     "running",
     "steps",
     "stop",
@@ -220,6 +223,7 @@ pub fn join_plan(risk: Risk) -> PlanView {
         expected: Duration::from_secs(40),
         condition: None,
         notes: vec!["an even number of voters until master05 has joined: 4 tolerate no more failures than 3".into()],
+        ..PlanView::default()
     }
 }
 
@@ -388,6 +392,17 @@ pub fn observed(blocked: bool) -> Observed {
     }
 }
 
+/// The complete plan of the run.
+pub fn outline(blocked: bool) -> Outline {
+    let step = |(info, question): (StepInfo, usize)| Foreseen {
+        info,
+        ahead: Ahead::Unknown,
+        question: Some(question).filter(|n| *n > 0),
+    };
+    let steps = steps().into_iter().zip([1, 1, 2, 2, 2, 3, 4, 5, 6, 7, 0]).filter(|_| !blocked).map(step).collect();
+    Outline { cluster: Arc::new(cluster()), findings: observed(blocked).findings, steps, file: None, is_complete: true }
+}
+
 /// A join that did not start.
 pub fn failure() -> Failure {
     Failure {
@@ -457,14 +472,7 @@ impl Seat {
     }
 
     fn planned(&mut self, blocked: bool) -> &mut Self {
-        let step = |(info, question): (StepInfo, usize)| Foreseen {
-            info,
-            ahead: Ahead::Unknown,
-            question: Some(question).filter(|n| *n > 0),
-        };
-        let steps = steps().into_iter().zip([1, 1, 2, 2, 2, 3, 4, 5, 6, 7, 0]).filter(|_| !blocked).map(step).collect();
-        let outline = Outline { cluster: Arc::new(cluster()), findings: observed(blocked).findings, steps, file: None };
-        self.checked(blocked).send(Msg::Intend(Intent::of(Masters))).send(Msg::Outline(Box::new(outline)))
+        self.checked(blocked).send(Msg::Intend(Intent::of(Masters))).send(Msg::Outline(Box::new(outline(blocked))))
     }
 
     fn done(&mut self, count: usize) -> &mut Self {
@@ -524,6 +532,7 @@ fn start() -> Start {
             known("prod", None, "3 voters, quorum 2, can lose 1", Some(Stopped { goal: Masters.into(), done: 9 })),
             known("测试集群", Some(Severity::Block), "master03: no route to host", None),
         ],
+        emergencies: vec![lesson("dead-master", None), lesson("all-expired", None)],
         walks: vec![lesson("etcd-3.4", None)],
         drills: vec![lesson("host-down", Some(85)), lesson("typo-2378", Some(100)), lesson("stranger", None)],
     }
@@ -563,6 +572,13 @@ pub fn seat(name: &str, size: (u16, u16), theme: Theme) -> Seat {
         "question-group" => {
             at.asked(ConfirmRequest { with: later(7), further: later(8), ..question(Risk::Reversible) })
         }
+        "findings" => at.checked(true).types("d"),
+        "plan-estimate" => at
+            .checked(false)
+            .send(Msg::Intend(Intent::of(Masters)))
+            .send(Msg::Outline(Box::new(Outline { is_complete: false, ..outline(false) })))
+            .send(Msg::Planning(4, 11)),
+        "question-details" => at.asked(question(Risk::Quorum)).types("d"),
         "question-restart" => at.asked(question(Risk::Disruptive)),
         "question-quorum" => at.asked(question(Risk::Quorum)),
         "quiz" => at.asked(question(Risk::Quorum)).types("1"),

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use banister::{
-    cluster::{EtcdRuns, file::Edit},
+    cluster::{EtcdRuns, Node, Role, file::Edit},
+    inspect::{Code, Finding},
     procedures::{Masters, history::Summary, offer::Intent},
     ui::{DrillMsg, Effect, Msg, Place},
 };
 
 use crate::{
-    support::fixtures::{cluster, degraded, host, observed},
+    support::fixtures::{cluster, degraded, host, observed, outline},
     ui::screens::at,
 };
 
@@ -21,7 +22,7 @@ fn the_first_screen_continues_a_run_connects_and_has_the_total_score() {
         [Effect::Open(Place::Address("10.0.0.1".into()))]
     );
     assert_eq!(
-        at("start").shows("2 of 3 solved").shows("185 points").types("5/stran\r\r").did(),
+        at("start").shows("2 of 3 solved").shows("185 points").types("7/stran\r\r").did(),
         [Effect::Open(Place::Drill("stranger".into()))]
     );
 }
@@ -47,10 +48,10 @@ fn the_cluster_view_has_the_findings_of_the_json_in_their_order() {
     let size = (119, 80);
     let page = crate::support::look::text(&crate::support::look::draw(&at("cluster-blocked").model, size));
     let json = banister::inspect::json::as_json(&cluster(), &observed(true), &[]);
-    let all = page.split_once("All findings").unwrap().1;
     let places: Vec<_> =
-        json["findings"].as_array().unwrap().iter().map(|f| all.find(f["what"].as_str().unwrap()).unwrap()).collect();
+        json["findings"].as_array().unwrap().iter().map(|f| page.find(f["what"].as_str().unwrap()).unwrap()).collect();
     assert!(places.len() == 3 && places.is_sorted(), "{page}");
+    assert_eq!(page.matches("check failed").count(), 1, "{page}");
 }
 
 #[test]
@@ -78,4 +79,46 @@ fn a_drill_hides_the_findings_and_counts_wrong_answers_and_hints() {
     seat.types("\x1b5").shows("hint 1").send(Msg::Drill(DrillMsg { repair: Some(1), refused: None, cured: true }));
     assert_eq!(seat.shows("What happened").did(), [Effect::Score(75)]);
     assert_eq!(at("drill").types("7").shows("no points").did(), []);
+}
+
+#[test]
+fn an_emergency_is_one_key_away() {
+    assert_eq!(at("start").types("5").did(), [Effect::Open(Place::Practice("all-expired".into()))]);
+}
+
+#[test]
+fn enter_on_an_estimate_starts_only_a_complete_plan_without_news() {
+    let mut warned = outline(false);
+    warned.findings.push(Finding { code: Code::CertExpiresSoon, ..warned.findings[0].clone() });
+    for (complete, effects) in [(outline(false), vec![Effect::Start]), (outline(true), vec![]), (warned, vec![])] {
+        let mut seat = at("plan-estimate");
+        assert_eq!(seat.shows("Estimate: 11 steps").types("\r").shows("when the plan is complete").did(), []);
+        assert_eq!(seat.send(Msg::Outline(Box::new(complete))).did(), effects);
+    }
+}
+
+#[test]
+fn a_dead_master_that_the_file_removes_has_its_row() {
+    let mut cluster = cluster();
+    let dead = cluster.masters.keep.remove(2);
+    cluster.masters.remove.push(Node { role: Role::Removed, ..dead });
+    let mut observed = observed(true);
+    let member = &mut observed.etcd.as_mut().unwrap().members[2];
+    member.host = None;
+    member.status = Err("no route to host".into());
+    let checked = Msg::Checked(Arc::new(cluster), Arc::new(observed), Summary::default());
+    at("cluster").send(checked).shows("✗ master03  10.10.33.39  NO ANSWER").shows("✓ node01");
+}
+
+#[test]
+fn a_fix_names_the_line_of_the_menu_and_the_expiry_is_one_figure() {
+    let mut observed = observed(false);
+    observed.findings[0].fix = "Run `banister renew`.".into();
+    let certificate = observed.hosts[0].seen.as_mut().unwrap().certificates[0].cert.as_mut().unwrap();
+    certificate.is_ca = true;
+    certificate.not_after -= 1000 * 86_400;
+    let mut seat = at("cluster");
+    seat.send(Msg::Checked(Arc::new(cluster()), Arc::new(observed), Summary::default()));
+    let page = seat.shows("Choose 4 “Renew certificates” below.").shows("4 Renew certificates").page();
+    assert_eq!(page.matches("3649 days").count(), 4, "{page}");
 }

@@ -3,7 +3,9 @@
 use std::{sync::Arc, time::Duration};
 
 use banister::{
+    actions::ActionProgress,
     cluster::Node,
+    engine::Event,
     inspect::HostObserved,
     procedures::history::Summary,
     ui::Msg,
@@ -12,7 +14,7 @@ use banister::{
 
 use crate::{
     support::{
-        fixtures::{START, cluster, degraded, healthy, host, observed},
+        fixtures::{START, cluster, degraded, healthy, host, join, observed},
         live,
     },
     ui::screens::at,
@@ -24,7 +26,7 @@ fn old_data_shows_its_age_until_the_hosts_answer_again() {
     seat.send(Msg::Etcd(Err("no answer".into()), Duration::from_secs(50))).wait(120_000).shows("STALE: 2 min old");
     seat.send(Msg::Etcd(Ok(healthy()), Duration::from_secs(163)))
         .shows("✓ etcd 3/3 healthy · quorum 2 · can lose 1 more");
-    at("masters").wait(200_000).shows("master01  ! STALE");
+    at("masters").wait(200_000).shows("master01  STALE");
 }
 
 #[test]
@@ -60,4 +62,15 @@ fn a_search_finds_the_name_of_a_program_and_wraps() {
     }
     seat.types("/ETCD\r").shows("[Logs]").shows("match 3 of 3").shows("etcd: line 60.");
     seat.types("n").shows("match 1 of 3").shows("etcd: line 0.").types("N").shows("match 3 of 3");
+}
+
+#[test]
+fn a_wait_says_for_what_since_when_and_until_when() {
+    let waiting = |what: &str, seconds| {
+        Event::ActionProgress(join(), 4, ActionProgress::Waiting { what: what.into(), seconds, deadline: 120 })
+    };
+    let mut seat = at("running");
+    seat.wait(50_000 - seat.millis).event(Event::ActionStarted(join(), 4)).wait(3000).event(waiting("no leader", 0));
+    seat.shows("waiting: no leader").shows("since 03:15:53, at most until 03:17:53");
+    seat.wait(5000).event(waiting(&"a long reason ".repeat(40), 4)).shows("since 03:15:53").shows("…");
 }

@@ -148,3 +148,18 @@ fn hostile_output_reaches_no_cell() {
         assert!(!page.contains("[2J") && !page.contains('\u{202e}'), "{page}");
     }
 }
+
+#[test]
+fn one_key_shows_the_commands_and_diffs_and_the_question_stays() {
+    let mut seat = at("question-quorum");
+    assert!(!seat.page().contains("MemberPromote"));
+    seat.types("dG").shows("MemberPromote").shows("Join master04?");
+    seat.types("/master04=\r").shows("+ master04=https://10.10.33.40:2380");
+    assert_eq!(seat.types("ymaster04\r").did(), approval("master04", false));
+    assert!(!seat.asks(question(Risk::Quorum)).page().contains("PgDn"), "the next question is short again");
+}
+
+#[test]
+fn a_real_cluster_has_no_word_of_the_runbook() {
+    at("question-details").types("/runbook\r").shows("not found");
+}

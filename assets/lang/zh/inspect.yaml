@@ -606,7 +606,7 @@
 "A host that does not answer can still run. If it returns, its kubelet adds its node again.": "没有响应的主机可能仍在运行。如果它恢复，kubelet 会重新添加节点。"
 "Power it off before you remove it, and wipe it before it gets a network again.": "移除之前先关机，并在重新联网之前清空它。"
 "the API does not answer, so the hosts come from etcd's files, which can include removed ones": "API 无响应，主机列表取自 etcd 的文件，其中可能包含已移除的主机"
-"Replace the CA; `banister renew` cannot do that. This needs a bundle of the old and the new CA certificate, and two rolling restarts.": "更换 CA；`banister renew` 无法完成。这需要同时包含新旧 CA 证书的文件，以及两轮滚动重启。"
+"Replace the CA; banister cannot do that. This needs a bundle of the old and the new CA certificate, and two rolling restarts.": "更换 CA；banister 无法完成。这需要同时包含新旧 CA 证书的文件，以及两轮滚动重启。"
 "its apiserver has run for more than 11 months": "它的 apiserver 已运行超过 11 个月"
 "It has an internal certificate from its start, which many versions create for one year.": "它在启动时生成内部证书，许多版本中有效期为一年。"
 "Run `banister renew`: it restarts the apiservers one at a time.": "运行 `banister renew`：它会逐个重启 apiserver。"

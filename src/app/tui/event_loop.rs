@@ -25,10 +25,10 @@ use super::{
     AtScreen, Visit, clipboard,
     drill::Trainee,
     live::{Live, forward},
+    planner::Ready,
     screen::{self, Taken},
     two_person_approval::TwoPersonApproval,
     welcome,
-    work::Ready,
 };
 use crate::{
     app::session::{Hosts, Session},

@@ -7,6 +7,7 @@ mod edit;
 mod event_loop;
 mod input;
 mod live;
+mod planner;
 pub mod screen;
 mod two_person_approval;
 mod visit;

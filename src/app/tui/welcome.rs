@@ -28,6 +28,14 @@ use crate::{
 /// Maximum number of files to read per directory, because it can be any directory.
 const MOST: usize = 200;
 
+/// Scenarios that the first screen opens with one key.
+const EMERGENCIES: [(&str, &str); 4] = [
+    ("dead-master", mark!("A master is dead")),
+    ("all-expired", mark!("All certificates have expired")),
+    ("dead-endpoint", mark!("The master whose address all nodes use is dead")),
+    ("etcd-3.4", mark!("Three masters are too few: add two")),
+];
+
 /// Scenarios of the guided walks.
 const WALKS: [(&str, &str); 4] = [
     ("etcd-3.4", mark!("Add two masters to a hand-built cluster")),
@@ -84,6 +92,9 @@ pub fn read() -> Start {
         |drill: Drill| lesson(&drill.name, format!("{:3} {}", "*".repeat(drill.level.into()), drill.title.get()));
     Start {
         clusters: find(&[std::env::current_dir().unwrap_or_default(), paths::config()], &paths::all_run_logs()),
+        emergencies: EMERGENCIES
+            .map(|(name, title)| Lesson { name: name.into(), title: crate::lang::words(title).into(), points: None })
+            .into(),
         walks: WALKS.map(|(name, title)| lesson(name, crate::lang::words(title).into())).into(),
         drills: Drill::names().filter_map(|name| Drill::find(name).ok()?).map(drill).collect(),
     }
@@ -99,7 +110,7 @@ pub fn open(place: Place, has_lang: bool) -> Result<Visit, String> {
             Ok(Visit::of(Hosts::Real(cluster), goal.map(Task::whole)))
         }
         Place::Walk(name) => practice::lesson(&name, true),
-        Place::Drill(name) => practice::lesson(&name, false),
+        Place::Practice(name) | Place::Drill(name) => practice::lesson(&name, false),
     }
 }
 

@@ -2,44 +2,30 @@
 
 use std::{
     sync::{Arc, atomic::Ordering},
-    time::{Duration, Instant},
+    time::Instant,
 };
 
 use tokio::{sync::mpsc, task::JoinSet};
 
-use super::{Inner, event_loop::Tui};
+use super::{
+    Inner,
+    event_loop::Tui,
+    planner::{Planner, Ready},
+};
 use crate::{
     app::{
         address,
         commands::report,
         paths,
-        session::{Hosts, Session, Start},
+        session::{Hosts, Session},
         tui::{edit, two_person_approval::TwoPersonApproval, welcome},
     },
     cluster::Cluster,
-    engine::{
-        Confirmed, Ending, Event, Risk, StepId,
-        event::Outcome,
-        questions::{Ahead, foresee},
-    },
+    engine::{Confirmed, Ending, Event, Risk, StepId, event::Outcome, questions::Ahead},
     inspect::{Checked, Finding, Severity},
-    procedures::{Prepared, Task, history::Summary, offer::Intent},
-    ui::{Msg, Outline},
+    procedures::{Task, history::Summary, offer::Intent},
+    ui::Msg,
 };
-
-/// A check of this age is repeated before a plan is made from it.
-const FRESH: Duration = Duration::from_secs(2);
-
-/// A run that has its plan.
-pub(super) struct Ready {
-    hosts: Hosts,
-    session: Session,
-    /// With the findings as `banister check` has them.
-    checked: Checked,
-    /// `None` if it is blocked.
-    prepared: Option<Prepared>,
-    outline: Outline,
-}
 
 impl Tui<'_> {
     fn work(&mut self, job: impl Future<Output = Option<Inner>> + Send + 'static) {
@@ -112,31 +98,14 @@ impl Tui<'_> {
         let (hosts, file) = edit::preview(open, &intent.edit)?;
         let given = self.visit.task.clone().filter(|task| task.goal == intent.goal);
         let task = given.unwrap_or_else(|| Task::whole(intent.goal.clone()));
-        let known = self.checked.clone().filter(|(_, at)| at.elapsed() < FRESH && hosts.cluster() == open.cluster());
+        let known = self.checked.clone().filter(|_| hosts.cluster() == open.cluster());
         let session = self.session_for(&hosts);
-        let to = self.asker.to.clone();
-        let style = self.asker.style;
+        let planner = Planner { hosts, session, task, file, screen: self.asker.clone() };
         self.work(async move {
-            let checked = match known {
-                Some((checked, _)) => checked,
-                None => session.check().await,
-            };
-            let Start { checked: for_task, prepared } = session.start(&task, checked.clone()).await;
-            let cluster = checked.cluster.clone();
-            let findings = for_task.observed.findings.clone();
-            let outline = Outline { cluster, findings, steps: Vec::new(), file };
-            let mut ready = Ready { hosts, session, checked, prepared: None, outline };
-            if let Some(prepared) = prepared {
-                let prepared = match prepared {
-                    Ok(prepared) => prepared,
-                    Err(why) => return Some(Inner::Msg(Msg::Problem(why))),
-                };
-                let progress = |done| drop(to.send(Inner::Msg(Msg::Planning(done, prepared.steps.len()))));
-                progress(0);
-                ready.outline.steps = foresee(&prepared.steps, style, &progress).await;
-                ready.prepared = Some(prepared);
-            }
-            Some(Inner::Planned(Box::new(ready)))
+            Some(match Box::pin(planner.plan(known)).await {
+                Ok(ready) => Inner::Planned(Box::new(ready)),
+                Err(why) => Inner::Msg(Msg::Problem(why)),
+            })
         });
         Ok(())
     }

@@ -178,7 +178,7 @@ fn advice(view: &View<'_>, cert: &CertInfo, is_expired: bool) -> String {
     let silent = names(masters.filter(has_failed).map(|node| &node.name));
     if cert.is_ca {
         trs!(
-            "Replace the CA; `banister renew` cannot do that. This needs a bundle of the old and the new CA certificate, and two rolling restarts."
+            "Replace the CA; banister cannot do that. This needs a bundle of the old and the new CA certificate, and two rolling restarts."
         )
         .into()
     } else if is_expired && !silent.is_empty() {

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::{Components, EtcdOnHost, KubeOnHost, kubelet::ApiOfNode};
+use super::{Components, EtcdOnHost, KubeOnHost, certificates::is_rotated, kubelet::ApiOfNode};
 use crate::{
     cluster::{HostName, Role},
     inspect::outage::{LogLine, Outage},
@@ -131,6 +131,13 @@ impl HostSeen {
     /// A kubeconfig has one for each user.
     pub fn all_certificates(&self) -> impl Iterator<Item = &CertOnDisk> {
         self.certificates.iter().chain(&self.other_certificates)
+    }
+
+    /// Days until the first certificate expires that needs a renewal then: no CA, and none that kubelet still rotates.
+    pub fn days_until_renewal(&self, now: i64) -> Option<i64> {
+        let all = self.readable_certificates();
+        let own = all.filter(|(path, cert)| !cert.is_ca && (!is_rotated(path) || !cert.valid_at(now)));
+        own.map(|(_, cert)| cert.days_left(now)).min()
     }
 
     pub fn readable_certificates(&self) -> impl Iterator<Item = (&PathBuf, &CertInfo)> {

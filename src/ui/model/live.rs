@@ -7,7 +7,7 @@ use std::{
 
 use crate::{
     cluster::{EtcdPair, HostName},
-    inspect::{HostObserved, NodesSeen},
+    inspect::{HostObserved, NodesSeen, Ready},
     remote::etcd::Membership,
     ui::comparison::Matrix,
     watch::{Port, PortSeen},
@@ -73,6 +73,13 @@ pub(in crate::ui) struct Nodes {
     pub last: Option<(NodesSeen, Duration)>,
     /// Masters that did not answer the latest check, and their errors.
     pub tried: Vec<(HostName, String)>,
+}
+
+impl Nodes {
+    /// Number of nodes that are Ready.
+    pub fn ready(&self) -> usize {
+        self.last.iter().flat_map(|(seen, _)| &seen.nodes).filter(|node| node.ready == Ready::Yes).count()
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]

@@ -9,6 +9,7 @@ use std::{
 
 use super::{CertKind, Etcd, Masters, Nodes};
 use crate::ui::{
+    brief::Brief,
     journal::Journal,
     keys::Action,
     menu::List,
@@ -85,6 +86,12 @@ pub enum Page {
     Logs,
 }
 
+impl Page {
+    pub fn is_live(self) -> bool {
+        self >= Self::Etcd
+    }
+}
+
 /// What `y` answers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Question {
@@ -125,12 +132,16 @@ pub struct Run {
     pub intent: Intent,
     pub planning: (usize, usize),
     pub outline: Option<Box<Outline>>,
+    /// Whether Enter came before the outline was complete.
+    pub starts_soon: bool,
     pub steps: Vec<StepRow>,
     /// Index of the step that the engine is at.
     pub current: usize,
     pub began: Duration,
     pub voters_before: Option<Voters>,
     pub asking: Option<ConfirmRequest>,
+    /// Of the latest question.
+    pub brief: Brief,
     /// It stays for the result page.
     pub failure: Option<Failure>,
     pub cause: Option<Finding>,
@@ -163,6 +174,8 @@ pub struct Model {
     pub(in crate::ui) size: (u16, u16),
     pub(in crate::ui) stage: Stage,
     pub(in crate::ui) page: Page,
+    /// Whether the page shows its long form: commands and diffs, or all findings.
+    pub(in crate::ui) details: bool,
     /// First visible line of each page.
     pub(in crate::ui) scroll: BTreeMap<Page, usize>,
     /// First visible master in the master comparison.
@@ -305,6 +318,15 @@ impl Run {
 
     pub fn title(&self, id: &StepId) -> String {
         self.index(id).map_or_else(|| id.to_string(), |at| self.steps[at].info.title.clone())
+    }
+
+    /// Number of steps that are done.
+    pub fn done(&self) -> usize {
+        self.steps.iter().filter(|step| step.is_done()).count()
+    }
+
+    pub fn is_planned(&self) -> bool {
+        self.outline.as_ref().is_some_and(|outline| outline.is_complete)
     }
 
     pub fn questions(&self) -> usize {

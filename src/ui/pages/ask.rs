@@ -3,15 +3,20 @@
 use super::Sheet;
 use crate::{
     remote::clean,
-    ui::{draw::Tone, message::Ask, model::Model},
+    ui::{
+        draw::{Tone, span},
+        message::Ask,
+        model::Model,
+    },
 };
 
 pub fn fill(model: &Model, ask: &Ask, sheet: &mut Sheet<'_>) {
-    let Sheet { head, body, .. } = sheet;
+    sheet.tone = Tone::Active;
+    let Sheet { title, head, body, .. } = sheet;
     head.blank();
     match ask {
         Ask::HostKeys(keys, file) => {
-            head.line(tr!("? Trust this host key?" | "? Trust these {n} host keys?" % keys.len()), Tone::Strong);
+            *title = span(tr!("Trust this host key?" | "Trust these {n} host keys?" % keys.len()), Tone::Strong);
             head.prose(trs!("Another machine could be answering. Compare on the console of each host:"), Tone::Plain);
             let command = "for key in /etc/ssh/ssh_host_*_key.pub; do ssh-keygen -lf $key; done";
             head.code("$ ", command, Tone::Plain);
@@ -24,7 +29,7 @@ pub fn fill(model: &Model, ask: &Ask, sheet: &mut Sheet<'_>) {
             sheet.answer(model, "y", &tr!("trust and save in {file}", file = file.display()));
         }
         Ask::TakeOver(lock) => {
-            head.line(trs!("? Take over the cluster lock?"), Tone::Strong);
+            *title = span(trs!("Take over the cluster lock?"), Tone::Strong);
             body.prose(trs!("Another run holds the cluster lock, and the lock has expired. That run may have crashed, or its machine may be asleep."), Tone::Plain);
             body.blank();
             body.fact(trs!("holder"), &lock.holder.who, Tone::Strong);
@@ -39,7 +44,7 @@ pub fn fill(model: &Model, ask: &Ask, sheet: &mut Sheet<'_>) {
             sheet.answer(model, "y", trs!("take over"));
         }
         Ask::Secret { prompt, second, typed } => {
-            head.line(if *second { trs!("? Two-person approval") } else { trs!("? SSH login") }, Tone::Strong);
+            *title = span(if *second { trs!("Two-person approval") } else { trs!("SSH login") }, Tone::Strong);
             body.prose(&clean::text(prompt), Tone::Plain);
             body.blank();
             body.line("*".repeat(typed.len().min(body.width - 1)) + "_", Tone::Strong);

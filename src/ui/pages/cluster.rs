@@ -1,21 +1,21 @@
-//! The cluster view: the root cause first, then the masters, all findings, and the actions.
+//! The cluster view: the verdict and the root cause first, then the hosts and the actions. `d` has all findings.
 
-use super::{Sheet, sheet::add_headline};
+use super::{
+    Sheet,
+    sheet::{add_headline, add_part, sign},
+};
 use crate::{
-    cluster::{Node, Role},
-    inspect::{Observed, Ready, Severity},
+    cluster::Node,
+    inspect::{Finding, Severity},
     remote::clean,
     ui::{
-        draw::{Lines, Tone},
+        draw::{Lines, Tone, span},
         menu::{self, List},
         message::ConnectState,
         model::Model,
-        panels, text,
+        offers, panels,
     },
 };
-
-/// Number of findings above the table of masters.
-const FIRST: usize = 3;
 
 pub fn fill_connecting(model: &Model, lines: &mut Lines) {
     if model.problem.is_some() {
@@ -40,87 +40,92 @@ pub fn fill_connecting(model: &Model, lines: &mut Lines) {
 pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let Some((observed, _)) = &model.observed else { return };
     let findings = if model.holds_back() { &[][..] } else { &observed.findings };
-    let mut problems = findings.iter().filter(|finding| finding.severity > Severity::Info);
-    sheet.body.blank();
-    match problems.next() {
-        _ if model.holds_back() => {
-            sheet.body.prose(trs!("Drill: the findings are hidden. Find the fault on the other pages."), Tone::Strong);
-        }
-        None => sheet.body.line(trs!("✓ No blockers, no warnings."), Tone::Good),
-        Some(first) => sheet.add_finding(first, false),
+    add_verdict(model, findings, sheet);
+    if model.details {
+        return fill_details(model, findings, sheet);
     }
-    let lines = &mut sheet.body;
-    for finding in problems.take(FIRST - 1) {
-        add_headline(finding, lines);
-    }
-    lines.blank();
-    let hosts = model.cluster.masters.all().chain(&model.cluster.etcd_hosts);
-    let rows: Vec<_> = hosts.filter_map(|node| master(model, observed, node)).collect();
-    lines.table(["", trs!("address"), "etcd", "API", trs!("node"), trs!("first expiry")], &rows);
-    lines.push(panels::nodes::summary(model));
-    lines.blank();
-    for note in model.notes.iter().chain(model.cluster.notices.iter().map(|notice| &notice.text)) {
-        lines.labelled("·", 2, &clean::line(note), Tone::Plain);
-    }
-    for node in model.cluster.hosts() {
-        lines.fact(node.name.as_str(), node.comment.as_deref().unwrap_or_default(), Tone::Plain);
-    }
-    if !findings.is_empty() {
-        lines.line(trs!("All findings"), Tone::Heading);
-    }
-    for finding in findings {
-        sheet.add_finding(finding, true);
-    }
-    if let Some(List::Ways { .. }) = model.list {
-        sheet.foot.line(trs!("The API's endpoint leads only to this master. Which way out?"), Tone::Strong);
-    } else if model.list.is_some() {
-        sheet.foot.line(trs!("Which master? Its plan comes next."), Tone::Strong);
-    }
+    let question = match model.list {
+        Some(List::Ways { .. }) => trs!("The API's endpoint leads only to this master. Which way out?"),
+        Some(_) => trs!("Which master? Its plan comes next."),
+        None => trs!("Actions"),
+    };
+    sheet.label = span(question, Tone::Strong);
     menu::add(model, &mut sheet.foot);
+    for finding in findings {
+        sheet.add_quoted(&finding.fix);
+    }
+
+    let mut hosts = Lines::new(sheet.body.width);
+    super::hosts::add(model, observed, &mut hosts);
+    let rows = sheet.room().saturating_sub(hosts.all.len());
+    let lines = &mut sheet.body;
+    if model.holds_back() {
+        lines.prose(trs!("Drill: the findings are hidden. Find the fault on the other pages."), Tone::Strong);
+    }
+    let problems: Vec<_> = findings.iter().filter(|finding| finding.severity > Severity::Info).collect();
+    add_problems(model, &problems, rows, lines);
+    if lines.all.len() < rows {
+        lines.separate();
+    }
+    lines.all.extend(hosts.all);
+    for note in model.notes.iter().chain(model.cluster.notices.iter().map(|notice| &notice.text)) {
+        lines.labelled("·", 2, &clean::line(note), Tone::Dim);
+    }
 }
 
-/// `None` for a master that was removed.
-fn master(model: &Model, observed: &Observed, node: &Node) -> Option<([String; 6], Tone)> {
-    let etcd = model.etcd.last.as_ref().map(|(seen, _)| seen);
-    let seen = observed.host(&node.name);
-    let member = etcd.and_then(|etcd| etcd.on(&node.name));
-    let name = |sign: char| format!("{sign} {}", text::fit(node.name.as_str(), 20));
-    let none = ("-", true);
-    let unknown = (trs!("unknown"), false);
-    let role = match member {
-        None if node.role == Role::Removed => return None,
-        None if node.role == Role::New => {
-            return Some((
-                [name('·'), node.address.to_string(), tr!("new"), "-".into(), "-".into(), "-".into()],
-                Tone::Dim,
-            ));
+fn add_verdict(model: &Model, findings: &[Finding], sheet: &mut Sheet<'_>) {
+    sheet.summary = panels::nodes::summary(model);
+    let count = |severity| findings.iter().filter(|finding| finding.severity == severity).count();
+    let blockers = tr!("{n} blocker" | "{n} blockers" % count(Severity::Block));
+    let warnings = tr!("{n} warning" | "{n} warnings" % count(Severity::Warn));
+    let (worst, words) = match (count(Severity::Block), count(Severity::Warn)) {
+        _ if model.holds_back() => return,
+        (0, 0) => return sheet.entitle(trs!("✓ No blockers, no warnings"), Tone::Good),
+        (0, _) => (Severity::Warn, warnings),
+        (_, 0) => (Severity::Block, blockers),
+        _ => (Severity::Block, format!("{blockers} · {warnings}")),
+    };
+    let (sign, tone) = sign(worst);
+    sheet.entitle(&format!("{sign} {words}"), tone);
+}
+
+/// The first problem always has its fix. The others have theirs if all fit into `rows`, else one line each.
+fn add_problems(model: &Model, problems: &[&Finding], rows: usize, lines: &mut Lines) {
+    let Some((first, others)) = problems.split_first() else { return };
+    let width = lines.width;
+    let described = |finding: &Finding, with_causes: bool| {
+        let mut lines = Lines::new(width);
+        add_headline(finding, &mut lines);
+        if with_causes {
+            add_part(trs!("causes"), &finding.consequences(), &mut lines);
         }
-        None if etcd.is_some() => none,
-        None => unknown,
-        Some(member) if member.status.is_err() => (trs!("NO ANSWER"), false),
-        Some(member) if !member.healthy() => (trs!("UNHEALTHY"), false),
-        Some(member) if member.learner => (trs!("learner"), true),
-        Some(member) if etcd?.leader() == Some(member.id) => (trs!("leader"), true),
-        Some(_) => (trs!("voter"), true),
+        add_part(trs!("fix"), &offers::fix(model, finding), &mut lines);
+        lines.all
     };
-    let api = match seen {
-        _ if node.role == Role::Etcd => none,
-        None => unknown,
-        Some(seen) if seen.facts.listeners.iter().all(|(port, _)| *port != model.cluster.api_port(node)) => {
-            if node.role == Role::New { none } else { (trs!("DOWN"), false) }
-        }
-        Some(_) if observed.nodes.is_err() => (trs!("FAILS"), false),
-        Some(_) => (trs!("ok"), true),
-    };
-    let ready = match panels::nodes::of(model, node) {
-        Some(found) if found.ready == Ready::Yes => ("Ready", true),
-        Some(_) => ("NotReady", false),
-        None => none,
-    };
-    let days =
-        seen.and_then(|seen| seen.readable_certificates().map(|(_, cert)| cert.days_left(model.now.epoch)).min());
-    let expiry = days.map_or("-".into(), |days| if days < 0 { tr!("EXPIRED") } else { tr!("{days} days", days) });
-    let is_well = role.1 && api.1 && ready.1 && days.is_none_or(|days| days >= 0);
-    let (sign, tone) = if is_well { ('✓', Tone::Plain) } else { ('✗', Tone::Bad) };
-    Some(([name(sign), node.address.to_string(), role.0.into(), api.0.into(), ready.0.into(), expiry], tone))
+    let whole: Vec<_> = problems.iter().flat_map(|finding| described(finding, true)).take(rows + 1).collect();
+    if whole.len() <= rows {
+        return lines.all.extend(whole);
+    }
+    let has_room = described(first, true).len() + others.len() < rows;
+    lines.all.extend(described(first, has_room));
+    let room = rows.saturating_sub(lines.all.len()).max(1);
+    let shown = if others.len() <= room { others.len() } else { room - 1 };
+    for finding in &others[..shown] {
+        let before = lines.all.len();
+        add_headline(finding, lines);
+        lines.shorten(before + 1);
+    }
+    if shown < others.len() {
+        lines.line(tr!("… and {count} more: press d", count = others.len() - shown), Tone::Dim);
+    }
+}
+
+fn fill_details(model: &Model, findings: &[Finding], sheet: &mut Sheet<'_>) {
+    for finding in findings {
+        sheet.add_finding(finding);
+        sheet.body.blank();
+    }
+    for node in model.cluster.hosts() {
+        sheet.body.fact(node.name.as_str(), node.comment.as_deref().unwrap_or_default(), Tone::Plain);
+    }
 }

@@ -2,9 +2,12 @@
 
 mod ask;
 mod cluster;
+mod hosts;
 pub mod plan;
+mod question;
 pub mod result;
 mod run;
+mod running;
 mod sheet;
 pub mod start;
 mod training;

@@ -1,6 +1,6 @@
 //! The plan before the first approval, and the list of all steps.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::time::Duration;
 
 use super::{Sheet, sheet::add_headline};
 use crate::{
@@ -9,6 +9,7 @@ use crate::{
     inspect::Severity,
     remote::etcd::Member,
     ui::{
+        brief::distinct,
         details,
         draw::{Lines, Tone, span},
         message::Outline,
@@ -21,8 +22,11 @@ use crate::{
 pub fn title(run: &Run) -> String {
     let procedure = &run.intent.goal;
     match &run.outline {
-        Some(outline) => procedure.headline(&outline.cluster, &|node| changes(run, node)),
-        None => procedure.title().into(),
+        Some(outline) if outline.is_complete || outline.cluster.masters.remove.is_empty() => {
+            procedure.headline(&outline.cluster, &|node| changes(run, node))
+        }
+        // Only its steps know whether a master to remove is gone already.
+        _ => procedure.title().into(),
     }
 }
 
@@ -32,48 +36,34 @@ pub(super) fn changes(run: &Run, node: &Node) -> bool {
 }
 
 pub fn can_start(model: &Model) -> bool {
-    model.run.outline.is_some() && model.run.steps.iter().any(|step| !step.is_done())
+    model.run.is_planned() && model.run.steps.iter().any(|step| !step.is_done())
 }
 
 pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let run = &model.run;
-    let lines = &mut sheet.body;
-    lines.blank();
-    let Some(outline) = &run.outline else {
-        return match run.planning {
-            _ if model.problem.is_some() => {}
-            (_, 0) => lines.line(trs!("Checking all hosts; this changes nothing."), Tone::Strong),
-            (done, all) => {
-                let bar = text::bar(done as u64, all as u64, 20);
-                lines.line(
-                    tr!("Planning; this changes nothing. {bar} {done} of {all} steps", bar, done, all),
-                    Tone::Strong,
-                );
-            }
-        };
-    };
+    if model.problem.is_some() {
+        return;
+    }
+    if !run.is_planned() {
+        add_loading(run, &mut sheet.foot);
+    }
+    let Some(outline) = &run.outline else { return };
     let of = |severity| outline.findings.iter().filter(move |finding| finding.severity == severity);
     if of(Severity::Block).next().is_some() {
-        lines.prose(trs!("✗ BLOCKED: nothing was changed. Fix this, then press r."), Tone::Bad);
-        lines.blank();
-        return of(Severity::Block).for_each(|finding| sheet.add_finding(finding, true));
+        sheet.entitle(trs!("✗ BLOCKED: nothing was changed. Fix this, then press r."), Tone::Bad);
+        for finding in of(Severity::Block) {
+            sheet.body.separate();
+            sheet.add_finding(finding);
+        }
+        return;
     }
-    if run.questions() == 0 {
-        lines.prose(trs!("✓ There is nothing to do."), Tone::Good);
-    } else {
-        let steps = tr!("{n} step" | "{n} steps" % run.steps.iter().filter(|step| !step.is_done()).count());
-        let questions = tr!("{n} question" | "{n} questions" % run.questions());
-        let time = time(&run.steps);
-        lines.prose(
-            &tr!("Nothing has changed yet. {steps}, {questions}, {time} plus your answers.", steps, questions, time),
-            Tone::Strong,
-        );
-        lines.blank();
-        let head = [trs!("phase"), trs!("steps"), trs!("questions"), trs!("time"), trs!("unavailable")];
-        lines.table(head, &run.phases().enumerate().map(phase).collect::<Vec<_>>());
-        lines.blank();
-        add_quorum(model, outline, lines);
+    if run.questions() > 0 {
+        add_phases(run, sheet);
+        add_quorum(model, outline, &mut sheet.body);
+    } else if run.is_planned() {
+        sheet.body.prose(trs!("✓ There is nothing to do."), Tone::Good);
     }
+    let lines = &mut sheet.body;
     if let Some(file) = &outline.file {
         lines.blank();
         lines.prose(&tr!("Your first approval also changes {file}:", file = file.path.display()), Tone::Strong);
@@ -87,33 +77,64 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         if run.intent.goal.fixes(finding) {
             add_headline(finding, &mut sheet.body);
         } else {
-            sheet.add_finding(finding, true);
+            sheet.add_finding(finding);
         }
     }
+}
+
+fn add_loading(run: &Run, lines: &mut Lines) {
+    match run.planning {
+        (_, 0) => lines.line(trs!("Checking all hosts; this changes nothing."), Tone::Plain),
+        (done, all) => {
+            lines.gauge(done as u64, all as u64, &tr!("reading the details: {done} of {all} steps", done, all))
+        }
+    }
+    if run.starts_soon {
+        lines.line(trs!("The first question follows when the plan is complete."), Tone::Active);
+    }
+}
+
+fn add_phases(run: &Run, sheet: &mut Sheet<'_>) {
+    let steps = match run.done() {
+        0 => tr!("{n} step" | "{n} steps" % run.steps.len()),
+        done => tr!("{open} of {all} steps", open = run.steps.len() - done, all = run.steps.len()),
+    };
+    let questions = tr!("{n} question" | "{n} questions" % run.questions());
+    let time = time(&run.steps);
+    let title = if run.is_planned() {
+        tr!("{steps}, {questions}, about {time}", steps, questions, time)
+    } else {
+        tr!("Estimate: {steps}, {questions}, {time}", steps, questions, time)
+    };
+    sheet.entitle(&title, Tone::Strong);
+    sheet.summary = span(trs!("nothing has changed yet"), Tone::Good);
+    let head = [trs!("phase"), trs!("steps"), trs!("question"), trs!("time"), trs!("unavailable")];
+    sheet.body.table(head, &run.phases().map(phase).collect::<Vec<_>>());
+    sheet.body.blank();
 }
 
 pub(super) fn time<'a>(steps: impl IntoIterator<Item = &'a StepRow>) -> String {
     text::age(steps.into_iter().map(StepRow::expected).sum::<Duration>().as_secs())
 }
 
-fn phase((at, steps): (usize, &[StepRow])) -> ([String; 5], Tone) {
+fn phase(steps: &[StepRow]) -> ([String; 5], Tone) {
     let open: Vec<_> = steps.iter().filter(|step| !step.is_done()).collect();
-    let questions: BTreeSet<_> = open.iter().filter_map(|step| step.question).collect();
-    let mut down: Vec<_> = open.iter().filter_map(|step| unavailable(step)).collect();
-    down.dedup();
-    let (down, tone) = match &down[..] {
+    let questions = match distinct(open.iter().filter_map(|step| step.question))[..] {
+        [] => "-".into(),
+        [only] => format!("#{only}"),
+        [first, .., last] => format!("#{first}-{last}"),
+    };
+    let (down, tone) = match &distinct(open.iter().filter_map(|step| unavailable(step)))[..] {
         _ if open.is_empty() => (tr!("already done"), Tone::Dim),
         [] => (tr!("nothing"), Tone::Plain),
         all => (all.join("; "), Tone::Warn),
     };
-    let name = format!("{} {}", at + 1, steps[0].info.phase.title());
-    ([name, open.len().to_string(), questions.len().to_string(), time(steps), down], tone)
+    ([steps[0].info.phase.title().into(), open.len().to_string(), questions, time(steps), down], tone)
 }
 
 /// What a step interrupts, and for how long at most.
 fn unavailable(step: &StepRow) -> Option<String> {
-    let what = crate::engine::texts::text(step.info.id.kind).interrupts.as_ref()?;
-    (step.info.risk >= Risk::Disruptive).then(|| format!("{what}, {}", time([step])))
+    step.interrupts().map(|what| format!("{what}, {}", time([step])))
 }
 
 /// Adds the voters now and after each step that changes quorum.
@@ -134,39 +155,42 @@ fn add_quorum(model: &Model, outline: &Outline, lines: &mut Lines) {
     if states.len() == 1 {
         states.push((tr!("afterwards"), voters));
     }
-    details::add_voters(states.into_iter(), lines);
+    details::add_voters(states, lines);
 }
 
 pub fn fill_steps<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     add_steps(&model.run, sheet);
     for step in model.run.steps.iter().filter(|step| !matches!(step.state, StepState::AlreadyDone(_))) {
-        sheet.add_step(step, 0);
+        sheet.add_step(step);
     }
 }
 
-/// Adds a line for each step. The signs differ in shape, not only in color.
-pub(super) fn add_steps(run: &Run, sheet: &mut Sheet<'_>) {
+/// Adds a line for each step.
+fn add_steps(run: &Run, sheet: &mut Sheet<'_>) {
     let mut number = 0;
-    for (at, steps) in run.phases().enumerate() {
-        sheet.body.line(format!("{} {}", at + 1, steps[0].info.phase.title()), Tone::Heading);
+    for steps in run.phases() {
+        sheet.body.line(steps[0].info.phase.title(), Tone::Heading);
         for step in steps {
-            let (risk, tone) = details::describe_risk(step.info.risk);
-            let (sign, words, tone) = match &step.state {
-                StepState::Waiting => ('·', risk.into(), tone),
-                StepState::Probing => ('○', tr!("checking"), Tone::Active),
-                StepState::AlreadyDone(_) => ('✓', tr!("already done"), Tone::Dim),
-                StepState::Asking => ('?', tr!("needs approval"), Tone::Warn),
-                StepState::Running | StepState::Verifying => ('▶', tr!("running"), Tone::Active),
-                StepState::Done(took) => ('✓', text::duration(*took), Tone::Good),
-                StepState::Failed(_) => ('✗', tr!("FAILED"), Tone::Bad),
-                StepState::Undone => ('↶', tr!("undone"), Tone::Warn),
-                StepState::Skipped => ('»', tr!("SKIPPED"), Tone::Warn),
+            let (sign, tone) = step.sign();
+            let state = match &step.state {
+                StepState::Waiting => {
+                    let (risk, tone) = details::describe_risk(step.info.risk, !step.is_lasting());
+                    span(risk, tone)
+                }
+                StepState::Probing => span(trs!("checking"), tone),
+                StepState::AlreadyDone(_) => span(trs!("already done"), tone),
+                StepState::Asking => span(trs!("needs approval"), tone),
+                StepState::Running | StepState::Verifying => span(trs!("running"), tone),
+                StepState::Done(took) => span(text::duration(*took), tone),
+                StepState::Failed(_) => span(trs!("FAILED"), tone),
+                StepState::Undone => span(trs!("undone"), tone),
+                StepState::Skipped => span(trs!("SKIPPED"), tone),
             };
             if number == run.current {
                 sheet.selected = 0..sheet.body.all.len() + 6;
             }
             number += 1;
-            sheet.body.spread(&format!("{sign} {number:2} {}", step.info.title), Tone::Plain, span(words, tone));
+            sheet.body.spread(&format!("{sign} {number:2} {}", step.info.title), Tone::Plain, state);
         }
     }
 }

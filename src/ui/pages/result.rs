@@ -8,7 +8,7 @@ use crate::{
     engine::event::{Outcome, StepState},
     remote::clean,
     ui::{
-        draw::{Lines, Tone},
+        draw::{Lines, Tone, span},
         menu,
         model::Model,
         steps::StepRow,
@@ -29,12 +29,12 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let Some((outcome, summary, ended)) = &model.run.end else { return };
     let run = &model.run;
     let (sign, word, tone) = describe(*outcome);
-    sheet.head.blank();
-    sheet.head.prose(&format!("{sign} {word}: {}", plan::title(run)), tone);
+    sheet.tone = tone;
+    sheet.entitle(&format!("{sign} {word}: {}", plan::title(run)), tone);
     sheet.body.fact(trs!("steps"), summary, Tone::Plain);
-    let took = |step: &StepRow| if let StepState::Done(took) = step.state { Some(took) } else { None };
     let all = ended.saturating_sub(run.began);
-    let [all, running] = [all, run.steps.iter().filter_map(took).sum::<Duration>().min(all)].map(text::duration);
+    let [all, running] =
+        [all, run.steps.iter().filter_map(StepRow::took).sum::<Duration>().min(all)].map(text::duration);
     sheet.body.fact(trs!("time"), &tr!("{all}, of which {running} running", all, running), Tone::Plain);
     add_changes(model, &mut sheet.body);
 
@@ -66,10 +66,10 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         next.push(tr!("This run changed {file}: commit it.", file));
     }
     next.push(tr!("Press Esc for the state of the cluster and all actions."));
-    sheet.foot.heading(trs!("Next"));
+    sheet.label = span(trs!("Next"), Tone::Strong);
     menu::add(model, &mut sheet.foot);
     for words in next {
-        sheet.foot.labelled("  ·", 4, &words, Tone::Plain);
+        sheet.foot.labelled("•", 2, &words, Tone::Plain);
     }
 }
 
@@ -102,8 +102,8 @@ fn add_changes(model: &Model, lines: &mut Lines) {
 }
 
 pub fn fill_crash(model: &Model, sheet: &mut Sheet<'_>) {
-    sheet.body.blank();
-    sheet.body.prose(trs!("✗ banister crashed: this is a bug."), Tone::Bad);
+    sheet.tone = Tone::Bad;
+    sheet.entitle(trs!("✗ banister crashed: this is a bug."), Tone::Bad);
     sheet.body.prose(model.fatal.as_deref().unwrap_or_default(), Tone::Plain);
     let next = trs!(
         "The last action may be incomplete. Run the same command again: banister checks the cluster first, then continues."

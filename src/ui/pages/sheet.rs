@@ -2,15 +2,19 @@
 
 use std::ops::Range;
 
-use ratatui::{layout::Rect, text::Line};
+use ratatui::{
+    layout::Rect,
+    text::{Line, Span},
+};
 
-use super::{ask, cluster, plan, result, run, training};
+use super::{ask, cluster, plan, result, run, start, training};
 use crate::ui::{
     draw::{Lines, Tone, span},
-    menu,
+    frame, layout, menu,
     model::{Field, Model, Page, Stage},
     panels,
     steps::StepRow,
+    text,
 };
 use crate::{
     inspect::{Finding, Severity},
@@ -20,6 +24,15 @@ use crate::{
 /// Content of a page. Its head and foot never scroll away.
 #[derive(Debug, Default)]
 pub struct Sheet<'m> {
+    pub title: Span<'static>,
+    /// Beside the title.
+    pub summary: Span<'static>,
+    /// In the line below the body.
+    pub label: Span<'static>,
+    /// Of the frame.
+    pub tone: Tone,
+    /// Rows inside the frame.
+    rows: usize,
     pub head: Lines,
     pub body: Lines,
     /// They follow the body: the summaries of some steps, then the rest of each.
@@ -43,23 +56,36 @@ impl<'m> Sheet<'m> {
         self.body.all.len() + self.details.iter().map(|lines| lines.len()).sum::<usize>()
     }
 
-    /// Number of those lines that fit. If there are more, a row says so.
-    pub fn height(&self, area: Rect) -> usize {
-        let room = usize::from(area.height).saturating_sub(self.head.all.len() + self.foot.all.len());
-        room.saturating_sub(usize::from(self.count() > room))
+    /// Number of those lines that fit. A line of the frame is above the foot.
+    pub fn room(&self) -> usize {
+        let foot = self.foot.all.len();
+        self.rows.saturating_sub(self.head.all.len() + foot + foot.min(1))
     }
 
     /// Index of the first visible one.
-    pub fn first(&self, model: &Model, area: Rect) -> usize {
-        let height = self.height(area);
+    pub fn first(&self, model: &Model) -> usize {
+        let height = self.room();
         let first = model.scroll.get(&model.page).copied().unwrap_or(self.selected.end.saturating_sub(height));
         first.min(self.count().saturating_sub(height))
     }
 
-    pub(super) fn add_step(&mut self, step: &'m StepRow, skipped: usize) {
+    /// Sets the title. The head repeats one that is too long for the frame.
+    pub(super) fn entitle(&mut self, title: &str, tone: Tone) {
+        self.title = span(title, tone);
+        if text::width(title) > self.head.width {
+            self.head.prose(title, tone);
+        }
+    }
+
+    pub(super) fn add_step(&mut self, step: &'m StepRow) {
         let [summary, rest] = &step.details;
-        self.details.insert(self.details.len() / 2, summary.get(skipped..).unwrap_or_default());
+        self.details.insert(self.details.len() / 2, summary);
         self.details.push(rest);
+        self.add_commands(step);
+    }
+
+    /// Offers the commands of a step for the clipboard.
+    pub(super) fn add_commands(&mut self, step: &'m StepRow) {
         self.commands.extend(step.plan.iter().map(|plan| plan.commands.as_str().into()));
     }
 
@@ -68,14 +94,11 @@ impl<'m> Sheet<'m> {
         self.foot.marked(span(key, if model.settled() { Tone::Active } else { Tone::Dim }), 3, does, Tone::Plain);
     }
 
-    pub(super) fn add_finding(&mut self, finding: &'m Finding, why: bool) {
+    pub(super) fn add_finding(&mut self, finding: &Finding) {
         add_headline(finding, &mut self.body);
-        let why = if why { finding.why.as_str() } else { "" };
-        for (label, content) in
-            [(trs!("causes"), &*finding.consequences()), (trs!("why"), why), (trs!("fix"), &finding.fix)]
-        {
-            self.body.labelled(&format!("    {label}"), 12, &clean::text(content), Tone::Plain);
-        }
+        add_part(trs!("causes"), &finding.consequences(), &mut self.body);
+        add_part(trs!("why"), &finding.why, &mut self.body);
+        add_part(trs!("fix"), &finding.fix, &mut self.body);
         self.add_quoted(&finding.fix);
     }
 
@@ -103,6 +126,11 @@ pub(super) fn add_headline(finding: &Finding, lines: &mut Lines) {
     lines.marked(span(sign, tone), 2, &finding.headline(), tone);
 }
 
+/// Adds a part of a finding, below its headline.
+pub(super) fn add_part(label: &str, content: &str, lines: &mut Lines) {
+    lines.labelled(&format!("  {label}"), 10, &clean::text(content), Tone::Plain);
+}
+
 impl Page {
     pub fn title(self, model: &Model) -> &'static str {
         match (self, model.stage) {
@@ -124,11 +152,19 @@ impl Page {
 
 /// The open page.
 pub fn sheet(model: &Model, area: Rect) -> Sheet<'_> {
-    let lines = Lines::new(usize::from(area.width) - 2);
-    let mut sheet = Sheet { head: lines.clone(), body: lines.clone(), foot: lines, ..Sheet::default() };
+    let inner = frame::inner(area);
+    let lines = Lines::new(usize::from(inner.width).min(layout::LONGEST_LINE));
+    let mut sheet = Sheet {
+        title: span(model.page.title(model), Tone::Strong),
+        rows: inner.height.into(),
+        head: lines.clone(),
+        body: lines.clone(),
+        foot: lines,
+        ..Sheet::default()
+    };
     let page = &mut sheet;
     if model.is_typing(&Field::Help) {
-        page.head.prose(trs!("Keys of this page. Only y and Y approve, at a question."), Tone::Strong);
+        page.entitle(trs!("Keys of this page. Only y and Y approve, at a question."), Tone::Strong);
         page.selected = menu::add(model, &mut page.body);
         return sheet;
     }
@@ -141,7 +177,7 @@ pub fn sheet(model: &Model, area: Rect) -> Sheet<'_> {
     match (model.asks.front(), model.page, model.stage) {
         (Some(question), ..) => ask::fill(model, question, page),
         (_, Page::Main, _) if model.fatal.is_some() => result::fill_crash(model, page),
-        (_, Page::Main, Stage::Start) => page.selected = menu::add(model, &mut page.body),
+        (_, Page::Main, Stage::Start) => start::fill(model, page),
         (_, Page::Main, Stage::Connecting) => cluster::fill_connecting(model, &mut page.body),
         (_, Page::Main, Stage::Cluster) => cluster::fill(model, page),
         (_, Page::Main, Stage::Plan) => plan::fill(model, page),
@@ -150,9 +186,10 @@ pub fn sheet(model: &Model, area: Rect) -> Sheet<'_> {
         (_, Page::Steps, _) => plan::fill_steps(model, page),
         (_, Page::Task, _) => training::fill_drill(model, page),
         (_, live, _) => {
-            let (status, lines) = panels::whole(model, live, area);
-            page.head.push(status);
-            (page.body, page.has_margin) = (lines, true);
+            page.has_margin = live != Page::Logs;
+            let panel = panels::whole(model, live, Rect { width: inner.width + u16::from(page.has_margin), ..inner });
+            page.summary = panel.summary;
+            page.body = panel.lines;
         }
     }
     sheet

@@ -13,12 +13,9 @@ use crate::ui::{
 
 pub fn fill_quiz<'m>(model: &Model, quiz: &Quiz, step: &'m StepRow, sheet: &mut Sheet<'m>) {
     let points = model.training.walk.as_ref().map_or(0, Walk::points);
+    sheet.entitle(&tr!("Quiz: {title}", title = step.info.title), Tone::Active);
+    sheet.summary = span(tr!("{points} points", points), Tone::Plain);
     sheet.head.blank();
-    sheet.head.spread(
-        &tr!("Quiz: {title}", title = step.info.title),
-        Tone::Active,
-        span(tr!("{points} points", points), Tone::Plain),
-    );
     let posed = &quiz.posed;
     let lines = &mut sheet.body;
     lines.prose(&posed.ask, Tone::Strong);
@@ -43,7 +40,6 @@ pub fn fill_drill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let Some(task) = &model.training.drill else { return };
     let drill = &task.drill;
     let lines = &mut sheet.body;
-    lines.blank();
     if let Some((words, tone)) = &task.verdict {
         lines.prose(words, *tone);
         if !task.commands.is_empty() {
@@ -79,10 +75,7 @@ pub fn fill_drill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     }
     lines.prose(drill.story.get(), Tone::Plain);
     let question = if task.named { trs!("How do you fix it?") } else { trs!("What is wrong?") };
-    sheet.foot.spread(
-        question,
-        Tone::Strong,
-        span(tr!("wrong answer -{wrong}, hint -{hint}", wrong = WRONG, hint = HINT), Tone::Dim),
-    );
+    sheet.label = span(question, Tone::Strong);
+    sheet.summary = span(tr!("wrong answer -{wrong}, hint -{hint}", wrong = WRONG, hint = HINT), Tone::Dim);
     menu::add(model, &mut sheet.foot);
 }

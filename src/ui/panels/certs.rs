@@ -11,7 +11,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ratatui::text::Line;
+use ratatui::text::{Line, Span};
 
 use super::panel::{add_sans, old};
 use crate::{
@@ -20,7 +20,9 @@ use crate::{
     pki::{CertInfo, San},
     remote::clean,
     ui::{
+        brief::grouped,
         draw::{Lines, Tone, span},
+        hosts::ranges,
         model::{CertKind, Model, SLOW_STALE},
     },
     watch::{Port, PortSeen, ServedCert},
@@ -40,7 +42,8 @@ pub fn lines(model: &Model, lines: &mut Lines) {
     for node in model.cluster.masters.target() {
         let Some((host, at)) = model.masters.host(&node.name) else { continue };
         lines.separate();
-        let mut head = Line::from(vec![span(" ", Tone::Plain), span(node.name.as_str(), Tone::Heading)]);
+        let mut head =
+            Line::from(vec![span(" ", Tone::Plain), span(node.name.as_str(), Tone::Heading), span("  ", Tone::Plain)]);
         head.extend(old(model, *at, SLOW_STALE));
         lines.push(head);
         match &host.seen {
@@ -72,29 +75,72 @@ fn all_of(seen: &HostSeen) -> impl Iterator<Item = (CertKind, &CertOnDisk)> {
     etcd.chain(seen.kube.iter().flat_map(|kube| &kube.apiserver).map(|disk| (CertKind::Apiserver, disk)))
 }
 
+/// Days until the first certificate needs a renewal. The masters are read more often than the other hosts.
+pub fn summary(model: &Model) -> Span<'static> {
+    let checked = model.observed.iter().flat_map(|(observed, _)| &observed.hosts);
+    let others = checked.filter(|host| model.masters.host(&host.name).is_none());
+    let all = model.masters.hosts.iter().map(|(host, _)| host).chain(others);
+    match all.filter_map(|host| host.seen.as_ref().ok()?.days_until_renewal(model.now.epoch)).min() {
+        None => Span::default(),
+        Some(..0) => span(trs!("EXPIRED"), Tone::Bad),
+        Some(days) => span(tr!("{days} days left", days), if days < SOON { Tone::Warn } else { Tone::Dim }),
+    }
+}
+
 /// Adds only the SANs that have changed since the start, or still must change. Certificates with the same ones share a line.
-pub fn changes(model: &Model, lines: &mut Lines) {
-    let mut groups: BTreeMap<String, Vec<(&HostName, &str)>> = BTreeMap::new();
+pub fn brief(model: &Model, lines: &mut Lines) {
+    let mut groups: BTreeMap<String, BTreeMap<SanChange, Vec<_>>> = BTreeMap::new();
     for (host, _) in &model.masters.hosts {
         for (kind, disk) in host.seen.iter().flat_map(all_of) {
             let Ok(cert) = &disk.cert else { continue };
             let names = Names::new(model, &host.name, kind, &cert.sans);
-            let added = names.added.iter().chain(&names.unexpected).map(|san| format!("+{san}"));
-            let all: Vec<_> = added.chain(names.missing.iter().map(|san| format!("-{san}"))).collect();
-            if !all.is_empty() {
-                groups.entry(clean::line(&all.join(" "))).or_default().push((&host.name, describe(kind).0));
+            let (dropped, needed) = names.missing.into_iter().partition(|san| had(model, &host.name, kind, san));
+            let added = [names.added, names.unexpected].concat();
+            for (change, sans) in
+                [(SanChange::Dropped, dropped), (SanChange::Added, added), (SanChange::Needed, needed)]
+            {
+                if !sans.is_empty() {
+                    let sans = clean::line(&sans.iter().map(San::to_string).collect::<Vec<_>>().join(" "));
+                    groups.entry(sans).or_default().entry(change).or_default().push((&host.name, describe(kind).0));
+                }
             }
         }
     }
     if groups.is_empty() && !model.masters.hosts.is_empty() {
-        lines.line(trs!(" no SAN has changed or is missing"), Tone::Dim);
+        lines.line(trs!("no SAN has changed"), Tone::Dim);
     }
-    for (sans, certs) in groups {
-        lines.labelled("", 1, &sans, if sans.starts_with('+') { Tone::Good } else { Tone::Warn });
-        for own in certs.chunk_by(|a, b| a.0 == b.0) {
-            let names: Vec<_> = own.iter().map(|(_, name)| *name).collect();
-            lines.labelled("", 3, &format!("{} {}", own[0].0, names.join(" ")), Tone::Plain);
+    for (sans, changes) in groups {
+        lines.labelled("SAN", 4, &sans, Tone::Strong);
+        for (change, certs) in changes {
+            add_holders(change, &certs, lines);
         }
+    }
+}
+
+/// What has happened to a SAN since the start.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum SanChange {
+    Dropped,
+    Added,
+    /// For a new master.
+    Needed,
+}
+
+fn had(model: &Model, host: &HostName, kind: CertKind, san: &San) -> bool {
+    model.names_at_start.get(&(host.clone(), kind)).is_some_and(|sans| sans.contains(san))
+}
+
+/// Hosts with the same certificates share a line.
+fn add_holders(change: SanChange, certs: &[(&HostName, &str)], lines: &mut Lines) {
+    let label = match change {
+        SanChange::Dropped => span(format!("- {}", trs!("removed")), Tone::Warn),
+        SanChange::Added => span(format!("+ {}", trs!("added")), Tone::Good),
+        SanChange::Needed => span(format!("· {}", trs!("not yet")), Tone::Dim),
+    };
+    let names = |own: &&[(&HostName, &str)]| own.iter().map(|(_, name)| *name).collect::<Vec<_>>().join(" ");
+    for (names, hosts) in grouped(certs.chunk_by(|a, b| a.0 == b.0), names) {
+        let hosts = ranges(hosts.iter().map(|own| own[0].0.as_str()));
+        lines.marked(label.clone(), 10, &format!("{hosts} {names}"), Tone::Plain);
     }
 }
 

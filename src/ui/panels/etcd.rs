@@ -10,8 +10,8 @@ use crate::{
         etcd::{Member, Membership},
     },
     ui::{
-        draw::{Lines, Tone, span},
-        model::{Beat, Etcd, Model, Page, STALE},
+        draw::{Lines, Tone, bar, span},
+        model::{Beat, Etcd, Model, STALE},
         text,
     },
 };
@@ -25,9 +25,46 @@ const PROMOTABLE: usize = 90;
 /// Maximum width of the history column.
 const ANSWERS: usize = 20;
 
-pub fn status(model: &Model) -> Vec<Span<'static>> {
+pub fn status(model: &Model) -> Span<'static> {
     let (asked, at) = model.etcd.last.as_ref().map(|(m, at)| (&m.asked, *at)).unzip();
     super::panel::status(model, asked, at, STALE)
+}
+
+/// Healthy voters, and how many more can fail.
+pub fn summary(model: &Model) -> Span<'static> {
+    let Some((membership, at)) = &model.etcd.last else { return Span::default() };
+    let voters = membership.voters();
+    let count = format!("{}/{}", voters.healthy, voters.total);
+    super::panel::old(model, *at, STALE).unwrap_or_else(|| match voters.margin() {
+        ..0 => span(format!("{count} · {}", trs!("QUORUM LOST")), Tone::Bad),
+        spare => span(tr!("{count} · can lose {spare}", count, spare), if spare == 0 { Tone::Warn } else { Tone::Dim }),
+    })
+}
+
+/// One line for each member.
+pub fn brief(model: &Model, lines: &mut Lines) {
+    let Some((membership, _)) = &model.etcd.last else {
+        return lines.prose(model.etcd.error.as_deref().unwrap_or_default(), Tone::Warn);
+    };
+    let longest = membership.members.iter().map(|member| text::width(&name(member))).max().unwrap_or(0);
+    let column = longest.min(lines.width.saturating_sub(22));
+    for member in &membership.members {
+        let (sign, health, tone) = health(member);
+        let (role, role_tone) = role(membership, member);
+        let alarm = membership.alarms.iter().find(|alarm| alarm.member == member.id);
+        let state = match (alarm, &member.status, caught_up(membership, member)) {
+            (Some(alarm), ..) => span(clean::line(&alarm.kind), Tone::Alarm),
+            (.., Some(percent)) if tone == Tone::Good => span(format!("{percent} %"), Tone::Active),
+            (_, Ok(status), _) if tone == Tone::Good => span(text::latency(status.latency), Tone::Dim),
+            _ => span(health, tone),
+        };
+        lines.push(vec![
+            span(format!("{sign} "), tone),
+            span(text::pad(&name(member), column) + " ", Tone::Plain),
+            span(text::pad(role, 8), role_tone),
+            state,
+        ]);
+    }
 }
 
 pub fn lines(model: &Model, lines: &mut Lines) {
@@ -47,16 +84,12 @@ pub fn lines(model: &Model, lines: &mut Lines) {
         add_learner(membership, m, lines);
     }
     add_problems(membership, lines);
-    if model.page != Page::Etcd {
-        return;
-    }
     add_history(etcd, lines);
     if columns.len() <= HISTORY {
         add_answers(etcd, membership, lines);
     }
 }
 
-/// Adds the problems. They come before the history, because a low panel shows only the first lines.
 fn add_problems(membership: &Membership, lines: &mut Lines) {
     for alarm in &membership.alarms {
         let member = membership.members.iter().find(|m| m.id == alarm.member);
@@ -131,13 +164,17 @@ fn add_answers(etcd: &Etcd, membership: &Membership, lines: &mut Lines) {
     lines.push(line);
 }
 
+/// Percentage of the leader's log that a learner has. `None` for a voter.
+fn caught_up(membership: &Membership, member: &Member) -> Option<usize> {
+    let index = |m: &Member| Some(m.status.as_ref().ok()?.raft_index);
+    let leader = membership.by_id(membership.leader()?)?;
+    member.learner.then_some(text::percent(index(member)?, index(leader)?))
+}
+
 /// Adds the progress of a learner. etcd can promote it at [`PROMOTABLE`] percent of the leader's log.
 fn add_learner(membership: &Membership, member: &Member, lines: &mut Lines) {
-    let index = |m: &Member| Some(m.status.as_ref().ok()?.raft_index);
-    let leader = membership.members.iter().find(|m| Some(m.id) == membership.leader());
-    let (true, Some(done), Some(total)) = (member.learner, index(member), leader.and_then(index)) else { return };
-    let percent = text::percent(done, total);
-    let bar = text::bar(done, total, (lines.width / 6).clamp(6, 20));
+    let Some(percent) = caught_up(membership, member) else { return };
+    let [done, rest] = bar(percent as u64, 100, (lines.width / 8).clamp(6, 20));
     let (words, tone) = if percent >= PROMOTABLE {
         (trs!(" of the leader's log, ready to promote"), Tone::Good)
     } else {
@@ -145,7 +182,9 @@ fn add_learner(membership: &Membership, member: &Member, lines: &mut Lines) {
     };
     lines.push(vec![
         span(tr!("   learner {name}: ", name = name(member)), Tone::Dim),
-        span(format!("{bar} {percent} %"), tone),
+        done,
+        rest,
+        span(format!(" {percent} %"), tone),
         span(words, Tone::Plain),
     ]);
 }
@@ -203,7 +242,7 @@ fn columns(width: usize) -> Vec<Column> {
         column(trs!("member"), 10, false),
         column(trs!("role"), 7, false),
         column(trs!("health"), 11, false),
-        column(trs!("lag"), 6, true),
+        column(trs!("lag"), 5, true),
         column(trs!("latency"), 8, true),
         column(trs!("version"), 7, true),
         column(trs!("revision"), 10, true),
@@ -223,11 +262,7 @@ fn columns(width: usize) -> Vec<Column> {
 
 fn member_row(etcd: &Etcd, membership: &Membership, member: &Member, columns: &[Column]) -> Line<'static> {
     let (sign, health, health_tone) = health(member);
-    let (role, role_tone) = match membership.leader() {
-        _ if member.learner => (trs!("learner"), Tone::Warn),
-        Some(leader) if leader == member.id => (trs!("leader"), Tone::Strong),
-        _ => (trs!("voter"), Tone::Plain),
-    };
+    let (role, role_tone) = role(membership, member);
     let status = member.status.as_ref().ok();
     let newest = membership.members.iter().filter_map(|m| Some(m.status.as_ref().ok()?.revision)).max();
     let lag = status.zip(newest).map(|(s, newest)| newest - s.revision);
@@ -247,6 +282,14 @@ fn member_row(etcd: &Etcd, membership: &Membership, member: &Member, columns: &[
     let mut line = Line::from(span(format!(" {sign}"), health_tone));
     line.extend(columns.iter().zip(cells).map(|(column, (content, tone))| span(column.cell(&content), tone)));
     line
+}
+
+fn role(membership: &Membership, member: &Member) -> (&'static str, Tone) {
+    match membership.leader() {
+        _ if member.learner => (trs!("learner"), Tone::Warn),
+        Some(leader) if leader == member.id => (trs!("leader"), Tone::Strong),
+        _ => (trs!("voter"), Tone::Plain),
+    }
 }
 
 /// Sign, word and tone for the health of a member.

@@ -16,11 +16,11 @@ use crate::{
 /// Width of the host column.
 const HOST: usize = 9;
 
-pub fn status(model: &Model) -> Vec<Span<'static>> {
-    vec![match model.journal.newer() {
+pub fn status(model: &Model) -> Span<'static> {
+    match model.journal.newer() {
         0 => span(trs!("all hosts, newest last"), Tone::Dim),
         newer => span(tr!("{newer} newer lines; End follows", newer), Tone::Warn),
-    }]
+    }
 }
 
 /// Adds the failed sources, then the lines that fit.
@@ -32,7 +32,7 @@ pub fn lines(model: &Model, lines: &mut Lines) {
         let Follow::Lost(why) = state else { continue };
         // Most errors start with the host name already.
         let why = clean::line(why.strip_prefix(&format!("{}: ", source.host)).unwrap_or(why));
-        lines.line(text::fit(&format!(" ! {} {}: {why}", source.host, source.unit), lines.width), Tone::Warn);
+        lines.line(text::fit(&format!("! {} {}: {why}", source.host, source.unit), lines.width), Tone::Warn);
     }
     let room = lines.height - lines.all.len();
     let width = lines.width;
@@ -46,7 +46,7 @@ pub fn lines(model: &Model, lines: &mut Lines) {
 fn entry_lines(model: &Model, Entry { at, text: message, source }: &Entry, width: usize) -> Vec<Line<'static>> {
     let seconds = model.now.time_of_day(*at) / 1_000_000;
     let host = text::pad(source.host.as_str(), text::width(source.host.as_str()).clamp(HOST - 1, 2 * HOST));
-    let margin = format!(" {:02}:{:02}:{:02} {host} ", seconds / 3600, seconds / 60 % 60, seconds % 60);
+    let margin = format!("{:02}:{:02}:{:02} {host} ", seconds / 3600, seconds / 60 % 60, seconds % 60);
     // A line of a systemd unit names its program, a line of a container does not.
     let content = if source.origin == Origin::Pod {
         format!("{}: {message}", source.unit.trim_start_matches("kube-"))
@@ -54,8 +54,13 @@ fn entry_lines(model: &Model, Entry { at, text: message, source }: &Entry, width
         message.to_string()
     };
     let indent = text::width(&margin);
-    let tone = tone(message);
-    let room = width.saturating_sub(indent + 1);
+    let tone = match tone(message) {
+        tone if model.page == Page::Logs => tone,
+        // A healthy cluster logs errors all the time. Beside another page, they must not draw the eye.
+        Tone::Bad | Tone::Warn => Tone::Plain,
+        _ => Tone::Dim,
+    };
+    let room = width.saturating_sub(indent);
     let parts = if model.page == Page::Logs {
         text::wrap_code(&content, room)
     } else {

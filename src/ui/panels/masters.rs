@@ -60,7 +60,6 @@ pub fn lines(model: &Model, lines: &mut Lines) {
         return;
     }
     let places = Places::new(model, lines.width);
-    lines.width = lines.width.saturating_sub(1);
     add_verdict(matrix, lines);
     let left = places.from;
     let right = matrix.hosts.len() - places.from - places.count;
@@ -72,7 +71,7 @@ pub fn lines(model: &Model, lines: &mut Lines) {
         if let Err(why) = &host.seen {
             lines.labelled(" ✗", 3, &clean::line(&why.to_string()), Tone::Bad);
         } else if let Some(old) = old(model, *at, SLOW_STALE) {
-            lines.push(vec![span(format!(" {}", host.name), Tone::Plain), old]);
+            lines.push(vec![span(format!(" {}  ", host.name), Tone::Plain), old]);
         }
     }
     for (i, part) in matrix.parts.iter().enumerate() {

@@ -6,5 +6,6 @@ pub mod journal;
 pub mod masters;
 pub mod nodes;
 mod panel;
+pub mod steps;
 
 pub use panel::{brief, whole};

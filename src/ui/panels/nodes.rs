@@ -14,8 +14,10 @@ use crate::{
     cluster::Node,
     inspect::{NodeSeen, Ready},
     ui::{
+        brief::grouped,
         draw::{Lines, Tone, span},
-        model::{Model, NODES_STALE, Page},
+        hosts::ranges,
+        model::{Model, NODES_STALE},
         text,
     },
 };
@@ -24,9 +26,9 @@ use crate::{
 const COLUMN: usize = 10;
 
 /// Width of the column for the age.
-const AGE: usize = 8;
+const AGE: usize = 7;
 
-pub fn status(model: &Model) -> Vec<Span<'static>> {
+pub fn status(model: &Model) -> Span<'static> {
     let (asked, at) = model.nodes.last.as_ref().map(|(seen, at)| (&seen.asked, *at)).unzip();
     super::panel::status(model, asked, at, NODES_STALE)
 }
@@ -51,24 +53,60 @@ pub fn lines(model: &Model, lines: &mut Lines) {
         (trs!("version"), COLUMN),
         (trs!("age"), AGE),
     ];
-    let is_open = model.page == Page::Nodes;
-    let head: String = head
-        .into_iter()
-        .take(if is_open { 5 } else { 2 })
-        .map(|(word, columns)| text::pad(word, columns) + " ")
-        .collect();
+    let head: String = head.into_iter().map(|(word, columns)| text::pad(word, columns) + " ").collect();
     lines.line(format!("   {head}"), Tone::Dim);
-    // Beside another page, only the first ones are visible.
     let (well, others): (Vec<_>, Vec<_>) = seen.nodes.iter().partition(|node| node.ready == Ready::Yes);
-    for node in others.into_iter().chain(well).take(if is_open { usize::MAX } else { lines.height }) {
+    for node in others.into_iter().chain(well) {
         add_node(model, node, name, lines);
     }
-    // Masters in the cluster file that are not Kubernetes nodes yet.
-    for host in model.cluster.masters.target() {
+    for host in without_node(model) {
         let known = model.cluster.node_name(host);
-        if !seen.nodes.iter().any(|n| n.name == known || n.name == host.name.as_str()) {
-            lines.line(format!(" · {} {}", text::pad(&known, name), trs!("not a node yet")), Tone::Dim);
-        }
+        lines.line(format!(" · {} {}", text::pad(&known, name), trs!("not a node yet")), Tone::Dim);
+    }
+}
+
+/// Masters in the cluster file that are not Kubernetes nodes yet.
+fn without_node(model: &Model) -> impl Iterator<Item = &Node> {
+    model.cluster.masters.target().filter(|host| of(model, host).is_none())
+}
+
+/// One line for all nodes in the same state, the worst first.
+pub fn brief(model: &Model, lines: &mut Lines) {
+    let Some((seen, _)) = &model.nodes.last else {
+        return lines.prose(model.nodes.tried.first().map_or("", |(_, why)| why), Tone::Warn);
+    };
+    let mut groups = grouped(&seen.nodes, |node| describe(node));
+    groups.sort_by_key(|((.., tone), _)| (*tone != Tone::Bad, *tone == Tone::Good));
+    for ((sign, state, tone), nodes) in groups {
+        let names = ranges(nodes.iter().map(|node| without_domain(&node.name)));
+        let words = if tone == Tone::Good { names } else { format!("{state}: {names}") };
+        let before = lines.all.len();
+        lines.marked(span(sign, tone), 2, &words, Tone::Plain);
+        lines.shorten(before + 3);
+    }
+    let missing = ranges(without_node(model).map(|host| host.name.as_str()));
+    if !missing.is_empty() {
+        lines.labelled("·", 2, &format!("{}: {missing}", trs!("not a node yet")), Tone::Dim);
+    }
+}
+
+/// Some installers name a node by its address.
+fn without_domain(name: &str) -> &str {
+    match name.split_once('.') {
+        Some((host, _)) if name.parse::<std::net::IpAddr>().is_err() => host,
+        _ => name,
+    }
+}
+
+/// Sign, word and tone for the state of a node. Many clusters keep their masters cordoned.
+fn describe(node: &NodeSeen) -> (char, &str, Tone) {
+    let is_master = node.roles.iter().any(|role| role == "master" || role == "control-plane");
+    match (&node.ready, node.problems.first()) {
+        (Ready::No(_), _) => ('✗', trs!("NotReady"), Tone::Bad),
+        (Ready::Unknown(_), _) => ('✗', trs!("Unknown"), Tone::Bad),
+        (_, Some((problem, _))) => ('!', problem, Tone::Warn),
+        _ if node.unschedulable && !is_master => ('!', trs!("cordoned"), Tone::Warn),
+        _ => ('✓', "Ready", Tone::Good),
     }
 }
 
@@ -76,16 +114,15 @@ pub fn lines(model: &Model, lines: &mut Lines) {
 fn name_width<'a>(model: &Model, names: impl Iterator<Item = &'a str>, width: usize) -> usize {
     let masters = model.cluster.masters.target().map(|n| text::width(&model.cluster.node_name(n)));
     let needed = names.map(text::width).chain(masters).max().unwrap_or(0);
-    let room = width.saturating_sub(if model.page == Page::Nodes { 3 * COLUMN + AGE + 8 } else { 2 * COLUMN });
+    let room = width.saturating_sub(3 * COLUMN + AGE + 16);
     needed.clamp(8, room.max(8))
 }
 
 fn add_node(model: &Model, node: &NodeSeen, name: usize, lines: &mut Lines) {
-    let (sign, status, tone, why) = match &node.ready {
-        Ready::Yes if node.problems.is_empty() && !node.unschedulable => ('✓', "Ready", Tone::Good, ""),
-        Ready::Yes => ('!', "Ready", Tone::Warn, ""),
-        Ready::No(why) => ('✗', trs!("NotReady"), Tone::Bad, why.as_str()),
-        Ready::Unknown(why) => ('✗', trs!("Unknown"), Tone::Bad, why.as_str()),
+    let (sign, state, tone) = describe(node);
+    let (status, why) = match &node.ready {
+        Ready::Yes => ("Ready", ""),
+        Ready::No(why) | Ready::Unknown(why) => (state, why.as_str()),
     };
     let roles = if node.roles.is_empty() { "-".to_owned() } else { node.roles.join(",") };
     let mut row = Line::from(vec![
@@ -99,39 +136,31 @@ fn add_node(model: &Model, node: &NodeSeen, name: usize, lines: &mut Lines) {
             Tone::Plain,
         ),
     ]);
-    if model.page != Page::Nodes {
-        row.spans.truncate(3);
-    }
     if node.unschedulable {
-        row.push_span(span(format!(" {}", trs!("cordoned")), Tone::Warn));
+        row.push_span(span(format!(" {}", trs!("cordoned")), if tone == Tone::Good { Tone::Dim } else { Tone::Warn }));
     }
     lines.push(row);
     lines.labelled("", 5, why, Tone::Warn);
     for (kind, why) in &node.problems {
         lines.labelled("", 5, &format!("{kind}: {why}"), Tone::Warn);
     }
-    if model.page == Page::Nodes {
-        lines.labelled(trs!("     taints"), 13, &node.taints.join("  "), Tone::Dim);
-    }
+    lines.labelled(trs!("     taints"), 13, &node.taints.join("  "), Tone::Dim);
 }
 
 pub fn of<'m>(model: &'m Model, host: &Node) -> Option<&'m NodeSeen> {
     let seen = &model.nodes.last.as_ref()?.0;
     let name = model.cluster.node_name(host);
-    seen.nodes.iter().find(|node| node.address == Some(host.address) || node.name == name)
+    seen.nodes
+        .iter()
+        .find(|node| node.address == Some(host.address) || node.name == name || node.name == host.name.as_str())
 }
 
-/// How many masters and workers are Ready.
+/// How many nodes are Ready.
 pub fn summary(model: &Model) -> Span<'static> {
-    let Some((seen, at)) = &model.nodes.last else {
-        return span(tr!("workers: {count}; the API does not answer", count = model.cluster.workers.len()), Tone::Warn);
-    };
-    let masters: Vec<_> = model.cluster.masters.all().filter_map(|host| of(model, host)).collect();
-    let ready = seen.nodes.iter().filter(|node| node.ready == Ready::Yes).count();
-    let up = masters.iter().filter(|node| node.ready == Ready::Yes).count();
-    let workers = format!("{}/{}", ready.saturating_sub(up), seen.nodes.len().saturating_sub(masters.len()));
-    let words =
-        tr!("Ready: {masters} masters, {workers} workers", masters = format!("{up}/{}", masters.len()), workers);
+    let Some((seen, at)) = &model.nodes.last else { return span(trs!("no answer from the API"), Tone::Warn) };
+    let ready = model.nodes.ready();
+    let all = seen.nodes.len();
+    let tone = if ready < all { Tone::Warn } else { Tone::Dim };
     super::panel::old(model, *at, NODES_STALE)
-        .unwrap_or_else(|| span(words, if ready < seen.nodes.len() { Tone::Warn } else { Tone::Dim }))
+        .unwrap_or_else(|| span(tr!("{ready}/{all} nodes Ready", ready, all), tone))
 }

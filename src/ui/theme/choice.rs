@@ -68,7 +68,8 @@ impl Signs {
             Self::All => None,
             Self::Console if CONSOLE.contains(sign) => None,
             // Keep letters: consoles with their own terminal emulator can show them.
-            Self::Console | Self::Letters => stand_in(sign),
+            Self::Console => square_corner(sign).or_else(|| stand_in(sign)),
+            Self::Letters => stand_in(sign),
             Self::Ascii => Some(stand_in(sign).unwrap_or('?')),
         }
     }
@@ -139,21 +140,28 @@ fn of_term(set: &impl Fn(&str) -> Option<String>) -> Colors {
     }
 }
 
+fn square_corner(round: char) -> Option<char> {
+    "╭╮╰╯".chars().zip("┌┐└┘".chars()).find(|(sign, _)| *sign == round).map(|(_, square)| square)
+}
+
 /// ASCII replacement for a sign; `None` for letters of other scripts.
 fn stand_in(sign: char) -> Option<char> {
     Some(match sign {
-        '─' | '━' | '╌' | '—' | '–' | '▂' | '▃' | '▄' => '-',
+        '─' | '╌' | '—' | '–' | '▂' | '▃' | '▄' => '-',
         '│' | '┃' => '|',
-        '┌' | '┐' | '└' | '┘' | '├' | '┤' | '┬' | '┴' | '┼' | '✓' => '+',
+        '┌' | '┐' | '└' | '┘' | '├' | '┤' | '┬' | '┴' | '┼' | '╭' | '╮' | '╰' | '╯' | '✓' => {
+            '+'
+        }
         '·' | '░' | '•' => '.',
         '▶' | '▷' | '↪' | '→' | '»' => '>',
         '←' => '<',
         '✗' | '×' => 'x',
         '≠' => '!',
         '▁' => '_',
-        '▅' | '▆' | '▇' => '=',
+        '━' | '▅' | '▆' | '▇' => '=',
         '◆' | '█' => '#',
         '○' => 'o',
+        '●' => '*',
         '↶' => 'u',
         '…' => '~',
         '↑' => '^',

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use super::dispatch::show_details;
 use crate::{
     engine::confirm::Choice,
     ui::{
         keys::Action,
         message::{Ask, Effect},
-        model::{Field, Model, Page, Question, Stage, Stopping},
+        model::{Field, Model, Question, Stage, Stopping},
     },
 };
 
@@ -79,7 +80,7 @@ pub fn tick(model: &mut Model) {
 
 pub fn approve(model: &mut Model, typed: String, further: bool) {
     model.effects.extend(model.run.asking.take().map(|request| Effect::Approve { step: request.step, typed, further }));
-    model.scroll.remove(&Page::Main);
+    show_details(model, false);
 }
 
 /// Answers the oldest question of a login or about the lock.

@@ -33,17 +33,10 @@ pub fn update(model: &mut Model, msg: Msg) -> Vec<Effect> {
             answers::tick(model);
         }
         Msg::Engine(event) => engine::event(model, event),
-        Msg::Etcd(result, at) => {
-            let voters = model.voters();
-            live::etcd(&mut model.etcd, result, at);
-            // The findings are out of date now.
-            if voters != model.voters() && model.stage == Stage::Cluster && !model.checking {
-                model.effects.push(Effect::Check);
-            }
-        }
+        Msg::Etcd(result, at) => follow(model, |model| live::etcd(&mut model.etcd, result, at)),
         Msg::Masters(hosts, at) => live::masters(model, hosts, at),
         Msg::Served(port) => drop(model.masters.served.insert((port.host.clone(), port.port), port)),
-        Msg::Nodes(result, at) => live::nodes(model, result, at),
+        Msg::Nodes(result, at) => follow(model, |model| live::nodes(model, result, at)),
         Msg::Sources(sources) => model.journal.set_sources(sources),
         Msg::Journal(msg) => model.journal.add(msg),
         Msg::Connect(host, state) => connect(model, host, state),
@@ -114,7 +107,35 @@ pub(super) fn enter(model: &mut Model, stage: Stage) {
 
 pub(super) fn turn(model: &mut Model, page: Page) {
     (model.page, model.list, model.selected, model.search.1) = (page, None, None, None);
+    model.details = false;
     model.journal.scroll(isize::MAX);
+}
+
+pub(super) fn show_details(model: &mut Model, details: bool) {
+    model.details = details;
+    model.scroll.remove(&Page::Main);
+}
+
+/// Starts the run of the plan page, as soon as its plan is complete.
+pub(super) fn start(model: &mut Model) {
+    model.run.starts_soon = !model.run.is_planned() && !model.run.steps.is_empty();
+    if pages::plan::can_start(model) {
+        model.run.began = model.now.at;
+        model.run.steps.iter_mut().for_each(|step| step.since = model.now.at);
+        model.run.voters_before = model.voters();
+        enter(model, Stage::Run);
+        model.effects.push(Effect::Start);
+    }
+}
+
+/// Applies live data. If the cluster has changed, the findings of the cluster view are out of date.
+fn follow(model: &mut Model, apply: impl FnOnce(&mut Model)) {
+    let state = |model: &Model| (model.voters(), model.nodes.ready());
+    let before = state(model);
+    apply(model);
+    if state(model) != before && model.stage == Stage::Cluster && !model.checking {
+        model.effects.push(Effect::Check);
+    }
 }
 
 pub(super) fn plan(model: &mut Model, intent: Intent) {

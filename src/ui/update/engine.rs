@@ -2,24 +2,42 @@
 
 use std::sync::Arc;
 
-use super::{answers, dispatch::enter};
+use super::{
+    answers,
+    dispatch::{enter, show_details, start},
+};
 use crate::{
     actions::ActionProgress,
+    cluster::Installed,
     engine::{Event, PlanView, StepId, confirm::Choice, event::StepState},
+    inspect::{Finding, Severity},
     ui::{
-        details,
+        brief::Brief,
+        details::{self, Reasons},
+        layout,
         message::{Effect, Outline},
-        model::{Model, Page, Stage, Stopping},
-        steps::{Prepared, StepRow, clean_actions},
-        training, view,
+        model::{Model, Stage, Stopping},
+        steps::{Doing, Prepared, StepRow, clean_actions},
+        training,
     },
 };
 
 pub fn outline(model: &mut Model, mut outline: Box<Outline>) {
-    if model.stage == Stage::Plan {
-        model.run.steps = outline.steps.drain(..).map(StepRow::new).collect();
-        model.run.outline = Some(outline);
-        describe_all(model);
+    if model.stage != Stage::Plan {
+        return;
+    }
+    let shown = model.run.outline.take().map(|shown| shown.findings).unwrap_or_default();
+    let was_shown = |new: &Finding| shown.iter().any(|old| (old.code, &old.host) == (new.code, &new.host));
+    let has_news = outline.findings.iter().any(|finding| finding.severity > Severity::Info && !was_shown(finding));
+    model.run.steps = outline.steps.drain(..).map(StepRow::new).collect();
+    model.run.outline = Some(outline);
+    describe_all(model);
+    if std::mem::take(&mut model.run.starts_soon) {
+        if has_news {
+            model.say(trs!("Not started: the check has a new finding. Read it first."));
+        } else {
+            start(model);
+        }
     }
 }
 
@@ -29,9 +47,14 @@ pub fn describe_all(model: &mut Model) {
 
 fn describe(model: &mut Model, at: usize) {
     let run = &mut model.run;
-    let width = usize::from(view::text_width(model.size.0)) - 2;
+    let width = layout::text_width(model.size.0);
     let cluster = run.outline.as_ref().map_or(&model.cluster, |outline| &outline.cluster);
-    run.steps[at].details = details::of_step(cluster, at + 1, &run.steps[at], run.intent.goal.is_undo(), width);
+    let reasons = match cluster.installed() {
+        _ if run.intent.goal.is_undo() => Reasons::None,
+        Installed::Copies if model.practice => Reasons::WithRunbook,
+        _ => Reasons::Own,
+    };
+    run.steps[at].details = details::of_step(cluster, at + 1, &run.steps[at], reasons, width);
 }
 
 fn planned(model: &mut Model, id: &StepId, plan: &PlanView) {
@@ -52,7 +75,9 @@ pub fn event(model: &mut Model, event: Event) {
                 planned(model, &later.step, &later.plan);
             }
             (model.run.asking, model.selected) = (Some(request), None);
-            model.scroll.remove(&Page::Main);
+            let (asked, _) = model.run.asked();
+            model.run.brief = Brief::of(&asked.iter().map(|at| &model.run.steps[*at]).collect::<Vec<_>>());
+            show_details(model, false);
             training::pose(model);
         }
         Event::Failed(mut failure) => {
@@ -102,7 +127,9 @@ fn progress(model: &mut Model, event: Event) -> Option<()> {
             if let StepState::AlreadyDone(seen) = &state {
                 log(&tr!("{title}: already done: {seen}", title = step.info.title, seen));
             }
-            (step.state, step.since) = (state, model.now.at);
+            step.state = state;
+            step.since = model.now.at;
+            step.doing = None;
         }
         Event::Confirmed(_, by) => {
             log(&tr!("{id}: approved by {by}", id = step.info.title, by));
@@ -111,10 +138,10 @@ fn progress(model: &mut Model, event: Event) -> Option<()> {
         Event::ActionStarted(_, at) => {
             let action = step.view()?.actions.get(at)?;
             model.journal.note(model.now.epoch, action.host.as_ref(), &action.title);
-            step.action = Some((at, None));
+            step.doing = Some(Doing::new(Some(at), model.now.at));
         }
         Event::ActionProgress(_, _, ActionProgress::Line(line)) => log(&line),
-        Event::ActionProgress(_, at, progress) => step.action = Some((at, Some(progress))),
+        Event::ActionProgress(_, _, progress) => step.doing.as_mut()?.advance(progress, model.now.at),
         Event::Verified(_, results) => {
             for result in &results {
                 log(&tr!("verified: {result}", result));

@@ -4,7 +4,7 @@ use crossterm::event::{KeyCode, KeyEvent};
 
 use super::{
     answers,
-    dispatch::{enter, plan, turn},
+    dispatch::{enter, plan, show_details, start, turn},
 };
 use crate::{
     engine::confirm::Choice,
@@ -16,7 +16,7 @@ use crate::{
         menu::{self, Does, Item},
         message::{Ask, Effect, Place, Secret},
         model::{Field, Model, Page, Stage, Stopping},
-        pages, panels, training, view,
+        panels, training, view,
     },
 };
 
@@ -99,7 +99,7 @@ fn run_action(model: &mut Model, action: Action) {
             model.say(trs!("n is for a search. There is no key for \"no\": nothing runs without y."));
         }
         Action::NextMatch | Action::PreviousMatch => search(model, action == Action::NextMatch),
-        Action::Copy => match view::open(model).0.commands.join("\n") {
+        Action::Copy => match view::open(model).commands.join("\n") {
             commands if commands.is_empty() => model.say(trs!("This page has no commands to copy.")),
             commands => model.effects.push(Effect::Copy(commands)),
         },
@@ -123,13 +123,11 @@ fn on_page(model: &mut Model, action: Action) {
         Action::Left => model.masters_from = model.masters_from.saturating_sub(1),
         Action::Right => {
             model.masters_from =
-                panels::masters::furthest(model, view::open(model).1.width.into()).min(model.masters_from + 1);
+                panels::masters::furthest(model, view::open(model).body.width).min(model.masters_from + 1);
         }
-        Action::Enter if model.stage == Stage::Plan && pages::plan::can_start(model) => {
-            (model.run.began, model.run.voters_before) = (model.now.at, model.voters());
-            enter(model, Stage::Run);
-            model.effects.push(Effect::Start);
-        }
+        Action::Details if model.stage == Stage::Plan => on_page(model, Action::NextPage),
+        Action::Details if action.applies(model) => show_details(model, !model.details),
+        Action::Enter if model.stage == Stage::Plan => start(model),
         Action::Enter if model.quiz().is_some_and(|quiz| quiz.chosen.is_some()) => close_quiz(model),
         Action::Enter => choose(model, selected(model)),
         Action::Choose(at) => choose(model, menu::items(model).into_iter().nth(at)),
@@ -177,6 +175,7 @@ fn back(model: &mut Model) {
     match model.stage {
         _ if !model.search.0.is_empty() => model.search = Default::default(),
         _ if !model.asks.is_empty() => answers::reply(model, false),
+        _ if model.details => show_details(model, false),
         _ if model.list.is_some() => turn(model, model.page),
         Stage::Cluster if model.page == model.pages()[0] => {
             // A simulated cluster would be lost.
@@ -236,16 +235,16 @@ fn submit(model: &mut Model) {
 
 /// The arrow keys move in a menu if there is one. The other keys always scroll.
 fn scroll(model: &mut Model, action: Action) {
-    let (sheet, area) = view::open(model);
+    let sheet = view::open(model);
     let items = menu::items(model);
-    let Some(by) = action.lines(sheet.height(area)) else { return };
+    let Some(by) = action.lines(sheet.room()) else { return };
     if !items.is_empty() && (matches!(action, Action::Up | Action::Down) || model.stage == Stage::Start) {
         model.selected = Some(menu::selected(model, &items).saturating_add_signed(by).min(items.len() - 1));
         model.scroll.remove(&model.page);
     } else if model.page == Page::Logs && model.asks.is_empty() {
         model.journal.scroll(by);
     } else {
-        let first = sheet.first(model, area).saturating_add_signed(by);
+        let first = sheet.first(model).saturating_add_signed(by);
         model.scroll.insert(model.page, first);
     }
 }
@@ -264,15 +263,15 @@ fn search(model: &mut Model, forward: bool) {
             .filter(|(_, item)| has(&format!("{} {}", item.label, item.note)))
             .map(|(at, _)| at)
             .collect(),
-        _ => view::open(model)
-            .0
-            .lines()
-            .enumerate()
-            .filter(|(_, line)| has(&line.to_string()))
-            .map(|(at, _)| at)
-            .collect(),
+        _ => {
+            view::open(model).lines().enumerate().filter(|(_, line)| has(&line.to_string())).map(|(at, _)| at).collect()
+        }
     };
     if found.is_empty() {
+        if model.run.asking.is_some() && !model.details && Action::Details.applies(model) {
+            show_details(model, true);
+            return search(model, forward);
+        }
         if model.page == Page::Logs || !model.pages().contains(&Page::Logs) || model.journal.matches(&words).is_empty()
         {
             return model.say(trs!("not found"));

@@ -26,7 +26,8 @@ fn answer_all(terminal: &Terminal) -> (usize, usize) {
     let mut again = 0;
     let mut last = None;
     let question = |screen: &str| {
-        Some((screen.lines().find(|line| line.starts_with(" y  "))?.to_owned(), screen.contains("has changed since")))
+        let answer = screen.lines().find_map(|line| line.strip_prefix("│ y  "))?.trim_end_matches(['│', ' ']);
+        Some((answer.to_owned(), screen.contains("has changed since")))
     };
     loop {
         // The limit is for one group of steps, not for the whole run: a busy machine takes twice as long.
@@ -45,7 +46,8 @@ fn answer_all(terminal: &Terminal) -> (usize, usize) {
             return (all, names);
         }
         let Some((answer, changed)) = question(&screen).filter(|now| Some(now) != last.as_ref()) else { continue };
-        say(if changed { &screen } else { &answer });
+        say(&screen);
+        assert!(!screen.contains("PgDn"), "the question does not fit:\n{screen}");
         // A live cluster can change a plan, for example with an election. That is rare.
         *if changed { &mut again } else { &mut all } += 1;
         assert!(again <= 2, "{screen}");
@@ -95,8 +97,11 @@ fn by_keys(desk: &Desk, file: &Path) -> Duration {
     terminal.types(&format!("clear; {BINARY} {}; echo code=$?\n", file.display()));
     terminal.shows("recommended: Add master04, master05", Duration::from_mins(2));
     terminal.presses("Enter");
+    let chosen = Instant::now();
+    terminal.shows("nothing has changed yet", Duration::from_mins(5));
+    say(format!("the plan page came after {:.1?}", chosen.elapsed()));
     let plan = terminal.shows("Enter start", Duration::from_mins(5));
-    say(&plan);
+    say(format!("its details after {:.1?}:\n{plan}", chosen.elapsed()));
     terminal.presses("Enter");
     let (yes, names) = answer_all(&terminal);
     let took = began.elapsed();
@@ -109,7 +114,7 @@ fn by_keys(desk: &Desk, file: &Path) -> Duration {
     let stty = |name: &str| std::fs::read_to_string(scratch.path().join(name)).expect("stty -a");
     assert_eq!(stty("before"), stty("after"), "the terminal's settings");
     assert_eq!(modes, terminal.modes(), "the terminal's modes");
-    assert!(yes <= 16 && plan.contains(&format!(", {yes} questions")), "{yes} questions after this plan:\n{plan}");
+    assert!(yes <= 12 && plan.contains(&format!(", {yes} questions")), "{yes} questions after this plan:\n{plan}");
     assert_eq!(names, 2, "a name for each promotion, which has no way back");
     took
 }

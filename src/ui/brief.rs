@@ -1,0 +1,150 @@
+//! A question in a few lines: what happens, on which hosts, what is unavailable, and the undo.
+
+use super::{hosts::ranges, steps::StepRow};
+use crate::{
+    actions::Shown,
+    cluster::HostName,
+    engine::{Phase, PlanView, Risk, texts},
+    remote::clean,
+};
+
+/// Stands for the host while titles are compared. No cleaned text has it.
+const HOST: &str = "\0";
+
+/// Made once for each question: its plans can have thousands of actions.
+#[derive(Debug, Clone, Default)]
+pub struct Brief {
+    /// The highest of its steps.
+    pub risk: Risk,
+    /// The kinds of its steps, or of the actions of a single step.
+    pub changes: Vec<Change>,
+    /// Of all changes.
+    pub hosts: String,
+    /// `None` if nothing is.
+    pub unavailable: Option<String>,
+    pub undo: String,
+    /// Whether all that it changes has an undo.
+    pub can_undo: bool,
+    /// Added and removed ones, with `+` and `-`.
+    pub sans: String,
+    /// The first one of each step comes first.
+    pub notes: Vec<String>,
+}
+
+/// One kind of step or action, on all of its hosts.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Change {
+    pub what: String,
+    /// Empty if `what` names them.
+    pub hosts: String,
+    pub interrupts: bool,
+}
+
+impl Brief {
+    pub fn of(steps: &[&StepRow]) -> Self {
+        let plans: Vec<_> = steps.iter().filter_map(|step| step.view()).collect();
+        let changes = match plans[..] {
+            [only] if !only.actions.is_empty() => kinds_of_actions(&only.actions),
+            _ => kinds_of_steps(steps),
+        };
+        let lasting: Vec<_> = steps.iter().copied().filter(|step| step.is_lasting()).collect();
+        Self {
+            risk: steps.iter().map(|step| step.info.risk).max().unwrap_or_default(),
+            changes,
+            hosts: hosts_of(steps),
+            unavailable: unavailable(steps),
+            undo: undo(steps, &lasting),
+            can_undo: lasting.is_empty(),
+            sans: sans(&plans),
+            notes: notes(&plans),
+        }
+    }
+
+    /// Whether it also fits into a narrow frame.
+    pub fn is_short(&self) -> bool {
+        self.changes.len() <= 4
+    }
+}
+
+/// Items with the same key, in the order of their first ones.
+pub fn grouped<T, K: PartialEq>(items: impl IntoIterator<Item = T>, key: impl Fn(&T) -> K) -> Vec<(K, Vec<T>)> {
+    let mut groups: Vec<(K, Vec<T>)> = Vec::new();
+    for item in items {
+        let own = key(&item);
+        match groups.iter_mut().find(|(known, _)| *known == own) {
+            Some((_, group)) => group.push(item),
+            None => groups.push((own, vec![item])),
+        }
+    }
+    groups
+}
+
+pub fn distinct<T: PartialEq + Clone>(items: impl IntoIterator<Item = T>) -> Vec<T> {
+    grouped(items, T::clone).into_iter().map(|(item, _)| item).collect()
+}
+
+fn kinds_of_actions(actions: &[Shown]) -> Vec<Change> {
+    let without_host = |action: &&Shown| match &action.host {
+        Some(host) => action.title.replace(host.as_str(), HOST),
+        None => action.title.clone(),
+    };
+    let change = |(title, same): (String, Vec<&Shown>)| {
+        let hosts = ranges(same.iter().filter_map(|action| action.host.as_ref()).map(HostName::as_str));
+        Change { what: title.replace(HOST, &hosts), hosts, interrupts: false }
+    };
+    grouped(actions, without_host).into_iter().map(change).collect()
+}
+
+fn kinds_of_steps(steps: &[&StepRow]) -> Vec<Change> {
+    let change = |(kind, same): (&str, Vec<&StepRow>)| {
+        let first = &same[0].info;
+        let own = ranges(same.iter().filter_map(|step| step.info.id.host.as_ref()).map(HostName::as_str));
+        // The title of an undo has more words around that of its step.
+        let what = first.title.replace(&texts::title(kind, first.id.host.as_ref()), &texts::title_for(kind, &own));
+        let hosts = Some(hosts_of(&same)).filter(|hosts| *hosts != own).unwrap_or_default();
+        Change { what, hosts, interrupts: same.iter().any(|step| step.interrupts().is_some()) }
+    };
+    grouped(steps.iter().copied(), |step| step.info.id.kind).into_iter().map(change).collect()
+}
+
+fn hosts_of(steps: &[&StepRow]) -> String {
+    let own = steps.iter().filter_map(|step| step.info.id.host.as_ref());
+    let touched = steps.iter().filter_map(|step| step.view()).flat_map(PlanView::hosts);
+    ranges(own.chain(touched).map(HostName::as_str))
+}
+
+/// The whole sentence if there is only one, else the few words of the plan page.
+fn unavailable(steps: &[&StepRow]) -> Option<String> {
+    match distinct(steps.iter().filter_map(|step| step.view()?.unavailable.as_deref()))[..] {
+        [] => None,
+        [only] => Some(only.to_owned()),
+        _ => Some(distinct(steps.iter().filter_map(|step| step.interrupts())).join("; ")),
+    }
+}
+
+fn undo(steps: &[&StepRow], lasting: &[&StepRow]) -> String {
+    let is_backup = |step: &StepRow| step.info.phase == Phase::BACKUP;
+    let only_backups = steps.iter().all(|step| is_backup(step));
+    let changing: Vec<_> = steps.iter().filter(|step| only_backups || !is_backup(step)).collect();
+    let texts = distinct(changing.iter().filter_map(|step| Some(step.view()?.undo.short.as_str())));
+    if texts.len() == 1 || only_backups || lasting.len() == changing.len() {
+        return texts.join("; ");
+    }
+    if lasting.is_empty() {
+        return tr!("possible for all of these steps");
+    }
+    let titles: Vec<_> = kinds_of_steps(lasting).into_iter().map(|change| change.what).collect();
+    tr!("possible, except for: {steps}", steps = titles.join("; "))
+}
+
+fn sans(plans: &[&PlanView]) -> String {
+    let diffs = plans.iter().flat_map(|plan| &plan.certs).map(|cert| &cert.sans);
+    let dropped = diffs.clone().flat_map(|diff| &diff.dropped).map(|san| format!("-{san}"));
+    let added = diffs.flat_map(|diff| &diff.added).map(|san| format!("+{san}"));
+    clean::line(&distinct(dropped.chain(added)).join(" "))
+}
+
+fn notes(plans: &[&PlanView]) -> Vec<String> {
+    let first = plans.iter().filter_map(|plan| plan.notes.first());
+    distinct(first.chain(plans.iter().flat_map(|plan| &plan.notes)).cloned())
+}

@@ -1,0 +1,132 @@
+//! Where the open page and the panels are.
+//!
+//! ```text
+//!  under 120 columns      a step runs            from 120 columns
+//!  phases                 phases                 ╭ steps ╮╭ page ─────╮╭ etcd  ╮
+//!  ╭ page ─────────╮      ╭ page ─────────╮      │       ││           │╭ nodes ╮
+//!  │               │      ╭ etcd ╮╭ nodes ╮      ╰───────╯╰───────────╯╭ SANs  ╮
+//!  ╰───────────────╯      ╭ logs ─────────╮      ╭ logs ───────────────────────╮
+//! ```
+
+use ratatui::layout::{
+    Constraint::{Fill, Length},
+    Layout, Rect,
+};
+
+use super::{
+    draw::cells,
+    frame::{self, BORDERS},
+    model::{Field, Model, Page, SMALLEST, Stage},
+};
+
+/// From this width, panels are beside the page.
+const WIDE: u16 = 120;
+/// Longer lines are hard to read.
+const WIDEST_PAGE: u16 = 102;
+/// Columns for text inside its frame.
+pub const LONGEST_LINE: usize = WIDEST_PAGE as usize - 4;
+/// Rows that a page keeps, before the logs get any.
+const PAGE_ROWS: u16 = 18;
+/// Rows of a running step above the live panels.
+const RUNNING_ROWS: u16 = 8;
+/// A panel with one line.
+const LOWEST_PANEL: u16 = BORDERS + 1;
+
+#[derive(Debug, Default)]
+pub struct Areas {
+    /// One row. A run has either this or the panel with its steps.
+    pub phases: Option<Rect>,
+    pub page: Rect,
+    pub panels: Vec<(Page, Rect)>,
+}
+
+/// Columns for the text of a page that has no list of steps beside it.
+pub fn text_width(columns: u16) -> usize {
+    let page = if columns < WIDE { columns } else { columns - side_width(columns) };
+    frame::inner(Rect::new(0, 0, page.clamp(SMALLEST.0, WIDEST_PAGE), LOWEST_PANEL)).width.into()
+}
+
+fn side_width(columns: u16) -> u16 {
+    (columns / 4 + 2).clamp(36, 60)
+}
+
+fn steps_width(columns: u16) -> u16 {
+    (columns / 4 - 2).min(46)
+}
+
+pub fn arrange(model: &Model, mut body: Rect) -> Areas {
+    let mut areas = Areas::default();
+    let has_steps = has_steps(model, body.width);
+    if matches!(model.stage, Stage::Run | Stage::Result) && !has_steps {
+        let [phases, rest] = body.layout(&Layout::vertical([Length(1), Fill(1)]));
+        areas.phases = Some(phases);
+        body = rest;
+    }
+    areas.page = body;
+    if matches!(model.stage, Stage::Start | Stage::Connecting) {
+        areas.page = body.centered_horizontally(Length(WIDEST_PAGE));
+    } else if body.width >= WIDE && model.page != Page::Logs {
+        add_panels_around(model, has_steps, &mut areas);
+    } else if model.busy() && is_overview(model) {
+        add_panels_below(model, &mut areas);
+    }
+    areas
+}
+
+/// Whether the page of the stage is open, and nothing covers it.
+fn is_overview(model: &Model) -> bool {
+    model.page == Page::Main && !model.details && !model.is_typing(&Field::Help)
+}
+
+/// The list of steps gives its columns to a page with much text.
+fn has_steps(model: &Model, columns: u16) -> bool {
+    if columns < WIDE || !is_overview(model) || !matches!(model.stage, Stage::Run | Stage::Result) {
+        return false;
+    }
+    let is_short = match &model.run.asking {
+        Some(_) => model.quiz().is_none() && model.run.brief.is_short(),
+        None => model.busy(),
+    };
+    is_short || columns - side_width(columns) - steps_width(columns) >= SMALLEST.0
+}
+
+/// Fixed for the whole run, so that nothing jumps when a master joins.
+fn etcd_height(model: &Model) -> u16 {
+    cells(model.cluster.masters.all().count().max(model.cluster.etcd_hosts.len()).clamp(3, 7)) + BORDERS
+}
+
+fn add_panels_below(model: &Model, areas: &mut Areas) {
+    let running = RUNNING_ROWS.max(areas.page.height * 2 / 5);
+    let [page, live, logs] =
+        areas.page.layout(&Layout::vertical([Length(running), Length(etcd_height(model)), Fill(1)]));
+    let [etcd, nodes] = live.layout(&Layout::horizontal([Fill(1), Fill(1)]));
+    areas.page = page;
+    areas.panels = vec![(Page::Etcd, etcd), (Page::Nodes, nodes)];
+    if logs.height >= LOWEST_PANEL {
+        areas.panels.push((Page::Logs, logs));
+    }
+}
+
+fn add_panels_around(model: &Model, has_steps: bool, areas: &mut Areas) {
+    let mut body = areas.page;
+    let needed = if model.busy() && is_overview(model) { PAGE_ROWS - 4 } else { PAGE_ROWS };
+    let log_rows = body.height.saturating_sub(needed).min(body.height / 4);
+    if log_rows >= LOWEST_PANEL {
+        let [rest, logs] = body.layout(&Layout::vertical([Fill(1), Length(log_rows)]));
+        areas.panels.push((Page::Logs, logs));
+        body = rest;
+    }
+
+    let steps_width = if has_steps { steps_width(body.width) } else { 0 };
+    let room = body.width - steps_width - side_width(body.width);
+    let page_width = if model.page.is_live() { room } else { room.min(WIDEST_PAGE) };
+    let [steps, page, side] = body.layout(&Layout::horizontal([Length(steps_width), Length(page_width), Fill(1)]));
+    areas.page = page;
+    if has_steps {
+        areas.panels.push((Page::Steps, steps));
+    }
+
+    let stack = [(Page::Etcd, Length(etcd_height(model))), (Page::Nodes, Fill(2)), (Page::Certs, Fill(3))];
+    let (pages, heights): (Vec<_>, Vec<_>) = stack.into_iter().filter(|(page, _)| *page != model.page).unzip();
+    areas.panels.extend(pages.into_iter().zip(side.layout_vec(&Layout::vertical(heights))));
+}

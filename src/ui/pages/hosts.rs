@@ -1,0 +1,141 @@
+//! The table of the cluster view: a row for each master, and one for all workers in the same state.
+
+use std::collections::HashMap;
+
+use crate::{
+    cluster::{Node, Role},
+    inspect::{HostSeen, NodeSeen, Observed, Ready},
+    ui::{
+        brief::grouped,
+        draw::{Lines, Tone},
+        hosts::ranges,
+        model::Model,
+        panels, text,
+    },
+};
+
+/// Columns for the names of hosts, at most.
+const NAME: usize = 20;
+
+/// The state of one part of a host, in a word.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    /// The host has no such part.
+    Absent,
+    Well(&'static str),
+    Bad(&'static str),
+}
+
+impl State {
+    fn word(self) -> &'static str {
+        match self {
+            Self::Absent => "-",
+            Self::Well(word) | Self::Bad(word) => word,
+        }
+    }
+}
+
+struct Row {
+    name: String,
+    address: String,
+    /// Whether it is not part of the cluster yet, or no longer.
+    is_outside: bool,
+    etcd: State,
+    api: State,
+    node: State,
+    days: Option<i64>,
+}
+
+impl Row {
+    fn cells(self) -> ([String; 6], Tone) {
+        let parts = [self.etcd, self.api, self.node];
+        let is_bad = parts.iter().any(|part| matches!(part, State::Bad(_))) || self.days.is_some_and(|days| days < 0);
+        let (sign, tone) = match (is_bad, self.is_outside) {
+            (true, _) => ('✗', Tone::Bad),
+            (false, true) => ('·', Tone::Dim),
+            (false, false) => ('✓', Tone::Plain),
+        };
+        let [etcd, api, node] = parts.map(|part| part.word().to_owned());
+        let expiry = self.days.map_or("-".into(), text::days);
+        ([format!("{sign} {}", text::fit(&self.name, NAME)), self.address, etcd, api, node, expiry], tone)
+    }
+}
+
+pub fn add(model: &Model, observed: &Observed, lines: &mut Lines) {
+    let mut masters: Vec<_> = model.cluster.masters.all().collect();
+    masters.sort_by_key(|node| &node.name);
+    let masters = masters.into_iter().chain(&model.cluster.etcd_hosts).map(|node| master(model, observed, node));
+    let rows: Vec<_> = masters.chain(workers(model, observed)).map(Row::cells).collect();
+    lines.table(["", trs!("address"), "etcd", "API", trs!("node"), trs!("first expiry")], &rows);
+}
+
+fn master(model: &Model, observed: &Observed, node: &Node) -> Row {
+    let etcd = model.etcd.last.as_ref().map(|(seen, _)| seen);
+    let seen = observed.host(&node.name);
+    let mut members = etcd.iter().flat_map(|etcd| &etcd.members);
+    let member = members.find(|member| observed.owner(&model.cluster, member) == Some(node));
+    let is_outside = member.is_none() && (node.role == Role::New || (node.role == Role::Removed && etcd.is_some()));
+    let role = match (member, etcd) {
+        _ if is_outside => State::Well(if node.role == Role::New { trs!("new") } else { trs!("removed") }),
+        (_, None) => State::Bad(trs!("unknown")),
+        (None, _) => State::Absent,
+        (Some(member), _) if member.status.is_err() => State::Bad(trs!("NO ANSWER")),
+        (Some(member), _) if !member.healthy() => State::Bad(trs!("UNHEALTHY")),
+        (Some(member), _) if member.learner => State::Well(trs!("learner")),
+        (Some(member), Some(etcd)) if etcd.leader() == Some(member.id) => State::Well(trs!("leader")),
+        _ => State::Well(trs!("voter")),
+    };
+    let api = match seen {
+        _ if node.role == Role::Etcd || is_outside => State::Absent,
+        None => State::Bad(trs!("unknown")),
+        Some(seen) if seen.facts.listeners.iter().all(|(port, _)| *port != model.cluster.api_port(node)) => {
+            if node.role == Role::New { State::Absent } else { State::Bad(trs!("DOWN")) }
+        }
+        Some(_) if observed.nodes.is_err() => State::Bad(trs!("FAILS")),
+        Some(_) => State::Well(trs!("ok")),
+    };
+    Row {
+        name: node.name.to_string(),
+        address: node.address.to_string(),
+        is_outside,
+        etcd: role,
+        api,
+        node: readiness(panels::nodes::of(model, node)),
+        days: seen.and_then(|seen| seen.days_until_renewal(model.now.epoch)),
+    }
+}
+
+fn readiness(node: Option<&NodeSeen>) -> State {
+    match node {
+        Some(node) if node.ready == Ready::Yes => State::Well("Ready"),
+        Some(_) => State::Bad("NotReady"),
+        None => State::Absent,
+    }
+}
+
+fn workers(model: &Model, observed: &Observed) -> Vec<Row> {
+    // There can be thousands.
+    let nodes = model.nodes.last.iter().flat_map(|(seen, _)| &seen.nodes);
+    let by_address: HashMap<_, _> = nodes.filter_map(|node| Some((node.address?, node))).collect();
+    let seen: HashMap<_, &HostSeen> =
+        observed.hosts.iter().filter_map(|host| Some((&host.name, host.seen.as_ref().ok()?))).collect();
+    let days = |host: &&Node| seen.get(&host.name)?.days_until_renewal(model.now.epoch);
+    let state = |host: &&Node| match by_address.get(&host.address).copied().or_else(|| panels::nodes::of(model, host)) {
+        None => State::Bad(trs!("unknown")),
+        node => readiness(node),
+    };
+    let row = |((node, _), same): ((State, bool), Vec<&Node>)| Row {
+        name: ranges(same.iter().map(|host| host.name.as_str())),
+        address: match same[..] {
+            [only] => only.address.to_string(),
+            _ => tr!("{count} workers", count = same.len()),
+        },
+        is_outside: false,
+        etcd: State::Absent,
+        api: State::Absent,
+        node,
+        days: same.iter().filter_map(days).min(),
+    };
+    let has_expired = |host: &&Node| days(host).is_some_and(|days| days < 0);
+    grouped(&model.cluster.workers, |host| (state(host), has_expired(host))).into_iter().map(row).collect()
+}
