@@ -5,7 +5,7 @@
 # what              the changes, two to four sentences; a question before the step shows the first one alone
 # why               reason for the step and for the way it is done, two to five sentences
 # runbook           the matching instruction of the written runbook, and its mistakes
-# interrupts        what can be unavailable during the step, in a few words
+# interrupts        what can be unavailable during the step or its undo, in a few words
 # undo.short        what the undo does, or why there is none; at most 58 columns
 # undo.until        until when you can undo the step
 # undo.cost         impact of the undo
@@ -23,10 +23,10 @@ backup.files:
   en:
     title: Back up configuration and keys
     what: >-
-      Copies etcd's directory, its unit file and the Kubernetes directory to a dated directory on each existing master.
+      Copies the settings and keys of etcd and Kubernetes to a dated directory on each existing master.
       Checks the free space first, and compares each copy with its source. Only root can read the backup.
     why: >-
-      The next steps replace certificates on running masters, and this backup lets you restore the old files quickly.
+      The next steps can replace files on running masters, and this backup lets you restore the old files quickly.
       Its checksums show that it is complete. Each master has different files, so each one needs its own backup.
     runbook: >-
       Chapter 1 copies /etc/etcd and /etc/kubernetes to /root/backup, but checks neither the free space nor the result.
@@ -38,9 +38,9 @@ backup.files:
   zh:
     title: 备份配置和密钥
     what: >-
-      在每台现有 master 上，把 etcd 目录、unit 文件和 Kubernetes 目录复制到带日期的备份目录。先检查可用空间，再逐个与源文件比对。只有 root 能读取备份。
+      在每台现有 master 上，把 etcd 和 Kubernetes 的配置与密钥复制到带日期的备份目录。先检查可用空间，再逐个与源文件比对。只有 root 能读取备份。
     why: >-
-      后续步骤会替换运行中 master 的证书，有了备份就能快速恢复旧文件。校验和用于确认备份完整。各台 master 的文件不同，因此每台都要备份。
+      后续步骤可能替换运行中 master 的文件，有了备份就能快速恢复旧文件。校验和用于确认备份完整。各台 master 的文件不同，因此每台都要备份。
     runbook: >-
       第 1 章把 /etc/etcd 和 /etc/kubernetes 复制到 /root/backup，但不检查可用空间，也不检查结果。重复执行会使新旧文件混在一起。banister 每次扩容都使用新目录。
     undo:
@@ -1575,6 +1575,7 @@ calico.secret:
 calico.endpoints:
   expected_seconds: 3
   en:
+    interrupts: network of new pods
     title: List all etcd members in Calico
     what: >-
       Adds the new members to Calico's list of etcd endpoints. Changes the ConfigMap, its manifest on each master, and
@@ -1590,6 +1591,7 @@ calico.endpoints:
       until: any time
       cost: none; restores the old ConfigMap and files
   zh:
+    interrupts: 新 Pod 的网络
     title: 在 Calico 中列出全部 etcd 成员
     what: >-
       在 Calico 的 etcd endpoint 列表中添加新成员。修改 ConfigMap、每台 master 上对应的 manifest，以及 calicoctl 和 CNI 插件的设置，并先保存旧版本。运行中的 Pod 在重启前继续使用旧列表。
@@ -1796,6 +1798,7 @@ verify.final:
 certs.renew:
   expected_seconds: 5
   en:
+    interrupts: one control plane process at a time
     title: Renew certificates in place
     what: >-
       Signs each certificate that is due with its own CA, and replaces it on its host. Each one keeps its key, subject and
@@ -1806,10 +1809,11 @@ certs.renew:
     runbook: >-
       The runbook renews nothing. `kubeadm certs renew` leaves out kubelets and workers, and restarts nothing.
     undo:
-      short: restores the old certificates
+      short: restores the old certificates that are still valid
       until: the old certificates expire
       cost: the old certificates are in use again
   zh:
+    interrupts: 每次一个控制平面进程
     title: 原地更新证书
     what: >-
       用各自的 CA 为每个到期的证书重新签名，并在所在主机上替换。密钥、主体和名称不变，只有日期改变。没有 etcd 和 API 也能执行。
@@ -1818,7 +1822,7 @@ certs.renew:
     runbook: >-
       手册没有更新证书的步骤。`kubeadm certs renew` 不处理 kubelet 和 worker，也不重启任何组件。
     undo:
-      short: 恢复旧证书
+      short: 恢复仍然有效的旧证书
       until: 在旧证书过期之前
       cost: 重新使用旧证书
   questions:
@@ -2121,6 +2125,7 @@ kubeadm.settings:
 kubeadm.pods:
   expected_seconds: 3
   en:
+    interrupts: static pods on the new master
     title: Add static pods to {host}
     what: >-
       Writes the manifests of the further static pods that all masters have, such as kube-vip, with the name and address of the
@@ -2134,6 +2139,7 @@ kubeadm.pods:
       until: any time
       cost: stops these pods; if one holds the virtual IP, another master takes it
   zh:
+    interrupts: 新 master 上的静态 Pod
     title: 为 {host} 添加静态 Pod
     what: >-
       写入所有 master 都有的其他静态 Pod（例如 kube-vip）的清单，并换成新 master 的名称和地址。它们的文件已经就位。
@@ -2403,6 +2409,7 @@ balancer.lists:
 balancer.start:
   expected_seconds: 20
   en:
+    interrupts: connections to the virtual IP
     title: Start the balancers on {host}
     what: >-
       Gives the new master the files and scripts of haproxy and keepalived, with its own address, and starts both. If two
@@ -2417,6 +2424,7 @@ balancer.start:
       until: any time
       cost: the new master cannot hold the virtual IP
   zh:
+    interrupts: 到虚拟 IP 的连接
     title: 在 {host} 上启动负载均衡
     what: >-
       把 haproxy 和 keepalived 的文件及脚本写到新 master，换成它自己的地址，然后启动两者。如果之后有两台主机持有虚拟 IP，则再次停止新的 keepalived。

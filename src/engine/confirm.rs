@@ -105,7 +105,7 @@ pub struct ConfirmRequest {
     /// Word to type for a quorum change: the host name, or the kind of a step without a host.
     pub type_this: Option<String>,
     pub plan: Arc<PlanView>,
-    /// Later steps that each approval covers.
+    /// Later steps that each approval covers. Their risk can be higher than `risk`, but none changes quorum.
     pub with: Vec<Planned>,
     /// Steps after those, which the operator can approve too.
     pub further: Vec<Planned>,

@@ -12,13 +12,19 @@ pub struct Phase {
     pub number: u8,
     /// Value of `--stop-after`.
     pub name: &'static str,
-    /// In English.
+    /// In English. The screens show neighboring steps with the same title as one phase.
     pub title: &'static str,
     /// Help of `--stop-after`, in English.
     pub help: &'static str,
 }
 
 impl Phase {
+    /// The same phase for `--stop-after`, with another title on the screens.
+    #[must_use]
+    pub const fn titled(self, title: &'static str) -> Self {
+        Self { title, ..self }
+    }
+
     /// In the current language.
     pub fn title(self) -> &'static str {
         lang::words(self.title)

@@ -114,6 +114,17 @@ impl Plan {
         self.stops_etcd.push(host.clone());
     }
 
+    /// Adds a remark that comes before all others.
+    pub fn note_first(&mut self, text: impl Into<String>) {
+        self.view.notes.insert(0, text.into());
+    }
+
+    /// Tells the operator that an undo of this plan would change nothing, and why.
+    pub fn show_no_undo(&mut self, why: &str) {
+        let until = trs!("nothing to undo").into();
+        self.view.undo = UndoCard { actions: Vec::new(), short: why.into(), until, cost: why.into() };
+    }
+
     /// Adds a remark for the operator.
     pub fn note(&mut self, text: impl Into<String>) {
         self.view.notes.push(text.into());
@@ -184,7 +195,7 @@ pub struct PlanView {
     pub diffs: Vec<FileDiff>,
     pub certs: Vec<CertChange>,
     pub undo: UndoCard,
-    /// Services that are unavailable during this step.
+    /// Services that are unavailable during this step; `None` if all stay available.
     pub unavailable: Option<String>,
     /// Only set if the step adds or promotes an etcd member.
     pub quorum: Option<QuorumChange>,

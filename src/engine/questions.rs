@@ -10,11 +10,11 @@ use super::{
     phase::PhasedStep,
     plan::PlanView,
     step::{Probe, Risk, StepId},
-    texts, undo,
+    undo::{self, is_undo},
 };
 
-/// Number of steps that are planned in parallel. By default, sshd runs ten commands of a connection at a time.
-pub(super) const AT_ONCE: usize = 4;
+/// Number of steps that are planned in parallel. As many commands can run on one connection.
+pub(super) const AT_ONCE: usize = 8;
 /// A step that takes longer to plan in advance gets its own question.
 const PATIENCE: Duration = Duration::from_secs(90);
 
@@ -53,35 +53,102 @@ pub struct Foreseen {
     pub question: Option<usize>,
 }
 
-async fn preview_ahead(step: &PhasedStep) -> Ahead {
-    let look = async {
-        match step.probe().await.ok()? {
-            Probe::Done(seen) => Some(Ahead::Done(seen)),
-            Probe::Todo(_) => Some(Ahead::Planned(Arc::new(step.preview().await.ok()?.view))),
-            Probe::Blocked(_) => None,
+/// A question that is still open for further steps. Both the plan page and the run use its rule.
+#[derive(Clone, Copy)]
+struct OpenQuestion {
+    /// The highest risk of a step that it can cover.
+    limit: Risk,
+}
+
+impl OpenQuestion {
+    /// The question that a step begins; `None` if it covers no other step. The first one of a run does not add restarts
+    /// to a harmless start.
+    fn at(step: &PhasedStep, risk: Risk, is_first: bool) -> Option<Self> {
+        let stands_alone = risk == Risk::Quorum || step.ends_question() || is_undo(step);
+        let limit = if is_first { risk.max(Risk::Reversible) } else { Risk::Disruptive };
+        (!stands_alone).then_some(Self { limit })
+    }
+
+    /// Whether each question ends before this step, whatever its state is.
+    fn ends_before(step: &PhasedStep) -> bool {
+        step.risk() == Risk::Quorum || step.starts_question()
+    }
+
+    /// Whether it continues with this step.
+    fn takes(self, step: &PhasedStep, ahead: &Ahead) -> bool {
+        !Self::ends_before(step) && (!ahead.asks(step) || ahead.risk(step) <= self.limit)
+    }
+
+    fn ends_after(step: &PhasedStep, ahead: &Ahead) -> bool {
+        step.ends_question() && ahead.asks(step)
+    }
+}
+
+impl Ahead {
+    fn risk(&self, step: &PhasedStep) -> Risk {
+        if let Self::Planned(plan) = self { plan.risk } else { step.risk() }
+    }
+
+    /// Whether the step needs an approval.
+    fn asks(&self, step: &PhasedStep) -> bool {
+        !matches!(self, Self::Done(_)) && self.risk(step) != Risk::ReadOnly
+    }
+
+    /// What is known if an earlier step runs first, which can give work to a step that is done now.
+    async fn after_changes(self, step: &PhasedStep) -> Self {
+        match self {
+            Self::Done(_) if step.follows() && step.has_fixed_plan() => patiently(preview(step)).await,
+            Self::Done(_) if step.follows() => Self::Unknown,
+            known => known,
         }
-    };
+    }
+}
+
+async fn patiently(ahead: impl Future<Output = Option<Ahead>>) -> Ahead {
+    timeout(PATIENCE, ahead).await.ok().flatten().unwrap_or(Ahead::Unknown)
+}
+
+async fn preview(step: &PhasedStep) -> Option<Ahead> {
+    Some(Ahead::Planned(Arc::new(step.preview().await.ok()?.view)))
+}
+
+async fn preview_ahead(step: &PhasedStep) -> Ahead {
     // It never asks, and would wait for the results of the other steps.
     if step.risk() == Risk::ReadOnly {
         return Ahead::Unknown;
     }
-    timeout(PATIENCE, look).await.ok().flatten().unwrap_or(Ahead::Unknown)
+    let ahead = async {
+        match step.probe().await.ok()? {
+            Probe::Done(seen) => Some(Ahead::Done(seen)),
+            Probe::Todo(_) => preview(step).await,
+            Probe::Blocked(_) => None,
+        }
+    };
+    patiently(ahead).await
 }
 
+/// In the order of the steps. A slow one does not delay the start of the others.
 async fn preview_all(steps: &[PhasedStep], progress: &(dyn Fn(usize) + Sync)) -> Vec<Ahead> {
-    let looks: Vec<_> = steps.iter().map(preview_ahead).collect();
-    let mut looks = stream::iter(looks).buffered(AT_ONCE);
-    let mut all = Vec::new();
-    while let Some(ahead) = looks.next().await {
-        all.push(ahead);
-        progress(all.len());
+    let previews: Vec<_> = (0..steps.len()).map(|at| async move { (at, preview_ahead(&steps[at]).await) }).collect();
+    let mut finished = stream::iter(previews).buffer_unordered(AT_ONCE).enumerate();
+    let mut all = vec![Ahead::Unknown; steps.len()];
+    while let Some((before, (at, ahead))) = finished.next().await {
+        all[at] = ahead;
+        progress(before + 1);
     }
     all
 }
 
 /// Plans all steps as far as that is possible now, and numbers their questions. Changes nothing.
 pub async fn foresee(steps: &[PhasedStep], style: Style, progress: &(dyn Fn(usize) + Sync)) -> Vec<Foreseen> {
-    number(steps, style, preview_all(steps, progress).await)
+    let mut known = Vec::new();
+    let mut has_changes = false;
+    for (step, now) in steps.iter().zip(preview_all(steps, progress).await) {
+        let ahead = if has_changes { now.after_changes(step).await } else { now };
+        has_changes |= ahead.asks(step);
+        known.push(ahead);
+    }
+    number(steps, style, known)
 }
 
 /// Like [`foresee`], but reads no host: each step counts as still to do.
@@ -89,25 +156,18 @@ pub fn sketch(steps: &[PhasedStep], style: Style) -> Vec<Foreseen> {
     number(steps, style, vec![Ahead::Unknown; steps.len()])
 }
 
-fn number(steps: &[PhasedStep], style: Style, aheads: Vec<Ahead>) -> Vec<Foreseen> {
+fn number(steps: &[PhasedStep], style: Style, known: Vec<Ahead>) -> Vec<Foreseen> {
     let mut all = Vec::new();
     let mut questions = 0;
-    // Phase of the last question, if it can cover more steps.
-    let mut open = None;
-    for (step, mut ahead) in steps.iter().zip(aheads) {
-        let mut info = StepInfo::of(step);
-        match &ahead {
-            Ahead::Done(_) if questions > 0 && step.follows() => ahead = Ahead::Unknown,
-            Ahead::Planned(plan) => info.risk = plan.risk,
-            _ => {}
-        }
-        let asks = info.risk != Risk::ReadOnly && !matches!(ahead, Ahead::Done(_));
-        let shares = style == Style::Groups && info.risk <= Risk::Reversible;
-        if asks && !(shares && open == Some(info.phase)) {
+    let mut open: Option<OpenQuestion> = None;
+    for (step, ahead) in steps.iter().zip(known) {
+        let info = StepInfo { risk: ahead.risk(step), ..StepInfo::of(step) };
+        let asks = ahead.asks(step);
+        open = open.filter(|question| style == Style::Groups && question.takes(step, &ahead));
+        if asks && open.is_none() {
+            open = OpenQuestion::at(step, info.risk, questions == 0);
             questions += 1;
-            open = Some(info.phase);
-        }
-        if !shares || step.ends_question() {
+        } else if OpenQuestion::ends_after(step, &ahead) {
             open = None;
         }
         all.push(Foreseen { info, ahead, question: asks.then_some(questions) });
@@ -115,33 +175,43 @@ fn number(steps: &[PhasedStep], style: Style, aheads: Vec<Ahead>) -> Vec<Foresee
     all
 }
 
-/// The later steps that share the question of `step`, and the further ones that the operator can approve with it.
-pub(super) async fn covered(step: &PhasedStep, risk: Risk, later: &[PhasedStep]) -> (Vec<Planned>, Vec<Planned>) {
-    let is_undo = undo::undone(&step.log_name()).is_some();
-    let belongs = |next: &PhasedStep| match risk {
-        Risk::Reversible => next.risk() <= risk,
-        // Each undo counts as a restart, also that of a step that only wrote files.
-        Risk::Disruptive => {
-            next.about() == step.about()
-                || (is_undo
-                    && next.about().risk == Risk::Reversible
-                    && texts::entry(next.about().kind).en.interrupts.is_none())
-        }
-        Risk::ReadOnly | Risk::Quorum => false,
-    };
-    let before = std::iter::once(step).chain(later);
-    let count = later.iter().zip(before).take_while(|(next, before)| belongs(next) && !before.ends_question()).count();
+/// The later steps that share the question of `step`.
+pub(super) async fn covered(step: &PhasedStep, risk: Risk, is_first: bool, later: &[PhasedStep]) -> Vec<Planned> {
     let mut with = Vec::new();
-    let mut further = Vec::new();
-    for (next, ahead) in later.iter().zip(preview_all(&later[..count], &|_| ()).await) {
-        let plan = match ahead {
-            Ahead::Planned(plan) if plan.risk <= risk => plan,
-            Ahead::Done(_) => continue,
-            _ if next.risk() == Risk::ReadOnly => continue,
-            _ => break,
-        };
-        let shares = risk == Risk::Reversible && next.phase == step.phase && further.is_empty();
-        if shares { &mut with } else { &mut further }.push(Planned { step: next.id(), plan });
+    let Some(question) = OpenQuestion::at(step, risk, is_first) else { return with };
+    let count = later.iter().take_while(|next| !OpenQuestion::ends_before(next)).count();
+    // In parts, so that no host is read for the steps after the end of the question.
+    let parts: Vec<_> = later[..count].split_inclusive(|next| next.ends_question()).collect();
+    for part in parts {
+        for (next, now) in part.iter().zip(preview_all(part, &|_| ()).await) {
+            let cannot_be_shown = now == Ahead::Unknown && now.asks(next);
+            let ahead = now.after_changes(next).await;
+            if cannot_be_shown || !question.takes(next, &ahead) {
+                return with;
+            }
+            // A step that is done now gets no approval. If it has work later, it asks.
+            if let Ahead::Planned(plan) = &ahead {
+                with.push(Planned { step: next.id(), plan: plan.clone() });
+            }
+            if OpenQuestion::ends_after(next, &ahead) {
+                return with;
+            }
+        }
     }
-    (with, further)
+    with
+}
+
+/// Each step of an undo asks. With it, the operator can approve the same undo on other hosts, and those that interrupt
+/// nothing.
+pub(super) async fn further(step: &PhasedStep, risk: Risk, later: &[PhasedStep]) -> Vec<Planned> {
+    if !is_undo(step) || risk == Risk::Quorum {
+        return Vec::new();
+    }
+    let count = later.iter().take_while(|next| next.about() == step.about() || undo::is_harmless(next.about())).count();
+    let known = preview_all(&later[..count], &|_| ()).await;
+    let planned = |(next, ahead): (&PhasedStep, Ahead)| match ahead {
+        Ahead::Planned(plan) if plan.risk <= risk => Some(Planned { step: next.id(), plan }),
+        _ => None,
+    };
+    later.iter().zip(known).map_while(planned).collect()
 }

@@ -144,6 +144,16 @@ pub trait Step: Send + Sync {
         false
     }
 
+    /// Whether its own commands depend on the results of the steps before it, so that their question cannot show them.
+    fn starts_question(&self) -> bool {
+        false
+    }
+
+    /// Whether its plan is the same before and after the earlier steps that give it work.
+    fn has_fixed_plan(&self) -> bool {
+        false
+    }
+
     /// Whether earlier steps will give it work, even if the last probe found it done.
     fn follows(&self) -> bool {
         false

@@ -185,6 +185,15 @@ impl UndoStep {
     }
 }
 
+pub(super) fn is_undo(step: &SharedStep) -> bool {
+    undone(&step.log_name()).is_some()
+}
+
+/// Whether the undo of this kind of step interrupts nothing.
+pub(super) fn is_harmless(about: &About) -> bool {
+    about.risk == Risk::Reversible && texts::entry(about.kind).en.interrupts.is_none()
+}
+
 #[async_trait]
 impl Step for UndoStep {
     fn about(&self) -> &'static About {
@@ -216,7 +225,8 @@ impl Step for UndoStep {
         let mut plan = Plan::of(self.about);
         plan.view.risk = self.risk();
         plan.view.expected = Duration::from_secs(10);
-        plan.view.undo.until = trs!("any time: run banister apply to run this step again").into();
+        plan.view.undo.short = trs!("make the same change again").into();
+        plan.view.undo.until = trs!("any time: run banister apply or banister renew again").into();
         plan.view.undo.cost = trs!("the step must run again").into();
         let mut files = BTreeSet::new();
         let mut hosts = BTreeSet::new();
@@ -237,7 +247,8 @@ impl Step for UndoStep {
             plan.note(trs!("a voter is removed only if the others keep quorum without it"));
         }
         let hosts = hosts.into_iter().collect::<Vec<_>>().join(", ");
-        plan.view.unavailable = Some(tr!("services that this step changed on {hosts}", hosts));
+        plan.view.unavailable =
+            (!is_harmless(self.about)).then(|| tr!("services that this step changed on {hosts}", hosts));
         Ok(plan)
     }
 

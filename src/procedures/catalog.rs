@@ -38,7 +38,10 @@ mod tests {
     use super::*;
     use crate::{
         cluster::HostName,
-        engine::texts::{self, Entry, TITLE_COLUMNS, title},
+        engine::{
+            Risk,
+            texts::{self, Entry, TITLE_COLUMNS, UNDO_COLUMNS, title},
+        },
     };
 
     fn sentences(text: &str) -> usize {
@@ -52,6 +55,20 @@ mod tests {
         let catalog: BTreeMap<String, Entry> = serde_yaml::from_str(texts::FILE).unwrap();
         let known: Vec<_> = kinds().iter().map(|about| about.kind).collect();
         assert_eq!(catalog.keys().cloned().collect::<Vec<_>>(), known);
+    }
+
+    #[test]
+    fn each_kind_tells_its_undo_and_what_it_interrupts_without_the_runbook() {
+        for About { kind, risk, .. } in kinds() {
+            let Entry { en, zh, .. } = texts::entry(kind);
+            for text in [en, zh] {
+                assert!((1..=UNDO_COLUMNS).contains(&text.undo.short.width()), "{kind}");
+                assert!(*risk != Risk::Disruptive || text.interrupts.is_some(), "{kind}");
+                for words in [&text.what, &text.why, &text.undo.short, &text.undo.until, &text.undo.cost] {
+                    assert!(!words.contains("runbook") && !words.contains("手册"), "{kind}");
+                }
+            }
+        }
     }
 
     #[test]

@@ -9,10 +9,11 @@ use super::{
     joining,
     leaving::Leaving,
     offer::{Next, Offer, Situation, Verdict, names},
+    removal_titles,
 };
 use crate::{
     cluster::{BackupName, Cluster, HostName, Installed, Node, backup_name},
-    engine::{CompleteAfter, Mark, Phase, SharedStep, undo::Begun},
+    engine::{CompleteAfter, Mark, Phase, PhasedStep, SharedStep, undo::Begun},
     inspect::{Checked, Code, Finding, Observed, Severity, outage::State},
     steps::{
         Ctx, backup, balancers, calico,
@@ -133,6 +134,12 @@ impl Procedure for Masters {
             (true, true) => without_change(cx),
             (false, true) => adding(cx),
             (_, false) => removing_and_adding(cx),
+        }
+    }
+
+    fn retitle_phases(&self, cx: &Ctx, steps: &mut [PhasedStep]) {
+        if !cx.cluster.masters.remove.is_empty() {
+            removal_titles::retitle(cx, steps);
         }
     }
 

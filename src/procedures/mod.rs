@@ -12,6 +12,7 @@ mod masters;
 pub mod offer;
 mod phases;
 mod procedure;
+mod removal_titles;
 mod renew;
 mod run;
 mod run_logs;

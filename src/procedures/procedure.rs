@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     cluster::{BackupName, Cluster, HostName, Node},
-    engine::{Mark, Phase, SharedStep, undo::Begun},
+    engine::{Mark, Phase, PhasedStep, SharedStep, undo::Begun},
     inspect::{Checked, Code, Finding, Observed, Severity},
     steps::Ctx,
 };
@@ -73,6 +73,9 @@ pub trait Procedure: Send + Sync {
     fn phase_of(&self, _: &Ctx, kind: &str) -> Option<Phase> {
         KindsOfPhase::find(self.phases(), kind)
     }
+
+    /// Changes the titles of phases that depend on the place of a step in this run.
+    fn retitle_phases(&self, _: &Ctx, _: &mut [PhasedStep]) {}
 
     /// Whether its steps reverse those of other runs.
     fn is_undo(&self) -> bool {

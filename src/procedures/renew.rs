@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     cluster::{BackupName, Cluster},
-    engine::{Phase, SharedStep, undo::Begun},
+    engine::{Phase, PhasedStep, SharedStep, undo::Begun},
     inspect::{Code, Finding, SOON_DAYS, Severity},
     steps::{
         Ctx, backup, calico,
@@ -27,17 +27,12 @@ use crate::{
 
 const PHASES: &[KindsOfPhase] = &[
     KindsOfPhase { phase: Phase::BACKUP, kinds: &[&backup::files::ABOUT, &backup::snapshot::ABOUT] },
-    KindsOfPhase { phase: Phase::CERTIFICATE, kinds: &[&certs::renew::ABOUT] },
+    KindsOfPhase { phase: Phase::CERTIFICATE.titled(mark!("Renew")), kinds: &[&certs::renew::ABOUT] },
     KindsOfPhase {
-        phase: Phase::START,
-        kinds: &[
-            &certs::restart::NODES,
-            &certs::restart::REST,
-            &calico::endpoints::SECRET,
-            &calico::pods::ABOUT,
-            &certs::verify::ABOUT,
-        ],
+        phase: Phase::START.titled(mark!("Restart")),
+        kinds: &[&certs::restart::NODES, &certs::restart::REST, &calico::endpoints::SECRET, &calico::pods::ABOUT],
     },
+    KindsOfPhase { phase: Phase::START.titled(mark!("Verify")), kinds: &[&certs::verify::ABOUT] },
 ];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -97,6 +92,14 @@ impl Procedure for Renew {
         }
         steps.push(on_cluster(cx, certs::verify::Verify(foreign)));
         steps
+    }
+
+    /// With expired certificates, the snapshot comes after the restarts.
+    fn retitle_phases(&self, _: &Ctx, steps: &mut [PhasedStep]) {
+        let later = steps.iter_mut().skip_while(|step| step.phase == Phase::BACKUP);
+        for step in later.filter(|step| step.phase == Phase::BACKUP) {
+            step.phase.title = mark!("Snapshot");
+        }
     }
 
     /// New certificates get their dates from this machine's clock, and each host checks them with its own. Other findings can

@@ -114,7 +114,8 @@ fn in_phases(task: &Task, cx: &Ctx, steps: Vec<SharedStep>) -> Result<Vec<Phased
         Some(phase) => Ok(PhasedStep { phase, step }),
         None => Err(tr!("step {id} has no phase; this is a bug in banister", id = step.id())),
     };
-    let all = steps.into_iter().map(with_phase).collect::<Result<Vec<_>, _>>()?;
+    let mut all = steps.into_iter().map(with_phase).collect::<Result<Vec<_>, _>>()?;
+    task.goal.retitle_phases(cx, &mut all);
     Ok(match task.stop_after {
         Some(last) => up_to(&all, last).to_vec(),
         None => all,

@@ -41,6 +41,9 @@ pub trait StepOn<T: Target>: Send + Sync + 'static {
     /// Whether the operator may continue without it after it has failed.
     const SKIPPABLE: bool = false;
 
+    /// See [`Step::has_fixed_plan`].
+    const HAS_FIXED_PLAN: bool = false;
+
     /// Current state, as far as the step needs it.
     type State: Send + 'static;
 
@@ -77,6 +80,11 @@ pub trait StepOn<T: Target>: Send + Sync + 'static {
 
     /// See [`Step::ends_question`].
     fn ends_question(&self, _: &Ctx, _: &T) -> bool {
+        false
+    }
+
+    /// See [`Step::starts_question`].
+    fn starts_question(&self, _: &Ctx) -> bool {
         false
     }
 
@@ -165,6 +173,14 @@ impl<T: Target, S: StepOn<T>> Step for Bound<T, S> {
 
     fn ends_question(&self) -> bool {
         self.step.ends_question(&self.cx, &self.target)
+    }
+
+    fn starts_question(&self) -> bool {
+        self.step.starts_question(&self.cx)
+    }
+
+    fn has_fixed_plan(&self) -> bool {
+        S::HAS_FIXED_PLAN
     }
 
     fn follows(&self) -> bool {

@@ -5,16 +5,20 @@ use std::sync::{Arc, Mutex};
 use async_trait::async_trait;
 use banister::{
     engine::{
-        Confirmed, Operator,
+        Confirmed, Operator, PlanView, Risk, StepId,
         confirm::{Choice, ConfirmRequest, Failure},
         event::Outcome,
-        questions::{Style, foresee},
+        questions::{Foreseen, Style, foresee, sketch},
         run_log::Record,
+        texts,
     },
+    practice::Scenario,
+    procedures::{Prepared, Undo},
     remote::script::lock::{self, Lock},
 };
 
-use crate::support::harness::TestCluster;
+use super::remove;
+use crate::support::harness::{RENEWAL_DATE, SPEED, TestCluster};
 
 /// Answers each question with `Y`, with `y` or not at all.
 struct Person<F>(F, Mutex<Vec<ConfirmRequest>>);
@@ -44,13 +48,13 @@ impl<F: Fn(&ConfirmRequest) -> Option<bool> + Send + Sync> Operator for Person<F
 
 async fn run(
     desk: &TestCluster,
+    prepared: &Prepared,
     answer: impl Fn(&ConfirmRequest) -> Option<bool> + Send + Sync + 'static,
 ) -> (Outcome, Vec<ConfirmRequest>) {
-    let (prepared, steps) = desk.steps().await;
     let person = Arc::new(Person(answer, Mutex::default()));
-    let mut engine = desk.engine(&prepared, Choice::Stop, tokio::sync::mpsc::unbounded_channel().0);
+    let mut engine = desk.engine(prepared, Choice::Stop, tokio::sync::mpsc::unbounded_channel().0);
     engine.operator = person.clone();
-    (engine.run(&steps).await.outcome, person.1.lock().unwrap().clone())
+    (engine.run(&prepared.steps).await.outcome, person.1.lock().unwrap().clone())
 }
 
 /// How the plans changed after their approval.
@@ -64,50 +68,160 @@ fn changes(asked: &[ConfirmRequest]) -> String {
     asked.windows(2).filter(|pair| pair[1].changed).map(diff).collect()
 }
 
-async fn asks_as_planned(scenario: &str) {
-    let desk = TestCluster::new(scenario);
-    let mut planned = foresee(&desk.steps().await.1, Style::Groups, &|_| ()).await;
-    planned.retain(|step| step.question.is_some());
-    planned.dedup_by_key(|step| step.question);
-    let (outcome, asked) = run(&desk, |_| Some(false)).await;
-    let names: Vec<_> = asked.iter().map(|request| request.step.to_string()).collect();
-    assert_eq!(names, planned.iter().map(|step| step.info.id.to_string()).collect::<Vec<_>>(), "{}", changes(&asked));
-    assert!(outcome == Outcome::Done && asked.len() <= 16, "{names:?}");
-    let plans = asked.iter().flat_map(|request| request.with.iter().map(|later| &later.plan).chain([&request.plan]));
-    for undo in plans.map(|plan| &plan.undo).filter(|undo| !undo.actions.is_empty()) {
-        assert!(!["never", "cannot", "not possible"].iter().any(|word| undo.until.contains(word)), "{}", undo.until);
+/// The step at which each question is asked.
+fn first_steps(mut steps: Vec<Foreseen>) -> Vec<String> {
+    steps.retain(|step| step.question.is_some());
+    steps.dedup_by_key(|step| step.question);
+    steps.iter().map(|step| step.info.id.to_string()).collect()
+}
+
+fn assert_true_labels(step: &StepId, plan: &PlanView) {
+    let denies_undo = ["never", "cannot", "not possible"].iter().any(|word| plan.undo.until.contains(word));
+    assert!(!denies_undo || (plan.undo.actions.is_empty() && plan.risk == Risk::Quorum), "{step}");
+    if let Some(unavailable) = &plan.unavailable {
+        assert!(!unavailable.starts_with("nothing") && texts::text(step.kind).interrupts.is_some(), "{step}");
+    }
+}
+
+/// The questions of a whole run with `y`, and its phases.
+struct Asked {
+    questions: Vec<ConfirmRequest>,
+    phases: Vec<&'static str>,
+}
+
+async fn asks_as_planned(desk: &TestCluster, prepared: &Prepared) -> Asked {
+    let planned = first_steps(foresee(&prepared.steps, Style::Groups, &|_| ()).await);
+    let (outcome, questions) = run(desk, prepared, |_| Some(false)).await;
+    let names: Vec<_> = questions.iter().map(|request| request.step.to_string()).collect();
+    assert_eq!(names, planned, "{}", changes(&questions));
+    assert_eq!(outcome, Outcome::Done);
+    assert!(first_steps(sketch(&prepared.steps, Style::Groups)).len() >= names.len());
+    assert!(questions[0].with.iter().all(|later| later.plan.risk == Risk::Reversible));
+    for request in &questions {
+        assert_true_labels(&request.step, &request.plan);
+        assert_eq!(request.type_this.is_some(), request.risk == Risk::Quorum);
+        for later in &request.with {
+            assert_true_labels(&later.step, &later.plan);
+            assert!(request.risk.max(later.plan.risk) < Risk::Quorum);
+        }
+    }
+    let mut phases: Vec<_> = prepared.steps.iter().map(|step| step.phase.title).collect();
+    phases.dedup();
+    Asked { questions, phases }
+}
+
+async fn apply(scenario: &Scenario) -> Asked {
+    let desk = TestCluster::of(scenario, SPEED);
+    asks_as_planned(&desk, &desk.steps().await.0).await
+}
+
+fn expired(name: &str) -> TestCluster {
+    TestCluster::of(&Scenario { certificates_last: Some(365), ..healthy(name) }, SPEED)
+}
+
+fn small(name: &str) -> Scenario {
+    Scenario { keys: 4, ..Scenario::find(name).unwrap() }
+}
+
+/// master03 is alive, and stays.
+fn healthy(name: &str) -> Scenario {
+    let mut scenario = Scenario { faults: Vec::new(), ..small(name) };
+    scenario.cluster["masters"][2]["remove"] = false.into();
+    scenario
+}
+
+fn with_fifth_master(mut scenario: Scenario) -> Scenario {
+    let master = serde_yaml::from_str("{ name: master05, address: 10.10.33.41 }").unwrap();
+    scenario.cluster["masters"].as_sequence_mut().unwrap().push(master);
+    scenario.new.push("master05".into());
+    scenario
+}
+
+#[tokio::test(start_paused = true)]
+async fn three_hand_built_masters_become_five_with_nine_questions() {
+    assert_eq!(apply(&small("etcd-3.4")).await.questions.len(), 9);
+}
+
+#[tokio::test(start_paused = true)]
+async fn three_masters_of_kubeadm_become_five_with_five_questions() {
+    for name in ["kubeadm", "production"] {
+        assert_eq!(apply(&with_fifth_master(healthy(name))).await.questions.len(), 5, "{name}");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn three_masters_become_five_with_the_questions_of_the_plan() {
-    asks_as_planned("etcd-3.4").await;
+async fn a_dead_master_of_kubeadm_is_replaced_with_five_questions() {
+    for name in ["dead-master", "production"] {
+        let Asked { questions, phases } = apply(&small(name)).await;
+        assert_eq!(questions.len(), 5, "{name}");
+        assert_eq!(phases[..4], ["Back up", "Prepare", "Remove", "Add"]);
+        let removal = &questions[1].plan;
+        assert_eq!(removal.condition.as_deref(), Some("Is master03 powered off?"));
+        assert!(removal.notes[0].contains("can still run"));
+        assert!(!PlanView { condition: None, ..(**removal).clone() }.covers(removal));
+    }
 }
 
 #[tokio::test(start_paused = true)]
-async fn kubeadm_adds_and_replaces_with_the_questions_of_the_plan() {
-    asks_as_planned("kubeadm").await;
-    asks_as_planned("dead-master").await;
+async fn a_dead_hand_built_master_is_replaced_with_nine_questions() {
+    let Asked { questions, phases } = apply(&remove::scenario(true)).await;
+    assert_eq!(questions.len(), 9);
+    assert_eq!(phases, ["Back up", "Prepare", "Remove", "Add", "Verify"]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn capital_y_ends_before_a_restart_and_a_file_changed_by_hand_asks_again() {
+async fn a_living_master_is_replaced_with_the_questions_of_the_plan() {
+    let asked = apply(&Scenario { faults: Vec::new(), ..small("production") }).await;
+    assert_eq!(asked.phases, ["Back up", "Prepare", "Add", "Remove", "Verify"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_expired_cluster_is_renewed_with_three_questions() {
+    for name in ["all-expired", "production"] {
+        let desk = expired(name);
+        let Asked { questions, phases } = asks_as_planned(&desk, &desk.renewal(Some(30), RENEWAL_DATE).await).await;
+        assert_eq!(questions.len(), 3, "{name}");
+        assert_eq!(phases, ["Back up", "Renew", "Restart", "Snapshot", "Verify"]);
+        assert!(!questions[0].plan.actions[0].title.contains("etcd.service"));
+        assert_eq!(questions[0].with[0].plan.undo.actions, []);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn calico_adds_no_question_to_the_renewal_of_an_expired_cluster() {
+    let desk = expired("etcd-3.4");
+    let mut prepared = desk.renewal(Some(30), RENEWAL_DATE).await;
+    // It would report the front proxy's certificate: no host of this scenario has the key of that CA.
+    prepared.steps.retain(|step| step.about().kind != "certs.verify");
+    let questions = asks_as_planned(&desk, &prepared).await.questions;
+    assert_eq!(questions.len(), 3);
+    assert!(questions[0].plan.actions[0].title.contains("etcd.service"));
+    assert!(questions[2].with.iter().any(|later| later.step.kind == "calico.pods"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_file_changed_by_hand_asks_again_and_capital_y_shortens_an_undo() {
     let desk = TestCluster::new("etcd-3.3");
     let practice = desk.practice.clone();
     let file = format!("master01:{}", desk.cluster().usual_layout().kube.openssl_conf().display());
-    let (_, asked) = run(&desk, move |request| {
+    let (_, asked) = run(&desk, &desk.steps().await.0, move |request| {
         if request.step.kind == "etcd.conf" {
             practice.write_text(&file, &format!("# by hand\n{}", practice.read_text(&file).unwrap())).unwrap();
         }
-        (request.step.kind != "kube.pki").then_some(true)
+        (request.step.kind != "apiserver.rollout").then_some(false)
     })
     .await;
     let names = asked.iter().map(|request| format!("{}{}", request.step, if request.changed { "!" } else { "" }));
     let expected = "backup.files etcd.certs@master02 etcd.join@master04 etcd.new-master-certs@master05 etcd.join@master05 etcd.conf \
-        apiserver.openssl! apiserver.rollout@master01 kube.pki@master04";
+        apiserver.openssl! apiserver.rollout@master01";
     assert_eq!(names.collect::<Vec<_>>().join(" "), expected, "{}", changes(&asked));
-    let is_marked = |record: &Record| matches!(record, Record::Intent { confirmed_by, .. } if confirmed_by == "operator with Y at step 16");
+    let is_marked = |record: &Record| matches!(record, Record::Intent { confirmed_by, .. } if confirmed_by == "operator with y at step 16");
     assert_eq!(desk.run_log().iter().filter(|line| is_marked(&line.record)).count(), 8);
+
+    let undo = desk.prepare(Undo, desk.look().await).await;
+    let (_, asked) = run(&desk, &undo, |request| (request.risk < Risk::Quorum).then_some(true)).await;
+    assert_eq!(asked.iter().map(|request| request.step.kind).collect::<Vec<_>>(), ["apiserver.cert", "etcd.join"]);
+    assert!(asked[0].with.is_empty() && asked[0].plan.unavailable.is_none());
 }
 
 #[tokio::test(start_paused = true)]
@@ -115,7 +229,7 @@ async fn not_even_the_lock_is_written_before_the_first_approval() {
     let desk = Arc::new(TestCluster::new("etcd-3.4"));
     let before = desk.state();
     let same = desk.clone();
-    let (_, asked) = run(&desk, move |request| {
+    let (_, asked) = run(&desk, &desk.steps().await.0, move |request| {
         let is_first = request.step.kind == "backup.files";
         assert_eq!(same.state() == before, is_first);
         assert_eq!(same.host("master01", |host| host.files.text(lock::PATH).is_none()), is_first);

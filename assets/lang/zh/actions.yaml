@@ -54,7 +54,7 @@
 "Secret {secret} does not have the new values after the update; run again": "Secret {secret} 更新后不含新值；重新运行"
 "{what} was deleted during this step; check with kubectl": "{what} 在执行期间被删除；用 kubectl 检查"
 "ConfigMap {configmap} does not have the new values after the update; run again": "ConfigMap {configmap} 更新后不含新值；重新运行"
-"restart {pods} pods of {daemonset}, at most a tenth of all at a time, and wait until each is Ready (at most {seconds} s)": "重启 {daemonset} 的 {pods} 个 Pod，每次最多重启全部的十分之一，并等待它们 Ready（最多 {seconds} 秒）"
+"restart the pods of {daemonset} that use old settings, at most a tenth of all at a time, and wait until each is Ready (at most {seconds} s)": "重启 {daemonset} 中仍使用旧配置的 Pod，每次最多重启全部的十分之一，并等待它们 Ready（最多 {seconds} 秒）"
 "{node}: {name} is {state}": "{node}：{name} 的状态是 {state}"
 "; last log line: {line}": "；最后一行日志：{line}"
 "{node}: {name} is in {state} after {restarts} restarts{said}; find the cause with kubectl -n {namespace} logs {name}, fix it, then delete the pod": "{node}：{name} 处于 {state}（已重启 {restarts} 次）{said}；用 kubectl -n {namespace} logs {name} 查明原因，修复后删除该 Pod"
@@ -221,3 +221,4 @@
 "its certificate and key are in a form that banister cannot edit; write this file by hand": "其中证书和私钥的写法 banister 无法修改；请手工写入此文件"
 "enable and start {units} on {names}": "在 {names} 上启用并启动 {units}"
 "wait for {hosts} to be healthy (at most {seconds} s)": "等待 {hosts} 恢复健康（最多 {seconds} 秒）"
+"restart {pods} pods of {daemonset}, at most a tenth of all at a time, and wait until each is Ready (at most {seconds} s)": "重启 {daemonset} 的 {pods} 个 Pod，每次最多重启全部的十分之一，并等待它们 Ready（最多 {seconds} 秒）"

@@ -18,7 +18,6 @@ use crate::{
         Reader,
         kube::{ApiAt, KubeApi, KubeError, KubeLook, Pod, changed_at},
         locked,
-        script::shell::q,
     },
 };
 
@@ -105,8 +104,6 @@ pub struct RollPods {
     pub calico: Calico,
     /// Node name and host of each node.
     pub hosts: Vec<(String, HostName)>,
-    /// Pod names, for display only. The action checks again which pods are stale.
-    pub pods: Vec<String>,
     /// Whether old pods that are not Ready are replaced, too: their certificate can have expired.
     pub repairs: bool,
     /// Maximum time per pod.
@@ -123,12 +120,11 @@ impl Action for RollPods {
         shown(
             &self.at,
             tr!(
-                "restart {pods} pods of {daemonset}, at most a tenth of all at a time, and wait until each is Ready (at most {seconds} s)",
-                pods = self.pods.len(),
+                "restart the pods of {daemonset} that use old settings, at most a tenth of all at a time, and wait until each is Ready (at most {seconds} s)",
                 daemonset = self.calico.daemonset,
                 seconds = self.deadline.as_secs()
             ),
-            self.pods.iter().map(|pod| format!("-n {namespace} delete pod {}", q(pod))),
+            [format!("-n {namespace} delete pod NAME")],
         )
     }
 

@@ -6,7 +6,7 @@ use crate::engine::{
     Confirmed, Engine, Event, PhasedStep, PlanView, Risk, StepId,
     confirm::ConfirmRequest,
     event::StepState,
-    questions::{Style, covered},
+    questions::{Style, covered, further},
 };
 
 /// How far a run is.
@@ -51,7 +51,8 @@ impl Engine {
         let id = step.id();
         let risk = plan.risk;
         let later = if self.operator.style() == Style::Groups { &run.steps[run.at + 1..] } else { &[] };
-        let (with, further) = covered(step, risk, later).await;
+        let with = covered(step, risk, !run.locked, later).await;
+        let further = further(step, risk, later).await;
         let word = || id.host.as_ref().map_or_else(|| id.kind.to_owned(), ToString::to_string);
         let type_this = (risk == Risk::Quorum).then(word);
         let changed = run.was_approved(&id);

@@ -8,7 +8,7 @@ use std::{
 use super::{
     Engine,
     approve::Progress,
-    guarded::{RECOVERS, RECOVERS_AFTER_FAILURE, is_undo},
+    guarded::{RECOVERS, RECOVERS_AFTER_FAILURE},
 };
 use crate::{
     actions::{ActionError, Shown, UndoAction},
@@ -186,7 +186,7 @@ impl Engine {
     /// Verifies a step. An undo does not know how the cluster should be, so it must leave nothing worse than it was.
     async fn verify(&self, step: &SharedStep, after_failure: bool) -> Result<Vec<String>, ActionError> {
         self.state(&step.id(), StepState::Verifying);
-        if is_undo(step) {
+        if undo::is_undo(step) {
             self.check_ending(if after_failure { RECOVERS_AFTER_FAILURE } else { RECOVERS }).await?;
         }
         self.verify_patiently(step).await

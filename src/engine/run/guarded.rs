@@ -7,7 +7,7 @@ use crate::{
     cluster::HostName,
     engine::{
         Ending, Engine, Event, Outcome, PhasedStep, Plan, plan::FileDiff, questions::Style, step::SharedStep,
-        undo::undone,
+        undo::is_undo,
     },
     guard::{Doubt, Impact, Proposal, Purpose, Reviewed, Thing},
     inspect::Finding,
@@ -20,10 +20,6 @@ pub(super) const RECOVERS: Duration = Duration::from_mins(2);
 
 /// The same after a failure, which the operator waits to read about.
 pub(super) const RECOVERS_AFTER_FAILURE: Duration = Duration::from_secs(20);
-
-pub(super) fn is_undo(step: &SharedStep) -> bool {
-    undone(&step.log_name()).is_some()
-}
 
 fn proposal(purpose: Purpose, plan: &Plan) -> Proposal {
     let impacts: Vec<_> = plan.actions.iter().flat_map(|action| action.impacts()).collect();

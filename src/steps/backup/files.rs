@@ -48,10 +48,9 @@ impl StepOn<Cluster> for Files {
         let to = files_dir(cx);
         for host in missing.unwrap_or_default() {
             let layout = cx.layout(&host);
-            plan.run(
-                &host,
-                Do::BackupTrees { from: layout.configuration(), except: layout.etcd.data.clone(), to: to.clone() },
-            );
+            let found = cx.on(&host).stat_any_mode(layout.configuration()).await?;
+            let from = found.into_iter().filter(|file| file.kind != FileKind::Absent).map(|file| file.path).collect();
+            plan.run(&host, Do::BackupTrees { from, except: layout.etcd.data.clone(), to: to.clone() });
             plan.undo_run(&host, Do::RemoveTree { path: to.clone() });
         }
         plan.note(tr!(

@@ -75,6 +75,11 @@ impl StepOn<Node> for Leave {
         if self.holds { Risk::Disruptive } else { Risk::Reversible }
     }
 
+    /// Later steps change the same files, or lead requests around a master in the balancers that still run.
+    fn ends_question(&self, _: &Ctx, _: &Node) -> bool {
+        true
+    }
+
     fn probe(&self, _: &Ctx, _: &Node, seen: &OldBalancers) -> Probe {
         let programs = join(seen.remaining.iter().map(|one| one.setup.balancer.name()));
         if !programs.is_empty() {

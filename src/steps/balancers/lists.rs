@@ -58,6 +58,11 @@ impl StepOn<Cluster> for Lists {
         Ok(Outdated { balancers, edits })
     }
 
+    /// The steps for the new masters change the same files first.
+    fn starts_question(&self, cx: &Ctx) -> bool {
+        !cx.added.is_empty() && cx.living().next().is_some()
+    }
+
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Outdated) -> Probe {
         if seen.edits.is_empty() {
             return Probe::Done(tr!("the balancers on the masters have the right lists"));

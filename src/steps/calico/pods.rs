@@ -33,6 +33,8 @@ pub struct CalicoPods {
 
 impl StepOn<Cluster> for RestartPods {
     const ABOUT: &'static About = &ABOUT;
+    /// Its action finds the pods with old settings when it runs.
+    const HAS_FIXED_PLAN: bool = true;
     type State = CalicoPods;
 
     fn relies_on(&self) -> &[Node] {
@@ -82,15 +84,7 @@ impl StepOn<Cluster> for RestartPods {
             .into(),
         );
         plan.view.notes.extend(describe_unseen(&pods));
-        let names = pods.stale.into_iter().map(|p| p.name).collect();
-        plan.add(RollPods {
-            at,
-            calico: cx.calico(),
-            hosts: cx.node_hosts(),
-            pods: names,
-            repairs: repairs(cx),
-            deadline: POD,
-        });
+        plan.add(RollPods { at, calico: cx.calico(), hosts: cx.node_hosts(), repairs: repairs(cx), deadline: POD });
         Ok(())
     }
 

@@ -118,6 +118,11 @@ impl StepOn<Cluster> for Renew {
         sort_out(cx, remote, &read_hosts(cx, remote).await?).await
     }
 
+    /// The new files tell which processes must restart.
+    fn ends_question(&self, _: &Ctx, _: &Cluster) -> bool {
+        true
+    }
+
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Certificates) -> Probe {
         let due = seen.due.len() + seen.lost.len();
         let all = due + seen.valid.len();
@@ -163,8 +168,10 @@ impl StepOn<Cluster> for Renew {
             plan.undo(restart);
         }
         let expired = seen.due.iter().filter(|due| due.cert.not_after < now()).count();
-        if expired == seen.due.len() {
-            plan.view.undo.until = trs!("not possible: the old certificates have expired").into();
+        if seen.due.is_empty() {
+            plan.show_no_undo(trs!("not needed: it only adds missing certificates"));
+        } else if expired == seen.due.len() {
+            plan.show_no_undo(trs!("not needed: the old certificates have expired"));
         }
         if expired > 0 && is_outage(cx) {
             plan.note(tr!(
@@ -174,8 +181,8 @@ impl StepOn<Cluster> for Renew {
         }
         plan.view.notes.extend(seen.skipped);
         let hosts = super::verify::silent_hosts(cx).into_iter().chain(self.0.finding());
-        for Finding { what, why, fix, .. } in seen.left.into_iter().chain(hosts) {
-            plan.note(tr!("not everything is renewed: {what}; {why}; {fix}", what, why, fix));
+        for Finding { what, why, fix, .. } in seen.left.into_iter().chain(hosts).rev() {
+            plan.note_first(tr!("not everything is renewed: {what}; {why}; {fix}", what, why, fix));
         }
         Ok(())
     }

@@ -193,6 +193,11 @@ impl StepOn<Cluster> for RestartNodes {
         Ok(Pending { remarks, ..Pending::new(cx, restarts, pods, goal).await? })
     }
 
+    /// A kubelet that works again starts pods, and the later steps need the API.
+    fn ends_question(&self, _: &Ctx, _: &Cluster) -> bool {
+        true
+    }
+
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
         seen.probe(trs!("the API answers, and the nodes are Ready"))
     }
@@ -202,16 +207,18 @@ impl StepOn<Cluster> for RestartNodes {
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
-        plan.view.unavailable = if is_outage(cx) { None } else { seen.unavailable(cx) };
+        plan.view.unavailable = seen.unavailable(cx);
+        plan.view.notes.extend(seen.remarks);
         if seen.restarts.iter().any(|stale| stale.pair.is_some()) {
             plan.note(trs!("a kubelet with a self-signed serving certificate makes a new one, with a new key"));
+        } else {
+            plan.show_no_undo(trs!("not needed: it only restarts"));
         }
         let is_kubelet = |stale: &&Stale| stale.daemon.program == Program::Kubelet;
         let kubelets: Vec<_> = seen.restarts.iter().filter(is_kubelet).map(|stale| stale.daemon.clone()).collect();
         let nodes = kubelets.iter().filter_map(|kubelet| cx.cluster.node(&kubelet.host));
         let reporting = nodes.filter(|node| seen.goal.nodes.contains(&node.address));
         let names: Vec<_> = reporting.map(|node| node_name(cx, node)).collect();
-        plan.view.notes.extend(seen.remarks);
         let mut in_turn = seen.restarts;
         if is_outage(cx) {
             // The API comes first. It needs no self-signed certificate, so these follow host by host.

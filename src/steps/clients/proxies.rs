@@ -130,6 +130,11 @@ impl StepOn<Cluster> for Proxies {
         Ok(lasting.map(|(node, error)| blocker(&node, &error)).collect())
     }
 
+    /// The step for the new masters changes the same files first.
+    fn starts_question(&self, cx: &Ctx) -> bool {
+        !cx.added.is_empty()
+    }
+
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
         let seen = match seen {
             Ok(seen) if seen.is_empty() => return Probe::Done(trs!("no worker has a proxy for the API").into()),
@@ -157,16 +162,21 @@ impl StepOn<Cluster> for Proxies {
             plan.undo(undo(cx, seen));
         }
         show_diffs(plan, &todo);
-        plan.view.unavailable = Some(match todo.iter().find_map(container_of) {
-            None => tr!("nothing: each proxy reloads, and keeps its connections"),
+        match todo.iter().find_map(container_of) {
+            None => plan.note_first(tr!("each proxy reloads, and keeps its connections")),
             Some(nginx_container) if reloads(cx, &self.0, &todo) => {
-                tr!("nothing; only if nginx cannot reload, {nginx_container} restarts for 1–2 s", nginx_container)
+                plan.note_first(tr!(
+                    "only if nginx cannot reload, {nginx_container} restarts for 1–2 s",
+                    nginx_container
+                ));
             }
-            Some(nginx_container) => tr!(
-                "API access from each worker, for 1–2 s while {nginx_container} restarts; pods keep running",
-                nginx_container
-            ),
-        });
+            Some(nginx_container) => {
+                plan.view.unavailable = Some(tr!(
+                    "API access from each worker, for 1–2 s while {nginx_container} restarts; pods keep running",
+                    nginx_container
+                ));
+            }
+        }
         // New masters that do not answer yet are only reported, because nginx skips them.
         let silent = join(find_down(cx, &self.0.new).await?.iter().map(|(n, _)| &n.name));
         if !silent.is_empty() {

@@ -30,6 +30,11 @@ impl StepOn<Cluster> for Sign {
         self.blockers_now(cx, cluster).await
     }
 
+    /// The copies of the new certificate name its checksum.
+    fn ends_question(&self, _: &Ctx, _: &Cluster) -> bool {
+        true
+    }
+
     fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Certs) -> Probe {
         let host = &seen.ca.host;
         let cert = seen.issued_path.display();

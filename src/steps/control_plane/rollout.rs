@@ -18,6 +18,7 @@ use crate::{
     steps::{
         certs::reissue::reissue,
         context::cannot_edit,
+        copy::copied::holds_etcd,
         etcd::members::{required_sans, with_all_members},
         prelude::*,
         safety::check_voter,
@@ -202,6 +203,13 @@ impl StepOn<Node> for Rollout {
         let file = FlagFile::read(cx, &node.name).await?;
         edit_flags(&cx.cluster, &self.0, &file.source, &file.text).map_err(cannot_edit(&node.name, file.path()))?;
         Ok(file.stray)
+    }
+
+    /// Ends the question after the last apiserver, if a new master gets copies of the changed files next.
+    fn ends_question(&self, cx: &Ctx, node: &Node) -> bool {
+        let copies_early = cx.cluster.installed() == Installed::Kubeadm || holds_etcd(cx);
+        let is_copied = !self.0.new.is_empty() || (copies_early && !cx.cluster.masters.add.is_empty());
+        is_copied && self.0.answering(cx).last() == Some(node)
     }
 
     fn probe(&self, cx: &Ctx, _: &Node, seen: &ApiserverState) -> Probe {

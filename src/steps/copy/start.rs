@@ -158,7 +158,6 @@ impl StepOn<Cluster> for StartMasters {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: NewMasters, plan: &mut Plan) -> Result<()> {
         let down: Vec<&Node> = seen.down.iter().map(|Down { node, .. }| node).collect();
-        plan.view.unavailable = Some(trs!("nothing: no client uses the new masters yet").into());
         let ports = seen.listeners.iter().map(|(port, program)| tr!("{program} on {port}", program, port));
         plan.note(tr!(
             "a new master is up when it has {ports} (as on {name}), answers /readyz, and its node is Ready",

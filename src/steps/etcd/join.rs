@@ -173,8 +173,7 @@ impl StepOn<Node> for Join {
         // member.
         if member.is_some_and(Member::healthy) {
             plan.view.risk = Risk::Reversible;
-            plan.view.undo.until = trs!("not needed: only a unit is enabled").into();
-            plan.view.undo.cost = trs!("none: no member changes").into();
+            plan.show_no_undo(trs!("not needed: only a unit is enabled"));
             plan.run(host, enable);
             plan.note(trs!("the member is healthy: its unit is enabled, and nothing restarts"));
             return Ok(());
@@ -218,8 +217,7 @@ impl StepOn<Node> for Join {
                 "this etcd version has no learners: {host} counts as a voter as soon as it is added, before it starts",
                 host
             ));
-            plan.view.unavailable =
-                Some(trs!("nothing, unless another member fails before this one has started").into());
+            plan.note(trs!("etcd can lose quorum if another member fails before this one has started"));
         }
         Ok(())
     }

@@ -170,7 +170,8 @@ impl StepOn<Node> for Remove {
             plan.note(tr!("{host} is empty, and joins again as a new member", host = empty.name));
             return Ok(());
         }
-        plan.note(tr!(
+        plan.view.condition = Some(tr!("Is {host} powered off?", host = node.name));
+        plan.note_first(tr!(
             "approve this only if {host} is powered off: a host that does not answer can still run",
             host = node.name
         ));

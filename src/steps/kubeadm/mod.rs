@@ -10,7 +10,7 @@ pub mod kubelet;
 pub mod member;
 pub mod pods;
 pub mod ready;
-mod role;
+pub(super) mod role;
 mod sans;
 pub mod settings;
 pub mod status;

@@ -68,11 +68,6 @@ impl StepOn<Node> for Ready {
         Ok(Readiness { at, listeners, role, status, missing, left_over })
     }
 
-    /// The labels that a node needs are known when it exists.
-    fn ends_question(&self, _: &Ctx, _: &Node) -> bool {
-        true
-    }
-
     fn probe(&self, cx: &Ctx, node: &Node, seen: &Readiness) -> Probe {
         match (&seen.missing, seen.left_over.first()) {
             (Some(missing), _) => Probe::Todo(missing.clone()),

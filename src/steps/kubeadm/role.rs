@@ -15,12 +15,16 @@ use crate::{
 const ROLES: [&str; 2] = ["node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"];
 const NO_BALANCER: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 
+/// Whether a label or taint with this key is part of the role.
+pub(in crate::steps) fn is_role(key: &str) -> bool {
+    ROLES.contains(&key) || key == NO_BALANCER
+}
+
 /// The action that gives a new master's node its role.
 pub(super) async fn read(cx: &Ctx, node: &Node, at: &ApiAt, api: &KubeLook) -> Result<MarkRole> {
     let model = find_model(cx, api).await?;
     let mut marks = Marks::default();
     if let Some(model) = kube::Node::read(&model) {
-        let is_role = |key: &str| ROLES.contains(&key) || key == NO_BALANCER;
         marks.labels = model.labels.into_iter().filter(|(key, _)| is_role(key)).collect();
         marks.taints = model.taints.into_iter().filter(|taint| is_role(&taint.key)).collect();
     }

@@ -34,6 +34,11 @@ impl StepOn<Node> for Drain {
         })
     }
 
+    /// Earlier steps can move pods to this node, and the plan names each one.
+    fn starts_question(&self, _: &Ctx) -> bool {
+        true
+    }
+
     fn probe(&self, _: &Ctx, node: &Node, seen: &NodePods) -> Probe {
         if let Some(finding) = check_pods(&node.name, &seen.pods) {
             Probe::Blocked(vec![finding])

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::{
     actions::kube::{KubeUndo, MarkNode, Marks},
     remote::kube::{self, ApiAt, Taint},
-    steps::prelude::*,
+    steps::{kubeadm::role::is_role, prelude::*},
 };
 
 pub const ABOUT: About = About::new("kube.node", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -52,6 +52,22 @@ pub struct NodeMarks {
     node: Option<kube::Node>,
 }
 
+impl NodeMarks {
+    /// The marks that this step adds. With kubeadm, they are known before the node exists: it registers without a cordon,
+    /// and an earlier step gives it the role.
+    fn added(&self, cx: &Ctx) -> Marks {
+        let mut added = match &self.node {
+            Some(node) => self.marks.missing(node),
+            None => Marks { unschedulable: self.marks.unschedulable.filter(|is_on| *is_on), ..self.marks.clone() },
+        };
+        if cx.cluster.installed() == Installed::Kubeadm {
+            added.labels.retain(|key, _| !is_role(key));
+            added.taints.retain(|taint| !is_role(&taint.key));
+        }
+        added
+    }
+}
+
 impl StepOn<Node> for Mark {
     const ABOUT: &'static About = &ABOUT;
     type State = NodeMarks;
@@ -87,20 +103,19 @@ impl StepOn<Node> for Mark {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: NodeMarks, plan: &mut Plan) -> Result<()> {
+        let added = seen.added(cx);
         let at = seen.at;
         let name = cx.cluster.node_name(node);
-        let (marks, cordoned) = match seen.node {
-            Some(node) => (seen.marks.missing(&node), Some(node.unschedulable)),
-            None => (seen.marks, None),
-        };
-        plan.undo(UndoAction::Kube(KubeUndo::Unmark {
-            at: at.clone(),
-            node: name.clone(),
-            labels: marks.labels.keys().cloned().collect(),
-            taints: marks.taints.clone(),
-            cordon: marks.unschedulable.and(cordoned),
-        }));
-        plan.add(MarkNode { at, node: name, marks });
+        if !added.is_empty() {
+            plan.undo(UndoAction::Kube(KubeUndo::Unmark {
+                at: at.clone(),
+                node: name.clone(),
+                labels: added.labels.into_keys().collect(),
+                taints: added.taints,
+                cordon: added.unschedulable.map(|is_cordoned| !is_cordoned),
+            }));
+        }
+        plan.add(MarkNode { at, node: name, marks: seen.marks });
         plan.view.notes.extend(seen.remark);
         Ok(())
     }

@@ -343,6 +343,6 @@ impl Run {
 
     /// The steps, split where the phase changes.
     pub fn phases(&self) -> impl Iterator<Item = &[StepRow]> {
-        self.steps.chunk_by(|a, b| a.info.phase == b.info.phase)
+        self.steps.chunk_by(|a, b| a.info.phase.title == b.info.phase.title)
     }
 }

@@ -124,6 +124,11 @@ impl StepOn<Cluster> for Return {
         })
     }
 
+    /// It changes files that the new masters get when they join.
+    fn starts_question(&self, _: &Ctx) -> bool {
+        true
+    }
+
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Returned) -> Probe {
         let nodes = seen.new.iter().filter(|node| !node.is_done()).map(|one| one.node.name.as_str());
         let stale = join(seen.info.iter().map(|info| info.map.name).chain(nodes));
@@ -146,6 +151,9 @@ impl StepOn<Cluster> for Return {
             maps.set(info, &self.0, plan).await?;
         }
         plan_nodes(cx, &self.change(), &maps.at, &seen.new, 1, plan).await?;
+        if !seen.new.iter().all(NodeFiles::is_done) {
+            plan.view.unavailable = Some(trs!("`kubectl logs` and `exec` on the new masters, for some seconds").into());
+        }
         let nodes = cut_off(cx);
         if !nodes.is_empty() {
             plan.wait(leases(&maps.at, &nodes), SETTLES);

@@ -98,6 +98,11 @@ impl StepOn<Cluster> for SetEndpoint {
         self.blockers_now(cx, cluster).await
     }
 
+    /// Later steps read the files and ConfigMaps that it changes.
+    fn ends_question(&self, _: &Ctx, _: &Cluster) -> bool {
+        true
+    }
+
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Configured) -> Probe {
         let Some(maps) = &seen.maps else {
             return Probe::Blocked(vec![Finding::block(
