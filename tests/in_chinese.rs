@@ -9,6 +9,7 @@ mod support {
     pub mod harness;
     pub mod live;
     pub mod look;
+    pub mod questions;
 }
 mod ui {
     mod every;

@@ -114,9 +114,10 @@ impl Plan {
         self.stops_etcd.push(host.clone());
     }
 
-    /// Adds a remark that comes before all others.
-    pub fn note_first(&mut self, text: impl Into<String>) {
-        self.view.notes.insert(0, text.into());
+    /// Adds a remark that the operator must read before the approval.
+    pub fn warn(&mut self, text: impl Into<String>) {
+        self.view.notes.insert(self.view.warnings, text.into());
+        self.view.warnings += 1;
     }
 
     /// Tells the operator that an undo of this plan would change nothing, and why.
@@ -201,10 +202,12 @@ pub struct PlanView {
     pub quorum: Option<QuorumChange>,
     /// Estimated duration.
     pub expected: Duration,
-    /// A question that the operator must be able to answer with yes. The first note has the reason.
+    /// A question that the operator must be able to answer with yes. A warning has the reason.
     pub condition: Option<String>,
-    /// Warnings and remarks, one per line. The important ones come first.
+    /// Warnings and remarks, one per line.
     pub notes: Vec<String>,
+    /// Number of warnings. They are the first notes.
+    pub warnings: usize,
 }
 
 impl PlanView {

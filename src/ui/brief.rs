@@ -4,7 +4,7 @@ use super::{hosts::ranges, steps::StepRow};
 use crate::{
     actions::Shown,
     cluster::HostName,
-    engine::{Phase, PlanView, Risk, texts},
+    engine::{PlanView, Risk, texts},
     remote::clean,
 };
 
@@ -27,7 +27,7 @@ pub struct Brief {
     pub can_undo: bool,
     /// Added and removed ones, with `+` and `-`.
     pub sans: String,
-    /// The first one of each step comes first.
+    pub warnings: Vec<String>,
     pub notes: Vec<String>,
 }
 
@@ -56,13 +56,14 @@ impl Brief {
             undo: undo(steps, &lasting),
             can_undo: lasting.is_empty(),
             sans: sans(&plans),
-            notes: notes(&plans),
+            warnings: distinct(plans.iter().flat_map(|plan| plan.notes.iter().take(plan.warnings)).cloned()),
+            notes: distinct(plans.iter().flat_map(|plan| plan.notes.iter().skip(plan.warnings)).cloned()),
         }
     }
 
     /// Whether it also fits into a narrow frame.
     pub fn is_short(&self) -> bool {
-        self.changes.len() <= 4
+        self.changes.len() + 3 * self.warnings.len() <= 4
     }
 }
 
@@ -123,9 +124,8 @@ fn unavailable(steps: &[&StepRow]) -> Option<String> {
 }
 
 fn undo(steps: &[&StepRow], lasting: &[&StepRow]) -> String {
-    let is_backup = |step: &StepRow| step.info.phase == Phase::BACKUP;
-    let only_backups = steps.iter().all(|step| is_backup(step));
-    let changing: Vec<_> = steps.iter().filter(|step| only_backups || !is_backup(step)).collect();
+    let only_backups = steps.iter().all(|step| step.is_backup());
+    let changing: Vec<_> = steps.iter().filter(|step| only_backups || !step.is_backup()).collect();
     let texts = distinct(changing.iter().filter_map(|step| Some(step.view()?.undo.short.as_str())));
     if texts.len() == 1 || only_backups || lasting.len() == changing.len() {
         return texts.join("; ");
@@ -142,9 +142,4 @@ fn sans(plans: &[&PlanView]) -> String {
     let dropped = diffs.clone().flat_map(|diff| &diff.dropped).map(|san| format!("-{san}"));
     let added = diffs.flat_map(|diff| &diff.added).map(|san| format!("+{san}"));
     clean::line(&distinct(dropped.chain(added)).join(" "))
-}
-
-fn notes(plans: &[&PlanView]) -> Vec<String> {
-    let first = plans.iter().filter_map(|plan| plan.notes.first());
-    distinct(first.chain(plans.iter().flat_map(|plan| &plan.notes)).cloned())
 }

@@ -55,8 +55,10 @@ pub fn of_step(
         Tone::Plain,
     );
     lines.fact(trs!("undo impact"), &plan.undo.cost, Tone::Plain);
-    for note in &plan.notes {
-        lines.fact(trs!("note"), note, Tone::Plain);
+    for (at, note) in plan.notes.iter().enumerate() {
+        let (label, tone) =
+            if at < plan.warnings { (trs!("warning"), Tone::Warn) } else { (trs!("note"), Tone::Plain) };
+        lines.fact(label, note, tone);
     }
     for certs in plan.certs.chunk_by(|a, b| a.host == b.host && a.compared.is_empty() && b.compared.is_empty()) {
         add_certificates(cluster, certs, lines);

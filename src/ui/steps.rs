@@ -91,9 +91,13 @@ impl StepRow {
         if let StepState::Done(took) = self.state { Some(took) } else { None }
     }
 
+    pub fn is_backup(&self) -> bool {
+        self.info.phase.name == Phase::BACKUP.name
+    }
+
     /// Whether it changes something that no undo reverses.
     pub fn is_lasting(&self) -> bool {
-        self.info.phase != Phase::BACKUP && self.view().is_some_and(|plan| plan.undo.actions.is_empty())
+        !self.is_backup() && self.view().is_some_and(|plan| plan.undo.actions.is_empty())
     }
 
     /// What is unavailable while it runs, in a few words.

@@ -6,7 +6,10 @@ use banister::engine::{
     plan::PlanView,
 };
 
-use crate::{in_chinese, support::harness::TestCluster};
+use crate::{
+    in_chinese,
+    support::{harness::TestCluster, questions::assert_all_fit},
+};
 
 /// All texts of a plan except commands and files.
 fn words(plan: &PlanView) -> Vec<String> {
@@ -38,8 +41,11 @@ async fn whatever_a_run_shows_is_chinese() {
     let desk = TestCluster::new("etcd-3.4");
     let findings = desk.look().await.observed.findings.clone();
     let mut shown: Vec<String> = findings.into_iter().flat_map(|f| [f.what, f.why, f.fix]).collect();
+    let (prepared, _) = desk.steps().await;
     let mut ran = desk.add_through(Phase::WORKERS).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+    let question = |event: &Event| if let Event::Asking(request) = event { Some(request.clone()) } else { None };
+    assert!(assert_all_fit(&prepared, &ran.events.iter().filter_map(question).collect::<Vec<_>>()).len() > 30);
     ran.events.extend(desk.add_through(Phase::WORKERS).await.events);
     for event in ran.events {
         shown.extend(match event {

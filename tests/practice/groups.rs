@@ -18,7 +18,10 @@ use banister::{
 };
 
 use super::remove;
-use crate::support::harness::{RENEWAL_DATE, SPEED, TestCluster};
+use crate::support::{
+    harness::{RENEWAL_DATE, SPEED, TestCluster},
+    questions::assert_all_fit,
+};
 
 /// Answers each question with `Y`, with `y` or not at all.
 struct Person<F>(F, Mutex<Vec<ConfirmRequest>>);
@@ -86,6 +89,8 @@ fn assert_true_labels(step: &StepId, plan: &PlanView) {
 /// The questions of a whole run with `y`, and its phases.
 struct Asked {
     questions: Vec<ConfirmRequest>,
+    /// Of the questions, at 80×24.
+    pages: Vec<String>,
     phases: Vec<&'static str>,
 }
 
@@ -107,7 +112,7 @@ async fn asks_as_planned(desk: &TestCluster, prepared: &Prepared) -> Asked {
     }
     let mut phases: Vec<_> = prepared.steps.iter().map(|step| step.phase.title).collect();
     phases.dedup();
-    Asked { questions, phases }
+    Asked { pages: assert_all_fit(prepared, &questions), questions, phases }
 }
 
 async fn apply(scenario: &Scenario) -> Asked {
@@ -152,19 +157,23 @@ async fn three_masters_of_kubeadm_become_five_with_five_questions() {
 #[tokio::test(start_paused = true)]
 async fn a_dead_master_of_kubeadm_is_replaced_with_five_questions() {
     for name in ["dead-master", "production"] {
-        let Asked { questions, phases } = apply(&small(name)).await;
+        let Asked { questions, pages, phases } = apply(&small(name)).await;
         assert_eq!(questions.len(), 5, "{name}");
         assert_eq!(phases[..4], ["Back up", "Prepare", "Remove", "Add"]);
         let removal = &questions[1].plan;
-        assert_eq!(removal.condition.as_deref(), Some("Is master03 powered off?"));
-        assert!(removal.notes[0].contains("can still run"));
+        assert!(pages[0].contains("master01-02"), "{}", pages[0]);
+        assert!(
+            pages[1].contains("╭ Is master03 powered off? ") && pages[1].contains("! approve this only"),
+            "{}",
+            pages[1]
+        );
         assert!(!PlanView { condition: None, ..(**removal).clone() }.covers(removal));
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_dead_hand_built_master_is_replaced_with_nine_questions() {
-    let Asked { questions, phases } = apply(&remove::scenario(true)).await;
+    let Asked { questions, phases, .. } = apply(&remove::scenario(true)).await;
     assert_eq!(questions.len(), 9);
     assert_eq!(phases, ["Back up", "Prepare", "Remove", "Add", "Verify"]);
 }
@@ -179,11 +188,13 @@ async fn a_living_master_is_replaced_with_the_questions_of_the_plan() {
 async fn an_expired_cluster_is_renewed_with_three_questions() {
     for name in ["all-expired", "production"] {
         let desk = expired(name);
-        let Asked { questions, phases } = asks_as_planned(&desk, &desk.renewal(Some(30), RENEWAL_DATE).await).await;
+        let Asked { questions, pages, phases } =
+            asks_as_planned(&desk, &desk.renewal(Some(30), RENEWAL_DATE).await).await;
         assert_eq!(questions.len(), 3, "{name}");
         assert_eq!(phases, ["Back up", "Renew", "Restart", "Snapshot", "Verify"]);
         assert!(!questions[0].plan.actions[0].title.contains("etcd.service"));
         assert_eq!(questions[0].with[0].plan.undo.actions, []);
+        assert!(!pages[0].contains("reversible"), "{}", pages[0]);
     }
 }
 

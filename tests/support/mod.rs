@@ -5,4 +5,5 @@ pub mod harness;
 pub mod live;
 pub mod look;
 pub mod pictures;
+pub mod questions;
 pub mod terminal;

@@ -40,7 +40,7 @@ fn proposal(purpose: Purpose, plan: &Plan) -> Proposal {
 }
 
 fn show(doubt: &Doubt, plan: &mut Plan) {
-    plan.note(tr!(
+    plan.warn(tr!(
         "{thing} was changed after the run, and its run log has no checksums: the undo reverses that change, too",
         thing = doubt.thing
     ));

@@ -181,8 +181,8 @@ impl StepOn<Cluster> for Renew {
         }
         plan.view.notes.extend(seen.skipped);
         let hosts = super::verify::silent_hosts(cx).into_iter().chain(self.0.finding());
-        for Finding { what, why, fix, .. } in seen.left.into_iter().chain(hosts).rev() {
-            plan.note_first(tr!("not everything is renewed: {what}; {why}; {fix}", what, why, fix));
+        for Finding { what, why, fix, .. } in seen.left.into_iter().chain(hosts) {
+            plan.warn(tr!("not everything is renewed: {what}; {why}; {fix}", what, why, fix));
         }
         Ok(())
     }

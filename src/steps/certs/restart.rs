@@ -208,7 +208,9 @@ impl StepOn<Cluster> for RestartNodes {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         plan.view.unavailable = seen.unavailable(cx);
-        plan.view.notes.extend(seen.remarks);
+        for remark in seen.remarks {
+            plan.warn(remark);
+        }
         if seen.restarts.iter().any(|stale| stale.pair.is_some()) {
             plan.note(trs!("a kubelet with a self-signed serving certificate makes a new one, with a new key"));
         } else {

@@ -88,7 +88,7 @@ impl StepOn<Node> for Balancer {
 
     async fn preview(&self, cx: &Ctx, node: &Node, _: Self::State, plan: &mut Plan) -> Result<()> {
         let goal = goal(cx, node);
-        plan.note(goal.instruction());
+        plan.warn(goal.instruction());
         plan.wait(goal, DEADLINE);
         Ok(())
     }

@@ -163,12 +163,9 @@ impl StepOn<Cluster> for Proxies {
         }
         show_diffs(plan, &todo);
         match todo.iter().find_map(container_of) {
-            None => plan.note_first(tr!("each proxy reloads, and keeps its connections")),
+            None => plan.note(tr!("each proxy reloads, and keeps its connections")),
             Some(nginx_container) if reloads(cx, &self.0, &todo) => {
-                plan.note_first(tr!(
-                    "only if nginx cannot reload, {nginx_container} restarts for 1–2 s",
-                    nginx_container
-                ));
+                plan.warn(tr!("only if nginx cannot reload, {nginx_container} restarts for 1–2 s", nginx_container));
             }
             Some(nginx_container) => {
                 plan.view.unavailable = Some(tr!(

@@ -213,11 +213,11 @@ impl StepOn<Node> for Join {
         if learner {
             plan.note(trs!("a learner has no vote: quorum does not change while it catches up"));
         } else {
-            plan.note(tr!(
+            plan.warn(tr!(
                 "this etcd version has no learners: {host} counts as a voter as soon as it is added, before it starts",
                 host
             ));
-            plan.note(trs!("etcd can lose quorum if another member fails before this one has started"));
+            plan.warn(trs!("etcd can lose quorum if another member fails before this one has started"));
         }
         Ok(())
     }

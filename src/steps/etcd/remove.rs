@@ -171,7 +171,7 @@ impl StepOn<Node> for Remove {
             return Ok(());
         }
         plan.view.condition = Some(tr!("Is {host} powered off?", host = node.name));
-        plan.note_first(tr!(
+        plan.warn(tr!(
             "approve this only if {host} is powered off: a host that does not answer can still run",
             host = node.name
         ));

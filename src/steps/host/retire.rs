@@ -86,7 +86,7 @@ impl StepOn<Node> for Retire {
                 plan.run(host, Do::SetAside { dir: kube.pki.clone(), to: aside.join("pki") });
             }
             let dir = cx.cluster.backup_dir.display();
-            plan.note_first(tr!(
+            plan.warn(tr!(
                 "{dir} on {host} keeps etcd's data and credentials: wipe the host before you give it away",
                 dir,
                 host
@@ -94,7 +94,7 @@ impl StepOn<Node> for Retire {
         }
         remains.delete_node(plan);
         if plan.view.quorum.is_some_and(|quorum| quorum.after.total == 2) {
-            plan.note_first(trs!(
+            plan.warn(trs!(
                 "two voters are less available than one: if either fails, the API stops. Do not stay at two"
             ));
         }

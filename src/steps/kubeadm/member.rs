@@ -136,7 +136,7 @@ impl StepOn<Node> for JoinEtcd {
             plan.add(MemberPromote { host: host.clone(), peer_url: peer_url.clone(), deadline: ANSWERS });
             plan.wait(in_sync(true), ANSWERS);
         } else if member.is_none() {
-            plan.note(tr!(
+            plan.warn(tr!(
                 "this etcd version has no learners: {host} counts as a voter as soon as it is added, before it starts",
                 host
             ));

@@ -77,14 +77,10 @@ fn add_answers(
 fn add_brief(model: &Model, request: &ConfirmRequest, rows: usize, lines: &mut Lines) {
     let brief = &model.run.brief;
     let width = lines.width;
-    let mut notes = &brief.notes[..];
-    let mut lead = Lines::new(width);
-    if request.plan.condition.is_some()
-        && let Some((reason, others)) = notes.split_first()
-    {
-        lead.prose(&request.title, Tone::Strong);
-        lead.prose(reason, Tone::Warn);
-        notes = others;
+    let notes = &brief.notes;
+    let mut lead = warnings(&brief.warnings, width, rows / 3);
+    if request.plan.condition.is_some() {
+        lead.all.insert(0, span(&request.title, Tone::Strong).into());
     }
     let mut voters = Lines::new(width);
     details::add_quorum_change(&request.plan, &mut voters);
@@ -110,6 +106,19 @@ fn add_brief(model: &Model, request: &ConfirmRequest, rows: usize, lines: &mut L
     if request.with.is_empty() && !model.run.intent.goal.is_undo() {
         lines.explain(&texts::text(request.step.kind).why, rows);
     }
+}
+
+/// If they need more than `rows`, a further line says so.
+fn warnings(warnings: &[String], width: usize, rows: usize) -> Lines {
+    let mut lines = Lines::new(width);
+    for warning in warnings {
+        lines.marked(span("!", Tone::Warn), 2, warning, Tone::Warn);
+    }
+    if lines.all.len() > rows + 1 {
+        lines.shorten(rows);
+        lines.line(trs!("! Press d, and read all warnings before you approve."), Tone::Bad);
+    }
+    lines
 }
 
 fn facts(brief: &Brief, width: usize) -> Lines {
