@@ -81,3 +81,7 @@
 "Rejoin {new}": "重新加入 {new}"
 "Monday morning, nothing answers: renew certificates": "周一早上，全都无应答：续期证书"
 "banister: these names still work, but have new ones: {names}": "banister：以下名称仍然可用，但已有新名称：{names}"
+"A master is dead": "一台 master 已失效"
+"All certificates have expired": "所有证书都已过期"
+"The master whose address all nodes use is dead": "所有节点都在使用其地址的 master 已失效"
+"Three masters are too few: add two": "三台 master 不够：再添加两台"

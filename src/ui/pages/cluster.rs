@@ -108,14 +108,15 @@ fn add_problems(model: &Model, problems: &[&Finding], rows: usize, lines: &mut L
     }
     let has_room = described(first, true).len() + others.len() < rows;
     lines.all.extend(described(first, has_room));
-    let room = rows.saturating_sub(lines.all.len()).max(1);
-    let shown = if others.len() <= room { others.len() } else { room - 1 };
+    let room = rows.saturating_sub(lines.all.len());
+    let shown = if others.len() <= room { others.len() } else { room.saturating_sub(1) };
     for finding in &others[..shown] {
         let before = lines.all.len();
         add_headline(finding, lines);
         lines.shorten(before + 1);
     }
-    if shown < others.len() {
+    // The title counts them, too.
+    if shown < others.len() && room > 0 {
         lines.line(tr!("… and {count} more: press d", count = others.len() - shown), Tone::Dim);
     }
 }

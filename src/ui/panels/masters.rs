@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// Width of the label column.
-const LABEL: usize = 22;
+const LABEL: usize = 21;
 
 /// Minimum width of a host's column.
 const NARROWEST: usize = 11;

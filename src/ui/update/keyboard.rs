@@ -257,6 +257,8 @@ fn search(model: &mut Model, forward: bool) {
     let found: Vec<usize> = match model.page {
         _ if words.is_empty() => return,
         Page::Logs => model.journal.matches(&words),
+        // The few lines of a running step change all the time.
+        Page::Main if model.busy() && !model.details => Vec::new(),
         _ if is_list => menu::items(model)
             .iter()
             .enumerate()
