@@ -1,6 +1,6 @@
 //! Plan of a step: its actions, and the view that the operator sees before approving them.
 
-use std::{path::PathBuf, time::Duration};
+use std::{collections::BTreeSet, path::PathBuf, time::Duration};
 
 use serde::Deserialize;
 
@@ -18,6 +18,7 @@ use crate::{
         wait::{Condition, Wait},
     },
     cluster::{HostName, Voters},
+    guard::Impact,
     pki::SanDiff,
     remote::{Do, Op, op::sha256_hex},
 };
@@ -44,7 +45,10 @@ impl Plan {
 
     /// Adds an action.
     pub fn add(&mut self, action: impl Action + 'static) {
-        self.view.actions.push(action.shown());
+        let shown = action.shown();
+        let host = |impact| if let Impact::OnHost(host, _) = impact { Some(host) } else { None };
+        self.view.hosts.extend(action.impacts().into_iter().filter_map(host).chain(shown.host.clone()));
+        self.view.actions.push(shown);
         self.actions.push(Box::new(action));
     }
 
@@ -193,6 +197,8 @@ pub struct PlanView {
     /// Risk in the current state. May be lower than that of the step.
     pub risk: Risk,
     pub actions: Vec<Shown>,
+    /// Of all actions. One action can change many.
+    pub hosts: BTreeSet<HostName>,
     pub diffs: Vec<FileDiff>,
     pub certs: Vec<CertChange>,
     pub undo: UndoCard,
@@ -211,12 +217,6 @@ pub struct PlanView {
 }
 
 impl PlanView {
-    /// The hosts of its actions, files and certificates, with repetitions.
-    pub fn hosts(&self) -> impl Iterator<Item = &HostName> {
-        let files = self.diffs.iter().map(|diff| &diff.host).chain(self.certs.iter().map(|cert| &cert.host));
-        self.actions.iter().filter_map(|action| action.host.as_ref()).chain(files)
-    }
-
     /// Whether an approval of this plan also holds for `now`: the same changes and impact, and no new remark. The dates of a
     /// new certificate depend on the time of planning, so they do not count.
     pub fn covers(&self, now: &Self) -> bool {

@@ -114,6 +114,12 @@ fn with_ways(now: &Situation, old: &Node, change: Change) -> Next {
 }
 
 fn cannot_remove(now: &Situation) -> Option<Verdict> {
+    // Its quorum is unknown, and the finding says why.
+    if now.observed.etcd.is_err()
+        && let Some(verdict) = now.blocked(&Masters)
+    {
+        return Some(verdict);
+    }
     if !now.observed.etcd.as_ref().is_ok_and(|etcd| etcd.voters().margin() >= 0) {
         return Some(Verdict::No(tr!("blocked: etcd has no quorum; fix that first")));
     }

@@ -94,7 +94,7 @@ fn outlook(model: &Model, room: usize) -> String {
         StepState::Verifying | StepState::Skipped => Duration::ZERO,
         _ => step.expected(),
     };
-    let minutes = run.steps.iter().map(left).sum::<Duration>().as_secs().div_ceil(60).max(1);
+    let minutes = (run.steps.iter().map(left).sum::<Duration>().as_secs() / 60).max(1);
     let left = tr!("{minutes} min left", minutes);
     let number = run.asking.as_ref().and_then(|_| run.steps.get(run.current)?.question);
     let question = number.map(|number| tr!("question {number} of {all}", number, all = run.questions()));

@@ -16,10 +16,14 @@ const HOST: &str = "\0";
 pub struct Brief {
     /// The highest of its steps.
     pub risk: Risk,
+    /// Whether it has several steps.
+    pub is_group: bool,
     /// The kinds of its steps, or of the actions of a single step.
     pub changes: Vec<Change>,
     /// Of all changes.
     pub hosts: String,
+    /// Whether the changes name all of them.
+    pub names_hosts: bool,
     /// `None` if nothing is.
     pub unavailable: Option<String>,
     pub undo: String,
@@ -50,8 +54,10 @@ impl Brief {
         let lasting: Vec<_> = steps.iter().copied().filter(|step| step.is_lasting()).collect();
         Self {
             risk: steps.iter().map(|step| step.info.risk).max().unwrap_or_default(),
+            is_group: steps.len() > 1,
             changes,
             hosts: hosts_of(steps),
+            names_hosts: plans.len() > 1 || plans.iter().all(|plan| names_hosts(plan)),
             unavailable: unavailable(steps),
             undo: undo(steps, &lasting),
             can_undo: lasting.is_empty(),
@@ -108,9 +114,13 @@ fn kinds_of_steps(steps: &[&StepRow]) -> Vec<Change> {
     grouped(steps.iter().copied(), |step| step.info.id.kind).into_iter().map(change).collect()
 }
 
+fn names_hosts(plan: &PlanView) -> bool {
+    plan.hosts.iter().all(|host| plan.actions.iter().any(|action| action.host.as_ref() == Some(host)))
+}
+
 fn hosts_of(steps: &[&StepRow]) -> String {
     let own = steps.iter().filter_map(|step| step.info.id.host.as_ref());
-    let touched = steps.iter().filter_map(|step| step.view()).flat_map(PlanView::hosts);
+    let touched = steps.iter().filter_map(|step| step.view()).flat_map(|plan| &plan.hosts);
     ranges(own.chain(touched).map(HostName::as_str))
 }
 
@@ -134,7 +144,7 @@ fn undo(steps: &[&StepRow], lasting: &[&StepRow]) -> String {
         return tr!("possible for all of these steps");
     }
     let titles: Vec<_> = kinds_of_steps(lasting).into_iter().map(|change| change.what).collect();
-    tr!("possible, except for: {steps}", steps = titles.join("; "))
+    tr!("possible; nothing to undo for: {steps}", steps = titles.join("; "))
 }
 
 fn sans(plans: &[&PlanView]) -> String {

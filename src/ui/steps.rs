@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use ratatui::text::Line;
 use similar::{ChangeTag, TextDiff};
 
-use super::draw::Tone;
+use super::{draw::Tone, text};
 use crate::{
     actions::{ActionProgress, Shown},
     engine::{
@@ -100,14 +100,17 @@ impl StepRow {
         !self.is_backup() && self.view().is_some_and(|plan| plan.undo.actions.is_empty())
     }
 
-    /// What is unavailable while it runs, in a few words.
-    pub fn interrupts(&self) -> Option<&str> {
-        let usual = texts::text(self.info.id.kind).interrupts.as_deref();
-        match self.view() {
-            Some(plan) => plan.unavailable.as_deref().map(|exact| usual.unwrap_or(exact)),
-            None if self.info.risk >= Risk::Disruptive => usual,
-            None => None,
-        }
+    /// What its plan makes unavailable, in a few words, and for about how long.
+    pub fn interrupts(&self) -> Option<String> {
+        let exact = self.view()?.unavailable.as_deref()?;
+        let what = texts::text(self.info.id.kind).interrupts.as_deref().unwrap_or(exact);
+        Some(format!("{what}, {}", text::age(self.expected().as_secs())))
+    }
+
+    /// What can be unavailable, although its plan does not say so: earlier steps can give it more to restart.
+    pub fn can_interrupt(&self) -> Option<&'static str> {
+        let is_open = self.info.risk >= Risk::Disruptive && self.interrupts().is_none();
+        if is_open { texts::text(self.info.id.kind).interrupts.as_deref() } else { None }
     }
 
     /// The signs differ in shape, not only in color.

@@ -500,7 +500,7 @@ impl Seat {
         };
         self.asked(question(Risk::Reversible))
             .types("y")
-            .event(Event::Confirmed(join(), "operator with Y at step 3".into()));
+            .event(Event::Confirmed(join(), "operator with y at step 3".into()));
         self.event(Event::State(join(), StepState::Running))
             .event(Event::ActionStarted(join(), 3))
             .event(Event::ActionProgress(join(), 3, waiting))

@@ -2,7 +2,7 @@
 //!
 //! `cargo run --example screens -- --pictures` updates them. A test fails if they are outdated.
 
-use std::{fmt::Write as _, path::PathBuf};
+use std::{collections::BTreeMap, fmt::Write as _, path::PathBuf};
 
 use banister::ui::{
     Theme,
@@ -77,6 +77,7 @@ fn svg(frames: &[Buffer]) -> String {
 
 fn add_frame(out: &mut String, buffer: &Buffer) {
     let area = buffer.area;
+    let mut strokes: BTreeMap<_, String> = BTreeMap::new();
     for y in 0..area.height {
         let mut x = 0;
         while x < area.width {
@@ -86,13 +87,38 @@ fn add_frame(out: &mut String, buffer: &Buffer) {
             let mut text = String::new();
             while x < area.width && look(x) == first {
                 let symbol = buffer[(x, y)].symbol();
-                text.push_str(symbol);
+                let stroke = stroke(symbol);
+                text.push_str(if stroke.is_some() { " " } else { symbol });
+                if let Some(stroke) = stroke {
+                    let path = strokes.entry((first.ink.clone(), first.dim)).or_default();
+                    let _ = write!(path, "M{} {}{stroke}", MARGIN + x * CELL.0, MARGIN + y * CELL.1);
+                }
                 x += u16::try_from(symbol.width().max(1)).unwrap_or(1);
             }
             run(out, (start, y), x - start, &text, &first);
         }
     }
+    for ((ink, dim), path) in strokes {
+        let opacity = if dim { 0.4 } else { 1.0 };
+        let _ = writeln!(out, r#"<path d="{path}" fill="none" stroke="{ink}" opacity="{opacity}"/>"#);
+    }
     out.push_str("</g>\n");
+}
+
+/// A part of a frame as a path from the upper left corner of its cell. In most fonts, these signs would leave gaps.
+fn stroke(symbol: &str) -> Option<&'static str> {
+    Some(match symbol {
+        "─" => "m0 8h8",
+        "━" => "m0 7h8m0 1h-8m0 1h8",
+        "│" => "m4 0v17",
+        "├" => "m4 0v17m0-9h4",
+        "┤" => "m4 0v17m0-9h-4",
+        "╭" => "m8 8q-4 0-4 4v5",
+        "╮" => "m0 8q4 0 4 4v5",
+        "╰" => "m4 0v4q0 4 4 4",
+        "╯" => "m4 0v4q0 4-4 4",
+        _ => return None,
+    })
 }
 
 /// Ink, paper where it is not the screen's, and the rest.

@@ -110,7 +110,6 @@ fn add_phases(run: &Run, sheet: &mut Sheet<'_>) {
     sheet.summary = span(trs!("nothing has changed yet"), Tone::Good);
     let head = [trs!("phase"), trs!("steps"), trs!("question"), trs!("time"), trs!("unavailable")];
     sheet.body.table(head, &run.phases().map(phase).collect::<Vec<_>>());
-    sheet.body.blank();
 }
 
 pub(super) fn time<'a>(steps: impl IntoIterator<Item = &'a StepRow>) -> String {
@@ -124,17 +123,17 @@ fn phase(steps: &[StepRow]) -> ([String; 5], Tone) {
         [only] => format!("#{only}"),
         [first, .., last] => format!("#{first}-{last}"),
     };
-    let (down, tone) = match &distinct(open.iter().filter_map(|step| unavailable(step)))[..] {
+    let mut down = distinct(open.iter().filter_map(|step| step.interrupts()));
+    let possible = distinct(open.iter().filter_map(|step| step.can_interrupt()));
+    if !possible.is_empty() {
+        down.push(tr!("if needed: {what}", what = possible.join("; ")));
+    }
+    let (down, tone) = match &down[..] {
         _ if open.is_empty() => (tr!("already done"), Tone::Dim),
         [] => (tr!("nothing"), Tone::Plain),
         all => (all.join("; "), Tone::Warn),
     };
     ([steps[0].info.phase.title().into(), open.len().to_string(), questions, time(steps), down], tone)
-}
-
-/// What a step interrupts, and for how long at most.
-fn unavailable(step: &StepRow) -> Option<String> {
-    step.interrupts().map(|what| format!("{what}, {}", time([step])))
 }
 
 /// Adds the voters now and after each step that changes quorum.
@@ -155,6 +154,7 @@ fn add_quorum(model: &Model, outline: &Outline, lines: &mut Lines) {
     if states.len() == 1 {
         states.push((tr!("afterwards"), voters));
     }
+    lines.blank();
     details::add_voters(states, lines);
 }
 

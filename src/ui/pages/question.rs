@@ -92,7 +92,9 @@ fn add_brief(model: &Model, request: &ConfirmRequest, rows: usize, lines: &mut L
     let free = rows.saturating_sub(taken + changes.all.len());
     let gaps = [&lead, &voters, &changes, &facts].iter().filter(|part| !part.all.is_empty()).count();
     let gaps = gaps.min(free.saturating_sub(for_notes));
-    facts.all.extend(self::notes(notes, width, free - gaps).all);
+    // A note is about its own step, so it would mislead beside others.
+    let most = if brief.is_group { 0 } else { NOTES };
+    facts.all.extend(self::notes(notes, most, width, free - gaps).all);
 
     let parts: Vec<_> = [lead, voters, changes, facts].into_iter().filter(|part| !part.all.is_empty()).collect();
     let without_gap = parts.len() - gaps;
@@ -103,7 +105,7 @@ fn add_brief(model: &Model, request: &ConfirmRequest, rows: usize, lines: &mut L
         lines.all.extend(part.all);
     }
 
-    if request.with.is_empty() && !model.run.intent.goal.is_undo() {
+    if !brief.is_group && !model.run.intent.goal.is_undo() {
         lines.explain(&texts::text(request.step.kind).why, rows);
     }
 }
@@ -123,18 +125,23 @@ fn warnings(warnings: &[String], width: usize, rows: usize) -> Lines {
 
 fn facts(brief: &Brief, width: usize) -> Lines {
     let mut lines = Lines::new(width);
+    if !brief.names_hosts {
+        add_fact(trs!("hosts"), &brief.hosts, Tone::Plain, 2, &mut lines);
+    }
     match &brief.unavailable {
-        Some(what) => lines.fact(trs!("unavailable"), what, Tone::Warn),
+        Some(what) => add_fact(trs!("unavailable"), what, Tone::Warn, 4, &mut lines),
         None => lines.fact(trs!("unavailable"), trs!("nothing"), Tone::Plain),
     }
-    lines.shorten(4);
-    let before = lines.all.len();
-    lines.fact(trs!("undo"), &brief.undo, Tone::Plain);
-    lines.shorten(before + 3);
-    let before = lines.all.len();
-    lines.fact("SANs", &brief.sans, Tone::Plain);
-    lines.shorten(before + 1);
+    add_fact(trs!("undo"), &brief.undo, Tone::Plain, 3, &mut lines);
+    add_fact("SANs", &brief.sans, Tone::Plain, 1, &mut lines);
     lines
+}
+
+/// In at most this number of `rows`.
+fn add_fact(label: &str, content: &str, tone: Tone, rows: usize, lines: &mut Lines) {
+    let before = lines.all.len();
+    lines.fact(label, content, tone);
+    lines.shorten(before + rows);
 }
 
 /// The longest form that fits: whole sentences, one line for each, or two columns.
@@ -147,19 +154,19 @@ fn changes(brief: &Brief, width: usize, rows: usize) -> Lines {
     let rows = rows.saturating_sub(1).max(1);
     let column = width / 2;
     let mut lines = Lines::new(width);
-    if all.iter().all(|change| text::width(&change.what) + 2 <= column) && all.len() <= 2 * rows {
+    if brief.is_group && all.len() <= 2 * rows {
         let (left, right) = all.split_at(all.len().div_ceil(2));
         for (at, change) in left.iter().enumerate() {
-            let cell = |change: &Change| [sign(change), span(text::pad(&change.what, column - 2), Tone::Plain)];
+            let cell = |change: &Change| [sign(change), span(text::pad(&change.what, column - 3) + " ", Tone::Plain)];
             lines.push([change].into_iter().chain(right.get(at)).flat_map(cell).collect::<Vec<_>>());
         }
     } else {
         lines = listed(&all[..(rows - 1).min(all.len())], width, 1);
         lines.line(tr!("… and {count} more: press d", count = all.len() - lines.all.len()), Tone::Dim);
     }
-    let before = lines.all.len();
-    lines.fact(trs!("hosts"), &brief.hosts, Tone::Plain);
-    lines.shorten(before + 1);
+    if brief.names_hosts {
+        add_fact(trs!("hosts"), &brief.hosts, Tone::Plain, 1, &mut lines);
+    }
     lines
 }
 
@@ -184,7 +191,7 @@ fn listed(changes: &[Change], width: usize, rows: usize) -> Lines {
 }
 
 /// As many whole notes as fit, and the number of the others.
-fn notes(notes: &[String], width: usize, rows: usize) -> Lines {
+fn notes(notes: &[String], most: usize, width: usize, rows: usize) -> Lines {
     let first = |count: usize| {
         let mut lines = Lines::new(width);
         for note in &notes[..count] {
@@ -199,5 +206,5 @@ fn notes(notes: &[String], width: usize, rows: usize) -> Lines {
         }
         lines
     };
-    (1..=notes.len().min(NOTES)).rev().map(first).find(|lines| lines.all.len() <= rows).unwrap_or_else(|| first(0))
+    (1..=notes.len().min(most)).rev().map(first).find(|lines| lines.all.len() <= rows).unwrap_or_else(|| first(0))
 }

@@ -95,10 +95,12 @@ fn add_changes(model: &Model, lines: &mut Lines) {
     lines.fact(trs!("changed"), &changed, Tone::Plain);
     let verified = model.run.steps.iter().take(model.run.current + 1).rev().find_map(|step| match &step.state {
         StepState::AlreadyDone(seen) => Some(seen.clone()),
-        StepState::Done(_) => Some(step.results.join("; ")),
+        StepState::Done(_) => Some(step.results.join("\n")),
         _ => None,
     });
-    lines.fact(trs!("verified"), &text::fit(&verified.unwrap_or_default(), 3 * lines.width), Tone::Plain);
+    let before = lines.all.len();
+    lines.fact(trs!("verified"), &verified.unwrap_or_default(), Tone::Plain);
+    lines.shorten(before + 5);
 }
 
 pub fn fill_crash(model: &Model, sheet: &mut Sheet<'_>) {
