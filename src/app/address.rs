@@ -13,8 +13,7 @@ use std::{
 use tokio::net::lookup_host;
 
 use super::{
-    commands::no_tui::asker,
-    exit::bad_input,
+    commands::no_tui::{Console, asker, print_messages},
     paths,
     session::{Hosts, Session},
     tui::{Visit, welcome::yaml_files},
@@ -36,7 +35,7 @@ pub(super) fn saved(name: &Path) -> Option<PathBuf> {
 }
 
 /// Writes a new cluster file. A name without a slash or a dot is for `banister check NAME`.
-pub(super) fn save(cluster: &Cluster, to: &Path) -> Result<(), String> {
+pub(super) fn save(cluster: &Cluster, to: &Path, console: &Console) -> Result<(), String> {
     let is_name = to.to_str().is_some_and(|text| !text.contains(['/', '.']));
     let path = if is_name { paths::config().join(to).with_extension("yaml") } else { to.to_owned() };
     let fail = |why: String| tr!("cannot save the cluster as {path}: {why}", path = path.display(), why);
@@ -51,7 +50,7 @@ pub(super) fn save(cluster: &Cluster, to: &Path) -> Result<(), String> {
         ErrorKind::AlreadyExists => fail(trs!("it already exists; choose another name, or remove it first").into()),
         _ => fail(e.to_string()),
     })?;
-    eprintln!("{}", tr!("[check] saved as {path}", path = path.display()));
+    console.mention(tr!("[check] saved as {path}", path = path.display()));
     if let Some(hosts) = unconfirmed_masters(cluster) {
         eprintln!(
             "{}",
@@ -63,14 +62,16 @@ pub(super) fn save(cluster: &Cluster, to: &Path) -> Result<(), String> {
 
 /// Reads the cluster from a host if the argument is an address or an SSH host name. `None` if it is a file. Messages go
 /// to standard error.
-pub(super) async fn find(argument: &Path) -> Result<Option<Arc<Cluster>>, u8> {
+pub(super) async fn find(argument: &Path, console: &Console) -> Result<Option<Arc<Cluster>>, u8> {
     if argument.exists() {
         return Ok(None);
     }
     let Some((first, ssh)) = argument.to_str().and_then(parse) else { return Ok(None) };
-    let found = read(first, ssh, asker(), |line| eprintln!("{line}")).await.map_err(bad_input)?;
-    for line in found.findings.iter().flat_map(|finding| plain::finding("[check]", finding)) {
-        eprintln!("{line}");
+    let found = read(first, ssh, asker(), |line| console.mention(line)).await.map_err(|e| console.bad_input(e))?;
+    for finding in &found.findings {
+        if finding.severity > Severity::Info || !console.printing.is_quiet {
+            print_messages(plain::finding("[check]", finding));
+        }
     }
     Ok(Some(Arc::new(found.cluster)))
 }
@@ -130,7 +131,7 @@ async fn read(
     first: Node,
     ssh: SshSettings,
     asker: Arc<dyn Asker>,
-    progress: fn(String),
+    progress: impl Fn(String),
 ) -> Result<Discovered, String> {
     let name = first.name.clone();
     let mut hosts = VecDeque::from([first]);
@@ -236,6 +237,7 @@ fn node(host: &str) -> Node {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::app::options::Printing;
 
     #[test]
     fn a_saved_cluster_replaces_no_file_and_has_its_name() {
@@ -243,11 +245,12 @@ mod tests {
         let path = dir.path().join("prod.yaml");
         let (node, ssh) = parse("ops@10.0.0.1:2222").unwrap();
         let cluster = provisional("10.0.0.1", Node { name: HostName::new("m1"), ..node }, ssh);
-        save(&cluster, &path).unwrap();
+        let console = Console::new(Printing::default());
+        save(&cluster, &path, &console).unwrap();
         let saved = file::load(&path).unwrap();
         assert_eq!((saved.name.as_str(), saved.ssh.port), ("prod", Some(2222)));
-        assert!(save(&cluster, &path).unwrap_err().contains("already exists"));
-        assert!(save(&cluster, &dir.path().join("生产.yaml")).unwrap_err().contains("`cluster`"));
+        assert!(save(&cluster, &path, &console).unwrap_err().contains("already exists"));
+        assert!(save(&cluster, &dir.path().join("生产.yaml"), &console).unwrap_err().contains("`cluster`"));
     }
 
     #[test]

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use super::cli::{NoTui, OnFailure};
-use crate::{engine::Risk, ui::Theme};
+use super::cli::{ApplyArgs, CheckFormat, Command, Format, NoTui, OnFailure, PracticeArgs, RenewArgs};
+use crate::{engine::Risk, inspect::show::Detail, ui::Theme};
 
 /// Answers of a run without a screen.
 #[derive(Debug, Clone, Copy)]
@@ -15,9 +15,64 @@ pub(super) struct Flags {
 }
 
 impl NoTui {
-    pub(super) fn flags(self, on_failure: OnFailure, take_over: bool) -> Option<Flags> {
-        self.no_tui.then_some(Flags { approve: self.auto_approve.unwrap_or_default(), on_failure, take_over })
+    pub(super) fn is_on(self) -> bool {
+        self.plain || self.quiet || self.output.is_some()
     }
+
+    pub(super) fn flags(self, on_failure: OnFailure, take_over: bool) -> Option<Flags> {
+        self.is_on().then_some(Flags { approve: self.auto_approve.unwrap_or_default(), on_failure, take_over })
+    }
+}
+
+/// What a command uses standard output for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Stdout {
+    /// The screens, or a command that prints by itself.
+    #[default]
+    Other,
+    /// The result of a check, and nothing before it.
+    Check(CheckFormat),
+    /// The events of a plan or a run.
+    Events(Format),
+}
+
+/// What a command prints.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Printing {
+    pub stdout: Stdout,
+    pub detail: Detail,
+    pub is_quiet: bool,
+}
+
+impl Printing {
+    pub fn of(command: &Command) -> Self {
+        match command {
+            Command::Check(args) => {
+                Self { stdout: Stdout::Check(args.output), detail: detail(args.wide), is_quiet: args.quiet }
+            }
+            Command::Plan(args) => {
+                Self { stdout: Stdout::Events(args.output), detail: detail(args.verbose), is_quiet: false }
+            }
+            Command::Apply(ApplyArgs { run, .. })
+            | Command::Renew(RenewArgs { run, .. })
+            | Command::Practice(PracticeArgs { run, .. }) => Self::of_run(run.no_tui),
+            Command::Undo(args) => Self::of_run(args.no_tui),
+            Command::Report(_) | Command::Approve(_) | Command::Replay(_) => Self::default(),
+        }
+    }
+
+    fn of_run(flags: NoTui) -> Self {
+        let stdout = if flags.is_on() { Stdout::Events(flags.output.unwrap_or(Format::Text)) } else { Stdout::Other };
+        Self { stdout, detail: detail(flags.verbose), is_quiet: flags.quiet }
+    }
+
+    pub fn is_json(self) -> bool {
+        matches!(self.stdout, Stdout::Check(CheckFormat::Json) | Stdout::Events(Format::Json))
+    }
+}
+
+fn detail(is_verbose: bool) -> Detail {
+    if is_verbose { Detail::Full } else { Detail::Brief }
 }
 
 /// Options of a session.

@@ -9,7 +9,7 @@ use super::{plan::PlanView, run_log::ChangedFile};
 use crate::{pki::San, remote::clean};
 
 /// Lists the changes of a plan to files and certificates.
-pub(super) fn changes(view: &PlanView) -> Vec<ChangedFile> {
+pub fn changes(view: &PlanView) -> Vec<ChangedFile> {
     let files = view.diffs.iter().map(|d| ChangedFile {
         host: d.host.to_string(),
         path: d.path.clone(),

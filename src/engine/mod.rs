@@ -9,6 +9,7 @@ mod edit;
 pub mod event;
 mod failure;
 mod ledger;
+mod markdown;
 pub mod phase;
 pub mod plan;
 pub mod questions;
@@ -20,6 +21,7 @@ pub mod texts;
 pub mod undo;
 
 pub use blockers::blockers_at_start;
+pub use changes::changes;
 pub use confirm::{Confirmed, Operator};
 pub use edit::Edit;
 pub use event::{Ending, Event, Outcome};

@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 use serde::Serialize;
 
 use super::{
+    markdown::{code, diff_block, text},
     run_log::{ChangedFile, Line, Record},
     undo,
 };
@@ -154,15 +155,15 @@ impl Report {
     }
 
     pub fn markdown(&self) -> String {
-        let mut out = tr!("# Changes to {cluster}\n\n", cluster = self.cluster);
+        let mut out = tr!("# Changes to {cluster}\n\n", cluster = text(&self.cluster));
         let mut stamp = "";
         for run in &self.runs {
             if std::mem::replace(&mut stamp, &run.stamp) != run.stamp {
                 out += if out.ends_with("\n\n") { "" } else { "\n---\n\n" };
                 out += &tr!(
-                    "Backups on the hosts: `{stamp}` in the backup directory. On this machine: `{backups}`.",
-                    stamp,
-                    backups = self.backups
+                    "Backups on the hosts: {stamp} in the backup directory. On this machine: {backups}.",
+                    stamp = code(stamp),
+                    backups = code(&self.backups)
                 );
                 out.push('\n');
             }
@@ -173,9 +174,9 @@ impl Report {
             out += trs!("None: no step was started, or all were undone.\n");
         }
         for (step, actions) in &self.undo {
-            let _ = writeln!(out, "- {step}");
+            let _ = writeln!(out, "- {}", text(step));
             for act in actions {
-                let _ = writeln!(out, "  - {act}");
+                let _ = writeln!(out, "  - {}", text(act));
             }
         }
         out
@@ -187,17 +188,18 @@ impl Run {
         *out += &tr!(
             "\n## {began} by {operator}\n\nUntil {ended}{took}: {end}.\n",
             began = second(&self.began),
-            operator = self.operator,
+            operator = text(&self.operator),
             ended = second(&self.ended),
             took = took(&self.began, &self.ended).map(|t| format!(", {t}")).unwrap_or_default(),
-            end = self.end.as_deref().unwrap_or(trs!("interrupted: banister was killed, or its machine went down"))
+            end =
+                text(self.end.as_deref().unwrap_or(trs!("interrupted: banister was killed, or its machine went down")))
         );
         out.push('\n');
         if !self.etcd.is_empty() {
-            let _ = writeln!(out, "{}", tr!("etcd before the run: {etcd}.\n", etcd = self.etcd));
+            let _ = writeln!(out, "{}", tr!("etcd before the run: {etcd}.\n", etcd = text(&self.etcd)));
         }
         for finding in &self.findings {
-            let _ = writeln!(out, "- {finding}");
+            let _ = writeln!(out, "- {}", text(finding));
         }
         for step in &self.steps {
             step.markdown(out);
@@ -206,14 +208,14 @@ impl Run {
             *out += trs!("\n### Already done\n\n");
         }
         for found in &self.found {
-            let _ = writeln!(out, "- {}: {}", found.step, found.seen);
+            let _ = writeln!(out, "- {}: {}", text(&found.step), text(&found.seen));
         }
     }
 }
 
 /// Shortens a timestamp to full seconds.
 fn second(at: &str) -> String {
-    at.parse::<jiff::Timestamp>().map_or_else(|_| at.to_owned(), |t| t.strftime("%Y-%m-%dT%H:%M:%SZ").to_string())
+    at.parse::<jiff::Timestamp>().map_or_else(|_| text(at), |t| t.strftime("%Y-%m-%dT%H:%M:%SZ").to_string())
 }
 
 /// Time between two timestamps, as text.
@@ -233,27 +235,25 @@ impl StepDone {
         let seconds = |ms: u64| format!("{}.{} s", ms / 1000, ms % 1000 / 100);
         *out += &tr!(
             "\n### {step}\n\n{at}, approved by {confirmed_by}, {took}.\n",
-            step = self.step,
+            step = text(&self.step),
             at = second(&self.at),
-            confirmed_by = self.confirmed_by,
+            confirmed_by = text(&self.confirmed_by),
             took = self.milliseconds.map_or_else(|| trs!("did not finish").into(), seconds)
         );
         out.push('\n');
         if let Some(error) = &self.error {
             let back = if self.undone { trs!(" It was undone.") } else { "" };
-            let _ = writeln!(out, "{}", tr!("**Failed:** {error}.{back}\n", error, back));
+            let _ = writeln!(out, "{}", tr!("**Failed:** {error}.{back}\n", error = text(error), back));
         }
         for act in &self.actions {
-            let _ = writeln!(out, "- {act}");
+            let _ = writeln!(out, "- {}", text(act));
         }
         for result in &self.results {
-            let _ = writeln!(out, "{}", tr!("- verified: {result}", result));
+            let _ = writeln!(out, "{}", tr!("- verified: {result}", result = text(result)));
         }
         for ChangedFile { host, path, diff } in &self.changes {
-            // A code fence must be longer than any run of backticks in the text.
-            let longest = diff.split(|c| c != '`').map(str::len).max().unwrap_or(0);
-            let fence = "`".repeat(longest.max(2) + 1);
-            let _ = writeln!(out, "\n{host}:{}\n\n{fence}diff\n{}\n{fence}", path.display(), diff.trim_end());
+            let file = text(&format!("{host}:{}", path.display()));
+            let _ = writeln!(out, "\n{file}\n\n{}", diff_block(diff));
         }
     }
 }
@@ -288,6 +288,33 @@ mod tests {
         ] {
             assert!(text.contains(wanted), "{wanted} is missing in:\n{text}");
         }
+    }
+
+    #[test]
+    fn no_field_can_add_markup() {
+        let odd = || "a\n# <b>".to_owned();
+        let step = StepDone {
+            step: odd(),
+            at: odd(),
+            confirmed_by: odd(),
+            actions: vec![odd()],
+            changes: vec![ChangedFile { host: odd(), path: odd().into(), diff: String::new() }],
+            results: vec![odd()],
+            error: Some(odd()),
+            ..StepDone::default()
+        };
+        let run = Run {
+            operator: odd(),
+            end: Some(odd()),
+            etcd: odd(),
+            findings: vec![odd()],
+            steps: vec![step],
+            found: vec![Found { step: odd(), seen: odd() }],
+            ..Run::default()
+        };
+        let empty = report(&[], String::new(), undo::begun);
+        let text = Report { cluster: odd(), runs: vec![run], undo: vec![(odd(), vec![odd()])], ..empty }.markdown();
+        assert!(!text.contains("<b>") && !text.contains("\n# "), "{text}");
     }
 
     #[test]

@@ -40,7 +40,7 @@ pub use host::{
 pub use nodes::{NodeSeen, NodesLook, NodesSeen, Ready, api_at, apiservers, read_nodes};
 pub use observed::Observed;
 pub use output::{
-    json,
+    json, prometheus,
     show::{self, show},
 };
 pub use owner::{Leaving, NodeOf};

@@ -18,7 +18,7 @@ pub(super) fn all(now: &Situation) -> Vec<Offer> {
 }
 
 /// `None` unless all dead members are on empty hosts.
-fn rejoin(now: &Situation) -> Option<Offer> {
+pub(super) fn rejoin(now: &Situation) -> Option<Offer> {
     let empty: Vec<_> = now.dead().into_iter().map(|old| now.cluster.rejoins(old)).collect::<Option<_>>()?;
     empty.first()?;
     let possible = Verdict::Recommended { note: names(empty), next: Next::plan(Masters) };
@@ -26,7 +26,7 @@ fn rejoin(now: &Situation) -> Option<Offer> {
     Some(Offer { title: trs!("Rejoin an empty master"), verdict })
 }
 
-fn replace(now: &Situation) -> Verdict {
+pub(super) fn replace(now: &Situation) -> Verdict {
     let dead = now.dead();
     if dead.is_empty() && now.observed.etcd.is_ok() {
         return Verdict::No(tr!("not needed: no master is dead"));
@@ -44,14 +44,14 @@ fn replace(now: &Situation) -> Verdict {
     Verdict::Recommended { note: names(dead), next }
 }
 
-fn add(now: &Situation) -> Verdict {
+pub(super) fn add(now: &Situation) -> Verdict {
     now.blocked_by_dead().or_else(|| now.blocked(&Masters)).unwrap_or_else(|| Verdict::Possible {
         note: tr!("asks for their names and addresses"),
         next: Next::new_masters(Edit::default()),
     })
 }
 
-fn remove(now: &Situation) -> Verdict {
+pub(super) fn remove(now: &Situation) -> Verdict {
     if let Some(verdict) = cannot_remove(now) {
         return verdict;
     }

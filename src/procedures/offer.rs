@@ -1,12 +1,12 @@
 //! What is possible now, and why not: the menu of the cluster view, and `actions` in the JSON of a check.
 
+use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{Goal, Masters, Procedure, history::Summary};
+use super::{Goal, Masters, Procedure, edits, history::Summary};
 use crate::{
     cluster::{Cluster, Node, file::Edit},
     inspect::{Finding, Observed, Severity},
-    remote::clean,
 };
 
 /// What an offer depends on.
@@ -137,6 +137,25 @@ impl Form {
     }
 }
 
+#[derive(Serialize)]
+struct ActionJson {
+    id: &'static str,
+    possible: bool,
+    /// Why not.
+    why: Option<String>,
+}
+
+impl ActionJson {
+    fn new(id: &'static str, verdict: Verdict) -> Self {
+        let why = match verdict {
+            Verdict::Recommended { .. } | Verdict::Possible { .. } => None,
+            Verdict::Blocked(finding) => Some(finding.what),
+            Verdict::No(why) => Some(why),
+        };
+        Self { id, possible: why.is_none(), why }
+    }
+}
+
 impl Situation<'_> {
     /// The edits of the cluster file, then the procedures.
     pub fn menu(&self) -> Vec<Offer> {
@@ -145,19 +164,19 @@ impl Situation<'_> {
         edits.chain(goals.iter().map(|goal| goal.offer(self))).collect()
     }
 
-    /// One object for each procedure, sorted by its id.
+    /// The procedures, sorted by their ids, then the edits of the cluster file.
     pub fn as_json(&self) -> Vec<Value> {
         let mut goals = Goal::all();
         goals.sort_by_key(|goal| goal.id());
-        let action = |goal: &Goal| {
-            let why = match goal.offer(self).verdict {
-                Verdict::Recommended { .. } | Verdict::Possible { .. } => None,
-                Verdict::Blocked(finding) => Some(clean::text(&finding.what)),
-                Verdict::No(why) => Some(clean::text(&why)),
-            };
-            json!({ "id": goal.id(), "possible": why.is_none(), "why": why })
-        };
-        goals.iter().map(action).collect()
+        let procedures = goals.iter().map(|goal| ActionJson::new(goal.id(), goal.offer(self).verdict));
+        let none_is_empty = || Verdict::No("no master is empty, or another one is dead".into());
+        let edits = [
+            ActionJson::new("add-masters", edits::add(self)),
+            ActionJson::new("rejoin", edits::rejoin(self).map_or_else(none_is_empty, |offer| offer.verdict)),
+            ActionJson::new("remove", edits::remove(self)),
+            ActionJson::new("replace", edits::replace(self)),
+        ];
+        procedures.chain(edits).map(|action| json!(action)).collect()
     }
 
     /// Members whose host and etcd do not answer.

@@ -29,7 +29,7 @@ fn the_help_of_every_command() {
 }
 
 /// The path and the type of every value.
-fn paths(path: &str, value: &Value) -> BTreeSet<String> {
+pub fn paths(path: &str, value: &Value) -> BTreeSet<String> {
     let leaf = |kind: &str| BTreeSet::from([format!("{path}: {kind}")]);
     match value {
         Value::Object(entries) => {

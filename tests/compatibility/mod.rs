@@ -9,5 +9,7 @@ mod home;
 mod screens;
 mod scripts;
 mod stored;
+mod unattended;
 
+pub use contract::paths;
 pub use home::{RELEASES, fixture};

@@ -76,6 +76,10 @@ impl Desk {
         let mut command = Command::new(BINARY);
         let (verb, flags) = arguments.split_first().expect("a command");
         command.arg(verb).arg(file).args(flags).envs(self.environment()).envs(self.variables.clone());
+        // The tests read the lines of single actions.
+        if flags.contains(&"--no-tui") {
+            command.arg("--verbose");
+        }
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command
     }

@@ -25,8 +25,9 @@ struct Part {
     steps: &'static [&'static str],
 }
 
-const PARTS: [Part; 6] = [
+const PARTS: [Part; 7] = [
     Part { name: "check", tell: discover::finds_the_cluster_from_each_host, steps: &[] },
+    Part { name: "cron", tell: a_quiet_check_only_writes_its_metrics, steps: &[] },
     Part { name: "renew", tell: a_renewal_reaches_every_reader, steps: &["certs.renew"] },
     Part { name: "add", tell: a_new_master_is_like_the_others, steps: &["kubeadm.kubelet@master04"] },
     Part { name: "remove", tell: a_living_master_leaves, steps: &["master.retire@master02"] },
@@ -67,6 +68,24 @@ fn assert_whole(lab: &Lab, masters: &[&Host]) {
     lab.check_masters(&masters.iter().map(|host| host.name.as_str()).collect::<Vec<_>>());
 }
 
+fn a_quiet_check_only_writes_its_metrics(lab: &Lab, operator: &Operator) {
+    let collector = tempfile::tempdir().expect("a scratch directory");
+    let file = collector.path().join("prod.prom");
+    let ran = operator.desk.run(&["check", "--quiet", "--textfile", &file.to_string_lossy()], "prod".as_ref());
+    assert_eq!(ran.with_code(0).said, "");
+    let metrics = std::fs::read_to_string(file).expect("the metrics");
+    let series = |name: &str| metrics.lines().filter(|line| line.starts_with(name)).count();
+    assert_eq!(series(r#"banister_check_complete{cluster="prod"} 1"#), 1, "{metrics}");
+    assert_eq!(series("banister_etcd_database_size_bytes"), lab.masters.len(), "{metrics}");
+    assert!(series("banister_certificate_days_left") > 20, "{metrics}");
+}
+
+fn a_quiet_renewal_prints_only_json(operator: &Operator) {
+    let renewal = operator.desk.run(&["renew", "--quiet", "-o", "json"], "prod".as_ref()).with_code(0).said;
+    let records: Vec<Value> = renewal.lines().map(|line| line.parse().expect(line)).collect();
+    assert_eq!(records.last().expect("a result")["outcome"], "done", "{renewal}");
+}
+
 fn a_renewal_reaches_every_reader(lab: &Lab, operator: &Operator) {
     guard::a_renewal_keeps_the_pair_that_kubelet_needs(lab, |the_pair_is_kept| {
         renew::while_clients_work(lab, operator, "prod", || {
@@ -75,6 +94,7 @@ fn a_renewal_reaches_every_reader(lab: &Lab, operator: &Operator) {
             the_pair_is_kept();
         });
     });
+    a_quiet_renewal_prints_only_json(operator);
     lab.check(3);
 }
 

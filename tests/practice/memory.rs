@@ -18,7 +18,7 @@ fn peak(pid: u32) -> Option<u64> {
 #[test]
 fn a_run_with_a_thousand_workers_fits_into_300_mb() {
     let home = tempfile::tempdir().unwrap();
-    let args = ["practice", "--no-tui", "--fast", "--auto-approve", "all", "--workers", "1000"];
+    let args = ["practice", "--no-tui", "-v", "--fast", "--auto-approve", "all", "--workers", "1000"];
     let mut child = Command::new(env!("CARGO_BIN_EXE_banister"))
         .args(args)
         .env("XDG_STATE_HOME", home.path())

@@ -40,6 +40,10 @@ async fn json_calls_add_possible_if_apply_would_run() {
             json!({ "id": "add", "possible": true, "why": null }),
             json!({ "id": "renew", "possible": true, "why": null }),
             json!({ "id": "undo", "possible": false, "why": "nothing to undo" }),
+            json!({ "id": "add-masters", "possible": true, "why": null }),
+            json!({ "id": "rejoin", "possible": false, "why": "no master is empty, or another one is dead" }),
+            json!({ "id": "remove", "possible": true, "why": null }),
+            json!({ "id": "replace", "possible": false, "why": "not needed: no master is dead" }),
         ]
     );
     let (prepared, steps) = cluster.steps_for(checked).await;

@@ -12,6 +12,7 @@ use banister::{
         host::Host,
     },
     remote::op::Owner,
+    ui::plain::json::Record,
 };
 
 use crate::support::harness::{Ran, TestCluster};
@@ -55,6 +56,9 @@ async fn the_journal_has_edited_words_and_checksums_of_new_files() {
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
     let [shown, recorded] = said(&desk, &ran);
     assert!(!shown.contains("hunter2") && !["hunter2", "hunter3", "hunter4"].iter().any(|h| recorded.contains(h)));
+    let json: String =
+        ran.events.iter().filter_map(Record::of).map(|record| record.line(jiff::Timestamp::UNIX_EPOCH)).collect();
+    assert!(json.contains("--initial-cluster master01=") && !json.contains("hunter") && !json.contains("PRIVATE KEY"));
     assert!(recorded.contains(r#""path":"/etc/docker/daemon.json","diff":"61 bytes, sha256 "#), "{recorded}");
     assert!(recorded.contains(r"\n+  --initial-cluster master01="), "the edit itself is there: {recorded}");
     assert!(recorded.contains("\\n+…--etcd-servers=https://10.10.33.37:2379,"), "{recorded}");

@@ -12,7 +12,7 @@
 "now, or later with banister undo": "现在，或之后用 banister undo"
 "{error}; not undone: {left}": "{error}；未回滚：{left}"
 "{size} bytes, sha256 {sum}": "{size} 字节，sha256 {sum}"
-"Backups on the hosts: `{stamp}` in the backup directory. On this machine: `{backups}`.": "主机上的备份：备份目录中的 `{stamp}`。本机上：`{backups}`。"
+"Backups on the hosts: {stamp} in the backup directory. On this machine: {backups}.": "主机上的备份：备份目录中的 {stamp}。本机上：{backups}。"
 "\n## Steps that you can still undo\n\n": "\n## 仍可回滚的步骤\n\n"
 "None: no step was started, or all were undone.\n": "无：没有开始过任何步骤，或所有步骤都已回滚。\n"
 "interrupted: banister was killed, or its machine went down": "中断：banister 被终止，或所在机器宕机"

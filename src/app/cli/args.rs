@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{
-    Args, Parser, Subcommand, ValueEnum,
+    ArgGroup, Args, Parser, Subcommand, ValueEnum,
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
 };
 
@@ -83,27 +83,9 @@ pub enum Command {
     /// Practice on a simulated cluster, with the same screens and steps
     Practice(PracticeArgs),
     /// Check every host and etcd; changes nothing
-    Check {
-        /// Cluster file, saved cluster, or address of one of its masters
-        file: PathBuf,
-        /// Output format
-        #[arg(long, short, default_value = "text")]
-        output: Format,
-        /// Exit with 4 if a finding is at least this severe
-        #[arg(long, value_name = "SEVERITY", default_value = "blocker")]
-        fail_on: FailOn,
-        /// Write a cluster file for what an address leads to: a new FILE, or a NAME for `banister check NAME`
-        #[arg(long, value_name = "FILE")]
-        save: Option<PathBuf>,
-    },
+    Check(CheckArgs),
     /// Show the commands, diffs and undo of `apply`; changes nothing
-    Plan {
-        /// Cluster file or saved cluster
-        file: PathBuf,
-        /// Last phase to show
-        #[arg(long, value_name = "PHASE", value_parser = phases(&Phase::SHARED))]
-        stop_after: Option<Phase>,
-    },
+    Plan(PlanArgs),
     /// Add, replace and remove masters, so that the cluster matches its file
     Apply(ApplyArgs),
     /// Renew certificates on all hosts, also when everything has expired
@@ -118,14 +100,66 @@ pub enum Command {
     Replay(ReplayArgs),
 }
 
+#[derive(Debug, Args)]
+pub struct CheckArgs {
+    /// Cluster file, saved cluster, or address of one of its masters
+    pub file: PathBuf,
+    /// Output format
+    #[arg(long, short, default_value = "text")]
+    pub output: CheckFormat,
+    /// Print all findings in full, and the tables
+    #[arg(long, short = 'v', alias = "verbose")]
+    pub wide: bool,
+    /// Print no text unless there is a warning or a blocker
+    #[arg(long, short)]
+    pub quiet: bool,
+    /// Replace this file with the metrics of -o prometheus
+    #[arg(long, value_name = "FILE")]
+    pub textfile: Option<PathBuf>,
+    /// Exit with 4 if a finding is at least this severe
+    #[arg(long, value_name = "SEVERITY", default_value = "blocker")]
+    pub fail_on: FailOn,
+    /// Write a cluster file for what an address leads to: a new FILE, or a NAME for `banister check NAME`
+    #[arg(long, value_name = "FILE")]
+    pub save: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+pub struct PlanArgs {
+    /// Cluster file or saved cluster
+    pub file: PathBuf,
+    /// Last phase to show
+    #[arg(long, value_name = "PHASE", value_parser = phases(&Phase::SHARED))]
+    pub stop_after: Option<Phase>,
+    /// Output format
+    #[arg(long, short, default_value = "text")]
+    pub output: Format,
+    /// Also print each login, host and member
+    #[arg(long, short)]
+    pub verbose: bool,
+}
+
+/// The flags of which each turns the screens off.
+const NO_SCREEN: &str = "no_screen";
+
 /// How to run without a screen.
 #[derive(Debug, Clone, Copy, Default, Args)]
+#[command(group(ArgGroup::new(NO_SCREEN).multiple(true)))]
 pub struct NoTui {
     /// Print plain lines instead of full-screen panels; needs no terminal
-    #[arg(long)]
-    pub no_tui: bool,
+    #[arg(long = "no-tui", group = NO_SCREEN)]
+    pub plain: bool,
+    /// Output format (implies --no-tui)
+    #[arg(long, short, group = NO_SCREEN)]
+    pub output: Option<Format>,
+    /// Print no text if the exit code is 0 (implies --no-tui)
+    #[arg(long, short, group = NO_SCREEN)]
+    pub quiet: bool,
+    /// Print each action and its output (with --no-tui)
+    #[arg(long, short, requires = NO_SCREEN)]
+    pub verbose: bool,
     /// Approve steps up to this risk without asking (with --no-tui)
-    #[arg(long, value_name = "RISK", requires = "no_tui")]
+    #[arg(long, value_name = "RISK", requires = NO_SCREEN)]
     pub auto_approve: Option<Risk>,
 }
 
@@ -138,13 +172,13 @@ pub struct RunArgs {
     #[command(flatten)]
     pub no_tui: NoTui,
     /// Action if a step fails (with --no-tui)
-    #[arg(long, value_name = "ACTION", requires = "no_tui", default_value = "undo")]
+    #[arg(long, value_name = "ACTION", requires = NO_SCREEN, default_value = "undo")]
     pub on_failure: OnFailure,
     /// Record the screen into this new file (asciicast v2, without your keys)
-    #[arg(long, value_name = "FILE", conflicts_with = "no_tui")]
+    #[arg(long, value_name = "FILE", conflicts_with = NO_SCREEN)]
     pub record: Option<PathBuf>,
     /// Ask a second person to approve quorum changes, with `banister approve`
-    #[arg(long, conflicts_with = "no_tui")]
+    #[arg(long, conflicts_with = NO_SCREEN)]
     pub two_person_approval: bool,
 }
 
@@ -165,7 +199,7 @@ pub struct PracticeArgs {
     #[arg(long)]
     pub list: bool,
     /// Ask a question about each step before it runs, and explain the answer
-    #[arg(long, conflicts_with = "no_tui")]
+    #[arg(long, conflicts_with = NO_SCREEN)]
     pub quiz: bool,
     #[command(flatten)]
     pub run: RunArgs,
@@ -198,7 +232,7 @@ pub struct UndoArgs {
     #[command(flatten)]
     pub no_tui: NoTui,
     /// Take over an expired cluster lock without asking (with --no-tui)
-    #[arg(long, requires = "no_tui")]
+    #[arg(long, requires = NO_SCREEN)]
     pub take_over_lock: bool,
 }
 
@@ -238,6 +272,14 @@ impl From<FailOn> for Severity {
 
 /// Output of a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum CheckFormat {
+    Text,
+    Json,
+    Prometheus,
+}
+
+/// Output of a plan or a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
     Text,
     Json,
@@ -250,10 +292,10 @@ pub struct ApplyArgs {
     #[command(flatten)]
     pub run: RunArgs,
     /// Confirm that a master to remove is powered off (with --no-tui)
-    #[arg(long, value_name = "HOST", requires = "no_tui")]
+    #[arg(long, value_name = "HOST", requires = NO_SCREEN)]
     pub powered_off: Vec<String>,
     /// Take over an expired cluster lock without asking (with --no-tui)
-    #[arg(long, requires = "no_tui")]
+    #[arg(long, requires = NO_SCREEN)]
     pub take_over_lock: bool,
 }
 
@@ -271,7 +313,7 @@ pub struct RenewArgs {
     #[command(flatten)]
     pub run: RunArgs,
     /// Take over an expired cluster lock without asking (with --no-tui)
-    #[arg(long, requires = "no_tui")]
+    #[arg(long, requires = NO_SCREEN)]
     pub take_over_lock: bool,
 }
 

@@ -7,7 +7,7 @@ use crate::{
     old_names::{FLAGS, REPORT_KEYS, STEP_KINDS},
 };
 
-pub fn old_json(report: &Report) -> String {
+pub fn old_json(report: &Report) -> Value {
     let mut report = report.clone();
     for run in &mut report.runs {
         for done in &mut run.steps {
@@ -21,7 +21,7 @@ pub fn old_json(report: &Report) -> String {
     for (step, _) in &mut report.undo {
         *step = old_step(step);
     }
-    format!("{:#}", with_old_keys(serde_json::to_value(report).unwrap_or_default()))
+    with_old_keys(serde_json::to_value(report).unwrap_or_default())
 }
 
 /// `name` is `[undo:]KIND[@HOST]`.

@@ -1,8 +1,10 @@
 //! Reads the arguments of this process.
 
+use std::io::{IsTerminal as _, stdout};
+
 use clap::{CommandFactory as _, FromArgMatches as _};
 
-use super::{Cli, Command, help, old_arguments};
+use super::{Cli, Command, RenewArgs, help, old_arguments};
 use crate::{lang, old_names};
 
 /// Also chooses the language. For help or invalid usage, clap ends the process; for invalid usage with 2, the documented code.
@@ -14,6 +16,11 @@ pub fn read() -> Cli {
     let mut cli = Cli::from_arg_matches(&matches).unwrap_or_else(|e| e.exit());
     if let Some(Command::Report(report)) = &mut cli.command {
         report.has_old_keys = arguments.renamed.contains(&old_names::REPORT_JSON);
+    }
+    if let Some(Command::Renew(RenewArgs { run, .. })) = &mut cli.command {
+        // cron has no terminal.
+        let needs_screen = run.record.is_some() || run.two_person_approval;
+        run.no_tui.plain |= !needs_screen && !stdout().is_terminal();
     }
     // Today's flag gives other keys, so it is not only another spelling.
     let respelled = arguments.renamed.iter().filter(|name| **name != old_names::REPORT_JSON);

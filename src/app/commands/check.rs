@@ -1,50 +1,113 @@
 //! `banister check`. It changes nothing.
 
-use super::no_tui::{asker, check, print_lines};
+use std::{
+    fs::Permissions,
+    io::{self, Write as _},
+    os::unix::fs::PermissionsExt as _,
+    path::Path,
+};
+
+use super::no_tui::{Console, check, print_lines};
 use crate::{
     app::{
+        cli::{CheckArgs, CheckFormat},
+        exit::Code,
+        options::Printing,
         paths,
-        session::{Hosts, Session},
+        session::Hosts,
         tui::welcome,
     },
     engine::Outcome,
     inspect::{
         Checked, Severity,
         json::as_json,
+        prometheus::Metrics,
         show::{self, show},
     },
     procedures::offer::Situation,
-    remote::clean,
 };
 
 /// Runs the preflight check and prints the result.
-pub async fn print(hosts: &Hosts, fail_on: Severity) -> Outcome {
-    let (session, checked) = check(hosts).await;
+pub async fn run(hosts: &Hosts, args: &CheckArgs, console: &Console) -> Code {
+    let (session, checked) = check(hosts, console).await;
     let checked = session.with_blockers_of_steps(checked).await;
-    welcome::keep_check(&checked);
-    let now = jiff::Timestamp::now().as_second();
-    let width = crossterm::terminal::size().map_or(show::DEFAULT_WIDTH, |(columns, _)| usize::from(columns));
-    let text = show(&checked.cluster, &checked.observed, now, width.max(show::DEFAULT_WIDTH));
-    print_lines(text.lines());
-    outcome(&checked, fail_on)
-}
-
-/// Whether a finding is at least this severe.
-fn outcome(checked: &Checked, fail_on: Severity) -> Outcome {
-    let fails = checked.observed.findings.iter().any(|finding| finding.severity >= fail_on);
-    if fails { Outcome::Refused } else { Outcome::Done }
-}
-
-/// Runs the preflight check and prints the result as JSON, in one line. Everything else goes to standard error.
-pub async fn print_json(hosts: &Hosts, fail_on: Severity) -> Outcome {
-    for notice in &hosts.cluster().notices {
-        eprintln!("{}", clean::line(&notice.text));
-    }
-    let session = Session::new(hosts, asker(), None);
-    let checked = session.with_blockers_of_steps(session.check().await).await;
     let Checked { cluster, observed, .. } = &checked;
-    let now =
-        Situation { cluster, observed, history: &paths::history(cluster), time: jiff::Timestamp::now().as_second() };
-    print_lines([as_json(cluster, observed, &now.as_json()).to_string()]);
-    outcome(&checked, fail_on)
+    let now = jiff::Timestamp::now().as_second();
+    match args.output {
+        CheckFormat::Json => {
+            let situation = Situation { cluster, observed, history: &paths::history(cluster), time: now };
+            print_lines([as_json(cluster, observed, &situation.as_json()).to_string()]);
+        }
+        // Standard output is for the metrics.
+        CheckFormat::Prometheus if args.textfile.is_none() => {}
+        CheckFormat::Text | CheckFormat::Prometheus => {
+            welcome::keep_check(&checked);
+            print_lines(text(&checked, console.printing, now).lines());
+        }
+    }
+    publish(&Metrics::of(cluster, observed, now), args, console)?;
+    let outcome = if has_finding(&checked, args.fail_on.into()) { Outcome::Refused } else { Outcome::Done };
+    Ok(outcome.code())
+}
+
+/// Without a cluster, the metrics of an earlier check must not stay: they can say that all is well.
+pub fn publish_no_cluster(args: &CheckArgs, console: &Console) -> Result<(), u8> {
+    let now = jiff::Timestamp::now().as_second();
+    publish(&Metrics::of_unknown(&args.file.to_string_lossy(), now), args, console)
+}
+
+fn text(checked: &Checked, printing: Printing, now: i64) -> String {
+    if printing.is_quiet && !has_finding(checked, Severity::Warn) {
+        return String::new();
+    }
+    let width = crossterm::terminal::size().map_or(show::DEFAULT_WIDTH, |(columns, _)| usize::from(columns));
+    show(&checked.cluster, &checked.observed, now, width.max(show::DEFAULT_WIDTH), printing.detail)
+}
+
+fn has_finding(checked: &Checked, at_least: Severity) -> bool {
+    checked.observed.findings.iter().any(|finding| finding.severity >= at_least)
+}
+
+/// Writes or prints the metrics, if the flags ask for them.
+fn publish(metrics: &Metrics<'_>, args: &CheckArgs, console: &Console) -> Result<(), u8> {
+    if let Some(path) = &args.textfile {
+        replace_file(path, &metrics.to_string()).map_err(|why| {
+            let path = path.display();
+            console.bad_input(tr!("cannot write {path}: {why}; check free space and permissions", path, why))
+        })?;
+    } else if args.output == CheckFormat::Prometheus {
+        print_lines(metrics.to_string().lines());
+    }
+    Ok(())
+}
+
+/// The collector runs as another user, and can read at any moment. It ignores the temporary file, which is no `.prom`.
+fn replace_file(path: &Path, text: &str) -> io::Result<()> {
+    if path.symlink_metadata().is_ok_and(|old| !old.is_file()) {
+        return Err(io::Error::other(trs!("it is a directory, a link or a device")));
+    }
+    let mut file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
+    file.write_all(text.as_bytes())?;
+    file.as_file().set_permissions(Permissions::from_mode(0o644))?;
+    file.as_file().sync_all()?;
+    file.persist(path)?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::inspect::findings::fixture::{Base, NOW};
+
+    #[test]
+    fn quiet_prints_warnings_but_no_notes() {
+        let quietly = |base: Base| {
+            let checked = Checked { observed: Arc::new(base.observed()), cluster: Arc::new(base.cluster), etcd: None };
+            text(&checked, Printing { is_quiet: true, ..Printing::default() }, NOW)
+        };
+        assert_eq!(quietly(Base::healthy()), "");
+        assert!(quietly(Base::with(|base| base.down("node01"))).contains("WARN   node01"));
+    }
 }

@@ -2,13 +2,17 @@
 
 use std::{path::Path, sync::Arc};
 
-use super::{approve, check, no_tui, plan, practice, replay, report};
+use super::{
+    approve, check,
+    no_tui::{self, Console},
+    plan, practice, replay, report,
+};
 use crate::{
     app::{
         address,
-        cli::{ApplyArgs, Cli, Command, Format, OnFailure, PracticeArgs, RenewArgs, ReportArgs, UndoArgs},
+        cli::{ApplyArgs, CheckArgs, Cli, Command, OnFailure, PlanArgs, PracticeArgs, RenewArgs, ReportArgs, UndoArgs},
         exit::{BAD_INPUT, Code, bad_input},
-        options::{Extras, Flags},
+        options::{Extras, Flags, Printing, Stdout},
         session::Hosts,
         tui::{self, Visit, welcome},
     },
@@ -29,81 +33,94 @@ pub async fn dispatch(cli: Cli) -> Code {
             return tui::show(visit, Extras { theme, has_lang, ..Extras::default() }).await;
         }
     };
+    let printing = Printing::of(&command);
+    // JSON is never translated.
+    if printing.is_json() {
+        lang::choose(lang::Lang::English);
+    }
+    let console = Console::new(printing);
+    let running = Box::pin(run(command, printing.is_json() || cli.lang.is_some(), theme, &console));
+    let result = match printing.stdout {
+        Stdout::Events(_) => no_tui::until_signal(running, &console).await,
+        Stdout::Check(_) | Stdout::Other => running.await,
+    };
+    let (Ok(code) | Err(code)) = result;
+    console.finish(code);
+    result
+}
+
+async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) -> Code {
     let file = match &command {
-        Command::Practice(args) => return practice::run(args, theme).await,
+        Command::Practice(args) => return practice::run(args, theme, console).await,
         Command::Replay(args) => return replay::run(args).await,
         Command::Approve(args) => return approve::run(args),
         Command::Apply(ApplyArgs { file, .. })
         | Command::Undo(UndoArgs { file, .. })
         | Command::Renew(RenewArgs { file, .. })
         | Command::Report(ReportArgs { file, .. })
-        | Command::Plan { file, .. }
-        | Command::Check { file, .. } => file,
+        | Command::Plan(PlanArgs { file, .. })
+        | Command::Check(CheckArgs { file, .. }) => file,
     };
     if let Some(scenario) = practice::named(file) {
         match &command {
-            Command::Undo(args) => return practice::run(&PracticeArgs::undo(scenario.name, args), theme).await,
-            Command::Renew(args) => return practice::renew(&scenario, args, theme).await,
+            Command::Undo(args) => {
+                return practice::run(&PracticeArgs::undo(scenario.name, args), theme, console).await;
+            }
+            Command::Renew(args) => return practice::renew(&scenario, args, theme, console).await,
             Command::Report(args) => return practice::report(&scenario, args),
             _ => {}
         }
     }
-    // JSON is never translated.
-    let json = matches!(command, Command::Check { output: Format::Json, .. });
-    if json {
-        lang::choose(lang::Lang::English);
+    let cluster = find_cluster(&command, file, has_lang, console).await;
+    if let (Err(_), Command::Check(args)) = (&cluster, &command) {
+        check::publish_no_cluster(args, console)?;
     }
-    let cluster = find_cluster(&command, file, json || cli.lang.is_some()).await?;
-    run_on_cluster(command, &Hosts::Real(cluster), theme).await
+    run_on_cluster(command, &Hosts::Real(cluster?), theme, console).await
 }
 
 /// Reads the cluster of `file`: a cluster file, the name of a saved cluster, or the address of a master.
-async fn find_cluster(command: &Command, file: &Path, has_lang: bool) -> Result<Arc<Cluster>, u8> {
+async fn find_cluster(command: &Command, file: &Path, has_lang: bool, console: &Console) -> Result<Arc<Cluster>, u8> {
     let saved = address::saved(file);
     let takes_address =
-        matches!(command, Command::Check { .. } | Command::Renew(_) | Command::Undo(_) | Command::Report(_));
-    let found = if takes_address && saved.is_none() { address::find(file).await? } else { None };
+        matches!(command, Command::Check(_) | Command::Renew(_) | Command::Undo(_) | Command::Report(_));
+    let found = if takes_address && saved.is_none() { address::find(file, console).await? } else { None };
     let save = match command {
-        Command::Check { save, .. } => save.as_ref(),
+        Command::Check(args) => args.save.as_ref(),
         _ => None,
     };
     match (found, save) {
         (Some(cluster), Some(path)) => {
-            address::save(&cluster, path).map_err(bad_input)?;
+            address::save(&cluster, path, console).map_err(|e| console.bad_input(e))?;
             Ok(cluster)
         }
         (Some(cluster), None) => Ok(cluster),
-        (None, Some(_)) => Err(bad_input(trs!("--save needs the address of a master, not a cluster file"))),
-        (None, None) => load(saved.as_deref().unwrap_or(file), has_lang).map_err(|errors| {
-            eprintln!("{errors}");
-            BAD_INPUT
-        }),
+        (None, Some(_)) => Err(console.bad_input(trs!("--save needs the address of a master, not a cluster file"))),
+        (None, None) => load(saved.as_deref().unwrap_or(file), has_lang).map_err(|errors| console.bad_file(errors)),
     }
 }
 
-async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme) -> Code {
+async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: &Console) -> Code {
     match command {
         Command::Apply(args) => {
             let extras = Extras { powered_off: args.powered_off, ..args.run.extras(theme) };
             let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
-            run_steps(hosts, Task { goal: Masters.into(), stop_after: args.run.stop_after }, flags, extras).await
+            run_steps(hosts, Task { goal: Masters.into(), stop_after: args.run.stop_after }, flags, extras, console)
+                .await
         }
         Command::Renew(args) => {
             let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
-            run_steps(hosts, args.task(), flags, args.run.extras(theme)).await
+            run_steps(hosts, args.task(), flags, args.run.extras(theme), console).await
         }
         Command::Undo(args) => {
             let flags = args.no_tui.flags(OnFailure::Stop, args.take_over_lock);
-            run_steps(hosts, Task::whole(Undo), flags, Extras { theme, ..Extras::default() }).await
+            run_steps(hosts, Task::whole(Undo), flags, Extras { theme, ..Extras::default() }, console).await
         }
         Command::Report(args) => report::print(hosts.cluster(), &args),
-        Command::Plan { stop_after, .. } => {
-            Ok(plan::plan(hosts, &Task { goal: Masters.into(), stop_after }).await.code())
+        Command::Plan(args) => {
+            let task = Task { goal: Masters.into(), stop_after: args.stop_after };
+            Ok(console.end(plan::plan(hosts, &task, console).await))
         }
-        Command::Check { output: Format::Json, fail_on, .. } => {
-            Ok(check::print_json(hosts, fail_on.into()).await.code())
-        }
-        Command::Check { fail_on, .. } => Ok(check::print(hosts, fail_on.into()).await.code()),
+        Command::Check(args) => check::run(hosts, &args, console).await,
         // Handled above: these commands have no cluster file.
         Command::Practice(_) | Command::Replay(_) | Command::Approve(_) => Err(BAD_INPUT),
     }
@@ -119,9 +136,9 @@ pub fn load(path: &Path, has_lang: bool) -> Result<Arc<Cluster>, file::FileError
 }
 
 /// Runs the steps: with plain output if there are flags, otherwise on the screens.
-pub async fn run_steps(hosts: &Hosts, task: Task, flags: Option<Flags>, extras: Extras) -> Code {
+pub async fn run_steps(hosts: &Hosts, task: Task, flags: Option<Flags>, extras: Extras, console: &Console) -> Code {
     if let Some(flags) = flags {
-        return Ok(no_tui::run(hosts, &task, flags, &extras.powered_off).await.code());
+        return Ok(console.end(no_tui::run(hosts, &task, flags, &extras.powered_off, console).await));
     }
     tui::show(Visit::of(hosts.clone(), Some(task)), extras).await
 }

@@ -1,20 +1,23 @@
 //! `banister plan`. It changes nothing.
 
-use super::no_tui::{check, print_lines};
+use super::no_tui::{Console, start};
 use crate::{
+    actions::ActionError,
     app::session::{Hosts, Start},
-    engine::{Outcome, Probe},
+    engine::{Ending, Outcome, PhasedStep, Probe, event::StepInfo},
+    inspect::json::FindingJson,
     procedures::Task,
-    ui::plain,
+    ui::plain::{
+        self,
+        json::{Record, State},
+    },
 };
 
 /// Prints each step with its current operations, diffs and undo.
-pub async fn plan(hosts: &Hosts, task: &Task) -> Outcome {
-    let (session, checked) = check(hosts).await;
-    let Start { checked, prepared } = session.start(task, checked).await;
-    print_lines(plain::preflight(&checked.observed));
+pub async fn plan(hosts: &Hosts, task: &Task, console: &Console) -> Ending {
+    let (session, Start { checked, prepared }) = start(hosts, task, console).await;
     if checked.etcd.is_none() {
-        return Outcome::Refused;
+        return Outcome::Refused.because(trs!("etcd does not answer"));
     }
     // The steps of a blocked task still show what it would do.
     let prepared = match prepared {
@@ -24,46 +27,60 @@ pub async fn plan(hosts: &Hosts, task: &Task) -> Outcome {
     let steps = match prepared {
         Ok(prepared) => prepared.steps,
         Err(e) => {
-            print_lines([tr!("[plan] failed: {e}", e)]);
-            return Outcome::Failed;
+            console.say([tr!("[plan] failed: {e}", e)]);
+            return Outcome::Failed.because(e);
         }
     };
+    console.record(&Record::steps(&steps.iter().map(StepInfo::of).collect::<Vec<_>>()));
     let mut todo = 0;
     let mut failed = false;
     for step in &steps {
-        let id = step.id();
-        let title = step.title();
-        let lines = match step.probe().await {
-            Ok(Probe::Done(seen)) => vec![tr!("[plan] {id}: nothing to do: {seen}", id, seen)],
-            Ok(Probe::Blocked(findings)) => {
-                let prefix = tr!("{id} blocked:", id);
-                findings.iter().flat_map(|f| plain::finding(&prefix, f)).collect()
-            }
-            Ok(Probe::Todo(_)) => {
-                todo += 1;
-                match step.preview().await {
-                    Ok(plan) => plain::plan(&id, &title, &plan.view),
-                    // Not an error: the step may need a file that an earlier step creates.
-                    Err(e) => plain::not_planned(&id, &title, &e.to_string()),
-                }
+        match step.probe().await {
+            Ok(probe) => {
+                todo += usize::from(matches!(probe, Probe::Todo(_)));
+                print_step(step, &probe, console).await;
             }
             Err(e) => {
                 failed = true;
-                plain::not_planned(&id, &title, &e.to_string())
+                print_not_planned(step, &e, console);
             }
-        };
-        print_lines(lines);
+        }
     }
-    print_lines([tr!(
-        "[plan] {todo} of {steps} steps to run; banister plans each one again just before it runs",
+    let summary = tr!(
+        "{todo} of {steps} steps to run; banister plans each one again just before it runs",
         todo,
         steps = steps.len()
-    )]);
-    if !checked.observed.blocking().is_empty() {
-        Outcome::Refused
-    } else if failed {
-        Outcome::Failed
-    } else {
-        Outcome::Done
+    );
+    console.say([format!("[plan] {summary}")]);
+    match checked.observed.blocking().first() {
+        Some(blocker) => Outcome::Refused.because(blocker.headline()),
+        None if failed => Outcome::Failed.because(summary),
+        None => Outcome::Done.because(summary),
     }
+}
+
+async fn print_step(step: &PhasedStep, probe: &Probe, console: &Console) {
+    let id = &step.id();
+    match probe {
+        Probe::Done(seen) => {
+            let line = tr!("[plan] {id}: nothing to do: {seen}", id, seen);
+            console.tell(&Record::Step { step: id, state: State::AlreadyDone { seen } }, [line]);
+        }
+        Probe::Blocked(findings) => {
+            let prefix = tr!("{id} blocked:", id);
+            let lines = findings.iter().flat_map(|finding| plain::finding(&prefix, finding));
+            console.tell(&Record::Blocked { step: Some(id), findings: FindingJson::all(findings) }, lines);
+        }
+        Probe::Todo(_) => match step.preview().await {
+            Ok(plan) => console.tell(&Record::plan(id, &plan.view), plain::plan(id, &step.title(), &plan.view)),
+            // Not an error: the step may need a file that an earlier step creates.
+            Err(e) => print_not_planned(step, &e, console),
+        },
+    }
+}
+
+fn print_not_planned(step: &PhasedStep, error: &ActionError, console: &Console) {
+    let id = &step.id();
+    let why = &error.to_string();
+    console.tell(&Record::NotPlanned { step: id, why }, plain::not_planned(id, &step.title(), why));
 }

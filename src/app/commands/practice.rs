@@ -6,11 +6,12 @@ use tokio::sync::mpsc;
 
 use super::{
     dispatch::run_steps,
-    no_tui::{ByFlags, print_lines},
+    no_tui::{ByFlags, Console},
     report,
 };
 use crate::{
     app::{
+        address,
         cli::{OnFailure, PracticeArgs, RenewArgs, ReportArgs},
         exit::{Code, bad_input},
         options::Flags,
@@ -33,29 +34,29 @@ const FAST: u32 = 100;
 const OUT_OF_SIGHT: u32 = 1000;
 
 /// Builds the scenario and runs the steps. Returns the exit code.
-pub async fn run(args: &PracticeArgs, theme: Theme) -> Code {
+pub async fn run(args: &PracticeArgs, theme: Theme, console: &Console) -> Code {
     if args.list {
-        list();
+        list(console);
         return Ok(0);
     }
     let speed = if args.fast { FAST } else { 1 };
     let options = Options { speed, workers: args.workers, seed: args.seed };
-    let (drill, practice) = build(&args.scenario, options).map_err(bad_input)?;
-    if args.run.no_tui.no_tui {
+    let (drill, practice) = build(&args.scenario, options).map_err(|e| console.bad_input(e))?;
+    if args.run.no_tui.is_on() {
         let (name, about) = match &drill {
             Some(drill) => (&drill.name, drill.story.get().trim().trim_end_matches(['.', '。']).to_owned()),
             None => (&args.scenario, about(&args.scenario)),
         };
-        print_lines([tr!("[practice] {name}: {about}; all hosts are simulated", name, about)]);
+        console.say([tr!("[practice] {name}: {about}; all hosts are simulated", name, about)]);
     }
     let cluster = practice.cluster.clone();
     let hosts = Hosts::Practice(practice.clone());
     let mut task = Task { goal: goal_of(&args.scenario), stop_after: args.run.stop_after };
     if args.undo {
-        print_lines([trs!("[practice] adding the new masters first, so that you can undo it")]);
+        console.say([tr!("[practice] adding the new masters first, so that you can undo it")]);
         add_masters(&practice, &hosts, &task, speed).await.map_err(|why| {
             eprintln!("banister: {}", tr!("cannot add masters to the practice cluster: {why}", why));
-            Outcome::Failed.code()
+            console.end(Outcome::Failed.because(why))
         })?;
         task = Task::whole(Undo);
     }
@@ -65,8 +66,8 @@ pub async fn run(args: &PracticeArgs, theme: Theme) -> Code {
         return tui::show(visit, args.run.extras(theme)).await;
     };
     let adds = task.goal == Masters.into();
-    let code = run_steps(&hosts, task, Some(flags), args.run.extras(theme)).await;
-    tell_report(&cluster, &args.scenario, code == Ok(0) && adds);
+    let code = run_steps(&hosts, task, Some(flags), args.run.extras(theme), console).await;
+    tell_report(&cluster, &args.scenario, code == Ok(0) && adds, console);
     code
 }
 
@@ -79,10 +80,10 @@ fn goal_of(scenario: &str) -> Goal {
 }
 
 /// Renews the certificates of a simulated cluster.
-pub async fn renew(scenario: &Scenario, args: &RenewArgs, theme: Theme) -> Code {
+pub async fn renew(scenario: &Scenario, args: &RenewArgs, theme: Theme, console: &Console) -> Code {
     let practice = practice::build(scenario, Options::default()).map_err(bad_input)?;
     let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
-    run_steps(&Hosts::Practice(practice), args.task(), flags, args.run.extras(theme)).await
+    run_steps(&Hosts::Practice(practice), args.task(), flags, args.run.extras(theme), console).await
 }
 
 /// A guided walk or a drill of the first screen.
@@ -96,13 +97,13 @@ pub fn lesson(name: &str, is_walk: bool) -> Result<Visit, String> {
 }
 
 /// Writes the report and prints its path. If masters were `added`, also prints the command for the undo.
-fn tell_report(cluster: &Cluster, scenario: &str, added: bool) {
+fn tell_report(cluster: &Cluster, scenario: &str, added: bool, console: &Console) {
     match report::write(cluster) {
         Ok(Some(path)) => {
-            print_lines([tr!("[practice] report: {path}", path = path.display())]);
+            console.say([tr!("[practice] report: {path}", path = path.display())]);
             if added {
                 let again = format!("banister practice {scenario} --undo");
-                print_lines([tr!("[practice] to practice the undo: {command}", command = again)]);
+                console.say([tr!("[practice] to practice the undo: {command}", command = again)]);
             }
         }
         Ok(None) => {}
@@ -132,19 +133,19 @@ fn about(scenario: &str) -> String {
 }
 
 /// Prints the scenarios, then the drills with their difficulty.
-fn list() {
-    print_lines([tr!("Scenarios:")]);
-    print_lines(Scenario::names().map(|name| format!("  {name:20} {}", about(name))));
-    print_lines([tr!("Drills (* easy, *** hard):")]);
+fn list(console: &Console) {
+    console.say([tr!("Scenarios:")]);
+    console.say(Scenario::names().map(|name| format!("  {name:20} {}", about(name))));
+    console.say([tr!("Drills (* easy, *** hard):")]);
     for drill in Drill::names().filter_map(|name| Drill::find(name).ok().flatten()) {
         let level = "*".repeat(usize::from(drill.level));
-        print_lines([format!("  {:20} {level:3} {}", drill.name, drill.title.get())]);
+        console.say([format!("  {:20} {level:3} {}", drill.name, drill.title.get())]);
     }
 }
 
-/// Built-in scenario with the name given as FILE. `None` if there is a file with that name.
+/// Built-in scenario with the name given as FILE. `None` if a file or a saved cluster has that name.
 pub fn named(file: &Path) -> Option<Scenario> {
-    if file.exists() {
+    if file.exists() || address::saved(file).is_some() {
         return None;
     }
     Scenario::built_in(file.to_str()?)?.ok()

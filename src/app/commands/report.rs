@@ -11,6 +11,7 @@ use crate::{
     },
     cluster::Cluster,
     engine::{Outcome, report::Report},
+    inspect::json::cleaned,
     procedures::{RunLogDir, history},
 };
 
@@ -42,8 +43,8 @@ pub fn print(cluster: &Cluster, args: &ReportArgs) -> Code {
         return Err(Outcome::Failed.code());
     };
     let text = match args.output {
-        Output::Json if args.has_old_keys => old_json(&report),
-        Output::Json => serde_json::to_string_pretty(&report).unwrap_or_default(),
+        Output::Json if args.has_old_keys => format!("{:#}", cleaned(old_json(&report))),
+        Output::Json => format!("{:#}", cleaned(serde_json::to_value(&report).unwrap_or_default())),
         Output::Markdown => report.markdown(),
     };
     print_lines(text.trim_end().lines());

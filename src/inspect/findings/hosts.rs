@@ -54,7 +54,9 @@ fn check_connections(view: &View<'_>) {
             );
             continue;
         }
+        let is_dead = unread(error) == Code::HostNoAnswer && view.member(node).is_some_and(|member| !member.healthy());
         let why = match node.role {
+            Role::Existing | Role::Etcd if is_dead => trs!("etcd lacks a member, so it tolerates fewer failures."),
             Role::Existing | Role::Etcd => {
                 trs!("banister cannot check its certificates and its etcd member, so adding masters may be unsafe.")
             }
@@ -70,7 +72,6 @@ fn check_connections(view: &View<'_>) {
         // Often, others operate these hosts.
         let works = node.role == Role::Etcd && view.member(node).is_some_and(Member::healthy);
         let severity = if works { Severity::Warn } else { unless_worker(node) };
-        let is_dead = unread(error) == Code::HostNoAnswer && view.member(node).is_some_and(|member| !member.healthy());
         let fix = if node.role == Role::Existing && is_dead {
             tr!(
                 "{advice} If it is gone for good, power it off and replace it: run `banister ADDRESS` and choose \"Replace a dead master\", or give it `remove: true` in the cluster file, list a new master and run `banister apply`.",

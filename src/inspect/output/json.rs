@@ -1,9 +1,10 @@
 //! The result of the preflight check as JSON, for scripts. Keys, codes and severities never change within a version.
 
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::{
-    cluster::{Cluster, HostName, Role, quorum},
+    cluster::{Cluster, HostName, Role, Voters, quorum},
     inspect::{CertOnDisk, Component, Finding, HostObserved, NodeSeen, Observed, Ready, Severity},
     remote::{clean, etcd::Membership},
 };
@@ -14,15 +15,25 @@ const VERSION: u32 = 1;
 /// The findings are the same as on the screen, in the same order. Texts have the current language, so choose English
 /// before the check. `actions` tell which procedures are possible.
 pub fn as_json(cluster: &Cluster, observed: &Observed, actions: &[Value]) -> Value {
-    json!({
+    cleaned(json!({
         "version": VERSION,
         "cluster": cluster.name,
         // `null` if it is unknown: a finding has the reason.
-        "etcd": observed.etcd.as_ref().ok().map(etcd),
+        "etcd": observed.etcd.as_ref().ok().map(EtcdJson::of),
         "hosts": observed.hosts.iter().map(|seen| host(cluster, observed, seen)).collect::<Vec<_>>(),
-        "findings": observed.findings.iter().map(finding).collect::<Vec<_>>(),
+        "findings": FindingJson::all(&observed.findings),
         "actions": actions,
-    })
+    }))
+}
+
+/// Cleans every text, because `jq -r` would pass escape sequences from a host on to the terminal.
+pub fn cleaned(value: Value) -> Value {
+    match value {
+        Value::String(text) => clean::text(&text).into(),
+        Value::Array(items) => items.into_iter().map(cleaned).collect(),
+        Value::Object(entries) => entries.into_iter().map(|(key, value)| (key, cleaned(value))).collect(),
+        other => other,
+    }
 }
 
 fn host(cluster: &Cluster, observed: &Observed, host: &HostObserved) -> Value {
@@ -35,13 +46,7 @@ fn host(cluster: &Cluster, observed: &Observed, host: &HostObserved) -> Value {
     json!({
         "name": host.name.as_str(),
         "address": node.map(|node| node.address),
-        "role": match host.role {
-            Role::Existing => "master",
-            Role::New => "new master",
-            Role::Removed => "removed master",
-            Role::Etcd => "etcd",
-            Role::Worker => "worker",
-        },
+        "role": role_word(host.role),
         "answers": seen.is_some(),
         // `null` if the API did not tell.
         "ready": in_kubernetes.map(|node| node.ready == Ready::Yes),
@@ -65,34 +70,82 @@ fn certificate(on_disk: &CertOnDisk) -> Option<Value> {
     }))
 }
 
-fn etcd(membership: &Membership) -> Value {
-    let voters = membership.voters();
-    json!({
-        "members": voters.total,
-        "healthy": voters.healthy,
-        "learners": voters.learners,
-        "quorum": quorum(voters.total),
-        "can_lose": voters.margin().max(0),
-    })
+pub(super) fn role_word(role: Role) -> &'static str {
+    match role {
+        Role::Existing => "master",
+        Role::New => "new master",
+        Role::Removed => "removed master",
+        Role::Etcd => "etcd",
+        Role::Worker => "worker",
+    }
 }
 
-fn finding(finding: &Finding) -> Value {
-    let mut causes: Vec<_> = finding.causes.iter().map(|f| f.code.word()).collect();
-    // One that concerns the whole cluster can cause the same on several hosts.
-    causes.dedup();
-    json!({
-        "code": finding.code.word(),
-        "severity": match finding.severity {
-            Severity::Block => "blocker",
-            Severity::Warn => "warning",
-            Severity::Info => "info",
-        },
-        "host": finding.host.as_ref().map(HostName::as_str),
-        "what": clean::text(&finding.what),
-        "why": clean::text(&finding.why),
-        "causes": causes,
-        "fix": clean::text(&finding.fix),
-    })
+pub(super) fn severity_word(severity: Severity) -> &'static str {
+    match severity {
+        Severity::Block => "blocker",
+        Severity::Warn => "warning",
+        Severity::Info => "info",
+    }
+}
+
+#[derive(Debug, Serialize)]
+pub struct EtcdJson {
+    /// Only the voters.
+    members: usize,
+    healthy: usize,
+    learners: usize,
+    quorum: usize,
+    can_lose: usize,
+}
+
+impl EtcdJson {
+    pub fn of(membership: &Membership) -> Self {
+        membership.voters().into()
+    }
+}
+
+impl From<Voters> for EtcdJson {
+    fn from(voters: Voters) -> Self {
+        Self {
+            members: voters.total,
+            healthy: voters.healthy,
+            learners: voters.learners,
+            quorum: quorum(voters.total),
+            can_lose: voters.margin().try_into().unwrap_or(0),
+        }
+    }
+}
+
+#[derive(Debug, Serialize)]
+pub struct FindingJson<'a> {
+    code: &'static str,
+    severity: &'static str,
+    host: Option<&'a str>,
+    what: &'a str,
+    why: &'a str,
+    causes: Vec<&'static str>,
+    fix: &'a str,
+}
+
+impl<'a> FindingJson<'a> {
+    pub fn all(findings: &'a [Finding]) -> Vec<Self> {
+        findings.iter().map(Self::of).collect()
+    }
+
+    fn of(finding: &'a Finding) -> Self {
+        let mut causes: Vec<_> = finding.causes.iter().map(|f| f.code.word()).collect();
+        // One that concerns the whole cluster can cause the same on several hosts.
+        causes.dedup();
+        Self {
+            code: finding.code.word(),
+            severity: severity_word(finding.severity),
+            host: finding.host.as_ref().map(HostName::as_str),
+            what: &finding.what,
+            why: &finding.why,
+            causes,
+            fix: &finding.fix,
+        }
+    }
 }
 
 #[cfg(test)]

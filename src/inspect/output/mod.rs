@@ -1,4 +1,8 @@
-//! The result of the check as text, and as JSON.
+//! The result of the check as text, as JSON, and as metrics.
 
+mod columns;
 pub mod json;
+pub mod prometheus;
 pub mod show;
+mod summary;
+mod tables;

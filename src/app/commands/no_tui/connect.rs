@@ -1,0 +1,84 @@
+//! Logs in and runs the preflight check, without a screen.
+
+use std::{
+    io::IsTerminal,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+};
+
+use tokio::sync::mpsc;
+
+use super::Console;
+use crate::{
+    app::{
+        options::Stdout,
+        session::{Hosts, Session, Start},
+        tty::Tty,
+    },
+    cluster::HostName,
+    inspect::{Checked, show::Detail},
+    procedures::Task,
+    remote::{Asker, NoOperator, RemoteError, ssh::ConnectState},
+    ui::plain::{self, json::Record},
+};
+
+/// Number of hosts between two progress lines of a check.
+const PROGRESS_HOSTS: usize = 20;
+
+/// Runs the preflight check for a task, and prints its result.
+pub async fn start(hosts: &Hosts, task: &Task, console: &Console) -> (Session, Start) {
+    let (session, checked) = check(hosts, console).await;
+    let start = session.start(task, checked).await;
+    let Checked { cluster, observed, .. } = &start.checked;
+    console.tell(&Record::check(cluster, observed), plain::preflight(observed, console.printing.detail));
+    (session, start)
+}
+
+/// Connects to the hosts, runs the preflight check and prints the progress.
+pub async fn check(hosts: &Hosts, console: &Console) -> (Session, Checked) {
+    console.say(hosts.cluster().notices.iter().map(|notice| format!("[file] {}", notice.text)));
+    let shows_logins = console.printing.detail == Detail::Full && matches!(console.printing.stdout, Stdout::Events(_));
+    let session = Session::new(hosts, asker(), shows_logins.then(|| print_logins(console.clone())));
+    let all = hosts.cluster().hosts().count();
+    let read = AtomicUsize::new(0);
+    let progress = |_: &HostName| {
+        let read = read.fetch_add(1, Ordering::Relaxed) + 1;
+        // A small cluster takes no time.
+        if read.is_multiple_of(PROGRESS_HOSTS) {
+            console.say([tr!("[check] {read} of {all} hosts read", read, all)]);
+        }
+    };
+    let checked = session.check_with(&progress).await;
+    (session, checked)
+}
+
+/// Asks login questions if there is a terminal.
+pub fn asker() -> Arc<dyn Asker> {
+    if std::io::stdin().is_terminal() { Arc::new(Tty::default()) } else { Arc::new(NoOperator) }
+}
+
+/// Also prints later reconnects.
+fn print_logins(console: Console) -> mpsc::UnboundedSender<(HostName, ConnectState)> {
+    let (states, mut arriving) = mpsc::unbounded_channel();
+    tokio::spawn(async move {
+        while let Some((host, state)) = arriving.recv().await {
+            console.say(connection_line(&host, &state));
+        }
+    });
+    states
+}
+
+fn connection_line(host: &HostName, state: &ConnectState) -> Option<String> {
+    match state {
+        // Practice hosts need no login, and there are many of them.
+        ConnectState::Up(up) if up.method == "practice" => None,
+        ConnectState::Up(up) => Some(tr!("[ssh] {host}: logged in ({took} ms)", host, took = up.took.as_millis())),
+        // The question or the finding names the key.
+        ConnectState::Failed(RemoteError::UnknownHostKey { .. })
+        | ConnectState::HostKey { .. }
+        | ConnectState::Connecting => None,
+        ConnectState::Failed(e) => Some(format!("[ssh] {e}")),
+    }
+}

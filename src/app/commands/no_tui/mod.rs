@@ -1,0 +1,12 @@
+//! Commands without a screen: plain lines or JSON, and flags instead of questions. The engine is the same.
+
+mod connect;
+mod console;
+mod events;
+mod run;
+mod signals;
+
+pub use connect::{asker, check, start};
+pub use console::{Console, print_lines, print_messages};
+pub use run::{ByFlags, run};
+pub use signals::until_signal;

@@ -1,0 +1,71 @@
+//! The cluster in three lines: its hosts, etcd, and the certificate that expires first.
+
+use std::collections::BTreeSet;
+
+use unicode_width::UnicodeWidthStr;
+
+use super::{
+    show::{bytes, labeled},
+    tables::{certificates_on, reached},
+};
+use crate::{
+    cluster::{Cluster, Role},
+    inspect::Observed,
+    remote::etcd::Membership,
+};
+
+const LABEL_WIDTH: usize = 14;
+
+pub(super) fn paragraph(cluster: &Cluster, observed: &Observed, now: i64, width: usize) -> String {
+    let line = |label: &str, text: String| {
+        let padding = " ".repeat(LABEL_WIDTH.saturating_sub(label.width()));
+        labeled(&format!("{label}{padding}"), &text, width)
+    };
+    [
+        line(trs!("Hosts"), hosts(cluster, observed)),
+        line("etcd", observed.etcd.as_ref().map_or_else(|_| tr!("NO ANSWER"), etcd)),
+        line(trs!("First expiry"), first_expiry(observed, now).unwrap_or_else(|| tr!("unknown"))),
+    ]
+    .join("\n")
+}
+
+fn hosts(cluster: &Cluster, observed: &Observed) -> String {
+    let masters = &cluster.masters;
+    // An entry with `remove: true` can stay in the file after its removal.
+    let leaving = masters.remove.iter().filter(|node| observed.member(cluster, node).is_some()).count();
+    let mut parts = vec![tr!("{n} master" | "{n} masters" % masters.keep.len() + leaving)];
+    if leaving > 0 {
+        parts.push(tr!("{count} to remove", count = leaving));
+    }
+    if !masters.add.is_empty() {
+        parts.push(tr!("{count} to add", count = masters.add.len()));
+    }
+    parts.push(tr!("{n} worker" | "{n} workers" % cluster.workers.len()));
+    let nodes = observed.nodes.iter().flat_map(|seen| &seen.nodes);
+    let versions: BTreeSet<_> = nodes.map(|node| node.version.as_str()).filter(|version| !version.is_empty()).collect();
+    if !versions.is_empty() {
+        parts.push(format!("Kubernetes {}", Vec::from_iter(versions).join(" / ")));
+    }
+    parts.join(", ")
+}
+
+fn etcd(membership: &Membership) -> String {
+    let voters = membership.voters().sentence();
+    let sizes = membership.members.iter().filter_map(|member| u64::try_from(member.status.as_ref().ok()?.db_size).ok());
+    match sizes.max() {
+        Some(size) => tr!("{voters}; database {size}", voters, size = bytes(size)),
+        None => voters,
+    }
+}
+
+/// `None` if no certificate could be read.
+fn first_expiry(observed: &Observed, now: i64) -> Option<String> {
+    let staying = reached(observed).filter(|(host, _)| host.role != Role::Removed);
+    let files = staying.flat_map(|(host, seen)| certificates_on(seen).map(move |file| (&host.name, file)));
+    let readable = files.filter_map(|(host, file)| Some((host, file.path.display(), file.cert.as_ref().ok()?)));
+    let (host, path, cert) = readable.min_by_key(|(.., cert)| cert.not_after)?;
+    Some(match usize::try_from(cert.days_left(now)) {
+        Ok(days) => tr!("in {n} day: {path} on {host}" | "in {n} days: {path} on {host}" % days, path, host),
+        Err(_) => tr!("EXPIRED: {path} on {host}", path, host),
+    })
+}
