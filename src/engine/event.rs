@@ -91,6 +91,8 @@ pub enum Event {
     ActionStarted(StepId, usize),
     ActionProgress(StepId, usize, ActionProgress),
     ActionDone(StepId, usize, Duration),
+    /// Progress of a wait that belongs to no action. For the screens: a note tells the same.
+    Waiting(ActionProgress),
     /// Results of the verification.
     Verified(StepId, Vec<String>),
     /// A step failed or was blocked.

@@ -144,7 +144,7 @@ fn undo(steps: &[&StepRow], lasting: &[&StepRow]) -> String {
         return tr!("possible for all of these steps");
     }
     let titles: Vec<_> = kinds_of_steps(lasting).into_iter().map(|change| change.what).collect();
-    tr!("possible; nothing to undo for: {steps}", steps = titles.join("; "))
+    tr!("possible; no undo of its own: {steps}", steps = titles.join("; "))
 }
 
 fn sans(plans: &[&PlanView]) -> String {

@@ -54,8 +54,9 @@ impl Engine {
         };
         let relay = async {
             while let Some(progress) = arriving.recv().await {
-                if let ActionProgress::Waiting { what, seconds, .. } = progress {
+                if let ActionProgress::Waiting { what, seconds, .. } = &progress {
                     self.send(Event::Note(format!("{what}, {seconds} s")));
+                    self.send(Event::Waiting(progress));
                 }
             }
         };

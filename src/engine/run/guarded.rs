@@ -1,9 +1,12 @@
 //! Passes plans and endings to the guard.
 
-use std::{sync::Mutex, time::Duration};
+use std::{
+    sync::Mutex,
+    time::{Duration, Instant},
+};
 
 use crate::{
-    actions::{Action as _, ActionError, UndoAction},
+    actions::{Action as _, ActionError, ActionProgress, UndoAction},
     cluster::HostName,
     engine::{
         Ending, Engine, Event, Outcome, PhasedStep, Plan, plan::FileDiff, questions::Style, step::SharedStep,
@@ -81,7 +84,14 @@ impl Engine {
     /// Fails if anything stays worse than before the run.
     pub(super) async fn check_ending(&self, patience: Duration) -> Result<(), ActionError> {
         let said = Mutex::new(String::new());
+        let began = Instant::now();
         let waiting = |worse: &Finding| {
+            let seconds = began.elapsed().as_secs();
+            self.send(Event::Waiting(ActionProgress::Waiting {
+                what: worse.what.clone(),
+                seconds,
+                deadline: patience.as_secs(),
+            }));
             if std::mem::replace(&mut *locked(&said), worse.what.clone()) != worse.what {
                 self.send(Event::Note(tr!("waiting: {what}", what = worse.what)));
             }

@@ -128,7 +128,7 @@ fn workers(model: &Model, observed: &Observed) -> Vec<Row> {
         name: ranges(same.iter().map(|host| host.name.as_str())),
         address: match same[..] {
             [only] => only.address.to_string(),
-            _ => tr!("{count} workers", count = same.len()),
+            _ => tr!("{n} worker" | "{n} workers" % same.len()),
         },
         is_outside: false,
         etcd: State::Absent,

@@ -110,7 +110,7 @@ pub enum Record<'a> {
 }
 
 impl<'a> Record<'a> {
-    /// `None` if another record tells the same: the answer to a question, or the result.
+    /// `None` if another record tells the same: the answer to a question, a note, or the result.
     pub fn of(event: &'a Event) -> Option<Self> {
         Some(match event {
             Event::Steps(steps) => Self::steps(steps),
@@ -134,7 +134,7 @@ impl<'a> Record<'a> {
             }),
             Event::Note(text) => Self::Note { text },
             Event::Refused(findings) => Self::Blocked { step: None, findings: FindingJson::all(findings) },
-            Event::Asking(_) | Event::Finished(..) => return None,
+            Event::Asking(_) | Event::Waiting(_) | Event::Finished(..) => return None,
         })
     }
 

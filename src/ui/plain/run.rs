@@ -51,6 +51,7 @@ impl Plain {
                 self.has_failed = true;
                 [self.release(), lines].concat()
             }
+            Event::State(id, StepState::Running) => [lines, self.format_warnings(id)].concat(),
             // "undone" follows.
             Event::State(_, StepState::Done(_)) if self.has_failed => Vec::new(),
             Event::State(_, StepState::Verifying)
@@ -106,6 +107,7 @@ impl Plain {
                 results.iter().flat_map(|result| self.step(id, &tr!("verified: {result}", result))).collect()
             }
             Event::Failed(failure) => self.format_failure(failure),
+            Event::Waiting(_) => Vec::new(),
             Event::Note(line) => prefixed("[run]", &tr!("note: {line}", line)),
             Event::Refused(findings) => findings.iter().flat_map(|f| finding(trs!("[run] blocked:"), f)).collect(),
             Event::Finished(outcome, summary) => {
@@ -160,6 +162,12 @@ impl Plain {
                 tr!("running {number}/{of}: {title}", number = index + 1, of = self.steps.len(), title)
             }
         }
+    }
+
+    /// A step can wait until the operator has done what its warning says. The flags have answered a condition.
+    fn format_warnings(&self, id: &StepId) -> Vec<String> {
+        let Some(plan) = self.plans.get(id).filter(|plan| plan.condition.is_none()) else { return Vec::new() };
+        plan.notes.iter().take(plan.warnings).flat_map(|line| self.step(id, &tr!("note: {line}", line))).collect()
     }
 
     fn format_question(&self, request: &ConfirmRequest) -> Vec<String> {

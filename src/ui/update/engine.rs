@@ -93,6 +93,11 @@ pub fn event(model: &mut Model, event: Event) {
                 answers::choose(model, Choice::Stop);
             }
         }
+        Event::Waiting(progress) => {
+            if let Some(step) = model.run.steps.get_mut(model.run.current) {
+                step.doing.get_or_insert(Doing::new(None, model.now.at)).advance(progress, model.now.at);
+            }
+        }
         Event::Note(text) => {
             model.journal.note(model.now.epoch, None, &text);
             model.say(&text);
