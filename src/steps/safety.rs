@@ -136,7 +136,7 @@ pub(super) fn check_voter(cx: &Ctx, new_master: &Node, seen: &Membership) -> Opt
         Some(&new_master.name),
         tr!("{name}'s etcd {why}", name = new_master.name, why),
         trs!("an apiserver can hang if one of its etcd members does not answer"),
-        trs!("fix its etcd, or run again to complete phase 2"),
+        trs!("fix its etcd, or run again to complete its join"),
     ))
 }
 

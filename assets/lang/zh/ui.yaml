@@ -450,7 +450,7 @@
 "next: {title}": "下一步：{title}"
 "The Kubernetes control plane, one verified step at a time": "Kubernetes 控制平面：逐步变更，逐步验证"
 "Nothing changes until you approve it with y.": "按 y 批准之前，不做任何变更。"
-"banister finds what is wrong with a cluster, adds, replaces and removes its masters, and renews its certificates. It needs only SSH.": "banister 可以查找集群的问题，添加、替换和移除 master，以及续期证书。只需要 SSH。"
+"banister finds what is wrong with a cluster, adds, replaces and removes its masters, and renews its certificates. It needs only SSH.": "banister 可以查找集群的问题，添加、替换和移除 master，以及更新证书。只需要 SSH。"
 "Practice on a simulated cluster: no real host is changed": "在模拟集群上练习：不改动任何真实主机"
 "Learn": "学习"
 "All {count} clusters": "全部 {count} 个集群"

@@ -85,7 +85,7 @@ fn check_leaf<'a>(view: &View<'a>, node: &'a Node, etcd: &'a EtcdOnHost, on_disk
             Code::CertWithoutSans,
             tr!("{path} has no SANs", path),
             trs!("Newer clients, including banister, reject a server certificate without SANs."),
-            trs!("No action needed: phase 2 re-issues it with the addresses of all masters."),
+            trs!("No action needed: adding a master re-issues it with the addresses of all masters."),
         );
     }
 }

@@ -65,7 +65,9 @@ fn check_connections(view: &View<'_>) {
             ),
             Role::New => trs!("banister cannot prepare this host or add it to the cluster."),
             Role::Worker | Role::Removed => {
-                trs!("Phase 6 cannot add the new masters to its proxy. The phases before it do not need this host.")
+                trs!(
+                    "banister cannot renew its certificates, or change the masters in its proxy. Other steps do not need this host."
+                )
             }
         };
         let what = tr!("check failed: {error}", error = error.what());

@@ -134,7 +134,7 @@ impl StepOn<Node> for Kubelet {
         plan.run(&node.name, Do::DaemonReload);
         plan.undo_run(&node.name, Do::DaemonReload);
         plan.note(tr!(
-            "kubelet will register as {node} (from {named_by}); phase 5 starts it",
+            "kubelet will register as {node} (from {named_by}); a later step starts it",
             node = cx.cluster.node_name(node),
             named_by = seen.named_by
         ));

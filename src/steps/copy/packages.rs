@@ -315,7 +315,7 @@ impl StepOn<Node> for Packages {
             for verb in [UnitVerb::Stop, UnitVerb::Disable] {
                 plan.run(host, Do::Systemctl { verb, unit: KUBELET.into() });
             }
-            plan.note(trs!("kubelet stays stopped until phase 5, so that it cannot start with incomplete files"));
+            plan.note(trs!("kubelet stays stopped until its files are complete"));
         }
         let copies = find_copies(cx, node, &seen).await?;
         let missing =
@@ -340,7 +340,7 @@ impl StepOn<Node> for Packages {
             if no_dir {
                 plan.undo_run(host, Do::RemoveEmptyDir { path: dir });
             }
-            plan.note(trs!("docker reads the new settings when phase 5 starts it"));
+            plan.note(trs!("docker reads the new settings when a later step starts it"));
         }
         plan.run(host, Do::DaemonReload);
         Ok(())

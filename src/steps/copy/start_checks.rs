@@ -32,7 +32,7 @@ async fn check_manifests(cx: &Ctx, new_master: &Node) -> Result<Vec<Finding>> {
     let own = new_master.address.to_string();
     let mut findings = Vec::new();
     let mut block = |what: String, why: &str| {
-        let fix = trs!("fix its manifests, or run again to repeat phase 3");
+        let fix = trs!("fix its manifests, or run again to set them up");
         findings.push(Finding::block(Some(host), what, why, fix));
     };
     let plane = shared_keys::read_control_plane(cx, host).await?;
@@ -136,7 +136,7 @@ async fn check_certificates(cx: &Ctx, new_master: &Node) -> Result<Option<Findin
                 address = new_master.address
             ),
             trs!("clients that connect to this address would reject the certificate"),
-            trs!("run again to repeat phase 4"),
+            trs!("run again to renew the apiserver's certificate"),
         )
     }))
 }

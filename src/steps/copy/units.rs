@@ -71,7 +71,7 @@ pub(super) async fn kubelet_name(cx: &Ctx, host: &HostName) -> Result<String> {
         // kubelet converts it to lowercase.
         Named::Hostname => Ok(cx.on(host).hostname().await?.to_lowercase()),
         Named::NoUnit => fail(tr!(
-            "{host}: {unit} does not exist; run again to repeat phase 3, or set `layout.kubernetes.kubelet_unit_file` to the right path",
+            "{host}: {unit} does not exist; run again to install it, or set `layout.kubernetes.kubelet_unit_file` to the right path",
             host,
             unit = unit.display()
         )),

@@ -86,7 +86,7 @@ fn add_loading(run: &Run, lines: &mut Lines) {
     match run.planning {
         (_, 0) => lines.line(trs!("Checking all hosts; this changes nothing."), Tone::Plain),
         (done, all) => {
-            lines.gauge(done as u64, all as u64, &tr!("reading the details: {done} of {all} steps", done, all))
+            lines.gauge(done as u64, all as u64, &tr!("reading the details: {done} of {all} steps", done, all));
         }
     }
     if run.starts_soon {

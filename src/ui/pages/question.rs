@@ -200,7 +200,7 @@ fn notes(notes: &[String], most: usize, width: usize, rows: usize) -> Lines {
         match notes.len() - count {
             0 => {}
             all if count == 0 => {
-                lines.fact(trs!("note"), &tr!("one note: press d" | "{n} notes: press d" % all), Tone::Dim)
+                lines.fact(trs!("note"), &tr!("one note: press d" | "{n} notes: press d" % all), Tone::Dim);
             }
             others => lines.fact("", &tr!("… and {count} more: press d", count = others), Tone::Dim),
         }
