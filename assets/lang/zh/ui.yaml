@@ -346,7 +346,6 @@
 "{n} questions": "{n} 个问题"
 "phase": "阶段"
 "steps": "步骤"
-"questions": "问题"
 "time": "时间"
 "Your first approval also changes {file}:": "第一次批准时还会修改 {file}："
 "after step {number}, {host}": "第 {number} 步后，{host}"
