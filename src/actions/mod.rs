@@ -9,6 +9,7 @@ pub mod bootstrap;
 pub mod conditions;
 mod context;
 pub mod copy;
+pub mod copy_cert;
 pub mod detour;
 pub mod endpoint;
 mod error;

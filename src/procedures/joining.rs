@@ -121,7 +121,7 @@ fn install_by_copying(cx: &Arc<Ctx>, list: &MasterList) -> Vec<SharedStep> {
     // Calico's pods on the new masters need no restart.
     steps.push(on_cluster(cx, calico::secret::UpdateSecret::ForNewMasters));
     steps.push(on_cluster(cx, calico::endpoints::UpdateEndpoints(list.clone())));
-    steps.push(on_cluster(cx, copy::start::StartMasters));
+    steps.push(on_cluster(cx, copy::start::StartMasters::default()));
     for node in new.iter().filter(|_| kube.has_kubelet) {
         steps.push(on_host(cx, node, node::mark::Mark));
     }

@@ -1,17 +1,21 @@
 //! Questions for several steps, as an operator at a screen gets them.
 
-use std::sync::{Arc, Mutex};
+use std::{
+    path::PathBuf,
+    sync::{Arc, Mutex},
+};
 
 use async_trait::async_trait;
 use banister::{
     engine::{
-        Confirmed, Operator, PlanView, Risk, StepId,
+        Confirmed, Operator, Phase, PlanView, Risk, StepId,
         confirm::{Choice, ConfirmRequest, Failure},
         event::Outcome,
         questions::{Foreseen, Style, foresee, sketch},
         run_log::Record,
         texts,
     },
+    pki::{CertInfo, PrivateKey, Reissue, San, reissue, with_added},
     practice::Scenario,
     procedures::{Prepared, Undo},
     remote::script::lock::{self, Lock},
@@ -143,8 +147,8 @@ fn with_fifth_master(mut scenario: Scenario) -> Scenario {
 }
 
 #[tokio::test(start_paused = true)]
-async fn three_hand_built_masters_become_five_with_nine_questions() {
-    assert_eq!(apply(&small("etcd-3.4")).await.questions.len(), 9);
+async fn three_hand_built_masters_become_five_with_five_questions() {
+    assert_eq!(apply(&small("etcd-3.4")).await.questions.len(), 5);
 }
 
 #[tokio::test(start_paused = true)]
@@ -172,9 +176,9 @@ async fn a_dead_master_of_kubeadm_is_replaced_with_five_questions() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_dead_hand_built_master_is_replaced_with_nine_questions() {
+async fn a_dead_hand_built_master_is_replaced_with_five_questions() {
     let Asked { questions, phases, .. } = apply(&remove::scenario(true)).await;
-    assert_eq!(questions.len(), 9);
+    assert_eq!(questions.len(), 5);
     assert_eq!(phases, ["Back up", "Prepare", "Remove", "Add", "Verify"]);
 }
 
@@ -219,20 +223,66 @@ async fn a_file_changed_by_hand_asks_again_and_capital_y_shortens_an_undo() {
         if request.step.kind == "etcd.conf" {
             practice.write_text(&file, &format!("# by hand\n{}", practice.read_text(&file).unwrap())).unwrap();
         }
-        (request.step.kind != "apiserver.rollout").then_some(false)
+        (!request.changed).then_some(false)
     })
     .await;
     let names = asked.iter().map(|request| format!("{}{}", request.step, if request.changed { "!" } else { "" }));
-    let expected = "backup.files etcd.certs@master02 etcd.join@master04 etcd.new-master-certs@master05 etcd.join@master05 etcd.conf \
-        apiserver.openssl! apiserver.rollout@master01";
+    let expected = "backup.files etcd.join@master04 etcd.new-master-certs@master05 etcd.join@master05 etcd.conf apiserver.openssl!";
     assert_eq!(names.collect::<Vec<_>>().join(" "), expected, "{}", changes(&asked));
     let is_marked = |record: &Record| matches!(record, Record::Intent { confirmed_by, .. } if confirmed_by == "operator with y at step 16");
     assert_eq!(desk.run_log().iter().filter(|line| is_marked(&line.record)).count(), 8);
 
     let undo = desk.prepare(Undo, desk.look().await).await;
     let (_, asked) = run(&desk, &undo, |request| (request.risk < Risk::Quorum).then_some(true)).await;
-    assert_eq!(asked.iter().map(|request| request.step.kind).collect::<Vec<_>>(), ["apiserver.cert", "etcd.join"]);
+    assert_eq!(asked.iter().map(|request| request.step.kind).collect::<Vec<_>>(), ["kube.kubelet", "etcd.join"]);
     assert!(asked[0].with.is_empty() && asked[0].plan.unavailable.is_none());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_approved_copy_of_a_certificate_holds_for_no_other_source() {
+    let desk = TestCluster::of(&small("etcd-3.4"), SPEED);
+    let mut prepared = desk.steps().await.0;
+    let at = prepared.steps.iter().position(|step| step.about().kind == "apiserver.rollout").unwrap();
+    let rollout = prepared.steps.split_off(at).remove(0);
+    let kube = &prepared.cx.layout(prepared.cx.source()).kube;
+    let source = format!("master01:{}", kube.issued_cert().display());
+    let target = format!("master01:{}", kube.pki.join("apiserver.pem").display());
+    let old = desk.practice.read_text(&target).unwrap();
+    let shown = rollout.preview().await.unwrap().view;
+    assert_eq!(run(&desk, &prepared, |_| Some(false)).await.0, Outcome::Done);
+    assert!(shown.covers(&rollout.preview().await.unwrap().view));
+
+    let read = |path: PathBuf| desk.practice.read_text(&format!("master01:{}", path.display())).unwrap();
+    let signed = read(kube.issued_cert());
+    let cert = CertInfo::from_pem(signed.as_bytes()).unwrap();
+    let ca = read(kube.issuing_ca());
+    let ca_key = PrivateKey::from_pem(read(kube.issuing_ca_key()).as_bytes()).unwrap();
+    let same = || Reissue {
+        cert: signed.as_bytes(),
+        ca: ca.as_bytes(),
+        ca_key: &ca_key,
+        sans: &cert.sans,
+        new_key: None,
+        lifetime_days: None,
+        now: jiff::Timestamp::now().as_second(),
+    };
+    let more_sans = with_added(&cert.sans, &[San::Dns("other.example".into())]);
+    let other_key = PrivateKey::generate_like(&cert).unwrap();
+    let mut unsigned = cert.clone();
+    *unsigned.der.last_mut().unwrap() ^= 1;
+    for (what, swapped) in [
+        ("SANs", reissue(&Reissue { sans: &more_sans, ..same() }).unwrap().pem),
+        ("key", reissue(&Reissue { new_key: Some(other_key.public_key_der()), ..same() }).unwrap().pem),
+        ("signature", unsigned.to_pem()),
+    ] {
+        desk.practice.write_text(&source, &swapped).unwrap();
+        assert!(!shown.covers(&rollout.preview().await.unwrap().view), "{what}");
+    }
+
+    desk.practice.write_text(&source, &old).unwrap();
+    let ran = desk.run_through(&prepared, &[rollout], Choice::Stop, Phase::WORKERS).await;
+    assert!(ran.why.contains("was not copied"), "{}", ran.why);
+    assert_eq!(desk.practice.read_text(&target).unwrap(), old);
 }
 
 #[tokio::test(start_paused = true)]

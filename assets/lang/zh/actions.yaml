@@ -110,6 +110,8 @@
 "check its content, run `chmod o-w {path}` on {host}, then run again": "检查它的内容，在 {host} 上运行 `chmod o-w {path}`，然后重新运行"
 "copy {from_path} from {source} to {to_path} ({mode} {owner})": "把 {from_path} 从 {source} 复制到 {to_path}（{mode} {owner}）"
 "# on {source}:\n{script}\n# send the output to {to}:\n{into}": "# 在 {source} 上：\n{script}\n# 把输出发送到 {to}：\n{into}"
+"# $SHA256 is the checksum of the source, after banister has verified:\n#   valid, and signed by {ca} (sha256 {ca_sha256})\n#   subject: {subject}; usages: {usages}\n#   public key: sha256 {key}\n#   SANs: {names}": "# $SHA256 是源文件的校验和，banister 先验证以下各项：\n#   在有效期内，且由 {ca}（sha256 {ca_sha256}）签发\n#   subject：{subject}；用途：{usages}\n#   公钥：sha256 {key}\n#   SAN：{names}"
+"{source}: {path} was not copied, because it lacks SANs; run again to re-issue it": "{source}：{path} 缺少 SAN，未复制；重新运行以重新签发"
 "copy {title}": "复制 {title}"
 "{summary} from {source}": "{summary}，取自 {source}"
 "fetch {path} from {source} to {local} (0600)": "把 {path} 从 {source} 取到 {local}（0600）"

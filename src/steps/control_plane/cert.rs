@@ -18,6 +18,16 @@ fn issued_sans(certs: &Certs) -> &[San] {
     certs.issued.as_ref().map_or(&[], |issued| issued.sans.as_slice())
 }
 
+/// The SANs of the issued certificate after this step. `certs` are those of the source master.
+pub(in crate::steps) fn signed_sans(cx: &Ctx, certs: &Certs) -> Vec<San> {
+    let issued = issued_sans(certs);
+    if lacking(cx, issued).is_empty() {
+        return issued.to_vec();
+    }
+    let old = with_added(&certs.in_use.sans, issued);
+    with_added(&old, &lacking(cx, &old))
+}
+
 impl StepOn<Cluster> for Sign {
     const ABOUT: &'static About = &ABOUT;
     type State = Certs;
@@ -28,11 +38,6 @@ impl StepOn<Cluster> for Sign {
 
     async fn blockers_at_start(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
         self.blockers_now(cx, cluster).await
-    }
-
-    /// The copies of the new certificate name its checksum.
-    fn ends_question(&self, _: &Ctx, _: &Cluster) -> bool {
-        true
     }
 
     fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Certs) -> Probe {
@@ -65,8 +70,7 @@ impl StepOn<Cluster> for Sign {
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Certs, plan: &mut Plan) -> Result<()> {
         let source = &cx.source().name;
         let host = seen.ca.host.clone();
-        let old = with_added(&seen.in_use.sans, issued_sans(&seen));
-        let sans = with_added(&old, &lacking(cx, &old));
+        let sans = signed_sans(cx, &seen);
         let (on, model) = if seen.issued.is_some() { (&host, &seen.issued_path) } else { (source, &seen.in_use_path) };
         let state = FileState { path: seen.issued_path.clone(), ..cx.on(on).stat(model).await? };
         let signer = tr!("signed by {host}:{ca_key}", host, ca_key = seen.ca.key.display());

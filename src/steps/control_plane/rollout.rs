@@ -3,6 +3,7 @@
 
 use super::{
     apiserver::{Certs, find_down, lacking},
+    cert::signed_sans,
     flag_file::{FlagFile, SERVERS},
 };
 use crate::{
@@ -16,9 +17,12 @@ use crate::{
     pki::SanDiff,
     remote::script::{container::parked, processes::Program},
     steps::{
-        certs::reissue::reissue,
+        certs::{
+            copy::{Expected, copy_cert},
+            reissue::reissue,
+        },
         context::cannot_edit,
-        copy::copied::holds_etcd,
+        copy::{copied::holds_etcd, pki::can_plan_ahead},
         etcd::members::{required_sans, with_all_members},
         prelude::*,
         safety::check_voter,
@@ -67,24 +71,22 @@ fn is_stale(cx: &Ctx, certs: &Certs) -> bool {
 async fn replace_cert(cx: &Ctx, node: &Node, certs: &Certs, plan: &mut Plan) -> Result<()> {
     let host = &node.name;
     let path = &certs.in_use_path;
+    // Without an issuing directory, an earlier step signs this very file.
+    if *host == certs.ca.host && *path == certs.issued_path {
+        return Ok(());
+    }
     let state = cx.on(host).stat(path).await?;
-    let (sans, note) = if let Some(issued) = &certs.issued
-        && certs.same_key()
-    {
+    let of_source = Certs::read(cx, &cx.source().name).await?;
+    let issued = certs.issued.as_ref().unwrap_or(&of_source.in_use);
+    let (sans, note) = if issued.key_fingerprint == certs.in_use.key_fingerprint {
         let from = &certs.ca.host;
-        let copy = cx.copy(&ABOUT, from, &cx.on(from).stat(&certs.issued_path).await?, host);
-        // A plan can be made before the certificate is signed. The checksum is then empty, so that no file is accepted.
-        let signed = lacking(cx, &issued.sans).is_empty();
-        plan.add(CopyFile {
-            to_path: path.clone(),
-            mode: state.mode,
-            owner: state.owner(),
-            sha256: if signed { copy.sha256 } else { String::new() },
-            backup: Some(cx.backup_path(ABOUT.kind, path)),
-            ..copy
-        });
+        let theirs = cx.on(from).stat(&certs.issued_path).await?;
+        let file = CopyFile { mode: state.mode, owner: state.owner(), ..cx.copy_as(&ABOUT, from, &theirs, host, path) };
+        let sans = signed_sans(cx, &of_source);
+        let expected = Expected { like: &certs.in_use, sans: &sans, ca: certs.ca.cert.clone() };
+        copy_cert(cx, file, expected, plan).await?;
         let cert = certs.issued_path.display();
-        (issued.sans.clone(), tr!("copy of the new certificate, {host}:{cert}", host = from, cert))
+        (sans, tr!("copy of the new certificate, {host}:{cert}", host = from, cert))
     } else {
         let sans = required_sans(&cx.cluster, &certs.in_use.sans);
         plan.add(reissue(cx, &ABOUT, certs.ca.clone(), host, &state, sans.clone()));
@@ -205,11 +207,15 @@ impl StepOn<Node> for Rollout {
         Ok(file.stray)
     }
 
-    /// Ends the question after the last apiserver, if a new master gets copies of the changed files next.
+    /// Ends the question after the last apiserver, if the copies that a new master gets next cannot be shown yet.
     fn ends_question(&self, cx: &Ctx, node: &Node) -> bool {
         let copies_early = cx.cluster.installed() == Installed::Kubeadm || holds_etcd(cx);
-        let is_copied = !self.0.new.is_empty() || (copies_early && !cx.cluster.masters.add.is_empty());
-        is_copied && self.0.answering(cx).last() == Some(node)
+        let is_unknown = if self.0.new.is_empty() {
+            copies_early && !cx.cluster.masters.add.is_empty()
+        } else {
+            !can_plan_ahead(cx)
+        };
+        is_unknown && self.0.answering(cx).last() == Some(node)
     }
 
     fn probe(&self, cx: &Ctx, _: &Node, seen: &ApiserverState) -> Probe {

@@ -5,7 +5,11 @@ use std::collections::BTreeSet;
 use super::{copied, directories::Missing};
 use crate::{
     actions::copy::{CopyFile, CopyFiles},
-    steps::{control_plane::shared_keys, prelude::*},
+    steps::{
+        certs::copy::{Expected, copy_cert},
+        control_plane::{apiserver::Certs, cert::signed_sans, shared_keys},
+        prelude::*,
+    },
 };
 
 pub const ABOUT: About = About::new("kube.pki", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -122,6 +126,13 @@ fn copy(cx: &Ctx, node: &Node, file: &Compared) -> CopyFile {
     }
 }
 
+/// Whether the plan is known before the earlier steps have run. Those for units create some of its directories, and those
+/// for the apiserver change the issuing directory.
+pub(in crate::steps) fn can_plan_ahead(cx: &Ctx) -> bool {
+    let kube = &cx.layout(cx.source()).kube;
+    kube.units.all().next().is_none() && !kube.issue_dir.starts_with(&kube.pki)
+}
+
 pub struct PkiFiles {
     /// Blockers, if the existing masters have different files.
     findings: Vec<Finding>,
@@ -157,8 +168,9 @@ impl StepOn<Node> for CopyPki {
 
     async fn preview(&self, cx: &Ctx, node: &Node, PkiFiles { files, .. }: Self::State, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
-        let wrong = files.into_iter().filter(|f| f.wrong.is_some());
-        let (dirs, files): (Vec<_>, Vec<_>) = wrong.partition(|f| f.theirs.kind == FileKind::Dir);
+        // A key that also comes with a copied directory is always written, so that the plan does not depend on that step.
+        let due = files.into_iter().filter(|f| f.wrong.is_some() || copied::is_in_trees(cx, &f.theirs.path));
+        let (dirs, files): (Vec<_>, Vec<_>) = due.partition(|f| f.theirs.kind == FileKind::Dir);
         plan.note(trs!("this includes the CA key and the service-account key: every master signs with them"));
         let pki = &cx.layout(cx.source()).kube.pki;
         let outside = files.iter().map(|file| file.theirs.path.clone()).filter(|path| !path.starts_with(pki));
@@ -175,6 +187,8 @@ impl StepOn<Node> for CopyPki {
             plan.undo_run(host, Do::RemoveEmptyDir { path: dir.theirs.path.clone() });
         }
         missing.remove(plan, host);
+        let certs = Certs::read(cx, &cx.source().name).await?;
+        let (served, files): (Vec<_>, Vec<_>) = files.into_iter().partition(|f| f.theirs.path == certs.in_use_path);
         if !files.is_empty() {
             plan.add(CopyFiles {
                 title: tr!(
@@ -185,6 +199,11 @@ impl StepOn<Node> for CopyPki {
                 ),
                 files: files.iter().map(|f| copy(cx, node, f)).collect(),
             });
+        }
+        if let Some(file) = served.first() {
+            let sans = signed_sans(cx, &certs);
+            let expected = Expected { like: &certs.in_use, sans: &sans, ca: cx.layout(cx.source()).kube.ca() };
+            copy_cert(cx, copy(cx, node, file), expected, plan).await?;
         }
         Ok(())
     }

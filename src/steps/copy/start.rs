@@ -1,9 +1,15 @@
 //! Starts the container runtime, kubelet and the other units on all new masters in parallel, and waits until they are up.
 
-use super::{start_checks, units};
+use std::{collections::BTreeSet, sync::Mutex};
+
+use super::{inputs, start_checks, units};
 use crate::{
     actions::kube::{KubeUndo, StartMaster, Starting, WaitMasters},
-    remote::kube::{ApiAt, KubeLook, Route},
+    remote::{
+        kube::{ApiAt, KubeLook, Route},
+        locked,
+        script::processes::Program,
+    },
     steps::prelude::*,
 };
 
@@ -12,7 +18,14 @@ pub const ABOUT: About = About::new("kube.start", Risk::Reversible, EtcdNeed::Ca
 /// Time limit for all new masters to serve the API and be Ready.
 const DEADLINE: Duration = Duration::from_mins(5);
 
-pub struct StartMasters;
+/// Flags with which kubelet gives its node labels, taints or a cordon.
+const MARKING_FLAGS: [&str; 3] = ["node-labels", "register-with-taints", "register-schedulable"];
+
+#[derive(Default)]
+pub struct StartMasters {
+    /// New masters whose runtime was not enabled when a plan was made. Its package can enable it before this step runs.
+    not_enabled: Mutex<BTreeSet<HostName>>,
+}
 
 /// A new master that is not up.
 struct Down {
@@ -79,23 +92,28 @@ fn word(state: &str) -> &str {
     if state.is_empty() { trs!("not installed") } else { state }
 }
 
-/// Adds the undo for one new master: stops its units, its remaining pods and the runtime, then deletes the node.
-async fn add_undo(cx: &Ctx, plan: &mut Plan, new_master: &Node, seen: &NewMasters) -> Result<()> {
-    let host = &new_master.name;
-    for unit in kubernetes_units(cx, new_master).into_iter().rev() {
-        plan.undo_run(host, Do::StopUnit { unit });
+impl StartMasters {
+    /// Adds the undo for one new master: stops its units, its remaining pods and the runtime, then deletes the node.
+    async fn add_undo(&self, cx: &Ctx, plan: &mut Plan, new_master: &Node, seen: &NewMasters) -> Result<()> {
+        let host = &new_master.name;
+        for unit in kubernetes_units(cx, new_master).into_iter().rev() {
+            plan.undo_run(host, Do::StopUnit { unit });
+        }
+        let Some(runtime) = &seen.runtime else { return Ok(()) };
+        plan.undo(UndoAction::Kube(KubeUndo::StopPods { host: host.to_string() }));
+        // Leave a runtime that already starts at boot. Whether it runs says nothing, because even a read can start it through
+        // its socket.
+        if cx.on(host).unit(runtime).await?.enabled != "enabled" {
+            locked(&self.not_enabled).insert(host.clone());
+        }
+        if locked(&self.not_enabled).contains(host) {
+            plan.undo_run(host, Do::StopUnit { unit: runtime.clone() });
+        }
+        let at = seen.at.clone();
+        let node = cx.cluster.node_name(new_master);
+        plan.undo(UndoAction::Kube(KubeUndo::DeleteNode { at, node }));
+        Ok(())
     }
-    let Some(runtime) = &seen.runtime else { return Ok(()) };
-    plan.undo(UndoAction::Kube(KubeUndo::StopPods { host: host.to_string() }));
-    // Leave a runtime that already starts at boot. Whether it runs says nothing, because even a read can start it through
-    // its socket.
-    if cx.on(host).unit(runtime).await?.enabled != "enabled" {
-        plan.undo_run(host, Do::StopUnit { unit: runtime.clone() });
-    }
-    let at = seen.at.clone();
-    let node = cx.cluster.node_name(new_master);
-    plan.undo(UndoAction::Kube(KubeUndo::DeleteNode { at, node }));
-    Ok(())
 }
 
 impl StepOn<Cluster> for StartMasters {
@@ -138,9 +156,12 @@ impl StepOn<Cluster> for StartMasters {
         Ok(findings)
     }
 
-    /// The labels that a node needs are known when it exists.
-    fn ends_question(&self, _: &Ctx, _: &Cluster) -> bool {
-        true
+    /// If kubelet marks its own node, the marks that are left to add are known only when the node exists. The plan for
+    /// haproxy and keepalived depends on the files that were copied.
+    fn ends_question(&self, cx: &Ctx, _: &Cluster) -> bool {
+        let kubelet = inputs::on_source(cx, Program::Kubelet);
+        let marks_itself = kubelet.is_some_and(|kubelet| MARKING_FLAGS.iter().any(|flag| kubelet.flag(flag).is_some()));
+        marks_itself || cx.observed.balancers.has_lists()
     }
 
     fn probe(&self, cx: &Ctx, _: &Cluster, seen: &NewMasters) -> Probe {
@@ -165,7 +186,7 @@ impl StepOn<Cluster> for StartMasters {
             name = cx.source().name
         ));
         for new_master in &down {
-            add_undo(cx, plan, new_master, &seen).await?;
+            self.add_undo(cx, plan, new_master, &seen).await?;
         }
         let start = |node: &&Node| StartMaster {
             host: node.name.clone(),

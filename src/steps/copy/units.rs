@@ -60,7 +60,10 @@ pub(in crate::steps) async fn listeners(cx: &Ctx, host: &HostName) -> Result<Vec
     // controller-manager and scheduler have two ports each: the old HTTP port, and the HTTPS port that exists since
     // Kubernetes 1.12 and 1.13.
     let ports = [cx.cluster.ports.api, 10250, 10251, 10252, 10257, 10259];
-    Ok(cx.on(host).facts(&ports, Vec::new()).await?.listeners)
+    let mut listeners = cx.on(host).facts(&ports, Vec::new()).await?.listeners;
+    // A plan shows them, and a restart can change the host's order.
+    listeners.sort();
+    Ok(listeners)
 }
 
 /// Name under which a host's kubelet registers: `--hostname-override`, or else the hostname.

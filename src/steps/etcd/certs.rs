@@ -14,7 +14,11 @@ use crate::{
     pki::{CertInfo, San, SanDiff},
     remote::{etcd::Version, locked, script::processes::Program},
     steps::{
-        certs::reissue::{etcd_ca, key_note, lifetime, reissue},
+        certs::{
+            copy::{Expected, copy_cert},
+            reissue::{etcd_ca, key_note, lifetime, reissue},
+        },
+        copy::copied::holds_etcd,
         prelude::*,
     },
 };
@@ -52,16 +56,23 @@ async fn without_repeats(cx: &Ctx, node: &Node, lacking: Vec<Lacking>) -> Result
     Ok(kept)
 }
 
-/// An existing master whose certificate for the same key has all SANs. This host then gets a copy of it.
-async fn find_twin<'a>(cx: &'a Ctx, node: &Node, lacking: &Lacking) -> Result<Option<&'a Node>> {
+/// An existing master whose certificate for the same key has all SANs, or gets them in an earlier step, and its SANs then.
+/// This host gets a copy of it.
+async fn find_twin<'a>(cx: &'a Ctx, node: &Node, lacking: &Lacking) -> Result<Option<(&'a Node, Vec<San>)>> {
+    let earlier: Vec<_> = cx.answering().take_while(|m| m.name != node.name).collect();
     for other in cx.answering().filter(|m| m.name != node.name) {
         let theirs = cx.on(&other.name).need_cert(&cx.layout(other).etcd.cert(lacking.pair)).await?;
+        let sans = if earlier.contains(&other) {
+            pair_sans(&cx.cluster, lacking.pair, &theirs.sans)
+        } else {
+            theirs.sans.clone()
+        };
         let fits = theirs.key_fingerprint == lacking.now.key_fingerprint
             && theirs.issuer == lacking.now.issuer
-            && lacking.sans.iter().all(|s| theirs.sans.contains(s))
+            && lacking.sans.iter().all(|s| sans.contains(s))
             && theirs.valid_at(jiff::Timestamp::now().as_second());
         if fits {
-            return Ok(Some(other));
+            return Ok(Some((other, sans)));
         }
     }
     Ok(None)
@@ -74,14 +85,13 @@ async fn replace(cx: &Ctx, node: &Node, lacking: Lacking, plan: &mut Plan) -> Re
     let state = cx.on(host).stat(&path).await?;
     let mut notes = vec![key_note(&lacking.now)];
     let sans = SanDiff::between(&lacking.now.sans, &lacking.sans);
-    if let Some(twin) = find_twin(cx, node, &lacking).await? {
+    if let Some((twin, twin_sans)) = find_twin(cx, node, &lacking).await? {
         let theirs = cx.on(&twin.name).stat(&cx.layout(twin).etcd.cert(lacking.pair)).await?;
         notes.push(tr!("same certificate as on {name}", name = twin.name));
-        plan.add(CopyFile {
-            mode: state.mode,
-            owner: state.owner(),
-            ..cx.copy_as(&ABOUT, &twin.name, &theirs, host, &path)
-        });
+        let file =
+            CopyFile { mode: state.mode, owner: state.owner(), ..cx.copy_as(&ABOUT, &twin.name, &theirs, host, &path) };
+        let expected = Expected { like: &lacking.now, sans: &twin_sans, ca: cx.layout(twin).etcd.ca() };
+        copy_cert(cx, file, expected, plan).await?;
     } else {
         notes.push(lifetime(cx, &lacking.now));
         plan.add(reissue(cx, &ABOUT, etcd_ca(cx)?, host, &state, lacking.sans));
@@ -120,9 +130,11 @@ impl StepOn<Node> for Reissue {
         without_repeats(cx, node, lacking).await
     }
 
-    /// The other masters can get copies of the first one's new certificates.
+    /// The next step creates the directories that a new master still lacks for certificates in other places.
     fn ends_question(&self, cx: &Ctx, node: &Node) -> bool {
-        node == cx.source()
+        let etcd = &cx.layout(cx.source()).etcd;
+        let is_spread = etcd.files.all().any(|file| file.parent() != Some(etcd.pki.as_path()));
+        (is_spread || holds_etcd(cx)) && cx.answering().last() == Some(node)
     }
 
     fn probe(&self, _: &Ctx, _: &Node, lacking: &Self::State) -> Probe {

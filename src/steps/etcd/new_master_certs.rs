@@ -13,7 +13,10 @@ use crate::{
     pki::{CertInfo, PrivateKey, SanDiff},
     remote::op::Owner,
     steps::{
-        certs::reissue::{etcd_ca, key_note, reissue},
+        certs::{
+            copy::{Expected, copy_cert},
+            reissue::{etcd_ca, key_note, reissue},
+        },
         copy::directories::Missing,
         prelude::*,
     },
@@ -117,7 +120,8 @@ async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Res
     if is_shared(cx, pair) {
         notes.push(tr!("same certificate and key as on all existing masters, from {source}", source));
         plan.add(copy(cx, node, &states[1], &key, true));
-        plan.add(copy(cx, node, &states[0], &path, false));
+        let expected = Expected { like: &template, sans: &new, ca: on_source(cx).ca() };
+        copy_cert(cx, copy(cx, node, &states[0], &path, false), expected, plan).await?;
         plan.undo_run(host, cx.restore(&ABOUT, &key));
     } else if let Some(own) = with_usable_key(cx, node, pair, own, &template).await? {
         notes = vec![key_note(&own)];

@@ -53,9 +53,9 @@ pub struct NodeMarks {
 }
 
 impl NodeMarks {
-    /// The marks that this step adds. With kubeadm, they are known before the node exists: it registers without a cordon,
-    /// and an earlier step gives it the role.
-    fn added(&self, cx: &Ctx) -> Marks {
+    /// The marks that this step adds. They are known before the node exists, if it registers without any. With kubeadm, an
+    /// earlier step gives it the role.
+    fn added(&self, cx: &Ctx, master: &Node) -> Marks {
         let mut added = match &self.node {
             Some(node) => self.marks.missing(node),
             None => Marks { unschedulable: self.marks.unschedulable.filter(|is_on| *is_on), ..self.marks.clone() },
@@ -63,6 +63,10 @@ impl NodeMarks {
         if cx.cluster.installed() == Installed::Kubeadm {
             added.labels.retain(|key, _| !is_role(key));
             added.taints.retain(|taint| !is_role(&taint.key));
+        } else if self.node.is_none() || cx.node_of(master).is_none() {
+            // The start cordons a new node, unless it is Ready too soon. In both cases, the undo leaves it cordoned, because
+            // it removes the taints.
+            added.unschedulable = self.marks.unschedulable.filter(|is_on| !is_on);
         }
         added
     }
@@ -103,7 +107,7 @@ impl StepOn<Node> for Mark {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: NodeMarks, plan: &mut Plan) -> Result<()> {
-        let added = seen.added(cx);
+        let added = seen.added(cx, node);
         let at = seen.at;
         let name = cx.cluster.node_name(node);
         if !added.is_empty() {
