@@ -880,7 +880,7 @@ kube.trees:
     runbook: >-
       Chapter 3 copies all of /var/lib/kubelet with scp, which nests the directory if the target exists. Then it deletes
       parts of the copy, once with a wrong path: device-plugins is in /var/lib/kubelet. It leaves Calico's node name
-      empty, because an editor would add a newline. As in the text, the certificates follow in phase 5.
+      empty, because an editor would add a newline. As in the text, the certificates follow before the start.
     undo:
       short: removes the new files
       until: kubelet starts on this host
@@ -1012,7 +1012,7 @@ kube.addresses:
     runbook: >-
       Chapter 3 searches for the address, but leaves the edits to you. Its kubeconfig has a server without a scheme;
       banister keeps the form of each file. The text changes the etcd members only for the new master's apiserver, and
-      skips Calico. banister also lists all members in Calico's files on the new master, and phase 5 updates the running
+      skips Calico. banister also lists all members in Calico's files on the new master, and a later step updates the running
       Calico.
     undo:
       short: removes the new files

@@ -213,6 +213,9 @@ fn keys(model: &Model) -> Vec<(&'static str, &'static str)> {
         (.., Stage::Plan) if pages::plan::can_start(model) => {
             vec![("Enter", trs!("start: a question follows")), ("d", trs!("details")), back]
         }
+        (.., Stage::Plan) if !model.run.is_planned() && !model.run.steps.is_empty() => {
+            vec![("Enter", trs!("wait, then start")), ("d", trs!("details")), back]
+        }
         (.., Stage::Plan | Stage::Connecting) => vec![again, back],
         (.., Stage::Result) => vec![("Esc", trs!("cluster view"))],
         _ if model.list.is_some() => vec![back, search],

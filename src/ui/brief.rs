@@ -67,6 +67,16 @@ impl Brief {
         }
     }
 
+    /// This number of its changes, in their order. Those that interrupt something are the last to be left out.
+    pub fn main_changes(&self, count: usize) -> Vec<Change> {
+        let mut changes = self.changes.clone();
+        while changes.len() > count {
+            let harmless = changes.iter().rposition(|change| !change.interrupts);
+            changes.remove(harmless.unwrap_or(changes.len() - 1));
+        }
+        changes
+    }
+
     /// Whether it also fits into a narrow frame.
     pub fn is_short(&self) -> bool {
         self.changes.len() + 3 * self.warnings.len() <= 4

@@ -25,8 +25,8 @@ const WIDE: u16 = 120;
 const WIDEST_PAGE: u16 = 102;
 /// Columns for text inside its frame.
 pub const LONGEST_LINE: usize = WIDEST_PAGE as usize - 4;
-/// Rows that a page keeps, before the logs get any.
-const PAGE_ROWS: u16 = 18;
+/// Rows that a page keeps, before the logs get any: no fewer than on the smallest terminal.
+const PAGE_ROWS: u16 = 20;
 /// Rows of a running step above the live panels.
 const RUNNING_ROWS: u16 = 8;
 /// A panel with one line.
@@ -83,11 +83,14 @@ fn has_steps(model: &Model, columns: u16) -> bool {
     if columns < WIDE || !is_overview(model) || !matches!(model.stage, Stage::Run | Stage::Result) {
         return false;
     }
-    let is_short = match &model.run.asking {
+    has_little_text(model) || columns - side_width(columns) - steps_width(columns) >= SMALLEST.0
+}
+
+fn has_little_text(model: &Model) -> bool {
+    match &model.run.asking {
         Some(_) => model.quiz().is_none() && model.run.brief.is_short(),
         None => model.busy(),
-    };
-    is_short || columns - side_width(columns) - steps_width(columns) >= SMALLEST.0
+    }
 }
 
 /// Fixed for the whole run, so that nothing jumps when a master joins.
@@ -109,7 +112,7 @@ fn add_panels_below(model: &Model, areas: &mut Areas) {
 
 fn add_panels_around(model: &Model, has_steps: bool, areas: &mut Areas) {
     let mut body = areas.page;
-    let needed = if model.busy() && is_overview(model) { PAGE_ROWS - 4 } else { PAGE_ROWS };
+    let needed = if has_steps && has_little_text(model) { PAGE_ROWS - 2 } else { PAGE_ROWS };
     let log_rows = body.height.saturating_sub(needed).min(body.height / 4);
     if log_rows >= LOWEST_PANEL {
         let [rest, logs] = body.layout(&Layout::vertical([Fill(1), Length(log_rows)]));

@@ -92,8 +92,8 @@ fn draw_sheet(model: &Model, sheet: &Sheet<'_>, area: Rect, buf: &mut Buffer) {
 
     let more = match sheet.count().saturating_sub(sheet.room() + first) {
         0 if first == 0 => Span::default(),
-        0 => span(tr!("↑ {first} more lines: PgUp", first), Tone::Plain),
-        below => span(tr!("↓ {below} more lines: PgDn", below), Tone::Plain),
+        0 => span(tr!("↑ one more line: PgUp" | "↑ {n} more lines: PgUp" % first), Tone::Plain),
+        below => span(tr!("↓ one more line: PgDn" | "↓ {n} more lines: PgDn" % below), Tone::Plain),
     };
     // A summary is never cut for the title: it has the risk of a question.
     let (summary, label) = if frame::fits(area, &sheet.title, &sheet.summary) {

@@ -5,7 +5,7 @@
 use std::{collections::BTreeMap, fmt::Write as _, path::PathBuf};
 
 use banister::ui::{
-    Theme,
+    Msg, Theme,
     theme::{Background, Colors, Signs},
     view,
 };
@@ -17,11 +17,14 @@ use ratatui::{
 };
 use unicode_width::UnicodeWidthStr as _;
 
-use super::fixtures::scene;
+use super::{
+    fixtures::{feed, scene},
+    live,
+};
 
 /// Name, scenes and size of each. Several scenes make an animation.
 const PICTURES: [(&str, &[&str], (u16, u16)); 2] = [
-    ("tour", &["cluster", "plan", "question-group", "running", "question-quorum", "result"], (120, 30)),
+    ("tour", &["cluster", "plan", "question-group", "running", "question-quorum", "result"], (120, 32)),
     ("drill", &["drill"], (80, 24)),
 ];
 /// Time of a scene in an animation.
@@ -41,8 +44,13 @@ pub fn pictures() -> Vec<(PathBuf, String)> {
     let theme = Theme { colors: Colors::True, background: Background::Dark, signs: Signs::All };
     let picture = |(name, scenes, size): (&str, &[&str], (u16, u16))| {
         let frame = |name: &&str| {
+            let mut model = scene(name, size, theme);
+            if ["cluster", "plan"].contains(name) {
+                feed(&mut model, [Msg::Sources(live::sources())]);
+                feed(&mut model, live::lines().into_iter().map(Msg::Journal));
+            }
             let Ok(mut terminal) = Terminal::new(TestBackend::new(size.0, size.1));
-            let Ok(_) = terminal.draw(|frame| view(&scene(name, size, theme), frame));
+            let Ok(_) = terminal.draw(|frame| view(&model, frame));
             terminal.backend().buffer().clone()
         };
         (dir.join(format!("{name}.svg")), svg(&scenes.iter().map(frame).collect::<Vec<_>>()))

@@ -87,24 +87,33 @@ fn add_brief(model: &Model, request: &ConfirmRequest, rows: usize, lines: &mut L
     let mut facts = facts(brief, width);
 
     let taken = lead.all.len() + voters.all.len() + facts.all.len();
-    let for_notes = usize::from(!notes.is_empty());
-    let changes = changes(brief, width, rows.saturating_sub(taken + for_notes + 1));
-    let free = rows.saturating_sub(taken + changes.all.len());
-    let gaps = [&lead, &voters, &changes, &facts].iter().filter(|part| !part.all.is_empty()).count();
-    let gaps = gaps.min(free.saturating_sub(for_notes));
-    // A note is about its own step, so it would mislead beside others.
-    let most = if brief.is_group { 0 } else { NOTES };
-    facts.all.extend(self::notes(notes, most, width, free - gaps).all);
-
-    let parts: Vec<_> = [lead, voters, changes, facts].into_iter().filter(|part| !part.all.is_empty()).collect();
-    let without_gap = parts.len() - gaps;
-    for (at, part) in parts.into_iter().enumerate() {
-        if at >= without_gap {
-            lines.blank();
-        }
-        lines.all.extend(part.all);
+    let changes = changes(brief, width, rows.saturating_sub(taken));
+    let mut free = rows.saturating_sub(taken + changes.all.len());
+    let mut take = |wanted: usize| {
+        let given = wanted.min(free);
+        free -= given;
+        given
+    };
+    let for_notes = take(usize::from(!notes.is_empty()));
+    let gaps = take([&lead, &voters, &changes].iter().filter(|part| !part.all.is_empty()).count());
+    if !brief.sans.is_empty() && take(1) > 0 {
+        add_fact("SANs", &brief.sans, Tone::Plain, 1, &mut facts);
+    }
+    if take(1) > 0 {
+        lines.blank();
+    }
+    if for_notes > 0 {
+        // A note is about its own step, so it would mislead beside others.
+        let most = if brief.is_group { 0 } else { NOTES };
+        facts.all.extend(self::notes(notes, most, width, for_notes + free).all);
     }
 
+    for (at, part) in [lead, voters, changes, facts].into_iter().filter(|part| !part.all.is_empty()).enumerate() {
+        lines.all.extend(part.all);
+        if at < gaps {
+            lines.blank();
+        }
+    }
     if !brief.is_group && !model.run.intent.goal.is_undo() {
         lines.explain(&texts::text(request.step.kind).why, rows);
     }
@@ -133,7 +142,6 @@ fn facts(brief: &Brief, width: usize) -> Lines {
         None => lines.fact(trs!("unavailable"), trs!("nothing"), Tone::Plain),
     }
     add_fact(trs!("undo"), &brief.undo, Tone::Plain, 3, &mut lines);
-    add_fact("SANs", &brief.sans, Tone::Plain, 1, &mut lines);
     lines
 }
 
@@ -149,23 +157,28 @@ fn changes(brief: &Brief, width: usize, rows: usize) -> Lines {
     let all = &brief.changes;
     if all.len() <= rows {
         let whole = listed(all, width, 3);
-        return if whole.all.len() < rows { whole } else { listed(all, width, 1) };
+        return if whole.all.len() + 2 < rows { whole } else { listed(all, width, 1) };
     }
-    let rows = rows.saturating_sub(1).max(1);
-    let column = width / 2;
-    let mut lines = Lines::new(width);
-    if brief.is_group && all.len() <= 2 * rows {
-        let (left, right) = all.split_at(all.len().div_ceil(2));
-        for (at, change) in left.iter().enumerate() {
-            let cell = |change: &Change| [sign(change), span(text::pad(&change.what, column - 3) + " ", Tone::Plain)];
-            lines.push([change].into_iter().chain(right.get(at)).flat_map(cell).collect::<Vec<_>>());
-        }
-    } else {
-        lines = listed(&all[..(rows - 1).min(all.len())], width, 1);
-        lines.line(tr!("… and {count} more: press d", count = all.len() - lines.all.len()), Tone::Dim);
+    let rows = rows.saturating_sub(usize::from(brief.names_hosts)).max(1);
+    let columns = if brief.is_group { 2 } else { 1 };
+    let count = if all.len() <= columns * rows { all.len() } else { columns * (rows - 1) };
+    let shown = brief.main_changes(count);
+    let mut lines = if brief.is_group { in_two_columns(&shown, width) } else { listed(&shown, width, 1) };
+    if count < all.len() {
+        lines.line(tr!("… and {count} more: press d", count = all.len() - count), Tone::Dim);
     }
     if brief.names_hosts {
         add_fact(trs!("hosts"), &brief.hosts, Tone::Plain, 1, &mut lines);
+    }
+    lines
+}
+
+fn in_two_columns(changes: &[Change], width: usize) -> Lines {
+    let mut lines = Lines::new(width);
+    let cell = |change: &Change| [sign(change), span(text::pad(&change.what, width / 2 - 3) + " ", Tone::Plain)];
+    let (left, right) = changes.split_at(changes.len().div_ceil(2));
+    for (at, change) in left.iter().enumerate() {
+        lines.push([change].into_iter().chain(right.get(at)).flat_map(cell).collect::<Vec<_>>());
     }
     lines
 }

@@ -54,7 +54,14 @@ pub fn update(model: &mut Model, msg: Msg) -> Vec<Effect> {
         Msg::Intend(intent) => plan(model, intent),
         Msg::Planning(done, all) => model.run.planning = (done, all),
         Msg::Outline(outline) => engine::outline(model, outline),
-        Msg::Problem(why) => (model.problem, model.checking) = (Some(clean::text(&why)), false),
+        Msg::Problem(why) => {
+            model.problem = Some(clean::text(&why));
+            model.checking = false;
+            if model.stage == Stage::Plan {
+                // No plan follows the estimate.
+                model.run.steps.clear();
+            }
+        }
         Msg::Cause(finding) => model.run.cause = Some(finding),
         Msg::Report(path) => model.run.report = Some(path),
         Msg::Say(text) => model.say(&text),
