@@ -9,7 +9,7 @@ use super::{
     joining,
     leaving::Leaving,
     offer::{Next, Offer, Situation, Verdict, names},
-    removal_titles,
+    phase_titles,
 };
 use crate::{
     cluster::{BackupName, Cluster, HostName, Installed, Node, backup_name},
@@ -138,8 +138,10 @@ impl Procedure for Masters {
     }
 
     fn retitle_phases(&self, cx: &Ctx, steps: &mut [PhasedStep]) {
-        if !cx.cluster.masters.remove.is_empty() {
-            removal_titles::retitle(cx, steps);
+        let masters = &cx.cluster.masters;
+        let adds_with_kubeadm = !masters.add.is_empty() && cx.cluster.installed() == Installed::Kubeadm;
+        if adds_with_kubeadm || !masters.remove.is_empty() {
+            phase_titles::retitle(cx, steps);
         }
     }
 

@@ -79,7 +79,7 @@ fn describe(model: &Model, width: usize) -> (String, Line<'static>) {
         Stage::Result => Line::default(),
         Stage::Run => {
             let step = tr!("step {number} of {all}", number = run.current + 1, all = run.steps.len());
-            let [done, rest] = bar(run.done() as u64, run.steps.len() as u64, (width / 4).saturating_sub(11).min(24));
+            let [done, rest] = bar(run.current as u64, run.steps.len() as u64, (width / 4).saturating_sub(11).min(24));
             vec![span(step + " ", Tone::Plain), done, rest].into()
         }
     };

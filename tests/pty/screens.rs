@@ -111,3 +111,20 @@ fn a_question_can_be_copied_but_its_answer_cannot_be_pasted() {
     assert_eq!(terminal.ends(), 3);
     terminal.sees("stopped at backup.files");
 }
+
+#[test]
+fn an_estimate_with_the_typed_master_comes_before_the_hosts_are_read_again() {
+    let scenario = include_str!("../../assets/practice/dead-master.yaml")
+        .replace(", remove: true", "")
+        .replace("faults: [", "faults: [{ fault: slow-host, host: master02, ms: 100 }, ");
+    let mut terminal = Terminal::start_in(&banister(), &["practice", "./dead.yaml"], (80, 24), &[], |home| {
+        std::fs::write(home.join("dead.yaml"), &scenario).unwrap();
+    });
+    terminal.sees("choose 1");
+    terminal.press("1master09 10.10.33.49\r");
+    terminal.until("an estimate with both masters", |screen| {
+        ["Estimate: ", ", master03  ", ", master09  "].iter().all(|part| screen.contents().contains(part))
+    });
+    // No such host exists.
+    terminal.sees("BLOCKED");
+}

@@ -8,6 +8,7 @@ use std::{
 use super::{AtScreen, Inner};
 use crate::{
     app::session::{Hosts, Session, Start},
+    cluster::{Cluster, Node, Role},
     engine::{
         plan::FileDiff,
         questions::{Foreseen, foresee, sketch},
@@ -31,6 +32,14 @@ pub(super) struct Ready {
     pub outline: Outline,
 }
 
+/// The last check of the cluster view.
+pub(super) struct Known {
+    pub checked: Checked,
+    pub ended: Instant,
+    /// Its connections are open.
+    pub session: Session,
+}
+
 pub(super) struct Planner {
     pub hosts: Hosts,
     pub session: Session,
@@ -41,17 +50,13 @@ pub(super) struct Planner {
 }
 
 impl Planner {
-    /// `known` is the last check of the same hosts, with the time of its end.
-    pub async fn plan(self, known: Option<(Checked, Instant)>) -> Result<Ready, String> {
-        let (mut checked, at) = match known {
-            Some(known) => known,
-            None => (self.session.check().await, Instant::now()),
-        };
-        let is_old = at.elapsed() >= FRESH;
-        self.show_estimate(checked.clone()).await;
-        if is_old {
-            checked = self.session.check().await;
-        }
+    pub async fn plan(self, known: Known) -> Result<Ready, String> {
+        let is_same_file = known.session.cluster == self.session.cluster;
+        let is_fresh = is_same_file && known.ended.elapsed() < FRESH;
+        let last = known.checked.clone();
+        let assumed = if is_same_file { last } else { with_edits(last, &known.session.cluster, &self.session.cluster) };
+        self.show_estimate(&known.session, assumed).await;
+        let checked = if is_fresh { known.checked } else { self.session.check().await };
 
         let Start { checked: judged, prepared } = self.session.start(&self.task, checked.clone()).await;
         let prepared = prepared.transpose()?;
@@ -63,10 +68,10 @@ impl Planner {
     }
 
     /// Shows nothing for a task that is blocked or fails here: the plan says why, from the live hosts.
-    async fn show_estimate(&self, checked: Checked) {
+    async fn show_estimate(&self, session: &Session, checked: Checked) {
         let judged = self.task.goal.judge(checked);
         if judged.observed.blocking().is_empty()
-            && let Ok(prepared) = self.session.prepare(&self.task, &judged).await
+            && let Ok(prepared) = session.prepare(&self.task, &judged).await
         {
             let outline = self.outline(&judged, sketch(&prepared.steps, self.screen.style));
             self.tell(Msg::Outline(Box::new(Outline { is_complete: false, ..outline })));
@@ -86,4 +91,23 @@ impl Planner {
     fn tell(&self, msg: Msg) {
         let _ = self.screen.to.send(Inner::Msg(msg));
     }
+}
+
+/// A check of the cluster file `old`, with the masters that `new` adds or removes. Their hosts were not read for this, so it
+/// serves only for an estimate.
+fn with_edits(mut checked: Checked, old: &Cluster, new: &Cluster) -> Checked {
+    let masters = &mut Arc::make_mut(&mut checked.cluster).masters;
+    for removed in new.masters.remove.iter().filter(|node| !old.masters.remove.contains(node)) {
+        let Some(at) = masters.keep.iter().position(|node| node.address == removed.address) else { continue };
+        let name = masters.keep.remove(at).name;
+        masters.remove.push(removed.clone());
+        // A dead master does not block its own removal.
+        Arc::make_mut(&mut checked.observed).findings.retain(|finding| finding.host.as_ref() != Some(&name));
+    }
+    for node in new.masters.target() {
+        if masters.target().all(|known| known.name != node.name) {
+            masters.add.push(Node { role: Role::New, ..node.clone() });
+        }
+    }
+    checked
 }

@@ -10,7 +10,7 @@ use tokio::{sync::mpsc, task::JoinSet};
 use super::{
     Inner,
     event_loop::Tui,
-    planner::{Planner, Ready},
+    planner::{Known, Planner, Ready},
 };
 use crate::{
     app::{
@@ -94,11 +94,11 @@ impl Tui<'_> {
     }
 
     pub fn plan(&mut self, intent: &Intent) -> Result<(), String> {
-        let Some(open) = &self.visit.hosts else { return Ok(()) };
+        let (Some(open), Some((checked, ended))) = (&self.visit.hosts, self.checked.clone()) else { return Ok(()) };
         let (hosts, file) = edit::preview(open, &intent.edit)?;
         let given = self.visit.task.clone().filter(|task| task.goal == intent.goal);
         let task = given.unwrap_or_else(|| Task::whole(intent.goal.clone()));
-        let known = self.checked.clone().filter(|_| hosts.cluster() == open.cluster());
+        let known = Known { checked, ended, session: self.session_for(open) };
         let session = self.session_for(&hosts);
         let planner = Planner { hosts, session, task, file, screen: self.asker.clone() };
         self.work(async move {

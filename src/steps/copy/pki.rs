@@ -8,6 +8,7 @@ use crate::{
     steps::{
         certs::copy::{Expected, copy_cert},
         control_plane::{apiserver::Certs, cert::signed_sans, shared_keys},
+        etcd::members::required_sans,
         prelude::*,
     },
 };
@@ -201,7 +202,10 @@ impl StepOn<Node> for CopyPki {
             });
         }
         if let Some(file) = served.first() {
-            let sans = signed_sans(cx, &certs);
+            // A source master with a key of its own keeps its SANs, whatever the issued certificate has.
+            let has_own_key = certs.issued.is_some() && !certs.same_key();
+            let sans =
+                if has_own_key { required_sans(&cx.cluster, &certs.in_use.sans) } else { signed_sans(cx, &certs) };
             let expected = Expected { like: &certs.in_use, sans: &sans, ca: cx.layout(cx.source()).kube.ca() };
             copy_cert(cx, copy(cx, node, file), expected, plan).await?;
         }

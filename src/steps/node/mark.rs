@@ -63,9 +63,10 @@ impl NodeMarks {
         if cx.cluster.installed() == Installed::Kubeadm {
             added.labels.retain(|key, _| !is_role(key));
             added.taints.retain(|taint| !is_role(&taint.key));
-        } else if self.node.is_none() || cx.node_of(master).is_none() {
+        }
+        if self.node.is_none() || cx.node_of(master).is_none() {
             // The start cordons a new node, unless it is Ready too soon. In both cases, the undo leaves it cordoned, because
-            // it removes the taints.
+            // it can remove taints.
             added.unschedulable = self.marks.unschedulable.filter(|is_on| !is_on);
         }
         added

@@ -193,7 +193,8 @@ fn listed(changes: &[Change], width: usize, rows: usize) -> Lines {
     for change in changes {
         let hosts = text::fit(&change.hosts, width / 2);
         let mut own = Lines::new(width - if hosts.is_empty() { 0 } else { text::width(&hosts) + 2 });
-        own.marked(sign(change), 2, &change.what, Tone::Plain);
+        let what = if rows == 1 { &text::fit(&change.what, own.width - 2) } else { &change.what };
+        own.marked(sign(change), 2, what, Tone::Plain);
         own.shorten(rows);
         if let Some(first) = own.all.first_mut() {
             first.push_span(span(text::pad_left(&hosts, width.saturating_sub(first.width())), Tone::Dim));

@@ -24,6 +24,7 @@ use crate::{
         draw::{Lines, Tone, span},
         hosts::ranges,
         model::{CertKind, Model, SLOW_STALE},
+        text,
     },
     watch::{Port, PortSeen, ServedCert},
 };
@@ -108,11 +109,25 @@ pub fn brief(model: &Model, lines: &mut Lines) {
     }
     if groups.is_empty() && !model.masters.hosts.is_empty() {
         lines.line(trs!("no SAN has changed"), Tone::Dim);
+        add_days(model, lines);
     }
     for (sans, changes) in groups {
         lines.labelled("SAN", 4, &sans, Tone::Strong);
         for (change, certs) in changes {
             add_holders(change, &certs, lines);
+        }
+    }
+}
+
+/// Adds the first expiry of each master, if there is room.
+fn add_days(model: &Model, lines: &mut Lines) {
+    if model.masters.hosts.len() >= lines.height {
+        return;
+    }
+    for (host, _) in &model.masters.hosts {
+        if let Some(days) = host.seen.as_ref().ok().and_then(|seen| seen.days_until_renewal(model.now.epoch)) {
+            let tone = if days < SOON { Tone::Warn } else { Tone::Dim };
+            lines.spread(host.name.as_str(), Tone::Plain, span(text::days(days), tone));
         }
     }
 }

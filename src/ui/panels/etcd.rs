@@ -46,6 +46,7 @@ pub fn brief(model: &Model, lines: &mut Lines) {
     let Some((membership, _)) = &model.etcd.last else {
         return lines.prose(model.etcd.error.as_deref().unwrap_or_default(), Tone::Warn);
     };
+    let name = |member: &Member| member.host.as_ref().map_or_else(|| name(member), ToString::to_string);
     let longest = membership.members.iter().map(|member| text::width(&name(member))).max().unwrap_or(0);
     let column = longest.min(lines.width.saturating_sub(22));
     for member in &membership.members {

@@ -70,7 +70,7 @@ fn without_node(model: &Model) -> impl Iterator<Item = &Node> {
     model.cluster.masters.target().filter(|host| of(model, host).is_none())
 }
 
-/// One line for all nodes in the same state, the worst first.
+/// The worst first. Without room for each node, those in the same state share a line.
 pub fn brief(model: &Model, lines: &mut Lines) {
     let Some((seen, _)) = &model.nodes.last else {
         return lines.prose(model.nodes.tried.first().map_or("", |(_, why)| why), Tone::Warn);
@@ -78,6 +78,14 @@ pub fn brief(model: &Model, lines: &mut Lines) {
     let mut groups = grouped(&seen.nodes, |node| describe(node));
     groups.sort_by_key(|((.., tone), _)| (*tone != Tone::Bad, *tone == Tone::Good));
     for ((sign, state, tone), nodes) in groups {
+        if seen.nodes.len() < lines.height {
+            for node in nodes {
+                let name = text::pad(without_domain(&node.name), lines.width.saturating_sub(text::width(state) + 3));
+                let state = span(state, if tone == Tone::Good { Tone::Dim } else { tone });
+                lines.push(vec![span(sign, tone), span(format!(" {name} "), Tone::Plain), state]);
+            }
+            continue;
+        }
         let names = ranges(nodes.iter().map(|node| without_domain(&node.name)));
         let words = if tone == Tone::Good { names } else { format!("{state}: {names}") };
         let before = lines.all.len();

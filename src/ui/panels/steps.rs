@@ -28,6 +28,7 @@ struct Progress<'r> {
     steps: &'r [StepRow],
     /// Index of the current step in it.
     current: Option<usize>,
+    /// Without later steps that have nothing to do now: that can still change.
     done: usize,
 }
 
@@ -36,8 +37,9 @@ impl<'r> Progress<'r> {
         let mut before = 0;
         let progress = |steps: &'r [StepRow]| {
             let current = run.current.checked_sub(before).filter(|at| *at < steps.len());
+            let reached = (run.current + 1).saturating_sub(before);
             before += steps.len();
-            Self { steps, current, done: steps.iter().filter(|step| step.is_done()).count() }
+            Self { steps, current, done: steps.iter().take(reached).filter(|step| step.is_done()).count() }
         };
         run.phases().map(progress).collect()
     }
@@ -87,7 +89,14 @@ pub fn phases(run: &Run, width: usize) -> Line<'static> {
 }
 
 pub fn summary(run: &Run) -> Span<'static> {
-    span(tr!("{done}/{all} done", done = run.done(), all = run.steps.len()), Tone::Dim)
+    span(
+        tr!(
+            "{done}/{all} done",
+            done = Progress::all(run).iter().map(|phase| phase.done).sum::<usize>(),
+            all = run.steps.len()
+        ),
+        Tone::Dim,
+    )
 }
 
 pub fn brief(model: &Model, lines: &mut Lines) {

@@ -1,5 +1,5 @@
-//! Titles of the phases in a run that removes or replaces masters. The phases of `--stop-after` describe only how masters
-//! are added.
+//! Titles of the phases in a run that removes masters, or adds them with kubeadm. The phases of `--stop-after` describe only
+//! how hand-built masters are added.
 
 use crate::{
     engine::{About, Phase, PhasedStep},
