@@ -34,9 +34,9 @@ pub fn frames() {
     for scene in ["cluster", "plan", "running", "question-group", "steps", "logs", "masters", "certificates"] {
         let model = model(scene);
         let mut terminal = terminal();
-        // Draws and sends every cell: the most expensive frame.
+        // Forgets the last frame, so every cell is sent: the most expensive frame. `clear` would need a real terminal.
         let mut draw = || {
-            terminal.clear().unwrap();
+            terminal.swap_buffers();
             terminal.draw(|frame| view(&model, frame)).unwrap();
         };
         measure(&format!("frame 200x60, {scene}"), 2000, || timed(&mut draw));
