@@ -107,7 +107,8 @@ fn kinds_of_actions(actions: &[Shown]) -> Vec<Change> {
     };
     let change = |(title, same): (String, Vec<&Shown>)| {
         let hosts = ranges(same.iter().filter_map(|action| action.host.as_ref()).map(HostName::as_str));
-        Change { what: title.replace(HOST, &hosts), hosts, interrupts: false }
+        let name = if same.iter().all(|action| action.host == same[0].host) { &hosts } else { "HOST" };
+        Change { what: title.replace(HOST, name), hosts, interrupts: false }
     };
     grouped(actions, without_host).into_iter().map(change).collect()
 }
@@ -139,7 +140,7 @@ fn unavailable(steps: &[&StepRow]) -> Option<String> {
     match distinct(steps.iter().filter_map(|step| step.view()?.unavailable.as_deref()))[..] {
         [] => None,
         [only] => Some(only.to_owned()),
-        _ => Some(distinct(steps.iter().filter_map(|step| step.interrupts())).join("; ")),
+        _ => Some(distinct(steps.iter().filter_map(|step| step.interrupts())).join(trs!("; "))),
     }
 }
 
@@ -148,13 +149,13 @@ fn undo(steps: &[&StepRow], lasting: &[&StepRow]) -> String {
     let changing: Vec<_> = steps.iter().filter(|step| only_backups || !step.is_backup()).collect();
     let texts = distinct(changing.iter().filter_map(|step| Some(step.view()?.undo.short.as_str())));
     if texts.len() == 1 || only_backups || lasting.len() == changing.len() {
-        return texts.join("; ");
+        return texts.join(trs!("; "));
     }
     if lasting.is_empty() {
         return tr!("possible for all of these steps");
     }
     let titles: Vec<_> = kinds_of_steps(lasting).into_iter().map(|change| change.what).collect();
-    tr!("possible; no undo of its own: {steps}", steps = titles.join("; "))
+    tr!("possible; no undo of its own: {steps}", steps = titles.join(trs!("; ")))
 }
 
 fn sans(plans: &[&PlanView]) -> String {

@@ -104,7 +104,7 @@ impl StepRow {
     pub fn interrupts(&self) -> Option<String> {
         let exact = self.view()?.unavailable.as_deref()?;
         let what = texts::text(self.info.id.kind).interrupts.as_deref().unwrap_or(exact);
-        Some(format!("{what}, {}", text::age(self.expected().as_secs())))
+        Some(tr!("{what}, {time}", what, time = text::age(self.expected().as_secs())))
     }
 
     /// What can be unavailable, although its plan does not say so: earlier steps can give it more to restart.

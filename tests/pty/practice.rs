@@ -114,3 +114,22 @@ fn journal(home: &Path) -> Vec<serde_json::Value> {
     // The last line may be in the middle of being written.
     text.lines().map_while(|l| serde_json::from_str(l).ok()).collect()
 }
+
+#[test]
+fn enter_on_an_estimate_starts_this_plan_and_no_earlier_one() {
+    let scenario = include_str!("../../assets/practice/kubeadm.yaml");
+    let mut terminal = Terminal::start_in(&banister(), &["practice", "./slow.yaml"], (80, 24), &[], |home| {
+        let faults = "faults: [{ fault: slow-host, host: master01, ms: 50 }]";
+        std::fs::write(home.join("slow.yaml"), format!("{scenario}\n{faults}\n")).unwrap();
+    });
+    terminal.sees("recommended");
+    terminal.press("4");
+    terminal.sees("Enter start");
+    terminal.press("\u{1b}");
+    terminal.sees("recommended");
+    terminal.press("\r");
+    // On a busy machine, the plan can be complete before the test sees its estimate.
+    terminal.sees("nothing has changed yet");
+    terminal.press("\r");
+    terminal.sees("• Create the files of master04");
+}

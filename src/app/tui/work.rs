@@ -94,6 +94,7 @@ impl Tui<'_> {
     }
 
     pub fn plan(&mut self, intent: &Intent) -> Result<(), String> {
+        self.ready = None;
         let (Some(open), Some((checked, ended))) = (&self.visit.hosts, self.checked.clone()) else { return Ok(()) };
         let (hosts, file) = edit::preview(open, &intent.edit)?;
         let given = self.visit.task.clone().filter(|task| task.goal == intent.goal);
@@ -116,8 +117,10 @@ impl Tui<'_> {
             Some(_) if ready.outline.steps.iter().all(|step| step.question.is_none()) => Outcome::Done,
             Some(_) => Outcome::Stopped,
         };
-        self.tell(Msg::Outline(Box::new(ready.outline.clone())));
+        let outline = Box::new(ready.outline.clone());
+        // First: the model can start the run as soon as it has the outline.
         self.ready = Some(ready);
+        self.tell(Msg::Outline(outline));
     }
 
     pub fn start(&mut self) {

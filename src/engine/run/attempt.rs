@@ -25,8 +25,10 @@ use crate::{
     inspect::Severity,
 };
 
-/// Pauses before a failed verification is repeated.
-const AGAIN: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(2), Duration::from_secs(4)];
+/// Pauses before a failed verification is repeated. A restarted kubelet can report that its node is not Ready, and correct
+/// that only with its next status, 10 s later.
+const AGAIN: [Duration; 4] =
+    [Duration::from_secs(1), Duration::from_secs(2), Duration::from_secs(4), Duration::from_secs(8)];
 
 /// A failed verification is not repeated after this time.
 const VERIFY_WITHIN: Duration = Duration::from_secs(30);

@@ -22,10 +22,12 @@ use crate::{
 pub fn title(run: &Run) -> String {
     let procedure = &run.intent.goal;
     match &run.outline {
-        Some(outline) if outline.is_complete || outline.cluster.masters.remove.is_empty() => {
-            procedure.headline(&outline.cluster, &|node| changes(run, node))
+        Some(outline) if outline.is_complete => procedure.headline(&outline.cluster, &|node| changes(run, node)),
+        // An entry with `remove: true` can be gone already, unless the operator has just chosen it.
+        Some(outline) if outline.cluster.masters.remove.is_empty() || run.intent.edit.remove.is_some() => {
+            let chosen = run.intent.edit.remove.as_ref();
+            procedure.headline(&outline.cluster, &|node| chosen.is_some_and(|name| name.as_str() == node.name.plain()))
         }
-        // Only its steps know whether a master to remove is gone already.
         _ => procedure.title().into(),
     }
 }
@@ -126,12 +128,12 @@ fn phase(steps: &[StepRow]) -> ([String; 5], Tone) {
     let mut down = distinct(open.iter().filter_map(|step| step.interrupts()));
     let possible = distinct(open.iter().filter_map(|step| step.can_interrupt()));
     if !possible.is_empty() {
-        down.push(tr!("if needed: {what}", what = possible.join("; ")));
+        down.push(tr!("if needed: {what}", what = possible.join(trs!("; "))));
     }
     let (down, tone) = match &down[..] {
         _ if open.is_empty() => (tr!("already done"), Tone::Dim),
         [] => (tr!("nothing"), Tone::Plain),
-        all => (all.join("; "), Tone::Warn),
+        all => (all.join(trs!("; ")), Tone::Warn),
     };
     ([steps[0].info.phase.title().into(), open.len().to_string(), questions, time(steps), down], tone)
 }

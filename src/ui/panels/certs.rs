@@ -23,7 +23,7 @@ use crate::{
         brief::grouped,
         draw::{Lines, Tone, span},
         hosts::ranges,
-        model::{CertKind, Model, SLOW_STALE},
+        model::{CertKind, Model, SLOW_STALE, Stage},
         text,
     },
     watch::{Port, PortSeen, ServedCert},
@@ -76,10 +76,10 @@ fn all_of(seen: &HostSeen) -> impl Iterator<Item = (CertKind, &CertOnDisk)> {
     etcd.chain(seen.kube.iter().flat_map(|kube| &kube.apiserver).map(|disk| (CertKind::Apiserver, disk)))
 }
 
-/// Days until the first certificate needs a renewal. The masters are read more often than the other hosts.
+/// Days until the first certificate needs a renewal. In a run, only the masters are read again.
 pub fn summary(model: &Model) -> Span<'static> {
     let checked = model.observed.iter().flat_map(|(observed, _)| &observed.hosts);
-    let others = checked.filter(|host| model.masters.host(&host.name).is_none());
+    let others = checked.filter(|host| model.stage != Stage::Run && model.masters.host(&host.name).is_none());
     let all = model.masters.hosts.iter().map(|(host, _)| host).chain(others);
     match all.filter_map(|host| host.seen.as_ref().ok()?.days_until_renewal(model.now.epoch)).min() {
         None => Span::default(),
