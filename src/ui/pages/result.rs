@@ -5,7 +5,10 @@ use std::{collections::BTreeSet, time::Duration};
 use super::{Sheet, plan, run};
 use crate::{
     cluster::Voters,
-    engine::event::{Outcome, StepState},
+    engine::{
+        Risk,
+        event::{Outcome, StepState},
+    },
     remote::clean,
     ui::{
         draw::{Lines, Tone, span},
@@ -43,7 +46,9 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     if let Some(report) = &run.report {
         lines.fact(trs!("report"), &report.display().to_string(), Tone::Plain);
     }
-    if model.history.undoable > 0 && !model.practice && !run.intent.goal.is_undo() {
+    let last = run.steps.iter().rfind(|step| step.took().is_some() && step.info.risk > Risk::ReadOnly);
+    let ends_with_removal = last.is_some_and(|step| step.info.risk == Risk::Quorum && step.is_lasting());
+    if model.history.undoable > 0 && !ends_with_removal && !model.practice && !run.intent.goal.is_undo() {
         let command = format!("banister undo {}", shell_words::quote(&file.to_string()));
         lines.fact(trs!("undo"), &command, Tone::Plain);
         sheet.commands.push(command.into());

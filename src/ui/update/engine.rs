@@ -152,6 +152,8 @@ fn progress(model: &mut Model, event: Event) -> Option<()> {
                 log(&tr!("verified: {result}", result));
             }
             step.results = results;
+            // It can say that this step is not verified yet.
+            model.said = None;
         }
         _ => {}
     }
