@@ -67,6 +67,12 @@ impl Brief {
         }
     }
 
+    /// For the undo of a failed step.
+    pub fn of_undo(actions: &[Shown]) -> Self {
+        let hosts = ranges(actions.iter().filter_map(|action| action.host.as_ref()).map(HostName::as_str));
+        Self { changes: kinds_of_actions(actions), hosts, names_hosts: true, ..Self::default() }
+    }
+
     /// This number of its changes, in their order. Those that interrupt something are the last to be left out.
     pub fn main_changes(&self, count: usize) -> Vec<Change> {
         let mut changes = self.changes.clone();

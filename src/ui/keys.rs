@@ -3,6 +3,7 @@
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::model::{Model, Page, Stage};
+use crate::engine::confirm::Choice;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Action {
@@ -102,7 +103,8 @@ impl Action {
                 Stage::Plan => true,
                 _ if model.page != Page::Main => false,
                 Stage::Cluster => model.list.is_none(),
-                Stage::Run => !model.run.choosing && model.quiz().is_none(),
+                Stage::Run if model.run.choosing => model.run.chosen == Some(Choice::Undo),
+                Stage::Run => model.quiz().is_none(),
                 Stage::Start | Stage::Connecting | Stage::Result => false,
             },
             _ => true,

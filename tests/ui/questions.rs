@@ -124,7 +124,10 @@ fn a_failure_names_its_cause_and_undo_and_skip_ask_first() {
         at("failed").shows("cause        etcd[4711]: open /etc/etcd/ssl/peer.key").types("r").did(),
         [Effect::Choose(Choice::Retry)]
     );
-    assert_eq!(at("failed-undo").shows("MemberRemove").types("y").did(), [Effect::Choose(Choice::Undo)]);
+    assert_eq!(
+        at("failed-undo").shows("• Stop etcd").types("d").shows("MemberRemove").types("y").did(),
+        [Effect::Choose(Choice::Undo)]
+    );
     assert_eq!(at("failed").keys("sy", 600).did(), []);
     let skippable = Event::Failed(Failure { skippable: true, ..failure() });
     assert_eq!(at("running").event(skippable).keys("sy", 600).did(), [Effect::Choose(Choice::Skip)]);

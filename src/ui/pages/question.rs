@@ -153,7 +153,7 @@ fn add_fact(label: &str, content: &str, tone: Tone, rows: usize, lines: &mut Lin
 }
 
 /// The longest form that fits: whole sentences, one line for each, or two columns.
-fn changes(brief: &Brief, width: usize, rows: usize) -> Lines {
+pub(super) fn changes(brief: &Brief, width: usize, rows: usize) -> Lines {
     let all = &brief.changes;
     if all.len() <= rows {
         let whole = listed(all, width, 3);

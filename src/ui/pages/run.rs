@@ -8,6 +8,7 @@ use crate::{
     },
     remote::clean,
     ui::{
+        brief::Brief,
         details,
         draw::{Lines, Tone, span},
         model::{Model, Run},
@@ -51,9 +52,14 @@ fn fill_failed<'m>(model: &'m Model, failure: &'m Failure, sheet: &mut Sheet<'m>
     match (model.run.chosen, &failure.undo) {
         (Some(Choice::Undo), Some(undo)) => {
             sheet.entitle(&tr!("Undo this step: {title}?", title), Tone::Strong);
-            details::add_actions(&undo.actions, &mut sheet.body);
             sheet.commands.extend(undo.actions.iter().map(|action| as_text(action).into()));
-            return sheet.answer(model, "y", trs!("undo, then stop; Esc goes back"));
+            sheet.answer(model, "y", trs!("undo, then stop; Esc goes back"));
+            if model.details {
+                details::add_actions(&undo.actions, &mut sheet.body);
+            } else {
+                sheet.body = question::changes(&Brief::of_undo(&undo.actions), sheet.body.width, sheet.room());
+            }
+            return;
         }
         (Some(_), _) => {
             sheet.entitle(&tr!("Skip this step: {title}?", title), Tone::Strong);

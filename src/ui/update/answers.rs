@@ -97,6 +97,7 @@ pub fn reply(model: &mut Model, yes: bool) {
 pub fn choose(model: &mut Model, choice: Choice) {
     (model.run.choosing, model.run.chosen) = (false, None);
     model.run.failure.take_if(|_| matches!(choice, Choice::Retry | Choice::Skip));
+    show_details(model, false);
     model.effects.push(Effect::Choose(choice));
 }
 
