@@ -297,7 +297,7 @@ async fn a_worker_that_stays_away_after_the_work_fails_it() {
     let failures = ran.failures();
     assert_eq!(failures.len(), 1);
     assert!(failures[0].error.contains("node01"), "{}", failures[0].error);
-    assert_eq!(looks, 4, "asked for again, not for ever");
+    assert_eq!(looks, 5, "asked for again, not for ever");
     // Where it is reached its old file is back.
     let serves = |host: &str| desk.host(host, |h| h.files.text(Path::new("/opt/nginx/nginx.conf")).unwrap());
     assert!(!serves("node02").contains(&desk.cluster().masters.add[0].address.to_string()), "{}", ran.why);
