@@ -209,12 +209,14 @@ async fn voters(twin: &mut Twin, with_learners: bool) {
         let mut out = String::new();
         // A try begins with a second, none of whose ids has been given, and with no member that the try before it could
         // not remove; one that took longer than a second says nothing.
-        for _ in 0..TRIES {
+        for number in 0..TRIES {
             let left = c.member_list().await.expect("members");
             for member in left.members().iter().filter(|m| m.peer_urls().iter().any(|u| u == url)) {
                 let _ = c.member_remove(member.id()).await;
             }
             let second = next_second().await;
+            // A simulated second begins at another moment than a real one, so the tries start at different ones.
+            tokio::time::sleep(Duration::from_millis(200) * (number % 3)).await;
             let added = c.member_add([url], None).await;
             let id = added.as_ref().ok().and_then(|a| a.member()).map_or(1, etcd_client::Member::id);
             out = status(added, ok) + &status(c.member_remove(id).await, ok);
@@ -222,8 +224,9 @@ async fn voters(twin: &mut Twin, with_learners: bool) {
             if let Some(member) = again.as_ref().ok().and_then(|a| a.member()) {
                 let _ = c.member_remove(member.id()).await;
             }
+            let has_new_id = again.as_ref().ok().and_then(|a| a.member()).is_some_and(|member| member.id() != id);
             out += &status(again, ok);
-            if clock().as_secs() == second {
+            if clock().as_secs() == second && !has_new_id {
                 return out;
             }
         }
