@@ -168,7 +168,7 @@ impl Do {
         match self {
             Self::AcquireLock { .. } | Self::RenewLock { .. } | Self::ReleaseLock { .. } => 10,
             Self::UnparkManifest { .. } => 20,
-            Self::RestartPod { seconds, .. } => seconds + 20,
+            Self::RestartPod { seconds, .. } => seconds + 30,
             Self::RestartContainer { .. } => 90,
             Self::Systemctl { .. } | Self::FirewallOff(_) | Self::OpenPorts { .. } | Self::ClosePorts { .. } => 120,
             Self::StartBalancer { .. } | Self::StopBalancer { .. } => 180,

@@ -50,6 +50,14 @@ exit 0"#
     )
 }
 
+/// Waits until kubelet has run for 10 s. If a manifest disappears before a new kubelet has set up the volumes of its pod,
+/// that pod keeps running for minutes (seen with 1.24).
+const KUBELET_HAS_STARTED: &str = r#"k=$(grep -lx kubelet /proc/[0-9]*/comm 2>/dev/null | head -n 1)
+if [ -n "$k" ] && ticks=$(cut -d' ' -f22 "${k%comm}stat" 2>/dev/null); then
+  age=$(($(cut -d. -f1 /proc/uptime) - ticks / 100))
+  if [ "$age" -ge 0 ] && [ "$age" -lt 10 ]; then sleep $((10 - age)); fi
+fi"#;
+
 /// Restores the manifest when the script ends, also after a signal: sshd, sudo and logind send one when a connection
 /// ends. Prints nothing before that, because the reader may be gone.
 pub fn restart_pod(manifest: &Path, program: Program, seconds: u64) -> String {
@@ -63,6 +71,7 @@ p={p}
 runs() (
 {found}
 )
+{KUBELET_HAS_STARTED}
 trap '[ ! -e "$p" ] || mv -f -- "$p" "$m"' EXIT
 trap 'exit 1' HUP INT PIPE TERM
 mv -f -- "$m" "$p" || exit 1
@@ -385,6 +394,23 @@ esac"#,
             std::thread::yield_now();
         }
         (place, manifest, child)
+    }
+
+    #[test]
+    fn a_manifest_stays_until_a_new_kubelet_has_started() {
+        let place = Place::new();
+        place.put("proc/7/comm", "kubelet\n", 0o644);
+        place.put("proc/7/stat", &format!("7 (kubelet) S {}50000 0\n", "1 ".repeat(18)), 0o644);
+        let manifest = place.put("kube-scheduler.yaml", "{}", 0o644);
+        let script = restart_pod(&manifest, Program::Scheduler, 1)
+            .replace("/proc/", &format!("{}/", place.path("proc").display()));
+        let slept = place.path("slept");
+        let script = format!("sleep() {{ [ -e \"$m\" ] && echo \"$1\" >{}; }}\n{script}", qp(&slept));
+        for (uptime, seconds) in [("900.20 1.00", ""), ("501.20 1.00", "9\n")] {
+            place.put("proc/uptime", uptime, 0o644);
+            assert!(place.shell(&script).status().unwrap().success());
+            assert_eq!(std::fs::read_to_string(&slept).unwrap_or_default(), seconds);
+        }
     }
 
     #[test]
