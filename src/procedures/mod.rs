@@ -21,7 +21,7 @@ mod undo;
 pub use goal::Goal;
 pub use masters::Masters;
 pub use phases::KindsOfPhase;
-pub use procedure::Procedure;
+pub use procedure::{Procedure, Urgency};
 pub use renew::Renew;
 pub use run::{Prepared, Task, Workplace, operator_name, prepare};
 pub use run_logs::{RunLogDir, RunLogs};

@@ -157,11 +157,17 @@ impl ActionJson {
 }
 
 impl Situation<'_> {
-    /// The edits of the cluster file, then the procedures.
+    /// The edits of the cluster file, then the procedures. Those that come and go are last, so that the others keep their digits.
     pub fn menu(&self) -> Vec<Offer> {
         let goals = Goal::all();
         let edits = goals.iter().flat_map(|goal| goal.edits(self));
-        edits.chain(goals.iter().map(|goal| goal.offer(self))).collect()
+        let (always, mut others): (Vec<_>, Vec<_>) = goals.iter().partition(|goal| goal.is_always_listed());
+        others.sort_by_key(|goal| std::cmp::Reverse(goal.urgency()));
+        let needed = others
+            .iter()
+            .map(|goal| goal.offer(self))
+            .filter(|offer| matches!(offer.verdict, Verdict::Recommended { .. }));
+        edits.chain(always.iter().map(|goal| goal.offer(self))).chain(needed).collect()
     }
 
     /// The procedures, sorted by their ids, then the edits of the cluster file.

@@ -14,6 +14,17 @@ use crate::{
     steps::Ctx,
 };
 
+/// Of several recommended lines of the menu, the cursor starts on the most urgent one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub enum Urgency {
+    /// Nothing is broken.
+    Precaution,
+    #[default]
+    Usual,
+    /// etcd refuses writes, or soon will.
+    Emergency,
+}
+
 /// Something that banister can do to a cluster.
 pub trait Procedure: Send + Sync {
     /// Its name in backup directories and in JSON.
@@ -39,6 +50,15 @@ pub trait Procedure: Send + Sync {
 
     /// Whether it is possible now, for the menu and for JSON. The plan and the safety checks decide in the end.
     fn offer(&self, now: &Situation) -> Offer;
+
+    /// If not, the menu has it only while it is recommended, after the other lines.
+    fn is_always_listed(&self) -> bool {
+        true
+    }
+
+    fn urgency(&self) -> Urgency {
+        Urgency::Usual
+    }
 
     /// The earlier runs that a run continues. They share one backup directory.
     fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs>;

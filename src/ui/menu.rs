@@ -10,7 +10,10 @@ use super::{
     offers, pages, text,
     training::{self, Move},
 };
-use crate::{lang, procedures::offer::Intent};
+use crate::{
+    lang,
+    procedures::{Urgency, offer::Intent},
+};
 
 /// A menu that another one opens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,7 +48,7 @@ pub enum Does {
 pub struct Item {
     pub label: String,
     pub note: String,
-    /// Of the note. The first item with [`Tone::Active`] is selected at first.
+    /// Of the note. The most urgent item with [`Tone::Active`] is selected at first.
     pub tone: Tone,
     /// At the right end.
     pub aside: String,
@@ -58,6 +61,13 @@ impl Item {
     pub fn new(label: impl Into<String>, note: impl Into<String>, does: Does) -> Self {
         let tone = if does == Does::Nothing { Tone::Dim } else { Tone::Plain };
         Self { label: label.into(), note: note.into(), tone, aside: String::new(), heading: None, does }
+    }
+
+    fn urgency(&self) -> Urgency {
+        match &self.does {
+            Does::Plan(intent) => intent.goal.urgency(),
+            _ => Urgency::Usual,
+        }
     }
 }
 
@@ -87,7 +97,8 @@ fn of_page(model: &Model) -> Vec<Item> {
 }
 
 pub fn selected(model: &Model, items: &[Item]) -> usize {
-    let recommended = || items.iter().position(|item| item.tone == Tone::Active);
+    let active = items.iter().enumerate().filter(|(_, item)| item.tone == Tone::Active);
+    let recommended = || active.min_by_key(|(_, item)| std::cmp::Reverse(item.urgency())).map(|(at, _)| at);
     let possible = || items.iter().position(|item| item.does != Does::Nothing);
     model.selected.or_else(recommended).or_else(possible).unwrap_or(0).min(items.len().saturating_sub(1))
 }

@@ -8,10 +8,7 @@ use super::{
 };
 use crate::{
     inspect::{Code, Finding},
-    procedures::{
-        Procedure as _, Renew,
-        offer::{HostChoice, Next, Offer, Situation, Verdict, Way},
-    },
+    procedures::offer::{HostChoice, Next, Offer, Situation, Verdict, Way},
 };
 
 fn offers(model: &Model) -> Vec<Offer> {
@@ -23,14 +20,14 @@ fn offers(model: &Model) -> Vec<Offer> {
 pub fn fix(model: &Model, finding: &Finding) -> String {
     let offers = offers(model);
     let line = |at: usize| format!("{} “{}”", at + 1, offers[at].title);
-    let renews =
-        |offer: &Offer| matches!(offer.next(), Some(Next::Plan(intent)) if intent.goal.id() == Renew::ALL.id());
+    let is_named = |id| finding.fix.contains(&format!("`banister {id}`"));
+    let is_fix = |offer: &Offer| matches!(offer.next(), Some(Next::Plan(intent)) if is_named(intent.goal.id()));
     // The first line replaces a dead master, or rejoins an empty one.
     let replaces = offers.first().is_some_and(|offer| offer.next().is_some());
     // Commands are the same in all languages.
-    match (finding.code, offers.iter().position(renews)) {
+    match (finding.code, offers.iter().position(is_fix)) {
         _ if model.list.is_some() || !finding.fix.contains("`banister ") => finding.fix.clone(),
-        (_, Some(at)) if finding.fix.contains("`banister renew`") => tr!("Choose {line} below.", line = line(at)),
+        (_, Some(at)) => tr!("Choose {line} below.", line = line(at)),
         (Code::MasterEmpty, _) if replaces => tr!("Choose {line} below.", line = line(0)),
         (Code::HostNoAnswer, _) if replaces => {
             tr!("Start the host. If it is gone for good, power it off and choose {line} below.", line = line(0))

@@ -9,6 +9,7 @@ mod faults_kube;
 mod full_disk;
 mod groups;
 mod guard;
+mod hashes;
 mod identity;
 mod joining;
 mod kubeadm;

@@ -319,3 +319,7 @@
 "add firewall rules: {rules}": "添加防火墙规则：{rules}"
 "remove firewall rules: {rules}": "删除防火墙规则：{rules}"
 "read the rules of the firewall": "读取防火墙规则"
+"{names}: hash {hash} at revision {revision}": "{names}：revision {revision} 的哈希为 {hash}"
+"the members have different data at revision {revision}: {hashes}": "各成员在 revision {revision} 的数据不一致：{hashes}"
+"the members have no common revision for a hash; compare them with `etcdctl endpoint status --cluster`": "各成员没有可用于比对哈希的共同 revision；用 `etcdctl endpoint status --cluster` 比较"
+"use a later revision": "使用更新的 revision"

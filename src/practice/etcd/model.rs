@@ -59,6 +59,8 @@ pub struct Cluster {
     pub term: u64,
     pub index: u64,
     pub alarms: BTreeSet<Alarm>,
+    /// IDs of the members whose data differs from that of the others.
+    pub diverged: BTreeSet<u64>,
     /// Connections between members, with the smaller ID first.
     pub links: BTreeMap<(u64, u64), links::Link>,
     /// Time since which the cluster has no leader.

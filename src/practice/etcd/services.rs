@@ -280,8 +280,24 @@ impl pb::PbMaintenanceService for At {
         unknown("Hash")
     }
 
-    async fn hash_kv(&self, _: Request<pb::PbHashKvRequest>) -> Answer<pb::PbHashKvResponse> {
-        unknown("HashKV")
+    async fn hash_kv(&self, request: Request<pb::PbHashKvRequest>) -> Answer<pb::PbHashKvResponse> {
+        let wanted = request.into_inner().revision;
+        self.read(|here| {
+            here.check_voter()?;
+            let store = &here.cluster.store;
+            if wanted != 0 {
+                store.check_revision(wanted)?;
+            }
+            let hash_revision = if wanted == 0 { store.revision } else { wanted };
+            let hash = store.hash(hash_revision);
+            Ok(Response::new(pb::PbHashKvResponse {
+                header: Some(here.header()),
+                hash: if here.cluster.diverged.contains(&here.process.member) { !hash } else { hash },
+                compact_revision: store.compacted,
+                hash_revision,
+            }))
+        })
+        .await
     }
 
     async fn snapshot(&self, _: Request<pb::PbSnapshotRequest>) -> Answer<Self::SnapshotStream> {

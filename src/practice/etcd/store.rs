@@ -6,7 +6,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use etcd_client::proto::{
     PbDeleteRequest, PbDeleteResponse, PbKeyValue, PbPutRequest, PbPutResponse, PbRangeRequest, PbRangeResponse,
 };
-use ring::digest::{SHA256, digest};
+use ring::digest::{Context, SHA256, digest};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -14,12 +14,14 @@ use serde_json::json;
 pub struct Store {
     /// Newest revision; 1 for an empty store.
     pub revision: i64,
+    /// Revision of the last compaction; 0 if there was none.
+    pub compacted: i64,
     keys: BTreeMap<Vec<u8>, PbKeyValue>,
 }
 
 impl Default for Store {
     fn default() -> Self {
-        Self { revision: 1, keys: BTreeMap::new() }
+        Self { revision: 1, compacted: 0, keys: BTreeMap::new() }
     }
 }
 
@@ -55,6 +57,28 @@ impl Store {
         let sum = digest(&SHA256, &bytes);
         bytes.extend_from_slice(sum.as_ref());
         bytes
+    }
+
+    /// Hash of the keys that were last written up to this revision.
+    pub fn hash(&self, revision: i64) -> u32 {
+        let mut sum = Context::new(&SHA256);
+        for kv in self.keys.values().filter(|kv| kv.mod_revision <= revision) {
+            sum.update(&kv.key);
+            sum.update(&kv.value);
+        }
+        sum.finish().as_ref().iter().take(4).fold(0, |hash, byte| hash << 8 | u32::from(*byte))
+    }
+
+    /// Fails unless the revision is after the last compaction, and exists.
+    pub fn check_revision(&self, revision: i64) -> Result<(), tonic::Status> {
+        let why = if revision <= self.compacted {
+            "has been compacted"
+        } else if revision > self.revision {
+            "is a future revision"
+        } else {
+            return Ok(());
+        };
+        Err(tonic::Status::out_of_range(format!("etcdserver: mvcc: required revision {why}")))
     }
 
     fn within(&self, key: &[u8], end: &[u8]) -> Vec<&PbKeyValue> {

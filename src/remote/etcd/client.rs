@@ -90,7 +90,7 @@ pub struct EtcdApi {
 
 /// The part of an [`EtcdApi`] that can't change the membership. Steps have only this. Cheap to clone.
 #[derive(Clone)]
-pub struct EtcdLook(Arc<EtcdApi>);
+pub struct EtcdLook(pub(super) Arc<EtcdApi>);
 
 impl EtcdLook {
     /// Does not connect yet.
@@ -261,6 +261,12 @@ impl EtcdApi {
     /// leader.
     fn route_for(&self, seen: &Membership, member: Option<&Member>) -> Result<Route, EtcdError> {
         self.route(member.and_then(|m| m.host.as_ref()).unwrap_or(&seen.asked))
+    }
+
+    /// Client port of exactly this member.
+    pub(super) fn route_of(&self, seen: &Membership, member: &Member) -> Result<Route, EtcdError> {
+        let route = self.route_to(member.host.as_ref(), &member.client_urls, &self.route(&seen.asked)?);
+        route.map_err(|_| EtcdError::UnknownHost { host: HostName::new(&member.name) })
     }
 
     /// Client port of the host's own etcd.

@@ -54,6 +54,8 @@ pub enum EtcdError {
     /// The leader is unknown, or runs on an unknown host.
     #[error("{}", tr!("{why}, so banister cannot move the leader; wait until a host in the cluster file has the leader", why))]
     NoLeader { why: String },
+    #[error("{}", tr!("the members have no common revision for a hash; compare them with `etcdctl endpoint status --cluster`"))]
+    NoCommonRevision,
     /// The host has no etcd address.
     #[error("{}", tr!("{host} has no etcd address in the cluster file; add it there", host))]
     UnknownHost { host: HostName },
@@ -126,6 +128,8 @@ pub enum Refusal {
     Leader,
     /// etcd's authentication is enabled, and the user of the certificate lacks the permission.
     NoPermission,
+    /// The revision is not after that of the last compaction.
+    Compacted,
     Other,
 }
 
@@ -134,7 +138,8 @@ pub enum Refusal {
 type Message = (Refusal, &'static str, &'static str);
 
 /// Messages after which nothing has changed.
-const REFUSED: [Message; 13] = [
+const REFUSED: [Message; 14] = [
+    (Refusal::Compacted, "revision has been compacted", mark!("use a later revision")),
     (Other, "not enough started members", mark!("start every member in the list before you add another")),
     (Unhealthy, "unhealthy cluster", mark!("every voter must be connected for at least 5 s: find the one that is not")),
     (AlreadyMember, "URLs already exist", mark!("this address is already in the member list: check the list first")),

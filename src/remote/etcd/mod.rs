@@ -2,6 +2,7 @@
 
 mod client;
 mod error;
+mod hash;
 mod look;
 mod members;
 #[cfg(test)]
@@ -13,5 +14,6 @@ pub mod wal;
 
 pub use client::{EtcdAccess, EtcdApi, EtcdLook, client_of};
 pub use error::{EtcdError, Refusal};
+pub use hash::{Hashes, MemberHash};
 pub use members::{Alarm, Differing, Member, MemberStatus, Membership};
 pub use version::Version;
