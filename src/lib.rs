@@ -9,6 +9,7 @@ pub mod lang;
 
 pub mod actions;
 pub mod app;
+pub mod backups;
 pub mod cast;
 pub mod cluster;
 pub mod engine;

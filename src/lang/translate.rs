@@ -43,9 +43,10 @@ pub fn current() -> Lang {
 }
 
 /// Chinese texts, one file per module.
-pub const CHINESE: [(&str, &str); 15] = [
+pub const CHINESE: [(&str, &str); 16] = [
     ("actions", include_str!("../../assets/lang/zh/actions.yaml")),
     ("app", include_str!("../../assets/lang/zh/app.yaml")),
+    ("backups", include_str!("../../assets/lang/zh/backups.yaml")),
     ("cast", include_str!("../../assets/lang/zh/cast.yaml")),
     ("cli", include_str!("../../assets/lang/zh/cli.yaml")),
     ("cluster", include_str!("../../assets/lang/zh/cluster.yaml")),

@@ -13,6 +13,7 @@ const ORDER: &[&str] = &[
     "cluster",
     "formats",
     "remote",
+    "backups",
     "inspect",
     "guard",
     "actions",

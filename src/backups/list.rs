@@ -1,0 +1,85 @@
+//! The small JSON files that tell about verified backups. One is beside each backup, and one in the directory of its cluster.
+
+use std::{
+    cmp::Reverse,
+    fs::{self, DirBuilder},
+    io::{self, Write},
+    os::unix::fs::DirBuilderExt,
+    path::{Path, PathBuf},
+};
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    error::{BackupError, unwritable},
+    manifest::{FORMAT, Summary, Versioned},
+};
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Listed {
+    pub path: PathBuf,
+    pub summary: Summary,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Record {
+    pub path: PathBuf,
+    pub size: u64,
+    pub summary: Summary,
+}
+
+/// The verified backups that still exist with their full size, the newest first. `dir` is the directory of a cluster's name,
+/// so they can be of several clusters.
+pub fn list(dir: &Path) -> Vec<Listed> {
+    let files = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
+    let records = files.filter(|file| file.extension().is_some_and(|end| end == "json"));
+    let mut all: Vec<_> = records.filter_map(|file| read(&file)).collect();
+    all.sort_by_key(|listed| Reverse(listed.summary.taken));
+    all
+}
+
+fn read(file: &Path) -> Option<Listed> {
+    let Versioned::<Record> { format, content } = serde_json::from_slice(&fs::read(file).ok()?).ok()?;
+    // The directory can have moved, for example to another machine.
+    let beside = file.with_extension("");
+    let is_whole = |path: &PathBuf| {
+        path.file_name() == file.file_stem() && path.metadata().is_ok_and(|found| found.len() == content.size)
+    };
+    let path = [beside, content.path].into_iter().find(is_whole)?;
+    (format == FORMAT).then_some(Listed { path, summary: content.summary })
+}
+
+fn records_of(backup: &Path, dir: &Path) -> [PathBuf; 2] {
+    let beside = backup.with_added_extension("json");
+    [dir.join(beside.file_name().unwrap_or_default()), beside]
+}
+
+pub(super) fn create_dir_of(file: &Path) -> io::Result<&Path> {
+    let dir = file.parent().unwrap_or(file);
+    DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
+    Ok(dir)
+}
+
+impl Record {
+    pub fn write(&self, dir: &Path) -> Result<(), BackupError> {
+        let write = |path: &Path| {
+            let mut file = tempfile::NamedTempFile::new_in(create_dir_of(path)?)?;
+            file.write_all(&serde_json::to_vec_pretty(&Versioned { format: FORMAT, content: self })?)?;
+            file.as_file().sync_all()?;
+            file.persist(path)?;
+            Ok(())
+        };
+        records_of(&self.path, dir).iter().try_for_each(|path| write(path).map_err(unwritable(path)))
+    }
+}
+
+/// Deletes a backup that [`list`] has found in `dir`, and then its records.
+pub fn remove(backup: &Path, dir: &Path) -> Result<(), BackupError> {
+    for path in std::iter::once(backup.to_owned()).chain(records_of(backup, dir)) {
+        match fs::remove_file(&path) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(unwritable(&path)(error)),
+            _ => {}
+        }
+    }
+    Ok(())
+}
