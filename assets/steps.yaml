@@ -660,6 +660,210 @@ etcd.join:
         why: >-
           “{right}”。先从成员列表中移除，再停止：已停止但仍在列表中的 voter 仍计入 quorum。
 
+defrag.snapshot:
+  expected_seconds: 10
+  en:
+    title: Snapshot the external etcd
+    what: >-
+      Saves a snapshot through etcd's API to this machine, with mode 0600. Compares it with the SHA-256 that etcd
+      sends at its end.
+    why: >-
+      The next steps rewrite the database of every member. The API needs neither a login nor tools on etcd's hosts.
+    runbook: It has no such step.
+    undo:
+      short: "not needed: it only adds a backup"
+      until: nothing to undo
+      cost: the file stays until you delete it
+  zh:
+    title: 创建外部 etcd 的快照
+    what: >-
+      通过 etcd 的 API 把快照保存到本机（权限 0600），并与 etcd 在末尾发送的 SHA-256 比对。
+    why: >-
+      后续步骤会重写每个成员的数据库。使用 API 无需登录 etcd 主机，也不依赖主机上的工具。
+    runbook: 手册中没有这一步。
+    undo:
+      short: "不需要：只新增备份"
+      until: 无需回滚
+      cost: 文件保留，由你自行删除
+  questions:
+    snapshot-in-alarm:
+      answer: fixed
+      en:
+        ask: "Can etcd give a snapshot during a NOSPACE alarm?"
+        choices:
+          - Yes, because a snapshot only reads
+          - No, the alarm blocks all requests
+        why: >-
+          The alarm blocks only requests that add data.
+      zh:
+        ask: "NOSPACE 告警期间能创建快照吗？"
+        choices:
+          - 能，快照只读取数据
+          - 不能，告警会阻止所有请求
+        why: >-
+          告警只阻止新增数据的请求。
+
+defrag.compact:
+  expected_seconds: 3
+  en:
+    title: Compact etcd's history
+    what: >-
+      Drops the old revisions of all keys, and waits until each member has deleted them. Every current object stays.
+    why: >-
+      Old revisions count for the quota. The apiserver compacts them every 5 minutes, but starts with a write, so it
+      cannot during the alarm. A client that watches from an older revision lists its objects again.
+    runbook: It has no such step.
+    interrupts: old watches
+    undo:
+      short: "none: only old revisions and free pages are lost"
+      until: nothing to undo
+      cost: the old revisions are only in the snapshot
+  zh:
+    title: 压缩 etcd 的历史
+    what: >-
+      丢弃所有键的旧 revision，并等待每个成员删除完毕。现有对象全部保留。
+    why: >-
+      旧 revision 计入配额。apiserver 每 5 分钟压缩一次，但压缩前要先写入，因此告警期间无法进行。从旧 revision 开始 watch 的客户端会重新列出对象。
+    runbook: 手册中没有这一步。
+    interrupts: 旧的 watch
+    undo:
+      short: "无：只丢弃旧 revision 和空闲页"
+      until: 无需回滚
+      cost: 旧 revision 只保留在快照中
+  questions:
+    compact-size:
+      answer: fixed
+      en:
+        ask: "How large is the database file after a compaction?"
+        choices:
+          - As large as before
+          - As large as the current objects
+          - Half as large
+        why: >-
+          A compaction turns old revisions into free pages. The quota counts the whole file, so only a defragmentation
+          helps.
+      zh:
+        ask: "压缩之后，数据库文件有多大？"
+        choices:
+          - 和之前一样大
+          - 和现有对象一样大
+          - 缩小一半
+        why: >-
+          压缩把旧 revision 变成空闲页。配额按整个文件计算，所以还必须整理碎片。
+
+defrag.members:
+  expected_seconds: 10
+  en:
+    title: Defragment one member at a time
+    what: >-
+      Rewrites the database file of each member without its free pages. All members must serve before the next one
+      starts. The leader is last, and first hands its role to another member.
+    why: >-
+      A member answers no request while it rewrites its file. If it is the leader, all writes wait. Each member has
+      its own file, and any full one raises the alarm again.
+    runbook: It has no such step.
+    interrupts: each member in turn
+    undo:
+      short: "none: only old revisions and free pages are lost"
+      until: nothing to undo
+      cost: the data stays the same
+  zh:
+    title: 逐个成员整理碎片
+    what: >-
+      重写每个成员的数据库文件，去掉空闲页。所有成员恢复服务后才处理下一个。leader 最后处理，并先把角色转给其他成员。
+    why: >-
+      成员重写文件期间不响应请求。如果它是 leader，所有写入都要等待。每个成员有自己的文件，任何一个写满都会再次触发告警。
+    runbook: 手册中没有这一步。
+    interrupts: 各成员依次暂停
+    undo:
+      short: "无：只丢弃旧 revision 和空闲页"
+      until: 无需回滚
+      cost: 数据不变
+  questions:
+    defrag-which:
+      answer: fixed
+      en:
+        ask: "The alarm names one member. Which members need a defragmentation?"
+        choices:
+          - All of them, one at a time
+          - Only that member
+          - All of them at once
+        why: >-
+          All members store the same writes, so all are full. If they pause at once, the API does not answer.
+      zh:
+        ask: "告警只提到一个成员。哪些成员需要整理碎片？"
+        choices:
+          - 全部成员，逐个进行
+          - 只有这个成员
+          - 全部成员，同时进行
+        why: >-
+          所有成员保存相同的写入，所以都已写满。同时暂停会使 API 无法响应。
+    defrag-timeout:
+      answer: fixed
+      en:
+        ask: "`etcdctl defrag` times out. What do you do?"
+        choices:
+          - Wait until the member answers again
+          - Repeat the command
+          - Restart the member
+        why: >-
+          Only etcdctl has stopped waiting. The defragmentation continues, and a second one would pause the member
+          again.
+      zh:
+        ask: "`etcdctl defrag` 超时了，该怎么办？"
+        choices:
+          - 等待成员恢复响应
+          - 重复执行命令
+          - 重启该成员
+        why: >-
+          只是 etcdctl 不再等待，碎片整理仍在继续。再执行一次会让成员再次暂停。
+
+defrag.alarm:
+  expected_seconds: 2
+  en:
+    title: Clear the alarm and test writes
+    what: >-
+      Clears each NOSPACE alarm by its member ID, and writes a test key through each member. Then watches whether the
+      alarm returns, and compares the hashes of all members.
+    why: >-
+      The alarm stays on until it is cleared, also after a restart. A member checks its quota only at a write, so only
+      a write shows that it has space.
+    runbook: It has no such step.
+    undo:
+      short: "none: only old revisions and free pages are lost"
+      until: nothing to undo
+      cost: etcd raises the alarm again when it is full
+  zh:
+    title: 解除告警并测试写入
+    what: >-
+      按成员 ID 解除每个 NOSPACE 告警，并通过每个成员写入测试键。然后观察告警是否再次出现，并比对所有成员的哈希。
+    why: >-
+      告警在解除前一直存在，重启也不会消失。成员只在写入时检查配额，所以只有写入才能验证空间是否足够。
+    runbook: 手册中没有这一步。
+    undo:
+      short: "无：只丢弃旧 revision 和空闲页"
+      until: 无需回滚
+      cost: etcd 写满后会再次告警
+  questions:
+    disarm-all:
+      answer: fixed
+      en:
+        ask: "Which alarms does `etcdctl alarm disarm` clear?"
+        choices:
+          - All, also CORRUPT
+          - Only NOSPACE
+          - Only those of one member
+        why: >-
+          Without its CORRUPT alarm, a member serves wrong data. So this step names the type and the member.
+      zh:
+        ask: "`etcdctl alarm disarm` 会解除哪些告警？"
+        choices:
+          - 全部，包括 CORRUPT
+          - 只有 NOSPACE
+          - 只有一个成员的告警
+        why: >-
+          CORRUPT 告警解除后，成员会返回错误的数据。因此这一步指定告警类型和成员。
+
 etcd.promote:
   expected_seconds: 5
   en:

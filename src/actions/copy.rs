@@ -269,7 +269,7 @@ impl FetchFile {
     }
 }
 
-fn local(path: &Path, error: &std::io::Error) -> ActionError {
+pub(super) fn local(path: &Path, error: &std::io::Error) -> ActionError {
     ActionError::Local {
         path: path.to_owned(),
         why: tr!("{error}; free up space or use another directory, then run again", error),

@@ -6,7 +6,7 @@ use crate::{
     cluster::HostName,
     guard::GuardError,
     inspect::{Code, Finding},
-    remote::{FileError, RemoteError, kube::KubeError},
+    remote::{FileError, RemoteError, etcd::EtcdError, kube::KubeError},
 };
 
 /// Error of an action, a check or a verification. The message ends with the fix.
@@ -61,6 +61,12 @@ impl From<RemoteError> for ActionError {
             RemoteError::File(error) => error.into(),
             error => Self::Remote(error),
         }
+    }
+}
+
+impl From<EtcdError> for ActionError {
+    fn from(error: EtcdError) -> Self {
+        Self::Etcd { host: HostName::new("cluster"), why: error.to_string() }
     }
 }
 

@@ -243,17 +243,21 @@ impl Action for MoveLeaderAway {
             cx.say(tr!("{host} is not the leader", host = self.host));
             return Ok(());
         };
-        let to = membership
-            .members
-            .iter()
-            .filter(|m| m.id != mine.id && !m.learner && m.healthy())
-            .max_by_key(|m| m.status.as_ref().map_or(0, |s| s.raft_index));
-        let Some(to) = to else {
-            let why = trs!("no other voter is healthy, so none can become leader; fix one first");
-            return Err(failed(&self.host, why));
-        };
-        cx.etcd.move_leader(to.id).await.map_err(|e| failed(&self.host, e))
+        hand_over(cx, &membership, mine).await
     }
+}
+
+/// Makes the voter with the longest log the leader.
+pub(super) async fn hand_over(cx: &ActionContext, seen: &Membership, leader: &Member) -> Result<(), ActionError> {
+    let host = leader.host.clone().unwrap_or_else(|| HostName::new(&leader.name));
+    let is_corrupt = |id| seen.alarms.iter().any(|alarm| alarm.member == id && !alarm.is_no_space());
+    let others = seen.members.iter().filter(|m| m.id != leader.id && !m.learner && m.in_quorum() && !is_corrupt(m.id));
+    let to = others.max_by_key(|m| m.status.as_ref().map_or(0, |s| s.raft_index));
+    let Some(to) = to else {
+        let why = trs!("no other voter is healthy, so none can become leader; fix one first");
+        return Err(failed(&host, why));
+    };
+    cx.etcd.move_leader(to.id).await.map_err(|e| failed(&host, e))
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,6 +2,7 @@
 //! run.
 
 mod action;
+pub mod alarm;
 pub mod apiserver;
 pub mod balancer;
 pub mod batch;
@@ -10,6 +11,7 @@ pub mod conditions;
 mod context;
 pub mod copy;
 pub mod copy_cert;
+pub mod defrag;
 pub mod detour;
 pub mod endpoint;
 mod error;
@@ -28,6 +30,7 @@ pub mod restart_in_pod;
 pub mod run;
 pub mod snapshot;
 pub mod static_pods;
+pub mod stream_snapshot;
 pub mod test_tls;
 pub mod tree;
 mod undo;

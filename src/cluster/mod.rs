@@ -9,6 +9,7 @@ pub mod file;
 mod layout;
 mod node;
 mod quorum;
+mod thresholds;
 mod wanted;
 
 pub use backup_name::BackupName;
@@ -22,4 +23,5 @@ pub use layout::{
 };
 pub use node::{HostName, Node, Role, SshSettings, host_port};
 pub use quorum::{Voters, quorum, tolerated};
+pub use thresholds::{Levels, Thresholds};
 pub use wanted::{Cluster, Notice, url};

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, net::IpAddr, path::PathBuf};
 
 use super::{
     ApiEndpoint, BinarySource, Change, DnsNames, EtcdRuns, FirewallChoice, HostName, Installed, Layout, Layouts, Node,
-    PackageChoice, Ports, Role, SshSettings,
+    PackageChoice, Ports, Role, SshSettings, Thresholds,
 };
 use crate::lang::Lang;
 
@@ -60,6 +60,8 @@ pub struct Cluster {
     pub two_person_approval: bool,
     /// Whether etcd's static pods may restart to lose removed members from `--initial-cluster`.
     pub restart_etcd: bool,
+    /// From the flags of `banister check`.
+    pub thresholds: Thresholds,
     pub notices: Vec<Notice>,
 }
 

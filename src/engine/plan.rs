@@ -20,7 +20,7 @@ use crate::{
     cluster::{HostName, Voters},
     guard::Impact,
     pki::SanDiff,
-    remote::{Do, Op, op::sha256_hex},
+    remote::{Do, Op, etcd::Usage, op::sha256_hex},
 };
 
 /// Actions of a step and how to undo them. `view` is built from the same actions, so the screen shows exactly these.
@@ -204,8 +204,10 @@ pub struct PlanView {
     pub undo: UndoCard,
     /// Services that are unavailable during this step; `None` if all stay available.
     pub unavailable: Option<String>,
-    /// Only set if the step adds or promotes an etcd member.
+    /// Only set if the step adds, promotes or pauses an etcd member.
     pub quorum: Option<QuorumChange>,
+    /// The resources that fill etcd, if the step is about its space.
+    pub usage: Option<Usage>,
     /// Estimated duration.
     pub expected: Duration,
     /// A question that the operator must be able to answer with yes. A warning has the reason.

@@ -34,6 +34,8 @@ impl MemberKey {
 pub enum Impact {
     OnHost(HostName, Effect),
     RemovesMember(MemberKey),
+    /// The member with this ID keeps running, but serves no request for a while.
+    PausesMember(u64),
     /// Changes labels or taints of a node, or evicts its pods.
     ChangesNode {
         at: ApiAt,
@@ -72,6 +74,7 @@ impl Impact {
         match self {
             Self::OnHost(_, Effect::Moves(_) | Effect::ReplacesTree(_))
             | Self::RemovesMember(MemberKey::Id(_))
+            | Self::PausesMember(_)
             | Self::ChangesNode { .. } => None,
             Self::OnHost(host, effect) => effect.path().map(|path| Thing::file(host, path)),
             Self::RemovesMember(MemberKey::PeerUrl(url)) => Some(Thing::Member { peer_url: url.clone() }),

@@ -49,6 +49,8 @@ pub struct Proposal {
     pub undo: Vec<Impact>,
     /// Hosts whose etcd stops, by its question.
     pub stops_etcd: Vec<HostName>,
+    /// Whether its question says that etcd and the API pause.
+    pub announces_pause: bool,
     /// Checksums of the files that its diffs start from.
     pub shown: Vec<(Thing, String)>,
 }
@@ -129,7 +131,7 @@ impl Guard {
 
     /// Judges a plan, or all plans of an undo as one, before the question.
     pub async fn review(&self, proposal: Proposal) -> Result<Reviewed, GuardError> {
-        let Proposal { purpose, impacts, undo, stops_etcd, shown } = proposal;
+        let Proposal { purpose, impacts, undo, stops_etcd, announces_pause, shown } = proposal;
         let ledger = self.ledger();
         let hosts = hosts_of(&impacts);
         let is_undo = purpose != Purpose::Change;
@@ -137,7 +139,7 @@ impl Guard {
             GuardError::unless_empty(ledger.foreign.iter().map(|why| foreign_log(why)).collect())?;
             GuardError::unless_empty(hosts.iter().filter_map(|h| self.site.check_address(h, &ledger.hosts)).collect())?;
         }
-        let terms = Arc::new(Terms { is_undo, impacts, stops_etcd });
+        let terms = Arc::new(Terms { is_undo, impacts, stops_etcd, announces_pause });
         let Judged { mut refusals, doubts, mut states, unread, .. } =
             Review::new(&self.site, &ledger, &terms, false).judge(&terms.impacts, &hosts).await;
         if purpose == (Purpose::Undo { asks: false }) {

@@ -5,7 +5,7 @@ use std::{cmp::Reverse, sync::Arc};
 use futures::{StreamExt as _, future::join_all, stream};
 
 use super::{
-    Finding, Observed, entries,
+    Finding, Observed, consistency, entries,
     host::usual_looks,
     layouts,
     owner::{member_of, owner},
@@ -97,6 +97,9 @@ async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn
     };
     let mut observed = Box::pin(preflight(&cluster, once, members, progress)).await;
     observed.findings.splice(0..0, remarks);
+    let hashes = Box::pin(consistency::compare_hashes(&cluster, &observed, etcd.as_ref())).await;
+    observed.findings.extend(hashes);
+    consistency::warn_of_old_learners(&cluster, &mut observed, once).await;
     observed.findings.sort_by_key(|finding| Reverse(finding.severity));
     layouts::read_others(&mut cluster, once, &observed).await;
     Checked { cluster: Arc::new(cluster), observed: Arc::new(observed), etcd }

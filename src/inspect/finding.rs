@@ -3,10 +3,10 @@
 use std::iter;
 
 use super::Code;
-use crate::cluster::HostName;
+use crate::cluster::{HostName, Thresholds};
 
 /// A certificate with fewer days left causes a warning, and is due for renewal.
-pub const SOON_DAYS: i64 = 30;
+pub const SOON_DAYS: i64 = Thresholds::USUAL.cert_days.warning as i64;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub enum Severity {

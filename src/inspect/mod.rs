@@ -4,6 +4,8 @@
 
 pub mod balancers;
 mod check;
+mod consistency;
+mod database;
 pub mod discover;
 pub mod endpoint;
 mod entries;
@@ -27,6 +29,8 @@ mod requests;
 mod roles;
 
 pub use check::{Checked, check, check_with};
+pub use consistency::{differing_hashes, has_comparable_hashes};
+pub use database::Database;
 pub use discover::{Discovered, NotDiscovered, discover, provisional};
 pub use finding::{Finding, SOON_DAYS, Severity};
 pub use findings::{Code, differing_lists, findings};

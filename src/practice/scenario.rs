@@ -8,7 +8,7 @@ use super::{balancers::VirtualIp, faults::Fault, kube::layout::KubeParts};
 use crate::{cluster::Role, lang::Words, old_names};
 
 /// Built-in scenarios by name. The first one is the default.
-const BUILT_IN: [(&str, &str); 11] = [
+const BUILT_IN: [(&str, &str); 12] = [
     ("etcd-3.4", include_str!("../../assets/practice/etcd-3.4.yaml")),
     ("etcd-3.3", include_str!("../../assets/practice/etcd-3.3.yaml")),
     ("etcd-3.5", include_str!("../../assets/practice/etcd-3.5.yaml")),
@@ -20,6 +20,7 @@ const BUILT_IN: [(&str, &str); 11] = [
     ("dead-endpoint", include_str!("../../assets/practice/dead-endpoint.yaml")),
     ("production", include_str!("../../assets/practice/production.yaml")),
     ("all-expired", include_str!("../../assets/practice/all-expired.yaml")),
+    ("full-etcd", include_str!("../../assets/practice/full-etcd.yaml")),
 ];
 
 /// Layouts that differ from that of the written runbook, by name.

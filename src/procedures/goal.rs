@@ -43,6 +43,7 @@ procedures! {
     Renew,
     Undo,
     Masters,
+    Defrag,
 }
 
 impl Goal {

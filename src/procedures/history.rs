@@ -184,6 +184,14 @@ impl History {
         self.latest().filter(|runs| runs.is_unfinished(new, last, &self.cluster))
     }
 
+    /// The last runs, with or without steps to undo, if they have recently begun the same work as `new` and have ended early.
+    pub(super) fn just_stopped(&self, new: &BackupName) -> Option<&Runs> {
+        let runs = self.own.last()?;
+        let name = BackupName::parse(&runs.backup_name)?;
+        let is_complete = runs.lines.iter().any(|line| matches!(line.record, Record::End { code: 0, .. }));
+        (name.has_same_work(new) && name.is_recent(new.at) && !is_complete).then_some(runs)
+    }
+
     /// The runs that the operator wants to undo if this cluster was never changed from here.
     pub(super) fn mistaken(&self) -> Option<&ForeignRuns> {
         let mut own_lines = self.own.iter().flat_map(|runs| &runs.lines);

@@ -145,9 +145,13 @@ impl Procedure for Masters {
         }
     }
 
-    /// A dead master blocks a renewal, so certificates that are still valid must not block its replacement.
+    /// A dead master blocks a renewal, so certificates that are still valid must not block its replacement. It also blocks a
+    /// defragmentation, and a replacement is the fix for different data.
     fn severity(&self, finding: &Finding) -> Severity {
-        if matches!(finding.code, Code::CertExpiresSoon | Code::MasterEmpty) {
+        if matches!(
+            finding.code,
+            Code::CertExpiresSoon | Code::MasterEmpty | Code::EtcdDatabaseFull | Code::EtcdHashesDiffer
+        ) {
             Severity::Warn
         } else {
             finding.severity

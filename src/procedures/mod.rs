@@ -3,6 +3,7 @@
 
 mod backup_dir;
 pub mod catalog;
+mod defrag;
 mod edits;
 mod goal;
 pub mod history;
@@ -18,6 +19,7 @@ mod run;
 mod run_logs;
 mod undo;
 
+pub use defrag::Defrag;
 pub use goal::Goal;
 pub use masters::Masters;
 pub use phases::KindsOfPhase;

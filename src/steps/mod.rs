@@ -8,6 +8,7 @@ pub mod clients;
 mod context;
 pub mod control_plane;
 pub mod copy;
+pub mod defrag;
 pub mod etcd;
 pub mod host;
 pub mod kubeadm;

@@ -46,7 +46,7 @@ fn check_alarms(seen: &Membership) -> impl Iterator<Item = Finding> {
     })
 }
 
-fn check_leader(seen: &Membership) -> Option<Finding> {
+pub(super) fn check_leader(seen: &Membership) -> Option<Finding> {
     if seen.leader().is_some() {
         return None;
     }

@@ -23,7 +23,7 @@ macro_rules! drills {
 
 drills! {
     "host-down" "member-down" "clocks-apart" "old-data" "disk-full"
-    "read-only" "san-missing" "expired" "foreign-ca" "no-space" "typo-2378" "key-owner" "stranger"
+    "read-only" "san-missing" "expired" "foreign-ca" "no-space" "alarm-returns" "typo-2378" "key-owner" "stranger"
     "stray-manifest" "nodename-newline" "proxy-not-restarted"
     "second-member" "unit-fails" "stuck-learner" "stale-etcd-servers" "service-account-keys" "fresh-ca"
     "monday-morning" "lost-master"

@@ -33,6 +33,7 @@ mod text;
 pub mod theme;
 mod training;
 mod update;
+mod usage;
 mod view;
 
 pub use message::{

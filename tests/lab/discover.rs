@@ -264,6 +264,14 @@ fn a_single_master_and_then_etcd_elsewhere() {
         if found == expected { Ok(()) } else { Err(format!("{found:#?}")) }
     });
 
+    let defrag = [&crate::defrag::DEFRAG[..], &["--all"]].concat();
+    operator
+        .desk
+        .run(&defrag, address.as_ref())
+        .with_code(0)
+        .saying("defrag.snapshot: done")
+        .saying("etcd and the Kubernetes API");
+
     // The key of etcd's CA is only on the master.
     let served = || {
         lab.on(

@@ -7,6 +7,7 @@ mod banister;
 mod bar;
 mod causes;
 mod conformance;
+mod defrag;
 mod discover;
 mod endpoint;
 mod etcd;

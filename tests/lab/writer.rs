@@ -80,6 +80,21 @@ fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime")
 }
 
+/// Rewrites 20 custom resources until etcd has used up its quota.
+pub fn fill(lab: &Lab) {
+    runtime().block_on(async {
+        let mut client = connect(&Keys::of(lab), &lab.masters[0]).await.expect("a connection");
+        for number in 0..2000 {
+            let put =
+                client.put(format!("/registry/example.com/reports/{}", number % 20), vec![b'x'; 200 << 10], None).await;
+            if put.is_err_and(|error| error.to_string().contains("database space exceeded")) {
+                return;
+            }
+        }
+        panic!("etcd has no small quota");
+    });
+}
+
 impl Writer {
     /// Starts writing; returns once the first writes are acknowledged.
     pub fn start(lab: &Lab) -> Self {

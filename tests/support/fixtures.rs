@@ -151,6 +151,7 @@ pub fn cluster() -> Cluster {
         lang: None,
         two_person_approval: false,
         restart_etcd: false,
+        thresholds: banister::cluster::Thresholds::USUAL,
         notices: vec![Notice { line: Some(12), text: "node01 has no comment".into() }],
     }
 }
@@ -277,6 +278,8 @@ pub fn member(number: u8, revision: i64) -> Member {
         host: Some(host(&name)),
         name,
         status: Ok(MemberStatus {
+            db_in_use: None,
+            quota: None,
             version: "3.4.23".into(),
             leader: 1,
             revision,

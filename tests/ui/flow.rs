@@ -122,3 +122,19 @@ fn a_fix_names_the_line_of_the_menu_and_the_expiry_is_one_figure() {
     let page = seat.shows("Choose 4 “Renew certificates” below.").shows("4 Renew certificates").page();
     assert_eq!(page.matches("3649 days").count(), 4, "{page}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_full_etcd_gets_a_line_of_the_menu_with_the_cursor_and_fits_the_smallest_screen() {
+    use crate::support::{harness::TestCluster, look};
+    // Its file adds masters, which is recommended, too.
+    let desk = TestCluster::new("kubeadm");
+    desk.practice.with(|world| world.etcd.clusters.values_mut().for_each(|etcd| etcd.space.history = 1800 << 20));
+    let checked = desk.look().await;
+    let mut seat = at("cluster");
+    seat.send(Msg::Checked(checked.cluster, checked.observed, Summary::default()));
+    let page = look::text(&look::draw(&seat.model, (80, 24)));
+    for part in ["87 % of its quota", "Choose 7 “Free up space in etcd”", "master03", "6 Apply", "▶ 7 Free up"] {
+        assert!(page.contains(part), "{part}\n{page}");
+    }
+    assert_eq!(seat.types("\r").did(), [Effect::Plan(Intent::of(banister::procedures::Defrag::default()))]);
+}

@@ -92,3 +92,6 @@
 "All certificates have expired": "所有证书都已过期"
 "The master whose address all nodes use is dead": "所有节点都在使用其地址的 master 已失效"
 "Three masters are too few: add two": "三台 master 不够：再添加两台"
+"write two numbers, the lower one first, such as 60,80": "写两个数字，小的在前，例如 60,80"
+"write two numbers, the higher one first, such as 30,7": "写两个数字，大的在前，例如 30,7"
+"Writes fail: free up space in etcd": "写入失败：释放 etcd 的空间"

@@ -465,3 +465,8 @@
 "wait, then start": "等待完成后开始"
 "; ": "；"
 "{what}, {time}": "{what}，{time}"
+"current data in etcd": "etcd 中的现有数据"
+"objects": "对象数"
+"size": "大小"
+"all others": "其余全部"
+"not read in time": "超时未读取"

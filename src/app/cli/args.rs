@@ -90,6 +90,8 @@ pub enum Command {
     Apply(ApplyArgs),
     /// Renew certificates on all hosts, also when everything has expired
     Renew(RenewArgs),
+    /// Free up space in etcd, and clear its NOSPACE alarm
+    Defrag(super::DefragArgs),
     /// Undo the latest change, the last step first; a removed master stays removed
     Undo(UndoArgs),
     /// Show who did what, when and where, and what can still be undone
@@ -122,6 +124,8 @@ pub struct CheckArgs {
     /// Write a cluster file for what an address leads to: a new FILE, or a NAME for `banister check NAME`
     #[arg(long, value_name = "FILE")]
     pub save: Option<PathBuf>,
+    #[command(flatten)]
+    pub thresholds: super::thresholds::ThresholdArgs,
 }
 
 #[derive(Debug, Args)]
@@ -140,7 +144,7 @@ pub struct PlanArgs {
 }
 
 /// The flags of which each turns the screens off.
-const NO_SCREEN: &str = "no_screen";
+pub(super) const NO_SCREEN: &str = "no_screen";
 
 /// How to run without a screen.
 #[derive(Debug, Clone, Copy, Default, Args)]
@@ -359,7 +363,10 @@ fn help_in_renewal(phase: Phase) -> Option<&'static str> {
 }
 
 /// Like [`phases`], and hides those without `help`.
-fn phases_with(all: &'static [Phase], help: fn(Phase) -> Option<&'static str>) -> impl TypedValueParser<Value = Phase> {
+pub(super) fn phases_with(
+    all: &'static [Phase],
+    help: fn(Phase) -> Option<&'static str>,
+) -> impl TypedValueParser<Value = Phase> {
     // clap takes only static texts.
     let number = |phase: &Phase| ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"][usize::from(phase.number)];
     let value = |phase: &Phase| {

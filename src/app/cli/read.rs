@@ -4,7 +4,7 @@ use std::io::{IsTerminal as _, stdout};
 
 use clap::{CommandFactory as _, FromArgMatches as _};
 
-use super::{Cli, Command, RenewArgs, help, old_arguments};
+use super::{Cli, Command, DefragArgs, RenewArgs, help, old_arguments};
 use crate::{lang, old_names};
 
 /// Also chooses the language. For help or invalid usage, clap ends the process; for invalid usage with 2, the documented code.
@@ -17,7 +17,7 @@ pub fn read() -> Cli {
     if let Some(Command::Report(report)) = &mut cli.command {
         report.has_old_keys = arguments.renamed.contains(&old_names::REPORT_JSON);
     }
-    if let Some(Command::Renew(RenewArgs { run, .. })) = &mut cli.command {
+    if let Some(Command::Renew(RenewArgs { run, .. }) | Command::Defrag(DefragArgs { run, .. })) = &mut cli.command {
         // cron has no terminal.
         let needs_screen = run.record.is_some() || run.two_person_approval;
         run.no_tui.plain |= !needs_screen && !stdout().is_terminal();

@@ -54,6 +54,7 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
         Command::Practice(args) => return practice::run(args, theme, console).await,
         Command::Replay(args) => return replay::run(args).await,
         Command::Approve(args) => return approve::run(args),
+        Command::Defrag(args) => &args.file,
         Command::Apply(ApplyArgs { file, .. })
         | Command::Undo(UndoArgs { file, .. })
         | Command::Renew(RenewArgs { file, .. })
@@ -66,7 +67,10 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
             Command::Undo(args) => {
                 return practice::run(&PracticeArgs::undo(scenario.name, args), theme, console).await;
             }
-            Command::Renew(args) => return practice::renew(&scenario, args, theme, console).await,
+            Command::Renew(args) => return practice::run_task(&scenario, args.task(), &args.run, theme, console).await,
+            Command::Defrag(args) => {
+                return practice::run_task(&scenario, args.task(), &args.run, theme, console).await;
+            }
             Command::Report(args) => return practice::report(&scenario, args),
             _ => {}
         }
@@ -75,14 +79,20 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
     if let (Err(_), Command::Check(args)) = (&cluster, &command) {
         check::publish_no_cluster(args, console)?;
     }
-    run_on_cluster(command, &Hosts::Real(cluster?), theme, console).await
+    let mut cluster = cluster?;
+    if let Command::Check(args) = &command {
+        Arc::make_mut(&mut cluster).thresholds = args.thresholds.into();
+    }
+    run_on_cluster(command, &Hosts::Real(cluster), theme, console).await
 }
 
 /// Reads the cluster of `file`: a cluster file, the name of a saved cluster, or the address of a master.
 async fn find_cluster(command: &Command, file: &Path, has_lang: bool, console: &Console) -> Result<Arc<Cluster>, u8> {
     let saved = address::saved(file);
-    let takes_address =
-        matches!(command, Command::Check(_) | Command::Renew(_) | Command::Undo(_) | Command::Report(_));
+    let takes_address = matches!(
+        command,
+        Command::Check(_) | Command::Renew(_) | Command::Defrag(_) | Command::Undo(_) | Command::Report(_)
+    );
     let found = if takes_address && saved.is_none() { address::find(file, console).await? } else { None };
     let save = match command {
         Command::Check(args) => args.save.as_ref(),
@@ -108,6 +118,10 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: 
                 .await
         }
         Command::Renew(args) => {
+            let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
+            run_steps(hosts, args.task(), flags, args.run.extras(theme), console).await
+        }
+        Command::Defrag(args) => {
             let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
             run_steps(hosts, args.task(), flags, args.run.extras(theme), console).await
         }

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     app::{
         address,
-        cli::{OnFailure, PracticeArgs, RenewArgs, ReportArgs},
+        cli::{OnFailure, PracticeArgs, ReportArgs, RunArgs},
         exit::{Code, bad_input},
         options::Flags,
         session::{Hosts, Session},
@@ -20,8 +20,8 @@ use crate::{
     },
     cluster::Cluster,
     engine::{Ending, Outcome, Risk},
-    practice::{self, Options, Practice, Scenario, ScenarioError},
-    procedures::{Goal, Masters, Renew, Task, Undo},
+    practice::{self, Fault, Options, Practice, Scenario, ScenarioError},
+    procedures::{Defrag, Goal, Masters, Renew, Task, Undo},
     remote::NoOperator,
     training::drill::Drill,
     ui::Theme,
@@ -75,15 +75,18 @@ pub async fn run(args: &PracticeArgs, theme: Theme, console: &Console) -> Code {
 fn goal_of(scenario: &str) -> Goal {
     match Scenario::find(scenario) {
         Ok(Scenario { certificates_last: Some(_), .. }) => Renew::ALL.into(),
+        Ok(Scenario { faults, .. }) if faults.contains(&Fault::DatabaseFull) => {
+            Defrag { all: false, watch_seconds: 3 }.into()
+        }
         _ => Masters.into(),
     }
 }
 
-/// Renews the certificates of a simulated cluster.
-pub async fn renew(scenario: &Scenario, args: &RenewArgs, theme: Theme, console: &Console) -> Code {
+/// Runs a task on a simulated cluster.
+pub async fn run_task(scenario: &Scenario, task: Task, run: &RunArgs, theme: Theme, console: &Console) -> Code {
     let practice = practice::build(scenario, Options::default()).map_err(bad_input)?;
-    let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
-    run_steps(&Hosts::Practice(practice), args.task(), flags, args.run.extras(theme), console).await
+    let flags = run.no_tui.flags(run.on_failure, false);
+    run_steps(&Hosts::Practice(practice), task, flags, run.extras(theme), console).await
 }
 
 /// A guided walk or a drill of the first screen.

@@ -37,11 +37,12 @@ const EMERGENCIES: [(&str, &str); 4] = [
 ];
 
 /// Scenarios of the guided walks.
-const WALKS: [(&str, &str); 4] = [
+const WALKS: [(&str, &str); 5] = [
     ("etcd-3.4", mark!("Add two masters to a hand-built cluster")),
     ("kubeadm", mark!("Add masters to a cluster of kubeadm")),
     ("dead-master", mark!("Replace a dead master")),
     ("all-expired", mark!("Monday morning, nothing answers: renew certificates")),
+    ("full-etcd", mark!("Writes fail: free up space in etcd")),
 ];
 
 #[derive(Serialize, Deserialize)]

@@ -12,7 +12,7 @@ use super::{
     layout,
     tree::Value,
 };
-use crate::cluster::{Change, Cluster, Keys, Layouts, Node, Ports, Role};
+use crate::cluster::{Change, Cluster, Keys, Layouts, Node, Ports, Role, Thresholds};
 
 pub(super) const TOP: &str = "cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, \
     packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd";
@@ -101,6 +101,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         lang,
         two_person_approval: two_person_approval.unwrap_or_default(),
         restart_etcd: restart_etcd.unwrap_or_default(),
+        thresholds: Thresholds::USUAL,
         notices,
     })
 }

@@ -39,7 +39,9 @@ fn proposal(purpose: Purpose, plan: &Plan) -> Proposal {
         |diff: &FileDiff| Some((Thing::file(&diff.host, &diff.path), sha256_hex(diff.before.as_ref()?.as_bytes())));
     let shown = plan.view.diffs.iter().filter(is_exact).filter_map(start).collect();
     let undo = plan.undo.iter().flat_map(UndoAction::impacts).collect();
-    Proposal { purpose, impacts, undo, stops_etcd: plan.stops_etcd.clone(), shown }
+    let announces_pause =
+        plan.view.unavailable.is_some() && plan.view.quorum.is_some_and(|quorum| quorum.during.margin() < 0);
+    Proposal { purpose, impacts, undo, stops_etcd: plan.stops_etcd.clone(), announces_pause, shown }
 }
 
 fn show(doubt: &Doubt, plan: &mut Plan) {

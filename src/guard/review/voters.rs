@@ -172,6 +172,23 @@ impl Review<'_> {
         }
     }
 
+    /// One or two voters have no quorum without each other. They pause only if all are healthy, and the question said so.
+    pub(super) async fn check_pause(&mut self, id: u64) {
+        let seen = match self.membership().await {
+            Ok(seen) => seen,
+            Err(why) => {
+                return self.refuse(Rule::WholeVoters.broken(None, &why, trs!("fix etcd first, then run again")));
+            }
+        };
+        let Some(member) = seen.by_id(id).filter(|member| !member.learner) else { return };
+        let voters = seen.voters();
+        let is_approved = self.terms.announces_pause && voters.healthy == voters.total;
+        if !is_approved && other_healthy_voters(&seen, member, &[]) < quorum(voters.total) {
+            let found = tr!("etcd has no quorum without {name}: {now}", name = member.name, now = voters.sentence());
+            self.refuse(Rule::WholeVoters.broken(None, &found, fix_unhealthy(&seen)));
+        }
+    }
+
     /// Notes a removal for the impacts after it. Refuses it if the other voters have no quorum.
     pub(super) async fn check_removal(&mut self, key: &MemberKey) {
         let Ok(seen) = self.membership().await else { return };

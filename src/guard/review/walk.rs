@@ -25,6 +25,8 @@ pub(in crate::guard) struct Terms {
     pub impacts: Vec<Impact>,
     /// Hosts whose etcd stops, by its question.
     pub stops_etcd: Vec<HostName>,
+    /// Whether its question says that etcd and the API pause.
+    pub announces_pause: bool,
 }
 
 /// Result of a review.
@@ -137,6 +139,7 @@ impl<'a> Review<'a> {
                 self.check_own_object(impact).await?;
                 self.check_removal(key).await;
             }
+            Impact::PausesMember(id) => self.check_pause(*id).await,
             Impact::ChangesNode { at, node } => self.check_node(at, node, false).await?,
             Impact::DeletesNode { at, node } => {
                 self.check_node(at, node, true).await?;

@@ -3,8 +3,8 @@
 use std::{cell::RefCell, cmp::Reverse, collections::HashMap};
 
 use super::{
-    Code, View, balancers, causes, certs, endpoint, etcd, hosts, identity, joining, layout, members, mistakes, nodes,
-    outages, parity,
+    Code, View, balancers, causes, certs, database, endpoint, etcd, hosts, identity, joining, layout, members,
+    mistakes, nodes, outages, parity,
 };
 use crate::{
     cluster::{Cluster, Role},
@@ -52,6 +52,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     layout::check(&view, &observed.balancers);
     certs::check(&view);
     members::check(&view);
+    database::check(&view, observed);
     mistakes::check(&view);
     nodes::check(&view);
     balancers::check(&view, &observed.balancers);

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::{Code, View, names};
 use crate::{
-    cluster::Node,
+    cluster::{Levels, Node, Thresholds},
     inspect::{CertOnDisk, SOON_DAYS, Severity, is_rotated},
     pki::CertInfo,
 };
@@ -17,15 +17,16 @@ pub(super) fn check(view: &View<'_>) {
 }
 
 /// Seconds before its expiry from which a certificate is a warning, and from which it is a blocker.
-fn limits(path: &Path, cert: &CertInfo) -> (i64, i64) {
+fn limits(thresholds: Thresholds, path: &Path, cert: &CertInfo) -> (i64, i64) {
     const DAY: i64 = 86_400;
+    let seconds = |days: Levels| (i64::from(days.warning) * DAY, i64::from(days.blocker) * DAY);
     if cert.is_ca {
-        (365 * DAY, 90 * DAY)
+        seconds(thresholds.ca_days)
     } else if is_rotated(path) {
         // kubelet renews it after 70 to 90 % of its lifetime.
         ((cert.not_after - cert.not_before) / 10, 0)
     } else {
-        (SOON_DAYS * DAY, 7 * DAY)
+        seconds(thresholds.cert_days)
     }
 }
 
@@ -50,7 +51,9 @@ fn check_others(view: &View<'_>) {
             }
         }
     }
-    if let Some((node, on_disk, days)) = first.filter(|(.., days)| *days >= SOON_DAYS) {
+    if let Some((node, on_disk, days)) =
+        first.filter(|(.., days)| *days >= view.cluster.thresholds.cert_days.warning.into())
+    {
         view.on(None).info(
             Code::CertFirst,
             tr!(
@@ -110,7 +113,7 @@ pub(super) fn check_dates<'a>(
             trs!("Check the clocks of this host and of the machine that issued it. Then wait, or re-issue it."),
         );
     }
-    let (warning, blocker) = limits(&on_disk.path, cert);
+    let (warning, blocker) = limits(view.cluster.thresholds, &on_disk.path, cert);
     let left = cert.not_after - view.now;
     if left < warning {
         let severity = if left < blocker { severity } else { Severity::Warn };

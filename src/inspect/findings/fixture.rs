@@ -311,6 +311,8 @@ pub fn member(cluster: &Cluster, node: &Node, id: u64) -> Member {
         learner: false,
         host: Some(node.name.clone()),
         status: Ok(MemberStatus {
+            db_in_use: None,
+            quota: None,
             version: "3.4.23".into(),
             leader: 1,
             revision: 4711,

@@ -11,11 +11,6 @@ use crate::{
     },
 };
 
-/// Clocks that differ by more break certificates and leases. kubeadm and k0sctl use the same limit.
-const CLOCK_BLOCK_MS: u64 = 30_000;
-/// Causes a warning, because NTP keeps hosts within milliseconds.
-const CLOCK_WARN_MS: u64 = 5_000;
-
 const MIB: u64 = 1 << 20;
 
 pub(super) fn check(view: &View<'_>) {
@@ -209,11 +204,15 @@ fn check_clock(view: &View<'_>, node: &Node, facts: &Facts) {
     let Some(median) = view.median_offset_ms() else { return };
     // Under load, an answer takes seconds.
     let apart = facts.clock_offset_ms.abs_diff(median).saturating_sub(facts.clock_error_ms);
-    if apart <= CLOCK_WARN_MS {
+    let seconds = view.cluster.thresholds.clock_seconds;
+    if apart <= u64::from(seconds.warning) * 1000 {
         return;
     }
-    let (code, severity) =
-        if apart > CLOCK_BLOCK_MS { (Code::HostClock, unless_worker(node)) } else { (Code::HostDrift, Severity::Warn) };
+    let (code, severity) = if apart > u64::from(seconds.blocker) * 1000 {
+        (Code::HostClock, unless_worker(node))
+    } else {
+        (Code::HostDrift, Severity::Warn)
+    };
     let way = if facts.clock_offset_ms > median { trs!("ahead of") } else { trs!("behind") };
     view.on(node).add(
         code,
@@ -226,7 +225,8 @@ fn check_clock(view: &View<'_>, node: &Node, facts: &Facts) {
 
 /// Checks this machine's clock, because it sets the start time of new certificates.
 fn check_own_clock(view: &View<'_>) {
-    let Some(median) = view.median_offset_ms().filter(|ms| ms.unsigned_abs() > CLOCK_BLOCK_MS) else { return };
+    let limit = u64::from(view.cluster.thresholds.clock_seconds.blocker) * 1000;
+    let Some(median) = view.median_offset_ms().filter(|ms| ms.unsigned_abs() > limit) else { return };
     let way = if median > 0 { trs!("behind") } else { trs!("ahead of") };
     view.on(None).warn(
         Code::OwnClock,

@@ -253,6 +253,12 @@ fn check_name(view: &View<'_>, node: &Node, member: &Member) {
 fn check_health(view: &View<'_>, node: &Node, member: &Member) {
     let (code, why) = match &member.status {
         _ if member.healthy() => return,
+        // Each member reports the alarms of the others, too.
+        _ if member.in_quorum()
+            && view.etcd.is_some_and(|etcd| etcd.alarms.iter().all(|alarm| alarm.member != member.id)) =>
+        {
+            return;
+        }
         Err(error) => (Code::EtcdMemberDown, error.clone()),
         Ok(status) if status.errors.is_empty() => (Code::EtcdMemberUnhealthy, trs!("it sees no leader").into()),
         Ok(status) => (Code::EtcdMemberUnhealthy, status.errors.join("; ")),
@@ -306,9 +312,7 @@ fn check_alarms(view: &View<'_>, etcd: &Membership) {
     for alarm in &etcd.alarms {
         let member = etcd.members.iter().find(|m| m.id == alarm.member);
         let fix = match alarm.kind.as_str() {
-            "NOSPACE" => trs!(
-                "Run `etcdctl compact`, then `etcdctl defrag` on one member at a time. Run `etcdctl alarm disarm` only if `etcdctl alarm list` shows no CORRUPT: it clears all alarms."
-            ),
+            "NOSPACE" => trs!("Run `banister defrag`: it shows which resources fill the database, and frees up space."),
             "CORRUPT" => trs!(
                 "Do not add masters. Back up the data directories, find the member whose data differs, and replace it. Then run `etcdctl alarm disarm`."
             ),

@@ -7,6 +7,7 @@ mod balancers;
 mod causes;
 mod certs;
 mod codes;
+mod database;
 mod endpoint;
 mod etcd;
 mod etcd_certs;

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::{
     cluster::{Cluster, HostName, Role, Voters, quorum},
-    inspect::{CertOnDisk, Component, Finding, HostObserved, NodeSeen, Observed, Ready, Severity},
+    inspect::{CertOnDisk, Component, Database, Finding, HostObserved, NodeSeen, Observed, Ready, Severity},
     remote::{clean, etcd::Membership},
 };
 
@@ -20,6 +20,7 @@ pub fn as_json(cluster: &Cluster, observed: &Observed, actions: &[Value]) -> Val
         "cluster": cluster.name,
         // `null` if it is unknown: a finding has the reason.
         "etcd": observed.etcd.as_ref().ok().map(EtcdJson::of),
+        "databases": observed.databases().iter().map(database).collect::<Vec<_>>(),
         "hosts": observed.hosts.iter().map(|seen| host(cluster, observed, seen)).collect::<Vec<_>>(),
         "findings": FindingJson::all(&observed.findings),
         "actions": actions,
@@ -56,6 +57,10 @@ fn host(cluster: &Cluster, observed: &Observed, host: &HostObserved) -> Value {
         "ca_keys": seen.iter().flat_map(|seen| &seen.ca_keys).collect::<Vec<_>>(),
         "certificates": seen.iter().flat_map(|seen| seen.certificates.iter().chain(&seen.other_certificates)).filter_map(certificate).collect::<Vec<_>>(),
     })
+}
+
+fn database(db: &Database) -> Value {
+    json!({ "member": db.name, "size_bytes": db.size, "in_use_bytes": db.in_use, "quota_bytes": db.quota })
 }
 
 /// `None` if it cannot be read: then there is a finding.

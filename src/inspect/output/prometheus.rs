@@ -39,6 +39,8 @@ const LEARNERS: Gauge = gauge("etcd_learners", "Number of learners.");
 const CAN_LOSE: Gauge = gauge("etcd_can_lose", "Voters that can still fail; negative without quorum.");
 const MEMBER_HEALTHY: Gauge = gauge("etcd_member_healthy", "Whether the member answers and is healthy.");
 const DATABASE: Gauge = gauge("etcd_database_size_bytes", "Size of the member's database.");
+const IN_USE: Gauge = gauge("etcd_database_in_use_bytes", "Size of the database without its free pages.");
+const QUOTA: Gauge = gauge("etcd_quota_bytes", "Size of the database at which etcd refuses writes.");
 
 /// The metrics of one cluster.
 pub struct Metrics<'a> {
@@ -58,7 +60,7 @@ impl<'a> Metrics<'a> {
         }
         metrics.set(ETCD_READABLE, &[], observed.etcd.is_ok());
         if let Ok(membership) = &observed.etcd {
-            metrics.add_etcd(membership);
+            metrics.add_etcd(membership, observed);
         }
         metrics
     }
@@ -106,7 +108,7 @@ impl<'a> Metrics<'a> {
         }
     }
 
-    fn add_etcd(&mut self, membership: &Membership) {
+    fn add_etcd(&mut self, membership: &Membership, observed: &Observed) {
         let voters = membership.voters();
         self.set(MEMBERS, &[], voters.total);
         self.set(HEALTHY, &[], voters.healthy);
@@ -115,8 +117,13 @@ impl<'a> Metrics<'a> {
         for member in &membership.members {
             let labels = [label("member", &called(member)), label("id", &format!("{:x}", member.id))];
             self.set(MEMBER_HEALTHY, &labels, member.healthy());
-            if let Ok(status) = &member.status {
-                self.set(DATABASE, &labels, status.db_size);
+            let Some(db) = observed.database(member) else { continue };
+            self.set(DATABASE, &labels, db.size);
+            if let Some(in_use) = db.in_use {
+                self.set(IN_USE, &labels, in_use);
+            }
+            if let Some(quota) = db.quota {
+                self.set(QUOTA, &labels, quota);
             }
         }
     }

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf};
 
+use super::space::DEFAULT_QUOTA;
 use crate::{
     formats::etcd_yaml,
     practice::{host::Host, units},
@@ -48,6 +49,8 @@ pub struct Config {
     pub token: String,
     /// Whether `--initial-cluster-state` is `existing`.
     pub existing: bool,
+    /// In bytes.
+    pub quota: i64,
     /// Files for the client port.
     pub client: Pair,
     /// Files for the peer port.
@@ -112,6 +115,7 @@ impl Config {
             name,
             token: get("initial-cluster-token", "etcd-cluster"),
             existing: state == "existing",
+            quota: get("quota-backend-bytes", "").parse().ok().filter(|bytes| *bytes > 0).unwrap_or(DEFAULT_QUOTA),
             client: pair(""),
             peer: pair("peer-"),
         })

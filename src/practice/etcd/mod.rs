@@ -6,6 +6,7 @@ pub mod model;
 pub mod rules;
 pub mod server;
 mod services;
+pub mod space;
 pub mod start;
 pub mod store;
 pub mod tools;

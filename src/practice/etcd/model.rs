@@ -11,7 +11,7 @@ use std::{
 use sha1::{Digest as _, Sha1};
 use tokio::sync::watch;
 
-use super::{config::Config, links, store::Store, words::Words};
+use super::{config::Config, links, space::Space, store::Store, words::Words};
 use crate::{
     cluster::{HostName, quorum},
     practice::{
@@ -55,6 +55,7 @@ pub struct Cluster {
     /// IDs of removed members, which can never join again.
     pub removed: BTreeSet<u64>,
     pub store: Store,
+    pub space: Space,
     pub leader: Option<u64>,
     pub term: u64,
     pub index: u64,

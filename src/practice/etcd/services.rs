@@ -10,6 +10,7 @@ use tonic::{Request, Response, Status};
 use super::{
     model::{Cluster, Member, Process},
     rules::{self, Asked},
+    space::NOSPACE,
 };
 use crate::{
     cluster::HostName,
@@ -17,14 +18,13 @@ use crate::{
         hook::Reply,
         world::{Shared, World},
     },
+    remote::etcd::Version,
 };
 
 /// Time after which etcd reports a timeout: 5 s and two election timeouts.
 const REQUEST: Duration = Duration::from_secs(7);
 /// Polling interval for a leader.
 const LOOK: Duration = Duration::from_millis(100);
-/// `AlarmType::NOSPACE`.
-const NOSPACE: i32 = 1;
 
 #[derive(Clone)]
 pub struct At {
@@ -105,9 +105,22 @@ fn list(cluster: &Cluster) -> Vec<pb::PbMember> {
 }
 
 impl At {
+    /// Waits while the host is frozen, or the member is being defragmented.
+    async fn ready(&self) {
+        self.shared.awake(&self.host).await;
+        while self.is_paused() {
+            tokio::time::sleep(LOOK).await;
+        }
+    }
+
+    fn is_paused(&self) -> bool {
+        let world = self.shared.lock_to_read();
+        self.here(&world).is_ok_and(|here| here.cluster.space.is_paused(here.process.member, here.now))
+    }
+
     /// Reads the state of the process. Fails if the process has ended.
     async fn read<T>(&self, read: impl FnOnce(&Here<'_>) -> Result<T, Status> + Send) -> Result<T, Status> {
-        self.shared.awake(&self.host).await;
+        self.ready().await;
         let world = self.shared.lock_to_read();
         read(&self.here(&world)?)
     }
@@ -119,7 +132,7 @@ impl At {
         Ok(Here { process, cluster, now: world.clock.now(), false_list })
     }
 
-    /// Changes the members or the leader, and reports this to the hook.
+    /// Changes the members, the leader or the database, and reports this to the hook.
     async fn change<T>(
         &self,
         what: &str,
@@ -142,7 +155,7 @@ impl At {
         let clock = self.shared.clock();
         let began = clock.now();
         loop {
-            self.shared.awake(&self.host).await;
+            self.ready().await;
             {
                 let mut world = self.shared.lock_to_read();
                 let here = self.here(&world)?;
@@ -244,12 +257,11 @@ impl pb::PbMaintenanceService for At {
 
     async fn status(&self, _: Request<pb::PbStatusRequest>) -> Answer<pb::PbStatusResponse> {
         self.read(|here| {
-            let (db_size, in_use) = here.cluster.store.size();
             let index = here.so_far(i64::try_from(here.cluster.index).unwrap_or(i64::MAX)).unsigned_abs();
             let mut status = pb::PbStatusResponse {
                 header: Some(here.header()),
                 version: here.process.version.to_string(),
-                db_size: here.so_far(db_size),
+                db_size: here.so_far(here.cluster.file_size(here.process.member)),
                 leader: here.cluster.leader_seen_by(here.process.member),
                 raft_index: index,
                 raft_term: here.cluster.term,
@@ -259,7 +271,7 @@ impl pb::PbMaintenanceService for At {
             // etcd 3.3 reports no errors, no applied index and no size in use.
             if here.process.version.has_learners() {
                 status.raft_applied_index = index;
-                status.db_size_in_use = here.so_far(in_use);
+                status.db_size_in_use = here.so_far(here.cluster.size_in_use());
                 if !here.led() {
                     status.errors.push("etcdserver: no leader".to_owned());
                 }
@@ -267,13 +279,22 @@ impl pb::PbMaintenanceService for At {
                 let alarms = here.cluster.alarms.iter();
                 status.errors.extend(alarms.map(|(m, k)| format!("memberID:{m} alarm:{} ", kind(*k))));
             }
+            if here.process.version >= Version(3, 6, 0) {
+                status.db_size_quota = here.process.config.quota;
+            }
             Ok(Response::new(status))
         })
         .await
     }
 
     async fn defragment(&self, _: Request<pb::PbDefragmentRequest>) -> Answer<pb::PbDefragmentResponse> {
-        unknown("Defragment")
+        let answer = self
+            .change("etcd defrag", |cluster, asked, header| {
+                cluster.defragment(asked.at, asked.now);
+                Ok(pb::PbDefragmentResponse { header: Some(header) })
+            })
+            .await?;
+        self.read(|_| Ok(answer)).await
     }
 
     async fn hash(&self, _: Request<pb::PbHashRequest>) -> Answer<pb::PbHashResponse> {
@@ -329,6 +350,14 @@ impl pb::PbKvService for At {
         let request = request.into_inner();
         let answer =
             |cluster: &Cluster, header| pb::PbRangeResponse { header: Some(header), ..cluster.store.range(&request) };
+        if request.revision > 0 {
+            // The revision of the last compaction can still be read.
+            self.read(|here| match &here.cluster.store {
+                store if store.compacted == request.revision => Ok(()),
+                store => store.check_revision(request.revision),
+            })
+            .await?;
+        }
         if request.serializable {
             return self.read(|here| Ok(Response::new(answer(here.cluster, here.header())))).await;
         }
@@ -344,7 +373,11 @@ impl pb::PbKvService for At {
         if request.key.is_empty() {
             return Err(Status::invalid_argument("etcdserver: key is not provided"));
         }
-        self.through_leader(|cluster, _, mut header| {
+        let quota = self.read(|here| Ok(here.process.config.quota)).await?;
+        self.through_leader(|cluster, asked, mut header| {
+            if cluster.file_size(asked.at) >= quota {
+                cluster.alarms.insert((asked.at, NOSPACE));
+            }
             if cluster.alarms.iter().any(|(_, kind)| *kind == NOSPACE) {
                 return Err(Status::resource_exhausted("etcdserver: mvcc: database space exceeded"));
             }
@@ -370,7 +403,13 @@ impl pb::PbKvService for At {
         unknown("Txn")
     }
 
-    async fn compact(&self, _: Request<pb::PbCompactionRequest>) -> Answer<pb::PbCompactionResponse> {
-        unknown("Compact")
+    async fn compact(&self, request: Request<pb::PbCompactionRequest>) -> Answer<pb::PbCompactionResponse> {
+        let revision = request.into_inner().revision;
+        self.change("etcd compact", |cluster, _, header| {
+            cluster.store.check_revision(revision)?;
+            cluster.compact(revision);
+            Ok(pb::PbCompactionResponse { header: Some(header) })
+        })
+        .await
     }
 }

@@ -41,6 +41,8 @@ pub enum Fault {
     MemberDown { host: String },
     /// etcd has used up its space quota, and the NOSPACE alarm is active.
     NoSpace,
+    /// Old revisions fill the quota of all members, so the alarm returns at the next write.
+    DatabaseFull,
     /// The etcd on this host leaves a member out of its member list.
     FalseMemberList { host: String },
     /// Another process holds the package manager's lock.
@@ -103,7 +105,7 @@ impl Fault {
             | Self::NodenameNewline { host }
             | Self::NginxRefused { host }
             | Self::ProxyNotRestarted { host } => Some(HostName::new(host)),
-            Self::LearnerStuck | Self::NoSpace | Self::ApiDenies { .. } => None,
+            Self::LearnerStuck | Self::NoSpace | Self::DatabaseFull | Self::ApiDenies { .. } => None,
         }
     }
 }

@@ -87,7 +87,13 @@ impl Fault {
             return;
         }
         for etcd in world.etcd.clusters.values_mut() {
-            if !on {
+            if *self == Self::DatabaseFull && on {
+                etcd.fill();
+            } else if *self == Self::DatabaseFull {
+                etcd.compact(etcd.store.revision);
+                etcd.space.free.clear();
+                etcd.alarms.clear();
+            } else if !on {
                 etcd.alarms.clear();
                 etcd.catch_up = Some(Duration::from_secs(2));
             } else if *self == Self::LearnerStuck {

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Key to read for the quorum check, the same as in etcdctl's health check. It need not exist.
-const HEALTH_KEY: &str = "health";
+pub(super) const HEALTH_KEY: &str = "health";
 
 /// Pause before different member lists are read again: a change may have happened between the first reads.
 const AGAIN: Duration = Duration::from_millis(500);
@@ -173,6 +173,8 @@ impl EtcdApi {
             revision: status.header().map_or(0, etcd_client::ResponseHeader::revision),
             raft_index: status.raft_index(),
             db_size: status.db_size(),
+            db_in_use: reported(status.raft_used_db_size()),
+            quota: reported(status.db_size_quota()),
             errors,
             latency: asked.elapsed(),
         })
@@ -196,6 +198,11 @@ impl EtcdApi {
         alarms.dedup();
         alarms
     }
+}
+
+/// A field that an older version lacks reads as 0.
+fn reported(bytes: i64) -> Option<u64> {
+    u64::try_from(bytes).ok().filter(|bytes| *bytes > 0)
 }
 
 /// Parses `memberID:10501334649042878790 alarm:NOSPACE`, the text format of protobuf.

@@ -61,6 +61,10 @@ pub struct MemberStatus {
     pub raft_index: u64,
     /// In bytes.
     pub db_size: i64,
+    /// The part of it without free pages. `None` before 3.4.
+    pub db_in_use: Option<u64>,
+    /// `None` before 3.6.
+    pub quota: Option<u64>,
     /// Errors that the member reports, including alarms.
     pub errors: Vec<String>,
     pub latency: Duration,
@@ -73,6 +77,12 @@ pub struct Alarm {
     pub member: u64,
     /// `NOSPACE` or `CORRUPT`.
     pub kind: String,
+}
+
+impl Alarm {
+    pub fn is_no_space(&self) -> bool {
+        self.kind == "NOSPACE"
+    }
 }
 
 /// The member list, with the status of each member.

@@ -5,10 +5,12 @@ mod error;
 mod hash;
 mod look;
 mod members;
+mod space;
 #[cfg(test)]
 mod testing;
 #[cfg(test)]
 mod tests;
+mod usage;
 mod version;
 pub mod wal;
 
@@ -16,4 +18,6 @@ pub use client::{EtcdAccess, EtcdApi, EtcdLook, client_of};
 pub use error::{EtcdError, Refusal};
 pub use hash::{Hashes, MemberHash};
 pub use members::{Alarm, Differing, Member, MemberStatus, Membership};
+pub use space::TEST_KEY;
+pub use usage::{Resource, Usage};
 pub use version::Version;

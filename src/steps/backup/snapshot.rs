@@ -17,7 +17,7 @@ use crate::{
 pub const ABOUT: About = About::new("backup.snapshot", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Maximum age of a snapshot. An older one lacks too many of the latest writes.
-const FRESH: Duration = Duration::from_hours(1);
+pub const FRESH: Duration = Duration::from_hours(1);
 
 /// Takes an etcd snapshot on one member, verifies it and fetches it.
 pub struct Snapshot;
@@ -58,7 +58,7 @@ async fn find_snapshot(cx: &Ctx) -> Option<Fetched> {
 /// because a snapshot reads the whole database.
 fn choose_member<'a>(cx: &'a Ctx, seen: &Membership) -> Result<(&'a Node, i64)> {
     let leader = seen.leader();
-    let mut healthy: Vec<_> = seen.members.iter().filter(|m| m.healthy() && !m.learner).collect();
+    let mut healthy: Vec<_> = seen.members.iter().filter(|m| m.in_quorum() && !m.learner).collect();
     healthy.sort_by_key(|m| Some(m.id) == leader);
     let revision = healthy.iter().filter_map(|m| m.status.as_ref().ok()).map(|s| s.revision).min().unwrap_or(0);
     let mut hosts = healthy.iter().filter_map(|m| m.host.as_ref());

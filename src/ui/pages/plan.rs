@@ -15,7 +15,7 @@ use crate::{
         message::Outline,
         model::{Model, Run},
         steps::{Diff, StepRow},
-        text,
+        text, usage,
     },
 };
 
@@ -61,6 +61,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     }
     if run.questions() > 0 {
         add_phases(run, sheet);
+        add_usage(run, &mut sheet.body);
         add_quorum(model, outline, &mut sheet.body);
     } else if run.is_planned() {
         sheet.body.prose(trs!("✓ There is nothing to do."), Tone::Good);
@@ -136,6 +137,14 @@ fn phase(steps: &[StepRow]) -> ([String; 5], Tone) {
         all => (all.join(trs!("; ")), Tone::Warn),
     };
     ([steps[0].info.phase.title().into(), open.len().to_string(), questions, time(steps), down], tone)
+}
+
+fn add_usage(run: &Run, lines: &mut Lines) {
+    let Some(found) = run.steps.iter().find_map(|step| step.view()?.usage.as_ref()) else { return };
+    lines.blank();
+    for (at, line) in usage::lines(found).into_iter().enumerate() {
+        lines.line(line, if at == 0 { Tone::Dim } else { Tone::Plain });
+    }
 }
 
 /// Adds the voters now and after each step that changes quorum.

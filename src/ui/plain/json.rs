@@ -17,6 +17,7 @@ use crate::{
         Observed,
         json::{EtcdJson, FindingJson, cleaned},
     },
+    remote::etcd::Resource,
 };
 
 /// Increase it when a key is removed or changes its meaning. A new key or event needs no new version.
@@ -155,6 +156,7 @@ impl<'a> Record<'a> {
             unavailable: plan.unavailable.as_deref(),
             quorum: plan.quorum.map(QuorumJson::of),
             notes: &plan.notes,
+            resources: plan.usage.iter().flat_map(|usage| &usage.resources).map(ResourceJson::of).collect(),
             actions: plan.actions.iter().map(ActionJson::of).collect(),
             changes: engine::changes(plan),
             undo: UndoJson::of(&plan.undo),
@@ -254,6 +256,8 @@ pub struct PlanJson<'a> {
     unavailable: Option<&'a str>,
     quorum: Option<QuorumJson>,
     notes: &'a [String],
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    resources: Vec<ResourceJson<'a>>,
     actions: Vec<ActionJson<'a>>,
     /// As in the run log: the rest of a file can contain secrets.
     changes: Vec<ChangedFile>,
@@ -318,4 +322,23 @@ impl Serialize for StepId {
 
 fn milliseconds(time: Duration) -> u64 {
     time.as_millis().try_into().unwrap_or(u64::MAX)
+}
+
+#[derive(Debug, Serialize)]
+struct ResourceJson<'a> {
+    name: &'a str,
+    objects: u64,
+    bytes: u64,
+    estimated: bool,
+}
+
+impl<'a> ResourceJson<'a> {
+    fn of(resource: &'a Resource) -> Self {
+        Self {
+            name: &resource.name,
+            objects: resource.keys,
+            bytes: resource.bytes(),
+            estimated: resource.is_estimate(),
+        }
+    }
 }

@@ -15,7 +15,7 @@ use crate::{
         event::{Outcome, StepInfo, StepState},
     },
     inspect::show::Detail,
-    ui::text,
+    ui::{text, usage},
 };
 
 /// Steps and plans from earlier events, which are needed to format later ones.
@@ -81,8 +81,14 @@ impl Plain {
             }
             Event::State(id, state) => self.format_state(id, state),
             Event::Preview(id, plan) => {
+                let is_new = self.plans.values().all(|earlier| earlier.usage.is_none());
                 self.plans.insert(id.clone(), Arc::clone(plan));
-                Vec::new()
+                plan.usage
+                    .iter()
+                    .filter(|_| is_new)
+                    .flat_map(usage::lines)
+                    .map(|line| format!("[etcd] {line}"))
+                    .collect()
             }
             Event::Asking(request) => {
                 self.plans.insert(request.step.clone(), Arc::clone(&request.plan));

@@ -5,6 +5,7 @@ use std::time::Instant;
 use crate::{
     banister::Desk,
     bar::Figures,
+    defrag,
     discover::Operator,
     hosts::{Lab, say},
     results::{Processes, assert_added, assert_desk_is_tidy, assert_nothing_left},
@@ -26,6 +27,7 @@ fn adds(etcd: &str) {
     assert_nothing_left(&lab, &desk);
     Figures::of(ran.took, &written, Some(Instant::now())).report(&format!("banister, etcd {etcd}"));
     say(format!("etcd {etcd}: three members became five"));
+    defrag::repairs_a_full_etcd(&lab, &desk);
 }
 
 #[test]

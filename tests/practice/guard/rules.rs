@@ -299,3 +299,33 @@ fn rule_5_a_run_that_leaves_anything_worse_is_not_done() {
         }
     });
 }
+
+#[derive(Debug)]
+struct Pauses(u64);
+
+impl Action for Pauses {
+    fn shown(&self) -> Shown {
+        Shown::default()
+    }
+
+    fn impacts(&self) -> Vec<Impact> {
+        vec![Impact::PausesMember(self.0)]
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let seen = cx.etcd.look().await?;
+        Ok(cx.etcd.defragment(&seen, seen.by_id(self.0).unwrap()).await?)
+    }
+}
+
+#[test]
+fn rule_2_a_voter_pauses_only_if_the_others_have_quorum() {
+    in_still_time(async {
+        for masters in [1, 2, 3] {
+            let desk = desk(HandBuilt, masters);
+            let id = desk.members().await.on(&host("master01")).unwrap().id;
+            desk.practice.with(|world| Fault::MemberDown { host: "master03".into() }.strike(world, desk.cluster()));
+            assert_refused(&desk, "etcd has no quorum without", move |plan| plan.add(Pauses(id))).await;
+        }
+    });
+}

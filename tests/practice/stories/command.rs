@@ -26,10 +26,10 @@ use banister::{
         Practice,
         hook::{Hook, Mutation, Reply},
     },
-    procedures::Masters,
     procedures::Renew,
     procedures::Task,
     procedures::Undo,
+    procedures::{Defrag, Masters},
     remote::script::lock::Lock,
     steps::clients::balancer,
 };
@@ -144,6 +144,7 @@ impl Attendant {
         let goal = match self.command.verb {
             Verb::Apply(_) => Masters.into(),
             Verb::Renew(within) => Renew { within }.into(),
+            Verb::Defrag => Defrag::default().into(),
             Verb::Undo => Undo.into(),
         };
         let stop_after = if let End::AfterPhase(phase) = self.command.end { Some(phase) } else { None };

@@ -60,6 +60,7 @@ pub enum Verb {
     /// The edits stay in the cluster file, which both jump hosts share.
     Apply(Vec<Edit>),
     Renew(Option<u16>),
+    Defrag,
     Undo,
 }
 
@@ -100,6 +101,7 @@ pub enum Change {
     EditEtcd(Master),
     Dies(Master),
     Returns(Master),
+    EtcdFills,
 }
 
 impl Event {
@@ -116,6 +118,7 @@ impl Verb {
         match self {
             Self::Apply(_) => "apply",
             Self::Renew(_) => "renew",
+            Self::Defrag => "defrag",
             Self::Undo => "undo",
         }
     }
@@ -147,7 +150,7 @@ impl fmt::Display for Command {
             Verb::Apply(edits) => edits.iter().try_for_each(|edit| write!(f, " [{edit}]"))?,
             Verb::Renew(Some(days)) => write!(f, " --within {days}")?,
             Verb::Renew(None) => write!(f, " --all")?,
-            Verb::Undo => {}
+            Verb::Defrag | Verb::Undo => {}
         }
         if self.style != Style::Flags {
             write!(f, ", at the screen")?;
@@ -189,6 +192,7 @@ impl fmt::Display for Change {
             Self::Join(master) => write!(f, "kubeadm join on {master}"),
             Self::EditApiserver(master) => write!(f, "the apiserver's manifest on {master} is edited"),
             Self::EditEtcd(master) => write!(f, "etcd's manifest on {master} is edited"),
+            Self::EtcdFills => write!(f, "etcd uses up its quota"),
             Self::Dies(master) => write!(f, "{master} dies"),
             Self::Returns(master) => write!(f, "{master} returns"),
         }

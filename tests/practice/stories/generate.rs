@@ -48,7 +48,11 @@ pub fn story(seed: u64) -> Story {
     let has_second = dice.percent(25);
     let guesses = [Which::First, Which::Second].map(|which| Guess::new(shape, which));
     let mut author = Author { dice, shape, has_second, guesses, can_undo: Vec::new() };
-    Story { shape, events: (0..length).map(|_| author.event()).collect() }
+    let mut events: Vec<_> = (0..length).map(|_| author.event()).collect();
+    if seed % 4 == 1 {
+        author.fill_etcd(&mut events);
+    }
+    Story { shape, events }
 }
 
 fn shape(dice: &mut Dice) -> Shape {
@@ -180,6 +184,20 @@ impl Author {
         Event::Change(which, change)
     }
 
+    /// The second command continues the first one, or has nothing to do.
+    fn fill_etcd(&mut self, events: &mut Vec<Event>) {
+        let at = self.dice.below(events.len());
+        let which = Which::First;
+        events.splice(
+            at..at,
+            [
+                Event::Change(which, Change::EtcdFills),
+                self.command(which, Verb::Defrag),
+                self.command(which, Verb::Defrag),
+            ],
+        );
+    }
+
     fn kind(&mut self, which: Which) -> Kind {
         let guess = &self.guesses[which as usize];
         let either = |condition: bool, then: usize, otherwise: usize| if condition { then } else { otherwise };
@@ -254,6 +272,7 @@ impl Author {
                     guess.finish();
                 }
             }
+            Verb::Defrag => {}
             Verb::Renew(Some(30)) if self.shape.days_left != Some(20) => {}
             Verb::Renew(_) => self.can_undo.push(Undoable { from, added: Vec::new() }),
             Verb::Undo if self.can_undo.is_empty() || self.dice.percent(8) => {}
@@ -281,6 +300,7 @@ impl Author {
         let (questions, operations) = match verb {
             Verb::Apply(_) => (7 * scale, 40 * scale),
             Verb::Renew(_) => (5, 12 + 12 * self.shape.masters),
+            Verb::Defrag => (4, 3 + 4 * self.shape.masters),
             Verb::Undo => (3 * scale, 16 * scale),
         };
         let question = self.dice.below(questions);

@@ -29,6 +29,7 @@ pub enum Broken {
     CertificateBesideAnotherKey,
     WorseAfterSuccess,
     UndoInAnotherCluster,
+    BadDefrag,
     NoEnd,
     Panic,
 }
@@ -49,6 +50,7 @@ impl fmt::Display for Broken {
             Self::CertificateBesideAnotherKey => "a certificate is beside another key",
             Self::WorseAfterSuccess => "exit code 0, but something is worse",
             Self::UndoInAnotherCluster => "an undo changed another cluster",
+            Self::BadDefrag => "a defragmentation went wrong",
             Self::NoEnd => "a command did not end",
             Self::Panic => "a panic",
         })
@@ -90,7 +92,8 @@ impl Vitals {
     pub fn of(world: &World) -> Self {
         let etcd = etcd(world);
         let running = model::running(world, etcd.id);
-        let up = etcd.voters().filter(|voter| running.contains(&voter.id)).count();
+        let serves = |id| running.contains(&id) && !etcd.space.is_paused(id, world.clock.now());
+        let up = etcd.voters().filter(|voter| serves(voter.id)).count();
         let data = world.hosts.values().filter_map(|host| Some((data_on(host, etcd)?, host.name.clone())));
         Self { quorum: 2 * up > etcd.voters().count(), data: data.collect() }
     }
@@ -105,6 +108,20 @@ impl Vitals {
 /// Whether the question for this plan says that etcd stops working for a while.
 pub fn announces_outage(plan: &PlanView) -> bool {
     plan.quorum.is_some_and(|quorum| quorum.during.margin() < 0)
+}
+
+/// A story fills etcd only once.
+pub fn flaw_of_defrag(world: &World, is_done: bool) -> Option<&'static str> {
+    let etcd = etcd(world);
+    let all = &etcd.space.defragmentations;
+    let is_full = !etcd.alarms.is_empty() || etcd.members.keys().any(|id| etcd.file_size(*id) > 1 << 30);
+    if etcd.members.len() > 1 && all.iter().any(|one| one.was_leader) {
+        Some("the leader was paused")
+    } else if all.iter().map(|one| one.member).collect::<BTreeSet<_>>().len() < all.len() {
+        Some("a member was paused twice")
+    } else {
+        (is_done && is_full).then_some("exit code 0, but etcd is still full")
+    }
 }
 
 /// The certificates that do not fit their keys, as `HOST:PATH`.

@@ -12,7 +12,7 @@ use std::{
 use banister::{
     app::{Home, Session},
     cluster::HostName,
-    practice::{Practice, world::World},
+    practice::{Fault, Practice, world::World},
     remote::script::lock,
 };
 use regex::{Captures, Regex};
@@ -187,6 +187,11 @@ impl Site {
             wrong(Broken::CertificateBesideAnotherKey, mismatched.join(", "))
         } else if told.ended.ending == Ending::Done && !worse.is_empty() {
             wrong(Broken::WorseAfterSuccess, worse.join("; "))
+        } else if command.verb == Verb::Defrag
+            && let Some(flaw) =
+                self.practice.with(|world| judge::flaw_of_defrag(world, told.ended.ending == Ending::Done))
+        {
+            wrong(Broken::BadDefrag, flaw.into())
         } else if is_stranger && told.has_changed {
             wrong(Broken::UndoInAnotherCluster, "this jump host has never changed this one".into())
         } else {
@@ -200,7 +205,7 @@ impl Site {
         let members = self.practice.with(|world| judge::members(world));
         let may_leave = |master: &Master| match verb {
             Verb::Apply(_) => self.file.masters.get(master) == Some(&Listed::Removed),
-            Verb::Renew(_) => false,
+            Verb::Defrag | Verb::Renew(_) => false,
             Verb::Undo => !self.founders.contains(&master.name()),
         };
         // The other jump host can have added the member. Then this undo only stops the control plane that its run has started.
@@ -237,6 +242,7 @@ impl Site {
             }
             Change::EditApiserver(master) => others::edit_manifest(world, &master.name(), "kube-apiserver", "--v=4"),
             Change::EditEtcd(master) => others::edit_manifest(world, &master.name(), "etcd", "--metrics=basic"),
+            Change::EtcdFills => Fault::DatabaseFull.strike(world, &self.practice.cluster),
             Change::Dies(master) => others::host_dies(world, &master.name()),
             Change::Returns(master) => others::host_returns(world, &master.name()),
         });

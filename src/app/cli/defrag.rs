@@ -1,0 +1,35 @@
+//! The flags of `banister defrag`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+use super::args::{NO_SCREEN, RunArgs, phases_with};
+use crate::{
+    engine::Phase,
+    procedures::{Defrag, Task},
+};
+
+#[derive(Debug, Args)]
+#[command(mut_arg("stop_after", |arg| arg.value_parser(phases_with(&[Phase::BACKUP], |_| Some("1: only save a snapshot")))))]
+pub struct DefragArgs {
+    /// Cluster file, saved cluster, address of one of its masters, or a scenario of `practice --list`
+    pub file: PathBuf,
+    /// Defragment all members, even if that frees up little space
+    #[arg(long)]
+    pub all: bool,
+    /// Time for which a cleared alarm must stay off
+    #[arg(long, value_name = "SECONDS", default_value_t = Defrag::default().watch_seconds)]
+    pub watch: u16,
+    #[command(flatten)]
+    pub run: RunArgs,
+    /// Take over an expired cluster lock without asking (with --no-tui)
+    #[arg(long, requires = NO_SCREEN)]
+    pub take_over_lock: bool,
+}
+
+impl DefragArgs {
+    pub(in crate::app) fn task(&self) -> Task {
+        Task { goal: Defrag { all: self.all, watch_seconds: self.watch }.into(), stop_after: self.run.stop_after }
+    }
+}

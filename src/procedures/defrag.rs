@@ -1,0 +1,134 @@
+//! Frees up space in etcd: snapshot, compaction, defragmentation, and only then the alarm. No step has an undo, so
+//! `banister undo` still reverses the change before it.
+
+use std::{sync::Arc, time::Duration};
+
+use super::{
+    KindsOfPhase, Procedure, Urgency,
+    history::{History, Runs},
+    offer::{Next, Offer, Situation, Verdict},
+};
+use crate::{
+    actions::alarm::TestWrites,
+    cluster::{BackupName, Cluster},
+    engine::{Phase, SharedStep, undo::Begun},
+    inspect::{Code, Database, Finding, Severity},
+    remote::etcd::Membership,
+    steps::{
+        Ctx, backup,
+        defrag::{Work, alarm, blockers, compact, due, members, snapshot},
+        step::on_cluster,
+    },
+};
+
+const PHASES: &[KindsOfPhase] = &[
+    KindsOfPhase { phase: Phase::BACKUP, kinds: &[&backup::snapshot::ABOUT, &snapshot::EXTERNAL] },
+    KindsOfPhase { phase: Phase::ETCD.titled(mark!("Defragment")), kinds: &[&compact::ABOUT, &members::ABOUT] },
+    KindsOfPhase { phase: Phase::ETCD.titled(mark!("Verify")), kinds: &[&alarm::ABOUT] },
+];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Defrag {
+    /// Whether it defragments all members, even if that frees up little space.
+    pub all: bool,
+    /// Time for which a cleared alarm must stay off.
+    pub watch_seconds: u16,
+}
+
+impl Default for Defrag {
+    fn default() -> Self {
+        Self { all: false, watch_seconds: 60 }
+    }
+}
+
+impl Procedure for Defrag {
+    fn id(&self) -> &'static str {
+        "defrag"
+    }
+
+    fn title(&self) -> &'static str {
+        trs!("Free up space in etcd")
+    }
+
+    fn phases(&self) -> &'static [KindsOfPhase] {
+        PHASES
+    }
+
+    fn steps(&self, cx: &Arc<Ctx>, _: &[Begun]) -> Vec<SharedStep> {
+        let work = Arc::new(Work::new(&cx.observed, self.all));
+        let test = TestWrites { watch: Duration::from_secs(self.watch_seconds.into()), has_passed: Arc::default() };
+        let last = on_cluster(cx, alarm::ClearAlarm { work: work.clone(), test });
+        if work.candidates.is_empty() {
+            // A member that does not answer can be full.
+            let is_fine = |seen: &Membership| seen.alarms.is_empty() && blockers::of_members(seen).is_empty();
+            return if cx.observed.etcd.as_ref().is_ok_and(is_fine) { Vec::new() } else { vec![last] };
+        }
+        let first = if cx.cluster.etcd_hosts.is_empty() {
+            on_cluster(cx, snapshot::OnMaster(work.clone()))
+        } else {
+            on_cluster(cx, snapshot::External(work.clone()))
+        };
+        vec![
+            first,
+            on_cluster(cx, compact::CompactHistory(work.clone())),
+            on_cluster(cx, members::Defragment(work)),
+            last,
+        ]
+    }
+
+    /// A full etcd makes much else fail. The steps judge its members and alarms.
+    fn severity(&self, finding: &Finding) -> Severity {
+        let blocks = |finding: &Finding| {
+            matches!(
+                finding.code,
+                Code::EtcdNoAnswer | Code::EtcdNoQuorum | Code::EtcdHashesDiffer | Code::HostSpace | Code::StepUnsafe
+            )
+        };
+        if finding.with_causes().any(blocks) { finding.severity } else { finding.severity.min(Severity::Warn) }
+    }
+
+    fn offer(&self, now: &Situation) -> Offer {
+        Offer { title: self.title(), verdict: now.blocked(self).unwrap_or_else(|| self.verdict(now)) }
+    }
+
+    fn is_always_listed(&self) -> bool {
+        false
+    }
+
+    fn urgency(&self) -> Urgency {
+        Urgency::Emergency
+    }
+
+    /// So its snapshot counts, and no second one fills the disk.
+    fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs> {
+        history.just_stopped(new)
+    }
+
+    fn cluster(&self, checked: &Cluster) -> Cluster {
+        checked.as_it_is()
+    }
+
+    fn fixes(&self, finding: &Finding) -> bool {
+        matches!(finding.code, Code::EtcdAlarm | Code::EtcdDatabaseFull)
+    }
+}
+
+impl Defrag {
+    fn verdict(self, now: &Situation) -> Verdict {
+        let Ok(seen) = &now.observed.etcd else { return Verdict::No(tr!("etcd does not answer")) };
+        if let Some(blocker) = blockers::of_members(seen).into_iter().next() {
+            return Verdict::Blocked(Box::new(blocker));
+        }
+        let due = due(now.observed);
+        let note = if !seen.alarms.is_empty() {
+            tr!("etcd refuses writes")
+        } else if due.iter().any(Database::is_fragmented) {
+            tr!("over half of the file is free")
+        } else if let Some(percent) = due.iter().filter_map(Database::percent).max() {
+            tr!("{percent} % of the quota", percent)
+        } else {
+            return Verdict::No(tr!("not needed: etcd has enough space"));
+        };
+        Verdict::Recommended { note, next: Next::plan(self) }
+    }
+}

@@ -1,0 +1,77 @@
+//! Clears the NOSPACE alarm, and verifies writes and data.
+
+use std::sync::{Arc, atomic::Ordering};
+
+use super::{Work, blockers};
+use crate::{
+    actions::alarm::{ClearNoSpace, TestWrites},
+    inspect::{differing_hashes, has_comparable_hashes},
+    remote::etcd::Membership,
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("defrag.alarm", Risk::Reversible, EtcdNeed::NotNeeded);
+
+pub struct ClearAlarm {
+    pub work: Arc<Work>,
+    pub test: TestWrites,
+}
+
+impl StepOn<Cluster> for ClearAlarm {
+    const ABOUT: &'static About = &ABOUT;
+    type State = Membership;
+
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Membership> {
+        cx.membership().await
+    }
+
+    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Membership) -> Probe {
+        match seen.alarms.first() {
+            Some(alarm) => Probe::Todo(tr!("alarm {kind} is on", kind = alarm.kind)),
+            None if self.test.has_passed.load(Ordering::SeqCst) => {
+                Probe::Done(tr!("each member accepts writes, and no alarm is on"))
+            }
+            None => Probe::Todo(tr!("writes are not tested yet")),
+        }
+    }
+
+    async fn preview(&self, _: &Ctx, _: &Cluster, seen: Membership, plan: &mut Plan) -> Result<()> {
+        let mut test = self.test.clone();
+        if seen.alarms.is_empty() {
+            test.watch = Duration::ZERO;
+        } else {
+            plan.add(ClearNoSpace);
+        }
+        plan.view.expected += test.watch;
+        plan.add(test);
+        Ok(())
+    }
+
+    async fn safety_check(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
+        let seen = cx.membership().await?;
+        let mut findings = blockers::of_members(&seen);
+        // Below its quota, etcd can write for a while, which is better than not at all.
+        if let Some(full) = cx.observed.databases_in(&seen).iter().find(|db| db.reaches(100)) {
+            findings.push(blockers::too_full(cx, &self.work, &seen, full.to_string()).await);
+        }
+        Ok(findings)
+    }
+
+    async fn blockers_at_start(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
+        blockers::now(cx).await
+    }
+
+    async fn verify(&self, cx: &Ctx, _: &Cluster, seen: Membership, found: String) -> Result<Vec<String>> {
+        let mut results = vec![found];
+        results.extend(cx.observed.databases_in(&seen).iter().map(ToString::to_string));
+        let mut findings = blockers::of_members(&seen);
+        if has_comparable_hashes(&seen) {
+            let hashes = cx.etcd.same_hash().await?;
+            findings.extend(differing_hashes(&hashes));
+            results.push(hashes.to_string());
+        } else {
+            results.push(tr!("these versions of etcd give no hashes that can be compared"));
+        }
+        if findings.is_empty() { Ok(results) } else { Err(ActionError::Blocked(findings)) }
+    }
+}
