@@ -2514,6 +2514,241 @@ kubeadm.ready:
         why: >-
           在此之前，访问新 master 的客户端会收到错误。
 
+restore.prepare:
+  expected_seconds: 8
+  en:
+    title: Restore and test a copy
+    what: >-
+      Restores the source beside etcd's data, with a new token and a raised revision. A temporary etcd starts on the
+      result and counts its keys. The source does not change.
+    why: >-
+      A damaged snapshot or a full disk shows now, before anything stops. The new token gives a new cluster ID, so an old
+      member cannot join. The raised revision makes all clients read their objects again.
+    runbook: >-
+      The runbook saves a snapshot, but has no restore.
+    undo:
+      short: removes the restored copy
+      until: any time
+      cost: none
+  zh:
+    title: 恢复并测试一份副本
+    what: >-
+      在 etcd 数据旁恢复数据源，使用新的 token 并提高 revision。临时 etcd 用结果启动并统计 key 的数量。数据源不会改变。
+    why: >-
+      快照损坏或磁盘已满会在任何组件停止之前暴露。新的 token 产生新的集群 ID，旧成员无法加入。提高 revision 后，所有客户端都会重新读取对象。
+    runbook: >-
+      手册只保存快照，没有恢复步骤。
+    undo:
+      short: 删除恢复出的副本
+      until: 随时
+      cost: 无
+
+restore.etcd:
+  expected_seconds: 10
+  en:
+    title: Replace etcd's data
+    what: >-
+      Stops all apiservers, then each etcd, and starts one etcd on the restored data. The old data stays beside it. The
+      other masters stay stopped, also after a reboot.
+    why: >-
+      A running apiserver has newer data in its cache, and mixes it with the restored data. Old members that run can form
+      a second cluster. So nothing else may run when the restored etcd starts.
+    runbook: >-
+      The runbook saves a snapshot, but has no restore.
+    interrupts: the API
+    undo:
+      short: uses the old data again, until the API starts
+      until: until the first apiserver starts
+      cost: the cluster is as before, also without quorum
+  zh:
+    title: 替换 etcd 的数据
+    what: >-
+      先停止所有 apiserver，再停止所有 etcd，然后用恢复的数据启动一个 etcd。旧数据保留在旁边。其他 master 保持停止，重启后也一样。
+    why: >-
+      运行中的 apiserver 缓存了较新的数据，会与恢复的数据混在一起。仍在运行的旧成员可能组成第二个集群。所以恢复的 etcd 启动时，其他组件都不能运行。
+    runbook: >-
+      手册只保存快照，没有恢复步骤。
+    interrupts: API
+    undo:
+      short: API 启动前，可以换回旧数据
+      until: 第一个 apiserver 启动之前
+      cost: 集群回到原来的状态，原来没有 quorum 则仍然没有
+
+restore.fence:
+  expected_seconds: 5
+  en:
+    title: Stop the old members
+    what: >-
+      Stops the control plane and etcd on masters that have data from before the restore. Their data stays on their disks.
+    why: >-
+      The restored etcd refuses an old member. But several old members can have a quorum of their own, and their
+      apiservers then serve the old data.
+    runbook: >-
+      The runbook saves a snapshot, but has no restore.
+    interrupts: the API on the old masters
+    undo:
+      short: "not possible: the restored data is in use"
+      until: not possible after the first start of the API
+      cost: restore again, from another source
+  zh:
+    title: 停止旧成员
+    what: >-
+      在仍有恢复前数据的 master 上停止控制平面和 etcd。数据保留在各自的磁盘上。
+    why: >-
+      恢复的 etcd 会拒绝旧成员。但多个旧成员可能自己形成 quorum，它们的 apiserver 就会提供旧数据。
+    runbook: >-
+      手册只保存快照，没有恢复步骤。
+    interrupts: 旧 master 上的 API
+    undo:
+      short: 无法回滚：恢复的数据已在使用
+      until: API 首次启动后无法回滚
+      cost: 从其他数据源重新恢复
+
+restore.api:
+  expected_seconds: 10
+  en:
+    title: Start the API on {host}
+    what: >-
+      Starts the first apiserver, with only the restored member in its list. Then writes and reads an object through it.
+    why: >-
+      An apiserver with the old list would also use an old member that returns. From now on, clients write to the restored
+      data, so an undo would lose their work.
+    runbook: >-
+      The runbook saves a snapshot, but has no restore.
+    interrupts: pods that the restored data lacks
+    undo:
+      short: "not possible: the restored data is in use"
+      until: not possible after the first start of the API
+      cost: restore again, from another source
+  zh:
+    title: 在 {host} 上启动 API
+    what: >-
+      启动第一个 apiserver，其列表中只有恢复的成员。然后通过它写入并读取一个对象。
+    why: >-
+      使用旧列表的 apiserver 也会连接重新上线的旧成员。从现在起，客户端会写入恢复的数据，回滚会丢失这些写入。
+    runbook: >-
+      手册只保存快照，没有恢复步骤。
+    interrupts: 恢复的数据中没有的 Pod
+    undo:
+      short: 无法回滚：恢复的数据已在使用
+      until: API 首次启动后无法回滚
+      cost: 从其他数据源重新恢复
+
+restore.controllers:
+  expected_seconds: 20
+  en:
+    title: Start controllers on {host}
+    what: >-
+      Starts controller-manager and scheduler. On the first master, it waits for the kubelets to report first.
+    why: >-
+      The controller-manager evicts the pods of silent nodes after 5 min. In the restored data, all nodes have been silent
+      for long.
+    runbook: >-
+      The runbook saves a snapshot, but has no restore.
+    interrupts: pods on silent nodes
+    undo:
+      short: "not possible: the restored data is in use"
+      until: not possible after the first start of the API
+      cost: restore again, from another source
+  zh:
+    title: 在 {host} 上启动控制器
+    what: >-
+      启动 controller-manager 和 scheduler。在第一台 master 上，先等待 kubelet 上报。
+    why: >-
+      节点 5 分钟没有上报，controller-manager 就会驱逐其上的 Pod。在恢复的数据中，所有节点都已很久没有上报。
+    runbook: >-
+      手册只保存快照，没有恢复步骤。
+    interrupts: 未上报节点上的 Pod
+    undo:
+      short: 无法回滚：恢复的数据已在使用
+      until: API 首次启动后无法回滚
+      cost: 从其他数据源重新恢复
+
+restore.rejoin:
+  expected_seconds: 15
+  en:
+    title: Rejoin {host} to etcd
+    what: >-
+      Moves the master's old data aside, and adds it to the restored etcd as a learner. Promotes it when it has caught up.
+    why: >-
+      Each member gets its data from the leader, so all have the same. A learner has no vote, so a failed start does not
+      end quorum.
+    runbook: >-
+      The runbook saves a snapshot, but has no restore.
+    undo:
+      short: "not possible: the restored data is in use"
+      until: not possible after the first start of the API
+      cost: restore again, from another source
+  zh:
+    title: 让 {host} 重新加入 etcd
+    what: >-
+      移走该 master 的旧数据，把它作为 learner 加入恢复的 etcd。追上进度后提升为 voter。
+    why: >-
+      每个成员都从 leader 获取数据，所以数据完全相同。learner 没有投票权，启动失败不会导致失去 quorum。
+    runbook: >-
+      手册只保存快照，没有恢复步骤。
+    undo:
+      short: 无法回滚：恢复的数据已在使用
+      until: API 首次启动后无法回滚
+      cost: 从其他数据源重新恢复
+
+restore.further-api:
+  expected_seconds: 10
+  en:
+    title: Start the API on {host}
+    what: >-
+      Starts the apiserver of a master that has joined again. Then writes and reads an object through it.
+    why: >-
+      A learner refuses the reads of an apiserver. So the apiserver starts when its member is a voter.
+    runbook: >-
+      The runbook saves a snapshot, but has no restore.
+    interrupts: the first requests to this apiserver
+    undo:
+      short: "not possible: the restored data is in use"
+      until: not possible after the first start of the API
+      cost: restore again, from another source
+  zh:
+    title: 在 {host} 上启动 API
+    what: >-
+      启动重新加入的 master 上的 apiserver。然后通过它写入并读取一个对象。
+    why: >-
+      learner 会拒绝 apiserver 的读请求。所以等它的成员成为 voter 后才启动 apiserver。
+    runbook: >-
+      手册只保存快照，没有恢复步骤。
+    interrupts: 发往该 apiserver 的最初几个请求
+    undo:
+      short: 无法回滚：恢复的数据已在使用
+      until: API 首次启动后无法回滚
+      cost: 从其他数据源重新恢复
+
+restore.verify:
+  expected_seconds: 20
+  en:
+    title: Verify the restored cluster
+    what: >-
+      Compares the hashes of all members, and reads Secrets through each apiserver. Waits until controllers and kubelets
+      renew their Leases.
+    why: >-
+      A restored node is Ready even if its kubelet cannot reach the API. Only a new Lease shows that it does.
+    runbook: >-
+      The runbook saves a snapshot, but has no restore.
+    undo:
+      short: "not needed: it only reads"
+      until: nothing to undo
+      cost: none
+  zh:
+    title: 验证恢复后的集群
+    what: >-
+      比较所有成员的哈希，并通过每个 apiserver 读取 Secret。等待控制器和 kubelet 续约 Lease。
+    why: >-
+      即使 kubelet 连不上 API，恢复出的节点也显示为 Ready。只有新的 Lease 才能说明它已连上。
+    runbook: >-
+      手册只保存快照，没有恢复步骤。
+    undo:
+      short: 不需要：只读取
+      until: 没有可回滚的内容
+      cost: 无
+
 master.remove:
   expected_seconds: 5
   en:

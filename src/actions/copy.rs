@@ -277,13 +277,13 @@ pub(super) fn local(path: &Path, error: &std::io::Error) -> ActionError {
 }
 
 /// Pipe for a transfer of about `size` bytes, and not more than `most`.
-fn pipe(cx: &ActionContext, size: u64, most: u64) -> (Counted, DuplexStream) {
+pub(super) fn pipe(cx: &ActionContext, size: u64, most: u64) -> (Counted, DuplexStream) {
     let (inner, reader) = tokio::io::duplex(256 << 10);
     (Counted { inner, done: 0, total: size, most, progress: cx.progress.clone() }, reader)
 }
 
 /// Writing end of a pipe. Reports the number of bytes. Fails above the limit, because a host may send data without end.
-struct Counted {
+pub(super) struct Counted {
     inner: DuplexStream,
     done: u64,
     total: u64,

@@ -27,6 +27,7 @@ pub mod reach;
 pub mod renew;
 pub mod restart;
 pub mod restart_in_pod;
+pub mod restore;
 pub mod run;
 pub mod snapshot;
 pub mod static_pods;

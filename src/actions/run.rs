@@ -28,6 +28,37 @@ impl Action for RunOp {
     }
 }
 
+/// Operations with one purpose, which several hosts can run in parallel.
+#[derive(Debug, Clone)]
+pub struct RunOps {
+    pub host: HostName,
+    pub title: String,
+    pub ops: Vec<Op>,
+}
+
+impl super::batch::PerHost for RunOps {
+    fn host(&self) -> HostName {
+        self.host.clone()
+    }
+
+    fn impacts(&self) -> Vec<Impact> {
+        Impact::of(&self.host, self.ops.clone())
+    }
+
+    fn shown(batch: &[Self]) -> Shown {
+        let scripts = batch.iter().flat_map(|one| one.ops.iter().map(|op| format!("# {}\n{}", one.host, op.script())));
+        let title = batch.first().map(|one| one.title.clone()).unwrap_or_default();
+        Shown { host: None, title, commands: scripts.collect::<Vec<_>>().join("\n") }
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        for op in &self.ops {
+            run_op(cx, &self.host, op).await?;
+        }
+        Ok(())
+    }
+}
+
 /// Runs an operation and reports its standard error as progress. A non-zero exit status is an error.
 pub async fn run_op(cx: &ActionContext, host: &HostName, op: &Op) -> Result<(), ActionError> {
     if !matches!(op, Op::Look(_)) {

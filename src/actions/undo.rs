@@ -17,6 +17,7 @@ use super::{
     proxy::restart_if_stale,
     restart::Restart,
     restart_in_pod::RestartInPod,
+    restore::Unrestore,
     run::run_op,
     wait::{Wait, wait_until_idle},
 };
@@ -44,6 +45,9 @@ pub enum UndoAction {
         peer_url: String,
     },
     Kube(KubeUndo),
+    Unrestore {
+        restore: Box<Unrestore>,
+    },
     /// Restores the manifest of an apiserver, and waits until the apiserver runs with its old flags. Does not wait if
     /// the manifest was never changed.
     RestoreManifest {
@@ -105,6 +109,7 @@ impl UndoAction {
     pub fn host(&self) -> HostName {
         match self {
             Self::Kube(undo) => undo.host(),
+            Self::Unrestore { restore } => HostName::new(&restore.host),
             Self::AwaitApiserver { api } => HostName::new(&api.host),
             Self::Restart { restart, .. } => HostName::new(&restart.host),
             Self::RestartInPod { restart, .. } => HostName::new(&restart.host),
@@ -143,7 +148,9 @@ impl UndoAction {
     /// The operations that it can run on its host.
     fn ops(&self) -> Vec<Do> {
         match self {
-            Self::Kube(_) | Self::MemberRemove { .. } | Self::AwaitApiserver { .. } => Vec::new(),
+            Self::Kube(_) | Self::MemberRemove { .. } | Self::Unrestore { .. } | Self::AwaitApiserver { .. } => {
+                Vec::new()
+            }
             Self::RestoreCert { until, .. } if has_expired(*until) => Vec::new(),
             Self::Restart { restart, .. } => vec![restart.op.clone()],
             Self::RestartInPod { restart, .. } => vec![restart.op()],
@@ -191,6 +198,7 @@ impl Action for UndoAction {
     fn impacts(&self) -> Vec<Impact> {
         let ops = match self {
             Self::Kube(undo) => return undo.impacts(),
+            Self::Unrestore { restore } => return restore.impacts(),
             Self::Restart { restart, .. } => return restart.impacts(),
             Self::MemberRemove { peer_url, .. } => {
                 return vec![Impact::RemovesMember(MemberKey::PeerUrl(peer_url.clone()))];
@@ -203,6 +211,7 @@ impl Action for UndoAction {
     fn shown(&self) -> Shown {
         let then = match self {
             Self::Kube(undo) => return undo.shown(),
+            Self::Unrestore { restore } => return restore.shown(),
             Self::AwaitApiserver { api } => return Shown { host: Some(self.host()), ..awaiting(api).shown() },
             Self::MemberRemove { name, peer_url, .. } => {
                 return RemoveMember { id: None, name: name.clone(), peer_url: peer_url.clone() }.shown();
@@ -231,6 +240,7 @@ impl Action for UndoAction {
         wait_until_idle(cx, &host).await?;
         match self {
             Self::Kube(undo) => undo.undo(cx).await,
+            Self::Unrestore { restore } => restore.run(cx).await,
             Self::AwaitApiserver { api } => match awaiting(api).run(cx).await {
                 Err(ActionError::NotVerified(why)) => {
                     cx.say(why);
@@ -276,7 +286,7 @@ impl Action for UndoAction {
     }
 
     fn changes_membership(&self) -> bool {
-        matches!(self, Self::MemberRemove { .. })
+        matches!(self, Self::MemberRemove { .. } | Self::Unrestore { .. })
     }
 
     fn undoes(&self) -> Option<&UndoAction> {

@@ -58,6 +58,7 @@ impl Printing {
             | Command::Practice(PracticeArgs { run, .. }) => Self::of_run(run.no_tui),
             Command::Defrag(args) => Self::of_run(args.run.no_tui),
             Command::Undo(args) => Self::of_run(args.no_tui),
+            Command::Restore(args) => Self::of_run(args.run.no_tui),
             Command::Report(_) | Command::Approve(_) | Command::Replay(_) => Self::default(),
         }
     }

@@ -10,7 +10,7 @@ use crate::{
     engine::blockers_at_start,
     inspect::{Checked, Code, check_with},
     practice::Practice,
-    procedures::{self, Masters, Prepared, RunLogDir, Task, Workplace},
+    procedures::{self, Goal, Masters, Prepared, RunLogDir, Task, Workplace},
     remote::{
         Asker, Attended, Reader, SharedRemote,
         ssh::{ConnectState, Connected, Environment, SshRemote},
@@ -120,7 +120,7 @@ impl Session {
 
     /// Finds all that blocks a task before its first change, and makes its steps if nothing does.
     pub async fn start(&self, task: &Task, checked: Checked) -> Start {
-        let mut checked = task.goal.judge(checked);
+        let mut checked = task.goal.judge(task.goal.examine(checked, &self.workplace()).await);
         if !checked.observed.blocking().is_empty() || checked.etcd.is_none() {
             return Start { checked, prepared: None };
         }
@@ -148,12 +148,20 @@ impl Session {
 
     /// See [`procedures::prepare`].
     pub async fn prepare(&self, task: &Task, checked: &Checked) -> Result<Prepared, String> {
-        let workplace = Workplace {
+        procedures::prepare(task, checked, self.workplace()).await
+    }
+
+    /// See [`procedures::Procedure::instead`].
+    pub fn instead(&self, goal: &Goal, checked: &Checked) -> Option<Goal> {
+        goal.instead(checked, &self.home.backups(&self.cluster))
+    }
+
+    fn workplace(&self) -> Workplace {
+        Workplace {
             remote: self.remote.clone(),
             run_logs: Arc::new(RunLogDir(self.home.run_logs(&self.cluster))),
             backups: self.home.backups(&self.cluster),
             date: self.date,
-        };
-        procedures::prepare(task, checked, workplace).await
+        }
     }
 }

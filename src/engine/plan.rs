@@ -212,6 +212,8 @@ pub struct PlanView {
     pub expected: Duration,
     /// A question that the operator must be able to answer with yes. A warning has the reason.
     pub condition: Option<String>,
+    /// What the operator types for a quorum change that has no single host.
+    pub word: Option<String>,
     /// Warnings and remarks, one per line.
     pub notes: Vec<String>,
     /// Number of warnings. They are the first notes.

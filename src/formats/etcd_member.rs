@@ -48,7 +48,8 @@ impl Syntax {
         }
     }
 
-    fn set_state(self, text: &str, value: &str) -> Result<String> {
+    /// Sets or adds `initial-cluster-state`.
+    pub fn set_state(self, text: &str, value: &str) -> Result<String> {
         match (self.flag(text, STATE)?, self) {
             (Some(_), _) => self.set(text, STATE, value),
             (None, Self::Words) => etcd_conf::insert_after(text, MEMBERS, STATE, value),

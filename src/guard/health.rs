@@ -38,6 +38,8 @@ pub(super) struct Health {
 /// Parts that approved plans have ended on purpose.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Ended {
+    /// Whether a restore replaces the whole cluster. Its last step verifies the new one.
+    pub all: bool,
     pub members: BTreeSet<u64>,
     /// Hosts whose member was removed.
     pub hosts: BTreeSet<HostName>,
@@ -49,7 +51,8 @@ pub(super) struct Ended {
 impl Ended {
     fn includes(&self, (part, host): &Place) -> bool {
         let is_among = |hosts: &BTreeSet<HostName>| host.as_ref().is_some_and(|host| hosts.contains(host));
-        is_among(&self.hosts)
+        self.all
+            || is_among(&self.hosts)
             || match part {
                 Service::Member(id) => self.members.contains(id),
                 Service::EtcdPort(_) => false,
@@ -106,6 +109,9 @@ impl Site {
     }
 
     pub(super) async fn read_health(&self, ended: &Ended) -> Health {
+        if ended.all {
+            return Health::default();
+        }
         let serving = self.masters().filter(|master| !ended.includes(&(Service::Apiserver, Some(master.name.clone()))));
         let apiservers: Vec<_> = serving.map(|master| api_at(&self.cluster, master)).collect();
         let etcd = EtcdLook::new(&self.remote, self.etcd.access().clone());

@@ -20,6 +20,15 @@ pub enum MemberKey {
     PeerUrl(String),
 }
 
+/// The etcd that a restore or its undo ends. `restored` is the ID of the restored cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Replacement {
+    /// Each other cluster. It may have quorum only if the question says so.
+    Restore { restored: u64, ends_quorum: bool },
+    /// The restored cluster on its first host, as long as that lacks the mark.
+    Undo { restored: u64, host: HostName, api_mark: PathBuf },
+}
+
 impl MemberKey {
     pub fn find<'m>(&self, seen: &'m Membership) -> Option<&'m Member> {
         match self {
@@ -36,6 +45,8 @@ pub enum Impact {
     RemovesMember(MemberKey),
     /// The member with this ID keeps running, but serves no request for a while.
     PausesMember(u64),
+    /// Says that the plan ends an etcd as a whole.
+    ReplacesEtcd(Replacement),
     /// Changes labels or taints of a node, or evicts its pods.
     ChangesNode {
         at: ApiAt,
@@ -75,6 +86,7 @@ impl Impact {
             Self::OnHost(_, Effect::Moves(_) | Effect::ReplacesTree(_))
             | Self::RemovesMember(MemberKey::Id(_))
             | Self::PausesMember(_)
+            | Self::ReplacesEtcd(_)
             | Self::ChangesNode { .. } => None,
             Self::OnHost(host, effect) => effect.path().map(|path| Thing::file(host, path)),
             Self::RemovesMember(MemberKey::PeerUrl(url)) => Some(Thing::Member { peer_url: url.clone() }),

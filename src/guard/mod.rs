@@ -4,7 +4,7 @@
 //! | [`Rule`] | file |
 //! |---|---|
 //! | 1. the right cluster | `identity.rs`, `review/objects.rs` |
-//! | 2. voters stay whole | `review/voters.rs` |
+//! | 2. voters stay whole | `review/voters.rs`, `review/replacement.rs` |
 //! | 3. only our own changes | `ledger.rs`, `review/files.rs`, `review/objects.rs` |
 //! | 4. nothing is destroyed | `review/keys.rs` |
 //! | 5. a true ending | `health.rs` |
@@ -23,7 +23,7 @@ mod site;
 mod state;
 
 pub use identity::Identity;
-pub use impact::{Impact, MemberKey};
+pub use impact::{Impact, MemberKey, Replacement};
 pub use ledger::{Intended, Ledger};
 pub use rule::{GuardError, Rule};
 pub use run::{Admit, Doubt, Guard, Proposal, Purpose, Reviewed};

@@ -111,7 +111,10 @@ impl Guard {
     /// `ledger` has the earlier runs of the same procedure.
     pub fn new(site: Site, ledger: Ledger) -> Self {
         let removed = site.cluster.hosts().filter(|node| node.role == Role::Removed);
-        let ended = Ended { hosts: removed.map(|node| node.name.clone()).collect(), ..Ended::default() };
+        // Without quorum, each question about what works would wait for its deadline.
+        let all =
+            site.observed.recovery.as_ref().is_some_and(|recovery| recovery.chosen.is_some() && !recovery.ends_quorum);
+        let ended = Ended { all, hosts: removed.map(|node| node.name.clone()).collect(), ..Ended::default() };
         let ledger = Mutex::new(Arc::new(ledger));
         let ended = Mutex::new(ended);
         Self { site, ledger, step: Mutex::default(), before: OnceCell::new(), ended }
@@ -251,6 +254,7 @@ impl Guard {
         ended.hosts.extend(leaving);
         ended.kubelets.extend(stopped);
         for impact in &impacts {
+            ended.all |= matches!(impact, Impact::ReplacesEtcd(_));
             if let Impact::DeletesNode { node, .. } = impact {
                 ended.nodes.insert(node.clone());
             }

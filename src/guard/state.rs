@@ -165,7 +165,9 @@ impl Site {
     /// State of the thing that an impact changes through an API.
     pub(super) async fn read_through_api(&self, impact: &Impact) -> Result<State, GuardError> {
         let (sum, changed) = match impact {
-            Impact::OnHost(..) | Impact::PausesMember(_) | Impact::ChangesNode { .. } => (None, None),
+            Impact::OnHost(..) | Impact::PausesMember(_) | Impact::ChangesNode { .. } | Impact::ReplacesEtcd(_) => {
+                (None, None)
+            }
             Impact::RemovesMember(key) => {
                 let seen = self.etcd.look().await.map_err(|error| RemoteError::Unexpected {
                     host: HostName::new("etcd"),

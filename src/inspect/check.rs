@@ -10,6 +10,7 @@ use super::{
     layouts,
     owner::{member_of, owner},
     preflight,
+    restore::LastRestore,
     roles::{MasterTraces, drop_unconfirmed, with_roles},
 };
 use crate::{
@@ -77,6 +78,10 @@ async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn
         read_masters(&mut file, once).await;
         (identity, members) = self::members(&file, once).await;
     }
+    let last_restore = LastRestore::read(&file, once).await;
+    if let Some(last) = &last_restore {
+        remarks.extend(last.remove_lost(&mut file, once, members.as_ref().ok()).await);
+    }
     let emptied = entries::emptied(&file, once, members.as_ref().ok()).await;
     let once = &if emptied.is_empty() {
         once.clone()
@@ -84,7 +89,7 @@ async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn
         once.cached_without(emptied.iter().map(entries::gone).collect())
     };
     file.masters.remove.extend(emptied);
-    let mut cluster = with_roles(file, once, members.as_ref().ok()).await;
+    let mut cluster = with_roles(file, once, members.as_ref().ok(), last_restore.as_ref()).await;
     layouts::follow_source(&mut cluster, members.as_ref().ok());
     let unfinished = cluster.masters.keep.iter().filter(|node| cluster.unfinished.contains(&node.name));
     remarks.extend(unfinished.map(entries::unfinished));
@@ -96,6 +101,10 @@ async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn
         members
     };
     let mut observed = Box::pin(preflight(&cluster, once, members, progress)).await;
+    if let Some(last) = &last_restore {
+        remarks.extend(last.findings(&cluster, once, &observed).await);
+    }
+    observed.last_restore = last_restore;
     observed.findings.splice(0..0, remarks);
     let hashes = Box::pin(consistency::compare_hashes(&cluster, &observed, etcd.as_ref())).await;
     observed.findings.extend(hashes);

@@ -26,6 +26,7 @@ pub mod parity;
 mod preflight;
 pub mod protection;
 mod requests;
+pub mod restore;
 mod roles;
 
 pub use check::{Checked, check, check_with};

@@ -7,6 +7,7 @@ use super::{
     joining,
     owner::{member_of, owner},
     parity::Parity,
+    restore::{LastRestore, Recovery},
 };
 use crate::{
     cluster::{Cluster, HostName, Installed, Node},
@@ -22,6 +23,9 @@ pub struct Observed {
     pub etcd: Result<Membership, String>,
     /// Nodes of Kubernetes.
     pub nodes: NodesLook,
+    pub last_restore: Option<LastRestore>,
+    /// Only for a restore that can run.
+    pub recovery: Option<std::sync::Arc<Recovery>>,
     pub joining: joining::Joining,
     /// haproxy, keepalived and kube-vip on the masters.
     pub balancers: Balancers,

@@ -73,6 +73,8 @@ pub async fn preflight(
         hosts,
         etcd,
         nodes,
+        last_restore: None,
+        recovery: None,
         joining: Joining::default(),
         balancers: Balancers::default(),
         endpoints: Endpoints::default(),

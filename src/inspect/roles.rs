@@ -8,6 +8,7 @@ use super::{
     Finding, entries,
     host::Presence,
     owner::{member_of, owner},
+    restore::LastRestore,
 };
 use crate::{
     cluster::{Cluster, HostName, Layout, Node, backup_name},
@@ -33,7 +34,12 @@ pub(super) struct MasterTraces {
 /// Tells the existing masters from the new ones. Existing are the voters of etcd, or without a member list the masters with
 /// etcd's data. In doubt, a master counts as existing, because the steps for new masters replace files. But one that a
 /// procedure is still adding, by banister or by hand, stays new until its control plane is started.
-pub(super) async fn with_roles(file: Cluster, remote: &Reader, members: Option<&Membership>) -> Cluster {
+pub(super) async fn with_roles(
+    file: Cluster,
+    remote: &Reader,
+    members: Option<&Membership>,
+    restore: Option<&LastRestore>,
+) -> Cluster {
     let all = join_all(file.masters.target().map(|node| MasterTraces::read(&file, remote, node))).await;
     let backups: BTreeSet<String> = all.iter().flat_map(|p| &p.backups).cloned().collect();
     let adding = |host: &HostName| backup_name::is_adding(&backups, host, &file);
@@ -44,7 +50,9 @@ pub(super) async fn with_roles(file: Cluster, remote: &Reader, members: Option<&
         let votes = |seen| member_of(&file, seen, node).is_some_and(|m| m.started() && !m.learner);
         let member = members.map_or(!p.reached || p.etcd_data, votes);
         let member = member || (misplaced && p.etcd_data && p.kubernetes) || !file.etcd_hosts.is_empty();
-        member && (p.is_started || !adding(&p.name)) && (p.kubernetes || !any_kubernetes)
+        let is_stopped = restore.is_some_and(|last| !last.is_complete && last.record.stopped.contains(&node.address));
+        (is_stopped && p.kubernetes == any_kubernetes)
+            || (member && (p.is_started || !adding(&p.name)) && (p.kubernetes || !any_kubernetes))
     };
     let existing: Vec<_> = file.masters.target().zip(&all).filter(is_part).map(|(_, p)| &p.name).collect();
     let mut unfinished: Vec<_> = existing.iter().copied().filter(|host| adding(host)).cloned().collect();

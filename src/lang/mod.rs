@@ -21,6 +21,7 @@
 #[macro_use]
 mod macros;
 
+mod amounts;
 mod both;
 mod choice;
 mod hidden;
@@ -28,6 +29,7 @@ mod list;
 mod translate;
 mod wrap;
 
+pub use amounts::{age, bytes};
 pub use both::Words;
 pub use choice::from_locale;
 pub use hidden::is_hidden;

@@ -44,6 +44,7 @@ procedures! {
     Undo,
     Masters,
     Defrag,
+    Restore,
 }
 
 impl Goal {

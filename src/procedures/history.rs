@@ -20,7 +20,7 @@ use crate::{
     guard::Identity,
     old_names,
     remote::Reader,
-    steps::{clients, etcd, host},
+    steps::{clients, etcd, host, restore},
 };
 
 /// All runs that share one backup directory, oldest first.
@@ -92,9 +92,11 @@ pub fn begun(lines: &[Line]) -> Vec<Begun> {
     steps
 }
 
-/// The line at which the removal of a member began. No undo goes back further: the older files name a master that is gone.
+/// The line at which the removal of a member began, or the API on restored data. No undo goes back further: the older files name
+/// a master that is gone.
 fn last_removal(lines: &[Line]) -> Option<usize> {
-    let removes = |step| [etcd::remove::ABOUT.kind, host::retire::ABOUT.kind].contains(&kind_of(step));
+    let removes =
+        |step| [etcd::remove::ABOUT.kind, host::retire::ABOUT.kind, restore::start::API.kind].contains(&kind_of(step));
     lines.iter().rposition(|line| matches!(&line.record, Record::ActionIntent { step, .. } if removes(step)))
 }
 

@@ -2,8 +2,10 @@
 
 use std::{cmp::Reverse, sync::Arc};
 
+use futures::future::BoxFuture;
+
 use super::{
-    KindsOfPhase,
+    Goal, KindsOfPhase, Workplace,
     history::{History, Runs},
     offer::{Offer, Situation},
 };
@@ -39,6 +41,21 @@ pub trait Procedure: Send + Sync {
     /// The steps for this cluster, in the order in which they run. Finished ones are included: each step recognizes that
     /// itself. `earlier` are the steps of the runs that this one continues.
     fn steps(&self, cx: &Arc<Ctx>, earlier: &[Begun]) -> Vec<SharedStep>;
+
+    /// Reads what it needs beyond the preflight check. Changes nothing.
+    fn examine<'a>(&'a self, checked: Checked, _: &'a Workplace) -> BoxFuture<'a, Checked> {
+        Box::pin(async { checked })
+    }
+
+    /// The procedure that must come first in this state of the cluster. `local_dir` has the backups on this machine.
+    fn instead(&self, _: &Checked, _local_dir: &std::path::Path) -> Option<Goal> {
+        None
+    }
+
+    /// The procedure that follows a successful run, after a new preflight check.
+    fn then(&self, _: &Ctx) -> Option<Goal> {
+        None
+    }
 
     /// How severe a finding of the preflight check is for it.
     fn severity(&self, finding: &Finding) -> Severity;

@@ -50,7 +50,7 @@ pub struct Workplace {
 }
 
 impl Workplace {
-    fn now(&self) -> jiff::Timestamp {
+    pub(super) fn now(&self) -> jiff::Timestamp {
         self.date.unwrap_or_else(jiff::Timestamp::now)
     }
 }
@@ -60,6 +60,8 @@ impl Workplace {
 pub struct Prepared {
     pub cx: Arc<Ctx>,
     pub steps: Vec<PhasedStep>,
+    /// See [`Procedure::then`](super::Procedure::then).
+    pub then: Option<Goal>,
     goal: Goal,
     workplace: Workplace,
     identity: Identity,
@@ -77,9 +79,13 @@ pub async fn prepare(task: &Task, checked: &Checked, workplace: Workplace) -> Re
         return Err(trs!("no master in the cluster file is part of this cluster").into());
     }
     let remote = Reader::new(workplace.remote.clone());
-    let identity = Identity::read(&checked.cluster, &checked.observed, &remote).await;
+    let mut identity = Identity::read(&checked.cluster, &checked.observed, &remote).await;
+    let recovery = checked.observed.recovery.as_ref();
+    // A restore changes the ID, and its run logs must fit before and after.
+    identity.etcd.take_if(|_| recovery.is_some());
     let history = History::read(&*workplace.run_logs, &cluster, &identity, &remote).await?;
-    let new = procedure.backup_name(&cluster, workplace.now());
+    let new =
+        recovery.map_or_else(|| procedure.backup_name(&cluster, workplace.now()), |recovery| recovery.name.clone());
     let backup_name = match procedure.continues(&history, &new) {
         Some(runs) => runs.backup_name.clone(),
         None => backup_dir::choose(new, &cluster, &remote).await.to_string(),
@@ -105,7 +111,8 @@ pub async fn prepare(task: &Task, checked: &Checked, workplace: Workplace) -> Re
         added: Vec::new(),
     });
     let steps = in_phases(task, &cx, procedure.steps(&cx, &earlier))?;
-    Ok(Prepared { cx, steps, goal: procedure.clone(), workplace, identity, ledger, earlier })
+    let then = procedure.then(&cx).filter(|_| task.stop_after.is_none());
+    Ok(Prepared { cx, steps, then, goal: procedure.clone(), workplace, identity, ledger, earlier })
 }
 
 /// Gives each step its phase, and leaves out those after the last phase of the task.

@@ -70,6 +70,13 @@ impl Procedure for Undo {
 
     /// An undo must work when the masters that it removes are down.
     fn lock_hosts(&self, cx: &Ctx) -> Vec<HostName> {
+        // A restore has had no majority either.
+        if matches!(Goal::of_backup(&cx.backup_name), Goal::Restore(_)) {
+            let mut reached: Vec<_> =
+                cx.cluster.masters.target().filter(|node| cx.observed.host(&node.name).is_some()).collect();
+            reached.sort_by_key(|node| node.address);
+            return reached.into_iter().map(|node| node.name.clone()).collect();
+        }
         let added = added_masters(cx);
         cx.cluster.by_address().map(|node| node.name.clone()).filter(|name| !added.contains(name)).collect()
     }

@@ -20,6 +20,7 @@ use super::{
     op::Runtime,
     script::{
         balancer::{Address, parse_addresses},
+        databases::{self, DatabaseFile},
         etcd_version, facts,
         firewall::Rules,
         holders::{self, Holder},
@@ -119,6 +120,11 @@ impl HostReader<'_> {
 
     pub async fn need_bytes(self, path: &Path) -> Result<Bytes> {
         Ok(self.ok(&Look::ReadFile { path: path.to_owned() }).await?.stdout)
+    }
+
+    /// Parts of a file, one after the other.
+    pub async fn parts(self, path: &Path, parts: Vec<std::ops::Range<u64>>) -> Result<Bytes> {
+        Ok(self.ok(&Look::ReadParts { path: path.to_owned(), parts }).await?.stdout)
     }
 
     /// A file that is not UTF-8 is an error, so that an edit keeps every other byte.
@@ -369,6 +375,12 @@ impl HostReader<'_> {
     pub async fn etcd_data(self, dir: &Path) -> Result<Option<StoredData>> {
         let out = self.find(&Look::StoredMember { data: dir.to_owned() }).await?;
         Ok(out.map(|out| StoredData { member: StoredMember::parse(&out.text()) }))
+    }
+
+    /// See [`Look::FindDatabases`].
+    pub async fn databases(self, data: &Path, backups: &Path, named: Vec<PathBuf>) -> Result<Vec<DatabaseFile>> {
+        let look = Look::FindDatabases { data: data.to_owned(), backups: backups.to_owned(), named };
+        Ok(databases::parse(&self.ok(&look).await?.text()))
     }
 
     /// Searches etcd's data directory for members and nodes.

@@ -59,7 +59,7 @@ pub(super) fn check_leader(seen: &Membership) -> Option<Finding> {
 }
 
 /// Blocks the addition of another member unless this one is a healthy voter.
-fn check_healthy_voter(member: &Member) -> Option<Finding> {
+pub(super) fn check_healthy_voter(member: &Member) -> Option<Finding> {
     let name = name_of(member);
     if !member.healthy() {
         let fix = if member.started() {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 use crate::lang;
+pub use crate::lang::{age, bytes};
 
 /// Width in columns.
 pub fn width(text: &str) -> usize {
@@ -94,15 +95,6 @@ pub fn rate(done: u64, running: Duration) -> String {
     format!("  {}/s", bytes(u64::try_from(per_second).unwrap_or(u64::MAX)))
 }
 
-/// Formats bytes as `512 B` or `1.5 MiB`.
-#[expect(clippy::cast_precision_loss, reason = "three digits are shown")]
-pub fn bytes(n: u64) -> String {
-    let units = [(40_u32, "TiB"), (30, "GiB"), (20, "MiB"), (10, "KiB")];
-    let Some((bits, unit)) = units.into_iter().find(|(bits, _)| n >> *bits > 0) else { return format!("{n} B") };
-    let value = n as f64 / (1_u64 << bits) as f64;
-    if value < 100.0 { format!("{value:.1} {unit}") } else { format!("{value:.0} {unit}") }
-}
-
 /// Formats a duration as `0.4 s`, `12 s`, `3 min 05 s` or `2 h 07 min`.
 pub fn duration(d: Duration) -> String {
     let s = d.as_secs();
@@ -111,16 +103,6 @@ pub fn duration(d: Duration) -> String {
         0..60 => format!("{s} s"),
         60..3600 => tr!("{minutes} min {seconds} s", minutes = s / 60, seconds = format_args!("{:02}", s % 60)),
         _ => tr!("{hours} h {minutes} min", hours = s / 3600, minutes = format_args!("{:02}", s / 60 % 60)),
-    }
-}
-
-/// Seconds in one unit, as in kubectl.
-pub fn age(seconds: u64) -> String {
-    match seconds {
-        0..120 => tr!("{n} s", n = seconds),
-        120..7_200 => tr!("{n} min", n = seconds / 60),
-        7_200..172_800 => tr!("{n} h", n = seconds / 3600),
-        _ => tr!("{n} d", n = seconds / 86_400),
     }
 }
 

@@ -377,6 +377,8 @@ pub fn observed(blocked: bool) -> Observed {
         );
     }
     Observed {
+        last_restore: None,
+        recovery: None,
         joining: Joining::default(),
         balancers: Balancers::default(),
         endpoints: banister::inspect::endpoint::Endpoints::default(),

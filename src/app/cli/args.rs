@@ -92,6 +92,8 @@ pub enum Command {
     Renew(RenewArgs),
     /// Free up space in etcd, and clear its NOSPACE alarm
     Defrag(super::DefragArgs),
+    /// Restore etcd after its quorum is lost: from a surviving member, a snapshot or a backup
+    Restore(super::RestoreArgs),
     /// Undo the latest change, the last step first; a removed master stays removed
     Undo(UndoArgs),
     /// Show who did what, when and where, and what can still be undone
@@ -348,7 +350,7 @@ pub struct ReplayArgs {
 }
 
 /// Accepts one of these phases, by name or by number.
-fn phases(all: &'static [Phase]) -> impl TypedValueParser<Value = Phase> {
+pub(super) fn phases(all: &'static [Phase]) -> impl TypedValueParser<Value = Phase> {
     phases_with(all, |phase| Some(phase.help))
 }
 

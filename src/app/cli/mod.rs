@@ -6,9 +6,11 @@ mod help;
 mod old_arguments;
 mod old_report;
 mod read;
+mod restore;
 mod thresholds;
 
 pub use args::*;
 pub use defrag::DefragArgs;
 pub use old_report::old_json;
 pub use read::read;
+pub use restore::RestoreArgs;

@@ -55,6 +55,7 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
         Command::Replay(args) => return replay::run(args).await,
         Command::Approve(args) => return approve::run(args),
         Command::Defrag(args) => &args.file,
+        Command::Restore(args) => &args.file,
         Command::Apply(ApplyArgs { file, .. })
         | Command::Undo(UndoArgs { file, .. })
         | Command::Renew(RenewArgs { file, .. })
@@ -89,10 +90,7 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
 /// Reads the cluster of `file`: a cluster file, the name of a saved cluster, or the address of a master.
 async fn find_cluster(command: &Command, file: &Path, has_lang: bool, console: &Console) -> Result<Arc<Cluster>, u8> {
     let saved = address::saved(file);
-    let takes_address = matches!(
-        command,
-        Command::Check(_) | Command::Renew(_) | Command::Defrag(_) | Command::Undo(_) | Command::Report(_)
-    );
+    let takes_address = !matches!(command, Command::Apply(_) | Command::Plan(_));
     let found = if takes_address && saved.is_none() { address::find(file, console).await? } else { None };
     let save = match command {
         Command::Check(args) => args.save.as_ref(),
@@ -128,6 +126,11 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: 
         Command::Undo(args) => {
             let flags = args.no_tui.flags(OnFailure::Stop, args.take_over_lock);
             run_steps(hosts, Task::whole(Undo), flags, Extras { theme, ..Extras::default() }, console).await
+        }
+        Command::Restore(args) => {
+            let extras = Extras { powered_off: args.powered_off.clone(), ..args.run.extras(theme) };
+            let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
+            run_steps(hosts, args.task(), flags, extras, console).await
         }
         Command::Report(args) => report::print(hosts.cluster(), &args),
         Command::Plan(args) => {

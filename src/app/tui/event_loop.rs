@@ -96,6 +96,8 @@ pub(super) struct Tui<'t> {
     pub checked: Option<(Checked, Instant)>,
     /// The run of the plan page.
     pub ready: Option<Box<Ready>>,
+    /// The procedure whose plan opens after the current run.
+    pub then: Option<crate::procedures::Goal>,
     pub events: Option<UnboundedReceiver<Event>>,
     pub stop: Arc<AtomicBool>,
     pub live: Live,
@@ -138,6 +140,7 @@ impl<'t> Tui<'t> {
             job: JoinSet::new(),
             checked: None,
             ready: None,
+            then: None,
             events: None,
             stop: Arc::default(),
             live: Live::default(),

@@ -90,12 +90,18 @@ impl Tui<'_> {
         let is_first = self.checked.replace((checked, Instant::now())).is_none();
         if is_first && let Some(task) = &self.visit.task {
             self.tell(Msg::Intend(Intent::of(task.goal.clone())));
+        } else if let Some(next) = self.then.take() {
+            self.tell(Msg::Intend(Intent::of(next)));
         }
     }
 
     pub fn plan(&mut self, intent: &Intent) -> Result<(), String> {
         self.ready = None;
         let (Some(open), Some((checked, ended))) = (&self.visit.hosts, self.checked.clone()) else { return Ok(()) };
+        if let Some(first) = self.session_for(open).instead(&intent.goal, &checked) {
+            self.tell(Msg::Intend(Intent::of(first)));
+            return Ok(());
+        }
         let (hosts, file) = edit::preview(open, &intent.edit)?;
         let given = self.visit.task.clone().filter(|task| task.goal == intent.goal);
         let task = given.unwrap_or_else(|| Task::whole(intent.goal.clone()));
@@ -132,6 +138,7 @@ impl Tui<'_> {
         let checked = ready.checked.clone();
         self.use_hosts(hosts, session);
         self.show(checked);
+        self.then.clone_from(&prepared.then);
         let (events, arriving) = mpsc::unbounded_channel();
         self.events = Some(arriving);
         self.stop = Arc::default();
@@ -189,6 +196,7 @@ impl Tui<'_> {
 
     pub fn finish(&mut self, Ending { outcome, why }: Ending) {
         self.outcome = outcome;
+        self.then.take_if(|_| outcome != Outcome::Done);
         self.tell(Msg::Engine(Event::Finished(outcome, why)));
         match self.visit.hosts.as_ref().map(|hosts| report::write(hosts.cluster())) {
             Some(Ok(Some(path))) => self.tell(Msg::Report(path)),

@@ -53,7 +53,13 @@ impl Engine {
         let later = if self.operator.style() == Style::Groups { &run.steps[run.at + 1..] } else { &[] };
         let with = covered(step, risk, !run.locked, later).await;
         let further = further(step, risk, later).await;
-        let word = || id.host.as_ref().map_or_else(|| id.kind.to_owned(), ToString::to_string);
+        let word = || {
+            id.host
+                .as_ref()
+                .map(ToString::to_string)
+                .or_else(|| plan.word.clone())
+                .unwrap_or_else(|| id.kind.to_owned())
+        };
         let type_this = (risk == Risk::Quorum).then(word);
         let changed = run.was_approved(&id);
         let request =

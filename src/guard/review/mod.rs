@@ -3,6 +3,7 @@
 mod files;
 mod keys;
 mod objects;
+mod replacement;
 mod voters;
 mod walk;
 

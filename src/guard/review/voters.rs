@@ -129,6 +129,9 @@ impl Review<'_> {
     pub(super) async fn check_voter(&mut self, host: &HostName, effect: &Effect) -> Result<(), GuardError> {
         self.note_stop(host, effect);
         let Some(harm) = self.harm(host, effect) else { return self.check_master(host, effect).await };
+        if self.check_replaced(host, effect).await? {
+            return Ok(());
+        }
         let member = match self.member_on(host).await? {
             Ok(None) => return Ok(()),
             Ok(Some(member)) => member,

@@ -140,6 +140,7 @@ impl<'a> Review<'a> {
                 self.check_removal(key).await;
             }
             Impact::PausesMember(id) => self.check_pause(*id).await,
+            Impact::ReplacesEtcd(replacement) => self.check_replacement(replacement).await?,
             Impact::ChangesNode { at, node } => self.check_node(at, node, false).await?,
             Impact::DeletesNode { at, node } => {
                 self.check_node(at, node, true).await?;

@@ -27,6 +27,17 @@ codes! {
     StepUnsafe = "step.unsafe",
     StepGuard = "step.guard",
 
+    RestoreSource = "restore.source",
+    RestoreLoss = "restore.loss",
+    RestoreNotNeeded = "restore.not-needed",
+    RestoreNoSource = "restore.no-source",
+    RestoreNoMaster = "restore.no-master",
+    RestoreNotOff = "restore.not-off",
+    RestoreEndpoint = "restore.endpoint",
+    RestoreUnfinished = "restore.unfinished",
+    RestoreLostMaster = "restore.lost-master",
+    RestoreOldMember = "restore.old-member",
+
     HostNoAnswer = "host.no-answer",
     HostKey = "host.key-not-accepted",
     HostLogin = "host.login-refused",

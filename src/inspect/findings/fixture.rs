@@ -96,6 +96,8 @@ impl Base {
             hosts,
             etcd,
             nodes,
+            last_restore: None,
+            recovery: None,
             joining: Joining::default(),
             balancers: Balancers::default(),
             endpoints: crate::inspect::endpoint::Endpoints::default(),

@@ -295,7 +295,7 @@ impl Component {
     }
 
     /// Whether its process can be in a static pod.
-    pub(in crate::inspect) fn can_be_static(&self) -> bool {
+    pub fn can_be_static(&self) -> bool {
         match &self.runs {
             Runs::Pod(uid) => !uid.contains('-'),
             // Some kubelets create no cgroups for pods (`--cgroups-per-qos=false`).

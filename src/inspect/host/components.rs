@@ -41,7 +41,7 @@ impl Components {
         add_units(remote, host, likely, &mut all).await?;
         let static_pods = static_pod_dir(remote, host, &all).await?;
         let dir = static_pods.as_ref().unwrap_or(&likely.kube.manifests);
-        let manifests = Manifests::read(remote, host, dir).await?;
+        let manifests = Manifests::read_with_parked(remote, host, dir).await?;
         find_manifests(&mut all, &manifests);
         drop_proxy_pods(&mut all);
         for program in POD_PROGRAMS {

@@ -19,7 +19,7 @@ use crate::{
     },
     remote::{
         Reader, RemoteError, clean,
-        script::{pod_log::StaticContainer, processes::Program},
+        script::{container::unparked, pod_log::StaticContainer, processes::Program},
     },
 };
 
@@ -49,6 +49,20 @@ impl Manifests {
                 Answer::Refused(why) => Err(clean::line(&why)),
             };
             manifests.files.insert(clean::line(name), pod);
+        }
+        Ok(manifests)
+    }
+
+    /// Like [`Self::read`], and with the manifests that banister has parked, under their own names.
+    pub async fn read_with_parked(remote: &Reader, host: &HostName, dir: &Path) -> Result<Self, RemoteError> {
+        let mut manifests = Self::read(remote, host, dir).await?;
+        for name in or_default(remote.on(host).names(dir).await)?.iter().take(MOST) {
+            if let Some(own) = unparked(Path::new(name))
+                && let Answer::There(text) = ask(remote, host, &dir.join(name)).await?
+            {
+                let pod = StaticPod::parse(&String::from_utf8_lossy(&text));
+                manifests.files.entry(clean::line(&own.to_string_lossy())).or_insert(pod);
+            }
         }
         Ok(manifests)
     }

@@ -8,7 +8,6 @@ use std::{
     time::Duration,
 };
 
-use sha1::{Digest as _, Sha1};
 use tokio::sync::watch;
 
 use super::{config::Config, links, space::Space, store::Store, words::Words};
@@ -20,6 +19,7 @@ use crate::{
         world::World,
     },
     remote::etcd::Version,
+    remote::etcd::ids::{cluster_id, member_id},
 };
 
 /// Time without a leader after the old one is gone. etcd's election timeout is 1 s, and an election takes up to 2 s.
@@ -112,24 +112,6 @@ impl Cluster {
 /// Key of a connection in [`Cluster::links`].
 pub fn pair(a: u64, b: u64) -> (u64, u64) {
     (a.min(b), a.max(b))
-}
-
-/// Member ID as etcd computes it: from peer URLs, token and, for an added member, the time in seconds.
-pub fn member_id(peer_urls: &[String], token: &str, added: Option<i64>) -> u64 {
-    let mut urls = peer_urls.to_vec();
-    urls.sort();
-    let text = urls.concat() + token + &added.map(|at| at.to_string()).unwrap_or_default();
-    first_eight(&Sha1::digest(text))
-}
-
-/// Cluster ID as etcd computes it: from the IDs of the first members.
-fn cluster_id(members: impl Iterator<Item = u64>) -> u64 {
-    let bytes: Vec<u8> = members.flat_map(u64::to_be_bytes).collect();
-    first_eight(&Sha1::digest(bytes))
-}
-
-fn first_eight(sum: &[u8]) -> u64 {
-    sum.iter().take(8).fold(0, |id, byte| id << 8 | u64::from(*byte))
 }
 
 /// Running etcd process.

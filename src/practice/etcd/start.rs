@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use super::{
     config::{Config, Pair},
     links::{resolved, wrong_name},
-    model::{Cluster, Process, member_id},
+    model::{Cluster, Process},
     words::{Words, go_members},
 };
 use crate::{
@@ -25,6 +25,7 @@ use crate::{
         world::World,
     },
     remote::{
+        etcd::ids::member_id,
         etcd::{Version, wal::StoredMember},
         op::Owner,
         script::etcd_version,

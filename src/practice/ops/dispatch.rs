@@ -73,7 +73,9 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         Look::StoredMember { data } => look::stored_member(host, data),
         // The only proxy of a simulated worker is the container that the layout names.
         Look::Idle | Look::BalancerComplaints { .. } | Look::Proxies => Done::default(),
-        Look::FollowLog { .. } | Look::FollowPods { .. } => not_simulated(&op.summary()),
+        Look::FindDatabases { .. } | Look::ReadParts { .. } | Look::FollowLog { .. } | Look::FollowPods { .. } => {
+            not_simulated(&op.summary())
+        }
     })
 }
 
@@ -134,7 +136,7 @@ fn run_do(world: &mut World, name: &HostName, op: &Do) -> Result<Done, Done> {
         Do::AcquireLock { holder, lease, over } => return lock::acquire(host, holder, *lease, over.as_ref()),
         Do::RenewLock { holder, lease } => return lock::acquire(host, holder, *lease, None),
         Do::ReleaseLock { run } => lock::release(host, run),
-        Do::SnapshotSave { .. } | Do::TlsTestEtcd { .. } | Do::RestartPod { .. } => {
+        Do::Restore { .. } | Do::SnapshotSave { .. } | Do::TlsTestEtcd { .. } | Do::RestartPod { .. } => {
             return Ok(not_simulated(&op.summary()));
         }
     }

@@ -1,10 +1,13 @@
 //! Client for etcd's API: members, their status, and membership changes.
 
+mod alone;
 mod client;
 mod error;
 mod hash;
+pub mod ids;
 mod look;
 mod members;
+pub mod protobuf;
 mod space;
 #[cfg(test)]
 mod testing;
@@ -14,6 +17,7 @@ mod usage;
 mod version;
 pub mod wal;
 
+pub use alone::OwnStatus;
 pub use client::{EtcdAccess, EtcdApi, EtcdLook, client_of};
 pub use error::{EtcdError, Refusal};
 pub use hash::{Hashes, MemberHash};

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
+use super::protobuf::{self, number};
 use crate::remote::script::shell::{NOT_THERE, qp};
 
 /// Type of the record with the IDs. Each file has one, right after a checksum.
@@ -44,49 +45,12 @@ impl StoredMember {
             let length = usize::try_from(u64::from_le_bytes(*frame) & (u64::MAX >> 8)).ok()?;
             let record = after.get(..length)?;
             if number(record, 1) == Some(METADATA) {
-                let Field::Bytes(ids) = field(record, 3)? else { return None };
+                let ids = protobuf::bytes(record, 3)?;
                 return Some(Self { member: number(ids, 1)?, cluster: number(ids, 2)? });
             }
             rest = after.get(length + usize::from(frame[7] & 7)..)?;
         }
     }
-}
-
-/// Value in a protobuf message.
-enum Field<'a> {
-    Number(u64),
-    Bytes(&'a [u8]),
-}
-
-fn number(message: &[u8], wanted: u64) -> Option<u64> {
-    if let Field::Number(number) = field(message, wanted)? { Some(number) } else { None }
-}
-
-fn field(mut message: &[u8], wanted: u64) -> Option<Field<'_>> {
-    loop {
-        let key = varint(&mut message)?;
-        let number = varint(&mut message)?;
-        let value = match key & 7 {
-            0 => Field::Number(number),
-            2 => Field::Bytes(message.split_off(..usize::try_from(number).ok()?)?),
-            _ => return None,
-        };
-        if key >> 3 == wanted {
-            return Some(value);
-        }
-    }
-}
-
-fn varint(bytes: &mut &[u8]) -> Option<u64> {
-    let mut value = 0;
-    for shift in (0..64).step_by(7) {
-        let byte = *bytes.split_off_first()?;
-        value |= u64::from(byte & 0x7f) << shift;
-        if byte < 0x80 {
-            return Some(value);
-        }
-    }
-    None
 }
 
 #[cfg(test)]

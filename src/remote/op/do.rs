@@ -90,6 +90,8 @@ pub enum Do {
     /// Prints the status of the restored database like [`Look::SnapshotStatus`](super::Look::SnapshotStatus), and always
     /// removes the scratch directory, which must not exist before. `bin` contains `etcdctl` and `etcdutl`.
     SnapshotTrial { bin: PathBuf, path: PathBuf, scratch: PathBuf },
+    /// A part of a restore.
+    Restore { part: Box<super::RestoreOp> },
     /// Runs a temporary single-node etcd for the TLS test, until the channel closes. It uses the ports and certificates
     /// of this host, but its own cluster token and a scratch data directory. At the end, prints the last lines of its
     /// log on standard error.
@@ -168,6 +170,7 @@ impl Do {
         match self {
             Self::AcquireLock { .. } | Self::RenewLock { .. } | Self::ReleaseLock { .. } => 10,
             Self::UnparkManifest { .. } => 20,
+            Self::Restore { part } => part.deadline(),
             Self::RestartPod { seconds, .. } => seconds + 30,
             Self::RestartContainer { .. } => 90,
             Self::Systemctl { .. } | Self::FirewallOff(_) | Self::OpenPorts { .. } | Self::ClosePorts { .. } => 120,
@@ -226,6 +229,7 @@ impl Do {
             Self::StopUnit { unit } => {
                 ["stop", "disable", "reset-failed"].map(|verb| format!("systemctl {verb} {unit}.service")).join(", ")
             }
+            Self::Restore { part } => part.summary(),
             Self::DaemonReload => "systemctl daemon-reload".into(),
             Self::SetHostname { name } => tr!("set hostname to {name}", name),
             Self::AddUser { name, .. } => tr!("create system user {name}", name),

@@ -135,6 +135,7 @@ impl Do {
             Self::EndContainer { container } => Effect::Restarts(Service::Container(container.name.clone())),
             Self::RestartContainer { container } => Effect::Restarts(Service::Container(container.clone())),
             Self::RestartPod { program, .. } => Effect::Restarts(Service::Pod(*program)),
+            Self::Restore { part } => part.effect(),
             Self::StopPods => Effect::Stops(Service::AllPods),
             Self::Systemctl { verb: UnitVerb::Start | UnitVerb::Enable | UnitVerb::ResetFailed, .. }
             | Self::MakeDir { .. }

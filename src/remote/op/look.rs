@@ -106,6 +106,11 @@ pub enum Look {
     /// [`StoredMember::parse`](crate::remote::etcd::wal::StoredMember::parse) parses them. Exits with status 44 if the
     /// directory has no data.
     StoredMember { data: PathBuf },
+    /// Lists the database in etcd's directory `data`, the `named` files, and the databases and snapshots in `backups` and in
+    /// other usual places; [`parse`](crate::remote::script::databases::parse) parses the output.
+    FindDatabases { data: PathBuf, backups: PathBuf, named: Vec<PathBuf> },
+    /// Prints these bytes of a file, which can be secret. Exits with status 44 if it does not exist.
+    ReadParts { path: PathBuf, parts: Vec<std::ops::Range<u64>> },
     /// Prints the addresses that the host announces, as `INTERFACE ADDRESS/PREFIX` lines.
     Addresses,
     /// Lets haproxy or keepalived test its files. Prints nothing if they pass, or else a checksum of the complaints:
@@ -143,7 +148,10 @@ impl Look {
         match self {
             Self::Facts { .. } => trs!("read system information").into(),
             Self::ReadFile { path } => tr!("read {path}", path = path.display()),
-            Self::ReadSecret { path } => tr!("read {path} (into memory only)", path = path.display()),
+            Self::FindDatabases { .. } => tr!("search for data and snapshots of etcd"),
+            Self::ReadSecret { path } | Self::ReadParts { path, .. } => {
+                tr!("read {path} (into memory only)", path = path.display())
+            }
             Self::Stat { paths } | Self::StatSmall { paths, .. } => tr!("stat {paths}", paths = list(paths)),
             Self::ListTree { dir } => tr!("list {dir}", dir = dir.display()),
             Self::ListDir { dir } => tr!("list the names in {dir}", dir = dir.display()),

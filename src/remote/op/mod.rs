@@ -11,6 +11,7 @@ mod r#do;
 mod effect;
 mod look;
 mod put;
+mod restore;
 mod words;
 
 pub use any::Op;
@@ -21,6 +22,7 @@ pub use r#do::Do;
 pub use effect::{Effect, Service};
 pub use look::Look;
 pub use put::Put;
+pub use restore::{FirstMember, RestoreOp, staged};
 pub(super) use words::list;
 
 pub use crate::pki::{hex, sha256_hex};

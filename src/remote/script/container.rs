@@ -97,6 +97,12 @@ pub fn parked(manifest: &Path) -> PathBuf {
     manifest.with_file_name(format!(".{name}.banister-parked"))
 }
 
+/// Normal path of a parked manifest; `None` for any other file.
+pub fn unparked(there: &Path) -> Option<PathBuf> {
+    let name = there.file_name()?.to_str()?.strip_prefix('.')?.strip_suffix(".banister-parked")?;
+    Some(there.with_file_name(name)).filter(|path| parked(path) == there)
+}
+
 /// `inside` prints the path of the host file `$f` inside container `$c`. A mount of the file itself comes before a
 /// mount of its directory.
 const INSIDE: &str = r#"inside() {

@@ -2,6 +2,7 @@
 
 pub mod balancer;
 pub mod container;
+pub mod databases;
 pub mod etcd_version;
 pub mod facts;
 pub mod files;
@@ -14,6 +15,7 @@ pub mod package;
 pub mod pod_log;
 pub mod processes;
 pub mod proxy;
+pub mod restore;
 pub mod shell;
 pub mod stat;
 pub mod stored_hosts;

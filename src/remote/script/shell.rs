@@ -5,8 +5,8 @@
 use std::path::{Path, PathBuf};
 
 use super::{
-    balancer, container, etcd_version, facts, files, firewall, holders, kubeadm, lock, node_setup, package, pod_log,
-    processes, proxy, stat, stored_hosts, tree, unit,
+    balancer, container, databases, etcd_version, facts, files, firewall, holders, kubeadm, lock, node_setup, package,
+    pod_log, processes, proxy, stat, stored_hosts, tree, unit,
 };
 use crate::remote::{
     clean,
@@ -116,6 +116,8 @@ impl Look {
             Self::FollowPods { components, lines } => container::follow(components, *lines),
             Self::StoredHosts { database } => stored_hosts::script(database),
             Self::StoredMember { data } => wal::script(data),
+            Self::FindDatabases { data, backups, named } => databases::find(data, backups, named),
+            Self::ReadParts { path, parts } => databases::read_parts(path, parts),
             Self::Addresses => balancer::addresses(),
             Self::BalancerComplaints { balancer } => balancer::complaints(balancer),
             // One line per address and type of socket.
@@ -175,6 +177,7 @@ impl Do {
             Self::RestartContainer { container } => format!("docker restart {} >/dev/null", q(container)),
             Self::RestartPod { manifest, program, seconds } => container::restart_pod(manifest, *program, *seconds),
             Self::UnparkManifest { manifest } => container::unpark(manifest),
+            Self::Restore { part } => part.script(),
             Self::StopPods => container::STOP_PODS.into(),
             Self::PullImage { runtime, image } => node_setup::pull(runtime, image),
             Self::RemoveImage { runtime, image } => node_setup::remove(runtime, image),
@@ -283,7 +286,7 @@ fn etcdctl(access: &EtcdctlAccess) -> String {
 }
 
 /// `snapshot status` and `snapshot restore` moved from etcdctl to etcdutl in 3.5; etcdctl 3.6 no longer has them.
-fn snapshot_tool(bin: &Path) -> String {
+pub(super) fn snapshot_tool(bin: &Path) -> String {
     let ctl = qp(&bin.join("etcdctl"));
     let utl = qp(&bin.join("etcdutl"));
     format!("set -e\nexport ETCDCTL_API=3\ntool={ctl}\nif [ -x {utl} ]; then tool={utl}; fi")

@@ -99,6 +99,18 @@ fn endpoint(cx: &Ctx, node: &Node) -> String {
     }
 }
 
+/// How the etcdctl in `bin` reaches the member on its own host.
+pub fn etcdctl_access(cx: &Ctx, node: &Node, bin: PathBuf) -> EtcdctlAccess {
+    let etcd = &cx.layout(node).etcd;
+    EtcdctlAccess {
+        bin,
+        endpoint: endpoint(cx, node),
+        ca: etcd.ca(),
+        cert: etcd.cert(EtcdPair::Client),
+        key: etcd.key(EtcdPair::Client),
+    }
+}
+
 impl StepOn<Cluster> for Snapshot {
     const ABOUT: &'static About = &ABOUT;
     type State = SnapshotState;
@@ -128,17 +140,10 @@ impl StepOn<Cluster> for Snapshot {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         let (node, at_least) = choose_member(cx, &seen.members)?;
-        let etcd = &cx.layout(&node.name).etcd;
         let host = &node.name;
         let path = snapshot_in(&cx.cluster.backup_dir, cx, host);
         let bin = tools(cx, host).await?;
-        let access = EtcdctlAccess {
-            bin: bin.clone(),
-            endpoint: endpoint(cx, node),
-            ca: etcd.ca(),
-            cert: etcd.cert(EtcdPair::Client),
-            key: etcd.key(EtcdPair::Client),
-        };
+        let access = etcdctl_access(cx, node, bin.clone());
         plan.run(host, Do::SnapshotSave { access, path: path.clone() });
         plan.add(VerifySnapshot {
             host: host.clone(),

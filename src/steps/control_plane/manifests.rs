@@ -8,7 +8,7 @@ use super::flag_file::FlagFile;
 use crate::{
     formats::yaml,
     inspect::{FlagSource, Manifests, StaticPod},
-    remote::script::{container::parked, processes::Program},
+    remote::script::{container::unparked, processes::Program},
     steps::prelude::*,
 };
 
@@ -41,14 +41,6 @@ pub(super) async fn read(cx: &Ctx, host: &HostName) -> Result<FlagFile> {
 
 fn name_of(path: &Path) -> String {
     path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default()
-}
-
-/// Normal path of a parked manifest; `None` for any other file.
-fn unparked(there: &Path) -> Option<PathBuf> {
-    let name = name_of(there);
-    let name = name.strip_prefix('.')?.strip_suffix(".banister-parked")?;
-    let path = there.with_file_name(name);
-    (parked(&path) == there).then_some(path)
 }
 
 /// The apiserver's manifest. If there are several, `stray` reports them.
@@ -125,7 +117,7 @@ mod tests {
     #[test]
     fn a_parked_manifest_is_known_by_its_name() {
         let path = PathBuf::from("/m/kube-apiserver.json");
-        assert_eq!(unparked(&parked(&path)), Some(path));
+        assert_eq!(unparked(&crate::remote::script::container::parked(&path)), Some(path));
         assert_eq!(unparked(Path::new("/m/.kube-apiserver.json.swp")), None);
     }
 }

@@ -2,7 +2,7 @@
 
 pub mod apiserver;
 pub mod cert;
-mod flag_file;
+pub(super) mod flag_file;
 pub(super) mod manifests;
 pub mod openssl;
 pub mod rollout;

@@ -54,7 +54,7 @@ pub struct ApiserverState {
 }
 
 /// A flag with its current and its expected value.
-struct Flag {
+pub(in crate::steps) struct Flag {
     name: &'static str,
     old: String,
     new: String,
@@ -158,7 +158,7 @@ fn unavailable(cx: &Ctx, list: &MasterList, node: &Node) -> String {
 }
 
 /// The text of a file with all etcd members and the right number of apiservers, and these flags.
-fn edit_flags(
+pub(in crate::steps) fn edit_flags(
     cluster: &Cluster,
     list: &MasterList,
     file: &FlagSource,

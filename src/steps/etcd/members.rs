@@ -95,12 +95,16 @@ pub fn stale_urls(cluster: &Cluster, masters: &MasterList) -> Vec<String> {
     masters.stale_spellings(cluster, cluster.ports.etcd_client).iter().map(|name| format!("https://{name}")).collect()
 }
 
+/// Whether a list of client URLs has only the member on the client's own host.
+pub fn is_only_local(list: &str) -> bool {
+    list.split(',').all(|url| ["//127.0.0.1:", "//[::1]:", "//localhost:"].iter().any(|local| url.contains(local)))
+}
+
 /// A list of etcd's client URLs without the stale ones, plus the missing masters. A new master gets its address, which needs
 /// no DNS. The certificate of another one can lack that, so it gets the form of the list. A list with only the local etcd stays.
 pub fn with_all_members(cluster: &Cluster, masters: &MasterList, list: &str) -> String {
     let listed: Vec<&str> = list.split(',').map(|s| s.trim().trim_end_matches('/')).collect();
-    let own_only = |s: &&str| s.contains("//127.0.0.1:") || s.contains("//[::1]:") || s.contains("//localhost:");
-    if listed.iter().all(own_only) {
+    if is_only_local(list) {
         return list.to_owned();
     }
     let spelled = |n: &Node| client_urls(cluster, n);

@@ -74,7 +74,13 @@ pub(super) async fn kubeadm_join(cx: &Ctx, node: &Node, phases: &[JoinPhase], pl
 }
 
 /// Adds an action that needs kubelet or the static pod of `program` on a new master.
-pub(super) fn add_quoting(cx: &Ctx, node: &Node, program: Program, action: impl Action + 'static, plan: &mut Plan) {
+pub(in crate::steps) fn add_quoting(
+    cx: &Ctx,
+    node: &Node,
+    program: Program,
+    action: impl Action + 'static,
+    plan: &mut Plan,
+) {
     plan.add(Quoting { action, host: node.name.clone(), kube: cx.layout(node).kube.clone(), program });
 }
 

@@ -36,7 +36,7 @@ const SLOWEST_FETCH: u64 = 5_000_000;
 pub struct JoinEtcd;
 
 /// Time for a new member to start and catch up.
-fn catch_up(seen: &Membership) -> Duration {
+pub(in crate::steps) fn catch_up(seen: &Membership) -> Duration {
     let sizes = seen.members.iter().filter_map(|m| u64::try_from(m.status.as_ref().ok()?.db_size).ok());
     // In whole minutes, so that the plan stays the same while the database changes.
     ANSWERS + Duration::from_mins(sizes.max().unwrap_or(0) / SLOWEST_FETCH / 60)
@@ -77,7 +77,7 @@ async fn make_manifest(cx: &Ctx, node: &Node, seen: &Membership) -> Result<Optio
     Ok(Some(edit.with_whole_diff(before.as_deref().map(masked), shown)))
 }
 
-fn quorum_change(seen: &Membership, member: Option<&Member>, as_learner: bool) -> QuorumChange {
+pub(in crate::steps) fn quorum_change(seen: &Membership, member: Option<&Member>, as_learner: bool) -> QuorumChange {
     let before = seen.voters();
     let during = match member {
         Some(_) => before,

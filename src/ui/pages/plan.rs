@@ -6,7 +6,8 @@ use super::{Sheet, sheet::add_headline};
 use crate::{
     cluster::{Node, Role},
     engine::{Risk, event::StepState},
-    inspect::Severity,
+    inspect::{Code, Severity},
+    procedures::Goal,
     remote::etcd::Member,
     ui::{
         brief::distinct,
@@ -51,18 +52,22 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     }
     let Some(outline) = &run.outline else { return };
     let of = |severity| outline.findings.iter().filter(move |finding| finding.severity == severity);
+    let is_restore = matches!(run.intent.goal, Goal::Restore(_));
     if of(Severity::Block).next().is_some() {
         sheet.entitle(trs!("✗ BLOCKED: nothing was changed. Fix this, then press r."), Tone::Bad);
         for finding in of(Severity::Block) {
             sheet.body.separate();
             sheet.add_finding(finding);
         }
+        add_sources(outline, &mut sheet.body);
         return;
     }
     if run.questions() > 0 {
         add_phases(run, sheet);
         add_usage(run, &mut sheet.body);
-        add_quorum(model, outline, &mut sheet.body);
+        if !is_restore {
+            add_quorum(model, outline, &mut sheet.body);
+        }
     } else if run.is_planned() {
         sheet.body.prose(trs!("✓ There is nothing to do."), Tone::Good);
     }
@@ -74,7 +79,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
             details::add_changed(line.sign, &line.text, lines);
         }
     }
-    let warnings = if model.holds_back() { Vec::new() } else { of(Severity::Warn).collect() };
+    let warnings = if model.holds_back() && !is_restore { Vec::new() } else { of(Severity::Warn).collect() };
     for finding in warnings {
         sheet.body.blank();
         if run.intent.goal.fixes(finding) {
@@ -82,6 +87,17 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         } else {
             sheet.add_finding(finding);
         }
+    }
+    add_sources(outline, &mut sheet.body);
+}
+
+/// Adds the copies of etcd's data that a restore has found.
+fn add_sources(outline: &Outline, lines: &mut Lines) {
+    for (at, source) in outline.findings.iter().filter(|finding| finding.code == Code::RestoreSource).enumerate() {
+        if at == 0 {
+            lines.blank();
+        }
+        lines.labelled("•", 2, &source.headline(), Tone::Plain);
     }
 }
 

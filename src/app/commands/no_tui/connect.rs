@@ -30,10 +30,15 @@ const PROGRESS_HOSTS: usize = 20;
 /// Runs the preflight check for a task, and prints its result.
 pub async fn start(hosts: &Hosts, task: &Task, console: &Console) -> (Session, Start) {
     let (session, checked) = check(hosts, console).await;
+    let start = start_from(&session, task, checked, console).await;
+    (session, start)
+}
+
+pub(super) async fn start_from(session: &Session, task: &Task, checked: Checked, console: &Console) -> Start {
     let start = session.start(task, checked).await;
     let Checked { cluster, observed, .. } = &start.checked;
     console.tell(&Record::check(cluster, observed), plain::preflight(observed, console.printing.detail));
-    (session, start)
+    start
 }
 
 /// Connects to the hosts, runs the preflight check and prints the progress.

@@ -5,24 +5,51 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use tokio::sync::mpsc;
 
-use super::{Console, events, start};
+use super::{
+    Console,
+    connect::{check, start_from},
+    events,
+};
 use crate::{
     app::{
         cli::OnFailure,
         options::Flags,
         session::{Hosts, Start},
     },
+    cluster::HostName,
     engine::{
         Confirmed, Ending, Operator, Outcome,
         confirm::{Choice, ConfirmRequest, Failure},
     },
+    lang::listed,
     procedures::{Prepared, Task},
     remote::script::lock::Lock,
     ui::plain::json::Record,
 };
 
 pub async fn run(hosts: &Hosts, task: &Task, flags: Flags, powered_off: &[String], console: &Console) -> Ending {
-    let (_session, Start { checked, prepared }) = start(hosts, task, console).await;
+    let (session, mut checked) = check(hosts, console).await;
+    let mut task = session.instead(&task.goal, &checked).map_or_else(|| task.clone(), Task::whole);
+    loop {
+        let start = start_from(&session, &task, checked, console).await;
+        let then = start.prepared.iter().flatten().find_map(|prepared| prepared.then.clone());
+        let ending = run_one(hosts, &task, start, flags, powered_off, console).await;
+        let Some(next) = then.filter(|_| ending.outcome == Outcome::Done) else { return ending };
+        console.say([tr!("[run] next: {title}", title = next.title())]);
+        task = Task::whole(next);
+        checked = session.check().await;
+    }
+}
+
+async fn run_one(
+    hosts: &Hosts,
+    task: &Task,
+    start: Start,
+    flags: Flags,
+    powered_off: &[String],
+    console: &Console,
+) -> Ending {
+    let Start { checked, prepared } = start;
     let Some(prepared) = prepared else {
         let why = match checked.observed.blocking().len() {
             0 => {
@@ -36,10 +63,15 @@ pub async fn run(hosts: &Hosts, task: &Task, flags: Flags, powered_off: &[String
         return Outcome::Refused.because(why);
     };
     let must_be_off = if hosts.practice() { Vec::new() } else { task.goal.must_be_off(&checked) };
-    if let Some(host) = must_be_off.iter().find(|host| powered_off.iter().all(|off| off != host.plain())) {
+    let unconfirmed: Vec<_> =
+        must_be_off.iter().map(HostName::plain).filter(|host| powered_off.iter().all(|off| off != host)).collect();
+    if !unconfirmed.is_empty() {
         let why = tr!(
-            "{host} may still run, even if it does not answer: power it off, then add --powered-off {host}",
-            host = host.plain()
+            "{hosts} may still run, even if it does not answer: power it off, then add {flags}"
+                | "{n} hosts do not answer, but may still run ({hosts}): start them if you can; or else power them off, then add {flags}"
+                    % unconfirmed.len(),
+            hosts = listed(&unconfirmed),
+            flags = format!("--powered-off {}", unconfirmed.join(" --powered-off "))
         );
         console.say([why.clone()]);
         return Outcome::Refused.because(why);

@@ -1,0 +1,11 @@
+//! The actions of a restore.
+
+mod data;
+mod processes;
+mod undo;
+mod waits;
+
+pub use data::{RaiseRevision, SendSnapshot};
+pub use processes::{Halt, Launch, Part, Starter};
+pub use undo::Unrestore;
+pub use waits::{AwaitKubelets, KubeletsReport, RestoredRuns, TestWrite};

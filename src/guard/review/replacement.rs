@@ -1,0 +1,86 @@
+//! Rule 2 in a restore, which stops members and moves their data although no quorum remains.
+
+use super::Review;
+use crate::{
+    cluster::HostName,
+    guard::{GuardError, Impact, Replacement, Rule},
+    inspect::read_running,
+    remote::{FileKind, op::Effect, script::processes::Program},
+};
+
+impl Review<'_> {
+    /// Refuses the undo of a restore after the first start of an apiserver.
+    pub(super) async fn check_replacement(&mut self, replacement: &Replacement) -> Result<(), GuardError> {
+        let Replacement::Undo { restored, host, api_mark } = replacement else { return Ok(()) };
+        let has_mark = self.remote.on(host).stat(api_mark).await?.kind != FileKind::Absent;
+        if has_mark || (self.stored_cluster(host).await? == Some(*restored) && self.find_apiserver().await?.is_some()) {
+            self.refuse(Rule::NothingDestroyed.broken(
+                Some(host),
+                trs!("the API has started on the restored data, so an undo would lose its writes"),
+                trs!("continue with `banister restore`; to use other data, name it with --snapshot"),
+            ));
+        }
+        Ok(())
+    }
+
+    /// Judges an effect that harms the etcd on a host. Returns `false` if the plan does not replace that etcd.
+    pub(super) async fn check_replaced(&mut self, host: &HostName, effect: &Effect) -> Result<bool, GuardError> {
+        let declared = |impact: &Impact| {
+            if let Impact::ReplacesEtcd(replacement) = impact { Some(replacement.clone()) } else { None }
+        };
+        let Some(replacement) = self.terms.impacts.iter().find_map(declared) else { return Ok(false) };
+        let stored = self.stored_cluster(host).await?;
+        let (restored, ends_quorum) = match replacement {
+            _ if !matches!(effect, Effect::Stops(_) | Effect::Moves(_)) => return Ok(false),
+            Replacement::Undo { restored, host: first, .. } => {
+                return Ok(first == *host && (!self.is_now || stored.is_none_or(|id| id == restored)));
+            }
+            Replacement::Restore { restored, .. } if stored == Some(restored) => return Ok(false),
+            Replacement::Restore { restored, ends_quorum } => (restored, ends_quorum),
+        };
+        let peer_port = self.site.cluster.ports.etcd_peer;
+        let runs =
+            self.remote.on(host).processes(&[Program::Etcd]).await?.iter().any(|etcd| etcd.ports.contains(&peer_port));
+        let moves_data = self.is_now
+            && effect.path().is_some_and(|path| path.starts_with(&self.site.cluster.layout(host).etcd.data));
+        let found = if runs && !ends_quorum && self.site.etcd.sees_leader(host).await {
+            tr!("etcd on {host} has quorum, and the question did not say that it stops", host)
+        } else if moves_data && runs {
+            tr!("{host}: {name} still runs", host, name = "etcd")
+        } else if moves_data
+            && !self.is_anywhere(restored).await?
+            && let Some(host) = self.find_apiserver().await?
+        {
+            tr!("{host}: {name} still runs", host, name = Program::Apiserver.name())
+        } else {
+            return Ok(true);
+        };
+        self.refuse(Rule::WholeVoters.broken(Some(host), &found, trs!("run again, and check the new plan")));
+        Ok(true)
+    }
+
+    async fn stored_cluster(&self, host: &HostName) -> Result<Option<u64>, GuardError> {
+        let data = self.remote.on(host).etcd_data(&self.site.cluster.layout(host).etcd.data).await?;
+        Ok(data.and_then(|data| Some(data.member?.cluster)))
+    }
+
+    async fn is_anywhere(&self, cluster: u64) -> Result<bool, GuardError> {
+        for master in self.site.masters() {
+            if self.stored_cluster(&master.name).await? == Some(cluster) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// A master on which one runs.
+    async fn find_apiserver(&self) -> Result<Option<HostName>, GuardError> {
+        for master in self.site.masters() {
+            let running = read_running(&self.remote, &master.name).await?;
+            if running.iter().any(|one| one.program == Program::Apiserver && (one.is_own() || one.can_be_static())) {
+                return Ok(Some(master.name.clone()));
+            }
+        }
+        Ok(None)
+    }
+}

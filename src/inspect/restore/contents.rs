@@ -1,0 +1,188 @@
+//! What etcd's database tells about itself and its cluster. The layout is the same from 3.2 to 3.6.
+
+use std::{collections::BTreeSet, path::Path};
+
+use serde::Deserialize;
+
+use super::{
+    bolt::{Database, Entry, Order},
+    file::File,
+};
+use crate::{
+    cluster::HostName,
+    pki::{CertInfo, pem_to_der},
+    remote::{
+        Reader, clean,
+        etcd::{Version, protobuf},
+    },
+};
+
+/// The bucket with all writes, by their revisions.
+pub(super) const WRITES: &str = "key";
+/// An apiserver creates it at its first start, and it cannot be deleted.
+pub(super) const FIRST_OBJECT: &str = "/registry/namespaces/kube-system";
+/// Only the control plane writes these, and both have the cluster's CA.
+const WITH_CA: [&str; 2] = [
+    "/registry/configmaps/kube-system/kube-root-ca.crt",
+    "/registry/configmaps/kube-system/extension-apiserver-authentication",
+];
+/// Number of the last writes in which a Lease is searched.
+const RECENT: usize = 200;
+
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Contents {
+    pub revision: i64,
+    /// When the last Lease was renewed, in seconds since the epoch. A copy of the file keeps that time.
+    pub renewed: Option<i64>,
+    /// Of its cluster, without the third number.
+    pub version: Option<Version>,
+    pub members: Vec<OldMember>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+pub struct OldMember {
+    #[serde(default)]
+    pub name: String,
+    #[serde(rename = "peerURLs")]
+    pub peer_urls: Vec<String>,
+    #[serde(default, rename = "isLearner")]
+    pub is_learner: bool,
+}
+
+/// The cluster of Kubernetes in a database.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(super) struct Origin {
+    /// Fingerprints of the public keys of its CAs. Empty if they were not found, or are encrypted.
+    pub ca: BTreeSet<String>,
+    pub founded: Founded,
+}
+
+/// The creation of [`FIRST_OBJECT`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(super) enum Founded {
+    #[default]
+    Unknown,
+    Never,
+    /// In seconds since the epoch.
+    At(i64),
+}
+
+impl Founded {
+    pub fn of(namespace: &[u8]) -> Self {
+        time_in(namespace, [1, 8]).map_or(Self::Unknown, Self::At)
+    }
+}
+
+/// The revision with which etcd starts on a database: that of the last write, or that of the last compaction if it is higher.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Revision {
+    pub current: i64,
+    /// Where the file has the revision of the last compaction. `None` before the first one.
+    pub compaction_at: Option<u64>,
+}
+
+/// One write in [`WRITES`].
+pub(super) struct Write<'a> {
+    pub revision: i64,
+    pub key: &'a [u8],
+    /// 0 for a deletion.
+    pub created: i64,
+    value: &'a [u8],
+}
+
+impl<'a> Write<'a> {
+    pub fn of(entry: &'a Entry) -> Self {
+        Self {
+            revision: revision_in(&entry.key),
+            key: protobuf::bytes(&entry.value, 1).unwrap_or_default(),
+            created: protobuf::number(&entry.value, 2).unwrap_or(0).cast_signed(),
+            value: protobuf::bytes(&entry.value, 5).unwrap_or_default(),
+        }
+    }
+}
+
+fn revision_in(bytes: &[u8]) -> i64 {
+    bytes.first_chunk().map_or(0, |main| i64::from_be_bytes(*main))
+}
+
+/// A time in an object of Kubernetes, by the numbers of its fields.
+fn time_in(stored: &[u8], fields: [u64; 2]) -> Option<i64> {
+    let object = protobuf::bytes(stored.strip_prefix(b"k8s\0")?, 2)?;
+    protobuf::number(fields.into_iter().try_fold(object, protobuf::bytes)?, 1)?.try_into().ok()
+}
+
+fn keys_of_certificates(value: &[u8]) -> Vec<String> {
+    const END: &[u8] = b"-----END CERTIFICATE-----";
+    let key = |start: usize| {
+        let end = start + memchr::memmem::find(&value[start..], END)? + END.len();
+        Some(CertInfo::from_der(pem_to_der(&value[start..end]).ok()?.first()?).ok()?.key_fingerprint)
+    };
+    memchr::memmem::find_iter(value, "-----BEGIN CERTIFICATE-----").filter_map(key).collect()
+}
+
+/// Reads the revision of the database in a data directory.
+pub async fn read_revision(remote: &Reader, host: &HostName, data: &Path) -> Result<Revision, String> {
+    let file = File::OnHost { remote: remote.clone(), host: host.clone(), path: data.join("member/snap/db") };
+    Database::open(file).await?.revision().await
+}
+
+impl Database {
+    async fn revision(&mut self) -> Result<Revision, String> {
+        let compaction = self.entries("meta").await?.into_iter().find(|entry| entry.key == b"finishedCompactRev");
+        let mut current = compaction.as_ref().map_or(1, |entry| revision_in(&entry.value));
+        let last = |entry| {
+            current = current.max(Write::of(&entry).revision);
+            false
+        };
+        self.walk(WRITES, Order::Backward, last).await?;
+        Ok(Revision {
+            current,
+            compaction_at: compaction.filter(|entry| entry.value.len() >= 8).map(|entry| entry.offset),
+        })
+    }
+
+    pub async fn contents(&mut self) -> Result<Contents, String> {
+        if !self.has(WRITES) {
+            return Err(tr!("it is not a snapshot of etcd"));
+        }
+        let mut renewed = None;
+        let mut left = RECENT;
+        let lease = |entry| {
+            let write = Write::of(&entry);
+            renewed = time_in(write.value, [2, 4]).filter(|_| write.key.starts_with(b"/registry/leases/kube-system/"));
+            left -= 1;
+            renewed.is_none() && left > 0
+        };
+        self.walk(WRITES, Order::Backward, lease).await?;
+        let text = |entry: &Entry| String::from_utf8_lossy(&entry.value).into_owned();
+        let version = self.entries("cluster").await?.iter().find(|entry| entry.key == b"clusterVersion").map(text);
+        let mut members: Vec<OldMember> =
+            self.entries("members").await?.iter().filter_map(|entry| serde_json::from_str(&text(entry)).ok()).collect();
+        for word in members.iter_mut().flat_map(|member| member.peer_urls.iter_mut().chain([&mut member.name])) {
+            *word = clean::line(word);
+        }
+        Ok(Contents {
+            revision: self.revision().await?.current,
+            renewed,
+            version: version.as_deref().and_then(Version::parse),
+            members,
+        })
+    }
+
+    /// Both objects are among the oldest writes.
+    pub async fn origin(&mut self) -> Result<Origin, String> {
+        let mut ca = BTreeSet::new();
+        let mut founded = None;
+        let search = |entry| {
+            let write = Write::of(&entry);
+            if write.key == FIRST_OBJECT.as_bytes() {
+                founded = Some(Founded::of(write.value));
+            } else if WITH_CA.iter().any(|key| key.as_bytes() == write.key) {
+                ca.extend(keys_of_certificates(write.value));
+            }
+            ca.is_empty() || founded.is_none()
+        };
+        let is_whole = self.walk(WRITES, Order::Forward, search).await?;
+        Ok(Origin { ca, founded: founded.unwrap_or(if is_whole { Founded::Never } else { Founded::Unknown }) })
+    }
+}

@@ -1,0 +1,239 @@
+//! The decision tree: whether a restore is needed and allowed, from which source, and on which master.
+
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use super::{
+    Chosen, LastRestore, Record, Recovery, Source, Survivor, limits,
+    masters::{find_lost, find_survivors, through_first},
+    sources::Search,
+    texts,
+};
+use crate::{
+    cluster::{BackupName, HostName, quorum},
+    inspect::{Checked, Finding, endpoint::SingleEndpoint},
+    remote::{
+        Reader,
+        etcd::ids::{cluster_id, member_id},
+    },
+};
+
+/// The least distance from each revision that is known, as etcd's manual advises.
+const BUMP: i64 = 1_000_000_000;
+/// The raised revision also follows the clock, faster than a cluster writes. So it is higher than those of an earlier restore,
+/// even if no trace of that is left. It counts from the start of 2025.
+const REVISIONS_PER_SECOND: i64 = 10_000;
+const START: i64 = 1_735_689_600;
+
+/// The options of the operator.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Request {
+    /// A file on this machine, or `HOST:PATH`.
+    pub snapshot: Option<PathBuf>,
+    /// File with the key of an encrypted backup.
+    pub identity: Option<PathBuf>,
+    pub overwrite: Overwrite,
+}
+
+/// Whether a restore may replace an etcd that has quorum, or could get it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Overwrite {
+    Never,
+    /// A person reads the question: with other data than its own.
+    #[default]
+    IfAsked,
+    Always,
+}
+
+/// Gives `checked` the masters, the findings and the [`Recovery`] of a restore. Without that, a finding blocks. `ca` are the
+/// fingerprints of the cluster's CAs, and `name` is for a restore that continues no other. Changes nothing.
+pub async fn examine(
+    file: Checked,
+    remote: &Reader,
+    request: &Request,
+    local_dir: &Path,
+    ca: &BTreeSet<String>,
+    name: BackupName,
+) -> Checked {
+    let mut checked = file.clone();
+    let mut findings = limits::of_preflight(&file);
+    let decide = async {
+        let survivors = find_survivors(&mut checked, remote).await.map_err(|e| texts::unread(&e))?;
+        let etcd =
+            checked.etcd.as_ref().filter(|_| !survivors.is_empty()).ok_or_else(|| texts::no_survivor(&file.cluster))?;
+        let now = jiff::Timestamp::now().as_second();
+        let search = Search { checked: &checked, remote, etcd, survivors: &survivors, request, local_dir, now };
+        let recovery = match search.continued()? {
+            Some(last) => search.resume(&file, last, &mut findings)?,
+            None => search.begin(&file, ca, name, &mut findings).await?,
+        };
+        findings.extend(limits::check(&checked, remote, &recovery).await.map_err(|e| texts::unread(&e))?);
+        Ok::<_, Finding>(recovery)
+    };
+    match Box::pin(decide).await {
+        Ok(recovery) => {
+            checked.etcd = checked.etcd.map(|etcd| through_first(&etcd, remote, &recovery.survivors));
+            Arc::make_mut(&mut checked.cluster).masters.keep.sort_by_key(|node| node.name != *recovery.first().host());
+            Arc::make_mut(&mut checked.observed).recovery = Some(Arc::new(recovery));
+        }
+        Err(blocker) => findings.insert(0, blocker),
+    }
+    Arc::make_mut(&mut checked.observed).findings = findings;
+    checked
+}
+
+impl Search<'_> {
+    /// The last restore, if its data is in place, and it has work left.
+    fn continued(&self) -> Result<Option<&LastRestore>, Finding> {
+        let Some(last) = &self.checked.observed.last_restore else { return Ok(None) };
+        let (restored, others): (Vec<_>, Vec<_>) =
+            self.survivors.iter().partition(|one| one.stored == Some(last.record.cluster));
+        let named = self.request.named(&self.checked.cluster);
+        let is_same_source = named.as_ref().is_none_or(|name| *name == last.record.source);
+        if restored.is_empty() {
+            return Ok(None);
+        }
+        if !last.has_api {
+            return if is_same_source { Ok(Some(last)) } else { Err(texts::other_source(last)) };
+        }
+        let has_returned = others.iter().any(|one| last.record.lost.contains(&one.node.address));
+        let has_work = if last.is_complete { has_returned && named.is_none() } else { is_same_source };
+        // Without learners, a member that was added takes the quorum until it starts.
+        let is_joining =
+            !last.is_complete && self.checked.observed.etcd.as_ref().is_ok_and(|seen| seen.waits_for(|m| !m.started()));
+        let works = is_joining || restored.iter().any(|one| one.has_leader());
+        Ok((has_work && works).then_some(last))
+    }
+
+    fn resume(&self, file: &Checked, last: &LastRestore, findings: &mut Vec<Finding>) -> Result<Recovery, Finding> {
+        let is_restored = |one: &Survivor| one.stored == Some(last.record.cluster);
+        let mut survivors = self.survivors.to_vec();
+        survivors.sort_by_key(|one| (!is_restored(one), last.record.stopped.first() != Some(&one.node.address)));
+        let old: Vec<_> = survivors.iter().filter(|one| !is_restored(one) && one.has_leader()).collect();
+        if !old.is_empty() && self.request.overwrite == Overwrite::Never {
+            return Err(texts::has_quorum(&old, true));
+        }
+        findings.push(texts::continues(last));
+        Ok(Recovery {
+            ends_quorum: !old.is_empty(),
+            ..self.recovery(file, last.name.clone(), last.record.clone(), survivors)
+        })
+    }
+
+    async fn begin(
+        &self,
+        file: &Checked,
+        ca: &BTreeSet<String>,
+        name: BackupName,
+        findings: &mut Vec<Finding>,
+    ) -> Result<Recovery, Finding> {
+        let mut sources = self.find_sources().await.map_err(|e| texts::unread(&e))?;
+        let highest = sources.iter().map(Source::revision).max().unwrap_or(0);
+        let chosen = self.choose(&mut sources, ca).await;
+        findings.extend(sources.iter().map(|source| texts::source(source, self.now)));
+        let mut chosen = chosen?;
+        // The run that has stopped the cluster had the approval for that.
+        let stopped = self.checked.observed.last_restore.as_ref().filter(|last| {
+            !last.has_api && self.survivors.iter().any(|one| last.record.stopped.first() == Some(&one.node.address))
+        });
+        if let Some(last) = stopped
+            .filter(|last| self.request.snapshot.is_none() && last.record.source != chosen.source.place.to_string())
+            && sources.iter().any(|source| {
+                source.place.to_string() == last.record.source && source.revision() < chosen.source.revision()
+            })
+        {
+            return Err(texts::other_source(last));
+        }
+        self.check_needed(&sources, &chosen, stopped.is_some())?;
+
+        let newer = sources.iter().find(|source| source.revision() > chosen.source.revision());
+        chosen.loss = texts::loss(&chosen.source, newer, self.now);
+        findings.push(texts::chosen(&chosen, newer.is_none(), sources.len()));
+        if let Some(newer) = newer {
+            findings.push(texts::lost_objects(newer, &self.loss(newer, chosen.source.revision()).await));
+        }
+
+        let endpoint_on = self.endpoint_on();
+        let mut survivors = self.survivors.to_vec();
+        survivors.sort_by_key(|one| {
+            (chosen.source.place.host() != Some(one.host()), endpoint_on.as_ref() != Some(one.host()))
+        });
+        let latest = sources.iter().find(|source| !source.members().is_empty());
+        let lost = find_lost(file, &survivors, latest.map_or(&[], Source::members));
+        let name = stopped.map_or(name, |last| last.name.clone());
+        let record = Record {
+            format: Record::FORMAT,
+            cluster: cluster_id([member_id(&survivors[0].peer_urls(), &name.to_string(), None)]),
+            revision: highest.saturating_add(BUMP).max((self.now - START) * REVISIONS_PER_SECOND),
+            source: chosen.source.place.to_string(),
+            members: latest.map_or(survivors.len() + lost.len(), |source| source.members().len()),
+            stopped: survivors.iter().map(|one| one.node.address).collect(),
+            lost: lost.iter().filter_map(|one| one.address).collect(),
+        };
+        let ends_quorum = survivors.iter().any(Survivor::has_leader);
+        Ok(Recovery { lost, ends_quorum, chosen: Some(chosen), ..self.recovery(file, name, record, survivors) })
+    }
+
+    /// Blocks if etcd has quorum, or gets it when its members start.
+    fn check_needed(&self, sources: &[Source], chosen: &Chosen, has_stopped: bool) -> Result<(), Finding> {
+        let overwrite = self.request.overwrite;
+        let is_named = self.request.snapshot.is_some();
+        if overwrite == Overwrite::Always || (overwrite == Overwrite::IfAsked && is_named) {
+            return Ok(());
+        }
+        let data_of = |one: &Survivor| {
+            sources.iter().find(|s| s.is_current && s.contents.is_ok() && s.place.host() == Some(one.host()))
+        };
+        let working: Vec<_> = self.survivors.iter().filter(|one| one.has_leader()).collect();
+        let is_empty = working.iter().all(|one| data_of(one).is_none());
+        if !(working.is_empty() || is_empty && overwrite == Overwrite::IfAsked) {
+            return Err(texts::has_quorum(&working, is_empty || !chosen.source.is_current));
+        }
+        for one in self.survivors.iter().filter(|one| one.stored.is_some() && !has_stopped) {
+            let voters: Vec<_> =
+                data_of(one).iter().flat_map(|data| data.members()).filter(|member| !member.is_learner).collect();
+            let is_whole = |other: &&Survivor| other.stored == one.stored && data_of(other).is_some();
+            let whole: Vec<_> = self
+                .survivors
+                .iter()
+                .filter(is_whole)
+                .filter(|other| voters.iter().any(|voter| other.is(voter)))
+                .collect();
+            if !voters.is_empty() && whole.len() >= quorum(voters.len()) {
+                return Err(texts::can_start(&whole, voters.len()));
+            }
+        }
+        Ok(())
+    }
+
+    fn endpoint_on(&self) -> Option<HostName> {
+        let Checked { cluster, observed, .. } = self.checked;
+        cluster
+            .masters
+            .all()
+            .find(|node| SingleEndpoint::on(cluster, observed, node).is_some())
+            .map(|node| node.name.clone())
+    }
+
+    /// Of a restore whose data is in place.
+    fn recovery(&self, file: &Checked, name: BackupName, record: Record, survivors: Vec<Survivor>) -> Recovery {
+        let listed = file.cluster.masters.target().map(|node| &node.name);
+        let empty =
+            listed.filter(|host| file.observed.host(host).is_some() && survivors.iter().all(|one| one.host() != *host));
+        let empty = empty.cloned().collect();
+        Recovery {
+            name,
+            record,
+            survivors,
+            lost: Vec::new(),
+            empty,
+            chosen: None,
+            ends_quorum: false,
+            endpoint_on: self.endpoint_on(),
+            began: self.now,
+        }
+    }
+}

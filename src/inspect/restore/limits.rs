@@ -1,0 +1,170 @@
+//! What would stop a restore halfway. It is found before anything stops.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+
+use super::{Place, Recovery, Survivor, texts::finding};
+use crate::{
+    cluster::Cluster,
+    inspect::{Checked, Code, Finding, Manifests, POD_PROGRAMS, Severity},
+    lang,
+    remote::{Reader, RemoteError, Target, etcd::Version, timeout},
+};
+
+/// Bytes for etcd's write-ahead log, or for its programs.
+const RESERVE: u64 = 192 << 20;
+/// Time for a host in the same network to accept a connection.
+const ACCEPTS: Duration = Duration::from_millis(700);
+
+/// The findings of the preflight check that matter. Most of the others follow from the outage.
+pub(super) fn of_preflight(checked: &Checked) -> Vec<Finding> {
+    let of_master =
+        |finding: &&Finding| checked.cluster.masters.all().any(|node| Some(&node.name) == finding.host.as_ref());
+    let blocks = [Code::HostKey, Code::HostLogin, Code::HostUnreadable, Code::HostNotRoot, Code::EtcdForceNewCluster];
+    let all = checked.observed.findings.iter().flat_map(Finding::with_causes);
+    let kept = all.filter(of_master).filter(|finding| blocks.contains(&finding.code));
+    kept.map(|finding| Finding { severity: Severity::Block, causes: Vec::new(), ..finding.clone() }).collect()
+}
+
+pub(super) async fn check(
+    checked: &Checked,
+    remote: &Reader,
+    recovery: &Recovery,
+) -> Result<Vec<Finding>, RemoteError> {
+    let hosts = join_all(recovery.survivors.iter().map(|one| check_host(checked, remote, recovery, one)));
+    let (hosts, mut findings) = tokio::join!(hosts, check_lost(&checked.cluster, remote, recovery));
+    for found in hosts {
+        findings.extend(found?);
+    }
+    if let Some(host) = recovery.endpoint_on.as_ref().filter(|_| !recovery.has_endpoint(&recovery.survivors)) {
+        findings.push(finding(
+            Code::RestoreEndpoint,
+            Severity::Warn,
+            tr!("the kubelets reach the API only through {host}, which is lost", host),
+            trs!("The API returns, but nodes stay NotReady until the endpoint leads to a master."),
+            trs!("Let its name lead to a master that stays, or set `endpoint:` in the cluster file."),
+        ));
+    }
+    Ok(findings)
+}
+
+/// Blocks for each lost host on which a port of a master is open.
+pub async fn check_lost(cluster: &Cluster, remote: &Reader, recovery: &Recovery) -> Vec<Finding> {
+    let via = recovery.first().host();
+    let checks = recovery.lost.iter().map(|lost| async move {
+        let address = lost.address?;
+        let ports = [cluster.ports.etcd_peer, cluster.ports.api];
+        let dials = join_all(ports.map(|port| timeout(ACCEPTS, remote.dial(via, Target { address, port })))).await;
+        let (port, _) = ports.iter().zip(dials).find(|(_, dial)| matches!(dial, Ok(Ok(_))))?;
+        Some(finding(
+            Code::RestoreNotOff,
+            Severity::Block,
+            tr!("{host} is not off: port {port} of {address} is open", host = lost.name, port, address),
+            trs!("banister cannot stop it, so it would serve its old data beside the restored cluster."),
+            trs!("List it in the cluster file and fix its SSH, or power it off. Then run again."),
+        ))
+    });
+    join_all(checks).await.into_iter().flatten().collect()
+}
+
+async fn check_host(
+    checked: &Checked,
+    remote: &Reader,
+    recovery: &Recovery,
+    one: &Survivor,
+) -> Result<Vec<Finding>, RemoteError> {
+    let host = one.host();
+    let layout = checked.cluster.layout(host);
+    let mut findings = check_space(&checked.cluster, remote, recovery, one).await?;
+    let mut block = |what: String, fix: &str| {
+        findings.push(Finding::block(Some(host), what, trs!("The restore would stop halfway."), fix));
+    };
+    let manifests = Manifests::read(remote, host, &layout.kube.manifests).await?;
+    for program in POD_PROGRAMS {
+        let name = program.name();
+        if one.components.get(program).is_some_and(|component| !component.is_managed()) {
+            block(
+                tr!("{name} is neither a unit nor a static pod", name),
+                trs!("Restore this cluster with its installer."),
+            );
+        }
+        if manifests.defining(program).count() > 1 {
+            block(
+                tr!("several manifests define {name}", name),
+                trs!("Move the copies to another directory, then run again."),
+            );
+        }
+    }
+    if one.etcd.flag("wal-dir").is_some_and(|dir| !dir.is_empty()) {
+        block(
+            tr!("etcd has a --wal-dir"),
+            trs!("Stop etcd, move that directory to member/wal in its data directory, and remove the flag."),
+        );
+    }
+    let seen = checked.observed.host(host);
+    let in_use = seen
+        .iter()
+        .flat_map(|seen| seen.certificates.iter().chain(seen.etcd.iter().flat_map(|etcd| etcd.certs.values())));
+    let mut needed = in_use.filter(|file| !file.path.ends_with("kubelet.crt"));
+    if let Some(file) = needed.find(|file| file.cert.as_ref().is_ok_and(|cert| !cert.valid_at(recovery.began))) {
+        block(
+            tr!("the certificate in {path} is not valid now", path = file.path.display()),
+            trs!("Give each lost master `remove: true` in the cluster file, and run `banister renew` first."),
+        );
+    }
+    let written = recovery.chosen.as_ref().and_then(|chosen| chosen.source.contents.as_ref().ok()?.version);
+    let installed = seen.and_then(|seen| Version::parse(seen.etcd.as_ref()?.version.as_ref()?));
+    if let Some((written, installed)) = written.zip(installed)
+        && !(written.1..=written.1.saturating_add(1)).contains(&installed.1)
+    {
+        block(
+            tr!(
+                "the data is of etcd {major}.{minor}, but this host has {installed}",
+                major = written.0,
+                minor = written.1,
+                installed
+            ),
+            trs!("Install that version of etcd, or choose another source with --snapshot."),
+        );
+    }
+    Ok(findings)
+}
+
+/// The old data stays on each master. The first one also needs the snapshot, and a copy of a data directory to make it from.
+async fn check_space(
+    cluster: &Cluster,
+    remote: &Reader,
+    recovery: &Recovery,
+    one: &Survivor,
+) -> Result<Vec<Finding>, RemoteError> {
+    let Some(source) = recovery.chosen.as_ref().map(|chosen| &chosen.source) else { return Ok(Vec::new()) };
+    let dirs = [&cluster.layout(one.host()).etcd.data, &cluster.backup_dir];
+    let facts = remote.on(one.host()).facts(&[], dirs.map(Clone::clone).into()).await?;
+    let for_data = source.size.saturating_add(RESERVE);
+    let for_backup = match &source.place {
+        _ if one != recovery.first() => 1 << 20,
+        Place::Snapshot { host, .. } if host == one.host() => RESERVE,
+        Place::Data { .. } => for_data.saturating_mul(2),
+        _ => for_data,
+    };
+    let free = dirs.map(|dir| if facts.read_only.contains(dir) { Some(0) } else { facts.free.get(dir).copied() });
+    let is_one_disk = free[0].zip(free[1]).is_some_and(|(one, other)| one.abs_diff(other) < 1 << 20);
+    let needed =
+        if is_one_disk { [for_data.saturating_add(for_backup.min(for_data)), 0] } else { [for_data, for_backup] };
+    let check = |at: usize| {
+        let free = free[at].filter(|free| *free < needed[at])?;
+        let what = tr!(
+            "{dir} has {free} free, but the restore needs {needed}",
+            dir = dirs[at].display(),
+            free = lang::bytes(free),
+            needed = lang::bytes(needed[at])
+        );
+        let why = trs!("The old data stays beside the restored data.");
+        let fix = trs!(
+            "Free up space there, and make it writable. `layout.backup_dir` can name another disk for the snapshot."
+        );
+        Some(Finding { code: Code::HostSpace, ..Finding::block(Some(one.host()), what, why, fix) })
+    };
+    Ok((0..dirs.len()).filter_map(check).collect())
+}

@@ -1,0 +1,147 @@
+//! Sorts the masters by what is left of them. The roles of the preflight check need a member list, which is lost.
+
+use std::{net::IpAddr, sync::Arc};
+
+use futures::future::join_all;
+
+use super::contents::OldMember;
+use crate::{
+    cluster::{Change, Cluster, HostName, Node, Role},
+    formats::flags,
+    inspect::{Checked, Component, Components, HostModel, preflight},
+    remote::{
+        Reader, RemoteError,
+        etcd::{EtcdAccess, EtcdLook, OwnStatus},
+    },
+};
+
+/// A master that answers, and has the settings of etcd.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Survivor {
+    pub node: Node,
+    pub etcd: Component,
+    pub components: Components,
+    /// ID of the cluster in its data directory.
+    pub stored: Option<u64>,
+    /// `None` if its etcd does not answer.
+    pub status: Option<OwnStatus>,
+}
+
+/// A master or a member that does not answer.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Lost {
+    pub name: HostName,
+    pub address: Option<IpAddr>,
+}
+
+impl Survivor {
+    pub fn host(&self) -> &HostName {
+        &self.node.name
+    }
+
+    pub fn member_name(&self) -> &str {
+        self.etcd.flag("name").unwrap_or("default")
+    }
+
+    pub fn peer_urls(&self) -> Vec<String> {
+        let list = self.etcd.flag("initial-advertise-peer-urls").unwrap_or("http://localhost:2380");
+        list.split(',').map(|url| url.trim().to_owned()).collect()
+    }
+
+    pub(super) fn has_leader(&self) -> bool {
+        self.status.is_some_and(|status| status.has_leader)
+    }
+
+    pub(super) fn is(&self, member: &OldMember) -> bool {
+        self.peer_urls().iter().any(|url| member.peer_urls.contains(url))
+    }
+}
+
+/// Makes the survivors the existing masters of `checked`, and all others removed ones.
+pub(super) async fn find_survivors(checked: &mut Checked, remote: &Reader) -> Result<Vec<Survivor>, RemoteError> {
+    let once = &remote.cached();
+    let mut cluster = (*checked.cluster).clone();
+    let reached: Vec<_> =
+        checked.cluster.masters.all().filter(|node| checked.observed.host(&node.name).is_some()).collect();
+    let models = join_all(reached.iter().map(|node| HostModel::read(&checked.cluster, once, &node.name))).await;
+    let mut survivors = Vec::new();
+    for (node, model) in reached.into_iter().zip(models) {
+        let HostModel { components, layout, etcd: Some(etcd) } = model? else { continue };
+        let data = once.on(&node.name).etcd_data(&layout.etcd.data).await?;
+        // A retired master can still have its unit.
+        if node.role == Role::Removed && data.is_none() && !etcd.is_running() {
+            continue;
+        }
+        cluster.layouts.set(&node.name, layout);
+        let stored = data.and_then(|data| Some(data.member?.cluster));
+        survivors.push(Survivor {
+            node: Node { role: Role::Existing, ..node.clone() },
+            etcd,
+            components,
+            stored,
+            status: None,
+        });
+    }
+    cluster.masters = Change::none(survivors.iter().map(|survivor| survivor.node.clone()).collect());
+    cluster.unfinished.clear();
+    // Of a new or removed master, the check has read too little.
+    if cluster.masters.keep.iter().any(|node| !checked.cluster.masters.keep.contains(node)) {
+        let etcd = std::future::ready(checked.observed.etcd.clone());
+        let mut observed = Box::pin(preflight(&cluster, once, etcd, &|_| ())).await;
+        observed.hosts.extend(checked.observed.hosts.iter().filter(|host| cluster.node(&host.name).is_none()).cloned());
+        observed.last_restore.clone_from(&checked.observed.last_restore);
+        checked.observed = Arc::new(observed);
+    }
+    let others = checked.cluster.masters.all().filter(|node| cluster.node(&node.name).is_none());
+    cluster.masters.remove = others.map(|node| Node { role: Role::Removed, ..node.clone() }).collect();
+    checked.cluster = Arc::new(cluster);
+    checked.etcd = checked.etcd.as_ref().map(|etcd| through_first(etcd, remote, &survivors));
+    if let Some(etcd) = &checked.etcd {
+        let running = survivors.iter_mut().filter(|survivor| survivor.etcd.is_listening());
+        join_all(running.map(|one| async { one.status = etcd.own_status(&one.node.name).await.ok() })).await;
+    }
+    Ok(survivors)
+}
+
+/// A client that reaches all survivors, and takes the member list only from the first: the others can have the old one.
+pub(super) fn through_first(etcd: &EtcdLook, remote: &Reader, survivors: &[Survivor]) -> EtcdLook {
+    let access = EtcdAccess {
+        existing: survivors.iter().take(1).map(|first| first.host().clone()).collect(),
+        addresses: survivors.iter().map(|one| (one.host().clone(), one.node.address)).collect(),
+        leaving: Vec::new(),
+        ..etcd.access().clone()
+    };
+    EtcdLook::new(remote, access)
+}
+
+fn address_of(cluster: &Cluster, member: &OldMember) -> Option<IpAddr> {
+    let resolve = |name: &str| {
+        let is_named = |node: &&Node| {
+            cluster.names_of(node).iter().any(|own| own == name) || name.split('.').next() == Some(node.name.plain())
+        };
+        cluster.masters.all().find(is_named).map(|node| node.address)
+    };
+    flags::urls_with(&member.peer_urls.join(","), resolve).first().map(|url| url.address)
+}
+
+/// The masters of the cluster `file` that do not answer, and the members that it does not list.
+pub(super) fn find_lost(file: &Checked, survivors: &[Survivor], members: &[OldMember]) -> Vec<Lost> {
+    let cluster = &file.cluster;
+    let answers =
+        |address| cluster.masters.all().any(|node| node.address == address && file.observed.host(&node.name).is_some());
+    let was_member = |node: &Node| members.iter().any(|member| address_of(cluster, member) == Some(node.address));
+    let silent =
+        cluster.masters.all().filter(|node| !answers(node.address) && (node.role != Role::Removed || was_member(node)));
+    let mut lost: Vec<_> = silent.map(|node| Lost { name: node.name.clone(), address: Some(node.address) }).collect();
+    for member in members.iter().filter(|member| survivors.iter().all(|survivor| !survivor.is(member))) {
+        let address = address_of(cluster, member);
+        if cluster.masters.all().all(|node| Some(node.address) != address) {
+            let unnamed = || address.map_or_else(|| member.peer_urls.join(","), |address| address.to_string());
+            lost.push(Lost {
+                name: HostName::new(if member.name.is_empty() { unnamed() } else { member.name.clone() }),
+                address,
+            });
+        }
+    }
+    lost
+}

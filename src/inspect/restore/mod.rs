@@ -1,0 +1,24 @@
+//! What a restore finds: the masters that are left, each copy of etcd's data, and earlier restores. [`examine`] follows the
+//! decision tree of `docs/restore.md`.
+
+mod bolt;
+mod choice;
+mod contents;
+mod examine;
+mod file;
+mod limits;
+mod loss;
+mod masters;
+mod record;
+mod recovery;
+mod sources;
+mod texts;
+
+pub use contents::{Revision, read_revision};
+pub use examine::{Overwrite, Request, examine};
+pub use file::{LocalSnapshot, Readable};
+pub use limits::check_lost;
+pub use masters::{Lost, Survivor};
+pub use record::{ID, LastRestore, Record};
+pub use recovery::{Chosen, Recovery};
+pub use sources::{Place, Source};

@@ -1,0 +1,163 @@
+//! The record that a restore leaves on the masters, so that each machine can continue it, and knows its lost masters.
+
+use std::path::{Path, PathBuf};
+
+use futures::future::join_all;
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    cluster::{BackupName, Cluster, Node, Role},
+    inspect::{Code, Finding, Observed, Severity, owner::member_of},
+    remote::{Reader, RemoteError, clean, etcd::Membership, script::processes::Program},
+};
+
+/// Of the procedure, in the names of its backup directories.
+pub const ID: &str = "restore";
+
+/// It is written before the first component stops, and an undo removes it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Record {
+    pub format: u32,
+    /// ID of the restored cluster.
+    pub cluster: u64,
+    /// The raised revision.
+    pub revision: i64,
+    /// Where the data came from.
+    pub source: String,
+    /// Number of members before.
+    pub members: usize,
+    /// Addresses of the masters that it has stopped, the restored one first.
+    pub stopped: Vec<std::net::IpAddr>,
+    /// Addresses of the masters that were off.
+    pub lost: Vec<std::net::IpAddr>,
+}
+
+impl Record {
+    pub const FORMAT: u32 = 1;
+
+    /// `dir` is the backup directory of the restore.
+    pub fn path(dir: &Path) -> PathBuf {
+        dir.join("restore.json")
+    }
+
+    /// A directory that exists from the first start of an apiserver on.
+    pub fn api_mark(dir: &Path) -> PathBuf {
+        dir.join("api-started")
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LastRestore {
+    pub name: BackupName,
+    pub record: Record,
+    pub has_api: bool,
+    pub is_complete: bool,
+}
+
+impl LastRestore {
+    /// The latest one that any master knows, as far as it has come.
+    pub(in crate::inspect) async fn read(cluster: &Cluster, remote: &Reader) -> Option<Self> {
+        let all = join_all(cluster.masters.target().map(|node| Self::read_on(cluster, remote, node))).await;
+        all.into_iter().flatten().max_by_key(|last| (last.name.at, last.is_complete, last.has_api))
+    }
+
+    async fn read_on(cluster: &Cluster, remote: &Reader, node: &Node) -> Option<Self> {
+        let host = remote.on(&node.name);
+        let names = host.names(&cluster.backup_dir).await.ok()?;
+        let mut restores: Vec<_> =
+            names.iter().filter_map(|name| BackupName::parse(name)).filter(|name| name.procedure == ID).collect();
+        restores.sort_by_key(|name| name.at);
+        while let Some(name) = restores.pop() {
+            let dir = cluster.backup_dir.join(name.to_string());
+            let Some(text) = host.bytes(&Record::path(&dir)).await.ok()? else { continue };
+            let mut record: Record = serde_json::from_slice(&text).ok()?;
+            record.source = clean::line(&record.source);
+            let has_api = host.names(&dir).await.ok()?.iter().any(|entry| dir.join(entry) == Record::api_mark(&dir));
+            return Some(Self {
+                is_complete: names.contains(&BackupName::complete(&name.to_string())),
+                name,
+                record,
+                has_api,
+            });
+        }
+        None
+    }
+
+    /// Treats the lost masters that are still off as entries with `remove: true`.
+    pub(in crate::inspect) async fn remove_lost(
+        &self,
+        file: &mut Cluster,
+        remote: &Reader,
+        members: Option<&Membership>,
+    ) -> Vec<Finding> {
+        let Some(seen) = members.filter(|seen| seen.cluster_id == self.record.cluster) else { return Vec::new() };
+        let mut remarks = Vec::new();
+        for node in file.masters.keep.clone() {
+            let is_out = self.record.lost.contains(&node.address) && member_of(file, seen, &node).is_none();
+            if is_out
+                && remote
+                    .on(&node.name)
+                    .names(&file.backup_dir)
+                    .await
+                    .is_err_and(|e| matches!(e, RemoteError::Unreachable { .. }))
+            {
+                remarks.push(left_out(&node));
+                file.masters.keep.retain(|other| *other != node);
+                file.masters.remove.push(Node { role: Role::Removed, ..node });
+            }
+        }
+        remarks
+    }
+
+    /// Says what is left of it, and which masters have returned with their old data.
+    pub(in crate::inspect) async fn findings(
+        &self,
+        cluster: &Cluster,
+        remote: &Reader,
+        observed: &Observed,
+    ) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        let mut all_serve = true;
+        for node in cluster.masters.target() {
+            let Some(seen) = observed.host(&node.name) else { continue };
+            all_serve &= !self.record.stopped.contains(&node.address) || seen.components.runs(Program::Apiserver);
+            if self.record.lost.contains(&node.address)
+                && let Ok(Some(data)) = remote.on(&node.name).etcd_data(&cluster.layout(node).etcd.data).await
+                && data.member.is_some_and(|member| member.cluster != self.record.cluster)
+            {
+                findings.push(returned(node));
+            }
+        }
+        if !self.is_complete {
+            let finding = Finding::block(
+                None,
+                trs!("a restore of etcd is not complete"),
+                trs!("Masters that it has stopped must not start with their old data."),
+                trs!("Continue it with `banister restore`."),
+            );
+            let severity = if all_serve { Severity::Warn } else { Severity::Block };
+            findings.push(Finding { code: Code::RestoreUnfinished, severity, ..finding });
+        }
+        findings
+    }
+}
+
+fn left_out(node: &Node) -> Finding {
+    let finding = Finding::block(
+        Some(&node.name),
+        trs!("is not a master since the restore"),
+        trs!("It was off. banister treats it like an entry with `remove: true`."),
+        trs!("Add new masters, or apply the cluster file to delete its node. Then delete its entry."),
+    );
+    Finding { code: Code::RestoreLostMaster, severity: Severity::Warn, ..finding }
+}
+
+fn returned(node: &Node) -> Finding {
+    let finding = Finding::block(
+        Some(&node.name),
+        trs!("has returned with its data from before the restore"),
+        trs!("The restored etcd refuses it. But with other old members, its apiserver can serve the old data."),
+        trs!("Power it off, or let it join again with `banister restore`."),
+    );
+    Finding { code: Code::RestoreOldMember, ..finding }
+}

@@ -1,0 +1,58 @@
+//! The decision of a restore, which all of its steps follow.
+
+use super::{Lost, Record, Source, Survivor};
+use crate::{
+    cluster::{BackupName, HostName},
+    remote::script::processes::Program,
+};
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Recovery {
+    /// Of its backup directory, and the token of the restored cluster.
+    pub name: BackupName,
+    pub record: Record,
+    /// Never empty. The first one gets the restored data, and the others join it.
+    pub survivors: Vec<Survivor>,
+    pub lost: Vec<Lost>,
+    /// Masters of the cluster file that answer, and have no etcd yet.
+    pub empty: Vec<HostName>,
+    /// `None` if the restored data is in place.
+    pub chosen: Option<Chosen>,
+    /// Whether an etcd that it stops has quorum.
+    pub ends_quorum: bool,
+    /// The master without which the kubelets cannot reach the API.
+    pub endpoint_on: Option<HostName>,
+    /// In seconds since the epoch.
+    pub began: i64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Chosen {
+    pub source: Source,
+    /// Only of a source on this machine.
+    pub sha256: Option<String>,
+    /// What is lost, in one sentence.
+    pub loss: String,
+}
+
+impl Recovery {
+    pub fn first(&self) -> &Survivor {
+        &self.survivors[0]
+    }
+
+    pub fn others(&self) -> &[Survivor] {
+        &self.survivors[1..]
+    }
+
+    /// `false` for masters that have only etcd so far.
+    pub fn has_kubernetes(&self) -> bool {
+        self.survivors.iter().any(|one| {
+            [Program::Apiserver, Program::Kubelet].into_iter().any(|program| one.components.get(program).is_some())
+        })
+    }
+
+    /// Whether the kubelets can reach the API when these masters serve.
+    pub fn has_endpoint(&self, serving: &[Survivor]) -> bool {
+        self.endpoint_on.as_ref().is_none_or(|host| serving.iter().any(|survivor| survivor.host() == host))
+    }
+}

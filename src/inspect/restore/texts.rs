@@ -1,0 +1,222 @@
+//! The findings of the decision tree.
+
+use super::{
+    Chosen, LastRestore, Source, Survivor,
+    loss::{Fate, Loss},
+};
+use crate::{
+    cluster::Cluster,
+    inspect::{Code, Finding, Severity},
+    lang,
+    remote::RemoteError,
+};
+
+/// Objects of each fate that are listed by name.
+const NAMED: usize = 30;
+
+pub(super) fn finding(
+    code: Code,
+    severity: Severity,
+    what: impl Into<String>,
+    why: impl Into<String>,
+    fix: impl Into<String>,
+) -> Finding {
+    Finding { code, severity, ..Finding::block(None, what, why, fix) }
+}
+
+fn hosts(survivors: &[&Survivor]) -> String {
+    survivors.iter().map(|one| one.host().as_str()).collect::<Vec<_>>().join(", ")
+}
+
+fn date(seconds: i64) -> String {
+    jiff::Timestamp::from_second(seconds).unwrap_or_default().strftime("%Y-%m-%d %H:%M UTC").to_string()
+}
+
+fn between(from: i64, until: i64) -> String {
+    lang::age(until.saturating_sub(from).try_into().unwrap_or(0))
+}
+
+pub(super) fn source(source: &Source, now: i64) -> Finding {
+    let place = &source.place;
+    let what = match &source.contents {
+        Ok(contents) => tr!(
+            "{place}: revision {revision}, {age} old, {size}",
+            place,
+            revision = contents.revision,
+            age = between(source.time(), now),
+            size = lang::bytes(source.size)
+        ),
+        Err(why) => tr!("{place} is not used: {why}", place, why),
+    };
+    finding(Code::RestoreSource, Severity::Info, what, "", "")
+}
+
+pub(super) fn loss(source: &Source, newer: Option<&Source>, now: i64) -> String {
+    let time = date(source.time());
+    match newer {
+        Some(newer) => {
+            tr!("lost: all changes of the {age} after {time}", time, age = between(source.time(), newer.time()))
+        }
+        None if source.is_current => tr!(
+            "lost: only what this member has not received; its last write was {age} ago",
+            age = between(source.time(), now)
+        ),
+        None => tr!("lost: all changes after {time}, at most {age}", time, age = between(source.time(), now)),
+    }
+}
+
+pub(super) fn chosen(chosen: &Chosen, is_newest: bool, all: usize) -> Finding {
+    let place = &chosen.source.place;
+    let loss = &chosen.loss;
+    let what = if is_newest {
+        tr!(
+            "restores {place}, the only source; {loss}" | "restores {place}, the newest of {n} sources; {loss}" % all,
+            place,
+            loss
+        )
+    } else {
+        tr!("restores {place}, which is NOT the newest source; {loss}", place, loss)
+    };
+    let why = if chosen.source.is_current && is_newest {
+        ""
+    } else {
+        trs!(
+            "Later pods stop, deleted objects return, and Secrets are old again. With Calico, two pods can get one IP address."
+        )
+    };
+    finding(Code::RestoreLoss, Severity::Warn, what, why, "")
+}
+
+pub(super) fn lost_objects(newer: &Source, loss: &Loss) -> Finding {
+    let place = &newer.place;
+    let count = loss.objects.len();
+    let what = if loss.is_whole {
+        tr!("objects that are newer in {place}: {count}", place, count)
+    } else {
+        tr!("objects that are newer in {place}: at least {count}; it was not read to its end", place, count)
+    };
+    let mut lists = Vec::new();
+    for (fate, label) in
+        [(Fate::Created, trs!("gone")), (Fate::Changed, trs!("old again")), (Fate::Deleted, trs!("there again"))]
+    {
+        let names: Vec<_> =
+            loss.objects.iter().filter(|(_, own)| **own == fate).map(|(name, _)| name.as_str()).collect();
+        if !names.is_empty() {
+            let more = if names.len() > NAMED { ", …" } else { "" };
+            lists.push(format!("{label} ({}): {}{more}", names.len(), names[..names.len().min(NAMED)].join(", ")));
+        }
+    }
+    finding(
+        Code::RestoreLoss,
+        Severity::Warn,
+        what,
+        lists.join("; "),
+        tr!("To keep them, choose `--snapshot {place}`.", place),
+    )
+}
+
+pub(super) fn continues(last: &LastRestore) -> Finding {
+    let what = tr!(
+        "continues the restore of {time} from {place}",
+        time = date(last.name.at.as_second()),
+        place = last.record.source
+    );
+    finding(Code::RestoreSource, Severity::Info, what, "", "")
+}
+
+pub(super) fn other_source(last: &LastRestore) -> Finding {
+    let place = &last.record.source;
+    finding(
+        Code::RestoreUnfinished,
+        Severity::Block,
+        tr!("a restore from {place} is not complete", place),
+        trs!("This run would use another source."),
+        tr!("Continue it with `--snapshot {place}`, or run `banister undo` first.", place),
+    )
+}
+
+/// `has_other_data` is true if the operator can have a reason to overwrite it.
+pub(super) fn has_quorum(working: &[&Survivor], has_other_data: bool) -> Finding {
+    let fix = if has_other_data {
+        trs!("To replace its data, add --overwrite-etcd, or run without --no-tui.")
+    } else {
+        trs!("Start or replace the masters that are down. To return to older data, name it with --snapshot.")
+    };
+    let what = tr!("etcd has quorum on {hosts}", hosts = hosts(working));
+    finding(
+        Code::RestoreNotNeeded,
+        Severity::Block,
+        what,
+        trs!("A restore would stop the API, and replace data that is in use."),
+        fix,
+    )
+}
+
+pub(super) fn can_start(whole: &[&Survivor], voters: usize) -> Finding {
+    let down: Vec<_> = whole.iter().copied().filter(|one| one.status.is_none()).collect();
+    let first = if down.is_empty() {
+        tr!("Fix the network between them")
+    } else {
+        tr!("Start etcd on {hosts}", hosts = hosts(&down))
+    };
+    finding(
+        Code::RestoreNotNeeded,
+        Severity::Block,
+        tr!(
+            "no restore is needed: {count} of {voters} voters have their data ({hosts})",
+            count = whole.len(),
+            voters,
+            hosts = hosts(whole)
+        ),
+        trs!("When they run, quorum returns, and nothing is lost."),
+        tr!("{first}; `banister check` shows the cause. If their data is damaged, add --overwrite-etcd.", first),
+    )
+}
+
+pub(super) fn unusable(place: &str, why: &str) -> Finding {
+    let what = tr!("{place} cannot be restored: {why}", place, why);
+    finding(
+        Code::RestoreNoSource,
+        Severity::Block,
+        what,
+        "",
+        trs!("Fix this, or choose another source with --snapshot."),
+    )
+}
+
+pub(super) fn no_source() -> Finding {
+    finding(
+        Code::RestoreNoSource,
+        Severity::Block,
+        trs!("no usable data directory, snapshot or backup of this cluster was found"),
+        trs!("banister searches the usual directories of the masters, and its own backups on this machine."),
+        trs!("Name one with --snapshot FILE, or with --snapshot HOST:PATH."),
+    )
+}
+
+pub(super) fn no_survivor(cluster: &Cluster) -> Finding {
+    if !cluster.etcd_hosts.is_empty() {
+        let what = trs!("banister cannot restore an etcd on hosts of its own");
+        return finding(
+            Code::RestoreNoMaster,
+            Severity::Block,
+            what,
+            "",
+            trs!("Restore this cluster with its installer."),
+        );
+    }
+    finding(
+        Code::RestoreNoMaster,
+        Severity::Block,
+        trs!("no master that answers has the settings and certificates of etcd"),
+        trs!("A snapshot alone has no keys and no settings."),
+        trs!(
+            "Start a master. Or list an empty host in the cluster file, and name a file of `banister backup` with --snapshot."
+        ),
+    )
+}
+
+pub(super) fn unread(error: &RemoteError) -> Finding {
+    let why = trs!("This host can have the newest data.");
+    finding(Code::HostUnreadable, Severity::Block, error.to_string(), why, trs!("Fix this, then run again."))
+}

@@ -1,0 +1,246 @@
+//! Restores etcd after its quorum is lost: on one master, which the others join again. `docs/restore.md` has the reasons.
+
+use std::sync::Arc;
+
+use futures::future::BoxFuture;
+
+use super::{
+    Goal, KindsOfPhase, Masters, Procedure, Workplace,
+    history::{History, Runs},
+    offer::{Next, Offer, Situation, Verdict},
+};
+use crate::{
+    cluster::{BackupName, Cluster, EtcdRuns, HostName, Installed, Node},
+    engine::{CompleteAfter, Mark, Phase, PhasedStep, SharedStep, undo::Begun},
+    guard::Identity,
+    inspect::{
+        Checked, Code, Finding, Severity,
+        restore::{self, Recovery, Request, Survivor},
+    },
+    remote::{Reader, script::processes::Program},
+    steps::{
+        Ctx, balancers,
+        calico::{endpoints::UpdateEndpoints, pods::RestartPods},
+        clients::{
+            lists::{self, MasterList},
+            proxies::Proxies,
+        },
+        control_plane::rollout::Rollout,
+        etcd::conf::UpdateConf,
+        restore::{after_api, fence, prepare, rejoin, replace, start, verify},
+        step::{on_cluster, on_cluster_as, on_host, on_host_as},
+    },
+};
+
+const PREPARE: Phase =
+    Phase { number: 1, name: "prepare", title: mark!("Prepare"), help: "1: restore and test a copy; nothing stops" };
+const ETCD: Phase =
+    Phase { number: 2, name: "etcd", title: "etcd", help: "2: stop all masters, and start the restored etcd" };
+const API: Phase =
+    Phase { number: 3, name: "api", title: "API", help: "3: start the API on one master; this ends the undo" };
+const MASTERS: Phase = Phase {
+    number: 4,
+    name: "masters",
+    title: mark!("Masters"),
+    help: "4: the other masters join, and clients get the new lists",
+};
+
+const PHASES: &[KindsOfPhase] = &[
+    // It leaves only copies, which no undo has to reverse.
+    KindsOfPhase { phase: Phase::BACKUP, kinds: &[&prepare::ABOUT] },
+    KindsOfPhase { phase: ETCD, kinds: &[&replace::ABOUT, &fence::ABOUT] },
+    KindsOfPhase { phase: API, kinds: &[&start::API, &start::CONTROLLERS] },
+    KindsOfPhase { phase: MASTERS, kinds: &[&rejoin::ABOUT, &start::FURTHER_API] },
+    KindsOfPhase {
+        phase: MASTERS.titled(mark!("Clients")),
+        kinds: &[
+            &balancers::lists::LATE,
+            &lists::LATE.proxies,
+            &lists::LATE.apiserver,
+            &lists::LATE.calico,
+            &lists::LATE.pods,
+            &lists::CONF,
+        ],
+    },
+    KindsOfPhase { phase: MASTERS.titled(mark!("Verify")), kinds: &[&verify::ABOUT] },
+];
+
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Restore(pub Request);
+
+impl Restore {
+    /// The values of `--stop-after`.
+    pub const PHASES: [Phase; 4] = [PREPARE, ETCD, API, MASTERS];
+}
+
+fn start_control_plane(cx: &Arc<Ctx>, recovery: &Arc<Recovery>, one: &Survivor) -> Vec<SharedStep> {
+    let about = if one == recovery.first() { &start::API } else { &start::FURTHER_API };
+    let mut steps = vec![on_host_as(about, cx, &one.node, start::StartApi(recovery.clone(), one.clone()))];
+    if recovery.has_kubernetes() {
+        steps.push(on_host(cx, &one.node, start::StartControllers(recovery.clone(), one.clone())));
+    }
+    steps
+}
+
+/// Takes the lost masters out of all lists, so that no client reaches one that returns.
+fn update_clients(cx: &Arc<Ctx>, recovery: &Recovery) -> Vec<SharedStep> {
+    let list = MasterList::of(&cx.cluster);
+    let kinds = &lists::LATE;
+    let is_changed = !list.gone.is_empty() || !recovery.record.lost.is_empty();
+    let mut steps = Vec::new();
+    if is_changed && cx.observed.balancers.has_lists() {
+        let (new, serving) =
+            list.serving.iter().cloned().partition(|node| recovery.record.lost.contains(&node.address));
+        let list = MasterList { serving, new, gone: list.gone.clone() };
+        steps.push(on_cluster_as(&balancers::lists::LATE, cx, balancers::lists::Lists(list)));
+    }
+    if is_changed && recovery.has_kubernetes() && cx.observed.with_proxy(&cx.cluster).next().is_some() {
+        steps.push(on_cluster_as(&kinds.proxies, cx, Proxies(list.clone())));
+    }
+    // The others start with the whole list.
+    let started_early = |one: &&Survivor| *one == recovery.first() || one.stored == Some(recovery.record.cluster);
+    for one in recovery
+        .survivors
+        .iter()
+        .filter(started_early)
+        .filter(|one| !recovery.others().is_empty() && lists_members(one))
+    {
+        steps.push(on_host_as(&kinds.apiserver, cx, &one.node, Rollout(list.clone())));
+    }
+    if recovery.has_kubernetes() && cx.cluster.installed() == Installed::Copies {
+        steps.push(on_cluster_as(&kinds.calico, cx, UpdateEndpoints(list.clone())));
+        steps.push(on_cluster_as(&kinds.pods, cx, RestartPods(list.clone())));
+    }
+    if cx.cluster.etcd_runs() == EtcdRuns::Unit {
+        steps.push(on_cluster_as(&lists::CONF, cx, UpdateConf(list)));
+    }
+    steps
+}
+
+/// Whether a master's apiserver uses more than the member on its own host.
+fn lists_members(one: &Survivor) -> bool {
+    let servers = one.components.get(Program::Apiserver).and_then(|apiserver| apiserver.flag("etcd-servers"));
+    servers.is_some_and(|list| !crate::steps::etcd::members::is_only_local(list))
+}
+
+impl Procedure for Restore {
+    fn id(&self) -> &'static str {
+        restore::ID
+    }
+
+    fn title(&self) -> &'static str {
+        trs!("Restore etcd")
+    }
+
+    fn phases(&self) -> &'static [KindsOfPhase] {
+        PHASES
+    }
+
+    fn examine<'a>(&'a self, checked: Checked, workplace: &'a Workplace) -> BoxFuture<'a, Checked> {
+        Box::pin(async move {
+            let remote = Reader::new(workplace.remote.clone());
+            let all = (*checked.cluster).clone().adding(|_| false);
+            let ca = Identity::read(&all, &checked.observed, &remote).await.ca;
+            let name = BackupName { at: workplace.now(), procedure: self.id().into(), hosts: Vec::new() };
+            restore::examine(checked, &remote, &self.0, &workplace.backups, &ca, name).await
+        })
+    }
+
+    fn steps(&self, cx: &Arc<Ctx>, _: &[Begun]) -> Vec<SharedStep> {
+        let Some(recovery) = &cx.observed.recovery else { return Vec::new() };
+        let mut steps = vec![
+            match &recovery.chosen {
+                Some(chosen) => on_cluster(cx, prepare::Prepare(recovery.clone(), chosen.clone())),
+                None => on_cluster(cx, fence::Fence(recovery.clone())),
+            },
+            on_cluster(cx, replace::Replace(recovery.clone())),
+        ];
+        steps.extend(start_control_plane(cx, recovery, recovery.first()));
+        for one in recovery.others() {
+            steps.push(on_host(cx, &one.node, rejoin::Rejoin(recovery.clone(), one.clone())));
+        }
+        for one in recovery.others().iter().filter(|_| recovery.has_kubernetes()) {
+            steps.extend(start_control_plane(cx, recovery, one));
+        }
+        steps.extend(update_clients(cx, recovery).into_iter().map(|step| after_api(cx, recovery, step)));
+        steps.push(on_cluster(cx, verify::Verify(recovery.clone())));
+        steps
+    }
+
+    /// The controllers of the other masters start in their phase.
+    fn retitle_phases(&self, _: &Ctx, steps: &mut [PhasedStep]) {
+        let mut last = PREPARE;
+        for step in steps {
+            if step.phase == Phase::BACKUP || step.phase.number < last.number {
+                step.phase = last;
+            }
+            last = step.phase;
+        }
+    }
+
+    /// [`Self::examine`] leaves only the findings that matter.
+    fn severity(&self, finding: &Finding) -> Severity {
+        finding.severity
+    }
+
+    fn is_always_listed(&self) -> bool {
+        false
+    }
+
+    fn offer(&self, now: &Situation) -> Offer {
+        let has =
+            |code| now.observed.findings.iter().flat_map(Finding::with_causes).any(|finding| finding.code == code);
+        let recommended = |note| Verdict::Recommended { note, next: Next::plan(Self::default()) };
+        let has_data = |node: &&Node| {
+            let etcd = now.observed.host(&node.name).and_then(|seen| seen.etcd.as_ref());
+            etcd.is_some_and(|etcd| etcd.data_entries.unwrap_or(0) > 0)
+        };
+        let voters = now.observed.etcd.as_ref().map(crate::remote::etcd::Membership::voters);
+        let total = voters.map_or(now.cluster.masters.target().count(), |voters| voters.total);
+        let verdict = if has(Code::RestoreUnfinished) {
+            recommended(tr!("continue the stopped run"))
+        } else if has(Code::RestoreOldMember) {
+            recommended(tr!("an old member has returned"))
+        } else if voters.is_ok_and(|voters| voters.margin() >= 0) {
+            Verdict::No(tr!("not needed: etcd has quorum"))
+        } else if !now.cluster.etcd_hosts.is_empty() {
+            Verdict::No(tr!("not possible here: use your cluster's installer"))
+        } else if now.cluster.masters.all().all(|node| now.observed.host(&node.name).is_none()) {
+            Verdict::No(tr!("blocked: fix the first finding above"))
+        } else if now.cluster.masters.all().filter(has_data).count() > total / 2 {
+            Verdict::No(tr!("not needed: most members have their data"))
+        } else {
+            recommended(tr!("if the lost masters cannot start"))
+        };
+        Offer { title: self.title(), verdict }
+    }
+
+    /// The record on the masters names them.
+    fn continues<'h>(&self, _: &'h History, _: &BackupName) -> Option<&'h Runs> {
+        None
+    }
+
+    fn must_be_off(&self, checked: &Checked) -> Vec<HostName> {
+        checked.observed.recovery.iter().flat_map(|recovery| &recovery.lost).map(|lost| lost.name.clone()).collect()
+    }
+
+    fn mark(&self, cx: &Ctx, _: &[Begun]) -> Option<Mark> {
+        Some(super::masters::mark(cx, CompleteAfter::Step(verify::ABOUT.kind)))
+    }
+
+    /// The cluster file can have empty hosts in place of the lost masters, or a new endpoint.
+    fn then(&self, cx: &Ctx) -> Option<Goal> {
+        let recovery = cx.observed.recovery.as_ref().filter(|recovery| recovery.has_kubernetes())?;
+        let replaces = !recovery.empty.is_empty() && recovery.survivors.len() < recovery.record.members;
+        let moves_endpoint = cx.cluster.endpoint.is_some() && !recovery.has_endpoint(&recovery.survivors);
+        (replaces || moves_endpoint).then(|| Masters.into())
+    }
+
+    fn afterwards(&self, cluster: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
+        let mut next = vec![tr!("Make a new backup: the older ones lack all that follows.")];
+        if cluster.masters.keep.len() < 3 && !cluster.masters.remove.is_empty() {
+            next.insert(0, tr!("Add masters: etcd cannot lose a voter now. Wipe the lost ones before they start."));
+        }
+        next
+    }
+}

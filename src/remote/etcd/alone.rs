@@ -1,0 +1,64 @@
+//! Questions that a member answers from its own data. They need no quorum, and do not wait for one.
+
+use etcd_client::{GetOptions, GetResponse, KeyValue};
+
+use super::{EtcdError, EtcdLook, Version};
+use crate::cluster::HostName;
+
+/// Keys in one answer. etcd reads their values, too.
+const PAGE: i64 = 200;
+
+/// What a member says about itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct OwnStatus {
+    pub cluster: u64,
+    pub has_leader: bool,
+    pub revision: i64,
+    /// In bytes.
+    pub size: u64,
+    pub version: Option<Version>,
+}
+
+impl EtcdLook {
+    pub async fn own_status(&self, host: &HostName) -> Result<OwnStatus, EtcdError> {
+        let api = &self.0;
+        let status =
+            api.ask(&api.route(host)?, "status", api.answer_within, |mut c| async move { c.status().await }).await?;
+        Ok(OwnStatus {
+            cluster: status.header().map_or(0, etcd_client::ResponseHeader::cluster_id),
+            has_leader: status.leader() != 0,
+            revision: status.header().map_or(0, etcd_client::ResponseHeader::revision),
+            size: status.db_size().unsigned_abs(),
+            version: Version::parse(status.version()),
+        })
+    }
+
+    /// `false` if it does not answer.
+    pub async fn sees_leader(&self, host: &HostName) -> bool {
+        self.own_status(host).await.is_ok_and(|status| status.has_leader)
+    }
+
+    pub async fn own_value(&self, host: &HostName, key: &str) -> Result<Option<Vec<u8>>, EtcdError> {
+        let answer = self.own_range(host, key.into(), GetOptions::new()).await?;
+        Ok(answer.kvs().first().map(|found| found.value().to_vec()))
+    }
+
+    /// The number of keys at a revision.
+    pub async fn own_count(&self, host: &HostName, revision: i64) -> Result<i64, EtcdError> {
+        let options = GetOptions::new().with_from_key().with_count_only().with_revision(revision);
+        Ok(self.own_range(host, vec![0], options).await?.count())
+    }
+
+    /// The next keys after this one, without their values. Empty at the end.
+    pub async fn own_keys_after(&self, host: &HostName, key: &[u8]) -> Result<Vec<KeyValue>, EtcdError> {
+        let options = GetOptions::new().with_from_key().with_keys_only().with_limit(PAGE);
+        Ok(self.own_range(host, [key, &[0]].concat(), options).await?.take_kvs())
+    }
+
+    async fn own_range(&self, host: &HostName, key: Vec<u8>, options: GetOptions) -> Result<GetResponse, EtcdError> {
+        let api = &self.0;
+        let options = Some(options.with_serializable());
+        api.ask(&api.route(host)?, trs!("a read"), api.change_within, |mut c| async move { c.get(key, options).await })
+            .await
+    }
+}

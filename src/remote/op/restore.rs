@@ -1,0 +1,140 @@
+//! The operations of a restore. Each `data` is etcd's data directory, and each `bin` has its programs.
+
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::{Do, Effect, Op, Owner, Service};
+use crate::remote::script::processes::Program;
+
+/// Where the restored data waits. It is on etcd's own disk, so that a rename moves it into place.
+pub fn staged(data: &Path) -> PathBuf {
+    data.join(".banister-restore")
+}
+
+/// The only member of a restored cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FirstMember {
+    pub name: String,
+    pub peer_urls: Vec<String>,
+    pub token: String,
+    /// Higher than each one that a client has seen.
+    pub revision: i64,
+    /// Of its files.
+    pub owner: Owner,
+}
+
+/// The names of variants and fields are part of the run log's format.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RestoreOp {
+    /// Copies etcd's programs out of its image, or else out of the container with this process.
+    CopyTools {
+        image: String,
+        pid: Option<u32>,
+        bin: PathBuf,
+    },
+    /// Saves a snapshot from a copy of a directory `member`. A temporary etcd adds what only the write-ahead log has.
+    SnapshotOfData {
+        bin: PathBuf,
+        member: PathBuf,
+        path: PathBuf,
+    },
+    /// Restores a snapshot to [`staged`], with the member's revision if the tool can raise it. A temporary etcd then writes
+    /// the number of keys to the file `count`, compacts, and clears the alarms of the old members.
+    Stage {
+        bin: PathBuf,
+        snapshot: PathBuf,
+        data: PathBuf,
+        member: FirstMember,
+        count: PathBuf,
+    },
+    /// Writes a revision as 8 bytes into the [`staged`] database.
+    WriteRevision {
+        data: PathBuf,
+        offset: u64,
+        revision: i64,
+    },
+    DropStaged {
+        data: PathBuf,
+    },
+    /// Renames the directory `member` to `kept`, and moves the [`staged`] one into its place.
+    Place {
+        data: PathBuf,
+        kept: PathBuf,
+    },
+    /// The reverse of [`Self::Place`].
+    Unplace {
+        data: PathBuf,
+        kept: PathBuf,
+    },
+    /// Ends a process of a static pod, unless its ID has another `start` by now. Only etcd gets time for that.
+    EndProcess {
+        program: Program,
+        pid: u32,
+        start: u64,
+    },
+    /// Disables a unit, and ends it at once. Without etcd, an apiserver would wait a minute for its requests.
+    KillUnit {
+        unit: String,
+    },
+    /// Starts a unit, and does not wait: etcd reports its start only when it has quorum.
+    LaunchUnit {
+        unit: String,
+    },
+}
+
+impl From<RestoreOp> for Do {
+    fn from(part: RestoreOp) -> Self {
+        Self::Restore { part: Box::new(part) }
+    }
+}
+
+impl From<RestoreOp> for Op {
+    fn from(part: RestoreOp) -> Self {
+        Self::Do(part.into())
+    }
+}
+
+impl RestoreOp {
+    /// In seconds.
+    pub(super) fn deadline(&self) -> u64 {
+        if matches!(self, Self::SnapshotOfData { .. } | Self::Stage { .. }) { 1800 } else { 180 }
+    }
+
+    pub(super) fn effect(&self) -> Effect {
+        match self {
+            Self::Place { data, .. } | Self::Unplace { data, .. } => Effect::Moves(data.join("member")),
+            Self::EndProcess { program, .. } => Effect::Stops(Service::Pod(*program)),
+            Self::KillUnit { unit } => Effect::Stops(Service::Unit(unit.clone())),
+            Self::SnapshotOfData { path, .. } => Effect::writes(path, None),
+            // The staged data is a copy that no client has used.
+            Self::Stage { .. }
+            | Self::WriteRevision { .. }
+            | Self::DropStaged { .. }
+            | Self::CopyTools { .. }
+            | Self::LaunchUnit { .. } => Effect::Adds,
+        }
+    }
+
+    pub(super) fn summary(&self) -> String {
+        match self {
+            Self::CopyTools { .. } => tr!("copy etcd's programs out of its image"),
+            Self::SnapshotOfData { member, .. } => {
+                tr!("save a snapshot from a copy of {path}", path = member.display())
+            }
+            Self::Stage { data, .. } => {
+                tr!("restore the snapshot to {path}, and test it", path = staged(data).display())
+            }
+            Self::WriteRevision { .. } => tr!("raise the revision, if this etcd's tools cannot"),
+            Self::DropStaged { data } => tr!("remove {path} and its contents", path = staged(data).display()),
+            Self::Place { data, .. } => {
+                tr!("use the restored data; the old data stays in {path}", path = data.display())
+            }
+            Self::Unplace { data, .. } => tr!("use the old data in {path} again", path = data.display()),
+            Self::EndProcess { program, .. } => tr!("stop {name}", name = program.name()),
+            Self::KillUnit { unit } => format!("systemctl disable {unit}.service, systemctl kill {unit}.service"),
+            Self::LaunchUnit { unit } => format!("systemctl start {unit}.service"),
+        }
+    }
+}

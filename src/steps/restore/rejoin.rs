@@ -1,0 +1,154 @@
+//! Joins a stopped master to the restored etcd. It keeps its certificates and settings, and gets the data from the leader.
+
+use std::sync::Arc;
+
+use super::parts::{ETCD, data_owner, edit_stopped, halt, is_placed, kept, parts};
+use crate::{
+    actions::{
+        etcd::{MemberAdd, MemberInSync, MemberPromote},
+        restore::Launch,
+        wait::Wait,
+    },
+    formats::{etcd_conf, etcd_member::Syntax},
+    inspect::{
+        FlagSource,
+        restore::{Recovery, Survivor},
+    },
+    remote::{
+        etcd::{Member, Membership, Version},
+        script::{container::parked, processes::Program},
+    },
+    steps::{
+        kubeadm::{
+            join::add_quoting,
+            member::{catch_up, quorum_change},
+        },
+        prelude::*,
+        safety::{check_healthy_voter, check_quorum, unhealthy},
+    },
+};
+
+/// Its safety check is that of [`EtcdNeed::AddsMember`].
+pub const ABOUT: About = About::new("restore.rejoin", Risk::Quorum, EtcdNeed::NotNeeded);
+
+pub struct Rejoin(pub Arc<Recovery>, pub Survivor);
+
+impl Rejoin {
+    fn peer_url(&self) -> String {
+        self.1.peer_urls().join(",")
+    }
+
+    fn member<'m>(&self, seen: &'m Membership) -> Option<&'m Member> {
+        seen.by_peer_url(&self.peer_url())
+    }
+
+    async fn edit_flags(&self, cx: &Ctx, mut members: Vec<(String, String)>) -> Result<Option<Edit>> {
+        members.retain(|(_, url)| *url != self.peer_url());
+        members.push((self.1.member_name().into(), self.peer_url()));
+        members.sort();
+        let source = FlagSource::of_etcd(&cx.layout(self.1.host()).etcd);
+        let change = |text: &str| {
+            let text = source.with_flag(text, "initial-cluster", &etcd_conf::join(&members))?;
+            match source {
+                FlagSource::Manifest(_) => source.with_flag(&text, "initial-cluster-state", "existing"),
+                FlagSource::ConfigFile(_) => Syntax::Yaml.set_state(&text, "existing"),
+                FlagSource::EnvFile(_) | FlagSource::UnitFile(_) => Syntax::Words.set_state(&text, "existing"),
+            }
+        };
+        edit_stopped(cx, self.1.host(), source.path(), change).await
+    }
+
+    /// Gives the host an empty data directory, and the flags of a member that joins.
+    async fn add_reset(&self, cx: &Ctx, seen: &Membership, plan: &mut Plan) -> Result<()> {
+        let host = self.1.host();
+        let etcd = &cx.layout(host).etcd;
+        let mut edit = self.edit_flags(cx, seen.initial_cluster()).await?;
+        // After a failed attempt, it still runs.
+        plan.in_parallel(vec![halt(cx, &self.0, &self.1, &ETCD)]);
+        if let Some(edit) = edit.as_mut().filter(|edit| Some(&edit.file.path) == etcd.manifest()) {
+            edit.file.path = parked(&edit.file.path);
+        }
+        plan.run(host, Do::MoveToBackup { path: etcd.data.join("member"), backup: kept(cx, host) });
+        if cx.on(host).stat(&etcd.data).await?.kind == FileKind::Absent {
+            plan.run(host, Do::MakeDir { path: etcd.data.clone(), mode: 0o700, owner: data_owner(cx, &self.1).await? });
+        }
+        if let Some(edit) = edit {
+            plan.write_without_undo(edit);
+        }
+        if etcd.flags_file() == etcd.unit_file {
+            plan.run(host, Do::DaemonReload);
+        }
+        Ok(())
+    }
+}
+
+impl StepOn<Node> for Rejoin {
+    const ABOUT: &'static About = &ABOUT;
+    /// `None` before the restored etcd runs.
+    type State = Option<Membership>;
+
+    async fn read(&self, cx: &Ctx, _: &Node) -> Result<Self::State> {
+        if is_placed(cx, &self.0, self.0.first()).await? { cx.membership().await.map(Some) } else { Ok(None) }
+    }
+
+    async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        if self.1.peer_urls().len() > 1 {
+            return fail(tr!(
+                "{host}: etcd has several peer URLs; leave one in --initial-advertise-peer-urls",
+                host = node.name
+            ));
+        }
+        self.edit_flags(cx, Vec::new()).await.map(|_| Vec::new())
+    }
+
+    fn probe(&self, _: &Ctx, _: &Node, seen: &Self::State) -> Probe {
+        match seen.as_ref().and_then(|seen| self.member(seen)) {
+            None => Probe::Todo(trs!("not a member yet").into()),
+            Some(member) if member.learner => Probe::Todo(trs!("still a learner").into()),
+            Some(member) if !member.healthy() => Probe::Todo(unhealthy(member)),
+            Some(_) => Probe::Done(trs!("a healthy voter").into()),
+        }
+    }
+
+    /// Once the member is added, only its start can help, also if it has taken the quorum.
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        let mut seen = cx.membership().await?;
+        if self.member(&seen).is_none() {
+            return check_quorum(cx, EtcdNeed::AddsMember, Some(node), &[]).await;
+        }
+        let is_learner = self.member(&seen).is_some_and(|member| member.learner);
+        seen.members.retain(|other| is_learner && !other.peer_urls.contains(&self.peer_url()));
+        Ok(seen.members.iter().filter_map(check_healthy_voter).collect())
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, seen: Self::State, plan: &mut Plan) -> Result<()> {
+        let Some(seen) = seen else { return fail(tr!("etcd does not use the restored data yet")) };
+        let host = &node.name;
+        let peer_url = self.peer_url();
+        let member = self.member(&seen);
+        let learner =
+            member.map_or_else(|| seen.lowest_version().is_some_and(Version::has_learners), |member| member.learner);
+        plan.view.quorum = Some(quorum_change(&seen, member, learner));
+        if member.is_none() {
+            self.add_reset(cx, &seen, plan).await?;
+            plan.add(MemberAdd { host: host.clone(), peer_url: peer_url.clone(), learner });
+        }
+        let parts = parts(cx, &self.1, &ETCD);
+        let unit = parts.first().map(|etcd| etcd.unit().to_owned()).unwrap_or_default();
+        let in_sync =
+            |voter| MemberInSync { host: host.clone(), unit: unit.clone(), peer_url: peer_url.clone(), voter };
+        let limit = catch_up(&seen);
+        add_quoting(cx, node, Program::Etcd, Launch { host: host.clone(), parts }, plan);
+        add_quoting(cx, node, Program::Etcd, Wait { condition: in_sync(!learner), limit }, plan);
+        if learner {
+            plan.add(MemberPromote { host: host.clone(), peer_url: peer_url.clone(), deadline: limit });
+            plan.wait(in_sync(true), limit);
+        } else if member.is_none() {
+            plan.warn(tr!(
+                "this etcd version has no learners: {host} counts as a voter as soon as it is added, before it starts",
+                host
+            ));
+        }
+        Ok(())
+    }
+}

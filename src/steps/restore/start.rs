@@ -1,0 +1,156 @@
+//! Starts the control plane of a master on the restored etcd.
+
+use std::sync::Arc;
+
+use super::parts::{edit_stopped, has_api, is_placed, kubelets, parts, private_dir};
+use crate::{
+    actions::{
+        conditions::{ApiserverHealthy, SETTLES},
+        restore::{AwaitKubelets, Launch, Part, TestWrite},
+        wait::Wait,
+    },
+    formats::{EditError, flags},
+    inspect::{
+        FlagSource,
+        restore::{Record, Recovery, Survivor},
+    },
+    remote::script::processes::Program,
+    steps::{
+        control_plane::{
+            flag_file::{FlagFile, SERVERS},
+            rollout::edit_flags,
+        },
+        kubeadm::join::add_quoting,
+        prelude::*,
+    },
+};
+
+/// On the first master. It ends the undo.
+pub const API: About = About::new("restore.api", Risk::Disruptive, EtcdNeed::NotNeeded);
+pub const FURTHER_API: About = API.renamed("restore.further-api");
+pub const CONTROLLERS: About = About::new("restore.controllers", Risk::Disruptive, EtcdNeed::NotNeeded);
+
+const WITH_LEASES: [Program; 2] = [Program::ControllerManager, Program::Scheduler];
+
+pub struct StartApi(pub Arc<Recovery>, pub Survivor);
+
+impl StartApi {
+    fn is_first(&self) -> bool {
+        self.0.first() == &self.1
+    }
+
+    /// Leaves only members of the restored cluster in `--etcd-servers`: the apiserver would also use an old one that returns.
+    async fn edit_servers(&self, cx: &Ctx, file: &FlagFile) -> Result<Option<Edit>> {
+        let mut list = MasterList::of(&cx.cluster);
+        if self.is_first() {
+            list.gone.extend(list.serving.drain(1..));
+        }
+        let change = |text: &str| {
+            Ok(edit_flags(&cx.cluster, &list, &file.source, &self.without_unlisted(cx, &file.source, text)?)?.0)
+        };
+        edit_stopped(cx, self.1.host(), file.path(), change).await
+    }
+
+    /// A lost member can be missing in the cluster file.
+    fn without_unlisted(&self, cx: &Ctx, source: &FlagSource, text: &str) -> Result<String, EditError> {
+        let Some(old) = source.flag(text, SERVERS)? else { return Ok(text.to_owned()) };
+        let is_lost = |url: &str| flags::urls(url).iter().any(|url| self.0.record.lost.contains(&url.address));
+        let is_listed = |url: &str| cx.cluster.masters.all().any(|node| cx.cluster.client_url(node) == url);
+        let new = old.split(',').filter(|url| is_listed(url) || !is_lost(url)).collect::<Vec<_>>().join(",");
+        if new == old { Ok(text.to_owned()) } else { source.with_flag(text, SERVERS, &new) }
+    }
+}
+
+impl StepOn<Node> for StartApi {
+    const ABOUT: &'static About = &API;
+    /// Why it does not serve.
+    type State = Option<String>;
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
+        if !has_api(cx, &self.0).await? || !is_placed(cx, &self.0, &self.1).await? {
+            return Ok(Some(tr!(
+                "{host}: {name} has not started yet",
+                host = node.name,
+                name = Program::Apiserver.name()
+            )));
+        }
+        if !self.0.has_kubernetes() {
+            return Ok(None);
+        }
+        Ok(cx.missing(&ApiserverHealthy(cx.api_at(node))).await?.pop())
+    }
+
+    async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        if self.0.has_kubernetes() {
+            self.edit_servers(cx, &FlagFile::read(cx, &node.name).await?).await?;
+        }
+        Ok(Vec::new())
+    }
+
+    fn probe(&self, _: &Ctx, node: &Node, missing: &Self::State) -> Probe {
+        match missing {
+            Some(why) => Probe::Todo(why.clone()),
+            None if self.0.has_kubernetes() => Probe::Done(tr!("the API answers on {host}", host = node.name)),
+            None => Probe::Done(tr!("the restored data is in use")),
+        }
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, _: Self::State, plan: &mut Plan) -> Result<()> {
+        let host = &node.name;
+        if self.is_first() {
+            plan.warn(trs!("after this, the restore has no undo: clients write to the restored data"));
+        }
+        plan.run(host, private_dir(Record::api_mark(&cx.backup_dir())));
+        if !self.0.has_kubernetes() {
+            return Ok(());
+        }
+        let file = FlagFile::read(cx, host).await?;
+        if let Some(edit) = self.edit_servers(cx, &file).await? {
+            plan.write_without_undo(edit);
+        }
+        if !matches!(file.source, FlagSource::Manifest(_)) {
+            plan.run(host, Do::DaemonReload);
+        }
+        let launch = Launch { host: host.clone(), parts: parts(cx, &self.1, &[Program::Apiserver]) };
+        add_quoting(cx, node, Program::Apiserver, launch, plan);
+        add_quoting(
+            cx,
+            node,
+            Program::Apiserver,
+            Wait { condition: ApiserverHealthy(cx.api_at(node)), limit: SETTLES },
+            plan,
+        );
+        plan.add(TestWrite(cx.api_at(node)));
+        Ok(())
+    }
+}
+
+pub struct StartControllers(pub Arc<Recovery>, pub Survivor);
+
+impl StepOn<Node> for StartControllers {
+    const ABOUT: &'static About = &CONTROLLERS;
+    /// Whether they run.
+    type State = bool;
+
+    async fn read(&self, cx: &Ctx, node: &Node) -> Result<bool> {
+        let parts = parts(cx, &self.1, &WITH_LEASES);
+        Ok(is_placed(cx, &self.0, &self.1).await?
+            && Part::running(&cx.remote, &node.name, &parts).await?.len() >= parts.len())
+    }
+
+    fn probe(&self, _: &Ctx, _: &Node, run: &bool) -> Probe {
+        if *run {
+            Probe::Done(tr!("controller-manager and scheduler run"))
+        } else {
+            Probe::Todo(tr!("controller-manager and scheduler do not run on the restored data"))
+        }
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, _: bool, plan: &mut Plan) -> Result<()> {
+        if let Some(report) = kubelets(cx, &self.0, &self.0.survivors[..1]).filter(|_| self.0.first() == &self.1) {
+            plan.add(AwaitKubelets(report));
+        }
+        plan.add(Launch { host: node.name.clone(), parts: parts(cx, &self.1, &WITH_LEASES) });
+        Ok(())
+    }
+}

@@ -1,0 +1,117 @@
+//! Verifies the restored cluster: its members, its apiservers, and their clients.
+
+use std::sync::Arc;
+
+use super::parts::kubelets;
+use crate::{
+    actions::{
+        Observer,
+        conditions::{LeasesRenewed, SETTLES},
+        wait::Condition,
+    },
+    inspect::{nodes::nodes_in, restore::Recovery},
+    remote::{kube::KubeLook, script::processes::Program},
+    steps::{prelude::*, safety::unhealthy},
+};
+
+pub const ABOUT: About = About::new("restore.verify", Risk::ReadOnly, EtcdNeed::NotNeeded);
+
+pub struct Verify(pub Arc<Recovery>);
+
+#[derive(Default)]
+pub struct Answers {
+    results: Vec<String>,
+    wrong: Vec<String>,
+}
+
+impl Verify {
+    /// On some layouts, the controllers use the endpoint, too.
+    fn controllers(&self, cx: &Ctx) -> Option<LeasesRenewed> {
+        let names = [Program::ControllerManager, Program::Scheduler].map(|program| program.name().to_owned()).into();
+        let leases = LeasesRenewed { api: cx.api_at(&self.0.first().node), namespace: "kube-system", names };
+        self.0.has_endpoint(&self.0.survivors).then_some(leases)
+    }
+
+    async fn ask_etcd(&self, cx: &Ctx, answers: &mut Answers) -> Result<()> {
+        let seen = cx.membership().await?;
+        answers.results.push(tr!("etcd: {now}", now = seen.voters().sentence()));
+        answers.wrong.extend(seen.members.iter().filter(|member| !member.healthy()).map(unhealthy));
+        if seen.cluster_id != self.0.record.cluster {
+            answers.wrong.push(tr!("etcd does not use the restored data yet"));
+        }
+        match cx.etcd.same_hash().await {
+            Ok(hashes) if hashes.agree() => answers.results.push(hashes.to_string()),
+            Ok(hashes) => answers.wrong.push(hashes.to_string()),
+            Err(why) => answers.wrong.push(why.to_string()),
+        }
+        Ok(())
+    }
+
+    async fn ask_kubernetes(&self, cx: &Ctx, answers: &mut Answers) -> Result<()> {
+        for one in &self.0.survivors {
+            let api = KubeLook::open(&cx.remote, &cx.api_at(&one.node)).await?;
+            api.ready().await?;
+            // An apiserver that lacks their key answers with an error.
+            api.raw("/api/v1/secrets?limit=5").await?;
+        }
+        answers.results.push(tr!("each apiserver is ready, and reads Secrets"));
+        let Some((controllers, report)) = self.controllers(cx).zip(kubelets(cx, &self.0, &self.0.survivors)) else {
+            answers.results.push(tr!("the kubelets cannot report until the endpoint leads to a master"));
+            return Ok(());
+        };
+        answers
+            .wrong
+            .extend(controllers.check(&Observer::silent(&cx.remote, &cx.etcd), &mut Some(self.0.began)).await?);
+        answers.wrong.extend(cx.missing(&report).await?);
+        answers.results.push(tr!("controllers and kubelets renew their Leases"));
+        let nodes = nodes_in(&cx.kube().await?.1.get("/api/v1/nodes").await?);
+        let known: std::collections::BTreeSet<_> =
+            nodes.iter().filter_map(|node| Some(&cx.host_of(node)?.name)).collect();
+        let workers = cx.cluster.workers.iter().filter(|worker| report.addresses.contains(&worker.address));
+        let newer: Vec<_> = workers.map(|worker| &worker.name).filter(|host| !known.contains(host)).collect();
+        if !newer.is_empty() {
+            answers.results.insert(
+                0,
+                tr!("the restored data has no node for {hosts}: restart kubelet there", hosts = listed(newer)),
+            );
+        }
+        Ok(())
+    }
+}
+
+impl StepOn<Cluster> for Verify {
+    const ABOUT: &'static About = &ABOUT;
+    type State = Answers;
+
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Answers> {
+        let mut answers = Answers::default();
+        self.ask_etcd(cx, &mut answers).await?;
+        if self.0.has_kubernetes() {
+            let asked = self.ask_kubernetes(cx, &mut answers).await;
+            answers.wrong.extend(asked.err().map(|why| why.to_string()));
+        }
+        Ok(answers)
+    }
+
+    fn probe(&self, _: &Ctx, _: &Cluster, answers: &Answers) -> Probe {
+        if answers.wrong.is_empty() {
+            Probe::Done(answers.results.join("; "))
+        } else {
+            Probe::Todo(answers.wrong.join("; "))
+        }
+    }
+
+    async fn preview(&self, cx: &Ctx, _: &Cluster, _: Answers, plan: &mut Plan) -> Result<()> {
+        if self.0.has_kubernetes()
+            && let Some((controllers, report)) = self.controllers(cx).zip(kubelets(cx, &self.0, &self.0.survivors))
+        {
+            plan.wait(controllers, SETTLES);
+            plan.wait(report, SETTLES);
+        }
+        Ok(())
+    }
+
+    async fn verify(&self, _: &Ctx, _: &Cluster, answers: Answers, _: String) -> Result<Vec<String>> {
+        Ok(answers.results)
+    }
+}
