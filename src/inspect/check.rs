@@ -5,7 +5,7 @@ use std::{cmp::Reverse, sync::Arc};
 use futures::{StreamExt as _, future::join_all, stream};
 
 use super::{
-    Finding, Observed, consistency, entries,
+    Code, Finding, Observed, consistency, entries,
     host::usual_looks,
     layouts,
     owner::{member_of, owner},
@@ -102,9 +102,12 @@ async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn
     };
     let mut observed = Box::pin(preflight(&cluster, once, members, progress)).await;
     if let Some(last) = &last_restore {
-        remarks.extend(last.findings(&cluster, once, &observed).await);
+        last.add_findings(&cluster, once, &mut observed).await;
     }
     observed.last_restore = last_restore;
+    for lost in remarks.iter().filter(|remark| remark.code == Code::RestoreLostMaster) {
+        observed.findings.retain(|finding| finding.host != lost.host || finding.code != Code::HostNoAnswer);
+    }
     observed.findings.splice(0..0, remarks);
     let hashes = Box::pin(consistency::compare_hashes(&cluster, &observed, etcd.as_ref())).await;
     observed.findings.extend(hashes);

@@ -167,6 +167,11 @@ impl Lab {
         on_the_lab(arguments)
     }
 
+    /// Runs etcdctl on one member.
+    pub fn etcdctl_on(&self, host: &Host, arguments: &[&str]) -> String {
+        text(&must(lab_command(["etcdctl", "--endpoints", &format!("https://{}:2379", host.address)]).args(arguments)))
+    }
+
     /// [`Self::check_masters`] with the first masters of the lab.
     pub fn check(&self, masters: usize) {
         let names: Vec<_> = self.all_masters().iter().take(masters).map(|host| host.name.as_str()).collect();

@@ -12,6 +12,7 @@ use super::{
     masters::{self, APPLY, UNDO, assert_done},
     reader::Reader,
     renew::{self, KUBECTL},
+    restore,
     writer::Writer,
 };
 
@@ -25,7 +26,7 @@ struct Part {
     steps: &'static [&'static str],
 }
 
-const PARTS: [Part; 7] = [
+const PARTS: [Part; 8] = [
     Part { name: "check", tell: discover::finds_the_cluster_from_each_host, steps: &[] },
     Part { name: "cron", tell: a_quiet_check_only_writes_its_metrics, steps: &[] },
     Part { name: "renew", tell: a_renewal_reaches_every_reader, steps: &["certs.renew"] },
@@ -33,6 +34,7 @@ const PARTS: [Part; 7] = [
     Part { name: "remove", tell: a_living_master_leaves, steps: &["master.retire@master02"] },
     Part { name: "replace", tell: a_dead_master_is_replaced_and_that_is_undone, steps: &["master.remove@master03"] },
     Part { name: "quorum", tell: etcd_names_its_members_without_quorum, steps: &[] },
+    Part { name: "restore", tell: restore::the_last_master_is_restored, steps: &["restore.etcd"] },
 ];
 
 #[test]

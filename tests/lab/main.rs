@@ -19,6 +19,7 @@ mod masters;
 mod matrix;
 mod reader;
 mod renew;
+mod restore;
 mod results;
 mod ssh;
 mod terminal;

@@ -1,11 +1,16 @@
 //! Brings a snapshot to a host, and completes the data that was restored from it.
 
-use std::path::PathBuf;
+use std::{path::PathBuf, time::Duration};
 
 use tokio::io::AsyncWriteExt;
 
 use crate::{
-    actions::{Action, ActionContext, ActionError, Shown, copy::pipe, fail, run::run_op},
+    actions::{
+        Action, ActionContext, ActionError, ActionProgress, Shown,
+        copy::pipe,
+        fail,
+        run::{RunOp, run_op},
+    },
     cluster::HostName,
     guard::Impact,
     inspect::restore::{LocalSnapshot, read_revision},
@@ -52,6 +57,42 @@ impl Action for SendSnapshot {
         let (received, sent) = tokio::join!(cx.run_ok(&self.to, &self.op, io), send);
         sent.map_err(|e| unreadable(e.to_string()))?;
         received.map(drop)
+    }
+}
+
+/// An operation that writes a large file on its host. The size of that file is its progress.
+#[derive(Debug, Clone)]
+pub struct Measured {
+    pub action: RunOp,
+    pub file: PathBuf,
+    /// In bytes.
+    pub total: u64,
+}
+
+impl Action for Measured {
+    fn impacts(&self) -> Vec<Impact> {
+        self.action.impacts()
+    }
+
+    fn shown(&self) -> Shown {
+        self.action.shown()
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let measure = async {
+            let mut done = 0;
+            loop {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+                let found = cx.reader().on(&self.action.host).stat_small(vec![self.file.clone()], Vec::new()).await;
+                // At its end, the operation renames the file.
+                done = found.unwrap_or_default().get(&self.file).map_or(done, |file| file.size.clamp(done, self.total));
+                let _ = cx.progress.send(ActionProgress::Bytes { done, total: self.total });
+            }
+        };
+        tokio::select! {
+            result = self.action.run(cx) => result,
+            never = measure => never,
+        }
     }
 }
 

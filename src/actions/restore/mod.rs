@@ -5,7 +5,7 @@ mod processes;
 mod undo;
 mod waits;
 
-pub use data::{RaiseRevision, SendSnapshot};
+pub use data::{Measured, RaiseRevision, SendSnapshot};
 pub use processes::{Halt, Launch, Part, Starter};
 pub use undo::Unrestore;
 pub use waits::{AwaitKubelets, KubeletsReport, RestoredRuns, TestWrite};

@@ -164,6 +164,9 @@ impl Search<'_> {
         let latest = sources.iter().find(|source| !source.members().is_empty());
         let lost = find_lost(file, &survivors, latest.map_or(&[], Source::members));
         let name = stopped.map_or(name, |last| last.name.clone());
+        let earlier = self.checked.observed.last_restore.iter().flat_map(|last| last.record.lost.iter().copied());
+        let mut addresses: BTreeSet<_> = lost.iter().filter_map(|one| one.address).chain(earlier).collect();
+        addresses.retain(|address| survivors.iter().all(|one| one.node.address != *address));
         let record = Record {
             format: Record::FORMAT,
             cluster: cluster_id([member_id(&survivors[0].peer_urls(), &name.to_string(), None)]),
@@ -171,7 +174,7 @@ impl Search<'_> {
             source: chosen.source.place.to_string(),
             members: latest.map_or(survivors.len() + lost.len(), |source| source.members().len()),
             stopped: survivors.iter().map(|one| one.node.address).collect(),
-            lost: lost.iter().filter_map(|one| one.address).collect(),
+            lost: addresses.into_iter().collect(),
         };
         let ends_quorum = survivors.iter().any(Survivor::has_leader);
         Ok(Recovery { lost, ends_quorum, chosen: Some(chosen), ..self.recovery(file, name, record, survivors) })

@@ -28,7 +28,7 @@ pub struct Record {
     pub members: usize,
     /// Addresses of the masters that it has stopped, the restored one first.
     pub stopped: Vec<std::net::IpAddr>,
-    /// Addresses of the masters that were off.
+    /// Addresses of the masters that were off, now or in an earlier restore.
     pub lost: Vec<std::net::IpAddr>,
 }
 
@@ -110,12 +110,7 @@ impl LastRestore {
     }
 
     /// Says what is left of it, and which masters have returned with their old data.
-    pub(in crate::inspect) async fn findings(
-        &self,
-        cluster: &Cluster,
-        remote: &Reader,
-        observed: &Observed,
-    ) -> Vec<Finding> {
+    pub(in crate::inspect) async fn add_findings(&self, cluster: &Cluster, remote: &Reader, observed: &mut Observed) {
         let mut findings = Vec::new();
         let mut all_serve = true;
         for node in cluster.masters.target() {
@@ -138,7 +133,18 @@ impl LastRestore {
             let severity = if all_serve { Severity::Warn } else { Severity::Block };
             findings.push(Finding { code: Code::RestoreUnfinished, severity, ..finding });
         }
-        findings
+        // Their fixes would start old members, or take the restored one for the wrong one.
+        let follows = |finding: &mut Finding| {
+            let kind = finding.code.word().split('.').next().unwrap_or_default();
+            finding.severity > Severity::Info
+                && (["etcd", "api", "node", "manifest"].contains(&kind) || Code::OUTAGES.contains(&finding.code))
+        };
+        if let Some(cause) = findings.iter_mut().find(|finding| finding.severity == Severity::Block) {
+            for effect in observed.findings.extract_if(.., follows) {
+                cause.explain(effect);
+            }
+        }
+        observed.findings.splice(0..0, findings);
     }
 }
 

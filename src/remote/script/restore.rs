@@ -92,10 +92,10 @@ if ! "$tool" snapshot restore "$from" --data-dir new --name "$name" --initial-cl
 fi
 mv new/member member
 up --name "$name" || stop 'etcd does not start with this data; choose another snapshot with --snapshot'
-if ctl get '' --from-key --keys-only --limit 1 --command-timeout 10m -w fields >fields; then
+if ctl get '' --from-key --keys-only --limit 1 --command-timeout 10m -w fields >fields 2>/dev/null; then
   sed -n 's/^"Count" : //p' fields > "$count"
   ctl compact --physical --command-timeout 20m "$(sed -n 's/^"Revision" : //p' fields)" >/dev/null 2>&1 || :
-  if [ -n "$(ctl alarm list)" ]; then ctl defrag --command-timeout 20m >&2; ctl alarm disarm >&2; fi
+  if [ -n "$(ctl alarm list 2>/dev/null)" ]; then ctl defrag --command-timeout 20m >&2; ctl alarm disarm >&2; fi
 fi
 down
 rm -rf new log fields

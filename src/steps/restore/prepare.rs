@@ -4,13 +4,16 @@ use std::sync::Arc;
 
 use super::parts::{count_file, data_owner, is_placed, is_restored, private_dir};
 use crate::{
-    actions::restore::{RaiseRevision, SendSnapshot},
+    actions::{
+        restore::{Measured, RaiseRevision, SendSnapshot},
+        run::RunOp,
+    },
     inspect::{
         Manifests,
         restore::{Chosen, Place, Recovery, Survivor, read_revision},
     },
     remote::{
-        Put,
+        Op, Put,
         op::{FirstMember, Owner, RestoreOp, staged},
         script::{node_setup::is_image, processes::Program},
     },
@@ -45,12 +48,19 @@ async fn add_tools(cx: &Ctx, first: &Survivor, plan: &mut Plan) -> Result<PathBu
 }
 
 impl Prepare {
+    fn measured(&self, op: impl Into<Op>, file: PathBuf) -> Measured {
+        Measured {
+            action: RunOp { host: self.0.first().host().clone(), op: op.into() },
+            file,
+            total: self.1.source.size,
+        }
+    }
+
     /// Brings the source to the first master as a snapshot, and returns its path.
     async fn add_snapshot(&self, cx: &Ctx, bin: PathBuf, plan: &mut Plan) -> Result<PathBuf> {
         let Chosen { source, sha256, .. } = &self.1;
         let first = self.0.first();
         let to = first.host();
-        // An interrupted run can have left the source under the plain name.
         let path = cx.backup_dir().join(format!("source-{}.db", source.revision()));
         match &source.place {
             Place::Snapshot { host, path } if host == to => return Ok(path.clone()),
@@ -61,10 +71,12 @@ impl Prepare {
                 plan.add(cx.copy_as(&ABOUT, host, &file, to, &path));
             }
             Place::Member(_) => {
-                plan.run(to, Do::SnapshotSave { access: etcdctl_access(cx, &first.node, bin), path: path.clone() });
+                let save = Do::SnapshotSave { access: etcdctl_access(cx, &first.node, bin), path: path.clone() };
+                plan.add(self.measured(save, path.with_added_extension("part")));
             }
             Place::Data { dir, .. } => {
-                plan.run(to, RestoreOp::SnapshotOfData { bin, member: dir.clone(), path: path.clone() });
+                let save = RestoreOp::SnapshotOfData { bin, member: dir.clone(), path: path.clone() };
+                plan.add(self.measured(save, path.with_added_extension("part")));
             }
             Place::Here(file) => {
                 let sha256 = sha256.clone().unwrap_or_default();
@@ -119,7 +131,8 @@ impl StepOn<Cluster> for Prepare {
             revision,
             owner: data_owner(cx, first).await?,
         };
-        plan.run(host, RestoreOp::Stage { bin, snapshot, data: data.clone(), member, count: count_file(cx) });
+        let stage = RestoreOp::Stage { bin, snapshot, data: data.clone(), member, count: count_file(cx) };
+        plan.add(self.measured(stage, staged(&data).join("new/member/snap/db")));
         plan.add(RaiseRevision { host: host.clone(), data: data.clone(), revision });
         plan.undo_run(host, RestoreOp::DropStaged { data }.into());
         plan.view.expected += Duration::from_secs(self.1.source.size / (30 << 20));
