@@ -91,6 +91,123 @@ backup.files:
         why: >-
           “{right}”。恢复集群既需要文件，也需要数据，而且两者必须来自同一时刻。
 
+backup.clean:
+  expected_seconds: 1
+  en:
+    title: "Delete temporary snapshots"
+    what: >-
+      Deletes the temporary snapshots that an interrupted backup has left on the hosts. The backups of changes stay.
+    why: >-
+      Such a file has all Secrets. It also takes space that etcd can need.
+    runbook: >-
+      The runbook has no such step.
+    undo:
+      short: "none: the next step takes a new snapshot"
+      until: "nothing to undo"
+      cost: "none"
+  zh:
+    title: "删除临时快照"
+    what: >-
+      删除中断的备份留在主机上的临时快照。各次变更的备份会保留。
+    why: >-
+      这类文件包含所有 Secret，还会占用 etcd 可能需要的空间。
+    runbook: >-
+      手册中没有这一步。
+    undo:
+      short: "无：下一步会创建新的快照"
+      until: "无需回滚"
+      cost: "无"
+
+backup.save:
+  expected_seconds: 10
+  en:
+    title: "Save and verify the backup"
+    what: >-
+      Saves an etcd snapshot and the keys and settings of all masters in one file on this machine. One member takes the
+      snapshot, and restores it into a temporary directory. The file gets its name only after it was read again and
+      matches its checksums.
+    why: >-
+      A snapshot alone does not restore a cluster whose masters are gone. The workers trust only the old CA, and
+      encrypted Secrets need the old key.
+    runbook: >-
+      Chapter 1 leaves the copies of the files on the masters, where they are lost with them.
+    undo:
+      short: "not needed: it only adds a backup"
+      until: "any time"
+      cost: "deletes the temporary snapshot on the host"
+  zh:
+    title: "保存并验证备份"
+    what: >-
+      把 etcd 快照以及所有 master 的密钥和配置保存到本机的一个文件中。由一个成员创建快照，并把它恢复到临时目录。文件经重新读取且校验和一致后，才使用正式文件名。
+    why: >-
+      master 全部丢失后，仅凭快照无法恢复集群。worker 只信任原来的 CA，加密的 Secret 也需要原来的密钥。
+    runbook: >-
+      第 1 章把文件副本留在 master 上，它们会随 master 一起丢失。
+    undo:
+      short: "不需要：只新增备份"
+      until: "随时可以"
+      cost: "删除主机上的临时快照"
+  questions:
+    backup-contents:
+      answer: fixed
+      en:
+        ask: "All masters are gone, and you have only an etcd snapshot. What is missing?"
+        choices:
+          - "The keys of the CAs, of service accounts and of encrypted Secrets"
+          - "Deployments and ConfigMaps"
+          - "Nothing: etcd has the whole cluster"
+        why: "These keys are files on the masters. With new ones, no worker connects, and no encrypted Secret can be read."
+      zh:
+        ask: "所有 master 都已丢失，你只有一个 etcd 快照。还缺什么？"
+        choices:
+          - "CA、ServiceAccount 和 Secret 加密所用的密钥"
+          - "Deployment 和 ConfigMap"
+          - "不缺：etcd 包含整个集群"
+        why: "这些密钥是 master 上的文件。换成新密钥后，worker 无法连接，加密的 Secret 也无法读取。"
+    backup-key:
+      answer: fixed
+      en:
+        ask: "Where does the private age key of an encrypted backup belong?"
+        choices:
+          - "Outside the cluster, and apart from the backups"
+          - "In a Secret of the cluster"
+          - "Beside the backups, for the cron job"
+        why: "A backup needs only the public key. You need the private one when the cluster is gone."
+      zh:
+        ask: "加密备份的 age 私钥应放在哪里？"
+        choices:
+          - "集群之外，且与备份分开"
+          - "集群的 Secret 中"
+          - "备份旁边，供 cron 使用"
+        why: "备份只需要公钥。私钥在集群丢失后才会用到。"
+
+backup.prune:
+  expected_seconds: 1
+  en:
+    title: "Delete the oldest backups"
+    what: >-
+      Deletes the oldest backups of this cluster in the directory of the new one. All other files stay.
+    why: >-
+      Daily backups would fill the disk. This step comes last, so a failed backup never costs a good one.
+    runbook: >-
+      The runbook has no such step.
+    undo:
+      short: "none: the old backups are deleted"
+      until: "not possible"
+      cost: "the newer backups stay"
+  zh:
+    title: "删除最旧的备份"
+    what: >-
+      在新备份所在的目录中删除本集群最旧的备份。其他文件都保留。
+    why: >-
+      每日备份会占满磁盘。这一步最后执行，因此备份失败时不会损失正常的备份。
+    runbook: >-
+      手册中没有这一步。
+    undo:
+      short: "无：旧备份已删除"
+      until: "无法回滚"
+      cost: "较新的备份会保留"
+
 backup.snapshot:
   expected_seconds: 10
   en:

@@ -4,6 +4,7 @@
 mod action;
 pub mod alarm;
 pub mod apiserver;
+pub mod archive;
 pub mod balancer;
 pub mod batch;
 pub mod bootstrap;

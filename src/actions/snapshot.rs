@@ -74,6 +74,13 @@ impl Action for VerifySnapshot {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        self.verify(cx).await.map(drop)
+    }
+}
+
+impl VerifySnapshot {
+    /// Returns the revision of the snapshot.
+    pub(super) async fn verify(&self, cx: &ActionContext) -> Result<i64, ActionError> {
         let [status, trial] = self.ops();
         let taken = self.status(cx, &status).await?;
         cx.say(tr!(
@@ -98,7 +105,7 @@ impl Action for VerifySnapshot {
         } else if restored.revision != taken.revision {
             tr!("restores to revision {revision}, not {wanted}", revision = restored.revision, wanted = taken.revision)
         } else {
-            return Ok(());
+            return Ok(taken.revision);
         };
         fail(tr!("{host}: the snapshot {why}; run again to take a new one", host = self.host, why))
     }

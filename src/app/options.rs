@@ -59,6 +59,7 @@ impl Printing {
             Command::Defrag(args) => Self::of_run(args.run.no_tui),
             Command::Undo(args) => Self::of_run(args.no_tui),
             Command::Restore(args) => Self::of_run(args.run.no_tui),
+            Command::Backup(args) => Self::of_run(args.no_tui()),
             Command::Report(_) | Command::Approve(_) | Command::Replay(_) => Self::default(),
         }
     }

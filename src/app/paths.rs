@@ -29,6 +29,12 @@ impl Home {
         Self { state: all_run_logs(), data: base("XDG_DATA_HOME", ".local/share") }
     }
 
+    /// A scenario can have the name of a real cluster, but the directory of no cluster has an `@`.
+    pub(super) fn of_practice() -> Self {
+        let real = Self::of_process();
+        Self { data: real.data.join("@practice"), ..real }
+    }
+
     pub fn run_logs(&self, cluster: &Cluster) -> PathBuf {
         self.state.join(safe(&cluster.name))
     }
@@ -60,11 +66,6 @@ pub(super) fn known_hosts() -> PathBuf {
 /// Cluster files: `$XDG_CONFIG_HOME/banister`.
 pub(super) fn config() -> PathBuf {
     base("XDG_CONFIG_HOME", ".config")
-}
-
-/// Fetched backups: `$XDG_DATA_HOME/banister/CLUSTER`.
-pub(super) fn backups(cluster: &Cluster) -> PathBuf {
-    Home::of_process().backups(cluster)
 }
 
 fn base(variable: &str, below_home: &str) -> PathBuf {

@@ -8,9 +8,9 @@ use super::{Home, debug::Logged, paths};
 use crate::{
     cluster::{Cluster, HostName, Node, SshSettings},
     engine::blockers_at_start,
-    inspect::{Checked, Code, check_with},
+    inspect::{Checked, Code, backup::Limits, check_with},
     practice::Practice,
-    procedures::{self, Goal, Masters, Prepared, RunLogDir, Task, Workplace},
+    procedures::{self, Goal, Masters, Prepared, RoutineLogs, RunLogDir, RunLogs, Task, Workplace},
     remote::{
         Asker, Attended, Reader, SharedRemote,
         ssh::{ConnectState, Connected, Environment, SshRemote},
@@ -31,6 +31,10 @@ impl Hosts {
             Self::Real(cluster) => cluster,
             Self::Practice(practice) => &practice.cluster,
         }
+    }
+
+    pub fn home(&self) -> Home {
+        if self.practice() { Home::of_practice() } else { Home::of_process() }
     }
 
     pub fn practice(&self) -> bool {
@@ -75,7 +79,7 @@ impl Session {
             Hosts::Practice(practice) => (None, Arc::new(practice.clone())),
         };
         let remote = Logged::remote(remote);
-        let home = Home::of_process();
+        let home = hosts.home();
         Self { cluster, ssh, progress, remote, home, date: None }
     }
 
@@ -115,12 +119,15 @@ impl Session {
     /// Like [`Self::check`], and calls `progress` for each host that was read.
     pub async fn check_with(&self, progress: &(dyn Fn(&HostName) + Sync)) -> Checked {
         self.connect().await;
-        check_with(&self.cluster, &self.reader(), progress).await
+        let mut checked = check_with(&self.cluster, &self.reader(), progress).await;
+        let now = self.date.unwrap_or_else(jiff::Timestamp::now).as_second();
+        checked.read_backups(&self.home.backups(&self.cluster), Limits::default(), now);
+        checked
     }
 
     /// Finds all that blocks a task before its first change, and makes its steps if nothing does.
     pub async fn start(&self, task: &Task, checked: Checked) -> Start {
-        let mut checked = task.goal.judge(task.goal.examine(checked, &self.workplace()).await);
+        let mut checked = task.goal.judge(task.goal.examine(checked, &self.workplace(task)).await);
         if !checked.observed.blocking().is_empty() || checked.etcd.is_none() {
             return Start { checked, prepared: None };
         }
@@ -148,7 +155,7 @@ impl Session {
 
     /// See [`procedures::prepare`].
     pub async fn prepare(&self, task: &Task, checked: &Checked) -> Result<Prepared, String> {
-        procedures::prepare(task, checked, self.workplace()).await
+        procedures::prepare(task, checked, self.workplace(task)).await
     }
 
     /// See [`procedures::Procedure::instead`].
@@ -156,12 +163,14 @@ impl Session {
         goal.instead(checked, &self.home.backups(&self.cluster))
     }
 
-    fn workplace(&self) -> Workplace {
-        Workplace {
-            remote: self.remote.clone(),
-            run_logs: Arc::new(RunLogDir(self.home.run_logs(&self.cluster))),
-            backups: self.home.backups(&self.cluster),
-            date: self.date,
-        }
+    fn workplace(&self, task: &Task) -> Workplace {
+        let dir = self.home.run_logs(&self.cluster);
+        let run_logs: Arc<dyn RunLogs> = if task.goal.is_routine() {
+            Arc::new(RoutineLogs(RunLogDir(dir.join(task.goal.id()))))
+        } else {
+            Arc::new(RunLogDir(dir))
+        };
+
+        Workplace { remote: self.remote.clone(), run_logs, backups: self.home.backups(&self.cluster), date: self.date }
     }
 }

@@ -2,6 +2,7 @@
 //! function holds a snapshot in memory.
 
 mod error;
+mod key;
 mod list;
 mod manifest;
 mod read;
@@ -9,7 +10,8 @@ mod stream;
 mod write;
 
 pub use error::{BackupError, Problem};
+pub use key::PublicKey;
 pub use list::{Listed, list, remove};
 pub use manifest::{Blob, Certificate, Contents, Entry, Kind, Manifest, Master, Summary};
 pub use read::{Backup, is_backup};
-pub use write::{Draft, PublicKey, free_space, remove_drafts};
+pub use write::{Draft, free_space, remove_drafts};

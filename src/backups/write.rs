@@ -1,21 +1,18 @@
 //! Writes a backup. It gets its name only after it was read again.
 
-#![expect(deprecated, reason = "age-keygen makes X25519 keys unless it gets -pq")]
-
 use std::{
-    fmt,
     fs::{self, File},
     io::{self, Read, Write},
     path::{Path, PathBuf},
-    str::FromStr,
 };
 
-use age::{stream::StreamWriter, x25519};
+use age::stream::StreamWriter;
 use tempfile::NamedTempFile;
 
 use super::{
     Backup,
     error::{BackupError, unwritable},
+    key::{PublicKey, encryptor},
     list::{Record, create_dir_of},
     manifest::{Contents, FORMAT, MANIFEST, Manifest, SNAPSHOT, SUMS, Versioned},
     stream::{BLOCK, Keys},
@@ -25,29 +22,10 @@ use crate::remote::op::Owner;
 /// Start of the name of an unfinished backup.
 const DRAFT: &str = ".banister-partial-";
 
-/// A public key of age: `age1…`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PublicKey(x25519::Recipient);
-
-impl FromStr for PublicKey {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = |_| tr!("--encrypt-to needs an X25519 public key of age (age1...); `age-keygen -y FILE` prints it");
-        text.trim().parse().map(Self).map_err(wrong)
-    }
-}
-
-impl fmt::Display for PublicKey {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.0)
-    }
-}
-
 enum Sink {
     Plain(File),
-    /// With a further key that exists only in memory, so that the backup can be verified without the operator's key.
-    Encrypted(Box<StreamWriter<File>>, x25519::Identity),
+    /// With a key that opens it.
+    Encrypted(Box<StreamWriter<File>>, Keys),
 }
 
 impl Sink {
@@ -55,10 +33,7 @@ impl Sink {
         if to.is_empty() {
             return Ok(Self::Plain(file));
         }
-        let own = x25519::Identity::generate();
-        let public = own.to_public();
-        let all = to.iter().map(|key| &key.0).chain([&public]).map(|key| key as &dyn age::Recipient);
-        let encryptor = age::Encryptor::with_recipients(all).map_err(|error| io::Error::other(error.to_string()))?;
+        let (encryptor, own) = encryptor(to)?;
         Ok(Self::Encrypted(Box::new(encryptor.wrap_output(file)?), own))
     }
 
@@ -72,9 +47,9 @@ impl Sink {
     /// Ends the archive after a last part of `size` bytes. Returns the keys that open it.
     fn finish(mut self, size: u64) -> io::Result<Keys> {
         io::copy(&mut io::repeat(0).take(size.next_multiple_of(BLOCK) - size + 2 * BLOCK), self.writer())?;
-        let (file, keys): (_, Keys) = match self {
+        let (file, keys) = match self {
             Self::Plain(file) => (file, Vec::new()),
-            Self::Encrypted(stream, own) => (stream.finish()?, vec![Box::new(own)]),
+            Self::Encrypted(stream, own) => (stream.finish()?, own),
         };
         file.sync_all()?;
         Ok(keys)

@@ -26,6 +26,8 @@ pub struct Observed {
     pub last_restore: Option<LastRestore>,
     /// Only for a restore that can run.
     pub recovery: Option<std::sync::Arc<Recovery>>,
+    /// The newest one on this machine, after [`Checked::read_backups`](super::Checked::read_backups).
+    pub backup: Option<crate::backups::Listed>,
     pub joining: joining::Joining,
     /// haproxy, keepalived and kube-vip on the masters.
     pub balancers: Balancers,

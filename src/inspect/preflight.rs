@@ -70,6 +70,7 @@ pub async fn preflight(
     let (hosts, etcd, (nodes, renewed), unready) =
         tokio::join!(inspect_hosts(cluster, remote, progress), etcd, Box::pin(nodes), unready);
     let mut observed = Observed {
+        backup: None,
         hosts,
         etcd,
         nodes,

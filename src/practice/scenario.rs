@@ -8,7 +8,7 @@ use super::{balancers::VirtualIp, faults::Fault, kube::layout::KubeParts};
 use crate::{cluster::Role, lang::Words, old_names};
 
 /// Built-in scenarios by name. The first one is the default.
-const BUILT_IN: [(&str, &str); 12] = [
+const BUILT_IN: [(&str, &str); 13] = [
     ("etcd-3.4", include_str!("../../assets/practice/etcd-3.4.yaml")),
     ("etcd-3.3", include_str!("../../assets/practice/etcd-3.3.yaml")),
     ("etcd-3.5", include_str!("../../assets/practice/etcd-3.5.yaml")),
@@ -18,6 +18,7 @@ const BUILT_IN: [(&str, &str); 12] = [
     ("kubeasz", include_str!("../../assets/practice/kubeasz.yaml")),
     ("dead-master", include_str!("../../assets/practice/dead-master.yaml")),
     ("dead-endpoint", include_str!("../../assets/practice/dead-endpoint.yaml")),
+    ("no-backup", include_str!("../../assets/practice/no-backup.yaml")),
     ("production", include_str!("../../assets/practice/production.yaml")),
     ("all-expired", include_str!("../../assets/practice/all-expired.yaml")),
     ("full-etcd", include_str!("../../assets/practice/full-etcd.yaml")),

@@ -45,6 +45,7 @@ procedures! {
     Masters,
     Defrag,
     Restore,
+    BackUp,
 }
 
 impl Goal {

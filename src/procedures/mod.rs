@@ -1,6 +1,7 @@
 //! Procedures: what banister can do to a cluster. Each one has its own file with its steps and all of its rules, and
 //! [`prepare`] makes a run of it.
 
+mod backup;
 mod backup_dir;
 pub mod catalog;
 mod defrag;
@@ -20,6 +21,7 @@ mod run;
 mod run_logs;
 mod undo;
 
+pub use backup::BackUp;
 pub use defrag::Defrag;
 pub use goal::Goal;
 pub use masters::Masters;
@@ -28,5 +30,5 @@ pub use procedure::{Procedure, Urgency};
 pub use renew::Renew;
 pub use restore::Restore;
 pub use run::{Prepared, Task, Workplace, operator_name, prepare};
-pub use run_logs::{RunLogDir, RunLogs};
+pub use run_logs::{RoutineLogs, RunLogDir, RunLogs};
 pub use undo::Undo;

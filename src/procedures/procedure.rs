@@ -114,6 +114,11 @@ pub trait Procedure: Send + Sync {
     /// Changes the titles of phases that depend on the place of a step in this run.
     fn retitle_phases(&self, _: &Ctx, _: &mut [PhasedStep]) {}
 
+    /// Whether it runs every day and changes nothing. Then `undo` and `report` do not see its run logs.
+    fn is_routine(&self) -> bool {
+        false
+    }
+
     /// Whether its steps reverse those of other runs.
     fn is_undo(&self) -> bool {
         false
@@ -143,6 +148,9 @@ pub trait Procedure: Send + Sync {
 impl dyn Procedure + '_ {
     /// [`Procedure::severity`] in this state of the cluster.
     pub fn severity_in(&self, finding: &Finding, cluster: &Cluster, observed: &Observed) -> Severity {
+        if finding.code.is_of_backup() {
+            return Severity::Info;
+        }
         let is_outage =
             |f: &Finding| Code::OUTAGES.contains(&f.code) && !matches!(f.code, Code::EtcdPodDown | Code::EtcdUnitDown);
         let only_outages = finding.with_causes().all(|f| f.severity < Severity::Block || is_outage(f));
@@ -158,6 +166,7 @@ impl dyn Procedure + '_ {
         for (finding, severity) in findings.iter_mut().zip(severities) {
             finding.severity = severity;
         }
+        findings.retain(|finding| !finding.code.is_of_backup());
         findings.sort_by_key(|finding| Reverse(finding.severity));
         checked
     }

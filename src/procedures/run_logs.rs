@@ -16,8 +16,9 @@ pub trait RunLogs: Send + Sync {
 #[derive(Debug, Clone)]
 pub struct RunLogDir(pub PathBuf);
 
-impl RunLogs for RunLogDir {
-    fn read(&self) -> Result<Vec<Vec<Line>>, String> {
+impl RunLogDir {
+    /// The oldest first.
+    fn files(&self) -> Result<Vec<PathBuf>, String> {
         let mut files: Vec<PathBuf> = match std::fs::read_dir(&self.0) {
             Ok(entries) => entries.flatten().map(|entry| entry.path()).collect(),
             Err(e) if e.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
@@ -26,10 +27,37 @@ impl RunLogs for RunLogDir {
         files.retain(|file| file.extension().is_some_and(|extension| extension == "jsonl"));
         // File names start with the time of the run.
         files.sort();
-        files.iter().map(|file| RunLog::read(file).map_err(|e| e.to_string())).collect()
+        Ok(files)
+    }
+}
+
+impl RunLogs for RunLogDir {
+    fn read(&self) -> Result<Vec<Vec<Line>>, String> {
+        self.files()?.iter().map(|file| RunLog::read(file).map_err(|e| e.to_string())).collect()
     }
 
     fn create(&self, name: &str) -> Result<RunLog, String> {
         RunLog::create(&self.0.join(name)).map_err(|e| e.to_string())
+    }
+}
+
+/// The latest run logs of a [routine](super::Procedure::is_routine). They are for people: no run continues another.
+pub struct RoutineLogs(pub RunLogDir);
+
+impl RoutineLogs {
+    pub const KEPT: usize = 30;
+}
+
+impl RunLogs for RoutineLogs {
+    fn read(&self) -> Result<Vec<Vec<Line>>, String> {
+        Ok(Vec::new())
+    }
+
+    fn create(&self, name: &str) -> Result<RunLog, String> {
+        for old in self.0.files()?.iter().rev().skip(Self::KEPT - 1) {
+            // One that stays does no harm.
+            let _ = std::fs::remove_file(old);
+        }
+        self.0.create(name)
     }
 }

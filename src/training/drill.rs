@@ -25,7 +25,7 @@ drills! {
     "host-down" "member-down" "clocks-apart" "old-data" "disk-full"
     "read-only" "san-missing" "expired" "foreign-ca" "no-space" "alarm-returns" "typo-2378" "key-owner" "stranger"
     "stray-manifest" "nodename-newline" "proxy-not-restarted"
-    "second-member" "unit-fails" "stuck-learner" "stale-etcd-servers" "service-account-keys" "fresh-ca"
+    "second-member" "unit-fails" "stuck-learner" "stale-etcd-servers" "service-account-keys" "lost-key" "fresh-ca"
     "monday-morning" "lost-master"
 }
 

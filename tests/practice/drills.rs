@@ -271,6 +271,7 @@ each! {
     proxy_not_restarted "proxy-not-restarted"
     stale_etcd_servers "stale-etcd-servers"
     service_account_keys "service-account-keys"
+    lost_key "lost-key"
     fresh_ca "fresh-ca"
     lost_master "lost-master"
     monday_morning "monday-morning"
@@ -418,6 +419,7 @@ async fn the_check_lists_the_cause_of_a_drill_first() {
         ("second-member", "etcd.member-not-started"),
         ("stale-etcd-servers", "apiserver.one-etcd"),
         ("service-account-keys", "keys.differ"),
+        ("lost-key", "keys.differ"),
         ("fresh-ca", "keys.differ"),
         ("monday-morning", "cert.expired"),
         ("lost-master", "etcd.dead-voter"),

@@ -1,5 +1,6 @@
 //! Whole scale-outs on the practice cluster: the real steps and engine with simulated hosts.
 
+mod backup;
 mod defrag;
 mod discover;
 mod drills;

@@ -38,6 +38,7 @@ async fn json_calls_add_possible_if_apply_would_run() {
         actions(&checked),
         [
             json!({ "id": "add", "possible": true, "why": null }),
+            json!({ "id": "backup", "possible": true, "why": null }),
             json!({ "id": "defrag", "possible": false, "why": "not needed: etcd has enough space" }),
             json!({ "id": "renew", "possible": true, "why": null }),
             json!({ "id": "undo", "possible": false, "why": "nothing to undo" }),

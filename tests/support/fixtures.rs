@@ -379,6 +379,7 @@ pub fn observed(blocked: bool) -> Observed {
     Observed {
         last_restore: None,
         recovery: None,
+        backup: None,
         joining: Joining::default(),
         balancers: Balancers::default(),
         endpoints: banister::inspect::endpoint::Endpoints::default(),

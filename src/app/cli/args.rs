@@ -7,6 +7,7 @@ use clap::{
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
 };
 
+use super::backup::{BackupAges, BackupArgs};
 use crate::{
     app::options::Extras,
     engine::{Phase, Risk},
@@ -96,6 +97,8 @@ pub enum Command {
     Restore(super::RestoreArgs),
     /// Undo the latest change, the last step first; a removed master stays removed
     Undo(UndoArgs),
+    /// Save etcd's data with the keys and settings of all masters, and verify it
+    Backup(BackupArgs),
     /// Show who did what, when and where, and what can still be undone
     Report(ReportArgs),
     /// Approve another operator's quorum changes (two-person approval)
@@ -128,6 +131,8 @@ pub struct CheckArgs {
     pub save: Option<PathBuf>,
     #[command(flatten)]
     pub thresholds: super::thresholds::ThresholdArgs,
+    #[command(flatten)]
+    pub backup_ages: BackupAges,
 }
 
 #[derive(Debug, Args)]

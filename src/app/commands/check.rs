@@ -30,9 +30,11 @@ use crate::{
 /// Runs the preflight check and prints the result.
 pub async fn run(hosts: &Hosts, args: &CheckArgs, console: &Console) -> Code {
     let (session, checked) = check(hosts, console).await;
-    let checked = session.with_blockers_of_steps(checked).await;
-    let Checked { cluster, observed, .. } = &checked;
+    let mut checked = session.with_blockers_of_steps(checked).await;
     let now = jiff::Timestamp::now().as_second();
+    checked.read_backups(&hosts.home().backups(hosts.cluster()), args.backup_ages.into(), now);
+    let Checked { cluster, observed, .. } = &checked;
+
     match args.output {
         CheckFormat::Json => {
             let situation = Situation { cluster, observed, history: &paths::history(cluster), time: now };

@@ -3,14 +3,17 @@
 use std::{path::Path, sync::Arc};
 
 use super::{
-    approve, check,
+    approve, backup, check,
     no_tui::{self, Console},
     plan, practice, replay, report,
 };
 use crate::{
     app::{
         address,
-        cli::{ApplyArgs, CheckArgs, Cli, Command, OnFailure, PlanArgs, PracticeArgs, RenewArgs, ReportArgs, UndoArgs},
+        cli::{
+            ApplyArgs, BackupArgs, CheckArgs, Cli, Command, OnFailure, PlanArgs, PracticeArgs, RenewArgs, ReportArgs,
+            UndoArgs,
+        },
         exit::{BAD_INPUT, Code, bad_input},
         options::{Extras, Flags, Printing, Stdout},
         session::Hosts,
@@ -60,6 +63,7 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
         | Command::Undo(UndoArgs { file, .. })
         | Command::Renew(RenewArgs { file, .. })
         | Command::Report(ReportArgs { file, .. })
+        | Command::Backup(BackupArgs { file, .. })
         | Command::Plan(PlanArgs { file, .. })
         | Command::Check(CheckArgs { file, .. }) => file,
     };
@@ -73,6 +77,7 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
                 return practice::run_task(&scenario, args.task(), &args.run, theme, console).await;
             }
             Command::Report(args) => return practice::report(&scenario, args),
+            Command::Backup(args) => return backup::simulate(&scenario, args, theme, console).await,
             _ => {}
         }
     }
@@ -132,11 +137,12 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: 
             let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
             run_steps(hosts, args.task(), flags, extras, console).await
         }
-        Command::Report(args) => report::print(hosts.cluster(), &args),
+        Command::Report(args) => report::print(&hosts.home(), hosts.cluster(), &args),
         Command::Plan(args) => {
             let task = Task { goal: Masters.into(), stop_after: args.stop_after };
             Ok(console.end(plan::plan(hosts, &task, console).await))
         }
+        Command::Backup(args) => backup::run(hosts, &args, theme, console).await,
         Command::Check(args) => check::run(hosts, &args, console).await,
         // Handled above: these commands have no cluster file.
         Command::Practice(_) | Command::Replay(_) | Command::Approve(_) => Err(BAD_INPUT),

@@ -1,6 +1,7 @@
 //! The commands that print lines, and those that start the screens.
 
 pub mod approve;
+mod backup;
 mod check;
 pub mod dispatch;
 pub mod no_tui;

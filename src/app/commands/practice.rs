@@ -15,6 +15,7 @@ use crate::{
         cli::{OnFailure, PracticeArgs, ReportArgs, RunArgs},
         exit::{Code, bad_input},
         options::Flags,
+        paths::Home,
         session::{Hosts, Session},
         tui::{self, Visit},
     },
@@ -74,6 +75,7 @@ pub async fn run(args: &PracticeArgs, theme: Theme, console: &Console) -> Code {
 /// A scenario that sets the lifetime of its certificates is about renewing them.
 fn goal_of(scenario: &str) -> Goal {
     match Scenario::find(scenario) {
+        _ if scenario == "no-backup" => crate::procedures::BackUp::default().into(),
         Ok(Scenario { certificates_last: Some(_), .. }) => Renew::ALL.into(),
         Ok(Scenario { faults, .. }) if faults.contains(&Fault::DatabaseFull) => {
             Defrag { all: false, watch_seconds: 3 }.into()
@@ -101,7 +103,7 @@ pub fn lesson(name: &str, is_walk: bool) -> Result<Visit, String> {
 
 /// Writes the report and prints its path. If masters were `added`, also prints the command for the undo.
 fn tell_report(cluster: &Cluster, scenario: &str, added: bool, console: &Console) {
-    match report::write(cluster) {
+    match report::write(&Home::of_practice(), cluster) {
         Ok(Some(path)) => {
             console.say([tr!("[practice] report: {path}", path = path.display())]);
             if added {
@@ -157,7 +159,7 @@ pub fn named(file: &Path) -> Option<Scenario> {
 /// Prints the report of the latest practice run of a scenario.
 pub fn report(scenario: &Scenario, args: &ReportArgs) -> Code {
     let cluster = practice::cluster_of(scenario, Options::default()).map_err(bad_input)?;
-    report::print(&cluster, args)
+    report::print(&Home::of_practice(), &cluster, args)
 }
 
 /// Adds the masters without a screen. Writes a run log, like every run.

@@ -16,23 +16,23 @@ use crate::{
 };
 
 /// `None` if there are no run logs.
-fn read(cluster: &Cluster) -> Result<Option<Report>, String> {
-    history::report(&RunLogDir(paths::run_logs(cluster)), cluster, &paths::backups(cluster))
+fn read(home: &paths::Home, cluster: &Cluster) -> Result<Option<Report>, String> {
+    history::report(&RunLogDir(home.run_logs(cluster)), cluster, &home.backups(cluster))
 }
 
 /// Writes the report next to the run logs. `None` if there are none.
-pub fn write(cluster: &Cluster) -> Result<Option<PathBuf>, String> {
-    let Some(report) = read(cluster)? else { return Ok(None) };
-    let path = paths::run_logs(cluster).join("report.md");
+pub fn write(home: &paths::Home, cluster: &Cluster) -> Result<Option<PathBuf>, String> {
+    let Some(report) = read(home, cluster)? else { return Ok(None) };
+    let path = home.run_logs(cluster).join("report.md");
     paths::write_private(&path, &report.markdown())
         .map_err(|why| tr!("{path}: {why}; check free space and permissions", path = path.display(), why))?;
     Ok(Some(path))
 }
 
 /// Prints the report. Returns the exit code.
-pub fn print(cluster: &Cluster, args: &ReportArgs) -> Code {
-    let run_logs = paths::run_logs(cluster);
-    let report = read(cluster).map_err(|e| {
+pub fn print(home: &paths::Home, cluster: &Cluster, args: &ReportArgs) -> Code {
+    let run_logs = home.run_logs(cluster);
+    let report = read(home, cluster).map_err(|e| {
         eprintln!("banister: {e}");
         Outcome::Failed.code()
     })?;

@@ -37,12 +37,13 @@ const EMERGENCIES: [(&str, &str); 4] = [
 ];
 
 /// Scenarios of the guided walks.
-const WALKS: [(&str, &str); 5] = [
+const WALKS: [(&str, &str); 6] = [
     ("etcd-3.4", mark!("Add two masters to a hand-built cluster")),
     ("kubeadm", mark!("Add masters to a cluster of kubeadm")),
     ("dead-master", mark!("Replace a dead master")),
     ("all-expired", mark!("Monday morning, nothing answers: renew certificates")),
     ("full-etcd", mark!("Writes fail: free up space in etcd")),
+    ("no-backup", mark!("Back up the cluster")),
 ];
 
 #[derive(Serialize, Deserialize)]

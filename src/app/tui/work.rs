@@ -198,7 +198,7 @@ impl Tui<'_> {
         self.outcome = outcome;
         self.then.take_if(|_| outcome != Outcome::Done);
         self.tell(Msg::Engine(Event::Finished(outcome, why)));
-        match self.visit.hosts.as_ref().map(|hosts| report::write(hosts.cluster())) {
+        match self.visit.hosts.as_ref().map(|hosts| report::write(&hosts.home(), hosts.cluster())) {
             Some(Ok(Some(path))) => self.tell(Msg::Report(path)),
             Some(Err(why)) => self.tell(Msg::Say(tr!("cannot write the report: {why}", why))),
             _ => {}

@@ -84,7 +84,7 @@ fn blocker(host: &HostName, what: impl AsRef<str>, fix: impl Into<String>) -> Fi
 }
 
 /// The scripts that a command runs: its first word, and the one after a shell.
-fn scripts_in(command: &str) -> Vec<PathBuf> {
+pub(super) fn scripts_in(command: &str) -> Vec<PathBuf> {
     let words: Vec<_> = command.split_whitespace().take(2).collect();
     let has_shell =
         words.first().is_some_and(|first| first.ends_with("/sh") || first.ends_with("bash") || *first == "sh");

@@ -300,6 +300,15 @@ impl Setup {
         self.balancer.files.iter().map(|file| file.on_host.as_path()).zip(texts)
     }
 
+    /// Paths on the host of its files, and of the scripts, certificates and mounts that it needs.
+    pub fn paths(&self) -> Vec<PathBuf> {
+        let confs = self.keepalived();
+        let scripts = confs.iter().flat_map(Keepalived::commands).flat_map(super::new_host::scripts_in);
+        let named = scripts.chain(self.haproxy().map(|conf| conf.files()).unwrap_or_default());
+        let own = self.files().map(|(path, _)| path.to_owned());
+        named.filter_map(|path| self.path_of(&path)).chain(own).chain(self.mounts.values().cloned()).collect()
+    }
+
     /// All files of a haproxy as one.
     pub(super) fn haproxy(&self) -> Option<Haproxy> {
         let texts: Vec<_> = self.files().map(|(_, text)| text).collect();

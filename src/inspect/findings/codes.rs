@@ -191,6 +191,9 @@ codes! {
     KeysModesUnknown = "keys.modes-unknown",
     KeysDiffer = "keys.differ",
     KeysShared = "keys.shared",
+    BackupNone = "backup.none",
+    BackupOld = "backup.old",
+    BackupOutdated = "backup.outdated",
 }
 
 impl Code {

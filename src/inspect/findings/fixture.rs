@@ -93,6 +93,7 @@ impl Base {
         let etcd = self.etcd.clone();
         let nodes = self.nodes.clone();
         let mut observed = Observed {
+            backup: None,
             hosts,
             etcd,
             nodes,

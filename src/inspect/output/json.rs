@@ -4,6 +4,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::{
+    backups::Listed,
     cluster::{Cluster, HostName, Role, Voters, quorum},
     inspect::{CertOnDisk, Component, Database, Finding, HostObserved, NodeSeen, Observed, Ready, Severity},
     remote::{clean, etcd::Membership},
@@ -24,6 +25,7 @@ pub fn as_json(cluster: &Cluster, observed: &Observed, actions: &[Value]) -> Val
         "hosts": observed.hosts.iter().map(|seen| host(cluster, observed, seen)).collect::<Vec<_>>(),
         "findings": FindingJson::all(&observed.findings),
         "actions": actions,
+        "backup": observed.backup.as_ref().map(backup),
     }))
 }
 
@@ -35,6 +37,10 @@ pub fn cleaned(value: Value) -> Value {
         Value::Object(entries) => entries.into_iter().map(|(key, value)| (key, cleaned(value))).collect(),
         other => other,
     }
+}
+
+fn backup(Listed { path, summary }: &Listed) -> Value {
+    json!({ "file": path.to_string_lossy(), "taken": format!("{:.0}", summary.taken), "revision": summary.revision })
 }
 
 fn host(cluster: &Cluster, observed: &Observed, host: &HostObserved) -> Value {

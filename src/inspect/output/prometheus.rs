@@ -26,6 +26,7 @@ const fn gauge(name: &'static str, help: &'static str) -> Gauge {
 
 const COMPLETE: Gauge = gauge("check_complete", "Whether etcd and all hosts that stay could be read.");
 const TIME: Gauge = gauge("check_timestamp_seconds", "Time of the check.");
+const BACKUP: Gauge = gauge("backup_timestamp_seconds", "Time of the newest verified backup on this machine.");
 const FINDINGS: Gauge = gauge("findings", "Number of findings.");
 const FINDING: Gauge = gauge("finding", "A finding that exists now.");
 const HOST_READABLE: Gauge = gauge("host_readable", "Whether the host could be read.");
@@ -55,6 +56,9 @@ impl<'a> Metrics<'a> {
         let mut staying = observed.hosts.iter().filter(|host| host.role != Role::Removed);
         let mut metrics = Self::new(&cluster.name, now, observed.etcd.is_ok() && staying.all(is_readable));
         metrics.add_findings(&observed.findings);
+        if let Some(backup) = &observed.backup {
+            metrics.set(BACKUP, &[], backup.summary.taken.as_second());
+        }
         for host in &observed.hosts {
             metrics.add_host(host, now);
         }

@@ -1,4 +1,4 @@
-//! The cluster in three lines: its hosts, etcd, and the certificate that expires first.
+//! The cluster in a few lines: its hosts, etcd, the certificate that expires first, and the newest backup.
 
 use std::collections::BTreeSet;
 
@@ -21,12 +21,18 @@ pub(super) fn paragraph(cluster: &Cluster, observed: &Observed, now: i64, width:
         let padding = " ".repeat(LABEL_WIDTH.saturating_sub(label.width()));
         labeled(&format!("{label}{padding}"), &text, width)
     };
-    [
+    let mut lines = vec![
         line(trs!("Hosts"), hosts(cluster, observed)),
         line("etcd", observed.etcd.as_ref().map_or_else(|_| tr!("NO ANSWER"), etcd)),
         line(trs!("First expiry"), first_expiry(observed, now).unwrap_or_else(|| tr!("unknown"))),
-    ]
-    .join("\n")
+    ];
+    if let Some(newest) = &observed.backup {
+        lines.push(line(
+            trs!("Backup"),
+            format!("{}: {}", crate::inspect::backup::age(newest, now), newest.path.display()),
+        ));
+    }
+    lines.join("\n")
 }
 
 fn hosts(cluster: &Cluster, observed: &Observed) -> String {

@@ -9,6 +9,7 @@ mod needs;
 mod places;
 mod pod;
 mod read;
+mod saved;
 mod setup;
 mod wanted;
 
@@ -18,5 +19,6 @@ pub use kubelet::changed_settings;
 pub use needs::{Need, Why};
 pub use pod::{PodFile, read_pods};
 pub use read::{Outlook, Parity, read};
+pub use saved::Saved;
 pub use setup::Setup;
 pub use wanted::{Made, Wanted};

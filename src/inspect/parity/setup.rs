@@ -83,7 +83,7 @@ impl Setup {
         masters.iter().map(|(node, _)| node.name.clone()).zip(setups).collect()
     }
 
-    async fn read(
+    pub(super) async fn read(
         cluster: &Cluster,
         remote: &Reader,
         node: &Node,

@@ -137,6 +137,7 @@ impl Look {
             | Self::Idle => 60,
             Self::FindMentions { .. } | Self::StoredHosts { .. } | Self::StatSmall { .. } => 120,
             Self::ListEntries { .. } | Self::NodeSetup { .. } => 300,
+            Self::SnapshotStatus { .. } => 600,
             Self::PackTree { .. } => 1800,
             Self::FollowLog { .. } | Self::FollowPods { .. } => 24 * 3600,
             _ => 20,

@@ -1,5 +1,8 @@
-//! Backups of the existing masters, before a procedure changes them.
+//! Backups of the existing masters: before a procedure changes them, and those of `banister backup`.
 
+pub mod clean;
 pub mod files;
 mod needed;
+pub mod prune;
+pub mod save;
 pub mod snapshot;

@@ -69,7 +69,7 @@ fn choose_member<'a>(cx: &'a Ctx, seen: &Membership) -> Result<(&'a Node, i64)> 
 }
 
 /// Directory of etcd's tools on a host. If etcd is in a container, they are in its image.
-async fn tools(cx: &Ctx, host: &HostName) -> Result<PathBuf> {
+pub(in crate::steps) async fn tools(cx: &Ctx, host: &HostName) -> Result<PathBuf> {
     let etcd = &cx.layout(host).etcd;
     if !etcd.is_pod() {
         return Ok(etcd.bin.clone());

@@ -57,6 +57,10 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
 
     let mut hosts = Lines::new(sheet.body.width);
     super::hosts::add(model, observed, &mut hosts);
+    if let Some(newest) = &observed.backup {
+        let age = crate::inspect::backup::age(newest, model.now.epoch);
+        hosts.labelled("·", 2, &tr!("the newest backup is {age}", age), Tone::Dim);
+    }
     let rows = sheet.room().saturating_sub(hosts.all.len());
     let lines = &mut sheet.body;
     if model.holds_back() {

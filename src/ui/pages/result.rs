@@ -48,7 +48,8 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     }
     let last = run.steps.iter().rfind(|step| step.took().is_some() && step.info.risk > Risk::ReadOnly);
     let ends_with_removal = last.is_some_and(|step| step.info.risk == Risk::Quorum && step.is_lasting());
-    if model.history.undoable > 0 && !ends_with_removal && !model.practice && !run.intent.goal.is_undo() {
+    let is_change = !run.intent.goal.is_undo() && !run.intent.goal.is_routine();
+    if model.history.undoable > 0 && !ends_with_removal && !model.practice && is_change {
         let command = format!("banister undo {}", shell_words::quote(&file.to_string()));
         lines.fact(trs!("undo"), &command, Tone::Plain);
         sheet.commands.push(command.into());

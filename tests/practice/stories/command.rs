@@ -26,6 +26,7 @@ use banister::{
         Practice,
         hook::{Hook, Mutation, Reply},
     },
+    procedures::BackUp,
     procedures::Renew,
     procedures::Task,
     procedures::Undo,
@@ -143,6 +144,7 @@ impl Attendant {
     async fn run(self: &Arc<Self>, session: &Session, events: mpsc::UnboundedSender<Event>) -> Ended {
         let goal = match self.command.verb {
             Verb::Apply(_) => Masters.into(),
+            Verb::Backup => BackUp { keep: std::num::NonZero::new(1), ..BackUp::default() }.into(),
             Verb::Renew(within) => Renew { within }.into(),
             Verb::Defrag => Defrag::default().into(),
             Verb::Undo => Undo.into(),

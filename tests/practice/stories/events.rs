@@ -59,6 +59,7 @@ pub struct Command {
 pub enum Verb {
     /// The edits stay in the cluster file, which both jump hosts share.
     Apply(Vec<Edit>),
+    Backup,
     Renew(Option<u16>),
     Defrag,
     Undo,
@@ -117,6 +118,7 @@ impl Verb {
     pub fn word(&self) -> &'static str {
         match self {
             Self::Apply(_) => "apply",
+            Self::Backup => "backup",
             Self::Renew(_) => "renew",
             Self::Defrag => "defrag",
             Self::Undo => "undo",
@@ -150,7 +152,7 @@ impl fmt::Display for Command {
             Verb::Apply(edits) => edits.iter().try_for_each(|edit| write!(f, " [{edit}]"))?,
             Verb::Renew(Some(days)) => write!(f, " --within {days}")?,
             Verb::Renew(None) => write!(f, " --all")?,
-            Verb::Defrag | Verb::Undo => {}
+            Verb::Backup | Verb::Defrag | Verb::Undo => {}
         }
         if self.style != Style::Flags {
             write!(f, ", at the screen")?;

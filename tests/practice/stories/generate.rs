@@ -52,6 +52,12 @@ pub fn story(seed: u64) -> Story {
     if seed % 4 == 1 {
         author.fill_etcd(&mut events);
     }
+    // They change nothing, so they fit anywhere.
+    for _ in 0..author.dice.weighted(&[(5, 0), (2, 1), (2, 2), (1, 3)]) {
+        let at = author.dice.below(events.len());
+        let which = events[at].cluster().unwrap_or(Which::First);
+        events.insert(at, author.command(which, Verb::Backup));
+    }
     Story { shape, events }
 }
 
@@ -272,7 +278,7 @@ impl Author {
                     guess.finish();
                 }
             }
-            Verb::Defrag => {}
+            Verb::Backup | Verb::Defrag => {}
             Verb::Renew(Some(30)) if self.shape.days_left != Some(20) => {}
             Verb::Renew(_) => self.can_undo.push(Undoable { from, added: Vec::new() }),
             Verb::Undo if self.can_undo.is_empty() || self.dice.percent(8) => {}
@@ -299,6 +305,7 @@ impl Author {
         let scale = if self.shape.layout == Layout::Kubeadm { 1 } else { 3 };
         let (questions, operations) = match verb {
             Verb::Apply(_) => (7 * scale, 40 * scale),
+            Verb::Backup => (2, 10),
             Verb::Renew(_) => (5, 12 + 12 * self.shape.masters),
             Verb::Defrag => (4, 3 + 4 * self.shape.masters),
             Verb::Undo => (3 * scale, 16 * scale),

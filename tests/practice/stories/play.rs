@@ -129,8 +129,9 @@ impl Stage {
         }
         match site.file.read() {
             Ok(cluster) => {
+                let backups = home.backups(&cluster);
                 let session = Session::simulated(cluster, Arc::new(site.practice.clone()), home, self.date);
-                site.command(&session, command).await
+                site.command(&session, &backups, command).await
             }
             Err(why) => (Told { ended: Ended { ending: Ending::BadFile, why }, has_changed: false }, None),
         }
@@ -145,7 +146,10 @@ impl Stage {
         }
         for host in [JumpHost::A, JumpHost::B] {
             for file in std::fs::read_dir(self.home(host).state.join("prod")).into_iter().flatten() {
-                age_run_log(&file.unwrap().path(), &rewritten);
+                let path = file.unwrap().path();
+                if path.is_file() {
+                    age_run_log(&path, &rewritten);
+                }
             }
         }
     }
@@ -164,13 +168,15 @@ fn age_run_log(path: &Path, rewritten: &[Rewritten]) {
 }
 
 impl Site {
-    async fn command(&mut self, session: &Session, command: &Command) -> (Told, Option<Wrong>) {
+    async fn command(&mut self, session: &Session, backups: &Path, command: &Command) -> (Told, Option<Wrong>) {
         let (health, mismatched) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
+        let backups_before = banister::backups::list(backups);
         let (attendant, ended) = Attendant::attend(&self.practice, session, command).await;
         self.rest().await;
         attendant.look("after the command");
         self.practice.with(expire_locks);
 
+        assert_backups_hold(backups, &backups_before, command.verb == Verb::Backup && ended.ending == Ending::Done);
         let told = Told { ended, has_changed: attendant.has_changed() };
         let (now, mismatched_now) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
         let mismatched: Vec<_> = mismatched_now.difference(&mismatched).cloned().collect();
@@ -205,7 +211,7 @@ impl Site {
         let members = self.practice.with(|world| judge::members(world));
         let may_leave = |master: &Master| match verb {
             Verb::Apply(_) => self.file.masters.get(master) == Some(&Listed::Removed),
-            Verb::Defrag | Verb::Renew(_) => false,
+            Verb::Backup | Verb::Defrag | Verb::Renew(_) => false,
             Verb::Undo => !self.founders.contains(&master.name()),
         };
         // The other jump host can have added the member. Then this undo only stops the control plane that its run has started.
@@ -257,6 +263,19 @@ impl Site {
             // Each look takes what is due one step further.
             self.practice.with(|_| ());
         }
+    }
+}
+
+/// No command leaves a cluster without the backup that it had, or lists one that is not whole.
+fn assert_backups_hold(dir: &Path, before: &[banister::backups::Listed], has_new: bool) {
+    let now = banister::backups::list(dir);
+    assert!(
+        before.iter().all(|old| now.iter().any(|new| new.summary.ca == old.summary.ca)),
+        "{before:?} became {now:?}"
+    );
+    assert!(!has_new || now.first() != before.first(), "no new backup in {now:?}");
+    for new in now.iter().filter(|new| !before.contains(new)) {
+        banister::backups::Backup::open(&new.path, None).unwrap().verify(drop).unwrap();
     }
 }
 

@@ -1,0 +1,63 @@
+//! The flags of `banister backup`, and those of `banister check` for the age of backups.
+
+use std::{io::IsTerminal, num::NonZeroUsize, path::PathBuf};
+
+use clap::Args;
+
+use super::NoTui;
+use crate::{backups::PublicKey, engine::Risk, inspect::backup::Limits, procedures::BackUp};
+
+#[derive(Debug, Args)]
+pub struct BackupArgs {
+    /// Cluster file, saved cluster, address of one of its masters, or a scenario of `practice --list`
+    pub file: PathBuf,
+    /// Directory for the backup, instead of ~/.local/share/banister/CLUSTER
+    #[arg(long, value_name = "DIR")]
+    pub to: Option<PathBuf>,
+    /// Number of backups of this cluster to keep in that directory
+    #[arg(long, value_name = "N", default_value = "7")]
+    pub keep: NonZeroUsize,
+    // Not parsed here: clap's error would print a private key that was given by mistake.
+    /// Encrypt to this public key of age; repeat it for further keys
+    #[arg(long, value_name = "KEY")]
+    pub encrypt_to: Vec<String>,
+    #[command(flatten)]
+    no_tui: NoTui,
+    /// Take over an expired cluster lock without asking (with --no-tui)
+    #[arg(long)]
+    pub take_over_lock: bool,
+}
+
+impl BackupArgs {
+    /// A backup interrupts nothing, so cron needs no flag for it.
+    pub(in crate::app) fn no_tui(&self) -> NoTui {
+        let has_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
+        NoTui { plain: self.no_tui.plain || !has_terminal, auto_approve: Some(Risk::Reversible), ..self.no_tui }
+    }
+
+    pub(in crate::app) fn procedure(&self) -> Result<BackUp, String> {
+        let to = self.to.as_ref().map(std::path::absolute).transpose().map_err(|error| format!("--to: {error}"))?;
+        Ok(BackUp { to, keep: Some(self.keep), encrypt_to: PublicKey::parse_all(&self.encrypt_to)? })
+    }
+}
+
+#[derive(Debug, Clone, Copy, Args)]
+pub struct BackupAges {
+    /// Warn if no backup is this new; without the flag, only about one older than 24h
+    #[arg(long, value_name = "AGE", value_parser = hours)]
+    backup_warn: Option<u32>,
+    /// The same for a blocker; without the flag, only for one older than 7d
+    #[arg(long, value_name = "AGE", value_parser = hours)]
+    backup_block: Option<u32>,
+}
+
+impl From<BackupAges> for Limits {
+    fn from(ages: BackupAges) -> Self {
+        Self { warn: ages.backup_warn, block: ages.backup_block }
+    }
+}
+
+fn hours(text: &str) -> Result<u32, String> {
+    let read = |unit, hours| text.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(hours);
+    read('h', 1).or_else(|| read('d', 24)).ok_or_else(|| "write hours or days, such as 36h or 7d".into())
+}

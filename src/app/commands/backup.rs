@@ -1,0 +1,30 @@
+//! `banister backup`.
+
+use super::{dispatch::run_steps, no_tui::Console};
+use crate::{
+    app::{
+        cli::{BackupArgs, OnFailure},
+        exit::Code,
+        options::Extras,
+        session::Hosts,
+    },
+    practice::{self, Options, Scenario},
+    procedures::Task,
+    ui::theme::Theme,
+};
+
+pub async fn run(hosts: &Hosts, args: &BackupArgs, theme: Theme, console: &Console) -> Code {
+    let task = Task::whole(args.procedure().map_err(|why| console.bad_input(why))?);
+    let flags = args.no_tui().flags(OnFailure::Undo, args.take_over_lock);
+    run_steps(hosts, task, flags, Extras { theme, ..Extras::default() }, console).await
+}
+
+pub async fn simulate(scenario: &Scenario, args: &BackupArgs, theme: Theme, console: &Console) -> Code {
+    if args.to.is_some() {
+        return Err(
+            console.bad_input(trs!("the backup of a simulated cluster must not be among real ones; leave out --to"))
+        );
+    }
+    let practice = practice::build(scenario, Options::default()).map_err(|why| console.bad_input(why))?;
+    run(&Hosts::Practice(practice), args, theme, console).await
+}

@@ -1,0 +1,183 @@
+//! The files of a master that a backup has: all that a restore onto an empty host needs.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+};
+
+use super::{
+    Setup,
+    inputs::{Input, Use},
+    kubelet::UnitParts,
+    places::{Place, in_run, is_no_setting, normal, place},
+};
+use crate::{
+    backups::{Blob, Contents, Entry, Kind},
+    cluster::{Cluster, Layout, Node},
+    formats::renaming::Words,
+    inspect::{HostSeen, Observed},
+    remote::{
+        FileKind, FileState, Reader, RemoteError,
+        script::{processes::Program, stat::LARGEST_FILE},
+    },
+};
+
+/// Limits for one host: the number of its files, and their size in bytes.
+const MOST_FILES: usize = 2000;
+const MOST_BYTES: u64 = 16 << 20;
+/// Number of paths in one command.
+const AT_ONCE: usize = 100;
+/// How the flags end that name a key, a certificate or settings.
+const FILE_FLAGS: [&str; 4] = ["file", "key", "certificate", "config"];
+
+#[derive(Default)]
+pub struct Saved {
+    /// Sorted by path.
+    pub entries: Vec<Entry>,
+    pub contents: Contents,
+    /// Files and directories that are left out because of their size.
+    pub too_large: Vec<PathBuf>,
+}
+
+fn entry(state: &FileState, kind: Kind) -> Entry {
+    Entry { path: state.path.clone(), mode: state.mode, owner: state.owner(), kind }
+}
+
+impl Saved {
+    pub async fn read(
+        cluster: &Cluster,
+        remote: &Reader,
+        observed: &Observed,
+        node: &Node,
+    ) -> Result<Self, RemoteError> {
+        let Some(seen) = observed.host(&node.name) else { return Ok(Self::default()) };
+        let remote = &remote.cached();
+        let layout = cluster.layout(node);
+        let setup = Setup::read(cluster, remote, node, seen, &Words::default(), false).await?;
+        let mut saved = Self::default();
+        let mut paths = named_by_components(remote, node, seen).await?;
+        let mut roots = roots(layout);
+        for balancer in observed.balancers.all().filter(|balancer| balancer.host == node.name) {
+            let is_setting = |path: &PathBuf| match place(layout, path) {
+                Place::Other | Place::Known => true,
+                Place::Host => path.starts_with("/usr/local") || path.starts_with("/usr/libexec"),
+                Place::Trusted => path.extension().is_some(),
+                Place::Written | Place::Wide => false,
+            };
+            roots.extend(balancer.paths().into_iter().filter(is_setting));
+        }
+        // kubeadm keeps copies of etcd's data in `tmp`.
+        let mut except = vec![layout.etcd.data.clone(), layout.kube.dir.join("tmp"), cluster.backup_dir.clone()];
+        for input in setup.inputs.values() {
+            if matches!(input.usage, Use::Named | Use::Mounted | Use::Unclear) && !input.is_crowded {
+                paths.insert(input.state.path.clone());
+            } else {
+                except.push(input.state.path.clone());
+                paths.remove(&input.state.path);
+                saved.add_without_content(&setup, input);
+            }
+        }
+        for root in roots {
+            let below = remote.on(&node.name).listing(&root, &except).await?.into_keys();
+            let below = below.filter_map(|path| normal(&root.join(path)));
+            paths.extend(below.filter(|path| path.starts_with(&root) && !is_no_setting(path)));
+            paths.insert(root);
+        }
+        saved.add(remote, node, &setup, paths.iter().filter_map(|path| normal(path)).collect()).await?;
+        saved.entries.sort_by(|one, other| one.path.cmp(&other.path));
+        Ok(saved)
+    }
+
+    fn add_without_content(&mut self, setup: &Setup, Input { state, usage, .. }: &Input) {
+        let is_mounted = setup.pods.values().any(|pod| pod.mounts().any(|mount| mount.on_host == state.path));
+        let mut further = setup.pods.values().filter(|pod| pod.program().is_none());
+        let is_served =
+            further.any(|pod| pod.mounts().any(|mount| in_run(&state.path).starts_with(in_run(&mount.on_host))));
+        let kind = match (usage, state.kind) {
+            (Use::Output, FileKind::Dir) => Kind::Dir,
+            (Use::Output, FileKind::File) if is_mounted => Kind::Output,
+            (Use::Socket, _) if is_served => return,
+            (_, FileKind::Absent | FileKind::Link) | (Use::Output, _) => return,
+            (Use::OfHost | Use::Socket, _) => Kind::Needed,
+            (Use::Named | Use::Mounted | Use::Unclear, _) => {
+                self.too_large.push(state.path.clone());
+                Kind::Needed
+            }
+        };
+        self.entries.push(entry(state, kind));
+    }
+
+    async fn add(
+        &mut self,
+        remote: &Reader,
+        node: &Node,
+        setup: &Setup,
+        paths: Vec<PathBuf>,
+    ) -> Result<(), RemoteError> {
+        let host = remote.on(&node.name);
+        if paths.len() > MOST_FILES {
+            return Err(too_much(node));
+        }
+        let mut size = 0;
+        for some in paths.chunks(AT_ONCE) {
+            let mut files = BTreeMap::new();
+            for (path, state) in host.stat_small(some.to_vec(), Vec::new()).await? {
+                match state.kind {
+                    FileKind::Dir => self.entries.push(entry(&state, Kind::Dir)),
+                    FileKind::File if state.size > LARGEST_FILE => {
+                        let is_named = setup.inputs.get(&path).is_some_and(|input| input.usage == Use::Named);
+                        self.entries.extend(is_named.then(|| entry(&state, Kind::Needed)));
+                        self.too_large.push(path);
+                    }
+                    FileKind::File => drop(files.insert(path, state)),
+                    FileKind::Absent | FileKind::Link | FileKind::Other => {}
+                }
+            }
+            host.prepare_secrets(files.keys().cloned().collect()).await;
+            for state in files.values() {
+                let Some(content) = host.secret(&state.path).await? else { continue };
+                let blob = Blob::of(content.expose());
+                size += blob.size;
+                if size > MOST_BYTES {
+                    return Err(too_much(node));
+                }
+                self.contents.insert(blob.sha256.clone(), content);
+                self.entries.push(entry(state, Kind::File(blob)));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn too_much(node: &Node) -> RemoteError {
+    RemoteError::Unexpected {
+        host: node.name.clone(),
+        what: tr!("read the settings of etcd and Kubernetes"),
+        why: tr!(
+            "they have more than {files} files or {size} MiB; move other data out of their directories",
+            files = MOST_FILES,
+            size = MOST_BYTES >> 20
+        ),
+    }
+}
+
+/// Files, and directories with all below them. Those inside others are there because they can be links.
+fn roots(layout: &Layout) -> BTreeSet<PathBuf> {
+    let inner = [&layout.kube.pki, &layout.kube.manifests, &layout.etcd.pki, &layout.kube.issue_dir];
+    layout.configuration().into_iter().chain(inner.map(PathBuf::clone)).collect()
+}
+
+/// The units of the components, and the files in their flags.
+async fn named_by_components(remote: &Reader, node: &Node, seen: &HostSeen) -> Result<BTreeSet<PathBuf>, RemoteError> {
+    let used = seen.certificates.iter().map(|file| file.path.as_path());
+    let mut paths: BTreeSet<_> = used.map(Path::to_owned).chain(seen.ca_keys.clone()).collect();
+    for component in Program::ALL.into_iter().filter_map(|program| seen.components.get(program)) {
+        let names_file = |flag: &&String| FILE_FLAGS.iter().any(|end| flag.ends_with(end)) && !flag.starts_with("log");
+        paths.extend(component.flags.keys().filter(names_file).filter_map(|flag| component.file(flag)));
+        if let Some(unit) = &component.unit {
+            paths.insert(unit.file.clone());
+            paths.extend(UnitParts::read(remote, &node.name, &unit.file).await?.texts.into_keys());
+        }
+    }
+    Ok(paths)
+}

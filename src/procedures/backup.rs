@@ -1,0 +1,121 @@
+//! Saves all that a restore needs in one file on this machine. It changes nothing in the cluster.
+
+use std::{num::NonZeroUsize, path::PathBuf, sync::Arc};
+
+use super::{
+    KindsOfPhase, Procedure, Urgency,
+    history::{History, Runs},
+    offer::{Next, Offer, Situation, Verdict},
+};
+use crate::{
+    backups::PublicKey,
+    cluster::{BackupName, Cluster, HostName, Node},
+    engine::{Phase, SharedStep, undo::Begun},
+    inspect::{Code, Finding, Severity},
+    steps::{
+        Ctx,
+        backup::{clean, prune, save},
+        step::on_cluster,
+    },
+};
+
+const PHASES: &[KindsOfPhase] =
+    &[KindsOfPhase { phase: Phase::BACKUP, kinds: &[&clean::ABOUT, &save::ABOUT, &prune::ABOUT] }];
+
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct BackUp {
+    /// An absolute path. `None` means the cluster's directory on this machine.
+    pub to: Option<PathBuf>,
+    /// `None` deletes no backup: the menu does not know how many a cron job keeps.
+    pub keep: Option<NonZeroUsize>,
+    pub encrypt_to: Vec<PublicKey>,
+}
+
+impl BackUp {
+    /// `CLUSTER-TIME.tar`. The name of the cluster's directory is safe for a file.
+    fn path(&self, cx: &Ctx) -> PathBuf {
+        let cluster = cx.local_dir.file_name().unwrap_or_default().display();
+        let time = BackupName::parse(&cx.backup_name).map_or_else(jiff::Timestamp::now, |name| name.at);
+        let extension = if self.encrypt_to.is_empty() { "tar" } else { "tar.age" };
+        self.to
+            .as_ref()
+            .unwrap_or(&cx.local_dir)
+            .join(format!("{cluster}-{}.{extension}", time.strftime("%Y%m%dT%H%M%SZ")))
+    }
+
+    fn verdict(&self, now: &Situation) -> Verdict {
+        if !now.observed.etcd.as_ref().is_ok_and(|seen| seen.leader().is_some()) {
+            return Verdict::No(tr!("blocked: etcd has no quorum"));
+        }
+        let next = Next::plan(self.clone());
+        let (own, others): (Vec<_>, Vec<_>) =
+            now.observed.findings.iter().partition(|finding| finding.code.is_of_backup());
+        // A repair or a pending change comes first, and takes its own snapshot.
+        let is_busy =
+            others.iter().any(|finding| finding.severity == Severity::Block) || !now.cluster.masters.add.is_empty();
+        match own.first().filter(|_| !is_busy).map(|finding| finding.code) {
+            Some(Code::BackupNone) => Verdict::Recommended { note: tr!("no backup on this machine"), next },
+            Some(_) => Verdict::Recommended { note: tr!("the newest one is too old"), next },
+            None => Verdict::Possible { note: String::new(), next },
+        }
+    }
+}
+
+impl Procedure for BackUp {
+    fn id(&self) -> &'static str {
+        clean::PROCEDURE
+    }
+
+    fn title(&self) -> &'static str {
+        trs!("Back up the cluster")
+    }
+
+    fn phases(&self) -> &'static [KindsOfPhase] {
+        PHASES
+    }
+
+    fn steps(&self, cx: &Arc<Ctx>, _: &[Begun]) -> Vec<SharedStep> {
+        let path = self.path(cx);
+        let save = save::Save { path: path.clone(), encrypt_to: self.encrypt_to.clone() };
+        let prune = self.keep.map(|keep| on_cluster(cx, prune::Prune { new: path, keep }));
+        [on_cluster(cx, clean::Clean), on_cluster(cx, save)].into_iter().chain(prune).collect()
+    }
+
+    /// A cluster with a problem needs its backup most.
+    fn severity(&self, finding: &Finding) -> Severity {
+        if finding.code == Code::EtcdNoAnswer { finding.severity } else { finding.severity.min(Severity::Warn) }
+    }
+
+    fn offer(&self, now: &Situation) -> Offer {
+        Offer { title: self.title(), verdict: self.verdict(now) }
+    }
+
+    fn is_always_listed(&self) -> bool {
+        false
+    }
+
+    fn urgency(&self) -> Urgency {
+        Urgency::Precaution
+    }
+
+    fn is_routine(&self) -> bool {
+        true
+    }
+
+    fn continues<'h>(&self, _: &'h History, _: &BackupName) -> Option<&'h Runs> {
+        None
+    }
+
+    fn cluster(&self, checked: &Cluster) -> Cluster {
+        checked.as_it_is()
+    }
+
+    /// The lock keeps half of another run's change out of the backup. An external etcd can have quorum with few masters.
+    fn lock_hosts(&self, cx: &Ctx) -> Vec<HostName> {
+        cx.cluster.by_address().map(|node| node.name.clone()).filter(|host| cx.observed.host(host).is_some()).collect()
+    }
+
+    fn afterwards(&self, _: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
+        vec![tr!("Copy the backup to another site, and let cron run `banister backup` every day.")]
+    }
+}
