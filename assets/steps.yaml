@@ -208,6 +208,162 @@ backup.prune:
       until: "无法回滚"
       cost: "较新的备份会保留"
 
+rebuild.host:
+  expected_seconds: 3
+  en:
+    title: "Prepare {host}"
+    what: >-
+      Sets the hostname and the firewall as the cluster file says. It also records on the host which cluster it will
+      serve.
+    why: >-
+      The host takes the place of all old masters. One of them that still runs would serve other data with the same
+      keys.
+    runbook: >-
+      The runbook has no such step.
+    undo:
+      short: "restores hostname and firewall"
+      until: "until the restore has placed the data"
+      cost: "none"
+  zh:
+    title: "准备 {host}"
+    what: >-
+      按集群文件设置主机名和防火墙，并在主机上记录它将服务于哪个集群。
+    why: >-
+      该主机将取代所有旧 master。如果旧 master 仍在运行，就会用相同的密钥提供不同的数据。
+    runbook: >-
+      手册中没有这一步。
+    undo:
+      short: "恢复主机名和防火墙"
+      until: "恢复的数据就位之前"
+      cost: "无"
+
+rebuild.files:
+  expected_seconds: 20
+  en:
+    title: "Restore files on {host}"
+    what: >-
+      Writes the keys and settings of an old master, with the name and address of this host. Certificates that are due
+      or lack this host are issued again, and kubelet gets a new one.
+    why: >-
+      With the old CA and the old keys, the workers and their pods connect as before. Encrypted Secrets need the old key
+      too.
+    runbook: >-
+      The runbook has no such step.
+    undo:
+      short: "removes the files, and restores replaced ones"
+      until: "until the restore has placed the data"
+      cost: "none: the backup has the keys"
+  zh:
+    title: "在 {host} 上恢复文件"
+    what: >-
+      写入一台旧 master 的密钥和配置，并改用本主机的名称和地址。即将过期或不含本主机的证书会重新签发，kubelet 会获得新证书。
+    why: >-
+      沿用原来的 CA 和密钥，worker 及其 Pod 才能照常连接。加密的 Secret 也需要原来的密钥。
+    runbook: >-
+      手册中没有这一步。
+    undo:
+      short: "删除这些文件，并恢复被替换的文件"
+      until: "恢复的数据就位之前"
+      cost: "无：密钥仍在备份中"
+  questions:
+    rebuild-init:
+      answer: fixed
+      en:
+        ask: "Why not run `kubeadm init` on the empty host, and then restore the snapshot?"
+        choices:
+          - "It creates new keys, which no worker trusts"
+          - "It cannot create a single master"
+        why: "Each worker would have to join again, and all tokens of pods would be invalid."
+      zh:
+        ask: "为什么不在空主机上运行 `kubeadm init`，再恢复快照？"
+        choices:
+          - "它会生成新密钥，worker 都不信任"
+          - "它不能创建单个 master"
+        why: "每台 worker 都得重新加入，Pod 的所有令牌也会失效。"
+
+rebuild.balancers:
+  expected_seconds: 3
+  en:
+    title: "Serve the endpoint on {host}"
+    what: >-
+      Starts haproxy and keepalived, as the old masters had them. The host takes the virtual IP.
+    why: >-
+      The workers know only the old endpoint. If it leads here, they need no change.
+    runbook: >-
+      The runbook has no such step.
+    undo:
+      short: "stops them"
+      until: "until the restore has placed the data"
+      cost: "no host has the virtual IP"
+  zh:
+    title: "在 {host} 上提供 endpoint"
+    what: >-
+      按旧 master 的方式启动 haproxy 和 keepalived。该主机将接管虚拟 IP。
+    why: >-
+      worker 只知道原来的 endpoint。只要它指向本主机，worker 就无需改动。
+    runbook: >-
+      手册中没有这一步。
+    undo:
+      short: "停止它们"
+      until: "恢复的数据就位之前"
+      cost: "没有主机持有虚拟 IP"
+
+rebuild.manifests:
+  expected_seconds: 3
+  en:
+    title: "Park manifests on {host}"
+    what: >-
+      Writes the manifests of the control plane and of etcd, under names that kubelet ignores. It enables kubelet, but
+      starts nothing.
+    why: >-
+      An apiserver on an empty etcd would tell the workers to stop all pods. So the restore starts them, after it has
+      placed the data.
+    runbook: >-
+      The runbook has no such step.
+    undo:
+      short: "stops kubelet, and removes the manifests"
+      until: "until the restore has placed the data"
+      cost: "none"
+  zh:
+    title: "在 {host} 上暂存清单"
+    what: >-
+      以 kubelet 会忽略的文件名写入控制平面和 etcd 的清单。启用 kubelet，但不启动任何组件。
+    why: >-
+      连接空 etcd 的 apiserver 会让 worker 停止所有 Pod。因此要等恢复的数据就位后再启动。
+    runbook: >-
+      手册中没有这一步。
+    undo:
+      short: "停止 kubelet，并删除这些清单"
+      until: "恢复的数据就位之前"
+      cost: "无"
+
+rebuild.role:
+  expected_seconds: 10
+  en:
+    title: "Mark {host} as a master"
+    what: >-
+      Gives the node the role label and the taint of the old masters. A node with an old name has them already.
+    why: >-
+      Without the taint, applications run beside etcd. Upgrades with kubeadm find the masters by the label.
+    runbook: >-
+      The runbook has no such step.
+    undo:
+      short: "none: a master needs its role"
+      until: "not possible"
+      cost: "none"
+  zh:
+    title: "把 {host} 标记为 master"
+    what: >-
+      为节点加上旧 master 的角色标签和污点。沿用旧名称的节点已经有了。
+    why: >-
+      没有污点，应用就会与 etcd 运行在一起。kubeadm 升级时通过标签查找 master。
+    runbook: >-
+      手册中没有这一步。
+    undo:
+      short: "无：master 需要该角色"
+      until: "无法回滚"
+      cost: "无"
+
 backup.snapshot:
   expected_seconds: 10
   en:

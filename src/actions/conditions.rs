@@ -104,6 +104,33 @@ impl Condition for EtcdRestarted {
     }
 }
 
+/// The API has a node with this name, Ready or not.
+#[derive(Debug, Clone)]
+pub struct NodeExists {
+    pub api: ApiAt,
+    pub name: String,
+}
+
+impl Condition for NodeExists {
+    type Memory = ();
+
+    fn shown(&self, limit: Duration) -> Shown {
+        shown(
+            tr!("wait for node {node} (at most {seconds} s)", node = self.name, seconds = limit.as_secs()),
+            String::new(),
+        )
+    }
+
+    async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
+        let found = async { KubeLook::open(&observer.remote, &self.api).await?.node(&self.name).await };
+        Ok(match found.await {
+            Ok(Some(_)) => Vec::new(),
+            Ok(None) => vec![tr!("node {node} is not registered; start its kubelet first", node = self.name)],
+            Err(error) => vec![error.to_string()],
+        })
+    }
+}
+
 /// The apiservers are healthy, and the nodes with these addresses are Ready.
 #[derive(Debug, Clone)]
 pub struct NodesReady {

@@ -61,11 +61,12 @@ impl Identity {
     pub async fn read(cluster: &Cluster, observed: &Observed, remote: &Reader) -> Self {
         let members = observed.etcd.as_ref().ok();
         let mut hosts: Vec<_> = cluster.masters.keep.iter().chain(&cluster.etcd_hosts).map(|node| &node.name).collect();
-        hosts.retain(|host| observed.host(host).is_some());
+        // A host that gets the files of a backup does not tell the cluster.
+        hosts.retain(|host| observed.host(host).is_some() && observed.rebuild.master.is_none());
         hosts.sort_by_key(|host| !members.and_then(|seen| seen.on(host)).is_some_and(Member::in_quorum));
         let reads = hosts.iter().map(|host| async { read_keys(remote, host, &ca_files(cluster, host)).await });
         let found: Vec<_> = join_all(reads).await.into_iter().flatten().collect();
-        let mut ca = Keys::new();
+        let mut ca = observed.rebuild.ca.clone();
         for file in 0..found.first().map_or(0, Vec::len) {
             let copies: Vec<_> = found.iter().map(|keys| &keys[file]).filter(|keys| !keys.is_empty()).collect();
             ca.extend(most_common(&copies).into_iter().flatten().cloned());

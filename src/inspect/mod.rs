@@ -26,6 +26,7 @@ mod owner;
 pub mod parity;
 mod preflight;
 pub mod protection;
+pub mod rebuild;
 mod requests;
 pub mod restore;
 mod roles;

@@ -28,6 +28,7 @@ pub struct Observed {
     pub recovery: Option<std::sync::Arc<Recovery>>,
     /// The newest one on this machine, after [`Checked::read_backups`](super::Checked::read_backups).
     pub backup: Option<crate::backups::Listed>,
+    pub rebuild: super::rebuild::Rebuilding,
     pub joining: joining::Joining,
     /// haproxy, keepalived and kube-vip on the masters.
     pub balancers: Balancers,

@@ -71,6 +71,7 @@ pub async fn preflight(
         tokio::join!(inspect_hosts(cluster, remote, progress), etcd, Box::pin(nodes), unready);
     let mut observed = Observed {
         backup: None,
+        rebuild: super::rebuild::Rebuilding::default(),
         hosts,
         etcd,
         nodes,

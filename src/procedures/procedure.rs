@@ -73,6 +73,11 @@ pub trait Procedure: Send + Sync {
         true
     }
 
+    /// If not, it is a part of another procedure, and no action in JSON.
+    fn has_command(&self) -> bool {
+        true
+    }
+
     fn urgency(&self) -> Urgency {
         Urgency::Usual
     }

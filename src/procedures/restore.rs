@@ -15,6 +15,7 @@ use crate::{
     guard::Identity,
     inspect::{
         Checked, Code, Finding, Severity,
+        rebuild::Rebuilding,
         restore::{self, Recovery, Request, Survivor},
     },
     remote::{Reader, script::processes::Program},
@@ -27,6 +28,7 @@ use crate::{
         },
         control_plane::rollout::Rollout,
         etcd::conf::UpdateConf,
+        rebuild::role,
         restore::{after_api, fence, prepare, rejoin, replace, start, verify},
         step::{on_cluster, on_cluster_as, on_host, on_host_as},
     },
@@ -49,7 +51,7 @@ const PHASES: &[KindsOfPhase] = &[
     // It leaves only copies, which no undo has to reverse.
     KindsOfPhase { phase: Phase::BACKUP, kinds: &[&prepare::ABOUT] },
     KindsOfPhase { phase: ETCD, kinds: &[&replace::ABOUT, &fence::ABOUT] },
-    KindsOfPhase { phase: API, kinds: &[&start::API, &start::CONTROLLERS] },
+    KindsOfPhase { phase: API, kinds: &[&start::API, &start::CONTROLLERS, &role::ABOUT] },
     KindsOfPhase { phase: MASTERS, kinds: &[&rejoin::ABOUT, &start::FURTHER_API] },
     KindsOfPhase {
         phase: MASTERS.titled(mark!("Clients")),
@@ -136,13 +138,23 @@ impl Procedure for Restore {
         PHASES
     }
 
+    fn instead(&self, checked: &Checked, local_dir: &std::path::Path) -> Option<Goal> {
+        super::Rebuild::before(&self.0, checked, local_dir).map(Goal::from)
+    }
+
     fn examine<'a>(&'a self, checked: Checked, workplace: &'a Workplace) -> BoxFuture<'a, Checked> {
         Box::pin(async move {
             let remote = Reader::new(workplace.remote.clone());
             let all = (*checked.cluster).clone().adding(|_| false);
             let ca = Identity::read(&all, &checked.observed, &remote).await.ca;
             let name = BackupName { at: workplace.now(), procedure: self.id().into(), hosts: Vec::new() };
-            restore::examine(checked, &remote, &self.0, &workplace.backups, &ca, name).await
+            let mut checked = restore::examine(checked, &remote, &self.0, &workplace.backups, &ca, name).await;
+            if let Some(recovery) = &checked.observed.recovery
+                && let Some(found) = Rebuilding::read(&checked.cluster, &remote, recovery.first().host()).await
+            {
+                Arc::make_mut(&mut checked.observed).rebuild = found;
+            }
+            checked
         })
     }
 
@@ -156,6 +168,9 @@ impl Procedure for Restore {
             on_cluster(cx, replace::Replace(recovery.clone())),
         ];
         steps.extend(start_control_plane(cx, recovery, recovery.first()));
+        if !cx.observed.rebuild.ca.is_empty() {
+            steps.push(after_api(cx, recovery, on_host(cx, &recovery.first().node, role::GiveRole)));
+        }
         for one in recovery.others() {
             steps.push(on_host(cx, &one.node, rejoin::Rejoin(recovery.clone(), one.clone())));
         }

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
+
 use super::{
     Goal, KindsOfPhase, Masters, Procedure, catalog,
     history::{History, Runs},
@@ -13,7 +15,8 @@ use crate::{
         CompleteAfter, Mark, Phase, SharedStep,
         undo::{self, Begun},
     },
-    inspect::{Finding, Severity},
+    inspect::{Checked, Finding, Severity, rebuild},
+    remote::Reader,
     steps::Ctx,
 };
 
@@ -40,6 +43,10 @@ impl Procedure for Undo {
     /// The phase that the step had in its own procedure.
     fn phase_of(&self, cx: &Ctx, kind: &str) -> Option<Phase> {
         KindsOfPhase::find(Goal::of_backup(&cx.backup_name).phases(), kind).or_else(|| catalog::phase(kind))
+    }
+
+    fn examine<'a>(&'a self, checked: Checked, workplace: &'a super::Workplace) -> BoxFuture<'a, Checked> {
+        Box::pin(async move { rebuild::for_undo(checked, &Reader::new(workplace.remote.clone())).await })
     }
 
     fn steps(&self, cx: &Arc<Ctx>, earlier: &[Begun]) -> Vec<SharedStep> {

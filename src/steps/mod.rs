@@ -14,6 +14,7 @@ pub mod host;
 pub mod kubeadm;
 pub mod node;
 mod prelude;
+pub mod rebuild;
 pub mod restore;
 mod safety;
 pub mod step;

@@ -26,8 +26,9 @@ struct Part {
     steps: &'static [&'static str],
 }
 
-const PARTS: [Part; 8] = [
+const PARTS: [Part; 9] = [
     Part { name: "check", tell: discover::finds_the_cluster_from_each_host, steps: &[] },
+    Part { name: "backup", tell: crate::backup::a_nightly_backup_has_all_settings, steps: &[] },
     Part { name: "cron", tell: a_quiet_check_only_writes_its_metrics, steps: &[] },
     Part { name: "renew", tell: a_renewal_reaches_every_reader, steps: &["certs.renew"] },
     Part { name: "add", tell: a_new_master_is_like_the_others, steps: &["kubeadm.kubelet@master04"] },

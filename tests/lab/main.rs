@@ -3,6 +3,7 @@
 
 #![cfg(test)]
 
+mod backup;
 mod banister;
 mod bar;
 mod causes;

@@ -12,9 +12,9 @@ use std::{
 use age::secrecy::ExposeSecret;
 use banister::{
     backups::{self, Backup, Blob, Draft, Kind, Listed, Manifest, Problem, PublicKey},
-    engine::{Choice, Outcome},
+    engine::{Outcome, confirm::Choice},
     inspect::{Code, Severity, backup::Limits, json::as_json, prometheus::Metrics},
-    practice::{Attempt, Fault},
+    practice::{Fault, attempts::Attempt},
     procedures::{BackUp, Goal, Masters, RoutineLogs},
 };
 

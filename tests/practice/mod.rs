@@ -29,6 +29,7 @@ mod outages;
 mod parity;
 mod procedures;
 mod questions;
+mod rebuild;
 mod remove;
 mod renew;
 mod renew_files;

@@ -380,6 +380,7 @@ pub fn observed(blocked: bool) -> Observed {
         last_restore: None,
         recovery: None,
         backup: None,
+        rebuild: banister::inspect::rebuild::Rebuilding::default(),
         joining: Joining::default(),
         balancers: Balancers::default(),
         endpoints: banister::inspect::endpoint::Endpoints::default(),

@@ -99,6 +99,10 @@ impl Tui<'_> {
         self.ready = None;
         let (Some(open), Some((checked, ended))) = (&self.visit.hosts, self.checked.clone()) else { return Ok(()) };
         if let Some(first) = self.session_for(open).instead(&intent.goal, &checked) {
+            // `--stop-after` holds for it, too.
+            if let Some(task) = self.visit.task.as_mut().filter(|task| task.goal == intent.goal) {
+                task.goal = first.clone();
+            }
             self.tell(Msg::Intend(Intent::of(first)));
             return Ok(());
         }

@@ -32,6 +32,7 @@ codes! {
     RestoreNotNeeded = "restore.not-needed",
     RestoreNoSource = "restore.no-source",
     RestoreNoMaster = "restore.no-master",
+    RestoreRebuild = "restore.rebuild",
     RestoreNotOff = "restore.not-off",
     RestoreEndpoint = "restore.endpoint",
     RestoreUnfinished = "restore.unfinished",

@@ -35,8 +35,13 @@ impl KubeletSettings {
             Some(path) => remote.on(host).lossy_text(&path).await?,
             None => None,
         };
-        let config = yaml::parse::<Value>(&text.unwrap_or_default()).unwrap_or_default();
-        let flag = |name: &str| kubelet.and_then(|kubelet| kubelet.flag(name));
+        Ok(Self::of(&kubelet.map(|kubelet| kubelet.flags.clone()).unwrap_or_default(), &text.unwrap_or_default()))
+    }
+
+    /// `config` is the text of its configuration file.
+    pub fn of(flags: &crate::formats::flags::Flags, config: &str) -> Self {
+        let config = yaml::parse::<Value>(config).unwrap_or_default();
+        let flag = |name: &str| flags.get(name).map(String::as_str);
         let setting = |name, key: &str| flag(name).or(config[key].as_str()).filter(|v| !v.is_empty()).map(clean::line);
         let is_off = |name, key: &str| flag(name).map_or(config[key] == false, |value| value == "false");
         let socket = setting("container-runtime-endpoint", "containerRuntimeEndpoint");
@@ -48,7 +53,7 @@ impl KubeletSettings {
             None => Runtime::Cri(CONTAINERD.into()),
         };
         let uses_docker = runtime == Runtime::Dockershim;
-        Ok(Self {
+        Self {
             socket: socket.filter(|_| !uses_docker).unwrap_or_else(|| runtime.socket().into()),
             runtime,
             driver: setting("cgroup-driver", "cgroupDriver").unwrap_or_else(|| "cgroupfs".into()),
@@ -56,6 +61,6 @@ impl KubeletSettings {
             allows_swap: is_off("fail-swap-on", "failSwapOn"),
             allows_cgroup_v1: is_off("fail-cgroupv1", "failCgroupV1"),
             has_node_ip: flag("node-ip").is_some(),
-        })
+        }
     }
 }

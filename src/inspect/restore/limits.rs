@@ -18,7 +18,7 @@ const RESERVE: u64 = 192 << 20;
 const ACCEPTS: Duration = Duration::from_millis(700);
 
 /// The findings of the preflight check that matter. Most of the others follow from the outage.
-pub(super) fn of_preflight(checked: &Checked) -> Vec<Finding> {
+pub fn of_preflight(checked: &Checked) -> Vec<Finding> {
     let of_master =
         |finding: &&Finding| checked.cluster.masters.all().any(|node| Some(&node.name) == finding.host.as_ref());
     let blocks = [Code::HostKey, Code::HostLogin, Code::HostUnreadable, Code::HostNotRoot, Code::EtcdForceNewCluster];
@@ -51,8 +51,17 @@ pub(super) async fn check(
 
 /// Blocks for each lost host on which a port of a master is open.
 pub async fn check_lost(cluster: &Cluster, remote: &Reader, recovery: &Recovery) -> Vec<Finding> {
-    let via = recovery.first().host();
-    let checks = recovery.lost.iter().map(|lost| async move {
+    check_off(cluster, remote, recovery.first().host(), &recovery.lost).await
+}
+
+/// [`check_lost`], as the host `via` sees them.
+pub async fn check_off(
+    cluster: &Cluster,
+    remote: &Reader,
+    via: &crate::cluster::HostName,
+    lost: &[super::Lost],
+) -> Vec<Finding> {
+    let checks = lost.iter().map(|lost| async move {
         let address = lost.address?;
         let ports = [cluster.ports.etcd_peer, cluster.ports.api];
         let dials = join_all(ports.map(|port| timeout(ACCEPTS, remote.dial(via, Target { address, port })))).await;

@@ -173,7 +173,7 @@ pub(super) fn can_start(whole: &[&Survivor], voters: usize) -> Finding {
     )
 }
 
-pub(super) fn unusable(place: &str, why: &str) -> Finding {
+pub fn unusable(place: &str, why: &str) -> Finding {
     let what = tr!("{place} cannot be restored: {why}", place, why);
     finding(
         Code::RestoreNoSource,
@@ -216,7 +216,7 @@ pub(super) fn no_survivor(cluster: &Cluster) -> Finding {
     )
 }
 
-pub(super) fn unread(error: &RemoteError) -> Finding {
+pub fn unread(error: &RemoteError) -> Finding {
     let why = trs!("This host can have the newest data.");
     finding(Code::HostUnreadable, Severity::Block, error.to_string(), why, trs!("Fix this, then run again."))
 }

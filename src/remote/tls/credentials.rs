@@ -52,6 +52,13 @@ pub struct Roots {
     pub(super) infos: Arc<Vec<CertInfo>>,
 }
 
+/// Trusts no server.
+impl Default for Roots {
+    fn default() -> Self {
+        Self { store: Arc::new(RootCertStore::empty()), infos: Arc::default() }
+    }
+}
+
 impl Roots {
     /// Reads all certificates of a CA file in PEM format.
     pub fn from_pem(pem: &[u8]) -> Result<Self, TlsError> {

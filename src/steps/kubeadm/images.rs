@@ -5,8 +5,8 @@ use crate::{remote::op::Runtime, steps::prelude::*};
 pub const ABOUT: About = About::new("kubeadm.images", Risk::Reversible, EtcdNeed::NotNeeded);
 
 pub struct PullImages {
-    runtime: Runtime,
-    images: Vec<String>,
+    pub runtime: Runtime,
+    pub images: Vec<String>,
 }
 
 impl PullImages {

@@ -22,9 +22,17 @@ pub(in crate::steps) fn is_role(key: &str) -> bool {
 
 /// The action that gives a new master's node its role.
 pub(super) async fn read(cx: &Ctx, node: &Node, at: &ApiAt, api: &KubeLook) -> Result<MarkRole> {
-    let model = find_model(cx, api).await?;
+    Ok(like(&find_model(cx, api).await?, cx.cluster.node_name(node), at))
+}
+
+pub(in crate::steps) fn is_master(node: &Value) -> bool {
+    ROLES.iter().any(|role| node["metadata"]["labels"][role].is_string())
+}
+
+/// The action that gives a node the role of the node `model`.
+pub(in crate::steps) fn like(model: &Value, node: String, at: &ApiAt) -> MarkRole {
     let mut marks = Marks::default();
-    if let Some(model) = kube::Node::read(&model) {
+    if let Some(model) = kube::Node::read(model) {
         marks.labels = model.labels.into_iter().filter(|(key, _)| is_role(key)).collect();
         marks.taints = model.taints.into_iter().filter(|taint| is_role(&taint.key)).collect();
     }
@@ -32,7 +40,7 @@ pub(super) async fn read(cx: &Ctx, node: &Node, at: &ApiAt, api: &KubeLook) -> R
         marks.labels.insert(ROLES[0].into(), String::new());
     }
     let socket = model["metadata"]["annotations"][CRI_SOCKET].as_str().map(crate::remote::clean::line);
-    Ok(MarkRole { mark: MarkNode { at: at.clone(), node: cx.cluster.node_name(node), marks }, socket })
+    MarkRole { mark: MarkNode { at: at.clone(), node, marks }, socket }
 }
 
 /// The node of the source master, or else of another one; `null` if none has a node.

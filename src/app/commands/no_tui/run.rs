@@ -29,7 +29,7 @@ use crate::{
 
 pub async fn run(hosts: &Hosts, task: &Task, flags: Flags, powered_off: &[String], console: &Console) -> Ending {
     let (session, mut checked) = check(hosts, console).await;
-    let mut task = session.instead(&task.goal, &checked).map_or_else(|| task.clone(), Task::whole);
+    let mut task = session.instead(&task.goal, &checked).map_or_else(|| task.clone(), |goal| Task { goal, ..*task });
     loop {
         let start = start_from(&session, &task, checked, console).await;
         let then = start.prepared.iter().flatten().find_map(|prepared| prepared.then.clone());

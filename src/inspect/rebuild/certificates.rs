@@ -1,0 +1,153 @@
+//! Issues the certificates of a backup again, if they are due or lack the new master. Their keys stay.
+
+use std::path::PathBuf;
+
+use super::{
+    files::{Conversion, Files},
+    model::{File, NewMaster, unfit},
+};
+use crate::{
+    cluster::KubeLayout,
+    formats::{
+        kubeconfig::{Kubeconfig, Pem, beside, decode},
+        kubeconfig_edit,
+    },
+    inspect::{Finding, SOON_DAYS, Severity, kubeadm::created},
+    pki::{CertInfo, NewClient, PrivateKey, Reissue, San, issue_client, reissue, with_added},
+    remote::SecretBytes,
+};
+
+const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
+const END: &str = "-----END CERTIFICATE-----";
+/// As the API issues it.
+const KUBELET_DAYS: u32 = 365;
+
+struct Authority {
+    pem: SecretBytes,
+    cert: CertInfo,
+    key: PrivateKey,
+}
+
+pub(super) struct Issuer<'a> {
+    conversion: &'a Conversion<'a>,
+    authorities: Vec<Authority>,
+    now: i64,
+}
+
+fn kubelet_conf() -> PathBuf {
+    KubeLayout::default().dir.join("kubelet.conf")
+}
+
+fn no_key() -> String {
+    tr!("it needs a new certificate, and the backup lacks the key of its CA")
+}
+
+impl<'a> Issuer<'a> {
+    pub fn new(conversion: &'a Conversion<'a>, files: &Files) -> Self {
+        let authority = |file: &File| {
+            let (first, rest) = CertInfo::with_rest(file.content.expose()).ok()?;
+            let key = PrivateKey::from_pem(files.get(&file.path.with_extension("key"))?.content.expose()).ok()?;
+            let cert = [first].into_iter().chain(rest).find(|cert| cert.is_ca && key.matches(cert))?;
+            Some(Authority { pem: file.content.clone(), cert, key })
+        };
+        Self {
+            conversion,
+            authorities: files.values().filter_map(authority).collect(),
+            now: jiff::Timestamp::now().as_second(),
+        }
+    }
+
+    /// The old SANs stay, because the endpoint can be one of them.
+    fn sans(&self, cert: &CertInfo) -> Vec<San> {
+        let Conversion { old, node, name, .. } = self.conversion;
+        let of_old = [San::Ip(old.address), San::Dns(old.node.as_ref().unwrap_or(&old.name).clone())];
+        let of_new = [San::Ip(node.address), San::Dns(name.clone())];
+        let is_needed = of_old != of_new && of_old.iter().any(|san| cert.sans.contains(san));
+        with_added(&cert.sans, if is_needed { &of_new } else { &[] })
+    }
+
+    /// The text with a new first certificate. `None` if the old one serves.
+    fn renewed(&self, text: &str) -> Result<Option<String>, String> {
+        let Some(old) = text.find(BEGIN).zip(text.find(END)).and_then(|(from, to)| text.get(from..to + END.len()))
+        else {
+            return Ok(None);
+        };
+        let Some(cert) = CertInfo::from_pem(old.as_bytes()).ok().filter(|cert| !cert.is_ca) else { return Ok(None) };
+        let sans = &self.sans(&cert);
+        let serves = cert.valid_at(self.now) && sans.iter().all(|san| cert.sans.contains(san));
+        let ca = self.authorities.iter().find(|ca| cert.is_from(&ca.cert));
+        if serves && (ca.is_none() || cert.days_left(self.now) >= SOON_DAYS) {
+            return Ok(None);
+        }
+        let ca = ca.ok_or_else(no_key)?;
+        let lifetime_days = self.conversion.cluster.lifetime_days;
+        let request = Reissue {
+            cert: old.as_bytes(),
+            ca: ca.pem.expose(),
+            ca_key: &ca.key,
+            sans,
+            new_key: None,
+            lifetime_days,
+            now: self.now,
+        };
+        let new = reissue(&request).map_err(|error| error.to_string())?;
+        Ok(Some(text.replacen(old, new.pem.trim_end(), 1)))
+    }
+
+    fn renewed_file(&self, text: &str) -> Result<Option<String>, String> {
+        let config = Kubeconfig::parse(text.as_bytes()).unwrap_or_default();
+        let Some(Pem::Inside(data)) = config.client_cert() else { return self.renewed(text) };
+        let old = decode(data).unwrap_or_default();
+        let Some(new) = self.renewed(&String::from_utf8_lossy(&old))? else { return Ok(None) };
+        kubeconfig_edit::with_certificate(text, &old, new.as_bytes()).map(Some).ok_or_else(not_editable)
+    }
+
+    /// A failure blocks only for the files of kubeadm: others can be unused, or from another CA.
+    pub fn renew(&self, file: &mut File) -> Result<(), Finding> {
+        let severity =
+            if created(&KubeLayout::default()).contains(&file.path) { Severity::Block } else { Severity::Warn };
+        if let Some(text) =
+            self.renewed_file(file.text()).map_err(|why| Finding { severity, ..unfit(&file.path)(why) })?
+        {
+            file.set_text(text);
+        }
+        Ok(())
+    }
+
+    /// Gives kubelet a new key and certificate, because no API runs that could issue them. Returns [`NewMaster::link`].
+    pub fn add_kubelet_identity(&self, files: &mut Files) -> Result<Option<PathBuf>, Finding> {
+        let path = kubelet_conf();
+        let failed = unfit::<String>(&path);
+        let trusted = files.get(&KubeLayout::default().pki.join("ca.crt")).map(|file| &file.content);
+        let ca = self.authorities.iter().find(|ca| Some(&ca.pem) == trusted).ok_or_else(|| failed(no_key()))?;
+        let user = &format!("system:node:{}", self.conversion.name);
+        let request = NewClient {
+            user,
+            group: "system:nodes",
+            sans: &[],
+            ca: ca.pem.expose(),
+            ca_key: &ca.key,
+            lifetime_days: KUBELET_DAYS,
+            now: self.now,
+        };
+        let client = issue_client(&request).map_err(|error| failed(error.to_string()))?;
+        let file = files.get_mut(&path).ok_or_else(|| failed(tr!("the file does not exist")))?;
+        let config = Kubeconfig::parse(file.content.expose()).map_err(&failed)?;
+        if let Some(Pem::File(link)) =
+            config.current_user().and_then(|user| user.cert().filter(|cert| Some(*cert) == user.key()))
+        {
+            let link = beside(&path, link);
+            let pair = File::of_root(NewMaster::linked(&link), 0o600, client.cert + &client.key);
+            files.remove(&link);
+            files.insert(pair.path.clone(), pair);
+            return Ok(Some(link));
+        }
+        let text = kubeconfig_edit::with_identity(file.text(), client.cert.as_bytes(), client.key.as_bytes());
+        file.set_text(text.ok_or_else(|| failed(not_editable()))?);
+        Ok(None)
+    }
+}
+
+fn not_editable() -> String {
+    tr!("banister cannot replace its client certificate")
+}

@@ -1,0 +1,129 @@
+//! Chooses the host, and makes it the only master of a run.
+
+use std::{path::Path, sync::Arc};
+
+use super::{
+    files::Conversion,
+    limits,
+    model::{NewMaster, Rebuilding, blocker},
+};
+use crate::{
+    backups::{Backup, BackupError},
+    cluster::{Change, HostName, Node, Role},
+    inspect::{
+        Checked, Finding,
+        restore::{self, Lost},
+    },
+    remote::{
+        Reader, clean,
+        etcd::{EtcdAccess, EtcdLook},
+        tls::{Roots, TlsClient},
+    },
+};
+
+/// The first master of the file that answers, if none of those has settings or data of etcd.
+pub fn find_empty_host(Checked { cluster, observed, .. }: &Checked) -> Option<&Node> {
+    let answers = |node: &&Node| observed.host(&node.name).is_some();
+    let has_etcd = |node: &Node| {
+        let etcd = observed.host(&node.name).and_then(|seen| seen.etcd.as_ref());
+        etcd.is_none_or(|etcd| etcd.layout.is_pod() || etcd.config.is_some() || etcd.data_entries.unwrap_or(0) > 0)
+    };
+    let is_gone = observed.etcd.is_err() && !cluster.masters.all().filter(answers).any(has_etcd);
+    cluster.masters.target().find(answers).filter(|_| is_gone)
+}
+
+/// Gives `checked` the master and the findings of a rebuild. Changes nothing.
+pub async fn examine(mut checked: Checked, remote: &Reader, backup: &Path, identity: Option<&Path>) -> Checked {
+    let mut findings = restore::of_preflight(&checked);
+    let decided = async {
+        let backup = open(backup, identity).await?;
+        let master = decide(&checked, remote, &backup, &mut findings).await?;
+        Ok((backup.summary.ca, master))
+    };
+    match Box::pin(decided).await {
+        Ok((ca, master)) => {
+            keep_only(&mut checked, remote, &master.node);
+            Arc::make_mut(&mut checked.observed).rebuild = Rebuilding { ca, master: Some(Arc::new(master)) };
+        }
+        Err(blocker) => findings.insert(0, blocker),
+    }
+    Arc::make_mut(&mut checked.observed).findings = findings;
+    checked
+}
+
+/// Lets an undo reach a host that was rebuilt in part or in full, while no master has etcd's data.
+pub async fn for_undo(mut checked: Checked, remote: &Reader) -> Checked {
+    let Checked { cluster, observed, .. } = checked.clone();
+    for node in cluster.masters.target().filter(|_| observed.etcd.is_err() && observed.last_restore.is_none()) {
+        if observed.host(&node.name).is_some()
+            && let Some(found) = Rebuilding::read(&cluster, remote, &node.name).await
+        {
+            keep_only(&mut checked, remote, node);
+            Arc::make_mut(&mut checked.observed).rebuild = found;
+            break;
+        }
+    }
+    checked
+}
+
+async fn open(path: &Path, identity: Option<&Path>) -> Result<Backup, Finding> {
+    let unusable = |why: String| restore::unusable(&path.to_string_lossy(), &why);
+    let broken =
+        |error: BackupError| unusable(if error.path == path { error.problem.to_string() } else { error.to_string() });
+    let backup = Backup::open(path, identity).map_err(broken)?;
+    let verified = tokio::task::spawn_blocking(move || backup.verify(drop).map(|()| backup)).await;
+    verified.map_err(|error| unusable(error.to_string()))?.map_err(broken)
+}
+
+async fn decide(
+    checked: &Checked,
+    remote: &Reader,
+    backup: &Backup,
+    findings: &mut Vec<Finding>,
+) -> Result<NewMaster, Finding> {
+    let Some(node) = find_empty_host(checked) else {
+        let what = trs!("no host has to be rebuilt any more");
+        return Err(blocker(None, what, trs!("Continue it with `banister restore`.")));
+    };
+    let conversion = Conversion::read(checked, remote, backup, node).await?;
+    let master = conversion.finish(find_lost(checked, backup), findings)?;
+    findings.extend(limits::check(checked, remote, backup, &master).await.map_err(|error| restore::unread(&error))?);
+    Ok(master)
+}
+
+/// The masters of the cluster file and of the backup at whose addresses no host answers.
+fn find_lost(Checked { cluster, observed, .. }: &Checked, backup: &Backup) -> Vec<Lost> {
+    let was_master =
+        |node: &&Node| node.role != Role::Removed || backup.masters.iter().any(|old| old.address == node.address);
+    let listed = cluster
+        .masters
+        .all()
+        .filter(was_master)
+        .map(|node| Lost { name: node.name.clone(), address: Some(node.address) });
+    // A restore calls them by the names of their members, and kubeadm takes those from the nodes.
+    let unlisted = backup.masters.iter().filter(|old| cluster.masters.all().all(|node| node.address != old.address));
+    let unlisted = unlisted.map(|old| Lost {
+        name: HostName::new(clean::line(old.node.as_ref().unwrap_or(&old.name))),
+        address: Some(old.address),
+    });
+    let answers = |lost: &Lost| {
+        cluster.masters.all().any(|node| Some(node.address) == lost.address && observed.host(&node.name).is_some())
+    };
+    listed.chain(unlisted).filter(|lost| !answers(lost)).collect()
+}
+
+/// The guard needs a client for etcd. Without a certificate, it gets one that trusts no server.
+fn keep_only(checked: &mut Checked, remote: &Reader, node: &Node) {
+    let cluster = Arc::make_mut(&mut checked.cluster);
+    cluster.masters = Change::none(vec![Node { role: Role::Existing, ..node.clone() }]);
+    let access = EtcdAccess {
+        tls: checked.etcd.as_ref().map_or_else(|| TlsClient::new(Roots::default()), |etcd| etcd.access().tls.clone()),
+        client_port: cluster.ports.etcd_client,
+        existing: vec![node.name.clone()],
+        addresses: [(node.name.clone(), node.address)].into(),
+        from: None,
+        dead: Vec::new(),
+        leaving: Vec::new(),
+    };
+    checked.etcd = Some(EtcdLook::new(remote, access));
+}

@@ -1,0 +1,107 @@
+//! The decision of a rebuild, which all of its steps follow.
+
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use crate::{
+    backups::{Entry, Master},
+    cluster::{BackupName, Cluster, HostName, Node},
+    inspect::{Code, Finding, kubeadm::KubeletSettings, restore::Lost},
+    remote::{Reader, SecretBytes, clean, op::Owner},
+};
+
+/// Of the procedure, in the names of its backup directories.
+pub const ID: &str = "rebuild";
+
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct Rebuilding {
+    /// Fingerprints of the CAs in the backup. They tell the cluster while no master can.
+    pub ca: BTreeSet<String>,
+    /// Only for a rebuild that can run.
+    pub master: Option<Arc<NewMaster>>,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct NewMaster {
+    pub node: Node,
+    /// The master whose files it gets.
+    pub old: Master,
+    pub lost: Vec<Lost>,
+    /// Parents first.
+    pub dirs: Vec<Entry>,
+    pub files: Vec<File>,
+    /// Those of the control plane, parked. etcd's is the last one.
+    pub manifests: Vec<File>,
+    /// The link to kubelet's client certificate. kubelet cannot renew it if that is a file.
+    pub link: Option<PathBuf>,
+    pub kubelet: KubeletSettings,
+    pub images: Vec<String>,
+    /// Whether haproxy listens on a virtual IP, also while the host does not hold it.
+    pub binds_nonlocal: bool,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct File {
+    pub path: PathBuf,
+    pub mode: u32,
+    pub owner: Owner,
+    pub content: SecretBytes,
+}
+
+impl File {
+    pub(super) fn of_root(path: PathBuf, mode: u32, text: String) -> Self {
+        Self { path, mode, owner: Owner::root(), content: SecretBytes::new(text.into_bytes()) }
+    }
+
+    /// Empty unless it is UTF-8.
+    pub(super) fn text(&self) -> &str {
+        std::str::from_utf8(self.content.expose()).unwrap_or_default()
+    }
+
+    pub(super) fn set_text(&mut self, text: String) {
+        self.content = SecretBytes::new(text.into_bytes());
+    }
+}
+
+impl NewMaster {
+    /// Target of [`Self::link`].
+    pub fn linked(link: &Path) -> PathBuf {
+        link.with_file_name("kubelet-client-rebuilt.pem")
+    }
+}
+
+impl Rebuilding {
+    /// The file with [`Self::ca`] in the backup directory of a rebuild. It is written before all others.
+    pub fn record(dir: &Path) -> PathBuf {
+        dir.join("ca-fingerprints")
+    }
+
+    /// The last rebuild of a host.
+    pub async fn read(cluster: &Cluster, remote: &Reader, host: &HostName) -> Option<Self> {
+        let names = remote.on(host).names(&cluster.backup_dir).await.ok()?;
+        let all = names.iter().filter_map(|name| BackupName::parse(name));
+        let last = all.filter(|name| name.procedure == ID && name.hosts.is_empty()).max_by_key(|name| name.at)?;
+        let text =
+            remote.on(host).lossy_text(&Self::record(&cluster.backup_dir.join(last.to_string()))).await.ok()??;
+        Some(Self { ca: text.lines().map(clean::line).collect(), master: None })
+    }
+}
+
+pub(super) fn blocker(host: Option<&HostName>, what: impl AsRef<str>, fix: impl Into<String>) -> Finding {
+    let why = trs!("An empty host takes the place of a master in the backup.");
+    Finding { code: Code::RestoreRebuild, ..Finding::block(host, clean::line(what.as_ref()), why, fix) }
+}
+
+/// Blocks because a file of the backup cannot be converted.
+pub(super) fn unfit<E: std::fmt::Display>(path: &Path) -> impl Fn(E) -> Finding {
+    move |why| {
+        blocker(
+            None,
+            tr!("{path} in the backup does not fit the new master: {why}", path = path.display(), why),
+            trs!("Give the host the name and address of an old master, or unpack the backup there by hand."),
+        )
+    }
+}

@@ -1,0 +1,132 @@
+//! All masters are gone: an empty host gets the files of a backup.
+
+use std::{io::Read, path::Path, sync::Arc};
+
+use banister::{
+    backups::{Backup, Blob, Draft, Kind, Manifest},
+    engine::{Outcome, confirm::Choice},
+    inspect::Checked,
+    pki::{CertInfo, PrivateKey, Reissue, San, reissue},
+    practice::{Fault, attempts::Attempt},
+    procedures::{BackUp, Goal, Procedure, Rebuild, Restore, Undo, Workplace},
+    remote::SecretBytes,
+};
+
+use super::backup::save;
+use crate::support::harness::{TestCluster, differences};
+
+async fn lose_all_masters(scenario: &str) -> (TestCluster, Rebuild) {
+    let cluster = TestCluster::new(scenario);
+    let backup = save(&cluster, BackUp::default()).await.path;
+    assert_eq!(instead(&cluster).await, None);
+    for host in ["master01", "master02", "master03"] {
+        cluster.practice.attempt(&Attempt::Strike { of: Fault::HostDown { host: host.into() } }).unwrap();
+    }
+    cluster.rest().await;
+    (cluster, Rebuild { backup, identity: None })
+}
+
+async fn instead(cluster: &TestCluster) -> Option<Goal> {
+    Restore::default().instead(&cluster.look().await, &cluster.home.path().join("backups"))
+}
+
+async fn examine(cluster: &TestCluster, goal: &Goal) -> Checked {
+    let run_logs = Arc::new(cluster.paper.clone());
+    let workplace = Workplace { remote: cluster.remote(), run_logs, backups: cluster.home.path().into(), date: None };
+    goal.judge(goal.examine(cluster.look().await, &workplace).await)
+}
+
+/// Runs all steps but the last `left`.
+async fn run(cluster: &TestCluster, goal: impl Into<Goal>, left: usize) {
+    let goal = goal.into();
+    let checked = examine(cluster, &goal).await;
+    assert_eq!(checked.observed.blocking(), []);
+    let prepared = cluster.prepare(goal, checked).await;
+    let ran = cluster.run(&prepared, &prepared.steps[..prepared.steps.len() - left], Choice::Stop).await;
+    assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+}
+
+async fn assert_blocked(cluster: &TestCluster, rebuild: &Rebuild, says: &str) {
+    let blockers = examine(cluster, &rebuild.clone().into()).await.observed.blocking();
+    assert!(blockers.iter().any(|finding| finding.what.contains(says)), "{says}: {blockers:#?}");
+}
+
+/// Writes a backup again, with a certificate that has expired.
+fn expire(cluster: &TestCluster, path: &Path, name: &str) {
+    let read =
+        |name: &str| cluster.practice.read_text(&format!("master01:/etc/kubernetes/pki/{name}")).unwrap().into_bytes();
+    let ca_key = &PrivateKey::from_pem(&read("ca.key")).unwrap();
+    let now = jiff::Timestamp::now().as_second() - 3 * 86_400;
+    let old = reissue(&Reissue {
+        cert: &read(name),
+        ca: &read("ca.crt"),
+        ca_key,
+        sans: &[],
+        new_key: None,
+        lifetime_days: Some(1),
+        now,
+    })
+    .unwrap();
+    let blob = Blob::of(old.pem.as_bytes());
+    let mut backup = Backup::open(path, None).unwrap();
+    backup.contents.insert(blob.sha256.clone(), SecretBytes::new(old.pem.into_bytes()));
+    backup.masters[0].entries.iter_mut().find(|entry| entry.path.ends_with(name)).unwrap().kind = Kind::File(blob);
+    let mut snapshot = Vec::new();
+    backup.snapshot().unwrap().read_to_end(&mut snapshot).unwrap();
+    std::fs::remove_file(path).unwrap();
+    let manifest = Manifest { summary: backup.summary, snapshot: backup.database, masters: backup.masters };
+    let mut draft = Draft::begin(path, &[], &manifest, &backup.contents).unwrap();
+    draft.append(&snapshot).unwrap();
+    draft.finish(path.parent().unwrap(), drop).unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stopped_rebuild_continues_to_a_parked_master_and_is_undone() {
+    let (cluster, rebuild) = lose_all_masters("production").await;
+    expire(&cluster, &rebuild.backup, "apiserver-kubelet-client.crt");
+    let before = cluster.state();
+    run(&cluster, rebuild.clone(), 1).await;
+    assert_eq!(instead(&cluster).await, Some(rebuild.clone().into()));
+    run(&cluster, rebuild, 0).await;
+    assert_eq!(instead(&cluster).await, None);
+
+    let read = |path: &str| cluster.practice.read_text(&format!("master04:/etc/{path}")).unwrap();
+    let pods = [".etcd.yaml.banister-parked", ".kube-apiserver.yaml.banister-parked", "cluster-agent.yaml"];
+    for text in
+        pods.map(|name| read(&format!("kubernetes/manifests/{name}"))).into_iter().chain([read("haproxy/haproxy.cfg")])
+    {
+        assert!(text.contains("10.10.33.40") && !text.contains("10.10.33.37"), "{text}");
+    }
+    let cert = |name: &str| CertInfo::from_pem(read(&format!("kubernetes/pki/{name}.crt")).as_bytes()).unwrap();
+    for name in ["apiserver", "etcd/server", "etcd/peer"] {
+        assert!(cert(name).sans.contains(&San::Ip([10, 10, 33, 40].into())), "{name}");
+    }
+    assert!(cert("apiserver-kubelet-client").valid_at(jiff::Timestamp::now().as_second()));
+
+    run(&cluster, Undo, 0).await;
+    let mut left = differences(&before, &cluster.state());
+    left.retain(|line| line.starts_with("master04:") && !line.starts_with("master04:/run"));
+    assert_eq!(left, [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_wrong_backup_or_host_blocks_before_the_first_change() {
+    let (cluster, rebuild) = lose_all_masters("production").await;
+    let (other, foreign) = lose_all_masters("dead-endpoint").await;
+    assert_blocked(&cluster, &foreign, "trusts another CA").await;
+    let (hand_built, unfit) = lose_all_masters("etcd-3.4").await;
+    assert_blocked(&hand_built, &unfit, "no master of kubeadm").await;
+    assert_blocked(&cluster, &foreign, "not to master04").await;
+
+    let ca = other.practice.read_text("master02:/etc/kubernetes/pki/ca.crt").unwrap();
+    cluster.host("master04", |host| host.files.make_dirs("/etc/kubernetes/pki".as_ref(), 0o755).unwrap());
+    cluster.practice.write_text("master04:/etc/kubernetes/pki/ca.crt", &ca).unwrap();
+    assert_blocked(&cluster, &rebuild, "the CA of another cluster").await;
+    cluster.host("master04", |host| host.files.free = 1 << 20);
+    assert_blocked(&cluster, &rebuild, "but the restore needs").await;
+
+    let mut bytes = std::fs::read(&rebuild.backup).unwrap();
+    *bytes.iter_mut().nth_back(2000).unwrap() ^= 1;
+    std::fs::write(&rebuild.backup, bytes).unwrap();
+    assert_blocked(&cluster, &rebuild, "etcd.db does not match").await;
+}
