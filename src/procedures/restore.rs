@@ -97,7 +97,7 @@ fn update_clients(cx: &Arc<Ctx>, recovery: &Recovery) -> Vec<SharedStep> {
         steps.push(on_cluster_as(&balancers::lists::LATE, cx, balancers::lists::Lists(list)));
     }
     if is_changed && recovery.has_kubernetes() && cx.observed.with_proxy(&cx.cluster).next().is_some() {
-        steps.push(on_cluster_as(&kinds.proxies, cx, Proxies(list.clone())));
+        steps.push(on_cluster_as(&kinds.proxies, &without_silent_workers(cx), Proxies(list.clone())));
     }
     // The others start with the whole list.
     let started_early = |one: &&Survivor| *one == recovery.first() || one.stored == Some(recovery.record.cluster);
@@ -117,6 +117,13 @@ fn update_clients(cx: &Arc<Ctx>, recovery: &Recovery) -> Vec<SharedStep> {
         steps.push(on_cluster_as(&lists::CONF, cx, UpdateConf(list)));
     }
     steps
+}
+
+/// Workers can be lost with the masters. One that returns gets its list from `banister apply`.
+fn without_silent_workers(cx: &Ctx) -> Arc<Ctx> {
+    let mut cluster = (*cx.cluster).clone();
+    cluster.workers.retain(|worker| cx.observed.host(&worker.name).is_some());
+    Arc::new(Ctx { cluster: cluster.into(), ..cx.clone() })
 }
 
 /// Whether a master's apiserver uses more than the member on its own host.

@@ -1,6 +1,11 @@
 //! Finds the pods of the Calico agent that use old settings, and replaces them.
 
-use std::{collections::BTreeMap, sync::Mutex, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+    sync::Mutex,
+    time::Duration,
+};
 
 use super::{
     calico::{Calico, ENTRY, gone},
@@ -14,6 +19,7 @@ use crate::{
     },
     cluster::HostName,
     guard::Impact,
+    inspect::nodes::nodes_in,
     remote::{
         Reader,
         kube::{ApiAt, KubeApi, KubeError, KubeLook, Pod, changed_at},
@@ -43,6 +49,8 @@ pub struct Pods {
     pub fresh: Vec<Pod>,
     /// Nodes whose pod could not be checked, because they are not in the cluster file.
     pub unseen: Vec<String>,
+    /// Nodes that are known to be off. Their pods are left out.
+    pub off: BTreeSet<String>,
 }
 
 impl Pods {
@@ -52,21 +60,27 @@ impl Pods {
     }
 }
 
-/// Checks every pod of the DaemonSet. Returns `None` if there is no such DaemonSet, ConfigMap or entry.
+/// Checks every pod of the DaemonSet, except at the addresses that are `off`.
+/// Returns `None` if there is no such DaemonSet, ConfigMap or entry.
 pub async fn stale_pods(
     remote: &Reader,
     api: &KubeLook,
     calico: &Calico,
     hosts: &[(String, HostName)],
+    off: &[IpAddr],
 ) -> Result<Option<Pods>, ActionError> {
     let set = api.daemon_set(&calico.namespace, &calico.daemonset).await?;
     let (Some(set), Some(config)) = (set, api.find(&calico.configmap_path()).await?) else { return Ok(None) };
     let Some(wanted) = config["data"][ENTRY].as_str() else { return Ok(None) };
     let secret = api.secret(&calico.secret_path()).await?.and_then(|s| s.changed);
     let changed = secret.max(changed_at(&config));
-    let pods = api.pods(&calico.namespace, &set.selector).await?;
+    let mut pods = api.pods(&calico.namespace, &set.selector).await?;
+    let nodes = if off.is_empty() { Vec::new() } else { nodes_in(&api.get("/api/v1/nodes").await?) };
+    let silent = nodes.into_iter().filter(|node| off.iter().any(|address| node.has_address(*address)));
+    let off: BTreeSet<_> = silent.map(|node| node.name).collect();
+    pods.retain(|pod| !off.contains(&pod.node));
     let reads = pods.iter().map(|pod| started_with(remote, calico, hosts, pod));
-    let mut sorted = Pods::default();
+    let mut sorted = Pods { off, ..Pods::default() };
     for (pod, endpoints) in pods.iter().zip(futures::future::join_all(reads).await) {
         let old = |at: Option<i64>| at.is_some_and(|at| pod.created + SKEW < at);
         let endpoints = endpoints?;
@@ -104,6 +118,8 @@ pub struct RollPods {
     pub calico: Calico,
     /// Node name and host of each node.
     pub hosts: Vec<(String, HostName)>,
+    /// See [`stale_pods`].
+    pub off: Vec<IpAddr>,
     /// Whether old pods that are not Ready are replaced, too: their certificate can have expired.
     pub repairs: bool,
     /// Maximum time per pod.
@@ -151,7 +167,7 @@ impl RollPods {
     async fn all_ready(&self, cx: &ActionContext, api: &KubeApi) -> Result<Option<Pods>, ActionError> {
         let first_restarts: Mutex<BTreeMap<String, u64>> = Mutex::default();
         poll(cx, Timer::start(self.deadline, Duration::from_millis(500)), || async {
-            let Some(pods) = stale_pods(&cx.reader(), api, &self.calico, &self.hosts).await? else {
+            let Some(pods) = stale_pods(&cx.reader(), api, &self.calico, &self.hosts, &self.off).await? else {
                 return Ok(Check::Done(None));
             };
             let stale = if self.repairs { &[] } else { pods.stale.as_slice() };

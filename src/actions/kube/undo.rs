@@ -146,7 +146,7 @@ impl KubeUndo {
                 let hosts = hosts.iter().map(|(node, host)| (node.clone(), HostName::new(host))).collect();
                 let at = at.clone();
                 let calico = calico.clone();
-                RollPods { at, calico, hosts, repairs: false, deadline: POD }.run(cx).await
+                RollPods { at, calico, hosts, off: Vec::new(), repairs: false, deadline: POD }.run(cx).await
             }
         }
     }

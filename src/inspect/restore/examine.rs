@@ -151,7 +151,8 @@ impl Search<'_> {
 
         let newer = sources.iter().find(|source| source.revision() > chosen.source.revision());
         chosen.loss = texts::loss(&chosen.source, newer, self.now);
-        findings.push(texts::chosen(&chosen, newer.is_none(), sources.len()));
+        let usable = sources.iter().filter(|source| source.contents.is_ok()).count();
+        findings.push(texts::chosen(&chosen, newer.is_none(), usable));
         if let Some(newer) = newer {
             findings.push(texts::lost_objects(newer, &self.loss(newer, chosen.source.revision()).await));
         }

@@ -18,6 +18,15 @@ fn repairs(cx: &Ctx) -> bool {
     cx.cluster.masters.add.is_empty() && cx.cluster.masters.remove.is_empty()
 }
 
+/// The hosts that a restore has found lost or empty. Their nodes are in the restored data, and even Ready at first.
+fn off(cx: &Ctx) -> Vec<std::net::IpAddr> {
+    let Some(recovery) = &cx.observed.recovery else { return Vec::new() };
+    let silent = cx.cluster.workers.iter().filter(|worker| cx.observed.host(&worker.name).is_none());
+    let all =
+        silent.chain(&cx.cluster.masters.remove).map(|node| node.address).chain(recovery.record.lost.iter().copied());
+    all.filter(|address| cx.answering().all(|master| master.address != *address)).collect()
+}
+
 /// Note about pods that could not be checked on their hosts.
 fn describe_unseen(pods: &Pods) -> Option<String> {
     (!pods.unseen.is_empty())
@@ -43,7 +52,7 @@ impl StepOn<Cluster> for RestartPods {
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let (at, api) = cx.kube().await?;
-        let pods = stale_pods(&cx.remote, &api, &cx.calico(), &cx.node_hosts()).await?;
+        let pods = stale_pods(&cx.remote, &api, &cx.calico(), &cx.node_hosts(), &off(cx)).await?;
         Ok(CalicoPods { at, api, pods })
     }
 
@@ -84,7 +93,14 @@ impl StepOn<Cluster> for RestartPods {
             .into(),
         );
         plan.view.notes.extend(describe_unseen(&pods));
-        plan.add(RollPods { at, calico: cx.calico(), hosts: cx.node_hosts(), repairs: repairs(cx), deadline: POD });
+        plan.add(RollPods {
+            at,
+            calico: cx.calico(),
+            hosts: cx.node_hosts(),
+            off: off(cx),
+            repairs: repairs(cx),
+            deadline: POD,
+        });
         Ok(())
     }
 
@@ -127,7 +143,7 @@ impl StepOn<Cluster> for RestartPods {
         let set = api.daemon_set(&calico.namespace, &calico.daemonset).await?;
         let (desired, ready) = set.map(|s| (s.desired, s.ready)).unwrap_or_default();
         let here = pods.fresh.iter().filter(|p| p.ready).count() as u64;
-        if here < desired {
+        if here < desired.saturating_sub(pods.off.len() as u64) {
             return fail(tr!(
                 "only {here} of {desired} pods are Ready; check the others with `kubectl describe pod`",
                 here,
