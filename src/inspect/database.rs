@@ -80,10 +80,12 @@ impl Observed {
         })
     }
 
-    /// Those of the process count: its files can have changed since its start.
+    /// Those of the process count: its files can have changed since its start. On a new master, only the files are read.
     fn quota_in_flags(&self, host: &HostName) -> Option<u64> {
-        let etcd = self.host(host)?.components.get(Program::Etcd)?;
-        match etcd.flags.get("quota-backend-bytes").map(String::as_str) {
+        let seen = self.host(host)?;
+        let running = seen.components.get(Program::Etcd).map(|etcd| &etcd.flags);
+        let flags = running.or_else(|| seen.etcd.as_ref()?.flags.as_ref())?;
+        match flags.get("quota-backend-bytes").map(String::as_str) {
             None | Some("0") => Some(DEFAULT_QUOTA),
             // A negative number turns it off.
             Some(quota) => quota.parse().ok(),

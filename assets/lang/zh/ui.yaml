@@ -470,3 +470,4 @@
 "size": "大小"
 "all others": "其余全部"
 "not read in time": "超时未读取"
+"ALARM": "告警"

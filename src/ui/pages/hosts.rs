@@ -80,6 +80,7 @@ fn master(model: &Model, observed: &Observed, node: &Node) -> Row {
         (_, None) => State::Bad(trs!("unknown")),
         (None, _) => State::Absent,
         (Some(member), _) if member.status.is_err() => State::Bad(trs!("NO ANSWER")),
+        (Some(member), _) if !member.healthy() && member.in_quorum() => State::Bad(trs!("ALARM")),
         (Some(member), _) if !member.healthy() => State::Bad(trs!("UNHEALTHY")),
         (Some(member), _) if member.learner => State::Well(trs!("learner")),
         (Some(member), Some(etcd)) if etcd.leader() == Some(member.id) => State::Well(trs!("leader")),
