@@ -260,6 +260,7 @@ each! {
     expired "expired"
     foreign_ca "foreign-ca"
     no_space "no-space"
+    alarm_returns "alarm-returns"
     typo_2378 "typo-2378"
     key_owner "key-owner"
     stranger "stranger"
@@ -410,6 +411,7 @@ async fn the_check_lists_the_cause_of_a_drill_first() {
         ("expired", "cert.expired"),
         ("foreign-ca", "ca.differs"),
         ("no-space", "etcd.alarm"),
+        ("alarm-returns", "etcd.alarm"),
         ("typo-2378", "etcd.listen-port"),
         ("key-owner", "etcd.key-owner"),
         ("stranger", "etcd.member-unknown"),
