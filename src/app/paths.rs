@@ -29,10 +29,11 @@ impl Home {
         Self { state: all_run_logs(), data: base("XDG_DATA_HOME", ".local/share") }
     }
 
-    /// A scenario can have the name of a real cluster, but the directory of no cluster has an `@`.
-    pub(super) fn of_practice() -> Self {
+    /// A scenario file can have the name of a real cluster, but the directory of no cluster has an `@`. Built-in scenarios have
+    /// names of their own, and released reports name their directories.
+    pub(super) fn of_practice(cluster: &Cluster) -> Self {
         let real = Self::of_process();
-        Self { data: real.data.join("@practice"), ..real }
+        if cluster.name.starts_with("practice-") { real } else { Self { data: real.data.join("@practice"), ..real } }
     }
 
     pub fn run_logs(&self, cluster: &Cluster) -> PathBuf {

@@ -34,7 +34,7 @@ impl Hosts {
     }
 
     pub fn home(&self) -> Home {
-        if self.practice() { Home::of_practice() } else { Home::of_process() }
+        if self.practice() { Home::of_practice(self.cluster()) } else { Home::of_process() }
     }
 
     pub fn practice(&self) -> bool {

@@ -255,11 +255,26 @@ fn cron_needs_no_flag_and_its_run_logs_stay_apart_and_few() {
     }
     let out = banister(&["backup", "no-backup"]);
     assert!(out.status.success(), "{out:?}");
-    assert_eq!(backups::list(&home.path().join("data/banister/@practice/practice-no-backup")).len(), 1);
+    assert_eq!(backups::list(&home.path().join("data/banister/practice-no-backup")).len(), 1);
     assert_eq!(fs::read_dir(logs).unwrap().count(), RoutineLogs::KEPT);
     assert_eq!(banister(&["report", "no-backup"]).status.code(), Some(1), "no change to report");
     for flag in ["--to=real", "--keep=0", "--encrypt-to=AGE-SECRET-KEY-1ABC"] {
         let out = banister(&["backup", "no-backup", flag]);
         assert!(out.status.code() == Some(2) && !String::from_utf8_lossy(&out.stderr).contains("SECRET"), "{out:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_etcd_on_hosts_of_its_own_gives_the_snapshot_and_its_files() {
+    let cluster = TestCluster::new("kubespray");
+    let mut file = cluster.look().await.cluster.as_it_is();
+    file.etcd_hosts = file.masters.keep.split_off(1);
+    for node in &mut file.etcd_hosts {
+        node.role = banister::cluster::Role::Etcd;
+    }
+    let prepared = cluster.prepare(BackUp::default(), banister::inspect::check(&file, &cluster.reader()).await).await;
+    let ran = cluster.run(&prepared, &prepared.steps, Choice::Stop).await;
+    assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+    let backup = Backup::open(&backups::list(&dir(&cluster))[0].path, None).unwrap();
+    assert!(backup.masters[2].entries.iter().any(|entry| entry.path.ends_with("etcd.env")));
 }

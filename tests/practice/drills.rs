@@ -421,7 +421,7 @@ async fn the_check_lists_the_cause_of_a_drill_first() {
         ("second-member", "etcd.member-not-started"),
         ("stale-etcd-servers", "apiserver.one-etcd"),
         ("service-account-keys", "keys.differ"),
-        ("lost-key", "keys.differ"),
+        ("lost-key", "master.differs"),
         ("fresh-ca", "keys.differ"),
         ("monday-morning", "cert.expired"),
         ("lost-master", "etcd.dead-voter"),

@@ -46,9 +46,10 @@ async fn run(cluster: &TestCluster, goal: impl Into<Goal>, left: usize) {
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
 }
 
-async fn assert_blocked(cluster: &TestCluster, rebuild: &Rebuild, says: &str) {
+/// Returns `says` if no blocker has it.
+async fn unsaid(cluster: &TestCluster, rebuild: &Rebuild, says: &'static str) -> Option<&'static str> {
     let blockers = examine(cluster, &rebuild.clone().into()).await.observed.blocking();
-    assert!(blockers.iter().any(|finding| finding.what.contains(says)), "{says}: {blockers:#?}");
+    blockers.iter().all(|finding| !finding.what.contains(says)).then_some(says)
 }
 
 /// Writes a backup again, with a certificate that has expired.
@@ -113,20 +114,31 @@ async fn a_stopped_rebuild_continues_to_a_parked_master_and_is_undone() {
 async fn a_wrong_backup_or_host_blocks_before_the_first_change() {
     let (cluster, rebuild) = lose_all_masters("production").await;
     let (other, foreign) = lose_all_masters("dead-endpoint").await;
-    assert_blocked(&cluster, &foreign, "trusts another CA").await;
+    let mut missed = Vec::new();
+    missed.extend(unsaid(&cluster, &foreign, "trusts another CA").await);
     let (hand_built, unfit) = lose_all_masters("etcd-3.4").await;
-    assert_blocked(&hand_built, &unfit, "no master of kubeadm").await;
-    assert_blocked(&cluster, &foreign, "not to master04").await;
+    missed.extend(unsaid(&hand_built, &unfit, "no master of kubeadm").await);
+    missed.extend(unsaid(&cluster, &foreign, "not to master04").await);
 
     let ca = other.practice.read_text("master02:/etc/kubernetes/pki/ca.crt").unwrap();
     cluster.host("master04", |host| host.files.make_dirs("/etc/kubernetes/pki".as_ref(), 0o755).unwrap());
     cluster.practice.write_text("master04:/etc/kubernetes/pki/ca.crt", &ca).unwrap();
-    assert_blocked(&cluster, &rebuild, "the CA of another cluster").await;
+    missed.extend(unsaid(&cluster, &rebuild, "the CA of another cluster").await);
     cluster.host("master04", |host| host.files.free = 1 << 20);
-    assert_blocked(&cluster, &rebuild, "but the restore needs").await;
+    missed.extend(unsaid(&cluster, &rebuild, "but the restore needs").await);
 
     let mut bytes = std::fs::read(&rebuild.backup).unwrap();
     *bytes.iter_mut().nth_back(2000).unwrap() ^= 1;
     std::fs::write(&rebuild.backup, bytes).unwrap();
-    assert_blocked(&cluster, &rebuild, "etcd.db does not match").await;
+    missed.extend(unsaid(&cluster, &rebuild, "etcd.db does not match").await);
+    assert_eq!(missed, [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn masters_that_run_block_even_if_the_cluster_file_lacks_them() {
+    let mut cluster = TestCluster::new("production");
+    let rebuild = Rebuild { backup: save(&cluster, BackUp::default()).await.path, identity: None };
+    Arc::make_mut(&mut cluster.practice.cluster).masters.keep.retain(|node| node.name.as_str() == "master04");
+    let missed = [unsaid(&cluster, &rebuild, "is not off").await, unsaid(&cluster, &rebuild, "still serves").await];
+    assert_eq!(missed, [None, None]);
 }

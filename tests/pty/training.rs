@@ -23,7 +23,7 @@ fn a_drill_is_fixed_in_an_editor_and_its_points_are_kept() {
     choose(&mut terminal, "without changing its files");
     terminal.sees("Fixed: 100 points");
     terminal.press("\u{1b}");
-    terminal.sees("1 of 24 solved");
+    terminal.sees(&format!("1 of {} solved", ::banister::training::drill::Drill::names().count()));
     terminal.press("q");
     assert_eq!(terminal.ends(), 0);
     terminal.assert_restored();
@@ -67,7 +67,7 @@ fn the_second_person_is_paired_by_the_line_of_their_own_terminal() {
 
 #[test]
 fn drills_are_listed_with_how_hard_they_are() {
-    let mut terminal = Terminal::start(&banister(), &["practice", "--list"], (100, 40), &[]);
+    let mut terminal = Terminal::start(&banister(), &["practice", "--list"], (100, 60), &[]);
     assert_eq!(terminal.ends(), 0);
     terminal.until("stars and names", |s| {
         let text = s.contents();

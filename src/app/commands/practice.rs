@@ -103,7 +103,7 @@ pub fn lesson(name: &str, is_walk: bool) -> Result<Visit, String> {
 
 /// Writes the report and prints its path. If masters were `added`, also prints the command for the undo.
 fn tell_report(cluster: &Cluster, scenario: &str, added: bool, console: &Console) {
-    match report::write(&Home::of_practice(), cluster) {
+    match report::write(&Home::of_practice(cluster), cluster) {
         Ok(Some(path)) => {
             console.say([tr!("[practice] report: {path}", path = path.display())]);
             if added {
@@ -159,7 +159,7 @@ pub fn named(file: &Path) -> Option<Scenario> {
 /// Prints the report of the latest practice run of a scenario.
 pub fn report(scenario: &Scenario, args: &ReportArgs) -> Code {
     let cluster = practice::cluster_of(scenario, Options::default()).map_err(bad_input)?;
-    report::print(&Home::of_practice(), &cluster, args)
+    report::print(&Home::of_practice(&cluster), &cluster, args)
 }
 
 /// Adds the masters without a screen. Writes a run log, like every run.
