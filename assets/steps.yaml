@@ -2815,6 +2815,25 @@ restore.prepare:
       short: 删除恢复出的副本
       until: 随时
       cost: 无
+  questions:
+    restore-source:
+      answer: fixed
+      en:
+        ask: "One member of three is left. Which data do you restore?"
+        choices:
+          - A copy of that member's data
+          - Last night's snapshot
+          - None, the kubelets send it again
+        why: >-
+          The member has all writes that reached it. A snapshot lacks all changes since it was saved.
+      zh:
+        ask: "三个成员只剩一个。用哪份数据恢复？"
+        choices:
+          - 该成员数据的副本
+          - 昨晚的快照
+          - 不用恢复，kubelet 会重新上报
+        why: >-
+          该成员保存了它收到的所有写入。快照不含创建之后的任何变更。
 
 restore.etcd:
   expected_seconds: 10
@@ -2846,6 +2865,25 @@ restore.etcd:
       short: API 启动前，可以换回旧数据
       until: 第一个 apiserver 启动之前
       cost: 集群回到原来的状态，原来没有 quorum 则仍然没有
+  questions:
+    restore-first:
+      answer: fixed
+      en:
+        ask: "What must stop before etcd's data is replaced?"
+        choices:
+          - All apiservers, then each etcd
+          - Only the etcd that gets the data
+          - All pods on the workers
+        why: >-
+          A running apiserver mixes its cache with the restored data. Pods need no API to keep running.
+      zh:
+        ask: "替换 etcd 的数据之前，必须停止什么？"
+        choices:
+          - 所有 apiserver，然后是所有 etcd
+          - 只停接收数据的 etcd
+          - worker 上的所有 Pod
+        why: >-
+          运行中的 apiserver 会把缓存与恢复的数据混在一起。Pod 不依赖 API 也能继续运行。
 
 restore.fence:
   expected_seconds: 5
@@ -2906,6 +2944,25 @@ restore.api:
       short: 无法回滚：恢复的数据已在使用
       until: API 首次启动后无法回滚
       cost: 从其他数据源重新恢复
+  questions:
+    restore-returns:
+      answer: fixed
+      en:
+        ask: "Both lost masters start again with their disks. What happens?"
+        choices:
+          - They form a second cluster with the old data
+          - They copy the restored data
+          - They overwrite the restored data
+        why: >-
+          The restored etcd has another cluster ID, and refuses them. But two old voters of three have a quorum.
+      zh:
+        ask: "两台失效的 master 带着原磁盘重新启动，会怎样？"
+        choices:
+          - 它们用旧数据组成第二个集群
+          - 它们会复制恢复的数据
+          - 它们会覆盖恢复的数据
+        why: >-
+          恢复的 etcd 使用另一个集群 ID，会拒绝它们。但三个旧 voter 中的两个就能形成 quorum。
 
 restore.controllers:
   expected_seconds: 20
@@ -2936,6 +2993,25 @@ restore.controllers:
       short: 无法回滚：恢复的数据已在使用
       until: API 首次启动后无法回滚
       cost: 从其他数据源重新恢复
+  questions:
+    restore-ready:
+      answer: fixed
+      en:
+        ask: "All restored nodes are Ready. Do their kubelets reach the API?"
+        choices:
+          - Only a renewed Lease shows that
+          - Yes, that is what Ready means
+          - No, each must join again
+        why: >-
+          The status comes from the restored data. A kubelet that reaches the API renews its Lease every 10 s.
+      zh:
+        ask: "恢复出的节点都是 Ready。它们的 kubelet 连上 API 了吗？"
+        choices:
+          - 只有续约后的 Lease 能说明
+          - 连上了，Ready 就是这个意思
+          - 没有，每个节点都要重新加入
+        why: >-
+          这个状态来自恢复的数据。连上 API 的 kubelet 每 10 秒续约一次 Lease。
 
 restore.rejoin:
   expected_seconds: 15

@@ -54,6 +54,8 @@ pub enum Attempt {
     MemberAdd { address: IpAddr },
     /// `etcdctl member remove` for the member with this address in its peer URL.
     MemberRemove { address: IpAddr },
+    /// `banister restore` on the only master that is left.
+    Restore { host: String },
     /// Renews the expired certificates below a directory on all hosts, with the CAs of the first master.
     Renew { below: PathBuf },
     /// Replaces text in a file, and keeps its owner and mode.
@@ -152,6 +154,9 @@ impl Attempt {
                 let (id, etcd) = found.ok_or("etcdserver: member not found")?;
                 let asked = ask_leader(etcd, &world.etcd.processes, now)?;
                 remove(etcd, id, asked).map_err(|status| status.message().to_owned())?;
+            }
+            Self::Restore { host } => {
+                super::restored::restore(world, cluster, cluster.node(&HostName::new(host)).ok_or("no such host")?)?;
             }
             Self::Renew { below } => renew(world, cluster, below).ok_or("no master")?,
             Self::Replace { host, path, from, to } => {

@@ -88,11 +88,30 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
     if let Some(address) = scenario.api_address {
         kube::endpoint::set_in_api(&mut world, address);
     }
+    save_snapshots(&mut world, scenario);
     for fault in &scenario.faults {
         fault.strike(&mut world, &cluster);
     }
     take_out_of_balancer(&mut world, &target);
     Ok(Practice::new(target, world))
+}
+
+fn save_snapshots(world: &mut World, scenario: &Scenario) {
+    kube::registry::save(world);
+    for (name, differs) in &scenario.hosts {
+        let Some((path, etcd)) = differs.snapshot.as_ref().zip(world.etcd.clusters.values().next()) else { continue };
+        let Some(files) = world.hosts.get_mut(&HostName::new(name)).map(|host| &mut host.files) else { continue };
+        let kind = Kind::File(etcd.database(etcd.leader.unwrap_or(0)).snapshot().into());
+        files.lay(path, Entry { kind, mode: 0o600, owner: Owner::root(), mtime: files.now - 9 * 3600 });
+        let newer = serde_json::json!({ "kind": "ConfigMap", "metadata": { "name": "prices" } });
+        world.kube.stores.entry(etcd.id).or_default().create(
+            "/api/v1/namespaces/shop/configmaps",
+            newer,
+            files.now,
+            "",
+        );
+    }
+    kube::registry::save(world);
 }
 
 /// As if the operator had already taken the masters that leave, and still run, out of the API's DNS name.

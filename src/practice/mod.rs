@@ -17,6 +17,7 @@ mod memo;
 pub mod ops;
 pub mod pki;
 mod remote;
+mod restored;
 pub mod scenario;
 pub mod tls;
 pub mod units;

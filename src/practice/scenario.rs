@@ -8,7 +8,7 @@ use super::{balancers::VirtualIp, faults::Fault, kube::layout::KubeParts};
 use crate::{cluster::Role, lang::Words, old_names};
 
 /// Built-in scenarios by name. The first one is the default.
-const BUILT_IN: [(&str, &str); 13] = [
+const BUILT_IN: [(&str, &str); 14] = [
     ("etcd-3.4", include_str!("../../assets/practice/etcd-3.4.yaml")),
     ("etcd-3.3", include_str!("../../assets/practice/etcd-3.3.yaml")),
     ("etcd-3.5", include_str!("../../assets/practice/etcd-3.5.yaml")),
@@ -19,6 +19,7 @@ const BUILT_IN: [(&str, &str); 13] = [
     ("dead-master", include_str!("../../assets/practice/dead-master.yaml")),
     ("dead-endpoint", include_str!("../../assets/practice/dead-endpoint.yaml")),
     ("no-backup", include_str!("../../assets/practice/no-backup.yaml")),
+    ("lost-quorum", include_str!("../../assets/practice/lost-quorum.yaml")),
     ("production", include_str!("../../assets/practice/production.yaml")),
     ("all-expired", include_str!("../../assets/practice/all-expired.yaml")),
     ("full-etcd", include_str!("../../assets/practice/full-etcd.yaml")),
@@ -103,6 +104,8 @@ pub struct HostDiffers {
     pub hostname: Option<String>,
     /// Name of the etcd member, if it differs from the name of the host.
     pub member: Option<String>,
+    /// Path of a snapshot from last night, which lacks one ConfigMap.
+    pub snapshot: Option<PathBuf>,
     /// Additional files.
     #[serde(default)]
     pub files: Vec<FileSpec>,
@@ -212,6 +215,17 @@ impl Scenario {
         let read = std::fs::read_to_string(name);
         let text = read.map_err(|e| ScenarioError::Unreadable { path: name.to_owned(), why: e.to_string() })?;
         Self::parse(name, &text)
+    }
+
+    /// Whether its faults take half of the members, or more.
+    pub fn loses_quorum(&self) -> bool {
+        let masters = self.cluster.get("masters").and_then(serde_yaml::Value::as_sequence).into_iter().flatten();
+        let members: Vec<_> = masters
+            .filter_map(|master| master["name"].as_str())
+            .filter(|name| self.new.iter().all(|new| new != name))
+            .collect();
+        let takes_one = |fault: &&Fault| matches!(fault, Fault::HostDown { host } | Fault::DataLost { host } if members.contains(&&**host));
+        2 * self.faults.iter().filter(takes_one).count() >= members.len().max(1)
     }
 
     pub fn parse(name: &str, text: &str) -> Result<Self, ScenarioError> {

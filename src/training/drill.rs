@@ -26,7 +26,7 @@ drills! {
     "read-only" "san-missing" "expired" "foreign-ca" "no-space" "alarm-returns" "typo-2378" "key-owner" "stranger"
     "stray-manifest" "nodename-newline" "proxy-not-restarted"
     "second-member" "unit-fails" "stuck-learner" "stale-etcd-servers" "service-account-keys" "lost-key" "fresh-ca"
-    "monday-morning" "lost-master"
+    "monday-morning" "lost-master" "burned-rack"
 }
 
 /// Simulated time between the fault and the start of the drill, so that the symptoms are visible.

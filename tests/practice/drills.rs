@@ -275,6 +275,7 @@ each! {
     lost_key "lost-key"
     fresh_ca "fresh-ca"
     lost_master "lost-master"
+    burned_rack "burned-rack"
     monday_morning "monday-morning"
 }
 

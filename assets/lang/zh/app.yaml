@@ -83,6 +83,8 @@
 "Add masters to a cluster of kubeadm": "为 kubeadm 集群添加 master"
 "Replace a dead master": "替换故障的 master"
 "Rejoin an empty master": "重新加入已清空的 master"
+"Two of three masters are lost: restore etcd": "三台 master 损毁两台：恢复 etcd"
+"a practice cluster reads no backup on this machine; name a simulated one as HOST:PATH": "练习集群不读取本机的备份；用 HOST:PATH 指定模拟的快照"
 "[run] next: {title}": "[run] 下一项：{title}"
 "{n} hosts do not answer, but may still run ({hosts}): start them if you can; or else power them off, then add {flags}": "{n} 台主机没有响应，但可能仍在运行（{hosts}）：能启动就启动；否则先关机，再加上 {flags}"
 "blocked: rejoin {host} first": "受阻：先重新加入 {host}"

@@ -76,6 +76,7 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
             Command::Defrag(args) => {
                 return practice::run_task(&scenario, args.task(), &args.run, theme, console).await;
             }
+            Command::Restore(args) => return practice::restore(&scenario, args, theme, console).await,
             Command::Report(args) => return practice::report(&scenario, args),
             Command::Backup(args) => return backup::simulate(&scenario, args, theme, console).await,
             _ => {}

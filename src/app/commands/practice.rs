@@ -12,7 +12,7 @@ use super::{
 use crate::{
     app::{
         address,
-        cli::{OnFailure, PracticeArgs, ReportArgs, RunArgs},
+        cli::{OnFailure, PracticeArgs, ReportArgs, RestoreArgs, RunArgs},
         exit::{Code, bad_input},
         options::Flags,
         paths::Home,
@@ -21,8 +21,9 @@ use crate::{
     },
     cluster::Cluster,
     engine::{Ending, Outcome, Risk},
+    inspect::restore::Request,
     practice::{self, Fault, Options, Practice, Scenario, ScenarioError},
-    procedures::{Defrag, Goal, Masters, Renew, Task, Undo},
+    procedures::{Defrag, Goal, Masters, Renew, Restore, Task, Undo},
     remote::NoOperator,
     training::drill::Drill,
     ui::Theme,
@@ -80,6 +81,7 @@ fn goal_of(scenario: &str) -> Goal {
         Ok(Scenario { faults, .. }) if faults.contains(&Fault::DatabaseFull) => {
             Defrag { all: false, watch_seconds: 3 }.into()
         }
+        Ok(scenario) if scenario.loses_quorum() => Restore::default().into(),
         _ => Masters.into(),
     }
 }
@@ -89,6 +91,17 @@ pub async fn run_task(scenario: &Scenario, task: Task, run: &RunArgs, theme: The
     let practice = practice::build(scenario, Options::default()).map_err(bad_input)?;
     let flags = run.no_tui.flags(run.on_failure, false);
     run_steps(&Hosts::Practice(practice), task, flags, run.extras(theme), console).await
+}
+
+/// A file on this machine can have the Secrets of a real cluster, so it is refused.
+pub async fn restore(scenario: &Scenario, args: &RestoreArgs, theme: Theme, console: &Console) -> Code {
+    let cluster = practice::cluster_of(scenario, Options::default()).map_err(bad_input)?;
+    let request = Request { snapshot: args.snapshot.clone(), ..Request::default() };
+    if args.identity.is_some() || request.path_here(&cluster).is_some() {
+        return Err(console
+            .bad_input(trs!("a practice cluster reads no backup on this machine; name a simulated one as HOST:PATH")));
+    }
+    run_task(scenario, args.task(), &args.run, theme, console).await
 }
 
 /// A guided walk or a drill of the first screen.

@@ -42,6 +42,7 @@ const WALKS: [(&str, &str); 6] = [
     ("kubeadm", mark!("Add masters to a cluster of kubeadm")),
     ("dead-master", mark!("Replace a dead master")),
     ("all-expired", mark!("Monday morning, nothing answers: renew certificates")),
+    ("lost-quorum", mark!("Two of three masters are lost: restore etcd")),
     ("full-etcd", mark!("Writes fail: free up space in etcd")),
     ("no-backup", mark!("Back up the cluster")),
 ];

@@ -10,7 +10,7 @@ use std::{
 
 use tokio::sync::watch;
 
-use super::{config::Config, links, space::Space, store::Store, words::Words};
+use super::{config::Config, database::Database, disk, links, space::Space, store::Store, words::Words};
 use crate::{
     cluster::{HostName, quorum},
     practice::{
@@ -26,14 +26,17 @@ use crate::{
 const ELECTION: Duration = Duration::from_millis(1300);
 
 /// Member as in `etcdctl member list`.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, serde::Deserialize)]
 pub struct Member {
     pub id: u64,
     /// Empty until the member has started once.
     pub name: String,
+    #[serde(rename = "peerURLs")]
     pub peer_urls: Vec<String>,
     /// Empty until the member has started once.
+    #[serde(rename = "clientURLs")]
     pub client_urls: Vec<String>,
+    #[serde(rename = "isLearner")]
     pub learner: bool,
 }
 
@@ -55,6 +58,12 @@ pub struct Cluster {
     /// IDs of removed members, which can never join again.
     pub removed: BTreeSet<u64>,
     pub store: Store,
+    /// The data of the members that do not follow a leader.
+    pub behind: BTreeMap<u64, Database>,
+    /// Members that have started without their data, and have seen no leader since.
+    pub emptied: BTreeSet<u64>,
+    /// Of the member that has started last.
+    pub version: Option<Version>,
     pub space: Space,
     pub leader: Option<u64>,
     pub term: u64,
@@ -206,6 +215,7 @@ pub fn settle(world: &mut World) {
         links::settle(world, id);
         elect(world, id);
         catch_up(world, id);
+        disk::settle(world, id);
     }
 }
 

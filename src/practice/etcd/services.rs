@@ -11,6 +11,7 @@ use super::{
     model::{Cluster, Member, Process},
     rules::{self, Asked},
     space::NOSPACE,
+    store::Store,
 };
 use crate::{
     cluster::HostName,
@@ -66,6 +67,11 @@ impl Here<'_> {
         waits && self.cluster.leader == Some(self.process.member)
     }
 
+    /// The keys that this member has.
+    fn store(&self) -> &Store {
+        self.cluster.behind.get(&self.process.member).map_or(&self.cluster.store, |own| &own.store)
+    }
+
     fn learner(&self) -> bool {
         self.cluster.members.get(&self.process.member).is_some_and(|m| m.learner)
     }
@@ -84,7 +90,7 @@ impl Here<'_> {
         pb::PbResponseHeader {
             cluster_id: self.cluster.id,
             member_id: self.process.member,
-            revision: self.so_far(self.cluster.store.revision),
+            revision: self.so_far(self.store().revision),
             raft_term: self.cluster.term,
         }
     }
@@ -348,20 +354,19 @@ impl pb::PbKvService for At {
 
     async fn range(&self, request: Request<pb::PbRangeRequest>) -> Answer<pb::PbRangeResponse> {
         let request = request.into_inner();
-        let answer =
-            |cluster: &Cluster, header| pb::PbRangeResponse { header: Some(header), ..cluster.store.range(&request) };
+        let answer = |store: &Store, header| pb::PbRangeResponse { header: Some(header), ..store.range(&request) };
         if request.revision > 0 {
             // The revision of the last compaction can still be read.
-            self.read(|here| match &here.cluster.store {
+            self.read(|here| match here.store() {
                 store if store.compacted == request.revision => Ok(()),
                 store => store.check_revision(request.revision),
             })
             .await?;
         }
         if request.serializable {
-            return self.read(|here| Ok(Response::new(answer(here.cluster, here.header())))).await;
+            return self.read(|here| Ok(Response::new(answer(here.store(), here.header())))).await;
         }
-        self.through_leader(|cluster, _, header| Ok(answer(cluster, header))).await
+        self.through_leader(|cluster, _, header| Ok(answer(&cluster.store, header))).await
     }
 
     async fn range_stream(&self, _: Request<pb::PbRangeRequest>) -> Answer<Self::RangeStreamStream> {

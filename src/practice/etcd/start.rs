@@ -10,6 +10,7 @@ use tokio::sync::watch;
 
 use super::{
     config::{Config, Pair},
+    disk,
     links::{resolved, wrong_name},
     model::{Cluster, Process},
     words::{Words, go_members},
@@ -17,7 +18,7 @@ use super::{
 use crate::{
     cluster::HostName,
     practice::{
-        files::{Entry, Errno, Kind},
+        files::{Entry, Kind},
         host::{Host, Power},
         memo::is_signed_by,
         tls,
@@ -79,16 +80,22 @@ pub fn process(world: &mut World, launch: Launch, mut config: Config) -> Result<
     if let Some(mode) = host.files.followed(&config.data).map(|e| e.mode).filter(|m| *m != 0o700) {
         say(world, &launch, vec![words.open_directory(&data, mode)]);
     }
-    let stored = world.hosts.get(&launch.host).and_then(|host| stored_in(host, &config.data));
+    let stored = world.hosts.get(&launch.host).and_then(|host| disk::stored_in(host, &config.data));
     let identity = match stored {
-        Some(identity) => identity,
+        Some(identity) => {
+            disk::open(world, &launch.host, &config.data, identity).map_err(fatal)?;
+            identity
+        }
         None => bootstrap(world, &launch, &config).map_err(fatal)?,
     };
     if world.etcd.clusters.get(&identity.cluster).is_some_and(|c| c.removed.contains(&identity.member)) {
         return Err(Exit::new(0, words.removed()));
     }
-    if stored.is_none() {
-        store_identity(world, &launch, &config.data, identity).map_err(|e| {
+    if let Some(cluster) = world.etcd.clusters.get_mut(&identity.cluster) {
+        cluster.version = Some(version);
+    }
+    if let Some(host) = world.hosts.get_mut(&launch.host).filter(|_| stored.is_none()) {
+        disk::create(&mut host.files, &config.data, identity, None, &Owner::both(&launch.user)).map_err(|e| {
             let dir = config.data.join("member");
             fatal(format!("cannot write to WAL directory: mkdir {}: {}", dir.display(), e.words().to_lowercase()))
         })?;
@@ -187,26 +194,6 @@ fn check_data(host: &Host, dir: &Path, user: &str) -> Result<(), String> {
     Err(format!("cannot access data directory: {what}: {why}"))
 }
 
-fn wal(data: &Path) -> PathBuf {
-    data.join("member/wal/0000000000000000-0000000000000000.wal")
-}
-
-pub fn stored_in(host: &Host, data: &Path) -> Option<StoredMember> {
-    serde_json::from_str(&host.files.text(wal(data))?).ok()
-}
-
-fn store_identity(world: &mut World, launch: &Launch, data: &Path, identity: StoredMember) -> Result<(), Errno> {
-    let Some(host) = world.hosts.get_mut(&launch.host) else { return Ok(()) };
-    let owner = Owner::both(&launch.user);
-    for dir in ["member", "member/snap", "member/wal"] {
-        host.files.make_dirs(&data.join(dir), 0o700)?;
-        host.files.set(&data.join(dir), 0o700, &owner)?;
-    }
-    let text = serde_json::to_string(&identity).unwrap_or_default();
-    host.files.put(&wal(data), text.into(), 0o600, owner.clone())?;
-    host.files.put(&data.join("member/snap/db"), Bytes::from_static(b"see the practice cluster"), 0o600, owner)
-}
-
 /// Checks the settings of a member with an empty data directory, and returns its IDs.
 fn bootstrap(world: &mut World, launch: &Launch, config: &Config) -> Result<StoredMember, String> {
     let name = &config.name;
@@ -232,6 +219,7 @@ fn bootstrap(world: &mut World, launch: &Launch, config: &Config) -> Result<Stor
     }
     let cluster = Cluster::new(&config.token, &config.initial_cluster);
     let identity = StoredMember { cluster: cluster.id, member: member_id(&own, &config.token, None) };
+    disk::start_empty(world, &launch.host, identity)?;
     world.etcd.clusters.entry(cluster.id).or_insert(cluster);
     Ok(identity)
 }

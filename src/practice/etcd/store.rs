@@ -1,14 +1,11 @@
 //! Keys in etcd. Only the newest revision of each key is stored.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use etcd_client::proto::{
     PbDeleteRequest, PbDeleteResponse, PbKeyValue, PbPutRequest, PbPutResponse, PbRangeRequest, PbRangeResponse,
 };
-use ring::digest::{Context, SHA256, digest};
-use serde::{Deserialize, Serialize};
-use serde_json::json;
+use ring::digest::{Context, SHA256};
 
 #[derive(Debug, Clone)]
 pub struct Store {
@@ -16,24 +13,16 @@ pub struct Store {
     pub revision: i64,
     /// Revision of the last compaction; 0 if there was none.
     pub compacted: i64,
-    keys: BTreeMap<Vec<u8>, PbKeyValue>,
+    /// Revisions at which keys were deleted.
+    pub(super) deleted: BTreeMap<Vec<u8>, i64>,
+    /// Copies share them until a write.
+    keys: Arc<BTreeMap<Vec<u8>, PbKeyValue>>,
 }
 
 impl Default for Store {
     fn default() -> Self {
-        Self { revision: 1, compacted: 0, keys: BTreeMap::new() }
+        Self { revision: 1, compacted: 0, deleted: BTreeMap::new(), keys: Arc::default() }
     }
-}
-
-/// First line of a simulated database file.
-const MAGIC: &str = "banister practice database, not a real etcd's\n";
-
-/// Content of a simulated database file, as JSON.
-#[derive(Serialize, Deserialize)]
-struct Dump {
-    revision: i64,
-    /// Key and value (both in base64), create revision, mod revision and version.
-    keys: Vec<(String, String, i64, i64, i64)>,
 }
 
 impl Store {
@@ -44,19 +33,17 @@ impl Store {
         ((used / 4096 + 2) * 4096, used)
     }
 
-    /// Snapshot as etcd creates it: the database, followed by its SHA-256.
-    pub fn snapshot(&self) -> Vec<u8> {
-        let keys = self.keys.values().map(|kv| {
-            (STANDARD.encode(&kv.key), STANDARD.encode(&kv.value), kv.create_revision, kv.mod_revision, kv.version)
-        });
-        let dump = Dump { revision: self.revision, keys: keys.collect() };
-        let mut bytes = MAGIC.as_bytes().to_vec();
-        bytes.extend(serde_json::to_vec(&dump).unwrap_or_default());
-        // A real database consists of pages, too.
-        bytes.resize(bytes.len().div_ceil(4096) * 4096, b' ');
-        let sum = digest(&SHA256, &bytes);
-        bytes.extend_from_slice(sum.as_ref());
-        bytes
+    pub fn all(&self) -> impl Iterator<Item = &PbKeyValue> {
+        self.keys.values()
+    }
+
+    pub fn has(&self, key: &str) -> bool {
+        self.keys.contains_key(key.as_bytes())
+    }
+
+    pub(super) fn insert(&mut self, kv: PbKeyValue) {
+        self.deleted.remove(&kv.key);
+        Arc::make_mut(&mut self.keys).insert(kv.key.clone(), kv);
     }
 
     /// Hash of the keys that were last written up to this revision.
@@ -117,7 +104,7 @@ impl Store {
             version: old.as_ref().map_or(0, |o| o.version) + 1,
             lease: request.lease,
         };
-        self.keys.insert(request.key.clone(), kv);
+        self.insert(kv);
         PbPutResponse { header: None, prev_kv: if request.prev_kv { old } else { None } }
     }
 
@@ -125,7 +112,8 @@ impl Store {
     pub fn delete(&mut self, request: &PbDeleteRequest) -> PbDeleteResponse {
         let gone: Vec<_> = self.within(&request.key, &request.range_end).into_iter().cloned().collect();
         for kv in &gone {
-            self.keys.remove(&kv.key);
+            Arc::make_mut(&mut self.keys).remove(&kv.key);
+            self.deleted.insert(kv.key.clone(), self.revision + 1);
         }
         self.revision += i64::from(!gone.is_empty());
         let deleted = i64::try_from(gone.len()).unwrap_or(i64::MAX);
@@ -133,29 +121,10 @@ impl Store {
     }
 }
 
-/// Output of `snapshot status -w json`. If `summed` is set, the file must be a snapshot with a correct SHA-256.
-pub fn status(bytes: &[u8], summed: bool) -> Result<String, String> {
-    let end = bytes.len().checked_sub(32).filter(|end| end % 512 == 0).unwrap_or(bytes.len());
-    let (db, sum) = bytes.split_at(end);
-    let found = digest(&SHA256, db);
-    let found = found.as_ref();
-    if summed && sum.is_empty() {
-        return Err("snapshot missing hash but --skip-hash-check=false".into());
-    }
-    if summed && sum != found {
-        return Err(format!("expected sha256 {sum:?}, got {found:?}"));
-    }
-    let text = db.strip_prefix(MAGIC.as_bytes()).ok_or("invalid database")?;
-    let dump: Dump = serde_json::from_slice(text.trim_ascii_end()).map_err(|_| "invalid database")?;
-    let hash = u32::from_be_bytes([found[0], found[1], found[2], found[3]]);
-    let keys = dump.keys.len();
-    let size = db.len();
-    Ok(format!("{}\n", json!({ "hash": hash, "revision": dump.revision, "totalKey": keys, "totalSize": size })))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::practice::etcd::database::{Database, status};
 
     fn store(pairs: &[(&str, &str)]) -> Store {
         let mut store = Store::default();
@@ -178,8 +147,8 @@ mod tests {
 
     #[test]
     fn a_snapshot_is_read_back_and_a_broken_one_is_refused() {
-        let mut bytes = store(&[("/a", "1")]).snapshot();
-        assert!(status(&bytes, true).unwrap().contains("\"revision\":2,\"totalKey\":1,\"totalSize\":4096"));
+        let mut bytes = Database { store: store(&[("/a", "1")]), ..Database::default() }.snapshot();
+        assert!(status(&bytes, true).unwrap().contains("\"revision\":2,\"totalKey\":1,\"totalSize\":32768"));
         bytes[100] ^= 1;
         assert!(status(&bytes, true).unwrap_err().starts_with("expected sha256 ["));
         assert!(status(&bytes[..4096], true).unwrap_err().contains("missing hash"));

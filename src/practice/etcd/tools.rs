@@ -10,9 +10,9 @@ use bytes::Bytes;
 
 use super::{
     config::Config,
+    database,
     links::resolved,
     start::{self, Launch},
-    store,
 };
 use crate::{
     cluster::HostName,
@@ -115,7 +115,7 @@ async fn read_database(shared: &Shared, name: &HostName, access: &EtcdctlAccess)
     let world = shared.lock();
     let (process, _) = world.etcd.listener(name, target.port).ok_or_else(timeout)?;
     let cluster = world.etcd.clusters.get(&process.cluster).ok_or_else(timeout)?;
-    Ok(cluster.store.snapshot())
+    Ok(cluster.database(process.member).snapshot())
 }
 
 /// Whether a tool exists. The image of an etcd in a container, which is below `/proc/PID/root`, has all of them.
@@ -149,7 +149,7 @@ fn status(host: &Host, bin: &Path, path: &Path, summed: bool) -> Result<String, 
     if summed && bytes.len() < SUM {
         return Err(failed(IO, format!("seek {}: invalid argument", path.display())));
     }
-    store::status(&bytes, summed).map_err(|why| failed(INVALID_INPUT, why))
+    database::status(&bytes, summed).map_err(|why| failed(INVALID_INPUT, why))
 }
 
 /// Tests a restore into a temporary directory, and returns the status of the restored database.

@@ -39,6 +39,8 @@ pub enum Fault {
     LearnerStuck,
     /// etcd is stopped on the host.
     MemberDown { host: String },
+    /// etcd is stopped on the host, and its data is deleted. The fix only starts it.
+    DataLost { host: String },
     /// etcd has used up its space quota, and the NOSPACE alarm is active.
     NoSpace,
     /// Old revisions fill the quota of all members, so the alarm returns at the next write.
@@ -92,6 +94,7 @@ impl Fault {
             | Self::OldData { host }
             | Self::UnitFails { host }
             | Self::MemberDown { host }
+            | Self::DataLost { host }
             | Self::FalseMemberList { host }
             | Self::PackagesLocked { host }
             | Self::MemberAdded { host }

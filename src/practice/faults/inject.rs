@@ -43,7 +43,10 @@ impl Fault {
             Self::PackagesLocked { .. } => host.packages_locked = on,
             Self::ClockOff { seconds, .. } => host.clock_ms = if on { seconds * 1000 } else { 0 },
             Self::UnitFails { .. } => host.broken = on.then(|| broken_unit(cluster)),
-            Self::MemberDown { .. } => {
+            Self::MemberDown { .. } | Self::DataLost { .. } => {
+                if on && matches!(self, Self::DataLost { .. }) {
+                    let _ = host.files.remove(&cluster.usual_layout().etcd.data.join("member"));
+                }
                 let verb = if on { UnitVerb::Stop } else { UnitVerb::Start };
                 units::systemctl(world, &name, verb, &cluster.usual_layout().etcd.unit);
                 process::hold_etcd(world, &name, on);

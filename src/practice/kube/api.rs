@@ -109,7 +109,9 @@ fn user(api: &Apiserver, asked: &Asked<'_>, now: i64) -> Option<(String, bool)> 
 
 /// Answers a request to the apiserver with this process ID.
 pub fn answer(world: &mut World, host: &HostName, pid: u32, asked: &Asked<'_>) -> Reply {
-    try_answer(world, host, pid, asked).unwrap_or_else(|failure| failure)
+    let reply = try_answer(world, host, pid, asked).unwrap_or_else(|failure| failure);
+    super::registry::save(world);
+    reply
 }
 
 fn try_answer(world: &mut World, host: &HostName, pid: u32, asked: &Asked<'_>) -> Result<Reply, Reply> {

@@ -250,6 +250,8 @@ impl<'a> Builder<'a> {
         let Some(etcd) = world.etcd.clusters.keys().next().copied() else { return };
         self.create_objects(world, etcd);
         let now = epoch_ms() / 1000;
+        let ca = world.kube.processes.iter().find_map(|process| Some(process.api.as_ref()?.ca.clone()));
+        super::registry::found(world, etcd, &ca.unwrap_or_default(), now - MADE);
         let endpoints = self.endpoints();
         let has_calico = world.hosts.values().any(|host| host.files.text(CALICO).is_some());
         let store = world.kube.stores.entry(etcd).or_default();

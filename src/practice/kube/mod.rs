@@ -17,6 +17,7 @@ pub mod packages;
 mod pki;
 pub mod process;
 mod reach;
+pub(super) mod registry;
 mod resources;
 pub mod server;
 pub mod serving;

@@ -7,12 +7,14 @@ use std::{
     time::Duration,
 };
 
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::{
     calico::{self, AGENT, Agent, NAMESPACE},
     docker, endpoint,
     kubelet::{Kubelet, REGISTERS, reached_by},
+    registry,
 };
 use crate::{
     cluster::HostName,
@@ -42,9 +44,13 @@ pub struct Store {
     pub agents: BTreeMap<String, Agent>,
     /// Simulated time when agents must be created or removed next.
     pub(super) due: Option<Duration>,
+    /// Paths of the objects whose changes are not in etcd's keys yet.
+    pub(super) unsaved: Vec<String>,
+    /// Time of the restore that has brought it back, in seconds since the epoch.
+    pub restored: Option<i64>,
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Object {
     /// Object as in the API.
     pub value: Value,
@@ -52,10 +58,11 @@ pub struct Object {
     pub sealed: String,
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct NodeObject {
     pub name: String,
     /// Host whose kubelet reports the status of the node.
+    #[serde(with = "registry::host_name")]
     pub host: HostName,
     pub address: IpAddr,
     /// Version of kubelet.
@@ -189,6 +196,7 @@ impl Store {
         self.version += 1;
         self.due = Some(Duration::ZERO);
         node.changed = self.version;
+        self.unsaved.push(format!("{}{}", registry::NODES, node.name));
         self.nodes.entry(node.name.clone()).insert_entry(node).into_mut()
     }
 
@@ -197,6 +205,12 @@ impl Store {
         self.version += 1;
         self.agents.remove(name);
         self.nodes.remove(name);
+        self.unsaved.push(format!("{}{name}", registry::NODES));
+    }
+
+    pub fn remove(&mut self, path: &str) {
+        self.objects.remove(path);
+        self.unsaved.push(path.to_owned());
     }
 
     /// Creates an object in a list; `None` if it already exists or has no name.
@@ -216,6 +230,7 @@ impl Store {
         value["metadata"]["resourceVersion"] = self.version.to_string().into();
         value["metadata"]["managedFields"] =
             json!([{ "manager": "kubectl", "operation": "Update", "time": rfc3339(now) }]);
+        self.unsaved.push(path.to_owned());
         self.objects.insert(path.to_owned(), Object { value: value.clone(), sealed: sealing.to_owned() });
         value
     }
@@ -242,6 +257,7 @@ pub fn settle(world: &mut World) {
         }
     }
     calico::settle(world);
+    registry::save(world);
 }
 
 /// Registers the node of a kubelet. If two kubelets use the same name, the last one to register gets the node.

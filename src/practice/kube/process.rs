@@ -180,9 +180,18 @@ impl Process {
 
 /// Kills the static pods of a host. A running kubelet creates them again.
 pub fn killed(world: &mut World, host: &HostName) {
-    world.kube.processes.retain(|p| &p.host != host || p.is_unit);
-    world.etcd.stop(host, ETCD_POD);
-    restart(world, host, |p| !p.is_unit);
+    kill(world, host, |_| true);
+}
+
+/// Like [`killed`], for some of them.
+pub fn kill(world: &mut World, host: &HostName, which: impl Fn(&Process) -> bool) {
+    world.kube.processes.retain(|p| &p.host != host || p.is_unit || !which(p));
+    if !world.kube.processes.iter().any(|p| &p.host == host && p.program() == ETCD && p.exists()) {
+        world.etcd.stop(host, ETCD_POD);
+    }
+    if let Some(kubelet) = world.kube.kubelets.get_mut(host) {
+        kubelet.create_all_again();
+    }
 }
 
 /// Tells static pods of a host to end. kubelet then creates them again, so that they read their files again.
@@ -353,7 +362,12 @@ fn serve(world: &mut World, at: usize, since: Duration, now: Duration) {
     if next.is_none_or(|at| at > now) {
         return;
     }
-    let reached = api.up || api.etcd(world, &process.host).is_some();
+    let etcd = if api.up { None } else { api.etcd(world, &process.host) };
+    let reached = api.up || etcd.is_some();
+    if let Some(etcd) = etcd {
+        let ca = api.ca.clone();
+        super::registry::found(world, etcd, &ca, crate::practice::clock::epoch_ms() / 1000);
+    }
     if !reached && now >= since + GIVES_UP {
         return fail(world, at, now, "context deadline exceeded");
     }

@@ -48,6 +48,8 @@ impl Request<'_> {
             }
             ["api", "v1", "namespaces", "default", "endpoints", "kubernetes"] => Ok(self.endpoints()),
             ["apis", "coordination.k8s.io", "v1", "namespaces", "kube-system", "leases", name] => self.lease(name),
+            ["apis", "coordination.k8s.io", "v1", "namespaces", "kube-node-lease", "leases"] => Ok(self.node_leases()),
+            ["api", "v1", "secrets"] => self.list("secrets", "/api/v1/namespaces/kube-system/secrets"),
             ["apis", "certificates.k8s.io", "v1", kind @ "certificatesigningrequests"] => {
                 self.list(kind, &format!("/{}", parts.join("/")))
             }
@@ -167,6 +169,19 @@ impl Request<'_> {
         })))
     }
 
+    /// Only restored data has them: each is old until its kubelet reaches this etcd.
+    fn node_leases(&mut self) -> Reply {
+        let Some(restored) = self.store().restored else { return list("LeaseList", &[]) };
+        let nodes: Vec<_> = self.store().nodes.values().cloned().collect();
+        let mut leases = Vec::new();
+        for node in nodes {
+            let reports = super::kubelet::reached_by(self.world, &node.host) == Some(self.etcd);
+            let renewed = if reports { self.now } else { restored - 3600 };
+            leases.push(json!({ "metadata": { "name": node.name }, "spec": { "renewTime": rfc3339(renewed) } }));
+        }
+        list("LeaseList", &leases)
+    }
+
     /// Reads an object. Fails if another apiserver has encrypted it with a key that this one lacks.
     fn read(&self, kind: &str, path: &str) -> Result<Option<Value>, Reply> {
         let store = self.world.kube.stores.get(&self.etcd);
@@ -232,7 +247,7 @@ impl Request<'_> {
         match self.asked.method {
             "GET" => Ok(Reply::ok(&self.with_status(kind, value))),
             "DELETE" => {
-                self.store().objects.remove(path);
+                self.store().remove(path);
                 Ok(Reply::success())
             }
             "PATCH" | "PUT" => {

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::{
-    Done, balancer, check_depth, components, container, files, firewall, holders, lock, look, node_setup, package,
-    pods, tree, users,
+    Done, balancer, check_depth, components, container, databases, files, firewall, holders, lock, look, node_setup,
+    package, pods, restore, tree, users,
 };
 use crate::{
     cluster::HostName,
@@ -73,9 +73,9 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         Look::StoredMember { data } => look::stored_member(host, data),
         // The only proxy of a simulated worker is the container that the layout names.
         Look::Idle | Look::BalancerComplaints { .. } | Look::Proxies => Done::default(),
-        Look::FindDatabases { .. } | Look::ReadParts { .. } | Look::FollowLog { .. } | Look::FollowPods { .. } => {
-            not_simulated(&op.summary())
-        }
+        Look::FindDatabases { data, backups, named } => databases::find(world, host, data, backups, named),
+        Look::ReadParts { path, parts } => databases::read_parts(world, host, path, parts),
+        Look::FollowLog { .. } | Look::FollowPods { .. } => not_simulated(&op.summary()),
     })
 }
 
@@ -136,7 +136,8 @@ fn run_do(world: &mut World, name: &HostName, op: &Do) -> Result<Done, Done> {
         Do::AcquireLock { holder, lease, over } => return lock::acquire(host, holder, *lease, over.as_ref()),
         Do::RenewLock { holder, lease } => return lock::acquire(host, holder, *lease, None),
         Do::ReleaseLock { run } => lock::release(host, run),
-        Do::Restore { .. } | Do::SnapshotSave { .. } | Do::TlsTestEtcd { .. } | Do::RestartPod { .. } => {
+        Do::Restore { part } => restore::run(world, name, part)?,
+        Do::SnapshotSave { .. } | Do::TlsTestEtcd { .. } | Do::RestartPod { .. } => {
             return Ok(not_simulated(&op.summary()));
         }
     }

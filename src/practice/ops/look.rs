@@ -9,7 +9,7 @@ use std::{
 use super::{Done, complain, sh};
 use crate::{
     practice::{
-        etcd::{start, tools},
+        etcd::{disk, tools},
         files::{Entry, Errno, Kind, sha256, size},
         host::Host,
         kube,
@@ -117,7 +117,7 @@ pub fn stored_member(host: &Host, data: &Path) -> Done {
     if !host.files.is_dir(&data.join("member")) {
         return Done::not_there();
     }
-    let Some(ids) = start::stored_in(host, data) else { return Done::default() };
+    let Some(ids) = disk::stored_in(host, data) else { return Done::default() };
     let field = |key: u8, number: u64| {
         let groups: Vec<_> =
             (0..10).map(|n| (number >> (7 * n)).to_le_bytes()[0] & 0x7f | u8::from(n < 9) << 7).collect();

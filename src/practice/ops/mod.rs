@@ -3,6 +3,7 @@
 mod balancer;
 mod components;
 pub mod container;
+mod databases;
 mod dispatch;
 mod done;
 mod files;
@@ -13,6 +14,7 @@ pub mod look;
 mod node_setup;
 mod package;
 mod pods;
+mod restore;
 mod tree;
 mod users;
 

@@ -10,7 +10,7 @@ use crate::remote::clean;
 
 /// Where administrators and installers keep snapshots. Directories of users and volumes of pods are left out: their data must
 /// not become that of the cluster.
-const USUAL: &str = "/root /var/backups /backup* /etc/kubernetes/tmp /etc/kubeasz /var/lib/etcd?* /opt/*backup* /data/*backup* /mnt/*backup* /srv/*backup*";
+pub const USUAL: &str = "/root /var/backups /backup* /etc/kubernetes/tmp /etc/kubeasz /var/lib/etcd?* /opt/*backup* /data/*backup* /mnt/*backup* /srv/*backup*";
 /// Size of the SHA-256 at the end of a snapshot.
 pub const SUM: u64 = 32;
 

@@ -1,0 +1,102 @@
+//! Keeps the objects of the API in etcd's keys, so that a snapshot has them, and a restore brings them back.
+
+use etcd_client::proto::{PbDeleteRequest, PbPutRequest};
+use serde::{Deserialize, Serialize};
+
+use super::objects::{NodeObject, Object, Store};
+use crate::practice::{
+    clock::epoch_ms,
+    etcd::{
+        database::{bytes_field, number_field},
+        store,
+    },
+    world::World,
+};
+
+pub(super) const NODES: &str = "/api/v1/nodes/";
+const NAMESPACE: &str = "/registry/namespaces/kube-system";
+const WITH_CA: &str = "/registry/configmaps/kube-system/extension-apiserver-authentication";
+
+/// The value of a key.
+#[derive(Serialize, Deserialize)]
+enum Stored {
+    Node(NodeObject),
+    Other { path: String, object: Object },
+}
+
+/// The key for a path in the API.
+fn key_of(path: &str) -> String {
+    match path.split('/').collect::<Vec<_>>()[..] {
+        [.., "namespaces", namespace, kind, name] => format!("/registry/{kind}/{namespace}/{name}"),
+        [.., "nodes", name] => format!("/registry/minions/{name}"),
+        [.., kind, name] => format!("/registry/{kind}/{name}"),
+        _ => path.to_owned(),
+    }
+}
+
+fn put(keys: &mut store::Store, key: &str, value: Vec<u8>) {
+    keys.put(&PbPutRequest { key: key.into(), value, ..PbPutRequest::default() });
+}
+
+/// Writes the objects that have changed.
+pub(in crate::practice) fn save(world: &mut World) {
+    for (id, objects) in &mut world.kube.stores {
+        let Some(keys) = world.etcd.clusters.get_mut(id).map(|cluster| &mut cluster.store) else { continue };
+        for path in std::mem::take(&mut objects.unsaved) {
+            let key = key_of(&path);
+            let stored = match path.strip_prefix(NODES) {
+                Some(name) => objects.nodes.get(name).cloned().map(Stored::Node),
+                None => objects.objects.get(&path).cloned().map(|object| Stored::Other { path, object }),
+            };
+            match stored {
+                Some(stored) => put(keys, &key, serde_json::to_vec(&stored).unwrap_or_default()),
+                None => drop(keys.delete(&PbDeleteRequest { key: key.into(), ..PbDeleteRequest::default() })),
+            }
+        }
+    }
+}
+
+/// Writes the first objects of an apiserver, if etcd lacks them. They tell the age of the cluster, and its CA.
+pub(super) fn found(world: &mut World, etcd: u64, ca: &[u8], created: i64) {
+    let keys = world.etcd.clusters.get_mut(&etcd).map(|cluster| &mut cluster.store);
+    let Some(keys) = keys.filter(|keys| !keys.has(NAMESPACE)) else { return };
+    let wrapped = |object: &[u8]| [b"k8s\0".to_vec(), bytes_field(2, object)].concat();
+    put(keys, NAMESPACE, wrapped(&bytes_field(1, &bytes_field(8, &number_field(1, created)))));
+    put(keys, WITH_CA, wrapped(&bytes_field(2, &[bytes_field(1, b"client-ca-file"), bytes_field(2, ca)].concat())));
+}
+
+/// Reads the objects of a restored etcd. The agents on its nodes keep running.
+pub(in crate::practice) fn load(world: &mut World, etcd: u64) {
+    let Some(keys) = world.etcd.clusters.get(&etcd).map(|cluster| &cluster.store) else { return };
+    let mut objects =
+        Store { version: keys.revision.unsigned_abs(), restored: Some(epoch_ms() / 1000), ..Store::default() };
+    let latest = world.kube.stores.values().max_by_key(|store| store.version);
+    for stored in keys.all().filter_map(|kv| serde_json::from_slice(&kv.value).ok()) {
+        match stored {
+            Stored::Node(mut node) => {
+                node.silent_since = (!world.kube.kubelets.contains_key(&node.host)).then(|| world.clock.now());
+                let agent = latest.and_then(|store| store.agents.get(&node.name));
+                objects.agents.extend(agent.map(|agent| (node.name.clone(), agent.clone())));
+                objects.nodes.insert(node.name.clone(), node);
+            }
+            Stored::Other { path, object } => drop(objects.objects.insert(path, object)),
+        }
+    }
+    objects.due = Some(world.clock.now());
+    world.kube.stores.insert(etcd, objects);
+}
+
+/// A host in a stored node.
+pub(super) mod host_name {
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    use crate::cluster::HostName;
+
+    pub fn serialize<S: Serializer>(host: &HostName, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_str(host.as_str())
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<HostName, D::Error> {
+        String::deserialize(from).map(HostName::new)
+    }
+}

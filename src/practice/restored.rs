@@ -1,0 +1,61 @@
+//! The result of `banister restore` on the only master that is left, for the fix of a drill.
+
+use super::{
+    etcd::disk,
+    kube::process,
+    ops::{self, Done},
+    world::World,
+};
+use crate::{
+    cluster::{BackupName, Cluster, Node},
+    inspect::restore::{ID, Record},
+    remote::op::{Content, Do, FirstMember, Op, Owner, Put, RestoreOp},
+};
+
+const REVISION: i64 = 1_000_000_000;
+
+/// Its etcd must be a static pod.
+pub(super) fn restore(world: &mut World, cluster: &Cluster, node: &Node) -> Result<(), String> {
+    let run = |world: &mut World, op: Op| match ops::run(world, &node.name, &op, &[]) {
+        Done { status: 0, .. } => Ok(()),
+        failure => Err(failure.stderr),
+    };
+    let etcd = world.etcd.of_unit(&node.name, process::ETCD_POD).cloned().ok_or("etcd does not run")?;
+    let token = BackupName { at: jiff::Timestamp::now(), procedure: ID.into(), hosts: Vec::new() }.to_string();
+    let dir = cluster.backup_dir.join(&token);
+    let marks = [Record::api_mark(&dir), cluster.backup_dir.join(BackupName::complete(&token))];
+    let [bin, snapshot, count] = ["bin", "source.db", "keys"].map(|name| dir.join(name));
+    let data = &etcd.config.data;
+    let kept = data.join(format!("member.before-{token}"));
+    let member = FirstMember {
+        name: etcd.config.name,
+        peer_urls: etcd.config.advertise_peer,
+        token,
+        revision: REVISION,
+        owner: Owner::root(),
+    };
+    process::killed(world, &node.name);
+    for op in [
+        RestoreOp::CopyTools { image: format!("etcd:{}", etcd.version), pid: None, bin: bin.clone() },
+        RestoreOp::SnapshotOfData { bin: bin.clone(), member: data.join("member"), path: snapshot.clone() },
+        RestoreOp::Stage { bin, snapshot, data: data.clone(), member, count },
+        RestoreOp::Place { data: data.clone(), kept },
+    ] {
+        run(world, op.into())?;
+    }
+    let record = Record {
+        format: Record::FORMAT,
+        cluster: world.hosts.get(&node.name).and_then(|host| disk::stored_in(host, data)).map_or(0, |ids| ids.cluster),
+        revision: REVISION,
+        source: format!("{}:etcd", node.name),
+        members: cluster.masters.keep.len(),
+        stopped: vec![node.address],
+        lost: cluster.masters.keep.iter().filter(|other| *other != node).map(|other| other.address).collect(),
+    };
+    let content = Content::Text(serde_json::to_string(&record).unwrap_or_default());
+    run(
+        world,
+        Put::WriteFile { path: Record::path(&dir), content, mode: 0o600, owner: Owner::root(), backup: None }.into(),
+    )?;
+    marks.into_iter().try_for_each(|path| run(world, Do::MakeDir { path, mode: 0o700, owner: Owner::root() }.into()))
+}
