@@ -35,6 +35,7 @@ mod renew;
 mod renew_files;
 mod renew_limits;
 mod renew_users;
+mod restore;
 mod scale_out;
 mod secrets;
 mod start;

@@ -37,7 +37,7 @@ const EMERGENCIES: [(&str, &str); 4] = [
 ];
 
 /// Scenarios of the guided walks.
-const WALKS: [(&str, &str); 6] = [
+const WALKS: [(&str, &str); 7] = [
     ("etcd-3.4", mark!("Add two masters to a hand-built cluster")),
     ("kubeadm", mark!("Add masters to a cluster of kubeadm")),
     ("dead-master", mark!("Replace a dead master")),

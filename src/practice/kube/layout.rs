@@ -280,8 +280,7 @@ impl<'a> Builder<'a> {
         let apiserver =
             world.kube.processes.iter().find(|process| process.host == master.name && process.is_apiserver());
         let config = apiserver.and_then(|process| flag(&process.args, "encryption-provider-config"));
-        let sealing =
-            super::apiserver::sealing(Some(text(config.unwrap_or("/etc/kubernetes/encryption.yaml")).as_bytes()));
+        let sealing = super::apiserver::sealing(config.map(text).as_deref().map(str::as_bytes));
         let texts = [self.fill(&self.layout.objects, master), text(CALICO)];
         let store = world.kube.stores.entry(etcd).or_default();
         for document in texts.iter().flat_map(|text| serde_yaml::Deserializer::from_str(text)) {

@@ -12,6 +12,7 @@ mod hosts;
 mod kube;
 mod norm;
 mod packages;
+mod restore;
 mod snapshots;
 mod trees;
 mod twin;
@@ -42,6 +43,7 @@ fn a_practice_cluster_answers_as_real_hosts_do() {
         packages::all(&mut twin).await;
         say("snapshots");
         snapshots::all(&mut twin).await;
+        restore::all(&mut twin).await;
         say("wire");
         wire::all(&mut twin).await;
         say("etcd");
@@ -64,6 +66,7 @@ fn of_etcd(version: &str, scenario: &str, learners: bool) {
         twin.op("a directory", "master01", dir).await;
         say("snapshots");
         snapshots::all(&mut twin).await;
+        restore::all(&mut twin).await;
         say("etcd");
         etcd::all(&mut twin, learners).await;
         (Vec::new(), twin)

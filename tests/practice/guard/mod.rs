@@ -1,7 +1,7 @@
 //! The guard: each rule against a step that breaks it, and undos after the cluster has changed.
 
-mod jump_host;
+pub mod jump_host;
 mod old_logs;
 mod released_logs;
-mod rules;
+pub mod rules;
 mod undos;

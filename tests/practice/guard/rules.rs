@@ -76,7 +76,7 @@ fn careless(plan: impl Fn(&mut Plan) + Send + Sync + 'static) -> PhasedStep {
     PhasedStep { phase: Phase::ETCD, step: Arc::new(Careless(plan)) }
 }
 
-async fn assert_refused(desk: &TestCluster, reason: &str, plan: impl Fn(&mut Plan) + Send + Sync + 'static) {
+pub async fn assert_refused(desk: &TestCluster, reason: &str, plan: impl Fn(&mut Plan) + Send + Sync + 'static) {
     let before = everything(&desk.practice);
     let ran = run(desk, plan).await;
     assert!(ran.outcome == Outcome::Refused && ran.why.contains(reason), "{reason}: {}", ran.why);

@@ -15,7 +15,7 @@ use banister::{
         units,
         world::World,
     },
-    remote::op::{JoinPhase, UnitVerb},
+    remote::op::{JoinPhase, Owner, UnitVerb},
 };
 pub use certificates::{Rewritten, YEAR, a_year_passes, kubeadm_certs_renew, pairs};
 
@@ -27,6 +27,14 @@ pub fn host_dies(world: &mut World, name: &HostName) {
 
 pub fn host_returns(world: &mut World, name: &HostName) {
     world.power(name, Power::Up);
+}
+
+/// `etcdctl snapshot save`, if etcd runs on this host.
+pub fn save_snapshot(world: &mut World, name: &HostName) {
+    let Some(own) = world.etcd.processes.iter().find(|process| process.host == *name) else { return };
+    let kind = Kind::File(world.etcd.clusters[&own.cluster].database(own.member).snapshot().into());
+    let files = &mut world.hosts.get_mut(name).unwrap().files;
+    files.lay("/var/backups/etcd.db".as_ref(), Entry { kind, mode: 0o600, owner: Owner::root(), mtime: files.now });
 }
 
 /// `kubeadm reset`: the member leaves if etcd allows it, the pods end, and the files go. The Node stays.

@@ -22,12 +22,14 @@ use banister::{
         event::Outcome,
         questions::Style,
     },
+    inspect::restore::{Overwrite, Request},
     practice::{
         Practice,
         hook::{Hook, Mutation, Reply},
     },
     procedures::BackUp,
     procedures::Renew,
+    procedures::Restore,
     procedures::Task,
     procedures::Undo,
     procedures::{Defrag, Masters},
@@ -41,6 +43,7 @@ use super::{
     judge::{self, Broken, Vitals, Wrong},
 };
 use crate::practice::others;
+use crate::practice::restore::witness::Witness;
 
 /// No command takes so long, even if several waits time out.
 const ENDLESS: Duration = Duration::from_hours(3);
@@ -87,6 +90,8 @@ struct Seen {
     /// Kinds of all steps that were approved.
     kinds: Vec<&'static str>,
     vitals: Vitals,
+    /// Judges a restore and its undo, in place of the vitals.
+    witness: Witness,
     operations: usize,
     has_changed: bool,
     outage_was_announced: bool,
@@ -113,6 +118,7 @@ impl Attendant {
             acting: None,
             kinds: Vec::new(),
             vitals: practice.with(|world| Vitals::of(world)),
+            witness: practice.with(|world| Witness::of(world, command.verb == Verb::Restore(Overwrite::Always))),
             operations: 0,
             has_changed: false,
             outage_was_announced: false,
@@ -147,6 +153,7 @@ impl Attendant {
             Verb::Backup => BackUp { keep: std::num::NonZero::new(1), ..BackUp::default() }.into(),
             Verb::Renew(within) => Renew { within }.into(),
             Verb::Defrag => Defrag::default().into(),
+            Verb::Restore(overwrite) => Restore(Request { overwrite, ..Request::default() }).into(),
             Verb::Undo => Undo.into(),
         };
         let stop_after = if let End::AfterPhase(phase) = self.command.end { Some(phase) } else { None };
@@ -184,6 +191,11 @@ impl Attendant {
         self.seen.lock().unwrap().kinds.contains(&kind)
     }
 
+    /// Whether it is a restore, or the undo of one.
+    pub fn replaces_etcd(&self) -> bool {
+        matches!(self.command.verb, Verb::Restore(_)) || self.has_approved_step("restore.etcd")
+    }
+
     pub fn outage_was_announced(&self) -> bool {
         self.seen.lock().unwrap().outage_was_announced
     }
@@ -206,6 +218,13 @@ impl Attendant {
 
     /// Compares the cluster with how it was at the last look.
     pub fn look(&self, when: &str) {
+        if self.replaces_etcd() {
+            let flaw = self.practice.with(|world| self.seen.lock().unwrap().witness.look(world));
+            if let Some(flaw) = flaw {
+                self.blame(Broken::BadRestore, format!("{flaw}, {when}"));
+            }
+            return;
+        }
         let mut seen = self.seen.lock().unwrap();
         let (now, robbed) = self.practice.with(|world| {
             let now = Vitals::of(world);

@@ -5,6 +5,7 @@ use std::fmt;
 use banister::{
     cluster::HostName,
     engine::{Phase, confirm::Choice, questions::Style},
+    inspect::restore::Overwrite,
 };
 
 use super::shape::Shape;
@@ -61,6 +62,7 @@ pub enum Verb {
     Apply(Vec<Edit>),
     Backup,
     Renew(Option<u16>),
+    Restore(Overwrite),
     Defrag,
     Undo,
 }
@@ -103,6 +105,10 @@ pub enum Change {
     Dies(Master),
     Returns(Master),
     EtcdFills,
+    /// A cron job saves one on this master.
+    Snapshot(Master),
+    /// Its etcd stops, and its data is deleted.
+    LosesData(Master),
 }
 
 impl Event {
@@ -120,6 +126,7 @@ impl Verb {
             Self::Apply(_) => "apply",
             Self::Backup => "backup",
             Self::Renew(_) => "renew",
+            Self::Restore(_) => "restore",
             Self::Defrag => "defrag",
             Self::Undo => "undo",
         }
@@ -151,6 +158,7 @@ impl fmt::Display for Command {
         match &self.verb {
             Verb::Apply(edits) => edits.iter().try_for_each(|edit| write!(f, " [{edit}]"))?,
             Verb::Renew(Some(days)) => write!(f, " --within {days}")?,
+            Verb::Restore(overwrite) => write!(f, ", overwrite: {overwrite:?}")?,
             Verb::Renew(None) => write!(f, " --all")?,
             Verb::Backup | Verb::Defrag | Verb::Undo => {}
         }
@@ -195,6 +203,8 @@ impl fmt::Display for Change {
             Self::EditApiserver(master) => write!(f, "the apiserver's manifest on {master} is edited"),
             Self::EditEtcd(master) => write!(f, "etcd's manifest on {master} is edited"),
             Self::EtcdFills => write!(f, "etcd uses up its quota"),
+            Self::Snapshot(master) => write!(f, "cron saves a snapshot on {master}"),
+            Self::LosesData(master) => write!(f, "{master} loses etcd's data"),
             Self::Dies(master) => write!(f, "{master} dies"),
             Self::Returns(master) => write!(f, "{master} returns"),
         }

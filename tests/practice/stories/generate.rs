@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use banister::engine::{Phase, confirm::Choice, questions::Style};
+use banister::inspect::restore::Overwrite;
 
 use super::{
     events::{Change, Command, Edit, End, Event, JumpHost, Master, Story, Verb, Which},
@@ -57,6 +58,9 @@ pub fn story(seed: u64) -> Story {
         let at = author.dice.below(events.len());
         let which = events[at].cluster().unwrap_or(Which::First);
         events.insert(at, author.command(which, Verb::Backup));
+    }
+    if seed % 4 == 3 {
+        author.lose_quorum(&mut events);
     }
     Story { shape, events }
 }
@@ -204,6 +208,40 @@ impl Author {
         );
     }
 
+    /// Most hosts die or lose their data. Restores follow, and the dead can return between them.
+    fn lose_quorum(&mut self, events: &mut Vec<Event>) {
+        let which = Which::First;
+        let survivor = Master(1 + self.dice.below(self.shape.masters));
+        let mut added = Vec::new();
+        let mut returns = Vec::new();
+        for master in self.shape.hosts() {
+            let (dies, stays) = if master == survivor { (0, 4) } else { (6, 1) };
+            let fate = self.dice.weighted(&[
+                (dies, Some(Change::Dies(master))),
+                (4, Some(Change::LosesData(master))),
+                (stays, None),
+            ]);
+            added.extend(fate.map(|change| Event::Change(which, change)));
+            if fate == Some(Change::Dies(master)) && self.dice.percent(70) {
+                returns.push(Event::Change(which, Change::Returns(master)));
+            }
+        }
+        let returns_after = self.dice.below(4);
+        for turn in 0..3 {
+            let overwrite = self.dice.weighted(&[(6, Overwrite::Never), (turn, Overwrite::Always)]);
+            added.push(self.command(which, Verb::Restore(overwrite)));
+            if self.dice.percent(25) {
+                added.push(self.command(which, Verb::Undo));
+            }
+            if turn == returns_after {
+                added.append(&mut returns);
+            }
+        }
+        let at = self.dice.below(events.len());
+        events.splice(at..at, added);
+        events.insert(self.dice.below(at + 1), Event::Change(which, Change::Snapshot(survivor)));
+    }
+
     fn kind(&mut self, which: Which) -> Kind {
         let guess = &self.guesses[which as usize];
         let either = |condition: bool, then: usize, otherwise: usize| if condition { then } else { otherwise };
@@ -280,7 +318,7 @@ impl Author {
             }
             Verb::Backup | Verb::Defrag => {}
             Verb::Renew(Some(30)) if self.shape.days_left != Some(20) => {}
-            Verb::Renew(_) => self.can_undo.push(Undoable { from, added: Vec::new() }),
+            Verb::Restore(_) | Verb::Renew(_) => self.can_undo.push(Undoable { from, added: Vec::new() }),
             Verb::Undo if self.can_undo.is_empty() || self.dice.percent(8) => {}
             Verb::Undo => {
                 // Sometimes it is an older one, which only the other jump host knows.
@@ -306,6 +344,7 @@ impl Author {
         let (questions, operations) = match verb {
             Verb::Apply(_) => (7 * scale, 40 * scale),
             Verb::Backup => (2, 10),
+            Verb::Restore(_) => (5, 15 + 12 * self.shape.masters),
             Verb::Renew(_) => (5, 12 + 12 * self.shape.masters),
             Verb::Defrag => (4, 3 + 4 * self.shape.masters),
             Verb::Undo => (3 * scale, 16 * scale),

@@ -19,7 +19,7 @@ use banister::{
     },
 };
 
-use crate::practice::others;
+use crate::practice::{others, restore::witness::current as etcd};
 
 /// The promise that a story has broken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,6 +30,7 @@ pub enum Broken {
     WorseAfterSuccess,
     UndoInAnotherCluster,
     BadDefrag,
+    BadRestore,
     NoEnd,
     Panic,
 }
@@ -51,15 +52,11 @@ impl fmt::Display for Broken {
             Self::WorseAfterSuccess => "exit code 0, but something is worse",
             Self::UndoInAnotherCluster => "an undo changed another cluster",
             Self::BadDefrag => "a defragmentation went wrong",
+            Self::BadRestore => "a restore went wrong",
             Self::NoEnd => "a command did not end",
             Self::Panic => "a panic",
         })
     }
-}
-
-/// The etcd of Kubernetes. A TLS test starts others.
-fn etcd(world: &World) -> &Cluster {
-    &world.etcd.clusters[world.kube.stores.keys().next().unwrap()]
 }
 
 /// The member of this cluster whose data a host has. It may have been removed.

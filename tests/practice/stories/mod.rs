@@ -128,7 +128,7 @@ fn play_seeds(usual_count: u64) {
     let failures = failures(&all);
     assert!(failures.is_empty(), "to play one again, set BANISTER_STORIES=1 and BANISTER_STORIES_FROM:\n{failures}");
     // A banister that refuses everything would break no promise.
-    for verb in ["apply", "defrag", "renew", "undo"].into_iter().filter(|_| count >= SAMPLE) {
+    for verb in ["apply", "defrag", "renew", "restore", "undo"].into_iter().filter(|_| count >= SAMPLE) {
         assert!(5 * tallies[verb].changed >= tallies[verb].total(), "{verb} changes something too rarely");
     }
 }

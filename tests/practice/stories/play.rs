@@ -24,6 +24,7 @@ use super::{
     judge::{self, Broken, Health, Wrong},
     shape::{File, Listed, Shape},
 };
+use crate::practice::restore::witness;
 use crate::practice::{
     matrix::in_still_time,
     others::{self, Rewritten, YEAR},
@@ -187,6 +188,12 @@ impl Site {
         let wrong = |broken, details| Some(Wrong { broken, by: command.verb.word().into(), details });
         let wrong = if let Some(wrong) = attendant.wrong() {
             Some(wrong)
+        } else if attendant.replaces_etcd() {
+            let is_done = command.verb != Verb::Undo && told.ended.ending == Ending::Done;
+            self.practice
+                .with(|world| witness::flaw(world))
+                .filter(|_| is_done)
+                .and_then(|flaw| wrong(Broken::BadRestore, flaw))
         } else if health.has_leader && !now.has_leader && !attendant.outage_was_announced() {
             wrong(Broken::QuorumEnded, "the voters run, but elect no leader".into())
         } else if !mismatched.is_empty() {
@@ -211,7 +218,7 @@ impl Site {
         let members = self.practice.with(|world| judge::members(world));
         let may_leave = |master: &Master| match verb {
             Verb::Apply(_) => self.file.masters.get(master) == Some(&Listed::Removed),
-            Verb::Backup | Verb::Defrag | Verb::Renew(_) => false,
+            Verb::Backup | Verb::Defrag | Verb::Renew(_) | Verb::Restore(_) => false,
             Verb::Undo => !self.founders.contains(&master.name()),
         };
         // The other jump host can have added the member. Then this undo only stops the control plane that its run has started.
@@ -249,6 +256,10 @@ impl Site {
             Change::EditApiserver(master) => others::edit_manifest(world, &master.name(), "kube-apiserver", "--v=4"),
             Change::EditEtcd(master) => others::edit_manifest(world, &master.name(), "etcd", "--metrics=basic"),
             Change::EtcdFills => Fault::DatabaseFull.strike(world, &self.practice.cluster),
+            Change::Snapshot(master) => others::save_snapshot(world, &master.name()),
+            Change::LosesData(master) => {
+                Fault::DataLost { host: master.to_string() }.strike(world, &self.practice.cluster)
+            }
             Change::Dies(master) => others::host_dies(world, &master.name()),
             Change::Returns(master) => others::host_returns(world, &master.name()),
         });

@@ -1,0 +1,36 @@
+//! The program itself, on scenarios.
+
+use std::process::Command;
+
+#[track_caller]
+fn assert_ends(line: &str, code: i32, words: &str) {
+    let home = tempfile::tempdir().unwrap();
+    let output = Command::new(env!("CARGO_BIN_EXE_banister"))
+        .args(line.split(' '))
+        .args(["--lang", "en", "--no-tui", "--auto-approve", "all"])
+        .envs(["XDG_STATE_HOME", "XDG_DATA_HOME", "XDG_CONFIG_HOME"].map(|name| (name, home.path())))
+        .output()
+        .unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(output.status.code() == Some(code) && text.contains(words), "{}: {text}", output.status);
+}
+
+#[test]
+fn a_scenario_without_quorum_is_restored() {
+    assert_ends("practice lost-quorum --fast", 0, "restores master01:etcd, the newest of 2 sources");
+    assert_ends(
+        "restore lost-quorum --snapshot master01:/var/backups/etcd.db --stop-after prepare",
+        0,
+        "NOT the newest",
+    );
+}
+
+#[test]
+fn approving_all_overwrites_no_quorum() {
+    assert_ends("restore kubeadm --snapshot master01:etcd", 4, "etcd has quorum");
+}
+
+#[test]
+fn a_scenario_reads_no_file_of_this_machine() {
+    assert_ends("restore lost-quorum --snapshot prod.db", 2, "reads no backup on this machine");
+}

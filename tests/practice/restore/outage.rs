@@ -1,0 +1,357 @@
+//! A cluster of three masters to break, and two machines from which to restore it.
+
+use std::{
+    future::pending,
+    path::PathBuf,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+use async_trait::async_trait;
+use banister::{
+    app::{Home, Session},
+    cluster::{Cluster, HostName},
+    engine::{
+        Confirmed, Operator, Outcome,
+        confirm::{Choice, ConfirmRequest, Failure},
+        questions::Style,
+    },
+    inspect::{
+        Finding,
+        restore::{Overwrite, Request},
+    },
+    practice::{
+        Fault, Practice, Scenario,
+        hook::{Hook, Mutation, Reply},
+        kube::objects::Store,
+    },
+    procedures::{Goal, Restore, Task},
+    remote::{op::Owner, script::lock::Lock},
+};
+use serde_json::json;
+use tokio::sync::{Notify, mpsc};
+
+use super::witness::{self, Witness};
+use crate::{
+    practice::guard::jump_host::everything,
+    support::{
+        harness::{SPEED, TestCluster, differences},
+        questions::assert_all_fit,
+    },
+};
+
+/// kubeadm, hand-built, all components as units, and an etcd without learners.
+pub const LAYOUTS: [&str; 4] = ["kubeadm", "etcd-3.4", "kubeasz", "etcd-3.3"];
+pub const MASTERS: [&str; 3] = ["master01", "master02", "master03"];
+pub const MAPS: &str = "/api/v1/namespaces/shop/configmaps";
+
+/// As with `--no-tui`.
+pub fn newest() -> Restore {
+    Restore(Request { overwrite: Overwrite::Never, ..Request::default() })
+}
+
+pub fn from(snapshot: impl Into<PathBuf>) -> Restore {
+    Restore(Request { snapshot: Some(snapshot.into()), ..newest().0 })
+}
+
+pub fn overwriting(restore: Restore) -> Restore {
+    Restore(Request { overwrite: Overwrite::Always, ..restore.0 })
+}
+
+pub fn until(phase: &str, restore: Restore) -> Task {
+    Task { goal: restore.into(), stop_after: Restore::PHASES.into_iter().find(|known| known.name == phase) }
+}
+
+/// The last operation that takes effect.
+#[derive(Clone, Copy)]
+pub enum Kill {
+    AfterNumber(usize),
+    After(&'static str),
+}
+
+impl Kill {
+    fn is_due(self, operations: &[String]) -> bool {
+        match self {
+            Self::AfterNumber(number) => operations.len() > number,
+            Self::After(words) => operations.iter().any(|operation| operation.contains(words)),
+        }
+    }
+}
+
+pub struct Outage {
+    pub desk: TestCluster,
+    pub file: Arc<Cluster>,
+    /// Name of the operator's machine.
+    pub machine: &'static str,
+    pub style: Style,
+    /// For the next command.
+    pub kill: Option<Kill>,
+    date: jiff::Timestamp,
+}
+
+pub struct Told {
+    /// `None` if it was killed.
+    pub outcome: Option<Outcome>,
+    /// The findings, the failures and the ending.
+    pub text: String,
+    pub operations: Vec<String>,
+    pub then: Option<Goal>,
+}
+
+impl Told {
+    #[track_caller]
+    pub fn says(&self, words: &str) -> &Self {
+        assert!(self.text.contains(words), "{words:?} is missing in:\n{}", self.text);
+        self
+    }
+
+    #[track_caller]
+    pub fn ends(&self, outcome: Outcome) -> &Self {
+        assert_eq!(self.outcome, Some(outcome), "{}", self.text);
+        self
+    }
+}
+
+impl Outage {
+    pub fn new(layout: &str) -> Self {
+        Self::with_empty_hosts(layout, 0)
+    }
+
+    pub fn with_empty_hosts(layout: &str, empty: usize) -> Self {
+        println!("layout {layout}");
+        let mut scenario = Scenario { keys: 20, ..Scenario::find(layout).unwrap() };
+        let masters: Vec<_> = (1..=3 + empty)
+            .map(|n| json!({ "name": format!("master0{n}"), "address": format!("10.10.33.{}", 36 + n) }))
+            .collect();
+        scenario.cluster["masters"] = serde_yaml::to_value(masters).unwrap();
+        // The simulation cannot change the proxy of a worker of kubeasz.
+        scenario.cluster["workers"].as_sequence_mut().unwrap().truncate((layout != "kubeasz").into());
+        scenario.new = vec!["master04".into(), "master05".into()];
+        scenario.hosts.clear();
+        let mut desk = TestCluster::of(&scenario, SPEED);
+        // Each line of a run log is synced to its disk.
+        desk.home = tempfile::tempdir_in("/dev/shm").unwrap_or(desk.home);
+        let file = Arc::new((**desk.cluster()).clone().adding(|_| false));
+        Self { desk, file, machine: "a", style: Style::Flags, kill: None, date: jiff::Timestamp::now() }
+    }
+
+    pub fn strike(&self, hosts: &[&str], fault: fn(String) -> Fault) {
+        self.desk.practice.with(|world| {
+            for host in hosts {
+                fault((*host).into()).strike(world, &self.file);
+            }
+        });
+    }
+
+    pub fn fix(&self, hosts: &[&str], fault: fn(String) -> Fault) {
+        for host in hosts {
+            self.desk.practice.with(|world| fault((*host).into()).fix(world, &self.file));
+        }
+        self.desk.practice.pass(Duration::from_secs(30));
+    }
+
+    pub fn lose_two(&self) {
+        self.strike(&MASTERS[1..], |host| Fault::HostDown { host });
+    }
+
+    pub fn lose_all_data(&self) {
+        self.strike(&MASTERS, |host| Fault::DataLost { host });
+    }
+
+    pub fn objects<T>(&self, work: impl FnOnce(&mut Store) -> T) -> T {
+        self.desk.practice.with(|world| {
+            let id = witness::current(world).id;
+            work(world.kube.stores.get_mut(&id).unwrap())
+        })
+    }
+
+    pub fn write_map(&self, name: &str) {
+        self.objects(|store| store.put(&format!("{MAPS}/{name}"), json!({ "metadata": { "name": name } }), 0, ""));
+    }
+
+    pub fn maps(&self) -> Vec<String> {
+        self.objects(|store| {
+            store.objects.keys().filter_map(|path| Some(path.strip_prefix(MAPS)?[1..].into())).collect()
+        })
+    }
+
+    pub fn voters(&self) -> usize {
+        self.desk.practice.with(|world| witness::current(world).voters().count())
+    }
+
+    pub fn snapshot(&self) -> Vec<u8> {
+        self.desk.practice.with(|world| {
+            let etcd = witness::current(world);
+            etcd.database(etcd.leader.unwrap()).snapshot()
+        })
+    }
+
+    /// Returns the value for `--snapshot`.
+    pub fn save_on(&self, host: &str, bytes: Vec<u8>) -> String {
+        let path = "/var/backups/etcd.db";
+        self.desk.host(host, |host| {
+            host.files.make_dirs("/var/backups".as_ref(), 0o700).unwrap();
+            host.files.put(path.as_ref(), bytes.into(), 0o600, Owner::root()).unwrap();
+        });
+        format!("{host}:{path}")
+    }
+
+    pub fn save_here(&self, bytes: &[u8]) -> PathBuf {
+        let path = self.desk.home.path().join("etcd.db");
+        std::fs::write(&path, bytes).unwrap();
+        path
+    }
+
+    pub fn session(&mut self) -> Session {
+        self.date += Duration::from_secs(1);
+        let dir = self.desk.home.path().join(self.machine);
+        let home = Home { state: dir.join("state"), data: dir.join("data") };
+        Session::simulated(self.file.clone(), self.desk.remote(), home, self.date)
+    }
+
+    /// Approves everything.
+    pub async fn run(&mut self, task: Task) -> Told {
+        let session = self.session();
+        let start = Box::pin(session.start(&task, Box::pin(session.check()).await)).await;
+        let line = |finding: &Finding| {
+            format!("{:?} {} | {} | {}", finding.severity, finding.headline(), finding.why, finding.fix)
+        };
+        let mut lines: Vec<_> = start.checked.observed.findings.iter().map(line).collect();
+        let Some(prepared) = start.prepared.map(Result::unwrap) else {
+            return Told {
+                outcome: Some(Outcome::Refused),
+                text: lines.join("\n"),
+                operations: Vec::new(),
+                then: None,
+            };
+        };
+        let practice = &self.desk.practice;
+        let may_end_quorum = matches!(&task.goal, Goal::Restore(restore) if restore.0.overwrite != Overwrite::Never);
+        let attendant = Arc::new(Attendant {
+            practice: practice.clone(),
+            style: self.style,
+            kill: self.kill.take(),
+            killed: Notify::new(),
+            witness: practice.with(|world| Witness::of(world, may_end_quorum)).into(),
+            notes: Mutex::default(),
+        });
+        practice.set_hook(Some(attendant.clone()));
+        let (events, _unread) = mpsc::unbounded_channel();
+        let mut engine = prepared.engine(attendant.clone(), events, Arc::default()).unwrap();
+        let ending = tokio::select! {
+            biased;
+            () = attendant.killed.notified() => None,
+            ending = Box::pin(engine.run(&prepared.steps)) => Some(ending),
+        };
+        drop(engine);
+        practice.set_hook(None);
+        self.desk.rest().await;
+        self.desk.lapse();
+        let notes = std::mem::take(&mut *attendant.notes.lock().unwrap());
+        assert_eq!(notes.wrong, [""; 0]);
+        if self.style != Style::Flags {
+            lines.extend(assert_all_fit(&prepared, &notes.questions));
+        }
+        lines.extend(notes.failures);
+        lines.extend(ending.iter().map(|ending| ending.why.clone()));
+        Told {
+            outcome: ending.map(|ending| ending.outcome),
+            text: lines.join("\n"),
+            operations: notes.operations,
+            then: prepared.then,
+        }
+    }
+
+    /// The cluster must work afterwards.
+    pub async fn finish(&mut self, goal: impl Into<Goal>) -> Told {
+        let told = self.run(Task::whole(goal)).await;
+        told.ends(Outcome::Done);
+        assert_eq!(self.desk.practice.with(|world| witness::flaw(world)), None);
+        told
+    }
+
+    /// No file and no process may change.
+    pub async fn run_in_vain(&mut self, goal: impl Into<Goal>) -> Told {
+        let before = everything(&self.desk.practice);
+        let processes = self.processes();
+        let told = self.run(Task::whole(goal)).await;
+        assert_eq!(differences(&before, &everything(&self.desk.practice)), [""; 0], "{}", told.text);
+        assert_eq!(processes, self.processes());
+        told
+    }
+
+    pub async fn assert_blocked(&mut self, goal: impl Into<Goal>, reason: &str) {
+        self.run_in_vain(goal).await.ends(Outcome::Refused).says(reason);
+    }
+
+    /// Of etcd and the control plane.
+    pub fn processes(&self) -> Vec<(HostName, u32)> {
+        self.desk.practice.with(|world| {
+            let etcd = world.etcd.processes.iter().map(|one| (one.host.clone(), one.pid));
+            etcd.chain(world.kube.processes.iter().map(|one| (one.host.clone(), one.pid))).collect()
+        })
+    }
+}
+
+#[derive(Default)]
+struct Notes {
+    operations: Vec<String>,
+    questions: Vec<ConfirmRequest>,
+    failures: Vec<String>,
+    wrong: Vec<String>,
+}
+
+struct Attendant {
+    practice: Practice,
+    style: Style,
+    kill: Option<Kill>,
+    killed: Notify,
+    witness: Mutex<Witness>,
+    notes: Mutex<Notes>,
+}
+
+impl Attendant {
+    async fn end_if_killed(&self) {
+        if self.kill.is_some_and(|kill| kill.is_due(&self.notes.lock().unwrap().operations)) {
+            self.killed.notify_one();
+            pending::<()>().await;
+        }
+    }
+}
+
+#[async_trait]
+impl Hook for Attendant {
+    async fn before(&self, _: &Mutation) {
+        self.end_if_killed().await;
+    }
+
+    async fn after(&self, change: &Mutation) -> Reply {
+        let operation = format!("{}: {}", change.host, change.what);
+        let wrong = self.practice.with(|world| self.witness.lock().unwrap().look(world));
+        self.notes.lock().unwrap().wrong.extend(wrong.map(|wrong| format!("{operation}: {wrong}")));
+        self.notes.lock().unwrap().operations.push(operation);
+        self.end_if_killed().await;
+        Reply::Given
+    }
+}
+
+#[async_trait]
+impl Operator for Attendant {
+    async fn confirm(&self, request: ConfirmRequest) -> Option<Confirmed> {
+        self.notes.lock().unwrap().questions.push(request.clone());
+        Confirmed::by_operator(&request, request.type_this.as_deref().unwrap_or_default())
+    }
+
+    fn style(&self) -> Style {
+        self.style
+    }
+
+    async fn failed(&self, failure: Failure) -> Choice {
+        self.notes.lock().unwrap().failures.push(format!("{}: {} {:?}", failure.step, failure.error, failure.output));
+        Choice::Stop
+    }
+
+    async fn take_over(&self, _: Lock) -> bool {
+        true
+    }
+}

@@ -1,0 +1,121 @@
+//! What a restore and its undo must never do, and what exit code 0 means. It reads only the simulator.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use banister::{
+    cluster::HostName,
+    practice::{
+        etcd::{
+            disk,
+            model::{self, Cluster},
+        },
+        files::sha256,
+        host::Host,
+        world::World,
+    },
+};
+
+pub const DATA: &str = "/var/lib/etcd";
+
+fn in_place(host: &Host) -> Option<u64> {
+    disk::stored_in(host, DATA.as_ref()).map(|ids| ids.cluster)
+}
+
+/// Whether it is a restored cluster to which no client has written. An undo can drop it.
+pub fn is_unused(world: &World, id: u64) -> bool {
+    let Some((etcd, objects)) = world.etcd.clusters.get(&id).zip(world.kube.stores.get(&id)) else { return true };
+    objects.restored.is_some()
+        && etcd.store.revision.unsigned_abs() == objects.version
+        && etcd.store.revision == etcd.store.compacted
+}
+
+/// The etcd of Kubernetes: that of the last restore that was not undone. A TLS test starts others.
+pub fn current(world: &World) -> &Cluster {
+    let counts = |id: &&u64| !is_unused(world, **id) || world.hosts.values().any(|host| in_place(host) == Some(**id));
+    let all = world.kube.stores.keys().filter(counts).map(|id| &world.etcd.clusters[id]);
+    all.max_by_key(|etcd| etcd.store.revision).unwrap()
+}
+
+/// A database or a snapshot, wherever it is on its host.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Copy {
+    host: HostName,
+    sum: String,
+}
+
+pub struct Witness {
+    may_end_quorum: bool,
+    copies: BTreeSet<Copy>,
+    in_place: BTreeSet<u64>,
+    with_quorum: BTreeSet<u64>,
+    /// Of the clusters that clients have used.
+    revisions: BTreeMap<u64, i64>,
+}
+
+fn copies<'w>(world: &'w World, host: &'w Host) -> impl Iterator<Item = Copy> + 'w {
+    let files = [DATA, "/var/backups"].into_iter().flat_map(|dir| host.files.below(dir.as_ref()));
+    files.filter(|(path, _)| path.to_string_lossy().ends_with("db")).filter_map(|(path, entry)| {
+        let ids = path.ends_with(disk::DATABASE).then(|| disk::stored_in(host, path.ancestors().nth(3)?)).flatten();
+        let counts = ids.is_none_or(|ids| !is_unused(world, ids.cluster));
+        counts.then(|| Copy { host: host.name.clone(), sum: sha256(entry).unwrap() })
+    })
+}
+
+impl Witness {
+    pub fn of(world: &World, may_end_quorum: bool) -> Self {
+        let used = || world.etcd.clusters.values().filter(|etcd| !is_unused(world, etcd.id));
+        let has_quorum = |etcd: &&Cluster| {
+            let running = model::running(world, etcd.id);
+            2 * etcd.voters().filter(|voter| running.contains(&voter.id)).count() > etcd.voters().count()
+        };
+        Self {
+            may_end_quorum,
+            copies: world.hosts.values().flat_map(|host| copies(world, host)).collect(),
+            in_place: world.hosts.values().filter_map(in_place).collect(),
+            with_quorum: used().filter(has_quorum).map(|etcd| etcd.id).collect(),
+            revisions: used().map(|etcd| (etcd.id, etcd.store.revision)).collect(),
+        }
+    }
+
+    /// What has gone wrong since the last look.
+    pub fn look(&mut self, world: &World) -> Option<String> {
+        let before = std::mem::replace(self, Self::of(world, self.may_end_quorum));
+        // Without learners, a new voter takes the quorum until it starts.
+        let has_stopped = |id: &&u64| world.etcd.clusters[*id].voters().all(|voter| !voter.name.is_empty());
+        let apiserver = world.kube.processes.iter().find(|process| process.is_apiserver() && process.exists());
+        let is_replaced = self.in_place.difference(&before.in_place).any(|id| is_unused(world, *id));
+        let highest = before.revisions.values().max().unwrap_or(&0);
+        let mut restored = self
+            .in_place
+            .iter()
+            .filter(|id| !before.revisions.contains_key(id))
+            .filter_map(|id| world.etcd.clusters.get(id));
+        if let Some(copy) = before.copies.difference(&self.copies).next() {
+            Some(format!("old data on {} was changed or deleted", copy.host))
+        } else if !self.may_end_quorum && before.with_quorum.difference(&self.with_quorum).any(|id| has_stopped(&id)) {
+            Some("an etcd with quorum was stopped".into())
+        } else if let Some(apiserver) = apiserver.filter(|_| is_replaced) {
+            Some(format!("the apiserver on {} ran while the data was replaced", apiserver.host))
+        } else {
+            restored.any(|etcd| etcd.store.revision <= *highest).then(|| "the revision went down".into())
+        }
+    }
+}
+
+/// Why the cluster does not work after a restore.
+pub fn flaw(world: &World) -> Option<String> {
+    let etcd = current(world);
+    for member in etcd.members.values() {
+        let works = !member.learner && etcd.leader_seen_by(member.id) != 0;
+        let Some(own) = world.etcd.of_member(etcd.id, member.id).filter(|_| works) else {
+            return Some(format!("{:?} is no working voter", member.peer_urls));
+        };
+        let serving = world.kube.processes.iter().filter(|one| one.host == own.host && one.serves(world.clock.now()));
+        if serving.count() != 3 {
+            return Some(format!("the control plane of {} is not whole", own.host));
+        }
+    }
+    let mut apiservers = world.kube.processes.iter().filter_map(|one| Some((&one.host, one.api.as_ref()?)));
+    let (host, _) = apiservers.find(|(host, api)| api.etcd(world, host) != Some(etcd.id))?;
+    Some(format!("the apiserver on {host} does not serve the restored data"))
+}
