@@ -253,6 +253,10 @@ impl Step for UndoStep {
     }
 
     async fn safety_check(&self) -> Result<Vec<Finding>, ActionError> {
+        // A step that replaces etcd as a whole: its undo only starts old members, and the guard judges the new one.
+        if self.about.risk == Risk::Quorum && self.about.etcd == super::EtcdNeed::NotNeeded {
+            return Ok(Vec::new());
+        }
         let removed: Vec<_> = self.removed().map(|(_, url)| url).collect();
         let blocker = match self.etcd.look().await {
             Ok(seen) if seen.leader().is_some() && !seen.differing.is_empty() => return Ok(differing_lists(&seen)),
