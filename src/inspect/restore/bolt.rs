@@ -50,7 +50,7 @@ enum Node {
     Leaf(Vec<Entry>),
 }
 
-fn damaged() -> String {
+pub(super) fn damaged() -> String {
     tr!("it is damaged: a page cannot be parsed")
 }
 

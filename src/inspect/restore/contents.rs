@@ -28,6 +28,8 @@ const WITH_CA: [&str; 2] = [
 ];
 /// Number of the last writes in which a Lease is searched.
 const RECENT: usize = 200;
+/// No cluster reaches it. A restore starts above the revisions of all sources, so a damaged one would overflow etcd's counter.
+const HIGHEST_REVISION: i64 = 1 << 60;
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Contents {
@@ -135,6 +137,9 @@ impl Database {
             false
         };
         self.walk(WRITES, Order::Backward, last).await?;
+        if !(0..HIGHEST_REVISION).contains(&current) {
+            return Err(super::bolt::damaged());
+        }
         Ok(Revision {
             current,
             compaction_at: compaction.filter(|entry| entry.value.len() >= 8).map(|entry| entry.offset),
