@@ -131,7 +131,8 @@ impl Search<'_> {
         findings: &mut Vec<Finding>,
     ) -> Result<Recovery, Finding> {
         let mut sources = self.find_sources().await.map_err(|e| texts::unread(&e))?;
-        let highest = sources.iter().map(Source::revision).max().unwrap_or(0);
+        let raised = self.checked.observed.last_restore.as_ref().map(|last| last.record.revision);
+        let highest = sources.iter().map(Source::revision).chain(raised).max().unwrap_or(0);
         let chosen = self.choose(&mut sources, ca).await;
         findings.extend(sources.iter().map(|source| texts::source(source, self.now)));
         let mut chosen = chosen?;
