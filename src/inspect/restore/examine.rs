@@ -99,11 +99,12 @@ impl Search<'_> {
         if !last.has_api {
             return if is_same_source { Ok(Some(last)) } else { Err(texts::other_source(last)) };
         }
-        let has_returned = others.iter().any(|one| last.record.lost.contains(&one.node.address));
+        // A run can have ended between the start of a master's etcd and that of its control plane.
+        let mut waiting = others.iter().chain(restored.iter().filter(|one| !one.runs_all()));
+        let has_returned = waiting.any(|one| last.record.lost.contains(&one.node.address));
         let has_work = if last.is_complete { has_returned && named.is_none() } else { is_same_source };
         // Without learners, a member that was added takes the quorum until it starts.
-        let is_joining =
-            !last.is_complete && self.checked.observed.etcd.as_ref().is_ok_and(|seen| seen.waits_for(|m| !m.started()));
+        let is_joining = self.checked.observed.etcd.as_ref().is_ok_and(|seen| seen.waits_for(|m| !m.started()));
         let works = is_joining || restored.iter().any(|one| one.has_leader());
         Ok((has_work && works).then_some(last))
     }

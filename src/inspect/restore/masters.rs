@@ -8,7 +8,7 @@ use super::contents::OldMember;
 use crate::{
     cluster::{Change, Cluster, HostName, Node, Role},
     formats::flags,
-    inspect::{Checked, Component, Components, HostModel, preflight},
+    inspect::{Checked, Component, Components, HostModel, POD_PROGRAMS, preflight},
     remote::{
         Reader, RemoteError,
         etcd::{EtcdAccess, EtcdLook, OwnStatus},
@@ -46,6 +46,10 @@ impl Survivor {
     pub fn peer_urls(&self) -> Vec<String> {
         let list = self.etcd.flag("initial-advertise-peer-urls").unwrap_or("http://localhost:2380");
         list.split(',').map(|url| url.trim().to_owned()).collect()
+    }
+
+    pub(super) fn runs_all(&self) -> bool {
+        POD_PROGRAMS.into_iter().filter_map(|program| self.components.get(program)).all(Component::is_running)
     }
 
     pub(super) fn has_leader(&self) -> bool {
