@@ -104,6 +104,9 @@ impl StepOn<Node> for StartApi {
         if !self.0.has_kubernetes() {
             return Ok(());
         }
+        if self.is_first() {
+            plan.view.unavailable.clone_from(&crate::engine::texts::text(API.kind).interrupts);
+        }
         let file = FlagFile::read(cx, host).await?;
         if let Some(edit) = self.edit_servers(cx, &file).await? {
             plan.write_without_undo(edit);
