@@ -87,17 +87,17 @@ fn start_control_plane(cx: &Arc<Ctx>, recovery: &Arc<Recovery>, one: &Survivor) 
 /// Takes the lost masters out of all lists, so that no client reaches one that returns.
 fn update_clients(cx: &Arc<Ctx>, recovery: &Recovery) -> Vec<SharedStep> {
     let list = MasterList::of(&cx.cluster);
+    // A master that has returned is new to the lists of apiservers.
+    let (new, serving) = list.serving.iter().cloned().partition(|node| recovery.record.lost.contains(&node.address));
+    let apiservers = MasterList { serving, new, gone: list.gone.clone() };
     let kinds = &lists::LATE;
     let is_changed = !list.gone.is_empty() || !recovery.record.lost.is_empty();
     let mut steps = Vec::new();
     if is_changed && cx.observed.balancers.has_lists() {
-        let (new, serving) =
-            list.serving.iter().cloned().partition(|node| recovery.record.lost.contains(&node.address));
-        let list = MasterList { serving, new, gone: list.gone.clone() };
-        steps.push(on_cluster_as(&balancers::lists::LATE, cx, balancers::lists::Lists(list)));
+        steps.push(on_cluster_as(&balancers::lists::LATE, cx, balancers::lists::Lists(apiservers.clone())));
     }
     if is_changed && recovery.has_kubernetes() && cx.observed.with_proxy(&cx.cluster).next().is_some() {
-        steps.push(on_cluster_as(&kinds.proxies, &without_silent_workers(cx), Proxies(list.clone())));
+        steps.push(on_cluster_as(&kinds.proxies, &without_silent_workers(cx), Proxies(apiservers)));
     }
     // The others start with the whole list.
     let started_early = |one: &&Survivor| *one == recovery.first() || one.stored == Some(recovery.record.cluster);
