@@ -174,13 +174,19 @@ impl Procedure for Restore {
             },
             on_cluster(cx, replace::Replace(recovery.clone())),
         ];
+        // Without learners, a member that an earlier run has added takes the quorum until it starts.
+        let members = cx.observed.etcd.as_ref().ok().filter(|seen| seen.cluster_id == recovery.record.cluster);
+        let is_added = |one: &&Survivor| {
+            members.and_then(|seen| seen.by_peer_url(&one.peer_urls()[0])).is_some_and(|member| !member.started())
+        };
+        let (added, others): (Vec<_>, Vec<_>) = recovery.others().iter().partition(is_added);
+        let rejoin = |one: &Survivor| on_host(cx, &one.node, rejoin::Rejoin(recovery.clone(), one.clone()));
+        steps.extend(added.into_iter().map(rejoin));
         steps.extend(start_control_plane(cx, recovery, recovery.first()));
         if !cx.observed.rebuild.ca.is_empty() {
             steps.push(after_api(cx, recovery, on_host(cx, &recovery.first().node, role::GiveRole)));
         }
-        for one in recovery.others() {
-            steps.push(on_host(cx, &one.node, rejoin::Rejoin(recovery.clone(), one.clone())));
-        }
+        steps.extend(others.into_iter().map(rejoin));
         for one in recovery.others().iter().filter(|_| recovery.has_kubernetes()) {
             steps.extend(start_control_plane(cx, recovery, one));
         }

@@ -566,6 +566,7 @@
 "the data comes from {place}": "数据来自 {place}"
 "the old data stays in {path}": "旧数据保留在 {path}"
 "the restored data is in use": "恢复的数据已在使用"
+"the API, until etcd runs on {host}": "API，直到 {host} 上的 etcd 启动"
 "the API, until the next step; pods keep running": "API，直到下一步；Pod 继续运行"
 "its etcd has new writes since the plan": "生成计划之后，它的 etcd 有新的写入"
 "the restored data lacks them": "恢复的数据不含这些写入"

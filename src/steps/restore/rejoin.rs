@@ -144,6 +144,7 @@ impl StepOn<Node> for Rejoin {
             plan.add(MemberPromote { host: host.clone(), peer_url: peer_url.clone(), deadline: limit });
             plan.wait(in_sync(true), limit);
         } else if member.is_none() {
+            plan.view.unavailable = (seen.members.len() == 1).then(|| tr!("the API, until etcd runs on {host}", host));
             plan.warn(tr!(
                 "this etcd version has no learners: {host} counts as a voter as soon as it is added, before it starts",
                 host
