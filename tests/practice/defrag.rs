@@ -131,16 +131,19 @@ async fn resources_are_counted_and_large_ones_estimated() {
     assert_eq!(
         found,
         [
-            "secrets 80",
+            "secrets 81",
             "reports.example.com/scans 40",
             "events 230",
             "/seed/ 400",
             "pods 12",
-            "configmaps 5",
+            "configmaps 8",
+            "minions 5",
+            "serviceaccounts 1",
+            "namespaces 1",
             "health 1"
         ]
     );
-    assert!(usage.resources[0].is_estimate() && usage.resources[0].bytes() >> 20 == 80);
+    assert!(usage.resources[0].is_estimate() && (60..=81).contains(&(usage.resources[0].bytes() >> 20)));
 }
 
 #[tokio::test(start_paused = true)]

@@ -35,7 +35,7 @@ async fn the_newest_whole_source_of_this_cluster_wins() {
     outage.save_on("master02", foreign.snapshot());
     outage.strike(&MASTERS[1..], |host| Fault::DataLost { host });
     let told = outage.finish(newest()).await;
-    told.says("restores master03:/var/backups/etcd.db, the newest of 4 sources").says("it has another CA");
+    told.says("restores master03:/var/backups/etcd.db, the newest of 3 sources").says("it has another CA");
     assert_eq!(outage.maps(), ["first", "second"]);
 }
 

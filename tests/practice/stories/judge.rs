@@ -187,8 +187,13 @@ impl Health {
     }
 }
 
+/// Whether it has returned with its data from before a restore.
+fn is_old_master(world: &World, name: &HostName) -> bool {
+    world.etcd.processes.iter().any(|process| process.host == *name && process.cluster != etcd(world).id)
+}
+
 fn services(world: &mut World, name: &HostName) -> BTreeSet<Service> {
-    let reaches_api = kubelet::reached_by(world, name).is_some();
+    let reaches_api = kubelet::reached_by(world, name).is_some() && !is_old_master(world, name);
     let world = &*world;
     let host = &world.hosts[name];
     let etcd = etcd(world);
@@ -215,7 +220,7 @@ fn services(world: &mut World, name: &HostName) -> BTreeSet<Service> {
     let services = [
         (Service::Voter, member.is_some_and(|process| etcd.leader_seen_by(process.member) != 0)),
         (Service::EtcdCertificates, has_certificates),
-        (Service::Apiserver, api.is_some_and(|api| is_valid(api.served()) && api.etcd(world, name).is_some())),
+        (Service::Apiserver, api.is_some_and(|api| is_valid(api.served()) && api.etcd(world, name) == Some(etcd.id))),
         (Service::ControllerManager, serving("kube-controller-manager").is_some()),
         (Service::Scheduler, serving("kube-scheduler").is_some()),
         // A simulated node stays Ready until its kubelet restarts, even if the API rejects it. A real one does not.

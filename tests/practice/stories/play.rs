@@ -258,7 +258,7 @@ impl Site {
             Change::EtcdFills => Fault::DatabaseFull.strike(world, &self.practice.cluster),
             Change::Snapshot(master) => others::save_snapshot(world, &master.name()),
             Change::LosesData(master) => {
-                Fault::DataLost { host: master.to_string() }.strike(world, &self.practice.cluster)
+                Fault::DataLost { host: master.to_string() }.strike(world, &self.practice.cluster);
             }
             Change::Dies(master) => others::host_dies(world, &master.name()),
             Change::Returns(master) => others::host_returns(world, &master.name()),
