@@ -37,7 +37,10 @@ use super::{
         unit,
     },
 };
-use crate::{cluster::HostName, pki::CertInfo};
+use crate::{
+    cluster::{EtcdLayout, HostName},
+    pki::CertInfo,
+};
 
 type Result<T> = std::result::Result<T, RemoteError>;
 
@@ -372,8 +375,13 @@ impl HostReader<'_> {
     }
 
     /// Reads the data directory of etcd; `None` if it has no data.
-    pub async fn etcd_data(self, dir: &Path) -> Result<Option<StoredData>> {
-        let out = self.find(&Look::StoredMember { data: dir.to_owned() }).await?;
+    pub async fn etcd_data(self, etcd: &EtcdLayout) -> Result<Option<StoredData>> {
+        self.etcd_data_in(&etcd.data, etcd.wal.clone()).await
+    }
+
+    /// Like [`Self::etcd_data`], for any directory.
+    pub async fn etcd_data_in(self, dir: &Path, wal: Option<PathBuf>) -> Result<Option<StoredData>> {
+        let out = self.find(&Look::StoredMember { data: dir.to_owned(), wal }).await?;
         Ok(out.map(|out| StoredData { member: StoredMember::parse(&out.text()) }))
     }
 

@@ -714,7 +714,7 @@
 "Restore this cluster with its installer.": "用该集群的安装工具恢复。"
 "several manifests define {name}": "多个清单定义了 {name}"
 "Move the copies to another directory, then run again.": "把副本移到其他目录，然后重新运行。"
-"etcd has a --wal-dir": "etcd 设置了 --wal-dir"
+"its --wal-dir overlaps with its data": "它的 --wal-dir 与数据目录重叠"
 "Stop etcd, move that directory to member/wal in its data directory, and remove the flag.": "停止 etcd，把该目录移到数据目录下的 member/wal，并删除该参数。"
 "the certificate in {path} is not valid now": "{path} 中的证书不在有效期内"
 "Give each lost master `remove: true` in the cluster file, and run `banister renew` first.": "在集群文件中给每台失效的 master 加上 `remove: true`，先运行 `banister renew`。"

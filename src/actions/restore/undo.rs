@@ -18,6 +18,7 @@ pub struct Unrestore {
     pub host: String,
     pub etcd: Part,
     pub data: PathBuf,
+    pub wal: Option<PathBuf>,
     pub kept: PathBuf,
     /// ID of the restored cluster.
     pub cluster: u64,
@@ -33,7 +34,7 @@ impl Unrestore {
     }
 
     fn op(&self) -> Do {
-        RestoreOp::Unplace { data: self.data.clone(), kept: self.kept.clone() }.into()
+        RestoreOp::Unplace { data: self.data.clone(), wal: self.wal.clone(), kept: self.kept.clone() }.into()
     }
 }
 
@@ -55,7 +56,7 @@ impl Action for Unrestore {
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let halt = self.halt();
-        match cx.reader().on(&halt.host).etcd_data(&self.data).await? {
+        match cx.reader().on(&halt.host).etcd_data_in(&self.data, self.wal.clone()).await? {
             Some(data) if data.member.is_none_or(|member| member.cluster != self.cluster) => return Ok(()),
             Some(_) => halt.run(cx).await?,
             None => {}

@@ -28,6 +28,8 @@ pub struct EtcdLayout {
     pub pki: PathBuf,
     pub files: EtcdFiles,
     pub data: PathBuf,
+    /// Directory of `--wal-dir`. Without one, the write-ahead log is in `member/wal` of the data directory.
+    pub wal: Option<PathBuf>,
     /// Directory of `etcd`, `etcdctl` and, if installed, `etcdutl`. For a static pod, it is in the container.
     pub bin: PathBuf,
     /// User and group of etcd's files.
@@ -47,6 +49,7 @@ impl Default for EtcdLayout {
             files: EtcdFiles::usual(&pki),
             pki,
             data: "/var/lib/etcd".into(),
+            wal: None,
             bin: "/usr/local/bin".into(),
             user: "etcd".into(),
         }

@@ -66,8 +66,8 @@ impl Review<'_> {
     }
 
     async fn check_data(&mut self, host: &HostName, path: &Path) -> Result<(), GuardError> {
-        let data = self.site.cluster.layout(host).etcd.data.clone();
-        if overlap(&data.join("member"), path) && self.remote.on(host).etcd_data(&data).await?.is_some() {
+        let etcd = &self.site.cluster.layout(host).etcd;
+        if overlap(&etcd.data.join("member"), path) && self.remote.on(host).etcd_data(etcd).await?.is_some() {
             self.refuse(Rule::NothingDestroyed.broken(
                 Some(host),
                 &tr!("{thing} has etcd's data, and would be deleted", thing = Thing::file(host, path)),

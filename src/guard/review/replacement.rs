@@ -60,7 +60,7 @@ impl Review<'_> {
     }
 
     async fn stored_cluster(&self, host: &HostName) -> Result<Option<u64>, GuardError> {
-        let data = self.remote.on(host).etcd_data(&self.site.cluster.layout(host).etcd.data).await?;
+        let data = self.remote.on(host).etcd_data(&self.site.cluster.layout(host).etcd).await?;
         Ok(data.and_then(|data| Some(data.member?.cluster)))
     }
 

@@ -30,6 +30,7 @@ fn needed(etcd: &EtcdLayout) -> Vec<PathBuf> {
     let mut paths = vec![etcd.data.join("member"), etcd.ca(), etcd.config.clone()];
     paths.extend([EtcdPair::Server, EtcdPair::Peer].into_iter().flat_map(|pair| [etcd.cert(pair), etcd.key(pair)]));
     paths.extend(etcd.config_file.clone());
+    paths.extend(etcd.wal.clone());
     match etcd.manifest() {
         Some(manifest) => paths.push(manifest.clone()),
         None => paths.extend([etcd.unit_file.clone(), etcd.bin.join("etcd")]),
@@ -105,7 +106,7 @@ impl Review<'_> {
     /// The member of a host: the one in its data directory, or else the one at its address. An error if the host has data,
     /// and the member list cannot be read.
     async fn member_on(&mut self, host: &HostName) -> Result<Result<Option<Member>, String>, GuardError> {
-        let data = self.remote.on(host).etcd_data(&self.site.cluster.layout(host).etcd.data).await?;
+        let data = self.remote.on(host).etcd_data(&self.site.cluster.layout(host).etcd).await?;
         let stored = data.as_ref().and_then(|data| data.member);
         let seen = match self.membership().await {
             Ok(seen) => seen,

@@ -179,6 +179,8 @@ impl Sources<'_> {
         };
         let data = self.etcd.and_then(|etcd| own_dir(&etcd.file("data-dir")?));
         layout.data = choose(keys.data.as_ref(), data, &likely.data);
+        let wal = self.etcd.map_or_else(|| likely.wal.clone(), |etcd| own_dir(&etcd.file("wal-dir")?));
+        layout.wal = wal.filter(|wal| *wal != layout.data.join("member/wal"));
         layout.config_file = self.etcd.map_or_else(|| likely.config_file.clone(), Component::config_file);
         layout.dir = keys.dir.clone().unwrap_or_else(|| self.etcd_dir(layout.flags_file(), &pki));
         layout.files = self.etcd_files(&pki, files);

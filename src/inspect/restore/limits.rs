@@ -105,9 +105,14 @@ async fn check_host(
             );
         }
     }
-    if one.etcd.flag("wal-dir").is_some_and(|dir| !dir.is_empty()) {
+    if layout
+        .etcd
+        .wal
+        .as_ref()
+        .is_some_and(|wal| wal.starts_with(layout.etcd.data.join("member")) || layout.etcd.data.starts_with(wal))
+    {
         block(
-            tr!("etcd has a --wal-dir"),
+            tr!("its --wal-dir overlaps with its data"),
             trs!("Stop etcd, move that directory to member/wal in its data directory, and remove the flag."),
         );
     }

@@ -71,7 +71,7 @@ pub(super) async fn find_survivors(checked: &mut Checked, remote: &Reader) -> Re
     let mut survivors = Vec::new();
     for (node, model) in reached.into_iter().zip(models) {
         let HostModel { components, layout, etcd: Some(etcd) } = model? else { continue };
-        let data = once.on(&node.name).etcd_data(&layout.etcd.data).await?;
+        let data = once.on(&node.name).etcd_data(&layout.etcd).await?;
         // A retired master can still have its unit.
         if node.role == Role::Removed && data.is_none() && !etcd.is_running() {
             continue;

@@ -117,7 +117,7 @@ impl LastRestore {
             let Some(seen) = observed.host(&node.name) else { continue };
             all_serve &= !self.record.stopped.contains(&node.address) || seen.components.runs(Program::Apiserver);
             if self.record.lost.contains(&node.address)
-                && let Ok(Some(data)) = remote.on(&node.name).etcd_data(&cluster.layout(node).etcd.data).await
+                && let Ok(Some(data)) = remote.on(&node.name).etcd_data(&cluster.layout(node).etcd).await
                 && data.member.is_some_and(|member| member.cluster != self.record.cluster)
             {
                 findings.push(returned(node));

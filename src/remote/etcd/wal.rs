@@ -19,10 +19,11 @@ pub struct StoredMember {
 }
 
 /// Script of [`Look::StoredMember`](crate::remote::Look::StoredMember).
-pub(in crate::remote) fn script(data: &Path) -> String {
+pub(in crate::remote) fn script(data: &Path, wal: Option<&Path>) -> String {
     let dir = qp(&data.join("member"));
+    let wal = qp(wal.unwrap_or(&data.join("member/wal")));
     format!(
-        "[ -d {dir} ] || exit {NOT_THERE}\nfor f in {dir}/wal/*.wal; do [ ! -f \"$f\" ] || exec od -An -v -tx1 -N 128 \"$f\"; done"
+        "[ -d {dir} ] || exit {NOT_THERE}\nfor f in {wal}/*.wal; do [ ! -f \"$f\" ] || exec od -An -v -tx1 -N 128 \"$f\"; done"
     )
 }
 

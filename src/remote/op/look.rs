@@ -105,7 +105,7 @@ pub enum Look {
     /// Prints the first bytes of the write-ahead log in etcd's data directory, in hex;
     /// [`StoredMember::parse`](crate::remote::etcd::wal::StoredMember::parse) parses them. Exits with status 44 if the
     /// directory has no data.
-    StoredMember { data: PathBuf },
+    StoredMember { data: PathBuf, wal: Option<PathBuf> },
     /// Lists the database in etcd's directory `data`, the `named` files, and the databases and snapshots in `backups` and in
     /// other usual places; [`parse`](crate::remote::script::databases::parse) parses the output.
     FindDatabases { data: PathBuf, backups: PathBuf, named: Vec<PathBuf> },
@@ -196,7 +196,7 @@ impl Look {
                 tr!("follow the logs of {components}", components = components.join(", "))
             }
             Self::StoredHosts { database } => tr!("search {path} for members and nodes", path = database.display()),
-            Self::StoredMember { data } => tr!("read the member ID in {path}", path = data.display()),
+            Self::StoredMember { data, .. } => tr!("read the member ID in {path}", path = data.display()),
             Self::Addresses => trs!("list the IP addresses").into(),
             Self::BalancerComplaints { balancer } => tr!("test the files of {name}", name = balancer.name()),
             Self::Resolve { name } => tr!("resolve {name}", name),

@@ -1,4 +1,5 @@
 //! The operations of a restore. Each `data` is etcd's data directory, and each `bin` has its programs.
+//! A `wal` is the directory of `--wal-dir`. Each directory `member` that is not in use has its log inside.
 
 use std::path::{Path, PathBuf};
 
@@ -38,6 +39,7 @@ pub enum RestoreOp {
     SnapshotOfData {
         bin: PathBuf,
         member: PathBuf,
+        wal: Option<PathBuf>,
         path: PathBuf,
     },
     /// Restores a snapshot to [`staged`], with the member's revision if the tool can raise it. A temporary etcd then writes
@@ -61,11 +63,13 @@ pub enum RestoreOp {
     /// Renames the directory `member` to `kept`, and moves the [`staged`] one into its place.
     Place {
         data: PathBuf,
+        wal: Option<PathBuf>,
         kept: PathBuf,
     },
     /// The reverse of [`Self::Place`].
     Unplace {
         data: PathBuf,
+        wal: Option<PathBuf>,
         kept: PathBuf,
     },
     /// Ends a process of a static pod, unless its ID has another `start` by now. Only etcd gets time for that.

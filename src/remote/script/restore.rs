@@ -62,6 +62,7 @@ mkdir -p -- "$to.copy"
 cd -- "$to.copy"
 trap 'down; rm -rf -- "$to.copy" "$to.part"' EXIT
 cp -RH -- "$from" member
+if [ -d "$wal" ]; then rm -rf member/wal; cp -RH -- "$wal" member/wal; fi
 if ! { ls member/wal/*.wal >/dev/null && up --force-new-cluster && ctl snapshot save "$to" >&2; }; then
   echo "the write-ahead log cannot be used, so the snapshot has only $from/snap/db" >&2
   down
@@ -102,6 +103,16 @@ rm -rf new log fields
 chown -hR -- "$owner" member
 trap - EXIT"#;
 
+const MOVES: &str = r#"put_away() {
+  [ ! -e "$m" ] || mv -T -- "$m" "$1"
+  if [ -e "$w" ]; then mkdir -p -m 0700 -- "$1"; mv -T --backup=numbered -- "$w" "$1/wal"; fi
+}
+use() {
+  if [ -n "$w" ] && [ -e "$1/wal" ]; then mv -T -- "$1/wal" "$w"; restorecon -R -- "$w" 2>/dev/null || :; fi
+  [ ! -e "$1" ] || mv -T -- "$1" "$m"
+  sync
+}"#;
+
 impl RestoreOp {
     pub fn script(&self) -> String {
         match self {
@@ -110,9 +121,12 @@ impl RestoreOp {
                 let pid = pid.map(|pid| pid.to_string()).unwrap_or_default();
                 format!("set -e\numask 077\nbin={}\nimage={}\npid={pid}\n{COPY_TOOLS}", qp(bin), q(image))
             }
-            Self::SnapshotOfData { bin, member, path } => {
+            Self::SnapshotOfData { bin, member, wal, path } => {
+                let wal = wal.as_deref().map(qp).unwrap_or_default();
                 let [bin, from, to] = [bin, member, path].map(|path| qp(path));
-                format!("set -e\numask 077\nbin={bin}\nfrom={from}\nto={to}\n{TEMPORARY_ETCD}\n{SNAPSHOT_OF_DATA}")
+                format!(
+                    "set -e\numask 077\nbin={bin}\nfrom={from}\nwal={wal}\nto={to}\n{TEMPORARY_ETCD}\n{SNAPSHOT_OF_DATA}"
+                )
             }
             Self::Stage { bin, snapshot, data, member, count } => {
                 let tool = snapshot_tool(bin);
@@ -124,14 +138,13 @@ impl RestoreOp {
             }
             Self::WriteRevision { data, offset, revision } => write_revision(data, &offset.to_string(), *revision),
             Self::DropStaged { data } => format!("rm -rf --one-file-system -- {}", qp(&staged(data))),
-            Self::Place { data, kept } => format!(
-                "{}\n[ -d \"$s/member\" ]\n[ ! -e \"$m\" ] || mv -T -- \"$m\" \"$k\"\nmv -T -- \"$s/member\" \"$m\"\nrmdir -- \"$s\"\nsync",
-                places(data, kept)
-            ),
-            Self::Unplace { data, kept } => format!(
-                "{}\nmkdir -p -m 0700 -- \"$s\"\n[ ! -e \"$m\" ] || mv -T -- \"$m\" \"$s/member\"\n[ ! -e \"$k\" ] || mv -T -- \"$k\" \"$m\"\nsync",
-                places(data, kept)
-            ),
+            Self::Place { data, wal, kept } => {
+                places(data, wal.as_deref(), kept)
+                    + "\n[ -d \"$s/member\" ]\nput_away \"$k\"\nuse \"$s/member\"\nrmdir -- \"$s\""
+            }
+            Self::Unplace { data, wal, kept } => {
+                places(data, wal.as_deref(), kept) + "\nmkdir -p -m 0700 -- \"$s\"\nput_away \"$s/member\"\nuse \"$k\""
+            }
             Self::EndProcess { program, pid, start } => end_process(*program, &pid.to_string(), &start.to_string()),
             Self::KillUnit { unit } => format!(
                 "exec 2>/dev/null\nu={}.service\nsystemctl disable \"$u\"\nsystemctl stop --no-block \"$u\"\nsystemctl kill -s KILL \"$u\"\nsystemctl stop \"$u\"\nsystemctl reset-failed \"$u\"\nexit 0",
@@ -154,8 +167,9 @@ fn variables(FirstMember { name, peer_urls, token, revision, owner }: &FirstMemb
     format!("name={name}\npeers={peers}\nmembers={members}\ntoken={token}\nrevision={revision}\nowner={owner}")
 }
 
-fn places(data: &Path, kept: &Path) -> String {
-    format!("set -e\nm={}\ns={}\nk={}", qp(&data.join("member")), qp(&staged(data)), qp(kept))
+fn places(data: &Path, wal: Option<&Path>, kept: &Path) -> String {
+    let wal = wal.map(qp).unwrap_or_default();
+    format!("set -e\nm={}\nw={wal}\ns={}\nk={}\n{MOVES}", qp(&data.join("member")), qp(&staged(data)), qp(kept))
 }
 
 /// A preview has a word in place of the offset.

@@ -115,7 +115,7 @@ impl Look {
             Self::PodLog { container, also_running } => pod_log::script(container, *also_running),
             Self::FollowPods { components, lines } => container::follow(components, *lines),
             Self::StoredHosts { database } => stored_hosts::script(database),
-            Self::StoredMember { data } => wal::script(data),
+            Self::StoredMember { data, wal } => wal::script(data, wal.as_deref()),
             Self::FindDatabases { data, backups, named } => databases::find(data, backups, named),
             Self::ReadParts { path, parts } => databases::read_parts(path, parts),
             Self::Addresses => balancer::addresses(),

@@ -9,6 +9,7 @@ use crate::{
         restore::{Record, Recovery, Survivor},
     },
     remote::{
+        etcd::wal::StoredData,
         op::Owner,
         script::{container::parked, processes::Program},
     },
@@ -39,14 +40,13 @@ pub(super) fn stop_all(cx: &Ctx, recovery: &Recovery, masters: &[Survivor], plan
 }
 
 /// Whether a data directory is of the restored cluster.
-pub(super) async fn is_restored(cx: &Ctx, recovery: &Recovery, host: &HostName, data: &Path) -> Result<bool> {
-    let stored = cx.on(host).etcd_data(data).await?.and_then(|data| data.member);
-    Ok(stored.is_some_and(|member| member.cluster == recovery.record.cluster))
+pub(super) fn is_restored(recovery: &Recovery, data: Option<StoredData>) -> bool {
+    data.and_then(|data| data.member).is_some_and(|member| member.cluster == recovery.record.cluster)
 }
 
 /// Whether a master's etcd starts with the restored data.
 pub(super) async fn is_placed(cx: &Ctx, recovery: &Recovery, one: &Survivor) -> Result<bool> {
-    is_restored(cx, recovery, one.host(), &cx.layout(one.host()).etcd.data).await
+    Ok(is_restored(recovery, cx.on(one.host()).etcd_data(&cx.layout(one.host()).etcd).await?))
 }
 
 pub(super) async fn has_api(cx: &Ctx, recovery: &Recovery) -> Result<bool> {

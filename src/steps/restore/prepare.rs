@@ -75,7 +75,8 @@ impl Prepare {
                 plan.add(self.measured(save, path.with_added_extension("part")));
             }
             Place::Data { dir, .. } => {
-                let save = RestoreOp::SnapshotOfData { bin, member: dir.clone(), path: path.clone() };
+                let wal = cx.layout(to).etcd.wal.clone().filter(|_| source.is_current);
+                let save = RestoreOp::SnapshotOfData { bin, member: dir.clone(), wal, path: path.clone() };
                 plan.add(self.measured(save, path.with_added_extension("part")));
             }
             Place::Here(file) => {
@@ -98,7 +99,7 @@ impl StepOn<Cluster> for Prepare {
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<bool> {
         let host = self.0.first().host();
         let dir = staged(&cx.layout(host).etcd.data);
-        if !is_restored(cx, &self.0, host, &dir).await? {
+        if !is_restored(&self.0, cx.on(host).etcd_data_in(&dir, None).await?) {
             return is_placed(cx, &self.0, self.0.first()).await;
         }
         Ok(read_revision(&cx.remote, host, &dir).await.is_ok_and(|found| found.current >= self.0.record.revision))

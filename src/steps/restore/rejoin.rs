@@ -69,6 +69,9 @@ impl Rejoin {
             edit.file.path = parked(&edit.file.path);
         }
         plan.run(host, Do::MoveToBackup { path: etcd.data.join("member"), backup: kept(cx, host) });
+        if let Some(path) = etcd.wal.clone() {
+            plan.run(host, Do::MoveToBackup { path, backup: kept(cx, host).join("wal") });
+        }
         if cx.on(host).stat(&etcd.data).await?.kind == FileKind::Absent {
             plan.run(host, Do::MakeDir { path: etcd.data.clone(), mode: 0o700, owner: data_owner(cx, &self.1).await? });
         }

@@ -85,8 +85,15 @@ impl Replace {
         for etcd in parts(cx, first, &ETCD) {
             let api_mark = Record::api_mark(&cx.backup_dir());
             let cluster = self.0.record.cluster;
-            let restore =
-                Unrestore { host: host.to_string(), etcd, data: data.clone(), kept: kept(cx, host), cluster, api_mark };
+            let restore = Unrestore {
+                host: host.to_string(),
+                etcd,
+                data: data.clone(),
+                wal: cx.layout(host).etcd.wal.clone(),
+                kept: kept(cx, host),
+                cluster,
+                api_mark,
+            };
             plan.undo(UndoAction::Unrestore { restore: Box::new(restore) });
         }
         plan.undo_run(host, RestoreOp::DropStaged { data: data.clone() }.into());
@@ -149,7 +156,14 @@ impl StepOn<Cluster> for Replace {
         if let (Progress::OldData, Some(chosen)) = (progress, &self.0.chosen) {
             self.add_records(cx, plan);
             stop_all(cx, &self.0, &self.0.survivors, plan);
-            plan.run(host, RestoreOp::Place { data: cx.layout(host).etcd.data.clone(), kept: kept(cx, host) });
+            plan.run(
+                host,
+                RestoreOp::Place {
+                    data: cx.layout(host).etcd.data.clone(),
+                    wal: cx.layout(host).etcd.wal.clone(),
+                    kept: kept(cx, host),
+                },
+            );
             self.add_undo(cx, plan).await?;
             self.add_warnings(cx, chosen, plan);
         }

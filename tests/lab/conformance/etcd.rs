@@ -43,11 +43,11 @@ pub async fn all(twin: &mut Twin, with_learners: bool) {
 
 /// The IDs are chance, so the answers are compared with the member list.
 async fn stored_members(twin: &mut Twin) {
-    let look = |data: &str| Look::StoredMember { data: data.into() };
+    let look = |data: &str| Look::StoredMember { data: data.into(), wal: None };
     twin.op("no data", "master01", look("/var/lib/none")).await;
     twin.both("the member in a data directory", |side| async move {
         let host = HostName::new("master02");
-        let data = side.reader().on(&host).etcd_data("/var/lib/etcd".as_ref()).await.expect("an answer");
+        let data = side.reader().on(&host).etcd_data_in("/var/lib/etcd".as_ref(), None).await.expect("an answer");
         let stored = data.expect("data").member;
         let seen = side.etcd.look().await.expect("members");
         assert_eq!(stored, seen.on(&host).map(|own| StoredMember { cluster: seen.cluster_id, member: own.id }));
