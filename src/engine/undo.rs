@@ -177,7 +177,7 @@ impl UndoStep {
             tr!("etcd has no quorum until etcd on {host} runs", host = names),
             trs!("without quorum, a member cannot be removed, so nothing was undone"),
             tr!(
-                "fix etcd on {host} (check its journal), then run again; if {host} is lost for good, start etcd on {existing} once with --force-new-cluster",
+                "fix etcd on {host} (check its journal), then run again; if {host} is lost for good, `banister restore` uses the data of {existing}",
                 host = names,
                 existing = left.map_or(trs!("an existing master"), |m| m.name.as_str())
             ),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 
 use super::{
-    Goal, KindsOfPhase, Masters, Procedure, Workplace,
+    Goal, KindsOfPhase, Masters, Procedure, Urgency, Workplace,
     history::{History, Runs},
     offer::{Next, Offer, Situation, Verdict},
 };
@@ -14,7 +14,7 @@ use crate::{
     engine::{CompleteAfter, Mark, Phase, PhasedStep, SharedStep, undo::Begun},
     guard::Identity,
     inspect::{
-        Checked, Code, Finding, Severity,
+        Checked, Code, Finding, Observed, Severity,
         rebuild::Rebuilding,
         restore::{self, Recovery, Request, Survivor},
     },
@@ -132,6 +132,16 @@ fn lists_members(one: &Survivor) -> bool {
     servers.is_some_and(|list| !crate::steps::etcd::members::is_only_local(list))
 }
 
+/// After the loss of its data, etcd can form a new cluster, which has quorum. That has no nodes, and a low revision.
+fn has_started_empty(observed: &Observed) -> bool {
+    let statuses = observed.etcd.iter().flat_map(|seen| &seen.members).flat_map(|member| &member.status);
+    let Some(revision) = statuses.map(|status| status.revision).max() else { return false };
+    let has_kubelet =
+        observed.hosts.iter().flat_map(|host| &host.seen).any(|seen| seen.components.runs(Program::Kubelet));
+    let has_no_node = observed.nodes.as_ref().is_ok_and(|seen| seen.nodes.is_empty());
+    (has_kubelet && has_no_node) || observed.backup.as_ref().is_some_and(|backup| backup.summary.revision > revision)
+}
+
 impl Procedure for Restore {
     fn id(&self) -> &'static str {
         restore::ID
@@ -211,6 +221,10 @@ impl Procedure for Restore {
         finding.severity
     }
 
+    fn urgency(&self) -> Urgency {
+        Urgency::Emergency
+    }
+
     fn is_always_listed(&self) -> bool {
         false
     }
@@ -229,6 +243,8 @@ impl Procedure for Restore {
             recommended(tr!("continue the stopped run"))
         } else if has(Code::RestoreOldMember) {
             recommended(tr!("an old member has returned"))
+        } else if has_started_empty(now.observed) {
+            recommended(tr!("etcd has lost its data"))
         } else if voters.is_ok_and(|voters| voters.margin() >= 0) {
             Verdict::No(tr!("not needed: etcd has quorum"))
         } else if !now.cluster.etcd_hosts.is_empty() {

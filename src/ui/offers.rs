@@ -27,6 +27,8 @@ pub fn fix(model: &Model, finding: &Finding) -> String {
     // Commands are the same in all languages.
     match (finding.code, offers.iter().position(is_fix)) {
         _ if model.list.is_some() || !finding.fix.contains("`banister ") => finding.fix.clone(),
+        // A restore is the last choice, so the other advice stays.
+        (_, Some(at)) if is_named(crate::inspect::restore::ID) => finding.fix.replace("`banister restore`", &line(at)),
         (_, Some(at)) => tr!("Choose {line} below.", line = line(at)),
         (Code::MasterEmpty, _) if replaces => tr!("Choose {line} below.", line = line(0)),
         (Code::HostNoAnswer, _) if replaces => {

@@ -254,6 +254,7 @@ fn a_single_master_and_then_etcd_elsewhere() {
     let there = lab.new_masters[0].address.to_string();
     lab.on("master01", &format!("set -- {there}\n{ETCD_ELSEWHERE}"));
     lab.copy("/root/etcd", "master01", "master02");
+    lab.on("master02", "systemctl disable --now kubelet");
     lab.on("master02", &format!("set -- {there}\n{ETCD_HERE}"));
     lab.on(
         "master01",

@@ -93,7 +93,7 @@ fn a_member_that_quorum_needs_is_not_undone_and_the_next_run_starts_it() {
         assert_eq!(ran.outcome, Outcome::Failed, "{}", ran.why);
         let failure = ran.failures()[0];
         assert!(failure.undo.is_none(), "it is not even offered");
-        for said in ["etcd has no quorum until etcd on master02 runs", "start etcd on master01 once with --force-new"] {
+        for said in ["etcd has no quorum until etcd on master02 runs", "uses the data of master01"] {
             assert!(failure.left.contains(said), "{said}: {}", failure.left);
         }
         desk.host("master02", |h| {

@@ -1,5 +1,5 @@
 # Chinese for the help of the command line (src/app/cli/args.rs): the English text, then the Chinese.
-"Checks a running Kubernetes cluster, adds, replaces and removes masters, and renews certificates, over SSH": "通过 SSH 检查运行中的 Kubernetes 集群，添加、替换、移除 master，并更新证书"
+"Checks a Kubernetes cluster over SSH, changes its masters, renews certificates, and backs up and restores etcd": "通过 SSH 检查 Kubernetes 集群，变更 master，更新证书，备份和恢复 etcd"
 "Exit codes: 0 done; 1 a step failed; 2 bad input or usage; 3 stopped early: you declined, or --auto-approve did not cover a step; 4 blocked by a preflight or safety check.": "退出码：0 完成；1 有步骤失败；2 输入或用法有误；3 提前停止：你拒绝了某一步，或 --auto-approve 未涵盖它；4 被预检或安全检查阻止。"
 "Language [default: cluster file, then locale]": "语言 [默认：先看集群文件，再看 locale]"
 "English": "英文"

@@ -52,7 +52,7 @@
 "written by a newer banister (format {version}); use that version": "由更新版本的 banister 写入（格式 {version}）；使用该版本"
 "etcd has no quorum until etcd on {host} runs": "在 {host} 的 etcd 运行之前，etcd 没有 quorum"
 "without quorum, a member cannot be removed, so nothing was undone": "没有 quorum 就无法移除成员，因此未回滚任何操作"
-"fix etcd on {host} (check its journal), then run again; if {host} is lost for good, start etcd on {existing} once with --force-new-cluster": "修复 {host} 的 etcd（检查它的 journal），然后重新运行；如果 {host} 已无法恢复，在 {existing} 上用 --force-new-cluster 启动一次 etcd"
+"fix etcd on {host} (check its journal), then run again; if {host} is lost for good, `banister restore` uses the data of {existing}": "修复 {host} 的 etcd（检查它的 journal），然后重新运行；如果 {host} 已无法恢复，`banister restore` 会使用 {existing} 的数据"
 "an existing master": "一台现有 master"
 "Undo: {title}": "回滚：{title}"
 "completed": "完成"

@@ -589,3 +589,4 @@
 "over half of the file is free": "文件一半以上是空闲页"
 "{percent} % of the quota": "已用配额的 {percent} %"
 "not needed: etcd has enough space": "不需要：etcd 空间充足"
+"etcd has lost its data": "etcd 的数据已丢失"

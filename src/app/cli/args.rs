@@ -21,7 +21,7 @@ use crate::{
     },
 };
 
-/// Checks a running Kubernetes cluster, adds, replaces and removes masters, and renews certificates, over SSH.
+/// Checks a Kubernetes cluster over SSH, changes its masters, renews certificates, and backs up and restores etcd.
 #[derive(Debug, Parser)]
 #[command(version, after_help = EXIT_CODES)]
 pub struct Cli {

@@ -33,7 +33,7 @@ fn check_existing(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
             Code::EtcdDataMissing,
             tr!("{data} is empty or missing", data),
             trs!("etcd stores its data in another directory, so the cluster file is wrong. New members would use the wrong directory, too."),
-            trs!("Set `layout.etcd.data` in the cluster file to the value of etcd's `--data-dir` on this host."),
+            trs!("Set `layout.etcd.data` in the cluster file to the value of etcd's `--data-dir` on this host. If most members have lost their data, use `banister restore`."),
         );
     }
 }

@@ -50,7 +50,7 @@ pub(super) fn check(view: &View<'_>) {
             Code::EtcdNoQuorum,
             tr!("etcd has lost quorum: {now}", now = etcd.voters().sentence()),
             trs!("The Kubernetes API is down. Pods keep running, but nothing can be changed."),
-            trs!("Start the masters that are down. Do not restart etcd on the others: as long as it runs, it can still give a snapshot."),
+            trs!("Start the masters that are down. If they are lost for good, use `banister restore`. Do not restart etcd on the others."),
         );
     } else if etcd.leader().is_none() {
         view.on(None).block(

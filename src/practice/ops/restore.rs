@@ -50,7 +50,7 @@ pub fn run(world: &mut World, name: &HostName, op: &RestoreOp) -> Result<(), Don
             check_depth(&[&staged(data)])?;
             files.remove(&staged(data)).map_err(cannot_write(data))?;
         }
-        RestoreOp::Place { data, kept } => {
+        RestoreOp::Place { data, kept, .. } => {
             let new = staged(data).join("member");
             if !files.is_dir(&new) {
                 return Err(Done::failed(1, ""));
@@ -58,7 +58,7 @@ pub fn run(world: &mut World, name: &HostName, op: &RestoreOp) -> Result<(), Don
             swap(files, data, &new, kept)?;
             files.remove(&staged(data)).map_err(cannot_write(data))?;
         }
-        RestoreOp::Unplace { data, kept } => {
+        RestoreOp::Unplace { data, kept, .. } => {
             files.make_dirs(&staged(data), 0o700).map_err(cannot_write(data))?;
             swap(files, data, kept, &staged(data).join("member"))?;
         }

@@ -49,7 +49,7 @@ async fn find(side: Side) -> String {
     let files = side.reader().on(&host).databases(&at("data"), &at("snap"), vec![at("none")]).await.expect("a list");
     let mut paths: Vec<_> = files.iter().map(|file| &file.path).filter(|path| path.starts_with(DIR)).collect();
     paths.sort();
-    let ids = side.reader().on(&host).etcd_data(&at("data")).await.expect("an answer").map(|data| data.member);
+    let ids = side.reader().on(&host).etcd_data_in(&at("data"), None).await.expect("an answer").map(|data| data.member);
     format!("{paths:?} {ids:?}")
 }
 
@@ -59,13 +59,13 @@ pub async fn all(twin: &mut Twin) {
     {
         twin.op(name, HOST, Look::ReadParts { path: at("snap").join(name), parts }).await;
     }
-    let place = RestoreOp::Place { data: at("data"), kept: at("data/old") };
+    let place = RestoreOp::Place { data: at("data"), wal: None, kept: at("data/old") };
     twin.op("garbage is not staged", HOST, stage("snap/garbage.db")).await;
     twin.op("nothing to place", HOST, place.clone()).await;
     twin.op("staged", HOST, stage("snap/one.db")).await;
     twin.both("master01: the revision is raised", raise).await;
     twin.tried(Look::FindDatabases { data: at("data"), backups: at("snap"), named: Vec::new() });
-    let unplace = RestoreOp::Unplace { data: at("data"), kept: at("data/old") };
+    let unplace = RestoreOp::Unplace { data: at("data"), wal: None, kept: at("data/old") };
     for (case, op) in
         [("placed", place), ("taken back", unplace), ("dropped", RestoreOp::DropStaged { data: at("data") })]
     {
