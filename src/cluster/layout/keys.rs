@@ -106,6 +106,7 @@ impl EtcdKeys {
         let default = EtcdLayout::default();
         let pki = self.pki.unwrap_or(default.pki);
         EtcdLayout {
+            wal: None,
             runs: default.runs,
             unit: self.unit.unwrap_or(default.unit),
             unit_file: self.unit_file.unwrap_or(default.unit_file),
