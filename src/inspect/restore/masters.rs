@@ -8,10 +8,11 @@ use super::contents::OldMember;
 use crate::{
     cluster::{Change, Cluster, HostName, Node, Role},
     formats::flags,
-    inspect::{Checked, Component, Components, HostModel, POD_PROGRAMS, preflight},
+    inspect::{Checked, Component, Components, HostModel, POD_PROGRAMS, Runs, preflight},
     remote::{
         Reader, RemoteError,
         etcd::{EtcdAccess, EtcdLook, OwnStatus},
+        script::processes::Program,
     },
 };
 
@@ -72,8 +73,11 @@ pub(super) async fn find_survivors(checked: &mut Checked, remote: &Reader) -> Re
     for (node, model) in reached.into_iter().zip(models) {
         let HostModel { components, layout, etcd: Some(etcd) } = model? else { continue };
         let data = once.on(&node.name).etcd_data(&layout.etcd).await?;
-        // A retired master can still have its unit.
-        if node.role == Role::Removed && data.is_none() && !etcd.is_running() {
+        // A retired master can still have its units, but no manifests.
+        let can_serve = components
+            .get(Program::Apiserver)
+            .is_some_and(|one| one.is_running() || matches!(one.runs, Runs::StaticPod(_)));
+        if node.role == Role::Removed && data.is_none() && !etcd.is_running() && !can_serve {
             continue;
         }
         cluster.layouts.set(&node.name, layout);

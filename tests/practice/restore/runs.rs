@@ -1,6 +1,14 @@
 //! Whole restores, and what follows them.
 
-use banister::{engine::questions::Style, inspect::Code, practice::Fault, procedures::Restore};
+use std::sync::Arc;
+
+use banister::{
+    cluster::{Node, Role},
+    engine::questions::Style,
+    inspect::Code,
+    practice::Fault,
+    procedures::Restore,
+};
 
 use super::outage::{LAYOUTS, MASTERS, Outage, from, newest, overwriting};
 
@@ -61,6 +69,16 @@ async fn empty_hosts_take_the_places_of_the_lost_masters() {
         assert_eq!(outage.voters(), 3);
         assert!(outage.objects(|store| store.nodes.keys().all(|node| !node.starts_with("master02"))));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_master_that_is_to_be_removed_stops_too() {
+    let mut outage = Outage::new("kubeadm");
+    outage.strike(&MASTERS[1..], |host| Fault::DataLost { host });
+    let masters = &mut Arc::make_mut(&mut outage.file).masters;
+    masters.remove.extend(masters.keep.pop().map(|node| Node { role: Role::Removed, ..node }));
+    let told = outage.finish(newest()).await;
+    assert!(told.operations.contains(&"master03: stop kube-apiserver".into()));
 }
 
 #[tokio::test(start_paused = true)]
