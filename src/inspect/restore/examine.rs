@@ -165,7 +165,7 @@ impl Search<'_> {
             (chosen.source.place.host() != Some(one.host()), endpoint_on.as_ref() != Some(one.host()))
         });
         let latest = sources.iter().find(|source| !source.members().is_empty());
-        let lost = find_lost(file, &survivors, latest.map_or(&[], Source::members));
+        let lost = find_lost(file, self.remote, &survivors, latest.map_or(&[], Source::members)).await;
         let name = stopped.map_or(name, |last| last.name.clone());
         let earlier = self.checked.observed.last_restore.iter().flat_map(|last| last.record.lost.iter().copied());
         let mut addresses: BTreeSet<_> = lost.iter().filter_map(|one| one.address).chain(earlier).collect();

@@ -132,8 +132,19 @@ fn address_of(cluster: &Cluster, member: &OldMember) -> Option<IpAddr> {
     flags::urls_with(&member.peer_urls.join(","), resolve).first().map(|url| url.address)
 }
 
+/// The address of a member with a DNS name, as the host `via` sees it.
+async fn resolve(remote: &Reader, via: &HostName, member: &OldMember) -> Option<IpAddr> {
+    let url: hyper::Uri = member.peer_urls.first()?.parse().ok()?;
+    remote.on(via).resolve(url.host()?).await.ok()?.into_iter().find(|address| !address.is_loopback())
+}
+
 /// The masters of the cluster `file` that do not answer, and the members that it does not list.
-pub(super) fn find_lost(file: &Checked, survivors: &[Survivor], members: &[OldMember]) -> Vec<Lost> {
+pub(super) async fn find_lost(
+    file: &Checked,
+    remote: &Reader,
+    survivors: &[Survivor],
+    members: &[OldMember],
+) -> Vec<Lost> {
     let cluster = &file.cluster;
     let answers =
         |address| cluster.masters.all().any(|node| node.address == address && file.observed.host(&node.name).is_some());
@@ -142,7 +153,10 @@ pub(super) fn find_lost(file: &Checked, survivors: &[Survivor], members: &[OldMe
         cluster.masters.all().filter(|node| !answers(node.address) && (node.role != Role::Removed || was_member(node)));
     let mut lost: Vec<_> = silent.map(|node| Lost { name: node.name.clone(), address: Some(node.address) }).collect();
     for member in members.iter().filter(|member| survivors.iter().all(|survivor| !survivor.is(member))) {
-        let address = address_of(cluster, member);
+        let address = match address_of(cluster, member) {
+            None => resolve(remote, survivors[0].host(), member).await,
+            known => known,
+        };
         if cluster.masters.all().all(|node| Some(node.address) != address) {
             let unnamed = || address.map_or_else(|| member.peer_urls.join(","), |address| address.to_string());
             lost.push(Lost {

@@ -54,8 +54,9 @@ pub fn resolved(world: &World, url: &str) -> Option<(IpAddr, u16)> {
     let (host, port) = url.split_once("://")?.1.rsplit_once(':')?;
     let named = || {
         let members = world.etcd.clusters.values().flat_map(|c| c.members.values().map(|m| (c.id, m)));
-        let (cluster, member) = members.into_iter().find(|(_, m)| m.peer_urls.iter().any(|u| u == url))?;
-        Some(world.hosts.get(&world.etcd.of_member(cluster, member.id)?.host)?.address)
+        let mut named = members.filter(|(_, m)| m.peer_urls.iter().any(|u| u == url));
+        let process = named.find_map(|(cluster, member)| world.etcd.of_member(cluster, member.id))?;
+        Some(world.hosts.get(&process.host)?.address)
     };
     Some((host.trim_matches(['[', ']']).parse().ok().or_else(named)?, port.parse().ok()?))
 }

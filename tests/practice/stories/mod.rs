@@ -146,6 +146,13 @@ fn a_killed_add_keeps_the_keys_of_a_master_that_has_joined() {
     assert!(played.wrong.is_none(), "{played}");
 }
 
+/// The cluster file lacks a master that still runs, and its member has a DNS name.
+#[test]
+fn a_restore_finds_a_running_member_by_its_name() {
+    let played = play(&generate::story(167));
+    assert!(played.wrong.is_none() && played.to_string().contains("master01 is not off"), "{played}");
+}
+
 #[test]
 #[ignore = "long: 5,000 stories"]
 fn many_stories() {
