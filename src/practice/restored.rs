@@ -8,7 +8,6 @@ use super::{
 };
 use crate::{
     cluster::{BackupName, Cluster, Node},
-    inspect::restore::{ID, Record},
     remote::op::{Content, Do, FirstMember, Op, Owner, Put, RestoreOp},
 };
 
@@ -21,9 +20,9 @@ pub(super) fn restore(world: &mut World, cluster: &Cluster, node: &Node) -> Resu
         failure => Err(failure.stderr),
     };
     let etcd = world.etcd.of_unit(&node.name, process::ETCD_POD).cloned().ok_or("etcd does not run")?;
-    let token = BackupName { at: jiff::Timestamp::now(), procedure: ID.into(), hosts: Vec::new() }.to_string();
+    let token = BackupName { at: jiff::Timestamp::now(), procedure: "restore".into(), hosts: Vec::new() }.to_string();
     let dir = cluster.backup_dir.join(&token);
-    let marks = [Record::api_mark(&dir), cluster.backup_dir.join(BackupName::complete(&token))];
+    let marks = [dir.join("api-started"), cluster.backup_dir.join(BackupName::complete(&token))];
     let [bin, snapshot, count] = ["bin", "source.db", "keys"].map(|name| dir.join(name));
     let data = &etcd.config.data;
     let kept = data.join(format!("member.before-{token}"));
@@ -43,19 +42,22 @@ pub(super) fn restore(world: &mut World, cluster: &Cluster, node: &Node) -> Resu
     ] {
         run(world, op.into())?;
     }
-    let record = Record {
-        format: Record::FORMAT,
-        cluster: world.hosts.get(&node.name).and_then(|host| disk::stored_in(host, data)).map_or(0, |ids| ids.cluster),
-        revision: REVISION,
-        source: format!("{}:etcd", node.name),
-        members: cluster.masters.keep.len(),
-        stopped: vec![node.address],
-        lost: cluster.masters.keep.iter().filter(|other| *other != node).map(|other| other.address).collect(),
-    };
-    let content = Content::Text(serde_json::to_string(&record).unwrap_or_default());
+    let ids = world.hosts.get(&node.name).and_then(|host| disk::stored_in(host, data));
+    let lost: Vec<_> = cluster.masters.keep.iter().filter(|other| *other != node).map(|other| other.address).collect();
+    let record = serde_json::json!({
+        "format": 1,
+        "cluster": ids.map(|ids| ids.cluster),
+        "revision": REVISION,
+        "source": format!("{}:etcd", node.name),
+        "members": cluster.masters.keep.len(),
+        "stopped": [node.address],
+        "lost": lost,
+    });
+    let content = Content::Text(record.to_string());
     run(
         world,
-        Put::WriteFile { path: Record::path(&dir), content, mode: 0o600, owner: Owner::root(), backup: None }.into(),
+        Put::WriteFile { path: dir.join("restore.json"), content, mode: 0o600, owner: Owner::root(), backup: None }
+            .into(),
     )?;
     marks.into_iter().try_for_each(|path| run(world, Do::MakeDir { path, mode: 0o700, owner: Owner::root() }.into()))
 }

@@ -10,11 +10,11 @@ use banister::{
 
 use super::{
     outage::{Kill, LAYOUTS, Outage, from, newest, overwriting, until},
-    witness,
+    referee,
 };
 use crate::{practice::guard::jump_host::everything, support::harness::differences};
 
-/// The files and what runs, without the copies that a restore makes.
+/// The files and processes, without the copies that a restore makes.
 fn state(outage: &Outage) -> BTreeMap<String, String> {
     let mut state = everything(&outage.desk.practice);
     state.retain(|key, _| !["member ", ":/root", ".banister-restore"].iter().any(|part| key.contains(part)));
@@ -106,7 +106,7 @@ async fn kill_across_the_run(layout: &str, stride: usize) {
                     outage.run(until("etcd", restore)).await.ends(Outcome::Done);
                 }
                 assert_undone(&mut outage, &before).await;
-                assert!(outage.desk.practice.with(|world| witness::current(world).leader.is_some()));
+                assert!(outage.desk.practice.with(|world| referee::current(world).leader.is_some()));
                 assert_eq!(outage.maps(), ["newer", "saved"]);
             } else {
                 outage.machine = ["a", "b"][turn % 2];
@@ -135,4 +135,4 @@ macro_rules! killed {
     )*};
 }
 
-killed! { kubeadm "kubeadm" 13 hand_built "etcd-3.4" 29 units "kubeasz" 23 without_learners "etcd-3.3" 31 }
+killed! { kubeadm "kubeadm" 17 hand_built "etcd-3.4" 29 units "kubeasz" 23 without_learners "etcd-3.3" 31 }

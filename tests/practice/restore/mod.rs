@@ -1,10 +1,10 @@
-//! `banister restore`. The [`witness`] judges each command of these tests by the state of the simulator.
+//! `banister restore`. The [`referee`] judges each command of these tests by the state of the simulator.
 
 mod blocked;
 mod command;
 mod guard;
 mod interrupted;
 mod outage;
+pub mod referee;
 mod runs;
 mod sources;
-pub mod witness;

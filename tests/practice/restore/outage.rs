@@ -31,7 +31,7 @@ use banister::{
 use serde_json::json;
 use tokio::sync::{Notify, mpsc};
 
-use super::witness::{self, Witness};
+use super::referee::{self, Referee};
 use crate::{
     practice::guard::jump_host::everything,
     support::{
@@ -160,7 +160,7 @@ impl Outage {
 
     pub fn objects<T>(&self, work: impl FnOnce(&mut Store) -> T) -> T {
         self.desk.practice.with(|world| {
-            let id = witness::current(world).id;
+            let id = referee::current(world).id;
             work(world.kube.stores.get_mut(&id).unwrap())
         })
     }
@@ -176,12 +176,12 @@ impl Outage {
     }
 
     pub fn voters(&self) -> usize {
-        self.desk.practice.with(|world| witness::current(world).voters().count())
+        self.desk.practice.with(|world| referee::current(world).voters().count())
     }
 
     pub fn snapshot(&self) -> Vec<u8> {
         self.desk.practice.with(|world| {
-            let etcd = witness::current(world);
+            let etcd = referee::current(world);
             etcd.database(etcd.leader.unwrap()).snapshot()
         })
     }
@@ -232,7 +232,7 @@ impl Outage {
             style: self.style,
             kill: self.kill.take(),
             killed: Notify::new(),
-            witness: practice.with(|world| Witness::of(world, may_end_quorum)).into(),
+            referee: practice.with(|world| Referee::of(world, may_end_quorum)).into(),
             notes: Mutex::default(),
         });
         practice.set_hook(Some(attendant.clone()));
@@ -266,7 +266,7 @@ impl Outage {
     pub async fn finish(&mut self, goal: impl Into<Goal>) -> Told {
         let told = self.run(Task::whole(goal)).await;
         told.ends(Outcome::Done);
-        assert_eq!(self.desk.practice.with(|world| witness::flaw(world)), None);
+        assert_eq!(self.desk.practice.with(|world| referee::flaw(world)), None);
         told
     }
 
@@ -306,7 +306,7 @@ struct Attendant {
     style: Style,
     kill: Option<Kill>,
     killed: Notify,
-    witness: Mutex<Witness>,
+    referee: Mutex<Referee>,
     notes: Mutex<Notes>,
 }
 
@@ -327,7 +327,7 @@ impl Hook for Attendant {
 
     async fn after(&self, change: &Mutation) -> Reply {
         let operation = format!("{}: {}", change.host, change.what);
-        let wrong = self.practice.with(|world| self.witness.lock().unwrap().look(world));
+        let wrong = self.practice.with(|world| self.referee.lock().unwrap().look(world));
         self.notes.lock().unwrap().wrong.extend(wrong.map(|wrong| format!("{operation}: {wrong}")));
         self.notes.lock().unwrap().operations.push(operation);
         self.end_if_killed().await;

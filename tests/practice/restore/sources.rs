@@ -16,7 +16,7 @@ use banister::{
 
 use super::{
     outage::{LAYOUTS, MAPS, MASTERS, Outage, from, newest, overwriting},
-    witness::DATA,
+    referee::DATA,
 };
 
 const PAGE: usize = 4096;

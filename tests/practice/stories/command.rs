@@ -43,7 +43,7 @@ use super::{
     judge::{self, Broken, Vitals, Wrong},
 };
 use crate::practice::others;
-use crate::practice::restore::witness::Witness;
+use crate::practice::restore::referee::Referee;
 
 /// No command takes so long, even if several waits time out.
 const ENDLESS: Duration = Duration::from_hours(3);
@@ -91,7 +91,7 @@ struct Seen {
     kinds: Vec<&'static str>,
     vitals: Vitals,
     /// Judges a restore and its undo, in place of the vitals.
-    witness: Witness,
+    referee: Referee,
     operations: usize,
     has_changed: bool,
     outage_was_announced: bool,
@@ -118,7 +118,7 @@ impl Attendant {
             acting: None,
             kinds: Vec::new(),
             vitals: practice.with(|world| Vitals::of(world)),
-            witness: practice.with(|world| Witness::of(world, command.verb == Verb::Restore(Overwrite::Always))),
+            referee: practice.with(|world| Referee::of(world, command.verb == Verb::Restore(Overwrite::Always))),
             operations: 0,
             has_changed: false,
             outage_was_announced: false,
@@ -219,7 +219,7 @@ impl Attendant {
     /// Compares the cluster with how it was at the last look.
     pub fn look(&self, when: &str) {
         if self.replaces_etcd() {
-            let flaw = self.practice.with(|world| self.seen.lock().unwrap().witness.look(world));
+            let flaw = self.practice.with(|world| self.seen.lock().unwrap().referee.look(world));
             if let Some(flaw) = flaw {
                 self.blame(Broken::BadRestore, format!("{flaw}, {when}"));
             }

@@ -19,7 +19,7 @@ use banister::{
     },
 };
 
-use crate::practice::{others, restore::witness::current as etcd};
+use crate::practice::{others, restore::referee::current as etcd};
 
 /// The promise that a story has broken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

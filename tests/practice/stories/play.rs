@@ -24,7 +24,7 @@ use super::{
     judge::{self, Broken, Health, Wrong},
     shape::{File, Listed, Shape},
 };
-use crate::practice::restore::witness;
+use crate::practice::restore::referee;
 use crate::practice::{
     matrix::in_still_time,
     others::{self, Rewritten, YEAR},
@@ -191,7 +191,7 @@ impl Site {
         } else if attendant.replaces_etcd() {
             let is_done = command.verb != Verb::Undo && told.ended.ending == Ending::Done;
             self.practice
-                .with(|world| witness::flaw(world))
+                .with(|world| referee::flaw(world))
                 .filter(|_| is_done)
                 .and_then(|flaw| wrong(Broken::BadRestore, flaw))
         } else if health.has_leader && !now.has_leader && !attendant.outage_was_announced() {

@@ -43,7 +43,7 @@ struct Copy {
     sum: String,
 }
 
-pub struct Witness {
+pub struct Referee {
     may_end_quorum: bool,
     copies: BTreeSet<Copy>,
     in_place: BTreeSet<u64>,
@@ -61,7 +61,7 @@ fn copies<'w>(world: &'w World, host: &'w Host) -> impl Iterator<Item = Copy> + 
     })
 }
 
-impl Witness {
+impl Referee {
     pub fn of(world: &World, may_end_quorum: bool) -> Self {
         let used = || world.etcd.clusters.values().filter(|etcd| !is_unused(world, etcd.id));
         let has_quorum = |etcd: &&Cluster| {
