@@ -86,7 +86,8 @@ fn start_control_plane(cx: &Arc<Ctx>, recovery: &Arc<Recovery>, one: &Survivor) 
 
 /// Takes the lost masters out of all lists, so that no client reaches one that returns.
 fn update_clients(cx: &Arc<Ctx>, recovery: &Recovery) -> Vec<SharedStep> {
-    let list = MasterList::of(&cx.cluster);
+    let mut list = MasterList::of(&cx.cluster);
+    list.serving.retain(|node| recovery.serves(node));
     // A master that has returned is new to the lists of apiservers.
     let (new, serving) = list.serving.iter().cloned().partition(|node| recovery.record.lost.contains(&node.address));
     let apiservers = MasterList { serving, new, gone: list.gone.clone() };
@@ -196,8 +197,10 @@ impl Procedure for Restore {
         if !cx.observed.rebuild.ca.is_empty() {
             steps.push(after_api(cx, recovery, on_host(cx, &recovery.first().node, role::GiveRole)));
         }
-        steps.extend(others.into_iter().map(rejoin));
-        for one in recovery.others().iter().filter(|_| recovery.has_kubernetes()) {
+        // The etcd of a half-added master may never have worked.
+        let has_served = |one: &&Survivor| one.has_apiserver() || one.stored.is_some() || !recovery.has_kubernetes();
+        steps.extend(others.into_iter().filter(has_served).map(rejoin));
+        for one in recovery.others().iter().filter(|one| one.has_apiserver()) {
             steps.extend(start_control_plane(cx, recovery, one));
         }
         steps.extend(update_clients(cx, recovery).into_iter().map(|step| after_api(cx, recovery, step)));

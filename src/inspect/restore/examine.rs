@@ -162,7 +162,11 @@ impl Search<'_> {
         let endpoint_on = self.endpoint_on();
         let mut survivors = self.survivors.to_vec();
         survivors.sort_by_key(|one| {
-            (chosen.source.place.host() != Some(one.host()), endpoint_on.as_ref() != Some(one.host()))
+            (
+                chosen.source.place.host() != Some(one.host()),
+                !one.has_apiserver(),
+                endpoint_on.as_ref() != Some(one.host()),
+            )
         });
         let latest = sources.iter().find(|source| !source.members().is_empty());
         let lost = find_lost(file, self.remote, &survivors, latest.map_or(&[], Source::members)).await;

@@ -49,6 +49,11 @@ impl Survivor {
         list.split(',').map(|url| url.trim().to_owned()).collect()
     }
 
+    /// `false` for a master that is half added or half removed.
+    pub fn has_apiserver(&self) -> bool {
+        self.components.get(Program::Apiserver).is_some()
+    }
+
     pub(super) fn runs_all(&self) -> bool {
         POD_PROGRAMS.into_iter().filter_map(|program| self.components.get(program)).all(Component::is_running)
     }
@@ -135,7 +140,13 @@ fn address_of(cluster: &Cluster, member: &OldMember) -> Option<IpAddr> {
 /// The address of a member with a DNS name, as the host `via` sees it.
 async fn resolve(remote: &Reader, via: &HostName, member: &OldMember) -> Option<IpAddr> {
     let url: hyper::Uri = member.peer_urls.first()?.parse().ok()?;
-    remote.on(via).resolve(url.host()?).await.ok()?.into_iter().find(|address| !address.is_loopback())
+    remote
+        .on(via)
+        .resolve(url.host().filter(|name| !name.starts_with('-'))?)
+        .await
+        .ok()?
+        .into_iter()
+        .find(|address| !address.is_loopback())
 }
 
 /// The masters of the cluster `file` that do not answer, and the members that it does not list.

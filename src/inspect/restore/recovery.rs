@@ -2,7 +2,7 @@
 
 use super::{Lost, Record, Source, Survivor};
 use crate::{
-    cluster::{BackupName, HostName},
+    cluster::{BackupName, HostName, Node},
     remote::script::processes::Program,
 };
 
@@ -49,6 +49,11 @@ impl Recovery {
         self.survivors.iter().any(|one| {
             [Program::Apiserver, Program::Kubelet].into_iter().any(|program| one.components.get(program).is_some())
         })
+    }
+
+    /// Whether clients use this master afterwards. One that is half added or half removed gets only its etcd back.
+    pub fn serves(&self, node: &Node) -> bool {
+        !self.has_kubernetes() || self.others().iter().all(|one| one.node.name != node.name || one.has_apiserver())
     }
 
     /// Whether the kubelets can reach the API when these masters serve.

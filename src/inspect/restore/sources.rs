@@ -149,7 +149,9 @@ impl Search<'_> {
             all.iter_mut().filter(|source| source.contents.is_ok()).map(|source| self.read(source)).collect();
         stream::iter(reads).buffer_unordered(AT_ONCE).count().await;
         all.sort_by_key(|source| {
-            Reverse((source.revision(), source.is_current, matches!(source.place, Place::Member(_))))
+            let can_serve =
+                self.survivors.iter().any(|one| source.place.host() == Some(one.host()) && one.has_apiserver());
+            Reverse((source.revision(), source.is_current, can_serve, matches!(source.place, Place::Member(_))))
         });
         Ok(all)
     }

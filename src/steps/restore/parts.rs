@@ -99,7 +99,11 @@ pub(super) async fn edit_stopped(
 /// The kubelets that ran before, if they can reach the API when these masters serve.
 pub(super) fn kubelets(cx: &Ctx, recovery: &Recovery, serving: &[Survivor]) -> Option<KubeletsReport> {
     let runs = |node: &&Node| cx.observed.host(&node.name).is_some_and(|seen| seen.components.runs(Program::Kubelet));
-    let hosts = serving.iter().map(|one| &one.node).chain(cx.cluster.workers.iter().filter(runs));
+    let hosts = serving
+        .iter()
+        .filter(|one| one.has_apiserver())
+        .map(|one| &one.node)
+        .chain(cx.cluster.workers.iter().filter(runs));
     let addresses = hosts.flat_map(|node| node.ssh_address().into_iter().chain([node.address])).collect();
     let report = KubeletsReport { api: cx.api_at(&recovery.first().node), addresses, since: recovery.began };
     recovery.has_endpoint(serving).then_some(report)

@@ -42,6 +42,7 @@ impl StartApi {
     /// Leaves only members of the restored cluster in `--etcd-servers`: the apiserver would also use an old one that returns.
     async fn edit_servers(&self, cx: &Ctx, file: &FlagFile) -> Result<Option<Edit>> {
         let mut list = MasterList::of(&cx.cluster);
+        list.serving.retain(|node| self.0.serves(node));
         if self.is_first() {
             list.gone.extend(list.serving.drain(1..));
         }

@@ -48,7 +48,7 @@ impl Verify {
     }
 
     async fn ask_kubernetes(&self, cx: &Ctx, answers: &mut Answers) -> Result<()> {
-        for one in &self.0.survivors {
+        for one in self.0.survivors.iter().filter(|one| one.has_apiserver()) {
             let api = KubeLook::open(&cx.remote, &cx.api_at(&one.node)).await?;
             api.ready().await?;
             // An apiserver that lacks their key answers with an error.

@@ -111,7 +111,11 @@ pub fn flaw(world: &World) -> Option<String> {
             return Some(format!("{:?} is no working voter", member.peer_urls));
         };
         let serving = world.kube.processes.iter().filter(|one| one.host == own.host && one.serves(world.clock.now()));
-        if serving.count() != 3 {
+        // A master that is half added or half removed has none.
+        let mut files = ["/etc/kubernetes/manifests", "/etc/systemd/system"]
+            .into_iter()
+            .flat_map(|dir| world.hosts[&own.host].files.children(dir.as_ref()));
+        if serving.count() != 3 && files.any(|path| path.to_string_lossy().contains("kube-apiserver")) {
             return Some(format!("the control plane of {} is not whole", own.host));
         }
     }

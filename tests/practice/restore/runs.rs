@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use banister::{
     cluster::{Node, Role},
-    engine::questions::Style,
+    engine::{Outcome, questions::Style},
     inspect::Code,
     practice::Fault,
     procedures::Restore,
@@ -79,6 +79,15 @@ async fn a_master_that_is_to_be_removed_stops_too() {
     masters.remove.extend(masters.keep.pop().map(|node| Node { role: Role::Removed, ..node }));
     let told = outage.finish(newest()).await;
     assert!(told.operations.contains(&"master03: stop kube-apiserver".into()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_half_added_master_gets_only_its_etcd_back() {
+    let mut outage = Outage::with_empty_hosts("etcd-3.4", 1);
+    assert_eq!(outage.desk.add().await.outcome, Outcome::Done);
+    outage.lose_two();
+    outage.finish(newest()).await;
+    assert_eq!(outage.voters(), 2);
 }
 
 #[tokio::test(start_paused = true)]
