@@ -709,6 +709,7 @@
 "{host} is not off: port {port} of {address} is open": "{host} 没有关机：{address} 的端口 {port} 仍然开放"
 "banister cannot stop it, so it would serve its old data beside the restored cluster.": "banister 无法停止它，它会在恢复的集群之外继续提供旧数据。"
 "List it in the cluster file and fix its SSH, or power it off. Then run again.": "把它写入集群文件并修复 SSH，或将它关机。然后重新运行。"
+"This master has no etcd. Stop its apiserver, then run again.": "该 master 没有 etcd。停止它的 apiserver，然后重新运行。"
 "The restore would stop halfway.": "恢复会在中途停止。"
 "{name} is neither a unit nor a static pod": "{name} 既不是 unit，也不是静态 Pod"
 "Restore this cluster with its installer.": "用该集群的安装工具恢复。"

@@ -6,10 +6,11 @@ use futures::future::join_all;
 
 use super::{Place, Recovery, Survivor, texts::finding};
 use crate::{
-    cluster::Cluster,
+    cluster::{Cluster, Node},
+    formats::flags,
     inspect::{Checked, Code, Finding, Manifests, POD_PROGRAMS, Severity},
     lang,
-    remote::{Reader, RemoteError, Target, etcd::Version, timeout},
+    remote::{Reader, RemoteError, Target, etcd::Version, script::processes::Program, timeout},
 };
 
 /// Bytes for etcd's write-ahead log, or for its programs.
@@ -34,6 +35,7 @@ pub(super) async fn check(
 ) -> Result<Vec<Finding>, RemoteError> {
     let hosts = join_all(recovery.survivors.iter().map(|one| check_host(checked, remote, recovery, one)));
     let (hosts, mut findings) = tokio::join!(hosts, check_lost(&checked.cluster, remote, recovery));
+    findings.extend(checked.cluster.masters.remove.iter().filter_map(|node| check_apiserver(checked, node)));
     for found in hosts {
         findings.extend(found?);
     }
@@ -47,6 +49,22 @@ pub(super) async fn check(
         ));
     }
     Ok(findings)
+}
+
+/// A restore stops only masters that have etcd. An apiserver that uses only its own host cannot reach the restored data.
+fn check_apiserver(checked: &Checked, node: &Node) -> Option<Finding> {
+    let apiserver =
+        checked.observed.host(&node.name)?.components.get(Program::Apiserver).filter(|one| one.is_running())?;
+    let is_own =
+        |url: &str| flags::urls(url).iter().any(|url| url.address.is_loopback() || url.address == node.address);
+    let finding = finding(
+        Code::RestoreNotOff,
+        Severity::Block,
+        tr!("{host}: {name} still runs", host = node.name, name = Program::Apiserver.name()),
+        trs!("banister cannot stop it, so it would serve its old data beside the restored cluster."),
+        trs!("This master has no etcd. Stop its apiserver, then run again."),
+    );
+    (!apiserver.flag("etcd-servers")?.split(',').all(is_own)).then_some(finding)
 }
 
 /// Blocks for each lost host on which a port of a master is open.

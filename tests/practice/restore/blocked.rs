@@ -56,3 +56,16 @@ async fn a_restore_needs_a_source_and_space_on_each_master() {
     outage.strike(&["master03"], |host| Fault::DiskFull { host });
     outage.assert_blocked(from(file), "master03: /var/lib/etcd has 0 B free").await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_apiserver_on_a_master_without_etcd_blocks() {
+    let mut outage = Outage::new("etcd-3.4");
+    outage.strike(&MASTERS[1..], |host| Fault::DataLost { host });
+    outage.desk.host("master03", |host| {
+        for dir in ["/etc/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"] {
+            host.files.remove(format!("{dir}/etcd.service").as_ref()).unwrap();
+        }
+        host.units.remove("etcd");
+    });
+    outage.assert_blocked(newest(), "master03: kube-apiserver still runs").await;
+}

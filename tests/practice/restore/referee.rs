@@ -11,6 +11,7 @@ use banister::{
         },
         files::sha256,
         host::Host,
+        kube::process::Process,
         world::World,
     },
 };
@@ -34,6 +35,13 @@ pub fn current(world: &World) -> &Cluster {
     let counts = |id: &&u64| !is_unused(world, **id) || world.hosts.values().any(|host| in_place(host) == Some(**id));
     let all = world.kube.stores.keys().filter(counts).map(|id| &world.etcd.clusters[id]);
     all.max_by_key(|etcd| etcd.store.revision).unwrap()
+}
+
+/// Whether it is an apiserver that uses only its own host, which has no etcd: an undo of kubeadm's join has ended halfway.
+fn is_cut_off(world: &World, process: &Process) -> bool {
+    let manifests = world.hosts[&process.host].files.children("/etc/kubernetes/manifests".as_ref());
+    process.api.as_ref().is_some_and(|api| api.etcd.iter().all(|server| server.ip().is_loopback()))
+        && manifests.iter().all(|path| !path.to_string_lossy().contains("etcd"))
 }
 
 /// A database or a snapshot, wherever it is on its host.
@@ -82,7 +90,11 @@ impl Referee {
         let before = std::mem::replace(self, Self::of(world, self.may_end_quorum));
         // Without learners, a new voter takes the quorum until it starts.
         let has_stopped = |id: &&u64| world.etcd.clusters[*id].voters().all(|voter| !voter.name.is_empty());
-        let apiserver = world.kube.processes.iter().find(|process| process.is_apiserver() && process.exists());
+        let apiserver = world
+            .kube
+            .processes
+            .iter()
+            .find(|process| process.is_apiserver() && process.exists() && !is_cut_off(world, process));
         let is_replaced = self.in_place.difference(&before.in_place).any(|id| is_unused(world, *id));
         let highest = before.revisions.values().max().unwrap_or(&0);
         let mut restored = self
@@ -119,7 +131,12 @@ pub fn flaw(world: &World) -> Option<String> {
             return Some(format!("the control plane of {} is not whole", own.host));
         }
     }
-    let mut apiservers = world.kube.processes.iter().filter_map(|one| Some((&one.host, one.api.as_ref()?)));
+    let mut apiservers = world
+        .kube
+        .processes
+        .iter()
+        .filter(|one| !is_cut_off(world, one))
+        .filter_map(|one| Some((&one.host, one.api.as_ref()?)));
     let (host, _) = apiservers.find(|(host, api)| api.etcd(world, host) != Some(etcd.id))?;
     Some(format!("the apiserver on {host} does not serve the restored data"))
 }
