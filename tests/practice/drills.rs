@@ -426,6 +426,7 @@ async fn the_check_lists_the_cause_of_a_drill_first() {
         ("fresh-ca", "keys.differ"),
         ("monday-morning", "cert.expired"),
         ("lost-master", "etcd.dead-voter"),
+        ("burned-rack", "host.no-answer"),
     ];
     let mut found = Vec::new();
     for name in Drill::names().filter(|name| !["unit-fails", "stuck-learner"].contains(name)) {
