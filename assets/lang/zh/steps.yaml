@@ -560,7 +560,7 @@
 "{host} has no restored data yet": "{host} 上还没有恢复的数据"
 "{host}: etcd has several peer URLs; leave one in --initial-advertise-peer-urls": "{host}：etcd 有多个 peer URL；在 --initial-advertise-peer-urls 中只保留一个"
 "record the restore on the masters": "在 master 上记录本次恢复"
-"Overwrite an etcd that has quorum?": "覆盖有 quorum 的 etcd？"
+"Overwrite etcd, even if it has quorum?": "覆盖有 quorum 的 etcd？"
 "Are these {n} powered off: {hosts}?": "这 {n} 台主机是否已关机：{hosts}？"
 "{hosts} must stay off. If you can start them with their disks, do that instead": "{hosts} 必须保持关机。如果能带原磁盘启动，应改为启动它们"
 "the data comes from {place}": "数据来自 {place}"

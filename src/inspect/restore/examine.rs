@@ -183,7 +183,9 @@ impl Search<'_> {
             stopped: survivors.iter().map(|one| one.node.address).collect(),
             lost: addresses.into_iter().collect(),
         };
-        let ends_quorum = survivors.iter().any(Survivor::has_leader);
+        // Members without data can form a quorum at any moment.
+        let is_discarded = self.request.overwrite == Overwrite::Always && !chosen.source.is_current && lost.is_empty();
+        let ends_quorum = is_discarded || survivors.iter().any(Survivor::has_leader);
         Ok(Recovery { lost, ends_quorum, chosen: Some(chosen), ..self.recovery(file, name, record, survivors) })
     }
 

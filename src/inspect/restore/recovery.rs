@@ -18,7 +18,7 @@ pub struct Recovery {
     pub empty: Vec<HostName>,
     /// `None` if the restored data is in place.
     pub chosen: Option<Chosen>,
-    /// Whether an etcd that it stops has quorum.
+    /// Whether an etcd that it stops may have quorum.
     pub ends_quorum: bool,
     /// The master without which the kubelets cannot reach the API.
     pub endpoint_on: Option<HostName>,

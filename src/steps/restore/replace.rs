@@ -112,7 +112,7 @@ impl Replace {
     fn add_warnings(&self, cx: &Ctx, chosen: &Chosen, plan: &mut Plan) {
         let recovery = &self.0;
         if recovery.ends_quorum {
-            plan.view.condition = Some(tr!("Overwrite an etcd that has quorum?"));
+            plan.view.condition = Some(tr!("Overwrite etcd, even if it has quorum?"));
         }
         if !recovery.lost.is_empty() {
             let hosts = listed(recovery.lost.iter().map(|lost| lost.name.plain()));

@@ -44,7 +44,7 @@ fn an_older_snapshot_is_undone(lab: &Lab, desk: &Desk, snapshot: &str) {
 /// etcd can start empty after that, so the restore needs its flag.
 fn all_data_is_destroyed(lab: &Lab, desk: &Desk, snapshot: &str) {
     for master in &lab.masters {
-        lab.on(&master.name, "pkill -STOP -x etcd; rm -rf /var/lib/etcd/member");
+        lab.on(&master.name, "pkill -STOP -x etcd; rm -rf /var/lib/etcd/{member,wal}");
     }
     for master in &lab.masters {
         lab.on(&master.name, "pkill -KILL -x etcd");
