@@ -134,6 +134,9 @@ impl Session {
         let prepared = Box::pin(self.prepare(task, &checked)).await;
         if let Ok(prepared) = &prepared {
             checked.block(blockers_at_start(&prepared.steps).await);
+            if prepared.steps.is_empty() {
+                checked.block(Vec::from_iter(task.goal.refusal(&prepared.cx)));
+            }
         }
         let prepared = checked.observed.blocking().is_empty().then_some(prepared);
         Start { checked, prepared }

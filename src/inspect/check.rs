@@ -82,7 +82,7 @@ async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn
     if let Some(last) = &last_restore {
         remarks.extend(last.remove_lost(&mut file, once, members.as_ref().ok()).await);
     }
-    let emptied = entries::emptied(&file, once, members.as_ref().ok()).await;
+    let emptied = entries::emptied(&file, once, members.as_ref().ok(), last_restore.as_ref()).await;
     let once = &if emptied.is_empty() {
         once.clone()
     } else {

@@ -5,6 +5,7 @@ use super::{
     discover::hosts::{Names, member_addresses},
     owner::{member_of, owner},
     read_nodes,
+    restore::LastRestore,
     roles::MasterTraces,
 };
 use crate::{
@@ -22,12 +23,21 @@ pub(super) fn gone(old: &Node) -> (HostName, RemoteError) {
 
 /// Entries with `remove: true` for the voters whose hosts were reset or reinstalled. With them, such a host is a new master
 /// that replaces itself.
-pub(super) async fn emptied(file: &Cluster, remote: &Reader, members: Option<&Membership>) -> Vec<Node> {
+pub(super) async fn emptied(
+    file: &Cluster,
+    remote: &Reader,
+    members: Option<&Membership>,
+    restore: Option<&LastRestore>,
+) -> Vec<Node> {
     let Some(seen) = members.filter(|_| file.etcd_hosts.is_empty()) else { return Vec::new() };
     let mut old = Vec::new();
     for node in &file.masters.keep {
         let is_down = member_of(file, seen, node).is_some_and(|m| m.started() && !m.learner && m.status.is_err());
-        if !is_down || file.node(&node.name.old()).is_some() || !MasterTraces::read(file, remote, node).await.is_empty {
+        let is_dropped = restore.is_some_and(|last| last.has_dropped(file, seen, node)) && !file.has_old_address(node);
+        if !(is_down || is_dropped)
+            || file.node(&node.name.old()).is_some()
+            || !MasterTraces::read(file, remote, node).await.is_empty
+        {
             continue;
         }
         // With its settings, only the data is missing: for example, its disk is not mounted.

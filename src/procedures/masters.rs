@@ -200,6 +200,10 @@ impl Procedure for Masters {
         Some(mark(cx, CompleteAfter::Step(verify::ABOUT.kind)))
     }
 
+    fn fixes(&self, finding: &Finding) -> bool {
+        finding.code == Code::RestoreLostMaster
+    }
+
     fn headline(&self, cluster: &Cluster, changes: &dyn Fn(&Node) -> bool) -> String {
         describe(cluster, changes).unwrap_or_else(|| self.title().into())
     }

@@ -47,6 +47,11 @@ pub trait Procedure: Send + Sync {
         Box::pin(async { checked })
     }
 
+    /// Why it cannot run, if it has no step that could say so.
+    fn refusal(&self, _: &Ctx) -> Option<Finding> {
+        None
+    }
+
     /// The procedure that must come first in this state of the cluster. `local_dir` has the backups on this machine.
     fn instead(&self, _: &Checked, _local_dir: &std::path::Path) -> Option<Goal> {
         None

@@ -107,6 +107,8 @@ impl Procedure for Renew {
     fn severity(&self, finding: &Finding) -> Severity {
         match finding.code {
             Code::OwnClock | Code::HostClock => Severity::Block,
+            // Its restarts would start or end what the restore has stopped halfway.
+            Code::RestoreUnfinished => finding.severity,
             _ => finding.severity.min(Severity::Warn),
         }
     }

@@ -194,8 +194,9 @@ impl Procedure for Restore {
         let rejoin = |one: &Survivor| on_host(cx, &one.node, rejoin::Rejoin(recovery.clone(), one.clone()));
         steps.extend(added.into_iter().map(rejoin));
         steps.extend(start_control_plane(cx, recovery, recovery.first()));
-        if !cx.observed.rebuild.ca.is_empty() {
-            steps.push(after_api(cx, recovery, on_host(cx, &recovery.first().node, role::GiveRole)));
+        let is_rebuilt = !cx.observed.rebuild.ca.is_empty();
+        if is_rebuilt {
+            steps.extend(after_api(cx, recovery, vec![on_host(cx, &recovery.first().node, role::GiveRole)], true));
         }
         // The etcd of a half-added master may never have worked.
         let has_served = |one: &&Survivor| one.has_apiserver() || one.stored.is_some() || !recovery.has_kubernetes();
@@ -203,7 +204,12 @@ impl Procedure for Restore {
         for one in recovery.others().iter().filter(|one| one.has_apiserver()) {
             steps.extend(start_control_plane(cx, recovery, one));
         }
-        steps.extend(update_clients(cx, recovery).into_iter().map(|step| after_api(cx, recovery, step)));
+        steps.extend(after_api(
+            cx,
+            recovery,
+            update_clients(cx, recovery),
+            recovery.others().is_empty() && !is_rebuilt,
+        ));
         steps.push(on_cluster(cx, verify::Verify(recovery.clone())));
         steps
     }

@@ -33,7 +33,7 @@ if [ -f "$kubernetes/audit-policy.yaml" ]; then
   echo "admin-conf $(sha256sum <"$kubernetes/admin.conf" | cut -c1-16)"
   echo "agent-admin-conf $(sha256sum <"/proc/$(pgrep -f '^/pause cluster-agent')/root$kubernetes/admin.conf" | cut -c1-16)"
   # shellcheck disable=SC2012  # two known names
-  echo "etcd-mount $(mountpoint --quiet /var/lib/etcd && echo mounted) $(ls /var/lib/etcd | paste -sd' ')"
+  echo "etcd-mount $(mountpoint --quiet /var/lib/etcd && echo mounted) $(ls -I 'member.before-*' /var/lib/etcd | paste -sd' ')"
   echo "haproxy-file $(awk '$1 == "server" { print $3 }' /etc/haproxy/haproxy.cfg | paste -sd' ')"
   echo "haproxy-running $(curl --silent --max-time 5 'http://127.0.0.1:8404/stats;csv' |
     awk -F, '$1 == "apiserverbackend" && $2 != "BACKEND" { print $74 "=" substr($18, 1, 2) }' | paste -sd' ')"

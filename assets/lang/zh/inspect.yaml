@@ -783,3 +783,4 @@
 "etcd {lowest} is too old for a direct upgrade to {next}": "etcd {lowest} 版本过低，不能直接升级到 {next}"
 "After such an upgrade, etcd may not start.": "直接升级后，etcd 可能无法启动。"
 "No action needed now. Upgrade all members to {needed} or later first.": "目前无需处理。升级前先把所有成员升级到 {needed} 或更高版本。"
+"Start the host: etcd needs it for quorum. If too many masters are gone for good, power them off and use `banister restore`.": "启动该主机：etcd 需要它才能形成 quorum。如果太多 master 已无法恢复，将它们关机，然后使用 `banister restore`。"

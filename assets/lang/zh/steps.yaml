@@ -590,3 +590,4 @@
 "{percent} % of the quota": "已用配额的 {percent} %"
 "not needed: etcd has enough space": "不需要：etcd 空间充足"
 "etcd has lost its data": "etcd 的数据已丢失"
+"only if this step fails": "仅当本步骤失败时"

@@ -1,12 +1,17 @@
 //! Rule 2 in a restore, which stops members and moves their data although no quorum remains.
 
+use std::time::Duration;
+
 use super::Review;
 use crate::{
     cluster::HostName,
     guard::{GuardError, Impact, Replacement, Rule},
     inspect::read_running,
-    remote::{FileKind, op::Effect, script::processes::Program},
+    remote::{FileKind, op::Effect, script::processes::Program, timeout},
 };
+
+/// Time for a member that has not answered before. After a restart without quorum, it accepts connections, and lets them wait.
+const STILL_SILENT: Duration = Duration::from_millis(500);
 
 impl Review<'_> {
     /// Refuses the undo of a restore after the first start of an apiserver.
@@ -43,7 +48,7 @@ impl Review<'_> {
             self.remote.on(host).processes(&[Program::Etcd]).await?.iter().any(|etcd| etcd.ports.contains(&peer_port));
         let moves_data = self.is_now
             && effect.path().is_some_and(|path| path.starts_with(&self.site.cluster.layout(host).etcd.data));
-        let found = if runs && !ends_quorum && self.site.etcd.sees_leader(host).await {
+        let found = if runs && !ends_quorum && self.sees_leader(host).await {
             tr!("etcd on {host} has quorum, and the question did not say that it stops", host)
         } else if moves_data && runs {
             tr!("{host}: {name} still runs", host, name = "etcd")
@@ -57,6 +62,16 @@ impl Review<'_> {
         };
         self.refuse(Rule::WholeVoters.broken(Some(host), &found, trs!("run again, and check the new plan")));
         Ok(true)
+    }
+
+    async fn sees_leader(&self, host: &HostName) -> bool {
+        let mut survivors = self.site.observed.recovery.iter().flat_map(|recovery| &recovery.survivors);
+        let asked = self.site.etcd.sees_leader(host);
+        if survivors.any(|one| one.host() == host && one.etcd.is_listening() && one.status.is_none()) {
+            timeout(STILL_SILENT, asked).await.unwrap_or(false)
+        } else {
+            asked.await
+        }
     }
 
     async fn stored_cluster(&self, host: &HostName) -> Result<Option<u64>, GuardError> {

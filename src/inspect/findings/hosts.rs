@@ -69,7 +69,16 @@ fn check_connections(view: &View<'_>) {
         // Often, others operate these hosts.
         let works = node.role == Role::Etcd && view.member(node).is_some_and(Member::healthy);
         let severity = if works { Severity::Warn } else { unless_worker(node) };
-        let fix = if node.role == Role::Existing && is_dead {
+        let is_minority = (1..=view.cluster.masters.keep.len() / 2).contains(&view.current().count());
+        let lacks_quorum = match view.etcd {
+            Some(etcd) => is_dead && etcd.voters().margin() < 0,
+            None => unread(error) == Code::HostNoAnswer && is_minority,
+        };
+        let fix = if node.role == Role::Existing && lacks_quorum {
+            tr!(
+                "Start the host: etcd needs it for quorum. If too many masters are gone for good, power them off and use `banister restore`."
+            )
+        } else if node.role == Role::Existing && is_dead {
             tr!(
                 "{advice} If it is gone for good, power it off and replace it: run `banister ADDRESS` and choose \"Replace a dead master\", or give it `remove: true` in the cluster file, list a new master and run `banister apply`.",
                 advice = advice(error)

@@ -110,7 +110,7 @@ impl Search<'_> {
 
     /// Blocks if a backup that cannot be opened is newer than this revision: it can only lack its key.
     fn locked_backup(&self, sources: &[Source], ca: &BTreeSet<String>, revision: i64) -> Option<Finding> {
-        let mut newer = backups::list(self.local_dir);
+        let mut newer = self.backups.to_vec();
         newer.retain(|listed| listed.summary.revision > revision && !listed.summary.ca.is_disjoint(ca));
         let name = newer.iter().max_by_key(|listed| listed.summary.revision)?.path.display().to_string();
         let source = sources.iter().find(|source| source.place.to_string() == name && source.size == 0)?;

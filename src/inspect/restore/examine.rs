@@ -8,8 +8,8 @@ use std::{
 
 use super::{
     Chosen, LastRestore, Record, Recovery, Source, Survivor, limits,
-    masters::{find_lost, find_survivors, through_first},
-    sources::Search,
+    masters::{add_unlisted, find_emptied, find_lost, find_survivors, through_first},
+    sources::{Search, own_backups},
     texts,
 };
 use crate::{
@@ -60,12 +60,15 @@ pub async fn examine(
 ) -> Checked {
     let mut checked = file.clone();
     let mut findings = limits::of_preflight(&file);
+    let of_preflight = findings.len();
     let decide = async {
         let survivors = find_survivors(&mut checked, remote).await.map_err(|e| texts::unread(&e))?;
         let etcd =
             checked.etcd.as_ref().filter(|_| !survivors.is_empty()).ok_or_else(|| texts::no_survivor(&file.cluster))?;
         let now = jiff::Timestamp::now().as_second();
-        let search = Search { checked: &checked, remote, etcd, survivors: &survivors, request, local_dir, now };
+        let backups = &own_backups(local_dir, ca);
+        let search =
+            Search { checked: &checked, remote, etcd, survivors: &survivors, request, local_dir, backups, now };
         let recovery = match search.continued()? {
             Some(last) => search.resume(&file, last, &mut findings)?,
             None => search.begin(&file, ca, name, &mut findings).await?,
@@ -77,9 +80,11 @@ pub async fn examine(
         Ok(recovery) => {
             checked.etcd = checked.etcd.map(|etcd| through_first(&etcd, remote, &recovery.survivors));
             Arc::make_mut(&mut checked.cluster).masters.keep.sort_by_key(|node| node.name != *recovery.first().host());
+            add_unlisted(Arc::make_mut(&mut checked.cluster), &recovery);
             Arc::make_mut(&mut checked.observed).recovery = Some(Arc::new(recovery));
         }
-        Err(blocker) => findings.insert(0, blocker),
+        // A refused login explains what the search lacks.
+        Err(blocker) => findings.insert(of_preflight, blocker),
     }
     Arc::make_mut(&mut checked.observed).findings = findings;
     checked
@@ -182,6 +187,7 @@ impl Search<'_> {
             members: latest.map_or(survivors.len() + lost.len(), |source| source.members().len()),
             stopped: survivors.iter().map(|one| one.node.address).collect(),
             lost: addresses.into_iter().collect(),
+            emptied: find_emptied(self.checked, latest.map_or(&[], Source::members)),
         };
         // Members without data can form a quorum at any moment.
         let is_discarded = self.request.overwrite == Overwrite::Always && !chosen.source.is_current && lost.is_empty();

@@ -6,7 +6,7 @@ use futures::future::join_all;
 
 use super::contents::OldMember;
 use crate::{
-    cluster::{Change, Cluster, HostName, Node, Role},
+    cluster::{Change, Cluster, HostName, Node, Role, SshSettings},
     formats::flags,
     inspect::{Checked, Component, Components, HostModel, POD_PROGRAMS, Runs, preflight},
     remote::{
@@ -177,4 +177,32 @@ pub(super) async fn find_lost(
         }
     }
     lost
+}
+
+/// Addresses of the members whose hosts answer, and have no etcd any more.
+pub(super) fn find_emptied(checked: &Checked, members: &[OldMember]) -> Vec<IpAddr> {
+    let cluster = &checked.cluster;
+    let reached = cluster.masters.remove.iter().filter(|node| checked.observed.host(&node.name).is_some());
+    reached
+        .map(|node| node.address)
+        .filter(|address| members.iter().any(|member| address_of(cluster, member) == Some(*address)))
+        .collect()
+}
+
+/// Adds the lost masters that the cluster file lacks as removed ones, so that they leave all lists.
+pub(super) fn add_unlisted(cluster: &mut Cluster, recovery: &super::Recovery) {
+    for &address in &recovery.record.lost {
+        if cluster.hosts().all(|node| node.address != address) {
+            let known =
+                recovery.lost.iter().find(|lost| lost.address == Some(address) && cluster.node(&lost.name).is_none());
+            let name = known.map_or_else(|| HostName::new(address.to_string()), |lost| lost.name.clone());
+            cluster.masters.remove.push(Node {
+                name,
+                address,
+                role: Role::Removed,
+                comment: None,
+                ssh: SshSettings::default(),
+            });
+        }
+    }
 }

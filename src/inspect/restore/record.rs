@@ -1,6 +1,9 @@
 //! The record that a restore leaves on the masters, so that each machine can continue it, and knows its lost masters.
 
-use std::path::{Path, PathBuf};
+use std::{
+    net::IpAddr,
+    path::{Path, PathBuf},
+};
 
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
@@ -27,9 +30,12 @@ pub struct Record {
     /// Number of members before.
     pub members: usize,
     /// Addresses of the masters that it has stopped, the restored one first.
-    pub stopped: Vec<std::net::IpAddr>,
+    pub stopped: Vec<IpAddr>,
     /// Addresses of the masters that were off, now or in an earlier restore.
-    pub lost: Vec<std::net::IpAddr>,
+    pub lost: Vec<IpAddr>,
+    /// Addresses of the members whose hosts were reset or reinstalled.
+    #[serde(default)]
+    pub emptied: Vec<IpAddr>,
 }
 
 impl Record {
@@ -83,6 +89,14 @@ impl LastRestore {
         None
     }
 
+    /// Whether the restored data can have the node of a master that is not a member any more.
+    pub(in crate::inspect) fn has_dropped(&self, file: &Cluster, seen: &Membership, node: &Node) -> bool {
+        let mut dropped = self.record.lost.iter().chain(&self.record.emptied);
+        seen.cluster_id == self.record.cluster
+            && dropped.any(|address| *address == node.address)
+            && member_of(file, seen, node).is_none()
+    }
+
     /// Treats the lost masters that are still off as entries with `remove: true`.
     pub(in crate::inspect) async fn remove_lost(
         &self,
@@ -130,7 +144,10 @@ impl LastRestore {
                 trs!("Masters that it has stopped must not start with their old data."),
                 trs!("Continue it with `banister restore`."),
             );
-            let severity = if all_serve { Severity::Warn } else { Severity::Block };
+            // With expired certificates, only a renewal can help a restore that has no undo any more.
+            let needs_renewal =
+                self.has_api && observed.findings.iter().any(|finding| finding.code == Code::CertExpired);
+            let severity = if all_serve || needs_renewal { Severity::Warn } else { Severity::Block };
             findings.push(Finding { code: Code::RestoreUnfinished, severity, ..finding });
         }
         // Their fixes would start old members, or take the restored one for the wrong one.

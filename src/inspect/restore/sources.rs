@@ -2,6 +2,7 @@
 
 use std::{
     cmp::Reverse,
+    collections::BTreeSet,
     fmt,
     io::SeekFrom,
     os::unix::fs::MetadataExt,
@@ -105,8 +106,16 @@ pub(super) struct Search<'a> {
     pub request: &'a Request,
     /// Directory of the backups on this machine.
     pub local_dir: &'a Path,
+    pub backups: &'a [backups::Listed],
     /// In seconds since the epoch.
     pub now: i64,
+}
+
+/// The backups in `dir`, and those with this CA beside it: a cluster has another name by its file than by each of its addresses.
+pub(super) fn own_backups(dir: &Path, ca: &BTreeSet<String>) -> Vec<backups::Listed> {
+    let beside = dir.parent().into_iter().flat_map(std::fs::read_dir).flatten().flatten().map(|entry| entry.path());
+    let others = beside.filter(|other| other != dir).flat_map(|other| backups::list(&other));
+    others.filter(|listed| !listed.summary.ca.is_disjoint(ca)).chain(backups::list(dir)).collect()
 }
 
 /// A source in a form that tells its keys.
@@ -213,7 +222,7 @@ impl Search<'_> {
         let below = entries(self.local_dir).flat_map(|path| entries(&path).chain([path]));
         let mut paths: Vec<_> =
             below.filter(|path| path.extension().is_some_and(|extension| extension == "db")).collect();
-        paths.extend(backups::list(self.local_dir).into_iter().map(|listed| listed.path));
+        paths.extend(self.backups.iter().map(|listed| listed.path.clone()));
         let changed = |path: &Path| std::fs::metadata(path).map_or(0, |file| file.mtime());
         paths.sort_by_key(|path| Reverse(changed(path)));
         paths.truncate(NEWEST);

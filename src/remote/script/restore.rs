@@ -9,8 +9,8 @@ use super::{
 };
 use crate::remote::op::{FirstMember, RestoreOp, staged};
 
-/// Seconds for etcd to end by itself.
-const ETCD_ENDS: u32 = 10;
+/// Seconds for etcd to end by itself. Its log has each write that it has confirmed.
+const ETCD_ENDS: u32 = 3;
 
 /// `up FLAGS` starts an etcd on the current directory. It has only sockets in that directory, so no member and no other user
 /// reaches it. If it does not start, only its log's messages are shown: other fields can have values.

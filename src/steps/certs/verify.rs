@@ -31,7 +31,11 @@ async fn unknown_nodes(cx: &Ctx, foreign: &Foreign) -> Option<Finding> {
     let is_known = |n: &NodeSeen| {
         cluster.hosts().chain(&foreign.0).any(|h| Some(h.address) == n.address || cluster.node_name(h) == n.name)
     };
-    let nodes = join(seen.nodes.iter().filter(|node| !is_known(node)).map(|node| &node.name));
+    let is_lost = |n: &NodeSeen| {
+        let mut lost = cx.observed.last_restore.iter().flat_map(|last| &last.record.lost);
+        n.ready != crate::inspect::Ready::Yes && lost.any(|address| n.has_address(*address))
+    };
+    let nodes = join(seen.nodes.iter().filter(|node| !is_known(node) && !is_lost(node)).map(|node| &node.name));
     let what = tr!("nodes that are not in the cluster file: {nodes}", nodes);
     let fix = trs!("run `banister renew` with the address of a master now: it finds all nodes");
     (!nodes.is_empty()).then(|| Finding::block(None, what, trs!("their certificates can expire, too"), fix))

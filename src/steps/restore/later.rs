@@ -12,14 +12,24 @@ use crate::{
     steps::prelude::*,
 };
 
-pub fn after_api(cx: &Arc<Ctx>, recovery: &Arc<Recovery>, step: SharedStep) -> SharedStep {
-    Arc::new(AfterApi { cx: cx.clone(), recovery: recovery.clone(), step })
+/// `follows_api` is true if the question before them also starts the API. That one cannot show them.
+pub fn after_api(
+    cx: &Arc<Ctx>,
+    recovery: &Arc<Recovery>,
+    steps: Vec<SharedStep>,
+    follows_api: bool,
+) -> Vec<SharedStep> {
+    let hold = |(at, step)| -> SharedStep {
+        Arc::new(AfterApi { cx: cx.clone(), recovery: recovery.clone(), step, starts_question: follows_api && at == 0 })
+    };
+    steps.into_iter().enumerate().map(hold).collect()
 }
 
 struct AfterApi {
     cx: Arc<Ctx>,
     recovery: Arc<Recovery>,
     step: SharedStep,
+    starts_question: bool,
 }
 
 #[async_trait]
@@ -40,6 +50,10 @@ impl Step for AfterApi {
         self.step.skippable()
     }
 
+    fn starts_question(&self) -> bool {
+        self.starts_question
+    }
+
     fn has_fixed_plan(&self) -> bool {
         self.step.has_fixed_plan()
     }
@@ -56,7 +70,12 @@ impl Step for AfterApi {
     }
 
     async fn preview(&self) -> Result<Plan> {
-        self.step.preview().await
+        let mut plan = self.step.preview().await?;
+        if !plan.undo.is_empty() {
+            plan.view.undo.short = tr!("only if this step fails");
+            plan.view.undo.until.clone_from(&plan.view.undo.short);
+        }
+        Ok(plan)
     }
 
     async fn verify(&self) -> Result<Vec<String>> {

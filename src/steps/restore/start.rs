@@ -9,17 +9,13 @@ use crate::{
         restore::{AwaitKubelets, Launch, Part, TestWrite},
         wait::Wait,
     },
-    formats::{EditError, flags},
     inspect::{
         FlagSource,
         restore::{Record, Recovery, Survivor},
     },
     remote::script::processes::Program,
     steps::{
-        control_plane::{
-            flag_file::{FlagFile, SERVERS},
-            rollout::edit_flags,
-        },
+        control_plane::{flag_file::FlagFile, rollout::edit_flags},
         kubeadm::join::add_quoting,
         prelude::*,
     },
@@ -46,19 +42,8 @@ impl StartApi {
         if self.is_first() {
             list.gone.extend(list.serving.drain(1..));
         }
-        let change = |text: &str| {
-            Ok(edit_flags(&cx.cluster, &list, &file.source, &self.without_unlisted(cx, &file.source, text)?)?.0)
-        };
+        let change = |text: &str| Ok(edit_flags(&cx.cluster, &list, &file.source, text)?.0);
         edit_stopped(cx, self.1.host(), file.path(), change).await
-    }
-
-    /// A lost member can be missing in the cluster file.
-    fn without_unlisted(&self, cx: &Ctx, source: &FlagSource, text: &str) -> Result<String, EditError> {
-        let Some(old) = source.flag(text, SERVERS)? else { return Ok(text.to_owned()) };
-        let is_lost = |url: &str| flags::urls(url).iter().any(|url| self.0.record.lost.contains(&url.address));
-        let is_listed = |url: &str| cx.cluster.masters.all().any(|node| cx.cluster.client_url(node) == url);
-        let new = old.split(',').filter(|url| is_listed(url) || !is_lost(url)).collect::<Vec<_>>().join(",");
-        if new == old { Ok(text.to_owned()) } else { source.with_flag(text, SERVERS, &new) }
     }
 }
 

@@ -55,7 +55,9 @@ fn all_data_is_destroyed(lab: &Lab, desk: &Desk, snapshot: &str) {
     }
     restore(lab, &Desk::new(), &[]).with_code(0).saying("continues the restore");
     assert_eq!(kubectl(lab, &lab.masters[0], "k get configmap later --ignore-not-found"), "");
-    desk.run(&["undo", "--no-tui", "--auto-approve", "all"], &lab.cluster_file()).saying("nothing to do");
+    desk.run(&["undo", "--no-tui", "--auto-approve", "all"], &lab.cluster_file())
+        .with_code(4)
+        .saying("the API has started");
 }
 
 fn story(cluster: &[&str]) {

@@ -51,14 +51,14 @@ async fn an_undo_leaves_the_survivor_as_it_was() {
 
 #[tokio::test(start_paused = true)]
 async fn no_undo_follows_the_start_of_the_api() {
-    for (machine, answer) in [("a", "nothing to do"), ("b", "the API has started on the restored data")] {
+    for machine in ["a", "b"] {
         let mut outage = Outage::new("kubeadm");
         outage.lose_two();
         outage.run(until("etcd", newest())).await.ends(Outcome::Done);
         outage.machine = machine;
         outage.run(until("api", newest())).await.ends(Outcome::Done);
         outage.machine = "a";
-        outage.run_in_vain(Undo).await.says(answer);
+        outage.assert_blocked(Undo, "the API has started on the restored data").await;
     }
 }
 

@@ -153,6 +153,13 @@ fn a_restore_finds_a_running_member_by_its_name() {
     assert!(played.wrong.is_none() && played.to_string().contains("master01 is not off"), "{played}");
 }
 
+/// A renewal comes while a killed restore has parked the manifest of etcd.
+#[test]
+fn a_renewal_waits_for_a_stopped_restore() {
+    let played = play(&generate::story(735));
+    assert!(played.wrong.is_none(), "{played}");
+}
+
 #[test]
 #[ignore = "long: 5,000 stories"]
 fn many_stories() {
