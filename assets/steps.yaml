@@ -117,6 +117,25 @@ backup.clean:
       short: "无：下一步会创建新的快照"
       until: "无需回滚"
       cost: "无"
+  questions:
+    stale-snapshot:
+      answer: fixed
+      en:
+        ask: Why must a temporary snapshot not stay on a host?
+        choices:
+          - It has all Secrets, and takes space that etcd can need
+          - etcd would load it at its next start
+          - It blocks the compaction
+        why: >-
+          Anyone who reads the file can read each Secret that the apiserver does not encrypt.
+      zh:
+        ask: 为什么临时快照不能留在主机上？
+        choices:
+          - 它包含所有 Secret，还占用 etcd 可能需要的空间
+          - etcd 下次启动时会加载它
+          - 它会阻止压缩
+        why: >-
+          能读取该文件的人，就能读取 apiserver 未加密的所有 Secret。
 
 backup.save:
   expected_seconds: 10
@@ -207,6 +226,25 @@ backup.prune:
       short: "无：旧备份已删除"
       until: "无法回滚"
       cost: "较新的备份会保留"
+  questions:
+    prune-last:
+      answer: fixed
+      en:
+        ask: When may an old backup be deleted?
+        choices:
+          - After a new one is verified
+          - Before the new one, to free up space
+          - When its snapshot is a day old
+        why: >-
+          If the new backup fails, the old ones are all that you have.
+      zh:
+        ask: 什么时候可以删除旧备份？
+        choices:
+          - 新备份通过验证之后
+          - 在新备份之前，以便腾出空间
+          - 快照满一天时
+        why: >-
+          如果新备份失败，你就只剩下旧备份。
 
 rebuild.host:
   expected_seconds: 3
@@ -236,6 +274,25 @@ rebuild.host:
       short: "恢复主机名和防火墙"
       until: "恢复的数据就位之前"
       cost: "无"
+  questions:
+    old-masters-off:
+      answer: fixed
+      en:
+        ask: Why must all old masters be off?
+        choices:
+          - They have the same keys, so clients accept their other data
+          - Their certificates would be revoked
+          - The new host needs their machine ID
+        why: >-
+          A kubelet cannot tell two apiservers with the same CA apart.
+      zh:
+        ask: 为什么所有旧 master 都必须关机？
+        choices:
+          - 它们的密钥相同，客户端会接受它们不同的数据
+          - 它们的证书会被吊销
+          - 新主机需要它们的 machine ID
+        why: >-
+          kubelet 无法区分使用同一 CA 的两个 apiserver。
 
 rebuild.files:
   expected_seconds: 20
@@ -307,6 +364,25 @@ rebuild.balancers:
       short: "停止它们"
       until: "恢复的数据就位之前"
       cost: "没有主机持有虚拟 IP"
+  questions:
+    old-endpoint:
+      answer: fixed
+      en:
+        ask: How do the workers find the new master?
+        choices:
+          - The old endpoint leads to it
+          - The apiserver calls each kubelet
+          - They read its address from etcd
+        why: >-
+          Each kubeconfig has the endpoint, and no worker reads another one by itself.
+      zh:
+        ask: worker 如何找到新 master？
+        choices:
+          - 原来的 endpoint 指向它
+          - apiserver 逐个通知 kubelet
+          - 从 etcd 读取它的地址
+        why: >-
+          每个 kubeconfig 都写有 endpoint，worker 不会自己改用其他地址。
 
 rebuild.manifests:
   expected_seconds: 3
@@ -336,6 +412,25 @@ rebuild.manifests:
       short: "停止 kubelet，并删除这些清单"
       until: "恢复的数据就位之前"
       cost: "无"
+  questions:
+    empty-etcd:
+      answer: fixed
+      en:
+        ask: What would an apiserver on an empty etcd do?
+        choices:
+          - Tell the kubelets that they have no pods
+          - Refuse to start
+          - Collect the objects from the workers
+        why: >-
+          A kubelet stops each pod that the API does not list.
+      zh:
+        ask: apiserver 连接空的 etcd 会怎样？
+        choices:
+          - 告诉 kubelet 它们没有任何 Pod
+          - 拒绝启动
+          - 从 worker 收集对象
+        why: >-
+          API 中没有的 Pod 都会被 kubelet 停止。
 
 rebuild.role:
   expected_seconds: 10
@@ -363,6 +458,25 @@ rebuild.role:
       short: "无：master 需要该角色"
       until: "无法回滚"
       cost: "无"
+  questions:
+    role-of-new-name:
+      answer: fixed
+      en:
+        ask: Why does a node with a new name lack the taint?
+        choices:
+          - The restored data has only the old nodes
+          - A backup has no taints
+          - A restore deletes all taints
+        why: >-
+          kubelet registers a plain node. kubeadm would add the role, but it does not run here.
+      zh:
+        ask: 为什么使用新名字的节点没有污点？
+        choices:
+          - 恢复的数据中只有旧节点
+          - 备份不包含污点
+          - 恢复会删除所有污点
+        why: >-
+          kubelet 注册的是普通节点。角色本应由 kubeadm 添加，但这里不运行它。
 
 backup.snapshot:
   expected_seconds: 10
@@ -2914,6 +3028,25 @@ restore.fence:
       short: 无法回滚：恢复的数据已在使用
       until: API 首次启动后无法回滚
       cost: 从其他数据源重新恢复
+  questions:
+    two-return:
+      answer: fixed
+      en:
+        ask: Two of three old members return. What can happen?
+        choices:
+          - They have a quorum of their own, with the old data
+          - They copy the restored data
+          - They overwrite the restored data
+        why: >-
+          The new cluster ID keeps them out of the restored etcd, but they still know each other.
+      zh:
+        ask: 三个旧成员中有两个重新上线，可能发生什么？
+        choices:
+          - 它们用旧数据自己形成 quorum
+          - 它们复制恢复的数据
+          - 它们覆盖恢复的数据
+        why: >-
+          新的集群 ID 使它们无法加入恢复的 etcd，但它们彼此仍能通信。
 
 restore.api:
   expected_seconds: 10
@@ -3040,6 +3173,25 @@ restore.rejoin:
       short: 无法回滚：恢复的数据已在使用
       until: API 首次启动后无法回滚
       cost: 从其他数据源重新恢复
+  questions:
+    rejoin-data:
+      answer: fixed
+      en:
+        ask: Where does this member get its data?
+        choices:
+          - From the leader of the restored cluster
+          - From its old data directory
+          - From its apiserver's cache
+        why: >-
+          Its old directory has the old cluster ID, so it starts with an empty one.
+      zh:
+        ask: 该成员从哪里获得数据？
+        choices:
+          - 恢复后集群的 leader
+          - 它的旧数据目录
+          - 它的 apiserver 缓存
+        why: >-
+          旧目录中是旧的集群 ID，所以它从空目录启动。
 
 restore.further-api:
   expected_seconds: 10
@@ -3069,6 +3221,25 @@ restore.further-api:
       short: 无法回滚：恢复的数据已在使用
       until: API 首次启动后无法回滚
       cost: 从其他数据源重新恢复
+  questions:
+    api-after-vote:
+      answer: fixed
+      en:
+        ask: Why does this apiserver start only now?
+        choices:
+          - A learner refuses its requests
+          - Its certificate was not valid before
+          - Only one apiserver can start in a minute
+        why: >-
+          Only a voter serves writes and consistent reads.
+      zh:
+        ask: 为什么该 apiserver 现在才启动？
+        choices:
+          - learner 会拒绝它的请求
+          - 它的证书之前无效
+          - 每分钟只能启动一个 apiserver
+        why: >-
+          只有 voter 才处理写入和一致性读取。
 
 restore.verify:
   expected_seconds: 20

@@ -139,9 +139,9 @@ fn describe_etcd(model: &Model) -> (String, Tone) {
     let voters @ Voters { total, healthy, learners } = membership.voters();
     let (sign, spare, tone) = match voters.margin() {
         ..0 => ('✗', tr!("QUORUM LOST"), Tone::Bad),
-        _ if !membership.alarms.is_empty() => ('✗', tr!("ALARM"), Tone::Bad),
         0 => ('!', tr!("CAN LOSE 0 MORE"), Tone::Warn),
         spare if healthy < total => ('!', tr!("can lose {spare} more", spare), Tone::Warn),
+        _ if !membership.alarms.is_empty() => ('✗', tr!("ALARM"), Tone::Bad),
         spare => ('✓', tr!("can lose {spare} more", spare), Tone::Good),
     };
     let learners = if learners > 0 { tr!(", {n} learner" | ", {n} learners" % learners) } else { String::new() };

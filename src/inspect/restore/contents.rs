@@ -166,12 +166,12 @@ impl Database {
         for word in members.iter_mut().flat_map(|member| member.peer_urls.iter_mut().chain([&mut member.name])) {
             *word = clean::line(word);
         }
-        Ok(Contents {
-            revision: self.revision().await?.current,
-            renewed,
-            version: version.as_deref().and_then(Version::parse),
-            members,
-        })
+        let version = version.as_deref().and_then(Version::parse);
+        // 3.5.1 to 3.5.19 do not store a promotion in this file.
+        for member in members.iter_mut().filter(|_| matches!(version, Some(Version(3, 5, _)))) {
+            member.is_learner = false;
+        }
+        Ok(Contents { revision: self.revision().await?.current, renewed, version, members })
     }
 
     /// Both objects are among the oldest writes.

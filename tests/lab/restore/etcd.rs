@@ -65,6 +65,12 @@ fn story(version: &str) {
     data.assert_restored_on(&lab, &lab.masters);
     assert_eq!(etcdctl(&lab, &lab.masters[1], "get /of-old-members"), "");
     lab.lab(["check-etcd", "3"]);
+
+    // Both were learners first, and count as voters all the same.
+    for master in &lab.masters {
+        lab.on(&master.name, "systemctl stop etcd");
+    }
+    restore(&lab, &desk, &[]).with_code(4).saying("3 of 3 voters have their data");
 }
 
 /// Its tools cannot raise the revision.

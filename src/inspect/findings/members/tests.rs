@@ -129,8 +129,13 @@ fn every_alarm_blocks_with_its_own_fix() {
         let base = Base::with(|b| b.membership().alarms.push(Alarm { member: 2, kind: kind.into() }));
         let found = base.only(Block, &format!("alarm {kind} is on"));
         assert_eq!(found.host, Some(HostName::new("master02")));
-        assert!(found.fix.contains(fix) && found.fix.contains("alarm disarm"));
-        assert!(kind == "CORRUPT" || found.fix.contains("shows no CORRUPT"), "`alarm disarm` clears all alarms");
+        assert!(found.fix.contains(fix));
+        let disarms_by_hand = found.fix.contains("alarm disarm");
+        assert_eq!(disarms_by_hand, kind != "NOSPACE");
+        assert!(
+            !disarms_by_hand || kind == "CORRUPT" || found.fix.contains("shows no CORRUPT"),
+            "`alarm disarm` clears all alarms"
+        );
     }
 }
 
