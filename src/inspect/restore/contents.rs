@@ -171,6 +171,9 @@ impl Database {
         for member in members.iter_mut().filter(|_| matches!(version, Some(Version(3, 5, _)))) {
             member.is_learner = false;
         }
+        // A restore with etcdctl 3.3 or 3.4 leaves the earlier members in it, beside the new ones with the same URLs.
+        members.sort_by_key(|member| (member.peer_urls.clone(), member.is_learner, member.name.is_empty()));
+        members.dedup_by(|next, kept| next.peer_urls == kept.peer_urls);
         Ok(Contents { revision: self.revision().await?.current, renewed, version, members })
     }
 
