@@ -42,7 +42,7 @@ pub struct Data {
 impl Data {
     /// Needs no quorum. Leaves out what expires, or what controllers delete.
     pub fn on(lab: &Lab, host: &Host) -> Self {
-        let keys = etcdctl(lab, host, "get / --prefix --keys-only --consistency=s");
+        let keys = etcdctl(lab, host, "get / --prefix --keys-only --consistency=s --command-timeout 2m");
         let stays =
             |key: &&str| !["leases/", "/events/", "/pods/", "/endpointslices/"].iter().any(|kind| key.contains(kind));
         Self { header: status(lab, host), keys: keys.lines().filter(stays).map(str::to_owned).collect() }
