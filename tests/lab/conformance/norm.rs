@@ -70,7 +70,7 @@ impl Norm {
             Self::Unit | Self::Journal | Self::Processes | Self::Started => "process IDs, times in journals",
             Self::Lock => "times of a lock",
             Self::Order => "order of files in a directory",
-            Self::Database => "database files",
+            Self::Database => "snapshots and database files",
             Self::Made => "generated names in Kubernetes",
             Self::Chatter | Self::Quiet => "output of tools besides errors",
             Self::Members => "IDs of new members",
