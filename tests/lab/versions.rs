@@ -1,8 +1,10 @@
 //! One short story for each version of kubeadm whose `join` differs from the others.
 
+use std::time::Duration;
+
 use super::{
     discover::Operator,
-    hosts::{Lab, say},
+    hosts::{Lab, say, wait_for},
     masters::{self, APPLY, KUBEADM_AGREES},
     renew::{KUBECTL, succeeds},
     writer::Writer,
@@ -55,8 +57,12 @@ fn story(version: &str) {
     let join = lab.on("master01", JOIN_COMMAND);
     let address = third.address;
     lab.on(&third.name, &format!("{} --apiserver-advertise-address {address} --skip-phases preflight", join.trim()));
-    lab.on(&fourth.name, "kubeadm reset --force");
-    assert_eq!(lab.members().0, ["master01", &third.name]);
+    // If the API or etcd refuses so soon after a join, kubeadm only warns, and keeps the member.
+    wait_for("kubeadm to remove the member", Duration::from_secs(150), || {
+        let said = lab.on(&fourth.name, "kubeadm reset phase remove-etcd-member 2>&1");
+        say(said.clone());
+        if lab.members().0 == ["master01", &third.name] { Ok(()) } else { Err(said) }
+    });
 }
 
 /// One finding names both, and its command has the version of the cluster.
