@@ -35,3 +35,4 @@ fi
 [ ! -f remove ] || xargs rm -rf <remove
 [ ! -d root ] || cp -a root/. /
 while read -r unit; do systemctl enable "$unit"; done <units
+[ ! -f setup ] || bash setup

@@ -74,9 +74,9 @@ etcd_ready() {
   load_env
   local host
   if ! wait_for 60 "a healthy etcd" lab_etcdctl endpoint health; then
-    for host in $LAB_MASTERS; do
+    for host in "${MEMBERS[@]}"; do
       say "journal of etcd.service on $host"
-      ssh_to "$(address_of "$host")" journalctl --no-pager --lines 30 --unit etcd.service >&2 || true
+      ssh_to "$(address_of "$host")" sudo journalctl --no-pager --lines 30 --unit etcd.service >&2 || true
     done
     die "etcd did not become healthy"
   fi

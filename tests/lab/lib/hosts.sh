@@ -17,7 +17,7 @@ prefer_hosts() {
 }
 
 # How the hosts are reached, and their kind. Those of a kubeadm cluster differ.
-LAB_SSH_USER=root LAB_SSH_PORT=22 LAB_KUBEADM=0 LAB_PRODUCTION=0 LAB_UNITS=0
+LAB_SSH_USER=root LAB_SSH_PORT=22 LAB_KUBEADM=0 LAB_PRODUCTION=0 LAB_UNITS=0 LAB_INSTALLER='' LAB_ETCD_HOSTS=''
 
 # Everything about a running lab is read from its env file.
 load_env() {
@@ -117,7 +117,7 @@ cmd_status() {
 
 cmd_up() {
   UP_ETCD='' UP_MASTERS='' UP_BARE=2 UP_WORKERS=2 UP_KUBE=0 UP_KUBEADM=0 UP_LATE_ELECTIONS=0
-  UP_KUBERNETES='' UP_PRODUCTION=0 UP_UNUSUAL=0 UP_UNITS=0 UP_ENDPOINT='' UP_CERTIFICATES=''
+  UP_KUBERNETES='' UP_PRODUCTION=0 UP_UNUSUAL=0 UP_UNITS=0 UP_ENDPOINT='' UP_CERTIFICATES='' UP_INSTALLER='' UP_EXTERNAL=0
   local arguments=("$@")
   while (($#)); do
     case $1 in
@@ -126,6 +126,8 @@ cmd_up() {
       --late-elections) UP_LATE_ELECTIONS=1; shift ;;
       --kubeadm) UP_KUBEADM=1; shift ;;
       --units) UP_KUBEADM=1 UP_UNITS=1; shift ;;
+      --kubespray | --kubeasz) UP_KUBEADM=1 UP_INSTALLER+=${1#--}; shift ;;
+      --external-etcd) UP_EXTERNAL=1; shift ;;
       --kubernetes) UP_KUBERNETES=${2:?}; shift 2 ;;
       --no-endpoint) UP_ENDPOINT+=none; shift ;;
       --endpoint-address) UP_ENDPOINT+=address; shift ;;
@@ -138,6 +140,7 @@ cmd_up() {
       *) die "up: unknown argument $1" ;;
     esac
   done
+  layout_options
   kubeadm_options
   UP_ETCD=${UP_ETCD:-3.4.23} UP_MASTERS=${UP_MASTERS:-3}
   ((UP_MASTERS >= 1 && UP_MASTERS <= 3)) || die "up: --masters must be 1 to 3"
@@ -145,6 +148,7 @@ cmd_up() {
   local needs=(--etcd "$UP_ETCD")
   ((!UP_KUBE)) || needs+=(--kube)
   ((!UP_KUBEADM)) || needs=(--kubernetes "$UP_KUBERNETES")
+  [[ -z $UP_INSTALLER ]] || needs=("--$UP_INSTALLER")
   with_lock "$LAB_CACHE" cmd_prepare "${needs[@]}"
   ((!UP_UNITS)) || with_lock "$LAB_CACHE" nginx_root
   remove_hosts "$LAB_NAME"
@@ -156,26 +160,22 @@ cmd_up() {
   write_env
   make_keys
   write_cluster_file
-  if ((UP_UNITS)); then make_units; elif ((UP_KUBEADM)); then make_kubeadm; else make_pki; fi
+  if ((UP_KUBEADM)); then "make_$UP_LAYOUT"; else make_pki; fi
   ((!UP_KUBE)) || make_kube
   say "starting ${#HOSTS[@]} hosts"
   in_docker network inspect "$LAB_NETWORK" >/dev/null 2>&1 ||
     in_docker network create --driver bridge --opt "com.docker.network.bridge.name=$LAB_BRIDGE" --internal \
       --subnet "$LAB_NET.0/24" --gateway "$LAB_NET.1" "$LAB_NETWORK" >/dev/null
   between_hosts -C "$LAB_BRIDGE" 2>/dev/null || between_hosts -I "$LAB_BRIDGE"
-  local host jobs=()
-  for host in "${HOSTS[@]}"; do
-    start_host "$host" &
-    jobs+=($!)
-  done
-  for host in "${jobs[@]}"; do wait "$host" || die "a host did not start"; done
+  local host
+  in_parallel start_host "${HOSTS[@]}"
   prefer_hosts
   for host in "${HOSTS[@]}"; do
     wait_for 60 "$host to be up" host_runs "$host" || die "$host is not up"
   done
   rm -rf "$LAB_STATE/hosts"
   say "every host is up"
-  if ((UP_UNITS)); then units_ready; elif ((UP_KUBEADM)); then kubeadm_ready; else etcd_ready; fi
+  if ((UP_KUBEADM)); then "${UP_LAYOUT}_ready" </dev/null; else etcd_ready; fi
   ((!UP_KUBE)) || kube_ready
   ((!UP_KUBE)) || say "Kubernetes $KUBE_VERSION runs"
   say "up: etcd $UP_ETCD, masters ${MASTERS[*]}, bare ${BARE[*]:-none}, workers ${WORKERS[*]:-none}; state in $LAB_STATE"
@@ -222,9 +222,10 @@ remove_hosts() {
 }
 
 # Names and addresses mirror the runbook's: .37 on for the masters, .40 on for those that join, .51 on for the workers.
+# Hosts that have only etcd are at .61 on. MEMBERS are the hosts of etcd, whichever they are.
 name_hosts() {
   local i
-  MASTERS=() BARE=() WORKERS=() HOSTS=()
+  MASTERS=() BARE=() WORKERS=() ETCD_HOSTS=() HOSTS=()
   declare -gA ADDRESS=()
   for ((i = 1; i <= UP_MASTERS; i++)); do
     MASTERS+=("master0$i")
@@ -241,6 +242,13 @@ name_hosts() {
     ADDRESS[$(printf 'node%02d' "$i")]=$LAB_NET.$((50 + i))
   done
   HOSTS=("${MASTERS[@]}" "${BARE[@]}" "${WORKERS[@]}")
+  MEMBERS=("${MASTERS[@]}")
+  if ((UP_EXTERNAL)); then
+    ETCD_HOSTS=(etcd0{1..3})
+    MEMBERS=("${ETCD_HOSTS[@]}")
+    HOSTS+=("${ETCD_HOSTS[@]}" etcd04)
+    for i in {1..4}; do ADDRESS[etcd0$i]=$LAB_NET.$((60 + i)); done
+  fi
   LAB_SSH_USER=root LAB_SSH_PORT=22
   ((!UP_KUBEADM)) || LAB_SSH_USER=ops LAB_SSH_PORT=2222
 }
@@ -270,20 +278,17 @@ write_env() {
       LAB_KUBE_VERSION "$LAB_KUBE_VERSION" LAB_ETCD_VERSION "$UP_ETCD" LAB_ETCD_BIN "$LAB_ETCD_BIN" \
       LAB_SSH_USER "$LAB_SSH_USER" LAB_SSH_PORT "$LAB_SSH_PORT" LAB_PRODUCTION "$UP_PRODUCTION" LAB_VIP "$LAB_VIP" \
       LAB_HOSTS "${HOSTS[*]}" LAB_MASTERS "${MASTERS[*]}" LAB_BARE "${BARE[*]}" LAB_WORKERS "${WORKERS[*]}" \
-      LAB_ENDPOINTS "$(endpoints)" LAB_PKI "$LAB_PKI" LAB_API_PORT "$LAB_API_PORT" LAB_UNITS "$UP_UNITS"
+      LAB_ENDPOINTS "$(endpoints)" LAB_PKI "$LAB_PKI" LAB_API_PORT "$LAB_API_PORT" LAB_UNITS "$UP_UNITS" \
+      LAB_INSTALLER "$UP_INSTALLER" LAB_ETCD_HOSTS "${ETCD_HOSTS[*]}"
     for host in "${HOSTS[@]}"; do printf 'LAB_ADDRESS_%s=%s\n' "$host" "${ADDRESS[$host]}"; done
   } >"$LAB_STATE/env.new"
   mv "$LAB_STATE/env.new" "$LAB_STATE/env"
 }
 
-endpoints() {
-  local host list=
-  for host in "${MASTERS[@]}"; do list+=,https://${ADDRESS[$host]}:2379; done
-  echo "${list#,}"
-}
+endpoints() { list_for https://@ADDRESS@:2379 "${MEMBERS[@]}"; }
 
 write_cluster_file() {
-  local host login="user: $LAB_SSH_USER, port: $LAB_SSH_PORT"
+  local entry='  - { name: @HOST@, address: @ADDRESS@ }' login="user: $LAB_SSH_USER, port: $LAB_SSH_PORT"
   [[ $LAB_SSH_USER == root ]] || login+=', sudo: true'
   {
     echo 'cluster: lab'
@@ -291,11 +296,11 @@ write_cluster_file() {
     ((UP_KUBEADM)) || echo "domain: $LAB_DOMAIN"
     echo "ssh: { $login, identity_file: $LAB_STATE/id_ed25519, known_hosts: $LAB_STATE/known_hosts }"
     echo 'masters:'
-    for host in "${MASTERS[@]}" "${BARE[@]}"; do printf '  - { name: %s, address: %s }\n' "$host" "${ADDRESS[$host]}"; done
-    if ((${#WORKERS[@]})); then
-      echo 'workers:'
-      for host in "${WORKERS[@]}"; do printf '  - { name: %s, address: %s }\n' "$host" "${ADDRESS[$host]}"; done
-    fi
+    lines_for "$entry" "${MASTERS[@]}" "${BARE[@]}"
+    ((!UP_EXTERNAL)) || echo 'etcd:'
+    lines_for "$entry" "${ETCD_HOSTS[@]}"
+    ((!UP_WORKERS)) || echo 'workers:'
+    lines_for "$entry" "${WORKERS[@]}"
   } >"$LAB_STATE/cluster.yaml"
 }
 
@@ -310,11 +315,15 @@ make_pki() {
 host_runs() { ssh_to "${ADDRESS[$1]}" systemctl is-system-running; }
 
 role_of() {
-  case " ${MASTERS[*]} |${BARE[*]} " in
-    *" $1 "*"|"*) echo master ;;
-    *"|"*"$1"*) echo bare ;;
-    *) echo worker ;;
-  esac
+  if [[ " ${MASTERS[*]} " == *" $1 "* ]]; then
+    echo master
+  elif [[ " ${ETCD_HOSTS[*]} " == *" $1 "* ]]; then
+    echo etcd
+  elif [[ $1 == node* ]]; then
+    echo worker
+  else
+    echo bare
+  fi
 }
 
 # What a host finds under /lab at its first start: its keys, its name, and a script that lays its files out.
@@ -330,7 +339,7 @@ start_host() {
     if [[ $role == bare ]]; then
       printf '%s\t%s\n' "${ADDRESS[$host]}" "$own"
     else
-      for other in "${MASTERS[@]}" "${WORKERS[@]}"; do
+      for other in "${MASTERS[@]}" "${ETCD_HOSTS[@]}" "${WORKERS[@]}"; do
         printf '%s\t%s.%s %s\n' "${ADDRESS[$other]}" "$other" "$LAB_DOMAIN" "$other"
       done
     fi
@@ -342,9 +351,9 @@ start_host() {
   : >"$seed/units"
   mkdir -p "$volume"
   if ((UP_KUBEADM)); then
-    if ((UP_UNITS)); then seed_units "$host" "$role" "$seed"; else seed_kubeadm "$host" "$role" "$seed/root"; fi
+    "seed_$UP_LAYOUT" "$host" "$role" "$seed"
     fill_containerd_volume "$volume"
-    image=$KUBEADM_IMAGE
+    image=${INSTALLER_IMAGE:-$KUBEADM_IMAGE}
     # Privileged pods, such as kube-proxy, need the devices.
     options+=(--volume "$volume:/var/lib/containerd" --device-cgroup-rule 'a *:* rwm')
     if ((UP_PRODUCTION)) && [[ $role != worker ]]; then

@@ -17,9 +17,6 @@ kubeadm_options() {
   if ((UP_KUBE || UP_LATE_ELECTIONS)) || [[ -n $UP_ETCD ]]; then
     die "up: --kubeadm excludes --kube, --etcd and --late-elections"
   fi
-  if ((UP_UNITS)) && [[ -n $UP_KUBERNETES$UP_ENDPOINT$UP_CERTIFICATES || $UP_UNUSUAL == 1 ]]; then
-    die "up: --units excludes the options of kubeadm"
-  fi
   [[ $UP_ENDPOINT =~ ^(|none|address|virtual)$ ]] ||
     die "up: use only one of --production, --endpoint-address and --no-endpoint"
   [[ -z $UP_CERTIFICATES || $UP_CERTIFICATES =~ ^([0-9]+[hms])+$ ]] ||
@@ -67,14 +64,20 @@ endpoint_in_hosts() {
   esac
 }
 
-# seed_kubeadm HOST ROLE ROOT: the files that differ from host to host.
+# seed_routes HOST ROOT
+seed_routes() { host_routes "$1" | install -D /dev/stdin "$2/usr/local/sbin/lab-routes"; }
+
+# seed_pod_network HOST ROOT: what a network plugin's agent would make.
+seed_pod_network() {
+  seed_routes "$@"
+  pod_network "$1" | install -D -m 644 /dev/stdin "$2/etc/cni/net.d/10-lab.conflist"
+}
+
+# seed_kubeadm HOST ROLE SEED: the files that differ from host to host.
 seed_kubeadm() {
-  local host=$1 role=$2 root=$3
-  mkdir -p "$root"/{etc/cni/net.d,usr/local/sbin}
+  local host=$1 role=$2 root=$3/root
+  seed_pod_network "$host" "$root"
   mkdir -m 700 "$root/root"
-  pod_network "$host" >"$root/etc/cni/net.d/10-lab.conflist"
-  host_routes "$host" >"$root/usr/local/sbin/lab-routes"
-  chmod 755 "$root/usr/local/sbin/lab-routes"
   if [[ $host == "${MASTERS[0]}" ]]; then
     init_configuration "$host" >"$root/root/kubeadm.yaml"
   elif [[ $role != bare ]]; then
@@ -279,6 +282,7 @@ kubeadm_failed() {
 load_cluster() {
   load_env
   ((LAB_KUBEADM && !LAB_UNITS)) || return 0
+  [[ -z $LAB_INSTALLER$LAB_ETCD_HOSTS ]] || { follow_servers; return; }
   local host tmp
   tmp=$(mktemp -d "$LAB_STATE/tmp.XXXXXX")
   for host in $LAB_MASTERS $LAB_BARE; do

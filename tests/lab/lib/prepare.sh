@@ -25,13 +25,14 @@ debian_mirror() {
 }
 
 cmd_prepare() {
-  local versions=() kube=0 kubeadm=0 releases=()
+  local versions=() kube=0 kubeadm=0 releases=() installers=() installer
   while (($#)); do
     case $1 in
       --etcd) versions+=("${2:?--etcd wants a version}"); shift 2 ;;
       --kube) kube=1; shift ;;
       --kubeadm) kubeadm=1 releases+=("${KUBEADM_VERSION%.*}"); shift ;;
       --kubernetes) kubeadm=1 releases+=("${2:?--kubernetes wants a version}"); shift 2 ;;
+      --kubespray | --kubeasz) kubeadm=1 installers+=("${1#--}"); shift ;;
       *) die "prepare: unknown argument $1" ;;
     esac
   done
@@ -54,6 +55,11 @@ cmd_prepare() {
     for version in "${releases[@]}"; do
       kubeadm_programs "$version"
       kubeadm_image
+    done
+    for installer in "${installers[@]}"; do
+      kubeadm_programs "${KUBEADM_VERSION%.*}"
+      kubeadm_image
+      installer_image "$installer"
     done
   fi
 }

@@ -11,6 +11,10 @@ UNITS_PROXIES=(haproxy-unit nginx-pod haproxy-container nginx-unit haproxy-pod n
 make_units() {
   local etcd=$LAB_STATE/etcd kube=$LAB_STATE/kube host name names=() addresses=()
   mkdir -p "$etcd" "$kube"
+  FILL+=(
+    [PEERS]=$(list_for @HOST@=https://@HOST@.@DOMAIN@:2380 "${MASTERS[@]}")
+    [ETCD]=$(list_for https://@HOST@.@DOMAIN@:2379 "${MASTERS[@]}")
+  )
   for host in "${MASTERS[@]}"; do
     names+=("DNS:$host.$LAB_DOMAIN")
     addresses+=("IP:${ADDRESS[$host]}")
@@ -53,39 +57,19 @@ current-context: default
 YAML
 }
 
-# each_master FORMAT: all masters, separated by commas. In the format, @ is the name of one.
-each_master() {
-  local host list=
-  for host in "${MASTERS[@]}"; do list+=,${1//@/$host}; done
-  echo "${list#,}"
-}
-
-# units_fill DIRECTORY HOST ROOT: the files of one directory in units/, for a host.
-units_fill() {
-  local file
-  while IFS= read -r file; do
-    mkdir -p "$3/${file%/*}"
-    sed "s|@HOST@|$2|g; s|@ADDRESS@|${ADDRESS[$2]}|g; s|@DOMAIN@|$LAB_DOMAIN|g
-      s|@PEERS@|$(each_master "@=https://@.$LAB_DOMAIN:2380")|; s|@ETCD@|$(each_master "https://@.$LAB_DOMAIN:2379")|" \
-      "$LAB_HOME/units/$1/$file" >"$3/$file"
-  done < <(cd "$LAB_HOME/units/$1" && find . -type f)
-}
-
 # seed_units HOST ROLE SEED. A bare host has neither containerd nor a program of Kubernetes.
 seed_units() {
   local host=$1 role=$2 seed=$3 root=$3/root kube=$LAB_STATE/kube api=127.0.0.1:8443
   printf '%s\n' /usr/bin/kubeadm /usr/lib/systemd/system/kubelet.service{,.d} \
     /etc/systemd/system/multi-user.target.wants/kubelet.service >"$seed/remove"
-  mkdir -p "$root/usr/local/sbin"
-  host_routes "$host" >"$root/usr/local/sbin/lab-routes"
-  chmod 755 "$root/usr/local/sbin/lab-routes"
+  seed_routes "$host" "$root"
   if [[ $role == bare ]]; then
     printf '%s\n' /usr/bin/{kubelet,kubectl,crictl} /usr/local/bin/{containerd,containerd-shim-runc-v2,ctr} /opt/cni \
       /etc/{containerd,crictl.yaml} /etc/systemd/system/{,multi-user.target.wants/}containerd.service \
       /etc/systemd/system/containerd.service.d >>"$seed/remove"
     return
   fi
-  units_fill node "$host" "$root"
+  fill_tree units/node "$host" "$root"
   mkdir -p "$root"/etc/{cni/net.d,kubernetes/manifests}
   pod_network "$host" >"$root/etc/cni/net.d/10-lab.conflist"
   install -D -m 644 "$kube/ca.crt" "$root/etc/kubernetes/pki/ca.pem"
@@ -100,7 +84,7 @@ seed_units() {
 # etcd reads its certificates through links below /etc/kubernetes, and the apiserver reads them in /etc/etcd.
 seed_units_master() {
   local host=$1 root=$2/root kube=$LAB_STATE/kube name pki=$2/root/etc/kubernetes/pki
-  units_fill master "$host" "$root"
+  fill_tree units/master "$host" "$root"
   install -D --target-directory "$root/usr/local/bin" "$LAB_ETCD_BIN"/etcd*
   install -D --target-directory "$root/opt/kubernetes/bin" "${UNITS_CONTROL_PLANE[@]/#/$LAB_KUBE_BIN/}"
   mkdir -p "$pki/etcd" "$root/etc/etcd/ssl" "$root/var/log/kubernetes"
@@ -126,7 +110,7 @@ seed_units_master() {
 seed_units_worker() {
   local host=$1 root=$2/root master number=$((10#${1#node})) kind conf program
   kind=${UNITS_PROXIES[(number - 1) % ${#UNITS_PROXIES[@]}]}
-  units_fill "${kind%-*}" "$host" "$root"
+  fill_tree "units/${kind%-*}" "$host" "$root"
   if [[ $kind == nginx-* ]]; then
     tar --extract --file "$LAB_NGINX" --directory "$root" ./usr/sbin/nginx ./usr/lib/nginx
     conf=/etc/nginx program='/usr/sbin/nginx -c /etc/nginx/nginx.conf'
