@@ -1,11 +1,11 @@
 # shellcheck shell=bash
-# Run on a host by `lab expire`: signs its certificates again, for the same keys, so that they expire at once. The input is a
-# tar with the CAs, which stay in /root/ca.
+# Run on a host by `lab expire`: signs its certificates again, for the same keys, so that they expire at once. The input is
+# tars with the CAs, which stay in /root/ca.
 set -eu
 shopt -s nullglob
 mkdir -p /root/ca
 cd /root/ca
-tar --extract
+tar --extract --ignore-zeros
 
 # Of the certificate in the file `old`.
 expired() {
@@ -22,13 +22,15 @@ expired() {
   cat old
 }
 
-for file in /etc/{kubernetes/{pki,ssl}{,/etcd},etcd/ssl}/*.{crt,pem} /var/lib/kubelet/pki/*-current.pem /etc/cni/net.d/*/etcd-cert; do
+for file in /etc/{kubernetes/{pki,ssl}{,/etcd},{etcd,ssl/etcd,calico}/ssl}/*.{crt,pem} \
+  /var/lib/kubelet/pki/*-current.pem /etc/cni/net.d/*/etcd-cert; do
   case $file in *ca.* | *key.pem) continue ;; esac
   cp "$file" old
   { expired; sed -n '/BEGIN.*KEY/,/END.*KEY/p' old; } >new
   cat new >"$file"
 done
-for config in /etc/kubernetes/*.conf /home/*/.kube/config; do
+for config in /etc/kubernetes/*.{conf,kubeconfig} {/root,/home/*}/.kube/config; do
+  [ -f "$config" ] || continue
   data=$(sed -n 's/.*client-certificate-data: //p' "$config")
   [ -n "$data" ] || continue
   echo "$data" | base64 -d >old

@@ -27,21 +27,49 @@ masters_of() {
   echo "${all[@]:0:$1}"
 }
 
-# for_masters FORMAT: the addresses of CHECK_MASTERS, each through a printf format, sorted.
-for_masters() {
+# for_hosts FORMAT HOSTS: their addresses, each through a printf format, sorted.
+for_hosts() {
   local host
   # shellcheck disable=SC2059  # a format is what it is
-  for host in $CHECK_MASTERS; do printf "$1\n" "$(address_of "$host")"; done | sorted
+  for host in $2; do printf "$1\n" "$(address_of "$host")"; done | sorted
+}
+for_masters() { for_hosts "$1" "$CHECK_MASTERS"; }
+for_members() { for_hosts "$1" "$CHECK_MEMBERS"; }
+
+# expect_hosts [N|HOST...]: sets CHECK_MASTERS, and CHECK_MEMBERS, the hosts of etcd.
+expect_hosts() {
+  local word masters='' members=''
+  for word in "$@"; do
+    case $word in
+      master*) masters+=" $word" ;;
+      etcd*) members+=" $word" ;;
+      *) masters=$(masters_of "$word") ;;
+    esac
+  done
+  CHECK_MASTERS=${masters:-$LAB_MASTERS}
+  CHECK_MEMBERS=${members:-${LAB_ETCD_HOSTS:-$CHECK_MASTERS}}
+}
+
+member_names() {
+  local host
+  for host in $CHECK_MEMBERS; do
+    case $LAB_INSTALLER in
+      kubespray) sed -n 's/^etcd-name //p' "$FACTS/$host" ;;
+      kubeasz) echo "etcd-$(address_of "$host")" ;;
+      *) echo "$host" ;;
+    esac
+  done | sorted
 }
 
 # What every host knows of itself, asked once and all at the same time: facts.sh's "key value" lines.
 gather_facts() {
-  local host
+  local host scripts=("$LAB_HOME/facts.sh")
+  [[ -z $LAB_INSTALLER$LAB_ETCD_HOSTS ]] || scripts+=("$LAB_HOME/layout-facts.sh")
   FACTS=$(mktemp -d)
   trap 'rm -rf "$FACTS"' EXIT
   for host in $LAB_HOSTS; do : >"$FACTS/$host"; done
   for host in $(running_hosts); do
-    ssh_to "$(address_of "$host")" sudo bash -s <"$LAB_HOME/facts.sh" >"$FACTS/$host" 2>/dev/null &
+    cat "${scripts[@]}" | ssh_to "$(address_of "$host")" sudo bash -s >"$FACTS/$host" 2>/dev/null &
   done
   wait
 }
@@ -56,26 +84,27 @@ facts_of() {
 
 cmd_check_etcd() {
   load_cluster
-  CHECK_MASTERS=$(masters_of "$1")
+  expect_hosts "$1"
   if ((LAB_KUBEADM)); then
-    check_members "$1"
+    [[ $LAB_INSTALLER != kubespray ]] || gather_facts
+    check_members
   else
     gather_facts
-    check_etcd "$1"
+    check_etcd
   fi
   return "$CHECK_BAD"
 }
 
 # Whatever started etcd.
 check_members() {
-  local want=$1 members host address
+  local members host address
   members=$(lab_etcdctl member list -w json) || members='{"members":[]}'
   # 3.3 leaves the name out of a member that never started.
-  check 'members' "$(jq -r '.members[] | .name // "unstarted"' <<<"$members" | short_names | sorted)" "$(sorted <<<"$CHECK_MASTERS")"
-  check 'voters' "$(jq '[.members[] | select(.isLearner != true)] | length' <<<"$members")" "$want"
-  check 'peer URLs' "$(jq -r '.members[].peerURLs[]' <<<"$members" | sorted)" "$(for_masters 'https://%s:2380')"
+  check 'members' "$(jq -r '.members[] | .name // "unstarted"' <<<"$members" | short_names | sorted)" "$(member_names)"
+  check 'voters' "$(jq '[.members[] | select(.isLearner != true)] | length' <<<"$members")" "$(wc -w <<<"$CHECK_MEMBERS")"
+  check 'peer URLs' "$(jq -r '.members[].peerURLs[]' <<<"$members" | sorted)" "$(for_members 'https://%s:2380')"
   check 'alarms' "$(lab_etcdctl alarm list | sorted)" ''
-  for host in $CHECK_MASTERS; do
+  for host in $CHECK_MEMBERS; do
     address=$(address_of "$host")
     check "$host etcd health" "$(lab_etcdctl --endpoints "https://$address:2379" endpoint health 2>&1 | grep -c 'is healthy')" 1
     check "$host seed keys" "$(lab_etcdctl --endpoints "https://$address:2379" get --prefix /seed/ --keys-only | grep -c /seed/)" 400
@@ -84,7 +113,7 @@ check_members() {
 
 check_etcd() {
   local host address name
-  check_members "$1"
+  check_members
   for host in $CHECK_MASTERS; do
     address=$(address_of "$host")
     facts_of "$host"
@@ -121,8 +150,9 @@ served() {
 check_left_out() {
   local host
   for host in $(running_hosts); do
-    [[ " $CHECK_MASTERS $LAB_WORKERS " != *" $host "* ]] || continue
+    [[ " $CHECK_MASTERS $CHECK_MEMBERS $LAB_WORKERS " != *" $host "* ]] || continue
     facts_of "$host"
+    [[ -z $LAB_INSTALLER$LAB_ETCD_HOSTS ]] || check "$host runs no etcd or apiserver" "${FACT[servers-running]:-}" 0
     if ((LAB_KUBEADM)); then
       # Its kubelet is enabled from the start, and waits for kubeadm.
       check "$host is no master" "${FACT[manifests]:-none} ${FACT[etcd-files]:-}" 'none 0'
@@ -136,19 +166,18 @@ cmd_check() {
   load_cluster
   ((LAB_KUBE)) || die "this lab has no Kubernetes: lab up --kube"
   ((!LAB_UNITS)) || die "check does not know the cluster of --units: use banister check"
-  local count=$#
-  CHECK_MASTERS=$*
-  [[ $1 == master* ]] || count=$1 CHECK_MASTERS=$(masters_of "$1")
+  expect_hosts "$@"
   gather_facts
   if ((LAB_KUBEADM)); then
-    check_members "$count"
+    check_members
     check_nodes
-    check_kubeadm
+    "check_${LAB_INSTALLER:-kubeadm}"
+    [[ -z $LAB_INSTALLER$LAB_ETCD_HOSTS ]] || check_etcd_servers
     ((!LAB_PRODUCTION)) || check_production
     check_left_out
     return "$CHECK_BAD"
   fi
-  check_etcd "$count"
+  check_etcd
   check_nodes
   check_control_planes
   check_same
@@ -166,6 +195,7 @@ check_nodes() {
     domain='' worker='- cordoned=false -' master="control-plane,master cordoned=false $old"
     ! since 24 || master="control-plane cordoned=false $new,$old"
     ! since 25 || master="control-plane cordoned=false $new"
+    [[ $LAB_INSTALLER != kubeasz ]] || master='- cordoned=true node.kubernetes.io/unschedulable:NoSchedule'
   fi
   nodes=$(lab_kubectl get nodes -o json) || nodes='{"items":[]}'
   check 'nodes' "$(jq -r '.items[].metadata.name' <<<"$nodes" | short_names | sorted)" \
@@ -216,7 +246,8 @@ check_control_planes() {
 }
 
 check_kubeadm() {
-  local host first='' manifests='etcd.yaml kube-apiserver.yaml kube-controller-manager.yaml kube-scheduler.yaml'
+  local host first='' manifests='kube-apiserver.yaml kube-controller-manager.yaml kube-scheduler.yaml'
+  [[ -n $LAB_INSTALLER$LAB_ETCD_HOSTS ]] || manifests="etcd.yaml $manifests"
   ((!LAB_PRODUCTION)) || manifests="cluster-agent.yaml $manifests"
   for host in $CHECK_MASTERS; do
     facts_of "$host"
@@ -224,12 +255,18 @@ check_kubeadm() {
     check "$host manifests" "${FACT[manifests]:-}" "$manifests"
     check "$host control plane processes" "${FACT[processes]:-}" '1 1 1'
     check "$host CAs and service-account key" "${FACT[same]:-}" "$first"
-    check "$host apiserver" "$(lab_kubectl --server "https://$(address_of "$host"):6443" get --raw /readyz 2>&1)" ok
+    check_apiserver "$host"
   done
   for host in $CHECK_MASTERS $LAB_WORKERS; do
     facts_of "$host"
     check "$host units" "${FACT[unit-containerd]:-}, ${FACT[unit-kubelet]:-}" 'active enabled, active enabled'
   done
+  check_system_pods
+}
+
+check_apiserver() { check "$1 apiserver" "$(lab_kubectl --server "https://$(address_of "$1"):6443" get --raw /readyz 2>&1)" ok; }
+
+check_system_pods() {
   check 'pods of kube-system that are not ready' "$(lab_kubectl --namespace kube-system get pods -o json |
     jq -r '.items[] | select(any(.status.conditions[]?; .type == "Ready" and .status == "True") | not)
       | .metadata.name' | sorted)" ''

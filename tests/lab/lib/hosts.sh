@@ -173,7 +173,7 @@ cmd_up() {
   for host in "${HOSTS[@]}"; do
     wait_for 60 "$host to be up" host_runs "$host" || die "$host is not up"
   done
-  rm -rf "$LAB_STATE/hosts"
+  rm -rf "$LAB_STATE/seeds"
   say "every host is up"
   if ((UP_KUBEADM)); then "${UP_LAYOUT}_ready" </dev/null; else etcd_ready; fi
   ((!UP_KUBE)) || kube_ready
@@ -258,12 +258,12 @@ make_keys() {
   local host type known
   ssh-keygen -q -t ed25519 -N '' -C lab -f "$LAB_STATE/id_ed25519"
   for host in "${HOSTS[@]}"; do
-    mkdir -p "$LAB_STATE/hosts/$host/lab/ssh"
+    mkdir -p "$LAB_STATE/seeds/$host/lab/ssh"
     known=${ADDRESS[$host]}
     ((LAB_SSH_PORT == 22)) || known="[$known]:$LAB_SSH_PORT"
     for type in ed25519 ecdsa; do
-      ssh-keygen -q -t "$type" -N '' -C "$host" -f "$LAB_STATE/hosts/$host/lab/ssh/ssh_host_${type}_key"
-      printf '%s %s\n' "$known" "$(cut -d' ' -f1,2 "$LAB_STATE/hosts/$host/lab/ssh/ssh_host_${type}_key.pub")"
+      ssh-keygen -q -t "$type" -N '' -C "$host" -f "$LAB_STATE/seeds/$host/lab/ssh/ssh_host_${type}_key"
+      printf '%s %s\n' "$known" "$(cut -d' ' -f1,2 "$LAB_STATE/seeds/$host/lab/ssh/ssh_host_${type}_key.pub")"
     done
   done >"$LAB_STATE/known_hosts"
 }
@@ -328,7 +328,7 @@ role_of() {
 
 # What a host finds under /lab at its first start: its keys, its name, and a script that lays its files out.
 start_host() {
-  local host=$1 seed=$LAB_STATE/hosts/$1/lab role other own=$1 said
+  local host=$1 seed=$LAB_STATE/seeds/$1/lab role other own=$1 said
   local volume=$LAB_VOLUMES/$1 image=$LAB_IMAGE options=("${HOST_OPTIONS[@]}")
   role=$(role_of "$host")
   # A new machine knows nothing of the name it will get.
@@ -371,6 +371,6 @@ start_host() {
   # Docker warns that forwarding is off, which is meant: nothing leaves the lab's network.
   said=$(in_docker create --name "$LAB_NAME-$host" --hostname "$own" --label "banister.lab=$LAB_NAME" --network "$LAB_NETWORK" \
     --ip "${ADDRESS[$host]}" "${options[@]}" "$image" 2>&1) || die "$host: $said"
-  tar --create --numeric-owner --owner 0 --group 0 --directory "$LAB_STATE/hosts/$host" lab | in_docker cp - "$LAB_NAME-$host:/"
+  tar --create --numeric-owner --owner 0 --group 0 --directory "$LAB_STATE/seeds/$host" lab | in_docker cp - "$LAB_NAME-$host:/"
   in_docker start "$LAB_NAME-$host" >/dev/null
 }

@@ -44,6 +44,7 @@ make_kubeadm() {
   UP_ENCRYPTION_KEY=$(openssl rand -base64 32)
   UP_VRRP_PASSWORD=$(openssl rand -hex 4)
   mkdir -p "$LAB_STATE/etcd" "$LAB_STATE/kube"
+  ((!UP_EXTERNAL)) || make_external_etcd
 }
 
 # The address and port that nodes use for the API.
@@ -76,10 +77,13 @@ seed_pod_network() {
 # seed_kubeadm HOST ROLE SEED: the files that differ from host to host.
 seed_kubeadm() {
   local host=$1 role=$2 root=$3/root
-  seed_pod_network "$host" "$root"
+  if [[ $host == etcd* ]]; then seed_routes "$host" "$root"; else seed_pod_network "$host" "$root"; fi
   mkdir -m 700 "$root/root"
   if [[ $host == "${MASTERS[0]}" ]]; then
     init_configuration "$host" >"$root/root/kubeadm.yaml"
+  elif [[ $role == etcd ]]; then
+    fill_tree external-etcd "$host" "$root"
+    mkdir -p "$root/etc/kubernetes/manifests"
   elif [[ $role != bare ]]; then
     join_configuration "$host" "$role" >"$root/root/kubeadm.yaml"
   fi
@@ -145,6 +149,10 @@ node_registration() {
   extra_arguments node-ip "${ADDRESS[$1]}"
 }
 
+etcd_setting() {
+  if ((UP_EXTERNAL)); then external_etcd_setting; else printf '  local:\n    imageTag: %s-0\n' "$UP_ETCD"; fi
+}
+
 # The last two documents have what kubelet and kube-proxy need in a container. Images must stay: there is no registry.
 init_configuration() {
   cat <<YAML
@@ -165,8 +173,7 @@ $(document ClusterConfiguration)
 kubernetesVersion: v$LAB_KUBE_VERSION
 certificatesDir: $LAB_PKI
 etcd:
-  local:
-    imageTag: $UP_ETCD-0
+$(etcd_setting)
 networking:
   podSubnet: $POD_NET.0.0/16
 YAML
@@ -231,9 +238,10 @@ YAML
 kubeadm_ready() {
   load_env
   local host jobs=()
+  ((!UP_EXTERNAL)) || external_etcd_ready
   say "creating the cluster"
   run_kubeadm "${MASTERS[0]}" init --upload-certs --skip-phases=preflight,addon/coredns
-  load_cluster
+  if ((UP_EXTERNAL)); then keep_admin_conf; else load_cluster; fi
   say "the first master runs"
   for host in "${WORKERS[@]}"; do
     run_kubeadm "$host" join --skip-phases=preflight &

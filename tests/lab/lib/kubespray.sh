@@ -122,7 +122,7 @@ kubespray_ready() {
   say "the first master runs"
   in_parallel kubespray_node "${MASTERS[@]:1}" "${WORKERS[@]}"
   say "every node has joined"
-  wait_for 120 'every node to be ready' nodes_ready || kubeadm_failed master01
+  wait_for 120 'every node to be ready' nodes_settled || kubeadm_failed master01
   wait_for 120 'the pods of kube-system' system_pods_ready || kubeadm_failed master01
 }
 

@@ -52,6 +52,9 @@ keep_admin_conf() {
   on_host master01 'cat /etc/kubernetes/pki/ca.crt' >"$LAB_STATE/kube/ca.pem"
 }
 
+# A node loses this taint some seconds after it is Ready.
+nodes_settled() { nodes_ready && [[ $(lab_kubectl get nodes -o 'jsonpath={..taints[*].key}') != *not-ready* ]]; }
+
 # listening PORT HOST...: the URLs of those that accept a connection.
 listening() {
   local host address

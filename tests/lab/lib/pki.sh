@@ -103,24 +103,24 @@ kube_pki() {
   chmod 0600 "$pki"/*-key.pem "$pki/sa.key" "$workshop"/*-key.pem
 }
 
-# Prints a tar with the CAs and their keys, if the host has them. Its argument is the directory of Kubernetes' certificates.
+# Prints a tar with the CAs whose keys the host has. Its argument is the directory of Kubernetes' certificates.
 # shellcheck disable=SC2016  # for the host's shell
 COLLECT_CAS='cd "$(mktemp -d)"; trap "rm -r $PWD" EXIT; n=0
-for ca in "$1"/{,front-proxy-,etcd/}ca /etc/etcd/ssl/ca; do
+for ca in "$1"/{,front-proxy-,etcd/}ca /etc/{etcd,ssl/etcd,kubernetes}/ssl/ca; do
   n=$((n + 1))
   [ ! -e $ca.key ] || { cp $ca.crt $n.crt; cp $ca.key $n.key; }
   [ ! -e $ca-key.pem ] || { cp $ca.pem $n.crt; cp $ca-key.pem $n.key; }
 done
-[ -e 1.key ] && tar --create .'
+tar --create .'
 
 # On every host that runs. Processes keep what they have read, until they restart.
 cmd_expire() {
   load_env
   local host job jobs=() cas=$LAB_STATE/cas.tar
   for host in $(running_hosts); do
-    ! in_docker exec "$LAB_NAME-$host" bash -c "$COLLECT_CAS" bash "$LAB_PKI" >"$cas" || break
-  done
-  [[ -s $cas ]] || die "expire: no host that runs has the key of the CA"
+    in_docker exec "$LAB_NAME-$host" bash -c "$COLLECT_CAS" bash "$LAB_PKI"
+  done >"$cas"
+  grep -q 'PRIVATE KEY' "$cas" || die "expire: no host that runs has the key of a CA"
   for host in $(running_hosts); do
     in_docker exec --interactive "$LAB_NAME-$host" bash -c "$(<"$LAB_HOME/expire.sh")" <"$cas" 2>"$LAB_STATE/expire-$host.log" &
     jobs+=($!)
