@@ -1,14 +1,15 @@
-about: { en: "the control plane as systemd units with one CA, as kubeasz makes it; etcd 3.5", zh: "控制平面是 systemd 单元，只有一个 CA，如 kubeasz 所建；etcd 3.5" }
+about: { en: "a kubeasz cluster whose first master still runs; a new one replaces it", zh: "kubeasz 集群，第一台 master 仍在运行，由新的 master 替换" }
 layout: units
-etcd: 3.5.16
+etcd: 3.6.15
 keys: 400
+new: [master04]
 cluster:
   cluster: practice-kubeasz
   masters:
-    - { name: master01, address: 10.10.33.37 }
+    - { name: master01, address: 10.10.33.37, remove: true }
     - { name: master02, address: 10.10.33.38 }
     - { name: master03, address: 10.10.33.39 }
+    - { name: master04, address: 10.10.33.40 }
   workers:
     - { name: node01, address: 10.10.33.51 }
     - { name: node02, address: 10.10.33.52 }
-  layout: { kubernetes: { nginx_conf: /etc/kube-lb/conf/kube-lb.conf } }

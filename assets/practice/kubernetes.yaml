@@ -1,15 +1,5 @@
 # Kubernetes files on the hosts of a practice cluster, by role, as in the lab. The paths are those of the written runbook.
-#
-# Placeholders in texts:
-# `{name}`, `{fqdn}`, `{address}`  of the host
-# `{server}`                       API address that its kubelet uses
-# `{endpoints}`                    etcd endpoints
-# `{servers}`                      `server` lines of nginx.conf, one per master
-# `{port}`                         port of the API
-# `{addresses}`                    `IP` lines of openssl.conf, one per master
-# `{b64 FILE}`                     a file of the cluster's certificates in base64; `etcd/FILE` for those of etcd
-#
-# `says` is the first line of a program's version output.
+# src/practice/template.rs lists the placeholders.
 version: v1.20.1
 packages:
   - name: runc
@@ -195,9 +185,9 @@ node:
           etcdKeyFile: /etc/cni/net.d/calico-tls/etcd-key
           etcdCertFile: /etc/cni/net.d/calico-tls/etcd-cert
           etcdCACertFile: /etc/cni/net.d/calico-tls/etcd-ca
-    - { path: /etc/cni/net.d/calico-tls/etcd-ca, pki: etcd/ca.crt }
-    - { path: /etc/cni/net.d/calico-tls/etcd-cert, pki: etcd/client.crt }
-    - { path: /etc/cni/net.d/calico-tls/etcd-key, mode: "0600", pki: etcd/client.key }
+    - { path: /etc/cni/net.d/calico-tls/etcd-ca, pki: ca.crt }
+    - { path: /etc/cni/net.d/calico-tls/etcd-cert, pki: client.crt }
+    - { path: /etc/cni/net.d/calico-tls/etcd-key, mode: "0600", pki: client.key }
     - path: /etc/cni/net.d/10-calico.conflist
       text: |
         {
@@ -320,9 +310,9 @@ master:
           name: calico-etcd-secrets
           namespace: kube-system
         data:
-          etcd-key: {b64 etcd/client.key}
-          etcd-cert: {b64 etcd/client.crt}
-          etcd-ca: {b64 etcd/ca.crt}
+          etcd-key: {b64 client.key}
+          etcd-cert: {b64 client.crt}
+          etcd-ca: {b64 ca.crt}
         ---
         apiVersion: v1
         kind: ServiceAccount

@@ -1,17 +1,17 @@
-about: { en: "the same, but etcd is a unit with /etc/etcd.env, as kubespray makes it; etcd 3.5", zh: "同上，但 etcd 是使用 /etc/etcd.env 的 systemd 单元，如 kubespray 所建；etcd 3.5" }
+about: { en: "a kubespray cluster whose first master is dead; a new one replaces it", zh: "kubespray 集群，第一台 master 已失效，由新的 master 替换" }
 layout: static-pods-etcd-unit
-etcd: 3.5.16
+etcd: 3.6.15
 keys: 400
+new: [master04]
 cluster:
   cluster: practice-kubespray
+  endpoint: 10.10.33.38:6443
   masters:
-    - { name: master01, address: 10.10.33.37 }
+    - { name: master01, address: 10.10.33.37, remove: true }
     - { name: master02, address: 10.10.33.38 }
     - { name: master03, address: 10.10.33.39 }
+    - { name: master04, address: 10.10.33.40 }
   workers:
     - { name: node01, address: 10.10.33.51 }
     - { name: node02, address: 10.10.33.52 }
-hosts:
-  master01: { member: etcd1 }
-  master02: { member: etcd2 }
-  master03: { member: etcd3 }
+faults: [{ fault: host-down, host: master01 }]

@@ -1,11 +1,6 @@
 //! Creates the simulated cluster of a scenario, with etcd and Kubernetes running.
 
-use std::{
-    collections::BTreeMap,
-    net::IpAddr,
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::{path::Path, time::Duration};
 
 use bytes::Bytes;
 use etcd_client::proto::PbPutRequest;
@@ -13,14 +8,15 @@ use etcd_client::proto::PbPutRequest;
 use super::{
     balancers,
     clock::Clock,
-    etcd::tools,
     faults::Fault,
     files::{Entry, Kind},
     host::{Firewall, Host, Power},
     kube,
-    pki::{LASTS, Pair, etcd_ca, etcd_leaf},
+    layouts::Other,
     remote::Practice,
-    scenario::{FileSpec, HostDiffers, Layout, Other, RoleLayout, Scenario, ScenarioError},
+    roster::{Group, Roster},
+    scenario::{HostDiffers, Layout, RoleLayout, Scenario, ScenarioError},
+    template::Template,
     units,
     world::World,
 };
@@ -28,9 +24,6 @@ use crate::{
     cluster::{Cluster, HostName, Node, Role, file},
     remote::op::{Owner, UnitVerb, sha256_hex},
 };
-
-/// Size of a simulated etcd program in bytes: large enough for a progress bar, small enough for 1000 hosts.
-const BINARY: usize = 256 << 10;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Options {
@@ -44,8 +37,11 @@ pub struct Options {
 
 pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, ScenarioError> {
     let target = cluster_of(scenario, options)?;
-    let cluster = before(&target);
-    let maker = Maker::new(scenario, &cluster)?;
+    let roster = Roster::of(scenario, options)?;
+    let cluster = &roster.cluster;
+    let other = scenario.layout.as_deref().map(Other::find).transpose()?;
+    let template = Template::new(scenario, &roster, other.as_ref()).map_err(|e| ScenarioError::Pki(e.to_string()))?;
+    let maker = Maker { template: &template, layout: Layout::of_program()? };
     let mut world = World::new(Clock::new(options.speed));
     let mut chance = Chance(options.seed);
     for node in cluster.hosts() {
@@ -56,23 +52,17 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
     if let Some(host) = named.find(unknown) {
         return Err(ScenarioError::NoHost { name: scenario.name.clone(), host: host.to_string() });
     }
-    let other = maker.other.as_ref();
-    let last = scenario.certificates_last;
-    let mut kubernetes = kube::layout::Builder::new(&cluster, &maker.files, other, &maker.ca, last)?;
+    let kubernetes = kube::layout::Builder::new(&template)?;
     for node in cluster.hosts() {
         kubernetes.host(&mut world, node);
     }
-    if maker.other.is_some() {
-        prepare_joins(&mut world, &maker, &mut kubernetes, &mut chance);
+    if let Some(other) = &other {
+        prepare_joins(&mut world, &maker, other, &kubernetes, &mut chance);
     }
-    for node in cluster.hosts() {
-        for unit in &maker.role(node.role).units {
-            units::systemctl(&mut world, &node.name, UnitVerb::Enable, unit);
-            units::start(&mut world, &node.name, unit, true);
-        }
-    }
+    start_etcd(&mut world, &maker);
+    let has_etcd_pods = world.etcd.clusters.is_empty();
     if let Some(wanted) = &scenario.virtual_ip {
-        balancers::install(&mut world, &cluster, wanted);
+        balancers::install(&mut world, cluster, wanted);
     }
     let takes = chance.below(3000);
     aged(&mut world, scenario, takes);
@@ -80,7 +70,7 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
         kube::endpoint::set_in_files(&mut world, address);
     }
     kubernetes.start(&mut world);
-    if maker.role(Role::Existing).units.is_empty() {
+    if has_etcd_pods {
         // kubelet has started it.
         aged(&mut world, scenario, takes);
     }
@@ -90,7 +80,7 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
     }
     save_snapshots(&mut world, scenario);
     for fault in &scenario.faults {
-        fault.strike(&mut world, &cluster);
+        fault.strike(&mut world, cluster);
     }
     take_out_of_balancer(&mut world, &target);
     Ok(Practice::new(target, world))
@@ -128,49 +118,70 @@ fn take_out_of_balancer(world: &mut World, target: &Cluster) {
     }
 }
 
-/// The same cluster, while the masters that it removes are still part of it.
-fn before(target: &Cluster) -> Cluster {
-    let mut cluster = target.clone();
-    let removed = std::mem::take(&mut cluster.masters.remove);
-    cluster.masters.keep.extend(removed.into_iter().map(|node| Node { role: Role::Existing, ..node }));
-    cluster
+/// Starts the units of etcd's hosts, and the container runtime of new hosts.
+fn start_etcd(world: &mut World, maker: &Maker<'_>) {
+    let roster = maker.template.roster;
+    for node in roster.cluster.hosts() {
+        // An installer sets the state to `existing` after the first start.
+        let settings = Path::new("/etc/etcd.env");
+        let files = world.hosts.get_mut(&node.name).map(|host| &mut host.files);
+        let installed = files.and_then(|files| {
+            let entry = files.entry(settings)?.clone();
+            let kind = Kind::File(files.text(settings)?.replace("STATE=existing", "STATE=new").into());
+            files.lay(settings, Entry { kind, ..entry.clone() });
+            Some(entry)
+        });
+        let runtime = matches!(node.role, Role::New | Role::Etcd).then_some("containerd");
+        for unit in runtime.into_iter().chain(maker.role(node).units.iter().map(String::as_str)) {
+            units::systemctl(world, &node.name, UnitVerb::Enable, unit);
+            units::systemctl(world, &node.name, UnitVerb::Start, unit);
+        }
+        if let Some((entry, host)) = installed.zip(world.hosts.get_mut(&node.name)) {
+            host.files.lay(settings, entry);
+            units::systemctl(world, &node.name, UnitVerb::Restart, "etcd");
+        }
+    }
 }
 
-/// Installs on new masters what kubeadm needs, and keeps the files that they get when they join.
+/// Installs on new masters what they have at first, and keeps the files that a master gets when it joins.
 fn prepare_joins(
     world: &mut World,
     maker: &Maker<'_>,
-    kubernetes: &mut kube::layout::Builder<'_>,
+    other: &Other,
+    kubernetes: &kube::layout::Builder<'_>,
     chance: &mut Chance,
 ) {
-    for node in &maker.cluster.masters.add {
+    // With an external etcd, an empty host can also take the name and address of a master.
+    let can_join = |node: &&Node| node.role == Role::New || !other.etcd_client.is_empty();
+    for node in maker.template.roster.group(Group::Planned).into_iter().filter(can_join) {
         let name = &node.name;
         let joined = Node { role: Role::Existing, ..node.clone() };
         let Some(mut host) = world.hosts.insert(name.clone(), maker.host(&joined, chance)) else { continue };
         kubernetes.host(world, &joined);
         let Some(joined) = world.hosts.remove(name) else { continue };
-        if joined.files.is_program(Path::new(kube::kubeadm::PROGRAM)) {
-            let files = joined.files.below(Path::new("/")).filter(|(_, entry)| matches!(entry.kind, Kind::File(_)));
-            let files = files.map(|(path, entry)| (path.clone(), entry.clone()));
-            let (installed, created): (Vec<_>, Vec<_>) = files.partition(|(path, _)| kube::kubeadm::is_installed(path));
-            for (path, entry) in installed {
-                if host.files.entry(&path).is_none() {
-                    host.files.lay(&path, entry);
-                }
+        let files = joined.files.below(Path::new("/")).filter(|(_, entry)| matches!(entry.kind, Kind::File(_)));
+        let files = files.map(|(path, entry)| (path.clone(), entry.clone()));
+        let has_packages = other.preinstalled.master.is_none();
+        let (installed, created): (Vec<_>, Vec<_>) =
+            files.partition(|(path, _)| has_packages && kube::kubeadm::is_installed(path));
+        for (path, entry) in installed {
+            if host.files.entry(&path).is_none() {
+                host.files.lay(&path, entry);
             }
-            // kubelet's package has them.
+        }
+        if has_packages {
             for dir in ["/etc/kubernetes/manifests", "/var/lib/kubelet"] {
                 host.files.lay(
                     Path::new(dir),
                     Entry { kind: Kind::Dir, mode: 0o755, owner: Owner::root(), mtime: host.files.now },
                 );
             }
-            world.kube.joined.insert(name.clone(), created);
         }
+        if host.files.text("/etc/hosts").is_none() {
+            lay(&mut host, Path::new("/etc/hosts"), "127.0.0.1 localhost\n".into(), 0o644);
+        }
+        world.kube.joined.insert(name.clone(), created);
         world.hosts.insert(name.clone(), host);
-        for verb in [UnitVerb::Enable, UnitVerb::Start] {
-            units::systemctl(world, name, verb, "containerd");
-        }
     }
 }
 
@@ -194,72 +205,35 @@ pub fn cluster_of(scenario: &Scenario, options: Options) -> Result<Cluster, Scen
     Ok(cluster.adding(|node| scenario.new.iter().any(|new| new == node.name.as_str())))
 }
 
-/// Name of the etcd member on a host.
-fn member<'a>(scenario: &'a Scenario, node: &'a Node) -> &'a str {
-    scenario.hosts.get(node.name.as_str()).and_then(|h| h.member.as_deref()).unwrap_or(node.name.as_str())
-}
-
 /// Creates the hosts with their files.
 struct Maker<'a> {
-    scenario: &'a Scenario,
-    cluster: &'a Cluster,
+    template: &'a Template<'a>,
     layout: Layout,
-    other: Option<Other>,
-    /// CA of etcd.
-    ca: Pair,
-    initial_cluster: String,
-    /// Certificates, keys and programs of etcd, by file name. All hosts have the same.
-    files: BTreeMap<String, Bytes>,
 }
 
-impl<'a> Maker<'a> {
-    fn new(scenario: &'a Scenario, cluster: &'a Cluster) -> Result<Self, ScenarioError> {
-        let masters = &cluster.masters.keep;
-        let pki = |e: rcgen::Error| ScenarioError::Pki(e.to_string());
-        let ca = etcd_ca("Etcd-ca").map_err(pki)?;
-        let mut addresses: Vec<_> = masters.iter().map(|m| m.address).chain([IpAddr::from([127, 0, 0, 1])]).collect();
-        if scenario.layout.is_some() {
-            // kubeadm signs other certificates for new masters. Here, all have the same.
-            addresses.extend(cluster.masters.add.iter().map(|m| m.address));
+impl Maker<'_> {
+    fn role(&self, node: &Node) -> &RoleLayout {
+        if self.template.roster.runs_etcd(node) {
+            return self.template.other.map_or(&self.layout.master, |other| &other.etcd);
         }
-        let mut files = BTreeMap::new();
-        let lasts = scenario.certificates_last.unwrap_or(LASTS);
-        let leaf = |is_server| etcd_leaf(&ca, &addresses, is_server, lasts).map_err(pki);
-        for (name, pair) in [("ca", &ca), ("server", &leaf(true)?), ("peer", &leaf(true)?), ("client", &leaf(false)?)] {
-            files.insert(format!("{name}.crt"), Bytes::from(pair.pem()));
-            files.insert(format!("{name}.key"), Bytes::from(pair.key().serialize_pem()));
-        }
-        for program in ["etcd", "etcdctl", "etcdutl"] {
-            // etcdutl exists since etcd 3.5.
-            if program != "etcdutl" || scenario.etcd.as_str() >= "3.5" {
-                files.insert(program.to_owned(), tools::binary(program, &scenario.etcd, BINARY));
-            }
-        }
-        let members = masters.iter().map(|m| format!("{}={}", member(scenario, m), cluster.peer_url(m)));
-        let initial_cluster = members.collect::<Vec<_>>().join(",");
-        let other = scenario.layout.as_deref().map(Other::find).transpose()?;
-        Ok(Self { scenario, cluster, layout: Layout::of_program()?, other, ca, initial_cluster, files })
-    }
-
-    fn role(&self, role: Role) -> &RoleLayout {
-        match &self.other {
-            Some(other) if role == Role::Existing => &other.etcd,
-            _ => self.layout.role(role),
-        }
+        if node.role == Role::Worker { &self.layout.worker } else { &self.layout.new_master }
     }
 
     fn host(&self, node: &Node, chance: &mut Chance) -> Host {
-        let differs = self.scenario.hosts.get(node.name.as_str()).cloned().unwrap_or_default();
+        let differs = self.template.scenario.hosts.get(node.name.as_str()).cloned().unwrap_or_default();
         let free = differs.free_mib.unwrap_or(self.layout.free_mib) << 20;
         let first_pid = u32::try_from(400 + chance.below(2000)).unwrap_or(400);
         let mut host = Host::new(node.name.clone(), node.address, node.role, free, first_pid);
         let machine_id = sha256_hex(format!("{}{}", node.name, chance.next()).as_bytes());
-        let machine_id = &machine_id[..32];
-        for layout in [&self.layout.every, self.role(node.role)] {
-            host.users.extend(layout.users.iter().cloned());
-            host.groups.extend(layout.users.iter().cloned());
+        lay(&mut host, Path::new("/etc/machine-id"), machine_id[..32].to_owned().into(), 0o444);
+        let of_master = self.template.other.filter(|_| node.role == Role::Existing);
+        for file in of_master.iter().flat_map(|other| &other.etcd_client) {
+            self.template.lay(&mut host, node, file);
+        }
+        for layout in [&self.layout.every, self.role(node)] {
+            host.add_users(&layout.users);
             for file in &layout.files {
-                self.lay(&mut host, node, file, machine_id);
+                self.template.lay(&mut host, node, file);
             }
         }
         for tool in &self.layout.tools {
@@ -269,34 +243,10 @@ impl<'a> Maker<'a> {
             lay(&mut host, Path::new("/etc/hostname"), format!("{hostname}\n").into(), 0o644);
         }
         for file in &differs.files {
-            self.lay(&mut host, node, file, machine_id);
+            self.template.lay(&mut host, node, file);
         }
         add_firewalls(&mut host, &differs);
         host
-    }
-
-    fn lay(&self, host: &mut Host, node: &Node, spec: &FileSpec, machine_id: &str) {
-        let kind = match (&spec.text, spec.pki.as_ref().or(spec.program.as_ref())) {
-            (Some(text), _) => Kind::File(self.fill(text, node, machine_id).into()),
-            (None, Some(name)) => {
-                let Some(bytes) = self.files.get(name) else { return };
-                Kind::File(bytes.clone())
-            }
-            (None, None) => Kind::Dir,
-        };
-        let owner = Owner::both(spec.owner.as_deref().unwrap_or("root"));
-        let path = PathBuf::from(spec.path.to_string_lossy().replace("{name}", node.name.as_str()));
-        host.files.lay(&path, Entry { kind, mode: spec.mode(), owner, mtime: host.files.now - kube::layout::MADE });
-    }
-
-    fn fill(&self, text: &str, node: &Node, machine_id: &str) -> String {
-        text.replace("{name}", node.name.as_str())
-            .replace("{member}", member(self.scenario, node))
-            .replace("{address}", &node.address.to_string())
-            .replace("{fqdn}", &self.cluster.node_name(node))
-            .replace("{machine_id}", machine_id)
-            .replace("{etcd}", &self.scenario.etcd)
-            .replace("{initial_cluster}", &self.initial_cluster)
     }
 }
 

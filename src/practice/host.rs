@@ -150,6 +150,16 @@ impl Host {
         text.lines().map(str::trim).find(|l| !l.is_empty() && !l.starts_with('#')).unwrap_or("localhost").to_owned()
     }
 
+    /// Adds system users, each with a group of the same name.
+    pub(super) fn add_users(&mut self, names: &[String]) {
+        for name in names {
+            // Only a disk without free space makes it fail, and then the user exists all the same.
+            let _ = super::ops::users::add_user(self, name, &Path::new("/var/lib").join(name));
+            self.users.insert(name.clone());
+            self.groups.insert(name.clone());
+        }
+    }
+
     /// Returns an unused process ID.
     pub fn new_pid(&mut self) -> u32 {
         self.next_pid += 7;

@@ -4,11 +4,11 @@ use std::{collections::BTreeMap, net::IpAddr, path::PathBuf};
 
 use serde::{Deserialize, de::DeserializeOwned};
 
-use super::{balancers::VirtualIp, faults::Fault, kube::layout::KubeParts};
-use crate::{cluster::Role, lang::Words, old_names};
+use super::{balancers::VirtualIp, faults::Fault, roster::Group};
+use crate::{lang::Words, old_names, remote::op::Owner};
 
 /// Built-in scenarios by name. The first one is the default.
-const BUILT_IN: [(&str, &str); 14] = [
+const BUILT_IN: [(&str, &str); 15] = [
     ("etcd-3.4", include_str!("../../assets/practice/etcd-3.4.yaml")),
     ("etcd-3.3", include_str!("../../assets/practice/etcd-3.3.yaml")),
     ("etcd-3.5", include_str!("../../assets/practice/etcd-3.5.yaml")),
@@ -16,6 +16,7 @@ const BUILT_IN: [(&str, &str); 14] = [
     ("kubespray", include_str!("../../assets/practice/kubespray.yaml")),
     ("kubekey", include_str!("../../assets/practice/kubekey.yaml")),
     ("kubeasz", include_str!("../../assets/practice/kubeasz.yaml")),
+    ("external-etcd", include_str!("../../assets/practice/external-etcd.yaml")),
     ("dead-master", include_str!("../../assets/practice/dead-master.yaml")),
     ("dead-endpoint", include_str!("../../assets/practice/dead-endpoint.yaml")),
     ("no-backup", include_str!("../../assets/practice/no-backup.yaml")),
@@ -25,15 +26,7 @@ const BUILT_IN: [(&str, &str); 14] = [
     ("full-etcd", include_str!("../../assets/practice/full-etcd.yaml")),
 ];
 
-/// Layouts that differ from that of the written runbook, by name.
-const OTHERS: [(&str, &str); 5] = [
-    ("static-pods", include_str!("../../assets/practice/layouts/static-pods.yaml")),
-    ("static-pods-etcd-unit", include_str!("../../assets/practice/layouts/static-pods-etcd-unit.yaml")),
-    ("static-pods-etcd-shared", include_str!("../../assets/practice/layouts/static-pods-etcd-shared.yaml")),
-    ("static-pods-edited", include_str!("../../assets/practice/layouts/static-pods-edited.yaml")),
-    ("units", include_str!("../../assets/practice/layouts/units.yaml")),
-];
-
+const KUBECONFIG: &str = include_str!("../../assets/practice/layouts/kubeconfig");
 const LAYOUT: &str = include_str!("../../assets/practice/layout.yaml");
 
 /// Reasons why a scenario cannot be used. Each message ends with a fix.
@@ -73,7 +66,7 @@ pub struct Scenario {
     pub keys: u32,
     /// Lifetime of all certificates but the CAs, in days. They were issued 400 days ago.
     pub certificates_last: Option<i64>,
-    /// Masters of the cluster file that are not part of the cluster yet.
+    /// Hosts of the cluster file that are not part of the cluster yet.
     #[serde(default)]
     pub new: Vec<String>,
     /// keepalived and haproxy on the masters.
@@ -141,52 +134,59 @@ pub struct RoleLayout {
     pub units: Vec<String>,
 }
 
-/// Another layout of the masters and workers. It replaces parts of `layout.yaml` and `kubernetes.yaml`.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Other {
-    /// etcd on existing masters.
-    pub etcd: RoleLayout,
-    /// Whether etcd and Kubernetes have the same CA.
-    #[serde(default)]
-    pub one_ca: bool,
-    pub kubernetes: KubeParts,
-}
-
-/// Start of a layout that is like another one.
-#[derive(Debug, Deserialize)]
-struct Variant {
-    like: String,
-    /// Texts in the other layout, and their replacements.
-    replace: BTreeMap<String, String>,
-    /// Files and units of etcd, if they differ.
-    etcd: Option<RoleLayout>,
-}
-
-/// File, or a directory if `text`, `pki`, `program` and `says` are all missing.
-///
-/// `text` may contain `{name}`, `{member}`, `{address}`, `{fqdn}`, `{machine_id}`, `{etcd}` and `{initial_cluster}`. In
-/// `kubernetes.yaml`, it has other placeholders.
+/// A file or a link, or else a directory. `template.rs` lists the placeholders for `path`, `text` and `pki`.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FileSpec {
     pub path: PathBuf,
     /// Permission bits, octal.
     pub mode: Option<String>,
-    /// Name of both the user and the group.
+    /// `USER:GROUP`, or one name for both.
     pub owner: Option<String>,
     pub text: Option<String>,
     /// File name of a certificate or key, such as `ca.crt` or `server.key`.
     pub pki: Option<String>,
     /// Name of an etcd program, such as `etcdctl`.
     pub program: Option<String>,
-    /// Version output of a program, only in `kubernetes.yaml`.
+    /// First line of a program's version output.
     pub says: Option<String>,
+    /// Target of a symbolic link.
+    pub link: Option<PathBuf>,
+    kubeconfig: Option<Kubeconfig>,
+    /// One file for each of these hosts, with its values for the placeholders.
+    pub(super) each: Option<Group>,
+    /// The only hosts that have it.
+    pub(super) only: Option<Group>,
+}
+
+/// A kubeconfig with the CA, a certificate and its key inside.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Kubeconfig {
+    /// Name of the certificate.
+    user: String,
+    /// `HOST:PORT`.
+    server: String,
 }
 
 impl FileSpec {
+    /// Still with placeholders.
+    pub(super) fn text(&self) -> Option<String> {
+        let Some(Kubeconfig { user, server }) = &self.kubeconfig else { return self.text.clone() };
+        Some(KUBECONFIG.replace("{user}", user).replace("{server}", server))
+    }
+
+    pub(super) fn owner(&self) -> Owner {
+        let owner = self.owner.as_deref().unwrap_or("root");
+        let (user, group) = owner.split_once(':').unwrap_or((owner, owner));
+        Owner { user: user.into(), group: group.into() }
+    }
+
     pub fn mode(&self) -> u32 {
-        let usual = if self.text.is_some() || self.pki.is_some() { 0o644 } else { 0o755 };
+        if self.link.is_some() {
+            return 0o777;
+        }
+        let usual = if self.text.is_some() || self.pki.is_some() || self.kubeconfig.is_some() { 0o644 } else { 0o755 };
         self.mode.as_ref().and_then(|m| u32::from_str_radix(m, 8).ok()).unwrap_or(usual)
     }
 }
@@ -219,9 +219,10 @@ impl Scenario {
 
     /// Whether its faults take half of the members, or more.
     pub fn loses_quorum(&self) -> bool {
-        let masters = self.cluster.get("masters").and_then(serde_yaml::Value::as_sequence).into_iter().flatten();
-        let members: Vec<_> = masters
-            .filter_map(|master| master["name"].as_str())
+        let hosts = self.cluster.get("etcd").or_else(|| self.cluster.get("masters"));
+        let hosts = hosts.and_then(serde_yaml::Value::as_sequence).into_iter().flatten();
+        let members: Vec<_> = hosts
+            .filter_map(|host| host["name"].as_str())
             .filter(|name| self.new.iter().all(|new| new != name))
             .collect();
         let takes_one = |fault: &&Fault| matches!(fault, Fault::HostDown { host } | Fault::DataLost { host } if members.contains(&&**host));
@@ -241,37 +242,6 @@ impl Layout {
     /// Reads the built-in layout.
     pub fn of_program() -> Result<Self, ScenarioError> {
         read_yaml("layout", LAYOUT)
-    }
-
-    pub fn role(&self, role: Role) -> &RoleLayout {
-        match role {
-            Role::Existing => &self.master,
-            Role::New => &self.new_master,
-            // No scenario has them yet.
-            Role::Worker | Role::Etcd | Role::Removed => &self.worker,
-        }
-    }
-}
-
-impl Other {
-    /// Finds a layout by name.
-    pub fn find(name: &str) -> Result<Self, ScenarioError> {
-        let text = |name: &str| {
-            let found = OTHERS.iter().find(|(known, _)| *known == name).map(|(_, text)| *text);
-            found.ok_or_else(|| {
-                let known = OTHERS.map(|(name, _)| name).join(", ");
-                ScenarioError::Unknown { name: name.to_owned(), known }
-            })
-        };
-        let own = text(name)?;
-        if !own.contains("\nlike: ") {
-            return read_yaml(name, own);
-        }
-        let Variant { like, replace, etcd } = read_yaml(name, own)?;
-        let start = text(&like)?.to_owned();
-        let other = replace.iter().fold(start, |text, (old, new)| text.replace(old, new));
-        let other: Self = read_yaml(&like, &other)?;
-        Ok(Self { etcd: etcd.unwrap_or(other.etcd), ..other })
     }
 }
 

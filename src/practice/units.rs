@@ -72,7 +72,7 @@ pub fn setting<'a>(text: &'a str, key: &str) -> Option<&'a str> {
 }
 
 /// Path and text of a unit file, with the text of its drop-ins.
-fn file(host: &Host, unit: &str) -> Option<(String, String)> {
+pub(super) fn file(host: &Host, unit: &str) -> Option<(String, String)> {
     let dirs = ["/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
     let (path, mut text) = dirs.iter().find_map(|dir| {
         let path = format!("{dir}/{unit}.service");
@@ -252,6 +252,12 @@ fn can_exec(host: &Host, unit: &str, text: &str) -> Result<String, Exit> {
     }
     let command = setting(text, "ExecStart").unwrap_or_default().trim_start_matches(['-', '@', '+', '!']);
     let program = command.split_whitespace().next().unwrap_or_default();
+    if setting(text, "EnvironmentFile").is_some_and(|path| !path.starts_with('-') && host.files.text(path).is_none()) {
+        return Err(Exit::new(
+            1,
+            vec![format!("{unit}.service: Failed to load environment files: No such file or directory")],
+        ));
+    }
     let is_missing = |dir: &str| !dir.starts_with('-') && !host.files.is_dir(Path::new(dir));
     let (status, step, why, error) = if setting(text, "User").is_some_and(|u| !host.users.contains(u)) {
         (217, "USER", "Failed to determine user credentials".to_owned(), "No such process")

@@ -225,11 +225,19 @@ impl Shared {
                 return Err(failed("no route to host"));
             }
             if let Some((process, peer)) = world.etcd.listener(&name, to.port) {
+                if process.config.without_tls.contains(&SocketAddr::new(to.address, to.port)) {
+                    return Ok(closed());
+                }
                 let from = if to.address.is_loopback() { to.address } else { caller.address };
                 return Ok(etcd::server::connect(self, process, peer, from));
             }
             let now = world.clock.now();
-            let apiserver = |p: &&kube::process::Process| p.host == name && p.is_apiserver() && p.listens(to.port, now);
+            let apiserver = |p: &&kube::process::Process| {
+                p.host == name
+                    && p.is_apiserver()
+                    && p.listens(to.port, now)
+                    && p.bound().is_none_or(|bound| bound == to.address)
+            };
             if let Some(process) = world.kube.processes.iter().find(apiserver)
                 && let Some(alive) = process.alive()
             {
@@ -240,7 +248,8 @@ impl Shared {
             {
                 return Ok(kube::serving::connect(serving));
             }
-            match world.kube.containers.get_mut(&name).and_then(|c| c.servers(to.port, now)) {
+            let proxy = world.kube.containers.get_mut(&name).filter(|c| c.main.is_none() || to.address.is_loopback());
+            match proxy.and_then(|c| c.servers(to.port, now)) {
                 Some(proxy) => (name, proxy),
                 None if kube::listener(world, &name, to.port).is_some() => return Ok(closed()),
                 None => return Err(failed("connection refused")),

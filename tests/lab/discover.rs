@@ -29,16 +29,16 @@ host=$(hostname -s) new=/etc/ssl/etcd/ssl
 mkdir -p $new
 cp -p /etc/etcd/ssl/ca.crt $new/ca.pem
 [ ! -f /etc/etcd/ssl/ca.key ] || cp -p /etc/etcd/ssl/ca.key $new/ca-key.pem
-for pair in "peer member" "client node"; do
+for pair in "peer member-$host" "client node-master01"; do
   set -- $pair
-  cp -p /etc/etcd/ssl/$1.crt $new/$2-$host.pem
-  cp -p /etc/etcd/ssl/$1.key $new/$2-$host-key.pem
+  cp -p /etc/etcd/ssl/$1.crt $new/$2.pem
+  cp -p /etc/etcd/ssl/$1.key $new/$2-key.pem
 done
 renamed="s,/etc/etcd/ssl/ca.crt,$new/ca.pem,
   s,/etc/etcd/ssl/\(server\|peer\).crt,$new/member-$host.pem,
   s,/etc/etcd/ssl/\(server\|peer\).key,$new/member-$host-key.pem,
-  s,/etc/etcd/ssl/client.crt,$new/node-$host.pem,
-  s,/etc/etcd/ssl/client.key,$new/node-$host-key.pem,
+  s,/etc/etcd/ssl/client.crt,$new/node-master01.pem,
+  s,/etc/etcd/ssl/client.key,$new/node-master01-key.pem,
   s,\"/etc/etcd/ssl\",\"$new\","
 tr '\0' '\n' </proc/$(pidof etcd)/cmdline | awk '
   function name(flag) { gsub("-", "_", flag); return "ETCD_" toupper(flag) }
@@ -146,7 +146,7 @@ pub fn blockers_after_the_death_of(lab: &Lab, operator: &Operator, master: &Host
 /// What the second master of the lab leads to, and that of a simulated cluster with the same names and addresses.
 fn discovered(lab: &Lab, scenario: &str) -> [Cluster; 2] {
     let file = file::load(&lab.cluster_file()).expect("the lab's cluster file");
-    let mut scenario = Scenario::find(scenario).expect("a scenario");
+    let mut scenario = Scenario { faults: Vec::new(), ..Scenario::find(scenario).expect("a scenario") };
     let hosts = |nodes: &mut dyn Iterator<Item = &Node>| -> serde_yaml::Value {
         let node = |n: &Node| BTreeMap::from([("name", n.name.to_string()), ("address", n.address.to_string())]);
         serde_yaml::to_value(nodes.map(node).collect::<Vec<_>>()).expect("YAML")

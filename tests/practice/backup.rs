@@ -93,7 +93,7 @@ async fn tar_opens_a_backup_with_all_settings_and_no_logs_while_a_master_is_dead
 #[tokio::test(start_paused = true)]
 async fn each_layout_has_its_certificates_in_the_backup_also_during_an_alarm() {
     for scenario in ["etcd-3.4", "kubespray", "kubeasz"] {
-        let cluster = TestCluster::new(scenario);
+        let cluster = TestCluster::unchanged(scenario);
         strike(&cluster, Fault::NoSpace);
         let backup = Backup::open(&save(&cluster, BackUp::default()).await.path, None).unwrap();
         assert!(backup.summary.certificates.len() > 9, "{scenario}");
@@ -266,15 +266,8 @@ fn cron_needs_no_flag_and_its_run_logs_stay_apart_and_few() {
 
 #[tokio::test(start_paused = true)]
 async fn an_etcd_on_hosts_of_its_own_gives_the_snapshot_and_its_files() {
-    let cluster = TestCluster::new("kubespray");
-    let mut file = cluster.look().await.cluster.as_it_is();
-    file.etcd_hosts = file.masters.keep.split_off(1);
-    for node in &mut file.etcd_hosts {
-        node.role = banister::cluster::Role::Etcd;
-    }
-    let prepared = cluster.prepare(BackUp::default(), banister::inspect::check(&file, &cluster.reader()).await).await;
-    let ran = cluster.run(&prepared, &prepared.steps, Choice::Stop).await;
-    assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
-    let backup = Backup::open(&backups::list(&dir(&cluster))[0].path, None).unwrap();
-    assert!(backup.masters[2].entries.iter().any(|entry| entry.path.ends_with("etcd.env")));
+    let cluster = TestCluster::unchanged("external-etcd");
+    let backup = Backup::open(&save(&cluster, BackUp::default()).await.path, None).unwrap();
+    let host = backup.masters.iter().find(|host| host.name == "etcd03").unwrap();
+    assert!(host.entries.iter().any(|entry| entry.path.ends_with("etcd.env")));
 }

@@ -102,7 +102,7 @@ async fn assert_blocked(desk: &TestCluster, reason: &str) {
 
 #[tokio::test(start_paused = true)]
 async fn a_full_etcd_is_repaired_with_the_leader_last_and_only_once() {
-    for scenario in ["full-etcd", "etcd-3.3", "etcd-3.4", "kubespray"] {
+    for scenario in ["full-etcd", "etcd-3.3", "etcd-3.4", "kubekey"] {
         let desk = TestCluster::new(scenario);
         etcd(&desk.practice, Cluster::fill);
         let leader = desk.members().await.leader();

@@ -49,7 +49,7 @@ async fn each_layout_is_read_and_has_nothing_to_warn_of() {
         ),
         ("kubeasz", "/etc/systemd/system/etcd.service", "/etc/kubernetes/ssl/kubernetes.pem", "kube-apiserver.service"),
     ] {
-        let desk = TestCluster::new(scenario);
+        let desk = TestCluster::unchanged(scenario);
         let found = discover_from(&desk, "master01").await.unwrap();
         assert!(found.findings.is_empty(), "{scenario}: {:#?}", found.findings);
         let hosts =
@@ -59,7 +59,10 @@ async fn each_layout_is_read_and_has_nothing_to_warn_of() {
         assert_eq!(found.cluster.usual_layout().etcd.cert(EtcdPair::Client), PathBuf::from(client), "{scenario}");
 
         let checked = check(&found.cluster, &desk.reader()).await;
-        let loud: Vec<_> = checked.observed.findings.iter().filter(|f| f.severity > Severity::Info).collect();
+        // kubeasz lets everyone read its keys.
+        let is_true = |code| scenario == "kubeasz" && code == banister::inspect::Code::KeysReadable;
+        let loud: Vec<_> =
+            checked.observed.findings.iter().filter(|f| f.severity > Severity::Info && !is_true(f.code)).collect();
         assert!(loud.is_empty(), "{scenario}: {loud:#?}");
         assert!(checked.observed.nodes.as_ref().unwrap().nodes.iter().all(|node| node.ready == Ready::Yes));
         let components = &checked.observed.host(&HostName::new("master01")).unwrap().components;

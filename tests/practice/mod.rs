@@ -13,6 +13,7 @@ mod groups;
 mod guard;
 mod hashes;
 mod identity;
+mod installers;
 mod joining;
 mod kubeadm;
 mod kubeadm_steps;

@@ -34,7 +34,7 @@ async fn certificates(desk: &TestCluster) -> BTreeMap<String, CertInfo> {
 fn all_certificates_are_new_and_have_the_same_keys_and_names() {
     in_still_time(async {
         for scenario in ["kubeadm", "kubespray", "kubekey", "kubeasz", "etcd-3.4"] {
-            let desk = TestCluster::new(scenario);
+            let desk = TestCluster::unchanged(scenario);
             let before = certificates(&desk).await;
             let ran = desk.renew(None).await;
             assert_eq!(ran.outcome, Outcome::Done, "{scenario}: {}\n{:?}", ran.why, ran.failures());

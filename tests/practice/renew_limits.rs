@@ -291,7 +291,7 @@ async fn calicos_own_certificate_is_renewed_once_for_its_own_key() {
 
 #[tokio::test(start_paused = true)]
 async fn no_finding_advises_to_remove_a_ca_key_that_components_read() {
-    let findings = TestCluster::new("kubeasz").look().await.observed.findings.clone();
+    let findings = TestCluster::unchanged("kubeasz").look().await.observed.findings.clone();
     let copies = findings.iter().find(|f| f.code == banister::inspect::Code::CaKeyCopies).unwrap();
     assert!(copies.fix.starts_with("No action needed") && !copies.fix.contains("remove"), "{}", copies.fix);
 }

@@ -1,6 +1,4 @@
-# Masters with everything in static pods. The placeholders are those of layout.yaml and kubernetes.yaml, and:
-# `{api_hosts}`  lines of /etc/hosts that lead from the API's name to all masters
-# `{pem FILE}`   a file of the cluster's certificates
+# Masters with everything in static pods.
 etcd:
   files:
     - { path: /var/lib/etcd, mode: "0700" }
@@ -85,7 +83,7 @@ kubernetes:
       - path: /etc/hosts
         text: |
           127.0.0.1 localhost
-          {api_hosts}
+          {each planned}{address} api.example.com
       - path: /etc/systemd/system/containerd.service
         text: |
           [Service]

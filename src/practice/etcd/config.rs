@@ -40,6 +40,8 @@ pub struct Config {
     pub data: PathBuf,
     pub listen_peer: Vec<SocketAddr>,
     pub listen_client: Vec<SocketAddr>,
+    /// Those of them with plain HTTP.
+    pub without_tls: Vec<SocketAddr>,
     /// URLs for the other members.
     pub advertise_peer: Vec<String>,
     /// URLs for clients.
@@ -105,7 +107,10 @@ impl Config {
                 .map(|url| host_and_port(flag, &all, url).map(|_| url.trim().to_owned()))
                 .collect::<Result<_, _>>()
         };
+        let for_clients = get("listen-client-urls", "");
+        let plain = for_clients.split(',').filter_map(|url| url.strip_prefix("http://")?.parse().ok());
         Ok(Self {
+            without_tls: plain.collect(),
             listen_peer: list("listen-peer-urls", "http://localhost:2380")?,
             listen_client: list("listen-client-urls", "http://localhost:2379")?,
             advertise_peer: advertised("initial-advertise-peer-urls", &peer_url)?,
@@ -134,9 +139,10 @@ pub fn command_line(host: &Host, unit: &str) -> (Vec<String>, BTreeMap<String, S
     let joined = unit.replace("\\\n", " ");
     let mut words = Vec::new();
     for word in units::setting(&joined, "ExecStart").unwrap_or_default().split_whitespace().skip(1) {
+        let word = &word.replace('"', "");
         let value = match word.strip_prefix('$') {
             Some(name) => env.get(name.trim_matches(['{', '}'])).map_or("", String::as_str),
-            None => word,
+            None => word.as_str(),
         };
         words.extend(value.split_whitespace().map(String::from));
     }

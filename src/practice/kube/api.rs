@@ -13,8 +13,8 @@ const NOSPACE: i32 = 1;
 
 const ANONYMOUS: &str = "system:anonymous";
 
-/// Group whose members may do everything.
-const MASTERS: &str = "system:masters";
+/// Groups whose members may do everything.
+const MASTERS: [&str; 2] = ["system:masters", "kubeadm:cluster-admins"];
 
 /// Checks of health that always pass.
 const CHECKS: [&str; 5] = [
@@ -98,12 +98,12 @@ fn user(api: &Apiserver, asked: &Asked<'_>, now: i64) -> Option<(String, bool)> 
         api.callers.verify_client_cert(&CertificateDer::from(der), &[], at).ok()?;
         let (_, cert) = x509_parser::certificate::X509Certificate::from_der(der).ok()?;
         let name = cert.subject().iter_common_name().next().and_then(|n| n.as_str().ok()).unwrap_or_default();
-        let is_master = cert.subject().iter_organization().any(|o| o.as_str().is_ok_and(|o| o == MASTERS));
+        let is_master = cert.subject().iter_organization().any(|o| o.as_str().is_ok_and(|o| MASTERS.contains(&o)));
         return Some((name.to_owned(), is_master));
     }
     match asked.bearer {
         Some(token) => Some((tokens::user(token, api.sa_key.as_ref()?, &api.issuer, now)?, false)),
-        None => Some((ANONYMOUS.into(), false)),
+        None => api.anonymous.then(|| (ANONYMOUS.into(), false)),
     }
 }
 

@@ -24,7 +24,9 @@ pub(super) const READS_AGAIN: Duration = Duration::from_mins(1);
 /// Configuration that an apiserver has read from its files.
 #[derive(Debug, Clone)]
 pub struct Apiserver {
-    /// `--advertise-address`.
+    /// Whether it answers requests without credentials.
+    pub anonymous: bool,
+    /// `--advertise-address`, or else `--bind-address`.
     pub advertised: Option<IpAddr>,
     pub serving: Arc<ServerConfig>,
     /// Verifier for client certificates.
@@ -81,7 +83,10 @@ impl Apiserver {
         let servers = flag(args, "etcd-servers").ok_or_else(|| missing("etcd-servers"))?.split(',');
         let ca = file("client-ca-file")?;
         Ok(Self {
-            advertised: flag(args, "advertise-address").and_then(|a| a.parse().ok()),
+            advertised: flag(args, "advertise-address")
+                .or_else(|| flag(args, "bind-address"))
+                .and_then(|a| a.parse().ok()),
+            anonymous: flag(args, "anonymous-auth") != Some("false"),
             serving: Arc::new(server::config(&cert, &key)?),
             callers: tls::verifier(&ca)?,
             ca,

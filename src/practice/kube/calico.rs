@@ -1,6 +1,6 @@
 //! Calico agents: the controller of their DaemonSet, and their pods.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use serde_json::{Value, json};
 
@@ -10,8 +10,13 @@ use super::{
 };
 use crate::{
     cluster::HostName,
-    practice::{clock::epoch_ms, host::Host, world::World},
-    remote::op::sha256_hex,
+    practice::{
+        clock::epoch_ms,
+        files::{Entry, Kind},
+        host::{Host, Power},
+        world::World,
+    },
+    remote::op::{Owner, sha256_hex},
 };
 
 /// Time until a deleted agent is gone, and until a new one is Ready.
@@ -25,6 +30,9 @@ const LOOKS_AGAIN: Duration = Duration::from_millis(500);
 pub const AGENT: &str = "calico-node";
 pub(super) const NAMESPACE: &str = "kube-system";
 
+/// File that a new pod writes, if the ConfigMap has its text.
+const NETWORK: &str = "/etc/cni/net.d/10-calico.conflist";
+
 /// File from which an agent reads the name of its node.
 pub const NODENAME: &str = "/var/lib/calico/nodename";
 
@@ -36,6 +44,10 @@ pub struct Agent {
     pub host: HostName,
     /// etcd endpoints in its environment.
     pub endpoints: String,
+    /// Variables whose values are in the DaemonSet.
+    pub env: BTreeMap<String, String>,
+    /// Whether the DaemonSet has changed since its creation.
+    pub is_outdated: bool,
     /// Creation time in seconds since the epoch.
     pub created: i64,
     /// ID of its container; empty while it is stopped.
@@ -122,6 +134,8 @@ impl Store {
             uid: uid(&[node, &created.to_string(), &self.version.to_string()]),
             host: host.clone(),
             endpoints: etcd.to_owned(),
+            env: self.agent_env(),
+            is_outdated: false,
             created,
             container,
             starts: ready,
@@ -129,6 +143,29 @@ impl Store {
             ends: None,
         };
         self.agents.entry(node.to_owned()).insert_entry(agent).into_mut()
+    }
+
+    fn agent_env(&self) -> BTreeMap<String, String> {
+        let env = self.daemon_set().and_then(|set| set["spec"]["template"]["spec"]["containers"][0]["env"].as_array());
+        let pair = |variable: &Value| Some((variable["name"].as_str()?.into(), variable["value"].as_str()?.into()));
+        env.into_iter().flatten().filter_map(pair).collect()
+    }
+
+    /// Begins a rolling update.
+    pub(super) fn outdate_agents(&mut self) {
+        self.agents.values_mut().for_each(|agent| agent.is_outdated = true);
+        self.due = Some(Duration::ZERO);
+    }
+
+    /// Deletes the next outdated agent, once the one before is Ready.
+    fn roll(&mut self, now: Duration) {
+        let Some(next) = self.agents.values().find(|agent| agent.is_outdated).map(|agent| agent.name.clone()) else {
+            return;
+        };
+        self.due = Some(now + LOOKS_AGAIN);
+        if self.agents.values().all(|agent| agent.is_outdated || agent.is_ready(now)) {
+            self.end_agents(now, |agent| agent.name == next);
+        }
     }
 
     /// Deletes agents. The DaemonSet creates new ones.
@@ -188,7 +225,7 @@ pub(super) fn settle(world: &mut World) {
         let missing: Vec<_> = missing.map(|n| (n.name.clone(), n.host.clone())).collect();
         store.due = store.agents.values().filter_map(|a| a.ends).min();
         if !store.has_agents() || !kube.processes.iter().any(is_controller) {
-            if !missing.is_empty() {
+            if !missing.is_empty() || store.agents.values().any(|agent| agent.is_outdated) {
                 store.due = Some(now + LOOKS_AGAIN);
             }
             continue;
@@ -199,6 +236,13 @@ pub(super) fn settle(world: &mut World) {
             if !takes_name(hosts.get(&host), &node) {
                 agent.ready = None;
             }
+            let host = hosts.get_mut(&host).filter(|host| host.power == Power::Up);
+            if let Some((host, text)) = host.zip(store.calico_setting("cni_network_config")) {
+                let entry =
+                    Entry { kind: Kind::File(text.into()), mode: 0o644, owner: Owner::root(), mtime: host.files.now };
+                host.files.lay(NETWORK.as_ref(), entry);
+            }
         }
+        store.roll(now);
     }
 }

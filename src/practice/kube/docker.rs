@@ -5,7 +5,7 @@ use std::{net::SocketAddr, path::PathBuf, time::Duration};
 use bytes::Bytes;
 use tokio::sync::watch;
 
-use super::{nginx, process};
+use super::{nginx, process, proxy::Main};
 use crate::{
     cluster::HostName,
     practice::{clock::epoch_ms, units::Unit, world::World},
@@ -27,6 +27,8 @@ pub struct Container {
     /// Configuration file on the host, which is mounted into the container.
     pub conf: PathBuf,
     pub state: State,
+    /// For an nginx that docker does not run.
+    pub main: Option<Main>,
     /// Time of the last start, in milliseconds since the epoch.
     pub started: i64,
     /// Content of the mounted file at the last start. If a rename replaces the file on the host, the container still
@@ -68,7 +70,7 @@ impl Container {
         let state = State::Exited;
         let seen = Bytes::new();
         let log = Vec::new();
-        Self { name, conf, state, started: 0, seen, lacks_stream: false, log, turn: 0 }
+        Self { name, conf, state, main: None, started: 0, seen, lacks_stream: false, log, turn: 0 }
     }
 
     /// State as docker prints it.
@@ -109,7 +111,8 @@ impl Container {
         if self.lacks_stream {
             return Err(format!("nginx: [emerg] unknown directive \"stream\" in {CONF}:1"));
         }
-        nginx::read(text)
+        // Those builds include the module.
+        if self.main.is_some() { nginx::read(&format!("load_module stream;{text}")) } else { nginx::read(text) }
     }
 
     /// Starts nginx with the configuration file that the container sees.
@@ -135,10 +138,10 @@ pub fn runtime_active(world: &World, host: &HostName) -> bool {
     units.and_then(|units| units.get("docker").or_else(|| units.get("containerd"))).is_some_and(Unit::is_active)
 }
 
-/// Whether the proxy of a host runs but reaches no master, so that its kubelet cannot reach the API.
+/// Whether the proxy of a host reaches no master, so that its kubelet cannot reach the API.
 pub fn cut_off(world: &World, host: &HostName) -> bool {
-    let state = world.kube.containers.get(host).map(|c| &c.state);
-    let Some(State::Running { conf, .. }) = state else { return false };
+    let Some(proxy) = world.kube.containers.get(host) else { return false };
+    let State::Running { conf, .. } = &proxy.state else { return proxy.main.is_some() };
     let mut masters = world.kube.processes.iter().filter(|p| p.is_apiserver()).filter_map(|p| world.hosts.get(&p.host));
     !masters.any(|master| conf.servers.iter().any(|s| s.ip() == master.address))
 }

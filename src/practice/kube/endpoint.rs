@@ -88,6 +88,10 @@ pub(super) fn discover(world: &World, host: &HostName, kubeconfig: &Path) -> Res
     let first = world.hosts.get(host).and_then(|host| server_in(&host.files.text(kubeconfig)?));
     let info = world.kube.stores.values().find_map(|store| store.objects.get(&INFO.path()));
     let second = info.and_then(|info| server_in(info.value["data"][INFO.entry].as_str()?));
+    let mut names = second.iter().filter(|server| server.address().is_none());
+    if let Some(lost) = world.hosts.get(host).and_then(|host| names.find(|server| is_lost(world, host, server))) {
+        return Err(format!("dial tcp {lost}: connect: no route to host"));
+    }
     let is_known = |address: &IpAddr| world.hosts.values().any(|host| host.address == *address);
     let mut addresses = first.iter().chain(&second).filter_map(ApiEndpoint::address).filter(is_known);
     match addresses.find(|address| !serves(world, *address)) {

@@ -5,7 +5,7 @@ use std::{fmt::Write as _, path::Path};
 use bytes::Bytes;
 use serde_json::{Value, json};
 
-use super::{endpoint, layout::says};
+use super::{endpoint, external::External, layout::says};
 use crate::{
     cluster::{ApiEndpoint, HostName},
     practice::{
@@ -24,7 +24,7 @@ use crate::{
     },
 };
 
-pub const PROGRAM: &str = "/usr/bin/kubeadm";
+const PROGRAM: &str = "kubeadm";
 
 const KUBE: &str = "/etc/kubernetes";
 const ETCD: &str = "/etc/kubernetes/manifests/etcd.yaml";
@@ -48,7 +48,8 @@ fn creates(phase: JoinPhase, path: &Path) -> bool {
 
 /// Minor version of the host's kubeadm.
 fn minor(host: &Host) -> u16 {
-    let version = says(&host.files.read(Path::new(PROGRAM)).unwrap_or_default()).unwrap_or_default();
+    let version =
+        says(&host.files.read(&host.program(PROGRAM).unwrap_or_default()).unwrap_or_default()).unwrap_or_default();
     Version::parse(&version).map_or(0, |version| version.1)
 }
 
@@ -72,11 +73,12 @@ fn bootstrap(host: &mut Host, config: &Path, server: Option<ApiEndpoint>) {
         let own = ApiEndpoint::at(host.address, server.port);
         let server = if minor(host) >= 33 { own } else { server };
         endpoint::set_server(host, KUBELET, &server);
+        endpoint::set_server(host, BOOTSTRAP, &server);
     }
 }
 
 pub fn phases(host: &Host) -> Done {
-    if !host.files.is_program(Path::new(PROGRAM)) {
+    if host.program(PROGRAM).is_none() {
         return Done::not_there();
     }
     let mut out = String::new();
@@ -101,14 +103,19 @@ fn with_extras(manifest: &[u8], settings: &Value) -> Option<Bytes> {
         _ => &settings["etcd"]["local"],
     };
     section.as_object()?;
+    let external = External::of(settings).filter(|_| pod["metadata"]["name"] == "kube-apiserver");
+    let for_etcd = external.map(|external| external.flags()).unwrap_or_default();
     let spec = &mut pod["spec"];
-    for arg in section["extraArgs"].as_array().into_iter().flatten() {
+    for arg in for_etcd.iter().chain(section["extraArgs"].as_array().into_iter().flatten()) {
         let flag = format!("--{}=", arg["name"].as_str()?);
         let command = spec["containers"][0]["command"].as_array_mut()?;
         command.retain(|word| !word.as_str().is_some_and(|word| word.starts_with(&flag)));
         command.push(format!("{flag}{}", arg["value"].as_str()?).into());
     }
     for volume in section["extraVolumes"].as_array().into_iter().flatten() {
+        if spec["volumes"].as_array()?.iter().any(|known| known["name"] == volume["name"]) {
+            continue;
+        }
         let mount = json!({ "name": volume["name"], "mountPath": volume["mountPath"] });
         spec["containers"][0]["volumeMounts"].as_array_mut()?.push(mount);
         let volume = json!({ "name": volume["name"], "hostPath": { "path": volume["hostPath"] } });
@@ -121,7 +128,7 @@ pub fn join(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path)
     let fatal = |why: String| Done::failed(1, format!("error execution phase {}: {why}\n", phase.words()));
     let settings = cluster_configuration(world).unwrap_or_default();
     let server = endpoint::discover(world, name, &config.with_file_name("admin.conf")).map_err(fatal)?;
-    let Some(host) = world.hosts.get_mut(name).filter(|host| host.files.is_program(Path::new(PROGRAM))) else {
+    let Some(host) = world.hosts.get_mut(name).filter(|host| host.program(PROGRAM).is_some()) else {
         return Err(Done::failed(127, sh(1, "kubeadm: not found")));
     };
     // A master that was built as one has all files already.
@@ -129,13 +136,20 @@ pub fn join(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path)
     if !has_phase(host, phase) {
         return Err(Done::failed(1, "error: unknown flag: --config\n"));
     }
-    host.files.open(config).map_err(fatal)?;
-    // The real one creates a new CA then. No step may rely on that.
-    if !host.files.is_dir(&Path::new(KUBE).join("pki/etcd")) {
+    let join_configuration = host.files.open(config).map_err(fatal)?;
+    let external = External::of(&settings);
+    if let Some(external) = &external {
+        external.check_files(host).map_err(fatal)?;
+    } else if !host.files.is_dir(&Path::new(KUBE).join("pki/etcd")) {
+        // The real one creates a new CA then. No step may rely on that.
         return Err(fatal("the certificates of the cluster are missing".into()));
     }
     host.files.writable().map_err(|e| fatal(e.words().to_lowercase()))?;
-    let files: Vec<_> = joined.iter().filter(|(path, _)| creates(phase, path)).cloned().collect();
+    let place = |path: &Path| match &external {
+        Some(external) => host.files.real(&external.place(phase, path)?),
+        None => creates(phase, path).then(|| path.to_owned()),
+    };
+    let files: Vec<_> = joined.iter().filter_map(|(path, entry)| Some((place(path)?, entry.clone()))).collect();
     for (path, mut entry) in files {
         if matches!(phase, JoinPhase::Manifests | JoinPhase::JoinEtcd)
             && let Kind::File(manifest) = &mut entry.kind
@@ -143,7 +157,7 @@ pub fn join(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path)
         {
             *manifest = edited;
         }
-        if host.files.entry(&path).is_none() {
+        if host.files.entry(&path).is_none() || (external.is_some() && phase == JoinPhase::Manifests) {
             host.files.lay(&path, Entry { mtime: host.files.now, ..entry });
         }
     }
@@ -154,10 +168,13 @@ pub fn join(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path)
             }
         }
         JoinPhase::StartKubelet => {
+            if let Some(external) = &external {
+                external.write_ca(host, &join_configuration);
+            }
             bootstrap(host, config, server);
             units::systemctl(world, name, UnitVerb::Start, "kubelet");
         }
-        JoinPhase::JoinEtcd => add_member(world, name).map_err(fatal)?,
+        JoinPhase::JoinEtcd if external.is_none() => add_member(world, name).map_err(fatal)?,
         _ => {}
     }
     Ok(Done::default())

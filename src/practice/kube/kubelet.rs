@@ -54,7 +54,8 @@ pub struct Kubelet {
     pub unit: String,
     /// Name under which it registers.
     pub node: String,
-    pub kubeconfig: PathBuf,
+    /// `None` if it only runs static pods.
+    pub kubeconfig: Option<PathBuf>,
     /// The server in that file at its start.
     pub server: Option<ApiEndpoint>,
     /// Version, such as `v1.20.1`.
@@ -64,7 +65,7 @@ pub struct Kubelet {
     pub registered: bool,
     /// TLS on its port, if it has a serving certificate.
     pub serving: Option<Arc<rustls::ServerConfig>>,
-    /// Manifests directory; `None` on workers.
+    /// Manifests directory; `None` on workers without static pods.
     manifests: Option<PathBuf>,
     /// Change counter of the host's files at the last check, and time of the next check.
     seen: Option<u64>,
@@ -86,7 +87,7 @@ pub fn requires_docker(unit: &str) -> bool {
 }
 
 /// Starts the kubelet of a unit.
-pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str) -> Result<(), Exit> {
+pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str, program: &str) -> Result<(), Exit> {
     if requires_docker(text) && !docker::active(world, name) {
         units::start(world, name, "docker", true);
     }
@@ -94,10 +95,17 @@ pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str) -> Re
     let Some(host) = world.hosts.get_mut(name) else { return Ok(()) };
     let (args, _) = command_line(host, text);
     let fatal = |why: String| Exit::new(255, vec![format!("F1125 10:00:00.000000       1 server.go:269] {why}")]);
-    // Without a kubeconfig, kubelet has no API client and does not start.
-    let no_client = "failed to run Kubelet: no client provided, cannot use webhook authentication";
-    let kubeconfig = flag(&args, "kubeconfig").map(PathBuf::from).ok_or_else(|| fatal(no_client.into()))?;
-    if host.files.read(&kubeconfig).is_err() {
+    let config = flag(&args, "config").and_then(|path| host.files.text(path));
+    let settings: Value = config.as_deref().and_then(|text| serde_yaml::from_str(text).ok()).unwrap_or_default();
+    let kubeconfig = flag(&args, "kubeconfig").map(PathBuf::from);
+    if kubeconfig.is_none() && settings["authentication"]["webhook"]["enabled"] != false {
+        return Err(fatal("failed to run Kubelet: no client provided, cannot use webhook authentication".into()));
+    }
+    let is_foreign = |address: &IpAddr| *address != host.address && !address.is_loopback() && !address.is_unspecified();
+    if let Some(address) = settings["address"].as_str().and_then(|address| address.parse().ok()).filter(is_foreign) {
+        return Err(fatal(format!("listen tcp {address}:{PORT}: bind: cannot assign requested address")));
+    }
+    if let Some(kubeconfig) = kubeconfig.as_ref().filter(|path| host.files.read(path).is_err()) {
         let path = kubeconfig.display();
         let why = format!("failed to run Kubelet: invalid kubeconfig: stat {path}: no such file or directory");
         return Err(fatal(why));
@@ -110,20 +118,20 @@ pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str) -> Re
         )));
     }
     let node = flag(&args, "hostname-override").map_or_else(|| host.hostname().to_lowercase(), str::to_owned);
-    let version = layout::says(&host.files.read("/usr/bin/kubelet".as_ref()).unwrap_or_default()).unwrap_or_default();
-    create_files(&mut host.files);
+    let version = layout::says(&host.files.read(program.as_ref()).unwrap_or_default()).unwrap_or_default();
+    let has_certificate = settings["tlsCertFile"].is_string();
+    create_files(&mut host.files, has_certificate);
     let line = format!("I1125 10:00:00.000000       1 kubelet_node_status.go:71] Attempting to register node {node}");
     host.log(unit, line);
-    let config = flag(&args, "config").and_then(|path| host.files.text(path));
-    let in_config = config.as_deref().and_then(|text| text.lines().find_map(|l| l.strip_prefix("staticPodPath: ")));
-    let manifests = if host.role == Role::Worker { None } else { flag(&args, "pod-manifest-path").or(in_config) };
-    let serves = world.kube.serving_kubelets.contains(name);
+    let manifests = flag(&args, "pod-manifest-path").or_else(|| settings["staticPodPath"].as_str());
+    let manifests = manifests.filter(|dir| host.role != Role::Worker || !host.files.children(dir.as_ref()).is_empty());
+    let serves = has_certificate || world.kube.serving_kubelets.contains(name);
     let serving =
         serves.then(|| serving::load(host, config.as_deref().unwrap_or_default())).transpose().map_err(fatal)?;
     let kubelet = Kubelet {
         unit: unit.to_owned(),
         node,
-        server: host.files.text(&kubeconfig).and_then(|text| endpoint::server_in(&text)),
+        server: kubeconfig.as_ref().and_then(|path| endpoint::server_in(&host.files.text(path)?)),
         kubeconfig,
         version: version.split_whitespace().last().unwrap_or_default().to_owned(),
         since,
@@ -141,7 +149,7 @@ pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str) -> Re
 }
 
 /// Creates the files that every kubelet creates in `/var/lib/kubelet`.
-fn create_files(files: &mut Files) {
+fn create_files(files: &mut Files, has_certificate: bool) {
     let state = r#"{"policyName":"none","defaultCpuSet":"","checksum":1353318690}"#;
     for (name, mode, kind) in [
         ("pki", 0o755, Kind::Dir),
@@ -152,7 +160,7 @@ fn create_files(files: &mut Files) {
         ("cpu_manager_state", 0o600, Kind::File(state.into())),
     ] {
         let path = Path::new("/var/lib/kubelet").join(name);
-        if files.entry(&path).is_none() && files.writable().is_ok() {
+        if files.entry(&path).is_none() && files.writable().is_ok() && !(has_certificate && name == "pki") {
             files.lay(&path, Entry { kind, mode, owner: Owner::root(), mtime: files.now });
         }
     }
@@ -247,7 +255,7 @@ fn pod(bytes: &[u8]) -> Option<(String, Value)> {
 /// apiserver rejects it.
 pub fn reached_by(world: &mut World, name: &HostName) -> Option<u64> {
     let host = world.hosts.get(name)?;
-    let text = host.files.read(&world.kube.kubelets.get(name)?.kubeconfig).ok()?;
+    let text = host.files.read(world.kube.kubelets.get(name)?.kubeconfig.as_ref()?).ok()?;
     let config: Value = serde_yaml::from_slice(&text).ok()?;
     let cluster = &config["clusters"][0]["cluster"];
     let user = &config["users"][0]["user"];
@@ -263,15 +271,22 @@ pub fn reached_by(world: &mut World, name: &HostName) -> Option<u64> {
     let cert = file(user, "client-certificate")?;
     let cert = CertificateDer::from(pem_to_der(&cert).ok()?.into_iter().next()?);
     let now = world.clock.now();
+    let is_of_another =
+        |node: String| world.kube.stores.values().any(|s| s.nodes.get(&node).is_some_and(|n| n.host != *name));
+    if node_in(&cert).filter(|node| *node != world.kube.kubelets[name].node).is_some_and(is_of_another) {
+        return None;
+    }
     let mut servers = Vec::new();
     for address in addresses {
         let proxy = if address.is_loopback() { world.kube.containers.get_mut(name) } else { None };
         match proxy.and_then(|container| container.servers(port, now)) {
             Some((behind, _)) => servers.extend(behind),
-            None if address.is_loopback() => match behind_unit(host, port) {
-                Some(behind) => servers.extend(behind),
-                None => servers.push(SocketAddr::new(host.address, port)),
-            },
+            None if address.is_loopback() => {
+                let is_bound = |p: &Process| p.host == *name && p.is_apiserver() && p.bound() == Some(host.address);
+                if !world.kube.processes.iter().any(is_bound) {
+                    servers.push(SocketAddr::new(host.address, port));
+                }
+            }
             None => servers.push(SocketAddr::new(address, port)),
         }
     }
@@ -292,14 +307,10 @@ pub fn reached_by(world: &mut World, name: &HostName) -> Option<u64> {
     })
 }
 
-/// Servers behind an nginx that runs as a unit and listens on this port.
-fn behind_unit(host: &Host, port: u16) -> Option<Vec<SocketAddr>> {
-    host.units.values().filter(|unit| unit.is_active()).find_map(|unit| {
-        let path = unit.loaded.as_deref()?.split_whitespace().skip_while(|word| *word != "-c").nth(1)?;
-        // Such a build includes the module.
-        let conf = super::nginx::read(&format!("load_module stream;{}", host.files.text(path)?)).ok()?;
-        conf.ports.contains(&port).then_some(conf.servers)
-    })
+/// The node whose credentials a certificate is.
+fn node_in(cert: &[u8]) -> Option<String> {
+    let (_, cert) = x509_parser::parse_x509_certificate(cert).ok()?;
+    Some(cert.subject().iter_common_name().next()?.as_str().ok()?.strip_prefix("system:node:")?.to_owned())
 }
 
 #[cfg(test)]

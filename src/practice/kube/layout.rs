@@ -1,14 +1,7 @@
 //! Files on the hosts of a Kubernetes cluster, and objects in its API, as if the cluster had run for a long time.
 
-use std::{
-    collections::{BTreeMap, HashMap},
-    path::PathBuf,
-    rc::Rc,
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use bytes::Bytes;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -17,20 +10,19 @@ use super::{
     docker::{self, Container},
     objects::NodeObject,
     packages::{Package, PackageFile, unpack},
-    pki, process, tokens,
+    process,
 };
 use crate::{
     cluster::{Cluster, Node, Role},
     formats::flags::flag,
     practice::{
         clock::epoch_ms,
-        files::{Entry, Kind},
-        pki::Pair,
-        scenario::{FileSpec, Other, ScenarioError, read_yaml},
+        scenario::{FileSpec, ScenarioError, read_yaml},
+        template::Template,
         units,
         world::World,
     },
-    remote::op::{Owner, UnitVerb},
+    remote::op::UnitVerb,
 };
 
 const LAYOUT: &str = include_str!("../../../assets/practice/kubernetes.yaml");
@@ -81,7 +73,27 @@ pub struct KubeParts {
 pub struct Installation {
     packages: Vec<String>,
     units: Vec<String>,
+    users: Vec<String>,
     files: Vec<FileSpec>,
+    /// `None` for those of the runbook.
+    marks: Option<Marks>,
+}
+
+/// What tells the role of a Node.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Marks {
+    labels: BTreeMap<String, String>,
+    /// Key of a `NoSchedule` taint.
+    taint: Option<String>,
+    cordoned: bool,
+}
+
+impl Marks {
+    fn of_runbook(is_master: bool) -> Self {
+        let key = format!("node-role.kubernetes.io/{}", if is_master { "master" } else { "node" });
+        Self { taint: is_master.then(|| key.clone()), labels: [(key, String::new())].into(), cordoned: is_master }
+    }
 }
 
 impl From<FileSpec> for PackageFile {
@@ -94,7 +106,7 @@ impl From<FileSpec> for PackageFile {
 }
 
 /// Creates a simulated program; `None` for other files.
-fn program(spec: &FileSpec) -> Option<Bytes> {
+pub(in crate::practice) fn program(spec: &FileSpec) -> Option<Bytes> {
     let name = spec.path.file_name()?.to_string_lossy();
     let says = spec.says.as_ref()?;
     let mut bytes = format!("\u{7f}ELF, for practice: {name}\nversion: {says}\n").into_bytes();
@@ -109,48 +121,31 @@ pub fn says(bytes: &[u8]) -> Option<String> {
 }
 
 /// Adds Kubernetes to hosts that already have etcd.
-pub struct Builder<'a> {
+pub(in crate::practice) struct Builder<'a> {
     cluster: &'a Cluster,
-    layout: Rc<Layout>,
+    template: &'a Template<'a>,
+    layout: Layout,
     repository: Vec<Arc<Package>>,
-    /// Certificates, keys and a token, by file name.
-    made: BTreeMap<String, Bytes>,
-    /// Files that are the same on every host, by path.
-    same: HashMap<PathBuf, Bytes>,
 }
 
 impl<'a> Builder<'a> {
-    /// Creates the certificates. `etcd_files` contains those of etcd.
-    pub fn new(
-        cluster: &'a Cluster,
-        etcd_files: &BTreeMap<String, Bytes>,
-        other: Option<&Other>,
-        etcd_ca: &Pair,
-        certificates_last: Option<i64>,
-    ) -> Result<Self, ScenarioError> {
+    pub fn new(template: &'a Template<'a>) -> Result<Self, ScenarioError> {
         let mut layout: Layout = read_yaml("kubernetes", LAYOUT)?;
-        if let Some(KubeParts { version, node, master, worker, objects }) = other.map(|other| other.kubernetes.clone())
+        if let Some(KubeParts { version, node, master, worker, objects }) =
+            template.other.map(|other| other.kubernetes.clone())
         {
             let objects = format!("{}---\n{objects}", layout.objects);
             layout = Layout { version, node, master, worker, objects, workshop: Vec::new(), ..layout };
         }
-        let masters = cluster.masters.target().filter(|m| other.is_some() || m.role == Role::Existing);
-        let addresses: Vec<_> = masters.map(|m| m.address).collect();
-        let one_ca = other.is_some_and(|other| other.one_ca).then_some(etcd_ca);
-        let mut made =
-            pki::make(&addresses, one_ca, certificates_last).map_err(|e| ScenarioError::Pki(e.to_string()))?;
-        made.extend(etcd_files.iter().map(|(name, bytes)| (format!("etcd/{name}"), bytes.clone())));
-        let token = tokens::stored(&made["sa.key"], "kube-system", "default", "default-token-5xk7q");
-        made.insert("token".into(), token.unwrap_or_default().into());
         let repository = std::mem::take(&mut layout.packages).into_iter().map(Arc::new).collect();
-        Ok(Self { cluster, layout: Rc::new(layout), repository, made, same: HashMap::new() })
+        Ok(Self { cluster: &template.roster.cluster, template, layout, repository })
     }
 
     /// Adds the files and packages of one host.
-    pub fn host(&mut self, world: &mut World, node: &Node) {
+    pub fn host(&self, world: &mut World, node: &Node) {
         world.kube.repository.clone_from(&self.repository);
         let Some(host) = world.hosts.get_mut(&node.name) else { return };
-        let layout = Rc::clone(&self.layout);
+        let layout = &self.layout;
         let parts = match node.role {
             Role::Existing => vec![&layout.node, &layout.master],
             Role::Worker => vec![&layout.node, &layout.worker],
@@ -158,75 +153,41 @@ impl<'a> Builder<'a> {
         };
         let is_first = self.cluster.masters.keep.first().is_some_and(|m| m.name == node.name);
         let workshop = if is_first { layout.workshop.as_slice() } else { &[] };
-        for spec in layout.every.iter().chain(parts.iter().flat_map(|p| &p.files)).chain(workshop) {
-            let kind = self.content(spec, node).map_or(Kind::Dir, Kind::File);
-            let entry = Entry { kind, mode: spec.mode(), owner: Owner::root(), mtime: host.files.now - MADE };
-            host.files.lay(&spec.path, entry);
+        for part in &parts {
+            host.add_users(&part.users);
+        }
+        let own = parts.iter().flat_map(|part| &part.files).chain(self.preinstalled(node.role));
+        for spec in layout.every.iter().chain(own).chain(workshop) {
+            self.template.lay(host, node, spec);
         }
         let installed = world.kube.installed.entry(node.name.clone()).or_default();
         for package in self.repository.iter().filter(|p| parts.iter().any(|part| part.packages.contains(&p.name))) {
             unpack(host, package, MADE);
             installed.insert(package.name.clone(), Arc::clone(package));
         }
-        if node.role == Role::Worker {
+        if node.role == Role::Worker && self.template.other.is_none() {
             let kube = &self.cluster.usual_layout().kube;
             let proxy = Container::new(kube.nginx_container.clone(), kube.nginx_conf.clone());
             world.kube.containers.insert(node.name.clone(), proxy);
         }
     }
 
-    /// Content of a file; `None` for a directory.
-    fn content(&mut self, spec: &FileSpec, node: &Node) -> Option<Bytes> {
-        if let Some(bytes) = self.same.get(&spec.path) {
-            return Some(bytes.clone());
-        }
-        let bytes = match (&spec.text, &spec.pki) {
-            (Some(text), _) => self.fill(text, node).into(),
-            (None, Some(file)) => self.made.get(file).cloned().unwrap_or_default(),
-            (None, None) => program(spec)?,
-        };
-        let own = ["{name}", "{fqdn}", "{address}", "{server}"];
-        if !spec.text.as_ref().is_some_and(|text| own.iter().any(|o| text.contains(o))) {
-            self.same.insert(spec.path.clone(), bytes.clone());
-        }
-        Some(bytes)
-    }
-
-    fn endpoints(&self) -> String {
-        self.cluster.masters.keep.iter().map(|m| self.cluster.client_url(m)).collect::<Vec<_>>().join(",")
-    }
-
-    fn fill(&self, text: &str, node: &Node) -> String {
-        let masters = &self.cluster.masters.keep;
-        let port = self.cluster.ports.api;
-        let api = if node.role == Role::Worker { "127.0.0.1".to_owned() } else { node.address.to_string() };
-        let servers: Vec<_> = masters.iter().map(|m| format!("server {}:{port};", m.address)).collect();
-        let addresses: Vec<_> = masters.iter().zip(4..).map(|(m, n)| format!("IP.{n} = {}", m.address)).collect();
-        let mut out = text
-            .replace("{name}", node.name.as_str())
-            .replace("{fqdn}", &self.cluster.node_name(node))
-            .replace("{address}", &node.address.to_string())
-            .replace("{server}", &format!("https://{api}:{port}"))
-            .replace("{endpoints}", &self.endpoints())
-            .replace("{port}", &port.to_string())
-            .replace("{servers}", &servers.join("\n                "))
-            .replace("{addresses}", &addresses.join("\n"));
-        // As if the operator had already entered the new masters.
-        let api: Vec<_> = self.cluster.masters.target().map(|m| format!("{} api.example.com", m.address)).collect();
-        out = out.replace("{api_hosts}", &api.join("\n"));
-        for (mark, is_base64) in [("{b64 ", true), ("{pem ", false)] {
-            while let Some((before, rest)) = out.split_once(mark) {
-                let Some((file, after)) = rest.split_once('}') else { break };
-                let bytes = self.made.get(file).cloned().unwrap_or_default();
-                let value = if is_base64 { STANDARD.encode(&bytes) } else { String::from_utf8_lossy(&bytes).into() };
-                out = format!("{before}{value}{after}");
-            }
-        }
-        out
+    /// The files of a node on a host that is none.
+    fn preinstalled(&self, role: Role) -> impl Iterator<Item = &FileSpec> {
+        let paths = self.template.other.and_then(|other| match role {
+            Role::New => other.preinstalled.master.as_ref(),
+            Role::Etcd => Some(&other.preinstalled.etcd),
+            _ => None,
+        });
+        self.layout
+            .node
+            .files
+            .iter()
+            .filter(move |spec| paths.into_iter().flatten().any(|path| spec.path.starts_with(path)))
     }
 
     fn nodes(&self) -> impl Iterator<Item = &Node> {
-        self.cluster.hosts().filter(|n| n.role != Role::New)
+        self.cluster.hosts().filter(|n| matches!(n.role, Role::Existing | Role::Worker))
     }
 
     /// Starts the units, as if they had run for a long time.
@@ -241,8 +202,8 @@ impl<'a> Builder<'a> {
                 }
             }
         }
-        docker::settle_now(world);
         process::settle_now(world);
+        docker::settle_now(world);
     }
 
     /// Fills the API, as if the cluster had run for a long time.
@@ -252,21 +213,19 @@ impl<'a> Builder<'a> {
         let now = epoch_ms() / 1000;
         let ca = world.kube.processes.iter().find_map(|process| Some(process.api.as_ref()?.ca.clone()));
         super::registry::found(world, etcd, &ca.unwrap_or_default(), now - MADE);
-        let endpoints = self.endpoints();
-        let has_calico = world.hosts.values().any(|host| host.files.text(CALICO).is_some());
         let store = world.kube.stores.entry(etcd).or_default();
+        let endpoints = store.endpoints().unwrap_or_default();
         for node in self.nodes() {
             let name = self.cluster.node_name(node);
             let mut object = NodeObject::new(&name, &node.name, node.address, &self.layout.version, now - MADE);
             let is_master = node.role == Role::Existing;
-            if is_master {
-                object.taints.push(json!({ "key": "node-role.kubernetes.io/master", "effect": "NoSchedule" }));
-                object.cordon(true, now - MADE);
-            }
-            let role = if is_master { "master" } else { "node" };
-            object.labels.insert(format!("node-role.kubernetes.io/{role}"), String::new());
+            let own = if is_master { &self.layout.master } else { &self.layout.worker };
+            let marks = own.marks.clone().unwrap_or_else(|| Marks::of_runbook(is_master));
+            object.taints.extend(marks.taint.map(|key| json!({ "key": key, "effect": "NoSchedule" })));
+            object.cordon(marks.cordoned, now - MADE);
+            object.labels.extend(marks.labels);
             store.put_node(object);
-            if has_calico {
+            if store.has_agents() {
                 store.make_agent(&name, &node.name, &endpoints, now - ROLLED, Duration::ZERO);
             }
         }
@@ -281,7 +240,7 @@ impl<'a> Builder<'a> {
             world.kube.processes.iter().find(|process| process.host == master.name && process.is_apiserver());
         let config = apiserver.and_then(|process| flag(&process.args, "encryption-provider-config"));
         let sealing = super::apiserver::sealing(config.map(text).as_deref().map(str::as_bytes));
-        let texts = [self.fill(&self.layout.objects, master), text(CALICO)];
+        let texts = [self.template.fill(&self.layout.objects, master), text(CALICO)];
         let store = world.kube.stores.entry(etcd).or_default();
         for document in texts.iter().flat_map(|text| serde_yaml::Deserializer::from_str(text)) {
             let Ok(value) = Value::deserialize(document) else { continue };
@@ -292,7 +251,8 @@ impl<'a> Builder<'a> {
                 Some("DaemonSet") => "/apis/apps/v1/namespaces/kube-system/daemonsets",
                 _ => continue,
             };
-            store.create(list, value, epoch_ms() / 1000 - MADE, &sealing);
+            let list = list.replace("kube-system", value["metadata"]["namespace"].as_str().unwrap_or("default"));
+            store.create(&list, value, epoch_ms() / 1000 - MADE, &sealing);
         }
     }
 }

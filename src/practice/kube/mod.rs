@@ -1,6 +1,7 @@
 //! Simulated Kubernetes: kubelets, apiservers, Calico agents and the proxies of the workers.
 //!
-//! Kubelets of workers run no static pods: no step puts manifests there, and 1000 directories would be slow to watch.
+//! Kubelets of workers watch for static pods only if they start with one: no step puts manifests there, and
+//! 1000 directories would be slow to watch.
 
 pub mod api;
 pub mod apiserver;
@@ -8,14 +9,16 @@ pub mod calico;
 mod complaints;
 pub mod docker;
 pub mod endpoint;
+mod external;
 pub mod kubeadm;
 pub mod kubelet;
 pub mod layout;
 pub mod nginx;
 pub mod objects;
 pub mod packages;
-mod pki;
+pub(super) mod pki;
 pub mod process;
+pub mod proxy;
 mod reach;
 pub(super) mod registry;
 mod resources;

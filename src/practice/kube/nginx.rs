@@ -14,7 +14,7 @@ pub struct Conf {
 /// Directives that nginx knows, including those of the stream module.
 const KNOWN: &str = "access_log daemon default_type error_log events hash http include keepalive_timeout least_conn \
     listen load_module location log_format master_process multi_accept pid proxy_connect_timeout proxy_pass \
-    proxy_timeout random resolver server stream upstream use user worker_connections worker_processes \
+    proxy_timeout random resolver return server stream upstream use user worker_connections worker_processes \
     worker_rlimit_nofile zone";
 
 /// Words up to a semicolon or a brace, that sign, and its line.
@@ -98,10 +98,12 @@ pub fn read(text: &str) -> Result<Conf, String> {
                 Ok(server) => conf.servers.push(server),
                 Err(_) => return emerg(&format!("host not found in upstream \"{value}\""), line),
             },
-            ("listen", Some("server")) => match value.rsplit(':').next().unwrap_or_default().parse() {
-                Ok(port) => conf.ports.push(port),
-                Err(_) => return emerg(&format!("invalid port in \"{value}\" of the \"listen\" directive"), line),
-            },
+            ("listen", Some("server")) if open[0] == "stream" => {
+                match value.rsplit(':').next().unwrap_or_default().parse() {
+                    Ok(port) => conf.ports.push(port),
+                    Err(_) => return emerg(&format!("invalid port in \"{value}\" of the \"listen\" directive"), line),
+                }
+            }
             _ => {}
         }
     }

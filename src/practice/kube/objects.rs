@@ -236,12 +236,20 @@ impl Store {
     }
 
     pub(super) fn endpoints(&self) -> Option<String> {
+        self.calico_setting("etcd_endpoints")
+    }
+
+    pub(super) fn calico_setting(&self, key: &str) -> Option<String> {
         let config = self.objects.get(&format!("/api/v1/namespaces/{NAMESPACE}/configmaps/calico-config"))?;
-        config.value["data"]["etcd_endpoints"].as_str().map(str::to_owned)
+        config.value["data"][key].as_str().map(str::to_owned)
     }
 
     pub(super) fn has_agents(&self) -> bool {
-        self.objects.contains_key(&format!("/apis/apps/v1/namespaces/{NAMESPACE}/daemonsets/{AGENT}"))
+        self.daemon_set().is_some()
+    }
+
+    pub(super) fn daemon_set(&self) -> Option<&Value> {
+        Some(&self.objects.get(&format!("/apis/apps/v1/namespaces/{NAMESPACE}/daemonsets/{AGENT}"))?.value)
     }
 }
 

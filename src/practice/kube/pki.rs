@@ -8,7 +8,7 @@ use rcgen::{DnType, ExtendedKeyUsagePurpose, KeyPair, SanType};
 use crate::{
     practice::{
         clock::epoch_ms,
-        pki::{ISSUED, LASTS, Pair, authority, leaf, params},
+        pki::{ISSUED, LASTS, authority, leaf, params},
     },
     remote::op::sha256_hex,
 };
@@ -24,13 +24,9 @@ const NAMES: [&str; 4] =
 /// OID of `emailAddress` (PKCS #9).
 const EMAIL: [u64; 7] = [1, 2, 840, 113_549, 1, 9, 1];
 
-/// Creates the files for masters with these addresses, by name. Certificates have the fields of the written runbook. Uses
-/// `ca` if etcd and Kubernetes have the same one. `lasts` is another lifetime for all certificates but the CAs.
-pub fn make(
-    masters: &[IpAddr],
-    ca: Option<&Pair>,
-    lasts: Option<i64>,
-) -> Result<BTreeMap<String, Bytes>, rcgen::Error> {
+/// Creates the files for masters with these addresses, by name. Certificates have the fields of the written runbook.
+/// `lasts` is another lifetime for all certificates but the CAs.
+pub fn make(masters: &[IpAddr], lasts: Option<i64>) -> Result<BTreeMap<String, Bytes>, rcgen::Error> {
     let subject = [
         (DnType::CountryName, "CN"),
         (DnType::StateOrProvinceName, "JiangSu"),
@@ -51,15 +47,13 @@ pub fn make(
     let admin = params(&[(DnType::OrganizationName, "system:masters"), (DnType::CommonName, "admin")], ISSUED, lasts);
     let proxy = params(&[(DnType::CommonName, "front-proxy-client")], ISSUED, lasts);
     let authority = |cn| authority(params(&[(DnType::CommonName, cn)], ISSUED, CA_LASTS));
-    let own = authority("kubernetes-ca")?;
-    let front = authority("kubernetes-front-proxy-ca")?;
+    let ca = &authority("kubernetes-ca")?;
+    let front = &authority("kubernetes-front-proxy-ca")?;
     let usages = [ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
-    // With one CA, it is also the apiserver's client certificate for etcd.
-    let (ca, front, of_apiserver) = ca.map_or((&own, &front, &usages[..1]), |ca| (ca, ca, &usages[..]));
     let kubelet =
         params(&[(DnType::OrganizationName, "system:nodes"), (DnType::CommonName, "system:node")], ISSUED, lasts);
     let leaves = [
-        ("apiserver", leaf(ca, apiserver, of_apiserver)?),
+        ("apiserver", leaf(ca, apiserver, &usages[..1])?),
         ("admin", leaf(ca, admin, &usages[1..])?),
         ("kubelet", leaf(ca, kubelet, &usages[1..])?),
         ("front-proxy-client", leaf(front, proxy, &usages[1..])?),

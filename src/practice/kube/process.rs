@@ -1,6 +1,6 @@
 //! Processes of the control plane, which run in the containers of static pods.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 use bytes::Bytes;
 use serde_json::{Value, json};
@@ -8,7 +8,7 @@ use tokio::sync::watch;
 
 use super::{
     apiserver::{Apiserver, READS_AGAIN, read_optional},
-    docker,
+    docker, proxy,
 };
 use crate::{
     cluster::HostName,
@@ -44,7 +44,10 @@ const BACK_OFF: (Duration, Duration) = (Duration::from_secs(10), Duration::from_
 /// Program of etcd in a static pod.
 const ETCD: &str = "etcd";
 
-/// Its name among the etcd processes of the host, where a unit can have the name of the program.
+/// Program that the image of nginx starts.
+const NGINX: &str = "nginx";
+
+/// Name of a static pod among the etcd processes of the host, where a unit can have the name of the program.
 pub const ETCD_POD: &str = "static pod etcd";
 
 /// Components that can also be units.
@@ -98,7 +101,10 @@ impl Process {
     pub fn new(host: &HostName, pod: String, manifest: Value, phase: Phase) -> Self {
         let container = &manifest["spec"]["containers"][0];
         let words = ["command", "args"].into_iter().filter_map(|key| container[key].as_array()).flatten();
-        let args = words.filter_map(|w| w.as_str().map(str::to_owned)).collect();
+        let mut args: Vec<_> = words.filter_map(|w| w.as_str().map(str::to_owned)).collect();
+        if args.is_empty() && container["image"].as_str().is_some_and(|image| image.contains("/nginx:")) {
+            args.push(NGINX.into());
+        }
         let host = host.clone();
         Self {
             host,
@@ -153,6 +159,11 @@ impl Process {
         self.port() == Some(port) && self.serves(now)
     }
 
+    /// The only address on which it listens; `None` for all.
+    pub fn bound(&self) -> Option<IpAddr> {
+        flag(&self.args, "bind-address")?.parse().ok().filter(|address: &IpAddr| !address.is_unspecified())
+    }
+
     /// The port on which it listens now.
     pub fn open_port(&self, now: Duration) -> Option<u16> {
         if self.serves(now) { self.port() } else { None }
@@ -178,6 +189,12 @@ impl Process {
     }
 }
 
+fn remove(world: &mut World, which: impl Fn(&Process) -> bool) {
+    for gone in world.kube.processes.extract_if(.., |process| which(process)).collect::<Vec<_>>() {
+        proxy::stop_if(world, &gone.host, |main| main.pid == gone.pid);
+    }
+}
+
 /// Kills the static pods of a host. A running kubelet creates them again.
 pub fn killed(world: &mut World, host: &HostName) {
     kill(world, host, |_| true);
@@ -185,7 +202,7 @@ pub fn killed(world: &mut World, host: &HostName) {
 
 /// Like [`killed`], for some of them.
 pub fn kill(world: &mut World, host: &HostName, which: impl Fn(&Process) -> bool) {
-    world.kube.processes.retain(|p| &p.host != host || p.is_unit || !which(p));
+    remove(world, |p| &p.host == host && !p.is_unit && which(p));
     if !world.kube.processes.iter().any(|p| &p.host == host && p.program() == ETCD && p.exists()) {
         world.etcd.stop(host, ETCD_POD);
     }
@@ -219,7 +236,7 @@ pub fn settle(world: &mut World) {
     for host in ending.map(|p| p.host.clone()).collect::<Vec<_>>() {
         world.etcd.stop(&host, ETCD_POD);
     }
-    world.kube.processes.retain(|p| !matches!(p.phase, Phase::Ending(at) if at <= now));
+    remove(world, |p| matches!(p.phase, Phase::Ending(at) if at <= now));
     for at in 0..world.kube.processes.len() {
         let process = &world.kube.processes[at];
         if world.hosts.get(&process.host).is_none_or(|h| h.power != Power::Up) {
@@ -265,11 +282,14 @@ fn launch(world: &mut World, at: usize, now: Duration) {
     let process = &mut world.kube.processes[at];
     let Some(host) = world.hosts.get_mut(&process.host) else { return };
     let pid = host.new_pid();
-    let api = if process.is_apiserver() {
-        Apiserver::read(&host.files, &process.args, now).map(Some)
-    } else {
-        check_files(&host.files, &process.args).map(|()| None)
-    };
+    let api =
+        if let Some(foreign) = process.bound().filter(|address| !address.is_loopback() && *address != host.address) {
+            Err(format!("failed to create listener: listen tcp {foreign}: bind: cannot assign requested address"))
+        } else if process.is_apiserver() {
+            Apiserver::read(&host.files, &process.args, now).map(Some)
+        } else {
+            check_files(&host.files, &process.args).map(|()| None)
+        };
     let api = match api {
         Ok(api) => api,
         Err(why) => return fail(world, at, now, &why),
@@ -286,6 +306,12 @@ fn launch(world: &mut World, at: usize, now: Duration) {
     process.api = api;
     process.alive = Some(watch::channel(()).0);
     log(host, process.program(), 'I', "server.go:189] Version: v1.20.1");
+    let name = host.name.clone();
+    if process.program() == NGINX
+        && let Err(why) = proxy::start_pod(world, &name, pid)
+    {
+        fail(world, at, now, &why);
+    }
 }
 
 fn launch_etcd(world: &mut World, at: usize, now: Duration) {
@@ -388,7 +414,8 @@ fn serve(world: &mut World, at: usize, since: Duration, now: Duration) {
 
 /// Checks that the files which a component needs exist.
 fn check_files(files: &Files, args: &[String]) -> Result<(), String> {
-    for name in ["kubeconfig", "service-account-private-key-file", "root-ca-file", "cluster-signing-key-file"] {
+    for name in ["config", "kubeconfig", "service-account-private-key-file", "root-ca-file", "cluster-signing-key-file"]
+    {
         read_optional(files, args, name)?;
     }
     Ok(())

@@ -104,8 +104,8 @@ impl Request<'_> {
         let agents = kube.stores.get(&self.etcd).into_iter().flat_map(|s| &s.agents);
         let agents = agents.filter(|(node, a)| wanted(node, &a.name)).map(|(node, a)| a.json(node, self.world));
         let now = self.world.clock.now();
-        let mirrors = kube.processes.iter().filter(|p| p.exists() && !p.is_ending()).filter_map(|p| {
-            let node = &kube.kubelets.get(&p.host)?.node;
+        let mirrors = kube.processes.iter().filter(|p| !p.is_unit && p.exists() && !p.is_ending()).filter_map(|p| {
+            let node = &kube.kubelets.get(&p.host).filter(|kubelet| kubelet.kubeconfig.is_some())?.node;
             let name = format!("{}-{node}", p.pod);
             if !wanted(node, &name) {
                 return None;
@@ -233,7 +233,8 @@ impl Request<'_> {
             value["status"] = json!({
                 "desiredNumberScheduled": store.nodes.len(),
                 "currentNumberScheduled": store.agents.len(),
-                "updatedNumberScheduled": store.agents.len(),
+                "updatedNumberScheduled": store.agents.values().filter(|agent| !agent.is_outdated).count(),
+                "observedGeneration": value["metadata"]["generation"].as_u64().unwrap_or(1),
                 "numberReady": ready,
                 "numberAvailable": ready,
                 "numberMisscheduled": 0,
@@ -251,7 +252,13 @@ impl Request<'_> {
                 Ok(Reply::success())
             }
             "PATCH" | "PUT" => {
+                let pod = value["spec"]["template"].clone();
                 change(&mut value, kind, name, self.asked)?;
+                if name == super::calico::AGENT && value.pointer("/spec/template").is_some_and(|new| *new != pod) {
+                    value["metadata"]["generation"] =
+                        (value["metadata"]["generation"].as_u64().unwrap_or(1) + 1).into();
+                    self.store().outdate_agents();
+                }
                 let store = self.world.kube.stores.entry(self.etcd).or_default();
                 Ok(Reply::ok(&store.put(path, value, self.now, &self.sealing)))
             }

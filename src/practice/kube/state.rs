@@ -7,11 +7,13 @@ use std::{
     time::Duration,
 };
 
-use super::{complaints, docker, kubeadm, kubelet, objects, packages, process};
+use super::{complaints, docker, kubeadm, kubelet, objects, packages, process, proxy};
 use crate::{
     cluster::HostName,
+    formats::flags::flag,
     practice::{
         files::Entry,
+        host::Host,
         units::{self, Exit},
         world::World,
     },
@@ -28,7 +30,7 @@ pub struct Kube {
     pub processes: Vec<process::Process>,
     /// Objects in the API, by the ID of the etcd cluster that stores them.
     pub stores: BTreeMap<u64, objects::Store>,
-    /// Docker container of each worker.
+    /// The hosts' own nginx for the API.
     pub containers: BTreeMap<HostName, docker::Container>,
     /// Start of the changes that the API denies, such as `PATCH /api/v1/nodes`, and the error message.
     pub denied: Option<(String, String)>,
@@ -69,8 +71,12 @@ pub fn settle(world: &mut World) {
 
 /// Starts what a unit runs: docker, kubelet, a component of the control plane, or a proxy.
 pub fn started(world: &mut World, host: &HostName, unit: &str, text: &str, program: &str) -> Result<(), Exit> {
+    let failed = |why| Exit::new(1, vec![why]);
     match program.rsplit('/').next() {
-        Some("kubelet") => return kubelet::started(world, host, unit, text),
+        Some("kubelet") => return kubelet::started(world, host, unit, text, program),
+        Some("kube-proxy") => {
+            return world.hosts.get(host).map_or(Ok(()), |host| check_kube_proxy(host, unit)).map_err(failed);
+        }
         Some("dockerd") => docker::restart(world, host),
         Some(name) if process::CONTROL_PLANE.contains(&name) => {
             let Some(args) = world.hosts.get(host).and_then(|h| h.units.get(unit)).map(|unit| unit.args.clone()) else {
@@ -80,18 +86,26 @@ pub fn started(world: &mut World, host: &HostName, unit: &str, text: &str, progr
             let now = world.clock.now();
             world.kube.processes.push(process::Process::of_unit(host, unit, &command, process::Phase::Coming(now)));
         }
-        // A proxy without docker.
-        _ if world.kube.containers.get(host).is_some_and(|c| text.contains(&*c.conf.to_string_lossy())) => {
-            docker::restart(world, host);
+        _ if world.hosts.get(host).is_some_and(|host| proxy::is_nginx(host, program)) => {
+            proxy::start_unit(world, host, unit, program).map_err(failed)?;
         }
         _ => {}
     }
     Ok(())
 }
 
+/// kube-proxy only reads its configuration, and the kubeconfig that this names.
+fn check_kube_proxy(host: &Host, unit: &str) -> Result<(), String> {
+    let Some(path) = host.units.get(unit).and_then(|unit| flag(&unit.args, "config")) else { return Ok(()) };
+    let config: serde_json::Value =
+        serde_yaml::from_slice(&host.files.open(path.as_ref())?).map_err(|e| e.to_string())?;
+    config["clientConnection"]["kubeconfig"].as_str().map_or(Ok(()), |path| host.files.open(path.as_ref()).map(drop))
+}
+
 /// Stops what a unit runs.
 pub fn stopped(world: &mut World, host: &HostName, unit: &str) {
     world.kube.processes.retain(|p| &p.host != host || !p.is_unit || p.pod != unit);
+    proxy::stop_if(world, host, |main| main.unit.as_deref() == Some(unit));
     let kubelet_unit = world.kube.kubelets.get(host).map(|k| k.unit.clone()).unwrap_or_default();
     if kubelet_unit == unit {
         kubelet::stopped(world, host);
@@ -123,5 +137,10 @@ pub fn listener(world: &World, host: &HostName, port: u16) -> Option<String> {
     if port == kubelet::PORT && world.kube.kubelets.contains_key(host) {
         return Some("kubelet".into());
     }
-    world.kube.containers.get(host).filter(|c| c.listens(port, now)).map(|_| "nginx".into())
+    world
+        .kube
+        .containers
+        .get(host)
+        .filter(|c| c.listens(port, now))
+        .map(|c| if c.main.is_some() { c.name.clone() } else { "nginx".into() })
 }

@@ -5,7 +5,7 @@ use ring::{
     rand::SystemRandom,
     signature::{ECDSA_P256_SHA256_FIXED, ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, UnparsedPublicKey},
 };
-use rustls::pki_types::{PrivatePkcs8KeyDer, SubjectPublicKeyInfoDer, pem::PemObject as _};
+use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer, SubjectPublicKeyInfoDer, pem::PemObject as _};
 use serde_json::{Value, json};
 use x509_parser::{prelude::FromDer as _, x509::SubjectPublicKeyInfo};
 
@@ -19,8 +19,12 @@ const LEGACY: &str = "kubernetes/serviceaccount";
 pub struct Verifier(Vec<u8>);
 
 impl Verifier {
-    /// Reads a public or a private key (PEM).
+    /// Reads a certificate, a public key or a private key (PEM).
     pub fn from_pem(pem: &[u8]) -> Option<Self> {
+        if let Ok(der) = CertificateDer::from_pem_slice(pem) {
+            let (_, cert) = x509_parser::parse_x509_certificate(&der).ok()?;
+            return Some(Self(cert.public_key().subject_public_key.data.to_vec()));
+        }
         let spki = match SubjectPublicKeyInfoDer::from_pem_slice(pem) {
             Ok(der) => der.to_vec(),
             Err(_) => PrivateKey::from_pem(pem).ok()?.public_key_der().to_vec(),

@@ -1,4 +1,4 @@
-//! Operations on haproxy and keepalived.
+//! Operations on haproxy, keepalived and nginx.
 
 use std::{fmt::Write as _, path::Path};
 
@@ -9,13 +9,13 @@ use crate::{
         balancers,
         files::{Entry, Kind},
         host::Host,
-        kube::{kubelet, process},
+        kube::{kubelet, process, proxy},
         units,
         world::World,
     },
     remote::{
         op::{Balancer, Owner, Starter, UnitVerb},
-        script::{balancer::nonlocal_bind, container::parked, shell::NOT_THERE},
+        script::{balancer::nonlocal_bind, container::parked, processes::Program, shell::NOT_THERE},
     },
 };
 
@@ -86,8 +86,9 @@ pub fn reload(
     path: &Path,
     before: Option<Entry>,
 ) -> Result<(), Done> {
+    let by_nginx = (balancer.program == Program::Nginx).then(|| proxy::check(world, name));
     let Some(host) = world.hosts.get_mut(name) else { return Ok(()) };
-    if let Err(why) = balancers::check(host, balancer.program) {
+    if let Err(why) = by_nginx.unwrap_or_else(|| balancers::check(host, balancer.program)) {
         match before {
             Some(entry) => host.files.lay(path, entry),
             None => files::remove(host, &[path.to_owned()])?,
@@ -95,8 +96,16 @@ pub fn reload(
         let (name, path) = (balancer.name(), path.display());
         return Err(Done::failed(1, format!("{why}\n{name} rejects the new file; the old {path} stays\n")));
     }
-    balancers::load(world, name, balancer.program, None);
+    load(world, name, balancer.program);
     Ok(())
+}
+
+fn load(world: &mut World, name: &HostName, program: Program) {
+    if program == Program::Nginx {
+        proxy::reload(world, name);
+    } else {
+        balancers::load(world, name, program, None);
+    }
 }
 
 pub fn restore(
@@ -111,7 +120,7 @@ pub fn restore(
         return restored;
     }
     if let Some(balancer) = reload {
-        balancers::load(world, name, balancer.program, None);
+        load(world, name, balancer.program);
     }
     // The script says that there is no backup, and succeeds.
     restored.map_err(|failure| Done { status: 0, ..failure })

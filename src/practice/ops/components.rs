@@ -82,6 +82,10 @@ fn ports(world: &World, host: &HostName, unit: &str, program: Program) -> Vec<u1
     if program == Program::Kubelet {
         return vec![kubelet::HEALTH_PORT, kubelet::PORT];
     }
+    if program == Program::Proxy {
+        // For metrics and health.
+        return vec![10249, 10256];
+    }
     if let Some(own) = world.kube.processes.iter().find(|p| &p.host == host && p.is_unit && p.pod == unit) {
         return own.open_port(world.clock.now()).into_iter().collect();
     }

@@ -71,8 +71,8 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         // The simulated database is in memory. A scenario can put the lines that a search would find into its file.
         Look::StoredHosts { database } => look::read(host, database),
         Look::StoredMember { data, .. } => look::stored_member(host, data),
-        // The only proxy of a simulated worker is the container that the layout names.
-        Look::Idle | Look::BalancerComplaints { .. } | Look::Proxies => Done::default(),
+        Look::Proxies => kube::proxy::list(world, host),
+        Look::Idle | Look::BalancerComplaints { .. } => Done::default(),
         Look::FindDatabases { data, backups, named } => databases::find(world, host, data, backups, named),
         Look::ReadParts { path, parts } => databases::read_parts(world, host, path, parts),
         Look::FollowLog { .. } | Look::FollowPods { .. } => not_simulated(&op.summary()),

@@ -16,7 +16,7 @@ mod package;
 mod pods;
 mod restore;
 mod tree;
-mod users;
+pub(super) mod users;
 
 pub use dispatch::{run, takes, takes_input};
 pub use done::{Done, sh};

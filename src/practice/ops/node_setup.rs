@@ -6,7 +6,11 @@ use std::fmt::Write as _;
 use super::{Done, look, sh};
 use crate::{
     cluster::HostName,
-    practice::{host::Host, units::Unit, world::World},
+    practice::{
+        host::Host,
+        units::{self, Unit},
+        world::World,
+    },
     remote::{
         op::Runtime,
         script::node_setup::{PROGRAMS, SYSCTLS},
@@ -27,7 +31,7 @@ pub fn read(world: &World, host: &Host, runtime: &Runtime, images: &[String]) ->
     if file("/proc/swaps").lines().any(|line| line.starts_with('/')) {
         add("problem", "swap");
     }
-    if !file("/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf").contains("kubeadm-flags") {
+    if !units::file(host, "kubelet").is_some_and(|(_, text)| text.contains("kubeadm-flags")) {
         add("problem", "no-unit");
     }
     if runtime.unit().and_then(|unit| host.units.get(unit)).is_some_and(Unit::is_active) {

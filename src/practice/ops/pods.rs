@@ -38,13 +38,16 @@ pub fn log(world: &World, host: &Host, container: &StaticContainer, also_running
 }
 
 pub fn env(world: &World, name: &HostName, container: &str, variable: &str) -> Done {
-    if !docker::active(world, name) {
+    if !docker::runtime_active(world, name) {
         return Done::not_there();
     }
     let mut agents = world.kube.stores.values().flat_map(|s| &s.agents);
     match (agents.find(|(_, a)| &a.host == name && a.container == container), variable) {
         (Some((_, agent)), "ETCD_ENDPOINTS") => Done::out(format!("{}\n", agent.endpoints)),
         (Some((node, _)), "NODENAME") => Done::out(format!("{node}\n")),
-        _ => Done::not_there(),
+        (Some((_, agent)), _) => {
+            agent.env.get(variable).map_or_else(Done::not_there, |value| Done::out(format!("{value}\n")))
+        }
+        (None, _) => Done::not_there(),
     }
 }

@@ -5,7 +5,7 @@ mod blocked;
 mod command;
 mod guard;
 mod interrupted;
-mod outage;
+pub mod outage;
 pub mod referee;
 mod runs;
 mod sources;

@@ -86,6 +86,7 @@ pub struct Outage {
     pub style: Style,
     /// For the next command.
     pub kill: Option<Kill>,
+    pub has_referee: bool,
     date: jiff::Timestamp,
 }
 
@@ -124,15 +125,26 @@ impl Outage {
             .map(|n| json!({ "name": format!("master0{n}"), "address": format!("10.10.33.{}", 36 + n) }))
             .collect();
         scenario.cluster["masters"] = serde_yaml::to_value(masters).unwrap();
-        // The simulation cannot change the proxy of a worker of kubeasz.
-        scenario.cluster["workers"].as_sequence_mut().unwrap().truncate((layout != "kubeasz").into());
+        scenario.cluster["workers"].as_sequence_mut().unwrap().truncate(1);
         scenario.new = vec!["master04".into(), "master05".into()];
         scenario.hosts.clear();
-        let mut desk = TestCluster::of(&scenario, SPEED);
+        Self::of(&scenario)
+    }
+
+    pub fn of(scenario: &Scenario) -> Self {
+        let mut desk = TestCluster::of(scenario, SPEED);
         // Each line of a run log is synced to its disk.
         desk.home = tempfile::tempdir_in("/dev/shm").unwrap_or(desk.home);
         let file = Arc::new((**desk.cluster()).clone().adding(|_| false));
-        Self { desk, file, machine: "a", style: Style::Flags, kill: None, date: jiff::Timestamp::now() }
+        Self {
+            desk,
+            file,
+            machine: "a",
+            style: Style::Flags,
+            kill: None,
+            has_referee: true,
+            date: jiff::Timestamp::now(),
+        }
     }
 
     pub fn strike(&self, hosts: &[&str], fault: fn(String) -> Fault) {
@@ -232,7 +244,7 @@ impl Outage {
             style: self.style,
             kill: self.kill.take(),
             killed: Notify::new(),
-            referee: practice.with(|world| Referee::of(world, may_end_quorum)).into(),
+            referee: self.has_referee.then(|| practice.with(|world| Referee::of(world, may_end_quorum)).into()),
             notes: Mutex::default(),
         });
         practice.set_hook(Some(attendant.clone()));
@@ -306,7 +318,7 @@ struct Attendant {
     style: Style,
     kill: Option<Kill>,
     killed: Notify,
-    referee: Mutex<Referee>,
+    referee: Option<Mutex<Referee>>,
     notes: Mutex<Notes>,
 }
 
@@ -327,7 +339,7 @@ impl Hook for Attendant {
 
     async fn after(&self, change: &Mutation) -> Reply {
         let operation = format!("{}: {}", change.host, change.what);
-        let wrong = self.practice.with(|world| self.referee.lock().unwrap().look(world));
+        let wrong = self.practice.with(|world| self.referee.as_ref()?.lock().unwrap().look(world));
         self.notes.lock().unwrap().wrong.extend(wrong.map(|wrong| format!("{operation}: {wrong}")));
         self.notes.lock().unwrap().operations.push(operation);
         self.end_if_killed().await;

@@ -102,7 +102,7 @@ impl Shape {
         let mut scenario = match self.layout {
             Layout::Kubeadm => Scenario::find("kubeadm").unwrap(),
             Layout::Runbook(etcd) => Scenario { etcd: etcd.into(), ..Scenario::find("etcd-3.4").unwrap() },
-            Layout::Installer(name) => Scenario::find(name).unwrap(),
+            Layout::Installer(name) => crate::support::harness::unchanged(name),
         };
         let everything = File { masters: self.hosts().map(|m| (m, Listed::Stays)).collect(), ..File::new(self, which) };
         scenario.cluster = serde_yaml::from_str(&everything.text()).unwrap();
@@ -155,10 +155,10 @@ fn rename_node(world: &mut World, name: &HostName) {
     let host = world.hosts.get_mut(name).unwrap();
     let new = format!("ip-{}", host.address).replace('.', "-");
     others::rewrite(host, "/etc/hostname".as_ref(), format!("{new}\n").into_bytes());
-    let unit = Path::new("/etc/systemd/system/kubelet.service");
-    if let Some(text) = host.files.text(unit) {
+    for path in ["/etc/systemd/system/kubelet.service", "/etc/kubernetes/kubelet.env"].map(Path::new) {
+        let Some(text) = host.files.text(path) else { continue };
         let text = text.replace(&format!("hostname-override={name}"), &format!("hostname-override={new}"));
-        others::rewrite(host, unit, text.into_bytes());
+        others::rewrite(host, path, text.into_bytes());
         banister::practice::units::daemon_reload(host);
     }
     let old = std::mem::replace(&mut world.kube.kubelets.get_mut(name).unwrap().node, new.clone());
@@ -227,13 +227,9 @@ impl File {
         if self.settings.contains(&Edit::Endpoint) {
             text.push_str("endpoint: api.example.com:6443\n");
         }
-        match self.shape.layout {
-            // The nodes of this layout always have the domain in their names.
-            Layout::Runbook(_) if self.shape.node_names == Names::AsInTheFile => text.push_str("domain: example.com\n"),
-            Layout::Installer("kubeasz") => {
-                text.push_str("layout: { kubernetes: { nginx_conf: /etc/kube-lb/conf/kube-lb.conf } }\n");
-            }
-            _ => {}
+        // The nodes of this layout always have the domain in their names.
+        if matches!(self.shape.layout, Layout::Runbook(_)) && self.shape.node_names == Names::AsInTheFile {
+            text.push_str("domain: example.com\n");
         }
         text
     }
