@@ -87,7 +87,7 @@ impl Operator {
         std::fs::write(path, change(text)).expect("a file");
     }
 
-    fn command(&self, arguments: &[&str]) -> Command {
+    pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(BINARY);
         command.args(arguments).envs(self.desk.environment()).envs(self.desk.variables.clone());
         command

@@ -28,12 +28,21 @@ pub struct Host {
     pub address: IpAddr,
 }
 
+/// The installer whose layout a lab has.
+#[derive(Clone, Copy)]
+pub enum Installer {
+    Kubespray,
+    Kubeasz,
+}
+
 /// A running lab. The next one replaces it; `tests/lab/run` takes the last one down.
 pub struct Lab {
     env: HashMap<String, String>,
     pub masters: Vec<Host>,
     pub new_masters: Vec<Host>,
     pub workers: Vec<Host>,
+    /// With `--external-etcd`: the three members, then a bare host.
+    pub etcd_hosts: Vec<Host>,
     _one: MutexGuard<'static, ()>,
 }
 
@@ -91,7 +100,8 @@ impl Lab {
         let masters = hosts("LAB_MASTERS");
         let new_masters = hosts("LAB_BARE");
         let workers = hosts("LAB_WORKERS");
-        Self { env, masters, new_masters, workers, _one: one }
+        let etcd_hosts = hosts("LAB_HOSTS").into_iter().filter(|host| host.name.starts_with("etcd")).collect();
+        Self { env, masters, new_masters, workers, etcd_hosts, _one: one }
     }
 
     pub fn state(&self) -> &Path {
@@ -106,6 +116,14 @@ impl Lab {
     /// Whether it is the cluster of `--units`.
     pub fn has_units(&self) -> bool {
         self.env["LAB_UNITS"] == "1"
+    }
+
+    pub fn installer(&self) -> Option<Installer> {
+        match self.env["LAB_INSTALLER"].as_str() {
+            "kubespray" => Some(Installer::Kubespray),
+            "kubeasz" => Some(Installer::Kubeasz),
+            _ => None,
+        }
     }
 
     /// The cluster file that fits.

@@ -10,14 +10,12 @@ use super::{
     guard,
     hosts::{Host, Lab, say, text, wait_for},
     masters::{self, APPLY, UNDO, assert_done},
+    parts,
     reader::Reader,
     renew::{self, KUBECTL},
     restore,
     writer::Writer,
 };
-
-/// Names parts, with commas between them. Only these run, on the cluster that is up.
-const ONLY: &str = "BANISTER_LAB_PARTS";
 
 struct Part {
     name: &'static str,
@@ -40,11 +38,7 @@ const PARTS: [Part; 9] = [
 
 #[test]
 fn is_checked_and_renewed_then_masters_are_added_removed_and_replaced() {
-    let only = std::env::var(ONLY).ok();
-    let is_wanted = |part: &&Part| only.as_ref().is_none_or(|names| names.split(',').any(|name| name == part.name));
-    let parts: Vec<_> = PARTS.iter().filter(is_wanted).collect();
-    assert!(!parts.is_empty(), "{ONLY} names no part");
-    let lab = if only.is_some() { Lab::running() } else { Lab::production(2) };
+    let (lab, parts) = parts::select(&PARTS, |part| part.name, || Lab::production(2));
     let operator = masters::operator(&lab);
     for part in parts {
         say(format!("=== {}", part.name));

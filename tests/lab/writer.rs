@@ -98,10 +98,15 @@ pub fn fill(lab: &Lab) {
 impl Writer {
     /// Starts writing; returns once the first writes are acknowledged.
     pub fn start(lab: &Lab) -> Self {
+        Self::on(lab, &lab.masters)
+    }
+
+    /// The same with these members.
+    pub fn on(lab: &Lab, members: &[Host]) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let count = Arc::new(AtomicUsize::new(0));
         let keys = Keys::of(lab);
-        let hosts = lab.masters.clone();
+        let hosts = members.to_vec();
         let stopped = stop.clone();
         let counted = count.clone();
         let thread = std::thread::spawn(move || runtime().block_on(write(keys, hosts, &stopped, &counted)));

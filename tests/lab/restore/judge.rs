@@ -71,7 +71,8 @@ impl Data {
 /// A script in which `k` is kubectl with the apiserver of this master.
 fn with_kubectl(master: &Host, script: &str) -> String {
     format!(
-        "set -e; PATH=$PATH:/opt/kubernetes/bin; [ ! -e /etc/kubernetes/admin.conf ] || export KUBECONFIG=/etc/kubernetes/admin.conf
+        "set -e; PATH=$PATH:/opt/kubernetes/bin:/opt/kube/bin
+        [ ! -e /etc/kubernetes/admin.conf ] || export KUBECONFIG=/etc/kubernetes/admin.conf
         k() {{ kubectl --server https://{}:6443 \"$@\"; }}\n{script}",
         master.address
     )

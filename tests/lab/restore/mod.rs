@@ -5,4 +5,5 @@ mod figures;
 mod judge;
 mod stories;
 
-pub use stories::the_last_master_is_restored;
+pub use judge::{Data, RESTORE, assert_a_pod_starts, kubectl};
+pub use stories::{destroy_data, the_last_master_is_restored};

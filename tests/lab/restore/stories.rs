@@ -42,13 +42,17 @@ fn an_older_snapshot_is_undone(lab: &Lab, desk: &Desk, snapshot: &str) {
 }
 
 /// etcd can start empty after that, so the restore needs its flag.
+pub fn destroy_data(lab: &Lab, members: &[Host]) {
+    for member in members {
+        lab.on(&member.name, "pkill -STOP -x etcd; rm -rf /var/lib/etcd/{member,wal}");
+    }
+    for member in members {
+        lab.on(&member.name, "pkill -KILL -x etcd");
+    }
+}
+
 fn all_data_is_destroyed(lab: &Lab, desk: &Desk, snapshot: &str) {
-    for master in &lab.masters {
-        lab.on(&master.name, "pkill -STOP -x etcd; rm -rf /var/lib/etcd/{member,wal}");
-    }
-    for master in &lab.masters {
-        lab.on(&master.name, "pkill -KILL -x etcd");
-    }
+    destroy_data(lab, &lab.masters);
     let command = [&RESTORE[..], &["--snapshot", snapshot, "--overwrite-etcd"]].concat();
     for moment in ["restore.etcd: action 3/", "restore.etcd: action 5/", "etcd: promote learner master02"] {
         assert_eq!(desk.until(&command, &lab.cluster_file(), |line| line.contains(moment)).saying(moment).code, None);
