@@ -61,8 +61,8 @@ impl<'a> Cluster<'a> {
 
     /// Writes the cluster file.
     pub fn file(&self, leaving: Option<&Host>) -> PathBuf {
-        let original = text(&self.lab.read("cluster.yaml"));
-        let mut lines = vec![original.split_once("masters:").expect("masters").0.to_owned()];
+        let of_lab = text(&self.lab.read("cluster.yaml"));
+        let mut lines = vec![of_lab.split_once("masters:").expect("masters").0.to_owned()];
         for (list, hosts) in [("masters", &self.masters), ("etcd", &self.etcd), ("workers", &self.lab.workers)] {
             if !hosts.is_empty() {
                 lines.push(format!("{list}:\n"));
