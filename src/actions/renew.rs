@@ -40,19 +40,58 @@ const END: &str = "-----END CERTIFICATE-----";
 pub struct RenewCert {
     pub host: HostName,
     pub file: FileState,
-    /// Fingerprint of the certificate that the plan has shown.
-    pub replaces: String,
+    /// The certificate that the plan has shown.
+    pub replaces: CertInfo,
     pub ca: Ca,
     /// Backup path for the old file.
     pub backup: PathBuf,
     /// `None` keeps the lifetime.
     pub lifetime_days: Option<u32>,
+    /// If there is one, nothing is signed.
+    pub successor: Option<Successor>,
+}
+
+/// The renewed certificate in another file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Successor {
+    pub host: HostName,
+    pub path: PathBuf,
+    pub cert: CertInfo,
 }
 
 /// Renews certificates on all hosts in parallel: old and new ones accept each other, and after they have expired, the API
 /// is down until most of them are renewed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RenewCerts(pub Vec<RenewCert>);
+
+/// New certificates as PEM, by the fingerprints of the old ones.
+type Renewals<'a> = BTreeMap<&'a str, String>;
+
+impl RenewCerts {
+    /// The first file with each certificate, by its fingerprint. The other files get copies.
+    fn firsts(&self) -> BTreeMap<&str, &RenewCert> {
+        self.0.iter().rev().map(|cert| (cert.replaces.fingerprint.as_str(), cert)).collect()
+    }
+
+    /// Signs each certificate once, before the first file is written.
+    async fn sign(&self, cx: &ActionContext) -> Result<Renewals<'_>, ActionError> {
+        let remote = &cx.reader();
+        let firsts = self.firsts();
+        let cas: BTreeSet<_> = firsts.values().filter(|cert| cert.successor.is_none()).map(|cert| &cert.ca).collect();
+        let signers = try_join_all(cas.iter().map(|ca| ca.read(remote))).await?;
+        let signers: BTreeMap<_, _> = cas.into_iter().zip(signers).collect();
+        let mut renewals = Renewals::new();
+        for (fingerprint, RenewCert { host, file, replaces, ca, lifetime_days, successor, .. }) in firsts {
+            let pem = match successor {
+                Some(successor) => successor.cert.to_pem(),
+                None => sign_again(replaces.to_pem().as_bytes(), fingerprint, &signers[ca], *lifetime_days)
+                    .map_err(|why| ActionError::Pki { what: format!("{host}:{}", file.path.display()), why })?,
+            };
+            renewals.insert(fingerprint, pem);
+        }
+        Ok(renewals)
+    }
+}
 
 impl Action for RenewCerts {
     fn impacts(&self) -> Vec<Impact> {
@@ -61,8 +100,20 @@ impl Action for RenewCerts {
     }
 
     fn shown(&self) -> Shown {
+        let firsts = self.firsts();
         let line = |c: &RenewCert| {
             let path = c.file.path.display();
+            let first = firsts[c.replaces.fingerprint.as_str()];
+            let earlier = first.successor.as_ref().map(|successor| (&successor.host, &successor.path));
+            if let Some((from, file)) = earlier.or((first != c).then_some((&first.host, &first.file.path))) {
+                return tr!(
+                    "#   {host}:{path}, the same as in {from}:{file}",
+                    host = c.host,
+                    path,
+                    from,
+                    file = file.display()
+                );
+            }
             let key = c.ca.key.display();
             tr!("#   {host}:{path}, signed with {ca}:{key}", host = c.host, path, ca = c.ca.host, key)
         };
@@ -79,9 +130,7 @@ impl Action for RenewCerts {
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let remote = &cx.reader();
-        let cas = self.0.iter().map(|cert| &cert.ca).collect::<BTreeSet<_>>();
-        let signers = try_join_all(cas.iter().map(|ca| ca.read(remote))).await?;
-        let signers: &BTreeMap<_, _> = &cas.into_iter().zip(signers).collect();
+        let renewals = &self.sign(cx).await?;
         // A host runs one change at a time, and refuses those that wait too long.
         let mut hosts = Vec::new();
         for certs in self.0.chunk_by(|a, b| a.host == b.host) {
@@ -93,7 +142,7 @@ impl Action for RenewCerts {
                 // A kubeconfig can have several.
                 for of_file in certs.chunk_by(|a, b| a.file.path == b.file.path) {
                     let old = remote.on(host).need_secret(&of_file[0].file.path).await?;
-                    renew_file(cx, of_file, &old, signers).await?;
+                    renew_file(cx, of_file, &old, renewals).await?;
                 }
                 Ok(())
             };
@@ -108,7 +157,7 @@ async fn renew_file(
     cx: &ActionContext,
     certs: &[RenewCert],
     old: &SecretBytes,
-    signers: &BTreeMap<&Ca, Signer>,
+    renewals: &Renewals<'_>,
 ) -> Result<(), ActionError> {
     let RenewCert { host, file, backup, .. } = &certs[0];
     let name = format!("{host}:{}", file.path.display());
@@ -117,8 +166,8 @@ async fn renew_file(
     }
     let sign = |pem: &[u8]| {
         let fingerprint = CertInfo::from_pem(pem).map(|cert| cert.fingerprint).unwrap_or_default();
-        match certs.iter().find(|cert| cert.replaces == fingerprint) {
-            Some(cert) => sign_again(pem, &cert.replaces, &signers[&cert.ca], cert.lifetime_days),
+        match certs.iter().find(|cert| cert.replaces.fingerprint == fingerprint) {
+            Some(_) => Ok(renewals[fingerprint.as_str()].clone()),
             None => Ok(String::from_utf8_lossy(pem).into_owned()),
         }
     };

@@ -295,3 +295,15 @@ async fn no_finding_advises_to_remove_a_ca_key_that_components_read() {
     let copies = findings.iter().find(|f| f.code == banister::inspect::Code::CaKeyCopies).unwrap();
     assert!(copies.fix.starts_with("No action needed") && !copies.fix.contains("remove"), "{}", copies.fix);
 }
+
+#[tokio::test(start_paused = true)]
+async fn calicos_secret_stays_a_copy_of_its_file() {
+    let desk = with_own_calico(360);
+    let old = secret(&desk)["etcd-cert"].clone();
+    for host in ["master01", "master02", "master03", "node01"] {
+        put(&desk, host, "/etc/calico/ssl/calico.pem", &old);
+    }
+    assert_done(&desk.renew(Some(30)).await);
+    let new = text(&desk, "node01", "/etc/calico/ssl/calico.pem");
+    assert!(new != old && secret(&desk)["etcd-cert"] == new);
+}

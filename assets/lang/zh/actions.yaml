@@ -249,3 +249,4 @@
 "etcd accepts writes; watching whether the alarm returns": "etcd 已接受写入；正在观察告警是否再次出现"
 "etcd: save a snapshot of {name} to {file} (0600)": "etcd：把 {name} 的快照保存到 {file}（0600）"
 "the snapshot of {name} has a wrong checksum; run again": "{name} 的快照校验和不正确；重新运行"
+"#   {host}:{path}, the same as in {from}:{file}": "#   {host}:{path}，与 {from}:{file} 中的相同"

@@ -7,12 +7,13 @@ use super::endpoints::{NONE, SECRET, restart_pods, save};
 use crate::{
     actions::kube::{CERT_ENTRY, NewCert, SetSecret},
     cluster::EtcdPair,
-    inspect::SOON_DAYS,
+    inspect::{HostSeen, SOON_DAYS},
     pki::{CertInfo, SanDiff, is_signed_by},
     remote::kube::ApiAt,
     steps::{
         certs::{
             due::{Signing, signing_for_copy},
+            hosts::stat_renewed,
             renew::{describe, lifetime_days},
         },
         prelude::*,
@@ -32,10 +33,11 @@ pub enum Found {
     /// There is no such Secret, or no certificate in it.
     Nothing,
     NotDue(CertInfo),
-    /// Calico shares subject and key with etcd's client certificate on the masters, so the Secret follows that file.
+    /// Calico shares subject and key with a client certificate on the masters, so the Secret follows that file.
     Shared {
         held: CertInfo,
         file: Box<CertInfo>,
+        source: PathBuf,
     },
     Due {
         held: CertInfo,
@@ -53,10 +55,25 @@ fn place(cx: &Ctx) -> String {
     tr!("Secret {secret}: {names}", secret = cx.calico().secret, names = CERT_ENTRY)
 }
 
-/// etcd's client certificate on the masters, if it can take the place of `held`.
-async fn read_shared(cx: &Ctx, held: &CertInfo, now: i64) -> Result<Option<CertInfo>> {
+/// Calico's own certificate in a file of the source master, if it is not due there. Then the Secret stays its copy.
+async fn find_renewed_file(cx: &Ctx, held: &CertInfo, within: Option<i64>, now: i64) -> Result<Option<Found>> {
     let host = &cx.source().name;
-    let Some(pem) = cx.on(host).secret(&client_file(cx)).await? else { return Ok(None) };
+    let all = cx.observed.host(host).into_iter().flat_map(HostSeen::readable_certificates);
+    let copies = all.filter(|(_, cert)| cert.has_identity_of(held)).map(|(path, _)| path.clone());
+    for (FileState { path, .. }, is_renewed) in stat_renewed(cx, host, copies.collect()).await? {
+        if let Some(file) = read_shared(cx, &path, held, now).await?
+            && (is_renewed || within.is_some_and(|days| file.days_left(now) >= days))
+        {
+            return Ok(Some(Found::Shared { held: held.clone(), file: file.into(), source: path }));
+        }
+    }
+    Ok(None)
+}
+
+/// The certificate in a file of the source master, if it can take the place of `held`.
+async fn read_shared(cx: &Ctx, path: &Path, held: &CertInfo, now: i64) -> Result<Option<CertInfo>> {
+    let host = &cx.source().name;
+    let Some(pem) = cx.on(host).secret(path).await? else { return Ok(None) };
     let Some(ca) = cx.on(host).secret(&cx.layout(host).etcd.ca()).await? else { return Ok(None) };
     let is_worse = |file: &CertInfo| file.days_left(now) < SOON_DAYS && file.not_after < held.not_after;
     if !is_signed_by(pem.expose(), ca.expose()) {
@@ -85,8 +102,9 @@ async fn is_renewed(cx: &Ctx, held: &CertInfo) -> Result<bool> {
 impl UpdateSecret {
     async fn judge(self, cx: &Ctx, held: CertInfo) -> Result<Found> {
         let now = jiff::Timestamp::now().as_second();
-        if let Some(file) = read_shared(cx, &held, now).await? {
-            return Ok(Found::Shared { held, file: file.into() });
+        let source = client_file(cx);
+        if let Some(file) = read_shared(cx, &source, &held, now).await? {
+            return Ok(Found::Shared { held, file: file.into(), source });
         }
         let within = match self {
             Self::ForNewMasters => Some(SOON_DAYS),
@@ -95,6 +113,9 @@ impl UpdateSecret {
         let is_urgent = held.days_left(now) < within.unwrap_or(SOON_DAYS);
         if !(is_urgent || within.is_none()) || is_renewed(cx, &held).await? {
             return Ok(Found::NotDue(held));
+        }
+        if let Some(found) = find_renewed_file(cx, &held, within, now).await? {
+            return Ok(found);
         }
         Ok(match signing_for_copy(cx, &held, is_urgent, place(cx)) {
             Ok(signing) => Found::Due { held, signing },
@@ -138,7 +159,7 @@ impl StepOn<Cluster> for UpdateSecret {
         let secret = cx.calico().secret;
         match found {
             Found::Nothing => Probe::Done(crate::lang::words(NONE).into()),
-            Found::Shared { held, file } if held.fingerprint == file.fingerprint => Probe::Done(tr!(
+            Found::Shared { held, file, .. } if held.fingerprint == file.fingerprint => Probe::Done(tr!(
                 "Secret {secret} has etcd's client certificate of {name}",
                 secret,
                 name = cx.source().name
@@ -168,7 +189,7 @@ impl StepOn<Cluster> for UpdateSecret {
         let path = PathBuf::from(place(cx));
         let (held, new, change) = match found {
             Found::Nothing | Found::NotDue(_) | Found::Left(_) => return Ok(()),
-            Found::Shared { held, file } => {
+            Found::Shared { held, file, source } => {
                 let serials = tr!(
                     "{subject}: the serial changes from {serial} to {new}",
                     subject = held.subject,
@@ -178,7 +199,7 @@ impl StepOn<Cluster> for UpdateSecret {
                 let notes = vec![serials, trs!("the private key stays the same").into()];
                 let sans = SanDiff::between(&held.sans, &file.sans);
                 let replaces = Some(held.fingerprint.clone());
-                let new = NewCert::File { host: host.clone(), path: client_file(cx) };
+                let new = NewCert::File { host: host.clone(), path: source };
                 (held, new, CertChange { host, path, replaces, sans, compared: Vec::new(), notes })
             }
             Found::Due { held, signing } => {

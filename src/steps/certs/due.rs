@@ -9,9 +9,13 @@ use super::{
     identity::{Identities, Refusal, is_short_lived},
     lost::Lost,
     self_signed,
+    successors::{self, Fresh},
 };
 use crate::{
-    actions::{issue::Ca, renew::renewed},
+    actions::{
+        issue::Ca,
+        renew::{Successor, renewed},
+    },
     cluster::{Layout, Role},
     inspect::{HostSeen, SOON_DAYS, kubelet::Serving},
     pki::{CertInfo, day},
@@ -24,6 +28,7 @@ pub struct Due {
     pub file: FileState,
     pub cert: CertInfo,
     pub signing: Signing,
+    pub successor: Option<Successor>,
 }
 
 /// The CA that renews a certificate.
@@ -259,6 +264,7 @@ pub(super) async fn sort_out(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSee
     let identities = Identities::of(cx, hosts);
     let now = now();
     let mut found = Certificates::default();
+    let mut fresh = Vec::new();
     let mut left: BTreeMap<(Obstacle, &str), Vec<String>> = BTreeMap::new();
     let mut skipped: BTreeMap<Obstacle, Vec<String>> = BTreeMap::new();
     for ((node, seen), leaves) in hosts.iter().zip(leaves) {
@@ -281,7 +287,7 @@ pub(super) async fn sort_out(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSee
             let place = format!("{}:{}", node.name, file.path.display());
             match of_file.map_or_else(|| choose_ca(issuer, cert, is_urgent), Err) {
                 Ok(signing) if is_due => {
-                    found.due.push(Due { host: node.name.clone(), file, cert: cert.clone(), signing });
+                    found.due.push(Due { host: node.name.clone(), file, cert: cert.clone(), signing, successor: None });
                 }
                 Err(obstacle) if is_urgent && (is_used || may_be_used) => {
                     found.is_hopeless |=
@@ -291,9 +297,16 @@ pub(super) async fn sort_out(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSee
                     left.entry((obstacle, issuer)).or_default().push(place);
                 }
                 Err(obstacle) if is_due => skipped.entry(obstacle).or_default().push(place),
-                _ => found.valid.push(days),
+                _ => {
+                    found.valid.push(days);
+                    let path = file.path;
+                    fresh.extend(issuer.map(|ca| Fresh { host: &node.name, path, cert, ca: ca.cert, is_renewed }));
+                }
             }
         }
+    }
+    for due in &mut found.due {
+        due.successor = successors::find(due, &fresh);
     }
     for (node, seen) in hosts {
         let Some(path) = &seen.lost_kubelet_cert else { continue };

@@ -46,7 +46,11 @@ pub(super) fn is_outage(cx: &Ctx) -> bool {
 }
 
 /// States of the files, each with whether this procedure has renewed it: then it differs from its backup.
-pub(super) async fn stat_renewed(cx: &Ctx, host: &HostName, paths: Vec<PathBuf>) -> Result<Vec<(FileState, bool)>> {
+pub(in crate::steps) async fn stat_renewed(
+    cx: &Ctx,
+    host: &HostName,
+    paths: Vec<PathBuf>,
+) -> Result<Vec<(FileState, bool)>> {
     if paths.is_empty() {
         return Ok(Vec::new());
     }

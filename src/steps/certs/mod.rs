@@ -13,4 +13,5 @@ pub(super) mod reissue;
 pub mod renew;
 pub mod restart;
 mod self_signed;
+mod successors;
 pub mod verify;

@@ -43,19 +43,6 @@ pub(in crate::steps) fn describe(
     let now = now();
     let days = lifetime_days(cx, cert);
     let ends = now - BACKDATED + days.map_or(cert.not_after - cert.not_before, |days| i64::from(days) * DAY);
-    let expiry = |at: i64| match (at - now).div_euclid(DAY) {
-        days @ 0.. => tr!("{day}, in {days} days", day = day(at), days),
-        _ => tr!("{day}, EXPIRED", day = day(at)),
-    };
-    let same = |label: &str, value: &str| [label, value, trs!("unchanged")].map(str::to_owned);
-    let mut compared = vec![
-        [trs!("expires").into(), expiry(cert.not_after), expiry(ends.min(ca_expires))],
-        same(trs!("subject"), &cert.subject),
-        same("CA", &cert.issuer),
-        same(trs!("private key"), &cert.key_type),
-        same(trs!("usages"), &cert.usages.join(" ")),
-    ];
-    compared.retain(|[_, old, _]| !old.is_empty());
     let mut notes = Vec::new();
     if ends > ca_expires {
         notes.push(tr!("expires early, on {ca_to}, because its CA expires then", ca_to = day(ca_expires)));
@@ -63,8 +50,26 @@ pub(in crate::steps) fn describe(
     if days != cx.cluster.lifetime_days {
         notes.push(trs!("longer lifetime than before; `lifetime_days` in the cluster file sets another one").into());
     }
+    CertChange { notes, ..with_expiry(host, path, cert, ends.min(ca_expires)) }
+}
+
+fn with_expiry(host: HostName, path: PathBuf, cert: &CertInfo, ends: i64) -> CertChange {
+    let now = now();
+    let expiry = |at: i64| match (at - now).div_euclid(DAY) {
+        days @ 0.. => tr!("{day}, in {days} days", day = day(at), days),
+        _ => tr!("{day}, EXPIRED", day = day(at)),
+    };
+    let same = |label: &str, value: &str| [label, value, trs!("unchanged")].map(str::to_owned);
+    let mut compared = vec![
+        [trs!("expires").into(), expiry(cert.not_after), expiry(ends)],
+        same(trs!("subject"), &cert.subject),
+        same("CA", &cert.issuer),
+        same(trs!("private key"), &cert.key_type),
+        same(trs!("usages"), &cert.usages.join(" ")),
+    ];
+    compared.retain(|[_, old, _]| !old.is_empty());
     let sans = SanDiff::between(&cert.sans, &cert.sans);
-    CertChange { host, path, replaces: Some(cert.fingerprint.clone()), sans, compared, notes }
+    CertChange { host, path, replaces: Some(cert.fingerprint.clone()), sans, compared, notes: Vec::new() }
 }
 
 /// After the old files are restored, the processes that have read the new ones restart.
@@ -137,16 +142,21 @@ impl StepOn<Cluster> for Renew {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Certificates, plan: &mut Plan) -> Result<()> {
         let mut certs = Vec::new();
-        for Due { host, file, cert, signing } in &seen.due {
+        for Due { host, file, cert, signing, successor } in &seen.due {
             certs.push(RenewCert {
                 host: host.clone(),
                 file: file.clone(),
-                replaces: cert.fingerprint.clone(),
+                replaces: cert.clone(),
+                successor: successor.clone(),
                 ca: signing.ca.clone(),
                 backup: cx.backup_path(ABOUT.kind, &file.path),
                 lifetime_days: lifetime_days(cx, cert),
             });
-            plan.view.certs.push(describe(cx, host.clone(), file.path.clone(), cert, signing.ca_expires));
+            let (host, path) = (host.clone(), file.path.clone());
+            plan.view.certs.push(match successor {
+                Some(successor) => with_expiry(host, path, cert, successor.cert.not_after),
+                None => describe(cx, host, path, cert, signing.ca_expires),
+            });
         }
         if !certs.is_empty() {
             plan.add(RenewCerts(certs));
