@@ -5,6 +5,7 @@ mod cli;
 mod commands;
 mod debug;
 mod exit;
+mod inventory;
 mod options;
 mod paths;
 mod session;

@@ -6,6 +6,7 @@ mod choices;
 mod dns_names;
 mod endpoint;
 pub mod file;
+pub mod inventory;
 mod layout;
 mod node;
 mod quorum;

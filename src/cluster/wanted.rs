@@ -60,6 +60,8 @@ pub struct Cluster {
     pub two_person_approval: bool,
     /// Whether etcd's static pods may restart to lose removed members from `--initial-cluster`.
     pub restart_etcd: bool,
+    /// The installer's Ansible inventory on this machine. It is only read, for the advice after a change.
+    pub inventory: Option<PathBuf>,
     /// From the flags of `banister check`.
     pub thresholds: Thresholds,
     pub notices: Vec<Notice>,

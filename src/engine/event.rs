@@ -8,7 +8,10 @@ use super::{
     plan::PlanView,
     step::{Risk, StepId},
 };
-use crate::{actions::ActionProgress, inspect::Finding};
+use crate::{
+    actions::ActionProgress,
+    inspect::{Finding, installer::Advice},
+};
 
 /// Step as shown in the list.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -98,6 +101,8 @@ pub enum Event {
     /// A step failed or was blocked.
     Failed(Failure),
     Note(String),
+    /// What to change in the installer's inventory. Comes right before the end.
+    Inventory(Box<Advice>),
     /// Blockers of a safety check.
     Refused(Vec<Finding>),
     Finished(Outcome, String),

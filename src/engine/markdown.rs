@@ -24,10 +24,14 @@ pub(super) fn code(raw: &str) -> String {
 }
 
 pub(super) fn diff_block(raw: &str) -> String {
+    block("diff", raw)
+}
+
+pub(super) fn block(language: &str, raw: &str) -> String {
     // Cleaning can join backticks, so it comes first.
-    let diff = clean::text(raw);
-    let fence = "`".repeat(most_backticks(&diff).max(2) + 1);
-    format!("{fence}diff\n{}\n{fence}", diff.trim_end())
+    let lines = clean::text(raw);
+    let fence = "`".repeat(most_backticks(&lines).max(2) + 1);
+    format!("{fence}{language}\n{}\n{fence}", lines.trim_end())
 }
 
 fn word(word: &str) -> String {

@@ -28,6 +28,6 @@ pub use event::{Ending, Event, Outcome};
 pub use ledger::ledger;
 pub use phase::{Phase, PhasedStep};
 pub use plan::{Plan, PlanView};
-pub use run::{CompleteAfter, Engine, Mark};
+pub use run::{Advisor, CompleteAfter, Engine, Mark};
 pub use run_log::RunLog;
 pub use step::{About, EtcdNeed, Probe, Risk, SharedStep, Step, StepId};

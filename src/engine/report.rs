@@ -6,11 +6,11 @@ use std::fmt::Write as _;
 use serde::Serialize;
 
 use super::{
-    markdown::{code, diff_block, text},
+    markdown::{block, code, diff_block, text},
     run_log::{ChangedFile, Line, Record},
     undo,
 };
-use crate::actions::Action as _;
+use crate::{actions::Action as _, inspect::installer::Advice};
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct Run {
@@ -31,6 +31,9 @@ pub struct Run {
     pub steps: Vec<StepDone>,
     /// Steps that were done before this run, including checks that passed at once.
     pub found: Vec<Found>,
+    /// What to change in the installer's inventory.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub inventory: Option<Box<Advice>>,
 }
 
 /// Step that was done before the run.
@@ -138,7 +141,10 @@ impl Report {
                 }
             }
             Record::Undone { step, error: None } => self.mark_undone(step),
-            Record::End { why, .. } => run.end = Some(why.clone()),
+            Record::End { why, inventory, .. } => {
+                run.end = Some(why.clone());
+                run.inventory.clone_from(inventory);
+            }
             _ => {}
         }
     }
@@ -200,6 +206,13 @@ impl Run {
         }
         for finding in &self.findings {
             let _ = writeln!(out, "- {}", text(finding));
+        }
+        if let Some(advice) = &self.inventory {
+            let edits = block("text", &advice.edit_lines().join("\n"));
+            let _ = writeln!(out, "\n### {}\n\n{}\n\n{edits}\n", trs!("Inventory"), text(&advice.why));
+            for note in &advice.notes {
+                let _ = writeln!(out, "- {}", text(note));
+            }
         }
         for step in &self.steps {
             step.markdown(out);

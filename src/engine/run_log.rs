@@ -16,6 +16,7 @@ use super::step::Risk;
 use crate::{
     actions::UndoAction,
     guard::{Identity, Intended, Sighting},
+    inspect::installer::Advice,
 };
 
 /// Format version. Readers accept this one and all older ones. Version 2 added [`Record::Lock`], version 3
@@ -144,6 +145,8 @@ pub enum Record {
         /// Exit code.
         code: u8,
         why: String,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        inventory: Option<Box<Advice>>,
     },
 }
 
@@ -270,7 +273,7 @@ mod tests {
     use super::*;
 
     fn end(code: u8) -> Record {
-        Record::End { code, why: "over".into() }
+        Record::End { code, why: "over".into(), inventory: None }
     }
 
     #[test]

@@ -13,6 +13,7 @@ mod entries;
 mod finding;
 pub mod findings;
 mod host;
+pub mod installer;
 pub mod joining;
 pub mod kubeadm;
 mod layouts;

@@ -43,7 +43,7 @@ pub fn current() -> Lang {
 }
 
 /// Chinese texts, one file per module.
-pub const CHINESE: [(&str, &str); 16] = [
+pub const CHINESE: [(&str, &str); 17] = [
     ("actions", include_str!("../../assets/lang/zh/actions.yaml")),
     ("app", include_str!("../../assets/lang/zh/app.yaml")),
     ("backups", include_str!("../../assets/lang/zh/backups.yaml")),
@@ -54,6 +54,7 @@ pub const CHINESE: [(&str, &str); 16] = [
     ("formats", include_str!("../../assets/lang/zh/formats.yaml")),
     ("guard", include_str!("../../assets/lang/zh/guard.yaml")),
     ("inspect", include_str!("../../assets/lang/zh/inspect.yaml")),
+    ("inventory", include_str!("../../assets/lang/zh/inventory.yaml")),
     ("pki", include_str!("../../assets/lang/zh/pki.yaml")),
     ("practice", include_str!("../../assets/lang/zh/practice.yaml")),
     ("remote", include_str!("../../assets/lang/zh/remote.yaml")),

@@ -8,6 +8,7 @@ mod defrag;
 mod edits;
 mod goal;
 pub mod history;
+mod inventory;
 mod joining;
 mod leaving;
 mod masters;

@@ -14,7 +14,7 @@ use super::{
 use crate::{
     actions::{Lease, lock::Claim},
     engine::{
-        Engine, Event, Operator, Phase, PhasedStep, RunLog, SharedStep, ledger, phase::up_to, run_log::Record,
+        Advisor, Engine, Event, Operator, Phase, PhasedStep, RunLog, SharedStep, ledger, phase::up_to, run_log::Record,
         undo::Begun,
     },
     guard::{Guard, Identity, Ledger},
@@ -68,6 +68,7 @@ pub struct Prepared {
     /// Of the runs that this one continues.
     ledger: Ledger,
     earlier: Vec<Begun>,
+    advisor: Option<Arc<dyn Advisor>>,
 }
 
 /// Creates the steps of a task from the results of the preflight check. Changes nothing.
@@ -112,7 +113,8 @@ pub async fn prepare(task: &Task, checked: &Checked, workplace: Workplace) -> Re
     });
     let steps = in_phases(task, &cx, procedure.steps(&cx, &earlier))?;
     let then = procedure.then(&cx).filter(|_| task.stop_after.is_none());
-    Ok(Prepared { cx, steps, then, goal: procedure.clone(), workplace, identity, ledger, earlier })
+    let advisor = super::inventory::advisor(task, &cx, &steps);
+    Ok(Prepared { cx, steps, then, goal: procedure.clone(), workplace, identity, ledger, earlier, advisor })
 }
 
 /// Gives each step its phase, and leaves out those after the last phase of the task.
@@ -154,6 +156,7 @@ impl Prepared {
             earlier: self.earlier.clone(),
             mark: self.goal.mark(cx, &self.earlier),
             undone_actions: 0,
+            advisor: self.advisor.clone(),
         })
     }
 

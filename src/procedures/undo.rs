@@ -109,7 +109,7 @@ impl Procedure for Undo {
 }
 
 /// The masters that the runs to undo have added.
-fn added_masters(cx: &Ctx) -> Vec<HostName> {
+pub(super) fn added_masters(cx: &Ctx) -> Vec<HostName> {
     BackupName::of_cluster(&cx.backup_name, &cx.cluster).map(|name| name.hosts).unwrap_or_default()
 }
 

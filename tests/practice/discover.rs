@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use banister::{
     cluster::{Cluster, EtcdPair, HostName, SshSettings},
-    inspect::{Discovered, NotDiscovered, Ready, Severity, check, discover, provisional},
+    inspect::{Code, Discovered, NotDiscovered, Ready, Severity, check, discover, provisional},
     practice::Scenario,
     remote::script::processes::Program,
 };
@@ -59,8 +59,12 @@ async fn each_layout_is_read_and_has_nothing_to_warn_of() {
         assert_eq!(found.cluster.usual_layout().etcd.cert(EtcdPair::Client), PathBuf::from(client), "{scenario}");
 
         let checked = check(&found.cluster, &desk.reader()).await;
-        // kubeasz lets everyone read its keys.
-        let is_true = |code| scenario == "kubeasz" && code == banister::inspect::Code::KeysReadable;
+        // The installers leave these.
+        let is_true = |code| match code {
+            Code::KeysReadable | Code::EtcdPlainClients => scenario == "kubeasz",
+            Code::ApiClientsOneMaster => scenario != "kubeadm",
+            _ => false,
+        };
         let loud: Vec<_> =
             checked.observed.findings.iter().filter(|f| f.severity > Severity::Info && !is_true(f.code)).collect();
         assert!(loud.is_empty(), "{scenario}: {loud:#?}");

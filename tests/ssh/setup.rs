@@ -96,6 +96,7 @@ impl TestCluster {
                 lang: None,
                 two_person_approval: false,
                 restart_etcd: false,
+                inventory: None,
                 thresholds: banister::cluster::Thresholds::USUAL,
                 notices: Vec::new(),
             },

@@ -151,6 +151,7 @@ pub fn cluster() -> Cluster {
         lang: None,
         two_person_approval: false,
         restart_etcd: false,
+        inventory: None,
         thresholds: banister::cluster::Thresholds::USUAL,
         notices: vec![Notice { line: Some(12), text: "node01 has no comment".into() }],
     }

@@ -4,7 +4,11 @@ use std::sync::Arc;
 
 use banister::{
     cluster::{EtcdRuns, Node, Role, file::Edit},
-    inspect::{Code, Finding},
+    engine::Event,
+    inspect::{
+        Code, Finding,
+        installer::{Advice, InventoryEdit, Verb},
+    },
     procedures::{Masters, history::Summary, offer::Intent},
     ui::{DrillMsg, Effect, Msg, Place},
 };
@@ -137,4 +141,32 @@ async fn a_full_etcd_gets_a_line_of_the_menu_with_the_cursor_and_fits_the_smalle
         assert!(page.contains(part), "{part}\n{page}");
     }
     assert_eq!(seat.types("\r").did(), [Effect::Plan(Intent::of(banister::procedures::Defrag::default()))]);
+}
+
+#[test]
+fn the_advice_after_a_replacement_fits_the_smallest_screen() {
+    let edit = |action, group: &str, host: &str, text: &str, line| InventoryEdit {
+        action,
+        group: group.into(),
+        host: host.into(),
+        text: text.into(),
+        file: Some("/srv/inventory/prod/inventory.ini".into()),
+        lines: Some([line, line]),
+    };
+    let edits = vec![
+        edit(Verb::Delete, "all", "master1", "", 2),
+        edit(Verb::Delete, "kube_control_plane", "master1", "", 7),
+        edit(Verb::Append, "kube_control_plane", "master4", "master4 ansible_host=10.20.32.14 ip=10.20.32.14", 9),
+        edit(Verb::Delete, "etcd", "master1", "", 12),
+        edit(Verb::Set, "etcd", "master2", "etcd_member_name=etcd2", 13),
+        edit(Verb::Set, "etcd", "master3", "etcd_member_name=etcd3", 14),
+        edit(Verb::Append, "etcd", "master4", "master4 etcd_member_name=etcd4", 14),
+    ];
+    let notes = vec!["The first note.".into(), "The last note.".into()];
+    let advice = Advice { installer: "kubespray".into(), why: "The reason.".into(), edits, notes };
+    let mut seat = at("result");
+    seat.send(Msg::Engine(Event::Inventory(advice.clone().into())));
+    for line in advice.lines() {
+        seat.shows(&line);
+    }
 }

@@ -60,7 +60,7 @@
 "Print help (see more with '--help')": "显示帮助（--help 更详细）"
 "Write a log of what banister does (levels: BANISTER_LOG)": "写入 banister 的调试日志（级别：BANISTER_LOG）"
 "Cluster file, saved cluster, or address of one of its masters": "集群文件、已保存的集群，或其中一台 master 的地址"
-"Write a cluster file for what an address leads to: a new FILE, or a NAME for `banister check NAME`": "把由地址找到的集群写入集群文件：新的 FILE，或供 `banister check NAME` 使用的 NAME"
+"Write a cluster file for an address or an inventory: a new FILE, or a NAME for `banister check NAME`": "把由地址或 inventory 找到的集群写入集群文件：新的 FILE，或供 `banister check NAME` 使用的 NAME"
 "Renew regardless of the expiry date; a CA is never renewed": "不论何时过期都更新；CA 不会被更新"
 "Renew certificates on all hosts, also when everything has expired": "更新所有主机上的证书，即使全部已过期"
 "Renew certificates that expire within this number of days": "更新将在该天数内过期的证书"
@@ -99,3 +99,4 @@
 "Encrypt to this public key of age; repeat it for further keys": "用这个 age 公钥加密；可重复指定多个"
 "Warn if no backup is this new; without the flag, only about one older than 24h": "没有此时长内的备份时给出警告；不指定时只针对超过 24h 的备份"
 "The same for a blocker; without the flag, only for one older than 7d": "同上，但作为阻断项；不指定时只针对超过 7d 的备份"
+"Take hosts and SSH settings from an Ansible inventory: a file or a directory": "从 Ansible inventory（文件或目录）读取主机和 SSH 设置"

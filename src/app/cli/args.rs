@@ -110,7 +110,11 @@ pub enum Command {
 #[derive(Debug, Args)]
 pub struct CheckArgs {
     /// Cluster file, saved cluster, or address of one of its masters
-    pub file: PathBuf,
+    #[arg(required_unless_present = "inventory")]
+    pub file: Option<PathBuf>,
+    /// Take hosts and SSH settings from an Ansible inventory: a file or a directory
+    #[arg(long, short, conflicts_with = "file")]
+    pub inventory: Option<PathBuf>,
     /// Output format
     #[arg(long, short, default_value = "text")]
     pub output: CheckFormat,
@@ -126,13 +130,20 @@ pub struct CheckArgs {
     /// Exit with 4 if a finding is at least this severe
     #[arg(long, value_name = "SEVERITY", default_value = "blocker")]
     pub fail_on: FailOn,
-    /// Write a cluster file for what an address leads to: a new FILE, or a NAME for `banister check NAME`
+    /// Write a cluster file for an address or an inventory: a new FILE, or a NAME for `banister check NAME`
     #[arg(long, value_name = "FILE")]
     pub save: Option<PathBuf>,
     #[command(flatten)]
     pub thresholds: super::thresholds::ThresholdArgs,
     #[command(flatten)]
     pub backup_ages: BackupAges,
+}
+
+impl CheckArgs {
+    /// The argument that names the cluster. clap requires one of the two.
+    pub(in crate::app) fn source(&self) -> &std::path::Path {
+        self.file.as_deref().or(self.inventory.as_deref()).unwrap_or("".as_ref())
+    }
 }
 
 #[derive(Debug, Args)]

@@ -55,7 +55,7 @@ pub async fn run(hosts: &Hosts, args: &CheckArgs, console: &Console) -> Code {
 /// Without a cluster, the metrics of an earlier check must not stay: they can say that all is well.
 pub fn publish_no_cluster(args: &CheckArgs, console: &Console) -> Result<(), u8> {
     let now = jiff::Timestamp::now().as_second();
-    publish(&Metrics::of_unknown(&args.file.to_string_lossy(), now), args, console)
+    publish(&Metrics::of_unknown(&args.source().to_string_lossy(), now), args, console)
 }
 
 fn text(checked: &Checked, printing: Printing, now: i64) -> String {

@@ -15,6 +15,7 @@ use crate::{
             UndoArgs,
         },
         exit::{BAD_INPUT, Code, bad_input},
+        inventory,
         options::{Extras, Flags, Printing, Stdout},
         session::Hosts,
         tui::{self, Visit, welcome},
@@ -53,7 +54,7 @@ pub async fn dispatch(cli: Cli) -> Code {
 }
 
 async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) -> Code {
-    let file = match &command {
+    let file: &Path = match &command {
         Command::Practice(args) => return practice::run(args, theme, console).await,
         Command::Replay(args) => return replay::run(args).await,
         Command::Approve(args) => return approve::run(args),
@@ -64,8 +65,8 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
         | Command::Renew(RenewArgs { file, .. })
         | Command::Report(ReportArgs { file, .. })
         | Command::Backup(BackupArgs { file, .. })
-        | Command::Plan(PlanArgs { file, .. })
-        | Command::Check(CheckArgs { file, .. }) => file,
+        | Command::Plan(PlanArgs { file, .. }) => file,
+        Command::Check(args) => args.source(),
     };
     if let Some(scenario) = practice::named(file) {
         match &command {
@@ -97,7 +98,11 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
 async fn find_cluster(command: &Command, file: &Path, has_lang: bool, console: &Console) -> Result<Arc<Cluster>, u8> {
     let saved = address::saved(file);
     let takes_address = !matches!(command, Command::Apply(_) | Command::Plan(_));
-    let found = if takes_address && saved.is_none() { address::find(file, console).await? } else { None };
+    let found = match command {
+        Command::Check(CheckArgs { inventory: Some(path), .. }) => Some(inventory::find(path, console).await?),
+        _ if takes_address && saved.is_none() => address::find(file, console).await?,
+        _ => None,
+    };
     let save = match command {
         Command::Check(args) => args.save.as_ref(),
         _ => None,

@@ -15,7 +15,7 @@ use super::{
 use crate::cluster::{Change, Cluster, Keys, Layouts, Node, Ports, Role, Thresholds};
 
 pub(super) const TOP: &str = "cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, \
-    packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd";
+    packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd, inventory";
 
 /// Reads the whole file. `None` if a required part is missing or invalid. A `Some` is valid only if no problem was
 /// reported.
@@ -49,6 +49,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
     let worker_batch = fields.checked("worker_batch", check::worker_batch);
     let lifetime = fields.mapping("certificates", "lifetime_days").spot("lifetime_days", check::lifetime_days);
     let endpoint = fields.checked("endpoint", check::endpoint);
+    let inventory = fields.checked("inventory", |text| check::path_beside(text, path, reader.home));
     let lang = fields.checked("lang", check::lang);
     let restart_etcd = fields.checked("restart_etcd", check::boolean);
     let two_person_approval = fields.checked("two_person_approval", check::boolean);
@@ -101,6 +102,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         lang,
         two_person_approval: two_person_approval.unwrap_or_default(),
         restart_etcd: restart_etcd.unwrap_or_default(),
+        inventory,
         thresholds: Thresholds::USUAL,
         notices,
     })

@@ -16,12 +16,12 @@ use crate::{
     old_names::{self, Names},
 };
 
-pub(super) struct Wrong {
-    pub(super) why: String,
+pub(in crate::cluster) struct Wrong {
+    pub(in crate::cluster) why: String,
     pub(super) fix: String,
 }
 
-pub(super) type Checked<T> = Result<T, Wrong>;
+pub(in crate::cluster) type Checked<T> = Result<T, Wrong>;
 
 fn wrong<T>(why: impl Into<String>, fix: impl Into<String>) -> Checked<T> {
     Err(Wrong { why: why.into(), fix: fix.into() })
@@ -117,7 +117,7 @@ pub(super) fn comment(text: &str) -> Checked<String> {
 }
 
 /// IP address that a host can have, without a port or prefix length.
-pub(super) fn address(text: &str) -> Checked<IpAddr> {
+pub(in crate::cluster) fn address(text: &str) -> Checked<IpAddr> {
     if let Ok(ip) = text.parse() {
         return usable(ip);
     }
@@ -164,7 +164,7 @@ fn usable(ip: IpAddr) -> Checked<IpAddr> {
     wrong(why, trs!("write the IP address that other hosts use to reach this one"))
 }
 
-pub(super) fn port(text: &str) -> Checked<u16> {
+pub(in crate::cluster) fn port(text: &str) -> Checked<u16> {
     match number::<u64>(text).map(u16::try_from) {
         Some(Ok(port)) if port > 0 => Ok(port),
         Some(_) => wrong(trs!("which is not a port"), trs!("write a number from 1 to 65535")),
@@ -223,7 +223,7 @@ pub(super) fn packages(text: &str) -> Checked<PackageChoice> {
     choice(text, old_names::PACKAGES, fix)
 }
 
-pub(super) fn login(text: &str) -> Checked<String> {
+pub(in crate::cluster) fn login(text: &str) -> Checked<String> {
     // A domain after the name is a login of Active Directory.
     if let Some((user, host)) = text.split_once('@').filter(|(_, host)| host.parse::<IpAddr>().is_ok()) {
         let user = quoted(user);
@@ -253,7 +253,7 @@ pub(super) fn system_user(text: &str) -> Checked<String> {
 
 /// SSH host: a name, an alias from the SSH config, or an address. No leading hyphen, because ssh would read it as an
 /// option.
-pub(super) fn ssh_host(text: &str) -> Checked<String> {
+pub(in crate::cluster) fn ssh_host(text: &str) -> Checked<String> {
     let fix = trs!("write a host name or an IP address; user and port have their own keys");
     accept(text, is_ssh_host(text), trs!("which is not a host"), fix)
 }
@@ -264,7 +264,7 @@ fn is_ssh_host(text: &str) -> bool {
 }
 
 /// Bastions as `[user@]host[:port]`, separated by commas, or `none`.
-pub(super) fn jump(text: &str) -> Checked<String> {
+pub(in crate::cluster) fn jump(text: &str) -> Checked<String> {
     let all: Vec<_> = text.split(',').map(|jump| jump.trim_matches(' ').trim_start_matches("ssh://")).collect();
     let fix = trs!("write `host`, `user@host` or `user@host:port`, with brackets around an IPv6 address");
     accept(&all.join(","), all.iter().all(|jump| is_jump(jump)), trs!("which is not a bastion"), fix)
@@ -338,7 +338,7 @@ pub(super) fn own_dir(text: &str) -> Checked<PathBuf> {
 }
 
 /// Path on the operator's machine, with `~` expanded.
-pub(super) fn local_path(text: &str, home: Option<&Path>) -> Checked<PathBuf> {
+pub(in crate::cluster) fn local_path(text: &str, home: Option<&Path>) -> Checked<PathBuf> {
     let below_home = if text == "~" { Some("") } else { text.strip_prefix("~/") };
     let (why, fix) = match (below_home, home) {
         _ if text.chars().count() > 1000 => (trs!("which is too long"), trs!("use at most 1000 characters")),
@@ -351,6 +351,11 @@ pub(super) fn local_path(text: &str, home: Option<&Path>) -> Checked<PathBuf> {
         (None, _) => (trs!("which is not an absolute path"), trs!("write the full path, starting with `/` or `~/`")),
     };
     wrong(why, fix)
+}
+
+/// Like [`local_path`], or relative to the directory of `file`.
+pub(super) fn path_beside(text: &str, file: &Path, home: Option<&Path>) -> Checked<PathBuf> {
+    if text.starts_with(['/', '~']) { local_path(text, home) } else { Ok(file.with_file_name(text)) }
 }
 
 /// SHA-256 in hex, converted to lower case.

@@ -4,7 +4,7 @@
 //! values), `build` (the schema), `cross` (duplicates and contradictions). Only a syntax error stops the checks early.
 
 mod build;
-mod check;
+pub(super) mod check;
 mod cross;
 mod edit;
 mod fields;

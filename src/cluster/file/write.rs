@@ -8,6 +8,7 @@ pub fn write(cluster: &Cluster) -> String {
         cluster.domain.as_ref().map(|name| format!("domain: {name}    # a node's Kubernetes name is NAME.DOMAIN\n"));
     let ssh = ssh(&cluster.ssh).map(|settings| format!("ssh: {settings}\n"));
     let endpoint = cluster.endpoint.as_ref().map(|endpoint| format!("endpoint: \"{endpoint}\"\n"));
+    let inventory = cluster.inventory.as_ref().map(|path| format!("inventory: {:?}\n", path.display().to_string()));
     let masters: String = cluster.masters.all().map(host).collect();
     let list = |key: &str, nodes: &[Node]| {
         let lines: String = nodes.iter().map(host).collect();
@@ -16,11 +17,12 @@ pub fn write(cluster: &Cluster) -> String {
     let etcd = list("etcd", &cluster.etcd_hosts);
     let workers = list("workers", &cluster.workers);
     format!(
-        "cluster: {}\n{}{}{}# All masters that you want. `banister apply` adds those that the cluster does not have yet.\nmasters:\n{masters}{etcd}{workers}",
+        "cluster: {}\n{}{}{}{}# All masters that you want. `banister apply` adds those that the cluster does not have yet.\nmasters:\n{masters}{etcd}{workers}",
         cluster.name,
         domain.unwrap_or_default(),
         ssh.unwrap_or_default(),
         endpoint.unwrap_or_default(),
+        inventory.unwrap_or_default(),
     )
 }
 
@@ -38,6 +40,7 @@ fn ssh(settings: &SshSettings) -> Option<String> {
         ("user", settings.user.as_ref().map(quoted)),
         ("port", settings.port.map(|port| port.to_string())),
         ("identity_file", settings.identity.as_ref().map(|path| quoted(&path.display().to_string()))),
+        ("known_hosts", settings.known_hosts.as_ref().map(|path| quoted(&path.display().to_string()))),
         ("proxy_jump", settings.jump.as_ref().map(quoted)),
         ("like", settings.like.as_ref().map(quoted)),
         ("sudo", settings.sudo.map(|sudo| sudo.to_string())),

@@ -50,6 +50,7 @@ pub struct Engine {
     pub mark: Option<Mark>,
     /// Number of undo actions that this run has completed.
     pub undone_actions: usize,
+    pub advisor: Option<Arc<dyn super::Advisor>>,
 }
 
 impl Engine {
@@ -70,8 +71,9 @@ impl Engine {
         if let Err(e) = self.lock.release().await {
             self.send(Event::Note(tr!("could not release the cluster lock ({e}); it expires by itself", e)));
         }
+        let inventory = self.advise(ending.outcome).await;
         // The outcome stays the same if this record can't be written. The exit code reports it anyway.
-        let _ = self.run_log.write(Record::End { code: ending.outcome.code(), why: ending.why.clone() });
+        let _ = self.run_log.write(Record::End { code: ending.outcome.code(), why: ending.why.clone(), inventory });
         self.send(Event::Finished(ending.outcome, ending.why.clone()));
         ending
     }

@@ -1,6 +1,7 @@
 //! Runs each step: probe, preview, safety check, confirmation, actions and verification.
 
 mod actions;
+mod advise;
 mod approve;
 mod attempt;
 mod begin;
@@ -9,5 +10,6 @@ mod failed;
 mod guarded;
 mod mark;
 
+pub use advise::Advisor;
 pub use engine::Engine;
 pub use mark::{CompleteAfter, Mark};

@@ -171,7 +171,9 @@ impl Names {
         let inner = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
         let is_label = (1..=63).contains(&short.len()) && short.chars().all(inner);
         let is_label = is_label && !short.starts_with('-') && !short.ends_with('-');
-        let chosen = if is_label && !self.0.contains(short) {
+        // The first part of `10.0.0.1` or `etcd-10.0.0.1` tells nothing.
+        let is_address = name.ends_with(&address.to_string());
+        let chosen = if is_label && !is_address && !self.0.contains(short) {
             short.to_owned()
         } else {
             format!("host-{}", address.to_string().replace(['.', ':'], "-").trim_end_matches('-'))

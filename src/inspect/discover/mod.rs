@@ -3,7 +3,9 @@
 
 mod cluster;
 pub(super) mod hosts;
+mod listed;
 mod network;
 
 pub use cluster::{Discovered, NotDiscovered, discover, provisional};
+pub use listed::{for_logins, identify};
 pub use network::Login;

@@ -1,5 +1,6 @@
 //! The endpoint of the API: what names it, where it leads, and whether it depends on one master.
 
+mod calico;
 mod clients;
 mod maps;
 mod read;

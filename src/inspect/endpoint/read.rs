@@ -28,6 +28,8 @@ pub struct Endpoints {
     pub silent: Vec<IpAddr>,
     /// Where the endpoint of the cluster file leads. Empty if all nodes use it already.
     pub wanted: Vec<Reached>,
+    /// The address in Calico's `can-reach`.
+    pub calico_reaches: Option<IpAddr>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -99,9 +101,13 @@ impl Endpoints {
         api: Option<&KubeLook>,
     ) -> Self {
         let has_maps = cluster.installed() == Installed::Kubeadm || cluster.endpoint.is_some();
-        let Some(api) = api.filter(|_| has_maps) else { return Self::default() };
+        let Some(api) = api else { return Self::default() };
+        let calico_reaches = super::calico::read_can_reach(api, &cluster.usual_layout().kube.calico).await;
+        if !has_maps {
+            return Self { calico_reaches, ..Self::default() };
+        }
         let maps = ApiMap::read_all(api).await.map_err(|e| e.to_string());
-        let mut seen = Self { maps: Some(maps), ..Self::default() };
+        let mut seen = Self { maps: Some(maps), calico_reaches, ..Self::default() };
         let tester = Tester { cluster, remote, observed, asked: &api.route().via };
         seen.uses = tester.resolve_maps(seen.all_maps()).await;
         seen.silent = tester.find_silent(&seen.uses).await;

@@ -3,8 +3,8 @@
 use std::{cell::RefCell, cmp::Reverse, collections::HashMap};
 
 use super::{
-    Code, View, balancers, causes, certs, database, endpoint, etcd, hosts, identity, joining, layout, members,
-    mistakes, nodes, outages, parity,
+    Code, View, balancers, causes, certs, clients, database, endpoint, etcd, exposure, hosts, identity, joining,
+    layout, members, mistakes, nodes, outages, parity,
 };
 use crate::{
     cluster::{Cluster, Role},
@@ -51,12 +51,14 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     etcd::check(&view);
     layout::check(&view, &observed.balancers);
     certs::check(&view);
+    exposure::check(&view);
     members::check(&view);
     database::check(&view, observed);
     mistakes::check(&view);
     nodes::check(&view);
     balancers::check(&view, &observed.balancers);
     endpoint::check(&view, observed);
+    clients::check(&view, &observed.endpoints);
     outages::check(&view);
     let mut found = view.found.into_inner();
     let position = |f: &Finding| f.host.as_ref().map(|name| cluster.hosts().position(|n| &n.name == name));

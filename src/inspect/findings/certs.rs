@@ -1,16 +1,12 @@
 //! Findings about private keys: where those of the CAs are, and who can read or shares the others. Also runs the
 //! rules for the certificates.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    path::Path,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Code, View, etcd_certs, expiry, names};
 use crate::{
     cluster::{EtcdPair, Node, Role},
     inspect::{EtcdOnHost, HostSeen, Severity},
-    remote::FileKind,
 };
 
 pub(super) fn check(view: &View<'_>) {
@@ -132,18 +128,6 @@ fn check_key_modes(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
             trs!("who can read the private keys is unknown"),
             trs!("The list of etcd's files could not be read, so other users may have access to the keys."),
             tr!("Check the permissions with `ls -l {dir}`.", dir = etcd.layout.pki.display()),
-        );
-    }
-    let is_key =
-        |path: &Path| path.extension().is_some_and(|ext| ext == "key") || path.to_string_lossy().ends_with("-key.pem");
-    let open = etcd.files.iter().filter(|f| f.kind == FileKind::File && f.mode & 0o077 != 0 && is_key(&f.path));
-    let open: Vec<String> = open.map(|f| format!("{} ({:04o})", f.path.display(), f.mode)).collect();
-    if !open.is_empty() {
-        view.on(node).warn(
-            Code::KeysReadable,
-            tr!("private keys that other users can read: {open}", open = open.join(", ")),
-            trs!("Other users on this host can act as this etcd member or as its clients."),
-            trs!("Run `chmod 0600` on these files. Keys that etcd reads must belong to etcd's user."),
         );
     }
 }

@@ -77,6 +77,7 @@ codes! {
     CalicoName = "calico.name-newline",
     ApiNoAnswer = "api.no-answer",
     ApiOneMaster = "api.one-master",
+    ApiClientsOneMaster = "api.clients-one-master",
     ApiEndpointLost = "api.endpoint-lost",
     ApiEndpointUnreachable = "api.endpoint-unreachable",
     ApiEndpointByHand = "api.endpoint-by-hand",
@@ -137,6 +138,7 @@ codes! {
     EtcdPeerUrl = "etcd.peer-url-differs",
     EtcdWithoutTls = "etcd.peer-url-without-tls",
 
+    EtcdPlainClients = "etcd.client-url-without-tls",
     ClusterOldEntry = "cluster.old-entry",
     ClusterOrder = "cluster.order",
     MasterNotInFile = "master.not-in-file",

@@ -6,12 +6,14 @@ mod all;
 mod balancers;
 mod causes;
 mod certs;
+mod clients;
 mod codes;
 mod database;
 mod endpoint;
 mod etcd;
 mod etcd_certs;
 mod expiry;
+mod exposure;
 mod firewall;
 #[cfg(test)]
 pub(crate) mod fixture;

@@ -122,16 +122,21 @@ pub fn is_rotated(path: &Path) -> bool {
     path.ends_with(ROTATED_CLIENT) || path.ends_with(ROTATED_SERVER)
 }
 
-/// Files in [`dirs`] that can be certificates or kubeconfigs, and those that can be keys of CAs. Of the home directories,
+/// Files that can have a certificate or a key, judged by their names.
+#[derive(Default)]
+pub(super) struct Candidates {
+    /// With the kubeconfigs.
+    pub certificates: Vec<PathBuf>,
+    pub ca_keys: Vec<PathBuf>,
+    /// With the files that can have a key inside.
+    pub keys: BTreeSet<PathBuf>,
+}
+
+/// Searches [`dirs`]. Of the home directories,
 /// only those of root and of the user who logs in count: other users could swap their files, and get a new certificate for
 /// an old key.
-pub(super) async fn candidates(
-    remote: &Reader,
-    node: &Node,
-    cluster: &Cluster,
-) -> Result<(Vec<PathBuf>, Vec<PathBuf>), RemoteError> {
-    let mut found = Vec::new();
-    let mut ca_keys = Vec::new();
+pub(super) async fn candidates(remote: &Reader, node: &Node, cluster: &Cluster) -> Result<Candidates, RemoteError> {
+    let mut found = Candidates::default();
     let mut dirs = dirs(cluster, node);
     dirs.extend(or_default(remote.on(&node.name).homes().await)?.iter().map(|home| home.join(".kube")));
     for dir in dirs {
@@ -139,16 +144,30 @@ pub(super) async fn candidates(
         let names = remote.on(&node.name).names(&dir).await;
         let names = if dir.ends_with(".kube") { or_default(names)? } else { names? };
         let of = |is_one: fn(&str) -> bool| names.iter().filter(move |name| is_one(name)).map(|name| dir.join(name));
-        found.extend(of(can_be_certificate));
-        ca_keys.extend(of(|name| name.ends_with("ca.key") || name.ends_with("ca-key.pem")));
+        found.certificates.extend(of(can_be_certificate));
+        found.keys.extend(of(|name| is_key_name(name.as_ref()) || is_kubeconfig(name) || is_rotated(name.as_ref())));
+        found.ca_keys.extend(of(|name| name.ends_with("ca.key") || name.ends_with("ca-key.pem")));
     }
-    Ok((found, ca_keys))
+    Ok(found)
+}
+
+/// The name of a host can have these letters, too, as in `member-kubekey1.pem`.
+pub(super) fn is_key_name(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    name.trim_end_matches(".pem").rsplit(['.', '-', '_']).next() == Some("key")
+}
+
+/// Files of the components that can have a private key.
+pub(super) fn named_keys(components: &[&Component]) -> BTreeSet<PathBuf> {
+    let mut keys = files(components, &["key-file", "keyfile", "client-key", "kubeconfig"]);
+    keys.retain(|path| path.extension().is_none_or(|extension| extension != "pub"));
+    keys
 }
 
 fn can_be_certificate(name: &str) -> bool {
     // kubelet keeps its earlier ones, with the date in their names.
     let is_old = ["kubelet-client-", "kubelet-server-"].iter().any(|start| name.starts_with(start));
-    let is_certificate = name == "etcd-cert" || (has_extension(name, ["crt", "pem"]) && !name.contains("key"));
+    let is_certificate = name == "etcd-cert" || (has_extension(name, ["crt", "pem"]) && !is_key_name(name.as_ref()));
     (!is_old || is_rotated(name.as_ref())) && (is_certificate || is_kubeconfig(name))
 }
 

@@ -9,8 +9,9 @@ use std::{
 use super::{
     CertOnDisk, Components, EtcdOnHost, HostModel, HostObserved, HostSeen, Presence,
     answer::{Key, key_of, or_default},
-    certificates::{self, OfKubelet, ca_keys, certificate_looks, read_certificates},
+    certificates::{self, Candidates, OfKubelet, ca_keys, certificate_looks, read_certificates},
     inspect_kube,
+    keys::open_keys,
     kubelet::{self, ApiOfNode, Named, Serving},
     looks::{CALICO_NAME, facts_op, usual_looks},
     read_running,
@@ -101,17 +102,24 @@ impl Inspection<'_> {
     async fn add_certificates(&self, seen: &mut HostSeen) -> Result<(), RemoteError> {
         let name = &self.node.name;
         let running: Vec<_> = seen.components.running().collect();
-        let (others, more_keys) = certificates::candidates(self.remote, self.node, self.cluster).await?;
+        let Candidates { certificates: others, ca_keys: more_keys, keys: mut other_keys } =
+            certificates::candidates(self.remote, self.node, self.cluster).await?;
         let mut keys = ca_keys(self.layout(), &running);
         keys.extend(more_keys);
         keys.sort_unstable();
         keys.dedup();
+        other_keys.extend(certificates::named_keys(&running));
+        let other_keys: Vec<_> = other_keys.into_iter().filter(|key| !keys.contains(key)).collect();
         let mut looks = certificate_looks(&running);
-        looks.push(Look::Stat { paths: keys.clone() });
+        looks.extend([&keys, &other_keys].map(|paths| Look::Stat { paths: paths.clone() }));
         looks.extend(others.iter().map(|path| Look::ReadSecret { path: path.clone() }));
         self.remote.prepare(name, looks).await;
-        let keys = or_default(self.remote.on(name).stat_any_mode(keys).await)?;
-        seen.ca_keys = keys.into_iter().filter(|key| key.kind == FileKind::File).map(|key| key.path).collect();
+        let mut states = or_default(self.remote.on(name).stat_any_mode(keys).await)?;
+        seen.ca_keys = states.iter().filter(|key| key.kind == FileKind::File).map(|key| key.path.clone()).collect();
+        if !other_keys.is_empty() {
+            states.extend(or_default(self.remote.on(name).stat_any_mode(other_keys).await)?);
+        }
+        seen.open_keys = open_keys(self.remote, name, states, &self.layout().etcd.user).await?;
         seen.certificates = read_certificates(self.remote, name, &running).await?;
         let of_kubelet = seen.components.get(Program::Kubelet).and_then(|kubelet| kubelet.file("kubeconfig"));
         let of_kubelet = of_kubelet.unwrap_or_else(|| self.layout().kube.dir.join("kubelet.conf"));
@@ -124,6 +132,8 @@ impl Inspection<'_> {
         let mut others = others.into_iter().chain(certificates::kubeconfigs(&running)).collect();
         self.drop_unused_serving(seen, &mut others).await?;
         seen.other_certificates = certificates::read_others(self.remote, name, &others, &seen.certificates).await?;
+        others.remove(&of_kubelet);
+        seen.kubeconfigs = kubelet::read_servers(self.remote, name, &others).await?;
         self.read_bundles(seen).await
     }
 

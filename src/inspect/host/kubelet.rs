@@ -1,6 +1,7 @@
 //! Finds a kubelet's node name in its unit, drop-ins and environment files, and its API server in its kubeconfig.
 
 use std::{
+    collections::{BTreeMap, BTreeSet},
     net::IpAddr,
     path::{Path, PathBuf},
 };
@@ -135,6 +136,20 @@ pub async fn api_in(remote: &Reader, host: &HostName, kubeconfig: &Path) -> Resu
         Err(_) => remote.on(host).resolve(&host_in(url)).await?,
     };
     Ok(Some(ApiOfNode { url: clean::line(url), addresses }))
+}
+
+/// The API of each kubeconfig among these files. kubelet needs that for its bootstrap only once.
+pub(super) async fn read_servers(
+    remote: &Reader,
+    host: &HostName,
+    files: &BTreeSet<PathBuf>,
+) -> Result<BTreeMap<PathBuf, ApiOfNode>, RemoteError> {
+    let mut found = BTreeMap::new();
+    let is_certificate = |path: &Path| path.extension().is_some_and(|end| end == "pem" || end == "crt");
+    for path in files.iter().filter(|path| !is_certificate(path) && !path.to_string_lossy().contains("bootstrap")) {
+        found.extend(super::answer::or_default(api_in(remote, host, path).await)?.map(|api| (path.clone(), api)));
+    }
+    Ok(found)
 }
 
 /// Host in a URL, without brackets. Empty if there is none.

@@ -8,6 +8,7 @@ mod component;
 mod components;
 mod control_plane;
 mod etcd;
+mod keys;
 mod kube;
 pub mod kubelet;
 mod layout;

@@ -10,7 +10,7 @@ use crate::{
     cluster::{HostName, Role},
     inspect::outage::{LogLine, Outage},
     pki::CertInfo,
-    remote::{Facts, RemoteError, script::processes::Program},
+    remote::{Facts, FileState, RemoteError, script::processes::Program},
 };
 
 /// A certificate file on a host.
@@ -98,6 +98,10 @@ pub struct HostSeen {
     pub other_certificates: Vec<CertOnDisk>,
     /// How kubelet reaches the API. Not read on new masters.
     pub api: Option<ApiOfNode>,
+    /// How the users of the other kubeconfigs reach it.
+    pub kubeconfigs: BTreeMap<PathBuf, ApiOfNode>,
+    /// Files with a private key that other users can read. Not read on new masters.
+    pub open_keys: Vec<FileState>,
     /// Node name of the kubelet. Only read on existing and removed masters.
     pub kubelet: Option<String>,
     /// Content of Calico's file with the node name. Only read on existing masters.

@@ -6,3 +6,5 @@ pub mod prometheus;
 pub mod show;
 mod summary;
 mod tables;
+
+pub(super) use tables::several;

@@ -1,14 +1,14 @@
 //! The tables of `check --wide`: hosts, components, certificates and etcd's members.
 
-use std::{collections::BTreeMap, iter::once, path::Path};
+use std::{collections::BTreeMap, iter::once, net::IpAddr, path::Path};
 
 use super::{
     columns::{self, Rows},
     show::bytes,
 };
 use crate::{
-    cluster::{Cluster, HostName, Node, Role},
-    inspect::{CertOnDisk, EtcdOnHost, HostObserved, HostSeen, NodeSeen, Observed, Runs},
+    cluster::{Cluster, HostName, Node, Ports, Role},
+    inspect::{ApiOfNode, CertOnDisk, EtcdOnHost, HostObserved, HostSeen, NodeSeen, Observed, Runs},
     remote::{
         clean,
         etcd::{Member, Membership},
@@ -159,8 +159,8 @@ fn api(cluster: &Cluster, observed: &Observed) -> Rows {
         let (Some(api), Some(node)) = (&seen.api, cluster.node(&host.name)) else { continue };
         let addresses = api.addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let way = match cluster.masters.keep.iter().find(|m| api.addresses.contains(&m.address)) {
-            _ if api.is_on(node.address) && host.role == Role::Worker => trs!("proxy on the node").to_owned(),
-            _ if api.is_on(node.address) => trs!("own apiserver").into(),
+            _ if api.is_on(node.address) && is_own_apiserver(seen, api) => trs!("own apiserver").to_owned(),
+            _ if api.is_on(node.address) => trs!("proxy on the node").into(),
             _ if addresses.is_empty() => trs!("unknown").into(),
             Some(master) if api.addresses.len() == 1 => master.name.to_string(),
             _ => tr!("load balancer {addresses}", addresses),
@@ -172,6 +172,14 @@ fn api(cluster: &Cluster, observed: &Observed) -> Rows {
     let mut rows = table([trs!("API OF THE NODES"), trs!("LEADS TO"), trs!("NODES")]);
     rows.extend(ways.into_iter().map(|((url, way), nodes)| vec![or_dash(url), way, several(&nodes)]));
     rows
+}
+
+/// A proxy can have another port, or the apiserver's port at another address.
+fn is_own_apiserver(seen: &HostSeen, api: &ApiOfNode) -> bool {
+    let Some(apiserver) = seen.components.get(Program::Apiserver) else { return false };
+    let port = apiserver.flag("secure-port").and_then(|port| port.parse().ok()).unwrap_or(Ports::default().api);
+    let bound = apiserver.flag("bind-address").and_then(|address| address.parse::<IpAddr>().ok());
+    port == api.port() && bound.is_none_or(|address| address.is_unspecified() || api.addresses.contains(&address))
 }
 
 fn components(observed: &Observed) -> Rows {
@@ -208,7 +216,7 @@ fn ca_keys(observed: &Observed) -> Rows {
 }
 
 /// Names of up to five hosts, or the first ones and the number of the others.
-fn several(hosts: &[&HostName]) -> String {
+pub(in crate::inspect) fn several(hosts: &[&HostName]) -> String {
     let names = |some: &[&HostName]| some.iter().map(|host| host.as_str()).collect::<Vec<_>>().join(", ");
     match hosts.len() {
         0..=5 => names(hosts),

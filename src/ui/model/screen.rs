@@ -25,7 +25,7 @@ use crate::{
         confirm::{Choice, ConfirmRequest, Failure},
         event::Outcome,
     },
-    inspect::{Finding, Observed},
+    inspect::{Finding, Observed, installer::Advice},
     pki::San,
     procedures::{
         history::Summary,
@@ -153,6 +153,7 @@ pub struct Run {
     /// With the summary and the time.
     pub end: Option<(Outcome, String, Duration)>,
     pub report: Option<PathBuf>,
+    pub inventory: Option<Box<Advice>>,
 }
 
 /// When keys came, to tell typed answers from pasted ones.

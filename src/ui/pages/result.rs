@@ -9,6 +9,7 @@ use crate::{
         Risk,
         event::{Outcome, StepState},
     },
+    inspect::installer::Advice,
     remote::clean,
     ui::{
         draw::{Lines, Tone, span},
@@ -34,6 +35,9 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let (sign, word, tone) = describe(*outcome);
     sheet.tone = tone;
     sheet.entitle(&format!("{sign} {word}: {}", plan::title(run)), tone);
+    if let Some(advice) = &run.inventory {
+        add_advice(advice, sheet);
+    }
     sheet.body.fact(trs!("steps"), summary, Tone::Plain);
     let all = ended.saturating_sub(run.began);
     let [all, running] =
@@ -77,6 +81,19 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     for words in next {
         sheet.foot.labelled("•", 2, &words, Tone::Plain);
     }
+}
+
+/// Comes first: on a small screen, the rest can scroll.
+fn add_advice(advice: &Advice, sheet: &mut Sheet<'_>) {
+    let edits = advice.edit_lines().join("\n");
+    sheet.body.prose(&advice.why, Tone::Warn);
+    sheet.body.code("", &edits, Tone::Strong);
+    sheet.commands.push(edits.into());
+    for note in &advice.notes {
+        sheet.body.prose(note, Tone::Plain);
+        sheet.add_quoted(note);
+    }
+    sheet.body.blank();
 }
 
 fn add_changes(model: &Model, lines: &mut Lines) {

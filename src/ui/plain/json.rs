@@ -15,6 +15,7 @@ use crate::{
     },
     inspect::{
         Observed,
+        installer::Advice,
         json::{EtcdJson, FindingJson, cleaned},
     },
     remote::etcd::Resource,
@@ -103,6 +104,7 @@ pub enum Record<'a> {
     Note {
         text: &'a str,
     },
+    Inventory(&'a Advice),
     Result {
         outcome: OutcomeJson,
         exit_code: u8,
@@ -133,6 +135,7 @@ impl<'a> Record<'a> {
                 findings: FindingJson::all(&failure.refused),
                 undo: failure.undo.as_ref().map(UndoJson::of),
             }),
+            Event::Inventory(advice) => Self::Inventory(advice),
             Event::Note(text) => Self::Note { text },
             Event::Refused(findings) => Self::Blocked { step: None, findings: FindingJson::all(findings) },
             Event::Asking(_) | Event::Waiting(_) | Event::Finished(..) => return None,

@@ -114,6 +114,7 @@ impl Plain {
             }
             Event::Failed(failure) => self.format_failure(failure),
             Event::Waiting(_) => Vec::new(),
+            Event::Inventory(advice) => prefixed("[inventory]", &advice.lines().join("\n")),
             Event::Note(line) => prefixed("[run]", &tr!("note: {line}", line)),
             Event::Refused(findings) => findings.iter().flat_map(|f| finding(trs!("[run] blocked:"), f)).collect(),
             Event::Finished(outcome, summary) => {

@@ -98,6 +98,7 @@ pub fn event(model: &mut Model, event: Event) {
                 step.doing.get_or_insert(Doing::new(None, model.now.at)).advance(progress, model.now.at);
             }
         }
+        Event::Inventory(advice) => model.run.inventory = Some(advice),
         Event::Note(text) => {
             model.journal.note(model.now.epoch, None, &text);
             model.say(&text);

@@ -151,6 +151,7 @@ fn keys_that_others_may_read_are_listed_with_their_modes() {
     for (file, mode) in base.on("master02").files.iter_mut().zip([0o644, 0o640]) {
         file.mode = mode;
     }
+    base.seen("master02").open_keys = base.on("master02").files[..2].to_vec();
     base.assert_found(Warn, "server.key (0644), /etc/etcd/ssl/peer.key (0640)", "chmod 0600");
 }
 
