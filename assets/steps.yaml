@@ -2165,7 +2165,7 @@ calico.secret:
 
 calico.endpoints:
   expected_seconds: 3
-  en:
+  en: &endpoints-en
     interrupts: network of new pods
     title: List all etcd members in Calico
     what: >-
@@ -2181,7 +2181,7 @@ calico.endpoints:
       short: restores Calico's old list of members
       until: any time
       cost: none; restores the old ConfigMap and files
-  zh:
+  zh: &endpoints-zh
     interrupts: 新 Pod 的网络
     title: 在 Calico 中列出全部 etcd 成员
     what: >-
@@ -2195,7 +2195,7 @@ calico.endpoints:
       until: 随时可以
       cost: 无；恢复旧的 ConfigMap 和文件
   questions:
-    endpoints-running:
+    endpoints-running: &endpoints-question
       answer: fixed
       en:
         ask: Calico's ConfigMap gets the new etcd members. Which list do running pods use?
@@ -2216,7 +2216,7 @@ calico.endpoints:
 
 calico.pods:
   expected_seconds: 20
-  en:
+  en: &agents-en
     interrupts: network of new pods
     title: Restart Calico's pods
     what: >-
@@ -2233,7 +2233,7 @@ calico.pods:
       short: the undo of Calico's settings restarts the pods again
       until: any time
       cost: none by itself; the pods restart once more when you undo the changes of the Secret and the ConfigMap
-  zh:
+  zh: &agents-zh
     interrupts: 新 pod 的网络
     title: 重启 Calico 的 Pod
     what: >-
@@ -2247,7 +2247,7 @@ calico.pods:
       until: 随时可以
       cost: 本身没有影响；回滚 Secret 和 ConfigMap 时，Pod 会再重启一次
   questions:
-    pods-one:
+    pods-one: &agents-question
       answer: fixed
       en:
         ask: What would happen if all of Calico's pods restarted at once?
@@ -3954,9 +3954,10 @@ master.stop:
 leave.kubeconfigs:
   expected_seconds: 2
   en:
-    title: Update kubeconfigs on masters
+    title: Update kubeconfigs
     what: >-
-      Finds the kubeconfigs on the other masters that lead to a removed one. Each gets the address of its own host.
+      Changes the kubeconfigs that lead to a removed master. A master gets its own address, and a worker its proxy.
+      If no node depends on kubeadm's endpoint, that moves to another master.
     why: >-
       A copy of the first master's kubeconfig often has its address. Without that master, kubectl stops working there.
     runbook: >-
@@ -3966,9 +3967,9 @@ leave.kubeconfigs:
       until: the member is removed
       cost: none
   zh:
-    title: 更新 master 上的 kubeconfig
+    title: 更新 kubeconfig
     what: >-
-      在其他 master 上查找指向被移除 master 的 kubeconfig。每个都改为所在主机自己的地址。
+      修改指向被移除 master 的 kubeconfig。master 改用自己的地址，worker 改用自己的代理。如果没有节点依赖 kubeadm 的 endpoint，它会移到另一台 master。
     why: >-
       从第一台 master 复制的 kubeconfig 常带有它的地址。没有了那台 master，kubectl 就无法使用。
     runbook: >-
@@ -3987,7 +3988,7 @@ leave.kubeconfigs:
           - kubectl finds another master by itself
           - banister changes it for you
         why: >-
-          A kubeconfig has one address for a cluster, and banister changes only those on the masters.
+          A kubeconfig has one address for a cluster, and banister changes only those on its hosts.
       zh:
         ask: 你电脑上的 kubeconfig 用的是被移除 master 的地址。会发生什么？
         choices:
@@ -3995,7 +3996,7 @@ leave.kubeconfigs:
           - kubectl 会自己找到另一台 master
           - banister 会替你修改
         why: >-
-          kubeconfig 中每个集群只有一个地址，banister 只修改 master 上的文件。
+          kubeconfig 中每个集群只有一个地址，banister 只修改集群主机上的文件。
 
 leave.proxies:
   expected_seconds: 30
@@ -4314,3 +4315,536 @@ leave.etcd-pod:
           - apiserver 要求重启
         why: >-
           kubelet 不知道参数的含义。任何改动都会产生新的 Pod。
+
+backup.external:
+  expected_seconds: 10
+  en:
+    title: Snapshot the external etcd
+    what: >-
+      Saves a snapshot through etcd's API to this machine, with mode 0600. Compares it with the SHA-256 that etcd
+      sends at its end.
+    why: >-
+      The next steps change the cluster. The API needs neither a login nor tools on etcd's hosts.
+    runbook: It has no such step.
+    undo:
+      short: "not needed: it only adds a backup"
+      until: nothing to undo
+      cost: none
+  zh:
+    title: 为外部 etcd 创建快照
+    what: >-
+      通过 etcd 的 API 把快照保存到本机，权限为 0600。与 etcd 在末尾发送的 SHA-256 比对。
+    why: >-
+      后续步骤会变更集群。使用 API 无需登录 etcd 主机，也不需要其上的工具。
+    runbook: 手册没有这一步。
+    undo:
+      short: 不需要：只新增备份
+      until: 无需回滚
+      cost: 无
+  questions:
+    backup-external:
+      answer: fixed
+      en:
+        ask: etcd runs on hosts of its own. Where is the data of the cluster?
+        choices:
+          - only on the hosts of etcd
+          - on each master
+          - on each node
+        why: >-
+          An apiserver stores nothing. Such a master has only keys and settings.
+      zh:
+        ask: etcd 运行在独立的主机上。集群的数据在哪里？
+        choices:
+          - 只在 etcd 主机上
+          - 在每台 master 上
+          - 在每个节点上
+        why: >-
+          apiserver 不存储数据。这样的 master 只有密钥和配置。
+
+kubeadm.programs:
+  expected_seconds: 15
+  en:
+    title: "Copy programs to {host}"
+    what: >-
+      Copies kubeadm, kubelet with its unit, kubectl and crictl from an existing master. A host without CNI
+      plugins gets those, too. Creates the users that own the directories.
+    why: >-
+      No package has brought these programs to the masters. Copies have the same versions and paths.
+    runbook: It has no such step.
+    undo:
+      short: removes the programs and the users
+      until: kubelet runs on this host
+      cost: none
+  zh:
+    title: "向 {host} 复制程序"
+    what: >-
+      从现有 master 复制 kubeadm、kubelet 及其单元、kubectl 和 crictl。没有 CNI 插件的主机也会得到插件。创建拥有这些目录的用户。
+    why: >-
+      master 上的这些程序不是由软件包安装的。副本的版本和路径都相同。
+    runbook: 手册没有这一步。
+    undo:
+      short: 删除程序和用户
+      until: kubelet 在这台主机上运行之前
+      cost: 无
+  questions:
+    kubeadm-programs:
+      answer: fixed
+      en:
+        ask: Why not install the newest kubelet instead?
+        choices:
+          - kubelet must not be newer than the apiserver
+          - it would need another CA
+          - it would restart etcd
+        why: >-
+          Kubernetes supports kubelets that are older than the apiserver, but no newer ones.
+      zh:
+        ask: 为什么不直接安装最新的 kubelet？
+        choices:
+          - kubelet 不能比 apiserver 新
+          - 它需要另一个 CA
+          - 它会重启 etcd
+        why: >-
+          Kubernetes 支持比 apiserver 旧的 kubelet，不支持更新的。
+
+etcd.kubelet:
+  expected_seconds: 5
+  en:
+    title: "Start kubelet on {host}"
+    what: >-
+      Copies the settings of kubelet from another host of etcd, and starts it. It connects to no API, so the host
+      does not become a node.
+    why: >-
+      etcd is a static pod on the other hosts. Only kubelet can start that.
+    runbook: It has no such step.
+    undo:
+      short: stops kubelet, and restores its files
+      until: the host is a member
+      cost: none
+  zh:
+    title: "启动 {host} 的 kubelet"
+    what: >-
+      从另一台 etcd 主机复制 kubelet 的配置并启动它。它不连接 API，所以这台主机不会成为节点。
+    why: >-
+      其他主机上的 etcd 是静态 Pod。只有 kubelet 能启动它。
+    runbook: 手册没有这一步。
+    undo:
+      short: 停止 kubelet 并恢复其文件
+      until: 这台主机成为成员之前
+      cost: 无
+  questions:
+    etcd-kubelet:
+      answer: fixed
+      en:
+        ask: "Does this host appear in `kubectl get nodes`?"
+        choices:
+          - no, its kubelet has no kubeconfig
+          - yes, as a master
+          - yes, as a worker
+        why: >-
+          A kubelet without a kubeconfig only runs the manifests on its own host.
+      zh:
+        ask: "这台主机会出现在 `kubectl get nodes` 中吗？"
+        choices:
+          - 不会，它的 kubelet 没有 kubeconfig
+          - 会，作为 master
+          - 会，作为 worker
+        why: >-
+          没有 kubeconfig 的 kubelet 只运行本机的清单。
+
+etcd.own-certs:
+  expected_seconds: 8
+  en:
+    title: "Certificates for {host}"
+    what: >-
+      Issues the certificates of which each member has its own, with new keys and the name of this host. Copies
+      the files that all members have.
+    why: >-
+      A certificate needs only the address of its own host. So the other members keep theirs, and do not restart.
+      All apiservers can use a file with the name of the first master, so that is copied, too.
+    runbook: It has no such step.
+    undo:
+      short: removes the certificates and keys
+      until: the host is a member
+      cost: none
+  zh:
+    title: "为 {host} 签发证书"
+    what: >-
+      签发每个成员各自拥有的证书，使用新密钥和这台主机的名称。复制所有成员都有的文件。
+    why: >-
+      证书只需要包含所在主机的地址。所以其他成员保留原证书，也不重启。所有 apiserver 可能都在使用以第一台 master 命名的文件，所以也会复制它。
+    runbook: 手册没有这一步。
+    undo:
+      short: 删除证书和密钥
+      until: 这台主机成为成员之前
+      cost: 无
+  questions:
+    etcd-own-certs:
+      answer: fixed
+      en:
+        ask: Must the certificates of the other members get the new address?
+        choices:
+          - no, each needs only its own address
+          - yes, or they reject the new member
+          - only that of the leader
+        why: >-
+          A member checks the CA of the other side, and that its certificate has the address of that side.
+      zh:
+        ask: 其他成员的证书必须加上新地址吗？
+        choices:
+          - 不必，各自只需要自己的地址
+          - 必须，否则会拒绝新成员
+          - 只有 leader 的需要
+        why: >-
+          成员检查对方的 CA，以及对方的证书是否包含对方的地址。
+
+etcd.share-certs:
+  expected_seconds: 3
+  en:
+    title: Copy new certificates to members
+    what: >-
+      Copies the certificates and keys of the new members to all others. Nothing restarts.
+    why: >-
+      In this cluster, each member has the files of all. An installer that misses some issues all certificates
+      again, and restarts etcd.
+    runbook: It has no such step.
+    undo:
+      short: removes the copies
+      until: any time
+      cost: none
+  zh:
+    title: 向成员复制新证书
+    what: >-
+      把新成员的证书和密钥复制到其他所有成员。不重启任何程序。
+    why: >-
+      在这个集群中，每个成员都有全部成员的文件。安装工具发现缺少文件时会重新签发所有证书，并重启 etcd。
+    runbook: 手册没有这一步。
+    undo:
+      short: 删除副本
+      until: 任何时候
+      cost: 无
+  questions:
+    etcd-share-certs:
+      answer: fixed
+      en:
+        ask: Who needs these copies?
+        choices:
+          - the next run of the installer
+          - etcd, to accept the new member
+          - kubelet
+        why: >-
+          etcd needs only the CA to accept a member.
+      zh:
+        ask: 谁需要这些副本？
+        choices:
+          - 安装工具的下一次执行
+          - etcd，用来接受新成员
+          - kubelet
+        why: >-
+          etcd 只需要 CA 就能接受成员。
+
+hosts.names:
+  expected_seconds: 2
+  en: &names-en
+    title: Update /etc/hosts
+    what: >-
+      Enters new hosts in the marked block of /etc/hosts on all hosts, and deletes removed ones. A new host gets
+      the whole block. All other lines stay.
+    why: >-
+      The hosts of this cluster know each other through this block. An apiserver can need it to find the kubelet
+      of a node.
+    runbook: It has no such step.
+    undo:
+      short: restores the old files
+      until: any time
+      cost: none
+  zh: &names-zh
+    title: 更新 /etc/hosts
+    what: >-
+      在所有主机的 /etc/hosts 标记块中加入新主机，并删除被移除的主机。新主机得到整个块。其他行保持不变。
+    why: >-
+      这个集群的主机通过该块互相解析。apiserver 可能需要它来找到节点的 kubelet。
+    runbook: 手册没有这一步。
+    undo:
+      short: 恢复旧文件
+      until: 任何时候
+      cost: 无
+  questions:
+    hosts-names: &names-question
+      answer: fixed
+      en:
+        ask: An apiserver cannot resolve the name of a node. What can fail?
+        choices:
+          - kubectl logs for pods on that node
+          - the election in etcd
+          - kubectl get nodes
+        why: >-
+          For logs, the apiserver connects to kubelet. By default, it uses the name of the node.
+      zh:
+        ask: apiserver 无法解析某个节点的名称。什么可能失败？
+        choices:
+          - 对该节点上 Pod 的 kubectl logs
+          - etcd 的选举
+          - kubectl get nodes
+        why: >-
+          获取日志时 apiserver 会连接 kubelet。默认使用节点的名称。
+
+leave.names:
+  expected_seconds: 2
+  en: *names-en
+  zh: *names-zh
+  questions:
+    leave-names: *names-question
+
+kubeadm.lists:
+  expected_seconds: 3
+  en:
+    title: Update kubeadm's settings
+    what: >-
+      Writes the current members of etcd and the masters to the ConfigMap kubeadm-config. Does the same in
+      kubeadm's files on the hosts. Nothing restarts.
+    why: >-
+      kubeadm does not run this etcd, and knows its members only from these settings. The next upgrade writes them
+      to each apiserver.
+    runbook: It has no such step.
+    undo:
+      short: restores the ConfigMap and the files
+      until: any time
+      cost: none
+  zh:
+    title: 更新 kubeadm 的配置
+    what: >-
+      把当前的 etcd 成员和 master 写入 ConfigMap kubeadm-config。主机上 kubeadm 的文件也同样更新。不重启任何程序。
+    why: >-
+      这个 etcd 不由 kubeadm 运行，kubeadm 只从这些配置得知其成员。下次升级会把它们写入每个 apiserver。
+    runbook: 手册没有这一步。
+    undo:
+      short: 恢复 ConfigMap 和文件
+      until: 任何时候
+      cost: 无
+  questions:
+    kubeadm-lists:
+      answer: fixed
+      en:
+        ask: When would an old list in kubeadm-config do harm?
+        choices:
+          - at the next upgrade or join
+          - at once
+          - when etcd restarts
+        why: >-
+          No running component reads these settings. kubeadm makes the manifests from them.
+      zh:
+        ask: kubeadm-config 中的旧列表什么时候会造成问题？
+        choices:
+          - 下次升级或加入节点时
+          - 立即
+          - etcd 重启时
+        why: >-
+          运行中的组件不读取这些配置。kubeadm 根据它们生成清单。
+
+kube.proxy:
+  expected_seconds: 3
+  en:
+    title: "Start the proxy on {host}"
+    what: >-
+      Copies the nginx of an existing master with its unit and the list of all masters, and starts it. It listens
+      only on the host itself.
+    why: >-
+      kubelet, the scheduler and the controller-manager of each master reach the API through this proxy. It must
+      run before they start.
+    runbook: It has no such step.
+    undo:
+      short: stops the proxy, and removes its files
+      until: kubelet runs on this host
+      cost: none
+  zh:
+    title: "启动 {host} 的代理"
+    what: >-
+      复制现有 master 的 nginx 及其单元和全部 master 的列表，并启动它。它只在本机监听。
+    why: >-
+      每台 master 的 kubelet、scheduler 和 controller-manager 都通过这个代理访问 API。它必须先于它们运行。
+    runbook: 手册没有这一步。
+    undo:
+      short: 停止代理并删除其文件
+      until: kubelet 在这台主机上运行之前
+      cost: 无
+  questions:
+    kube-proxy:
+      answer: fixed
+      en:
+        ask: The API answers through this proxy. Does the apiserver on this host work?
+        choices:
+          - that is unknown
+          - yes
+          - no
+        why: >-
+          The proxy can choose any master. Test an apiserver at the address of its host.
+      zh:
+        ask: API 通过这个代理有响应。这台主机上的 apiserver 正常吗？
+        choices:
+          - 无法确定
+          - 正常
+          - 不正常
+        why: >-
+          代理可以选择任何一台 master。要在主机自己的地址上测试 apiserver。
+
+leave.calico-reach:
+  expected_seconds: 30
+  en:
+    interrupts: network of new pods
+    title: Give Calico another master
+    what: >-
+      Replaces a removed master in `can-reach` of Calico's DaemonSet with one that stays. Kubernetes then replaces
+      its pods in turn.
+    why: >-
+      Calico takes the address of the interface that leads to this master. The old address can move to another
+      network later.
+    runbook: It has no such step.
+    undo:
+      short: "not needed: the new value stays right"
+      until: nothing to undo
+      cost: none
+  zh:
+    interrupts: 新 Pod 的网络
+    title: 为 Calico 换一台 master
+    what: >-
+      把 Calico DaemonSet 的 `can-reach` 中被移除的 master 换成保留的 master。随后 Kubernetes 依次替换其 Pod。
+    why: >-
+      Calico 使用通向这台 master 的网卡的地址。旧地址以后可能被移到其他网络。
+    runbook: 手册没有这一步。
+    undo:
+      short: 不需要：新值仍然正确
+      until: 无需回滚
+      cost: 无
+  questions:
+    leave-calico-reach:
+      answer: fixed
+      en:
+        ask: "What does Calico do with the address in `can-reach`?"
+        choices:
+          - it looks up the route to it
+          - it stores its data there
+          - it sends all traffic through it
+        why: >-
+          The route tells which interface of the node belongs to the network of the cluster.
+      zh:
+        ask: "Calico 如何使用 `can-reach` 中的地址？"
+        choices:
+          - 查找通向它的路由
+          - 把数据存到那里
+          - 让所有流量经过它
+        why: >-
+          路由表明节点的哪块网卡属于集群的网络。
+
+members.apiserver:
+  expected_seconds: 40
+  en:
+    interrupts: one apiserver
+    title: "Update apiserver on {host}"
+    what: >-
+      Writes the current members to --etcd-servers of one apiserver, which restarts. Waits until it is healthy.
+      Its certificate stays.
+    why: >-
+      An apiserver uses only the members in this flag. With an old list, it can lose etcd while etcd has quorum.
+    runbook: It has no such step.
+    undo:
+      short: restores the old list
+      until: any time
+      cost: the apiserver restarts again
+  zh:
+    interrupts: 一个 apiserver
+    title: "更新 {host} 的 apiserver"
+    what: >-
+      把当前成员写入一个 apiserver 的 --etcd-servers，它会重启。等待它恢复健康。证书保持不变。
+    why: >-
+      apiserver 只使用该参数中的成员。列表过时的话，即使 etcd 有 quorum，它也可能连不上。
+    runbook: 手册没有这一步。
+    undo:
+      short: 恢复旧列表
+      until: 任何时候
+      cost: apiserver 再次重启
+  questions:
+    members-apiserver:
+      answer: fixed
+      en:
+        ask: Does an apiserver learn of a new member by itself?
+        choices:
+          - no, it uses only its flag
+          - yes, from the leader
+          - yes, from kubeadm-config
+        why: >-
+          It reads --etcd-servers at its start, and never asks etcd for the members.
+      zh:
+        ask: apiserver 会自己得知新成员吗？
+        choices:
+          - 不会，它只使用参数
+          - 会，从 leader 得知
+          - 会，从 kubeadm-config 得知
+        why: >-
+          它在启动时读取 --etcd-servers，从不向 etcd 查询成员。
+
+leave.dead-members:
+  expected_seconds: 40
+  en: *apiserver-en
+  zh: *apiserver-zh
+  questions:
+    leave-dead-members: *apiserver-question
+
+members.calico:
+  expected_seconds: 3
+  en: *endpoints-en
+  zh: *endpoints-zh
+  questions:
+    members-calico: *endpoints-question
+
+members.calico-pods:
+  expected_seconds: 30
+  en: *agents-en
+  zh: *agents-zh
+  questions:
+    members-calico-pods: *agents-question
+
+kubeadm.own-api:
+  expected_seconds: 3
+  en:
+    title: "Own API for {host}"
+    what: >-
+      Writes the address of the new master to its kubeconfigs. Restarts those of its components that have used
+      another master.
+    why: >-
+      kubeadm writes its endpoint there, which is a single master in this cluster. The new master must work
+      without that one.
+    runbook: It has no such step.
+    undo:
+      short: restores the old files
+      until: any time
+      cost: the same components restart
+  zh:
+    title: "让 {host} 使用自己的 API"
+    what: >-
+      把新 master 的地址写入它的 kubeconfig。重启其中使用了其他 master 的组件。
+    why: >-
+      kubeadm 会写入它的 endpoint，在这个集群中那只是一台 master。新 master 不能依赖那一台。
+    runbook: 手册没有这一步。
+    undo:
+      short: 恢复旧文件
+      until: 任何时候
+      cost: 相同的组件会重启
+  questions:
+    kubeadm-own-api:
+      answer: fixed
+      en:
+        ask: The kubelet of a master uses the API of another master. What happens when that one fails?
+        choices:
+          - both nodes become NotReady
+          - kubelet chooses a third one
+          - nothing
+        why: >-
+          A kubeconfig has one address, and kubelet tries no other.
+      zh:
+        ask: 一台 master 的 kubelet 使用另一台 master 的 API。那台故障时会怎样？
+        choices:
+          - 两个节点都变为 NotReady
+          - kubelet 会选择第三台
+          - 没有影响
+        why: >-
+          kubeconfig 只有一个地址，kubelet 不会尝试其他地址。

@@ -75,16 +75,18 @@ impl Condition for ApiserverEnded {
 /// etcd on the host of this apiserver runs with this `--initial-cluster`, and the apiserver is healthy again.
 #[derive(Debug, Clone)]
 pub struct EtcdRestarted {
+    pub host: HostName,
+    /// An apiserver that uses it.
     pub api: ApiAt,
     pub initial_cluster: String,
 }
 
 impl EtcdRestarted {
     async fn verify(&self, remote: &Reader) -> Result<(), ActionError> {
-        let components = read_running(remote, &HostName::new(&self.api.host)).await?;
+        let components = read_running(remote, &self.host).await?;
         let mut listening = components.iter().filter(|c| c.program == Program::Etcd && c.is_listening());
         if !listening.any(|etcd| etcd.flags.get("initial-cluster") == Some(&self.initial_cluster)) {
-            return fail(tr!("{host}: {name} has not started yet", host = self.api.host, name = "etcd"));
+            return fail(tr!("{host}: {name} has not started yet", host = self.host, name = "etcd"));
         }
         Ok(check_health(remote, &self.api).await?)
     }
@@ -95,7 +97,7 @@ impl Condition for EtcdRestarted {
 
     fn shown(&self, limit: Duration) -> Shown {
         let seconds = limit.as_secs();
-        let title = tr!("wait until etcd on {host} has restarted (at most {seconds} s)", host = self.api.host, seconds);
+        let title = tr!("wait until etcd on {host} has restarted (at most {seconds} s)", host = self.host, seconds);
         shown(title, String::new())
     }
 

@@ -8,7 +8,7 @@ use super::{Action, ActionContext, ActionError, Shown, run::run_op};
 use crate::{
     cluster::HostName,
     guard::Impact,
-    pki::{CertInfo, PrivateKey, Reissue, San, reissue},
+    pki::{CertInfo, PrivateKey, Reissue, San, reissue_as},
     remote::{
         Content, Op, Put, Reader, SecretBytes,
         op::{Effect, Owner},
@@ -49,6 +49,8 @@ pub enum ForKey {
     /// New key of the same type (mode 0600).
     Fresh {
         path: PathBuf,
+        /// `None` keeps that of the template.
+        common_name: Option<String>,
         /// Backup path for the old key.
         backup: Option<PathBuf>,
     },
@@ -79,7 +81,7 @@ impl Action for IssueCert {
     fn impacts(&self) -> Vec<Impact> {
         let key = match &self.key {
             ForKey::Kept => None,
-            ForKey::Fresh { path, backup } => Some(Effect::writes(path, backup.as_deref())),
+            ForKey::Fresh { path, backup, .. } => Some(Effect::writes(path, backup.as_deref())),
         };
         let effects = key.into_iter().chain([Effect::writes(&self.path, self.backup.as_deref())]);
         effects.map(|effect| Impact::OnHost(self.host.clone(), effect)).collect()
@@ -108,7 +110,10 @@ impl Action for IssueCert {
                 mode = format_args!("{:04o}", self.mode),
                 owner = self.owner,
                 backup = self.backup.as_ref().map(|b| tr!("; backup: {path}", path = b.display())).unwrap_or_default()
-            ),
+            ) + &self
+                .common_name()
+                .map(|name| tr!("\n#   but the subject gets CN={name}", name))
+                .unwrap_or_default(),
         }
     }
 
@@ -122,15 +127,18 @@ impl Action for IssueCert {
                 Some(PrivateKey::generate_like(&template).map_err(|e| self.pki(trs!("new key"), &e.to_string()))?)
             }
         };
-        let issued = reissue(&Reissue {
-            cert: &pem,
-            ca: &ca.cert,
-            ca_key: &ca.key,
-            sans: &self.sans,
-            new_key: fresh.as_ref().map(PrivateKey::public_key_der),
-            lifetime_days: self.lifetime_days,
-            now: jiff::Timestamp::now().as_second(),
-        })
+        let issued = reissue_as(
+            &Reissue {
+                cert: &pem,
+                ca: &ca.cert,
+                ca_key: &ca.key,
+                sans: &self.sans,
+                new_key: fresh.as_ref().map(PrivateKey::public_key_der),
+                lifetime_days: self.lifetime_days,
+                now: jiff::Timestamp::now().as_second(),
+            },
+            self.common_name(),
+        )
         .map_err(|e| self.pki(trs!("new certificate"), &e.to_string()))?;
         drop(ca);
         for note in &issued.notes {
@@ -139,7 +147,7 @@ impl Action for IssueCert {
         let write = |path: &Path, content, mode, backup| {
             Op::Put(Put::WriteFile { path: path.to_owned(), content, mode, owner: self.owner.clone(), backup })
         };
-        if let (Some(key), ForKey::Fresh { path, backup }) = (&fresh, &self.key) {
+        if let (Some(key), ForKey::Fresh { path, backup, .. }) = (&fresh, &self.key) {
             let content = Content::Secret(SecretBytes::new(key.to_pem().to_vec()));
             run_op(cx, &self.host, &write(path, content, 0o600, backup.clone())).await?;
         }
@@ -151,6 +159,13 @@ impl Action for IssueCert {
 }
 
 impl IssueCert {
+    fn common_name(&self) -> Option<&str> {
+        match &self.key {
+            ForKey::Kept => None,
+            ForKey::Fresh { common_name, .. } => common_name.as_deref(),
+        }
+    }
+
     fn pki(&self, what: &str, why: &str) -> ActionError {
         ActionError::Pki { what: format!("{}:{} ({what})", self.host, self.path.display()), why: why.to_owned() }
     }

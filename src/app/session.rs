@@ -147,7 +147,7 @@ impl Session {
         let masters = &checked.cluster.masters;
         let has_kubelet = |node: &Node| checked.observed.host(&node.name).is_some_and(|seen| seen.kubelet.is_some());
         // Without Kubernetes, only the phases of etcd make sense.
-        if (masters.add.is_empty() && masters.remove.is_empty()) || !masters.keep.iter().any(has_kubelet) {
+        if !checked.cluster.changes_hosts() || !masters.keep.iter().any(has_kubelet) {
             return checked;
         }
         let mut blockers = self.start(&Task::whole(Masters), checked.clone()).await.checked.observed.blocking();

@@ -19,6 +19,11 @@ impl<T> Change<T> {
         Self { keep: current, add: Vec::new(), remove: Vec::new() }
     }
 
+    /// Whether nothing is added or removed.
+    pub fn is_none(&self) -> bool {
+        self.add.is_empty() && self.remove.is_empty()
+    }
+
     /// After the change.
     pub fn target(&self) -> impl Iterator<Item = &T> + Clone {
         self.keep.iter().chain(&self.add)

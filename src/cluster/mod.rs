@@ -20,7 +20,7 @@ pub use dns_names::DnsNames;
 pub use endpoint::ApiEndpoint;
 pub use layout::{
     CalicoLayout, EtcdFiles, EtcdKeys, EtcdLayout, EtcdPair, EtcdRuns, Installed, KeyPair, Keys, KubeKeys, KubeLayout,
-    KubeUnits, Layout, Layouts, Ports, is_shared_dir,
+    KubeUnits, Layout, Layouts, Ports, is_named_after, is_shared_dir, renamed,
 };
 pub use node::{HostName, Node, Role, SshSettings, host_port};
 pub use quorum::{Voters, quorum, tolerated};

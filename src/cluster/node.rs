@@ -52,9 +52,9 @@ impl fmt::Debug for HostName {
 pub enum Role {
     /// A master that is already part of the cluster.
     Existing,
-    /// A host that will become a master.
+    /// A host that will become a master, or a host of an external etcd.
     New,
-    /// A master that the cluster file removes.
+    /// A master, or a host of an external etcd, that the cluster file removes.
     Removed,
     /// Runs etcd for masters that do not run it themselves.
     Etcd,

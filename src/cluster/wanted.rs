@@ -34,7 +34,7 @@ pub struct Cluster {
     /// Hosts that discovery has only found in data that tenants or workers can write. Empty for a cluster file.
     pub unconfirmed: Vec<HostName>,
     /// Hosts that only run etcd. If there are any, the masters do not run it.
-    pub etcd_hosts: Vec<Node>,
+    pub etcd_hosts: Change<Node>,
     pub workers: Vec<Node>,
     /// Read them with [`Cluster::layout`]. The preflight check finds them.
     pub layouts: Layouts,
@@ -89,17 +89,61 @@ impl Cluster {
     /// The same cluster without the masters that are not part of it yet, and without those that are removed.
     #[must_use]
     pub fn as_it_is(&self) -> Self {
-        Self { masters: Change::none(self.masters.keep.clone()), ..self.clone() }
+        Self {
+            masters: Change::none(self.masters.keep.clone()),
+            etcd_hosts: Change::none(self.etcd_hosts.keep.clone()),
+            ..self.clone()
+        }
     }
 
     /// All hosts: existing masters, new masters, etcd hosts, then workers, in the order of the file.
     pub fn hosts(&self) -> impl Iterator<Item = &Node> {
-        self.masters.all().chain(&self.etcd_hosts).chain(&self.workers)
+        self.masters.all().chain(self.etcd_hosts.all()).chain(&self.workers)
     }
 
     /// Hosts whose etcd stays part of the cluster: the existing masters, or else the hosts that only run etcd.
     pub fn members(&self) -> impl Iterator<Item = &Node> {
-        if self.etcd_hosts.is_empty() { self.masters.keep.iter() } else { self.etcd_hosts.iter() }
+        self.etcd().keep.iter()
+    }
+
+    /// Whether etcd runs on hosts of its own.
+    pub fn has_external_etcd(&self) -> bool {
+        self.etcd_hosts.all().next().is_some()
+    }
+
+    /// The hosts of etcd's members: the masters, unless it is external.
+    pub fn etcd(&self) -> &Change<Node> {
+        if self.has_external_etcd() { &self.etcd_hosts } else { &self.masters }
+    }
+
+    /// Whether a host is one of an external etcd.
+    pub fn is_etcd_host(&self, node: &Node) -> bool {
+        self.etcd_hosts.all().any(|host| host.name == node.name)
+    }
+
+    /// Whether a member of etcd belongs on a host that is no worker.
+    pub fn has_etcd(&self, node: &Node) -> bool {
+        !self.has_external_etcd() || self.is_etcd_host(node)
+    }
+
+    /// New masters, then new hosts of an external etcd.
+    pub fn new_hosts(&self) -> impl Iterator<Item = &Node> + Clone {
+        self.masters.add.iter().chain(&self.etcd_hosts.add)
+    }
+
+    /// Masters to remove, then such hosts of an external etcd.
+    pub fn removed_hosts(&self) -> impl Iterator<Item = &Node> + Clone {
+        self.masters.remove.iter().chain(&self.etcd_hosts.remove)
+    }
+
+    pub fn changes_hosts(&self) -> bool {
+        !self.masters.is_none() || !self.etcd_hosts.is_none()
+    }
+
+    /// The hosts after the change, in the list of the file that has this one.
+    fn successors(&self, old: &Node) -> impl Iterator<Item = &Node> + use<'_> {
+        let list = if self.is_etcd_host(old) { &self.etcd_hosts } else { &self.masters };
+        list.target()
     }
 
     /// Existing masters, sorted by address. So their order in the file does not matter.
@@ -115,12 +159,12 @@ impl Cluster {
 
     /// The master that takes the address of a removed one.
     pub fn takes_address(&self, old: &Node) -> Option<&Node> {
-        self.masters.target().find(|node| old.role == Role::Removed && node.address == old.address)
+        self.successors(old).find(|node| old.role == Role::Removed && node.address == old.address)
     }
 
     /// The master that takes the name of a removed one.
     pub fn takes_name(&self, old: &Node) -> Option<&Node> {
-        self.masters.target().find(|node| old.role == Role::Removed && node.name.as_str() == old.name.plain())
+        self.successors(old).find(|node| old.role == Role::Removed && node.name.as_str() == old.name.plain())
     }
 
     /// The empty host that takes both the name and the address of a removed master.
@@ -130,7 +174,7 @@ impl Cluster {
 
     /// Whether a new master has the address of a removed one.
     pub fn has_old_address(&self, new: &Node) -> bool {
-        self.masters.remove.iter().any(|old| self.takes_address(old) == Some(new))
+        self.removed_hosts().any(|old| self.takes_address(old) == Some(new))
     }
 
     /// Settings of one host: its own, otherwise those of the file.

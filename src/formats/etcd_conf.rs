@@ -150,7 +150,13 @@ ETCD_OPTS="--name master01 \
     }
 
     fn joined(text: &str) -> Result<String, EditError> {
-        let new = NewMember { name: "master04", address: [10, 10, 33, 40].into(), members: &three(), files: &[] };
+        let new = NewMember {
+            name: "master04",
+            host: &HostName::new("master04"),
+            address: [10, 10, 33, 40].into(),
+            members: &three(),
+            files: &[],
+        };
         for_new_master(Syntax::Words, text, &HostName::new("master01"), [10, 10, 33, 37].into(), &new)
     }
 

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use super::{EditError, Result, etcd_conf, etcd_yaml, url_host};
+use super::{EditError, Result, etcd_conf, etcd_yaml, renaming::Words, url_host};
 use crate::cluster::HostName;
 
 /// Flags with a list of URLs that contain the member's own address.
@@ -14,6 +14,8 @@ const OWN_URLS: [&str; 5] = [
     "listen-metrics-urls",
 ];
 
+/// How the variables of etcdctl begin.
+const OF_CLIENT: &str = "ETCDCTL_";
 const MEMBERS: &str = "initial-cluster";
 const STATE: &str = "initial-cluster-state";
 
@@ -43,7 +45,11 @@ impl Syntax {
     /// The text in which no mention of another member may remain, with the same line numbers.
     fn to_search(self, text: &str) -> String {
         match self {
-            Self::Words => text.to_owned(),
+            Self::Words => text
+                .lines()
+                .map(|line| if line.starts_with(OF_CLIENT) { "" } else { line })
+                .collect::<Vec<_>>()
+                .join("\n"),
             Self::Yaml => text.lines().map(before_comment).collect::<Vec<_>>().join("\n"),
         }
     }
@@ -61,6 +67,7 @@ impl Syntax {
 #[derive(Debug)]
 pub struct NewMember<'a> {
     pub name: &'a str,
+    pub host: &'a HostName,
     pub address: IpAddr,
     /// Names and peer URLs of all members, also of this one.
     pub members: &'a [(String, String)],
@@ -87,6 +94,9 @@ pub fn for_new_master(
     for (flag, path) in new.files {
         out = syntax.set(&out, flag, path)?;
     }
+    if syntax == Syntax::Words {
+        out = with_own_client(&out, source, address, new);
+    }
     let without_members = syntax.to_search(&syntax.set(&out, MEMBERS, "none")?);
     for needle in [address.to_string(), source.to_string()] {
         if let Some(line) = etcd_conf::leftover(&without_members, &needle) {
@@ -94,6 +104,15 @@ pub fn for_new_master(
         }
     }
     syntax.set_state(&syntax.set(&out, MEMBERS, &etcd_conf::join(new.members))?, "existing")
+}
+
+/// Lets etcdctl use the member and the files of the new host. A list of members stays.
+fn with_own_client(text: &str, source: &HostName, address: IpAddr, new: &NewMember<'_>) -> String {
+    let own = Words::new([(source.to_string(), new.host.to_string()), (address.to_string(), new.address.to_string())]);
+    let convert = |line: &str| {
+        if line.starts_with(OF_CLIENT) && !line.contains(',') { own.replace(line) } else { line.to_owned() }
+    };
+    text.split_inclusive('\n').map(convert).collect()
 }
 
 fn before_comment(line: &str) -> &str {

@@ -9,7 +9,9 @@ pub mod etcd_member;
 pub mod etcd_pod;
 pub mod etcd_yaml;
 pub mod flags;
+pub mod hosts_file;
 pub mod kubeadm_config;
+pub mod kubeadm_lists;
 pub mod kubeconfig;
 pub mod kubeconfig_edit;
 pub mod kubelet_env;
@@ -20,6 +22,7 @@ pub mod openssl_conf;
 #[cfg(test)]
 mod properties;
 pub mod renaming;
+pub mod roster;
 mod structured;
 mod text;
 pub mod unit;

@@ -116,6 +116,7 @@ fn a_list_gets_only_the_new_entry() {
 fn a_new_member_differs_only_in_its_own_settings() {
     let members = [("m1".to_owned(), OLD.to_owned()), ("m4".to_owned(), "https://10.0.0.4:2380".to_owned())];
     let new = NewMember {
+        host: &HostName::new("m4"),
         name: "m4",
         address: address(4),
         members: &members,
@@ -138,7 +139,7 @@ fn read_in_every_way(text: &str) {
     for (_, edit) in EDITORS {
         let _ = edit(text, NEW);
     }
-    let new = NewMember { name: "m4", address: address(4), members: &[], files: &[] };
+    let new = NewMember { host: &HostName::new("m4"), name: "m4", address: address(4), members: &[], files: &[] };
     for syntax in [Syntax::Words, Syntax::Yaml] {
         let _ = etcd_member::for_new_master(syntax, text, &HostName::new("m1"), address(1), &new);
     }

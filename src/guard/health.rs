@@ -83,7 +83,7 @@ impl Site {
     async fn read_ports(&self, ended: &Ended) -> Vec<(Place, (String, Result<(), String>))> {
         let cluster = &self.cluster;
         let mut checks = Vec::new();
-        let etcd_hosts = cluster.etcd_hosts.iter().filter(|node| self.observed.host(&node.name).is_some());
+        let etcd_hosts = cluster.etcd_hosts.keep.iter().filter(|node| self.observed.host(&node.name).is_some());
         for node in self.masters().chain(etcd_hosts) {
             let parts = [
                 Service::EtcdPort(cluster.ports.etcd_client),

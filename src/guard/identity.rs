@@ -60,7 +60,8 @@ impl Identity {
     /// Of each CA file, the content that most masters have counts.
     pub async fn read(cluster: &Cluster, observed: &Observed, remote: &Reader) -> Self {
         let members = observed.etcd.as_ref().ok();
-        let mut hosts: Vec<_> = cluster.masters.keep.iter().chain(&cluster.etcd_hosts).map(|node| &node.name).collect();
+        let mut hosts: Vec<_> =
+            cluster.masters.keep.iter().chain(&cluster.etcd_hosts.keep).map(|node| &node.name).collect();
         // A host that gets the files of a backup does not tell the cluster.
         hosts.retain(|host| observed.host(host).is_some() && observed.rebuild.master.is_none());
         hosts.sort_by_key(|host| !members.and_then(|seen| seen.on(host)).is_some_and(Member::in_quorum));

@@ -45,8 +45,7 @@ pub async fn check(file: &Cluster, remote: &Reader) -> Checked {
 
 /// Like [`check`], and calls `progress` for each host that was read.
 pub async fn check_with(file: &Cluster, remote: &Reader, progress: &(dyn Fn(&HostName) + Sync)) -> Checked {
-    let (replaced, others): (Vec<_>, Vec<_>) =
-        file.masters.remove.iter().partition(|old| file.takes_address(old).is_some());
+    let (replaced, others): (Vec<_>, Vec<_>) = file.removed_hosts().partition(|old| file.takes_address(old).is_some());
     let once = &remote.cached_without(replaced.into_iter().map(entries::gone).collect());
     // The wait for a dead host runs beside all the rest.
     let early = join_all(others.iter().map(|node| once.prepare(&node.name, usual_looks(file, node))));
@@ -58,13 +57,14 @@ async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn
     read_masters(&mut file, once).await;
     let (mut identity, mut members) = members(&file, once).await;
     let mut remarks = Vec::new();
-    for old in file.masters.remove.clone() {
+    for old in file.removed_hosts().cloned().collect::<Vec<_>>() {
         let Some(new) = file.takes_address(&old) else { continue };
         // Unless an empty machine has the address, the member there can be the new one, which must stay.
         let traces = MasterTraces::read(&file, once, new).await;
         if !traces.is_empty {
             remarks.extend(traces.reached.then(|| entries::in_use(&old, new)));
             file.masters.remove.retain(|node| *node != old);
+            file.etcd_hosts.remove.retain(|node| *node != old);
         }
     }
     remarks.extend(drop_unconfirmed(&mut file, once, members.as_ref().ok()).await);
@@ -91,6 +91,7 @@ async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn
     file.masters.remove.extend(emptied);
     let mut cluster = with_roles(file, once, members.as_ref().ok(), last_restore.as_ref()).await;
     layouts::follow_source(&mut cluster, members.as_ref().ok());
+    layouts::follow_etcd_source(&mut cluster, once, members.as_ref().ok()).await;
     let unfinished = cluster.masters.keep.iter().filter(|node| cluster.unfinished.contains(&node.name));
     remarks.extend(unfinished.map(entries::unfinished));
     let mut etcd = None;
@@ -130,7 +131,7 @@ async fn final_members(
         let own = members.iter().flat_map(|seen| hosts.iter().filter_map(|host| member_of(cluster, seen, host)));
         own.filter(|member| member.status.is_err()).map(|member| member.id).collect()
     };
-    let removed: Vec<_> = cluster.masters.remove.iter().collect();
+    let removed: Vec<_> = cluster.etcd().remove.iter().collect();
     // The preparation waits for the login that has already begun.
     join_all(removed.iter().map(|node| once.prepare(&node.name, usual_looks(cluster, node)))).await;
     let all = join_all(removed.iter().map(|node| MasterTraces::read(cluster, once, node))).await;
@@ -138,13 +139,11 @@ async fn final_members(
     let (reached, silent): (Vec<_>, Vec<_>) = removed.iter().copied().partition(is_reached);
     access.existing = cluster.members().map(|node| node.name.clone()).collect();
     access.dead = dead(&first, &silent);
-    if cluster.etcd_hosts.is_empty() {
-        for node in &reached {
-            access.addresses.insert(node.name.clone(), node.address);
-            access.leaving.push(node.name.clone());
-        }
+    for node in &reached {
+        access.addresses.insert(node.name.clone(), node.address);
+        access.leaving.push(node.name.clone());
     }
-    let members = if first.is_ok() && !(cluster.masters.add.is_empty() && reached.is_empty()) {
+    let members = if first.is_ok() && !(cluster.etcd().add.is_empty() && reached.is_empty()) {
         EtcdLook::new(remote, access.clone()).look().await.map_err(|e| e.to_string())
     } else {
         first
@@ -183,7 +182,7 @@ async fn members(file: &Cluster, remote: &Reader) -> (Option<EtcdAccess>, Result
             client_port: file.ports.etcd_client,
             existing: members.iter().map(|m| m.name.clone()).collect(),
             addresses: members.iter().map(|m| (m.name.clone(), m.address)).collect(),
-            from: (!file.etcd_hosts.is_empty()).then(|| master.name.clone()),
+            from: (file.has_external_etcd()).then(|| master.name.clone()),
             dead: Vec::new(),
             leaving: Vec::new(),
         };

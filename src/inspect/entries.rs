@@ -29,7 +29,7 @@ pub(super) async fn emptied(
     members: Option<&Membership>,
     restore: Option<&LastRestore>,
 ) -> Vec<Node> {
-    let Some(seen) = members.filter(|_| file.etcd_hosts.is_empty()) else { return Vec::new() };
+    let Some(seen) = members.filter(|_| !file.has_external_etcd()) else { return Vec::new() };
     let mut old = Vec::new();
     for node in &file.masters.keep {
         let is_down = member_of(file, seen, node).is_some_and(|m| m.started() && !m.learner && m.status.is_err());
@@ -61,7 +61,7 @@ pub(super) fn in_use(old: &Node, new: &Node) -> Finding {
 /// Healthy voters on hosts that the file does not list. They count as existing masters, because each change must include them.
 pub(super) async fn unlisted(file: &Cluster, remote: &Reader, members: Option<&Membership>) -> Vec<Node> {
     let is_ours =
-        |seen: &&Membership| file.etcd_hosts.is_empty() && seen.members.iter().any(|m| owner(file, m).is_some());
+        |seen: &&Membership| !file.has_external_etcd() && seen.members.iter().any(|m| owner(file, m).is_some());
     let Some(mut seen) = members.filter(is_ours).cloned() else { return Vec::new() };
     seen.members.retain(|member| member.healthy() && !member.learner && owner(file, member).is_none());
     if seen.members.is_empty() {

@@ -10,11 +10,11 @@ use futures::future::join_all;
 use super::{
     Observed,
     host::Presence,
-    kubeadm::{SHARED, Settings, Setup, SetupReader},
+    kubeadm::{Settings, Setup, SetupReader, shared_files, shared_names},
     read_running,
 };
 use crate::{
-    cluster::{Cluster, EtcdRuns, HostName, Installed, Node},
+    cluster::{Cluster, EtcdRuns, HostName, Installed, Node, PackageChoice},
     formats::{
         etcd_pod::{self, NewMember},
         kubeconfig::{Kubeconfig, Pem, decode},
@@ -39,7 +39,7 @@ const USUAL_CAS: [&str; 4] = [
 
 const ADMIN_BINDING: &str = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/kubeadm:cluster-admins";
 
-/// State of the new masters that are not members of etcd yet.
+/// State of the new masters that have not joined yet.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Joining {
     pub hosts: BTreeMap<HostName, Result<NewMaster, RemoteError>>,
@@ -66,6 +66,8 @@ pub struct Kubeadm {
     /// An existing master, and its programs.
     pub source: HostName,
     pub source_programs: Programs,
+    /// Whether a step copies them with kubelet's unit, because no package has brought them there.
+    pub copies_programs: bool,
     /// Phases that it cannot run on their own.
     pub missing_phases: Vec<JoinPhase>,
     /// Whether the `admin.conf` that it creates needs a binding that the cluster does not have.
@@ -80,8 +82,9 @@ pub struct Kubeadm {
 /// `api` is the apiserver that has listed the nodes.
 pub(super) async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed, api: Option<&KubeLook>) -> Joining {
     let is_reached = |node: &&Node| observed.host(&node.name).is_some();
+    let joins_etcd_first = cluster.installed() == Installed::Kubeadm && cluster.etcd_runs() == EtcdRuns::Unit;
     let new = cluster.masters.add.iter().filter(is_reached);
-    let new: Vec<_> = new.filter(|node| observed.member(cluster, node).is_none()).collect();
+    let new: Vec<_> = new.filter(|node| joins_etcd_first || observed.member(cluster, node).is_none()).collect();
     let mut existing: Vec<_> = cluster.masters.keep.iter().filter(is_reached).collect();
     // Without etcd, it is unknown which masters are new, and that blocks anyway.
     if new.is_empty() || existing.is_empty() || observed.etcd.is_err() {
@@ -89,11 +92,10 @@ pub(super) async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed
     }
     // The steps copy from the first healthy one.
     existing.sort_by_key(|node| !observed.member(cluster, node).is_some_and(Member::healthy));
-    // The settings describe a new master only if kubeadm also creates its etcd.
-    let settings = match (cluster.etcd_runs(), api) {
-        (EtcdRuns::Unit, _) => None,
-        (EtcdRuns::StaticPod, Some(api)) => Some(Settings::read(api).await.map_err(|e| e.to_string())),
-        (EtcdRuns::StaticPod, None) => Some(Err(trs!("no apiserver answers").into())),
+    let settings = match (cluster.installed(), api) {
+        (Installed::Copies, _) => None,
+        (Installed::Kubeadm, Some(api)) => Some(Settings::read(api).await.map_err(|e| e.to_string())),
+        (Installed::Kubeadm, None) => Some(Err(trs!("no apiserver answers").into())),
     };
     let known = settings.as_ref().and_then(|read| read.as_ref().ok()?.as_ref());
     let reader = JoinReader { cluster, remote, observed, api, existing, settings: known };
@@ -196,20 +198,20 @@ impl JoinReader<'_> {
 
     /// The first of the files that kubeadm would keep, if the existing masters have another one.
     async fn other_shared_file(&self, host: &HostName) -> Result<Option<PathBuf>, RemoteError> {
-        let shared = |host: &HostName| SHARED.map(|name| self.cluster.layout(host).kube.pki.join(name));
-        let mine = self.checksums(host, shared(host).into()).await?;
+        let shared = |host: &HostName| shared_files(self.cluster.layout(host));
+        let mine = self.checksums(host, shared(host)).await?;
         if mine.iter().all(Option::is_none) {
             return Ok(None);
         }
         let mut theirs = Vec::new();
         for master in &self.existing {
-            theirs.push(self.checksums(&master.name, shared(&master.name).into()).await?);
+            theirs.push(self.checksums(&master.name, shared(&master.name)).await?);
         }
         let is_foreign = |file: &usize| {
-            let sums: Vec<_> = theirs.iter().filter_map(|sums| sums[*file].as_ref()).collect();
+            let sums: Vec<_> = theirs.iter().filter_map(|sums| sums.get(*file)?.as_ref()).collect();
             mine[*file].as_ref().is_some_and(|sum| !sums.is_empty() && !sums.contains(&sum))
         };
-        Ok((0..SHARED.len()).find(is_foreign).map(|file| shared(host)[file].clone()))
+        Ok((0..mine.len()).find(is_foreign).map(|file| shared(host)[file].clone()))
     }
 
     /// sha256 of each of these files; `None` if it does not exist.
@@ -222,19 +224,25 @@ impl JoinReader<'_> {
         let source = self.existing[0];
         let names = ["kubeadm", "kubelet"];
         let setup = SetupReader { cluster, remote, observed, settings, source };
-        let (programs, source_programs, kubeadm, missing_keys, setup) = tokio::try_join!(
+        let (programs, source_programs, missing_keys, setup) = tokio::try_join!(
             remote.on(&node.name).programs(&names),
             remote.on(&source.name).programs(&names),
-            remote.on(&node.name).kubeadm(),
             self.missing_keys(),
             setup.read(node)
         )?;
-        let kubeadm = kubeadm.unwrap_or_default();
+        let is_loose = |name: &&str| source_programs.get(name).is_some_and(|program| program.package.is_none());
+        let copies_programs = names.iter().all(is_loose)
+            && cluster.layout(source).kube.kubelet_unit_file.starts_with("/etc")
+            && matches!(cluster.packages, PackageChoice::Auto | PackageChoice::Copy);
+        let runs_on = if copies_programs { source } else { node };
+        let kubeadm = remote.on(&runs_on.name).kubeadm().await?.unwrap_or_default();
+
         let lacks_admin_binding = match self.api {
             Some(api) if kubeadm.uses_admin_group => api.find(ADMIN_BINDING).await.is_ok_and(|found| found.is_none()),
             _ => false,
         };
         Ok(Kubeadm {
+            copies_programs,
             programs,
             source: source.name.clone(),
             source_programs,
@@ -247,12 +255,16 @@ impl JoinReader<'_> {
     }
 
     async fn missing_keys(&self) -> Result<Vec<&'static str>, RemoteError> {
-        let mut best = SHARED.to_vec();
+        let mut best = shared_names(self.cluster.usual_layout());
         for master in &self.existing {
-            let paths = SHARED.map(|name| self.cluster.layout(master).kube.pki.join(name));
-            let sums = self.checksums(&master.name, paths.into()).await?;
-            let missing: Vec<_> =
-                SHARED.into_iter().zip(sums).filter(|(_, sum)| sum.is_none()).map(|(name, _)| name).collect();
+            let layout = self.cluster.layout(master);
+            let sums = self.checksums(&master.name, shared_files(layout)).await?;
+            let missing: Vec<_> = shared_names(layout)
+                .into_iter()
+                .zip(sums)
+                .filter(|(_, sum)| sum.is_none())
+                .map(|(name, _)| name)
+                .collect();
             if missing.len() < best.len() {
                 best = missing;
             }
@@ -266,7 +278,7 @@ impl JoinReader<'_> {
     /// Tries the conversion that the step makes with the members of its time.
     fn etcd_error(&self, node: &Node) -> Option<String> {
         let source = self.existing[0];
-        let etcd = self.observed.host(&source.name)?.etcd.as_ref()?;
+        let etcd = self.observed.host(&source.name)?.etcd.as_ref().filter(|etcd| etcd.layout.is_pod())?;
         let (name, peer_url) = (node.name.to_string(), self.cluster.peer_url(node));
         let members = vec![(source.name.to_string(), self.cluster.peer_url(source)), (name.clone(), peer_url.clone())];
         let new =

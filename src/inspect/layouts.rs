@@ -54,7 +54,7 @@ async fn read_names(cluster: &mut Cluster, remote: &Reader, models: &[(HostName,
 
 /// Adds the layouts of the removed masters and of the etcd hosts. A cached reader has all answers from the check of these hosts.
 pub(super) async fn read_others(cluster: &mut Cluster, remote: &Reader, observed: &Observed) {
-    let others = cluster.masters.remove.iter().chain(&cluster.etcd_hosts).map(|node| node.name.clone());
+    let others = cluster.removed_hosts().chain(&cluster.etcd_hosts.keep).map(|node| node.name.clone());
     let others: Vec<_> = others.filter(|host| observed.host(host).is_some() && !cluster.layouts.knows(host)).collect();
     read_hosts(cluster, remote, &others).await;
 }
@@ -90,7 +90,11 @@ fn gaps(model: &HostModel) -> usize {
 pub(super) fn follow_source(cluster: &mut Cluster, members: Option<&Membership>) {
     let member = |node: &Node| member_of(cluster, members?, node);
     let existing = cluster.masters.keep.iter().filter(|node| !cluster.unfinished.contains(&node.name));
-    let Some(source) = existing.clone().find(|node| member(node).is_some_and(Member::healthy)) else { return };
+    let is_external = cluster.has_external_etcd();
+    let can_be_source = |node: &&Node| {
+        if is_external { cluster.layouts.knows(&node.name) } else { member(node).is_some_and(Member::healthy) }
+    };
+    let Some(source) = existing.clone().find(can_be_source) else { return };
     let existing: Vec<_> = existing.map(|node| &node.name).collect();
     let mut layouts = cluster.layouts.clone();
     layouts.set_usual(cluster.layout(source).clone());
@@ -99,10 +103,26 @@ pub(super) fn follow_source(cluster: &mut Cluster, members: Option<&Membership>)
         // An earlier run can have had another source. The files of a member stay where they are.
         if member(new).is_some_and(Member::started) {
             layout.etcd = cluster.layout(new).etcd.clone();
+        } else if is_external {
+            layout.etcd = cluster.layout(source).etcd.clone();
         }
         layouts.set(&new.name, layout);
     }
     cluster.layouts = layouts;
+}
+
+/// Gives the new hosts of an external etcd the layout of the first one with a healthy member.
+pub(super) async fn follow_etcd_source(cluster: &mut Cluster, remote: &Reader, members: Option<&Membership>) {
+    let Some(members) = members.filter(|_| !cluster.etcd_hosts.add.is_empty()) else { return };
+    let healthy = cluster.members().filter(|node| member_of(cluster, members, node).is_some_and(Member::healthy));
+    let healthy: Vec<_> = healthy.map(|node| node.name.clone()).collect();
+    read_hosts(cluster, remote, &healthy).await;
+    let existing: Vec<_> = healthy.iter().filter(|host| cluster.layouts.knows(host)).collect();
+    let Some(source) = existing.first() else { return };
+    for new in &cluster.etcd_hosts.add {
+        let layout = cluster.layouts.for_new_master(source, &new.name, &existing);
+        cluster.layouts.set(&new.name, layout);
+    }
 }
 
 /// The ports in the cluster file, or else those that most of these masters have.

@@ -21,7 +21,7 @@ pub(super) async fn check(
     observed: &Observed,
     api: Option<&KubeLook>,
 ) -> Vec<Finding> {
-    let members: Vec<_> = cluster.masters.remove.iter().filter(|old| observed.member(cluster, old).is_some()).collect();
+    let members: Vec<_> = cluster.removed_hosts().filter(|old| observed.is_part(cluster, old)).collect();
     let mut findings = Vec::new();
     if cluster.restart_etcd && cluster.etcd_runs() == EtcdRuns::StaticPod && !members.is_empty() {
         findings.extend(check_restart(cluster, None));
@@ -59,7 +59,13 @@ pub async fn check_keys(
 ) -> Result<Vec<Finding>, RemoteError> {
     let mut only_here = remote.on(&node.name).stat_all(key_paths(cluster, observed, node)).await?;
     only_here.retain(|key| key.kind == FileKind::File);
-    let staying: Vec<_> = cluster.masters.keep.iter().filter(|master| observed.host(&master.name).is_some()).collect();
+    let staying: Vec<_> = cluster
+        .masters
+        .keep
+        .iter()
+        .chain(&cluster.etcd_hosts.keep)
+        .filter(|master| observed.host(&master.name).is_some())
+        .collect();
     // Other findings say that none stays, or that none answers.
     if staying.is_empty() {
         return Ok(Vec::new());
@@ -100,5 +106,5 @@ pub fn check_restart(cluster: &Cluster, host: Option<&HostName>) -> Option<Findi
         trs!("with fewer, etcd has no quorum during the restart"),
         trs!("remove `restart_etcd` from the cluster file, or add a master"),
     );
-    (cluster.masters.target().count() < 3).then_some(Finding { code: Code::EtcdTooFew, ..finding })
+    (cluster.etcd().target().count() < 3).then_some(Finding { code: Code::EtcdTooFew, ..finding })
 }

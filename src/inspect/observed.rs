@@ -10,9 +10,14 @@ use super::{
     restore::{LastRestore, Recovery},
 };
 use crate::{
-    cluster::{Cluster, HostName, Installed, Node},
-    remote::etcd::{Member, Membership},
+    cluster::{Cluster, HostName, Installed, Node, Role},
+    inspect::{NodeSeen, Ready},
+    remote::{
+        etcd::{Member, Membership},
+        script::processes::Program,
+    },
 };
+use std::net::IpAddr;
 
 /// Result of the preflight check.
 #[derive(Debug, Clone, PartialEq)]
@@ -49,6 +54,42 @@ impl Observed {
         member_of(cluster, self.etcd.as_ref().ok()?, node)
     }
 
+    /// Whether the cluster still has a master or an etcd host: its member, or with an external etcd a master's node.
+    pub fn is_part(&self, cluster: &Cluster, node: &Node) -> bool {
+        if cluster.has_etcd(node) {
+            return self.member(cluster, node).is_some();
+        }
+        self.node_at(node).is_some() || self.works(cluster, node)
+    }
+
+    /// Whether its member is healthy, or with an external etcd, a master's apiserver runs.
+    pub fn works(&self, cluster: &Cluster, node: &Node) -> bool {
+        if cluster.has_etcd(node) {
+            return self.member(cluster, node).is_some_and(Member::healthy);
+        }
+        match self.host(&node.name) {
+            Some(seen) => seen.components.runs(Program::Apiserver),
+            None => node.role != Role::Removed && self.node_at(node).is_some_and(|seen| seen.ready == Ready::Yes),
+        }
+    }
+
+    /// Whether it [is a part](Self::is_part) of the cluster, and does not [work](Self::works).
+    pub fn is_down(&self, cluster: &Cluster, node: &Node) -> bool {
+        self.is_part(cluster, node) && !self.works(cluster, node)
+    }
+
+    fn node_at(&self, host: &Node) -> Option<&NodeSeen> {
+        self.nodes.iter().flat_map(|seen| &seen.nodes).find(|node| node.has_address(host.address))
+    }
+
+    /// Whether the components of each master reach the API through an nginx on their own host.
+    pub fn masters_have_proxy(&self, cluster: &Cluster) -> bool {
+        let mut masters =
+            cluster.masters.keep.iter().filter(|node| !self.balancers.runs_on(&node.name, Program::Haproxy));
+        cluster.usual_layout().kube.units.apiserver.is_some()
+            && masters.any(|node| self.host(&node.name).is_some_and(|seen| uses_local_proxy(cluster, node, seen)))
+    }
+
     /// The host that a member of a later list runs on. A known member keeps its host, even if it no longer answers.
     pub fn owner<'c>(&self, cluster: &'c Cluster, member: &Member) -> Option<&'c Node> {
         match self.etcd.iter().flat_map(|seen| &seen.members).find(|known| known.id == member.id) {
@@ -69,4 +110,12 @@ impl Observed {
     pub fn blocking(&self) -> Vec<Finding> {
         self.findings.iter().filter(|f| f.severity == Severity::Block).cloned().collect()
     }
+}
+
+/// Whether a master's kubelet connects to its own host, but not to the apiserver there.
+fn uses_local_proxy(cluster: &Cluster, node: &Node, seen: &HostSeen) -> bool {
+    let Some(api) = seen.api.as_ref().filter(|api| api.is_on(node.address)) else { return false };
+    let bound = seen.components.get(Program::Apiserver).and_then(|apiserver| apiserver.flag("bind-address"));
+    let bound = bound.and_then(|address| address.parse::<IpAddr>().ok()).filter(|address| !address.is_unspecified());
+    api.port() != cluster.api_port(node) || bound.is_some_and(|address| !api.addresses.contains(&address))
 }

@@ -27,7 +27,7 @@ pub(super) fn owner<'a>(cluster: &'a Cluster, member: &Member) -> Option<&'a Nod
     let is_old = !member.learner && member.status.is_err();
     let on_host = cluster.hosts().find(|node| member.host.as_ref() == Some(&node.name));
     let is_gone = |old: &&Node| by_address(old) || (on_host.is_none() && by_name(old));
-    let removed = if is_old { cluster.masters.remove.iter().find(is_gone) } else { None };
+    let removed = if is_old { cluster.etcd().remove.iter().find(is_gone) } else { None };
     removed.or(on_host).or_else(|| cluster.hosts().find(by_address)).or_else(|| cluster.hosts().find(by_name))
 }
 

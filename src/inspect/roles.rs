@@ -11,7 +11,7 @@ use super::{
     restore::LastRestore,
 };
 use crate::{
-    cluster::{Cluster, HostName, Layout, Node, backup_name},
+    cluster::{Change, Cluster, HostName, Installed, Layout, Node, Role, backup_name},
     remote::{Reader, RemoteError, etcd::Membership},
 };
 
@@ -27,6 +27,8 @@ pub(super) struct MasterTraces {
     /// Whether it is known to have both. Its processes do not tell, because expired certificates can stop them.
     is_started: bool,
     etcd_data: bool,
+    /// Whether it has an apiserver, or its certificate. `true` if that is unknown.
+    has_control_plane: bool,
     /// Whether it is known to have neither data of etcd nor the manifest of an apiserver.
     pub is_empty: bool,
 }
@@ -49,7 +51,11 @@ pub(super) async fn with_roles(
     let is_part = |(node, p): &(&Node, &MasterTraces)| {
         let votes = |seen| member_of(&file, seen, node).is_some_and(|m| m.started() && !m.learner);
         let member = members.map_or(!p.reached || p.etcd_data, votes);
-        let member = member || (misplaced && p.etcd_data && p.kubernetes) || !file.etcd_hosts.is_empty();
+        let member = if file.has_external_etcd() {
+            p.has_control_plane
+        } else {
+            member || (misplaced && p.etcd_data && p.kubernetes)
+        };
         let is_stopped = restore.is_some_and(|last| !last.is_complete && last.record.stopped.contains(&node.address));
         (is_stopped && p.kubernetes == any_kubernetes)
             || (member && (p.is_started || !adding(&p.name)) && (p.kubernetes || !any_kubernetes))
@@ -60,7 +66,29 @@ pub(super) async fn with_roles(
     if unfinished.len() == existing.len() {
         unfinished.clear();
     }
-    Cluster { unfinished, ..file.adding(|node| !existing.contains(&&node.name)) }
+    let etcd_hosts = etcd_hosts_with_roles(&file, remote, members, &backups).await;
+    Cluster { unfinished, etcd_hosts, ..file.adding(|node| !existing.contains(&&node.name)) }
+}
+
+/// A host of an external etcd is new if it is empty and has no member, and then until the procedure that adds it is complete.
+async fn etcd_hosts_with_roles(
+    file: &Cluster,
+    remote: &Reader,
+    members: Option<&Membership>,
+    backups: &BTreeSet<String>,
+) -> Change<Node> {
+    let mut hosts = file.etcd_hosts.clone();
+    let Some(members) = members else { return hosts };
+    for node in std::mem::take(&mut hosts.keep) {
+        let is_new = backup_name::is_adding(backups, &node.name, file)
+            || (member_of(file, members, &node).is_none() && MasterTraces::read(file, remote, &node).await.is_empty);
+        if is_new {
+            hosts.add.push(Node { role: Role::New, ..node });
+        } else {
+            hosts.keep.push(node);
+        }
+    }
+    hosts
 }
 
 impl MasterTraces {
@@ -81,12 +109,21 @@ impl MasterTraces {
         let starts = kubelet.is_ok_and(|unit| unit.enabled == "enabled");
         let apiserver = apiserver.ok();
         let etcd_data = data.map(|all| all.iter().any(|name| name == "member"));
+        let can_have = async |dir, word: &str| {
+            backups.is_none() || names(dir).await.is_none_or(|all| all.iter().any(|name| name.starts_with(word)))
+        };
+        // Unless etcd is its pod, nothing else shows that kubeadm has started kubelet.
+        let is_configured =
+            kube.installed == Installed::Copies || etcd.is_pod() || can_have(&kube.dir, "kubelet.conf").await;
+        let has_control_plane = apiserver != Some(Presence::Absent)
+            || (file.has_external_etcd() && can_have(&kube.pki, "apiserver.").await);
         Self {
             name: node.name.clone(),
+            has_control_plane,
             reached: backups.is_some(),
             backups: backups.unwrap_or_default(),
             kubernetes: starts || apiserver != Some(Presence::Absent),
-            is_started: (starts || !kube.has_kubelet) && apiserver == Some(Presence::Enabled),
+            is_started: (starts || !kube.has_kubelet) && apiserver == Some(Presence::Enabled) && is_configured,
             etcd_data: etcd_data == Some(true),
             is_empty: apiserver == Some(Presence::Absent) && etcd_data == Some(false),
         }
@@ -110,7 +147,7 @@ pub(super) async fn drop_unconfirmed(
             continue;
         }
         let traces = MasterTraces::read(file, remote, node).await;
-        let is_master = traces.reached && if file.etcd_hosts.is_empty() { traces.etcd_data } else { !traces.is_empty };
+        let is_master = traces.reached && if file.has_external_etcd() { !traces.is_empty } else { traces.etcd_data };
         let (theirs, ours) = tokio::join!(ca(node), join_all(known.iter().map(|node| ca(node))));
         if !(is_master && theirs.is_some() && ours.contains(&theirs)) {
             dropped.push(node.clone());

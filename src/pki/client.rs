@@ -47,6 +47,6 @@ pub fn issue_client(request: &NewClient<'_>) -> Result<Client> {
         lifetime_days: Some(request.lifetime_days),
         now: request.now,
     };
-    let issued = issue_like(&wanted, |_, _| Ok(()))?;
+    let issued = issue_like(&wanted, None, |_, _| Ok(()))?;
     Ok(Client { cert: issued.pem, key: Zeroizing::new(key.serialize_pem()) })
 }

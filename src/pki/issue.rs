@@ -12,7 +12,7 @@ use x509_parser::{
     certificate::{Validity, X509Certificate},
     extensions::{ParsedExtension, X509Extension},
     oid_registry as oids,
-    x509::X509Version,
+    x509::{AttributeTypeAndValue, X509Version},
 };
 use yasna::{DERWriter, Tag, construct_der, tags};
 
@@ -71,12 +71,18 @@ pub fn with_added(old: &[San], add: &[San]) -> Vec<San> {
 /// Subject, key, usages, constraints and other extensions stay the same, byte for byte. Before it returns, this
 /// function reads the result back, compares it with the request, and verifies its signature with the CA's public key.
 pub fn reissue(request: &Reissue<'_>) -> Result<Issued> {
-    issue_like(request, check_leaf)
+    issue_like(request, None, check_leaf)
+}
+
+/// [`reissue`] with another common name. The rest of the subject stays.
+pub fn reissue_as(request: &Reissue<'_>, common_name: Option<&str>) -> Result<Issued> {
+    issue_like(request, common_name, check_leaf)
 }
 
 /// [`reissue`], if `check` accepts the template and the CA.
 pub(super) fn issue_like(
     request: &Reissue<'_>,
+    common_name: Option<&str>,
     check: fn(&X509Certificate<'_>, &X509Certificate<'_>) -> Result<()>,
 ) -> Result<Issued> {
     let old_der = pem_to_der(request.cert)?.swap_remove(0);
@@ -99,8 +105,9 @@ pub(super) fn issue_like(
     if old.extensions().iter().any(|e| e.oid.to_id_string() == SCT_LIST) {
         notes.push(trs!("signed certificate timestamps removed: they belong to the old certificate").into());
     }
-    let wanted = Wanted { extensions: extensions(&old, &ca, &sans, key)?, sans, key, dates };
-    let der = signed(&old, &ca, request.ca_key, &wanted)?;
+    let subject = common_name.map_or_else(|| old.subject().as_raw().to_vec(), |name| subject_with(&old, name));
+    let wanted = Wanted { subject, extensions: extensions(&old, &ca, &sans, key)?, sans, key, dates };
+    let der = signed(&ca, request.ca_key, &wanted)?;
     verify_issued(&der, &old, &ca, &wanted)?;
     let info = CertInfo::from_der(&der)?;
     Ok(Issued { pem: info.to_pem(), info, diff, notes })
@@ -108,10 +115,32 @@ pub(super) fn issue_like(
 
 /// The parts of the new certificate that can differ from the old one.
 struct Wanted<'a> {
+    /// DER.
+    subject: Vec<u8>,
     sans: Vec<San>,
     key: &'a [u8],
     dates: (i64, i64),
     extensions: Vec<Extension>,
+}
+
+fn subject_with(old: &X509Certificate<'_>, common_name: &str) -> Vec<u8> {
+    let write = |w: DERWriter<'_>, attribute: &AttributeTypeAndValue<'_>| {
+        w.write_sequence(|w| {
+            w.next().write_tagged_implicit(tags::TAG_OID, |w| w.write_bytes(attribute.attr_type().as_bytes()));
+            if *attribute.attr_type() == oids::OID_X509_COMMON_NAME {
+                return w.next().write_utf8_string(common_name);
+            }
+            let tag = Tag { tag_number: attribute.attr_value().tag().0.into(), ..tags::TAG_UTF8STRING };
+            w.next().write_tagged_implicit(tag, |w| w.write_bytes(attribute.as_slice()));
+        });
+    };
+    construct_der(|w| {
+        w.write_sequence(|w| {
+            for part in old.subject().iter() {
+                w.next().write_set_of(|w| part.iter().for_each(|attribute| write(w.next(), attribute)));
+            }
+        });
+    })
 }
 
 /// CA certificate that matches the key. The file can contain several, also for the same key: then the one that ends last.
@@ -289,7 +318,7 @@ fn authority_key_id(ca: &X509Certificate<'_>) -> Option<Vec<u8>> {
 }
 
 /// Signed certificate as DER (RFC 5280 section 4.1).
-fn signed(old: &X509Certificate<'_>, ca: &X509Certificate<'_>, key: &PrivateKey, new: &Wanted<'_>) -> Result<Vec<u8>> {
+fn signed(ca: &X509Certificate<'_>, key: &PrivateKey, new: &Wanted<'_>) -> Result<Vec<u8>> {
     let (scheme, algorithm) = key.algorithm()?;
     let algorithm = algorithm_der(algorithm.as_ref())?;
     let serial = fresh_serial()?;
@@ -305,7 +334,7 @@ fn signed(old: &X509Certificate<'_>, ca: &X509Certificate<'_>, key: &PrivateKey,
                 w.next().write_der(&from);
                 w.next().write_der(&to);
             });
-            w.next().write_der(old.subject().as_raw());
+            w.next().write_der(&new.subject);
             w.next().write_der(new.key);
             w.next().write_tagged(Tag::context(3), |w| {
                 w.write_sequence(|w| new.extensions.iter().for_each(|e| write_extension(w.next(), e)));
@@ -367,7 +396,7 @@ fn verify_issued(der: &[u8], old: &X509Certificate<'_>, ca: &X509Certificate<'_>
     let carried: Vec<_> = new.extensions().iter().map(|e| Extension::of(e, e.value.to_vec())).collect();
     let checks = [
         (signed_by(&new, ca), trs!("it has the wrong signature or issuer")),
-        (new.subject().as_raw() == old.subject().as_raw(), trs!("it has the wrong subject")),
+        (new.subject().as_raw() == wanted.subject, trs!("it has the wrong subject")),
         (new.public_key().raw == wanted.key, trs!("it has the wrong public key")),
         (info.sans == wanted.sans, trs!("it has the wrong SANs")),
         ((info.not_before, info.not_after) == wanted.dates, trs!("it has the wrong dates")),

@@ -63,10 +63,10 @@ impl Procedure for Defrag {
             let is_fine = |seen: &Membership| seen.alarms.is_empty() && blockers::of_members(seen).is_empty();
             return if cx.observed.etcd.as_ref().is_ok_and(is_fine) { Vec::new() } else { vec![last] };
         }
-        let first = if cx.cluster.etcd_hosts.is_empty() {
-            on_cluster(cx, snapshot::OnMaster(work.clone()))
-        } else {
+        let first = if cx.cluster.has_external_etcd() {
             on_cluster(cx, snapshot::External(work.clone()))
+        } else {
+            on_cluster(cx, snapshot::OnMaster(work.clone()))
         };
         vec![
             first,

@@ -83,7 +83,10 @@ fn with_ways(now: &Situation, old: &Node, change: Change) -> Next {
     let edit = Edit { remove: (change != Change::InFile).then(|| old.name.clone()), ..Edit::default() };
     let is_replacement = change == Change::Replace;
     let is_open = |lost: &SingleEndpoint<'_>| {
-        cluster.installed() == Installed::Kubeadm && !lost.returns(cluster) && !lost.is_replaced(cluster)
+        cluster.installed() == Installed::Kubeadm
+            && !lost.returns(cluster)
+            && !lost.is_replaced(cluster)
+            && !lost.moves_by_itself
     };
     let Some(lost) = SingleEndpoint::on(cluster, now.observed, old).filter(is_open) else {
         return if is_replacement { Next::new_masters(edit) } else { Next::edited(edit) };
@@ -123,7 +126,7 @@ fn cannot_remove(now: &Situation) -> Option<Verdict> {
     if !now.observed.etcd.as_ref().is_ok_and(|etcd| etcd.voters().margin() >= 0) {
         return Some(Verdict::No(tr!("blocked: etcd has no quorum; fix that first")));
     }
-    let is_known = can_change_members(now.cluster, now.cluster.usual_layout());
+    let is_known = can_change_members(now.cluster.usual_layout());
     (!is_known).then(|| Verdict::No(tr!("not possible here: use your cluster's installer")))
 }
 

@@ -10,7 +10,7 @@ use crate::{
     steps::{
         Ctx,
         balancers::{self, leave::Leave, lists::Lists},
-        calico::{endpoints::UpdateEndpoints, pods::RestartPods},
+        calico::{endpoints::UpdateEndpoints, pods::RestartPods, reach::Reach},
         clients::{
             lists::{self, MasterList},
             proxies::Proxies,
@@ -19,7 +19,7 @@ use crate::{
         etcd::{conf::UpdateConf, remove::Remove},
         host::retire::Retire,
         node::drain::Drain,
-        step::{on_cluster_as, on_host, on_host_as},
+        step::{on_cluster, on_cluster_as, on_host, on_host_as},
     },
 };
 
@@ -105,15 +105,20 @@ impl Leaving {
             new: Vec::new(),
             gone: masters.remove.iter().filter(|node| !self.living.contains(node)).cloned().collect(),
         };
-        if !has_lists(cx, &list) {
-            return Vec::new();
-        }
+        let takes_address = masters.add.iter().any(|node| cx.cluster.has_old_address(node));
+        // A new apiserver of kubeadm gets the final list, so the others can wait for it, too.
+        let can_wait =
+            cx.cluster.installed() == Installed::Kubeadm && cx.cluster.etcd_runs() == EtcdRuns::Unit && !takes_address;
         let cx = &Arc::new(cx.with_backups_in("dead"));
         let kinds = &lists::EARLY;
-        let mut steps = vec![on_cluster_as(&kinds.proxies, cx, Proxies(list.clone()))];
+        let mut steps =
+            Vec::from_iter(has_proxies(cx, &list).then(|| on_cluster_as(&kinds.proxies, cx, Proxies(list.clone()))));
+        if can_wait || !has_lists(cx, &list) {
+            return steps;
+        }
         steps.extend(point_etcd_clients_at(cx, kinds, &list));
         // Calico restarts for the new masters anyway. But until then, it must not reach a learner at the old address.
-        if masters.add.iter().any(|node| cx.cluster.has_old_address(node)) {
+        if takes_address {
             steps.push(on_cluster_as(&kinds.pods, cx, RestartPods(list)));
         }
         steps
@@ -135,23 +140,24 @@ impl Leaving {
         let (after, before): (Vec<_>, Vec<_>) = self.living.iter().partition(uses_own);
         let balancer = [update_balancer(cx, &self.living), stop_balancers(later, before)].concat();
         let drains = [drain(later, &self.living), stop_balancers(later, after)].concat();
-        if !has_lists(cx, &list) {
-            return [balancer, drains].concat();
-        }
         let kinds = &lists::LATE;
-        [
-            balancer,
-            vec![on_cluster_as(&kinds.proxies, later, Proxies(list.clone()))],
-            drains,
-            point_etcd_clients_at(later, kinds, &list),
-            vec![on_cluster_as(&kinds.pods, later, RestartPods(list))],
-        ]
-        .concat()
+        let mut steps = balancer;
+        steps.extend(has_proxies(cx, &list).then(|| on_cluster_as(&kinds.proxies, later, Proxies(list.clone()))));
+        steps.extend(drains);
+        if has_lists(cx, &list) {
+            steps.extend(point_etcd_clients_at(later, kinds, &list));
+            // New masters come with this step.
+            if cx.cluster.masters.add.is_empty() {
+                steps.push(on_cluster(later, Reach));
+            }
+            steps.push(on_cluster_as(&kinds.pods, later, RestartPods(list)));
+        }
+        steps
     }
 
     pub fn remove_living(&self, cx: &Arc<Ctx>, later: &Arc<Ctx>) -> Vec<SharedStep> {
         let mut steps = retire(cx, &self.living);
-        if self.moves_clients_late(cx) && cx.cluster.etcd_runs() == EtcdRuns::Unit {
+        if self.moves_clients_late(cx) && cx.cluster.etcd_runs() == EtcdRuns::Unit && !cx.cluster.has_external_etcd() {
             steps.push(on_cluster_as(&lists::CONF, later, UpdateConf(MasterList::of(&later.cluster))));
         }
         steps
@@ -160,14 +166,15 @@ impl Leaving {
     /// Whether masters leave before the first new one joins.
     fn moves_clients_early(&self, cx: &Ctx) -> bool {
         let masters = &cx.cluster.masters;
-        let is_member = |node| cx.observed.member(&cx.cluster, node).is_some();
+        let is_member =
+            |node: &Node| cx.observed.member(&cx.cluster, node).is_some() || cx.cluster.unfinished.contains(&node.name);
         self.living.len() < masters.remove.len() && !masters.add.is_empty() && !masters.add.iter().any(is_member)
     }
 
-    /// Whether lists can be out of date after the new masters have joined. kubeadm does not add a new member to the lists
+    /// Whether lists can be out of date after the new masters have joined. A member in a pod is not added to the lists
     /// of other masters.
     fn moves_clients_late(&self, cx: &Ctx) -> bool {
-        !self.moves_clients_early(cx) || !self.living.is_empty() || cx.cluster.installed() == Installed::Kubeadm
+        !self.moves_clients_early(cx) || !self.living.is_empty() || cx.cluster.etcd_runs() == EtcdRuns::StaticPod
     }
 }
 
@@ -194,13 +201,20 @@ fn point_etcd_clients_at(cx: &Arc<Ctx>, kinds: &'static lists::Kinds, list: &Mas
     steps
 }
 
+fn has_proxies(cx: &Ctx, list: &MasterList) -> bool {
+    has_lists(cx, list) || cx.observed.with_proxy(&cx.cluster).next().is_some()
+}
+
 /// Whether clients have lists of masters. With kubeadm, each apiserver has only its own member, unless its flags were
 /// changed.
 fn has_lists(cx: &Ctx, list: &MasterList) -> bool {
     let hosts = list.answering(cx).filter_map(|node| cx.observed.host(&node.name));
     let mut components = hosts.flat_map(|host| host.components.running());
     cx.cluster.installed() != Installed::Kubeadm
-        || components.any(|component| component.flags.get("etcd-servers").is_some_and(|servers| servers.contains(',')))
+        || (!cx.cluster.has_external_etcd()
+            && (cx.cluster.etcd_runs() == EtcdRuns::Unit
+                || components
+                    .any(|component| component.flags.get("etcd-servers").is_some_and(|servers| servers.contains(',')))))
 }
 
 /// Whether only etcd is left of a master, and no new one has to join first. Its node has lost the API, so other steps would wait for it.

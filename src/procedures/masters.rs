@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::{
-    KindsOfPhase, Procedure, edits,
+    KindsOfPhase, Procedure, edits, external_etcd,
     history::{History, Runs},
     joining,
     leaving::Leaving,
@@ -31,7 +31,7 @@ use crate::{
             endpoint::{SetEndpoint, proxy::RestartProxy, same_address},
         },
         node,
-        step::{on_cluster, on_host},
+        step::{on_cluster, on_cluster_as, on_host},
         verify,
     },
 };
@@ -41,7 +41,17 @@ fn without_change(cx: &Arc<Ctx>) -> Vec<SharedStep> {
 }
 
 fn adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
-    [back_up(cx), joining::pull_images(cx), set_endpoint(cx), add(cx), restart_etcd_pods(cx), verify(cx)].concat()
+    [
+        back_up(cx),
+        joining::pull_images(cx),
+        external_etcd::change(cx),
+        set_endpoint(cx),
+        add(cx),
+        tidy_up(cx, cx),
+        restart_etcd_pods(cx),
+        verify(cx),
+    ]
+    .concat()
 }
 
 fn removing_and_adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
@@ -50,6 +60,7 @@ fn removing_and_adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     [
         back_up(cx),
         joining::pull_images(cx),
+        external_etcd::change(cx),
         set_endpoint(cx),
         vec![on_cluster(cx, Kubeconfigs)],
         // First: a voter that is down counts for quorum, so a new one could end it.
@@ -59,6 +70,7 @@ fn removing_and_adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
         old.unlist_living(later, !cx.cluster.masters.add.is_empty()),
         old.point_clients_at_target(cx, later),
         old.remove_living(cx, later),
+        tidy_up(cx, later),
         restart_etcd_pods(later),
         verify(later),
     ]
@@ -67,12 +79,29 @@ fn removing_and_adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
 
 /// Nothing, if only the traces of removed members are left.
 fn back_up(cx: &Arc<Ctx>) -> Vec<SharedStep> {
-    let masters = &cx.cluster.masters;
-    let is_member = |node| cx.observed.member(&cx.cluster, node).is_some();
-    if masters.add.is_empty() && !masters.remove.iter().any(is_member) {
+    let cluster = &cx.cluster;
+    if cluster.new_hosts().next().is_none() && !cluster.removed_hosts().any(|node| cx.observed.is_part(cluster, node)) {
         return Vec::new();
     }
-    vec![on_cluster(cx, backup::files::Files), on_cluster(cx, backup::snapshot::Snapshot)]
+    let snapshot = if cluster.has_external_etcd() {
+        on_cluster(cx, backup::external::External)
+    } else {
+        on_cluster(cx, backup::snapshot::Snapshot)
+    };
+    vec![on_cluster(cx, backup::files::Files), snapshot]
+}
+
+/// Updates the lists that no running program depends on, unless new masters have needed that earlier.
+fn tidy_up(cx: &Arc<Ctx>, later: &Arc<Ctx>) -> Vec<SharedStep> {
+    let has_added = !cx.cluster.masters.add.is_empty();
+    let mut steps = Vec::new();
+    if !has_added {
+        steps.extend(joining::update_kubeadm(later));
+    }
+    if !has_added || cx.living().next().is_some() {
+        steps.extend(host::names::Names::of(later, &[]).map(|names| on_cluster_as(&host::names::LATE, later, names)));
+    }
+    steps
 }
 
 /// Comes before all steps that need working kubelets. Before a removal, the operator can also have moved the endpoint's name.
@@ -105,7 +134,8 @@ fn restart_etcd_pods(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     if !cx.cluster.restart_etcd {
         return Vec::new();
     }
-    cx.answering().filter(|node| cx.layout(node).etcd.is_pod()).map(|node| on_host(cx, node, UpdatePod)).collect()
+    let members = cx.cluster.members().filter(|node| cx.observed.host(&node.name).is_some());
+    members.filter(|node| cx.layout(node).etcd.is_pod()).map(|node| on_host(cx, node, UpdatePod)).collect()
 }
 
 fn verify(cx: &Arc<Ctx>) -> Vec<SharedStep> {
@@ -129,18 +159,19 @@ impl Procedure for Masters {
     }
 
     fn steps(&self, cx: &Arc<Ctx>, _: &[Begun]) -> Vec<SharedStep> {
-        let masters = &cx.cluster.masters;
-        match (masters.add.is_empty(), masters.remove.is_empty()) {
-            (true, true) => without_change(cx),
-            (false, true) => adding(cx),
-            (_, false) => removing_and_adding(cx),
+        if !cx.cluster.changes_hosts() {
+            without_change(cx)
+        } else if cx.cluster.masters.remove.is_empty() {
+            adding(cx)
+        } else {
+            removing_and_adding(cx)
         }
     }
 
     fn retitle_phases(&self, cx: &Ctx, steps: &mut [PhasedStep]) {
         let masters = &cx.cluster.masters;
         let adds_with_kubeadm = !masters.add.is_empty() && cx.cluster.installed() == Installed::Kubeadm;
-        if adds_with_kubeadm || !masters.remove.is_empty() {
+        if adds_with_kubeadm || !masters.remove.is_empty() || !cx.cluster.etcd_hosts.is_none() {
             phase_titles::retitle(cx, steps);
         }
     }
@@ -164,12 +195,12 @@ impl Procedure for Masters {
         let mut outages = masters.keep.iter().filter_map(|node| observed.host(&node.name)).flat_map(|s| &s.outages);
         !cluster.unfinished.is_empty()
             || masters.add.iter().any(|node| observed.member(cluster, node).is_some())
-            || masters.remove.iter().any(|node| observed.member(cluster, node).is_some_and(|m| !m.healthy()))
+            || cluster.removed_hosts().any(|node| observed.is_down(cluster, node))
             || outages.any(|outage| outage.state == State::Parked)
     }
 
     fn offer(&self, now: &Situation) -> Offer {
-        let is_member = |node: &Node| now.observed.member(now.cluster, node).is_some();
+        let is_member = |node: &Node| now.observed.is_part(now.cluster, node);
         let next = Next::plan(Self);
         let verdict = match describe(&now.cluster.resuming(), &is_member) {
             Some(note) => Verdict::Recommended { note, next },
@@ -188,15 +219,13 @@ impl Procedure for Masters {
     }
 
     fn must_be_off(&self, Checked { cluster, observed, .. }: &Checked) -> Vec<HostName> {
-        let members = cluster.masters.remove.iter().filter(|node| observed.member(cluster, node).is_some());
+        let members = cluster.removed_hosts().filter(|node| observed.is_part(cluster, node));
         let members = members.filter(|node| cluster.rejoins(node).is_none());
         members.map(|node| node.name.clone()).filter(|name| observed.host(name).is_none()).collect()
     }
 
     fn mark(&self, cx: &Ctx, _: &[Begun]) -> Option<Mark> {
-        if cx.cluster.masters.add.is_empty() {
-            return None;
-        }
+        cx.cluster.new_hosts().next()?;
         Some(mark(cx, CompleteAfter::Step(verify::ABOUT.kind)))
     }
 
@@ -209,7 +238,7 @@ impl Procedure for Masters {
     }
 
     fn afterwards(&self, cluster: &Cluster, changed: &dyn Fn(&Node) -> bool) -> Vec<String> {
-        let gone = cluster.masters.remove.iter().filter(|node| changed(node) && cluster.rejoins(node).is_none());
+        let gone = cluster.removed_hosts().filter(|node| changed(node) && cluster.rejoins(node).is_none());
         gone.map(|node| tr!("Wipe {host} before you use it again: it has the cluster's keys.", host = node.name))
             .collect()
     }
@@ -222,10 +251,10 @@ pub(super) fn mark(cx: &Ctx, complete: CompleteAfter) -> Mark {
 
 /// What applying a cluster file does to its masters. An entry with `remove: true` can stay in the file after its removal.
 fn describe(cluster: &Cluster, leaves: &dyn Fn(&Node) -> bool) -> Option<String> {
-    let new = names(&cluster.masters.add);
-    let leaving = cluster.masters.remove.iter().filter(|node| leaves(node));
+    let new = names(cluster.new_hosts());
+    let leaving = cluster.removed_hosts().filter(|node| leaves(node));
     let old = names(leaving.clone());
-    let is_rejoin = leaving.map(|old| cluster.rejoins(old)).eq(cluster.masters.add.iter().map(Some));
+    let is_rejoin = leaving.map(|old| cluster.rejoins(old)).eq(cluster.new_hosts().map(Some));
     match (new.is_empty(), old.is_empty()) {
         (true, true) => None,
         (false, true) => Some(tr!("Add {new}", new)),
@@ -236,10 +265,14 @@ fn describe(cluster: &Cluster, leaves: &dyn Fn(&Node) -> bool) -> Option<String>
 }
 
 const PHASES: &[KindsOfPhase] = &[
-    KindsOfPhase { phase: Phase::BACKUP, kinds: &[&backup::files::ABOUT, &backup::snapshot::ABOUT] },
+    KindsOfPhase {
+        phase: Phase::BACKUP,
+        kinds: &[&backup::files::ABOUT, &backup::snapshot::ABOUT, &backup::external::ABOUT],
+    },
     KindsOfPhase {
         phase: Phase::ETCD,
         kinds: &[
+            &kubeadm::programs::ABOUT,
             &kubeadm::images::ABOUT,
             &host::prepare::ABOUT,
             &copy::packages::EARLY,
@@ -247,6 +280,10 @@ const PHASES: &[KindsOfPhase] = &[
             &etcd::install::ABOUT,
             &etcd::certs::ABOUT,
             &etcd::new_master_certs::ABOUT,
+            &etcd::kubelet::ABOUT,
+            &etcd::own_certs::ABOUT,
+            &etcd::share_certs::ABOUT,
+            &lists::MEMBERS_EARLY,
             &etcd::test_tls::ABOUT,
             &etcd::join::ABOUT,
             &etcd::promote::ABOUT,
@@ -271,6 +308,8 @@ const PHASES: &[KindsOfPhase] = &[
             &copy::addresses::ABOUT,
             &copy::services::ABOUT,
             &copy::kubelet::ABOUT,
+            &host::names::ABOUT,
+            &kubeadm::lists::ABOUT,
             &kubeadm::files::ABOUT,
         ],
     },
@@ -284,7 +323,9 @@ const PHASES: &[KindsOfPhase] = &[
             &copy::pki::ABOUT,
             &calico::endpoints::SECRET,
             &calico::endpoints::ENDPOINTS,
+            &copy::proxy::ABOUT,
             &copy::start::ABOUT,
+            &calico::reach::ABOUT,
             &node::mark::ABOUT,
             &control_plane::token::ABOUT,
             &calico::pods::ABOUT,
@@ -293,6 +334,7 @@ const PHASES: &[KindsOfPhase] = &[
             &kubeadm::member::ABOUT,
             &kubeadm::ready::ABOUT,
             &kubeadm::pods::ABOUT,
+            &kubeadm::endpoint::own::ABOUT,
         ],
     },
     KindsOfPhase {
@@ -314,6 +356,10 @@ const PHASES: &[KindsOfPhase] = &[
             &lists::LATE.calico,
             &lists::LATE.pods,
             &lists::CONF,
+            &lists::MEMBERS_APISERVER,
+            &lists::MEMBERS_CALICO,
+            &lists::MEMBERS_PODS,
+            &host::names::LATE,
             &etcd::pod::ABOUT,
         ],
     },

@@ -6,6 +6,7 @@ mod backup_dir;
 pub mod catalog;
 mod defrag;
 mod edits;
+mod external_etcd;
 mod goal;
 pub mod history;
 mod inventory;

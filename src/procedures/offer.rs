@@ -188,10 +188,8 @@ impl Situation<'_> {
 
     /// Members whose host and etcd do not answer.
     pub(super) fn dead(&self) -> Vec<&Node> {
-        let is_dead = |node: &&Node| {
-            let member = self.observed.member(self.cluster, node);
-            self.observed.host(&node.name).is_none() && member.is_some_and(|member| !member.healthy())
-        };
+        let is_dead =
+            |node: &&Node| self.observed.host(&node.name).is_none() && self.observed.is_down(self.cluster, node);
         self.cluster.masters.keep.iter().chain(&self.cluster.masters.remove).filter(is_dead).collect()
     }
 

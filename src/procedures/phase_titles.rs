@@ -6,7 +6,8 @@ use crate::{
     steps::{Ctx, clients, kubeadm, verify},
 };
 
-const PREPARING: [&About; 4] = [
+const PREPARING: [&About; 5] = [
+    &kubeadm::programs::ABOUT,
     &kubeadm::images::ABOUT,
     &kubeadm::endpoint::ABOUT,
     &kubeadm::endpoint::proxy::ABOUT,
@@ -38,5 +39,7 @@ fn removes(cx: &Ctx, step: &PhasedStep) -> bool {
     if *step.about() == clients::balancer::ABOUT {
         return cx.cluster.masters.add.iter().all(|new| step.host() != Some(&new.name));
     }
-    REMOVING.iter().any(|start| step.about().kind.starts_with(start))
+    cx.cluster.new_hosts().next().is_none()
+        || (*step.about() != crate::steps::calico::reach::ABOUT
+            && REMOVING.iter().any(|start| step.about().kind.starts_with(start)))
 }

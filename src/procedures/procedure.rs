@@ -97,7 +97,7 @@ pub trait Procedure: Send + Sync {
 
     /// Name of the backup directory, if a run that begins `now` continues no other.
     fn backup_name(&self, cluster: &Cluster, now: jiff::Timestamp) -> BackupName {
-        let hosts = cluster.masters.add.iter().map(|node| node.name.clone()).collect();
+        let hosts = cluster.new_hosts().map(|node| node.name.clone()).collect();
         BackupName { at: now, procedure: self.id().into(), hosts }
     }
 

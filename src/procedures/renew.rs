@@ -70,7 +70,7 @@ impl Procedure for Renew {
         let foreign = Foreign::find(&all);
         let cx = &Arc::new(foreign.leave_out(&all));
         // An etcd on hosts of its own has its own backups.
-        let needs_snapshot = has_due(cx) && cx.cluster.etcd_hosts.is_empty();
+        let needs_snapshot = has_due(cx) && !cx.cluster.has_external_etcd();
         let all_answer = cx.answering().count() == all.cluster.masters.keep.len();
         let before = Before::default();
 

@@ -97,7 +97,10 @@ fn update_clients(cx: &Arc<Ctx>, recovery: &Recovery) -> Vec<SharedStep> {
     if is_changed && cx.observed.balancers.has_lists() {
         steps.push(on_cluster_as(&balancers::lists::LATE, cx, balancers::lists::Lists(apiservers.clone())));
     }
-    if is_changed && recovery.has_kubernetes() && cx.observed.with_proxy(&cx.cluster).next().is_some() {
+    if is_changed
+        && recovery.has_kubernetes()
+        && (cx.observed.with_proxy(&cx.cluster).next().is_some() || cx.observed.masters_have_proxy(&cx.cluster))
+    {
         steps.push(on_cluster_as(&kinds.proxies, &without_silent_workers(cx), Proxies(apiservers)));
     }
     // The others start with the whole list.
@@ -256,7 +259,7 @@ impl Procedure for Restore {
             recommended(tr!("etcd has lost its data"))
         } else if voters.is_ok_and(|voters| voters.margin() >= 0) {
             Verdict::No(tr!("not needed: etcd has quorum"))
-        } else if !now.cluster.etcd_hosts.is_empty() {
+        } else if now.cluster.has_external_etcd() {
             Verdict::No(tr!("not possible here: use your cluster's installer"))
         } else if now.cluster.masters.all().all(|node| now.observed.host(&node.name).is_none()) {
             Verdict::No(tr!("blocked: fix the first finding above"))

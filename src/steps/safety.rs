@@ -127,6 +127,7 @@ fn check_spare_voter(
 /// Blocks unless etcd on a new master is a healthy voter: an apiserver needs one, and a learner rejects its reads.
 pub(super) fn check_voter(cx: &Ctx, new_master: &Node, seen: &Membership) -> Option<Finding> {
     let why = match cx.member(seen, new_master) {
+        None if !cx.cluster.has_etcd(new_master) => return None,
         None => trs!("is not a member yet").to_owned(),
         Some(m) if m.learner => trs!("is still a learner").to_owned(),
         Some(m) if !m.healthy() => tr!("is not healthy: {why}", why = m.why_unhealthy()),

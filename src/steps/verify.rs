@@ -31,7 +31,7 @@ pub struct Answers {
 async fn ask_etcd(cx: &Ctx, answers: &mut Answers) -> Result<()> {
     let seen = cx.membership().await?;
     let voters = seen.voters();
-    let expected = cx.cluster.masters.target().count();
+    let expected = cx.cluster.etcd().target().count();
     answers.results.push(tr!("etcd: {now}", now = voters.sentence()));
     if voters.total != expected || voters.healthy != expected || voters.learners > 0 {
         answers.wrong.push(tr!(
@@ -75,7 +75,7 @@ async fn ask_apiservers(cx: &Ctx, client: &TlsClient, answers: &mut Answers) {
 }
 
 async fn ask_workers(cx: &Ctx, client: &TlsClient, answers: &mut Answers) {
-    let all = proxied(cx).len();
+    let all = proxied(cx, &MasterList::of(&cx.cluster)).len();
     if all == 0 {
         answers.results.push(trs!("no worker has a proxy for the API").into());
         return;
@@ -132,9 +132,12 @@ impl StepOn<Cluster> for Verify {
         let masters = cx.cluster.masters.target().count();
         answers.results.push(tr!(
             "can lose {margin} of {masters} masters and still serve reads and writes (calculated, not tested)",
-            margin = tolerated(masters),
+            margin = if cx.cluster.has_external_etcd() { masters - 1 } else { tolerated(masters) },
             masters
         ));
+        if answers.wrong.is_empty() {
+            answers.results.splice(1..1, super::clients::leftovers::find(cx).await);
+        }
         Ok(answers)
     }
 

@@ -95,7 +95,7 @@ fn has_little_text(model: &Model) -> bool {
 
 /// Fixed for the whole run, so that nothing jumps when a master joins.
 fn etcd_height(model: &Model) -> u16 {
-    cells(model.cluster.masters.all().count().max(model.cluster.etcd_hosts.len()).clamp(3, 7)) + BORDERS
+    cells(model.cluster.masters.all().count().max(model.cluster.etcd_hosts.all().count()).clamp(3, 7)) + BORDERS
 }
 
 fn add_panels_below(model: &Model, areas: &mut Areas) {

@@ -80,7 +80,7 @@ impl TestCluster {
                 masters: Change::none(Vec::new()),
                 unfinished: Vec::new(),
                 unconfirmed: Vec::new(),
-                etcd_hosts: Vec::new(),
+                etcd_hosts: Change::default(),
                 workers: Vec::new(),
                 layouts: Layouts::default(),
                 ports: Ports::default(),

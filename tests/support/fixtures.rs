@@ -19,9 +19,11 @@ use banister::{
         Code, EtcdOnHost, Finding, HostObserved, HostSeen, Observed, Severity, balancers::Balancers, joining::Joining,
     },
     pki::{San, SanDiff},
-    procedures::Masters,
-    procedures::history::Summary,
-    procedures::{catalog, history::Stopped, offer::Intent},
+    procedures::{
+        Masters, catalog,
+        history::{Stopped, Summary},
+        offer::Intent,
+    },
     remote::{
         Facts, RemoteError, UnitState, UnknownKey,
         etcd::{Alarm, Member, MemberStatus, Membership},
@@ -135,7 +137,7 @@ pub fn cluster() -> Cluster {
         },
         unfinished: Vec::new(),
         unconfirmed: Vec::new(),
-        etcd_hosts: Vec::new(),
+        etcd_hosts: Change::default(),
         workers: vec![node("node01", 51, Role::Worker, None)],
         layouts: Layouts::default(),
         ports: Ports::default(),

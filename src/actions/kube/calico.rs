@@ -1,6 +1,6 @@
 //! Updates Calico's Secret and ConfigMap.
 
-use std::path::PathBuf;
+use std::{collections::BTreeMap, path::PathBuf};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde::{Deserialize, Serialize};
@@ -56,6 +56,10 @@ impl Calico {
 
     pub fn secret_path(&self) -> String {
         self.path("secrets", &self.secret)
+    }
+
+    pub fn daemonset_path(&self) -> String {
+        format!("/apis/apps/v1/namespaces/{}/daemonsets/{}", encoded(&self.namespace), encoded(&self.daemonset))
     }
 
     pub fn configmap_path(&self) -> String {
@@ -158,6 +162,16 @@ pub struct SetEndpoints {
     pub calico: Calico,
     /// New list, separated by commas.
     pub endpoints: String,
+    /// New texts of the other entries with such a list.
+    pub further: BTreeMap<String, String>,
+}
+
+impl SetEndpoints {
+    fn patch(&self) -> serde_json::Value {
+        let mut data = self.further.clone();
+        data.insert(ENTRY.into(), self.endpoints.clone());
+        json!({ "data": data })
+    }
 }
 
 impl Action for SetEndpoints {
@@ -166,7 +180,7 @@ impl Action for SetEndpoints {
     }
 
     fn shown(&self) -> Shown {
-        let patch = json!({ "data": { ENTRY: self.endpoints } }).to_string();
+        let patch = self.patch().to_string();
         let namespace = &self.calico.namespace;
         let name = &self.calico.configmap;
         shown(
@@ -178,7 +192,7 @@ impl Action for SetEndpoints {
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let api = cx.api(&self.at).await?;
-        let patch = json!({ "data": { ENTRY: self.endpoints } });
+        let patch = self.patch();
         let now = api.merge(&self.calico.configmap_path(), &bytes(&patch)).await?;
         if now["data"][ENTRY] == self.endpoints.as_str() {
             return Ok(());

@@ -124,7 +124,7 @@ fn sources(cluster: &Cluster) -> Vec<Source> {
                 None => Source::unit(&node.name, &etcd.unit),
             });
         }
-        if node.role == Role::Etcd {
+        if cluster.is_etcd_host(node) {
             continue;
         }
         sources.push(Source::unit(&node.name, "kubelet"));

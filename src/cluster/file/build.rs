@@ -31,7 +31,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
     }
     let ssh = hosts::ssh(ssh);
     let masters = hosts::masters(&mut fields);
-    let etcd_hosts = hosts::list(&mut fields, "etcd", Role::Etcd);
+    let etcd_hosts = hosts::list(&mut fields, hosts::ETCD, Role::Etcd);
     let workers = hosts::list(&mut fields, "workers", Role::Worker);
 
     let mut layout = fields.mapping("layout", "backup_dir, etcd, kubernetes");
@@ -55,8 +55,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
     let two_person_approval = fields.checked("two_person_approval", check::boolean);
 
     let all: Vec<_> = masters.iter().chain(&etcd_hosts).chain(&workers).collect();
-    let (replaced, others): (Vec<_>, Vec<_>) =
-        all.iter().partition(|host| masters.iter().any(|new| new.replaces(host)));
+    let (replaced, others): (Vec<_>, Vec<_>) = all.iter().partition(|host| all.iter().any(|new| new.replaces(host)));
     cross::duplicates(reader, &replaced, &ssh);
     cross::duplicates(reader, &others, &ssh);
     cross::long_names(reader, &all, domain.as_ref());
@@ -72,21 +71,23 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         let fix = trs!("keep one of them: banister does not remove a whole cluster");
         reader.report(masters[0].line, trs!("all masters have `remove: true`"), fix);
     }
-    let nodes = |hosts: Vec<Host>| hosts.into_iter().map(Host::into_node).collect::<Option<Vec<Node>>>();
-    let (mut remove, keep): (Vec<_>, Vec<_>) = nodes(masters)?.into_iter().partition(|node| node.role == Role::Removed);
-    for old in remove.iter_mut().filter(|old| keep.iter().any(|new| new.name == old.name)) {
-        old.name = old.name.old();
+    if let Some(first) = etcd_hosts.first()
+        && etcd_hosts.iter().all(|host| host.role == Role::Removed)
+    {
+        let fix = trs!("keep one of them: banister does not remove a whole cluster");
+        reader.report(first.line, trs!("all hosts of `etcd` have `remove: true`"), fix);
     }
+    let nodes = |hosts: Vec<Host>| hosts.into_iter().map(Host::into_node).collect::<Option<Vec<Node>>>();
     Some(Cluster {
         path: path.to_owned(),
         name: name?.value,
         domain: domain.map(|spot| spot.value),
         endpoint,
         ssh,
-        masters: Change { keep, add: Vec::new(), remove },
+        masters: change_of(nodes(masters)?),
         unfinished: Vec::new(),
         unconfirmed: Vec::new(),
-        etcd_hosts: nodes(etcd_hosts)?,
+        etcd_hosts: change_of(nodes(etcd_hosts)?),
         workers: nodes(workers)?,
         layouts: Layouts::new(keys),
         ports,
@@ -106,4 +107,13 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         thresholds: Thresholds::USUAL,
         notices,
     })
+}
+
+/// Which hosts are new is known only after the preflight check.
+fn change_of(nodes: Vec<Node>) -> Change<Node> {
+    let (mut remove, keep): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|node| node.role == Role::Removed);
+    for old in remove.iter_mut().filter(|old| keep.iter().any(|new| new.name == old.name)) {
+        old.name = old.name.old();
+    }
+    Change { keep, add: Vec::new(), remove }
 }

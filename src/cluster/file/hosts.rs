@@ -13,6 +13,7 @@ use crate::{
 };
 
 const MASTERS: &str = "masters";
+pub(super) const ETCD: &str = "etcd";
 pub(super) const HOST: &str = "name, address, comment, ssh";
 pub(super) const MASTER: &str = "name, address, comment, ssh, remove";
 pub(super) const SSH: &str = "host, user, port, identity_file, known_hosts, proxy_jump, like, sudo";
@@ -43,7 +44,11 @@ impl Host {
     pub(super) fn replaces(&self, old: &Self) -> bool {
         let name = self.name.as_ref().zip(old.name.as_ref()).is_some_and(|(a, b)| a.value == b.value);
         let address = self.address.as_ref().zip(old.address.as_ref()).is_some_and(|(a, b)| a.value == b.value);
-        (self.role, old.role) == (Role::Existing, Role::Removed) && (name || address)
+        let is_same_kind = (self.list == ETCD) == (old.list == ETCD);
+        matches!(self.role, Role::Existing | Role::Etcd)
+            && old.role == Role::Removed
+            && is_same_kind
+            && (name || address)
     }
 
     /// `None` if the name or the address is invalid.
@@ -93,13 +98,13 @@ fn host(reader: &Reader<'_>, item: Value, key: &'static str, role: Role) -> Opti
         reader.report(item.line, what, trs!("write `- { name: …, address: … }`"));
         return None;
     }
-    let mut fields = Fields::open(reader, item, key, if role == Role::Existing { MASTER } else { HOST })?;
+    let mut fields = Fields::open(reader, item, key, if role == Role::Worker { HOST } else { MASTER })?;
     let line = fields.line;
     let name = fields.required("name", trs!("add the host's short name"), check::host_name);
     let address = fields.required("address", trs!("add the host's IP address"), check::address);
     fields.drop_if_empty("comment");
     let comment = fields.checked("comment", check::comment);
-    let is_removed = role == Role::Existing && fields.checked("remove", check::boolean) == Some(true);
+    let is_removed = role != Role::Worker && fields.checked("remove", check::boolean) == Some(true);
     let role = if is_removed { Role::Removed } else { role };
     let settings = fields.mapping("ssh", SSH);
     let ssh_host_line = settings.line_of("host");

@@ -14,7 +14,7 @@ pub fn write(cluster: &Cluster) -> String {
         let lines: String = nodes.iter().map(host).collect();
         if lines.is_empty() { lines } else { format!("{key}:\n{lines}") }
     };
-    let etcd = list("etcd", &cluster.etcd_hosts);
+    let etcd = list("etcd", &cluster.etcd_hosts.all().cloned().collect::<Vec<_>>());
     let workers = list("workers", &cluster.workers);
     format!(
         "cluster: {}\n{}{}{}{}# All masters that you want. `banister apply` adds those that the cluster does not have yet.\nmasters:\n{masters}{etcd}{workers}",

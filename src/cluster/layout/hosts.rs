@@ -1,6 +1,9 @@
 //! The layout of one host, and those of all hosts.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 use super::{EtcdLayout, Installed, Keys, KubeLayout};
 use crate::cluster::HostName;
@@ -48,8 +51,8 @@ impl Layout {
         let files = &mut layout.etcd.files;
         for pair in [&mut files.server, &mut files.peer, &mut files.client] {
             if !others.iter().any(|other| other.etcd.files.all().any(|path| *path == pair.cert)) {
-                rename(&mut pair.cert, source, new);
-                rename(&mut pair.key, source, new);
+                pair.cert = renamed(&pair.cert, source, new);
+                pair.key = renamed(&pair.key, source, new);
             }
         }
         layout
@@ -57,12 +60,17 @@ impl Layout {
 }
 
 /// Replaces the host in a file name such as `member-HOST-key.pem`.
-fn rename(path: &mut PathBuf, old: &HostName, new: &HostName) {
-    let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let Some((before, after)) = name.rsplit_once(&format!("-{old}")) else { return };
-    if after.starts_with(['-', '.']) {
-        path.set_file_name(format!("{before}-{new}{after}"));
+pub fn renamed(path: &Path, old: &HostName, new: &HostName) -> PathBuf {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    match name.rsplit_once(&format!("-{old}")) {
+        Some((before, after)) if after.starts_with(['-', '.']) => path.with_file_name(format!("{before}-{new}{after}")),
+        _ => path.to_owned(),
     }
+}
+
+/// Whether a file has a name such as `member-HOST.pem`.
+pub fn is_named_after(path: &Path, host: &HostName) -> bool {
+    renamed(path, host, &HostName::new("")) != path
 }
 
 /// The layouts of all hosts of a cluster.

@@ -7,7 +7,7 @@ mod kube;
 mod ports;
 
 pub use etcd::{EtcdFiles, EtcdLayout, EtcdPair, EtcdRuns, KeyPair};
-pub use hosts::{Layout, Layouts};
+pub use hosts::{Layout, Layouts, is_named_after, renamed};
 pub use keys::{EtcdKeys, Keys, KubeKeys, is_shared_dir};
 pub use kube::{CalicoLayout, Installed, KubeLayout, KubeUnits};
 pub use ports::Ports;

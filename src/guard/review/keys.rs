@@ -130,7 +130,9 @@ impl Review<'_> {
             return Ok(());
         }
         let mut places = vec![(host, copies)];
-        for master in self.site.masters().filter(|master| master.name != *host) {
+        for master in
+            self.site.masters().chain(&self.site.cluster.etcd_hosts.keep).filter(|master| master.name != *host)
+        {
             let ca_keys = self.site.observed.host(&master.name).into_iter().flat_map(|seen| seen.ca_keys.clone());
             places.push((&master.name, ca_keys.chain([key.to_owned()]).collect()));
         }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::Review;
 use crate::{
-    cluster::{EtcdLayout, EtcdPair, HostName, Installed, KubeLayout, Role, quorum},
+    cluster::{EtcdLayout, EtcdPair, HostName, Installed, KubeLayout, Role, is_named_after, quorum},
     guard::{GuardError, Impact, MemberKey, Rule, Thing},
     inspect::{POD_PROGRAMS, kubeadm::manifest, read_running},
     remote::{
@@ -223,6 +223,15 @@ impl Review<'_> {
         }
     }
 
+    /// Whether a file is a copy of another member's certificate or key, which nothing on this host uses.
+    fn is_spare_copy(&self, host: &HostName, path: &Path) -> bool {
+        let cluster = &self.site.cluster;
+        let etcd = &cluster.layout(host).etcd;
+        path.starts_with(&etcd.pki)
+            && etcd.files.all().all(|used| used != path)
+            && cluster.etcd().all().any(|other| other.name != *host && is_named_after(path, &other.name))
+    }
+
     /// An undo takes nothing from a master that serves, because another run or a person has finished adding it.
     async fn check_master(&mut self, host: &HostName, effect: &Effect) -> Result<(), GuardError> {
         if !self.terms.is_undo || self.judged.stopped.contains(host) || self.judged.leaving.contains(host) {
@@ -233,7 +242,8 @@ impl Review<'_> {
             self.terms.impacts.contains(&Impact::OnHost(host.clone(), reloads))
         };
         let kube = &self.site.cluster.layout(host).kube;
-        let is_needed = |path: &&Path| !is_of_balancer(path) && !is_further_pod(kube, path);
+        let is_needed =
+            |path: &&Path| !is_of_balancer(path) && !self.is_spare_copy(host, path) && !is_further_pod(kube, path);
         let what = match self.taken_away(host, effect).filter(is_needed) {
             Some(path) if !Thing::file(host, path).is_live() => path.display().to_string(),
             None if *effect == Effect::Uninstalls => trs!("its packages").into(),

@@ -243,7 +243,7 @@ impl Found {
         let is_listed = |address: &IpAddr| self.masters.contains_key(address) || self.etcd_hosts.contains_key(address);
         let workers = by_address.iter().filter(|(address, n)| !is_listed(address) && !n.is_control_plane());
         cluster.workers = workers.map(|(address, n)| node(&n.name, *address, Role::Worker)).collect();
-        cluster.etcd_hosts =
+        cluster.etcd_hosts.keep =
             self.etcd_hosts.iter().map(|(address, member)| node(member, *address, Role::Etcd)).collect();
         let unconfirmed = cluster.hosts().filter(|n| !self.confirmed.contains(&n.address));
         cluster.unconfirmed = unconfirmed.map(|n| n.name.clone()).collect();

@@ -37,7 +37,7 @@ impl Discovered {
         let cluster = &mut self.cluster;
         let Some(inside) = cluster.node(&self.first).map(|first| first.address) else { return };
         let mut indirect: Vec<HostName> = Vec::new();
-        let hosts = cluster.masters.keep.iter_mut().chain(&mut cluster.etcd_hosts).chain(&mut cluster.workers);
+        let hosts = cluster.masters.keep.iter_mut().chain(&mut cluster.etcd_hosts.keep).chain(&mut cluster.workers);
         for Node { name, address, ssh, .. } in hosts {
             let others = self.node_addresses.get(address).into_iter().flatten().copied();
             match login.host.parse().ok().and_then(|login| beside(login, inside, others.chain([*address]))) {

@@ -66,6 +66,12 @@ impl ApiMap {
 }
 
 impl MapSeen {
+    /// Whether kube-proxy uses the apiserver or the proxy on each node. Any other endpoint would be worse.
+    pub fn is_local(&self) -> bool {
+        let is_loopback = |endpoint: &ApiEndpoint| endpoint.is_local(std::net::Ipv4Addr::LOCALHOST.into());
+        self.map == ApiMap::PROXY && self.endpoint.as_ref().is_some_and(is_loopback)
+    }
+
     pub fn names(&self, endpoint: &ApiEndpoint) -> bool {
         self.endpoint.as_ref() == Some(endpoint)
     }

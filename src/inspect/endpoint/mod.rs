@@ -9,4 +9,4 @@ mod single;
 pub use clients::{Requests, proxy_has_old_hosts};
 pub use maps::{ApiMap, MapSeen};
 pub use read::{Endpoints, MapUse, Reached, reach_from, served_to};
-pub use single::SingleEndpoint;
+pub use single::{SingleEndpoint, nodes_have_proxies};

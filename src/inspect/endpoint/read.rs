@@ -12,7 +12,6 @@ use crate::{
     pki::CertInfo,
     remote::{
         Reader, RemoteError, Target,
-        etcd::Member,
         kube::{KubeLook, read_kubeconfig},
         tls::{self, Served, TlsClient},
     },
@@ -134,7 +133,7 @@ impl Endpoints {
         };
         let mut hosts = observed.hosts.iter().filter_map(|host| host.seen.as_ref().ok());
         ApiMap::SETTINGS.among(self.all_maps()).is_some()
-            && (self.all_maps().iter().any(|map| !map.names(wanted)) || hosts.any(is_other))
+            && (self.all_maps().iter().any(|map| !map.names(wanted) && !map.is_local()) || hosts.any(is_other))
     }
 }
 
@@ -199,9 +198,7 @@ impl Tester<'_> {
 
     /// Asks the workers only if a master gets an answer, because each of them would wait for its timeout.
     async fn reach_from_all(&self, endpoint: &ApiEndpoint) -> Vec<Reached> {
-        let serves = |node: &&Node| {
-            node.role != Role::Removed || self.observed.member(self.cluster, node).is_some_and(Member::healthy)
-        };
+        let serves = |node: &&Node| node.role != Role::Removed || self.observed.works(self.cluster, node);
         let mut reached = self.reach(&self.answering(self.cluster.masters.all().filter(serves)), endpoint).await;
         if reached.iter().any(|one| !one.addresses.is_empty()) {
             reached.extend(self.reach(&self.answering(&self.cluster.workers), endpoint).await);

@@ -1,5 +1,6 @@
 //! Finds the endpoint that leads to one master only. Findings, menus and steps must agree on that, so all ask here.
 
+use super::{ApiMap, MapSeen};
 use std::net::IpAddr;
 
 use crate::{
@@ -24,6 +25,9 @@ pub struct SingleEndpoint<'a> {
     pub nodes: Vec<&'a HostName>,
     /// ConfigMaps that name it.
     pub maps: Vec<&'static str>,
+    /// Whether only joins and administrators use this address of a master. Then its removal needs no decision: another
+    /// master takes its place.
+    pub moves_by_itself: bool,
 }
 
 impl<'a> SingleEndpoint<'a> {
@@ -63,8 +67,10 @@ impl<'a> SingleEndpoint<'a> {
         let master = masters.remove.iter().chain(&masters.keep).find(|node| node.address == address);
         let mut maps: Vec<_> = uses.iter().map(|one| one.map.name).collect();
         maps.dedup();
+        let have_proxies = nodes_have_proxies(cluster, observed, observed.endpoints.all_maps());
         Some(Self {
             address,
+            moves_by_itself: have_proxies && kubelets.is_empty() && master.is_some() && endpoint.address().is_some(),
             master,
             successor: masters.add.iter().find(|node| node.address == address),
             answers: master.is_some_and(|master| !is_down(cluster, observed, master, endpoint.port)),
@@ -98,6 +104,11 @@ impl<'a> SingleEndpoint<'a> {
     }
 }
 
+/// Whether each node has a way to the API on its own host. kube-proxy's setting also tells about nodes without a login.
+pub fn nodes_have_proxies(cluster: &Cluster, observed: &Observed, maps: &[MapSeen]) -> bool {
+    ApiMap::PROXY.among(maps).map_or_else(|| observed.with_proxy(cluster).next().is_some(), MapSeen::is_local)
+}
+
 /// Whether it is known that this port of a master does not lead to the API. A host can refuse a login and still work.
 fn is_down(cluster: &Cluster, observed: &Observed, master: &Node, port: u16) -> bool {
     match observed.host(&master.name) {
@@ -106,6 +117,7 @@ fn is_down(cluster: &Cluster, observed: &Observed, master: &Node, port: u16) -> 
             let runs = listens || seen.components.runs(Program::Apiserver);
             port == cluster.api_port(master) && seen.unread.is_none() && !runs
         }
-        None => observed.member(cluster, master).map_or(master.role == Role::Removed, |member| !member.healthy()),
+        None if observed.is_part(cluster, master) => !observed.works(cluster, master),
+        None => master.role == Role::Removed,
     }
 }

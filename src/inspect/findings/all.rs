@@ -49,10 +49,11 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     joining::check(&view, &observed.joining);
     parity::check(&view, &observed.parity);
     etcd::check(&view);
-    layout::check(&view, &observed.balancers);
+    layout::check(&view);
     certs::check(&view);
     exposure::check(&view);
     members::check(&view);
+    members::check_order(&view, observed);
     database::check(&view, observed);
     mistakes::check(&view);
     nodes::check(&view);

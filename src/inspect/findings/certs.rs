@@ -35,13 +35,13 @@ fn needs_ca_key(view: &View<'_>, node: &Node, seen: &HostSeen) -> bool {
 fn check_ca_keys(view: &View<'_>) {
     let holding: Vec<(&Node, bool)> = view.masters().filter_map(|(n, s)| Some((n, s.etcd.as_ref()?.ca_key?))).collect();
     let existing = || holding.iter().filter(|(n, _)| n.role != Role::New);
-    let path = view.cluster.usual_layout().etcd.ca_key();
+    let path = etcd_ca_key(view);
     let path = path.display();
     let is_needed = view.masters().any(|(node, seen)| needs_ca_key(view, node, seen));
     // For masters that were not reached, see `check_lost_keys`.
     let all_seen = view.current().filter(|(_, seen)| seen.etcd.is_some()).count() == view.cluster.members().count();
-    // Only new members need it, and banister does not sign certificates for etcd hosts. A renewal checks its own needs.
-    let must_sign = view.cluster.etcd_hosts.is_empty() && !view.cluster.masters.add.is_empty();
+    // Only new members need it. A renewal checks its own needs.
+    let must_sign = !view.cluster.etcd().add.is_empty();
     if existing().next().is_none() && all_seen && view.current().next().is_some() {
         view.on(None).add(
             Code::CaKeyMissing,
@@ -88,25 +88,33 @@ fn check_ca_keys(view: &View<'_>) {
     }
 }
 
+/// Where the key of etcd's CA belongs.
+fn etcd_ca_key(view: &View<'_>) -> std::path::PathBuf {
+    let external = view.of(Role::Etcd).find_map(|(_, seen)| seen.etcd.as_ref());
+    external.map_or(&view.cluster.usual_layout().etcd, |etcd| &etcd.layout).ca_key()
+}
+
 /// Reports each CA key that may only exist on masters that were not reached. If they are gone, so is the key.
 fn check_lost_keys(view: &View<'_>) {
     let reached: Vec<(&Node, &HostSeen)> = view.current().collect();
     let is_silent = |node: &&Node| !reached.iter().any(|(n, _)| n.name == node.name);
-    let masters = &view.cluster.masters;
-    let silent = names(masters.keep.iter().chain(&masters.remove).filter(is_silent).map(|node| &node.name));
-    if silent.is_empty() || reached.is_empty() {
+    if reached.is_empty() {
         return;
     }
     let etcd = reached.iter().any(|(_, seen)| seen.etcd.as_ref().is_some_and(|etcd| etcd.ca_key.is_some()));
     let is_kube_key = |node: &Node, key| view.cluster.layout(node).kube.ca_keys().contains(key);
     let kube = reached.iter().any(|(node, seen)| seen.ca_keys.iter().any(|key| is_kube_key(node, key)));
-    let keys =
-        [(etcd, view.cluster.usual_layout().etcd.ca_key()), (kube, view.cluster.usual_layout().kube.issuing_ca_key())];
-    for (_, path) in keys.into_iter().filter(|(is_there, _)| !is_there) {
+    let of_etcd = (!etcd).then(|| (view.cluster.etcd(), etcd_ca_key(view)));
+    let of_kube = (!kube).then(|| (&view.cluster.masters, view.cluster.usual_layout().kube.issuing_ca_key()));
+    for (hosts, path) in of_etcd.into_iter().chain(of_kube) {
+        let silent = names(hosts.keep.iter().chain(&hosts.remove).filter(is_silent).map(|node| &node.name));
+        if silent.is_empty() {
+            continue;
+        }
         view.on(None).add(
             Code::CaKeyLost,
             // New masters need certificates from this CA.
-            if view.cluster.masters.add.is_empty() { Severity::Warn } else { Severity::Block },
+            if hosts.add.is_empty() { Severity::Warn } else { Severity::Block },
             tr!("no master that answers has {path}: the only copy may be on {silent}",
                 path = path.display(),
                 silent

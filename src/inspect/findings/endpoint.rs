@@ -137,10 +137,15 @@ fn report_lost(view: &View<'_>, observed: &Observed, lost: &SingleEndpoint<'_>) 
     };
     let kubelets = lost.nodes.iter().map(|node| format!("kubelet ({node})"));
     let users = lost.maps.iter().map(|map| format!("ConfigMap {map}")).chain(kubelets).collect::<Vec<_>>();
-    let why = tr!(
-        "Without it, nodes are NotReady, Services are not updated, and no node can join. Its users: {users}.",
-        users = shortened(&users)
-    );
+    let users = shortened(&users);
+    let why = if lost.moves_by_itself {
+        tr!("The nodes do not need it, but kubeadm cannot join or upgrade one without it. Its users: {users}.", users)
+    } else {
+        tr!(
+            "Without it, nodes are NotReady, Services are not updated, and no node can join. Its users: {users}.",
+            users
+        )
+    };
     let is_leaving = lost.master.is_none_or(|master| master.role == Role::Removed);
     let lacks_setting = view.found.borrow().iter().any(|finding| finding.code == Code::KubeadmEndpoint);
     let chosen = match (lost.successor, &cluster.endpoint) {
@@ -150,6 +155,9 @@ fn report_lost(view: &View<'_>, observed: &Observed, lost: &SingleEndpoint<'_>) 
         (_, Some(wanted)) if lost.is_replaced(cluster) && is_leaving => {
             Some(tr!("Apply the cluster file: it sets the endpoint {endpoint} first.", endpoint = wanted))
         }
+        _ if lost.moves_by_itself => Some(tr!(
+            "When banister removes this master, it sets the address of another one. For a load balancer, add `endpoint` to the cluster file."
+        )),
         _ => None,
     };
     let severity = if chosen.is_some() { Severity::Warn } else { Severity::Block };

@@ -67,7 +67,9 @@ fn check_connections(view: &View<'_>) {
         };
         let what = tr!("check failed: {error}", error = error.what());
         // Often, others operate these hosts.
-        let works = node.role == Role::Etcd && view.member(node).is_some_and(Member::healthy);
+        let works = node.role == Role::Etcd
+            && view.cluster.etcd_hosts.is_none()
+            && view.member(node).is_some_and(Member::healthy);
         let severity = if works { Severity::Warn } else { unless_worker(node) };
         let is_minority = (1..=view.cluster.masters.keep.len() / 2).contains(&view.current().count());
         let lacks_quorum = match view.etcd {
@@ -78,7 +80,14 @@ fn check_connections(view: &View<'_>) {
             tr!(
                 "Start the host: etcd needs it for quorum. If too many masters are gone for good, power them off and use `banister restore`."
             )
-        } else if node.role == Role::Existing && is_dead {
+        } else if node.role == Role::Etcd && is_dead && !lacks_quorum {
+            tr!(
+                "{advice} If it is gone for good, power it off and replace it: give it `remove: true` in the cluster file, list a new host in `etcd` and run `banister apply`.",
+                advice = advice(error)
+            )
+        } else if node.role == Role::Existing
+            && (is_dead || (view.cluster.has_external_etcd() && unread(error) == Code::HostNoAnswer))
+        {
             tr!(
                 "{advice} If it is gone for good, power it off and replace it: run `banister ADDRESS` and choose \"Replace a dead master\", or give it `remove: true` in the cluster file, list a new master and run `banister apply`.",
                 advice = advice(error)
@@ -182,7 +191,7 @@ fn check_programs(view: &View<'_>, node: &Node, facts: &Facts) {
     // etcd 3.6 has no `etcdctl snapshot status` any more.
     if node.role == Role::Existing
         && !etcd.is_pod()
-        && view.cluster.etcd_hosts.is_empty()
+        && !view.cluster.has_external_etcd()
         && view.etcd.and_then(Membership::lowest_version).is_some_and(|v| v >= Version(3, 6, 0))
     {
         missing.push(etcd.bin.join("etcdutl").display().to_string());
@@ -249,9 +258,9 @@ fn check_space(view: &View<'_>, node: &Node, facts: &Facts, version: Option<&str
     let answered = view.etcd.iter().flat_map(|e| &e.members).filter_map(|m| m.status.as_ref().ok());
     let db = answered.map(|s| u64::try_from(s.db_size).unwrap_or(0)).max().unwrap_or(0);
     let layout = &view.cluster.layout(node).etcd;
-    let is_new = node.role == Role::New;
+    let is_new = node.role == Role::New && view.cluster.has_etcd(node);
     let mut needs = Vec::new();
-    if node.role == Role::Existing && view.cluster.etcd_hosts.is_empty() {
+    if node.role == Role::Existing && !view.cluster.has_external_etcd() {
         let need = db.saturating_mul(2) + 64 * MIB;
         needs.push((&view.cluster.backup_dir, need, trs!("the snapshot and its test restore")));
     }

@@ -3,7 +3,7 @@
 
 use super::{Code, View, new_host};
 use crate::{
-    cluster::{EtcdRuns, Node, Role},
+    cluster::{Installed, Node, Role},
     inspect::{
         HostSeen, NodeSeen, Ready,
         joining::{Joining, Kubeadm, NewMaster},
@@ -83,7 +83,7 @@ fn check_unused(view: &View<'_>, node: &Node, seen: &HostSeen, host: &NewMaster)
         );
     }
     // Without kubeadm, the steps keep a backup of a former worker's files.
-    if view.cluster.etcd_runs() == EtcdRuns::Unit || host.has_apiserver {
+    if view.cluster.installed() == Installed::Copies || host.has_apiserver {
         return;
     }
     let own = own.into_iter().find(|own| host.is_node || own.name == name || own.ready == Ready::Yes);

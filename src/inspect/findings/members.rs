@@ -37,7 +37,7 @@ pub(super) fn check(view: &View<'_>) {
     }
     view.found.borrow_mut().extend(differing_lists(etcd));
     check_alarms(view, etcd);
-    check_order(view);
+
     if waits_for_new_masters(view) {
         view.on(None).warn(
             Code::EtcdNoQuorum,
@@ -87,9 +87,9 @@ pub(super) fn block_last_master(view: &View<'_>, old: &Node) {
 }
 
 /// Blocks changes that have no safe order within one run.
-fn check_order(view: &View<'_>) {
+pub(super) fn check_order(view: &View<'_>, observed: &Observed) {
     let cluster = view.cluster;
-    for old in cluster.masters.remove.iter().filter(|old| view.member(old).is_some_and(Member::healthy)) {
+    for old in cluster.removed_hosts().filter(|old| observed.works(cluster, old)) {
         if cluster.takes_name(old).is_some() {
             view.on(old).block(
                 Code::ClusterOrder,
@@ -352,7 +352,7 @@ fn compare_versions(view: &View<'_>, etcd: &Membership) {
 
 fn check_learner_support(view: &View<'_>, etcd: &Membership) {
     // All new masters have joined, so this does not matter any more.
-    if view.cluster.masters.add.iter().all(|node| view.serves(node)) {
+    if view.cluster.etcd().add.iter().all(|node| view.serves(node)) {
         return;
     }
     if let Some(lowest) = etcd.lowest_version().filter(|v| (Version(3, 5, 1)..=Version(3, 5, 19)).contains(v)) {
@@ -388,7 +388,7 @@ fn check_learner_support(view: &View<'_>, etcd: &Membership) {
 /// Remarks about the number of voters after masters are added.
 fn check_size(view: &View<'_>) {
     let now = view.cluster.members().count();
-    let then = if view.cluster.etcd_hosts.is_empty() { view.cluster.masters.target().count() } else { now };
+    let then = view.cluster.etcd().target().count();
     if then > 0 && then.is_multiple_of(2) {
         view.on(None).warn(
             Code::EtcdVoterCount,

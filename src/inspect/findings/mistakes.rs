@@ -53,7 +53,7 @@ pub(super) fn check(view: &View<'_>) {
         );
     }
     for node in
-        view.cluster.masters.remove.iter().filter(|node| view.member(node).is_some_and(|member| !member.healthy()))
+        view.cluster.etcd().remove.iter().filter(|node| view.member(node).is_some_and(|member| !member.healthy()))
     {
         if let Some(empty) = view.cluster.rejoins(node) {
             view.on(empty).block(

@@ -39,7 +39,9 @@ pub(super) fn check(view: &View<'_>, node: &Node, seen: &HostSeen, kubeadm: &Kub
     let source = view.cluster.node(&kubeadm.source).unwrap_or(node).address;
     let installer = Installer::new(&setup.own, &seen.facts.arch, source);
     let mut gaps = Gaps { installer, kubeadm, setup, found: Vec::new() };
-    gaps.check_kubernetes(settings);
+    if !kubeadm.copies_programs {
+        gaps.check_kubernetes(settings);
+    }
     let has_programs = !gaps.found.iter().any(|gap| gap.blocks);
     let code = if gaps.found.is_empty() { Code::HostSetup } else { Code::KubeadmPrograms };
     gaps.check_tools();

@@ -18,6 +18,7 @@ use super::{
 };
 use crate::{
     cluster::{Cluster, Layout, Node, Role},
+    formats::hosts_file,
     remote::{Facts, FileKind, Look, Reader, RemoteError, script::processes::Program},
 };
 
@@ -75,7 +76,7 @@ impl Inspection<'_> {
             seen.proxy = self.has_proxy(seen.api.as_ref()).await?;
             return Ok(seen);
         }
-        if role != Role::Existing || self.cluster.etcd_hosts.is_empty() {
+        if self.cluster.has_etcd(self.node) {
             seen.etcd = Some(EtcdOnHost::read(self.remote, name, &self.layout().etcd, &seen.facts).await?);
         }
         if matches!(role, Role::Existing | Role::Removed) {
@@ -85,6 +86,9 @@ impl Inspection<'_> {
             seen.has_master_files = self.has_master_files(&seen.components).await?;
         }
         if role == Role::Existing {
+            let hosts = or_default(self.remote.on(name).lossy_text(Path::new(hosts_file::PATH)).await)?;
+            seen.has_block_of_hosts =
+                hosts.is_some_and(|text| hosts_file::block_with(&text, self.node.address).is_some());
             seen.kube = inspect_kube(self.cluster, self.node, self.remote).await?;
             seen.calico_name = or_default(self.remote.on(name).lossy_text(Path::new(CALICO_NAME)).await)?;
         }

@@ -37,7 +37,15 @@ impl HostModel {
         let keys = cluster.layouts.keys();
         let given = Files::read(remote, host, keys.paths()).await?;
         let keys = keys.existing(|path| given.get(path).is_some());
-        let sources = Sources { keys: &keys, components: &components, etcd: etcd.as_ref(), apiserver, kubelet, likely };
+        let sources = Sources {
+            keys: &keys,
+            components: &components,
+            etcd: etcd.as_ref(),
+            apiserver,
+            kubelet,
+            likely,
+            is_external: cluster.has_external_etcd(),
+        };
         let files = Files::read(remote, host, sources.candidates()).await?;
         let layout = Layout { etcd: sources.etcd(&files), kube: sources.kube(&files) };
         Ok(Self { components, layout, etcd })
@@ -93,6 +101,8 @@ struct Sources<'a> {
     apiserver: Option<&'a Component>,
     kubelet: Option<&'a Component>,
     likely: &'a Layout,
+    /// Whether etcd and the apiserver are on different hosts.
+    is_external: bool,
 }
 
 /// The order of the sources, for all values.
@@ -152,7 +162,8 @@ impl Sources<'_> {
     }
 
     fn etcd_pki(&self) -> PathBuf {
-        choose(self.keys.etcd.pki.as_ref(), dir_of(self.etcd, "cert-file"), &self.likely.etcd.pki)
+        let of_client = if self.is_external { dir_of(self.apiserver, "etcd-cafile") } else { None };
+        choose(self.keys.etcd.pki.as_ref(), dir_of(self.etcd, "cert-file").or(of_client), &self.likely.etcd.pki)
     }
 
     fn etcd_runs(&self) -> EtcdRuns {
@@ -244,6 +255,8 @@ impl Sources<'_> {
         // No flag names the certificate of etcdctl. Without one, that of the apiserver serves.
         let client = match pair_of(self.apiserver, "etcd-certfile", "etcd-keyfile") {
             _ if self.etcd_runs() == EtcdRuns::Unit && files.get(&usual.client.cert).is_some() => usual.client.clone(),
+            // A member is a client of the others.
+            None if self.is_external => self.named_peer().unwrap_or_else(|| likely.client.clone()),
             named => named.unwrap_or_else(|| likely.client.clone()),
         };
         EtcdFiles {

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use super::{certificates, components};
 use crate::{
     cluster::{Cluster, EtcdPair, Layout, Node, Role},
+    formats::hosts_file,
     inspect::balancers::KEEPALIVED_CONF,
     remote::{Look, script::processes::Program},
 };
@@ -66,6 +67,7 @@ pub(in crate::inspect) fn usual_looks(cluster: &Cluster, node: &Node) -> Vec<Loo
         Look::ListTree { dir: etcd.dir.clone() },
         secret(etcd.ca_key()),
         file(CALICO_NAME.into()),
+        file(hosts_file::PATH.into()),
         secret(KEEPALIVED_CONF[0].into()),
     ]);
     looks
@@ -82,7 +84,7 @@ pub(in crate::inspect) fn needed_programs(cluster: &Cluster, node: &Node) -> Vec
     };
     let mut names: Vec<String> = names.split_whitespace().map(str::to_owned).collect();
     // In a static pod, etcd's programs are in its container.
-    if role == Role::Existing && !etcd.is_pod() && cluster.etcd_hosts.is_empty() {
+    if role == Role::Existing && !etcd.is_pod() && !cluster.has_external_etcd() {
         names.extend(["etcd", "etcdctl"].map(|p| etcd.bin.join(p).display().to_string()));
     }
     if role == Role::New && cluster.set_hostname {

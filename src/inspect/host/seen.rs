@@ -106,6 +106,8 @@ pub struct HostSeen {
     pub kubelet: Option<String>,
     /// Content of Calico's file with the node name. Only read on existing masters.
     pub calico_name: Option<String>,
+    /// Whether `/etc/hosts` has a marked block with this host. Only read on existing masters.
+    pub has_block_of_hosts: bool,
     /// Keys of CAs that the components trust. Not read on new masters.
     pub ca_keys: Vec<PathBuf>,
     /// Fingerprints of the public keys of those. Only read if a CA file has several certificates.

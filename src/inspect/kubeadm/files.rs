@@ -2,7 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::{cluster::KubeLayout, remote::script::processes::Program};
+use crate::{
+    cluster::{KubeLayout, Layout},
+    remote::script::processes::Program,
+};
 
 /// Files in the certificate directory that all masters share. If one of them is missing, kubeadm creates a new CA without
 /// a warning.
@@ -44,6 +47,21 @@ pub fn manifest(kube: &KubeLayout, program: Program) -> PathBuf {
 pub fn created(kube: &KubeLayout) -> Vec<PathBuf> {
     let pairs = OWN.iter().flat_map(|name| ["crt", "key"].map(|ending| kube.pki.join(format!("{name}.{ending}"))));
     KUBECONFIGS.iter().map(|name| kube.dir.join(name)).chain(pairs).collect()
+}
+
+/// Those of [`SHARED`] that a master has.
+pub fn shared_names(layout: &Layout) -> Vec<&'static str> {
+    SHARED.into_iter().filter(|name| layout.etcd.is_pod() || !name.starts_with("etcd/")).collect()
+}
+
+/// The paths of [`shared_names`].
+pub fn shared_files(layout: &Layout) -> Vec<PathBuf> {
+    shared_names(layout).iter().map(|name| layout.kube.pki.join(name)).collect()
+}
+
+/// Whether kubeadm has this file only if it also runs etcd.
+pub fn is_for_etcd(kube: &KubeLayout, path: &Path) -> bool {
+    path.strip_prefix(&kube.pki).is_ok_and(|name| name.to_string_lossy().contains("etcd"))
 }
 
 /// Whether each master of kubeadm has this file.

@@ -8,7 +8,9 @@ mod sans;
 mod settings;
 mod setup;
 
-pub use files::{SHARED, TRUST_STORES, created, is_of_kubeadm, is_trust_store, manifest};
+pub use files::{
+    SHARED, TRUST_STORES, created, is_for_etcd, is_of_kubeadm, is_trust_store, manifest, shared_files, shared_names,
+};
 pub use kubelet::KubeletSettings;
 pub use pods::{CONTROL_PLANE, is_compared_flag, is_system_mount};
 pub use settings::{Settings, kubelet_config};

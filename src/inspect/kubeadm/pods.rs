@@ -147,6 +147,14 @@ impl Settings {
                 pod.flag("service-account-issuer", &format!("https://kubernetes.default.svc.{domain}"));
                 pod.flag("service-cluster-ip-range", services);
                 pod.flag("secure-port", &api_port.to_string());
+                for (flag, key) in
+                    [("etcd-cafile", "caFile"), ("etcd-certfile", "certFile"), ("etcd-keyfile", "keyFile")]
+                {
+                    let Some(path) = text(&self.all["etcd"]["external"][key]).map(Path::new) else { continue };
+                    pod.flag(flag, &path.to_string_lossy());
+                    let dir = path.parent().filter(|dir| !dir.starts_with(pki));
+                    pod.volumes.extend(dir.map(|dir| (flag, dir.display().to_string())));
+                }
                 if self.extra_args(component).iter().all(|(name, _)| *name != "authorization-config") {
                     pod.flag("authorization-mode", "Node,RBAC");
                 }

@@ -100,7 +100,7 @@ impl SetupReader<'_> {
         )?;
         let is_obstacle = |listener: &(u16, String)| {
             let (port, program) = listener;
-            let is_pod = program.starts_with("kube-") || program == "etcd";
+            let is_pod = program.starts_with("kube-") || (program == "etcd" && self.cluster.layout(node).etcd.is_pod());
             let is_left = is_pod && !manifests.iter().any(|name| name.starts_with(program));
             source.listeners.iter().any(|(needed, _)| needed == port)
                 && (is_left || !source.listeners.contains(listener))
@@ -111,7 +111,10 @@ impl SetupReader<'_> {
     async fn unreachable(&self, node: &Node) -> Result<Vec<Unreachable>, RemoteError> {
         let ports = self.cluster.ports;
         let members = self.observed.etcd.iter().flat_map(|seen| &seen.members).filter(|member| member.healthy());
-        let peers = members.filter_map(|member| Some(host_and_port(member.peer_urls.first()?, ports.etcd_peer)));
+        let peers = members.filter_map(|member| {
+            let urls = if self.cluster.has_etcd(node) { &member.peer_urls } else { &member.client_urls };
+            Some(host_and_port(urls.first()?, ports.etcd_peer))
+        });
         let current = self.settings.endpoint.as_ref().map(|name| host_and_port(&format!("https://{name}"), ports.api));
         let wanted = self.cluster.endpoint.as_ref().map(|wanted| (wanted.host.clone(), wanted.port));
         // An endpoint that is not set yet has its own test, from all nodes.

@@ -38,7 +38,7 @@ pub(super) fn paragraph(cluster: &Cluster, observed: &Observed, now: i64, width:
 fn hosts(cluster: &Cluster, observed: &Observed) -> String {
     let masters = &cluster.masters;
     // An entry with `remove: true` can stay in the file after its removal.
-    let leaving = masters.remove.iter().filter(|node| observed.member(cluster, node).is_some()).count();
+    let leaving = masters.remove.iter().filter(|node| observed.is_part(cluster, node)).count();
     let mut parts = vec![tr!("{n} master" | "{n} masters" % masters.keep.len() + leaving)];
     if leaving > 0 {
         parts.push(tr!("{count} to remove", count = leaving));

@@ -37,13 +37,15 @@ const SET_BY_KUBEADM: [&str; 5] = [
 const PROVIDER_ID: &str = "provider-id";
 const NODE_LABELS: &str = "node-labels";
 const KUBELET: &str = "kubelet";
+/// The configuration file that kubeadm writes for kubelet.
+pub(super) const KUBEADM_CONFIG: &str = "/var/lib/kubelet/config.yaml";
 
 /// The files of a new master, in the order in which it needs them.
 #[derive(Debug, Clone, Default)]
 pub struct Blueprint {
     /// What the pods and kubelet read, and the directories into which they write.
     pub inputs: Vec<Wanted>,
-    /// Drop-ins and environment files of kubelet.
+    /// Drop-ins and environment files of kubelet, and a configuration file that kubeadm does not write.
     pub unit_parts: Vec<Wanted>,
     /// Manifests of the control plane, and of the pods without which it does not start.
     pub first_pods: Vec<Wanted>,
@@ -103,6 +105,7 @@ impl Blueprint {
         let mut draft = Draft { model, states, blueprint: Self::default() };
         draft.add_inputs();
         draft.add_pods(|program| manifest(kube, program));
+        draft.blueprint.unknown.retain(|program| *program != Program::Etcd || cluster.layout(node).etcd.is_pod());
         draft.add_unit_parts(&own_parts);
         draft.add_kubelet_settings(&own_parts);
         let mut blueprint = draft.blueprint;
@@ -306,10 +309,18 @@ impl Draft<'_> {
         if let Some((path, config)) = &setup.kubelet_config {
             let is_id = |line: &&str| line.starts_with("providerID:") && !line.trim_end().ends_with("\"\"");
             has_id |= config.lines().any(|line| is_id(&line));
-            let text: String = config.split_inclusive('\n').filter(|line| !is_id(line)).collect();
+            // In other files, a value with this name can be a virtual IP.
+            let with_address =
+                |line: &str| if line.starts_with("address:") { self.model.renaming.own(line) } else { line.to_owned() };
+            let text: String = config.split_inclusive('\n').filter(|line| !is_id(line)).map(with_address).collect();
             let theirs: Vec<_> =
                 peers.iter().filter_map(|peer| Some(peer.kubelet_config.as_ref()?.1.as_str())).collect();
-            self.blueprint.kubelet_config = self.convert(KUBELET, (path, path), &text, &theirs);
+            let wanted = self.convert(KUBELET, (path, path), &text, &theirs);
+            if path == Path::new(KUBEADM_CONFIG) {
+                self.blueprint.kubelet_config = wanted;
+            } else {
+                self.blueprint.unit_parts.extend(wanted);
+            }
         }
         if has_id {
             let path = extra_flags(own).map_or(Path::new(EXTRA_FLAGS[0]), PathBuf::as_path);

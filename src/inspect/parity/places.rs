@@ -7,7 +7,7 @@ use std::{
 
 use crate::{
     cluster::{Installed, Layout},
-    inspect::kubeadm::{TRUST_STORES, is_of_kubeadm},
+    inspect::kubeadm::{TRUST_STORES, is_for_etcd, is_of_kubeadm},
 };
 
 /// Files and directories of the system, its packages and its daemons.
@@ -91,7 +91,10 @@ pub(super) fn place(layout: &Layout, path: &Path) -> Place {
     let Layout { etcd, kube } = layout;
     let is_in = |dirs: &[&str]| dirs.iter().any(|dir| path.starts_with(dir));
     let is_known = match kube.installed {
-        Installed::Kubeadm => is_of_kubeadm(kube, path),
+        Installed::Kubeadm if etcd.is_pod() => is_of_kubeadm(kube, path),
+        Installed::Kubeadm => {
+            etcd.files.all().any(|own| own == path) || (is_of_kubeadm(kube, path) && !is_for_etcd(kube, path))
+        }
         // Certificates and keys have checks of their own.
         Installed::Copies => has_extension(path, &["pem", "crt", "key", "pub"]),
     };

@@ -7,7 +7,7 @@ use super::{
     setup::{blanking, staying},
 };
 use crate::{
-    cluster::{Cluster, EtcdRuns, HostName, Installed, Node, Role},
+    cluster::{Cluster, HostName, Installed, Node, Role},
     formats::flags::Flags,
     inspect::{
         Observed, POD_PROGRAMS,
@@ -43,7 +43,7 @@ pub struct Outlook {
 
 /// Does not read anything again that `remote` has cached. `api` is the apiserver that has listed the nodes.
 pub async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed, api: Option<&KubeLook>) -> Parity {
-    let can_join = cluster.installed() == Installed::Kubeadm && cluster.etcd_runs() == EtcdRuns::StaticPod;
+    let can_join = cluster.installed() == Installed::Kubeadm;
     let is_new = |node: &&Node| node.role == Role::New || cluster.unfinished.contains(&node.name);
     let new = cluster.masters.target().filter(is_new);
     let new: Vec<_> = new.filter(|node| can_join && observed.host(&node.name).is_some()).collect();
@@ -111,7 +111,9 @@ fn by_hand(
             found.insert(program.name(), settings.unknown_in(&file.text, cluster.ports.api));
         }
     }
-    if let Some((plain, (_, config))) = plain_kubelet.zip(model.kubelet_config.as_ref()) {
+    if let Some((plain, (path, config))) = plain_kubelet.zip(model.kubelet_config.as_ref())
+        && path.as_os_str() == super::blueprint::KUBEADM_CONFIG
+    {
         found.insert(Program::Kubelet.name(), changed_settings(plain, config));
     }
     found.retain(|_, names| !names.is_empty());

@@ -195,7 +195,7 @@ pub(super) fn no_source() -> Finding {
 }
 
 pub(super) fn no_survivor(cluster: &Cluster) -> Finding {
-    if !cluster.etcd_hosts.is_empty() {
+    if cluster.has_external_etcd() {
         let what = trs!("banister cannot restore an etcd on hosts of its own");
         return finding(
             Code::RestoreNoMaster,

@@ -76,7 +76,16 @@ fn keep_old(backup: Option<&Path>) -> String {
 /// The checksum rejects incomplete content: a broken connection ends `cat` early. If everyone can write the old file,
 /// another user may have changed it already, so the script fails and a person must check the file.
 pub fn write_file(path: &Path, mode: u32, owner: &Owner, sha256: &str, backup: Option<&Path>) -> String {
-    new_file(path, mode, owner, sha256, backup) + "\nmv -fT -- new \"../$n\"\n" + LABEL
+    new_file(path, mode, owner, sha256, backup) + "\n" + rename(path) + "\n" + LABEL
+}
+
+/// Gives `new` its name. On a host that is a container, `/etc/hosts` is a mount, which no rename can replace.
+fn rename(path: &Path) -> &'static str {
+    if path == Path::new("/etc/hosts") {
+        r#"if grep -q " $f " /proc/self/mounts; then cat new > "../$n"; else mv -fT -- new "../$n"; fi"#
+    } else {
+        r#"mv -fT -- new "../$n""#
+    }
 }
 
 /// [`write_file`] before its rename: the file is `new` in the current directory.
@@ -92,9 +101,10 @@ pub fn new_file(path: &Path, mode: u32, owner: &Owner, sha256: &str, backup: Opt
 /// Renames the backup after the restore, so that the next procedure backs up the file again.
 pub fn restore_file(path: &Path, backup: &Path) -> String {
     let f = qp(path);
+    let rename = rename(path);
     let b = qp(backup);
     format!(
-        "set -eu\numask 077\n{REAL}\n{TARGET}\nb={b}\nif [ -e \"$b\" ]; then\n  target {f}\n  fresh\n  cp -a -- \"$b\" new\n  sync\n  mv -fT -- new \"../$n\"\n  mv -f -- \"$b\" \"$b.restored\"\nelif [ -e \"$b.absent\" ]; then\n  real {f}\n  if [ -d \"${{f%/*}}/\" ]; then target {f}; rm -f -- \"$n\"; fi\n  rm -f -- \"$b.absent\"\nelse\n  echo \"no backup at $b\" >&2\n  exit {NOT_THERE}\nfi"
+        "set -eu\numask 077\n{REAL}\n{TARGET}\nb={b}\nif [ -e \"$b\" ]; then\n  target {f}\n  fresh\n  cp -a -- \"$b\" new\n  sync\n  {rename}\n  mv -f -- \"$b\" \"$b.restored\"\nelif [ -e \"$b.absent\" ]; then\n  real {f}\n  if [ -d \"${{f%/*}}/\" ]; then target {f}; rm -f -- \"$n\"; fi\n  rm -f -- \"$b.absent\"\nelse\n  echo \"no backup at $b\" >&2\n  exit {NOT_THERE}\nfi"
     )
 }
 

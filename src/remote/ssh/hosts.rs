@@ -61,7 +61,7 @@ impl SshRemote {
         Self {
             shared: Arc::new(shared),
             hosts,
-            removed: cluster.masters.remove.iter().map(|node| node.name.clone()).collect(),
+            removed: cluster.removed_hosts().map(|node| node.name.clone()).collect(),
         }
     }
 

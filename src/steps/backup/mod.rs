@@ -1,6 +1,7 @@
 //! Backups of the existing masters: before a procedure changes them, and those of `banister backup`.
 
 pub mod clean;
+pub mod external;
 pub mod files;
 mod needed;
 pub mod prune;

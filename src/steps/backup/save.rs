@@ -114,7 +114,7 @@ async fn access(cx: &Ctx, node: &Node) -> Result<EtcdctlAccess> {
 
 /// Reads the files of all masters into `contents`, and warns about those that are missing.
 async fn read_masters(cx: &Ctx, contents: &mut Contents, plan: &mut Plan) -> Result<Vec<Master>> {
-    let nodes: Vec<_> = cx.cluster.masters.keep.iter().chain(&cx.cluster.etcd_hosts).collect();
+    let nodes: Vec<_> = cx.cluster.masters.keep.iter().chain(&cx.cluster.etcd_hosts.keep).collect();
     let reads: Vec<_> = nodes.iter().map(|node| Saved::read(&cx.cluster, &cx.remote, &cx.observed, node)).collect();
     let mut masters = Vec::new();
     for (node, saved) in nodes.iter().zip(try_join_all(reads).await?) {

@@ -12,10 +12,11 @@ use crate::{
     remote::{SecretBytes, kube::ApiAt},
     steps::{
         context::cannot_edit,
-        etcd::members::{client_urls, stale_urls, with_all_members},
+        etcd::members::{client_urls, stale_urls, with_all_members, with_member_lists},
         prelude::*,
     },
 };
+use std::collections::BTreeMap;
 
 pub const SECRET: About = About::new("calico.secret", Risk::Reversible, EtcdNeed::CanLoseOne);
 pub const ENDPOINTS: About = About::new("calico.endpoints", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -61,6 +62,8 @@ pub struct MemberLists {
     at: ApiAt,
     /// The member list in the ConfigMap; `None` if there is none.
     list: Option<String>,
+    /// New texts of its other entries that have an old list, such as the settings of the CNI plugin.
+    further: BTreeMap<String, String>,
     stale: Vec<StaleFile>,
 }
 
@@ -102,7 +105,7 @@ async fn check_settings(cx: &Ctx, masters: &MasterList, node: &Node) -> Result<V
     let who = cx.who_among(masters, node);
     let mut words = stale_urls(&cx.cluster, masters);
     if node.role != Role::Worker {
-        words.extend(masters.serving.iter().map(|n| n.address.to_string()));
+        words.extend(masters.members(&cx.cluster).serving.iter().map(|n| n.address.to_string()));
     }
     let found = cx.on(host).mentions(SETTINGS.map(PathBuf::from).to_vec(), Vec::new(), words).await?;
     let mut stale = Vec::new();
@@ -112,6 +115,7 @@ async fn check_settings(cx: &Ctx, masters: &MasterList, node: &Node) -> Result<V
         let after = match with_every_member(text, &who, &who.new_master) {
             // Neither JSON nor YAML, so it is not a settings file of Calico.
             Err(EditError::Unreadable(_)) => continue,
+            _ if cx.cluster.has_external_etcd() => with_member_lists(&cx.cluster, masters, text),
             after => after.map_err(cannot_edit(host, &path))?,
         };
         let after =
@@ -204,15 +208,20 @@ impl StepOn<Cluster> for UpdateEndpoints {
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<MemberLists> {
         let (at, api) = cx.kube().await?;
         let config = api.find(&cx.calico().configmap_path()).await?;
+        let updated = |(name, text): (&String, &serde_json::Value)| {
+            let after = with_member_lists(&cx.cluster, &self.0, text.as_str()?);
+            (name != ENTRY && *text != after).then(|| (name.clone(), after))
+        };
+        let further = config.iter().filter_map(|map| map["data"].as_object()).flatten().filter_map(updated).collect();
         let list = config.and_then(|c| c["data"][ENTRY].as_str().map(str::to_owned));
         let stale = if list.is_some() { find_stale_files(cx, &self.0).await? } else { Vec::new() };
-        Ok(MemberLists { at, list, stale })
+        Ok(MemberLists { at, list, further, stale })
     }
 
     fn probe(&self, cx: &Ctx, _: &Cluster, seen: &MemberLists) -> Probe {
         let Some(list) = &seen.list else { return Probe::Done(crate::lang::words(NONE).into()) };
-        let config_map =
-            (with_all_members(&cx.cluster, &self.0, list) != *list).then(|| trs!("the ConfigMap").to_owned());
+        let config_map = (with_all_members(&cx.cluster, &self.0, list) != *list || !seen.further.is_empty())
+            .then(|| trs!("the ConfigMap").to_owned());
         let files = seen.stale.iter().map(|f| format!("{}:{}", f.host, f.path.display()));
         let stale: Vec<_> = config_map.into_iter().chain(files).collect();
         if !stale.is_empty() {
@@ -221,7 +230,7 @@ impl StepOn<Cluster> for UpdateEndpoints {
         Probe::Done(tr!(
             "ConfigMap {configmap} and Calico's files on the masters list all {members} members",
             configmap = cx.calico().configmap,
-            members = self.0.listed().count()
+            members = self.0.members(&cx.cluster).listed().count()
         ))
     }
 
@@ -229,14 +238,14 @@ impl StepOn<Cluster> for UpdateEndpoints {
         &self,
         cx: &Ctx,
         _: &Cluster,
-        MemberLists { at, list, stale }: MemberLists,
+        MemberLists { at, list, further, stale }: MemberLists,
         plan: &mut Plan,
     ) -> Result<()> {
         let calico = cx.calico();
         plan.note(trs!("Secret values in these files are hidden in the diff and do not change"));
         let list = list.unwrap_or_default();
         let endpoints = with_all_members(&cx.cluster, &self.0, &list);
-        if endpoints != list {
+        if endpoints != list || !further.is_empty() {
             save(plan, cx, &at, &ENDPOINTS, "configmap", &calico.configmap, calico.configmap_path());
             plan.undo(restart_pods(cx, &at));
             plan.view.diffs.push(FileDiff {
@@ -246,7 +255,7 @@ impl StepOn<Cluster> for UpdateEndpoints {
                 after: endpoints.replace(',', ",\n"),
                 whole: None,
             });
-            plan.add(SetEndpoints { at, calico, endpoints });
+            plan.add(SetEndpoints { at, calico, endpoints, further });
         }
         for StaleFile { host, path, before, shown, after } in stale {
             let edit = cx.overwrite(&ENDPOINTS, &host, &path, Content::Secret(after)).await?;

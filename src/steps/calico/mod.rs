@@ -2,4 +2,5 @@
 
 pub mod endpoints;
 pub mod pods;
+pub mod reach;
 pub mod secret;

@@ -18,7 +18,7 @@ fn cert_at<'a>(seen: &'a HostSeen, path: &Path) -> Option<&'a CertInfo> {
 
 /// The CA that most masters and etcd hosts have in this file. If several are equally frequent, the first one.
 fn usual_ca(cx: &Ctx, path: fn(&Layout) -> PathBuf) -> Option<&CertInfo> {
-    let hosts = cx.cluster.masters.keep.iter().chain(&cx.cluster.etcd_hosts);
+    let hosts = cx.cluster.masters.keep.iter().chain(&cx.cluster.etcd_hosts.keep);
     let all: Vec<_> = hosts.filter_map(|node| cert_at(cx.observed.host(&node.name)?, &path(cx.layout(node)))).collect();
     let count = |ca: &&CertInfo| all.iter().filter(|other| other.key_fingerprint == ca.key_fingerprint).count();
     all.iter().copied().rev().max_by_key(count)
@@ -58,7 +58,7 @@ impl Foreign {
     /// The context without these hosts, so that no step changes them.
     pub fn leave_out(&self, cx: &Ctx) -> Ctx {
         let mut cluster = (*cx.cluster).clone();
-        for hosts in [&mut cluster.masters.keep, &mut cluster.etcd_hosts, &mut cluster.workers] {
+        for hosts in [&mut cluster.masters.keep, &mut cluster.etcd_hosts.keep, &mut cluster.workers] {
             hosts.retain(|node| !self.0.contains(node));
         }
         Ctx { cluster: cluster.into(), ..cx.clone() }

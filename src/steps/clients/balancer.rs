@@ -26,7 +26,7 @@ const CLIENTS: usize = 3;
 /// Hosts whose kubeconfig leads to the load balancer. Empty if each node has a proxy of its own, or uses one master, or
 /// if [other steps](crate::steps::balancers) change the whole way to the apiservers.
 pub fn clients(cx: &Ctx) -> Vec<ApiAt> {
-    if cx.observed.balancers.is_whole_way() {
+    if cx.observed.balancers.is_whole_way() || cx.has_unused_endpoint() {
         return Vec::new();
     }
     if cx.cluster.installed() == Installed::Kubeadm {

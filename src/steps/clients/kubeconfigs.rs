@@ -1,19 +1,20 @@
-//! Finds the kubeconfigs on the masters that lead to a removed one. Each gets the apiserver on its own host.
+//! Finds the kubeconfigs that lead to a removed master. A master gets its own apiserver, and a worker its proxy.
+//! Where no node depends on kubeadm's endpoint, that moves to another master, too.
 
 use std::collections::BTreeSet;
 
-use futures::future::try_join_all;
+use futures::{StreamExt, TryStreamExt, stream};
 
 use crate::{
-    cluster::{ApiEndpoint, url},
+    cluster::{ApiEndpoint, Role, url},
     formats::kubeconfig::replace_url,
     inspect::{
-        api_in,
-        endpoint::{ApiMap, MapSeen},
+        SIDE_BY_SIDE, api_in,
+        endpoint::{ApiMap, MapSeen, nodes_have_proxies},
     },
     remote::{FileError, SecretBytes},
     steps::{
-        kubeadm::endpoint::{check_nodes_without_login, is_pending},
+        kubeadm::endpoint::{check_nodes_without_login, is_pending, maps::Maps},
         prelude::*,
     },
 };
@@ -68,7 +69,8 @@ fn check_maps(maps: &[MapSeen], urls: &[String]) -> Option<Finding> {
 async fn find_stale(cx: &Ctx, node: &Node, urls: &[String]) -> Result<Vec<Stale>> {
     let kube = &cx.layout(node).kube;
     let roots = vec![kube.dir.clone(), "/root/.kube".into()];
-    let found = cx.on(&node.name).mentions(roots, vec![kube.pki.clone()], urls.to_vec()).await?;
+    let found =
+        cx.on(&node.name).mentions(roots, vec![kube.pki.clone(), "/root/.kube/cache".into()], urls.to_vec()).await?;
     let mut stale = Vec::new();
     for path in found {
         let api = api_in(&cx.remote, &node.name, &path)
@@ -100,6 +102,7 @@ async fn find_users(cx: &Ctx, node: &Node, urls: &[String], stale: &[Stale]) -> 
 #[derive(Default)]
 pub struct StaleKubeconfigs {
     stale: Vec<Stale>,
+    maps: Vec<MapSeen>,
     /// Blockers: clients of a removed master that banister cannot change.
     findings: Vec<Finding>,
     /// Whether an earlier step sets a new endpoint. It is unknown before then what is left.
@@ -120,15 +123,24 @@ impl StepOn<Cluster> for Kubeconfigs {
             return Ok(StaleKubeconfigs { follows: true, ..StaleKubeconfigs::default() });
         }
         let urls = stale_urls(cx, &maps);
-        let masters = if urls.is_empty() { Vec::new() } else { cx.answering().collect() };
-        let stale: Vec<_> =
-            try_join_all(masters.iter().map(|node| find_stale(cx, node, &urls))).await?.into_iter().flatten().collect();
-        let mut findings = try_join_all(masters.iter().map(|node| find_users(cx, node, &urls, &stale))).await?.concat();
-        findings.extend(check_maps(&maps, &urls));
+        let mut hosts =
+            if urls.is_empty() { Vec::new() } else { cx.answering().chain(cx.answering_workers()).collect() };
+        let searches: Vec<_> = hosts.iter().map(|node| find_stale(cx, node, &urls)).collect();
+        let stale: Vec<_> = stream::iter(searches).buffered(SIDE_BY_SIDE).try_concat().await?;
+        hosts.retain(|node| node.role != Role::Worker || stale.iter().any(|file| file.node == **node));
+        let searches: Vec<_> = hosts.iter().map(|node| find_users(cx, node, &urls, &stale)).collect();
+        let mut findings: Vec<_> = stream::iter(searches).buffered(SIDE_BY_SIDE).try_concat().await?;
+        if !nodes_have_proxies(&cx.cluster, &cx.observed, &maps) {
+            findings.extend(check_maps(&maps, &urls));
+        }
+        let maps = maps
+            .into_iter()
+            .filter(|seen| seen.endpoint.as_ref().is_some_and(|endpoint| urls.contains(&endpoint.url())))
+            .collect();
         if let Some(api) = &api {
             findings.extend(check_nodes_without_login(cx, api).await?);
         }
-        Ok(StaleKubeconfigs { stale, findings, follows: false })
+        Ok(StaleKubeconfigs { stale, maps, findings, follows: false })
     }
 
     fn follows(&self, _: &Ctx, seen: &Self::State) -> bool {
@@ -139,19 +151,24 @@ impl StepOn<Cluster> for Kubeconfigs {
         self.blockers_now(cx, cluster).await
     }
 
-    fn probe(&self, _: &Ctx, _: &Cluster, StaleKubeconfigs { stale, findings, follows }: &Self::State) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, StaleKubeconfigs { stale, maps, findings, follows }: &Self::State) -> Probe {
         if *follows {
             return Probe::Done(tr!("the new endpoint comes first"));
         }
         if !findings.is_empty() {
             return Probe::Blocked(findings.clone());
         }
-        if stale.is_empty() {
+        if stale.is_empty() && maps.is_empty() {
             return Probe::Done(tr!("no kubeconfig on the masters leads to a removed one"));
         }
         Probe::Todo(tr!(
             "files to write: {stale}",
-            stale = join(stale.iter().map(|file| format!("{}:{}", file.node.name, file.path.display())))
+            stale = join(
+                stale
+                    .iter()
+                    .map(|file| format!("{}:{}", file.node.name, file.path.display()))
+                    .chain(maps.iter().map(|seen| seen.map.name.to_owned()))
+            )
         ))
     }
 
@@ -164,12 +181,22 @@ impl StepOn<Cluster> for Kubeconfigs {
         &self,
         cx: &Ctx,
         _: &Cluster,
-        StaleKubeconfigs { stale, .. }: Self::State,
+        StaleKubeconfigs { stale, maps, .. }: Self::State,
         plan: &mut Plan,
     ) -> Result<()> {
+        let heir = ApiEndpoint::at(cx.source().address, cx.cluster.api_port(cx.source()));
+        for seen in &maps {
+            let maps = Maps::open(cx, &ABOUT).await?;
+            plan.undo(maps.restore(seen.map));
+            maps.set(seen, &heir, plan).await?;
+        }
         for Stale { node, path, url: old } in stale {
             let host = &node.name;
-            let own = url(node.address, cx.cluster.api_port(&node));
+            let own = match cx.observed.host(host).and_then(|seen| seen.api.as_ref()) {
+                _ if node.role != Role::Worker => url(node.address, cx.cluster.api_port(&node)),
+                Some(api) if api.is_on(node.address) => api.url.clone(),
+                _ => cx.cluster.endpoint.as_ref().unwrap_or(&heir).url(),
+            };
             let content = with_server(host, &path, &cx.on(host).need_secret(&path).await?, [&old, &own])?;
             let edit = cx.overwrite(&ABOUT, host, &path, content).await?;
             // The other lines have keys.

@@ -21,6 +21,16 @@ impl MasterList {
         Self { serving: masters.keep.clone(), new: masters.add.clone(), gone: masters.remove.clone() }
     }
 
+    /// The hosts of the members that go with these masters.
+    #[must_use]
+    pub fn members(&self, cluster: &Cluster) -> Self {
+        if !cluster.has_external_etcd() {
+            return self.clone();
+        }
+        let hosts = &cluster.etcd_hosts;
+        Self { serving: hosts.keep.clone(), new: hosts.add.clone(), gone: hosts.remove.clone() }
+    }
+
     pub fn listed(&self) -> impl Iterator<Item = &Node> + Clone {
         self.serving.iter().chain(&self.new)
     }
@@ -73,3 +83,9 @@ pub const EARLY: Kinds =
     kinds(["leave.dead-proxies", "leave.dead-apiserver", "leave.dead-calico", "leave.dead-calico-pods"]);
 pub const LATE: Kinds = kinds(["leave.proxies", "leave.apiserver", "leave.calico", "leave.calico-pods"]);
 pub const CONF: About = etcd::conf::ABOUT.renamed("leave.etcd-conf");
+
+/// For a change of members that needs no other certificate of the apiservers.
+pub const MEMBERS_EARLY: About = control_plane::rollout::ABOUT.renamed("leave.dead-members");
+pub const MEMBERS_APISERVER: About = control_plane::rollout::ABOUT.renamed("members.apiserver");
+pub const MEMBERS_CALICO: About = calico::endpoints::ENDPOINTS.renamed("members.calico");
+pub const MEMBERS_PODS: About = calico::pods::ABOUT.renamed("members.calico-pods");

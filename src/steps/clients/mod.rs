@@ -2,6 +2,7 @@
 
 pub mod balancer;
 pub mod kubeconfigs;
+pub mod leftovers;
 pub mod lists;
 pub mod proxies;
 pub(super) mod worker_proxy;

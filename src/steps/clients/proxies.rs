@@ -57,7 +57,7 @@ fn reloads(cx: &Ctx, list: &MasterList, todo: &[WorkerProxy]) -> bool {
 
 /// Adds the actions for the workers `todo`.
 fn update(cx: &Ctx, list: &MasterList, plan: &mut Plan, todo: &[WorkerProxy]) {
-    let all = proxied(cx).len();
+    let all = proxied(cx, list).len();
     let settings = Arc::new(ProxySettings { workers: all, deadline: ANSWERS, reloads: reloads(cx, list, todo) });
     let up_to_date = all - todo.len();
     let updates = todo.iter().zip(up_to_date + 1..).map(|(worker, number)| UpdateProxy {
@@ -204,7 +204,7 @@ impl StepOn<Cluster> for Proxies {
     }
 
     async fn verify(&self, cx: &Ctx, _: &Cluster, _: Self::State, _: String) -> Result<Vec<String>> {
-        let seen = proxied(cx).len();
+        let seen = proxied(cx, &self.0).len();
         Ok(vec![
             tr!("{seen} of {seen} workers: the proxy uses the new file", seen),
             tr!(

@@ -49,7 +49,7 @@ impl Listed {
         self.before != self.after
     }
 
-    fn of_nginx(cluster: &Cluster, list: &MasterList, text: &str) -> Result<Self, EditError> {
+    pub fn of_nginx(cluster: &Cluster, list: &MasterList, text: &str) -> Result<Self, EditError> {
         let port = cluster.ports.api;
         let spelled = |nodes: &[Node]| nodes.iter().map(|n| spellings(cluster, n, port)).collect::<Vec<_>>();
         let existing = spelled(&list.serving);
@@ -84,15 +84,16 @@ impl WorkerProxy {
     }
 }
 
-/// The workers whose kubelet connects to the API through a proxy.
-pub fn proxied(cx: &Ctx) -> Vec<Node> {
-    cx.observed.with_proxy(&cx.cluster).cloned().collect()
+/// The workers and serving masters whose kubelet connects to the API through a proxy. A new master gets its list with the proxy.
+pub fn proxied(cx: &Ctx, list: &MasterList) -> Vec<Node> {
+    let masters = if cx.observed.masters_have_proxy(&cx.cluster) { list.answering(cx).collect() } else { Vec::new() };
+    cx.observed.with_proxy(&cx.cluster).chain(masters).cloned().collect()
 }
 
 /// Reads the workers with a proxy in parallel. The results are in the order of the cluster file.
 pub async fn read_all(cx: &Ctx, list: &MasterList, client: &TlsClient) -> Vec<(Node, Result<WorkerProxy>)> {
     let mut seen = Vec::new();
-    for some in proxied(cx).chunks(AT_ONCE) {
+    for some in proxied(cx, list).chunks(AT_ONCE) {
         let workers = some.iter().map(|node| Worker { cx, list, client, node });
         let results = futures::future::join_all(workers.map(Worker::read).collect::<Vec<_>>()).await;
         seen.extend(some.iter().cloned().zip(results));
@@ -229,8 +230,9 @@ impl Worker<'_> {
         let Self { cx, node, .. } = self;
         let mut api = loopback(&cx.cluster);
         let mut names = DnsNames::default();
+        let like = if cx.added.contains(&node.name) { cx.source() } else { node };
         if let Some(own) =
-            cx.observed.host(&node.name).and_then(|seen| seen.api.as_ref()).filter(|own| own.is_on(node.address))
+            cx.observed.host(&like.name).and_then(|seen| seen.api.as_ref()).filter(|own| own.is_on(node.address))
         {
             let address = own.addresses.iter().copied().min_by_key(IpAddr::is_ipv6).unwrap_or(api.address);
             api = Target { address, port: own.port() };

@@ -2,7 +2,8 @@
 
 use crate::{
     actions::{apiserver::client_of, kube::Calico},
-    inspect::NodeSeen,
+    cluster::ApiEndpoint,
+    inspect::{NodeSeen, endpoint::nodes_have_proxies},
     remote::{
         kube::{ApiAt, KubeLook},
         tls::TlsClient,
@@ -37,6 +38,14 @@ impl Ctx {
             }
         }
         Err(errors.remove(0).into())
+    }
+
+    /// Whether kubeadm's endpoint is the address of one master, while each node has its own way to the API.
+    pub fn has_unused_endpoint(&self) -> bool {
+        let endpoints = &self.observed.endpoints;
+        let address = self.cluster.endpoint.as_ref().or(endpoints.configured()).and_then(ApiEndpoint::address);
+        self.cluster.masters.all().any(|master| Some(master.address) == address)
+            && nodes_have_proxies(&self.cluster, &self.observed, endpoints.all_maps())
     }
 
     pub fn calico(&self) -> Calico {

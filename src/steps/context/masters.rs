@@ -2,7 +2,12 @@
 
 use std::sync::Arc;
 
-use crate::{formats::new_master::Who, remote::etcd::Member, steps::prelude::*};
+use crate::{
+    cluster::{Installed, Role},
+    formats::new_master::Who,
+    remote::etcd::Member,
+    steps::prelude::*,
+};
 
 impl Ctx {
     /// The existing masters that answered the preflight check. It reports the others.
@@ -18,7 +23,40 @@ impl Ctx {
     /// The masters to remove whose host and etcd member answered the preflight check.
     pub fn living(&self) -> impl Iterator<Item = &Node> {
         let reached = self.cluster.masters.remove.iter().filter(|old| self.observed.host(&old.name).is_some());
-        reached.filter(|old| self.observed.member(&self.cluster, old).is_some_and(Member::healthy))
+        reached.filter(|old| self.observed.works(&self.cluster, old))
+    }
+
+    pub fn answering_workers(&self) -> impl Iterator<Item = &Node> {
+        self.cluster.workers.iter().filter(|node| self.observed.host(&node.name).is_some())
+    }
+
+    /// All hosts that answered the preflight check, and that the run does not remove.
+    pub fn staying_hosts(&self) -> impl Iterator<Item = &Node> {
+        self.cluster.hosts().filter(|node| node.role != Role::Removed && self.observed.host(&node.name).is_some())
+    }
+
+    /// Whether a new member gets certificates of its own. Copies of a master get those of the others, with more addresses.
+    pub fn has_own_certs(&self) -> bool {
+        self.cluster.installed() == Installed::Kubeadm || self.source().role == Role::Etcd
+    }
+
+    /// The same run for the steps that only concern an external etcd: its hosts take the place of the masters.
+    #[must_use]
+    pub fn of_etcd(&self) -> Self {
+        let mut cluster = (*self.cluster).clone();
+        cluster.masters = std::mem::take(&mut cluster.etcd_hosts);
+        let mut cx = Self { cluster: Arc::new(cluster), ..self.clone() };
+        let layout = cx.layout(cx.source()).clone();
+        Arc::make_mut(&mut cx.cluster).layouts.set_usual(layout);
+        cx
+    }
+
+    /// The same run while an external etcd has lost its dead members, and has no new ones yet.
+    #[must_use]
+    pub fn before_members_join(&self) -> Self {
+        let mut cluster = (*self.cluster).clone();
+        cluster.etcd_hosts.add.clear();
+        Self { cluster: Arc::new(cluster), ..self.with_backups_in("dead-members") }
     }
 
     /// The existing master that files are copied from. With kubeadm, that is the one most like the others. Otherwise it

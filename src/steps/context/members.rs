@@ -36,12 +36,12 @@ impl Ctx {
 
     /// Whether a member is that of a new master.
     pub fn is_joining(&self, member: &Member) -> bool {
-        self.cluster.masters.add.iter().any(|new| self.runs_on(member, new))
+        self.cluster.etcd().add.iter().any(|new| self.runs_on(member, new))
     }
 
     /// Whether a member is that of a master to remove.
     pub fn is_leaving(&self, member: &Member) -> bool {
-        self.cluster.masters.remove.iter().any(|old| self.runs_on(member, old))
+        self.cluster.etcd().remove.iter().any(|old| self.runs_on(member, old))
     }
 
     /// Whether etcd has no quorum only because new masters were added as voters and do not run yet.

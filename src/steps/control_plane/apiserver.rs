@@ -108,6 +108,10 @@ pub async fn find_down<'a>(
 /// Masters on which an nginx uses the apiserver's port. It can be the proxy of a former worker, and prevents the
 /// apiserver from starting.
 pub async fn port_taken(cx: &Ctx, list: &MasterList) -> Result<Vec<Finding>> {
+    // That one listens on another address.
+    if cx.observed.masters_have_proxy(&cx.cluster) {
+        return Ok(Vec::new());
+    }
     let ports = [cx.cluster.ports.api];
     let looks = list.hosts(cx).map(|n| cx.on(&n.name).facts(&ports, Vec::new()));
     let facts = futures::future::try_join_all(looks).await?;

@@ -46,7 +46,7 @@ pub struct ApiserverState {
     after: String,
     /// Flags that the process must have. The first one is `--etcd-servers`.
     flags: Vec<Flag>,
-    /// `None` without new masters: then the certificate stays.
+    /// `None` without new masters, and with kubeadm: then the certificate stays.
     certs: Option<Certs>,
     /// Required state of the process, and the current one: the first part that is missing, if any.
     goal: ApiserverUpdated,
@@ -185,7 +185,11 @@ impl StepOn<Node> for Rollout {
         let file = FlagFile::read(cx, host).await?;
         let (after, flags) =
             edit_flags(&cx.cluster, &self.0, &file.source, &file.text).map_err(cannot_edit(host, file.path()))?;
-        let certs = if self.0.new.is_empty() { None } else { Some(Certs::read(cx, host).await?) };
+        let certs = if self.0.new.is_empty() || cx.cluster.installed() == Installed::Kubeadm {
+            None
+        } else {
+            Some(Certs::read(cx, host).await?)
+        };
         let goal = ApiserverUpdated {
             host: host.clone(),
             port: own(&cx.cluster, node),
@@ -296,7 +300,8 @@ impl StepOn<Node> for Rollout {
 
     async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
         let seen = cx.membership().await?;
-        let mut findings: Vec<_> = self.0.new.iter().filter_map(|n| check_voter(cx, n, &seen)).collect();
+        let mut findings: Vec<_> =
+            self.0.members(&cx.cluster).new.iter().filter_map(|n| check_voter(cx, n, &seen)).collect();
         findings.extend(find_second_failure(node, &find_down(cx, self.0.answering(cx)).await?));
         Ok(findings)
     }

@@ -109,7 +109,7 @@ pub(super) fn is_in_trees(cx: &Ctx, path: &Path) -> bool {
 fn files_of_etcd(cx: &Ctx) -> impl Iterator<Item = &Path> {
     let layout = cx.layout(cx.source());
     let all = layout.etcd.files.all().map(PathBuf::as_path).chain([layout.etcd.flags_file()]);
-    all.filter(|path| path.starts_with(&layout.kube.dir))
+    all.filter(|path| !cx.cluster.has_external_etcd() && path.starts_with(&layout.kube.dir))
 }
 
 /// Whether etcd needs files in a directory that is replaced as a whole. That must happen before it starts.
@@ -151,7 +151,7 @@ pub(super) async fn find_special(cx: &Ctx, new_master: &Node) -> Result<Special>
 /// Whether the steps for etcd write this file on the new master. Its etcd runs with it.
 pub(super) fn is_of_etcd(cx: &Ctx, new_master: &Node, path: &Path) -> bool {
     let files = &cx.layout(new_master).etcd.files;
-    path != files.ca.key && files.all().any(|own| own == path)
+    cx.cluster.has_etcd(new_master) && path != files.ca.key && files.all().any(|own| own == path)
 }
 
 /// Paths of the text files on a host that contain the address or name of the source master.

@@ -39,6 +39,8 @@ const HELPERS: [&str; 9] = [
     "docker-proxy",
 ];
 
+/// Programs for the operator, which can be beside a kubelet outside of the search path.
+const CLIENTS: [&str; 3] = ["kubectl", "crictl", "calicoctl"];
 /// Units to copy together with a runtime, and the directories to search for them.
 const UNITS: [&str; 4] = ["docker.service", "docker.socket", "containerd.service", "crio.service"];
 const UNIT_DIRS: [&str; 3] = ["/etc/systemd/system", "/lib/systemd/system", "/usr/lib/systemd/system"];
@@ -221,9 +223,16 @@ async fn find_loose(cx: &Ctx, node: &Node, theirs: &Programs) -> Result<programs
                 needed = program.name()
             ));
         };
-        if program != processes::Program::Kubelet {
+        if program == processes::Program::Kubelet {
+            further.extend(
+                CLIENTS
+                    .iter()
+                    .filter(|name| theirs.get(name).is_none())
+                    .map(|name| (path.with_file_name(name), path.with_file_name(name))),
+            );
+        } else {
             let beside = HELPERS.iter().chain(&["runc", "containerd"]).map(|helper| path.with_file_name(helper));
-            further = beside.map(|helper| (helper.clone(), helper)).collect();
+            further.extend(beside.map(|helper| (helper.clone(), helper)));
             further.extend(runtime_units(cx).await?);
         }
         loose.push(unit);

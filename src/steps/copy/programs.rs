@@ -18,7 +18,7 @@ pub(super) fn executable(unit: &Component) -> Option<&PathBuf> {
 
 /// Copies of the files that are missing or different on the new master. Each pair has the path on the source master,
 /// then that on the new one.
-pub(super) async fn copies(
+pub(in crate::steps) async fn copies(
     cx: &Ctx,
     step: &About,
     node: &Node,

@@ -143,7 +143,12 @@ async fn check_certificates(cx: &Ctx, new_master: &Node) -> Result<Option<Findin
 
 /// Blocks if another program uses a port. After an interrupted start, the host's own control plane can use it already.
 async fn check_ports(cx: &Ctx, new_master: &Node) -> Result<Vec<Finding>> {
-    let own = |program: &str| program.is_empty() || program.starts_with("kube") || program.starts_with("hyperkube");
+    let own = |program: &str| {
+        program.is_empty()
+            || program.starts_with("kube")
+            || program.starts_with("hyperkube")
+            || (program == "nginx" && cx.observed.masters_have_proxy(&cx.cluster))
+    };
     let listeners = units::listeners(cx, &new_master.name).await?.into_iter();
     let taken = listeners.filter(|(_, program)| !own(program));
     Ok(taken.map(|(port, program)| port_in_use(cx, new_master, port, &program)).collect())

@@ -7,4 +7,5 @@ pub mod members;
 pub mod snapshot;
 mod work;
 
+pub(super) use work::follower;
 pub use work::{Work, due};

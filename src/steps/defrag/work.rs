@@ -70,7 +70,7 @@ impl Work {
 }
 
 /// A member for long reads: the leader only if there is no other.
-pub(super) fn follower(seen: &Membership) -> Result<&Member> {
+pub(in crate::steps) fn follower(seen: &Membership) -> Result<&Member> {
     let voters = seen.members.iter().filter(|member| member.in_quorum() && !member.learner);
     voters.min_by_key(|member| seen.leader() == Some(member.id)).map_or_else(|| fail(tr!("etcd has no leader")), Ok)
 }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use crate::{
     actions::copy::{CopyFile, SendFile},
     cluster::{BinarySource, EtcdLayout},
-    formats::{EditError, etcd_conf::leftover, new_master::masked},
+    formats::{EditError, etcd_conf::leftover, new_master::masked, roster::Listed},
     remote::{
         Put,
         etcd::Version,
@@ -16,6 +16,7 @@ use crate::{
     steps::{
         context::cannot_edit,
         copy::{copied::unit_files, directories::Missing},
+        host::users::Owners,
         prelude::*,
     },
 };
@@ -70,7 +71,28 @@ async fn read_unit(cx: &Ctx, node: &Node) -> Result<Vec<UnitFile>> {
             files.push(UnitFile { state, text: file.text().to_owned(), now });
         }
     }
+    if cx.has_own_certs() {
+        files.extend(read_wrapper(cx, node).await?);
+    }
     Ok(files)
+}
+
+/// A script beside etcdctl that calls it with the certificate of its host.
+async fn read_wrapper(cx: &Ctx, node: &Node) -> Result<Option<UnitFile>> {
+    let source = cx.source();
+    let path = cx.layout(source).etcd.bin.join("etcdctl.sh");
+    let Some(text) = cx.on(&source.name).text(&path).await? else { return Ok(None) };
+    let convert = |line: &str| {
+        if line.contains(",https://") {
+            line.to_owned()
+        } else {
+            Listed::from(source).rewritten_for(&node.into(), line)
+        }
+    };
+    let text: String = text.split_inclusive('\n').map(convert).collect();
+    let (like, now) = tokio::try_join!(cx.on(&source.name).stat(&path), cx.on(&node.name).text(&path))?;
+    let state = FileState { user: "root".into(), group: "root".into(), ..like };
+    Ok((now.as_ref() != Some(&text)).then_some(UnitFile { state, text, now }))
 }
 
 /// Current and expected state of the new master.
@@ -171,6 +193,13 @@ impl StepOn<Node> for Install {
         let etcd = &cx.layout(node).etcd;
         let host = &node.name;
         plan.run(host, Do::AddUser { name: etcd.user.clone(), home: etcd.data.clone() });
+        let users = seen.dirs.iter().map(|(theirs, _)| theirs.user.clone()).filter(|user| *user != etcd.user);
+        let owners = Owners::among(cx, node, users.collect()).await?;
+        owners.add(plan, host);
+        // The directory above can be what keeps other users from the keys.
+        let above = if cx.has_own_certs() && etcd.dir == etcd.pki { etcd.pki.parent() } else { None };
+        let above = Missing::among(cx, node, Vec::from_iter(above.map(Path::to_owned))).await?;
+        above.make(plan, host);
         for (theirs, mine) in &seen.dirs {
             plan.run(host, Do::MakeDir { path: mine.path.clone(), mode: theirs.mode, owner: theirs.owner() });
         }
@@ -210,6 +239,8 @@ impl StepOn<Node> for Install {
             plan.undo_run(host, Do::RemoveFiles { paths: made });
         }
         missing.remove(plan, host);
+        above.remove(plan, host);
+        owners.remove(plan, host);
         if !cx.on(host).has_user(&etcd.user).await? {
             plan.undo_run(host, Do::RemoveUser { name: etcd.user.clone() });
         }

@@ -39,7 +39,7 @@ async fn make_conf(cx: &Ctx, node: &Node, seen: &Membership) -> Result<String> {
     let own = members.iter().find(|(_, url)| *url == peer_url);
     let name = own.map_or(node.name.as_str(), |(name, _)| name);
     let files = renamed_files(theirs, &cx.layout(node).etcd);
-    let new = NewMember { name, address: node.address, members: &members, files: &files };
+    let new = NewMember { name, host: &node.name, address: node.address, members: &members, files: &files };
     let syntax = if theirs.config_file.is_some() { Syntax::Yaml } else { Syntax::Words };
     etcd_member::for_new_master(syntax, &text, &source.name, source.address, &new)
         .map_err(cannot_edit(&source.name, path))

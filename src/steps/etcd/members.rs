@@ -67,7 +67,7 @@ pub(super) async fn verify_served(cx: &Ctx, node: &Node) -> Result<Vec<String>> 
     Ok(results)
 }
 
-/// `--initial-cluster` after `joining` have joined. Members keep their names, and new ones are named after their hosts.
+/// `--initial-cluster` after `joining` have joined. Members keep their names, and new ones are named like them.
 /// Sorted as in the cluster file, because etcd sorts by ID.
 pub fn initial_cluster<'a>(
     cx: &Ctx,
@@ -78,7 +78,7 @@ pub fn initial_cluster<'a>(
     for node in joining {
         let url = cx.peer_url(seen, node);
         if !members.iter().any(|(_, known)| *known == url) {
-            members.push((node.name.to_string(), url));
+            members.push((super::name::of_new_member(cx, seen, node), url));
         }
     }
     let order: Vec<_> = cx.cluster.masters.target().map(|n| cx.peer_url(seen, n)).collect();
@@ -92,7 +92,25 @@ pub fn client_urls(cluster: &Cluster, node: &Node) -> Vec<String> {
 }
 
 pub fn stale_urls(cluster: &Cluster, masters: &MasterList) -> Vec<String> {
-    masters.stale_spellings(cluster, cluster.ports.etcd_client).iter().map(|name| format!("https://{name}")).collect()
+    masters
+        .members(cluster)
+        .stale_spellings(cluster, cluster.ports.etcd_client)
+        .iter()
+        .map(|name| format!("https://{name}"))
+        .collect()
+}
+
+/// A text with [`with_all_members`] in place of each list that has the client URL of a member.
+pub fn with_member_lists(cluster: &Cluster, masters: &MasterList, text: &str) -> String {
+    let known: Vec<_> = cluster.etcd().all().flat_map(|node| client_urls(cluster, node)).collect();
+    let ends = |c: char| c.is_whitespace() || "\"'\\=".contains(c);
+    let edit = |piece: &str| {
+        let list = piece.trim_end_matches(ends);
+        let is_list = list.split(',').all(|url| url.contains("://"))
+            && list.split(',').any(|url| known.iter().any(|own| own == url));
+        if is_list { with_all_members(cluster, masters, list) + &piece[list.len()..] } else { piece.to_owned() }
+    };
+    text.split_inclusive(ends).map(edit).collect()
 }
 
 /// Whether a list of client URLs has only the member on the client's own host.
@@ -104,9 +122,14 @@ pub fn is_only_local(list: &str) -> bool {
 /// no DNS. The certificate of another one can lack that, so it gets the form of the list. A list with only the local etcd stays.
 pub fn with_all_members(cluster: &Cluster, masters: &MasterList, list: &str) -> String {
     let listed: Vec<&str> = list.split(',').map(|s| s.trim().trim_end_matches('/')).collect();
-    if is_only_local(list) {
+    // An external etcd can be behind a load balancer.
+    let is_named = |node| client_urls(cluster, node).iter().any(|url| listed.contains(&url.as_str()));
+    let is_unaffected =
+        cluster.has_external_etcd() && (cluster.etcd_hosts.is_none() || !cluster.etcd_hosts.all().any(is_named));
+    if is_only_local(list) || is_unaffected {
         return list.to_owned();
     }
+    let masters = &masters.members(cluster);
     let spelled = |n: &Node| client_urls(cluster, n);
     let form = |n: &Node| spelled(n).iter().position(|s| listed.contains(&s.as_str()));
     let usual = masters.serving.iter().find_map(form).unwrap_or(0);

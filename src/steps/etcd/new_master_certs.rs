@@ -132,7 +132,7 @@ async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Res
         plan.add(IssueCert {
             template_host: source.clone(),
             template: theirs.cert.clone(),
-            key: ForKey::Fresh { path: key.clone(), backup: Some(cx.backup_path(ABOUT.kind, &key)) },
+            key: ForKey::Fresh { path: key.clone(), common_name: None, backup: Some(cx.backup_path(ABOUT.kind, &key)) },
             ..reissue(cx, &ABOUT, etcd_ca(cx)?, host, &file, new)
         });
         plan.undo_run(host, cx.restore(&ABOUT, &key));

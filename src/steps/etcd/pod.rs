@@ -4,7 +4,7 @@
 use crate::{
     actions::{
         conditions::{EtcdRestarted, SETTLES},
-        etcd::MoveLeaderAway,
+        etcd::{MemberInSync, MoveLeaderAway},
     },
     inspect::{FlagSource, leaving::check_restart},
     steps::{
@@ -42,7 +42,8 @@ impl StepOn<Node> for UpdatePod {
         let Some(list) = cx.set_flag(&ABOUT, &node.name, &source, FLAG, without_removed).await? else {
             return Ok(None);
         };
-        let goal = EtcdRestarted { api: cx.api_at(node), initial_cluster: list.value };
+        let api = cx.api_at(if cx.cluster.is_etcd_host(node) { cx.source() } else { node });
+        let goal = EtcdRestarted { host: node.name.clone(), api, initial_cluster: list.value };
         let is_stale = list.edit.is_some() || !cx.missing(&goal).await?.is_empty();
         Ok(is_stale.then_some(Stale { edit: list.edit, goal }))
     }
@@ -72,6 +73,13 @@ impl StepOn<Node> for UpdatePod {
             plan.write_without_undo(edit);
         }
         plan.wait(goal, SETTLES);
+        if cx.cluster.is_etcd_host(node) {
+            let unit = cx.layout(node).kube.kubelet_unit();
+            let peer_url = cx.peer_url(&cx.membership().await?, node);
+            plan.wait(MemberInSync { host: host.clone(), unit, peer_url, voter: true }, SETTLES);
+            plan.view.unavailable = Some(tr!("etcd on {host}, for about a minute", host));
+            return Ok(());
+        }
         cx.add_detours(node, plan).await?;
         plan.view.unavailable =
             Some(tr!("etcd and the API on {host}, for about a minute; requests to it can fail", host));

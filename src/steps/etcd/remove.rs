@@ -5,6 +5,7 @@ use crate::{
     engine::plan::QuorumChange,
     inspect::{Leaving, NodeOf, NodeSeen, findings::unclear_nodes, nodes::nodes_in},
     remote::{
+        Target,
         etcd::{Member, Membership},
         kube::ApiAt,
     },
@@ -40,6 +41,13 @@ pub async fn is_ours(cx: &Ctx, node: &Node) -> Result<bool> {
     if !cx.observed.host(&node.name).is_some_and(|seen| seen.has_master_files) {
         return Ok(false);
     }
+    if cx.cluster.is_etcd_host(node) {
+        let source = cx.source();
+        let ours = cx.on(&source.name).need_cert(&cx.layout(source).etcd.ca()).await?;
+        let theirs = cx.on(&node.name).cert(&cx.layout(node).etcd.ca()).await?;
+        let has_data = cx.on(&node.name).etcd_data(&cx.layout(node).etcd).await?.is_some();
+        return Ok(has_data && theirs.is_some_and(|ca| ca.key_fingerprint == ours.key_fingerprint));
+    }
     let kube = &cx.layout(node).kube;
     let source = cx.source();
     let (ours, theirs, dir) = tokio::try_join!(
@@ -54,6 +62,9 @@ pub async fn is_ours(cx: &Ctx, node: &Node) -> Result<bool> {
 
 /// Blocks if a member that did not answer the preflight check does now: the steps for a dead master move no clients away.
 pub async fn check_still_down(cx: &Ctx, node: &Node) -> Result<Option<Finding>> {
+    if !cx.cluster.has_etcd(node) {
+        return Ok(check_apiserver_down(cx, node).await);
+    }
     let down = cx.observed.member(&cx.cluster, node).filter(|member| !member.healthy());
     let Some(down) = down else { return Ok(None) };
     let members = cx.etcd.look_patiently().await.map_err(|e| no_members(&e))?;
@@ -61,6 +72,21 @@ pub async fn check_still_down(cx: &Ctx, node: &Node) -> Result<Option<Finding>> 
         let fix = trs!("run again, so that its clients and pods move first");
         Finding { fix: fix.into(), ..not_dead(node) }
     }))
+}
+
+/// A master without a member can refuse the login, and still serve.
+async fn check_apiserver_down(cx: &Ctx, node: &Node) -> Option<Finding> {
+    if cx.observed.host(&node.name).is_some() || cx.cluster.takes_address(node).is_some() {
+        return None;
+    }
+    let dial = cx.remote.dial(&cx.source().name, Target { address: node.address, port: cx.cluster.api_port(node) });
+    tokio::time::timeout(Duration::from_secs(2), dial).await.ok()?.ok()?;
+    Some(Finding::block(
+        Some(&node.name),
+        trs!("its apiserver answers, so it is not dead"),
+        trs!("its kubelet would register its node again"),
+        trs!("power the host off, then run again"),
+    ))
 }
 
 fn not_dead(node: &Node) -> Finding {
@@ -81,9 +107,12 @@ impl Remains {
             host,
             seen: cx.observed.host(&host.name),
             member: cx.observed.member(cluster, host),
-            is_succeeded: cluster.takes_name(host).is_some_and(|new| cx.is_voter(&members, new)),
+            is_succeeded: cluster
+                .takes_name(host)
+                .is_some_and(|new| cx.is_voter(&members, new) || cluster.unfinished.contains(&new.name)),
         };
         let node = match leaving.node(&nodes_in(&api.get("/api/v1/nodes").await?)) {
+            _ if cluster.is_etcd_host(host) => Ok(None),
             NodeOf::Absent => Ok(None),
             NodeOf::Found(node) => Ok(Some(node.clone())),
             NodeOf::Unclear(nodes) => Err(unclear_nodes(host, &nodes)),
@@ -123,7 +152,7 @@ impl Remains {
             "take {host} out of the inventory of your installer, and out of each load balancer and DNS name",
             host = member.name
         ));
-        if cx.cluster.etcd_runs() == EtcdRuns::StaticPod && !cx.cluster.restart_etcd {
+        if cx.cluster.members().any(|node| cx.layout(node).etcd.is_pod()) && !cx.cluster.restart_etcd {
             plan.note(trs!("etcd's static pods keep the old member in --initial-cluster, which etcd ignores; `restart_etcd: true` in the cluster file removes it"));
         }
     }
@@ -185,11 +214,11 @@ impl StepOn<Node> for Remove {
     /// The removal has no undo, so the reasons against its successors count now.
     async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
         let mut findings = Vec::from_iter(check_still_down(cx, node).await?);
-        for new in
-            cx.cluster.masters.add.iter().filter(|new| {
-                cx.cluster.installed() == Installed::Kubeadm && !cx.cluster.unfinished.contains(&new.name)
-            })
-        {
+        for new in cx.cluster.masters.add.iter().filter(|new| {
+            cx.cluster.installed() == Installed::Kubeadm
+                && !cx.cluster.is_etcd_host(node)
+                && !cx.cluster.unfinished.contains(&new.name)
+        }) {
             findings.extend(Files.blockers_now(cx, new).await?);
         }
         Ok(findings)

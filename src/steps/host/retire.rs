@@ -9,6 +9,7 @@ use crate::{
     },
     remote::{etcd::Member, script::processes::Program},
     steps::{
+        copy::proxy::ProxyUnit,
         etcd::remove::{Remains, aside, check_still_down, is_ours},
         prelude::*,
         safety::unhealthy,
@@ -25,6 +26,21 @@ pub struct OldMaster {
     has_files: bool,
 }
 
+fn clean_etcd_host(cx: &Ctx, node: &Node, plan: &mut Plan) {
+    let host = &node.name;
+    let Layout { etcd, kube } = cx.layout(node);
+    if etcd.is_pod() {
+        plan.stop(&cx.kubelet(host));
+        plan.run(host, Do::StopPods);
+        plan.run(host, Do::SetAside { dir: kube.manifests.clone(), to: aside(cx).join("manifests") });
+    } else {
+        plan.stop(&Daemon::unit(host, Program::Etcd, &etcd.unit));
+    }
+    plan.run(host, Do::RemoveFiles { paths: vec![etcd.ca_key()] });
+    // Last, because the data shows that work is left.
+    plan.run(host, Do::SetAside { dir: etcd.data.clone(), to: aside(cx).join("etcd") });
+}
+
 impl StepOn<Node> for Retire {
     const ABOUT: &'static About = &ABOUT;
     type State = OldMaster;
@@ -32,6 +48,13 @@ impl StepOn<Node> for Retire {
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let (remains, has_files) = tokio::try_join!(Remains::read(cx, node), is_ours(cx, node))?;
         Ok(OldMaster { remains, has_files })
+    }
+
+    async fn blockers_at_start(&self, cx: &Ctx, _: &Node) -> Result<Vec<Finding>> {
+        if cx.observed.masters_have_proxy(&cx.cluster) {
+            ProxyUnit::read(cx).await?;
+        }
+        Ok(Vec::new())
     }
 
     fn probe(&self, _: &Ctx, _: &Node, OldMaster { remains, has_files }: &Self::State) -> Probe {
@@ -68,8 +91,11 @@ impl StepOn<Node> for Retire {
             plan.add(MoveLeaderAway { host: host.clone() });
         }
         remains.remove_member(cx, plan);
-        if has_files {
-            if !etcd.is_pod() {
+        if has_files && cx.cluster.is_etcd_host(node) {
+            clean_etcd_host(cx, node, plan);
+        } else if has_files {
+            let has_etcd = cx.cluster.has_etcd(node);
+            if has_etcd && !etcd.is_pod() {
                 plan.stop(&Daemon::unit(host, Program::Etcd, &etcd.unit));
             }
             for unit in kube.units.all().rev() {
@@ -77,7 +103,12 @@ impl StepOn<Node> for Retire {
             }
             plan.stop(&cx.kubelet(host));
             plan.run(host, Do::StopPods);
-            plan.run(host, Do::SetAside { dir: etcd.data.clone(), to: aside.join("etcd") });
+            if cx.observed.masters_have_proxy(&cx.cluster) {
+                plan.run(host, Do::StopUnit { unit: ProxyUnit::read(cx).await?.name });
+            }
+            if has_etcd {
+                plan.run(host, Do::SetAside { dir: etcd.data.clone(), to: aside.join("etcd") });
+            }
             plan.run(host, Do::SetAside { dir: "/var/lib/kubelet/pki".into(), to: aside.join("kubelet") });
             plan.run(host, Do::RemoveFiles { paths: key_paths(&cx.cluster, &cx.observed, node) });
             // Last, because these files show that work is left.
@@ -85,6 +116,8 @@ impl StepOn<Node> for Retire {
             if !kube.pki.starts_with(&kube.dir) {
                 plan.run(host, Do::SetAside { dir: kube.pki.clone(), to: aside.join("pki") });
             }
+        }
+        if has_files {
             let dir = cx.cluster.backup_dir.display();
             plan.warn(tr!(
                 "{dir} on {host} keeps etcd's data and credentials: wipe the host before you give it away",

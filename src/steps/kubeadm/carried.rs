@@ -5,21 +5,42 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::join::absent;
 use crate::{
     actions::copy::{CopyFile, CopyFiles},
-    inspect::parity::{Blueprint, Made, Wanted},
+    inspect::{
+        FlagSource,
+        kubeadm::manifest,
+        parity::{Blueprint, Made, Wanted},
+    },
     remote::{
         SecretBytes,
         op::{Owner, sha256_hex},
+        script::processes::Program,
     },
-    steps::prelude::*,
+    steps::{context::cannot_edit, control_plane::rollout::edit_flags, prelude::*},
 };
 
 /// What a new master needs to be like the source master, as that is now.
 pub(super) async fn blueprint(cx: &Ctx, node: &Node) -> Result<Blueprint> {
-    Ok(Box::pin(Blueprint::read(&cx.cluster, &cx.remote, &cx.observed, &cx.source().name, node)).await?)
+    let mut blueprint =
+        Box::pin(Blueprint::read(&cx.cluster, &cx.remote, &cx.observed, &cx.source().name, node)).await?;
+    // Such members join before any new apiserver starts. With the final list, it needs no restart.
+    if cx.cluster.etcd_runs() == EtcdRuns::Unit {
+        let path = manifest(&cx.layout(node).kube, Program::Apiserver);
+        for wanted in blueprint.first_pods.iter_mut().filter(|wanted| wanted.path == path) {
+            let edited = edit_flags(
+                &cx.cluster,
+                &MasterList::of(&cx.cluster),
+                &FlagSource::Manifest(path.clone()),
+                wanted.text(),
+            );
+            let (text, _) = edited.map_err(cannot_edit(&cx.source().name, &wanted.like.path))?;
+            wanted.made = Made::Text(SecretBytes::new(text.into()));
+        }
+    }
+    Ok(blueprint)
 }
 
 /// Files for a new master, each with its current state there.
-pub(super) struct Carried {
+pub struct Carried {
     from: HostName,
     to: HostName,
     files: Vec<(Wanted, FileState)>,

@@ -8,7 +8,7 @@ use crate::{
     formats::new_master::masked,
     inspect::{
         StaticPod,
-        kubeadm::{CONTROL_PLANE, SHARED, Settings, created},
+        kubeadm::{CONTROL_PLANE, Settings, created, is_for_etcd, shared_files, shared_names},
         parity::{Blueprint, Made, Wanted},
     },
     remote::op::JoinPhase,
@@ -45,15 +45,38 @@ impl Compared {
     }
 }
 
+/// With an external etcd, they include the apiserver's files for it: the key of that CA is on no master.
+fn shared_paths(cx: &Ctx, node: &Node) -> Vec<PathBuf> {
+    let mut paths = shared_files(cx.layout(node));
+    let etcd = &cx.layout(cx.source()).etcd.files;
+    for path in [&etcd.ca.cert, &etcd.client.cert, &etcd.client.key] {
+        if cx.cluster.has_external_etcd() && !paths.contains(path) {
+            paths.push(path.clone());
+        }
+    }
+    paths
+}
+
+/// kubeadm's usual directory, if it is a link to the certificates on the source master, and the new one lacks it.
+async fn missing_link(cx: &Ctx, node: &Node) -> Result<Option<PathBuf>> {
+    let kube = &cx.layout(node).kube;
+    let usual = kube.dir.join("pki");
+    if usual == kube.pki || !cx.on(&cx.source().name).stat(&usual).await?.link {
+        return Ok(None);
+    }
+    Ok(absent(cx, &node.name, vec![usual]).await?.pop())
+}
+
 /// The shared files of the first master that has all of them.
 async fn find_shared(cx: &Ctx, node: &Node) -> Result<Option<Carried>> {
     for master in std::iter::once(cx.source()).chain(cx.answering()) {
-        let paths = SHARED.map(|name| cx.layout(master).kube.pki.join(name));
-        let files = cx.on(&master.name).stat_all(paths.into()).await?;
+        let files = cx.on(&master.name).stat_all(shared_paths(cx, master)).await?;
         if files.iter().all(|file| file.kind == FileKind::File) {
-            let pki = &cx.layout(node).kube.pki;
-            let wanted =
-                SHARED.iter().zip(files).map(|(name, like)| Wanted { path: pki.join(name), like, made: Made::Copy });
+            let wanted = shared_paths(cx, node).into_iter().zip(files).map(|(path, like)| Wanted {
+                path,
+                like,
+                made: Made::Copy,
+            });
             return Ok(Some(Carried::read(cx, &master.name, &node.name, wanted.collect()).await?));
         }
     }
@@ -89,7 +112,7 @@ impl StepOn<Node> for Files {
         let Some(shared) = shared else {
             return Ok(JoinFiles::Blocked(Finding::block(
                 None,
-                tr!("no master that answers has all of {files}", files = join(SHARED)),
+                tr!("no master that answers has all of {files}", files = join(shared_names(cx.layout(node)))),
                 tr!(
                     "without them, kubeadm would create another CA, and the new master could not join ({pki})",
                     pki = kube.pki.display()
@@ -110,11 +133,13 @@ impl StepOn<Node> for Files {
         }
         let Blueprint { inputs, unit_parts, first_pods, left_out, .. } = blueprint;
         let from = &cx.source().name;
+        let mut own = created(kube);
+        own.retain(|path| cx.layout(node).etcd.is_pod() || !is_for_etcd(kube, path));
         let (inputs, unit_parts, manifests, missing) = tokio::try_join!(
             Carried::read(cx, from, host, inputs),
             Carried::read(cx, from, host, unit_parts),
             Carried::read(cx, from, host, first_pods),
-            absent(cx, host, created(kube))
+            absent(cx, host, own)
         )?;
         let compared = Compared { shared, inputs, unit_parts, manifests, missing, settings, left_out };
         Ok(JoinFiles::Files(Box::new(compared)))
@@ -146,6 +171,10 @@ impl StepOn<Node> for Files {
         let JoinFiles::Files(compared) = seen else { return Ok(()) };
         let host = &node.name;
         let dirs = Carried::make_dirs(cx, &compared.all(), plan).await?;
+        if let Some(path) = missing_link(cx, node).await? {
+            plan.run(host, Do::Link { path: path.clone(), target: cx.layout(node).kube.pki.clone() });
+            plan.undo_run(host, Do::RemoveFiles { paths: vec![path] });
+        }
         if !compared.missing.is_empty() {
             plan.undo_run(host, Do::RemoveFiles { paths: compared.missing.clone() });
         }

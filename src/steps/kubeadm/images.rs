@@ -14,7 +14,9 @@ impl PullImages {
     pub fn of(cx: &Ctx, node: &Node) -> Option<Self> {
         let host = cx.observed.joining.hosts.get(&node.name)?.as_ref().ok()?;
         let setup = &host.kubeadm.as_ref()?.setup;
-        let images = setup.own.missing_images.clone();
+        // Without crictl, it is unknown which are missing. An earlier step copies it.
+        let is_known = setup.own.has("crictl") || setup.kubelet.runtime == Runtime::Dockershim;
+        let images = if is_known { &setup.own.missing_images } else { &setup.images }.clone();
         (!images.is_empty()).then(|| Self { runtime: setup.kubelet.runtime.clone(), images })
     }
 }

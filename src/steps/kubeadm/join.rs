@@ -31,9 +31,9 @@ pub(super) fn undo_join(cx: &Ctx, node: &Node, plan: &mut Plan) {
     plan.undo_run(&node.name, Do::RemoveTree { path: join_dir(cx) });
 }
 
-/// Whether etcd has started as a member on this new master. Then its files are in use.
+/// Whether etcd's static pod has started as a member on this new master. Then its files are in use.
 pub async fn has_joined(cx: &Ctx, node: &Node) -> Result<bool> {
-    Ok(cx.member(&cx.members_at_join().await?, node).is_some_and(Member::started))
+    Ok(cx.layout(node).etcd.is_pod() && cx.member(&cx.members_at_join().await?, node).is_some_and(Member::started))
 }
 
 /// Those of these paths that do not exist. An undo may remove only them.

@@ -63,7 +63,9 @@ async fn plan_undo(cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<()> {
         plan.undo_run(host, Do::RemoveTree { path });
     }
     // Again, because kubelet can have restarted etcd during the undo of the member.
-    if !absent(cx, host, vec![cx.layout(node).etcd.data.join("member")]).await?.is_empty() {
+    if cx.layout(node).etcd.is_pod()
+        && !absent(cx, host, vec![cx.layout(node).etcd.data.join("member")]).await?.is_empty()
+    {
         plan.undo_run(host, cx.move_etcd_data(node));
     }
     Ok(())

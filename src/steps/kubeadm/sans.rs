@@ -21,6 +21,7 @@ pub(super) struct ExtraSans {
 fn shared(cx: &Ctx) -> Vec<San> {
     let mut lists: Vec<&Vec<San>> = Vec::new();
     let mut own: Vec<_> = cx.cluster.masters.all().map(|node| node.address.to_string()).collect();
+    own.extend(cx.cluster.masters.remove.iter().flat_map(|old| cx.cluster.names_of(old)));
     for node in cx.answering().filter(|node| !cx.cluster.unfinished.contains(&node.name)) {
         let Some(seen) = cx.observed.host(&node.name) else { continue };
         own.extend([node.name.to_string(), cx.cluster.node_name(node)].into_iter().chain(seen.kubelet.clone()));

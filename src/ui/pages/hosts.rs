@@ -64,7 +64,7 @@ impl Row {
 pub fn add(model: &Model, observed: &Observed, lines: &mut Lines) {
     let mut masters: Vec<_> = model.cluster.masters.all().collect();
     masters.sort_by_key(|node| &node.name);
-    let masters = masters.into_iter().chain(&model.cluster.etcd_hosts).map(|node| master(model, observed, node));
+    let masters = masters.into_iter().chain(model.cluster.etcd_hosts.all()).map(|node| master(model, observed, node));
     let rows: Vec<_> = masters.chain(workers(model, observed)).map(Row::cells).collect();
     lines.table(["", trs!("address"), "etcd", "API", trs!("node"), trs!("first expiry")], &rows);
 }
@@ -87,7 +87,7 @@ fn master(model: &Model, observed: &Observed, node: &Node) -> Row {
         _ => State::Well(trs!("voter")),
     };
     let api = match seen {
-        _ if node.role == Role::Etcd || is_outside => State::Absent,
+        _ if model.cluster.is_etcd_host(node) || is_outside => State::Absent,
         None => State::Bad(trs!("unknown")),
         Some(seen) if seen.facts.listeners.iter().all(|(port, _)| *port != model.cluster.api_port(node)) => {
             if node.role == Role::New { State::Absent } else { State::Bad(trs!("DOWN")) }

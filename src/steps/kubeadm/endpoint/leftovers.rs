@@ -39,16 +39,22 @@ fn mentions(value: &Value, host: &str) -> bool {
 }
 
 /// One remark for each object that names an old endpoint.
-pub(super) async fn other_objects(api: &KubeLook, old: &[ApiEndpoint]) -> Vec<String> {
+pub(in crate::steps) async fn other_objects(api: &KubeLook, old: &[ApiEndpoint], except: &[ApiMap]) -> Vec<String> {
     let hosts: Vec<_> = old.iter().filter(|one| !one.address().is_some_and(|at| at.is_loopback())).collect();
     let mut searches = Vec::new();
     for namespace in NAMESPACES.into_iter().filter(|_| !hosts.is_empty()) {
-        searches.extend(KINDS.map(|kind| search(api, namespace, kind, &hosts)));
+        searches.extend(KINDS.map(|kind| search(api, namespace, kind, &hosts, except)));
     }
     stream::iter(searches).buffered(KINDS.len()).concat().await
 }
 
-async fn search(api: &KubeLook, namespace: &str, kind: [&str; 4], old: &[&ApiEndpoint]) -> Vec<String> {
+async fn search(
+    api: &KubeLook,
+    namespace: &str,
+    kind: [&str; 4],
+    old: &[&ApiEndpoint],
+    except: &[ApiMap],
+) -> Vec<String> {
     let [kind, group, plural, field] = kind;
     let list = match api.find(&format!("{group}/namespaces/{namespace}/{plural}")).await {
         Ok(list) => list.unwrap_or_default(),
@@ -56,7 +62,7 @@ async fn search(api: &KubeLook, namespace: &str, kind: [&str; 4], old: &[&ApiEnd
     };
     let remark = |object: &Value| {
         let name = object["metadata"]["name"].as_str()?;
-        let is_ours = kind == "ConfigMap" && [ApiMap::SETTINGS.name, ApiMap::PROXY.name].contains(&name);
+        let is_ours = kind == "ConfigMap" && except.iter().any(|map| map.name == name);
         let host = &old.iter().find(|one| !is_ours && mentions(&object[field], &one.host))?.host;
         let object = clean::line(&format!("{kind} {namespace}/{name}"));
         Some(tr!("not changed: {object} names {host}; edit it, and restart its pods", object, host))

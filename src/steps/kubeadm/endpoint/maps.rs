@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Plans changes of ConfigMaps for one step.
-pub(super) struct Maps<'a> {
+pub(in crate::steps) struct Maps<'a> {
     cx: &'a Ctx,
     step: &'a About,
     pub at: ApiAt,
@@ -53,25 +53,29 @@ impl<'a> Maps<'a> {
         } else {
             with_value(&seen.text, map.key, &endpoint.url())
         };
-        let save = self.save(map);
-        plan.add(save.clone());
-        let SaveObject { at, object, what, namespace, .. } = save;
-        plan.add(PatchObject { at, object, what, namespace, patch: json!({ "data": { map.entry: text } }) });
-        let only_in = |text: &str, other: &str| -> String {
-            text.split_inclusive('\n').filter(|line| !other.lines().any(|known| known == line.trim_end())).collect()
-        };
-        plan.view.diffs.push(FileDiff {
-            host: HostName::new(&self.at.host),
-            path: format!("ConfigMap {}/{}: {}", map.namespace, map.name, map.entry).into(),
-            before: Some(only_in(&seen.text, &text)),
-            after: only_in(&text, &seen.text),
-            whole: None,
-        });
+        self.write(seen, &text, plan);
         let old = if map == ApiMap::INFO { InfoSigned::signatures(&self.api).await? } else { Vec::new() };
         if !old.is_empty() {
             plan.wait(InfoSigned { at: self.at.clone(), old }, SETTLES);
         }
         Ok(())
+    }
+
+    /// Saves the ConfigMap, and gives its entry another text.
+    pub fn write(&self, seen: &MapSeen, text: &str, plan: &mut Plan) {
+        let map = seen.map;
+        let save = self.save(map);
+        plan.add(save.clone());
+        let SaveObject { at, object, what, namespace, .. } = save;
+        plan.add(PatchObject { at, object, what, namespace, patch: json!({ "data": { map.entry: text } }) });
+
+        plan.view.diffs.push(FileDiff {
+            host: HostName::new(&self.at.host),
+            path: format!("ConfigMap {}/{}: {}", map.namespace, map.name, map.entry).into(),
+            before: Some(only_in(&seen.text, text)),
+            after: only_in(text, &seen.text),
+            whole: None,
+        });
     }
 
     /// kubeadm gives a new master the SANs of its settings. They keep an old name, which clients outside can still use.
@@ -90,4 +94,9 @@ impl<'a> Maps<'a> {
         }
         text
     }
+}
+
+/// The lines of a text that the other one lacks.
+pub(in crate::steps) fn only_in(text: &str, other: &str) -> String {
+    text.split_inclusive('\n').filter(|line| !other.lines().any(|known| known.trim_end() == line.trim_end())).collect()
 }

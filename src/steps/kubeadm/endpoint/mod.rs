@@ -3,11 +3,12 @@
 mod certificates;
 mod files;
 mod leftovers;
-mod maps;
+pub(in crate::steps) mod maps;
 mod nodes;
+pub mod own;
 pub mod proxy;
 pub mod same_address;
 mod set;
 
-pub(in crate::steps) use leftovers::check_nodes_without_login;
+pub(in crate::steps) use leftovers::{check_nodes_without_login, other_objects};
 pub use set::{ABOUT, SetEndpoint, is_pending};

@@ -5,8 +5,10 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use super::is_pending;
 use crate::{
     actions::kube::{OldProxy, ProxyPods, RestartProxies},
-    inspect::SIDE_BY_SIDE,
-    inspect::endpoint::{ApiMap, Requests, proxy_has_old_hosts},
+    inspect::{
+        SIDE_BY_SIDE,
+        endpoint::{ApiMap, Requests, proxy_has_old_hosts},
+    },
     remote::kube::{ApiAt, Pod},
     steps::prelude::*,
 };
@@ -59,7 +61,7 @@ impl StepOn<Cluster> for RestartProxy {
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Proxies> {
         let (at, api) = cx.kube().await?;
-        let Some(all) = ProxyPods::read(&api).await? else {
+        let Some(all) = ProxyPods::read(&api).await?.filter(|all| !all.config.is_local()) else {
             return Ok(Proxies { at, follows: false, pods: Vec::new() });
         };
         let follows = is_pending(cx, &ApiMap::read_all(&api).await?);

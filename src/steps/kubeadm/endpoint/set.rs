@@ -18,6 +18,9 @@ use crate::{
 
 pub const ABOUT: About = About::new("kubeadm.endpoint", Risk::Disruptive, EtcdNeed::CanLoseOne);
 
+/// The ConfigMaps that are no leftovers.
+const CHANGED: [ApiMap; 2] = [ApiMap::SETTINGS, ApiMap::PROXY];
+
 pub struct SetEndpoint(pub ApiEndpoint);
 
 pub struct Configured {
@@ -68,7 +71,7 @@ impl SetEndpoint {
         if !is_outage && nodes.iter().any(NodeFiles::restarts_kubelet) {
             plan.view.unavailable = Some(trs!("`kubectl logs` and `exec` on each node, for some seconds").into());
         }
-        plan.view.notes.extend(other_objects(&maps.api, &change.old).await);
+        plan.view.notes.extend(other_objects(&maps.api, &change.old, &CHANGED).await);
         plan.view.notes.extend(advice_for(&nodes_without_login(cx, &maps.api, endpoint).await?, endpoint));
         plan.note(trs!("kubeconfigs on other machines, such as yours, keep the old endpoint"));
         Ok(())
@@ -84,7 +87,7 @@ impl StepOn<Cluster> for SetEndpoint {
         if ApiMap::SETTINGS.among(&maps).is_none() {
             return Ok(Configured { maps: None, nodes: Vec::new() });
         }
-        maps.retain(|seen| !seen.names(&self.0));
+        maps.retain(|seen| !seen.names(&self.0) && !seen.is_local());
         if returning(cx).is_some() {
             // Until then, cluster-info and the new masters name another master on purpose.
             maps.retain(|seen| seen.map == ApiMap::SETTINGS);
@@ -160,7 +163,7 @@ impl StepOn<Cluster> for SetEndpoint {
             let mut old: Vec<_> =
                 cx.observed.endpoints.all_maps().iter().filter_map(|seen| seen.endpoint.clone()).collect();
             old.retain(|one| one.host != self.0.host);
-            results.extend(other_objects(&api, &old).await);
+            results.extend(other_objects(&api, &old, &CHANGED).await);
             results.extend(advice_for(&nodes_without_login(cx, &api, &self.0).await?, &self.0));
         }
         Ok(results)

@@ -1,0 +1,37 @@
+//! Waits for the controller of a DaemonSet.
+
+use std::time::Duration;
+
+use super::kubectl::shown;
+use crate::{
+    actions::{ActionError, Observer, Shown, wait::Condition},
+    remote::kube::{ApiAt, KubeLook},
+};
+
+/// All pods of a DaemonSet have its current template, and are Ready.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RolledOut {
+    pub at: ApiAt,
+    /// Path in the API.
+    pub object: String,
+    pub name: String,
+}
+
+impl Condition for RolledOut {
+    type Memory = ();
+
+    fn shown(&self, limit: Duration) -> Shown {
+        let title =
+            tr!("wait until these pods run: {pods} (at most {seconds} s)", pods = self.name, seconds = limit.as_secs());
+        shown(&self.at, title, [format!("get --raw {}", self.object)])
+    }
+
+    async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
+        let set = KubeLook::open(&observer.remote, &self.at).await?.get(&self.object).await?;
+        let count = |field: &str| set["status"][field].as_u64().unwrap_or(0);
+        let is_seen = Some(count("observedGeneration")) >= set["metadata"]["generation"].as_u64();
+        let all = count("desiredNumberScheduled");
+        let done = if is_seen { count("updatedNumberScheduled").min(count("numberReady")) } else { 0 };
+        Ok(Vec::from_iter((done < all).then(|| tr!("{late} of {all} pods are not Ready yet", late = all - done, all))))
+    }
+}
