@@ -164,7 +164,7 @@ fn install_by_copying(cx: &Arc<Ctx>, list: &MasterList) -> Vec<SharedStep> {
     steps.push(on_cluster(cx, control_plane::openssl::OpensslConf));
     steps.push(on_cluster(cx, control_plane::cert::Sign));
     for node in cx.answering() {
-        steps.push(on_host(cx, node, control_plane::rollout::Rollout(list.clone())));
+        steps.push(on_host(cx, node, control_plane::rollout::Rollout(cx.while_adding())));
     }
 
     for node in new {

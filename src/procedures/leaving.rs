@@ -116,7 +116,12 @@ impl Leaving {
         if can_wait || !has_lists(cx, &list) {
             return steps;
         }
-        steps.extend(point_etcd_clients_at(cx, kinds, &list));
+        // The restart of a unit takes long, and one follows for the new masters.
+        if cx.layout(cx.source()).kube.units.apiserver.is_some() && !takes_address {
+            steps.push(on_cluster_as(&kinds.calico, cx, UpdateEndpoints(list.clone())));
+        } else {
+            steps.extend(point_etcd_clients_at(cx, kinds, &list));
+        }
         // Calico restarts for the new masters anyway. But until then, it must not reach a learner at the old address.
         if takes_address {
             steps.push(on_cluster_as(&kinds.pods, cx, RestartPods(list)));

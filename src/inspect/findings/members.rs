@@ -387,7 +387,8 @@ fn check_learner_support(view: &View<'_>, etcd: &Membership) {
 
 /// Remarks about the number of voters after masters are added.
 fn check_size(view: &View<'_>) {
-    let now = view.cluster.members().count();
+    let living = view.cluster.etcd().remove.iter().filter(|old| view.member(old).is_some_and(Member::healthy));
+    let now = view.cluster.members().count() + living.count();
     let then = view.cluster.etcd().target().count();
     if then > 0 && then.is_multiple_of(2) {
         view.on(None).warn(

@@ -25,6 +25,7 @@ async fn files_on(cx: &Ctx, host: &HostName, addresses: &[String]) -> Result<Vec
         .on(host)
         .mentions(ROOTS.map(PathBuf::from).into(), CACHES.map(PathBuf::from).into(), addresses.into())
         .await?;
+    paths.retain(|path| path.extension().is_none_or(|end| end != "log"));
     paths.truncate(MOST_FILES);
     remote.on(host).prepare_secrets(paths.clone()).await;
     let mut found = Vec::new();

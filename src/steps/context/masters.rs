@@ -78,6 +78,13 @@ impl Ctx {
         Self { cluster, added, ..self.with_backups_in("leave") }
     }
 
+    /// The masters while new ones join: the dead ones have left, and the others serve until the new ones do.
+    pub fn while_adding(&self) -> MasterList {
+        let mut list = MasterList::of(&self.cluster);
+        list.gone.retain(|old| self.living().all(|living| living != old));
+        list
+    }
+
     /// Names and addresses of the source master, of `node` and of all masters.
     pub fn who(&self, node: &Node) -> Who {
         self.who_among(&MasterList::of(&self.cluster), node)

@@ -121,7 +121,7 @@ pub(super) fn unit_for_new_master(cx: &Ctx, file: &Existing, who: &Who) -> Strin
 /// Gives `made` the `--etcd-servers` that the source master will have. The conversion only knows lists of addresses.
 fn with_members(cx: &Ctx, source: &FlagSource, of_source: &str, made: String) -> String {
     let list = source.flag(of_source, "etcd-servers").ok().flatten().filter(|list| !list.contains('$'));
-    let masters = MasterList { gone: Vec::new(), ..MasterList::of(&cx.cluster) };
+    let masters = cx.while_adding();
     let list = list.filter(|list| list.contains(',') || masters.serving.len() == 1);
     let all = list.map(|list| with_all_members(&cx.cluster, &masters, &list));
     all.and_then(|all| source.with_flag(&made, "etcd-servers", &all).ok()).unwrap_or(made)
