@@ -4848,3 +4848,50 @@ kubeadm.own-api:
           - 没有影响
         why: >-
           kubeconfig 只有一个地址，kubelet 不会尝试其他地址。
+
+leave.calico-controllers:
+  expected_seconds: 10
+  en:
+    interrupts: changes of network policies
+    title: Restart Calico's controllers
+    what: >-
+      Restarts the Deployment calico-kube-controllers, as `kubectl rollout restart` does. Waits until its new pod
+      is Ready.
+    why: >-
+      It reads the members of etcd only at its start. After a few replacements, it would know none of them.
+    runbook: It has no such step.
+    undo:
+      short: "not needed: it only restarts a pod"
+      until: nothing to undo
+      cost: none
+  zh:
+    interrupts: 网络策略的变更
+    title: 重启 Calico 的控制器
+    what: >-
+      像 `kubectl rollout restart` 一样重启 Deployment calico-kube-controllers。等待新 Pod 就绪。
+    why: >-
+      它只在启动时读取 etcd 的成员。经过几次替换后，它知道的成员就都不存在了。
+    runbook: 手册没有这一步。
+    undo:
+      short: 不需要：只重启一个 Pod
+      until: 无需回滚
+      cost: 无
+  questions:
+    leave-calico-controllers:
+      answer: fixed
+      en:
+        ask: A pod gets a variable from a ConfigMap. When does it see a new value?
+        choices:
+          - at its next start
+          - within a minute
+          - at once
+        why: >-
+          The environment of a process never changes. Only mounted files do.
+      zh:
+        ask: Pod 的环境变量来自 ConfigMap。它什么时候看到新值？
+        choices:
+          - 下次启动时
+          - 一分钟之内
+          - 立即
+        why: >-
+          进程的环境变量不会改变。只有挂载的文件会更新。

@@ -2,6 +2,7 @@ about: { en: "etcd runs on hosts of its own; a new host replaces a dead one", zh
 layout: static-pods-etcd-unit
 etcd: 3.6.15
 keys: 400
+is_otherwise_healthy: true
 new: [etcd04]
 cluster:
   cluster: practice-external-etcd

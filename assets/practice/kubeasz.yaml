@@ -2,6 +2,7 @@ about: { en: "a kubeasz cluster whose first master still runs; a new one replace
 layout: units
 etcd: 3.6.15
 keys: 400
+is_otherwise_healthy: true
 new: [master04]
 cluster:
   cluster: practice-kubeasz

@@ -2,6 +2,7 @@ about: { en: "a KubeKey 4 cluster: three masters become five", zh: "KubeKey 4 é›
 layout: static-pods-etcd-shared
 etcd: 3.6.15
 keys: 400
+is_otherwise_healthy: true
 new: [master04, master05]
 cluster:
   cluster: practice-kubekey

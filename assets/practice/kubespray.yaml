@@ -2,10 +2,10 @@ about: { en: "a kubespray cluster whose first master is dead; a new one replaces
 layout: static-pods-etcd-unit
 etcd: 3.6.15
 keys: 400
+is_otherwise_healthy: true
 new: [master04]
 cluster:
   cluster: practice-kubespray
-  endpoint: 10.10.33.38:6443
   masters:
     - { name: master01, address: 10.10.33.37, remove: true }
     - { name: master02, address: 10.10.33.38 }

@@ -53,6 +53,9 @@ pub enum ScenarioError {
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
+    /// Whether other commands than `practice`, such as `renew`, get it [unchanged](Self::unchanged).
+    #[serde(default)]
+    pub is_otherwise_healthy: bool,
     /// Name of a built-in scenario, or path of the file.
     #[serde(skip)]
     pub name: String,
@@ -192,6 +195,22 @@ impl FileSpec {
 }
 
 impl Scenario {
+    /// The healthy cluster, with a file that changes no host.
+    #[must_use]
+    pub fn unchanged(mut self) -> Self {
+        let new = std::mem::take(&mut self.new);
+        self.faults.clear();
+        self.cluster.remove("endpoint");
+        self.hosts.retain(|name, _| !new.contains(name));
+        for hosts in self.cluster.values_mut().filter_map(serde_yaml::Value::as_sequence_mut) {
+            hosts.retain(|host| new.iter().all(|name| host["name"] != *name));
+            for host in hosts.iter_mut().filter_map(serde_yaml::Value::as_mapping_mut) {
+                host.remove("remove");
+            }
+        }
+        self
+    }
+
     /// Names of the built-in scenarios, the default first.
     pub fn names() -> impl Iterator<Item = &'static str> {
         BUILT_IN.iter().map(|(name, _)| *name)

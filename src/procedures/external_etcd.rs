@@ -8,14 +8,27 @@ use crate::{
     engine::SharedStep,
     steps::{
         Ctx,
+        backup::{external::External, snapshot::Snapshot},
         clients::lists::{self, MasterList},
         control_plane::rollout::Rollout,
         etcd::{self, conf::UpdateConf, remove::Remove},
         host::{prepare::PrepareHost, retire::Retire},
         kubeadm::member::JoinEtcd,
-        step::{on_cluster_as, on_host, on_host_as},
+        step::{on_cluster, on_cluster_as, on_host, on_host_as},
     },
 };
+
+/// With etcd's own tools, which also test it. Without a login on its hosts, through its API.
+pub(super) fn snapshot(cx: &Arc<Ctx>) -> SharedStep {
+    let has_tools = |node: &Node| {
+        cx.observed.host(&node.name).and_then(|seen| seen.etcd.as_ref()).is_some_and(|etcd| etcd.version.is_some())
+    };
+    if cx.cluster.members().all(has_tools) {
+        on_cluster(&Arc::new(cx.of_etcd()), Snapshot)
+    } else {
+        on_cluster(cx, External)
+    }
+}
 
 pub(super) fn change(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     let hosts = &cx.cluster.etcd_hosts;

@@ -12,7 +12,7 @@ use super::{
     phase_titles,
 };
 use crate::{
-    cluster::{BackupName, Cluster, HostName, Installed, Node, backup_name},
+    cluster::{BackupName, Cluster, EtcdRuns, HostName, Installed, Node, backup_name},
     engine::{CompleteAfter, Mark, Phase, PhasedStep, SharedStep, undo::Begun},
     inspect::{Checked, Code, Finding, Observed, Severity, outage::State},
     steps::{
@@ -84,17 +84,20 @@ fn back_up(cx: &Arc<Ctx>) -> Vec<SharedStep> {
         return Vec::new();
     }
     let snapshot = if cluster.has_external_etcd() {
-        on_cluster(cx, backup::external::External)
+        external_etcd::snapshot(cx)
     } else {
         on_cluster(cx, backup::snapshot::Snapshot)
     };
     vec![on_cluster(cx, backup::files::Files), snapshot]
 }
 
-/// Updates the lists that no running program depends on, unless new masters have needed that earlier.
+/// Updates the lists that can wait until the end, unless new masters have needed that earlier.
 fn tidy_up(cx: &Arc<Ctx>, later: &Arc<Ctx>) -> Vec<SharedStep> {
     let has_added = !cx.cluster.masters.add.is_empty();
     let mut steps = Vec::new();
+    if !cx.cluster.etcd().remove.is_empty() && cx.cluster.etcd_runs() == EtcdRuns::Unit {
+        steps.push(on_cluster(later, calico::controllers::Controllers));
+    }
     if !has_added {
         steps.extend(joining::update_kubeadm(later));
     }
@@ -356,6 +359,7 @@ const PHASES: &[KindsOfPhase] = &[
             &lists::LATE.calico,
             &lists::LATE.pods,
             &lists::CONF,
+            &calico::controllers::ABOUT,
             &lists::MEMBERS_APISERVER,
             &lists::MEMBERS_CALICO,
             &lists::MEMBERS_PODS,

@@ -139,17 +139,7 @@ impl Operator for Agreeable {
 
 /// A scenario without its faults, its new hosts, its removals and its new endpoint.
 pub fn unchanged(name: &str) -> Scenario {
-    let mut scenario = Scenario { faults: Vec::new(), ..Scenario::find(name).unwrap() };
-    let new = std::mem::take(&mut scenario.new);
-    scenario.cluster.remove("endpoint");
-    scenario.hosts.retain(|name, _| !new.contains(name));
-    for hosts in scenario.cluster.values_mut().filter_map(serde_yaml::Value::as_sequence_mut) {
-        hosts.retain(|host| new.iter().all(|name| host["name"] != *name));
-        for host in hosts {
-            host.as_mapping_mut().unwrap().remove("remove");
-        }
-    }
-    scenario
+    Scenario::find(name).unwrap().unchanged()
 }
 
 impl TestCluster {

@@ -250,3 +250,4 @@
 "etcd: save a snapshot of {name} to {file} (0600)": "etcd：把 {name} 的快照保存到 {file}（0600）"
 "the snapshot of {name} has a wrong checksum; run again": "{name} 的快照校验和不正确；重新运行"
 "#   {host}:{path}, the same as in {from}:{file}": "#   {host}:{path}，与 {from}:{file} 中的相同"
+"\n#   but the subject gets CN={name}": "\n#   但主体改为 CN={name}"

@@ -199,3 +199,4 @@
 "all masters have `remove: true`": "所有 master 都设置了 `remove: true`"
 "keep one of them: banister does not remove a whole cluster": "至少保留一台：banister 不会移除整个集群"
 "write `match` (as on the existing masters), `disable` (disables firewall and SELinux), `open-ports` (keeps both, opens the ports) or `keep` (changes neither)": "请写 `match`（与现有 master 相同）、`disable`（关闭防火墙和 SELinux）、`open-ports`（两者保持开启，开放端口）或 `keep`（都不改动）"
+"all hosts of `etcd` have `remove: true`": "`etcd` 的所有主机都设置了 `remove: true`"

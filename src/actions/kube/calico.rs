@@ -58,8 +58,12 @@ impl Calico {
         self.path("secrets", &self.secret)
     }
 
+    pub fn workload_path(&self, kind: &str, name: &str) -> String {
+        format!("/apis/apps/v1/namespaces/{}/{kind}/{}", encoded(&self.namespace), encoded(name))
+    }
+
     pub fn daemonset_path(&self) -> String {
-        format!("/apis/apps/v1/namespaces/{}/daemonsets/{}", encoded(&self.namespace), encoded(&self.daemonset))
+        self.workload_path("daemonsets", &self.daemonset)
     }
 
     pub fn configmap_path(&self) -> String {

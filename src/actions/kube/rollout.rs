@@ -1,4 +1,4 @@
-//! Waits for the controller of a DaemonSet.
+//! Waits for the controller of a DaemonSet or a Deployment.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use crate::{
     remote::kube::{ApiAt, KubeLook},
 };
 
-/// All pods of a DaemonSet have its current template, and are Ready.
+/// All pods of a DaemonSet or a Deployment have its current template, and are Ready.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RolledOut {
     pub at: ApiAt,
@@ -30,8 +30,11 @@ impl Condition for RolledOut {
         let set = KubeLook::open(&observer.remote, &self.at).await?.get(&self.object).await?;
         let count = |field: &str| set["status"][field].as_u64().unwrap_or(0);
         let is_seen = Some(count("observedGeneration")) >= set["metadata"]["generation"].as_u64();
-        let all = count("desiredNumberScheduled");
-        let done = if is_seen { count("updatedNumberScheduled").min(count("numberReady")) } else { 0 };
+        let (all, updated, ready) = match set["spec"]["replicas"].as_u64() {
+            Some(wanted) => (wanted.max(count("replicas")), "updatedReplicas", "readyReplicas"),
+            None => (count("desiredNumberScheduled"), "updatedNumberScheduled", "numberReady"),
+        };
+        let done = if is_seen { count(updated).min(count(ready)) } else { 0 };
         Ok(Vec::from_iter((done < all).then(|| tr!("{late} of {all} pods are not Ready yet", late = all - done, all))))
     }
 }

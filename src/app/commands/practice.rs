@@ -166,7 +166,8 @@ pub fn named(file: &Path) -> Option<Scenario> {
     if file.exists() || address::saved(file).is_some() {
         return None;
     }
-    Scenario::built_in(file.to_str()?)?.ok()
+    let scenario = Scenario::built_in(file.to_str()?)?.ok()?;
+    Some(if scenario.is_otherwise_healthy { scenario.unchanged() } else { scenario })
 }
 
 /// Prints the report of the latest practice run of a scenario.

@@ -3,7 +3,6 @@
 
 use crate::{
     actions::kube::{ENTRY, KubeUndo, SaveObject, SetEndpoints},
-    cluster::Role,
     engine::plan::FileDiff,
     formats::{
         EditError, manifest,
@@ -17,6 +16,8 @@ use crate::{
     },
 };
 use std::collections::BTreeMap;
+
+use futures::{StreamExt, TryStreamExt, stream};
 
 pub const SECRET: About = About::new("calico.secret", Risk::Reversible, EtcdNeed::CanLoseOne);
 pub const ENDPOINTS: About = About::new("calico.endpoints", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -86,16 +87,8 @@ async fn find_stale_files(cx: &Ctx, masters: &MasterList) -> Result<Vec<StaleFil
         stale.extend(check_settings(cx, masters, node).await?);
     }
     // Without Calico's installer, nothing rewrites these files on workers. Sooner or later, all masters in them would be gone.
-    if !stale_urls(&cx.cluster, masters).is_empty() {
-        for some in cx.cluster.workers.chunks(crate::inspect::SIDE_BY_SIDE) {
-            stale.extend(
-                futures::future::try_join_all(some.iter().map(|node| check_settings(cx, masters, node)))
-                    .await?
-                    .into_iter()
-                    .flatten(),
-            );
-        }
-    }
+    let checks: Vec<_> = cx.answering_workers().map(|node| check_settings(cx, masters, node)).collect();
+    stale.extend(stream::iter(checks).buffered(crate::inspect::SIDE_BY_SIDE).try_concat().await?);
     Ok(stale)
 }
 
@@ -104,9 +97,8 @@ async fn check_settings(cx: &Ctx, masters: &MasterList, node: &Node) -> Result<V
     let host = &node.name;
     let who = cx.who_among(masters, node);
     let mut words = stale_urls(&cx.cluster, masters);
-    if node.role != Role::Worker {
-        words.extend(masters.members(&cx.cluster).serving.iter().map(|n| n.address.to_string()));
-    }
+
+    words.extend(masters.members(&cx.cluster).serving.iter().map(|n| n.address.to_string()));
     let found = cx.on(host).mentions(SETTINGS.map(PathBuf::from).to_vec(), Vec::new(), words).await?;
     let mut stale = Vec::new();
     for path in found {

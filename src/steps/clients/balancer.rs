@@ -9,6 +9,7 @@ use crate::{
         balancer::{BalancerUpdated, Endpoint},
     },
     cluster::Role,
+    inspect::endpoint::MapUse,
     remote::{kube::ApiAt, script::processes::Program},
     steps::prelude::*,
 };
@@ -29,7 +30,11 @@ pub fn clients(cx: &Ctx) -> Vec<ApiAt> {
     if cx.observed.balancers.is_whole_way() || cx.has_unused_endpoint() {
         return Vec::new();
     }
-    if cx.cluster.installed() == Installed::Kubeadm {
+    // A name can lead each master to its own apiserver.
+    let uses = &cx.observed.endpoints.uses;
+    let is_own = |one: &MapUse| one.api.is_on(one.from) && one.api.port() == cx.cluster.ports.api;
+    let needs_none = cx.cluster.masters.keep.len() > 1 && !uses.is_empty() && uses.iter().all(is_own);
+    if cx.cluster.installed() == Installed::Kubeadm && (cx.cluster.endpoint.is_some() || !needs_none) {
         return cx.answering().map(|master| cx.api_at(master)).collect();
     }
     let client = |node: &Node| {
