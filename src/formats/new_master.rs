@@ -181,6 +181,10 @@ fn with_address_for_name(url: &str, who: &Who) -> Option<String> {
 
 /// Adds the missing masters to a list, in the form of the others.
 fn every_master(value: &str, who: &Who) -> Option<String> {
+    // A whole line has more after its list.
+    if value.split(',').any(|one| one.trim_start().contains(|c: char| c.is_whitespace() || c == '"')) {
+        return None;
+    }
     let like = value.split(',').rfind(|one| who.existing.iter().any(|(_, ip)| names(one, *ip)))?;
     let ip = who.existing.iter().find(|(_, ip)| names(like, *ip))?.1;
     let missing = who.all.iter().filter(|m| !value.split(',').any(|one| names(one, **m)));

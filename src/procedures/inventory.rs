@@ -37,7 +37,7 @@ impl AfterChange {
     async fn undone(&self) -> Vec<HostName> {
         let Ctx { cluster, remote, .. } = &*self.cx;
         let mut added = added_masters(&self.cx);
-        if !cluster.etcd_hosts.is_empty()
+        if cluster.has_external_etcd()
             && let Ok(seen) = read_nodes(remote, &apiservers(cluster), &mut None).await
         {
             let has_node = |address| seen.nodes.iter().any(|node| node.has_address(address));

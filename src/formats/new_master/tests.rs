@@ -139,3 +139,18 @@ fn a_master_of_now_learns_of_new_members_and_of_nothing_else() {
     assert_eq!(out, text.replace(THREE, FIVE));
     assert_eq!(with_every_member(&out, &who(), &own).unwrap(), out, "again changes nothing");
 }
+
+#[test]
+fn a_list_that_begins_with_a_removed_master_stays_on_its_line() {
+    let names = |n: u8| (format!("m{n}"), format!("m{n}"), [10, 0, 0, n].into());
+    let who = Who {
+        source: names(2),
+        new_master: names(4),
+        existing: [2, 3].map(|n| (names(n).0, names(n).2)).into(),
+        all: [2, 3, 4].map(|n| names(n).2).into(),
+    };
+    let list = "https://10.0.0.1:2379,https://10.0.0.2:2379,https://10.0.0.3:2379";
+    for line in [format!("  --etcd-servers={list} \\\n"), format!("ETCD_SERVERS=\"{list}\"\n")] {
+        assert_eq!(plain_for_new_master(&line, &who), line.replace(list, &format!("{list},https://10.0.0.4:2379")));
+    }
+}

@@ -55,7 +55,7 @@ fn with_hosts(cluster: Cluster, nodes: &[Node]) -> Cluster {
     let of = |role| nodes.iter().filter(|node| node.role == role).cloned().collect();
     Cluster {
         masters: Change::none(of(Role::Existing)),
-        etcd_hosts: of(Role::Etcd),
+        etcd_hosts: Change::none(of(Role::Etcd)),
         workers: of(Role::Worker),
         ..cluster
     }

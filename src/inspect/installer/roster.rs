@@ -40,7 +40,7 @@ impl Roster {
     pub fn of(cluster: &Cluster, before: &Observed, after: &Membership, undone: Option<&[HostName]>) -> Self {
         let host = |node: &Node| {
             let is_master = cluster.masters.all().any(|master| master == node);
-            let runs_etcd = !is_master || cluster.etcd_hosts.is_empty();
+            let runs_etcd = !is_master || !cluster.has_external_etcd();
             let member = after.members.iter().find(|member| before.owner(cluster, member) == Some(node));
             let was_member = before.member(cluster, node).is_some();
             let is_undone = undone.is_some_and(|hosts| hosts.contains(&node.name));

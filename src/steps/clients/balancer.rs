@@ -32,7 +32,9 @@ pub fn clients(cx: &Ctx) -> Vec<ApiAt> {
     }
     // A name can lead each master to its own apiserver.
     let uses = &cx.observed.endpoints.uses;
-    let is_own = |one: &MapUse| one.api.is_on(one.from) && one.api.port() == cx.cluster.ports.api;
+    let is_own = |one: &MapUse| {
+        one.api.addresses.iter().all(|at| at.is_loopback() || *at == one.from) && one.api.port() == cx.cluster.ports.api
+    };
     let needs_none = cx.cluster.masters.keep.len() > 1 && !uses.is_empty() && uses.iter().all(is_own);
     if cx.cluster.installed() == Installed::Kubeadm && (cx.cluster.endpoint.is_some() || !needs_none) {
         return cx.answering().map(|master| cx.api_at(master)).collect();
@@ -77,6 +79,7 @@ impl StepOn<Node> for Balancer {
                 .filter(|m| behind.contains(&m.address))
                 .map(|m| &m.name),
         );
+
         if goal.holds(behind) {
             Probe::Done(tr!("the API's endpoint leads to {masters}", masters))
         } else if goal.is_wanted && behind.len() == 1 {

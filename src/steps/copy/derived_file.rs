@@ -54,6 +54,7 @@ impl DerivedFile {
     pub fn right(&self) -> bool {
         let theirs = &self.source;
         let mine = &self.now_state;
+
         self.now.as_ref().is_some_and(|now| now.text() == self.text())
             && (theirs.mode, &theirs.user, &theirs.group) == (mine.mode, &mine.user, &mine.group)
     }

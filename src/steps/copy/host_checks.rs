@@ -1,6 +1,6 @@
 //! Safety checks on a new master, right before a step changes Kubernetes files there.
 
-use super::copied::KUBELET;
+use super::{copied::KUBELET, proxy::ProxyUnit};
 use crate::steps::{host::ports::port_in_use, prelude::*};
 
 /// The units that use the files of Kubernetes.
@@ -60,7 +60,10 @@ pub(super) async fn check_ready(cx: &Ctx, node: &Node, idle: bool) -> Result<Vec
     // kubelet, controller-manager, scheduler and apiserver.
     let ports = [10250, 10257, 10259, cx.cluster.ports.api];
     let listeners = cx.on(&node.name).facts(&ports, Vec::new()).await?.listeners;
-    let others = listeners.into_iter().filter(|(_, by)| !idle || by != KUBELET);
+    // An interrupted run has started the proxy that all masters have.
+    let proxy = if cx.observed.masters_have_proxy(&cx.cluster) { Some(ProxyUnit::read(cx).await?) } else { None };
+    let is_proxy = |program: &String| proxy.as_ref().is_some_and(|proxy| proxy.executable().ends_with(program));
+    let others = listeners.into_iter().filter(|(_, by)| !is_proxy(by) && (!idle || by != KUBELET));
     findings.extend(others.map(|(port, by)| port_in_use(cx, node, port, &by)));
     if has_swap(cx, node).await? && !has_swap(cx, cx.source()).await? {
         findings.push(Finding::block(

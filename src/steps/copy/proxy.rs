@@ -44,7 +44,7 @@ impl ProxyUnit {
         }
     }
 
-    fn executable(&self) -> &Path {
+    pub fn executable(&self) -> &Path {
         self.proxy.setup.balancer.executable.as_ref()
     }
 

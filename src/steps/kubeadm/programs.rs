@@ -83,7 +83,13 @@ impl StepOn<Node> for CopyPrograms {
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Lacking> {
         let source = cx.on(&cx.source().name);
         let kube = &cx.layout(cx.source()).kube;
-        let dirs = vec![kube.dir.clone(), kube.manifests.clone(), kube.pki.clone(), PLUGINS.into()];
+        let dirs = vec![
+            kube.dir.clone(),
+            kube.manifests.clone(),
+            kube.pki.clone(),
+            PLUGINS.into(),
+            cx.layout(cx.source()).etcd.pki.clone(),
+        ];
         let (theirs, mine, dirs) =
             tokio::try_join!(source.programs(&PROGRAMS), cx.on(&node.name).programs(&PROGRAMS), source.stat_all(dirs))?;
         let (settings, plugins) = tokio::try_join!(read_settings(cx, node), read_plugins(cx, node))?;

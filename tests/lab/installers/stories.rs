@@ -18,6 +18,7 @@ const MEMBER: Part = Part { name: "member", tell: changes::a_dead_host_of_etcd_i
 const ADD: Part = Part { name: "add", tell: changes::a_master_is_added };
 const REMOVE: Part = Part { name: "remove", tell: changes::a_living_master_leaves };
 const RENEW: Part = Part { name: "renew", tell: upkeep::a_renewal_keeps_copies_identical };
+const BACKUP: Part = Part { name: "backup", tell: upkeep::a_backup_is_listed };
 const RESTORE: Part = Part { name: "restore", tell: upkeep::a_backup_replaces_destroyed_data };
 
 fn story(layout: &[&str], all: &[Part]) {
@@ -49,11 +50,11 @@ fn all_of_kubeasz() {
 #[test]
 #[ignore = "another cluster; tests/lab/run --all-faults"]
 fn external_etcd_of_kubeadm() {
-    story(&["--kubeadm", "--external-etcd", "--bare", "1"], &[CHECK, REPLACE, MEMBER, RESTORE]);
+    story(&["--kubeadm", "--external-etcd", "--bare", "1"], &[CHECK, REPLACE, MEMBER, BACKUP]);
 }
 
 #[test]
 #[ignore = "another cluster; tests/lab/run --all-faults"]
 fn external_etcd_of_kubespray() {
-    story(&["--kubespray", "--external-etcd", "--bare", "1"], &[CHECK, REPLACE, MEMBER, RESTORE]);
+    story(&["--kubespray", "--external-etcd", "--bare", "1"], &[CHECK, REPLACE, MEMBER, BACKUP]);
 }

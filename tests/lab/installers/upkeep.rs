@@ -75,6 +75,11 @@ pub fn a_renewal_keeps_copies_identical(cluster: &Cluster<'_>) {
     cluster.assert_whole();
 }
 
+pub fn a_backup_is_listed(cluster: &Cluster<'_>) {
+    cluster.run(&["backup", "--quiet"]);
+    assert_eq!(backups::list(&cluster.operator.desk.path().join("data/banister/lab")).len(), 1);
+}
+
 pub fn a_backup_replaces_destroyed_data(cluster: &Cluster<'_>) {
     let Cluster { lab, operator, masters, .. } = cluster;
     kubectl(lab, &masters[0], "k get secret kept || k create secret generic kept --from-literal word=sesame");

@@ -38,7 +38,7 @@ async fn adds_a_master_and_undoes_it(mut site: Site) {
 /// Each run is killed after one of these numbers of operations, and the last one ends.
 async fn replace_dead(mut site: Site, old: &str, new: &str, kills: &[usize]) {
     if old == "master01" {
-        site.move_endpoint();
+        site.move_dns_name();
     }
     site.lose(old).await;
     site.mark_removed(old);
@@ -71,7 +71,6 @@ async fn continues_the_replacement_of_an_etcd_host(site: Site) {
 }
 
 async fn replaces_a_master_under_its_name_and_address(mut site: Site) {
-    site.move_dns_name();
     site.lose("master01").await;
     site.reinstall("master01");
     site.mark_removed("master01");
@@ -114,6 +113,41 @@ async fn restores_a_backup_after_two_members_are_lost(mut site: Site) {
     );
 }
 
+async fn replaces_a_living_etcd_host(mut site: Site) {
+    site.mark_removed("etcd03");
+    site.list("etcd04");
+    site.apply().await;
+    site.assert_as_in_file();
+    assert_eq!(site.naming("etcd03"), NOWHERE);
+}
+
+async fn replaces_an_etcd_host_under_its_name_and_address(mut site: Site) {
+    site.lose("etcd03").await;
+    site.reinstall("etcd03");
+    site.mark_removed("etcd03");
+    site.list("etcd03");
+    site.apply().await;
+    site.assert_as_in_file();
+}
+
+async fn adds_an_etcd_host_and_undoes_it(mut site: Site) {
+    let before = site.naming("etcd04");
+    site.list("etcd04");
+    site.apply().await;
+    site.assert_as_in_file();
+    site.run(Undo).await.ends(Outcome::Done);
+    site.mark_removed("etcd04");
+    site.assert_as_in_file();
+    assert_eq!(site.naming("etcd04"), before);
+}
+
+async fn replaces_a_master_and_an_etcd_host_in_one_run(mut site: Site) {
+    site.lose("master03").await;
+    site.mark_removed("master03");
+    site.list("master04");
+    replace_dead(site, "etcd03", "etcd04", &[]).await;
+}
+
 macro_rules! stories {
     ($module:ident, $layout:ident $(, $more:ident)*) => {
         stories! {
@@ -123,9 +157,7 @@ macro_rules! stories {
             replaces_the_dead_first_master,
             continues_a_replacement_that_is_killed_again_and_again,
             replaces_a_master_under_its_name_and_address,
-            removes_the_living_first_master,
-            restores_a_backup_after_all_data_is_destroyed,
-            restores_a_backup_after_two_members_are_lost
+            removes_the_living_first_master
             $(, $more)*
         }
     };
@@ -141,11 +173,34 @@ macro_rules! stories {
     };
 }
 
-stories!(kubespray, Kubespray);
-stories!(kubeasz, Kubeasz);
-stories!(kubekey, Kubekey);
-stories!(etcd_units, EtcdUnits, replaces_a_dead_etcd_host, continues_the_replacement_of_an_etcd_host);
-stories!(etcd_pods, EtcdPods, replaces_a_dead_etcd_host, continues_the_replacement_of_an_etcd_host);
+stories!(
+    kubespray,
+    Kubespray,
+    restores_a_backup_after_all_data_is_destroyed,
+    restores_a_backup_after_two_members_are_lost
+);
+stories!(kubeasz, Kubeasz, restores_a_backup_after_all_data_is_destroyed, restores_a_backup_after_two_members_are_lost);
+stories!(kubekey, Kubekey, restores_a_backup_after_all_data_is_destroyed, restores_a_backup_after_two_members_are_lost);
+stories!(
+    etcd_units,
+    EtcdUnits,
+    replaces_a_dead_etcd_host,
+    continues_the_replacement_of_an_etcd_host,
+    replaces_a_living_etcd_host,
+    replaces_an_etcd_host_under_its_name_and_address,
+    adds_an_etcd_host_and_undoes_it,
+    replaces_a_master_and_an_etcd_host_in_one_run
+);
+stories!(
+    etcd_pods,
+    EtcdPods,
+    replaces_a_dead_etcd_host,
+    continues_the_replacement_of_an_etcd_host,
+    replaces_a_living_etcd_host,
+    replaces_an_etcd_host_under_its_name_and_address,
+    adds_an_etcd_host_and_undoes_it,
+    replaces_a_master_and_an_etcd_host_in_one_run
+);
 
 #[tokio::test(start_paused = true)]
 async fn each_scenario_makes_its_change() {
