@@ -795,3 +795,5 @@
 "The nodes do not need it, but kubeadm cannot join or upgrade one without it. Its users: {users}.": "节点不需要它，但没有它 kubeadm 无法加入或升级节点。使用者：{users}。"
 "When banister removes this master, it sets the address of another one. For a load balancer, add `endpoint` to the cluster file.": "banister 移除这台 master 时会改用另一台的地址。如需使用负载均衡器，在集群文件中添加 `endpoint`。"
 "{advice} If it is gone for good, power it off and replace it: give it `remove: true` in the cluster file, list a new host in `etcd` and run `banister apply`.": "{advice}如果它已无法恢复，将其断电并替换：在集群文件中为它设置 `remove: true`，在 `etcd` 中列出新主机，再执行 `banister apply`。"
+"No action needed if an installer keeps a copy on each member. Otherwise, keep one in a safe place, and remove the others.": "如果是安装工具在每个成员上保留副本，则无需处理。否则在安全的地方保留一份，删除其余副本。"
+"the etcd CA key is on several hosts: {name}": "etcd CA 密钥存在于多台主机上：{name}"

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Code, View, etcd_certs, expiry, names};
 use crate::{
-    cluster::{EtcdPair, Node, Role},
+    cluster::{EtcdPair, EtcdRuns, Installed, Node, Role},
     inspect::{EtcdOnHost, HostSeen, Severity},
 };
 
@@ -70,16 +70,22 @@ fn check_ca_keys(view: &View<'_>) {
         );
     }
     if holding.len() > 1 {
+        let name = names(holding.iter().map(|(n, _)| &n.name));
         // kubeadm copies it to every master, and needs it there.
-        let everywhere = view.current().all(|(node, _)| holding.iter().any(|(holder, _)| holder.name == node.name));
+        let everywhere = view
+            .current()
+            .filter(|(_, seen)| seen.etcd.is_some())
+            .all(|(node, _)| holding.iter().any(|(holder, _)| holder.name == node.name));
         view.on(None).add(
             Code::CaKeyCopies,
             if everywhere || is_needed { Severity::Info } else { Severity::Warn },
-            tr!("the etcd CA key is on several masters: {name}", name = names(holding.iter().map(|(n, _)| &n.name))),
+            if view.cluster.has_external_etcd() { tr!("the etcd CA key is on several hosts: {name}", name) } else { tr!("the etcd CA key is on several masters: {name}", name) },
             trs!("Anyone who can read it on one of them can issue certificates for the whole cluster. etcd does not need it."),
             if is_needed {
                 tr!("No action needed: components of Kubernetes do not start without {path}.", path)
-            } else if everywhere {
+            } else if everywhere && (view.cluster.has_external_etcd() || (view.cluster.installed() == Installed::Kubeadm && view.cluster.etcd_runs() == EtcdRuns::Unit)) {
+tr!("No action needed if an installer keeps a copy on each member. Otherwise, keep one in a safe place, and remove the others.")
+} else if everywhere {
                 trs!("No action needed for kubeadm: it needs a copy on each master. Otherwise, keep one in a safe place, and remove the others.").into()
             } else {
                 tr!("After you have added the masters, keep one copy in a safe place and remove {path} from the other hosts.", path)
