@@ -4051,7 +4051,7 @@ leave.apiserver:
   expected_seconds: 10
   en: &apiserver-en
     interrupts: one apiserver at a time
-    title: Shorten etcd list on {host}
+    title: New etcd list on {host}
     what: >-
       Deletes the removed masters from --etcd-servers, then waits for the apiserver's restart. Its certificate stays.
     why: >-
@@ -4065,7 +4065,7 @@ leave.apiserver:
       cost: this apiserver restarts again
   zh: &apiserver-zh
     interrupts: 每次一个 apiserver
-    title: 缩短 {host} 的 etcd 列表
+    title: 更新 {host} 的 etcd 列表
     what: >-
       从 --etcd-servers 中删除被移除的 master，然后等待 apiserver 重启。证书不变。
     why: >-

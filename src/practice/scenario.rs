@@ -155,11 +155,11 @@ pub struct FileSpec {
     pub says: Option<String>,
     /// Target of a symbolic link.
     pub link: Option<PathBuf>,
-    pub kubeconfig: Option<Kubeconfig>,
+    kubeconfig: Option<Kubeconfig>,
     /// One file for each of these hosts, with its values for the placeholders.
-    pub each: Option<Group>,
+    pub(super) each: Option<Group>,
     /// The only hosts that have it.
-    pub only: Option<Group>,
+    pub(super) only: Option<Group>,
 }
 
 /// A kubeconfig with the CA, a certificate and its key inside.

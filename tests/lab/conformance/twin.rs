@@ -229,15 +229,8 @@ impl Twin {
             let joins = joins(&node.name);
             let end = node.address.to_string().rsplit('.').next().unwrap_or_default().to_owned();
             // Of Debian's programs practice has those that the steps ask for.
-            let tail = FileSpec {
-                path: "/usr/bin/tail".into(),
-                mode: Some("0755".into()),
-                owner: None,
-                text: Some("a program\n".into()),
-                pki: None,
-                program: None,
-                says: None,
-            };
+            let tail: FileSpec =
+                serde_yaml::from_str(r#"{ path: /usr/bin/tail, mode: "0755", text: "a program\n" }"#).expect("a file");
             let differs = HostDiffers {
                 firewalld: Some(joins),
                 hostname: joins.then(|| format!("debian-{end}")),
