@@ -84,3 +84,9 @@ async fn clients_of_a_single_master_are_one_warning() {
         );
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_ca_key_on_all_hosts_of_an_external_etcd_is_only_a_note() {
+    let found = findings(&TestCluster::unchanged("external-etcd"), Code::CaKeyCopies).await;
+    assert!(matches!(&found[..], [only] if only.severity == Severity::Info), "{found:#?}");
+}

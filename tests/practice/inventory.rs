@@ -4,7 +4,7 @@ use std::{path::PathBuf, sync::Arc};
 
 use banister::{
     cluster::{Cluster, HostName, file, inventory::Inventory},
-    engine::{Event, Phase, report::report, undo::begun},
+    engine::{Event, Phase, confirm::Choice, report::report, undo::begun},
     inspect::{
         discover::{for_logins, identify},
         installer::{Advice, Installer},
@@ -103,4 +103,19 @@ fn an_undo_says_to_revert_the_inventory() {
         let lines = advice(&desk.undo_step().await).lines().join("\n");
         assert!(lines.starts_with("Revert") && lines.contains("line 7: delete master04"), "{lines}");
     });
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_installer_gets_its_lines_without_an_inventory() {
+    for (scenario, words) in [
+        ("kubespray", "for master03, set etcd_member_name=etcd3\n  append master04 etcd_member_name=etcd4"),
+        ("kubeasz", "[kube_master]\n  delete 10.10.33.37\n  append 10.10.33.40 k8s_nodename=master04"),
+        ("external-etcd", "append etcd04 ansible_host=10.10.33.24 ip=10.10.33.24 etcd_member_name=etcd4"),
+    ] {
+        let desk = TestCluster::new(scenario);
+        let (prepared, mut steps) = desk.steps().await;
+        steps.retain(|step| step.phase != Phase::BACKUP);
+        let lines = advice(&desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await).lines().join("\n");
+        assert!(lines.contains(words), "{scenario}: {lines}");
+    }
 }

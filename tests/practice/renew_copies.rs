@@ -58,3 +58,14 @@ async fn a_copy_that_a_run_has_missed_gets_the_certificate_of_the_others() {
         assert_ne!(text(&desk, "master03", "/etc/kubernetes/pki/other.pem"), new);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_copy_that_no_flag_names_is_found_on_a_master_without_etcd() {
+    let desk = TestCluster::unchanged("external-etcd");
+    let path = "/etc/ssl/etcd/ssl/node-master02.pem";
+    let old = text(&desk, "etcd01", path);
+    put(&desk, "master02", path, &old);
+    assert_done(&desk.renew_through(None, RENEWAL_DATE, Phase::CERTIFICATE).await);
+    let new = text(&desk, "master02", path);
+    assert!(new != old && new == text(&desk, "etcd01", path));
+}

@@ -106,7 +106,8 @@ pub async fn certificates_of(
 fn dirs(cluster: &Cluster, node: &Node) -> BTreeSet<PathBuf> {
     let Layout { etcd, kube } = cluster.layout(node);
     let others =
-        ["/var/lib/kubelet/pki", "/root/.kube", "/etc/cni/net.d/calico-tls", "/etc/calico/ssl"].map(PathBuf::from);
+        ["/var/lib/kubelet/pki", "/root/.kube", "/etc/cni/net.d/calico-tls", "/etc/calico/ssl", "/etc/calico/certs"]
+            .map(PathBuf::from);
     [kube.dir.clone(), kube.pki.clone(), etcd.pki.clone()].into_iter().chain(others).collect()
 }
 

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use crate::{
-    cluster::{Cluster, EtcdRuns, HostName, Node, Role, SshSettings},
+    cluster::{Cluster, HostName, Node, Role, SshSettings},
     inspect::Observed,
     remote::etcd::Membership,
 };
@@ -39,8 +39,8 @@ impl Roster {
     /// addition it has reversed.
     pub fn of(cluster: &Cluster, before: &Observed, after: &Membership, undone: Option<&[HostName]>) -> Self {
         let host = |node: &Node| {
-            let is_master = cluster.masters.all().any(|master| master == node);
-            let runs_etcd = !is_master || !cluster.has_external_etcd();
+            let is_master = !cluster.is_etcd_host(node);
+            let runs_etcd = cluster.has_etcd(node);
             let member = after.members.iter().find(|member| before.owner(cluster, member) == Some(node));
             let was_member = before.member(cluster, node).is_some();
             let is_undone = undone.is_some_and(|hosts| hosts.contains(&node.name));
@@ -56,7 +56,7 @@ impl Roster {
                 false if node.role == Role::Removed || was_member || is_undone => Fate::Removed,
                 false => return None,
             };
-            let member = member.filter(|_| cluster.etcd_runs() == EtcdRuns::Unit).map(|member| member.name.clone());
+            let member = member.filter(|_| !cluster.layout(node).etcd.is_pod()).map(|member| member.name.clone());
             let name = cluster.node_name(node);
             Some(Host { name, address: node.address, ssh: cluster.ssh_for(node), fate, is_master, runs_etcd, member })
         };
