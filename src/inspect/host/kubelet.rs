@@ -96,6 +96,21 @@ pub async fn read_serving(
     })
 }
 
+/// The address that a kubelet listens on. `None` means all.
+pub async fn bound_address(
+    remote: &Reader,
+    host: &HostName,
+    kubelet: &Component,
+) -> Result<Option<IpAddr>, RemoteError> {
+    let text = match kubelet.file("config") {
+        Some(path) => remote.on(host).lossy_text(&path).await?,
+        None => None,
+    };
+    let config: Value = text.and_then(|text| yaml::parse(&text).ok()).unwrap_or_default();
+    let address = kubelet.flag("address").or(config["address"].as_str());
+    Ok(address.and_then(|address| address.parse::<IpAddr>().ok()).filter(|address| !address.is_unspecified()))
+}
+
 /// How a node reaches the API, according to kubelet's kubeconfig.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ApiOfNode {

@@ -18,7 +18,7 @@ use crate::{
         wait::Condition,
     },
     cluster::{Ports, Role},
-    inspect::{Component, HostSeen, Ready, SOON_DAYS, api_in},
+    inspect::{Component, HostSeen, Ready, SOON_DAYS, api_in, kubelet::bound_address},
     remote::{Reader, Target, script::processes::Program},
     steps::prelude::*,
 };
@@ -319,7 +319,11 @@ impl StepOn<Cluster> for RestartRest {
         let mut ports = Vec::new();
         for (node, seen) in &hosts {
             ports.extend(seen.components.running().flat_map(|component| served(cx, node, component)));
-            ports.extend(served_by_kubelet(node, seen));
+            if let Some((mut served, kubelet)) = served_by_kubelet(node, seen).zip(kubelet_of(seen)) {
+                // On a host of etcd alone, it listens only on loopback.
+                served.port.address = bound_address(remote, &node.name, kubelet).await?.unwrap_or(node.address);
+                ports.push(served);
+            }
         }
         let mut pending = Pending::new(cx, restarts, Vec::new(), CertsServed(ports)).await?;
         if pending.restarts.is_empty() && pending.missing.is_empty() {
