@@ -36,6 +36,15 @@ impl Layout {
         outermost
     }
 
+    /// The name that a host has in the names of etcd's files. That is its name in an inventory, which can be another one.
+    pub fn name_in_files(&self, host: &HostName) -> HostName {
+        let cert = &self.etcd.files.server.cert;
+        match cert.file_stem().and_then(|stem| stem.to_str()?.strip_prefix("member-")) {
+            Some(name) if !is_named_after(cert, host) => HostName::new(name),
+            _ => host.clone(),
+        }
+    }
+
     /// This layout of the master `source`, for the master `new`. A certificate that is named after its host gets the new
     /// name, unless one of the `others` uses the same file.
     fn for_new_master(&self, source: &HostName, new: &HostName, others: &[&Self]) -> Self {
@@ -48,6 +57,7 @@ impl Layout {
             layout.etcd.config = layout.kube.manifests.join("etcd.yaml");
             return layout;
         }
+        let source = &self.name_in_files(source);
         let files = &mut layout.etcd.files;
         for pair in [&mut files.server, &mut files.peer, &mut files.client] {
             if !others.iter().any(|other| other.etcd.files.all().any(|path| *path == pair.cert)) {

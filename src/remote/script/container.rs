@@ -187,13 +187,10 @@ fi
 echo "nginx cannot reload, so $c restarts" >&2
 docker restart "$c" >/dev/null"#;
 
-/// With docker, kubelet's containers have a label. `crictl` can be beside kubelet, outside of the search path.
-/// It only shows pods that kubelet created. Its own time limit is
+/// With docker, kubelet's containers have a label. `crictl` only shows pods that kubelet created. Its own time limit is
 /// 2 s, and without its configuration file, it waits that long for each socket that it knows.
 pub const STOP_PODS: &str = r#"set -u
 e=
-k=$(systemctl show -p ExecStart kubelet.service 2>/dev/null | sed -n 's,.*path=\(/[^ ]*\)/kubelet .*,\1,p')
-[ -z "$k" ] || PATH=$PATH:$k
 [ -e /etc/crictl.yaml ] || for s in /run/containerd/containerd.sock /run/crio/crio.sock /run/cri-dockerd.sock; do
   if [ -S $s ]; then e="-r unix://$s"; break; fi
 done

@@ -40,6 +40,12 @@ impl Ctx {
         self.cluster.installed() == Installed::Kubeadm || self.source().role == Role::Etcd
     }
 
+    /// The source master as etcd's files name it.
+    pub fn source_in_files(&self) -> Node {
+        let source = self.source();
+        Node { name: self.layout(source).name_in_files(&source.name), ..source.clone() }
+    }
+
     /// The same run for the steps that only concern an external etcd: its hosts take the place of the masters.
     #[must_use]
     pub fn of_etcd(&self) -> Self {

@@ -86,7 +86,7 @@ async fn read_wrapper(cx: &Ctx, node: &Node) -> Result<Option<UnitFile>> {
         if line.contains(",https://") {
             line.to_owned()
         } else {
-            Listed::from(source).rewritten_for(&node.into(), line)
+            Listed::from(&cx.source_in_files()).rewritten_for(&node.into(), line)
         }
     };
     let text: String = text.split_inclusive('\n').map(convert).collect();

@@ -41,7 +41,7 @@ async fn make_conf(cx: &Ctx, node: &Node, seen: &Membership) -> Result<String> {
     let files = renamed_files(theirs, &cx.layout(node).etcd);
     let new = NewMember { name, host: &node.name, address: node.address, members: &members, files: &files };
     let syntax = if theirs.config_file.is_some() { Syntax::Yaml } else { Syntax::Words };
-    etcd_member::for_new_master(syntax, &text, &source.name, source.address, &new)
+    etcd_member::for_new_master(syntax, &text, &cx.source_in_files().name, source.address, &new)
         .map_err(cannot_edit(&source.name, path))
 }
 

@@ -63,8 +63,8 @@ impl Members {
 
     /// The certificates of which each member has its own.
     fn own(&self, cx: &Ctx, node: &Node) -> Vec<Counterpart> {
-        let source = &cx.source().name;
-        let theirs = &cx.layout(source).etcd.files;
+        let source = &cx.source_in_files().name;
+        let theirs = &cx.layout(cx.source()).etcd.files;
         let mine = &cx.layout(node).etcd.files;
         let mut own = vec![
             Counterpart { template: theirs.server.cert.clone(), new: mine.server.clone(), serves: true },
@@ -109,7 +109,7 @@ impl Counterpart {
 
     /// The SANs of the template, with the new member in place of all others.
     fn sans(&self, cx: &Ctx, node: &Node, template: &CertInfo) -> Vec<San> {
-        let source = Listed::from(cx.source());
+        let source = Listed::from(&cx.source_in_files());
         let for_new = |san: &San| match san {
             San::Ip(address) if *address == source.address => Some(San::Ip(node.address)),
             San::Dns(name) if source.is_named(name) => Some(San::Dns(source.rewritten_for(&node.into(), name))),
@@ -127,7 +127,7 @@ impl Counterpart {
             tokio::try_join!(cx.on(source).need_cert(&self.template), cx.on(source).stat(&self.template))?;
         let sans = self.sans(cx, node, &template);
         let old_name = template.subject_values("CN").concat();
-        let new_name = Listed::from(cx.source()).rewritten_for(&node.into(), &old_name);
+        let new_name = Listed::from(&cx.source_in_files()).rewritten_for(&node.into(), &old_name);
         let KeyPair { cert, key } = self.new;
         plan.undo_run(host, cx.restore(&ABOUT, &key));
         plan.undo_run(host, cx.restore(&ABOUT, &cert));

@@ -184,6 +184,13 @@ impl StepOn<Node> for Remove {
         Remains::read(cx, node).await
     }
 
+    async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        if cx.cluster.has_etcd(node) || !cx.observed.is_part(&cx.cluster, node) {
+            return Ok(Vec::new());
+        }
+        Ok(Vec::from_iter(check_apiserver_down(cx, node).await))
+    }
+
     fn probe(&self, _: &Ctx, node: &Node, seen: &Remains) -> Probe {
         if seen.member.as_ref().is_some_and(Member::healthy) {
             Probe::Blocked(vec![not_dead(node)])

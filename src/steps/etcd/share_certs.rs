@@ -17,7 +17,8 @@ impl ShareCerts {
     pub fn is_needed(cx: &Ctx) -> bool {
         let cert = &cx.layout(cx.source()).etcd.files.server.cert;
         let mut members = cx.answering().filter_map(|node| cx.observed.host(&node.name)?.etcd.as_ref());
-        is_named_after(cert, &cx.source().name) && members.all(|etcd| etcd.files.iter().any(|file| file.path == *cert))
+        is_named_after(cert, &cx.source_in_files().name)
+            && members.all(|etcd| etcd.files.iter().any(|file| file.path == *cert))
     }
 }
 

@@ -25,6 +25,12 @@ fn replace(cluster: &Cluster<'_>, dead: &Host, new: &Host) {
     // After a failure, the part can run again on the same lab.
     if cluster.lab.try_on(&dead.name, "true").status.success() {
         assert_ne!(cluster.mentions(dead), [""; 0], "the search finds nothing");
+        if !cluster.members().contains(dead) {
+            cluster.lab.on(&dead.name, "systemctl stop ssh");
+            let command = [&APPLY[..], &["--powered-off", &dead.name]].concat();
+            let ran = cluster.operator.desk.run(&command, &cluster.with(new).file(Some(dead)));
+            ran.with_code(4).saying("its apiserver answers, so it is not dead");
+        }
         cluster.lab.lab(["kill", &dead.name]);
     }
     change(cluster, Some(dead), Some(new), &["--powered-off", &dead.name]);
@@ -57,6 +63,7 @@ fn change(cluster: &Cluster<'_>, old: Option<&Host>, new: Option<&Host>, flags: 
     after.assert_whole();
     if let Some(old) = old {
         assert_eq!(after.mentions(old), [""; 0], "these still have the address of {}", old.name);
+        assert!(!ran.said.contains("not changed: ") || cluster.etcd.contains(old), "{}", ran.last());
     }
     if let Some(installer) = lab.installer() {
         assert_inventory_lines(&after, installer, &ran, old, new);

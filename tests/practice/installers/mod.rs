@@ -1,6 +1,7 @@
 //! Changes of clusters that installers made, and of clusters whose etcd has hosts of its own.
 
 mod by_hand;
+mod details;
 mod site;
 
 use banister::{

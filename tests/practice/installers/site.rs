@@ -96,6 +96,16 @@ impl Site {
         self.outage.desk.practice.with(work)
     }
 
+    /// Creates a file in `/etc`.
+    pub fn write(&self, host: &str, path: &str, text: &str) {
+        self.with(|world| {
+            let host = world.hosts.get_mut(&HostName::new(host)).unwrap();
+            let like = host.files.entry(Path::new("/etc/hostname")).unwrap().clone();
+            host.files.lay(Path::new(path), like);
+            rewrite(host, path.as_ref(), text.into());
+        });
+    }
+
     pub fn list(&mut self, host: &str) {
         list(&mut self.scenario, host).unwrap().push(entry(host));
         self.save_file();

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use banister::engine::{Phase, confirm::Choice, questions::Style};
-use banister::inspect::restore::Overwrite;
+use banister::{
+    engine::{Phase, confirm::Choice, questions::Style},
+    inspect::restore::Overwrite,
+};
 
 use super::{
     events::{Change, Command, Edit, End, Event, JumpHost, Master, Story, Verb, Which},
@@ -246,10 +248,10 @@ impl Author {
         let guess = &self.guesses[which as usize];
         let either = |condition: bool, then: usize, otherwise: usize| if condition { then } else { otherwise };
         let kubeadm = usize::from(self.shape.layout == Layout::Kubeadm);
-        let is_refused = matches!(self.shape.layout, Layout::Installer(_));
+
         let half_added = guess.half_added().is_some();
         self.dice.weighted(&[
-            (either(guess.has_expired || is_refused, 4, 30), Kind::Apply),
+            (either(guess.has_expired, 4, 30), Kind::Apply),
             (either(guess.unfinished.is_empty(), 1, 20), Kind::Resume),
             (either(guess.has_expired, 60, 14), Kind::Renew),
             (either(self.can_undo.is_empty(), 1, 26), Kind::Undo),
