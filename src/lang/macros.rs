@@ -8,15 +8,14 @@ macro_rules! tr {
     ($text:literal $(,)?) => {{
         // Makes the compiler check the placeholders.
         let _ = ::std::format_args!($text);
-        // The comma is for `{{`: without it, the text would not be read as a format.
-        ::tr::tr!($text,)
+        $crate::lang::fill($crate::lang::words($text), &[])
     }};
     ($text:literal, $($name:ident $(= $value:expr)?),+ $(,)?) => {
-        // The values are evaluated here, not in the closure of the inner macro.
+        // Each value is evaluated once.
         match ($($crate::tr!(@value $name $($value)?),)+) {
             ($($name,)+) => {
                 let _ = ::std::format_args!($text, $($name = $name),+);
-                ::tr::tr!($text, $($name = $name),+)
+                $crate::lang::fill($crate::lang::words($text), &[$((stringify!($name), &$name)),+])
             }
         }
     };
@@ -24,7 +23,8 @@ macro_rules! tr {
         match ($n, $($crate::tr!(@value $name $($value)?),)*) {
             (n, $($name,)*) => {
                 let _ = ::std::format_args!($many, n = n $(, $name = $name)*);
-                ::tr::tr!($one | $many % n, $($name = $name,)* n = n)
+                let text = $crate::lang::plural(n == 1, $one, $many);
+                $crate::lang::fill(text, &[("n", &n) $(, (stringify!($name), &$name))*])
             }
         }
     };

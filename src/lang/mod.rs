@@ -26,6 +26,7 @@ mod both;
 mod choice;
 mod hidden;
 mod list;
+mod placeholders;
 mod translate;
 mod wrap;
 
@@ -34,5 +35,6 @@ pub use both::Words;
 pub use choice::from_locale;
 pub use hidden::is_hidden;
 pub use list::listed;
-pub use translate::{CHINESE, Lang, choose, current, lookup, words};
+pub use placeholders::fill;
+pub use translate::{CHINESE, Lang, choose, current, lookup, plural, words};
 pub use wrap::wrap_options;

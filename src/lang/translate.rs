@@ -1,7 +1,6 @@
 //! The language of this process, and the Chinese texts.
 
 use std::{
-    borrow::Cow,
     collections::HashMap,
     sync::{
         LazyLock,
@@ -30,10 +29,6 @@ static CURRENT: AtomicU8 = AtomicU8::new(0);
 
 /// Sets the language of the whole process. Call it before the first screen: existing texts do not change.
 pub fn choose(lang: Lang) {
-    match lang {
-        Lang::English => tr::unset_translator!(),
-        Lang::Chinese => tr::set_translator!(Chinese),
-    }
     CURRENT.store(lang as u8, Ordering::Relaxed);
 }
 
@@ -73,12 +68,8 @@ static CATALOG: LazyLock<HashMap<String, String>> = LazyLock::new(|| {
 pub fn lookup(text: &str) -> Option<&'static str> {
     match current() {
         Lang::English => None,
-        Lang::Chinese => chinese(text),
+        Lang::Chinese => CATALOG.get(text).map(String::as_str),
     }
-}
-
-fn chinese(text: &str) -> Option<&'static str> {
-    CATALOG.get(text).map(String::as_str)
 }
 
 /// Translates a marked text. Returns it unchanged if there is no translation.
@@ -86,16 +77,7 @@ pub fn words(text: &'static str) -> &'static str {
     lookup(text).unwrap_or(text)
 }
 
-/// The Chinese translator for [`tr!`](crate::tr).
-struct Chinese;
-
-impl tr::Translator for Chinese {
-    fn translate<'a>(&'a self, text: &'a str, _context: Option<&'a str>) -> Cow<'a, str> {
-        Cow::Borrowed(chinese(text).unwrap_or(text))
-    }
-
-    /// Chinese has no plural forms, so the plural text is the key for both.
-    fn ntranslate<'a>(&'a self, n: u64, one: &'a str, many: &'a str, _context: Option<&'a str>) -> Cow<'a, str> {
-        Cow::Borrowed(chinese(many).unwrap_or(if n == 1 { one } else { many }))
-    }
+/// Translates a text with a number. Chinese has no plural forms, so the plural text is the key for both.
+pub fn plural(is_one: bool, one: &'static str, many: &'static str) -> &'static str {
+    lookup(many).unwrap_or(if is_one { one } else { many })
 }
