@@ -13,6 +13,7 @@ mod start;
 mod tty;
 mod tui;
 
+pub use cli::Cli;
 pub use paths::Home;
 pub use session::{Session, Start};
 pub use start::main;
