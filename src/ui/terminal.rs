@@ -112,7 +112,8 @@ pub fn restore() {
 fn hook(drawing: ThreadId, on_task_panic: impl Fn(String) + Send + Sync + 'static) {
     let previous = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |info| {
-        if thread::current().id() == drawing {
+        // Without unwinding, each panic ends the process: no screen could show it.
+        if cfg!(panic = "abort") || thread::current().id() == drawing {
             restore();
             previous(info);
         } else if ENTERED.load(Ordering::SeqCst) {
