@@ -39,8 +39,8 @@ async fn a_new_member_is_named_like_the_others_and_they_keep_their_certificates(
 #[tokio::test(start_paused = true)]
 async fn a_file_of_unknown_purpose_is_named_and_stays() {
     let mut site = Site::new(Layout::Kubeasz);
-    site.write("node01", "/etc/chrony.conf", "server 10.10.33.39\n");
-    site.write("node01", "/etc/longer.conf", "server 110.10.33.39\n");
+    site.create("node01", "/etc/chrony.conf", "server 10.10.33.39\n");
+    site.create("node01", "/etc/longer.conf", "server 110.10.33.39\n");
     site.lose("master03").await;
     site.mark_removed("master03");
     let told = site.run(Masters).await;

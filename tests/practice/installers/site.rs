@@ -97,7 +97,7 @@ impl Site {
     }
 
     /// Creates a file in `/etc`.
-    pub fn write(&self, host: &str, path: &str, text: &str) {
+    pub fn create(&self, host: &str, path: &str, text: &str) {
         self.with(|world| {
             let host = world.hosts.get_mut(&HostName::new(host)).unwrap();
             let like = host.files.entry(Path::new("/etc/hostname")).unwrap().clone();
