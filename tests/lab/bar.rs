@@ -12,7 +12,7 @@ use super::{
 
 /// Duration of a scale-out, and the longest wait of its writer.
 pub struct Figures {
-    total: Duration,
+    pub total: Duration,
     /// Over all phases.
     stall: Duration,
     /// During the etcd phase. Later, five control planes start on the few cores of one machine.

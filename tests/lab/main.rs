@@ -24,6 +24,7 @@ mod reader;
 mod renew;
 mod restore;
 mod results;
+mod speed;
 mod ssh;
 mod terminal;
 mod units;

@@ -1,11 +1,11 @@
 //! Renewing certificates on real clusters.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::{
     banister::Ran,
     discover::Operator,
-    hosts::{Lab, say, text, wait_for},
+    hosts::{Lab, text, wait_for},
     reader::Reader,
     writer::Writer,
 };
@@ -177,44 +177,4 @@ fn hand_built_while_valid() {
 fn production_while_valid() {
     let lab = Lab::production(0);
     while_valid_and_undone(&lab, &format!("ops@{}:2222", lab.masters[0].address));
-}
-
-/// On each host in parallel, as an expert would do it: without backups and checks.
-const BY_HAND: &str = r"set -eu
-[ ! -e /etc/kubernetes/admin.conf ] || kubeadm certs renew all
-cd /var/lib/kubelet/pki
-{ openssl req -new -key kubelet-client-current.pem -subj /O=system:nodes/CN=system:node:$(hostname) |
-    openssl x509 -req -CA /root/ca/1.crt -CAkey /root/ca/1.key -set_serial 8 -days 365
-  openssl pkey -in kubelet-client-current.pem; } >new
-cat new >kubelet-client-current.pem
-systemctl restart kubelet";
-
-#[test]
-#[ignore = "prints times; tests/lab/run --all-faults runs it"]
-fn time_until_the_api_answers_again() {
-    let lab = Lab::fresh(&["--kubeadm", "--bare", "0", "--workers", "1"]);
-    let operator = Operator::of(&lab);
-    let address = format!("ops@{}:2222", lab.masters[0].address);
-    let is_back = || succeeds(&lab, &format!("[ $({KUBECTL} get nodes | grep -cw Ready) = 4 ]"));
-    lab.lab(["expire"]);
-    let began = Instant::now();
-    let arguments = ["renew", "--no-tui", "--auto-approve", "disruptive"];
-    let ran = operator.desk.until(&arguments, address.as_ref(), |line| {
-        // This wait begins when the API answers and all nodes are Ready.
-        if line.contains("certs.nodes") && line.contains("renew their Leases") {
-            say(format!("banister {:.1} s", began.elapsed().as_secs_f64()));
-        }
-        false
-    });
-    ran.with_code(0);
-
-    lab.lab(["expire"]);
-    let began = Instant::now();
-    std::thread::scope(|scope| {
-        for host in lab.nodes() {
-            scope.spawn(|| lab.on(&host.name, BY_HAND));
-        }
-    });
-    is_back();
-    say(format!("by hand: {:.1} s", began.elapsed().as_secs_f64()));
 }

@@ -271,3 +271,12 @@ async fn an_etcd_on_hosts_of_its_own_gives_the_snapshot_and_its_files() {
     let host = backup.masters.iter().find(|host| host.name == "etcd03").unwrap();
     assert!(host.entries.iter().any(|entry| entry.path.ends_with("etcd.env")));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_backup_has_the_proxies_of_a_master() {
+    let cluster = TestCluster::unchanged("kubeasz");
+    let backup = Backup::open(&save(&cluster, BackUp::default()).await.path, None).unwrap();
+    for name in ["kube-lb.service", "kube-lb.conf", "kube-proxy.service", ".kube/config"] {
+        assert!(backup.masters[0].entries.iter().any(|entry| entry.path.ends_with(name)), "{name}");
+    }
+}

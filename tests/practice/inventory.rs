@@ -113,8 +113,7 @@ async fn each_installer_gets_its_lines_without_an_inventory() {
         ("external-etcd", "append etcd04 ansible_host=10.10.33.24 ip=10.10.33.24 etcd_member_name=etcd4"),
     ] {
         let desk = TestCluster::new(scenario);
-        let (prepared, mut steps) = desk.steps().await;
-        steps.retain(|step| step.phase != Phase::BACKUP);
+        let (prepared, steps) = desk.steps().await;
         let lines = advice(&desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await).lines().join("\n");
         assert!(lines.contains(words), "{scenario}: {lines}");
     }

@@ -15,7 +15,7 @@ use crate::{
     backups::{Blob, Contents, Entry, Kind},
     cluster::{Cluster, Layout, Node},
     formats::renaming::Words,
-    inspect::{HostSeen, Observed},
+    inspect::{HostSeen, Observed, balancers::LocalProxy, read_unit},
     remote::{
         FileKind, FileState, Reader, RemoteError,
         script::{processes::Program, stat::LARGEST_FILE},
@@ -56,6 +56,7 @@ impl Saved {
         let setup = Setup::read(cluster, remote, node, seen, &Words::default(), false).await?;
         let mut saved = Self::default();
         let mut paths = named_by_components(remote, node, seen).await?;
+        paths.extend(of_other_units(remote, node, layout, observed.masters_have_proxy(cluster)).await?);
         let mut roots = roots(layout);
         for balancer in observed.balancers.all().filter(|balancer| balancer.host == node.name) {
             let is_setting = |path: &PathBuf| match place(layout, path) {
@@ -164,7 +165,8 @@ fn too_much(node: &Node) -> RemoteError {
 /// Files, and directories with all below them. Those inside others are there because they can be links.
 fn roots(layout: &Layout) -> BTreeSet<PathBuf> {
     let inner = [&layout.kube.pki, &layout.kube.manifests, &layout.etcd.pki, &layout.kube.issue_dir];
-    layout.configuration().into_iter().chain(inner.map(PathBuf::clone)).collect()
+    let of_clients = [layout.kube.admin_conf.clone(), "/etc/calico".into()];
+    layout.configuration().into_iter().chain(inner.map(PathBuf::clone)).chain(of_clients).collect()
 }
 
 /// The units of the components, and the files in their flags.
@@ -177,6 +179,34 @@ async fn named_by_components(remote: &Reader, node: &Node, seen: &HostSeen) -> R
         if let Some(unit) = &component.unit {
             paths.insert(unit.file.clone());
             paths.extend(UnitParts::read(remote, &node.name, &unit.file).await?.texts.into_keys());
+        }
+    }
+    Ok(paths)
+}
+
+/// The files of units that do not have to run now, and those of the nginx through which a master reaches the API.
+async fn of_other_units(
+    remote: &Reader,
+    node: &Node,
+    layout: &Layout,
+    has_proxy: bool,
+) -> Result<Vec<PathBuf>, RemoteError> {
+    let host = &node.name;
+    let mut paths = Vec::new();
+    let mut units: Vec<_> = layout.kube.units.proxy.iter().map(|name| (Program::Proxy, name.clone())).collect();
+    let proxies = if has_proxy { LocalProxy::read_all(remote, host).await? } else { Vec::new() };
+    for LocalProxy { setup, .. } in proxies.iter().flatten() {
+        if let Some(name) = setup.balancer.unit().filter(|_| setup.program() == Program::Nginx) {
+            units.push((Program::Nginx, name.to_owned()));
+            paths.extend(setup.files().map(|(path, _)| path.to_owned()));
+        }
+    }
+    for (program, name) in units {
+        let Some(component) = read_unit(remote, host, program, &name).await? else { continue };
+        paths.extend(component.file("config"));
+        if let Some(unit) = component.unit {
+            paths.extend(UnitParts::read(remote, host, &unit.file).await?.texts.into_keys());
+            paths.push(unit.file);
         }
     }
     Ok(paths)

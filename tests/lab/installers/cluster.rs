@@ -12,7 +12,7 @@ use crate::{
 
 /// kubeasz sets PATH only for interactive shells.
 const PLAIN_KUBECTL: &str = "set -e
-[ ! -e /root/.kube/config ] || bash -ic 'kubectl get nodes --request-timeout 10s'
+[ ! -e /root/.kube/config ] || PATH=$PATH:/opt/kube/bin kubectl get nodes --request-timeout 10s
 [ ! -e /etc/kubernetes/admin.conf ] || KUBECONFIG=/etc/kubernetes/admin.conf kubectl get nodes --request-timeout 10s";
 
 #[derive(Clone)]

@@ -1,10 +1,7 @@
-//! Other tests of `tests/lab/run --all-faults`: more numbers of masters, and the commands of the written runbook.
-
-use std::time::Instant;
+//! Other tests of `tests/lab/run --all-faults`: more numbers of masters.
 
 use crate::{
-    banister::{ADD_ALL, Desk},
-    bar::{self, Figures},
+    banister::Desk,
     hosts::{Lab, say},
     writer::Writer,
 };
@@ -26,29 +23,4 @@ fn one_becomes_three_and_three_become_six() {
         desk.add_all(&file, "all").with_code(0).saying("nothing to do");
         say(format!("{masters} masters became {}; longest wait {} ms", masters + join, written.stall.as_millis()));
     }
-}
-
-/// How long both take, and how long a write waits. Shown, not judged: what else the machine does is in both.
-#[test]
-#[ignore = "10 minutes; tests/lab/run --all-faults"]
-fn beside_the_runbooks_commands() {
-    let lab = Lab::kubernetes(3, 2, 2);
-    let desk = Desk::new();
-    let writer = Writer::start(&lab);
-    let mut etcd_added = None;
-    let ran = desk.until(&[&ADD_ALL[..], &["all"]].concat(), &lab.cluster_file(), |line| {
-        if line.contains("] kube.") {
-            etcd_added.get_or_insert_with(Instant::now);
-        }
-        false
-    });
-    let ran = ran.with_code(0);
-    let figures = Figures::of(ran.took, &writer.end(), etcd_added);
-    drop(lab);
-
-    let lab = Lab::kubernetes(3, 2, 2);
-    let script = bar::runbook(&lab);
-    lab.check(5);
-    figures.report("banister, all phases");
-    script.report("runbook's script, all chapters");
 }

@@ -1,0 +1,37 @@
+//! The certificates of kubeadm's cluster are renewed.
+
+use super::ratio::{report, time_of};
+use crate::{
+    hosts::Lab,
+    masters::{self, UNDO},
+};
+
+const CLUSTER: [&str; 5] = ["--kubeadm", "--bare", "0", "--workers", "1"];
+const RENEW: [&str; 5] = ["renew", "--all", "--no-tui", "--auto-approve", "all"];
+
+#[test]
+#[ignore = "a benchmark; tests/lab/run --all-faults"]
+fn an_expired_cluster_is_renewed() {
+    let lab = Lab::fresh(&CLUSTER);
+    let operator = masters::operator(&lab);
+    lab.lab(["expire"]);
+    let renewal = operator.desk.run(&RENEW, "prod".as_ref()).with_code(0).took;
+    lab.check(3);
+    drop(lab);
+
+    let lab = Lab::fresh(&CLUSTER);
+    lab.lab(["expire"]);
+    report("renewal", renewal, time_of("renew-by-hand.sh", &[]), 0.3);
+}
+
+/// An undo restores no expired certificate, so these are valid.
+#[test]
+#[ignore = "a benchmark; tests/lab/run --all-faults"]
+fn a_renewal_is_undone() {
+    let lab = Lab::fresh(&CLUSTER);
+    let operator = masters::operator(&lab);
+    let renewal = operator.desk.run(&RENEW, "prod".as_ref()).with_code(0).took;
+    let undo = operator.desk.run(&UNDO, "prod".as_ref()).with_code(0).took;
+    lab.check(3);
+    report("undo of a renewal", undo, renewal, 1.0);
+}
