@@ -2221,7 +2221,7 @@ calico.pods:
     title: Restart Calico's pods
     what: >-
       Restarts the Calico pods that still use the old list of etcd members or the old Secret. Deletes one pod first,
-      then at most a tenth of all pods at a time, and waits until the new ones are Ready. Stops at the first failure.
+      then larger batches up to --max-unavailable, and waits until the new ones are Ready. Stops at the first failure.
     why: >-
       A Calico pod reads the Secret and the ConfigMap only at start. During its restart, existing connections on that
       node keep working, and new pods wait a few seconds longer for their network. banister checks on each node which
@@ -2237,7 +2237,7 @@ calico.pods:
     interrupts: 新 pod 的网络
     title: 重启 Calico 的 Pod
     what: >-
-      重启仍在使用旧 etcd 成员列表或旧 Secret 的 Calico Pod。先删除一个，之后每次最多删除全部的十分之一，并等新 Pod Ready 后再继续。出现第一个失败就停止。
+      重启仍在使用旧 etcd 成员列表或旧 Secret 的 Calico Pod。先删除一个，之后逐批增加，上限为 --max-unavailable，并等新 Pod Ready 后再继续。出现第一个失败就停止。
     why: >-
       Calico Pod 只在启动时读取 Secret 和 ConfigMap。重启期间，该节点上的已有连接不受影响，新 Pod 要多等几秒才有网络。banister 在每个节点上检查 Pod 实际使用的列表。
     runbook: >-
@@ -3760,8 +3760,8 @@ kubeadm.kube-proxy:
     interrupts: updates of Services
     title: Restart kube-proxy
     what: >-
-      Replaces the pods of kube-proxy that have an old address of the API. The first one goes alone, then a tenth of all at
-      a time. Where banister can log in, it waits until the new process reports an answer from the endpoint.
+      Replaces the pods of kube-proxy that have an old address of the API. The first one goes alone, then larger batches up to
+      --max-unavailable. Where banister can log in, it waits until the new process reports an answer from the endpoint.
     why: >-
       kube-proxy reads its ConfigMap and /etc/hosts only at its start. Without the API, its pod stays Ready, but Services on
       its node lead to pods that no longer exist. `kubectl rollout restart` would wait for the pod on a dead node.
@@ -3775,7 +3775,7 @@ kubeadm.kube-proxy:
     interrupts: Service 的更新
     title: 重启 kube-proxy
     what: >-
-      替换仍使用旧 API 地址的 kube-proxy Pod。先单独替换第一个，之后每次替换全部的十分之一。在能登录的节点上，banister 会等到新进程报告收到入口的响应。
+      替换仍使用旧 API 地址的 kube-proxy Pod。先单独替换第一个，之后逐批增加，上限为 --max-unavailable。在能登录的节点上，banister 会等到新进程报告收到入口的响应。
     why: >-
       kube-proxy 只在启动时读取 ConfigMap 和 /etc/hosts。失去 API 后，它的 Pod 仍是 Ready，但该节点上的 Service 会指向已不存在的 Pod。`kubectl
       rollout restart` 会一直等待失效节点上的 Pod。
@@ -4151,7 +4151,7 @@ leave.calico-pods:
     interrupts: network of new pods
     title: Restart Calico with the new list
     what: >-
-      Restarts Calico's pods, at most a tenth at a time. Each one must be Ready before the next ones restart.
+      Restarts Calico's pods in batches that double. Each one must be Ready before the next ones restart.
     why: >-
       A pod reads the list of etcd members only at start. Until then, it keeps trying the removed masters.
     runbook: >-
@@ -4164,7 +4164,7 @@ leave.calico-pods:
     interrupts: 新 Pod 的网络
     title: 用新列表重启 Calico
     what: >-
-      重启 Calico 的 Pod，每次最多十分之一。每个 Pod 就绪之后才重启下一批。
+      重启 Calico 的 Pod，逐批增加。每个 Pod 就绪之后才重启下一批。
     why: >-
       Pod 只在启动时读取 etcd 成员列表。在此之前它会不断尝试被移除的 master。
     runbook: >-

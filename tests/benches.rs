@@ -5,18 +5,22 @@
 #[expect(dead_code, reason = "the tests use all of it")]
 mod support {
     pub mod fixtures;
+    pub mod harness;
     pub mod live;
     pub mod terminal;
 }
 mod timing;
 
-const BENCHMARKS: [(&str, fn()); 6] = [
+const BENCHMARKS: [(&str, fn()); 9] = [
     ("frame", timing::frames),
     ("flood", timing::flood),
     ("start", timing::start),
     ("scale-out", timing::scale_out),
     ("idle", timing::idle),
     ("memory", timing::memory),
+    ("workers", timing::workers),
+    ("batches", timing::batches),
+    ("silent", timing::silent),
 ];
 
 fn main() {

@@ -59,9 +59,14 @@ pub trait Action: fmt::Debug + Send + Sync {
         false
     }
 
-    /// Undo action that it runs, if it is part of an undo.
-    fn undoes(&self) -> Option<&UndoAction> {
-        None
+    /// Undo actions that it runs, if it is part of an undo.
+    fn undoes(&self) -> Vec<&UndoAction> {
+        Vec::new()
+    }
+
+    /// Those of them that have succeeded, although it has failed.
+    fn undone_before_failure(&self) -> Vec<&UndoAction> {
+        Vec::new()
     }
 }
 

@@ -8,12 +8,6 @@ use futures::{StreamExt as _, stream};
 use super::{Action, ActionContext, ActionError, Shown};
 use crate::{cluster::HostName, guard::Impact};
 
-/// Splits what is changed on many hosts into batches: a single one first, then `size` at a time.
-pub fn batches<T>(todo: &[T], size: usize) -> Vec<&[T]> {
-    let (first, rest) = todo.split_at(todo.len().min(1));
-    first.chunks(1).chain(rest.chunks(size.max(1))).collect()
-}
-
 /// A piece of work among several that run in parallel.
 pub(super) struct Job<F> {
     /// Its host or file.
@@ -116,7 +110,11 @@ impl<C: PerHost> Action for Batch<C> {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let jobs = self.0.iter().map(|change| Job { name: change.host().to_string(), work: change.run(cx) }).collect();
+        let jobs = self
+            .0
+            .iter()
+            .map(|change| Job { name: change.host().to_string(), work: Box::pin(change.run(cx)) })
+            .collect();
         let finished = |so_far, name: &str| {
             if C::COUNTS_HOSTS {
                 report_count(cx, so_far, self.0.len(), name);
@@ -134,15 +132,6 @@ mod tests {
 
     use super::*;
     use crate::actions::fail;
-
-    #[test]
-    fn one_worker_goes_first_and_so_many_at_a_time_after_it() {
-        let sizes = |todo, batch| batches(&vec![0; todo], batch).iter().map(|b| b.len()).collect::<Vec<_>>();
-        assert_eq!(sizes(2, 1), [1, 1]);
-        assert_eq!(sizes(25, 3), [1, 3, 3, 3, 3, 3, 3, 3, 3]);
-        assert_eq!(sizes(5, 10), [1, 4], "a second run goes on, the first one again alone");
-        assert!(sizes(0, 9).is_empty());
-    }
 
     #[tokio::test(start_paused = true)]
     async fn a_failure_interrupts_no_other_job_and_the_limit_holds() {

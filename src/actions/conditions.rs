@@ -1,13 +1,13 @@
 //! States that the cluster must reach after a restart, or after a master has joined or left.
 
-use std::{net::IpAddr, path::PathBuf, time::Duration};
+use std::{collections::HashSet, net::IpAddr, path::PathBuf, time::Duration};
 
-use futures::future::join_all;
+use futures::{StreamExt as _, future::join_all};
 
 use super::{ActionError, Observer, Shown, apiserver::processes, fail, wait::Condition};
 use crate::{
     cluster::HostName,
-    inspect::{Ready, read_nodes, read_running},
+    inspect::{Ready, read_nodes, read_running, side_by_side},
     pki::CertInfo,
     remote::{
         Reader, Target,
@@ -163,7 +163,8 @@ impl Condition for NodesReady {
             Ok(seen) => seen.nodes,
             Err(tried) => return Ok(tried.into_iter().map(|(_, why)| why).collect()),
         };
-        let own = all.iter().filter(|node| node.address.is_some_and(|at| self.nodes.contains(&at)));
+        let wanted: HashSet<_> = self.nodes.iter().collect();
+        let own = all.iter().filter(|node| node.address.is_some_and(|at| wanted.contains(&at)));
         let late = own.filter(|node| node.ready != Ready::Yes);
         Ok(late.map(|node| tr!("node {name} is not Ready", name = node.name)).collect())
     }
@@ -205,8 +206,9 @@ async fn read_object(remote: &Reader, api: &ApiAt, path: &str) -> Result<serde_j
 
 /// Those of the Leases in a list that were not renewed after `since`.
 fn not_renewed(list: &serde_json::Value, names: &[String], since: i64) -> Vec<String> {
+    let names: HashSet<_> = names.iter().map(String::as_str).collect();
     let late = |lease: &serde_json::Value| {
-        let name = names.iter().find(|name| lease["metadata"]["name"] == **name)?;
+        let name = names.get(lease["metadata"]["name"].as_str()?)?;
         let renewed: jiff::Timestamp = lease["spec"]["renewTime"].as_str()?.parse().ok()?;
         (renewed.as_second() < since).then(|| tr!("{name} has not renewed its Lease yet", name))
     };
@@ -292,7 +294,7 @@ impl Condition for CertsServed {
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
         let checks = self.0.iter().map(|port| port.check(&observer.remote));
-        Ok(join_all(checks).await.into_iter().flatten().collect())
+        Ok(side_by_side(checks).collect::<Vec<_>>().await.into_iter().flatten().collect())
     }
 }
 

@@ -6,7 +6,7 @@ use tokio::sync::mpsc::{self, UnboundedSender};
 
 use super::{ActionError, ActionProgress, Lease, wait::Condition};
 use crate::{
-    cluster::HostName,
+    cluster::{HostName, MaxUnavailable},
     guard::Admit,
     remote::{
         Io, Op, Output, Reader, RemoteError, SharedRemote,
@@ -23,6 +23,8 @@ pub struct ActionContext {
     pub progress: UnboundedSender<ActionProgress>,
     /// Cluster lock. Checked before a change and after a wait.
     pub lock: Lease,
+    /// For the pods that an undo restarts: its run log has no limit.
+    pub max_unavailable: MaxUnavailable,
     /// Text before each line: the name of the host, if several hosts work in parallel.
     prefix: String,
 }
@@ -35,7 +37,7 @@ impl ActionContext {
         lock: Lease,
         progress: UnboundedSender<ActionProgress>,
     ) -> Self {
-        Self { remote, guard, etcd, progress, lock, prefix: String::new() }
+        Self { remote, guard, etcd, progress, lock, max_unavailable: MaxUnavailable::default(), prefix: String::new() }
     }
 
     /// Runs an operation, if the guard admits it. A non-zero exit status is not an error.

@@ -11,6 +11,7 @@ use super::{
     fail,
     restart::Restart,
     run::run_op,
+    sequence::scripts_of_hosts,
     wait::Condition,
 };
 use crate::{
@@ -96,8 +97,6 @@ impl UpdateKubeconfigs {
 }
 
 impl PerHost for UpdateKubeconfigs {
-    const AT_ONCE: usize = SIDE_BY_SIDE;
-
     fn host(&self) -> HostName {
         self.host.clone()
     }
@@ -113,8 +112,8 @@ impl PerHost for UpdateKubeconfigs {
         } else {
             tr!("update the kubeconfigs on {hosts}, and restart the components that read them", hosts)
         };
-        let scripts = batch.iter().flat_map(|one| one.ops().map(|op| format!("# {}\n{}", one.host, op.script())));
-        Shown { host: None, title, commands: scripts.collect::<Vec<_>>().join("\n\n") }
+        let script = |one: &Self| one.ops().map(|op| op.script()).collect::<Vec<_>>().join("\n\n");
+        Shown { host: None, title, commands: scripts_of_hosts(batch.iter().map(|one| (&one.host, script(one)))) }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

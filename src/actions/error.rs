@@ -49,6 +49,16 @@ pub enum ActionError {
 }
 
 impl ActionError {
+    /// Whether this run must not change any host now.
+    pub fn forbids_changes(&self) -> bool {
+        matches!(self, Self::Lock(_)) || self.is_refusal()
+    }
+
+    /// Whether a host has not answered. That tells nothing about the change itself.
+    pub fn is_silence(&self) -> bool {
+        matches!(self, Self::Remote(error) if error.outcome_unknown() || matches!(error, RemoteError::Unreachable { .. }))
+    }
+
     /// Whether the guard has refused.
     pub fn is_refusal(&self) -> bool {
         matches!(self, Self::Blocked(findings) if findings.iter().any(|finding| finding.code == Code::StepGuard))

@@ -30,12 +30,14 @@ pub mod restart;
 pub mod restart_in_pod;
 pub mod restore;
 pub mod run;
+pub mod sequence;
 pub mod snapshot;
 pub mod static_pods;
 pub mod stream_snapshot;
 pub mod test_tls;
 pub mod tree;
 mod undo;
+pub mod undo_batch;
 pub mod virtual_ip;
 pub mod wait;
 

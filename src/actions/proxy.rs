@@ -7,6 +7,8 @@ use std::{
     time::Duration,
 };
 
+use tokio::sync::Semaphore;
+
 use super::{
     ActionContext, ActionError, Shown,
     apiserver::ready,
@@ -18,6 +20,7 @@ use super::{
 use crate::{
     cluster::HostName,
     guard::Impact,
+    inspect::SIDE_BY_SIDE,
     remote::{
         Content, Do, Op, Put, Reader, SecretBytes, Target,
         op::{Balancer, Owner, sha256_hex},
@@ -40,6 +43,14 @@ pub struct ProxySettings {
     pub deadline: Duration,
     /// Whether open connections stay. Otherwise a [`Proxy::Docker`] restarts, which also ends those to a dead master.
     pub reloads: bool,
+    /// Limits the requests with which a large batch checks the API.
+    checks: Semaphore,
+}
+
+impl ProxySettings {
+    pub fn new(workers: usize, deadline: Duration, reloads: bool) -> Self {
+        Self { workers, deadline, reloads, checks: Semaphore::new(SIDE_BY_SIDE) }
+    }
 }
 
 /// How a proxy gets a new file.
@@ -155,7 +166,10 @@ impl UpdateProxy {
             };
             let missing = match stale {
                 Some(behind) => Some(behind),
-                None => ready(&remote, &self.client, host, self.api).await.err(),
+                None => {
+                    let _place = self.settings.checks.acquire().await;
+                    Box::pin(ready(&remote, &self.client, host, self.api)).await.err()
+                }
             };
             Ok(Check::unless(missing.map(|missing| format!("{host}: {missing}"))))
         })

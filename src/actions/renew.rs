@@ -30,7 +30,7 @@ use crate::{
 };
 
 /// Number of hosts to change at the same time.
-pub(super) const AT_ONCE: usize = 16;
+pub(super) const AT_ONCE: usize = crate::inspect::SIDE_BY_SIDE;
 
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";

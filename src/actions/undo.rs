@@ -139,6 +139,11 @@ impl UndoAction {
         self
     }
 
+    /// Its host, unless it can go [through](Self::through) any master.
+    pub fn fixed_host(&self) -> Option<HostName> {
+        (!matches!(self, Self::Kube(_) | Self::MemberRemove { .. })).then(|| self.host())
+    }
+
     /// Whether both undo the same change, through whichever master.
     pub fn is_same(&self, other: &Self) -> bool {
         let any = ApiAt { host: String::new(), address: [0; 4].into(), port: 0, kubeconfig: PathBuf::new() };
@@ -239,7 +244,7 @@ impl Action for UndoAction {
         let host = self.host();
         wait_until_idle(cx, &host).await?;
         match self {
-            Self::Kube(undo) => undo.undo(cx).await,
+            Self::Kube(undo) => Box::pin(undo.undo(cx)).await,
             Self::Unrestore { restore } => restore.run(cx).await,
             Self::AwaitApiserver { api } => match awaiting(api).run(cx).await {
                 Err(ActionError::NotVerified(why)) => {
@@ -289,8 +294,8 @@ impl Action for UndoAction {
         matches!(self, Self::MemberRemove { .. } | Self::Unrestore { .. })
     }
 
-    fn undoes(&self) -> Option<&UndoAction> {
-        Some(self)
+    fn undoes(&self) -> Vec<&UndoAction> {
+        vec![self]
     }
 }
 
@@ -322,7 +327,7 @@ mod tests {
             "delete node m4.example.com, if it exists",
             "node m4.example.com: restore labels, taints and cordon state",
             "restore secret s from /root/backup/s.json on m1",
-            "restart the pods of calico-node that use outdated endpoints, at most a tenth of all at a time",
+            "restart the pods of calico-node that use outdated endpoints, in batches up to --max-unavailable",
             "m1: restore /m/kube-apiserver.json from /root/backup/kube-apiserver.json, then wait until the apiserver has restarted",
             "w1: restore /opt/nginx/nginx.conf from /root/backup/nginx.conf, docker restart nginx-proxy if needed",
         ];

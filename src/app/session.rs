@@ -1,18 +1,18 @@
 //! Connects to the hosts of a cluster file and runs the preflight check. All commands use it.
 
-use std::sync::Arc;
+use std::{collections::HashMap, sync::Arc};
 
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::{Home, debug::Logged, paths};
 use crate::{
-    cluster::{Cluster, HostName, Node, SshSettings},
+    cluster::{Cluster, HostName, MaxUnavailable, Node, SshSettings},
     engine::blockers_at_start,
     inspect::{Checked, Code, backup::Limits, check_with},
     practice::Practice,
     procedures::{self, Goal, Masters, Prepared, RoutineLogs, RunLogDir, RunLogs, Task, Workplace},
     remote::{
-        Asker, Attended, Reader, SharedRemote,
+        Asker, Attended, Reader, RemoteError, SharedRemote,
         ssh::{ConnectState, Connected, Environment, SshRemote},
     },
 };
@@ -31,6 +31,13 @@ impl Hosts {
             Self::Real(cluster) => cluster,
             Self::Practice(practice) => &practice.cluster,
         }
+    }
+
+    /// The same hosts with the value of `--max-unavailable`.
+    pub fn limited(mut self, limit: Option<MaxUnavailable>) -> Self {
+        let (Self::Real(cluster) | Self::Practice(Practice { cluster, .. })) = &mut self;
+        Arc::make_mut(cluster).max_unavailable = limit;
+        self
     }
 
     pub fn home(&self) -> Home {
@@ -88,10 +95,17 @@ impl Session {
         Self { cluster, ssh: None, progress: None, remote, home, date: Some(date) }
     }
 
-    /// Connects to all hosts in parallel. The preflight check reports the hosts that failed.
-    async fn connect(&self) {
+    /// Connects to all hosts in parallel. Returns the workers that do not answer, so that the check does not wait for them again.
+    async fn connect(&self) -> HashMap<HostName, RemoteError> {
+        let mut silent = HashMap::new();
         if let Some(ssh) = &self.ssh {
-            let _ = ssh.connect_all().await;
+            for (host, login) in ssh.connect_all().await {
+                if let Err(error @ RemoteError::Unreachable { .. }) = login
+                    && self.cluster.is_worker(&host)
+                {
+                    silent.insert(host, error);
+                }
+            }
         } else if let Some(progress) = &self.progress {
             // Simulated hosts need no connection. They are only reported as connected.
             for node in self.cluster.hosts() {
@@ -100,6 +114,7 @@ impl Session {
                 let _ = progress.send((node.name.clone(), ConnectState::Up(up)));
             }
         }
+        silent
     }
 
     /// See [`SshRemote::way_to`].
@@ -118,8 +133,8 @@ impl Session {
 
     /// Like [`Self::check`], and calls `progress` for each host that was read.
     pub async fn check_with(&self, progress: &(dyn Fn(&HostName) + Sync)) -> Checked {
-        self.connect().await;
-        let mut checked = check_with(&self.cluster, &self.reader(), progress).await;
+        let silent = self.connect().await;
+        let mut checked = check_with(&self.cluster, &self.reader(), silent, progress).await;
         let now = self.date.unwrap_or_else(jiff::Timestamp::now).as_second();
         checked.read_backups(&self.home.backups(&self.cluster), Limits::default(), now);
         checked

@@ -1,11 +1,13 @@
 //! The cluster file, parsed and checked. [`file`] does all checks, so other modules can rely on valid values.
 
 pub mod backup_name;
+mod batches;
 mod change;
 mod choices;
 mod dns_names;
 mod endpoint;
 pub mod file;
+mod host_list;
 pub mod inventory;
 mod layout;
 mod node;
@@ -14,10 +16,12 @@ mod thresholds;
 mod wanted;
 
 pub use backup_name::BackupName;
+pub use batches::{Batches, MaxUnavailable, OnHost};
 pub use change::Change;
 pub use choices::{BinarySource, FirewallChoice, PackageChoice};
 pub use dns_names::DnsNames;
 pub use endpoint::ApiEndpoint;
+pub use host_list::HostList;
 pub use layout::{
     CalicoLayout, EtcdFiles, EtcdKeys, EtcdLayout, EtcdPair, EtcdRuns, Installed, KeyPair, Keys, KubeKeys, KubeLayout,
     KubeUnits, Layout, Layouts, Ports, is_named_after, is_shared_dir, renamed,

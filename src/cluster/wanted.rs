@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, net::IpAddr, path::PathBuf};
 
 use super::{
-    ApiEndpoint, BinarySource, Change, DnsNames, EtcdRuns, FirewallChoice, HostName, Installed, Layout, Layouts, Node,
-    PackageChoice, Ports, Role, SshSettings, Thresholds,
+    ApiEndpoint, BinarySource, Change, DnsNames, EtcdRuns, FirewallChoice, HostList, HostName, Installed, Layout,
+    Layouts, MaxUnavailable, Node, PackageChoice, Ports, Role, SshSettings, Thresholds,
 };
 use crate::lang::Lang;
 
@@ -35,7 +35,7 @@ pub struct Cluster {
     pub unconfirmed: Vec<HostName>,
     /// Hosts that only run etcd. If there are any, the masters do not run it.
     pub etcd_hosts: Change<Node>,
-    pub workers: Vec<Node>,
+    pub workers: HostList<Node>,
     /// Read them with [`Cluster::layout`]. The preflight check finds them.
     pub layouts: Layouts,
     pub ports: Ports,
@@ -48,8 +48,10 @@ pub struct Cluster {
     pub firewall: FirewallChoice,
     pub binaries: BinarySource,
     pub packages: PackageChoice,
-    /// Number of workers to change at a time, after the first one. `None` means a tenth of all workers.
+    /// The limit of the file for [`Cluster::worker_batches`].
     pub worker_batch: Option<usize>,
+    /// From the command line. It comes before `worker_batch`, and also holds for pods.
+    pub max_unavailable: Option<MaxUnavailable>,
     /// Whether the hostname of a new master is set to its name. Default true.
     pub set_hostname: bool,
     /// Lifetime of re-issued certificates. `None` keeps the lifetime of the current certificate.
@@ -154,7 +156,7 @@ impl Cluster {
     }
 
     pub fn node(&self, name: &HostName) -> Option<&Node> {
-        self.hosts().find(|n| &n.name == name)
+        self.masters.all().chain(self.etcd_hosts.all()).find(|n| &n.name == name).or_else(|| self.workers.named(name))
     }
 
     /// The master that takes the address of a removed one.

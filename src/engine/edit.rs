@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::plan::{FileDiff, Plan};
 use crate::{
-    cluster::HostName,
+    cluster::{Cluster, HostName},
     remote::{Content, Do, FileState, Put},
 };
 
@@ -48,6 +48,13 @@ impl Plan {
     pub fn write(&mut self, edit: Edit) {
         self.undo_run(&edit.host, Do::RestoreFile { path: edit.file.path.clone(), backup: edit.backup.clone() });
         self.write_without_undo(edit);
+    }
+
+    /// Like [`Self::write`] for files on many hosts. Workers go in batches.
+    pub fn write_all(&mut self, cluster: &Cluster, edits: Vec<Edit>) {
+        for batch in cluster.in_batches(edits, |edit| edit.host.clone()) {
+            self.batch(batch, Self::write);
+        }
     }
 
     /// Like [`Self::write`], for a step that has another undo, or none.

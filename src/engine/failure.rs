@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{confirm::Failure, plan::UndoCard, step::SharedStep, texts};
 use crate::{
     actions::{Action, ActionError, UndoAction},
-    cluster::HostName,
+    cluster::{Cluster, HostName},
     remote::RemoteError,
 };
 
@@ -66,18 +66,25 @@ pub(super) fn failure(
 pub(super) struct Stuck {
     hosts: BTreeSet<HostName>,
     everywhere: bool,
+    /// A worker has answered, and failed. The same undo could break all others.
+    on_workers: bool,
     failed: Option<(String, ActionError)>,
     pub(super) left: Vec<String>,
 }
 
 impl Stuck {
-    pub(super) fn stops(&self, act: &dyn Action) -> bool {
-        self.everywhere || act.undoes().is_some_and(|undo| self.hosts.contains(&undo.host()))
+    pub(super) fn stops(&self, act: &dyn Action, cluster: &Cluster) -> bool {
+        let is_stuck = |host: HostName| self.hosts.contains(&host) || (self.on_workers && cluster.is_worker(&host));
+        self.everywhere || act.undoes().into_iter().map(UndoAction::host).any(is_stuck)
     }
 
-    pub(super) fn failed(&mut self, act: &dyn Action, doing: String, error: ActionError) {
-        self.everywhere = act.changes_membership() || matches!(error, ActionError::Lock(_)) || error.is_refusal();
-        self.hosts.extend(act.undoes().map(UndoAction::host));
+    pub(super) fn failed(&mut self, act: &dyn Action, cluster: &Cluster, doing: String, error: ActionError) {
+        self.everywhere = act.changes_membership() || error.forbids_changes();
+        let done = act.undone_before_failure();
+        for host in act.undoes().into_iter().filter(|undo| !done.contains(undo)).map(UndoAction::host) {
+            self.on_workers |= cluster.is_worker(&host) && !error.is_silence();
+            self.hosts.insert(host);
+        }
         if self.failed.is_some() {
             self.left.push(format!("{doing} ({error})"));
         } else {
@@ -87,7 +94,7 @@ impl Stuck {
 
     pub(super) fn error(self) -> Option<(String, ActionError)> {
         let (doing, error) = self.failed?;
-        if self.left.is_empty() || matches!(error, ActionError::Lock(_)) || error.is_refusal() {
+        if self.left.is_empty() || error.forbids_changes() {
             return Some((doing, error));
         }
         let why = tr!("{error}; not undone: {left}", error, left = self.left.join(", "));

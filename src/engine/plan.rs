@@ -12,16 +12,20 @@ use crate::{
     actions::{
         Action, AnyAction, Shown, UndoAction,
         apiserver::ApiserverUpdated,
-        batch::{Batch, PerHost, batches},
+        batch::{Batch, PerHost},
         restart::{Daemon, RestartUnless},
         run::RunOp,
+        sequence::Sequence,
         wait::{Condition, Wait},
     },
-    cluster::{HostName, Voters},
+    cluster::{Batches, HostName, OnHost, Voters},
     guard::Impact,
     pki::SanDiff,
     remote::{Do, Op, etcd::Usage, op::sha256_hex},
 };
+
+/// After this number of undo actions, one with the same commands as an earlier one only refers to that.
+const UNDO_IN_FULL: usize = 100;
 
 /// Actions of a step and how to undo them. `view` is built from the same actions, so the screen shows exactly these.
 #[derive(Debug)]
@@ -69,11 +73,28 @@ impl Plan {
         }
     }
 
-    /// Changes the first host alone, then `size` hosts at a time. After a failure, no further batch starts.
-    pub fn in_batches(&mut self, size: usize, changes: &[impl PerHost + Clone + 'static]) {
-        for batch in batches(changes, size) {
-            self.add(Batch(batch.to_vec()));
+    /// Changes hosts in batches. After a failure, no further batch starts.
+    pub fn in_batches(&mut self, batches: Batches, changes: impl IntoIterator<Item = impl PerHost + 'static>) {
+        for batch in batches.split(changes) {
+            self.add(Batch(batch));
         }
+    }
+
+    /// Adds one batch of [`Cluster::in_batches`](crate::cluster::Cluster::in_batches). `add` plans a change as if it ran alone.
+    pub fn batch<T>(&mut self, batch: Vec<OnHost<T>>, add: impl Fn(&mut Self, T)) {
+        let is_alone = batch.len() == 1;
+        let first = self.actions.len();
+        let mut sequences = Vec::new();
+        for OnHost { host, changes } in batch {
+            for change in changes {
+                add(self, change);
+            }
+            if !is_alone {
+                self.view.actions.truncate(first);
+                sequences.push(Sequence { host, actions: self.actions.split_off(first) });
+            }
+        }
+        self.in_parallel(sequences);
     }
 
     /// Starts a daemon. Does not wait for its process.
@@ -103,7 +124,17 @@ impl Plan {
 
     /// Adds an undo action. They run in this order.
     pub fn undo(&mut self, undo: UndoAction) {
-        self.view.undo.actions.push(undo.shown());
+        let mut shown = undo.shown();
+        let model = self
+            .view
+            .undo
+            .actions
+            .get(..UNDO_IN_FULL)
+            .and_then(|full| full.iter().find(|one| one.commands == shown.commands));
+        if let Some(first) = model.and_then(|model| model.host.as_ref()) {
+            shown.commands = tr!("# {host}: as on {first}", host = undo.host(), first);
+        }
+        self.view.undo.actions.push(shown);
         self.undo.push(undo);
     }
 

@@ -176,7 +176,7 @@ pub enum RunLogError {
 
 /// Storage for a run log.
 pub trait LogSink: fmt::Debug + Send + Sync {
-    /// Appends a line and waits until it would survive a power failure.
+    /// Appends lines and waits until they would survive a power failure.
     fn append(&mut self, line: &[u8]) -> std::io::Result<()>;
 }
 
@@ -221,14 +221,25 @@ impl RunLog {
 
     /// Appends a record and waits until it is on disk.
     pub fn write(&mut self, record: Record) -> Result<(), RunLogError> {
+        self.write_all([record])
+    }
+
+    /// Like [`Self::write`], and waits only once.
+    pub fn write_all(&mut self, records: impl IntoIterator<Item = Record>) -> Result<(), RunLogError> {
         if let Some(broken) = &self.broken {
             return Err(broken.clone());
         }
         let fail = |why: String| RunLogError::Write { path: self.path.clone(), why };
-        let line = Line { v: VERSION, at: jiff::Timestamp::now().to_string(), record };
-        let mut text = serde_json::to_string(&line).map_err(|e| fail(e.to_string()))?;
-        text.push('\n');
-        let written = self.sink.append(text.as_bytes()).map_err(|e| fail(e.to_string()));
+        let mut text = Vec::new();
+        for record in records {
+            let line = Line { v: VERSION, at: jiff::Timestamp::now().to_string(), record };
+            serde_json::to_writer(&mut text, &line).map_err(|e| fail(e.to_string()))?;
+            text.push(b'\n');
+        }
+        if text.is_empty() {
+            return Ok(());
+        }
+        let written = self.sink.append(&text).map_err(|e| fail(e.to_string()));
         self.broken = written.as_ref().err().cloned();
         written
     }

@@ -3,7 +3,7 @@
 //! is undone in the same way.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeSet, HashMap},
     path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
@@ -18,8 +18,8 @@ use super::{
     texts,
 };
 use crate::{
-    actions::{ActionError, UndoAction},
-    cluster::{HostName, quorum},
+    actions::{ActionError, UndoAction, undo_batch::UndoBatch},
+    cluster::{Cluster, HostName, quorum},
     inspect::{Finding, differing_lists},
     remote::{
         Do,
@@ -48,16 +48,21 @@ pub struct Begun {
 /// those of the earlier run: only the earlier run saw the host before any change.
 pub fn begun(lines: &[Line]) -> Vec<Begun> {
     let mut steps: Vec<Begun> = Vec::new();
-    for line in lines {
+    for together in lines.chunk_by(is_same_undo) {
+        let line = &together[0];
         match &line.record {
             Record::Intent { step, undo, .. } if undone(step).is_none() && !undo.is_empty() => {
                 let old = steps.iter().position(|s| &s.step == step).map(|at| steps.remove(at));
                 let undo = merged(undo, &old.map(|o| o.undo).unwrap_or_default());
                 steps.push(Begun { step: step.clone(), at: line.at.clone(), done: false, undo });
             }
-            Record::ActionUndone { step, undo } => {
+            Record::ActionUndone { step, .. } => {
+                let done = ByHost::of(together.iter().filter_map(|line| match &line.record {
+                    Record::ActionUndone { undo, .. } => Some(undo),
+                    _ => None,
+                }));
                 for begun in steps.iter_mut().filter(|s| &s.step == step) {
-                    begun.undo.retain(|u| !u.is_same(undo));
+                    begun.undo.retain(|u| !done.beside(u).iter().any(|done| u.is_same(done)));
                 }
                 steps.retain(|s| !s.undo.is_empty());
             }
@@ -79,19 +84,49 @@ pub fn begun(lines: &[Line]) -> Vec<Begun> {
     steps
 }
 
+/// Whether both lines record undone actions of one step, as a batch writes them.
+fn is_same_undo(line: &Line, next: &Line) -> bool {
+    matches!((&line.record, &next.record), (Record::ActionUndone { step, .. }, Record::ActionUndone { step: other, .. }) if step == other)
+}
+
+/// Finds an action among those of thousands of workers.
+#[derive(Default)]
+struct ByHost<'a>(HashMap<Option<HostName>, Vec<&'a UndoAction>>);
+
+impl<'a> ByHost<'a> {
+    fn of(actions: impl IntoIterator<Item = &'a UndoAction>) -> Self {
+        let mut all = Self::default();
+        for action in actions {
+            all.add(action);
+        }
+        all
+    }
+
+    fn add(&mut self, action: &'a UndoAction) {
+        self.0.entry(action.fixed_host()).or_default().push(action);
+    }
+
+    /// Those that can be the same as this one.
+    fn beside(&self, action: &UndoAction) -> &[&'a UndoAction] {
+        self.0.get(&action.fixed_host()).map_or(&[], Vec::as_slice)
+    }
+}
+
 /// Merges the undo actions of two runs: first the later run, then the earlier one. An action of both runs appears once,
 /// after all actions that precede it in either list. For example, a certificate that only the earlier run replaced is
 /// restored before the manifest, because restoring the manifest restarts the apiserver.
 pub(super) fn merged(later: &[UndoAction], earlier: &[UndoAction]) -> Vec<UndoAction> {
     let mut actions: Vec<UndoAction> = Vec::new();
     let mut rest = earlier;
+    let mut known = ByHost::of(earlier);
     for act in later {
-        if let Some(at) = rest.iter().position(|a| a == act) {
+        if !known.beside(act).contains(&act) {
+            known.add(act);
+            actions.push(act.clone());
+        } else if let Some(at) = rest.iter().position(|a| a == act) {
             let (before, after) = rest.split_at(at + 1);
             actions.extend_from_slice(before);
             rest = after;
-        } else if !actions.contains(act) {
-            actions.push(act.clone());
         }
     }
     actions.extend_from_slice(rest);
@@ -128,20 +163,36 @@ pub fn undone(name: &str) -> Option<&str> {
 }
 
 /// Creates the steps of an undo. `about` returns the facts about a kind of step.
-pub fn steps(begun: &[Begun], etcd: &EtcdLook, about: impl Fn(&str) -> Option<&'static About>) -> Vec<SharedStep> {
+pub fn steps(
+    begun: &[Begun],
+    cluster: &Arc<Cluster>,
+    etcd: &EtcdLook,
+    about: impl Fn(&str) -> Option<&'static About>,
+) -> Vec<SharedStep> {
     let undo = |begun: &Begun| -> Option<SharedStep> {
         let (kind, host) = begun.step.split_once('@').unwrap_or((begun.step.as_str(), ""));
         let about = about(kind)?;
         let host = (!host.is_empty()).then(|| HostName::new(host));
-        Some(Arc::new(UndoStep { about, host, begun: begun.clone(), etcd: etcd.clone() }))
+        Some(Arc::new(UndoStep { about, host, begun: begun.clone(), cluster: cluster.clone(), etcd: etcd.clone() }))
     };
     begun.iter().filter_map(undo).collect()
 }
 
 /// Creates the undo step for a step that has just failed.
-pub(super) fn of_failed(step: &SharedStep, undo: Vec<UndoAction>, etcd: &EtcdLook) -> SharedStep {
+pub(super) fn of_failed(
+    step: &SharedStep,
+    undo: Vec<UndoAction>,
+    cluster: &Arc<Cluster>,
+    etcd: &EtcdLook,
+) -> SharedStep {
     let begun = Begun { step: step.log_name(), at: String::new(), done: false, undo };
-    Arc::new(UndoStep { about: step.about(), host: step.host().cloned(), begun, etcd: etcd.clone() })
+    Arc::new(UndoStep {
+        about: step.about(),
+        host: step.host().cloned(),
+        begun,
+        cluster: cluster.clone(),
+        etcd: etcd.clone(),
+    })
 }
 
 struct UndoStep {
@@ -149,6 +200,7 @@ struct UndoStep {
     about: &'static About,
     host: Option<HostName>,
     begun: Begun,
+    cluster: Arc<Cluster>,
     etcd: EtcdLook,
 }
 
@@ -228,10 +280,16 @@ impl Step for UndoStep {
         plan.view.undo.short = trs!("make the same change again").into();
         plan.view.undo.until = trs!("any time: run banister apply or banister renew again").into();
         plan.view.undo.cost = trs!("the step must run again").into();
+        for batch in self.cluster.in_batches(self.begun.undo.iter().cloned(), UndoAction::host) {
+            if batch.len() == 1 {
+                plan.batch(batch, Plan::add);
+            } else {
+                plan.add(UndoBatch::new(batch));
+            }
+        }
         let mut files = BTreeSet::new();
         let mut hosts = BTreeSet::new();
         for undo in &self.begun.undo {
-            plan.add(undo.clone());
             hosts.insert(undo.host().to_string());
             if let UndoAction::Run { op: Do::RestoreFile { path, .. }, .. }
             | UndoAction::RestoreManifest { path, .. }

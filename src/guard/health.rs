@@ -126,9 +126,13 @@ impl Site {
             })),
             Err(error) => health.no_members = Some(error.to_string()),
         }
+        let mut hosts = BTreeMap::new();
+        for host in self.cluster.hosts() {
+            hosts.entry(host.address).or_insert(host);
+        }
         match nodes {
             Ok(seen) => health.parts.extend(seen.nodes.into_iter().map(|node| {
-                let host = node.address.and_then(|address| self.host_at(address)).map(|host| host.name.clone());
+                let host = node.address.and_then(|address| hosts.get(&address)).map(|host| host.name.clone());
                 let state = match node.ready {
                     Ready::Yes => Ok(()),
                     Ready::No(why) | Ready::Unknown(why) => Err(why),

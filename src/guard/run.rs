@@ -142,7 +142,7 @@ impl Guard {
             GuardError::unless_empty(ledger.foreign.iter().map(|why| foreign_log(why)).collect())?;
             GuardError::unless_empty(hosts.iter().filter_map(|h| self.site.check_address(h, &ledger.hosts)).collect())?;
         }
-        let terms = Arc::new(Terms { is_undo, impacts, stops_etcd, announces_pause });
+        let terms = Arc::new(Terms::new(is_undo, impacts, stops_etcd, announces_pause));
         let Judged { mut refusals, doubts, mut states, unread, .. } =
             Review::new(&self.site, &ledger, &terms, false).judge(&terms.impacts, &hosts).await;
         if purpose == (Purpose::Undo { asks: false }) {
@@ -223,7 +223,7 @@ impl Guard {
         let (terms, unchecked) = {
             let step = locked(&self.step);
             let is_planned = |step: &&Reviewed| {
-                let is_allowed = |impact: &Impact| step.terms.impacts.iter().any(|planned| planned.allows(impact));
+                let is_allowed = |impact: &Impact| step.terms.on(impact.host()).any(|planned| planned.allows(impact));
                 impacts.iter().all(|impact| !self.site.matters(impact) || is_allowed(impact))
             };
             let Some(step) = step.as_ref().filter(is_planned) else {
@@ -259,7 +259,11 @@ impl Guard {
                 ended.nodes.insert(node.clone());
             }
             if let Some(changed) = changed_by(impact) {
-                step.shown.retain(|thing, _| !changed.contains(thing));
+                let below =
+                    step.shown.range(&changed..).map(|(thing, _)| thing).take_while(|thing| changed.contains(thing));
+                for thing in below.cloned().collect::<Vec<_>>() {
+                    step.shown.remove(&thing);
+                }
             }
         }
         Ok(())

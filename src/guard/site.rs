@@ -1,6 +1,6 @@
 //! The cluster as the guard reads it. Nothing here can change it.
 
-use std::{net::IpAddr, path::Path, sync::Arc};
+use std::{path::Path, sync::Arc};
 
 use super::{Identity, Impact};
 use crate::{
@@ -22,10 +22,6 @@ impl Site {
     /// The masters after the change that have answered the preflight check.
     pub(super) fn masters(&self) -> impl Iterator<Item = &Node> {
         self.cluster.masters.target().filter(|node| self.observed.host(&node.name).is_some())
-    }
-
-    pub(super) fn host_at(&self, address: IpAddr) -> Option<&Node> {
-        self.cluster.hosts().find(|node| node.address == address)
     }
 
     /// Converts a time of a host to this machine's clock. Both are seconds since the epoch.

@@ -7,14 +7,14 @@ use std::{
     time::Duration,
 };
 
-use futures::{StreamExt as _, stream};
+use futures::StreamExt as _;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{GuardError, Impact, Site};
 use crate::{
     cluster::HostName,
-    inspect::SIDE_BY_SIDE,
+    inspect::side_by_side,
     pki::sha256_hex,
     remote::{
         FileKind, FileState, RemoteError, clean,
@@ -208,9 +208,9 @@ impl Site {
                 _ => {}
             }
         }
-        let reads: Vec<_> =
-            paths.into_iter().map(|(host, paths)| async move { self.read_files(&host, paths).await }).collect();
-        for files in stream::iter(reads).buffer_unordered(SIDE_BY_SIDE).collect::<Vec<_>>().await {
+        let reads = paths.into_iter().map(|(host, paths)| async move { self.read_files(&host, paths).await });
+        let mut results = side_by_side(reads);
+        while let Some(files) = results.next().await {
             states.extend(files?);
         }
         Ok(states)

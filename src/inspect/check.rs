@@ -16,7 +16,7 @@ use super::{
 use crate::{
     cluster::{Cluster, EtcdPair, HostName, Node},
     remote::{
-        Reader,
+        Reader, RemoteError,
         etcd::{EtcdAccess, EtcdLook, Membership, client_of},
     },
 };
@@ -40,13 +40,18 @@ impl Checked {
 
 /// Reads all hosts and etcd in parallel, and changes nothing. Never fails: a host that cannot be read is a finding.
 pub async fn check(file: &Cluster, remote: &Reader) -> Checked {
-    check_with(file, remote, &|_| ()).await
+    check_with(file, remote, [], &|_| ()).await
 }
 
-/// Like [`check`], and calls `progress` for each host that was read.
-pub async fn check_with(file: &Cluster, remote: &Reader, progress: &(dyn Fn(&HostName) + Sync)) -> Checked {
+/// Like [`check`], and calls `progress` for each host that was read. The `silent` hosts are not tried again.
+pub async fn check_with(
+    file: &Cluster,
+    remote: &Reader,
+    silent: impl IntoIterator<Item = (HostName, RemoteError)>,
+    progress: &(dyn Fn(&HostName) + Sync),
+) -> Checked {
     let (replaced, others): (Vec<_>, Vec<_>) = file.removed_hosts().partition(|old| file.takes_address(old).is_some());
-    let once = &remote.cached_without(replaced.into_iter().map(entries::gone).collect());
+    let once = &remote.cached_without(replaced.into_iter().map(entries::gone).chain(silent).collect());
     // The wait for a dead host runs beside all the rest.
     let early = join_all(others.iter().map(|node| once.prepare(&node.name, usual_looks(file, node))));
     tokio::join!(early, Box::pin(compare(file, remote, once, progress))).1
@@ -95,13 +100,18 @@ async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn
     let unfinished = cluster.masters.keep.iter().filter(|node| cluster.unfinished.contains(&node.name));
     remarks.extend(unfinished.map(entries::unfinished));
     let mut etcd = None;
+    let (listed, list) = tokio::sync::oneshot::channel();
     let members = async {
         let Some(access) = identity else { return members };
         let (access, members) = final_members(&cluster, remote, once, access, members).await;
-        etcd = Some(EtcdLook::new(remote, access));
+        let _ = listed.send((etcd.insert(EtcdLook::new(remote, access)).clone(), members.clone()));
         members
     };
-    let mut observed = Box::pin(preflight(&cluster, once, members, progress)).await;
+    let hashes = async {
+        let (etcd, members) = list.await.ok()?;
+        consistency::compare_hashes(&cluster, &members.ok()?, &etcd).await
+    };
+    let (mut observed, hashes) = tokio::join!(Box::pin(preflight(&cluster, once, members, progress)), Box::pin(hashes));
     if let Some(last) = &last_restore {
         last.add_findings(&cluster, once, &mut observed).await;
     }
@@ -110,7 +120,7 @@ async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn
         observed.findings.retain(|finding| finding.host != lost.host || finding.code != Code::HostNoAnswer);
     }
     observed.findings.splice(0..0, remarks);
-    let hashes = Box::pin(consistency::compare_hashes(&cluster, &observed, etcd.as_ref())).await;
+
     observed.findings.extend(hashes);
     consistency::warn_of_old_learners(&cluster, &mut observed, once).await;
     observed.findings.sort_by_key(|finding| Reverse(finding.severity));

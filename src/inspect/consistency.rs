@@ -36,13 +36,16 @@ pub fn has_comparable_hashes(seen: &Membership) -> bool {
 }
 
 /// Compares nothing while a member is down, which has its own finding: each round would wait for it.
-pub(super) async fn compare_hashes(cluster: &Cluster, observed: &Observed, etcd: Option<&EtcdLook>) -> Option<Finding> {
-    let etcd = etcd?;
-    let seen = observed.etcd.as_ref().ok()?;
+pub(super) async fn compare_hashes(cluster: &Cluster, seen: &Membership, etcd: &EtcdLook) -> Option<Finding> {
     if seen.voters().total < 2 || !seen.members.iter().all(Member::in_quorum) || !has_comparable_hashes(seen) {
         return None;
     }
-    let size = observed.databases().iter().map(|db| db.in_use.unwrap_or(db.size)).max()?;
+    let size = seen
+        .members
+        .iter()
+        .flat_map(|member| &member.status)
+        .map(|status| status.db_in_use.unwrap_or(status.db_size.unsigned_abs()))
+        .max()?;
     if size > u64::from(cluster.thresholds.hash_mib) << 20 {
         return Some(not_compared(&tr!("{size} in use is more than --hash-mib", size = bytes(size))));
     }

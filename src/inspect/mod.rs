@@ -24,6 +24,7 @@ mod observed;
 pub mod outage;
 mod output;
 mod owner;
+mod parallel;
 pub mod parity;
 mod preflight;
 pub mod protection;
@@ -52,5 +53,6 @@ pub use output::{
     show::{self, show},
 };
 pub use owner::{Leaving, NodeOf};
-pub use preflight::{SIDE_BY_SIDE, inspect_hosts, preflight};
+pub use parallel::{SIDE_BY_SIDE, side_by_side};
+pub use preflight::{inspect_hosts, preflight};
 pub use requests::pending_requests;

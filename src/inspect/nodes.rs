@@ -13,13 +13,15 @@ use crate::{
     cluster::{Cluster, HostName, Node},
     remote::{
         Reader, Route, clean,
-        kube::{ApiAt, KubeLook, read_kubeconfig},
+        kube::{ApiAt, KubeError, KubeLook, Listing, read_kubeconfig},
         timeout,
     },
 };
 
 /// Timeout per apiserver: for reading the kubeconfig, connecting and the answer.
 const PATIENCE: Duration = Duration::from_secs(12);
+
+const NODES: &str = "/api/v1/nodes";
 
 /// A node. Its texts contain no control characters.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -73,8 +75,8 @@ impl NodeSeen {
 
     /// Whether it is the node of this host. kubelet can register with another name, or with the address of another network.
     pub fn is_of(&self, cluster: &Cluster, host: &Node, seen: &HostSeen) -> bool {
-        let has_name = self.name == cluster.node_name(host) || self.name == seen.facts.hostname.to_lowercase();
-        self.has_address(host.address) || (has_name && seen.facts.addresses.iter().any(|own| self.has_address(*own)))
+        let has_name = || self.name == cluster.node_name(host) || self.name == seen.facts.hostname.to_lowercase();
+        self.has_address(host.address) || (seen.facts.addresses.iter().any(|own| self.has_address(*own)) && has_name())
     }
 
     /// Whether it has the labels of a master. Before Kubernetes 1.24, kubeadm uses the second one.
@@ -113,10 +115,13 @@ pub async fn read_nodes(remote: &Reader, apiservers: &[ApiAt], last: &mut Option
         let mut asking: FuturesUnordered<_> = round.into_iter().map(|api| ask(remote, api, client)).collect();
         while let Some((api, answer)) = asking.next().await {
             match answer {
-                Ok((client, nodes)) => {
-                    *last = Some(client);
-                    return Ok(NodesSeen { asked: HostName::new(&api.host), nodes });
-                }
+                Ok((client, listing)) => match listing.finish(&client).await {
+                    Ok(nodes) => {
+                        *last = Some(client);
+                        return Ok(NodesSeen { asked: HostName::new(&api.host), nodes });
+                    }
+                    Err(why) => tried.push((api, why.to_string())),
+                },
                 Err(why) => tried.push((api, why)),
             }
         }
@@ -127,7 +132,15 @@ pub async fn read_nodes(remote: &Reader, apiservers: &[ApiAt], last: &mut Option
 }
 
 /// Asks the API as kubectl does on this host: at the URL in the kubeconfig, which can be that of a load balancer.
-pub async fn get_as_kubectl(remote: &Reader, host: &HostName, kubeconfig: &Path, path: &str) -> Result<Value, String> {
+async fn as_kubectl<T, F>(
+    remote: &Reader,
+    host: &HostName,
+    kubeconfig: &Path,
+    ask: impl Fn(KubeLook) -> F,
+) -> Result<T, String>
+where
+    F: Future<Output = Result<T, KubeError>>,
+{
     let api = api_in(remote, host, kubeconfig).await.map_err(|e| e.to_string())?;
     let api = api.ok_or_else(|| tr!("{path} has no URL of the API", path = kubeconfig.display()))?;
     let (tls, bearer) = read_kubeconfig(remote, host, kubeconfig).await.map_err(|e| e.to_string())?;
@@ -135,7 +148,7 @@ pub async fn get_as_kubectl(remote: &Reader, host: &HostName, kubeconfig: &Path,
     let mut reasons = Vec::new();
     for address in &api.addresses {
         let route = Route::master(host, *address, api.port());
-        match KubeLook::new(remote.clone(), route, tls.clone(), bearer.clone()).get(path).await {
+        match ask(KubeLook::new(remote.clone(), route, tls.clone(), bearer.clone())).await {
             Ok(answer) => return Ok(answer),
             Err(why) => reasons.push(why.to_string()),
         }
@@ -144,19 +157,23 @@ pub async fn get_as_kubectl(remote: &Reader, host: &HostName, kubeconfig: &Path,
 }
 
 pub async fn read_nodes_as_kubectl(remote: &Reader, host: &HostName, config: &Path) -> Result<Vec<NodeSeen>, String> {
-    Ok(nodes_in(&get_as_kubectl(remote, host, config, "/api/v1/nodes").await?))
+    as_kubectl(remote, host, config, |api| async move { list_nodes(&api).await }).await
+}
+
+pub async fn get_as_kubectl(remote: &Reader, host: &HostName, kubeconfig: &Path, path: &str) -> Result<Value, String> {
+    as_kubectl(remote, host, kubeconfig, |api| async move { api.get(path).await }).await
 }
 
 /// Reads the API's list of nodes.
-pub fn nodes_in(list: &Value) -> Vec<NodeSeen> {
-    list["items"].as_array().into_iter().flatten().filter_map(node).collect()
+pub async fn list_nodes(api: &KubeLook) -> Result<Vec<NodeSeen>, KubeError> {
+    api.list(NODES, node).await
 }
 
 async fn ask<'d>(
     remote: &Reader,
     api: &'d ApiAt,
     client: Option<&KubeLook>,
-) -> (&'d ApiAt, Result<(KubeLook, Vec<NodeSeen>), String>) {
+) -> (&'d ApiAt, Result<(KubeLook, Listing<NodeSeen>), String>) {
     let answer = async {
         let client = match client {
             Some(client) => client.clone(),
@@ -167,9 +184,8 @@ async fn ask<'d>(
                 KubeLook::new(remote.clone(), route, tls, bearer)
             }
         };
-        let list = client.get("/api/v1/nodes").await.map_err(|e| e.to_string())?;
-        let items = list["items"].as_array().ok_or(trs!("the answer is not a node list"))?;
-        Ok((client, items.iter().filter_map(node).collect()))
+        let listing = client.begin_list(NODES, node).await.map_err(|e| e.to_string())?;
+        Ok((client, listing))
     };
     let silence =
         || Err(tr!("no answer within {deadline} s; check the kube-apiserver log there", deadline = PATIENCE.as_secs()));

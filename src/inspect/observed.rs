@@ -10,7 +10,7 @@ use super::{
     restore::{LastRestore, Recovery},
 };
 use crate::{
-    cluster::{Cluster, HostName, Installed, Node, Role},
+    cluster::{Cluster, HostList, HostName, Installed, Node, Role},
     inspect::{NodeSeen, Ready},
     remote::{
         etcd::{Member, Membership},
@@ -23,7 +23,7 @@ use std::net::IpAddr;
 #[derive(Debug, Clone, PartialEq)]
 pub struct Observed {
     /// All hosts, in the order of the cluster file.
-    pub hosts: Vec<HostObserved>,
+    pub hosts: HostList<HostObserved>,
     /// Member list and health, or the reason why no existing master answered.
     pub etcd: Result<Membership, String>,
     /// Nodes of Kubernetes.
@@ -46,7 +46,7 @@ pub struct Observed {
 impl Observed {
     /// State of a host; `None` if it could not be reached.
     pub fn host(&self, name: &HostName) -> Option<&HostSeen> {
-        self.hosts.iter().find(|h| &h.name == name).and_then(|h| h.seen.as_ref().ok())
+        self.hosts.named(name).and_then(|h| h.seen.as_ref().ok())
     }
 
     /// The member of a host at the time of the preflight check.

@@ -1,11 +1,14 @@
 //! Reads all hosts, etcd and the nodes in parallel.
 
-use std::{future::pending, time::Duration};
+use std::{collections::HashSet, future::pending, time::Duration};
 
-use futures::{FutureExt as _, StreamExt as _, future::OptionFuture, stream};
+use futures::{
+    FutureExt as _, StreamExt as _,
+    future::{OptionFuture, join3},
+};
 
 use super::{
-    HostObserved, Observed, Severity,
+    HostObserved, Observed, SIDE_BY_SIDE, Severity,
     balancers::{self, Balancers},
     endpoint::Endpoints,
     findings::findings,
@@ -15,15 +18,12 @@ use super::{
     nodes::{Ready, apiservers, read_nodes},
     outage::{self, ApiState},
     parity::{self, Parity},
-    pending_requests,
+    pending_requests, side_by_side,
 };
 use crate::{
-    cluster::{Cluster, HostName},
+    cluster::{Cluster, HostName, Role},
     remote::{Reader, etcd::Membership, kube::ApiAt},
 };
-
-/// Maximum number of hosts that are read at the same time.
-pub const SIDE_BY_SIDE: usize = 16;
 
 /// Time for the API after it is known that etcd has no leader, and that etcd does not answer banister. An apiserver without
 /// etcd accepts connections, and lets each request run into its deadline.
@@ -63,16 +63,18 @@ pub async fn preflight(
             nodes = read_nodes(remote, &apiservers, &mut last) => nodes,
             () = give_up.clone() => Err(apiservers.iter().map(silent).collect()),
         };
-        let renewed = OptionFuture::from(last.as_ref().map(ApiState::read_leases)).await;
-        (nodes, renewed.unwrap_or_default())
+        let further = last
+            .as_ref()
+            .map(|api| join3(ApiState::read_leases(api), Endpoints::in_api(cluster, api), pending_requests(api)));
+        (nodes, Box::pin(OptionFuture::from(further)).await.unwrap_or_default())
     };
     let unready = Box::pin(ApiState::read_unready(remote, &apiservers, give_up.clone()));
-    let (hosts, etcd, (nodes, renewed), unready) =
+    let (hosts, etcd, (nodes, (renewed, endpoints, pending)), unready) =
         tokio::join!(inspect_hosts(cluster, remote, progress), etcd, Box::pin(nodes), unready);
     let mut observed = Observed {
         backup: None,
         rebuild: super::rebuild::Rebuilding::default(),
-        hosts,
+        hosts: hosts.into(),
         etcd,
         nodes,
         last_restore: None,
@@ -84,18 +86,16 @@ pub async fn preflight(
         findings: Vec::new(),
     };
     Box::pin(balancers::add_to(&mut observed, cluster, remote)).await;
-    observed.endpoints = Box::pin(Endpoints::read(cluster, remote, &observed, last.as_ref())).await;
+    observed.endpoints = Box::pin(endpoints.tested(cluster, remote, &observed, last.as_ref())).await;
     observed.joining = Box::pin(joining::read(cluster, remote, &observed, last.as_ref())).await;
     observed.parity = Box::pin(parity::read(cluster, remote, &observed, last.as_ref())).await;
     read_proxies(cluster, remote, &mut observed).await;
     let now = jiff::Timestamp::now().as_second();
     Box::pin(outage::add_to(&mut observed, cluster, remote, &ApiState { unready, renewed }, now)).await;
     observed.findings = findings(cluster, &observed, now);
-    if let Some(api) = &last {
-        let at = observed.findings.partition_point(|finding| finding.severity > Severity::Info);
-        let pending = pending_requests(api).await;
-        observed.findings.splice(at..at, pending);
-    }
+    let at = observed.findings.partition_point(|finding| finding.severity > Severity::Info);
+
+    observed.findings.splice(at..at, pending);
     let blockers = Box::pin(leaving::check(cluster, remote, &observed, last.as_ref())).await;
     let at = observed.findings.partition_point(|finding| finding.severity == Severity::Block);
     observed.findings.splice(at..at, blockers);
@@ -104,11 +104,16 @@ pub async fn preflight(
 
 /// Compares the proxy with its file on the workers that are not Ready. Asking docker on all of them would take long.
 async fn read_proxies(cluster: &Cluster, remote: &Reader, observed: &mut Observed) {
-    let lost: Vec<_> =
-        observed.nodes.iter().flat_map(|seen| &seen.nodes).filter(|node| node.ready != Ready::Yes).collect();
+    let lost: HashSet<_> = observed
+        .nodes
+        .iter()
+        .flat_map(|seen| &seen.nodes)
+        .filter(|node| node.ready != Ready::Yes)
+        .map(|node| &node.name)
+        .collect();
     let mut looks = Vec::new();
     for (node, host) in cluster.hosts().zip(&mut observed.hosts) {
-        let is_lost = lost.iter().any(|lost| lost.name == cluster.node_name(node));
+        let is_lost = lost.contains(&cluster.node_name(node));
         let Some(seen) = host.seen.as_mut().ok().filter(|seen| is_lost && seen.proxy == Some(true)) else { continue };
         looks.push(async move {
             let host = remote.on(&node.name);
@@ -119,7 +124,7 @@ async fn read_proxies(cluster: &Cluster, remote: &Reader, observed: &mut Observe
             Some(())
         });
     }
-    stream::iter(looks).buffered(SIDE_BY_SIDE).count().await;
+    side_by_side(looks).count().await;
 }
 
 /// Reads all hosts in parallel, and calls `progress` for each one.
@@ -128,7 +133,13 @@ pub async fn inspect_hosts(
     remote: &Reader,
     progress: &(dyn Fn(&HostName) + Sync),
 ) -> Vec<HostObserved> {
-    // Created before the stream: a closure in it that borrows the node would make the whole future `!Send`.
-    let looks: Vec<_> = cluster.hosts().map(|node| inspect_host(cluster, node, remote)).collect();
-    stream::iter(looks).buffered(SIDE_BY_SIDE).inspect(|host| progress(&host.name)).collect().await
+    let looks = cluster.hosts().map(|node| async move {
+        let host = inspect_host(cluster, node, remote).await;
+        // The answers of thousands of workers are large, and few are needed again.
+        if node.role == Role::Worker && cluster.workers.len() > SIDE_BY_SIDE {
+            remote.forget(&node.name);
+        }
+        host
+    });
+    side_by_side(looks).inspect(|host| progress(&host.name)).collect().await
 }

@@ -1,12 +1,10 @@
 //! Simulated file system with owners, modes, times and links, and with the error messages of the usual tools.
 
-use std::{
-    collections::BTreeMap,
-    path::{Component, Path, PathBuf},
-};
+use std::path::{Component, Path, PathBuf};
 
 use bytes::Bytes;
 
+use super::entries::Entries;
 use crate::remote::op::{Owner, sha256_hex};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -57,7 +55,7 @@ impl Errno {
 
 #[derive(Debug, Clone)]
 pub struct Files {
-    entries: BTreeMap<PathBuf, Entry>,
+    entries: Entries,
     pub read_only: bool,
     /// Free space in bytes.
     pub free: u64,
@@ -73,7 +71,8 @@ const MOST_LINKS: usize = 40;
 impl Files {
     /// Creates an empty file system with this free space in bytes.
     pub fn new(free: u64, now: i64) -> Self {
-        let entries = BTreeMap::from([(PathBuf::from("/"), directory(0o755, now))]);
+        let mut entries = Entries::default();
+        entries.insert(PathBuf::from("/"), directory(0o755, now));
         Self { entries, read_only: false, free, changes: 0, now }
     }
 
@@ -161,7 +160,7 @@ impl Files {
     /// Entry with exactly this path, and everything below it.
     fn tree<'a>(&'a self, root: &Path) -> impl Iterator<Item = (&'a PathBuf, &'a Entry)> + use<'a> {
         let root = root.to_owned();
-        self.entries.range(root.clone()..).take_while(move |(path, _)| path.starts_with(&root))
+        self.entries.starting_at(&root).take_while(move |(path, _)| path.starts_with(&root))
     }
 
     /// Entries below a directory, by path. Does not follow links to directories.
@@ -243,9 +242,8 @@ impl Files {
             return Ok(());
         }
         self.writable()?;
-        let entry = self.entries.get_mut(&real).ok_or(Errno::NotThere)?;
-        entry.mode = mode;
-        entry.owner = owner.clone();
+        let old = self.entries.get(&real).ok_or(Errno::NotThere)?.clone();
+        self.entries.insert(real, Entry { mode, owner: owner.clone(), ..old });
         Ok(())
     }
 
@@ -311,7 +309,9 @@ impl Files {
         }
         self.free -= needed;
         self.changes += 1;
-        self.entries.extend(copied);
+        for (path, entry) in copied {
+            self.entries.insert(path, entry);
+        }
         Ok(())
     }
 }

@@ -8,6 +8,7 @@ pub mod build;
 mod certificates;
 pub mod checks;
 pub mod clock;
+mod entries;
 pub mod etcd;
 pub mod faults;
 pub mod files;

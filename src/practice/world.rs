@@ -258,7 +258,7 @@ impl Shared {
         // nginx tries the next server if one does not answer, and closes the connection if none does.
         let open = |server: SocketAddr| {
             let at_server = |h: &Host| h.address == server.ip();
-            let frozen = self.unsettled().hosts.values().any(|h| at_server(h) && h.power == Power::Hung);
+            let frozen = self.unsettled().hosts.values().find(|h| at_server(h)).is_some_and(|h| h.power == Power::Hung);
             let to = Target { address: server.ip(), port: server.port() };
             if frozen { None } else { self.connect(&target, to).ok() }
         };

@@ -145,6 +145,7 @@ impl Prepared {
         let run = format!("{} {name}", cx.cluster.name);
         let claim = |host| Claim::new(remote.clone(), host, &operator_name(), &run);
         Ok(Engine {
+            cluster: cx.cluster.clone(),
             remote: remote.clone(),
             etcd: Arc::new(EtcdApi::new(remote.clone(), cx.etcd.access().clone())),
             guard: Arc::new(Guard::new(cx.site(self.identity.clone()), self.ledger.clone())),

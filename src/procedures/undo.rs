@@ -50,7 +50,7 @@ impl Procedure for Undo {
     }
 
     fn steps(&self, cx: &Arc<Ctx>, earlier: &[Begun]) -> Vec<SharedStep> {
-        undo::steps(&through_current_master(cx, earlier.to_vec()), &cx.etcd, catalog::about)
+        undo::steps(&through_current_master(cx, earlier.to_vec()), &cx.cluster, &cx.etcd, catalog::about)
     }
 
     /// No finding blocks an undo, because that can fix the cluster.

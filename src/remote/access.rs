@@ -111,6 +111,9 @@ pub trait Remote: Send + Sync + 'static {
     /// Makes a host known that the cluster file does not list.
     fn add_host(&self, _: &crate::cluster::Node) {}
 
+    /// Drops the answers of a host, if this remote keeps any.
+    fn forget(&self, _host: &HostName) {}
+
     /// See [`Reader::prepare`](super::Reader::prepare).
     async fn prepare(&self, _: &HostName, _: Vec<Look>) -> Option<Asked> {
         None

@@ -47,6 +47,11 @@ impl Reader {
         }))
     }
 
+    /// See [`Remote::forget`].
+    pub fn forget(&self, host: &HostName) {
+        self.remote.forget(host);
+    }
+
     /// See [`Remote::add_host`].
     pub fn add_host(&self, node: &crate::cluster::Node) {
         self.remote.add_host(node);
@@ -107,6 +112,10 @@ fn is_steady(look: &Look) -> bool {
 
 #[async_trait]
 impl Remote for Cache {
+    fn forget(&self, host: &HostName) {
+        locked(&self.answers).remove(host);
+    }
+
     async fn run(&self, host: &HostName, op: &Op, io: Io) -> Result<Output, RemoteError> {
         let look = match op {
             Op::Look(look) if io.stdout.is_none() => Some(look),

@@ -81,7 +81,8 @@ async fn ask_workers(cx: &Ctx, client: &TlsClient, answers: &mut Answers) {
         return;
     }
     let mut good: BTreeMap<usize, Vec<String>> = BTreeMap::new();
-    for (node, result) in read_all(cx, &MasterList::of(&cx.cluster), client).await {
+    let nodes = proxied(cx, &MasterList::of(&cx.cluster));
+    for (node, result) in nodes.iter().zip(read_all(cx, &MasterList::of(&cx.cluster), client, &nodes).await) {
         match result {
             Ok(seen) if seen.done() => {
                 let servers = seen.text.servers.iter().min().copied().unwrap_or(0);

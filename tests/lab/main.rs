@@ -17,6 +17,7 @@ mod hosts;
 mod installers;
 mod kubeadm;
 mod kubernetes;
+mod large;
 mod masters;
 mod matrix;
 mod parts;

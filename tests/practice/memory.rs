@@ -6,7 +6,7 @@ use std::{
 };
 
 /// Limit from the requirements.
-const ROOM_KB: u64 = 300_000;
+const ROOM_KB: u64 = 200_000;
 
 /// The most memory a process has had so far, in kB; `None` once it is gone.
 fn peak(pid: u32) -> Option<u64> {
@@ -16,9 +16,20 @@ fn peak(pid: u32) -> Option<u64> {
 }
 
 #[test]
-fn a_run_with_a_thousand_workers_fits_into_300_mb() {
+fn a_run_with_a_thousand_workers_fits_into_200_mb() {
     let home = tempfile::tempdir().unwrap();
-    let args = ["practice", "--no-tui", "-v", "--fast", "--auto-approve", "all", "--workers", "1000"];
+    let args = [
+        "practice",
+        "--no-tui",
+        "-v",
+        "--fast",
+        "--auto-approve",
+        "all",
+        "--workers",
+        "1000",
+        "--max-unavailable",
+        "20%",
+    ];
     let mut child = Command::new(env!("CARGO_BIN_EXE_banister"))
         .args(args)
         .env("XDG_STATE_HOME", home.path())
@@ -31,12 +42,14 @@ fn a_run_with_a_thousand_workers_fits_into_300_mb() {
     let mut last = Vec::new();
     let mut pods = 0;
     let mut workers = 0;
+    let mut batches = 0;
     // It never shrinks, and the last line comes right before the end.
     for line in BufReader::new(child.stdout.take().unwrap()).lines() {
         let line = line.unwrap();
         most = peak(pid).unwrap_or(0).max(most);
         pods += usize::from(line.contains("calico.pods: ") && line.ends_with(" is Ready"));
         workers += usize::from(line.ends_with("1000 of 1000 workers done"));
+        batches += usize::from(line.ends_with("of 1000 workers done"));
         // Prints the errors without the thousand lines about undo actions.
         if !line.starts_with("[run] note: undo: ") && !line.ends_with(" is Ready") {
             last.push(line.chars().take(300).collect::<String>());
@@ -45,6 +58,7 @@ fn a_run_with_a_thousand_workers_fits_into_300_mb() {
     let last = last[last.len().saturating_sub(60)..].join("\n");
     assert!(child.wait().unwrap().success(), "{last}");
     assert_eq!((pods, workers), (1003, 1), "all chapters");
+    assert_eq!(batches, 12, "1 to 128, then at most 200");
     println!("1000 workers: {most} kB at most");
     assert!(most > 10_000, "{most} kB cannot be all of it");
     assert!(most < ROOM_KB, "{most} kB");

@@ -1,6 +1,7 @@
 //! Whole scale-outs on the practice cluster: the real steps and engine with simulated hosts.
 
 mod backup;
+mod batches;
 mod defrag;
 mod discover;
 mod drills;
@@ -40,6 +41,7 @@ mod renew_files;
 mod renew_limits;
 mod renew_users;
 mod restore;
+mod round_trips;
 mod scale_out;
 mod secrets;
 mod start;

@@ -1,25 +1,19 @@
 //! Transfers in both directions, with other operations in parallel.
 
 use std::{
-    collections::BTreeMap,
     path::Path,
     pin::Pin,
-    sync::Arc,
     task::{Context, Poll},
     time::{Duration, Instant},
 };
 
 use banister::{
-    actions::{Action, ActionContext, copy::CopyFile},
+    actions::{Action, copy::CopyFile},
     cluster::HostName,
-    guard::{Admit, GuardError},
     remote::{
-        Io, Op, Put, Remote, RemoteError, SharedRemote,
-        etcd::{EtcdAccess, EtcdApi},
+        Io, Op, Put, Remote, RemoteError,
         op::{Owner, sha256_hex, sha256_of},
         run_ok,
-        ssh::SshRemote,
-        tls::{Roots, TlsClient},
     },
 };
 use tokio::{
@@ -28,6 +22,7 @@ use tokio::{
 };
 
 use crate::ssh::{
+    acting::acting,
     host::{Character, Host},
     setup::{Person, TestCluster, marked, one_host},
 };
@@ -188,33 +183,6 @@ async fn a_transfer_that_stands_still_ends_and_names_the_host() {
 
 /// More than waits unread on its way.
 const LARGE: u64 = 4 << 20;
-
-/// Context of an action, without etcd.
-pub(crate) fn acting(remote: SshRemote) -> ActionContext {
-    let remote: SharedRemote = Arc::new(remote);
-    let access = EtcdAccess {
-        from: None,
-        dead: Vec::new(),
-        leaving: Vec::new(),
-        tls: TlsClient::new(Roots::from_pem(include_bytes!("../fixtures/pki/ca.crt")).unwrap()),
-        client_port: 2379,
-        existing: Vec::new(),
-        addresses: BTreeMap::new(),
-    };
-    let etcd = Arc::new(EtcdApi::new(remote.clone(), access));
-    let progress = tokio::sync::mpsc::unbounded_channel().0;
-    ActionContext::new(remote, Arc::new(Unguarded), etcd, banister::actions::Lease::default(), progress)
-}
-
-/// Admits every operation: these tests are about one action alone.
-struct Unguarded;
-
-#[async_trait::async_trait]
-impl Admit for Unguarded {
-    async fn admit(&self, _: &HostName, _: &Op) -> Result<(), GuardError> {
-        Ok(())
-    }
-}
 
 /// Why a large file was not copied from m1 to m2, which run these scripts for it.
 async fn copied(source: &str, target: &str) -> String {

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use banister::actions::{Action, copy::FetchFile};
 
-use crate::ssh::{copying::acting, setup::one_host};
+use crate::ssh::{acting::acting, setup::one_host};
 
 /// Set in the process that a test measures.
 const MEASURED: &str = "BANISTER_TEST_MEASURED";

@@ -1,5 +1,6 @@
 //! The SSH remote against hosts in this process: real russh servers on loopback that run scripts as the current user.
 
+mod acting;
 mod copying;
 pub mod host;
 mod hostkeys;
@@ -10,4 +11,5 @@ mod memory;
 mod program;
 mod running;
 mod setup;
+mod silent;
 mod wire;

@@ -70,7 +70,10 @@ impl LogSink for Paper {
     fn append(&mut self, line: &[u8]) -> std::io::Result<()> {
         let left = self.room.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |r| r.checked_sub(1));
         left.map_err(|_| std::io::Error::from(std::io::ErrorKind::StorageFull))?;
-        self.lines.lock().unwrap().push(serde_json::from_slice(line).unwrap());
+        self.lines
+            .lock()
+            .unwrap()
+            .extend(serde_json::Deserializer::from_slice(line).into_iter::<Line>().map(Result::unwrap));
         Ok(())
     }
 }

@@ -166,7 +166,7 @@ pub fn masters(troubled: bool) -> Vec<HostObserved> {
             }
         }
     }
-    hosts
+    hosts.to_vec()
 }
 
 /// Certificates that the ports serve.

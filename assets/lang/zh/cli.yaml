@@ -100,3 +100,4 @@
 "Warn if no backup is this new; without the flag, only about one older than 24h": "没有此时长内的备份时给出警告；不指定时只针对超过 24h 的备份"
 "The same for a blocker; without the flag, only for one older than 7d": "同上，但作为阻断项；不指定时只针对超过 7d 的备份"
 "Take hosts and SSH settings from an Ansible inventory: a file or a directory": "从 Ansible inventory（文件或目录）读取主机和 SSH 设置"
+"Most workers or pods to change at a time, such as 20 or 25% [default: 10%]": "一次最多变更的 worker 或 Pod 数量，例如 20 或 25% [默认：10%]"

@@ -593,7 +593,6 @@
 "{names} and {more} more": "{names} 和另外 {more} 台"
 "WORKERS": "WORKER"
 "DAYS LEFT": "剩余天数"
-"the answer is not a node list": "应答不是节点列表"
 "no answer within {deadline} s; check the kube-apiserver log there": "{deadline} 秒内无应答；检查该主机上的 kube-apiserver 日志"
 "{kind} unknown": "{kind} 未知"
 "{path} expired {time} ago": "{path} 已于 {time}前过期"

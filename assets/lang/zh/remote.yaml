@@ -330,3 +330,6 @@
 "the members have different data at revision {revision}: {hashes}": "各成员在 revision {revision} 的数据不一致：{hashes}"
 "the members have no common revision for a hash; compare them with `etcdctl endpoint status --cluster`": "各成员没有可用于比对哈希的共同 revision；用 `etcdctl endpoint status --cluster` 比较"
 "use a later revision": "使用更新的 revision"
+"it is not a list": "它不是列表"
+"the list does not end": "列表没有结尾"
+"this machine allows too few open files; raise `ulimit -Hn` above the number of hosts": "本机允许打开的文件太少；请把 `ulimit -Hn` 调到大于主机数量"

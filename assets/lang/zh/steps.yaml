@@ -222,7 +222,7 @@
 "{stale} of {all} pods still use the old settings": "{all} 个 Pod 中有 {stale} 个仍使用旧设置"
 "{late} of {all} pods are not Ready yet": "{all} 个 Pod 中有 {late} 个尚未 Ready"
 "all {fresh} pods use the endpoints in the ConfigMap{remark}": "全部 {fresh} 个 Pod 都使用 ConfigMap 中的 endpoint{remark}"
-"Calico on at most a tenth of the nodes at a time: running pods keep their network, new pods there wait": "每次最多十分之一节点上的 Calico：运行中的 Pod 网络不中断，该节点上的新 Pod 需要等待"
+"Calico on at most {limit} of the nodes at a time: running pods keep their network, new pods there wait": "每批节点（最多 {limit}）上的 Calico：运行中的 Pod 网络不中断，该节点上的新 Pod 需要等待"
 "{name} on {node} is not Ready ({state})": "{node} 上的 {name} 未 Ready（{state}）"
 "restarting more pods now would affect the network on more nodes": "现在重启其他 Pod，会影响更多节点的网络"
 "check it with `kubectl -n {namespace} describe pod {name}`, fix it, then run again": "用 `kubectl -n {namespace} describe pod {name}` 检查并修复，然后重新运行"

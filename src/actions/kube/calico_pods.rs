@@ -7,22 +7,24 @@ use std::{
     time::Duration,
 };
 
+use futures::TryStreamExt as _;
+
 use super::{
     calico::{Calico, ENTRY, gone},
     kubectl::shown,
+    pod_batch::PodSet,
 };
 use crate::{
     actions::{
         Action, ActionContext, ActionError, Shown,
-        batch::batches,
         wait::{Check, Timer, poll},
     },
-    cluster::HostName,
+    cluster::{HostName, MaxUnavailable},
     guard::Impact,
-    inspect::nodes::nodes_in,
+    inspect::{nodes::list_nodes, side_by_side},
     remote::{
         Reader,
-        kube::{ApiAt, KubeApi, KubeError, KubeLook, Pod, changed_at},
+        kube::{ApiAt, KubeApi, KubeLook, Pod, changed_at},
         locked,
     },
 };
@@ -55,8 +57,8 @@ pub struct Pods {
 
 impl Pods {
     /// The stale pods in the order and number in which they are replaced.
-    pub fn batches(&self) -> Vec<&[Pod]> {
-        batches(&self.stale, (self.stale.len() + self.fresh.len()).div_ceil(10))
+    pub fn batches(&self, limit: MaxUnavailable) -> Vec<Vec<&Pod>> {
+        limit.of(self.stale.len() + self.fresh.len()).split(&self.stale)
     }
 }
 
@@ -75,16 +77,18 @@ pub async fn stale_pods(
     let secret = api.secret(&calico.secret_path()).await?.and_then(|s| s.changed);
     let changed = secret.max(changed_at(&config));
     let mut pods = api.pods(&calico.namespace, &set.selector).await?;
-    let nodes = if off.is_empty() { Vec::new() } else { nodes_in(&api.get("/api/v1/nodes").await?) };
+    let nodes = if off.is_empty() { Vec::new() } else { list_nodes(api).await? };
     let silent = nodes.into_iter().filter(|node| off.iter().any(|address| node.has_address(*address)));
     let off: BTreeSet<_> = silent.map(|node| node.name).collect();
     pods.retain(|pod| !off.contains(&pod.node));
-    let reads = pods.iter().map(|pod| started_with(remote, calico, hosts, pod));
+    let hosts: BTreeMap<_, _> = hosts.iter().rev().map(|(node, host)| (node, host)).collect();
+    let reads = pods.iter().map(|pod| started_with(remote, calico, hosts.get(&pod.node).copied(), pod));
+    let endpoints: Vec<_> = side_by_side(reads).try_collect().await?;
     let mut sorted = Pods { off, ..Pods::default() };
-    for (pod, endpoints) in pods.iter().zip(futures::future::join_all(reads).await) {
+    for (pod, endpoints) in pods.into_iter().zip(endpoints) {
         let old = |at: Option<i64>| at.is_some_and(|at| pod.created + SKEW < at);
-        let endpoints = endpoints?;
-        if !hosts.iter().any(|(node, _)| *node == pod.node) {
+
+        if !hosts.contains_key(&pod.node) {
             // The pod of a deleted node stays for a minute, and no other one replaces it.
             if !pod.node.is_empty() && api.node(&pod.node).await?.is_none() {
                 continue;
@@ -92,7 +96,7 @@ pub async fn stale_pods(
             sorted.unseen.push(pod.node.clone());
         }
         let stale = endpoints.map_or_else(|| old(changed), |own| own != wanted || old(secret));
-        if stale { sorted.stale.push(pod.clone()) } else { sorted.fresh.push(pod.clone()) }
+        if stale { sorted.stale.push(pod) } else { sorted.fresh.push(pod) }
     }
     Ok(Some(sorted))
 }
@@ -101,17 +105,16 @@ pub async fn stale_pods(
 async fn started_with(
     remote: &Reader,
     calico: &Calico,
-    hosts: &[(String, HostName)],
+    host: Option<&HostName>,
     pod: &Pod,
 ) -> Result<Option<String>, ActionError> {
-    let Some((_, host)) = hosts.iter().find(|(node, _)| *node == pod.node) else { return Ok(None) };
+    let Some(host) = host else { return Ok(None) };
     let agent = pod.containers.get(&calico.daemonset).or_else(|| pod.containers.values().next());
     let Some(container) = agent else { return Ok(None) };
     Ok(remote.on(host).container_env(container, VARIABLE).await?)
 }
 
-/// Replaces the stale pods: the first one alone, then a tenth of all pods at a time. Each new pod must be Ready before the
-/// next ones are replaced.
+/// Replaces the stale pods in batches. Each new pod must be Ready before the next batch begins.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RollPods {
     pub at: ApiAt,
@@ -122,7 +125,8 @@ pub struct RollPods {
     pub off: Vec<IpAddr>,
     /// Whether old pods that are not Ready are replaced, too: their certificate can have expired.
     pub repairs: bool,
-    /// Maximum time per pod.
+    pub limit: MaxUnavailable,
+    /// Maximum time per batch.
     pub deadline: Duration,
 }
 
@@ -136,8 +140,9 @@ impl Action for RollPods {
         shown(
             &self.at,
             tr!(
-                "restart the pods of {daemonset} that use old settings, at most a tenth of all at a time, and wait until each is Ready (at most {seconds} s)",
+                "restart the pods of {daemonset} that use old settings, in batches of 1, 2, 4 and so on up to {limit}, and wait until each is Ready (at most {seconds} s)",
                 daemonset = self.calico.daemonset,
+                limit = self.limit,
                 seconds = self.deadline.as_secs()
             ),
             [format!("-n {namespace} delete pod NAME")],
@@ -149,14 +154,10 @@ impl Action for RollPods {
         let Some(pods) = self.all_ready(cx, &api).await? else { return Ok(()) };
         let set = api.daemon_set(&self.calico.namespace, &self.calico.daemonset).await?;
         let selector = set.ok_or_else(|| gone(&self.calico.daemonset))?.selector;
-        for batch in pods.batches() {
-            for pod in batch {
-                cx.lock.still().await?;
-                api.delete_pod(&self.calico.namespace, pod).await?;
-            }
-            for pod in batch {
-                poll(cx, Timer::start(self.deadline, PAUSE), || self.check_replaced(cx, &api, &selector, pod)).await?;
-            }
+        let set = PodSet { api: &api, namespace: &self.calico.namespace, selector: &selector };
+        for batch in pods.batches(self.limit) {
+            let check = |place: usize, here| self.check_replaced(cx, &api, batch[place], here);
+            set.replace(cx, &batch, Timer::start(self.deadline, PAUSE), check).await?;
         }
         Ok(())
     }
@@ -209,14 +210,9 @@ impl RollPods {
         &self,
         cx: &ActionContext,
         api: &KubeApi,
-        selector: &str,
         old: &Pod,
+        here: Vec<Pod>,
     ) -> Result<Check, ActionError> {
-        let here = match api.pods_on(&self.calico.namespace, selector, &old.node).await {
-            Ok(here) => here,
-            Err(e @ KubeError::Refused { .. }) => return Err(e.into()),
-            Err(e) => return Ok(Check::NotYet(e.to_string())),
-        };
         match here.iter().find(|pod| pod.uid != old.uid) {
             Some(new) if new.ready && here.len() == 1 => {
                 cx.say(tr!("{node}: {name} is Ready", node = new.node, name = new.name));

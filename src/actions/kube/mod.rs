@@ -7,6 +7,7 @@ mod kubectl;
 mod masters;
 mod node;
 mod patch;
+mod pod_batch;
 mod proxy_pods;
 mod rollout;
 mod save;

@@ -1,16 +1,15 @@
 //! Replaces the pods of kube-proxy, which reads its endpoint only at its start. `kubectl rollout restart` cannot do that
 //! while a node is dead: it waits for the pod there.
 
-use std::time::Duration;
+use std::{collections::HashSet, time::Duration};
 
-use super::kubectl::shown;
+use super::{kubectl::shown, pod_batch::PodSet};
 use crate::{
     actions::{
         Action, ActionContext, ActionError, Shown,
-        batch::batches,
-        wait::{Check, Timer, poll},
+        wait::{Check, Timer},
     },
-    cluster::{ApiEndpoint, HostName},
+    cluster::{ApiEndpoint, HostName, MaxUnavailable},
     guard::Impact,
     inspect::endpoint::{ApiMap, MapSeen, Requests},
     remote::{
@@ -40,7 +39,8 @@ impl ProxyPods {
         let (config, set) = tokio::try_join!(ApiMap::PROXY.read(api), api.daemon_set(NAMESPACE, DAEMON_SET))?;
         let (Some(config), Some(set)) = (config, set) else { return Ok(None) };
         let (mut pods, nodes) = tokio::try_join!(api.pods(NAMESPACE, &set.selector), api.nodes())?;
-        pods.retain(|pod| !pod.ending && nodes.iter().any(|node| node.name == pod.node && node.ready.is_ok()));
+        let ready: HashSet<_> = nodes.iter().filter(|node| node.ready.is_ok()).map(|node| &node.name).collect();
+        pods.retain(|pod| !pod.ending && ready.contains(&pod.node));
         pods.sort_by(|a, b| a.node.cmp(&b.node));
         Ok(Some(Self { config, selector: set.selector, pods }))
     }
@@ -59,10 +59,11 @@ pub struct OldProxy {
     pub host: Option<HostName>,
 }
 
-/// The first pod alone, then a tenth of all at a time. The rules of a node stay while its kube-proxy restarts.
+/// Replaces pods in batches. The rules of a node stay while its kube-proxy restarts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RestartProxies {
     pub at: ApiAt,
+    pub limit: MaxUnavailable,
     pub old: Vec<OldProxy>,
 }
 
@@ -71,23 +72,24 @@ impl RestartProxies {
     pub(super) async fn of_older(cx: &ActionContext, at: &ApiAt) -> Result<Self, ActionError> {
         let proxies = ProxyPods::read(&KubeLook::open(&cx.reader(), at).await?).await?;
         let older = proxies.iter().flat_map(|all| all.pods.iter().filter(|pod| all.is_older(pod)));
-        Ok(Self { at: at.clone(), old: older.map(|pod| OldProxy { pod: pod.clone(), host: None }).collect() })
+        Ok(Self {
+            at: at.clone(),
+            limit: cx.max_unavailable,
+            old: older.map(|pod| OldProxy { pod: pod.clone(), host: None }).collect(),
+        })
     }
 }
 
 /// Checks whether the node of `old` has a new pod, which the endpoint has answered.
 async fn check_replaced(
     cx: &ActionContext,
-    api: &KubeLook,
-    selector: &str,
+
     endpoint: Option<&ApiEndpoint>,
     old: &OldProxy,
+    here: Vec<Pod>,
 ) -> Result<Check, ActionError> {
     let node = &old.pod.node;
-    let here = match api.pods_on(NAMESPACE, selector, node).await {
-        Ok(here) => here,
-        Err(why) => return Ok(Check::NotYet(why.to_string())),
-    };
+
     let Some(new) = here.iter().find(|pod| pod.uid != old.pod.uid) else {
         return Ok(Check::NotYet(tr!("{node}: no new pod yet", node)));
     };
@@ -108,9 +110,10 @@ impl Action for RestartProxies {
 
     fn shown(&self) -> Shown {
         let title = tr!(
-            "restart {pods} pods of {daemonset}, at most a tenth of all at a time, and wait until each is Ready (at most {seconds} s)",
+            "restart {pods} pods of {daemonset}, in batches of 1, 2, 4 and so on up to {limit}, and wait until each is Ready (at most {seconds} s)",
             pods = self.old.len(),
             daemonset = DAEMON_SET,
+            limit = self.limit,
             seconds = DEADLINE.as_secs()
         );
         shown(&self.at, title, self.old.iter().map(|old| format!("-n {NAMESPACE} delete pod {}", q(&old.pod.name))))
@@ -119,15 +122,11 @@ impl Action for RestartProxies {
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let api = cx.api(&self.at).await?;
         let Some(ProxyPods { config, selector, pods }) = ProxyPods::read(&api).await? else { return Ok(()) };
-        for batch in batches(&self.old, pods.len().div_ceil(10)) {
-            for old in batch {
-                cx.lock.still().await?;
-                api.delete_pod(NAMESPACE, &old.pod).await?;
-            }
-            let timer = Timer::start(DEADLINE, PAUSE);
-            for old in batch {
-                poll(cx, timer, || check_replaced(cx, &api, &selector, config.endpoint.as_ref(), old)).await?;
-            }
+        let set = PodSet { api: &api, namespace: NAMESPACE, selector: &selector };
+        for batch in self.limit.of(pods.len()).split(&self.old) {
+            let old: Vec<_> = batch.iter().map(|old| &old.pod).collect();
+            let check = |place: usize, here| check_replaced(cx, config.endpoint.as_ref(), batch[place], here);
+            set.replace(cx, &old, Timer::start(DEADLINE, PAUSE), check).await?;
         }
         Ok(())
     }

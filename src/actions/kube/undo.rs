@@ -107,7 +107,7 @@ impl KubeUndo {
             Self::RestartProxies { at } => shown(
                 at,
                 tr!(
-                    "restart the pods of {daemonset} that use outdated endpoints, at most a tenth of all at a time",
+                    "restart the pods of {daemonset} that use outdated endpoints, in batches up to --max-unavailable",
                     daemonset = "kube-proxy"
                 ),
                 ["-n kube-system delete pod NAME".to_owned()],
@@ -115,7 +115,7 @@ impl KubeUndo {
             Self::RollPods { at, calico, .. } => shown(
                 at,
                 tr!(
-                    "restart the pods of {daemonset} that use outdated endpoints, at most a tenth of all at a time",
+                    "restart the pods of {daemonset} that use outdated endpoints, in batches up to --max-unavailable",
                     daemonset = calico.daemonset
                 ),
                 [format!("-n {} delete pod NAME", calico.namespace)],
@@ -146,7 +146,17 @@ impl KubeUndo {
                 let hosts = hosts.iter().map(|(node, host)| (node.clone(), HostName::new(host))).collect();
                 let at = at.clone();
                 let calico = calico.clone();
-                RollPods { at, calico, hosts, off: Vec::new(), repairs: false, deadline: POD }.run(cx).await
+                RollPods {
+                    at,
+                    calico,
+                    hosts,
+                    off: Vec::new(),
+                    repairs: false,
+                    limit: cx.max_unavailable,
+                    deadline: POD,
+                }
+                .run(cx)
+                .await
             }
         }
     }

@@ -60,7 +60,7 @@ impl Remote for FakeWorker {
 }
 
 fn update(client: TlsClient) -> UpdateProxy {
-    let settings = ProxySettings { workers: 1, deadline: Duration::ZERO, reloads: false };
+    let settings = ProxySettings::new(1, Duration::ZERO, false);
     UpdateProxy {
         settings: Arc::new(settings),
         host: HostName::new("w1"),

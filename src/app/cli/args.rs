@@ -7,7 +7,10 @@ use clap::{
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
 };
 
-use super::backup::{BackupAges, BackupArgs};
+use super::{
+    backup::{BackupAges, BackupArgs},
+    batches::BatchArgs,
+};
 use crate::{
     app::options::Extras,
     engine::{Phase, Risk},
@@ -153,6 +156,8 @@ pub struct PlanArgs {
     /// Last phase to show
     #[arg(long, value_name = "PHASE", value_parser = phases(&Phase::SHARED))]
     pub stop_after: Option<Phase>,
+    #[command(flatten)]
+    pub batches: BatchArgs,
     /// Output format
     #[arg(long, short, default_value = "text")]
     pub output: Format,
@@ -191,6 +196,8 @@ pub struct RunArgs {
     /// Last phase to run
     #[arg(long, value_name = "PHASE", value_parser = phases(&Phase::SHARED))]
     pub stop_after: Option<Phase>,
+    #[command(flatten)]
+    pub batches: BatchArgs,
     #[command(flatten)]
     pub no_tui: NoTui,
     /// Action if a step fails (with --no-tui)
@@ -242,7 +249,8 @@ pub struct PracticeArgs {
 impl PracticeArgs {
     /// For `undo SCENARIO`.
     pub(in crate::app) fn undo(scenario: String, args: &UndoArgs) -> Self {
-        let run = RunArgs { no_tui: args.no_tui, on_failure: OnFailure::Stop, ..RunArgs::default() };
+        let run =
+            RunArgs { no_tui: args.no_tui, batches: args.batches, on_failure: OnFailure::Stop, ..RunArgs::default() };
         Self { scenario, run, undo: true, ..Self::default() }
     }
 }
@@ -251,6 +259,8 @@ impl PracticeArgs {
 pub struct UndoArgs {
     /// Cluster file, saved cluster, address of one of its masters, or a scenario of `practice --list`
     pub file: PathBuf,
+    #[command(flatten)]
+    pub batches: BatchArgs,
     #[command(flatten)]
     pub no_tui: NoTui,
     /// Take over an expired cluster lock without asking (with --no-tui)

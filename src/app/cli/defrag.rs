@@ -12,6 +12,7 @@ use crate::{
 
 #[derive(Debug, Args)]
 #[command(mut_arg("stop_after", |arg| arg.value_parser(phases_with(&[Phase::BACKUP], |_| Some("1: only save a snapshot")))))]
+#[command(mut_arg("max_unavailable", |arg| arg.hide(true)))]
 pub struct DefragArgs {
     /// Cluster file, saved cluster, address of one of its masters, or a scenario of `practice --list`
     pub file: PathBuf,

@@ -2,6 +2,7 @@
 
 mod args;
 mod backup;
+mod batches;
 mod defrag;
 mod help;
 mod old_arguments;

@@ -91,7 +91,8 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
     if let Command::Check(args) = &command {
         Arc::make_mut(&mut cluster).thresholds = args.thresholds.into();
     }
-    run_on_cluster(command, &Hosts::Real(cluster), theme, console).await
+    let hosts = Hosts::Real(cluster).limited(command.max_unavailable());
+    run_on_cluster(command, &hosts, theme, console).await
 }
 
 /// Reads the cluster of `file`: a cluster file, the name of a saved cluster, or the address of a master.

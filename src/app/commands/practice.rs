@@ -52,7 +52,7 @@ pub async fn run(args: &PracticeArgs, theme: Theme, console: &Console) -> Code {
         console.say([tr!("[practice] {name}: {about}; all hosts are simulated", name, about)]);
     }
     let cluster = practice.cluster.clone();
-    let hosts = Hosts::Practice(practice.clone());
+    let hosts = Hosts::Practice(practice.clone()).limited(args.run.batches.max_unavailable);
     let mut task = Task { goal: goal_of(&args.scenario), stop_after: args.run.stop_after };
     if args.undo {
         console.say([tr!("[practice] adding the new masters first, so that you can undo it")]);
@@ -90,7 +90,8 @@ fn goal_of(scenario: &str) -> Goal {
 pub async fn run_task(scenario: &Scenario, task: Task, run: &RunArgs, theme: Theme, console: &Console) -> Code {
     let practice = practice::build(scenario, Options::default()).map_err(bad_input)?;
     let flags = run.no_tui.flags(run.on_failure, false);
-    run_steps(&Hosts::Practice(practice), task, flags, run.extras(theme), console).await
+    run_steps(&Hosts::Practice(practice).limited(run.batches.max_unavailable), task, flags, run.extras(theme), console)
+        .await
 }
 
 /// A file on this machine can have the Secrets of a real cluster, so it is refused.

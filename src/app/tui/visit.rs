@@ -45,7 +45,10 @@ pub(in crate::app) async fn show(visit: Visit, extras: Extras) -> Code {
 
 /// Shows the screens, then restores the terminal. Returns the exit code.
 async fn run(mut visit: Visit, mut taken: Taken) -> u8 {
+    // The flag also holds after the cluster file was edited and read again.
+    let limit = visit.hosts.as_ref().and_then(|hosts| hosts.cluster().max_unavailable);
     loop {
+        visit.hosts = visit.hosts.map(|hosts| hosts.limited(limit));
         let (mut tui, inbox) = Tui::new(visit, &mut taken);
         match tui.run(inbox).await {
             Leave::For(next) => visit = *next,

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     actions::{ActionError, ActionProgress, AnyAction},
-    engine::{Event, Plan, SharedStep, failure::Stuck, run_log::Record, undo},
+    engine::{Event, SharedStep, failure::Stuck, run_log::Record, undo},
 };
 
 /// Maximum number of output lines in a failure.
@@ -19,21 +19,21 @@ impl Engine {
     pub(super) async fn run_actions(
         &mut self,
         step: &SharedStep,
-        plan: &Plan,
+        actions: &[Box<dyn AnyAction>],
         output: &mut Vec<String>,
     ) -> Result<Result<(), (String, ActionError)>, StepError> {
         let mut stuck = Stuck::default();
-        for (index, action) in plan.actions.iter().enumerate() {
+        for (index, action) in actions.iter().enumerate() {
             let doing = action.shown().line();
-            if stuck.stops(&**action) {
+            if stuck.stops(&**action, &self.cluster) {
                 stuck.left.push(doing);
                 continue;
             }
             let Err(error) = self.run_action(step, &**action, index, output).await? else { continue };
-            if action.undoes().is_none() {
+            if action.undoes().is_empty() {
                 return Ok(Err((doing, error)));
             }
-            stuck.failed(&**action, doing, error);
+            stuck.failed(&**action, &self.cluster, doing, error);
         }
         Ok(stuck.error().map_or(Ok(()), Err))
     }
@@ -78,11 +78,13 @@ impl Engine {
         let (result, ()) = tokio::join!(run, relay);
         let error = result.as_ref().err().map(ToString::to_string);
         self.log(Record::ActionOutcome { step: name.clone(), act: index, error, milliseconds: millis(began) })?;
+        if let Some(step) = undo::undone(&name) {
+            let undone = if result.is_ok() { action.undoes() } else { action.undone_before_failure() };
+            let records = undone.iter().map(|&undo| Record::ActionUndone { step: step.to_owned(), undo: undo.clone() });
+            self.run_log.write_all(records).map_err(StepError::RunLog)?;
+            self.undone_actions += undone.len();
+        }
         if result.is_ok() {
-            if let (Some(undo), Some(step)) = (action.undoes(), undo::undone(&name)) {
-                self.log(Record::ActionUndone { step: step.to_owned(), undo: undo.clone() })?;
-                self.undone_actions += 1;
-            }
             self.send(Event::ActionDone(id, index, began.elapsed()));
         }
         Ok(result)

@@ -11,9 +11,9 @@ use super::{
     guarded::{RECOVERS, RECOVERS_AFTER_FAILURE},
 };
 use crate::{
-    actions::{ActionError, Shown, UndoAction},
+    actions::{ActionError, AnyAction, Shown, UndoAction},
     engine::{
-        Confirmed, Event, PhasedStep, Plan, Probe, SharedStep,
+        Confirmed, Event, PhasedStep, PlanView, Probe, SharedStep,
         changes::changes,
         event::StepState,
         failure::unsure,
@@ -47,6 +47,13 @@ pub(super) enum StepEnd {
     Stopped,
     /// It is the first one that was approved.
     NeedsLock,
+}
+
+/// A complete plan. It shares its view with the screen, because that is large with thousands of workers.
+pub(super) struct ShownPlan {
+    actions: Vec<Box<dyn AnyAction>>,
+    undo: Vec<UndoAction>,
+    view: Arc<PlanView>,
 }
 
 /// Data that an attempt to run a step collects.
@@ -85,7 +92,7 @@ impl Engine {
             Probe::Todo(_) => {}
         }
         let (plan, reviewed) = self.plan(step, true).await?;
-        let view = Arc::new(plan.view.clone());
+        let view = plan.view.clone();
 
         let confirmed = match run.approval(&id, &view) {
             Some(confirmed) => confirmed,
@@ -113,10 +120,11 @@ impl Engine {
     }
 
     /// Plans a step, and passes the plan to its safety check and to the guard. `asks` is false if no question follows.
-    pub(super) async fn plan(&self, step: &SharedStep, asks: bool) -> Result<(Plan, Reviewed), StepError> {
+    pub(super) async fn plan(&self, step: &SharedStep, asks: bool) -> Result<(ShownPlan, Reviewed), StepError> {
         let mut plan = step.preview().await.map_err(|error| before(trs!("planning the step"), error))?;
         let (reviewed, safe) = tokio::join!(self.review(step, &mut plan, asks), self.safety_check(step));
-        self.send(Event::Preview(step.id(), Arc::new(plan.view.clone())));
+        let plan = ShownPlan { actions: plan.actions, undo: plan.undo, view: Arc::new(plan.view) };
+        self.send(Event::Preview(step.id(), plan.view.clone()));
         if let (Ok(()), Err(error)) = (&safe, &reviewed) {
             self.report_refusal(error);
         }
@@ -128,7 +136,7 @@ impl Engine {
     pub(super) async fn apply(
         &mut self,
         step: &SharedStep,
-        plan: &Plan,
+        plan: &ShownPlan,
         reviewed: Reviewed,
         confirmed: Confirmed,
         attempt: &mut Attempt,
@@ -159,7 +167,7 @@ impl Engine {
             self.send(Event::Note(tr!("{step}: approved by {name} (two-person approval)", step = id, name = second)));
         }
         self.state(&id, StepState::Running);
-        let ran = self.run_actions(step, plan, &mut attempt.output).await?;
+        let ran = self.run_actions(step, &plan.actions, &mut attempt.output).await?;
         let may_still_run = ran.as_ref().is_err_and(|(_, error)| unsure(error).is_some());
         if let Some(changed) = Box::pin(self.guard.end(may_still_run)).await
             && is_recorded

@@ -15,6 +15,7 @@ use super::{
 };
 use crate::{
     actions::{ActionContext, ActionError, ActionProgress, lock::Lease},
+    cluster::Cluster,
     engine::{
         Ending, Event, Operator, Outcome, PhasedStep, RunLog, StepId,
         confirm::Choice,
@@ -33,6 +34,7 @@ use crate::{
 
 /// Runs steps.
 pub struct Engine {
+    pub cluster: Arc<Cluster>,
     pub remote: SharedRemote,
     pub etcd: Arc<EtcdApi>,
     pub guard: Arc<Guard>,
@@ -134,7 +136,7 @@ impl Engine {
             run.approved.clear();
             let Attempt { undo, output, .. } = attempt;
             let begun = begun || !undo.is_empty();
-            let undo_step = undo::of_failed(step, undo.clone(), &EtcdLook::from(self.etcd.clone()));
+            let undo_step = undo::of_failed(step, undo.clone(), &self.cluster, &EtcdLook::from(self.etcd.clone()));
             // If another run holds the lock now, an undo would interfere with it.
             let against = match &error {
                 ActionError::Lock(why) => Some(why.clone()),
@@ -170,8 +172,9 @@ impl Engine {
     /// Context for actions, and the receiver of their progress.
     pub(super) fn context(&self) -> (ActionContext, UnboundedReceiver<ActionProgress>) {
         let (progress, arriving) = mpsc::unbounded_channel();
-        let cx =
+        let mut cx =
             ActionContext::new(self.remote.clone(), self.guard.clone(), self.etcd.clone(), self.lock.clone(), progress);
+        cx.max_unavailable = self.cluster.max_unavailable.unwrap_or_default();
         (cx, arriving)
     }
 

@@ -1,6 +1,7 @@
 //! Passes plans and endings to the guard.
 
 use std::{
+    collections::HashSet,
     sync::Mutex,
     time::{Duration, Instant},
 };
@@ -26,14 +27,17 @@ pub(super) const RECOVERS_AFTER_FAILURE: Duration = Duration::from_secs(20);
 
 fn proposal(purpose: Purpose, plan: &Plan) -> Proposal {
     let impacts: Vec<_> = plan.actions.iter().flat_map(|action| action.impacts()).collect();
+    let written: HashSet<_> = impacts
+        .iter()
+        .filter_map(|impact| match impact {
+            Impact::OnHost(host, Effect::Writes { path, sha256, .. }) => Some((host, path, sha256)),
+            _ => None,
+        })
+        .collect();
     // Other diffs are masked, start from the file of another host, or stand for an object.
     let is_exact = |diff: &&FileDiff| {
         let after = Some(sha256_hex(diff.after.as_bytes()));
-        diff.whole.is_none()
-            && impacts.iter().any(|impact| {
-                matches!(impact, Impact::OnHost(host, Effect::Writes { path, sha256, .. })
-                if (host, path, sha256) == (&diff.host, &diff.path, &after))
-            })
+        diff.whole.is_none() && written.contains(&(&diff.host, &diff.path, &after))
     };
     let start =
         |diff: &FileDiff| Some((Thing::file(&diff.host, &diff.path), sha256_hex(diff.before.as_ref()?.as_bytes())));

@@ -55,7 +55,7 @@ impl Review<'_> {
     }
 
     fn is_in_restored_tree(&self, host: &HostName, path: &Path) -> bool {
-        self.terms.impacts.iter().any(|impact| {
+        self.terms.on(Some(host)).any(|impact| {
             matches!(impact, Impact::OnHost(on, Effect::RestoresTree(root)) if on == host && path.starts_with(root))
         })
     }
@@ -96,7 +96,7 @@ impl Review<'_> {
             return Ok(false);
         }
         for key in key_paths(path) {
-            let backup = self.terms.impacts.iter().find_map(|impact| match impact {
+            let backup = self.terms.on(Some(host)).find_map(|impact| match impact {
                 Impact::OnHost(on, Effect::Restores { path, backup }) if on == host && *path == key => Some(backup),
                 _ => None,
             });

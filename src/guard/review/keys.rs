@@ -125,7 +125,7 @@ impl Review<'_> {
             }
             _ => None,
         };
-        let copies: BTreeSet<_> = self.terms.impacts.iter().filter_map(copy).collect();
+        let copies: BTreeSet<_> = self.terms.on(Some(host)).filter_map(copy).collect();
         if !copies.is_empty() && !self.is_now {
             return Ok(());
         }

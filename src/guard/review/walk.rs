@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use futures::{StreamExt as _, stream};
+use futures::StreamExt as _;
 
 use crate::{
     cluster::HostName,
@@ -13,7 +13,7 @@ use crate::{
         Doubt, GuardError, Impact, Ledger, Site, Thing,
         state::{State, States},
     },
-    inspect::{Finding, SIDE_BY_SIDE},
+    inspect::{Finding, side_by_side},
     remote::{Reader, RemoteError, SecretBytes, etcd::Membership, op::Effect},
 };
 
@@ -23,10 +23,27 @@ pub(in crate::guard) struct Terms {
     pub is_undo: bool,
     /// All impacts of its plan.
     pub impacts: Vec<Impact>,
+    /// Their places in that list, by their hosts.
+    places: BTreeMap<Option<HostName>, Vec<usize>>,
     /// Hosts whose etcd stops, by its question.
     pub stops_etcd: Vec<HostName>,
     /// Whether its question says that etcd and the API pause.
     pub announces_pause: bool,
+}
+
+impl Terms {
+    pub fn new(is_undo: bool, impacts: Vec<Impact>, stops_etcd: Vec<HostName>, announces_pause: bool) -> Self {
+        let mut places = BTreeMap::<_, Vec<_>>::new();
+        for (place, impact) in impacts.iter().enumerate() {
+            places.entry(impact.host().cloned()).or_default().push(place);
+        }
+        Self { is_undo, impacts, places, stops_etcd, announces_pause }
+    }
+
+    /// The impacts on one host, or else those through an API.
+    pub fn on(&self, host: Option<&HostName>) -> impl Iterator<Item = &Impact> + use<'_> {
+        self.places.get(&host.cloned()).into_iter().flatten().map(|place| &self.impacts[*place])
+    }
 }
 
 /// Result of a review.
@@ -105,15 +122,13 @@ impl<'a> Review<'a> {
             }
         }
         let site = self.site;
-        let mut reads = Vec::new();
-        for (host, paths) in paths {
-            reads.push(async move {
-                let ca = async { if unchecked.contains(host) { site.check_ca(host).await } else { Ok(None) } };
-                (host.clone(), tokio::try_join!(ca, site.read_files(host, paths)))
-            });
-        }
+        let reads = paths.into_iter().map(|(host, paths)| async move {
+            let ca = async { if unchecked.contains(host) { site.check_ca(host).await } else { Ok(None) } };
+            (host.clone(), tokio::try_join!(ca, site.read_files(host, paths)))
+        });
         let mut silent = BTreeSet::new();
-        for (host, read) in stream::iter(reads).buffered(SIDE_BY_SIDE).collect::<Vec<_>>().await {
+        let mut results = side_by_side(reads);
+        while let Some((host, read)) = results.next().await {
             match read {
                 Ok((foreign, states)) => {
                     self.judged.refusals.extend(foreign);

@@ -6,7 +6,7 @@ use std::{
     net::{IpAddr, Ipv4Addr},
 };
 
-use futures::{StreamExt as _, stream};
+use futures::StreamExt as _;
 
 use super::{Discovered, discover, hosts::Names, provisional};
 use crate::{
@@ -14,7 +14,7 @@ use crate::{
         Change, Cluster, HostName, Node, Role, SshSettings,
         inventory::{Listed, Remark},
     },
-    inspect::SIDE_BY_SIDE,
+    inspect::side_by_side,
     remote::Reader,
 };
 
@@ -56,7 +56,7 @@ fn with_hosts(cluster: Cluster, nodes: &[Node]) -> Cluster {
     Cluster {
         masters: Change::none(of(Role::Existing)),
         etcd_hosts: Change::none(of(Role::Etcd)),
-        workers: of(Role::Worker),
+        workers: of(Role::Worker).into(),
         ..cluster
     }
 }
@@ -66,8 +66,8 @@ pub async fn identify(start: &Cluster, hosts: &[Listed], remote: &Reader) -> Res
     let remote = &remote.cached();
     let found = discover_from_any(start, remote).await;
     let (live, registered) = found.map(|found| (found.cluster, found.node_addresses)).unwrap_or_default();
-    let reads: Vec<_> = start.hosts().zip(hosts).map(|(node, host)| find_address(node, host, &live, remote)).collect();
-    let addresses: Vec<_> = stream::iter(reads).buffered(SIDE_BY_SIDE).collect().await;
+    let reads = start.hosts().zip(hosts).map(|(node, host)| find_address(node, host, &live, remote));
+    let addresses: Vec<_> = side_by_side(reads).collect().await;
     let mut names = Names::default();
     let mut nodes: Vec<Node> = Vec::new();
     for ((node, host), address) in start.hosts().zip(hosts).zip(addresses) {

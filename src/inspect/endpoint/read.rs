@@ -2,13 +2,13 @@
 
 use std::net::IpAddr;
 
-use futures::{StreamExt as _, future::join_all, stream};
+use futures::{StreamExt as _, future::join_all};
 use tokio::time::timeout;
 
 use super::{ApiMap, MapSeen};
 use crate::{
     cluster::{ApiEndpoint, Cluster, HostName, Installed, Node, Role},
-    inspect::{ApiOfNode, HostSeen, Observed, Ready, SIDE_BY_SIDE},
+    inspect::{ApiOfNode, HostSeen, Observed, Ready, side_by_side},
     pki::CertInfo,
     remote::{
         Reader, RemoteError, Target,
@@ -80,33 +80,34 @@ pub async fn reach_from(
 ) -> Vec<Reached> {
     let (first, rest) = CertInfo::with_rest(ca).ok().unzip();
     let cas = &first.into_iter().chain(rest.into_iter().flatten()).collect::<Vec<_>>();
-    let mut tests = Vec::new();
-    for node in nodes {
-        tests.push(async move {
-            let served = served_to(remote, &node.name, client, endpoint).await.unwrap_or_default();
-            let ours = served.into_iter().filter(|(_, served)| cas.iter().any(|ca| served.cert.is_from(ca)));
-            Reached { from: node.name.clone(), addresses: ours.map(|(address, _)| address).collect() }
-        });
-    }
-    stream::iter(tests).buffered(SIDE_BY_SIDE).collect().await
+    let tests = nodes.iter().map(|node| async move {
+        let served = served_to(remote, &node.name, client, endpoint).await.unwrap_or_default();
+        let ours = served.into_iter().filter(|(_, served)| cas.iter().any(|ca| served.cert.is_from(ca)));
+        Reached { from: node.name.clone(), addresses: ours.map(|(address, _)| address).collect() }
+    });
+    side_by_side(tests).collect().await
 }
 
 impl Endpoints {
-    /// `api` is the apiserver that has listed the nodes.
-    pub(in crate::inspect) async fn read(
+    /// Reads the part that is in the API.
+    pub(in crate::inspect) async fn in_api(cluster: &Cluster, api: &KubeLook) -> Self {
+        let has_maps = cluster.installed() == Installed::Kubeadm || cluster.endpoint.is_some();
+        let maps = async { if has_maps { Some(ApiMap::read_all(api).await.map_err(|e| e.to_string())) } else { None } };
+        let (maps, calico_reaches) =
+            tokio::join!(maps, super::calico::read_can_reach(api, &cluster.usual_layout().kube.calico));
+        Self { maps, calico_reaches, ..Self::default() }
+    }
+
+    /// Adds where they lead from the hosts. `api` is the apiserver that has listed the nodes.
+    pub(in crate::inspect) async fn tested(
+        self,
         cluster: &Cluster,
         remote: &Reader,
         observed: &Observed,
         api: Option<&KubeLook>,
     ) -> Self {
-        let has_maps = cluster.installed() == Installed::Kubeadm || cluster.endpoint.is_some();
-        let Some(api) = api else { return Self::default() };
-        let calico_reaches = super::calico::read_can_reach(api, &cluster.usual_layout().kube.calico).await;
-        if !has_maps {
-            return Self { calico_reaches, ..Self::default() };
-        }
-        let maps = ApiMap::read_all(api).await.map_err(|e| e.to_string());
-        let mut seen = Self { maps: Some(maps), calico_reaches, ..Self::default() };
+        let Some(api) = api.filter(|_| self.maps.is_some()) else { return self };
+        let mut seen = self;
         let tester = Tester { cluster, remote, observed, asked: &api.route().via };
         seen.uses = tester.resolve_maps(seen.all_maps()).await;
         seen.silent = tester.find_silent(&seen.uses).await;

@@ -62,7 +62,8 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     clients::check(&view, &observed.endpoints);
     outages::check(&view);
     let mut found = view.found.into_inner();
-    let position = |f: &Finding| f.host.as_ref().map(|name| cluster.hosts().position(|n| &n.name == name));
+    let places: HashMap<_, _> = cluster.hosts().enumerate().map(|(place, node)| (&node.name, place)).collect();
+    let position = |f: &Finding| f.host.as_ref().map(|name| places.get(name).copied());
     found.sort_by_key(|f| (Reverse(f.severity), causes::rank(f.code), position(f)));
     causes::sort_out(found)
 }

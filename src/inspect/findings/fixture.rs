@@ -89,7 +89,7 @@ impl Base {
     }
 
     pub fn observed(&self) -> Observed {
-        let hosts = self.hosts.clone();
+        let hosts = self.hosts.clone().into();
         let etcd = self.etcd.clone();
         let nodes = self.nodes.clone();
         let mut observed = Observed {

@@ -1,5 +1,7 @@
 //! Findings about the nodes of Kubernetes.
 
+use std::collections::HashMap;
+
 use super::{Code, View};
 use crate::{
     cluster::{Node, Role},
@@ -28,9 +30,14 @@ pub(super) fn check(view: &View<'_>) {
 }
 
 fn check_nodes(view: &View<'_>, seen: &NodesSeen) {
+    let hosts: Vec<_> = view.cluster.hosts().collect();
+    // The first host of the file counts.
+    let places = || hosts.iter().enumerate().rev();
+    let by_address: HashMap<_, _> = places().map(|(place, host)| (host.address, place)).collect();
+    let by_name: HashMap<_, _> = places().map(|(place, host)| (view.cluster.node_name(host), place)).collect();
     let host_of = |node: &NodeSeen| {
-        let is_it = |host: &&Node| node.has_address(host.address) || view.cluster.node_name(host) == node.name;
-        view.cluster.hosts().find(is_it)
+        let with_address = node.address.iter().chain(&node.addresses).filter_map(|address| by_address.get(address));
+        with_address.chain(by_name.get(&node.name)).min().map(|place| hosts[*place])
     };
     let mut unlisted = Vec::new();
     for node in &seen.nodes {

@@ -138,6 +138,8 @@ impl Inspection<'_> {
         seen.other_certificates = certificates::read_others(self.remote, name, &others, &seen.certificates).await?;
         others.remove(&of_kubelet);
         seen.kubeconfigs = kubelet::read_servers(self.remote, name, &others).await?;
+        seen.certificates.shrink_to_fit();
+        seen.other_certificates.shrink_to_fit();
         self.read_bundles(seen).await
     }
 

@@ -20,6 +20,16 @@ use crate::{
 pub const POD_PROGRAMS: [Program; 4] =
     [Program::Etcd, Program::Apiserver, Program::ControllerManager, Program::Scheduler];
 
+/// kubelet's unit from a package, and the files that its units most often name.
+const PACKAGED_KUBELET: &str = "/usr/lib/systemd/system/kubelet.service";
+const KUBELET_SETTINGS: [&str; 5] = [
+    "/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf",
+    "/var/lib/kubelet/kubeadm-flags.env",
+    "/etc/default/kubelet",
+    "/etc/sysconfig/kubelet",
+    "/etc/kubernetes/kubelet",
+];
+
 /// The components of one host: those that run, then those that are only installed.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Components {
@@ -29,7 +39,8 @@ pub struct Components {
 }
 
 impl From<Vec<Component>> for Components {
-    fn from(all: Vec<Component>) -> Self {
+    fn from(mut all: Vec<Component>) -> Self {
+        all.shrink_to_fit();
         Self { all, static_pods: None }
     }
 }
@@ -114,6 +125,12 @@ pub(super) fn first_looks(likely: &Layout) -> Vec<Look> {
     looks.extend(units::first_looks(&likely.etcd.unit_file));
     looks.extend(units::first_looks(&likely.kube.kubelet_unit_file));
     looks.push(Look::ListDir { dir: likely.kube.manifests.clone() });
+    // Each of these is named by the one before, so a right guess saves several round trips.
+    looks.extend(units::first_looks(PACKAGED_KUBELET.as_ref()));
+    let pods = POD_PROGRAMS
+        .iter()
+        .flat_map(|pod| ["yaml", "json"].map(|end| likely.kube.manifests.join(pod.name()).with_extension(end)));
+    looks.extend(KUBELET_SETTINGS.iter().map(PathBuf::from).chain(pods).map(|path| Look::ReadFile { path }));
     looks
 }
 

@@ -37,13 +37,15 @@ pub async fn inspect_kube(cluster: &Cluster, node: &Node, remote: &Reader) -> Re
     // Of two flags for the same purpose, the later one counts.
     let named = SharedFlag::ALL.iter().filter_map(|flag| Some((flag.kind, plane.get(flag.program)?.file(flag.flag)?)));
     let paths: BTreeMap<_, _> = named.collect();
-    remote.on(host).prepare_secrets(paths.values().cloned().collect()).await;
+    let on = remote.on(host);
+    let ((), apiserver) =
+        tokio::join!(on.prepare_secrets(paths.values().cloned().collect()), serving_pair(remote, host, layout, &plane));
     let mut shared = BTreeMap::new();
     for (kind, path) in paths {
         shared.insert(kind, read_fingerprint(remote, host, &path, kind).await?);
     }
-    let apiserver = serving_pair(remote, host, layout, &plane).await?;
-    Ok(Some(KubeOnHost { manifests: plane.manifests, shared, apiserver }))
+
+    Ok(Some(KubeOnHost { manifests: plane.manifests, shared, apiserver: apiserver? }))
 }
 
 /// The apiserver's certificate, compared with its key and the cluster CA.

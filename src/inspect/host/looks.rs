@@ -66,6 +66,7 @@ pub(in crate::inspect) fn usual_looks(cluster: &Cluster, node: &Node) -> Vec<Loo
         Look::EtcdVersion { bin: etcd.bin.clone() },
         Look::ListTree { dir: etcd.dir.clone() },
         secret(etcd.ca_key()),
+        secret(kube.admin_conf.clone()),
         file(CALICO_NAME.into()),
         file(hosts_file::PATH.into()),
         secret(KEEPALIVED_CONF[0].into()),

@@ -76,6 +76,12 @@ pub struct HostObserved {
     pub seen: Result<HostSeen, RemoteError>,
 }
 
+impl AsRef<HostName> for HostObserved {
+    fn as_ref(&self) -> &HostName {
+        &self.name
+    }
+}
+
 /// State of a host that could be reached.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct HostSeen {

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use futures::{StreamExt as _, stream};
+use futures::StreamExt as _;
 use tokio::sync::OnceCell;
 
 use super::{ApiState, LogLine, Outage, State};
 use crate::{
     cluster::{Cluster, Node, Role},
-    inspect::{Component, HostSeen, Observed, Ready, Runs, SIDE_BY_SIDE},
+    inspect::{Component, HostSeen, Observed, Ready, Runs, side_by_side},
     remote::{HostReader, Reader, script::processes::Program},
 };
 
@@ -33,7 +33,7 @@ pub(in crate::inspect) async fn add_to(
             searches.push(Box::pin(async move { (index, search.run().await) }));
         }
     }
-    let all: Vec<_> = stream::iter(searches).buffer_unordered(SIDE_BY_SIDE).collect().await;
+    let all: Vec<_> = side_by_side(searches).collect().await;
     for (index, found) in all {
         if let Ok(seen) = &mut observed.hosts[index].seen {
             seen.outages = found.outages;

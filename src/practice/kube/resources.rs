@@ -26,19 +26,22 @@ impl Request<'_> {
     pub fn answer(&mut self, parts: &[&str]) -> Result<Reply, Reply> {
         match parts {
             ["api", "v1", "nodes"] => {
+                let page = self.page();
                 let nodes = self.world.kube.stores.get(&self.etcd).into_iter().flat_map(|s| s.nodes.values());
-                Ok(list("NodeList", &nodes.map(|n| n.json(self.world)).collect::<Vec<_>>()))
+                let nodes = nodes.filter(|node| page.has(&node.name)).map(|node| node.json(self.world));
+                Ok(page.reply("NodeList", nodes.collect()))
             }
             ["api", "v1", "nodes", name] => self.node(name),
             ["api", "v1", "pods"] | ["api", "v1", "namespaces", "kube-system", "pods"] => {
                 let field = parameter(self.asked.query, "fieldSelector");
                 let on = field.as_deref().and_then(|f| f.strip_prefix("spec.nodeName="));
-                let mut pods = self.pods(|node, _| on.is_none_or(|on| on == node));
+                let page = if on.is_some() { Page::default() } else { self.page() };
+                let mut pods = self.pods(|node, _| on.map_or_else(|| page.has(node), |on| on == node));
                 let labels = parameter(self.asked.query, "labelSelector").unwrap_or_default();
                 for (key, value) in labels.split(',').filter_map(|l| l.split_once('=')) {
                     pods.retain(|pod| pod["metadata"]["labels"][key] == value.trim_start_matches('='));
                 }
-                Ok(list("PodList", &pods))
+                Ok(page.reply("PodList", pods))
             }
             ["api", "v1", "namespaces", "kube-system", "pods", name] => self.pod(name),
             ["api", "v1", "namespaces", "kube-system", "pods", name, "log"] => {
@@ -71,6 +74,14 @@ impl Request<'_> {
                 Err(Reply::of(404, &json!({ "paths": paths })))
             }
         }
+    }
+
+    fn page(&self) -> Page {
+        let first = parameter(self.asked.query, "continue").unwrap_or_default();
+        let limit = parameter(self.asked.query, "limit").and_then(|limit| limit.parse().ok());
+        let after = |limit| self.world.kube.stores.get(&self.etcd)?.nodes.range(first.clone()..).nth(limit);
+        let next = limit.and_then(after).map(|(name, _)| name.clone());
+        Page { first, next }
     }
 
     fn store(&mut self) -> &mut Store {
@@ -267,8 +278,30 @@ impl Request<'_> {
     }
 }
 
+/// The nodes of a page of a list, by their names. A page of pods has all pods of these nodes.
+#[derive(Default)]
+struct Page {
+    first: String,
+    next: Option<String>,
+}
+
+impl Page {
+    fn has(&self, node: &str) -> bool {
+        self.first.as_str() <= node && self.next.as_deref().is_none_or(|next| node < next)
+    }
+
+    fn reply(&self, kind: &str, items: Vec<Value>) -> Reply {
+        let mut list = json!({ "kind": kind, "apiVersion": "v1", "metadata": { "resourceVersion": "1" } });
+        if let Some(next) = &self.next {
+            list["metadata"]["continue"] = next.as_str().into();
+        }
+        list["items"] = items.into();
+        Reply::ok(&list)
+    }
+}
+
 fn list(kind: &str, items: &[Value]) -> Reply {
-    Reply::ok(&json!({ "kind": kind, "apiVersion": "v1", "metadata": { "resourceVersion": "1" }, "items": items }))
+    Page::default().reply(kind, items.to_vec())
 }
 
 /// Fails for a taint with an unknown effect.

@@ -8,6 +8,7 @@ mod error;
 mod evictable;
 mod health;
 mod objects;
+mod pages;
 #[cfg(test)]
 mod tests;
 
@@ -18,5 +19,6 @@ pub use evictable::Evictable;
 pub use health::Health;
 pub use objects::{DaemonSet, Node, Pod, Secret, Taint};
 pub(crate) use objects::{bytes, changed_at, encoded};
+pub use pages::Listing;
 
 pub use super::Route;

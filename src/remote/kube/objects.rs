@@ -145,7 +145,7 @@ impl Pod {
 
 impl KubeLook {
     pub async fn nodes(&self) -> Result<Vec<Node>, KubeError> {
-        Ok(list(&self.get("/api/v1/nodes").await?["items"]).filter_map(Node::read).collect())
+        self.list("/api/v1/nodes", Node::read).await
     }
 
     pub async fn node(&self, name: &str) -> Result<Option<Node>, KubeError> {
@@ -176,7 +176,7 @@ impl KubeLook {
 
     pub async fn pods(&self, namespace: &str, selector: &str) -> Result<Vec<Pod>, KubeError> {
         let path = format!("/api/v1/namespaces/{}/pods?labelSelector={}", encoded(namespace), encoded(selector));
-        Ok(list(&self.get(&path).await?["items"]).filter_map(Pod::read).collect())
+        self.list(&path, Pod::read).await
     }
 
     /// Returns the pods on one node. The API selects them, because a cluster may have thousands.

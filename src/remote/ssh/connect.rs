@@ -63,16 +63,18 @@ enum Attempt {
 ///
 /// Reports the progress if `told` is true.
 pub(super) async fn open(shared: &Shared, to: &Endpoint, told: bool) -> Result<Session, RemoteError> {
+    let place = shared.places.start().await;
     let settings = to.resolved(shared).await?;
+    drop(place);
     let started = Instant::now();
     for _ in 0..DIALS {
-        match attempt(shared, to, started, told).await? {
+        match Box::pin(attempt(shared, to, started, told)).await? {
             Attempt::In(session) => return Ok(*session),
             // FreeIPA's `ProxyCommand` records the key while it connects.
             Attempt::Ask(key) if records(to, settings)?.verdict(&key) == Verdict::Known => {}
             Attempt::Ask(key) => ask(shared, to, settings, &key).await?,
             Attempt::Again => {}
-            Attempt::ForSsh(tried) => return through_ssh(shared, to, tried, started).await,
+            Attempt::ForSsh(tried) => return Box::pin(through_ssh(shared, to, tried, started)).await,
         }
     }
     Err(to.refused(
@@ -102,6 +104,7 @@ async fn through_ssh(
     let settings = to.resolved(shared).await?;
     let has_own = records(to, settings)?.has_own;
     let named = settings.named_known_hosts.as_ref().filter(|_| !has_own);
+    let _place = shared.places.programs.acquire().await;
     let system = System::open((shared, to, settings), named).await.map_err(|said| {
         let is_refusal = ["Permission denied", "Host key", "authentication"].iter().any(|words| said.contains(words));
         let why = tried.into_iter().chain([format!("ssh: {said}")]).collect::<Vec<_>>().join("; ");
@@ -149,6 +152,11 @@ async fn attempt(shared: &Shared, to: &Endpoint, started: Instant, told: bool) -
     if settings.needs_client || (is_indirect && system::open_master(settings).is_some()) {
         return Ok(Attempt::ForSsh(None));
     }
+    let _way = match (&bastion, &settings.proxy) {
+        (Some(_), _) => None,
+        (None, Some(_)) => shared.places.programs.acquire().await.ok(),
+        (None, None) => shared.places.sockets.acquire().await.ok(),
+    };
     let (stream, proxy) = transport(shared, to, bastion.as_deref()).await?;
     let noticed = Arc::new(Noticed::default());
     let config = Arc::new(config(&records));
@@ -188,6 +196,7 @@ async fn attempt(shared: &Shared, to: &Endpoint, started: Instant, told: bool) -
         }
     };
     drop(proxy);
+    let _login = shared.places.logins.acquire().await;
     match Box::pin(Login::new(&mut handle, shared, to, settings).run()).await {
         Ok(Done { method, one_time }) => {
             if timeout(Duration::from_secs(FIRST_ANSWER), handle.send_ping()).await.is_err() {
@@ -320,6 +329,9 @@ fn words(e: &std::io::Error) -> String {
         std::io::ErrorKind::ConnectionRefused => trs!("connection refused").into(),
         std::io::ErrorKind::HostUnreachable => trs!("no route to the host").into(),
         std::io::ErrorKind::NetworkUnreachable => trs!("no route to its network").into(),
+        _ if e.raw_os_error() == Some(rustix::io::Errno::MFILE.raw_os_error()) => {
+            tr!("this machine allows too few open files; raise `ulimit -Hn` above the number of hosts")
+        }
         _ => e.to_string(),
     }
 }
@@ -347,11 +359,7 @@ async fn ask(shared: &Shared, to: &Endpoint, settings: &Resolved, key: &PublicKe
             let address = settings.address();
             let key_type = key.algorithm().to_string();
             let unknown = UnknownKey { host: to.name.clone(), address, key_type, fingerprint: shown.clone() };
-            // The hosts that wait for their turn belong in the same list.
-            shared.places.add_permits(1);
-            let yes = shared.questions.host_key(unknown).await;
-            shared.places.forget_permits(1);
-            yes
+            shared.questions.host_key(unknown).await
         }
     };
     let mut verdicts = locked(&shared.verdicts);

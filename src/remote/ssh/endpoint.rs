@@ -24,6 +24,7 @@ use super::{
     ask::Questions,
     connect,
     exec::{self, Fault, Job},
+    places::{PER_BASTION, Places},
     root_shell::RootShell,
     session::{NotOpened, Session},
     settings::{self, Environment, Resolved},
@@ -46,8 +47,7 @@ pub(super) struct Shared {
     /// Hosts that get no password that was entered for others; see [`crate::cluster::Cluster::unconfirmed`].
     pub unconfirmed: Vec<Node>,
     pub questions: Questions,
-    /// Limits the number of logins at a time.
-    pub places: Semaphore,
+    pub places: Places,
     /// Bastions, by the chain of hosts that leads to them.
     pub bastions: Mutex<HashMap<String, Arc<Endpoint>>>,
     /// The user's answers about unknown host keys in this run, by the name that the key is recorded under.
@@ -102,6 +102,8 @@ pub(super) struct Endpoint {
     via: Option<Arc<Endpoint>>,
     /// Number of hosts that led to this bastion.
     hops: usize,
+    /// Hosts of one group share the connections to their bastions.
+    group: usize,
     resolved: OnceCell<Resolved>,
     root_shell: OnceCell<RootShell>,
     control: Mutex<Option<Arc<Session>>>,
@@ -128,6 +130,7 @@ impl Endpoint {
             own,
             via,
             hops,
+            group: 0,
             resolved: OnceCell::new(),
             root_shell: OnceCell::new(),
             control: Mutex::default(),
@@ -135,6 +138,11 @@ impl Endpoint {
             bulk_idle: StdMutex::default(),
             failure: StdMutex::default(),
         }
+    }
+
+    /// The same host at this place in the cluster file.
+    pub fn at(self, place: usize) -> Self {
+        Self { group: place / PER_BASTION, ..self }
     }
 
     /// Creates an error about this host that has no variant of its own.
@@ -182,7 +190,7 @@ impl Endpoint {
             return Err(unusable(trs!("ProxyJump forms a loop; fix it in your SSH config").into()));
         }
         let mut known = shared.bastions.lock().await;
-        let mut chain = String::new();
+        let mut chain = self.group.to_string();
         let mut via = None;
         for (before, text) in jumps.iter().enumerate() {
             let (host, mut own) = settings::parse_bastion(text, &shared.all)

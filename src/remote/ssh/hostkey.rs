@@ -127,7 +127,7 @@ impl Records {
     }
 
     fn add(&mut self, file: &Path, text: &str, name: &str) -> Result<(), String> {
-        for (number, raw) in text.lines().enumerate() {
+        for (number, raw) in text.lines().enumerate().filter(|(_, line)| can_name(line, name)) {
             // The parser accepts only single spaces.
             let line = raw.split_whitespace().collect::<Vec<_>>().join(" ");
             if line.is_empty() || line.starts_with('#') {
@@ -222,6 +222,15 @@ const OFFERED: [Algorithm; 6] = [
     Algorithm::Rsa { hash: Some(HashAlg::Sha512) },
     Algorithm::Rsa { hash: Some(HashAlg::Sha256) },
 ];
+
+/// Whether a line is worth parsing: a file can have thousands, and is read for each host.
+fn can_name(line: &str, name: &str) -> bool {
+    let hosts = line.split_whitespace().next().unwrap_or_default();
+    if hosts.starts_with('|') {
+        return hosts.parse().is_ok_and(|hashed| matches(&hashed, name));
+    }
+    hosts.contains(['@', '*', '?']) || hosts.split(',').any(|host| host.eq_ignore_ascii_case(name) || !host.is_ascii())
+}
 
 fn matches(patterns: &HostPatterns, name: &str) -> bool {
     match patterns {

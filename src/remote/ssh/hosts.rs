@@ -4,22 +4,21 @@ use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use futures::future::join_all;
-use tokio::sync::{Mutex, Semaphore, mpsc::UnboundedSender};
+use tokio::sync::{Mutex, mpsc::UnboundedSender};
 
 use super::{
     ConnectState, Connected, Environment,
     ask::Questions,
     endpoint::{Endpoint, Shared},
     exec,
+    places::Places,
     task::Ends,
 };
 use crate::{
-    cluster::{Cluster, HostName, Node, SshSettings},
+    cluster::{Cluster, HostList, HostName, Node, SshSettings},
     remote::{Asker, BoxStream, Do, Io, Look, Op, Output, Remote, RemoteError, Target, busy, locked, timeout},
 };
 
-/// Maximum number of hosts to connect to in parallel.
-const AT_ONCE: usize = 32;
 /// Maximum unread bytes in a byte stream.
 const STREAM: usize = 16 << 20;
 /// Maximum time without progress in a transfer. The whole transfer has no limit, because the connection may be slow.
@@ -30,7 +29,7 @@ const STILL: Duration = Duration::from_mins(1);
 pub struct SshRemote {
     shared: Arc<Shared>,
     /// In the order of the cluster file.
-    hosts: Arc<std::sync::Mutex<Vec<Arc<Endpoint>>>>,
+    hosts: Arc<std::sync::Mutex<HostList<Arc<Endpoint>>>>,
     /// Masters that the file removes. Often they are dead, so no other host waits for their login.
     removed: Arc<[HostName]>,
 }
@@ -48,16 +47,16 @@ impl SshRemote {
             all: cluster.ssh.clone(),
             unconfirmed: cluster.hosts().filter(|node| cluster.unconfirmed.contains(&node.name)).cloned().collect(),
             questions: Questions::new(asker),
-            places: Semaphore::new(AT_ONCE),
+            places: Places::new(cluster.hosts().count()),
             bastions: Mutex::default(),
             verdicts: std::sync::Mutex::default(),
             progress,
             told: std::sync::Mutex::default(),
         };
-        let endpoint = |node: &Node| {
-            Arc::new(Endpoint::new(node.name.clone(), Some(node.address), cluster.ssh_for(node), None, 0))
+        let endpoint = |(place, node): (usize, &Node)| {
+            Arc::new(Endpoint::new(node.name.clone(), Some(node.address), cluster.ssh_for(node), None, 0).at(place))
         };
-        let hosts = Arc::new(std::sync::Mutex::new(cluster.hosts().map(endpoint).collect()));
+        let hosts = Arc::new(std::sync::Mutex::new(cluster.hosts().enumerate().map(endpoint).collect()));
         Self {
             shared: Arc::new(shared),
             hosts,
@@ -72,9 +71,8 @@ impl SshRemote {
         let hosts = locked(&self.hosts).clone();
         hosts.iter().chain(self.shared.bastions.lock().await.values()).for_each(|host| host.forget_refusal());
         locked(&self.shared.verdicts).retain(|(_, _, yes)| *yes);
-        let places = &self.shared.places;
+
         let connecting = hosts.iter().filter(|host| !self.removed.contains(&host.name)).map(|host| async move {
-            let _place = places.acquire().await;
             let result = self.connect(host).await;
             self.shared.tell(&host.name, result.clone().map_or_else(ConnectState::Failed, ConnectState::Up));
             (host.name.clone(), result)
@@ -109,11 +107,17 @@ impl SshRemote {
     }
 
     fn endpoint(&self, name: &HostName) -> Result<Arc<Endpoint>, RemoteError> {
-        locked(&self.hosts).iter().find(|host| host.name == *name).cloned().ok_or_else(|| RemoteError::Unexpected {
+        locked(&self.hosts).named(name).cloned().ok_or_else(|| RemoteError::Unexpected {
             host: name.clone(),
             what: trs!("unknown host").into(),
             why: trs!("it is not in the cluster file; add it there").into(),
         })
+    }
+}
+
+impl AsRef<HostName> for Arc<Endpoint> {
+    fn as_ref(&self) -> &HostName {
+        &self.name
     }
 }
 

@@ -14,6 +14,7 @@ mod handler;
 mod hostkey;
 mod hosts;
 mod keys;
+mod places;
 mod program;
 mod prompts;
 mod relay;

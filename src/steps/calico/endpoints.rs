@@ -8,6 +8,7 @@ use crate::{
         EditError, manifest,
         new_master::{masked, with_every_member},
     },
+    inspect::side_by_side,
     remote::{SecretBytes, kube::ApiAt},
     steps::{
         context::cannot_edit,
@@ -17,7 +18,7 @@ use crate::{
 };
 use std::collections::BTreeMap;
 
-use futures::{StreamExt, TryStreamExt, stream};
+use futures::TryStreamExt;
 
 pub const SECRET: About = About::new("calico.secret", Risk::Reversible, EtcdNeed::CanLoseOne);
 pub const ENDPOINTS: About = About::new("calico.endpoints", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -87,8 +88,8 @@ async fn find_stale_files(cx: &Ctx, masters: &MasterList) -> Result<Vec<StaleFil
         stale.extend(check_settings(cx, masters, node).await?);
     }
     // Without Calico's installer, nothing rewrites these files on workers. Sooner or later, all masters in them would be gone.
-    let checks: Vec<_> = cx.answering_workers().map(|node| check_settings(cx, masters, node)).collect();
-    stale.extend(stream::iter(checks).buffered(crate::inspect::SIDE_BY_SIDE).try_concat().await?);
+    let checks = cx.answering_workers().map(|node| check_settings(cx, masters, node));
+    stale.extend(side_by_side(checks).try_concat().await?);
     Ok(stale)
 }
 
@@ -249,10 +250,11 @@ impl StepOn<Cluster> for UpdateEndpoints {
             });
             plan.add(SetEndpoints { at, calico, endpoints, further });
         }
-        for StaleFile { host, path, before, shown, after } in stale {
+        let edits = stale.into_iter().map(|StaleFile { host, path, before, shown, after }| async move {
             let edit = cx.overwrite(&ENDPOINTS, &host, &path, Content::Secret(after)).await?;
-            plan.write(edit.with_diff(before, shown));
-        }
+            Result::<_>::Ok(edit.with_diff(before, shown))
+        });
+        plan.write_all(&cx.cluster, side_by_side(edits).try_collect().await?);
         Ok(())
     }
 }

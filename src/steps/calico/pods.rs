@@ -82,16 +82,15 @@ impl StepOn<Cluster> for RestartPods {
         plan: &mut Plan,
     ) -> Result<()> {
         let pods = pods.unwrap_or_default();
+        let limit = cx.cluster.max_unavailable.unwrap_or_default();
         // Before the earlier steps have run, no pod may be out of date yet. Then the usual time is the better estimate.
         if !pods.stale.is_empty() {
-            plan.view.expected = Duration::from_secs(5 * pods.batches().len() as u64);
+            plan.view.expected = Duration::from_secs(5 * pods.batches(limit).len() as u64);
         }
-        plan.view.unavailable = Some(
-            trs!(
-                "Calico on at most a tenth of the nodes at a time: running pods keep their network, new pods there wait"
-            )
-            .into(),
-        );
+        plan.view.unavailable = Some(tr!(
+            "Calico on at most {limit} of the nodes at a time: running pods keep their network, new pods there wait",
+            limit
+        ));
         plan.view.notes.extend(describe_unseen(&pods));
         plan.add(RollPods {
             at,
@@ -99,6 +98,7 @@ impl StepOn<Cluster> for RestartPods {
             hosts: cx.node_hosts(),
             off: off(cx),
             repairs: repairs(cx),
+            limit,
             deadline: POD,
         });
         Ok(())

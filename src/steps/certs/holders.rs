@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use futures::TryStreamExt as _;
 use serde_json::Value;
 
 use super::{
@@ -13,7 +13,7 @@ use crate::{
     actions::restart_in_pod::RestartInPod,
     cluster::Role,
     formats::yaml,
-    inspect::{HostSeen, Manifests, Runs, SIDE_BY_SIDE, is_rotated},
+    inspect::{HostSeen, Manifests, Runs, is_rotated, side_by_side},
     remote::{
         Reader,
         script::{
@@ -146,8 +146,8 @@ async fn stale_on(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen) -> Re
 
 /// All that is older than a certificate that it holds, whichever program has renewed that.
 pub(super) async fn find_stale(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSeen)]) -> Result<Vec<Holding>> {
-    let reads: Vec<_> = hosts.iter().map(|(node, seen)| stale_on(cx, remote, node, seen)).collect();
-    stream::iter(reads).buffered(SIDE_BY_SIDE).try_concat().await
+    let reads = hosts.iter().map(|(node, seen)| stale_on(cx, remote, node, seen));
+    side_by_side(reads).try_concat().await
 }
 
 /// Remark about those that the operator must restart.

@@ -1,10 +1,10 @@
 //! Reads the certificates of all hosts, also while nothing answers because they have expired.
 
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use futures::TryStreamExt as _;
 
 use crate::{
     cluster::Role,
-    inspect::{Code, HostSeen, SIDE_BY_SIDE, inspect_host, is_rotated},
+    inspect::{Code, HostSeen, inspect_host, is_rotated, side_by_side},
     pki::CertInfo,
     remote::Reader,
     steps::prelude::*,
@@ -12,15 +12,12 @@ use crate::{
 
 /// The hosts that answered the preflight check, as they are now.
 pub(super) async fn read_hosts<'c>(cx: &'c Ctx, remote: &Reader) -> Result<Vec<(&'c Node, HostSeen)>> {
-    let mut reads = Vec::new();
-    for node in cx.cluster.hosts().filter(|node| cx.observed.host(&node.name).is_some()) {
-        reads.push(async move {
-            // Of a worker, only components and certificates are read. That is enough here, and takes half the time.
-            let host = inspect_host(&cx.cluster, &Node { role: Role::Worker, ..node.clone() }, remote).await;
-            Ok((node, host.seen?))
-        });
-    }
-    stream::iter(reads).buffered(SIDE_BY_SIDE).try_collect().await
+    let reads = cx.cluster.hosts().filter(|node| cx.observed.host(&node.name).is_some()).map(|node| async move {
+        // Of a worker, only components and certificates are read. That is enough here, and takes half the time.
+        let host = inspect_host(&cx.cluster, &Node { role: Role::Worker, ..node.clone() }, remote).await;
+        Ok((node, host.seen?))
+    });
+    side_by_side(reads).try_collect().await
 }
 
 pub fn now() -> i64 {

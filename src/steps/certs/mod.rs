@@ -1,5 +1,6 @@
 //! Renews certificates on all hosts, also while nothing answers because they have expired.
 
+mod batches;
 pub(super) mod copy;
 pub mod due;
 pub mod foreign;

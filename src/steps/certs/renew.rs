@@ -1,6 +1,6 @@
 //! Renews the certificates that are due, in place and with the same keys.
 
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use futures::TryStreamExt as _;
 
 use super::{
     due::{Certificates, Due, sort_out},
@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     actions::renew::{RenewCert, RenewCerts},
-    inspect::{HostSeen, SIDE_BY_SIDE},
+    inspect::{HostSeen, side_by_side},
     pki::{BACKDATED, CertInfo, SanDiff, day},
     remote::script::processes::Program,
     steps::prelude::*,
@@ -172,8 +172,8 @@ impl StepOn<Cluster> for Renew {
             lost.plan(cx, plan);
         }
         let hosts = cx.cluster.hosts().filter_map(|node| Some((node, cx.observed.host(&node.name)?)));
-        let reads: Vec<_> = hosts.map(|(node, host)| undo_restarts(cx, node, host, &seen.due)).collect();
-        let (restarts, ()) = tokio::join!(stream::iter(reads).buffered(SIDE_BY_SIDE).try_concat(), self.1.record(cx));
+        let reads = hosts.map(|(node, host)| undo_restarts(cx, node, host, &seen.due));
+        let (restarts, ()) = tokio::join!(side_by_side(reads).try_concat(), self.1.record(cx));
         for restart in restarts? {
             plan.undo(restart);
         }

@@ -4,6 +4,7 @@
 use futures::future::try_join_all;
 
 use super::{
+    batches::restart_in_batches,
     holders::{self, Holding},
     hosts::{has_due, is_outage, now, read_hosts},
     reach::Before,
@@ -224,7 +225,10 @@ impl StepOn<Cluster> for RestartNodes {
         let mut in_turn = seen.restarts;
         if is_outage(cx) {
             // The API comes first. It needs no self-signed certificate, so these follow host by host.
-            plan.in_parallel(kubelets.iter().map(|kubelet| RestartIdleKubelet(kubelet.restart())).collect());
+            plan.in_batches(
+                cx.cluster.batches_in_outage(),
+                kubelets.iter().map(|kubelet| RestartIdleKubelet(kubelet.restart())),
+            );
             in_turn.retain(|stale| stale.pair.is_some() || !is_kubelet(&stale));
         }
         let (apiservers, kubelets): (Vec<_>, Vec<_>) = in_turn.into_iter().partition(|stale| !is_kubelet(&stale));
@@ -256,12 +260,16 @@ fn node_name(cx: &Ctx, node: &Node) -> String {
 }
 
 fn restart_in_turn(cx: &Ctx, all: impl Iterator<Item = Stale>, plan: &mut Plan) {
-    for Stale { daemon, pair } in all {
-        match pair {
+    restart_in_batches(
+        cx,
+        all,
+        |stale| &stale.daemon,
+        plan,
+        |plan, Stale { daemon, pair }| match pair {
             Some(pair) => pair.replace(cx, &daemon, plan),
             None => plan.restart(&daemon),
-        }
-    }
+        },
+    );
 }
 
 fn restart_pods(pods: Vec<Holding>, plan: &mut Plan) {

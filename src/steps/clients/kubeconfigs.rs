@@ -3,14 +3,15 @@
 
 use std::collections::BTreeSet;
 
-use futures::{StreamExt, TryStreamExt, stream};
+use futures::TryStreamExt;
 
 use crate::{
     cluster::{ApiEndpoint, Role, url},
     formats::kubeconfig::replace_url,
     inspect::{
-        SIDE_BY_SIDE, api_in,
+        api_in,
         endpoint::{ApiMap, MapSeen, nodes_have_proxies},
+        side_by_side,
     },
     remote::{FileError, SecretBytes},
     steps::{
@@ -125,11 +126,11 @@ impl StepOn<Cluster> for Kubeconfigs {
         let urls = stale_urls(cx, &maps);
         let mut hosts =
             if urls.is_empty() { Vec::new() } else { cx.answering().chain(cx.answering_workers()).collect() };
-        let searches: Vec<_> = hosts.iter().map(|node| find_stale(cx, node, &urls)).collect();
-        let stale: Vec<_> = stream::iter(searches).buffered(SIDE_BY_SIDE).try_concat().await?;
+        let searches = hosts.iter().map(|node| find_stale(cx, node, &urls));
+        let stale: Vec<_> = side_by_side(searches).try_concat().await?;
         hosts.retain(|node| node.role != Role::Worker || stale.iter().any(|file| file.node == **node));
-        let searches: Vec<_> = hosts.iter().map(|node| find_users(cx, node, &urls, &stale)).collect();
-        let mut findings: Vec<_> = stream::iter(searches).buffered(SIDE_BY_SIDE).try_concat().await?;
+        let searches = hosts.iter().map(|node| find_users(cx, node, &urls, &stale));
+        let mut findings: Vec<_> = side_by_side(searches).try_concat().await?;
         if !nodes_have_proxies(&cx.cluster, &cx.observed, &maps) {
             findings.extend(check_maps(&maps, &urls));
         }
@@ -184,24 +185,25 @@ impl StepOn<Cluster> for Kubeconfigs {
         StaleKubeconfigs { stale, maps, .. }: Self::State,
         plan: &mut Plan,
     ) -> Result<()> {
-        let heir = ApiEndpoint::at(cx.source().address, cx.cluster.api_port(cx.source()));
+        let heir = &ApiEndpoint::at(cx.source().address, cx.cluster.api_port(cx.source()));
         for seen in &maps {
             let maps = Maps::open(cx, &ABOUT).await?;
             plan.undo(maps.restore(seen.map));
-            maps.set(seen, &heir, plan).await?;
+            maps.set(seen, heir, plan).await?;
         }
-        for Stale { node, path, url: old } in stale {
+        let edits = stale.into_iter().map(|Stale { node, path, url: old }| async move {
             let host = &node.name;
             let own = match cx.observed.host(host).and_then(|seen| seen.api.as_ref()) {
                 _ if node.role != Role::Worker => url(node.address, cx.cluster.api_port(&node)),
                 Some(api) if api.is_on(node.address) => api.url.clone(),
-                _ => cx.cluster.endpoint.as_ref().unwrap_or(&heir).url(),
+                _ => cx.cluster.endpoint.as_ref().unwrap_or(heir).url(),
             };
             let content = with_server(host, &path, &cx.on(host).need_secret(&path).await?, [&old, &own])?;
             let edit = cx.overwrite(&ABOUT, host, &path, content).await?;
             // The other lines have keys.
-            plan.write(edit.with_diff(format!("server: {old}\n"), format!("server: {own}\n")));
-        }
+            Result::<_>::Ok(edit.with_diff(format!("server: {old}\n"), format!("server: {own}\n")))
+        });
+        plan.write_all(&cx.cluster, side_by_side(edits).try_collect().await?);
         Ok(())
     }
 }

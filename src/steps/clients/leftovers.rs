@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use futures::{StreamExt, stream};
+use futures::StreamExt;
 
 use crate::{
     cluster::ApiEndpoint,
     formats::renaming::has_word,
-    inspect::SIDE_BY_SIDE,
+    inspect::side_by_side,
     remote::clean,
     steps::{kubeadm::endpoint::other_objects, prelude::*},
 };
@@ -50,8 +50,8 @@ pub async fn find(cx: &Ctx) -> Vec<String> {
     }
     let addresses: Vec<_> = gone.iter().map(|old| old.host.clone()).collect();
     let hosts: Vec<_> = cx.staying_hosts().map(|node| &node.name).collect();
-    let searches: Vec<_> = hosts.iter().map(|host| files_on(cx, host, &addresses)).collect();
-    let results: Vec<_> = stream::iter(searches).buffered(SIDE_BY_SIDE).collect().await;
+    let searches = hosts.iter().map(|host| files_on(cx, host, &addresses));
+    let results: Vec<_> = side_by_side(searches).collect().await;
     let mut lines = Vec::new();
     let mut holders: BTreeMap<PathBuf, Vec<&str>> = BTreeMap::new();
     for (host, result) in hosts.into_iter().zip(results) {

@@ -58,7 +58,7 @@ fn reloads(cx: &Ctx, list: &MasterList, todo: &[WorkerProxy]) -> bool {
 /// Adds the actions for the workers `todo`.
 fn update(cx: &Ctx, list: &MasterList, plan: &mut Plan, todo: &[WorkerProxy]) {
     let all = proxied(cx, list).len();
-    let settings = Arc::new(ProxySettings { workers: all, deadline: ANSWERS, reloads: reloads(cx, list, todo) });
+    let settings = Arc::new(ProxySettings::new(all, ANSWERS, reloads(cx, list, todo)));
     let up_to_date = all - todo.len();
     let updates = todo.iter().zip(up_to_date + 1..).map(|(worker, number)| UpdateProxy {
         settings: settings.clone(),
@@ -74,7 +74,7 @@ fn update(cx: &Ctx, list: &MasterList, plan: &mut Plan, todo: &[WorkerProxy]) {
         mode: worker.file.mode,
         owner: worker.file.owner(),
     });
-    plan.in_batches(cx.cluster.worker_batch.unwrap_or(all.div_ceil(10)), &updates.collect::<Vec<_>>());
+    plan.in_batches(cx.cluster.worker_batches(), updates);
 }
 
 /// Adds the diffs. Workers with the same file share one.
@@ -114,8 +114,9 @@ impl StepOn<Cluster> for Proxies {
     }
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        let workers = read_all(cx, &self.0, &cx.client().await?).await.into_iter();
-        Ok(all_or_findings(workers.map(|(node, seen)| seen.map_err(|e| blocker(&node, &e)))))
+        let nodes = proxied(cx, &self.0);
+        let workers = nodes.iter().zip(read_all(cx, &self.0, &cx.client().await?, &nodes).await);
+        Ok(all_or_findings(workers.map(|(node, seen)| seen.map_err(|e| blocker(node, &e)))))
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
@@ -123,11 +124,13 @@ impl StepOn<Cluster> for Proxies {
         if !cx.added.is_empty() {
             return Ok(Vec::new());
         }
-        let workers = read_all(cx, &self.0, &cx.client().await?).await.into_iter();
+        let mut nodes = proxied(cx, &self.0);
+        nodes.retain(|node| cx.observed.host(&node.name).is_some());
+        let workers = nodes.iter().zip(read_all(cx, &self.0, &cx.client().await?, &nodes).await);
         let failed = workers.filter_map(|(node, seen)| Some((node, seen.err()?)));
         // A worker that does not answer can be back in time. The preflight check warns of it.
         let lasting = failed.filter(|(_, error)| !matches!(error, ActionError::Remote(_)));
-        Ok(lasting.map(|(node, error)| blocker(&node, &error)).collect())
+        Ok(lasting.map(|(node, error)| blocker(node, &error)).collect())
     }
 
     /// The step for the new masters changes the same files first.

@@ -2,6 +2,8 @@
 
 use std::net::IpAddr;
 
+use futures::StreamExt as _;
+
 use super::lists::spellings;
 use crate::{
     actions::{
@@ -14,13 +16,10 @@ use crate::{
         balancers::{ListChange, Master, haproxy},
         nginx_conf,
     },
-    inspect::{balancers::LocalProxy, kubelet::host_in},
+    inspect::{balancers::LocalProxy, kubelet::host_in, side_by_side},
     remote::{RemoteError, Target, op::sha256_hex, script::processes::Program, tls::TlsClient},
     steps::{context::cannot_edit, prelude::*},
 };
-
-/// Maximum number of workers that are read in parallel.
-const AT_ONCE: usize = 16;
 
 /// Current and expected state of a worker's proxy.
 pub struct WorkerProxy {
@@ -90,15 +89,9 @@ pub fn proxied(cx: &Ctx, list: &MasterList) -> Vec<Node> {
     cx.observed.with_proxy(&cx.cluster).chain(masters).cloned().collect()
 }
 
-/// Reads the workers with a proxy in parallel. The results are in the order of the cluster file.
-pub async fn read_all(cx: &Ctx, list: &MasterList, client: &TlsClient) -> Vec<(Node, Result<WorkerProxy>)> {
-    let mut seen = Vec::new();
-    for some in proxied(cx, list).chunks(AT_ONCE) {
-        let workers = some.iter().map(|node| Worker { cx, list, client, node });
-        let results = futures::future::join_all(workers.map(Worker::read).collect::<Vec<_>>()).await;
-        seen.extend(some.iter().cloned().zip(results));
-    }
-    seen
+/// Reads the proxies of these hosts in parallel. The results are in their order.
+pub async fn read_all(cx: &Ctx, list: &MasterList, client: &TlsClient, nodes: &[Node]) -> Vec<Result<WorkerProxy>> {
+    side_by_side(nodes.iter().map(|node| Worker { cx, list, client, node }.read())).collect().await
 }
 
 #[derive(Clone, Copy)]

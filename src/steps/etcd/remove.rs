@@ -3,7 +3,7 @@
 use crate::{
     actions::{etcd::RemoveMember, kube::DeleteNode},
     engine::plan::QuorumChange,
-    inspect::{Leaving, NodeOf, NodeSeen, findings::unclear_nodes, nodes::nodes_in},
+    inspect::{Leaving, NodeOf, NodeSeen, findings::unclear_nodes, nodes::list_nodes},
     remote::{
         Target,
         etcd::{Member, Membership},
@@ -111,7 +111,7 @@ impl Remains {
                 .takes_name(host)
                 .is_some_and(|new| cx.is_voter(&members, new) || cluster.unfinished.contains(&new.name)),
         };
-        let node = match leaving.node(&nodes_in(&api.get("/api/v1/nodes").await?)) {
+        let node = match leaving.node(&list_nodes(&api).await?) {
             _ if cluster.is_etcd_host(host) => Ok(None),
             NodeOf::Absent => Ok(None),
             NodeOf::Found(node) => Ok(Some(node.clone())),

@@ -1,13 +1,13 @@
 //! Keeps the block of the cluster's hosts in `/etc/hosts` up to date. Without DNS, an apiserver finds the kubelets through it.
 
-use futures::{StreamExt, TryStreamExt, stream};
+use futures::TryStreamExt;
 
 use crate::{
     formats::{
         hosts_file::{PATH, block_with, with_roster},
         roster::Roster,
     },
-    inspect::SIDE_BY_SIDE,
+    inspect::side_by_side,
     steps::prelude::*,
 };
 
@@ -47,8 +47,8 @@ impl StepOn<Cluster> for Names {
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Edit>> {
         let text = cx.on(&cx.source().name).need_text(PATH.as_ref()).await?;
         let block = &text[block_with(&text, cx.source().address).unwrap_or_default()];
-        let edits: Vec<_> = cx.staying_hosts().map(|node| self.edit(cx, node, block)).collect();
-        let edits: Vec<_> = stream::iter(edits).buffered(SIDE_BY_SIDE).try_collect().await?;
+        let edits = cx.staying_hosts().map(|node| self.edit(cx, node, block));
+        let edits: Vec<_> = side_by_side(edits).try_collect().await?;
         Ok(edits.into_iter().flatten().collect())
     }
 
@@ -59,10 +59,8 @@ impl StepOn<Cluster> for Names {
         Probe::Todo(tr!("/etc/hosts is out of date on {hosts}", hosts = join(edits.iter().map(|edit| &edit.host))))
     }
 
-    async fn preview(&self, _: &Ctx, _: &Cluster, edits: Vec<Edit>, plan: &mut Plan) -> Result<()> {
-        for edit in edits {
-            plan.write(edit);
-        }
+    async fn preview(&self, _: &Ctx, cluster: &Cluster, edits: Vec<Edit>, plan: &mut Plan) -> Result<()> {
+        plan.write_all(cluster, edits);
         Ok(())
     }
 }

@@ -1,7 +1,7 @@
 //! Updates the members and masters in kubeadm's settings: in its ConfigMap, and in the files from which it was run. The next
 //! join or upgrade writes them to the apiservers.
 
-use futures::{StreamExt, TryStreamExt, stream};
+use futures::TryStreamExt;
 
 use super::endpoint::maps::{Maps, only_in};
 use crate::{
@@ -10,8 +10,8 @@ use crate::{
         roster::Roster,
     },
     inspect::{
-        SIDE_BY_SIDE,
         endpoint::{ApiMap, MapSeen},
+        side_by_side,
     },
     remote::SecretBytes,
     steps::{copy::copied, etcd::members::with_member_lists, prelude::*},
@@ -81,9 +81,8 @@ impl StepOn<Cluster> for Lists {
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Stale> {
         let Some(settings) = ApiMap::SETTINGS.read(&cx.kube().await?.1).await? else { return Ok(Stale::default()) };
         let workers = if self.0.gone.is_empty() { Vec::new() } else { cx.answering_workers().collect() };
-        let reads: Vec<_> =
-            self.0.answering(cx).chain(workers).map(|node| self.stale_files(cx, node, &settings)).collect();
-        let files = stream::iter(reads).buffered(SIDE_BY_SIDE).try_concat().await?;
+        let reads = self.0.answering(cx).chain(workers).map(|node| self.stale_files(cx, node, &settings));
+        let files = side_by_side(reads).try_concat().await?;
         Ok(Stale { map: (self.updated(cx, &settings.text, &settings) != settings.text).then_some(settings), files })
     }
 
@@ -102,9 +101,7 @@ impl StepOn<Cluster> for Lists {
             plan.undo(maps.restore(settings.map));
             maps.write(settings, &self.updated(cx, &settings.text, settings), plan);
         }
-        for edit in seen.files {
-            plan.write(edit);
-        }
+        plan.write_all(&cx.cluster, seen.files);
         Ok(())
     }
 }

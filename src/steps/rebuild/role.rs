@@ -26,8 +26,8 @@ impl StepOn<Node> for GiveRole {
         if api.find(&kube::Node::path(&name)).await?.is_some_and(|own| role::is_master(&own)) {
             return Ok(None);
         }
-        let all = api.get("/api/v1/nodes").await?;
-        let model = all["items"].as_array().into_iter().flatten().find(|other| role::is_master(other));
+        let masters = api.list("/api/v1/nodes", |other| role::is_master(other).then(|| other.clone())).await?;
+        let model = masters.first();
         Ok(Some(role::like(&model.cloned().unwrap_or_default(), name, &at)))
     }
 

@@ -9,7 +9,7 @@ use crate::{
         conditions::{LeasesRenewed, SETTLES},
         wait::Condition,
     },
-    inspect::{nodes::nodes_in, restore::Recovery},
+    inspect::{nodes::list_nodes, restore::Recovery},
     remote::{kube::KubeLook, script::processes::Program},
     steps::{prelude::*, safety::unhealthy},
 };
@@ -64,7 +64,7 @@ impl Verify {
             .extend(controllers.check(&Observer::silent(&cx.remote, &cx.etcd), &mut Some(self.0.began)).await?);
         answers.wrong.extend(cx.missing(&report).await?);
         answers.results.push(tr!("controllers and kubelets renew their Leases"));
-        let nodes = nodes_in(&cx.kube().await?.1.get("/api/v1/nodes").await?);
+        let nodes = list_nodes(&cx.kube().await?.1).await?;
         let known: std::collections::BTreeSet<_> =
             nodes.iter().filter_map(|node| Some(&cx.host_of(node)?.name)).collect();
         let workers = cx.cluster.workers.iter().filter(|worker| report.addresses.contains(&worker.address));

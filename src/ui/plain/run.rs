@@ -82,6 +82,8 @@ impl Plain {
             Event::State(id, state) => self.format_state(id, state),
             Event::Preview(id, plan) => {
                 let is_new = self.plans.values().all(|earlier| earlier.usage.is_none());
+                // With thousands of workers, the plans of earlier steps are large.
+                self.plans.retain(|_, earlier| earlier.usage.is_some());
                 self.plans.insert(id.clone(), Arc::clone(plan));
                 plan.usage
                     .iter()

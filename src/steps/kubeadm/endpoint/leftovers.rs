@@ -9,7 +9,7 @@ use crate::{
         NodeSeen, Ready, SIDE_BY_SIDE,
         endpoint::{ApiMap, Requests},
         findings::by_hand,
-        nodes::nodes_in,
+        nodes::list_nodes,
     },
     remote::{clean, kube::KubeLook},
     steps::prelude::*,
@@ -74,7 +74,7 @@ async fn search(
 pub(super) async fn nodes_without_login(cx: &Ctx, api: &KubeLook, endpoint: &ApiEndpoint) -> Result<Vec<NodeSeen>> {
     let is_master = |node: &NodeSeen| cx.cluster.masters.all().any(|master| node.has_address(master.address));
     let mut checks = Vec::new();
-    for node in nodes_in(&api.get("/api/v1/nodes").await?) {
+    for node in list_nodes(api).await? {
         if cx.host_of(&node).is_none() && !is_master(&node) && !node.is_control_plane() {
             checks.push(async move {
                 let is_ready = node.ready == Ready::Yes;

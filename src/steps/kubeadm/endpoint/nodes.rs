@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use futures::TryStreamExt as _;
 
 use super::files::{Mentions, Move, NodeFiles, StaleFile};
 use crate::{
@@ -10,9 +10,9 @@ use crate::{
         conditions::{LeasesRenewed, NodesReady, SETTLES},
         endpoint::{TestEndpoint, UpdateKubeconfigs},
     },
-    cluster::{ApiEndpoint, Role},
+    cluster::{ApiEndpoint, Batches, Role},
     engine::plan::FileDiff,
-    inspect::{NodeSeen, Ready, SIDE_BY_SIDE, nodes::nodes_in},
+    inspect::{NodeSeen, Ready, nodes::list_nodes, side_by_side},
     remote::{
         Op, Put, clean,
         kube::{ApiAt, KubeLook},
@@ -21,8 +21,8 @@ use crate::{
 };
 
 pub(super) async fn read_nodes(cx: &Ctx, change: &Move<'_>, nodes: &[&Node]) -> Result<Vec<NodeFiles>> {
-    let reads: Vec<_> = nodes.iter().map(|node| NodeFiles::read(cx, change, node)).collect();
-    stream::iter(reads).buffered(SIDE_BY_SIDE).try_collect().await
+    let reads = nodes.iter().map(|node| NodeFiles::read(cx, change, node));
+    side_by_side(reads).try_collect().await
 }
 
 pub(super) fn test_from(cx: &Ctx, endpoint: &ApiEndpoint, nodes: &[NodeFiles]) -> TestEndpoint {
@@ -49,7 +49,7 @@ pub(super) fn ready(at: &ApiAt, nodes: &[&NodeSeen]) -> NodesReady {
 
 /// The result for the operator. The nodes of dead masters do not count.
 pub(super) async fn count_ready(cx: &Ctx, api: &KubeLook) -> Result<String> {
-    let mut nodes = nodes_in(&api.get("/api/v1/nodes").await?);
+    let mut nodes = list_nodes(api).await?;
     let leaves = |node: &NodeSeen| cx.cluster.masters.remove.iter().any(|old| node.has_address(old.address));
     nodes.retain(|node| node.ready == Ready::Yes || !leaves(node));
     let late = join(nodes.iter().filter(|node| node.ready != Ready::Yes).map(|node| &node.name));
@@ -135,17 +135,17 @@ fn show(updates: &[Update<'_>], to: &ApiEndpoint, plan: &mut Plan) {
     }
 }
 
-/// Adds the changes of these nodes with their undo. `batch` is the number of workers that change at a time.
+/// Adds the changes of these nodes with their undo. `batches` are those of the workers.
 pub(super) async fn plan_nodes(
     cx: &Ctx,
     change: &Move<'_>,
     at: &ApiAt,
     nodes: &[NodeFiles],
-    batch: usize,
+    batches: Batches,
     plan: &mut Plan,
 ) -> Result<()> {
-    let plans: Vec<_> = nodes.iter().map(|seen| Update::plan(cx, change, seen)).collect();
-    let mut updates: Vec<_> = stream::iter(plans).buffered(SIDE_BY_SIDE).try_collect().await?;
+    let plans = nodes.iter().map(|seen| Update::plan(cx, change, seen));
+    let mut updates: Vec<_> = side_by_side(plans).try_collect().await?;
     show(&updates, change.to, plan);
     updates.retain(Update::has_work);
     for update in updates.iter().rev() {
@@ -155,7 +155,9 @@ pub(super) async fn plan_nodes(
     let masters = updates.iter().filter(|update| update.seen.node.role != Role::Worker).count();
     let (alone, together) = updates.split_at(masters.max(first));
     let mut restarted = Vec::new();
-    for group in alone.chunks(1).chain(together.chunks(batch.max(1))) {
+    // A worker that has gone alone was the first batch.
+    let batches = if first > masters { batches.doubled() } else { batches };
+    for group in [Batches::up_to(1).split(alone), batches.split(together)].concat() {
         plan.in_parallel(group.iter().map(|update| update.action.clone()).collect());
         let kubelets = group.iter().filter(|update| update.seen.restarts_kubelet());
         let nodes: Vec<_> = kubelets.filter_map(|update| cx.node_of(&update.seen.node)).collect();

@@ -51,6 +51,6 @@ impl StepOn<Node> for OwnApi {
     }
 
     async fn preview(&self, cx: &Ctx, _: &Node, seen: Kubeconfigs, plan: &mut Plan) -> Result<()> {
-        plan_nodes(cx, &self.change(), &cx.kube().await?.0, &seen.0, 1, plan).await
+        plan_nodes(cx, &self.change(), &cx.kube().await?.0, &seen.0, cx.cluster.worker_batches(), plan).await
     }
 }

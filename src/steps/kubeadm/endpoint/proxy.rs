@@ -1,13 +1,13 @@
 //! Restarts the pods of kube-proxy that use an old endpoint, or an old address of its name.
 
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use futures::TryStreamExt as _;
 
 use super::is_pending;
 use crate::{
     actions::kube::{OldProxy, ProxyPods, RestartProxies},
     inspect::{
-        SIDE_BY_SIDE,
         endpoint::{ApiMap, Requests, proxy_has_old_hosts},
+        side_by_side,
     },
     remote::kube::{ApiAt, Pod},
     steps::prelude::*,
@@ -65,8 +65,8 @@ impl StepOn<Cluster> for RestartProxy {
             return Ok(Proxies { at, follows: false, pods: Vec::new() });
         };
         let follows = is_pending(cx, &ApiMap::read_all(&api).await?);
-        let checks: Vec<_> = all.pods.iter().filter(|_| !follows).map(|pod| check(cx, &all, pod)).collect();
-        let pods = stream::iter(checks).buffered(SIDE_BY_SIDE).try_collect().await?;
+        let checks = all.pods.iter().filter(|_| !follows).map(|pod| check(cx, &all, pod));
+        let pods = side_by_side(checks).try_collect().await?;
         Ok(Proxies { at, follows, pods })
     }
 
@@ -90,9 +90,16 @@ impl StepOn<Cluster> for RestartProxy {
         seen.follows
     }
 
-    async fn preview(&self, _: &Ctx, _: &Cluster, Proxies { at, pods, .. }: Proxies, plan: &mut Plan) -> Result<()> {
+    async fn preview(
+        &self,
+        _: &Ctx,
+        cluster: &Cluster,
+        Proxies { at, pods, .. }: Proxies,
+        plan: &mut Plan,
+    ) -> Result<()> {
         plan.add(RestartProxies {
             at,
+            limit: cluster.max_unavailable.unwrap_or_default(),
             old: pods.into_iter().filter(|pod| pod.is_stale).map(|pod| pod.proxy).collect(),
         });
         plan.view.unavailable = Some(trs!("changes of Services reach each node some seconds later").into());

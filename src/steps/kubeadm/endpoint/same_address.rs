@@ -150,7 +150,7 @@ impl StepOn<Cluster> for Return {
             plan.undo(maps.restore(info.map));
             maps.set(info, &self.0, plan).await?;
         }
-        plan_nodes(cx, &self.change(), &maps.at, &seen.new, 1, plan).await?;
+        plan_nodes(cx, &self.change(), &maps.at, &seen.new, cx.cluster.worker_batches(), plan).await?;
         if !seen.new.iter().all(NodeFiles::is_done) {
             plan.view.unavailable = Some(trs!("`kubectl logs` and `exec` on the new masters, for some seconds").into());
         }

@@ -63,8 +63,8 @@ impl SetEndpoint {
         }
         plan.add(test_from(cx, endpoint, nodes));
         // When the first node is Ready again, Kubernetes begins to count the time until it evicts the pods of the others.
-        let usual = if is_outage { usize::MAX } else { cx.cluster.workers.len().div_ceil(10) };
-        plan_nodes(cx, &change, &maps.at, nodes, cx.cluster.worker_batch.unwrap_or(usual), plan).await?;
+        let batches = if is_outage { cx.cluster.batches_in_outage() } else { cx.cluster.worker_batches() };
+        plan_nodes(cx, &change, &maps.at, nodes, batches, plan).await?;
         for seen in [ApiMap::INFO, ApiMap::PROXY].into_iter().filter_map(|map| map.among(stale)) {
             maps.set(seen, endpoint, plan).await?;
         }

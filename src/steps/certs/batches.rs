@@ -1,0 +1,46 @@
+//! Restarts the components of workers in batches, and those of other hosts one at a time.
+
+use std::collections::HashSet;
+
+use crate::{
+    actions::{
+        conditions::{LeasesRenewed, SETTLES},
+        restart::Daemon,
+    },
+    cluster::OnHost,
+    inspect::nodes::Ready,
+    remote::script::processes::Program,
+    steps::prelude::*,
+};
+
+/// `add` plans one restart. The kubelets of a batch report to the API before the next batch begins; the step itself waits
+/// for the last ones.
+pub(super) fn restart_in_batches<T>(
+    cx: &Ctx,
+    all: impl IntoIterator<Item = T>,
+    daemon: fn(&T) -> &Daemon,
+    plan: &mut Plan,
+    add: impl Fn(&mut Plan, T),
+) {
+    let mut names = Vec::new();
+    for batch in cx.cluster.in_batches(all, |one| daemon(one).host.clone()) {
+        if !names.is_empty() {
+            plan.wait(LeasesRenewed { api: cx.api_at(cx.source()), namespace: "kube-node-lease", names }, SETTLES);
+        }
+        names = must_report(cx, &batch, daemon);
+        plan.batch(batch, &add);
+    }
+}
+
+/// The nodes of the workers whose kubelet restarts. One that was not Ready can need a later restart on a master.
+fn must_report<T>(cx: &Ctx, batch: &[OnHost<T>], daemon: fn(&T) -> &Daemon) -> Vec<String> {
+    let kubelets = batch.iter().flat_map(|one| &one.changes).map(daemon).filter(|one| one.program == Program::Kubelet);
+    let workers = kubelets.filter_map(|kubelet| cx.cluster.workers.named(&kubelet.host));
+    let addresses: HashSet<_> =
+        workers.flat_map(|worker| worker.ssh_address().into_iter().chain([worker.address])).collect();
+    let ready = cx.observed.nodes.iter().flat_map(|seen| &seen.nodes).filter(|node| node.ready == Ready::Yes);
+    ready
+        .filter(|node| node.addresses.iter().any(|own| addresses.contains(own)))
+        .map(|node| node.name.clone())
+        .collect()
+}
