@@ -1,14 +1,17 @@
 //! DNS names of hosts.
 
-use std::{collections::BTreeSet, net::IpAddr};
+use std::net::IpAddr;
 
 /// The names that etcd and its clients use for hosts, in lower case. A certificate can have one in place of the address.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct DnsNames(BTreeSet<(IpAddr, String)>);
+pub struct DnsNames(Vec<(IpAddr, String)>);
 
 impl DnsNames {
     pub fn add(&mut self, address: IpAddr, name: String) {
-        self.0.insert((address, name));
+        let pair = (address, name);
+        if let Err(place) = self.0.binary_search(&pair) {
+            self.0.insert(place, pair);
+        }
     }
 
     pub fn of(&self, address: IpAddr) -> impl Iterator<Item = &str> {

@@ -1,10 +1,7 @@
 //! Rule 3: remembers how banister found each thing and how it left it, over all runs of a procedure. Where a run log has no
 //! checksum, the time of the last change tells whether banister made it.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    net::IpAddr,
-};
+use std::{collections::BTreeMap, net::IpAddr};
 
 use serde::{Deserialize, Serialize};
 
@@ -53,7 +50,7 @@ pub struct Ledger {
     /// Why the run logs are not those of this cluster.
     pub(super) foreign: Option<String>,
     /// Checksums that banister left. `None` means that it deleted the thing.
-    left: BTreeMap<Thing, BTreeSet<Option<String>>>,
+    left: BTreeMap<Thing, Vec<Option<String>>>,
     /// Checksums that it found and had not left itself, oldest first.
     found: BTreeMap<Thing, Vec<Option<String>>>,
     /// Changes of the step that has no result yet, and when it began.
@@ -79,7 +76,7 @@ impl Ledger {
         self.ends_unseen(at);
         for Sighting { thing, state } in found {
             if state.sum.is_some() && self.was_written(thing, state) {
-                self.left.entry(thing.clone()).or_default().insert(state.sum.clone());
+                self.leaves(thing.clone(), state.sum.clone());
             } else if !self.has_left(thing, state.sum.as_deref()) {
                 self.found.entry(thing.clone()).or_default().push(state.sum.clone());
             }
@@ -97,7 +94,7 @@ impl Ledger {
         }
         self.ends_unseen(at);
         for Sighting { thing, state } in changed {
-            self.left.entry(thing.clone()).or_default().insert(state.sum.clone());
+            self.leaves(thing.clone(), state.sum.clone());
         }
     }
 
@@ -107,10 +104,16 @@ impl Ledger {
         for Intended { thing, sum } in intended {
             match sum {
                 Some(sum) => {
-                    self.left.entry(thing).or_default().insert(Some(sum));
+                    self.leaves(thing, Some(sum));
                 }
                 None => self.unrecorded.push(Unrecorded { thing: Some(thing), from, until: at + CONTINUES }),
             }
+        }
+    }
+
+    fn leaves(&mut self, thing: Thing, sum: Option<String>) {
+        if !self.has_left(&thing, sum.as_deref()) {
+            self.left.entry(thing).or_default().push(sum);
         }
     }
 

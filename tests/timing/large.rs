@@ -28,6 +28,7 @@ fn run(name: &str, home: &Path, args: &[&str], code: i32) {
         .spawn()
         .unwrap();
     let mut peak = [0, 0];
+    let mut at_start = None;
     for _ in BufReader::new(child.stdout.take().unwrap()).lines() {
         let status = std::fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap_or_default();
         for (most, field) in peak.iter_mut().zip(["VmHWM:", "RssFile:"]) {
@@ -35,10 +36,14 @@ fn run(name: &str, home: &Path, args: &[&str], code: i32) {
                 status.lines().find_map(|line| line.strip_prefix(field)?.split_whitespace().next()?.parse().ok());
             *most = size.unwrap_or(0_u64).max(*most);
         }
+        at_start.get_or_insert(peak[0] - peak[1]);
     }
     assert_eq!(child.wait().unwrap().code(), Some(code));
-    let [all, program] = peak.map(|size| size * 1024 / 1_000_000);
-    println!("{name}: {:.1?}, {all} MB, of which {program} MB are the program's file", began.elapsed());
+    let [all, program, at_start] = [peak[0], peak[1], at_start.unwrap()].map(|size| size * 1024 / 1_000_000);
+    println!(
+        "{name}: {:.1?}, {all} MB, of which {program} MB are the program's file, and {at_start} MB in use at the first line",
+        began.elapsed()
+    );
 }
 
 /// Three masters become five. Time and memory include those of the simulated hosts.
@@ -76,14 +81,14 @@ pub fn silent() {
     let _entered = runtime.enter();
     let [full, closed] = [(); 2].map(|()| {
         let socket = tokio::net::TcpSocket::new_v4().unwrap();
-        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        socket.bind(([0, 0, 0, 0], 0).into()).unwrap();
         socket
     });
     let full = full.listen(0).unwrap();
     let _queued = TcpStream::connect(full.local_addr().unwrap()).unwrap();
     let host = |number: usize, port: u16| {
-        let address = format!("10.11.{}.{}", number / 250, number % 250 + 1);
-        format!("  - {{ name: host{number}, address: {address}, ssh: {{ host: 127.0.0.1, port: {port} }} }}\n")
+        let end = format!("11.{}.{}", number / 250, number % 250 + 1);
+        format!("  - {{ name: host{number}, address: 10.{end}, ssh: {{ host: 127.{end}, port: {port} }} }}\n")
     };
     for size in [1, 3000] {
         let master = host(0, closed.local_addr().unwrap().port());

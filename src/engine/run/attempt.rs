@@ -115,7 +115,7 @@ impl Engine {
                 confirmed
             }
         };
-        self.apply(step, &plan, reviewed, confirmed, attempt).await?;
+        self.apply(step, plan, reviewed, confirmed, attempt).await?;
         Ok(StepEnd::Done)
     }
 
@@ -136,7 +136,7 @@ impl Engine {
     pub(super) async fn apply(
         &mut self,
         step: &SharedStep,
-        plan: &ShownPlan,
+        plan: ShownPlan,
         reviewed: Reviewed,
         confirmed: Confirmed,
         attempt: &mut Attempt,
@@ -168,6 +168,7 @@ impl Engine {
         }
         self.state(&id, StepState::Running);
         let ran = self.run_actions(step, &plan.actions, &mut attempt.output).await?;
+        drop(plan);
         let may_still_run = ran.as_ref().is_err_and(|(_, error)| unsure(error).is_some());
         if let Some(changed) = Box::pin(self.guard.end(may_still_run)).await
             && is_recorded

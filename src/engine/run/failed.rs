@@ -18,7 +18,7 @@ impl Engine {
         let undone = async {
             // Checked again, because minutes may pass between question and answer.
             let (plan, reviewed) = self.plan(undo_step, false).await?;
-            self.apply(undo_step, &plan, reviewed, Confirmed::to_undo(&id), &mut attempt).await
+            self.apply(undo_step, plan, reviewed, Confirmed::to_undo(&id), &mut attempt).await
         };
         let error = match undone.await {
             Ok(()) => {

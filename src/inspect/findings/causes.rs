@@ -1,5 +1,7 @@
 //! Links between findings: some explain others, so that a dead host is one finding and not five.
 
+use std::collections::HashMap;
+
 use super::Code;
 use crate::inspect::Finding;
 
@@ -47,18 +49,22 @@ pub(super) fn rank(code: Code) -> usize {
 /// a warning never hides a blocker.
 pub(super) fn sort_out(sorted: Vec<Finding>) -> Vec<Finding> {
     let mut roots: Vec<Finding> = Vec::new();
+    let mut by_host = HashMap::<_, Vec<usize>>::new();
     for finding in sorted {
-        match roots.iter_mut().find(|root| explains(root, &finding)) {
-            Some(root) => root.explain(finding),
-            None => roots.push(finding),
+        let near = [&None, &finding.host].into_iter().filter_map(|host| by_host.get(host)).flatten().copied();
+        match near.filter(|root| explains(&roots[*root], &finding)).min() {
+            Some(root) => roots[root].explain(finding),
+            None => {
+                by_host.entry(finding.host.clone()).or_default().push(roots.len());
+                roots.push(finding);
+            }
         }
     }
     roots
 }
 
 fn explains(cause: &Finding, other: &Finding) -> bool {
-    let by_code = EXPLAINS.iter().any(|(code, codes)| *code == cause.code && codes.contains(&other.code));
-    by_code && (cause.host.is_none() || cause.host == other.host)
+    EXPLAINS.iter().any(|(code, codes)| *code == cause.code && codes.contains(&other.code))
 }
 
 #[cfg(test)]
