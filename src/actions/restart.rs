@@ -206,11 +206,11 @@ impl Restart {
     }
 }
 
-/// Restarts a kubelet while the API is down. It serves no client then, so all can restart in parallel.
+/// Restarts a component that has lost the API. It serves no client, so all can restart in parallel.
 #[derive(Debug, Clone)]
-pub struct RestartIdleKubelet(pub Restart);
+pub struct RestartIdle(pub Restart);
 
-impl PerHost for RestartIdleKubelet {
+impl PerHost for RestartIdle {
     const AT_ONCE: usize = AT_ONCE;
     const COUNTS_HOSTS: bool = true;
 
@@ -224,7 +224,8 @@ impl PerHost for RestartIdleKubelet {
 
     fn shown(batch: &[Self]) -> Shown {
         let commands: Vec<_> = batch.iter().map(|Self(one)| format!("{}  # {}", one.op.script(), one.host)).collect();
-        let title = tr!("restart kubelet on {n} hosts in parallel, because the API is down", n = batch.len());
+        let name = batch.first().map_or("", |Self(one)| one.program.name());
+        let title = tr!("restart {name} on {n} hosts in parallel, because it has lost the API", name, n = batch.len());
         Shown { host: None, title, commands: commands.join("\n") }
     }
 

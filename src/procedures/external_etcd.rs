@@ -38,7 +38,7 @@ pub(super) fn change(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     let members = &Arc::new(cx.of_etcd());
     let (reached, dead): (Vec<_>, Vec<_>) = hosts.remove.iter().partition(|old| cx.observed.host(&old.name).is_some());
     let (living, broken): (Vec<_>, Vec<_>) = reached.into_iter().partition(|old| cx.observed.works(&cx.cluster, old));
-    let mut steps: Vec<_> = dead.into_iter().map(|old| on_host(cx, old, Remove)).collect();
+    let mut steps: Vec<_> = dead.into_iter().map(|old| on_host(cx, old, Remove::default())).collect();
     steps.extend(broken.into_iter().map(|old| on_host(cx, old, Retire)));
     // A learner at the old address would refuse the requests of the apiservers.
     if hosts.add.iter().any(|new| cx.cluster.has_old_address(new)) {

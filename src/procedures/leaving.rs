@@ -61,7 +61,7 @@ impl Leaving {
             |node: &&Node| cx.observed.member(&cx.cluster, node).is_some() && runs_apiserver(cx, node) == Some(true);
         let reached = [self.broken.clone(), self.stopped.clone()].concat();
         [
-            self.dead.iter().map(|node| on_host(cx, node, Remove)).collect(),
+            self.dead.iter().map(|node| on_host(cx, node, Remove::default())).collect(),
             self.unlist_dead(cx),
             update_balancer(cx, self.broken.iter().filter(serves)),
             stop_balancers(cx, &reached),

@@ -1,6 +1,7 @@
 //! Renews certificates on all hosts, also while nothing answers because they have expired.
 
 mod batches;
+mod controllers;
 pub(super) mod copy;
 pub mod due;
 pub mod foreign;

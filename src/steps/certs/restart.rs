@@ -5,6 +5,7 @@ use futures::future::try_join_all;
 
 use super::{
     batches::restart_in_batches,
+    controllers,
     holders::{self, Holding},
     hosts::{has_due, is_outage, now, read_hosts},
     reach::Before,
@@ -15,7 +16,7 @@ use crate::{
     actions::{
         Observer,
         conditions::{CertsServed, LeasesRenewed, NodesReady, SETTLES, ServedFrom},
-        restart::{Daemon, RestartIdleKubelet},
+        restart::{Daemon, RestartIdle},
         wait::Condition,
     },
     cluster::{Ports, Role},
@@ -227,7 +228,7 @@ impl StepOn<Cluster> for RestartNodes {
             // The API comes first. It needs no self-signed certificate, so these follow host by host.
             plan.in_batches(
                 cx.cluster.batches_in_outage(),
-                kubelets.iter().map(|kubelet| RestartIdleKubelet(kubelet.restart())),
+                kubelets.iter().map(|kubelet| RestartIdle(kubelet.restart())),
             );
             in_turn.retain(|stale| stale.pair.is_some() || !is_kubelet(&stale));
         }
@@ -354,7 +355,11 @@ impl StepOn<Cluster> for RestartRest {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         plan.view.unavailable = seen.unavailable(cx);
-        restart_in_turn(cx, seen.restarts.into_iter(), plan);
+        let is_idle = |stale: &Stale| is_outage(cx) && controllers::PROGRAMS.contains(&stale.daemon.program);
+        let (idle, working): (Vec<_>, Vec<_>) = seen.restarts.into_iter().partition(is_idle);
+        let idle: Vec<_> = idle.into_iter().map(|stale| stale.daemon).collect();
+        controllers::restart_together(cx, &idle, plan).await;
+        restart_in_turn(cx, working.into_iter(), plan);
         let leaders = leaders(cx);
         if !leaders.names.is_empty() {
             plan.wait(leaders, SETTLES);

@@ -15,10 +15,32 @@ use crate::{
         prelude::*,
     },
 };
+use tokio::{sync::Mutex, time::Instant};
 
 pub const ABOUT: About = About::new("master.remove", Risk::Quorum, EtcdNeed::CanLoseOne);
 
-pub struct Remove;
+/// A step repeats its safety check. So soon after a wait for the dead member, the usual short question to it is enough.
+const JUST_NOW: Duration = Duration::from_secs(1);
+
+#[derive(Default)]
+pub struct Remove {
+    /// When the last wait for its member has ended without an answer.
+    silent_at: Mutex<Option<Instant>>,
+}
+
+impl Remove {
+    async fn check_dead(&self, cx: &Ctx, node: &Node) -> Result<Option<Finding>> {
+        let mut silent_at = self.silent_at.lock().await;
+        if silent_at.is_some_and(|at| at.elapsed() < JUST_NOW)
+            && cx.member(&cx.membership().await?, node).is_some_and(|member| !member.healthy())
+        {
+            return Ok(None);
+        }
+        let alive = check_still_down(cx, node).await?;
+        *silent_at = alive.is_none().then(Instant::now);
+        Ok(alive)
+    }
+}
 
 /// The parts of a master that the cluster still has.
 pub struct Remains {
@@ -220,7 +242,7 @@ impl StepOn<Node> for Remove {
 
     /// The removal has no undo, so the reasons against its successors count now.
     async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        let mut findings = Vec::from_iter(check_still_down(cx, node).await?);
+        let mut findings = Vec::from_iter(self.check_dead(cx, node).await?);
         for new in cx.cluster.masters.add.iter().filter(|new| {
             cx.cluster.installed() == Installed::Kubeadm
                 && !cx.cluster.is_etcd_host(node)

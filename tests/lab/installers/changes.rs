@@ -62,8 +62,15 @@ fn change(cluster: &Cluster<'_>, old: Option<&Host>, new: Option<&Host>, flags: 
     assert_eq!(staying.etcd_processes(), processes, "etcd has restarted");
     after.assert_whole();
     if let Some(old) = old {
-        assert_eq!(after.mentions(old), [""; 0], "these still have the address of {}", old.name);
-        assert!(!ran.said.contains("not changed: ") || cluster.etcd.contains(old), "{}", ran.last());
+        let mut left = after.mentions(old);
+        if lab.installer().is_some() {
+            assert!(!ran.said.contains("not changed: ") || cluster.etcd.contains(old), "{}", ran.last());
+        } else if left.iter().any(|place| place.ends_with("/etc/hosts")) {
+            // A person has written these lines.
+            assert!(ran.said.contains("not changed: /etc/hosts"), "{}", ran.last());
+            left.retain(|place| !place.ends_with("/etc/hosts"));
+        }
+        assert_eq!(left, [""; 0], "these still have the address of {}", old.name);
     }
     if let Some(installer) = lab.installer() {
         assert_inventory_lines(&after, installer, &ran, old, new);
