@@ -179,7 +179,27 @@ async fn a_dead_master_of_kubeadm_is_replaced_with_five_questions() {
 async fn a_dead_hand_built_master_is_replaced_with_five_questions() {
     let Asked { questions, phases, .. } = apply(&remove::scenario(true)).await;
     assert_eq!(questions.len(), 5);
-    assert_eq!(phases, ["Back up", "Prepare", "Remove", "Add", "Verify"]);
+    assert_eq!(phases, ["Back up", "Prepare", "Remove", "Add", "Clean up", "Verify"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn kubespray_asks_as_planned() {
+    apply(&Scenario::find("kubespray").unwrap()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn kubeasz_asks_as_planned() {
+    apply(&Scenario::find("kubeasz").unwrap()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn kubekey_asks_as_planned() {
+    apply(&Scenario::find("kubekey").unwrap()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn external_etcd_asks_as_planned() {
+    apply(&Scenario::find("external-etcd").unwrap()).await;
 }
 
 #[tokio::test(start_paused = true)]

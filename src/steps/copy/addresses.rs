@@ -78,6 +78,11 @@ impl StepOn<Node> for Addresses {
         Ok(blockers(cx, node, &self.read(cx, node).await?))
     }
 
+    /// It can create the directory of kube-proxy's settings, which the plan for the units depends on.
+    fn ends_question(&self, cx: &Ctx, node: &Node) -> bool {
+        cx.layout(node).kube.units.proxy.is_some()
+    }
+
     fn probe(&self, cx: &Ctx, node: &Node, seen: &AddressFiles) -> Probe {
         let blockers = blockers(cx, node, seen);
         if !blockers.is_empty() {

@@ -24,6 +24,8 @@ use crate::{
 
 pub const ABOUT: About = About::new("kubeadm.ready", Risk::Reversible, EtcdNeed::CanLoseOne);
 
+const BOOTSTRAP: &str = "bootstrap-kubelet.conf";
+
 pub struct Ready;
 
 pub struct Readiness {
@@ -51,7 +53,7 @@ impl StepOn<Node> for Ready {
     type State = Readiness;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Readiness> {
-        let credentials = vec![cx.layout(node).kube.dir.join("bootstrap-kubelet.conf"), join_dir(cx)];
+        let credentials = vec![cx.layout(node).kube.dir.join(BOOTSTRAP), join_dir(cx)];
         let ((at, api), runtime, listeners) =
             tokio::try_join!(cx.kube(), runtime_unit(cx, node), units::listeners(cx, &cx.source().name))?;
         let (role, status, mut missing) = tokio::try_join!(
@@ -94,11 +96,10 @@ impl StepOn<Node> for Ready {
         plan.add(wake(Awaited::Node(registered.clone())));
         add_quoting(cx, node, Program::Kubelet, Wait { condition: registered, limit: SETTLES }, plan);
         plan.add(seen.role);
-        for FileState { path, kind, .. } in seen.left_over {
-            plan.run(
-                host,
-                if kind == FileKind::Dir { Do::RemoveTree { path } } else { Do::RemoveFiles { paths: vec![path] } },
-            );
+        // Also before kubelet's start has created it: one question can cover both steps.
+        plan.run(host, Do::RemoveFiles { paths: vec![kube.dir.join(BOOTSTRAP)] });
+        if seen.left_over.iter().any(|file| file.path == join_dir(cx)) {
+            plan.run(host, Do::RemoveTree { path: join_dir(cx) });
         }
         if let Some(status) = seen.status {
             status.write(&seen.at, cx.backup_path(ABOUT.kind, format!("kubeadm-config-{host}.json").as_ref()), plan);

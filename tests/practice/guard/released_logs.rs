@@ -58,6 +58,13 @@ fn replace_run_log(jump_host: &JumpHost, practice: &Practice, release: &str, sto
     let dir = |name: &str| Path::new(BACKUPS).join(name);
     practice.with(|world| {
         for host in world.hosts.values_mut() {
+            // The releases left Calico's files on workers alone.
+            for file in ["etc/calico/calicoctl.cfg", "etc/cni/net.d/10-calico.conflist"] {
+                if host.name.as_str() == "node01" {
+                    let kept = dir(name).join("replaced/calico.endpoints").join(file);
+                    let _ = host.files.rename(&kept, &Path::new("/").join(file));
+                }
+            }
             // Not every host has them.
             let _ = host.files.rename(&dir(name), &dir(old_name));
             let mark = dir(&format!("{name}.complete"));

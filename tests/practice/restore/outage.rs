@@ -12,8 +12,9 @@ use banister::{
     app::{Home, Session},
     cluster::{Cluster, HostName},
     engine::{
-        Confirmed, Operator, Outcome,
+        Confirmed, Event, Operator, Outcome,
         confirm::{Choice, ConfirmRequest, Failure},
+        event::StepState,
         questions::Style,
     },
     inspect::{
@@ -93,7 +94,7 @@ pub struct Outage {
 pub struct Told {
     /// `None` if it was killed.
     pub outcome: Option<Outcome>,
-    /// The findings, the failures and the ending.
+    /// The findings, the last check, the failures and the ending.
     pub text: String,
     pub operations: Vec<String>,
     pub then: Option<Goal>,
@@ -248,7 +249,7 @@ impl Outage {
             notes: Mutex::default(),
         });
         practice.set_hook(Some(attendant.clone()));
-        let (events, _unread) = mpsc::unbounded_channel();
+        let (events, mut sent) = mpsc::unbounded_channel();
         let mut engine = prepared.engine(attendant.clone(), events, Arc::default()).unwrap();
         let ending = tokio::select! {
             biased;
@@ -263,6 +264,13 @@ impl Outage {
         assert_eq!(notes.wrong, [""; 0]);
         if self.style != Style::Flags {
             lines.extend(assert_all_fit(&prepared, &notes.questions));
+        }
+        while let Ok(event) = sent.try_recv() {
+            if let Event::State(id, StepState::AlreadyDone(seen)) = event
+                && id.kind == "verify.final"
+            {
+                lines.push(seen);
+            }
         }
         lines.extend(notes.failures);
         lines.extend(ending.iter().map(|ending| ending.why.clone()));
