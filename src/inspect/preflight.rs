@@ -66,10 +66,10 @@ pub async fn preflight(
         let further = last
             .as_ref()
             .map(|api| join3(ApiState::read_leases(api), Endpoints::in_api(cluster, api), pending_requests(api)));
-        (nodes, Box::pin(OptionFuture::from(further)).await.unwrap_or_default())
+        (nodes, jiff::Timestamp::now().as_second(), Box::pin(OptionFuture::from(further)).await.unwrap_or_default())
     };
     let unready = Box::pin(ApiState::read_unready(remote, &apiservers, give_up.clone()));
-    let (hosts, etcd, (nodes, (renewed, endpoints, pending)), unready) =
+    let (hosts, etcd, (nodes, asked, (renewed, endpoints, pending)), unready) =
         tokio::join!(inspect_hosts(cluster, remote, progress), etcd, Box::pin(nodes), unready);
     let mut observed = Observed {
         backup: None,
@@ -91,6 +91,8 @@ pub async fn preflight(
     observed.parity = Box::pin(parity::read(cluster, remote, &observed, last.as_ref())).await;
     read_proxies(cluster, remote, &mut observed).await;
     let now = jiff::Timestamp::now().as_second();
+    // Thousands of hosts take longer than a Lease lasts. So each keeps the age that it had when it was read.
+    let renewed = renewed.into_iter().map(|(program, at)| (program, at + now - asked)).collect();
     Box::pin(outage::add_to(&mut observed, cluster, remote, &ApiState { unready, renewed }, now)).await;
     observed.findings = findings(cluster, &observed, now);
     let at = observed.findings.partition_point(|finding| finding.severity > Severity::Info);

@@ -10,13 +10,15 @@ use std::{
 };
 
 use banister::{
-    engine::{Event, Outcome, Phase, event::StepState},
+    engine::{Event, Outcome, confirm::Choice, event::StepState},
     practice::{Options, Scenario, build},
 };
+use tokio::sync::mpsc;
 
 use crate::support::{harness::TestCluster, terminal::banister};
 
 const SIZES: [usize; 3] = [100, 1000, 5000];
+const IN_BATCHES: [&str; 3] = ["calico.endpoints", "calico.pods", "workers.nginx"];
 
 /// Runs the program, and prints its time and its peak of memory.
 fn run(name: &str, home: &Path, args: &[&str], code: i32) {
@@ -58,19 +60,30 @@ pub fn workers() {
 pub fn batches() {
     for size in SIZES {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
-        let ran = runtime.block_on(async {
+        runtime.block_on(async {
             let options = Options { workers: Some(size), ..Options::default() };
             let practice = build(&Scenario::find("etcd-3.4").unwrap(), options).unwrap();
             practice.with(|world| world.hosts.values_mut().for_each(|host| host.line.slow = Duration::from_millis(20)));
-            TestCluster::at(practice).add_through(Phase::WORKERS).await
+            let desk = TestCluster::at(practice);
+            let (prepared, steps) = desk.steps().await;
+            let (events, arriving) = mpsc::unbounded_channel();
+            let run = async { desk.engine(&prepared, Choice::Stop, events).run(&steps).await };
+            let (ending, ()) = tokio::join!(Box::pin(run), print_steps(size, arriving));
+            assert_eq!(ending.outcome, Outcome::Done, "{}", ending.why);
         });
-        assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
-        for event in ran.events {
-            if let Event::State(step, StepState::Done(took)) = event
-                && ["calico.endpoints", "calico.pods", "workers.nginx"].contains(&step.to_string().as_str())
-            {
-                println!("{size} workers, {step}: {took:.1?} of simulated time");
+    }
+}
+
+/// The events themselves have real times.
+async fn print_steps(workers: usize, mut events: mpsc::UnboundedReceiver<Event>) {
+    let mut began = tokio::time::Instant::now();
+    while let Some(event) = events.recv().await {
+        match event {
+            Event::State(_, StepState::Probing) => began = tokio::time::Instant::now(),
+            Event::State(step, StepState::Done(_)) if IN_BATCHES.contains(&step.to_string().as_str()) => {
+                println!("{workers} workers, {step}: {:.1?} of simulated time", began.elapsed());
             }
+            _ => {}
         }
     }
 }
