@@ -180,6 +180,22 @@ async fn check_from_far(desk: &TestCluster, is_closed: bool) -> Checked {
 }
 
 #[test]
+fn a_master_that_returns_during_the_question_is_noticed() {
+    in_still_time(async {
+        let desk = TestCluster::new("dead-master");
+        let (_prepared, steps) = desk.steps_for(check_from_far(&desk, false).await).await;
+        let removal = steps.iter().find(|step| step.about().kind == "master.remove").unwrap();
+        let is_noticed =
+            async || removal.safety_check().await.unwrap().iter().any(|found| found.what.contains("it is not dead"));
+        assert!(!is_noticed().await);
+        desk.practice.with(|world| world.power(&HostName::new("master03"), Power::Up));
+        desk.rest().await;
+        tokio::time::advance(Duration::from_secs(2)).await;
+        assert!(is_noticed().await);
+    });
+}
+
+#[test]
 fn a_master_that_returns_after_the_check_is_not_removed_as_dead() {
     in_still_time(async {
         let desk = TestCluster::new("dead-master");

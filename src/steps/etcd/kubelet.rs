@@ -27,6 +27,7 @@ async fn read_files(cx: &Ctx, node: &Node) -> Result<Carried> {
     files.retain(|file| file.path.starts_with("/etc"));
     if let Some(config) =
         cx.observed.host(source).and_then(|seen| seen.components.get(Program::Kubelet)?.file("config"))
+        && files.iter().all(|file| file.path != config)
     {
         files.extend(copied::read(cx, source, &config).await?);
     }
@@ -109,6 +110,8 @@ impl StepOn<Node> for Kubelet {
         plan.run(host, Do::DaemonReload);
         plan.run(host, Do::Systemctl { verb: UnitVerb::Enable, unit: cx.layout(node).kube.kubelet_unit() });
         plan.restart(&kubelet);
+        // Without a configuration, it has ended again and again. These restarts must not count as failures of the member.
+        plan.run(host, Do::Systemctl { verb: UnitVerb::ResetFailed, unit: cx.layout(node).kube.kubelet_unit() });
         for path in dirs.into_iter().rev() {
             plan.undo_run(host, Do::RemoveEmptyDir { path });
         }
