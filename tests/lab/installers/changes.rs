@@ -65,10 +65,11 @@ fn change(cluster: &Cluster<'_>, old: Option<&Host>, new: Option<&Host>, flags: 
         let mut left = after.mentions(old);
         if lab.installer().is_some() {
             assert!(!ran.said.contains("not changed: ") || cluster.etcd.contains(old), "{}", ran.last());
-        } else if left.iter().any(|place| place.ends_with("/etc/hosts")) {
-            // A person has written these lines.
-            assert!(ran.said.contains("not changed: /etc/hosts"), "{}", ran.last());
-            left.retain(|place| !place.ends_with("/etc/hosts"));
+        } else {
+            // A person has written the first, and the second changes only with `restart_etcd`.
+            for kept in ["/etc/hosts", "/etc/kubernetes/manifests/etcd.yaml"] {
+                left.retain(|place| !place.ends_with(kept) || !ran.said.contains(&format!("not changed: {kept}")));
+            }
         }
         assert_eq!(left, [""; 0], "these still have the address of {}", old.name);
     }
@@ -100,7 +101,7 @@ fn assert_inventory_lines(
         Installer::Kubeasz => {
             expected.push("kube_master".to_owned());
             expected.extend(old.map(|old| old.address.to_string()));
-            expected.extend(new.map(|new| format!("{} k8s_nodename='{}'", new.address, new.name)));
+            expected.extend(new.map(|new| format!("{} k8s_nodename={}", new.address, new.name)));
         }
     }
     expected.retain(|text| !advice.contains(text));
