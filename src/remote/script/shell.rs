@@ -313,7 +313,7 @@ fn tls_test(op: &Do) -> String {
     }
     // Only `data` belongs to etcd, because root writes the log. `mkdir` without `-p` fails if another user created the
     // directory. `trap '' PIPE`: when the channel is closed, bash fails to report the killed etcd. That must not end
-    // bash before it has removed the directory.
+    // bash before it has removed the directory. `pkill`: runuser pauses for 2 s if it gets the signal itself.
     let s = qp(scratch);
     let u = q(user);
     let etcd = qp(&bin.join("etcd"));
@@ -321,7 +321,7 @@ fn tls_test(op: &Do) -> String {
     let cu = q(client_url);
     let [ca, sc, sk, pc, pk] = [ca, &server.0, &server.1, &peer.0, &peer.1].map(|path| qp(path));
     format!(
-        "umask 077\ntrap '' PIPE\ns={s}\nrm -rf -- \"$s\"\nmkdir -m 0711 -- \"$s\" || exit 1\ntrap 'rm -rf -- \"$s\"' EXIT\nmkdir -- \"$s/data\" && chown -- {u} \"$s/data\" || exit 1\nexec 3<&0\nrunuser -u {u} -- {etcd} --name banister-tls-test --data-dir \"$s/data\" \\\n  --listen-peer-urls {pu} --initial-advertise-peer-urls {pu} --listen-client-urls {cu} --advertise-client-urls {cu} \\\n  --initial-cluster banister-tls-test={pu} --initial-cluster-token \"banister-tls-test-$$\" --initial-cluster-state new \\\n  --client-cert-auth --trusted-ca-file {ca} --cert-file {sc} --key-file {sk} \\\n  --peer-client-cert-auth --peer-trusted-ca-file {ca} --peer-cert-file {pc} --peer-key-file {pk} \\\n  </dev/null >\"$s/log\" 2>&1 3<&- & p=$!\n(cat <&3 >/dev/null; kill $p) >/dev/null 2>&1 & g=$!\nwait $p; r=$?\nkill $g 2>/dev/null\ntail -n 20 \"$s/log\" >&2\nexit $r"
+        "umask 077\ntrap '' PIPE\ns={s}\nrm -rf -- \"$s\"\nmkdir -m 0711 -- \"$s\" || exit 1\ntrap 'rm -rf -- \"$s\"' EXIT\nmkdir -- \"$s/data\" && chown -- {u} \"$s/data\" || exit 1\nexec 3<&0\nrunuser -u {u} -- {etcd} --name banister-tls-test --data-dir \"$s/data\" \\\n  --listen-peer-urls {pu} --initial-advertise-peer-urls {pu} --listen-client-urls {cu} --advertise-client-urls {cu} \\\n  --initial-cluster banister-tls-test={pu} --initial-cluster-token \"banister-tls-test-$$\" --initial-cluster-state new \\\n  --client-cert-auth --trusted-ca-file {ca} --cert-file {sc} --key-file {sk} \\\n  --peer-client-cert-auth --peer-trusted-ca-file {ca} --peer-cert-file {pc} --peer-key-file {pk} \\\n  </dev/null >\"$s/log\" 2>&1 3<&- & p=$!\n(cat <&3 >/dev/null; pkill -P $p || kill $p) >/dev/null 2>&1 & g=$!\nwait $p; r=$?\nkill $g 2>/dev/null\ntail -n 20 \"$s/log\" >&2\nexit $r"
     )
 }
 
