@@ -13,6 +13,7 @@ use crate::{
     guard::Impact,
     remote::{
         clean,
+        etcd::Version,
         kube::{ApiAt, KubeApi, KubeError, Node, Taint, bytes},
         script::shell::q,
     },
@@ -23,6 +24,9 @@ const DEADLINE: Duration = Duration::from_secs(30);
 
 /// Maximum time to wait for the controller-manager. If none runs, none can delete a taint.
 const CONTROLLER: Duration = Duration::from_secs(20);
+
+/// Since 1.26, the controller-manager overwrites no taints (kubernetes#113136). It can be one version behind a kubelet.
+const KEEPS_TAINTS: Version = Version(1, 27, 0);
 
 /// Labels, taints and cordon state that a node needs.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -147,9 +151,12 @@ impl Action for MarkNode {
     }
 }
 
-/// Whether the controller-manager will still add or remove a taint. It then writes the whole list as it has read it,
+/// Whether an old controller-manager will still add or remove a taint. It then writes the whole list as it has read it,
 /// which can delete a taint that was added a moment ago.
 fn awaits_controller(node: &Node) -> bool {
+    if Version::parse(&node.version).is_some_and(|kubelet| kubelet >= KEEPS_TAINTS) {
+        return false;
+    }
     let has = |key: &str| node.taints.iter().any(|taint| taint.key == key);
     has("node.kubernetes.io/unschedulable") != node.unschedulable
         || (has("node.kubernetes.io/not-ready") && node.ready.is_ok())
@@ -234,6 +241,16 @@ mod tests {
         assert_eq!(patch["spec"]["taints"].as_array().unwrap().len(), 2);
         assert_eq!(patch["spec"]["taints"][0]["timeAdded"], "t");
         assert_eq!(patch["spec"]["unschedulable"], true);
+    }
+
+    #[test]
+    fn only_a_controller_manager_that_can_overwrite_taints_is_awaited() {
+        for (kubelet, awaits) in
+            [("v1.20.1", true), ("v1.26.15", true), ("", true), ("v1.27.0", false), ("v1.36.1+k", false)]
+        {
+            let uncordoned = Node { version: kubelet.into(), ..Node::read(&node()).unwrap() };
+            assert_eq!(awaits_controller(&uncordoned), awaits, "{kubelet}");
+        }
     }
 
     #[test]
