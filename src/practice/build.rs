@@ -274,7 +274,7 @@ fn add_firewalls(host: &mut Host, differs: &HostDiffers) {
             let state = units::State::Active;
             let result = "success";
             let unit = units::Unit { state, pid, last_pid: pid, result, ..units::Unit::default() };
-            host.units.insert("firewalld".into(), unit);
+            host.units.insert("firewalld".into(), Box::new(unit));
         }
     }
     host.ufw = differs.ufw.map(|active| (active, [22].into()));

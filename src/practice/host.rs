@@ -72,7 +72,8 @@ pub struct Host {
     pub users: BTreeSet<String>,
     pub groups: BTreeSet<String>,
     /// Keys are unit names without `.service`.
-    pub units: BTreeMap<String, Unit>,
+    /// Boxed, because the map of each host has room for eleven.
+    pub units: BTreeMap<String, Box<Unit>>,
     /// By unit, or by `container:NAME` for containers.
     pub journals: BTreeMap<String, Journal>,
     /// `None` if it is not installed.
@@ -226,7 +227,7 @@ impl Host {
     }
 
     pub fn firewalld_active(&self) -> bool {
-        self.firewalld.is_some() && self.units.get("firewalld").is_some_and(Unit::is_active)
+        self.firewalld.is_some() && self.units.get("firewalld").is_some_and(|unit| unit.is_active())
     }
 
     /// Whether the firewalls allow a TCP connection from another host.

@@ -39,13 +39,17 @@ pub struct Unit {
     pub loaded: Option<String>,
     /// Start time of the last main process, in clock ticks since the host's boot.
     pub start: u64,
-    /// Arguments of the last main process, without the program. Its files may have changed since.
-    pub args: Vec<String>,
+    /// Arguments of the last main process, with spaces between them. Its files may have changed since.
+    pub args: String,
     /// Variables of the last main process whose names begin with `ETCD_`.
     pub env: BTreeMap<String, String>,
 }
 
 impl Unit {
+    pub fn words(&self) -> Vec<String> {
+        self.args.split_whitespace().map(String::from).collect()
+    }
+
     pub fn is_active(&self) -> bool {
         self.state == State::Active
     }
@@ -230,7 +234,7 @@ pub fn start(world: &mut World, name: &HostName, unit: &str, by_hand: bool) {
     let start = host.ticks();
     if let Some(entry) = host.units.get_mut(unit) {
         entry.start = start;
-        entry.args = args;
+        entry.args = args.join(" ");
         entry.env = env;
     }
     let run = can_exec(host, unit, &text).and_then(|program| {

@@ -5,8 +5,7 @@ use std::time::Duration;
 use banister::{
     actions::ActionProgress,
     cluster::HostName,
-    engine::Ending,
-    engine::{Event, Phase, confirm::Choice, event::Outcome},
+    engine::{Ending, Event, Phase, confirm::Choice, event::Outcome},
     inspect::{HostObserved, Ready, inspect_host, inspect_kube},
     practice::{Options, attempts::Attempt, checks::Check},
     training::drill::{Drill, Sign},
@@ -57,7 +56,7 @@ async fn compared(desk: &TestCluster) -> Matrix {
     for node in cluster.masters.target() {
         let mut host = inspect_host(cluster, node, &remote).await;
         if let Ok(seen) = &mut host.seen {
-            seen.kube = inspect_kube(cluster, node, &remote).await.unwrap();
+            seen.kube = inspect_kube(cluster, node, &remote).await.unwrap().map(Box::new);
         }
         hosts.push(host);
     }

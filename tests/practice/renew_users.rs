@@ -68,7 +68,7 @@ async fn static_pods_that_mount_a_renewed_file_restart_also_after_an_undo() {
     let desk = with_pods("kubeadm", &pods).await;
     desk.host("master02", |h| {
         let mut unit = h.units["kubelet"].clone();
-        (unit.loaded, unit.args) = (None, vec!["--config=/etc/kubernetes/admin.conf".into()]);
+        (unit.loaded, unit.args) = (None, "--config=/etc/kubernetes/admin.conf".into());
         h.units.insert("exporter".into(), unit);
     });
     let all = || pods.map(|[name, ..]| pids(&desk, name));

@@ -335,8 +335,8 @@ pub fn observed(blocked: bool) -> Observed {
                 ..Facts::default()
             },
             etcd: Some(match etcd {
-                Some(_) => live::etcd(last),
-                None => EtcdOnHost { unit, ..EtcdOnHost::default() },
+                Some(_) => live::etcd(last).into(),
+                None => EtcdOnHost { unit, ..EtcdOnHost::default() }.into(),
             }),
             certificates: live::etcd(last).certs.into_values().filter(|_| etcd.is_some()).collect(),
             ..HostSeen::default()

@@ -132,7 +132,7 @@ pub fn masters(troubled: bool) -> Vec<HostObserved> {
     };
     for (host, last) in hosts.iter_mut().zip([37, 38, 39]) {
         if let Ok(seen) = &mut host.seen {
-            seen.kube = Some(kube(last));
+            seen.kube = Some(kube(last).into());
         }
     }
     certs(&mut hosts, 0, &|c| *c = EtcdPair::ALL.map(|p| (p, on_disk(p, &[37, 38, 39, 40, 41]))).into());

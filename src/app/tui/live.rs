@@ -163,7 +163,7 @@ async fn inspect(cluster: &Cluster, remote: &Reader, node: &Node) -> HostObserve
     let remote = &remote.cached();
     let (mut host, kube) = tokio::join!(inspect_host(cluster, node, remote), inspect_kube(cluster, node, remote));
     match (&mut host.seen, kube) {
-        (Ok(seen), Ok(kube)) => seen.kube = kube,
+        (Ok(seen), Ok(kube)) => seen.kube = kube.map(Box::new),
         (Ok(_), Err(lost)) => host.seen = Err(lost),
         (Err(_), _) => {}
     }

@@ -172,7 +172,7 @@ fn check_initial_state(view: &View<'_>) {
     let is_new = |etcd: &EtcdOnHost| {
         etcd.flags.as_ref().is_some_and(|f| f.get("initial-cluster-state").is_some_and(|v| v == "new"))
     };
-    let on = view.current().filter(|(_, seen)| seen.etcd.as_ref().is_some_and(is_new));
+    let on = view.current().filter(|(_, seen)| seen.etcd.as_deref().is_some_and(is_new));
     let on = names(on.map(|(node, _)| &node.name));
     if on.is_empty() {
         return;

@@ -215,7 +215,7 @@ fn seen(cluster: &Cluster, node: &Node) -> HostSeen {
     };
     let ca_keys =
         if node.role == Role::Existing { vec![cluster.usual_layout().kube.issuing_ca_key()] } else { Vec::new() };
-    HostSeen { facts: facts(cluster, node), etcd, ca_keys, ..HostSeen::default() }
+    HostSeen { facts: facts(cluster, node), etcd: etcd.map(Box::new), ca_keys, ..HostSeen::default() }
 }
 
 fn facts(cluster: &Cluster, node: &Node) -> Facts {

@@ -77,7 +77,7 @@ impl Inspection<'_> {
             return Ok(seen);
         }
         if self.cluster.has_etcd(self.node) {
-            seen.etcd = Some(EtcdOnHost::read(self.remote, name, &self.layout().etcd, &seen.facts).await?);
+            seen.etcd = Some(EtcdOnHost::read(self.remote, name, &self.layout().etcd, &seen.facts).await?.into());
         }
         if matches!(role, Role::Existing | Role::Removed) {
             seen.kubelet = self.kubelet(&seen.facts).await?;
@@ -89,7 +89,7 @@ impl Inspection<'_> {
             let hosts = or_default(self.remote.on(name).lossy_text(Path::new(hosts_file::PATH)).await)?;
             seen.has_block_of_hosts =
                 hosts.is_some_and(|text| hosts_file::block_with(&text, self.node.address).is_some());
-            seen.kube = inspect_kube(self.cluster, self.node, self.remote).await?;
+            seen.kube = inspect_kube(self.cluster, self.node, self.remote).await?.map(Box::new);
             seen.calico_name = or_default(self.remote.on(name).lossy_text(Path::new(CALICO_NAME)).await)?;
         }
         Ok(seen)

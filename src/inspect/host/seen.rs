@@ -87,9 +87,9 @@ impl AsRef<HostName> for HostObserved {
 pub struct HostSeen {
     pub facts: Facts,
     /// `None` for workers.
-    pub etcd: Option<EtcdOnHost>,
+    pub etcd: Option<Box<EtcdOnHost>>,
     /// `None` unless [`inspect_kube`](super::inspect_kube) has found Kubernetes.
-    pub kube: Option<KubeOnHost>,
+    pub kube: Option<Box<KubeOnHost>>,
     /// Not read on new masters. On workers, only those that run.
     pub components: Components,
     /// Why they could not be read.

@@ -137,7 +137,7 @@ fn on_the_hosts(cluster: &Cluster, observed: &Observed) -> Rows {
         Some(n) => tr!("{n} entry" | "{n} entries" % n),
     };
     for (host, seen) in reached(observed) {
-        let etcd = seen.etcd.as_ref();
+        let etcd = seen.etcd.as_deref();
         rows.push(vec![
             host.name.to_string(),
             cluster.node(&host.name).and_then(kubelet).unwrap_or_else(dash),

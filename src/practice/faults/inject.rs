@@ -11,7 +11,7 @@ use crate::{
         files::{Entry, Kind},
         host::{Host, Power},
         kube::process::{self, Process},
-        units::{self, Exit, Unit},
+        units::{self, Exit},
         world::World,
     },
     remote::op::{Owner, UnitVerb},
@@ -127,7 +127,7 @@ impl Fault {
         let now = world.clock.now();
         match self {
             Self::KubeletName { .. }
-                if world.hosts.get(name).and_then(|h| h.units.get("kubelet")).is_some_and(Unit::is_active) =>
+                if world.hosts.get(name).and_then(|h| h.units.get("kubelet")).is_some_and(|unit| unit.is_active()) =>
             {
                 units::systemctl(world, name, UnitVerb::Restart, "kubelet");
             }

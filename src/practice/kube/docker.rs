@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use super::{nginx, process, proxy::Main};
 use crate::{
     cluster::HostName,
-    practice::{clock::epoch_ms, units::Unit, world::World},
+    practice::{clock::epoch_ms, world::World},
 };
 
 /// Time that `docker restart` takes, and time until nginx listens after it.
@@ -129,13 +129,13 @@ impl Container {
 
 /// Whether docker runs on a host.
 pub fn active(world: &World, host: &HostName) -> bool {
-    world.hosts.get(host).and_then(|h| h.units.get("docker")).is_some_and(Unit::is_active)
+    world.hosts.get(host).and_then(|h| h.units.get("docker")).is_some_and(|unit| unit.is_active())
 }
 
 /// Whether the runtime of a host's pods runs: docker, or containerd where there is no docker.
 pub fn runtime_active(world: &World, host: &HostName) -> bool {
     let units = world.hosts.get(host).map(|h| &h.units);
-    units.and_then(|units| units.get("docker").or_else(|| units.get("containerd"))).is_some_and(Unit::is_active)
+    units.and_then(|units| units.get("docker").or_else(|| units.get("containerd"))).is_some_and(|unit| unit.is_active())
 }
 
 /// Whether the proxy of a host reaches no master, so that its kubelet cannot reach the API.

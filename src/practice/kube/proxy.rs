@@ -37,8 +37,8 @@ fn start(world: &mut World, host: &HostName, conf: PathBuf, main: Main) -> Resul
 
 pub(super) fn start_unit(world: &mut World, host: &HostName, unit: &str, program: &str) -> Result<(), String> {
     let Some(state) = world.hosts.get(host).and_then(|host| host.units.get(unit)) else { return Ok(()) };
-    let conf = state.args.iter().skip_while(|word| *word != "-c").nth(1).map_or(CONF, String::as_str).into();
-    let main = Main { pid: state.pid, unit: Some(unit.into()), executable: program.into(), args: state.args.clone() };
+    let conf = state.args.split_whitespace().skip_while(|word| *word != "-c").nth(1).unwrap_or(CONF).into();
+    let main = Main { pid: state.pid, unit: Some(unit.into()), executable: program.into(), args: state.words() };
     start(world, host, conf, main)
 }
 

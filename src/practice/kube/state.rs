@@ -79,7 +79,7 @@ pub fn started(world: &mut World, host: &HostName, unit: &str, text: &str, progr
         }
         Some("dockerd") => docker::restart(world, host),
         Some(name) if process::CONTROL_PLANE.contains(&name) => {
-            let Some(args) = world.hosts.get(host).and_then(|h| h.units.get(unit)).map(|unit| unit.args.clone()) else {
+            let Some(args) = world.hosts.get(host).and_then(|h| h.units.get(unit)).map(|unit| unit.words()) else {
                 return Ok(());
             };
             let command = [vec![program.to_owned()], args].concat();
@@ -96,7 +96,8 @@ pub fn started(world: &mut World, host: &HostName, unit: &str, text: &str, progr
 
 /// kube-proxy only reads its configuration, and the kubeconfig that this names.
 fn check_kube_proxy(host: &Host, unit: &str) -> Result<(), String> {
-    let Some(path) = host.units.get(unit).and_then(|unit| flag(&unit.args, "config")) else { return Ok(()) };
+    let args = host.units.get(unit).map(|unit| unit.words()).unwrap_or_default();
+    let Some(path) = flag(&args, "config") else { return Ok(()) };
     let config: serde_json::Value =
         serde_yaml::from_slice(&host.files.open(path.as_ref())?).map_err(|e| e.to_string())?;
     config["clientConnection"]["kubeconfig"].as_str().map_or(Ok(()), |path| host.files.open(path.as_ref()).map(drop))

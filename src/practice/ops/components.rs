@@ -31,7 +31,7 @@ pub fn list(world: &World, name: &HostName, programs: &[Program]) -> Done {
                 start: state.start,
                 cgroup: format!("/system.slice/{unit}.service"),
                 ports: ports(world, name, unit, program),
-                args: [&[path.to_owned()][..], &state.args].concat(),
+                args: [&[path.to_owned()][..], &state.words()].concat(),
                 env: if program == Program::Etcd { state.env.clone() } else { BTreeMap::new() },
                 started_in: None,
             });

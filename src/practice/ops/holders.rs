@@ -43,7 +43,7 @@ pub fn list(world: &World, host: &Host, files: &[PathBuf]) -> Done {
         }
     }
     for (name, unit) in host.units.iter().filter(|(_, unit)| unit.is_active()) {
-        let is_named = |file: &&PathBuf| unit.args.iter().any(|arg| arg.contains(&*file.to_string_lossy()));
+        let is_named = |file: &&PathBuf| unit.args.contains(&*file.to_string_lossy());
         for file in files.iter().filter(is_named) {
             let _ = writeln!(out, "process {} {} {name:.15}", unit.pid, unit.start);
             let _ = writeln!(out, "cgroup /system.slice/{name}.service\nhas {}", file.display());

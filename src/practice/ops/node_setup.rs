@@ -6,11 +6,7 @@ use std::fmt::Write as _;
 use super::{Done, look, sh};
 use crate::{
     cluster::HostName,
-    practice::{
-        host::Host,
-        units::{self, Unit},
-        world::World,
-    },
+    practice::{host::Host, units, world::World},
     remote::{
         op::Runtime,
         script::node_setup::{PROGRAMS, SYSCTLS},
@@ -34,7 +30,7 @@ pub fn read(world: &World, host: &Host, runtime: &Runtime, images: &[String]) ->
     if !units::file(host, "kubelet").is_some_and(|(_, text)| text.contains("kubeadm-flags")) {
         add("problem", "no-unit");
     }
-    if runtime.unit().and_then(|unit| host.units.get(unit)).is_some_and(Unit::is_active) {
+    if runtime.unit().and_then(|unit| host.units.get(unit)).is_some_and(|unit| unit.is_active()) {
         let is_systemd = file("/etc/containerd/config.toml").contains("SystemdCgroup = true");
         add("driver", if is_systemd { "systemd" } else { "cgroupfs" });
         let is_missing = |image: &&String| world.kube.missing_images.contains(&(host.name.clone(), (*image).clone()));

@@ -6,7 +6,6 @@ use crate::{
     practice::{
         host::Host,
         kube::{calico::Agent, docker, process},
-        units::Unit,
         world::World,
     },
     remote::script::pod_log::StaticContainer,
@@ -15,7 +14,7 @@ use crate::{
 /// If no runtime runs, there is nothing to stop, and this is not an error.
 pub fn stop_all(world: &mut World, name: &HostName) {
     let containerd = world.hosts.get(name).and_then(|host| host.units.get("containerd"));
-    if docker::active(world, name) || containerd.is_some_and(Unit::is_active) {
+    if docker::active(world, name) || containerd.is_some_and(|unit| unit.is_active()) {
         process::killed(world, name);
         let agents = world.kube.stores.values_mut().flat_map(|s| s.agents.values_mut());
         agents.filter(|a| &a.host == name).for_each(Agent::stop);

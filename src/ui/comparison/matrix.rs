@@ -192,7 +192,7 @@ fn kubernetes(seen: &[Option<&HostSeen>]) -> Vec<Row> {
 
 /// Rows for manifest files that differ: missing on some masters, or without a pod.
 fn manifest_files(seen: &[Option<&HostSeen>]) -> Vec<Row> {
-    let kubes: Vec<Option<&KubeOnHost>> = seen.iter().map(|s| s.as_ref()?.kube.as_ref()).collect();
+    let kubes: Vec<Option<&KubeOnHost>> = seen.iter().map(|s| s.as_ref()?.kube.as_deref()).collect();
     let names: BTreeSet<&String> = kubes.iter().flatten().flat_map(|k| k.manifests.files.keys()).collect();
     let words = words("manifest-file");
     let row = |name: &String| {
@@ -219,7 +219,7 @@ fn twice(component: Program, seen: &[Option<&HostSeen>]) -> Option<Row> {
 
 /// Data about etcd, if it is installed on the host.
 fn installed(seen: &HostSeen) -> Option<&crate::inspect::EtcdOnHost> {
-    seen.etcd.as_ref().filter(|e| e.version.is_some() || e.flags.is_some())
+    seen.etcd.as_deref().filter(|e| e.version.is_some() || e.flags.is_some())
 }
 
 fn fingerprint(cert: &CertOnDisk, of: impl Fn(&crate::pki::CertInfo) -> &String) -> String {
@@ -316,7 +316,7 @@ mod tests {
         let pod = crate::inspect::StaticPod { component: "kube-apiserver".into(), ..Default::default() };
         let files = manifests.iter().map(|name| ((*name).to_owned(), Ok(pod.clone())));
         let manifests = crate::inspect::Manifests { dir: "/m".into(), files: files.collect() };
-        HostSeen { kube: Some(KubeOnHost { manifests, ..KubeOnHost::default() }), ..HostSeen::default() }
+        HostSeen { kube: Some(KubeOnHost { manifests, ..KubeOnHost::default() }.into()), ..HostSeen::default() }
     }
 
     #[test]

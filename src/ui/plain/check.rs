@@ -60,7 +60,7 @@ fn describe_host(host: &HostObserved) -> String {
         "{os}, clock {clock} ms{etcd}",
         os = seen.facts.os,
         clock = format_args!("{:+}", seen.facts.clock_offset_ms),
-        etcd = seen.etcd.as_ref().and_then(describe_etcd).unwrap_or_default()
+        etcd = seen.etcd.as_deref().and_then(describe_etcd).unwrap_or_default()
     );
     format!("{}: {facts}", host.name)
 }

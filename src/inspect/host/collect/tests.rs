@@ -100,7 +100,7 @@ const PKI: &[(&str, &str)] = &[
 
 async fn etcd_on_master01(hosts: Hosts) -> EtcdOnHost {
     let cluster = base::cluster();
-    inspect_host(&cluster, &cluster.masters.keep[0], &Reader::new(Arc::new(hosts))).await.seen.unwrap().etcd.unwrap()
+    *inspect_host(&cluster, &cluster.masters.keep[0], &Reader::new(Arc::new(hosts))).await.seen.unwrap().etcd.unwrap()
 }
 
 #[tokio::test]
