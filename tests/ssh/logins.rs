@@ -303,6 +303,27 @@ async fn a_bastion_is_checked_the_same_way_and_shared() {
     assert_eq!(bastion.seen.logins(), 2);
 }
 
+/// A real sshd can often open only 1024 files.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "501 logins at once need an idle machine; tests/lab/run --all-faults"]
+async fn at_most_500_hosts_share_a_login_on_their_bastion() {
+    let mut desk = TestCluster::new();
+    let bastion = Host::start(desk.character()).await;
+    let host = Host::start(desk.character()).await;
+    for number in 0..501 {
+        desk.add(&format!("m{number}"), &host);
+    }
+    desk.know(&host);
+    desk.know(&bastion);
+    desk.cluster.ssh.jump = Some(format!("ann@127.0.0.1:{}", bastion.address().port()));
+
+    let (remote, _) = desk.remote(Person::default());
+    for (_, result) in remote.connect_all().await {
+        result.unwrap();
+    }
+    assert_eq!((host.seen.logins(), bastion.seen.logins()), (501, 2));
+}
+
 #[tokio::test]
 async fn a_nodes_own_settings_hold_for_it_alone() {
     let mut desk = TestCluster::new();
