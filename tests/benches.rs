@@ -4,6 +4,7 @@
 
 #[expect(dead_code, reason = "the tests use all of it")]
 mod support {
+    pub mod binary;
     pub mod fixtures;
     pub mod harness;
     pub mod live;

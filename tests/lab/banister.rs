@@ -8,9 +8,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+pub use super::binary::BINARY;
 use super::hosts::say;
-
-pub const BINARY: &str = env!("CARGO_BIN_EXE_banister");
 
 /// Chapters 1 and 2 without a screen; the risk comes last.
 pub const ADD: [&str; 5] = ["apply", "--stop-after", "etcd", "--no-tui", "--auto-approve"];

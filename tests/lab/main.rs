@@ -6,6 +6,8 @@
 mod backup;
 mod banister;
 mod bar;
+#[path = "../support/binary.rs"]
+mod binary;
 mod causes;
 mod conformance;
 mod defrag;

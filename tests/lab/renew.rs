@@ -26,6 +26,8 @@ END"#;
 
 pub const KUBECTL: &str = "kubectl --kubeconfig /etc/kubernetes/admin.conf --request-timeout 5s";
 
+pub const RENEW_ALL: [&str; 5] = ["renew", "--all", "--no-tui", "--auto-approve", "all"];
+
 /// The only image without a special purpose.
 pub const PAUSE: &str =
     "$(grep -ho '[a-z0-9.]*/pause:[0-9.]*' /etc/kubernetes/kubelet /etc/containerd/config.toml | head -n 1)";

@@ -15,7 +15,7 @@ use banister::{
 };
 use tokio::sync::mpsc;
 
-use crate::support::{harness::TestCluster, terminal::banister};
+use crate::support::{binary::BINARY, harness::TestCluster};
 
 const SIZES: [usize; 3] = [100, 1000, 5000];
 const IN_BATCHES: [&str; 3] = ["calico.endpoints", "calico.pods", "workers.nginx"];
@@ -23,7 +23,7 @@ const IN_BATCHES: [&str; 3] = ["calico.endpoints", "calico.pods", "workers.nginx
 /// Runs the program, and prints its time and its peak of memory.
 fn run(name: &str, home: &Path, args: &[&str], code: i32) {
     let began = Instant::now();
-    let mut child = Command::new(banister())
+    let mut child = Command::new(BINARY)
         .args(args)
         .envs([("XDG_STATE_HOME", home), ("XDG_DATA_HOME", home)])
         .stdout(Stdio::piped())

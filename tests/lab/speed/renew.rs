@@ -4,10 +4,10 @@ use super::ratio::{report, time_of};
 use crate::{
     hosts::Lab,
     masters::{self, UNDO},
+    renew::RENEW_ALL,
 };
 
 const CLUSTER: [&str; 5] = ["--kubeadm", "--bare", "0", "--workers", "1"];
-const RENEW: [&str; 5] = ["renew", "--all", "--no-tui", "--auto-approve", "all"];
 
 #[test]
 #[ignore = "a benchmark; tests/lab/run --all-faults"]
@@ -15,7 +15,7 @@ fn an_expired_cluster_is_renewed() {
     let lab = Lab::fresh(&CLUSTER);
     let operator = masters::operator(&lab);
     lab.lab(["expire"]);
-    let renewal = operator.desk.run(&RENEW, "prod".as_ref()).with_code(0).took;
+    let renewal = operator.desk.run(&RENEW_ALL, "prod".as_ref()).with_code(0).took;
     lab.check(3);
     drop(lab);
 
@@ -30,7 +30,7 @@ fn an_expired_cluster_is_renewed() {
 fn a_renewal_is_undone() {
     let lab = Lab::fresh(&CLUSTER);
     let operator = masters::operator(&lab);
-    let renewal = operator.desk.run(&RENEW, "prod".as_ref()).with_code(0).took;
+    let renewal = operator.desk.run(&RENEW_ALL, "prod".as_ref()).with_code(0).took;
     let undo = operator.desk.run(&UNDO, "prod".as_ref()).with_code(0).took;
     lab.check(3);
     report("undo of a renewal", undo, renewal, 1.0);

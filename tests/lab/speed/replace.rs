@@ -27,6 +27,13 @@ fn after_the_death(replace: fn(&Lab, &Operator) -> Duration) -> Duration {
     // A write succeeds when etcd has a leader again.
     let write = format!("{KUBECTL} annotate --overwrite namespace default outage=yes");
     lab.on("master02", &format!("for _ in $(seq 30); do {write} && exit; done"));
+    // No operator begins within the 15 s that the controllers need for a new leader.
+    let leader =
+        format!("{KUBECTL} -n kube-system get lease kube-controller-manager -o jsonpath={{.spec.holderIdentity}}");
+    lab.on(
+        "master02",
+        &format!("for _ in $(seq 120); do {leader} | grep 'master0[23]' && exit; sleep 0.5; done; false"),
+    );
     let took = replace(&lab, &operator);
     lab.check_masters(&["master02", "master03", "master04"]);
     took
