@@ -1,4 +1,4 @@
-//! Rules for the project's own files: modules, words, translations, snapshots, docs.
+//! Rules for the project's own files: modules, translations, snapshots, docs.
 
 mod catalog;
 mod choice;
@@ -10,4 +10,3 @@ mod snapshots;
 mod texts;
 mod translations;
 mod tree;
-mod words;
