@@ -2616,12 +2616,154 @@ kubeadm.files:
         why: >-
           这样新 master 的证书来自另一个 CA，其他 master 都不接受。所以 banister 先检查所有共用文件。
 
+host.accounts:
+  expected_seconds: 3
+  en:
+    title: Create accounts on {host}
+    what: >-
+      Creates the users and groups that own the copied files. They are system accounts that cannot log in.
+    why: >-
+      The same ID can belong to a different account on each host. Files therefore get their owners by name, and these
+      accounts must exist first.
+    runbook: >-
+      The runbook creates only the user of etcd.
+    undo:
+      short: removes these users and groups
+      until: as long as the host is not a master
+      cost: removes these users and groups
+  zh:
+    title: 在 {host} 上创建账号
+    what: >-
+      创建所复制文件的属主和属组。它们是无法登录的系统账号。
+    why: >-
+      同一个 ID 在不同主机上可能属于不同的账号。因此文件属主按名称映射，这些账号必须先存在。
+    runbook: >-
+      手册只创建 etcd 用户。
+    undo:
+      short: 删除这些用户和用户组
+      until: 该主机成为 master 之前
+      cost: 删除这些用户和用户组
+  questions:
+    host-accounts:
+      answer: fixed
+      en:
+        ask: Why does a copied file get its owner by name?
+        choices:
+          - The same ID can belong to a different user on the new host
+          - kubelet rejects numeric owners
+          - SSH cannot transfer IDs
+        why: >-
+          A user who owns the directory of the manifests can start any static pod.
+      zh:
+        ask: 为什么按名称设置所复制文件的属主？
+        choices:
+          - 同一个 ID 在新主机上可能属于另一个用户
+          - kubelet 不接受数字属主
+          - SSH 无法传输 ID
+        why: >-
+          拥有清单目录的用户可以启动任意静态 Pod。
+
+host.lookups:
+  expected_seconds: 3
+  en:
+    title: Add host names on {host}
+    what: >-
+      Adds the names of registries, endpoints and webhooks to /etc/hosts. Their addresses come from the same file on an
+      existing master.
+    why: >-
+      The copied settings use these names. Without them, the new host could not pull images or call webhooks.
+    runbook: >-
+      The runbook assumes that all names resolve.
+    undo:
+      short: restores /etc/hosts
+      until: as long as the host is not a master
+      cost: restores /etc/hosts
+  zh:
+    title: 在 {host} 上添加域名解析
+    what: >-
+      把镜像仓库、访问端点和 webhook 的域名加入 /etc/hosts。地址取自现有 master 上的同一文件。
+    why: >-
+      复制的配置会用到这些域名。缺少它们时，新主机无法拉取镜像或调用 webhook。
+    runbook: >-
+      手册假定所有域名都能解析。
+    undo:
+      short: 恢复 /etc/hosts
+      until: 该主机成为 master 之前
+      cost: 恢复 /etc/hosts
+  questions:
+    host-lookups:
+      answer: fixed
+      en:
+        ask: Which names are copied from /etc/hosts?
+        choices:
+          - Those that the settings use
+          - All of them
+          - Only those of the workers
+        why: >-
+          The other lines can describe the existing master itself.
+      zh:
+        ask: 会从 /etc/hosts 复制哪些域名？
+        choices:
+          - 配置中用到的域名
+          - 全部域名
+          - 只有 worker 的域名
+        why: >-
+          其他记录可能只适用于现有 master 自身。
+
+host.inputs:
+  expected_seconds: 3
+  en:
+    title: Copy extra files to {host}
+    what: >-
+      Copies the files that the control plane reads outside of its usual directories. Directories for logs are created
+      empty.
+    why: >-
+      An apiserver does not start if a file such as its audit policy is missing. These files are copied before etcd changes,
+      so a failure does not affect the cluster.
+    runbook: >-
+      The runbook copies only the usual directories.
+    undo:
+      short: removes or restores these files
+      until: as long as the host is not a master
+      cost: removes or restores these files
+  zh:
+    title: 向 {host} 复制额外文件
+    what: >-
+      复制控制平面在常规目录之外读取的文件。日志目录只创建空目录。
+    why: >-
+      缺少审计策略等文件时，apiserver 无法启动。这些文件在变更 etcd 之前复制，因此失败不会影响集群。
+    runbook: >-
+      手册只复制常规目录。
+    undo:
+      short: 删除或恢复这些文件
+      until: 该主机成为 master 之前
+      cost: 删除或恢复这些文件
+  questions:
+    host-inputs:
+      answer: fixed
+      en:
+        ask: What is copied if the audit policy and the audit log share a directory?
+        choices:
+          - Only the policy
+          - Both files
+          - Neither file
+        why: >-
+          The apiserver reads the policy, and each master writes its own log.
+      zh:
+        ask: 审计策略和审计日志在同一目录时，会复制什么？
+        choices:
+          - 只复制策略
+          - 两个文件都复制
+          - 都不复制
+        why: >-
+          apiserver 读取策略，而每个 master 各自写日志。
+
 kubeadm.images:
   expected_seconds: 60
   en:
     title: Pull images on {host}
     what: >-
-      Pulls the missing images of the static pods and of the sandbox. They are the same as on the existing masters.
+      Pulls the missing images of the static pods, kube-proxy and the sandbox. They are the same as on the existing masters.
     why: >-
       Without its images, a new master cannot start. This step comes first, so that such a host gets no keys, and no member
       is added or removed for it.
@@ -2634,7 +2776,7 @@ kubeadm.images:
   zh:
     title: 在 {host} 上拉取镜像
     what: >-
-      拉取静态 Pod 和 sandbox 缺少的镜像。它们与现有 master 上的相同。
+      拉取静态 Pod、kube-proxy 和 sandbox 缺少的镜像。它们与现有 master 上的相同。
     why: >-
       没有镜像，新 master 无法启动。这一步最先执行，这样此类主机不会得到密钥，也不会为它添加或移除成员。
     runbook: >-

@@ -1,6 +1,6 @@
 //! Edits the block of a cluster's hosts in `/etc/hosts`. It is between two comments with the words BEGIN and END.
 
-use std::{net::IpAddr, ops::Range};
+use std::{collections::BTreeSet, net::IpAddr, ops::Range};
 
 use super::roster::{Listed, Roster};
 
@@ -12,6 +12,17 @@ fn address_in(line: &str) -> Option<IpAddr> {
 
 fn names_in(line: &str) -> impl Iterator<Item = &str> {
     line.split_whitespace().skip(1).take_while(|word| !word.starts_with('#'))
+}
+
+/// All names in the file, in lowercase.
+pub fn names(text: &str) -> BTreeSet<String> {
+    text.lines().filter(|line| address_in(line).is_some()).flat_map(names_in).map(str::to_ascii_lowercase).collect()
+}
+
+/// The addresses that the file gives to a name.
+pub fn addresses_of(text: &str, name: &str) -> Vec<IpAddr> {
+    let lines = text.lines().filter(|line| names_in(line).any(|listed| listed.eq_ignore_ascii_case(name)));
+    lines.filter_map(address_in).collect()
 }
 
 /// The place of the first block that has this address, with both comments.

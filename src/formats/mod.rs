@@ -9,6 +9,7 @@ pub mod etcd_member;
 pub mod etcd_pod;
 pub mod etcd_yaml;
 pub mod flags;
+pub mod host_names;
 pub mod hosts_file;
 pub mod kubeadm_config;
 pub mod kubeadm_lists;

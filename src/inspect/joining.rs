@@ -11,6 +11,7 @@ use super::{
     Observed,
     host::Presence,
     kubeadm::{Settings, Setup, SetupReader, shared_files, shared_names},
+    prerequisites::Prerequisites,
     read_running,
 };
 use crate::{
@@ -45,6 +46,8 @@ pub struct Joining {
     pub hosts: BTreeMap<HostName, Result<NewMaster, RemoteError>>,
     /// `Ok(None)` if the cluster has none. `None` if no master joins with kubeadm.
     pub settings: Option<Result<Option<Settings>, String>>,
+    /// What each new master or etcd host lacks for the files that it gets.
+    pub prerequisites: BTreeMap<HostName, Prerequisites>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -100,7 +103,7 @@ pub(super) async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed
     let known = settings.as_ref().and_then(|read| read.as_ref().ok()?.as_ref());
     let reader = JoinReader { cluster, remote, observed, api, existing, settings: known };
     let hosts = join_all(new.iter().map(|node| reader.new_master(node))).await;
-    Joining { hosts: new.iter().map(|node| node.name.clone()).zip(hosts).collect(), settings }
+    Joining { hosts: new.iter().map(|node| node.name.clone()).zip(hosts).collect(), settings, ..Joining::default() }
 }
 
 struct JoinReader<'a> {
@@ -223,7 +226,7 @@ impl JoinReader<'_> {
         let Self { cluster, remote, observed, .. } = *self;
         let source = self.existing[0];
         let names = ["kubeadm", "kubelet"];
-        let setup = SetupReader { cluster, remote, observed, settings, source };
+        let setup = SetupReader { cluster, remote, observed, api: self.api, settings, source };
         let (programs, source_programs, missing_keys, setup) = tokio::try_join!(
             remote.on(&node.name).programs(&names),
             remote.on(&source.name).programs(&names),

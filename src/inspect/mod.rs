@@ -27,6 +27,7 @@ mod owner;
 mod parallel;
 pub mod parity;
 mod preflight;
+pub mod prerequisites;
 pub mod protection;
 pub mod rebuild;
 mod requests;

@@ -54,6 +54,15 @@ impl Observed {
         member_of(cluster, self.etcd.as_ref().ok()?, node)
     }
 
+    /// The host that files are copied from. With kubeadm, that is the master most like the others. Otherwise it is the
+    /// first host with a healthy etcd member, or else the first one that was reachable.
+    pub fn source_among<'c>(&self, cluster: &Cluster, hosts: &'c [Node]) -> Option<&'c Node> {
+        hosts.iter().filter(|node| self.host(&node.name).is_some()).min_by_key(|node| {
+            let is_model = self.parity.model.as_ref() == Some(&node.name);
+            (!is_model, !self.member(cluster, node).is_some_and(Member::healthy))
+        })
+    }
+
     /// Whether the cluster still has a master or an etcd host: its member, or with an external etcd a master's node.
     pub fn is_part(&self, cluster: &Cluster, node: &Node) -> bool {
         if cluster.has_etcd(node) {

@@ -18,7 +18,7 @@ use super::{
     nodes::{Ready, apiservers, read_nodes},
     outage::{self, ApiState},
     parity::{self, Parity},
-    pending_requests, side_by_side,
+    pending_requests, prerequisites, side_by_side,
 };
 use crate::{
     cluster::{Cluster, HostName, Role},
@@ -89,6 +89,7 @@ pub async fn preflight(
     observed.endpoints = Box::pin(endpoints.tested(cluster, remote, &observed, last.as_ref())).await;
     observed.joining = Box::pin(joining::read(cluster, remote, &observed, last.as_ref())).await;
     observed.parity = Box::pin(parity::read(cluster, remote, &observed, last.as_ref())).await;
+    observed.joining.prerequisites = Box::pin(prerequisites::read(cluster, remote, &observed, last.as_ref())).await;
     read_proxies(cluster, remote, &mut observed).await;
     let now = jiff::Timestamp::now().as_second();
     // Thousands of hosts take longer than a Lease lasts. So each keeps the age that it had when it was read.

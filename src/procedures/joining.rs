@@ -84,13 +84,24 @@ fn start_balancers(cx: &Arc<Ctx>, list: MasterList) -> Vec<SharedStep> {
 }
 
 /// Comes before all other changes: a host that cannot get its images must get no keys, and must not replace a member.
-pub(super) fn pull_images(cx: &Arc<Ctx>) -> Vec<SharedStep> {
+pub(super) fn meet_prerequisites(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     let mut steps = Vec::new();
+    let hosts =
+        cx.cluster.new_hosts().filter_map(|node| Some((node, cx.observed.joining.prerequisites.get(&node.name)?)));
+    for (node, lacking) in hosts.clone() {
+        steps.extend(host::accounts::CreateAccounts::of(&lacking.accounts).map(|create| on_host(cx, node, create)));
+        if !lacking.hosts_entries.is_empty() {
+            steps.push(on_host(cx, node, host::lookups::AddHostsEntries(lacking.hosts_entries.clone())));
+        }
+    }
     for node in &cx.cluster.masters.add {
         if kubeadm::programs::CopyPrograms::is_needed(cx, node) {
             steps.push(on_host(cx, node, kubeadm::programs::CopyPrograms));
         }
         steps.extend(kubeadm::images::PullImages::of(cx, node).map(|pull| on_host(cx, node, pull)));
+    }
+    for (node, _) in hosts.filter(|(_, lacking)| lacking.has_extras) {
+        steps.push(on_host(cx, node, host::inputs::CopyInputs));
     }
     steps
 }

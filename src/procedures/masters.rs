@@ -43,7 +43,7 @@ fn without_change(cx: &Arc<Ctx>) -> Vec<SharedStep> {
 fn adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     [
         back_up(cx),
-        joining::pull_images(cx),
+        joining::meet_prerequisites(cx),
         external_etcd::change(cx),
         set_endpoint(cx),
         add(cx),
@@ -59,7 +59,7 @@ fn removing_and_adding(cx: &Arc<Ctx>) -> Vec<SharedStep> {
     let later = &Arc::new(cx.after_adding());
     [
         back_up(cx),
-        joining::pull_images(cx),
+        joining::meet_prerequisites(cx),
         external_etcd::change(cx),
         set_endpoint(cx),
         vec![on_cluster(cx, Kubeconfigs)],
@@ -275,6 +275,9 @@ const PHASES: &[KindsOfPhase] = &[
     KindsOfPhase {
         phase: Phase::ETCD,
         kinds: &[
+            &host::accounts::ABOUT,
+            &host::lookups::ABOUT,
+            &host::inputs::ABOUT,
             &kubeadm::programs::ABOUT,
             &kubeadm::images::ABOUT,
             &host::prepare::ABOUT,

@@ -3,10 +3,13 @@
 
 use crate::{
     engine::{About, Phase, PhasedStep},
-    steps::{Ctx, clients, kubeadm, verify},
+    steps::{Ctx, clients, host, kubeadm, verify},
 };
 
-const PREPARING: [&About; 5] = [
+const PREPARING: [&About; 8] = [
+    &host::accounts::ABOUT,
+    &host::lookups::ABOUT,
+    &host::inputs::ABOUT,
     &kubeadm::programs::ABOUT,
     &kubeadm::images::ABOUT,
     &kubeadm::endpoint::ABOUT,

@@ -26,6 +26,7 @@ use crate::{
     remote::Reader,
     steps::{
         Ctx,
+        host::accounts,
         kubeadm::images,
         rebuild::{balancers, files, host},
         step::on_host,
@@ -36,7 +37,7 @@ const REBUILD: Phase = Restore::PHASES[0].titled(mark!("Rebuild"));
 
 const PHASES: &[KindsOfPhase] = &[KindsOfPhase {
     phase: REBUILD,
-    kinds: &[&host::ABOUT, &images::ABOUT, &files::FILES, &balancers::ABOUT, &files::MANIFESTS],
+    kinds: &[&host::ABOUT, &images::ABOUT, &accounts::ABOUT, &files::FILES, &balancers::ABOUT, &files::MANIFESTS],
 }];
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -92,8 +93,9 @@ impl Procedure for Rebuild {
                 node,
                 images::PullImages { runtime: master.kubelet.runtime.clone(), images: master.images.clone() },
             ),
-            on_host(cx, node, files::WriteFiles(master.clone())),
         ];
+        steps.extend(accounts::CreateAccounts::of(&master.accounts).map(|create| on_host(cx, node, create)));
+        steps.push(on_host(cx, node, files::WriteFiles(master.clone())));
         if !master.old.balancers.is_empty() {
             steps.push(on_host(cx, node, balancers::StartBalancers(master.clone())));
         }

@@ -19,6 +19,7 @@ use super::{
     op::Balancer,
     op::Runtime,
     script::{
+        accounts::{self, HostAccount},
         balancer::{Address, parse_addresses},
         databases::{self, DatabaseFile},
         etcd_version, facts,
@@ -292,6 +293,27 @@ impl HostReader<'_> {
     pub async fn has_user(self, name: &str) -> Result<bool> {
         let users = self.need_bytes(Path::new("/etc/passwd")).await?;
         Ok(String::from_utf8_lossy(&users).lines().any(|line| line.split(':').next() == Some(name)))
+    }
+
+    /// The users and groups that have one of these names or IDs, including those of a directory service.
+    pub async fn accounts(self, keys: Vec<String>) -> Result<Vec<HostAccount>> {
+        if keys.is_empty() {
+            return Ok(Vec::new());
+        }
+        let look = Look::Accounts { keys };
+        accounts::parse(&self.ok(&look).await?.text()).ok_or_else(|| self.incomplete(&look))
+    }
+
+    /// See [`Look::Owners`].
+    pub async fn owners(
+        self,
+        paths: Vec<PathBuf>,
+        trees: Vec<PathBuf>,
+        except: Vec<PathBuf>,
+    ) -> Result<Vec<HostAccount>> {
+        let look = Look::Owners { paths, trees, except };
+        let owners = accounts::parse(&self.ok(&look).await?.text());
+        owners.filter(|owners| !owners.is_empty()).ok_or_else(|| self.incomplete(&look))
     }
 
     /// Addresses that a name has for this host.

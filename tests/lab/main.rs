@@ -22,6 +22,7 @@ mod kubernetes;
 mod large;
 mod masters;
 mod matrix;
+mod new_host;
 mod parts;
 mod reader;
 mod renew;

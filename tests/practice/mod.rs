@@ -31,6 +31,7 @@ mod new_host;
 mod others;
 mod outages;
 mod parity;
+mod prerequisites;
 mod procedures;
 mod questions;
 mod rebuild;

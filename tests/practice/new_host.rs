@@ -7,10 +7,12 @@ use banister::{
     practice::{Fault, units},
     remote::op::UnitVerb,
 };
+use serde_json::json;
 
 use super::{
     joining::{add_flag, blocker, edit, lay},
     matrix::in_still_time,
+    parity::lay_on_all,
 };
 use crate::support::harness::TestCluster;
 
@@ -73,11 +75,47 @@ fn an_empty_host_gets_all_commands_at_once() {
         for program in ["bin/kubeadm", "bin/kubelet", "bin/crictl", "local/bin/containerd"] {
             desk.practice.remove_file(&format!("{NEW}:/usr/{program}")).unwrap();
         }
+        lay_on_all(&desk, "/etc/containerd/config.toml", "sandbox = 'example.com/pause:3'");
+        let spec = |image: &str| json!({ "containers": [{ "name": "main", "image": image }], "initContainers": [{ "image": format!("{image}-init") }] });
+        let agent = json!({ "metadata": { "name": "agent" }, "spec": spec("example.com/agent:1") });
+        lay_on_all(&desk, "/etc/kubernetes/manifests/agent.json", &agent.to_string());
+        desk.practice.with(|world| {
+            let proxy = json!({ "spec": { "template": { "spec": spec("example.com/kube-proxy:1") } } });
+            for store in world.kube.stores.values_mut() {
+                store.put("/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy", proxy.clone(), 0, "");
+            }
+        });
         let said = blocker(&desk, Code::KubeadmPrograms).await;
-        for words in ["kubelet is not installed", "containerd is not installed", "install -y containerd", IMAGE] {
+        assert!(!said.contains("install -y containerd"), "{said}");
+        for words in [
+            "kubelet is not installed",
+            "containerd is not installed (master01 has 2.2.10)",
+            "-- usr/local/bin/containerd",
+            "-- etc/containerd",
+            IMAGE,
+            "example.com/pause:3",
+            "example.com/kube-proxy:1",
+            "example.com/agent:1-init",
+        ] {
             assert!(said.contains(words), "{said}");
         }
         assert_eq!(said.matches("'kubeadm=1.36.3-*'").count(), 1, "{said}");
+    });
+}
+
+#[test]
+fn an_older_runtime_is_named_and_gets_the_pause_image_that_the_masters_have() {
+    in_still_time(async {
+        let desk = TestCluster::new("kubeadm");
+        edit(&desk, &[NEW], "/usr/local/bin/containerd", "v2.2.10", "1.6.20~ds1");
+        lay_on_all(&desk, "/etc/containerd/config.toml", "sandbox = 'example.com/pause:3.10'");
+        lay(&desk, NEW, "/etc/containerd/config.toml", "sandbox = 'example.com/pause:3.6'");
+        desk.practice
+            .with(|world| world.kube.missing_images.insert((HostName::new(NEW), "example.com/pause:3.6".into())));
+        let said = blocker(&desk, Code::HostSetup).await;
+        for words in ["containerd is 1.6.20, but 2.2.10 on master01", "export - example.com/pause:3.10 |"] {
+            assert!(said.contains(words), "{said}");
+        }
     });
 }
 

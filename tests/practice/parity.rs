@@ -22,7 +22,7 @@ const ENCRYPTION: &str = "/etc/kubernetes/enc/enc.yaml";
 const KEY: &str = "b25seS1mb3ItcHJhY3RpY2UtMDEyMzQ1Njc4OWFiY2Q=";
 const KUBELET: &str = "/var/lib/kubelet/config.yaml";
 
-fn read(desk: &TestCluster, host: &str, path: &str) -> Option<String> {
+pub fn read(desk: &TestCluster, host: &str, path: &str) -> Option<String> {
     desk.practice.read_text(&format!("{host}:{path}")).ok()
 }
 
@@ -31,13 +31,13 @@ fn mode(desk: &TestCluster, path: &str) -> Option<u32> {
 }
 
 /// Writes a file on the existing masters, with their own names and addresses.
-fn lay_on_all(desk: &TestCluster, path: &str, text: &str) {
+pub fn lay_on_all(desk: &TestCluster, path: &str, text: &str) {
     for (host, number) in MASTERS.into_iter().zip(37..) {
         lay(desk, host, path, &text.replace("NAME", host).replace("ADDRESS", &format!("10.10.33.{number}")));
     }
 }
 
-fn mount(desk: &TestCluster, path: &str) {
+pub fn mount(desk: &TestCluster, path: &str) {
     let name = path.replace('/', "-");
     let inside = format!("    volumeMounts:\n    - {{ name: {name}, mountPath: {path} }}\n");
     edit(desk, &MASTERS, APISERVER, "    volumeMounts:\n", &inside);
@@ -81,7 +81,7 @@ fn restart_kubelets(desk: &TestCluster) {
     }
 }
 
-async fn add(desk: &TestCluster) -> Ran {
+pub async fn add(desk: &TestCluster) -> Ran {
     desk.rest().await;
     let ran = desk.add_through(Phase::WORKERS).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}\n{:?}", ran.why, ran.failures());

@@ -12,7 +12,11 @@ use banister::{
     remote::SecretBytes,
 };
 
-use super::backup::save;
+use super::{
+    backup::save,
+    joining::add_flag,
+    prerequisites::{add_user, chown, owner_on_new},
+};
 use crate::support::harness::{TestCluster, differences};
 
 async fn lose_all_masters(scenario: &str) -> (TestCluster, Rebuild) {
@@ -108,6 +112,28 @@ async fn a_stopped_rebuild_continues_to_a_parked_master_and_is_undone() {
     let mut left = differences(&before, &cluster.state());
     left.retain(|line| line.starts_with("master04:") && !line.starts_with("master04:/run"));
     assert_eq!(left, [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rebuild_maps_owners_by_name_and_reports_what_the_host_does_not_know() {
+    let cluster = TestCluster::new("production");
+    let [named, numbered] = ["/etc/kubernetes/audit/policy.yaml", "/etc/kubernetes/enc/enc.yaml"];
+    chown(&cluster, named, "auditor", "security");
+    chown(&cluster, numbered, "1001", "root");
+    add_user(&cluster, "master04", "ann", 1001);
+    add_flag(&cluster, "kube-apiserver", "--oidc-issuer-url=https://login.corp");
+    cluster.rest().await;
+    let rebuild = Rebuild { backup: save(&cluster, BackUp::default()).await.path, identity: None };
+    for host in ["master01", "master02", "master03"] {
+        cluster.practice.attempt(&Attempt::Strike { of: Fault::HostDown { host: host.into() } }).unwrap();
+    }
+    cluster.rest().await;
+    let findings = examine(&cluster, &rebuild.clone().into()).await.observed.findings.clone();
+    for words in [numbered, "login.corp does not resolve"] {
+        assert!(findings.iter().any(|finding| finding.what.contains(words)), "{findings:#?}");
+    }
+    run(&cluster, rebuild, 0).await;
+    assert_eq!([named, numbered].map(|path| owner_on_new(&cluster, path)), ["auditor:security", "root:root"]);
 }
 
 #[tokio::test(start_paused = true)]

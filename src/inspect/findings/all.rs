@@ -48,6 +48,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     identity::check(&view);
     joining::check(&view, &observed.joining);
     parity::check(&view, &observed.parity);
+    view.found.get_mut().extend(observed.joining.prerequisites.values().flat_map(|host| host.findings.clone()));
     etcd::check(&view);
     layout::check(&view);
     certs::check(&view);

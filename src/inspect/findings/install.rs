@@ -2,7 +2,15 @@
 
 use std::net::IpAddr;
 
-use crate::remote::{etcd::Version, op::Runtime, script::node_setup::NodeSetup};
+use crate::remote::{
+    etcd::Version,
+    op::Runtime,
+    script::{
+        node_setup::NodeSetup,
+        package::{Manager, Programs},
+        shell::q,
+    },
+};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum System {
@@ -87,41 +95,73 @@ impl<'a> Installer<'a> {
         [
             format!("cd /usr/bin && curl -fL --remote-name-all 'https://dl.k8s.io/release/v{version}/bin/linux/{arch}/{{kubeadm,kubelet,kubectl}}'"),
             "chmod 755 kubeadm kubelet kubectl".into(),
-            format!("curl -fL https://github.com/kubernetes-sigs/cri-tools/releases/download/{tools}/crictl-{tools}-linux-{arch}.tar.gz | tar -xz"),
-            format!("ssh {source} tar -cC / opt/cni/bin | tar -xC /"),
+            format!("curl -fL https://github.com/kubernetes-sigs/cri-tools/releases/download/{tools}/crictl-{tools}-linux-{arch}.tar.gz | tar --no-same-owner -xz"),
+            format!("ssh {source} tar -cC / opt/cni/bin | tar --no-same-owner -xC /"),
             format!("ssh {source} systemctl cat kubelet | sed 's,^ExecStart=[^ ]*/kubelet,ExecStart=/usr/bin/kubelet,' >/etc/systemd/system/kubelet.service"),
             "systemctl daemon-reload".into(),
         ]
         .join(" && ")
     }
 
-    /// `unit` is that of the runtime. `None` if the package manager is unknown.
-    pub fn runtime(&self, unit: &str) -> Option<String> {
-        let is_red_hat = matches!(self.system, System::RedHat(_));
-        let install = self.install(match unit {
-            "crio" => "cri-o",
-            "docker" if self.system == System::Apt => "docker.io",
-            "docker" if is_red_hat => "docker-ce",
-            "containerd" if is_red_hat => "containerd.io",
-            _ => unit,
-        })?;
-        let repository =
-            "curl -fsSL https://download.docker.com/linux/centos/docker-ce.repo -o /etc/yum.repos.d/docker-ce.repo";
-        let install = if is_red_hat && unit != "crio" { format!("{repository} && {install}") } else { install };
-        // Some packages turn off the part that kubelet uses.
-        let config = " && mkdir -p /etc/containerd && containerd config default >/etc/containerd/config.toml";
-        Some(install + if unit == "containerd" { config } else { "" })
+    /// Installs the runtime in the version and with the settings of the existing master, which has the binaries `theirs`.
+    pub fn runtime(&self, unit: &str, theirs: &Programs) -> String {
+        let binaries = theirs.found.iter().map(|binary| binary.path.to_string_lossy());
+        let mut copy = self.copy(&binaries.collect::<Vec<_>>());
+        let units = match unit {
+            "docker" => vec!["containerd.service".to_owned(), "docker.service".into(), "docker.socket".into()],
+            _ => vec![format!("{unit}.service")],
+        };
+        for name in units {
+            // An empty file would mask a unit that the existing master does not have.
+            let file = format!("/etc/systemd/system/{name}");
+            copy = format!("{copy} && {{ ssh {} systemctl cat {name} >{file} || rm {file}; }}", self.source);
+        }
+        // The repositories of this host may not offer that version.
+        let install = match self.same_package(unit, theirs) {
+            Some(install) => format!("{{ {install} || {{ {copy}; }}; }}"),
+            None => copy,
+        };
+        let mut settings = vec![format!("/etc/{unit}")];
+        settings.extend((unit == "crio").then(|| "/etc/containers".to_owned()));
+        settings.push(format!("/etc/systemd/system/{unit}.service.d"));
+        format!("{install} && {} && systemctl daemon-reload", self.copy(&settings))
+    }
+
+    /// Installs the exact package of the existing master, if it has one and both hosts use the same package format.
+    fn same_package(&self, unit: &str, theirs: &Programs) -> Option<String> {
+        let (name, version) = theirs.get(if unit == "docker" { "dockerd" } else { unit })?.package.as_ref()?;
+        match (self.system, theirs.manager?) {
+            (System::Apt, Manager::Apt) => {
+                self.install(&format!("--allow-downgrades {}", q(&format!("{name}={version}"))))
+            }
+            (System::RedHat(_), Manager::Dnf | Manager::Yum) => self.install(&q(&format!("{name}-{version}"))),
+            _ => None,
+        }
+    }
+
+    /// Copies those of the paths that the existing master has. Two shells read them, so they are quoted twice.
+    fn copy(&self, paths: &[impl AsRef<str>]) -> String {
+        let paths: Vec<_> = paths.iter().map(|path| q(&q(path.as_ref().trim_start_matches('/')))).collect();
+        format!(
+            "ssh {} tar --ignore-failed-read -chC / -- {} | tar --no-same-owner -xC /",
+            self.source,
+            paths.join(" ")
+        )
+    }
+
+    /// Makes a runtime use the pause image of the existing master. It must restart then.
+    pub fn sandbox(&self, unit: &str, own: &str, theirs: &str) -> String {
+        match unit {
+            "containerd" => edit_containerd(&format!("s,{own},{theirs},")),
+            _ => self.copy(&[format!("/etc/{unit}")]),
+        }
     }
 
     /// Sets the cgroup driver of a runtime. It must restart then.
     pub fn driver(&self, unit: &str, driver: &str) -> String {
-        let source = self.source;
         match unit {
-            "containerd" => format!(
-                "mkdir -p /etc/containerd && containerd config dump | sed 's/SystemdCgroup = .*/SystemdCgroup = {}/' >/etc/containerd/new && mv -b /etc/containerd/new /etc/containerd/config.toml",
-                driver == "systemd"
-            ),
-            _ => format!("ssh {source} tar -cC / etc/{unit} | tar -xC /"),
+            "containerd" => edit_containerd(&format!("s/SystemdCgroup = .*/SystemdCgroup = {}/", driver == "systemd")),
+            _ => self.copy(&[format!("/etc/{unit}")]),
         }
     }
 
@@ -152,6 +192,13 @@ impl<'a> Installer<'a> {
     }
 }
 
+/// Applies a `sed` expression to the complete settings of containerd.
+fn edit_containerd(expression: &str) -> String {
+    format!(
+        "mkdir -p /etc/containerd && containerd config dump | sed '{expression}' >/etc/containerd/new && mv -b /etc/containerd/new /etc/containerd/config.toml"
+    )
+}
+
 /// Programs that kubelet or kubeadm call, and that the system's own packages have.
 pub(super) const TOOLS: [&str; 6] = ["conntrack", "ip", "iptables", "losetup", "mount", "nsenter"];
 
@@ -169,6 +216,7 @@ mod tests {
     use std::process::Command;
 
     use super::*;
+    use crate::remote::script::package::Program;
 
     #[test]
     fn each_system_gets_the_version_of_the_cluster_in_commands_that_parse() {
@@ -182,7 +230,17 @@ mod tests {
             let installer = Installer { system, arch: "aarch64", source: [10, 0, 0, 1].into() };
             let kubernetes = installer.kubernetes(Version(1, minor, 4));
             assert!(kubernetes.contains(expected), "{kubernetes}");
-            let others = [installer.runtime("containerd"), installer.programs(&TOOLS)].into_iter().flatten();
+            let containerd = Program {
+                name: "containerd".into(),
+                path: "/usr/bin/containerd".into(),
+                package: Some(("containerd.io".into(), "2.2.1-1".into())),
+                ..Program::default()
+            };
+            let theirs = Programs { manager: Some(Manager::Apt), found: vec![containerd] };
+            let runtime = installer.runtime("containerd", &theirs);
+            assert_eq!(runtime.contains("'containerd.io=2.2.1-1'"), system == System::Apt, "{runtime}");
+            assert!(runtime.contains("-- usr/bin/containerd |"), "{runtime}");
+            let others = [Some(runtime), installer.programs(&TOOLS)].into_iter().flatten();
             for command in others.chain([kubernetes, installer.driver("containerd", "systemd")]) {
                 assert!(Command::new("sh").args(["-n", "-c", &command]).status().unwrap().success(), "{command}");
             }

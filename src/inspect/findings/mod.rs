@@ -37,4 +37,5 @@ pub use endpoint::by_hand;
 pub use layout::can_change_members;
 pub use members::differing_lists;
 pub use nodes::unclear_nodes;
+pub use parity::need_blocker;
 use view::{View, names};

@@ -1,5 +1,7 @@
 //! What a host needs before it can join with kubeadm. All that is missing there is one finding, with one command line.
 
+use std::collections::BTreeSet;
+
 use super::{
     Code, View,
     install::{Installer, TOOLS},
@@ -59,6 +61,11 @@ pub(super) fn check(view: &View<'_>, node: &Node, seen: &HostSeen, kubeadm: &Kub
 
 fn version(programs: &Programs, name: &str) -> Option<Version> {
     Version::parse(programs.get(name)?.version.trim_start_matches("Kubernetes "))
+}
+
+/// The first version number in the output of `--version`, which each runtime words differently.
+fn runtime_version(programs: &Programs, name: &str) -> Option<Version> {
+    programs.get(name)?.version.split([' ', ',', '~', '+']).find_map(Version::parse)
 }
 
 impl Gaps<'_> {
@@ -142,12 +149,19 @@ impl Gaps<'_> {
             Some(first.map_or_else(|| start.clone(), |first| format!("{first} && {start}")))
         };
         let driver = unit.map(|unit| self.installer.driver(unit, &kubelet.driver));
+        let install = start(Some(self.installer.runtime(name, &self.setup.source_runtime)));
+        let theirs = runtime_version(&self.setup.source_runtime, name);
+        let host = &self.kubeadm.source;
         match &own.runtime_error {
             Some(_) if self.lacks(name) => {
-                let install = self.installer.runtime(name).zip(driver);
-                let command = install.and_then(|(install, driver)| start(Some(format!("{install} && {driver}"))));
-                self.add(true, tr!("{program} is not installed", program = name), command);
-                self.check_images(images);
+                let what = match theirs {
+                    Some(version) => {
+                        tr!("{program} is not installed ({host} has {version})", program = name, host, version)
+                    }
+                    None => tr!("{program} is not installed", program = name),
+                };
+                self.add(true, what, install);
+                self.check_images(&[&images[..], source.sandbox.as_slice()].concat());
             }
             Some(why) => {
                 let is_off = name == "containerd" && why.contains("unknown service");
@@ -155,6 +169,15 @@ impl Gaps<'_> {
                 self.add(true, tr!("{runtime} does not answer: {why}", runtime = name, why), start(turn_on));
             }
             None => {
+                if let Some((mine, theirs)) = runtime_version(&self.setup.own_runtime, name).zip(theirs)
+                    && (mine.0, mine.1) != (theirs.0, theirs.1)
+                {
+                    self.add(
+                        false,
+                        tr!("{program} is {mine}, but {theirs} on {host}", program = name, mine, theirs, host),
+                        install,
+                    );
+                }
                 if runtime_unit.as_ref().is_some_and(|unit| !unit.boots() || unit.active != "active") {
                     self.add(
                         true,
@@ -186,7 +209,24 @@ impl Gaps<'_> {
                 | "{n} images are missing, and {registry} does not resolve" % missing.len(),
             registry
         );
-        self.add(true, what, self.installer.images(&self.setup.kubelet.runtime, missing));
+        self.add(true, what, self.copy_images(missing));
+    }
+
+    /// The commands that copy the missing images from the source master, together with those of its `DaemonSets`.
+    fn copy_images(&self, missing: &[String]) -> String {
+        let Setup { kubelet, own, source, daemon_images, .. } = self.setup;
+        let mut images: BTreeSet<_> = missing.iter().chain(daemon_images).cloned().collect();
+        let mut commands = Vec::new();
+        // The source master can only export the pause image that it uses itself.
+        if let (Some(unit), Some(mine), Some(theirs)) = (kubelet.runtime.unit(), &own.sandbox, &source.sandbox)
+            && mine != theirs
+            && images.remove(mine)
+        {
+            images.insert(theirs.clone());
+            commands.extend([self.installer.sandbox(unit, mine, theirs), format!("systemctl restart {unit}")]);
+        }
+        commands.push(self.installer.images(&kubelet.runtime, &Vec::from_iter(images)));
+        commands.join(" && ")
     }
 
     fn report(&self, view: &View<'_>, node: &Node, code: Code) {
@@ -199,7 +239,7 @@ impl Gaps<'_> {
                     trs!("banister pulls them before it changes the cluster."),
                     tr!(
                         "No action needed. If the host cannot reach the registry, run there: `{commands}`",
-                        commands = self.installer.images(&self.setup.kubelet.runtime, missing)
+                        commands = self.copy_images(missing)
                     ),
                 );
             }

@@ -4,7 +4,7 @@ use super::{Code, View, names};
 use crate::{
     cluster::{HostName, Node, Role},
     inspect::{
-        Severity,
+        Finding, Severity,
         parity::{Need, Parity, Why},
     },
     remote::clean,
@@ -42,7 +42,7 @@ pub(super) fn check(view: &View<'_>, parity: &Parity) {
     }
     let Some(model) = parity.model.as_ref().filter(|_| !new.is_empty()) else { return };
     for (node, outlook) in new.iter().filter_map(|node| Some((node, parity.new.get(&node.name)?))) {
-        outlook.needs.iter().for_each(|need| block_need(view, node, model, need));
+        view.found.borrow_mut().extend(outlook.needs.iter().map(|need| need_blocker(node, model, need)));
     }
     for program in parity.new.values().take(1).flat_map(|outlook| &outlook.unknown) {
         view.on(view.cluster.node(model)).block(
@@ -66,7 +66,8 @@ pub(super) fn check(view: &View<'_>, parity: &Parity) {
     }
 }
 
-fn block_need(view: &View<'_>, node: &Node, model: &HostName, need: &Need) {
+/// The blocker for something that the operator must bring to a new master.
+pub fn need_blocker(node: &Node, model: &HostName, need: &Need) -> Finding {
     let path = clean::line(&need.path.display().to_string());
     let program = &need.readers;
     let lacks = tr!("lacks {path}, which {program} needs", path, program);
@@ -109,5 +110,5 @@ fn block_need(view: &View<'_>, node: &Node, model: &HostName, need: &Need) {
         ),
         Why::NotConverted(why) => (lacks, tr!("The file of {model} cannot be converted: {why}", model, why), by_hand),
     };
-    view.on(node).block(Code::MasterLacks, what, why, fix);
+    Finding { code: Code::MasterLacks, ..Finding::block(Some(&node.name), what, why, fix) }
 }

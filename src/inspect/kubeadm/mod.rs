@@ -1,6 +1,7 @@
 //! kubeadm's settings of a cluster, and what it makes of them.
 
 mod files;
+mod images;
 mod kubelet;
 mod plain;
 mod pods;
@@ -11,6 +12,7 @@ mod setup;
 pub use files::{
     SHARED, TRUST_STORES, created, is_for_etcd, is_of_kubeadm, is_trust_store, manifest, shared_files, shared_names,
 };
+pub use images::{daemon_images, registry};
 pub use kubelet::KubeletSettings;
 pub use pods::{CONTROL_PLANE, is_compared_flag, is_system_mount};
 pub use settings::{Settings, kubelet_config};

@@ -1,16 +1,25 @@
 //! Reads what `kubeadm join` tests in its own preflight check. A master that works shows what a host needs.
 
-use std::net::IpAddr;
+use std::{collections::BTreeSet, net::IpAddr};
 
 use futures::future::join_all;
 
-use super::{KubeletSettings, Settings};
+use super::{KubeletSettings, Settings, daemon_images, images::DaemonImages, registry};
 use crate::{
     cluster::{Cluster, Node},
-    inspect::{Observed, kubelet::host_in},
+    formats::hosts_file,
+    inspect::{
+        Observed,
+        kubelet::host_in,
+        parity::{PodFile, copied::HELPERS, read_pods},
+    },
     remote::{
         Reader, RemoteError, Target, UnitState, clean,
-        script::node_setup::{NodeSetup, is_image},
+        kube::KubeLook,
+        script::{
+            node_setup::{NodeSetup, is_image},
+            package::Programs,
+        },
     },
 };
 
@@ -25,8 +34,13 @@ pub struct Setup {
     pub source: NodeSetup,
     /// Unit of the container runtime; `None` if the source master has none with the usual name.
     pub runtime_unit: Option<UnitState>,
-    /// Images of the source master's static pods.
+    /// The binaries of the container runtime on the source master, and on this host.
+    pub source_runtime: Programs,
+    pub own_runtime: Programs,
+    /// The images of the source master's static pods and of kube-proxy. A step pulls those that are missing.
     pub images: Vec<String>,
+    /// The images of other `DaemonSets` that the source master has, and this host lacks. kubelet pulls them by itself.
+    pub daemon_images: Vec<String>,
     /// A registry of the missing images whose name the host cannot resolve.
     pub unknown_registry: Option<String>,
     /// Ports that a master needs and another program has here, with that program.
@@ -47,6 +61,7 @@ pub(in crate::inspect) struct SetupReader<'a> {
     pub cluster: &'a Cluster,
     pub remote: &'a Reader,
     pub observed: &'a Observed,
+    pub api: Option<&'a KubeLook>,
     pub settings: &'a Settings,
     pub source: &'a Node,
 }
@@ -57,29 +72,84 @@ impl SetupReader<'_> {
         let model = self.remote.on(&self.source.name);
         let seen = self.observed.host(&self.source.name);
         let kubelet = KubeletSettings::read(self.remote, &self.source.name, seen).await?;
-        let pods = seen.and_then(|seen| seen.kube.as_ref()).into_iter().flat_map(|kube| kube.manifests.files.values());
-        let mut images: Vec<_> = pods.flatten().map(|pod| pod.image.clone()).chain(kubelet.sandbox.clone()).collect();
+        let mut images = self.static_images().await?;
+        images.extend(kubelet.sandbox.clone());
         images.retain(|image| is_image(image));
-        images.sort_unstable();
-        images.dedup();
-        let (own, source, taken_ports, unreachable) = tokio::try_join!(
-            host.node_setup(&kubelet.runtime, &images),
-            model.node_setup(&kubelet.runtime, &[]),
+        let daemons = self.daemon_images().await?;
+        let all: Vec<_> = images.union(&daemons.all).cloned().collect();
+        let of_daemons: Vec<_> = daemons.all.difference(&images).cloned().collect();
+        let (mut own, source, taken_ports, unreachable) = tokio::try_join!(
+            host.node_setup(&kubelet.runtime, &all),
+            model.node_setup(&kubelet.runtime, &of_daemons),
             self.taken_ports(node),
             self.unreachable(node)
         )?;
+        let mut daemon_images = Vec::new();
+        for image in of_daemons {
+            let is_on_source = !source.missing_images.contains(&image);
+            if is_on_source && daemons.kube_proxy.contains(&image) {
+                images.insert(image);
+                continue;
+            }
+            if is_on_source && (own.runtime_error.is_some() || own.missing_images.contains(&image)) {
+                daemon_images.push(image.clone());
+            }
+            own.missing_images.retain(|missing| *missing != image || own.sandbox.as_ref() == Some(missing));
+        }
+        let images: Vec<_> = images.into_iter().collect();
+        let name = Vec::from_iter(kubelet.runtime.unit());
+        let binaries = runtime_binaries(kubelet.runtime.unit());
+        let (source_runtime, own_runtime) = tokio::try_join!(model.programs(&binaries), host.programs(&name))?;
         let runtime_unit = match kubelet.runtime.unit() {
             Some(unit) if model.unit(unit).await?.active == "active" => Some(host.unit(unit).await?),
             _ => None,
         };
         let needed = if own.runtime_error.is_some() { &images } else { &own.missing_images };
         let unknown_registry = if own.has_relay { None } else { self.unknown_registry(node, needed).await };
-        Ok(Setup { kubelet, own, source, runtime_unit, images, unknown_registry, taken_ports, unreachable })
+        Ok(Setup {
+            kubelet,
+            own,
+            source,
+            runtime_unit,
+            source_runtime,
+            own_runtime,
+            images,
+            daemon_images,
+            unknown_registry,
+            taken_ports,
+            unreachable,
+        })
+    }
+
+    async fn static_images(&self) -> Result<BTreeSet<String>, RemoteError> {
+        let Some(seen) = self.observed.host(&self.source.name) else { return Ok(BTreeSet::new()) };
+        let dir = &self.cluster.layout(self.source).kube.manifests;
+        let pods = read_pods(self.remote, &self.source.name, dir, &seen.components).await?;
+        // These include haproxy and keepalived, but only one container of each pod.
+        let used = seen.kube.iter().flat_map(|kube| kube.manifests.used()).map(|(_, pod)| pod.image.clone());
+        Ok(pods.values().flat_map(PodFile::images).chain(used).collect())
+    }
+
+    async fn daemon_images(&self) -> Result<DaemonImages, RemoteError> {
+        let Some((api, seen)) = self.api.zip(self.observed.host(&self.source.name)) else {
+            return Ok(DaemonImages::default());
+        };
+        daemon_images(api, seen).await.map_err(|error| RemoteError::Unexpected {
+            host: self.source.name.clone(),
+            what: tr!("list the images of DaemonSets"),
+            why: error.to_string(),
+        })
     }
 
     async fn unknown_registry(&self, node: &Node, images: &[String]) -> Option<String> {
         let mut registries: Vec<_> = images.iter().map(|image| registry(image)).collect();
         registries.dedup();
+        if !registries.is_empty() {
+            // A step copies such a line before the images are pulled.
+            let hosts = self.remote.on(&self.source.name).lossy_text(hosts_file::PATH.as_ref()).await;
+            let hosts = hosts.ok().flatten().unwrap_or_default();
+            registries.retain(|name| hosts_file::addresses_of(&hosts, name).iter().all(IpAddr::is_loopback));
+        }
         for name in registries {
             // Without a name server, the question can take longer than its deadline.
             if self.remote.on(&node.name).resolve(&name).await.unwrap_or_default().is_empty() {
@@ -138,14 +208,17 @@ impl SetupReader<'_> {
     }
 }
 
-fn host_and_port(url: &str, default: u16) -> (String, u16) {
-    (host_in(url), url.parse::<hyper::Uri>().ok().and_then(|url| url.port_u16()).unwrap_or(default))
+/// The binaries that belong to the runtime with this unit.
+fn runtime_binaries(unit: Option<&'static str>) -> Vec<&'static str> {
+    let mut names = Vec::from_iter(unit);
+    if unit == Some("docker") {
+        names.extend(["dockerd", "containerd"]);
+    }
+    names.push("runc");
+    names.extend(HELPERS.into_iter().filter(|name| unit == Some("docker") || !name.starts_with("docker")));
+    names
 }
 
-/// Host name of an image's registry.
-fn registry(image: &str) -> String {
-    match image.split_once('/') {
-        Some((first, _)) if first.contains(['.', ':']) || first == "localhost" => host_in(&format!("https://{first}")),
-        _ => "docker.io".into(),
-    }
+fn host_and_port(url: &str, default: u16) -> (String, u16) {
+    (host_in(url), url.parse::<hyper::Uri>().ok().and_then(|url| url.port_u16()).unwrap_or(default))
 }

@@ -10,7 +10,6 @@ use serde_json::Value;
 
 use super::{
     Made, Need, Setup, Wanted, Why,
-    inputs::Input,
     kubelet::{EXTRA_FLAGS, UnitParts, flags_in},
     setup::{blanking, names_of},
     wanted::{Model, Way},
@@ -126,7 +125,13 @@ impl Blueprint {
 }
 
 impl<'a> Model<'a> {
-    fn new(cluster: &Cluster, observed: &Observed, setups: &'a [Setup], host: &HostName, node: &Node) -> Option<Self> {
+    pub fn new(
+        cluster: &Cluster,
+        observed: &Observed,
+        setups: &'a [Setup],
+        host: &HostName,
+        node: &Node,
+    ) -> Option<Self> {
         let setup = setups.iter().find(|setup| setup.host == *host)?;
         let (old, seen) = cluster.node(host).zip(observed.host(host))?;
         let new_name = |name: &String| {
@@ -168,25 +173,15 @@ struct Draft<'a> {
 }
 
 impl Draft<'_> {
-    /// Whether a program that the new master gets reads this.
-    fn is_used(&self, input: &Input) -> bool {
-        input.readers.iter().any(|name| {
-            self.model.setup.pods.get(name).is_none_or(|pod| pod.program().is_some() || self.model.is_on_all(name))
-        })
-    }
-
     fn add_inputs(&mut self) {
         let setup = self.model.setup;
         for (path, input) in &setup.inputs {
-            if !self.is_used(input) {
+            if !self.model.is_used(input) {
                 continue;
             }
             match self.model.way(input) {
                 Way::Gets(wanted) => self.blueprint.inputs.push(wanted),
-                Way::Needs(path, why) => {
-                    let readers = input.readers.iter().cloned().collect::<Vec<_>>().join(", ");
-                    self.blueprint.needs.push(Need::new(path, readers, why));
-                }
+                Way::Needs(path, why) => self.blueprint.needs.push(Need::new(path, input.reader_names(), why)),
                 Way::Served => self.blueprint.sockets.push(path.clone()),
                 Way::LeftOut => self.blueprint.left_out.push(path.clone()),
                 Way::Nothing => {}

@@ -9,13 +9,13 @@ use std::{
 use serde_json::Value;
 
 use super::{
-    places::{Place, is_no_setting, normal, place},
+    places::{Place, in_run, is_no_setting, is_pem, looks_like_setting, normal, place},
     pod::{Container, Mount},
 };
 use crate::{
-    cluster::{HostName, Layout},
+    cluster::{HostName, Installed, Layout},
     formats::{flags::Flags, yaml},
-    inspect::kubeadm::is_trust_store,
+    inspect::{POD_PROGRAMS, kubeadm::is_trust_store},
     remote::{FileKind, FileState, Reader, RemoteError, SecretBytes, script::stat::MOST_ENTRIES},
 };
 
@@ -62,6 +62,8 @@ pub(super) enum Use {
     Unclear,
     /// It is in a directory that a pod can only read.
     Mounted,
+    /// It is mounted from among logs or temporary files. It becomes an output, unless a setting names it as an input.
+    Writable,
     /// It belongs to the host, and must exist.
     OfHost,
     /// A setting names it, or it is mounted by itself.
@@ -89,9 +91,32 @@ pub(super) struct Input {
 }
 
 impl Input {
+    pub fn reader_names(&self) -> String {
+        self.readers.iter().cloned().collect::<Vec<_>>().join(", ")
+    }
+
+    pub fn is_of_control_plane(&self) -> bool {
+        self.readers.iter().any(|reader| is_control_plane(reader))
+    }
+
     pub fn text(&self) -> Option<&str> {
         std::str::from_utf8(self.content.as_ref()?.expose()).ok()
     }
+}
+
+fn is_control_plane(reader: &str) -> bool {
+    POD_PROGRAMS.iter().any(|program| program.name() == reader)
+}
+
+/// Which paths a search collects.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scope {
+    /// The settings that masters must have in common. Most clusters have none, so that nothing is read.
+    Settings,
+    /// Everything that a new master needs besides the files that its installation creates.
+    Copied,
+    /// Every input that a setting names, wherever it is.
+    Named,
 }
 
 /// How a program sees the files of its host.
@@ -132,15 +157,14 @@ struct Lead {
 /// Collects the paths that programs use, and then reads them.
 pub(super) struct Search<'a> {
     layout: &'a Layout,
-    /// Whether only those count that masters must have in common. Most clusters have none, so that nothing is read.
-    only_settings: bool,
+    scope: Scope,
     views: Vec<View>,
     leads: Vec<Lead>,
 }
 
 impl<'a> Search<'a> {
-    pub fn new(layout: &'a Layout, only_settings: bool) -> Self {
-        Self { layout, only_settings, views: Vec::new(), leads: Vec::new() }
+    pub fn new(layout: &'a Layout, scope: Scope) -> Self {
+        Self { layout, scope, views: Vec::new(), leads: Vec::new() }
     }
 
     pub fn add_container(&mut self, pod: &str, container: &Container) {
@@ -162,6 +186,9 @@ impl<'a> Search<'a> {
         }
         for (name, value) in &container.env {
             self.add_value(view, name, value, None, None);
+        }
+        if self.scope == Scope::Named {
+            return;
         }
         let outputs = self.leads[first..].iter().filter(|lead| lead.usage == Use::Output);
         let outputs: Vec<_> = outputs.map(|lead| lead.path.clone()).collect();
@@ -190,7 +217,7 @@ impl<'a> Search<'a> {
             Place::Trusted => (Use::Named, None),
             Place::Host if !mount.must_exist && path.starts_with("/usr/libexec") => return,
             Place::Host => (Use::OfHost, None),
-            Place::Written => (Use::Output, None),
+            Place::Written => (Use::Writable, None),
             Place::Other if has_output => (Use::Output, None),
             Place::Other => (Use::Named, Some(if mount.is_writable { Use::Unclear } else { Use::Mounted })),
         };
@@ -205,24 +232,48 @@ impl<'a> Search<'a> {
         for item in socket.unwrap_or(value).split([',', ':']).filter(|item| !item.starts_with("//")) {
             let Some(path) = self.views[view].on_host(Path::new(item)) else { continue };
             let is_pod = self.views[view].mounts.is_some();
+            let is_known = is_control_plane(&self.views[view].reader);
+            let is_log = path.extension().is_some_and(|extension| extension == "log");
             let place = place(self.layout, &path);
             let usage = match place {
                 _ if is_output && !is_pod => continue,
+                _ if self.scope == Scope::Named && (is_output || is_log || socket.is_some()) => continue,
+                _ if self.scope == Scope::Named => Use::Named,
+                Place::Known if !is_output && self.is_beside_manifests(view, &path) => Use::Named,
                 Place::Known => continue,
                 _ if is_output => Use::Output,
                 _ if socket.is_some() => Use::Socket,
                 Place::Wide => continue,
-                Place::Written if is_pod => continue,
-                Place::Host | Place::Written => Use::OfHost,
-                Place::Other if path.extension().is_some_and(|extension| extension == "log") => Use::Output,
-                Place::Trusted | Place::Other => Use::Named,
+                // The flags of other pods are unknown: such a path can be a log that they write or collect.
+                Place::Written if is_pod && !is_known && !looks_like_setting(key, &path) => continue,
+                // A copy would be gone after the next boot.
+                Place::Written if in_run(&path).starts_with("/run") => Use::OfHost,
+                Place::Host => Use::OfHost,
+                Place::Other | Place::Written if is_log => Use::Output,
+                Place::Trusted | Place::Other | Place::Written => Use::Named,
             };
             let is_listed = usage == Use::Named && place == Place::Other && (is_pod || key == "config-dir");
-            let entries = is_listed.then_some(if is_pod { Use::Unclear } else { Use::Mounted });
+            let entries =
+                (is_listed && self.scope != Scope::Named).then_some(if is_pod { Use::Unclear } else { Use::Mounted });
             let flag = flag.filter(|flag| !flag.is_empty()).map(str::to_owned);
             let origin = origin.map(str::to_owned).or_else(|| flag.clone());
             self.leads.push(Lead { path, usage, view, flag, origin, entries });
         }
+    }
+
+    /// Whether the control plane reads a file in the directory of the static pods, such as an audit policy.
+    fn is_beside_manifests(&self, view: usize, path: &Path) -> bool {
+        let manifests = &self.layout.kube.manifests;
+        is_control_plane(&self.views[view].reader) && path.starts_with(manifests) && path != manifests
+    }
+
+    fn is_in_scope(&self, lead: &Lead) -> bool {
+        self.scope == Scope::Copied || (lead.usage == Use::Named && !self.has_own_check(&lead.path))
+    }
+
+    /// Without kubeadm, the comparison of the masters leaves certificates and keys to other checks.
+    fn has_own_check(&self, path: &Path) -> bool {
+        self.scope == Scope::Settings && self.layout.kube.installed == Installed::Copies && is_pem(path)
     }
 
     /// Adds the paths in a part of `file`, which is a path as the program sees it.
@@ -244,18 +295,21 @@ impl<'a> Search<'a> {
         let mut followed = BTreeSet::new();
         for _ in 0..DEPTH {
             let mut leads = std::mem::take(&mut self.leads);
-            leads.retain(|lead| !self.only_settings || lead.usage == Use::Named);
+            leads.retain(|lead| self.is_in_scope(lead));
             if leads.is_empty() {
                 break;
             }
             let found = self.list(remote, host, leads, &mut inputs).await?;
-            read_contents(remote, host, &mut inputs).await?;
+            read_contents(remote, host, self.scope, &mut inputs).await?;
             for lead in found {
                 let Some(input) = inputs.get(&lead.path) else { continue };
                 if followed.insert((lead.path.clone(), lead.view, lead.origin.clone())) {
                     self.follow(&lead, input);
                 }
             }
+        }
+        for input in inputs.values_mut().filter(|input| input.usage == Use::Writable) {
+            input.usage = Use::Output;
         }
         Ok(inputs)
     }
@@ -286,6 +340,7 @@ impl<'a> Search<'a> {
             }
             let settings =
                 below.into_iter().filter(|path| !is_no_setting(path) && place(self.layout, path) == Place::Other);
+            let settings = settings.filter(|path| !self.has_own_check(path));
             entries.extend(settings.map(|path| Lead { path: path.clone(), usage, flag: None, ..lead.clone() }));
         }
         leads.extend(entries);
@@ -320,11 +375,14 @@ impl<'a> Search<'a> {
 async fn read_contents(
     remote: &Reader,
     host: &HostName,
+    scope: Scope,
     inputs: &mut BTreeMap<PathBuf, Input>,
 ) -> Result<(), RemoteError> {
     let is_small = |input: &Input| input.state.kind == FileKind::File && input.state.size <= LARGEST_READ;
     let is_setting = |input: &Input| matches!(input.usage, Use::Named | Use::Mounted | Use::Unclear);
     let mut wanted: Vec<_> = inputs.values_mut().filter(|input| is_small(input) && is_setting(input)).collect();
+    // Certificates and keys name no other files.
+    wanted.retain(|input| scope != Scope::Named || !is_pem(&input.state.path));
     wanted.sort_by_key(|input| input.usage != Use::Named);
     wanted.truncate(MOST_READ);
     wanted.retain(|input| input.content.is_none());

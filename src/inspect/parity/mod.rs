@@ -3,14 +3,18 @@
 
 mod blueprint;
 mod compare;
+pub mod copied;
+pub mod extras;
 mod inputs;
 mod kubelet;
 mod needs;
 mod places;
 mod pod;
 mod read;
+mod required;
 mod saved;
 mod setup;
+mod summary;
 mod wanted;
 
 pub use blueprint::Blueprint;
@@ -19,6 +23,9 @@ pub use kubelet::changed_settings;
 pub use needs::{Need, Why};
 pub use pod::{PodFile, read_pods};
 pub use read::{Outlook, Parity, read};
+pub use required::{MissingInput, missing_inputs};
 pub use saved::Saved;
+pub(super) use saved::{named_by_components, of_other_units};
 pub use setup::Setup;
+pub use summary::ids_in_manifest;
 pub use wanted::{Made, Wanted};

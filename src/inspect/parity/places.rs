@@ -95,8 +95,7 @@ pub(super) fn place(layout: &Layout, path: &Path) -> Place {
         Installed::Kubeadm => {
             etcd.files.all().any(|own| own == path) || (is_of_kubeadm(kube, path) && !is_for_etcd(kube, path))
         }
-        // Certificates and keys have checks of their own.
-        Installed::Copies => has_extension(path, &["pem", "crt", "key", "pub"]),
+        Installed::Copies => is_pem(path) && super::copied::comes_with_installation(layout, path),
     };
     let is_wide = WIDE.map(Path::new).contains(&path)
         || [&kube.dir, &kube.pki, &etcd.pki].iter().any(|dir| *dir == path)
@@ -118,6 +117,18 @@ pub(super) fn place(layout: &Layout, path: &Path) -> Place {
 
 fn has_extension(path: &Path, extensions: &[&str]) -> bool {
     path.extension().and_then(OsStr::to_str).is_some_and(|extension| extensions.contains(&extension))
+}
+
+pub(super) fn is_pem(path: &Path) -> bool {
+    has_extension(path, &["pem", "crt", "key", "pub"])
+}
+
+/// Whether a file is a setting, judging by its name and by the key that names it.
+pub(super) fn looks_like_setting(key: &str, path: &Path) -> bool {
+    let key = key.to_lowercase();
+    is_pem(path)
+        || has_extension(path, &["yaml", "yml", "conf", "cfg", "toml", "ini"])
+        || ["config", "policy"].iter().any(|word| key.contains(word))
 }
 
 /// Whether the name of a file in a mounted directory says that it is not a setting.

@@ -123,6 +123,11 @@ impl PodFile {
         images.chain([self.name.as_str()]).any(|name| BALANCERS.iter().any(|program| name.contains(program)))
     }
 
+    /// The images of all containers, including init containers.
+    pub fn images(&self) -> impl Iterator<Item = String> {
+        self.containers.iter().map(|container| container.image.clone())
+    }
+
     pub(super) fn mounts(&self) -> impl Iterator<Item = &Mount> {
         self.containers.iter().flat_map(|container| &container.mounts)
     }

@@ -18,7 +18,11 @@ use crate::{
     inspect::{HostSeen, Observed, balancers::LocalProxy, read_unit},
     remote::{
         FileKind, FileState, Reader, RemoteError,
-        script::{processes::Program, stat::LARGEST_FILE},
+        script::{
+            accounts::{Account, AccountKind},
+            processes::Program,
+            stat::LARGEST_FILE,
+        },
     },
 };
 
@@ -85,12 +89,28 @@ impl Saved {
             paths.insert(root);
         }
         saved.add(remote, node, &setup, paths.iter().filter_map(|path| normal(path)).collect()).await?;
+        saved.keep_ids_of_pods(remote, node, &setup).await?;
         saved.entries.sort_by(|one, other| one.path.cmp(&other.path));
         Ok(saved)
     }
 
+    /// Owners are saved by name, except those that a static pod runs as: it has the same ID on every host.
+    async fn keep_ids_of_pods(&mut self, remote: &Reader, node: &Node, setup: &Setup) -> Result<(), RemoteError> {
+        let ids = setup.ids_of_pods();
+        for found in remote.on(&node.name).accounts(ids.iter().map(|id| id.name.clone()).collect()).await? {
+            let id = Account { kind: found.account.kind, name: found.id.to_string() };
+            for Entry { owner, .. } in &mut self.entries {
+                let name = if id.kind == AccountKind::User { &mut owner.user } else { &mut owner.group };
+                if *name == found.account.name && ids.contains(&id) {
+                    name.clone_from(&id.name);
+                }
+            }
+        }
+        Ok(())
+    }
+
     fn add_without_content(&mut self, setup: &Setup, Input { state, usage, .. }: &Input) {
-        let is_mounted = setup.pods.values().any(|pod| pod.mounts().any(|mount| mount.on_host == state.path));
+        let is_mounted = setup.is_mounted(&state.path);
         let mut further = setup.pods.values().filter(|pod| pod.program().is_none());
         let is_served =
             further.any(|pod| pod.mounts().any(|mount| in_run(&state.path).starts_with(in_run(&mount.on_host))));
@@ -98,7 +118,7 @@ impl Saved {
             (Use::Output, FileKind::Dir) => Kind::Dir,
             (Use::Output, FileKind::File) if is_mounted => Kind::Output,
             (Use::Socket, _) if is_served => return,
-            (_, FileKind::Absent | FileKind::Link) | (Use::Output, _) => return,
+            (_, FileKind::Absent | FileKind::Link) | (Use::Output | Use::Writable, _) => return,
             (Use::OfHost | Use::Socket, _) => Kind::Needed,
             (Use::Named | Use::Mounted | Use::Unclear, _) => {
                 self.too_large.push(state.path.clone());
@@ -170,7 +190,11 @@ fn roots(layout: &Layout) -> BTreeSet<PathBuf> {
 }
 
 /// The units of the components, and the files in their flags.
-async fn named_by_components(remote: &Reader, node: &Node, seen: &HostSeen) -> Result<BTreeSet<PathBuf>, RemoteError> {
+pub async fn named_by_components(
+    remote: &Reader,
+    node: &Node,
+    seen: &HostSeen,
+) -> Result<BTreeSet<PathBuf>, RemoteError> {
     let used = seen.certificates.iter().map(|file| file.path.as_path());
     let mut paths: BTreeSet<_> = used.map(Path::to_owned).chain(seen.ca_keys.clone()).collect();
     for component in Program::ALL.into_iter().filter_map(|program| seen.components.get(program)) {
@@ -185,7 +209,7 @@ async fn named_by_components(remote: &Reader, node: &Node, seen: &HostSeen) -> R
 }
 
 /// The files of units that do not have to run now, and those of the nginx through which a master reaches the API.
-async fn of_other_units(
+pub async fn of_other_units(
     remote: &Reader,
     node: &Node,
     layout: &Layout,

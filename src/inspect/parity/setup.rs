@@ -1,12 +1,15 @@
 //! What one master runs, and what that reads.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 use futures::future::join_all;
 use serde_json::Value;
 
 use super::{
-    inputs::{Input, Search},
+    inputs::{Input, Scope, Search},
     kubelet::UnitParts,
     pod::{PodFile, read_pods},
 };
@@ -83,7 +86,7 @@ impl Setup {
         masters.iter().map(|(node, _)| node.name.clone()).zip(setups).collect()
     }
 
-    pub(super) async fn read(
+    pub(in crate::inspect) async fn read(
         cluster: &Cluster,
         remote: &Reader,
         node: &Node,
@@ -96,7 +99,7 @@ impl Setup {
         let pods = read_pods(remote, host, &layout.kube.manifests, &seen.components).await?;
         let key = |pod: &PodFile| if pod.program().is_some() { pod.name.clone() } else { blank.replace(&pod.name) };
         let pods: BTreeMap<_, _> = pods.into_values().map(|pod| (key(&pod), pod)).collect();
-        let mut search = Search::new(layout, only_settings);
+        let mut search = Search::new(layout, if only_settings { Scope::Settings } else { Scope::Copied });
         for (name, pod) in &pods {
             pod.containers.iter().for_each(|container| search.add_container(name, container));
         }
@@ -115,7 +118,7 @@ impl Setup {
                 add_kubelet(&mut search, flags, kubelet_config.as_ref());
             } else if *name != Program::Etcd.name() {
                 let mut flags = flags.clone();
-                flags.retain(|flag, _| !flag.ends_with("kubeconfig"));
+                flags.retain(|flag, _| !only_settings || !flag.ends_with("kubeconfig"));
                 search.add_unit(name, &flags, None);
             }
         }
@@ -126,6 +129,10 @@ impl Setup {
         }
         let inputs = search.read(remote, host).await?;
         Ok(Self { host: host.clone(), pods, units, kubelet_config, kubelet_parts, inputs })
+    }
+
+    pub(super) fn is_mounted(&self, path: &Path) -> bool {
+        self.pods.values().any(|pod| pod.mounts().any(|mount| mount.on_host == path))
     }
 
     pub(super) fn kubelet_flags(&self) -> Option<&Flags> {

@@ -107,7 +107,9 @@ impl Model<'_> {
             (Use::Socket, _) => needs(Why::Socket),
             (Use::OfHost, _) | (_, FileKind::Other) => needs(Why::OfHost),
             (Use::Output, FileKind::Dir) => Way::Gets(Wanted::new(state, Made::Empty)),
-            (Use::Output, FileKind::File) if self.is_mounted(&state.path) => Way::Gets(Wanted::new(state, Made::Empty)),
+            (Use::Output, FileKind::File) if self.setup.is_mounted(&state.path) => {
+                Way::Gets(Wanted::new(state, Made::Empty))
+            }
             (Use::Output, FileKind::File) => Way::Nothing,
             (_, FileKind::Dir) if input.is_crowded => needs(Why::TooLarge),
             (_, FileKind::Dir) => Way::Gets(Wanted::new(state, Made::Empty)),
@@ -121,8 +123,11 @@ impl Model<'_> {
         !self.servers(&socket.state.path).is_empty() && !socket.readers.iter().all(is_further_pod)
     }
 
-    fn is_mounted(&self, path: &Path) -> bool {
-        self.setup.pods.values().any(|pod| pod.mounts().any(|mount| mount.on_host == path))
+    /// Whether a program that the new master gets reads this.
+    pub fn is_used(&self, input: &Input) -> bool {
+        let gets =
+            |name: &String| self.setup.pods.get(name).is_none_or(|pod| pod.program().is_some() || self.is_on_all(name));
+        input.readers.iter().any(gets)
     }
 
     fn way_of_file(&self, input: &Input) -> Way {

@@ -6,6 +6,7 @@ use super::{
     files::Conversion,
     limits,
     model::{NewMaster, Rebuilding, blocker},
+    names, owners,
 };
 use crate::{
     backups::{Backup, BackupError},
@@ -86,7 +87,9 @@ async fn decide(
         return Err(blocker(None, what, trs!("Continue it with `banister restore`.")));
     };
     let conversion = Conversion::read(checked, remote, backup, node).await?;
-    let master = conversion.finish(find_lost(checked, backup), findings)?;
+    let mut master = conversion.finish(find_lost(checked, backup), findings)?;
+    findings.extend(owners::map(remote.on(&node.name), &mut master).await.map_err(|error| restore::unread(&error))?);
+    findings.extend(names::check(remote.on(&node.name), &master).await);
     findings.extend(limits::check(checked, remote, backup, &master).await.map_err(|error| restore::unread(&error))?);
     Ok(master)
 }

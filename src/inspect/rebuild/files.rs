@@ -79,6 +79,13 @@ fn manifests_in(files: &Files) -> Manifests {
     Manifests { files: files.values().filter(|file| file.path.parent() == Some(&dir)).filter_map(pod).collect(), dir }
 }
 
+/// Whether a file among the manifests is a setting that another file names, such as an audit policy.
+fn is_input(files: &Files, path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let is_pod = files.get(path).is_some_and(|file| StaticPod::parse(file.text()).is_ok());
+    !is_pod && files.values().any(|file| file.text().contains(&*name))
+}
+
 fn is_of_kubeadm(files: &Files) -> bool {
     let manifests = manifests_in(files);
     files.contains_key(Path::new(KUBELET_FLAGS)) && POD_PROGRAMS.iter().all(|program| manifests.of(*program).is_some())
@@ -140,7 +147,11 @@ impl<'a> Conversion<'a> {
         }
         let pods = manifests_in(&files);
         let used = pods.used();
-        files.retain(|path, _| path.parent() != Some(&pods.dir) || used.iter().any(|(used, _)| used == path));
+        let is_unused = |path: &&PathBuf| {
+            path.parent() == Some(&pods.dir) && used.iter().all(|(used, _)| used != *path) && !is_input(&files, path)
+        };
+        let unused: Vec<_> = files.keys().filter(is_unused).cloned().collect();
+        files.retain(|path, _| !unused.contains(path));
         let issuer = Issuer::new(self, &files);
         for file in files.values_mut().filter(|file| !file.text().is_empty()) {
             let theirs: Vec<_> = peers.iter().filter_map(|peer| Some(peer.get(&file.path)?.text())).collect();
@@ -159,6 +170,7 @@ impl<'a> Conversion<'a> {
             node: self.node.clone(),
             old: self.old.clone(),
             lost,
+            accounts: BTreeSet::new(),
             dirs: self.dirs(files.values().chain(&manifests)),
             kubelet: kubelet_settings(&files),
             files: files.into_values().collect(),

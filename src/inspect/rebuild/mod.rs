@@ -6,6 +6,8 @@ mod examine;
 mod files;
 mod limits;
 mod model;
+mod names;
+mod owners;
 
 pub use examine::{examine, find_empty_host, for_undo};
 pub use model::{File, ID, NewMaster, Rebuilding};

@@ -10,7 +10,7 @@ use crate::{
     backups::{Entry, Master},
     cluster::{BackupName, Cluster, HostName, Node},
     inspect::{Code, Finding, kubeadm::KubeletSettings, restore::Lost},
-    remote::{Reader, SecretBytes, clean, op::Owner},
+    remote::{Reader, SecretBytes, clean, op::Owner, script::accounts::Account},
 };
 
 /// Of the procedure, in the names of its backup directories.
@@ -30,6 +30,8 @@ pub struct NewMaster {
     /// The master whose files it gets.
     pub old: Master,
     pub lost: Vec<Lost>,
+    /// The owners of its files that the host does not have yet.
+    pub accounts: BTreeSet<Account>,
     /// Parents first.
     pub dirs: Vec<Entry>,
     pub files: Vec<File>,

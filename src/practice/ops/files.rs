@@ -57,10 +57,10 @@ pub fn target_file(files: &Files, path: &Path) -> Result<PathBuf, Done> {
 
 fn check_owner(host: &Host, owner: &Owner) -> Result<(), Done> {
     let unknown = |what: &str| Err(Done::failed(1, format!("chown: invalid {what}: '{owner}'\n")));
-    if !host.users.contains(&owner.user) {
+    if !host.users.contains(&owner.user) && owner.user.parse::<u32>().is_err() {
         return unknown("user");
     }
-    if host.groups.contains(&owner.group) { Ok(()) } else { unknown("group") }
+    if host.groups.contains(&owner.group) || owner.group.parse::<u32>().is_ok() { Ok(()) } else { unknown("group") }
 }
 
 /// `mkdir -p`. The error names the part that is in the way, or the first part that could not be created.

@@ -33,7 +33,7 @@ pub fn read(host: &Host, path: &Path) -> Done {
 /// User and group of an entry, as `stat` prints them.
 pub fn owner(host: &Host, entry: &Entry) -> String {
     let known = |name: &String, list: &BTreeSet<String>| {
-        if list.contains(name) { name.clone() } else { "UNKNOWN".into() }
+        if list.contains(name) || name.parse::<u32>().is_ok() { name.clone() } else { "UNKNOWN".into() }
     };
     format!("{} {}", known(&entry.owner.user, &host.users), known(&entry.owner.group, &host.groups))
 }

@@ -33,8 +33,14 @@ pub fn read(world: &World, host: &Host, runtime: &Runtime, images: &[String]) ->
     if runtime.unit().and_then(|unit| host.units.get(unit)).is_some_and(|unit| unit.is_active()) {
         let is_systemd = file("/etc/containerd/config.toml").contains("SystemdCgroup = true");
         add("driver", if is_systemd { "systemd" } else { "cgroupfs" });
+        let config = file("/etc/containerd/config.toml");
+        let sandbox = config.lines().find_map(|line| line.trim().strip_prefix("sandbox = "));
+        let sandbox = sandbox.map(|image| image.trim_matches(['"', '\'']).to_owned());
+        if let Some(image) = &sandbox {
+            add("sandbox", image);
+        }
         let is_missing = |image: &&String| world.kube.missing_images.contains(&(host.name.clone(), (*image).clone()));
-        for image in images.iter().filter(is_missing) {
+        for image in images.iter().chain(&sandbox).filter(is_missing) {
             add("missing", image);
         }
     } else {

@@ -65,6 +65,10 @@ pub enum Do {
     AddUser { name: String, home: PathBuf },
     /// Removes a user and its group if they are local; keeps those of a directory service.
     RemoveUser { name: String },
+    /// Creates a system group, unless it exists.
+    AddGroup { name: String },
+    /// Removes a group if it is local.
+    RemoveGroup { name: String },
     /// Turns off these firewalls, and makes SELinux permissive, now and after a reboot. Skips parts that are missing or
     /// already off.
     FirewallOff(Protections),
@@ -233,6 +237,8 @@ impl Do {
             Self::DaemonReload => "systemctl daemon-reload".into(),
             Self::SetHostname { name } => tr!("set hostname to {name}", name),
             Self::AddUser { name, .. } => tr!("create system user {name}", name),
+            Self::AddGroup { name } => tr!("create system group {name}", name),
+            Self::RemoveGroup { name } => tr!("remove group {name}", name),
             Self::RemoveUser { name } => tr!("remove user {name}", name),
             Self::FirewallOff(parts) => tr!("turn off {names}", names = parts.names()),
             Self::FirewallOn(parts) => tr!("turn on {names}", names = parts.names()),

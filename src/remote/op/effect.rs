@@ -127,7 +127,7 @@ impl Do {
             }
             Self::Systemctl { verb: UnitVerb::Restart, unit } => Effect::Restarts(Service::Unit(unit.clone())),
             Self::SetHostname { .. } => Effect::Renames,
-            Self::RemoveUser { name } => Effect::RemovesUser(name.clone()),
+            Self::RemoveUser { name } | Self::RemoveGroup { name } => Effect::RemovesUser(name.clone()),
             Self::FirewallOn(_) | Self::ClosePorts { .. } | Self::RemoveRules { .. } => Effect::Stops(Service::Network),
             Self::InstallPackages { .. } => Effect::Installs,
             Self::RemovePackages { .. } | Self::RemoveImage { .. } => Effect::Uninstalls,
@@ -142,6 +142,7 @@ impl Do {
             | Self::RemoveEmptyDir { .. }
             | Self::DaemonReload
             | Self::AddUser { .. }
+            | Self::AddGroup { .. }
             | Self::FirewallOff(_)
             | Self::AddRules { .. }
             | Self::OpenPorts { .. }

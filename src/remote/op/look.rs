@@ -32,8 +32,7 @@ pub enum Look {
     /// Lists all entries below a directory in the format of [`Look::Stat`]; prints nothing if it does not exist.
     ListTree { dir: PathBuf },
     /// Like [`Look::Stat`] for `paths`, then like [`Look::ListTree`] for each of the `trees`, in little time: it stops after
-    /// [`MOST_ENTRIES`](crate::remote::script::stat::MOST_ENTRIES) and one more, and large files have no sha256. Owners but
-    /// root are numbers, as a container sees them.
+    /// [`MOST_ENTRIES`](crate::remote::script::stat::MOST_ENTRIES) and one more, and large files have no sha256.
     StatSmall { paths: Vec<PathBuf>, trees: Vec<PathBuf> },
     /// Lists the names in a directory, one per line; prints nothing if it does not exist.
     ListDir { dir: PathBuf },
@@ -83,6 +82,11 @@ pub enum Look {
     Holders { files: Vec<PathBuf> },
     /// Prints the home directories of root and of the user who has logged in, one per line.
     Homes,
+    /// Prints the users and groups that have one of these names or IDs; [`parse`](crate::remote::script::accounts::parse)
+    /// parses the output.
+    Accounts { keys: Vec<String> },
+    /// Prints each user and group that owns `/`, one of the `paths` or an entry of the `trees`, like [`Look::Accounts`].
+    Owners { paths: Vec<PathBuf>, trees: Vec<PathBuf>, except: Vec<PathBuf> },
     /// Prints the state of a container and its view of a host file that is mounted into it;
     /// [`ContainerState::parse`](crate::remote::ContainerState::parse) parses the output.
     ContainerState { container: String, file: PathBuf },
@@ -132,6 +136,7 @@ impl Look {
             Self::ContainerState { .. } | Self::PodLog { .. } | Self::Holders { .. } => 30,
             Self::FindPrograms { .. }
             | Self::FirewallRules
+            | Self::Owners { .. }
             | Self::KubeadmPhases
             | Self::Several { .. }
             | Self::Idle => 60,
@@ -179,6 +184,8 @@ impl Look {
                 tr!("list processes: {programs}", programs = names.join(", "))
             }
             Self::Holders { .. } => trs!("list the processes that mount or name certificates").into(),
+            Self::Accounts { keys } => tr!("look up the users and groups {keys}", keys = keys.join(", ")),
+            Self::Owners { .. } => tr!("list the owners of the files to copy"),
             Self::Homes => trs!("read the home directories").into(),
             Self::ContainerState { container, file } => {
                 tr!("check container {container} and its {file}", container, file = file.display())

@@ -1,5 +1,6 @@
 //! The shell script of each operation, with the parser of its output.
 
+pub mod accounts;
 pub mod balancer;
 pub mod container;
 pub mod databases;

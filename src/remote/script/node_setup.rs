@@ -6,6 +6,7 @@
 //! | `problem` | `swap`, `cgroup-v1` if this kubelet refuses it by default, `no-unit` if kubelet lacks kubeadm's drop-in |
 //! | `runtime-error` | why the container runtime does not answer; the keys below are missing then |
 //! | `driver` | its cgroup driver |
+//! | `sandbox` | the image that it uses for sandboxes |
 //! | `missing` | an image that it lacks, including that of the sandbox |
 //! | `relay` | `1` if it pulls through a proxy or a mirror |
 //! | `end` | `1`, always the last line |
@@ -32,6 +33,8 @@ pub struct NodeSetup {
     pub runtime_error: Option<String>,
     /// Cgroup driver of the container runtime, if it tells it.
     pub driver: Option<String>,
+    /// The pause image in the settings of the runtime.
+    pub sandbox: Option<String>,
     pub missing_images: Vec<String>,
     /// Whether the runtime pulls through a proxy or a mirror.
     pub has_relay: bool,
@@ -78,11 +81,15 @@ const SETTINGS: &str = r#"case $unit in
     printf '%s\n' "$c" | sed -n 's/^[# ]*cgroup_manager = "\(..*\)"$/driver=\1/p' ;;
   docker) docker info --format 'driver={{.CgroupDriver}}' 2>/dev/null ;;
 esac
+[ -z "$sandbox" ] || echo "sandbox=$sandbox"
 for p in $(pidof containerd crio dockerd 2>/dev/null); do
   if tr '\0' '\n' 2>/dev/null </proc/$p/environ | grep -qi '^https_proxy=.'; then echo relay=1; fi
 done
 if grep -rqsE '^ *(endpoint *= *\[|\[host\.|\[\[registry\.mirror|location *=)|registry-mirrors|https-proxy' \
   /etc/containerd /etc/containers/registries.conf* /etc/docker/daemon.json; then echo relay=1; fi"#;
+
+/// Succeeds if the list of `ctr` has the image `$i`. That list has full names, and a digest takes the place of the tag.
+const IS_STORED: &str = r#"printf '%s\n' "$stored" | sed 'p;s,^docker.io/,,;p;s,^library/,,;s,.*@,,' | grep -qxF -e "${i#*@}" -e "$i:latest""#;
 
 /// The command line of the runtime's client. `crictl` alone gives up after 2 s.
 fn client(runtime: &Runtime, seconds: u32) -> String {
@@ -102,16 +109,17 @@ pub fn script(runtime: &Runtime, images: &[String]) -> String {
     let client = client(runtime, 30);
     let answers = match runtime {
         Runtime::Dockershim => "e=$(timeout 30 docker version 2>&1 >/dev/null) || down \"$e\"".to_owned(),
-        // Without crictl, the rest cannot be read, and the list of programs shows that.
+        // Without crictl or ctr, the rest cannot be read, and the list of programs shows that.
         Runtime::Cri(socket) => format!(
-            "s={path}\n[ -S \"$s\" ] || down \"$s does not exist\"\nhave crictl || {{ echo end=1; exit 0; }}\n\
-             e=$({client} version 2>&1 >/dev/null) || down \"$e\"",
+            "s={path}\n[ -S \"$s\" ] || down \"$s does not exist\"\n\
+             if have crictl; then e=$({client} version 2>&1 >/dev/null) || down \"$e\"\n\
+             else stored=$(timeout 30 ctr -a \"$s\" -n k8s.io images ls -q 2>/dev/null) || {{ echo end=1; exit 0; }}; fi",
             path = q(socket.trim_start_matches("unix://"))
         ),
     };
     format!(
-        "programs='{PROGRAMS}'\nsysctls='{sysctls}'\nunit={unit}\nsandbox=\n{HOST}\n{answers}\n{SETTINGS}\n\
-         for i in {images} \"$sandbox\"; do\n  [ -z \"$i\" ] || {inspect} \"$i\" >/dev/null 2>&1 || echo \"missing=$i\"\ndone\necho end=1",
+        "programs='{PROGRAMS}'\nsysctls='{sysctls}'\nunit={unit}\nsandbox=\nstored=\n{HOST}\n{answers}\n{SETTINGS}\n\
+         for i in {images} \"$sandbox\"; do\n  [ -z \"$i\" ] || {inspect} \"$i\" >/dev/null 2>&1 || {IS_STORED} || echo \"missing=$i\"\ndone\necho end=1",
         sysctls = SYSCTLS.join(" "),
         unit = runtime.unit().unwrap_or_default(),
         images = images.iter().map(|image| q(image)).collect::<Vec<_>>().join(" "),
@@ -145,6 +153,7 @@ pub fn parse(stdout: &str) -> Option<NodeSetup> {
             "runtime-error" => setup.runtime_error = Some(message(&value)),
             "driver" => setup.driver = Some(value).filter(|driver| ["systemd", "cgroupfs"].contains(&driver.as_str())),
             "missing" if is_image(&value) && !setup.missing_images.contains(&value) => setup.missing_images.push(value),
+            "sandbox" => setup.sandbox = Some(value).filter(|image| is_image(image)),
             "relay" => setup.has_relay = true,
             "end" => return Some(setup),
             _ => {}

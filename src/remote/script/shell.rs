@@ -5,8 +5,8 @@
 use std::path::{Path, PathBuf};
 
 use super::{
-    balancer, container, databases, etcd_version, facts, files, firewall, holders, kubeadm, lock, node_setup, package,
-    pod_log, processes, proxy, stat, stored_hosts, tree, unit,
+    accounts, balancer, container, databases, etcd_version, facts, files, firewall, holders, kubeadm, lock, node_setup,
+    package, pod_log, processes, proxy, stat, stored_hosts, tree, unit,
 };
 use crate::remote::{
     clean,
@@ -108,6 +108,8 @@ impl Look {
             }
             Self::Components { programs } => processes::script(programs),
             Self::Holders { files } => holders::script(files),
+            Self::Accounts { keys } => accounts::look_up(keys),
+            Self::Owners { paths, trees, except } => accounts::owners(paths, trees, except),
             Self::Homes => r#"getent passwd root "${SUDO_USER:-root}" | cut -d : -f 6 | uniq"#.into(),
             Self::ContainerState { container, file } => container::state(container, file),
             Self::ContainerEnv { container, variable } => container::env(container, variable),
@@ -157,6 +159,8 @@ impl Do {
                 line = q(&format!("^{name}:")),
                 n = q(name)
             ),
+            Self::AddGroup { name } => accounts::add_group(name),
+            Self::RemoveGroup { name } => accounts::remove_group(name),
             Self::FirewallOff(parts) => firewall::turn_off(*parts),
             Self::FirewallOn(parts) => firewall::turn_on(*parts),
             Self::OpenPorts { ports } => firewall::set_ports(ports, true),

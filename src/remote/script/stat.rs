@@ -45,18 +45,20 @@ pub enum FileKind {
 }
 
 /// `st PATH` prints the line that [`Look::Stat`](crate::remote::Look::Stat) describes. Returns 1 if the path does not exist, or is
-/// removed during the check.
-const STAT_LINE: &str = r#"st() {
+/// removed during the check. If `$largest` is set afterwards, larger files get no checksum.
+const STAT_LINE: &str = r#"largest=
+st() {
   o=-L
   if [ -f "$1" ]; then t=file; elif [ -d "$1" ]; then t=dir; elif [ -e "$1" ]; then t=other
   elif [ -L "$1" ]; then t=link; o=; else return 1; fi
-  h=-; [ $t != file ] || h=$(sha256sum < "$1" | cut -c1-64)
-  if [ -L "$1" ] && [ $t != link ]; then t=link:$t; fi
   s=$(stat $o -c '%a/%U/%G/%u/%g/%s %Y' -- "$1") || { if [ -e "$1" ] || [ -L "$1" ]; then exit 1; else return 1; fi; }
   case ${s% *} in *' '*) s="$(printf %s "${s% *}" | tr ' ' :) ${s##* }" ;; esac
   o=$IFS; IFS=/; set -f; set -- "$1" $s; set +f; IFS=$o
   u=$3; [ "$u" != UNKNOWN ] || u=$5
   g=$4; [ "$g" != UNKNOWN ] || g=$6
+  h=-
+  if [ $t = file ] && { [ -z "$largest" ] || [ "${7% *}" -le "$largest" ]; }; then h=$(sha256sum < "$1" | cut -c1-64); fi
+  if [ -L "$1" ] && [ $t != link ]; then t=link:$t; fi
   printf '%s %s %s %s %s %s %s\n' $t "$2" "$u" "$g" "$7" "$h" "$1"
 }"#;
 
@@ -77,18 +79,8 @@ pub const LARGEST_FILE: u64 = 1 << 20;
 
 pub fn stat_small(paths: &[PathBuf], trees: &[PathBuf]) -> String {
     format!(
-        r#"st() {{
-  o=-L
-  if [ -f "$1" ]; then t=file; elif [ -d "$1" ]; then t=dir; elif [ -e "$1" ]; then t=other
-  elif [ -L "$1" ]; then t=link; o=; else return 1; fi
-  s=$(stat $o -c '%a %u %g %s %Y' -- "$1") || {{ if [ -e "$1" ]; then exit 1; else return 1; fi; }}
-  set -- "$1" $s
-  u=$3; [ $u != 0 ] || u=root
-  g=$4; [ $g != 0 ] || g=root
-  h=-; [ $t != file ] || [ $5 -gt {LARGEST_FILE} ] || h=$(sha256sum < "$1" | cut -c1-64)
-  if [ -L "$1" ] && [ $t != link ]; then t=link:$t; fi
-  printf '%s %s\n' "$t $2 $u $g $5 $6 $h" "$1"
-}}
+        r#"{STAT_LINE}
+largest={LARGEST_FILE}
 for p in {paths}; do st "$p" || printf 'absent - - - - - - %s\n' "$p"; done
 for d in {trees}; do
   [ -d "$d" ] || continue
@@ -164,6 +156,20 @@ mod tests {
         assert_eq!((files[2].kind, files[2].size, files[2].user.as_str()), (FileKind::Absent, 0, ""));
         assert_eq!((files[3].kind, files[3].link), (FileKind::Dir, true));
         assert_eq!(parse("").unwrap(), []);
+    }
+
+    #[test]
+    fn both_scripts_give_owners_by_name() {
+        let place = crate::remote::script::testing::Place::new();
+        let paths = [place.put("manifest", "", 0o600)];
+        let fields = "s/%a/600/;s/%U/kube/;s/%G/kube-cert/;s/%[ug]/999/g;s/%[sY]/0/g";
+        place.program("stat", &format!("echo \"$3\" | sed '{fields}'"));
+        for script in [stat(&paths), stat_small(&paths, &[])] {
+            let out = String::from_utf8(place.shell(&script).output().unwrap().stdout).unwrap();
+            let file = parse(&out).unwrap().remove(0);
+            assert_eq!(file.owner().to_string(), "kube:kube-cert");
+            assert_eq!(file.sha256.as_deref(), Some(SUM));
+        }
     }
 
     #[test]

@@ -27,7 +27,7 @@ const XATTRS: &str = "x=; if tar --xattrs --version >/dev/null 2>&1; then x='--x
 /// Returns `find` arguments that leave out the paths `except` below `at`, which `find` shows as `as_seen`. Special
 /// characters in the paths are escaped. Names with a newline are left out too, because they would break the listing;
 /// the trees that banister copies have none.
-fn pruned(at: &Path, as_seen: &str, except: &[PathBuf]) -> String {
+pub(super) fn pruned(at: &Path, as_seen: &str, except: &[PathBuf]) -> String {
     let mut out = String::from("-xdev \\( -type s -o -type p -o -type b -o -type c -o -name '*\n*'");
     for path in except.iter().filter_map(|p| p.strip_prefix(at).ok()) {
         let mut pattern = format!("{as_seen}/");

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use crate::{
     cluster::{Installed, Role},
     formats::new_master::Who,
-    remote::etcd::Member,
     steps::prelude::*,
 };
 
@@ -65,13 +64,9 @@ impl Ctx {
         Self { cluster: Arc::new(cluster), ..self.with_backups_in("dead-members") }
     }
 
-    /// The existing master that files are copied from. With kubeadm, that is the one most like the others. Otherwise it
-    /// is the first one that had a healthy etcd member in the preflight check, or else the first one that answered.
+    /// The existing master that files are copied from.
     pub fn source(&self) -> &Node {
-        let members = self.observed.etcd.as_ref().ok();
-        let healthy = |n: &&Node| members.and_then(|seen| self.member(seen, n)).is_some_and(Member::healthy);
-        let model = self.answering().find(|n| self.observed.parity.model.as_ref() == Some(&n.name));
-        let chosen = model.or_else(|| self.answering().find(healthy)).or_else(|| self.answering().next());
+        let chosen = self.observed.source_among(&self.cluster, &self.cluster.masters.keep);
         // Cannot panic: without an existing master there are no steps.
         chosen.unwrap_or_else(|| &self.cluster.masters.keep[0])
     }

@@ -5,38 +5,16 @@ use std::collections::BTreeSet;
 use super::{identity, inputs};
 use crate::{
     formats::{new_master::mentions, unit},
-    inspect::{Component, drop_ins},
+    inspect::{
+        Component, drop_ins,
+        parity::{self, copied::NEVER},
+    },
     remote::{FileError, RemoteError, SecretBytes, script::processes::Program},
     steps::prelude::*,
 };
 
 /// Name of the program, and of the unit in its package.
 pub(super) const KUBELET: &str = "kubelet";
-
-/// File with Calico's name for the node. Calico does not accept a newline in it.
-pub(super) const NODENAME: &str = "/var/lib/calico/nodename";
-
-/// Directories to copy besides Kubernetes' own one.
-const TREES: [&str; 6] = ["/etc/calico", "/etc/cni", "/opt/cni", "/var/lib/calico", "/var/lib/cni", "/var/lib/kubelet"];
-
-/// Files that belong to a single node and are created again when needed: kubelet's pods, rotated certificates, sockets,
-/// CPU and device state and checkpoints, and the IP addresses of pods.
-const NEVER: [&str; 14] = [
-    "/var/lib/kubelet/pods",
-    "/var/lib/kubelet/pki",
-    "/var/lib/kubelet/plugins",
-    "/var/lib/kubelet/plugins_registry",
-    "/var/lib/kubelet/device-plugins",
-    "/var/lib/kubelet/pod-resources",
-    "/var/lib/kubelet/checkpoints",
-    "/var/lib/kubelet/cpu_manager_state",
-    "/var/lib/kubelet/memory_manager_state",
-    "/var/lib/kubelet/dra_manager_state",
-    "/var/lib/cni/networks",
-    "/var/lib/cni/results",
-    "/var/lib/cni/cache",
-    NODENAME,
-];
 
 /// A file of the source master.
 #[derive(Debug)]
@@ -88,16 +66,7 @@ impl Special {
 
 /// Directories to copy, Kubernetes' own one first.
 pub(super) fn roots(cx: &Ctx) -> Vec<PathBuf> {
-    let kube = &cx.layout(cx.source()).kube;
-    let mut roots = vec![kube.dir.clone()];
-    if !kube.manifests.starts_with(&kube.dir) {
-        roots.push(kube.manifests.clone());
-    }
-    roots.extend(TREES.map(PathBuf::from));
-    let runtimes =
-        [Program::Containerd, Program::Crio].into_iter().filter(|runtime| inputs::on_source(cx, *runtime).is_some());
-    roots.extend(runtimes.map(|runtime| Path::new("/etc").join(runtime.name())));
-    roots
+    parity::copied::roots(&cx.layout(cx.source()).kube, cx.observed.host(&cx.source().name))
 }
 
 /// Whether a path comes with the copied directories.
@@ -125,7 +94,7 @@ pub(super) fn never(cx: &Ctx) -> Vec<PathBuf> {
 }
 
 /// Finds the files on the source master that must not be copied unchanged.
-pub(super) async fn find_special(cx: &Ctx, new_master: &Node) -> Result<Special> {
+pub async fn find_special(cx: &Ctx, new_master: &Node) -> Result<Special> {
     let host = &cx.source().name;
     let who = cx.who(new_master);
     let services = inputs::units(cx).await?;
@@ -146,6 +115,18 @@ pub(super) async fn find_special(cx: &Ctx, new_master: &Node) -> Result<Special>
     special.named.retain(|f| !mentions(f.text(), &who).is_empty());
     special.inputs = further.into_iter().filter(|path| special.named.iter().all(|file| file.path != *path)).collect();
     Ok(special)
+}
+
+/// The files that must not be copied ahead of the installation: it rewrites them, or copies them after a renewal.
+pub fn written_later(cx: &Ctx, special: &Special) -> Vec<PathBuf> {
+    let components = crate::inspect::CONTROL_PLANE.into_iter().filter_map(|program| inputs::on_source(cx, program));
+    let mut credentials = Vec::new();
+    for component in components {
+        let is_credential = |flag: &&String| ["cert", "key", "kubeconfig"].iter().any(|word| flag.contains(word));
+        credentials.extend(component.flags.keys().filter(is_credential).filter_map(|flag| component.file(flag)));
+    }
+    credentials.retain(|path| special.inputs.contains(path));
+    special.made().cloned().chain(credentials).collect()
 }
 
 /// Whether the steps for etcd write this file on the new master. Its etcd runs with it.

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::copied;
 use crate::{
     formats::yaml,
-    inspect::{CONTROL_PLANE, Component, Runs, read_unit, unit_of},
+    inspect::{CONTROL_PLANE, Component, Runs, parity::copied::CRICTL, read_unit, unit_of},
     remote::script::processes::Program,
     steps::prelude::*,
 };
@@ -18,9 +18,6 @@ const NO_INPUTS: [&str; 9] =
 
 /// Settings in the configuration files of components that name further files.
 const NESTED: [&str; 2] = ["/clientConnection/kubeconfig", "/authentication/x509/clientCAFile"];
-
-/// Without it, `crictl` does not find the runtime.
-const CRICTL: &str = "/etc/crictl.yaml";
 
 /// A component of the source master, as the preflight check has seen it.
 pub(super) fn on_source(cx: &Ctx, program: Program) -> Option<&Component> {

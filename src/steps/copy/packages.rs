@@ -8,7 +8,11 @@ use crate::{
     actions::copy::CopyFile,
     cluster::PackageChoice,
     formats::new_master::masked,
-    inspect::{drop_ins, read_unit},
+    inspect::{
+        drop_ins,
+        parity::copied::{BINARIES, CLIENTS, DOCKER_CONFIG, HELPERS},
+        read_unit,
+    },
     remote::{
         op::UnitVerb,
         script::{
@@ -23,30 +27,9 @@ pub const ABOUT: About = About::new("kube.packages", Risk::Reversible, EtcdNeed:
 /// Before etcd, if the directories are copied then.
 pub const EARLY: About = ABOUT.renamed("etcd.packages");
 
-/// Programs of a master. The new master needs those that the source master has.
-const PROGRAMS: [&str; 8] = ["dockerd", "docker", "containerd", "crio", "runc", "crictl", "kubelet", "kubectl"];
-
-/// Further programs to copy together with a runtime.
-const HELPERS: [&str; 9] = [
-    "conmon",
-    "crun",
-    "pinns",
-    "containerd-shim",
-    "containerd-shim-runc-v1",
-    "containerd-shim-runc-v2",
-    "ctr",
-    "docker-init",
-    "docker-proxy",
-];
-
-/// Programs for the operator, which can be beside a kubelet outside of the search path.
-const CLIENTS: [&str; 3] = ["kubectl", "crictl", "calicoctl"];
 /// Units to copy together with a runtime, and the directories to search for them.
 const UNITS: [&str; 4] = ["docker.service", "docker.socket", "containerd.service", "crio.service"];
 const UNIT_DIRS: [&str; 3] = ["/etc/systemd/system", "/lib/systemd/system", "/usr/lib/systemd/system"];
-
-/// docker's settings. They must match kubelet's, for example the cgroup driver.
-const DOCKER_CONFIG: &str = "/etc/docker/daemon.json";
 
 pub struct Packages;
 
@@ -113,7 +96,7 @@ fn choose_way(
 }
 
 async fn find_programs(cx: &Ctx, host: &HostName) -> Result<Programs> {
-    Ok(cx.on(host).programs(&[&PROGRAMS[..], &HELPERS].concat()).await?)
+    Ok(cx.on(host).programs(&[&BINARIES[..], &HELPERS].concat()).await?)
 }
 
 impl Installed {
@@ -252,7 +235,7 @@ impl StepOn<Node> for Packages {
         let (theirs, mine) = tokio::try_join!(find_programs(cx, source), find_programs(cx, &node.name))?;
         let loose = find_loose(cx, node, &theirs).await?;
         let way = |t: &Program| choose_way(cx.cluster.packages, t, mine.get(&t.name), mine.manager, source);
-        let expected = PROGRAMS.iter().filter_map(|name| theirs.get(name));
+        let expected = BINARIES.iter().filter_map(|name| theirs.get(name));
         let wrong = expected.filter(|t| mine.get(&t.name).is_none_or(|m| m.version != t.version));
         let wrong = wrong.map(|t| (t.clone(), way(t))).collect();
         let path = Path::new(DOCKER_CONFIG);
@@ -286,7 +269,7 @@ impl StepOn<Node> for Packages {
         }
         Probe::Done(tr!(
             "the programs have the same versions as on the existing masters: {names}",
-            names = join(PROGRAMS.iter().filter(|name| seen.theirs.get(name).is_some()))
+            names = join(BINARIES.iter().filter(|name| seen.theirs.get(name).is_some()))
         ))
     }
 
@@ -362,7 +345,7 @@ impl StepOn<Node> for Packages {
                 name = node.name
             ));
         }
-        let results = PROGRAMS.iter().filter_map(|name| seen.mine.get(name));
+        let results = BINARIES.iter().filter_map(|name| seen.mine.get(name));
         Ok(results
             .map(|p| tr!("{name}: {version}, as on the existing masters", name = p.name, version = p.version))
             .collect())

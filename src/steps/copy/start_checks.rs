@@ -5,7 +5,10 @@ use crate::{
     pki::San,
     remote::{etcd::Membership, kube::KubeLook, script::processes::Program},
     steps::{
-        control_plane::shared_keys, etcd::members::with_all_members, host::ports::port_in_use, prelude::*,
+        control_plane::shared_keys,
+        etcd::members::with_all_members,
+        host::{inputs, ports::port_in_use},
+        prelude::*,
         safety::check_voter,
     },
 };
@@ -23,6 +26,7 @@ pub(super) async fn check_start(
         findings.extend(check_identity(cx, new_master, api).await?);
     }
     findings.extend(check_certificates(cx, new_master).await?);
+    findings.extend(inputs::check_all(cx, new_master).await?);
     findings.extend(check_ports(cx, new_master).await?);
     Ok(findings)
 }

@@ -1,7 +1,9 @@
 //! Copies directories from the source master through this machine, and writes Calico's name for the node.
 
 use super::{copied, host_checks};
-use crate::{actions::tree::CopyTree, remote::script::tree::Listing, steps::prelude::*};
+use crate::{
+    actions::tree::CopyTree, inspect::parity::copied::NODENAME, remote::script::tree::Listing, steps::prelude::*,
+};
 
 pub const ABOUT: About = About::new("kube.trees", Risk::Reversible, EtcdNeed::CanLoseOne);
 /// Before etcd, if that has files in these directories.
@@ -99,7 +101,7 @@ impl StepOn<Node> for Trees {
                 trees.push(Tree { root, source, wrong });
             }
         }
-        let path = Path::new(copied::NODENAME);
+        let path = Path::new(NODENAME);
         let theirs = cx.on(&cx.source().name).stat(path).await?;
         let nodename = if theirs.kind == FileKind::Absent {
             None
@@ -167,7 +169,7 @@ impl StepOn<Node> for Trees {
                 kept: cx.backup_path(ABOUT.kind, &tree.root),
             });
         }
-        let name = Path::new(copied::NODENAME);
+        let name = Path::new(NODENAME);
         // If the directory of the file is replaced as a whole, the file must be written again.
         let replaced = seen.wrong().any(|t| name.starts_with(&t.root));
         // First in the undo, because the restored directory can contain a nodename file of its own.
@@ -207,7 +209,7 @@ impl StepOn<Node> for Trees {
         let mut results: Vec<_> = seen.trees.iter().map(result).collect();
         results.push(tr!(
             "{copied} contains {node}, without a newline",
-            copied = copied::NODENAME,
+            copied = NODENAME,
             node = cx.cluster.node_name(node)
         ));
         Ok(results)

@@ -16,7 +16,6 @@ use crate::{
     steps::{
         context::cannot_edit,
         copy::{copied::unit_files, directories::Missing},
-        host::users::Owners,
         prelude::*,
     },
 };
@@ -193,9 +192,6 @@ impl StepOn<Node> for Install {
         let etcd = &cx.layout(node).etcd;
         let host = &node.name;
         plan.run(host, Do::AddUser { name: etcd.user.clone(), home: etcd.data.clone() });
-        let users = seen.dirs.iter().map(|(theirs, _)| theirs.user.clone()).filter(|user| *user != etcd.user);
-        let owners = Owners::among(cx, node, users.collect()).await?;
-        owners.add(plan, host);
         // The directory above can be what keeps other users from the keys.
         let above = if cx.has_own_certs() && etcd.dir == etcd.pki { etcd.pki.parent() } else { None };
         let above = Missing::among(cx, node, Vec::from_iter(above.map(Path::to_owned))).await?;
@@ -240,7 +236,6 @@ impl StepOn<Node> for Install {
         }
         missing.remove(plan, host);
         above.remove(plan, host);
-        owners.remove(plan, host);
         if !cx.on(host).has_user(&etcd.user).await? {
             plan.undo_run(host, Do::RemoveUser { name: etcd.user.clone() });
         }

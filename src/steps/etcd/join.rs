@@ -18,7 +18,7 @@ use crate::{
         op::{Owner, UnitVerb},
         script::processes::Program,
     },
-    steps::{context::cannot_edit, prelude::*},
+    steps::{context::cannot_edit, host::inputs, prelude::*},
 };
 
 pub const ABOUT: About = About::new("etcd.join", Risk::Quorum, EtcdNeed::AddsMember);
@@ -153,6 +153,10 @@ impl StepOn<Node> for Join {
             )),
             Some(m) => Probe::Done(if m.learner { trs!("a running learner") } else { trs!("a healthy voter") }.into()),
         }
+    }
+
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        inputs::check_before_installation(cx, node).await
     }
 
     async fn preview(

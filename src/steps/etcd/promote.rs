@@ -5,7 +5,7 @@ use crate::{
     cluster::Voters,
     engine::plan::QuorumChange,
     remote::etcd::{Member, Membership},
-    steps::prelude::*,
+    steps::{host::inputs, prelude::*},
 };
 
 pub const ABOUT: About = About::new("etcd.promote", Risk::Quorum, EtcdNeed::AddsMember);
@@ -26,6 +26,10 @@ impl StepOn<Node> for Promote {
             Some(_) => Probe::Todo(trs!("still a learner").into()),
             None => Probe::Todo(trs!("not a member yet").into()),
         }
+    }
+
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        inputs::check_before_installation(cx, node).await
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Membership, plan: &mut Plan) -> Result<()> {

@@ -1,8 +1,10 @@
 //! A host as a whole: prepared before it becomes a master, and cleaned when it leaves.
 
+pub mod accounts;
 mod firewall;
+pub mod inputs;
+pub mod lookups;
 pub mod names;
 pub mod ports;
 pub mod prepare;
 pub mod retire;
-pub(super) mod users;

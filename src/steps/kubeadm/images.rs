@@ -1,4 +1,4 @@
-//! Pulls the images of the static pods and of the sandbox on a new master.
+//! Pulls the images of the static pods, of kube-proxy and of the sandbox on a new master.
 
 use crate::{remote::op::Runtime, steps::prelude::*};
 

@@ -11,7 +11,7 @@ use crate::{
         op::{JoinPhase, UnitVerb},
         script::processes::Program,
     },
-    steps::prelude::*,
+    steps::{host::inputs, prelude::*},
 };
 
 pub const ABOUT: About = About::new("kubeadm.kubelet", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -98,6 +98,10 @@ impl StepOn<Node> for Kubelet {
             return Probe::Todo(trs!("kubelet does not run, or does not start at boot").into());
         }
         Probe::Done(trs!("kubelet runs").into())
+    }
+
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        inputs::check_all(cx, node).await
     }
 
     async fn preview(

@@ -21,6 +21,7 @@ use crate::{
     steps::{
         context::cannot_edit,
         etcd::members::{initial_cluster, learners},
+        host::inputs,
         prelude::*,
     },
 };
@@ -108,6 +109,10 @@ impl StepOn<Node> for JoinEtcd {
             Some(m) if !m.healthy() => Probe::Todo(super::super::safety::unhealthy(m)),
             Some(_) => Probe::Done(trs!("a healthy voter").into()),
         }
+    }
+
+    async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        inputs::check_all(cx, node).await
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Membership, plan: &mut Plan) -> Result<()> {

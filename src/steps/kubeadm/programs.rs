@@ -1,26 +1,21 @@
 //! Copies kubeadm and kubelet with its unit, where no package has brought them to the masters.
 
-use std::collections::BTreeSet;
-
 use crate::{
     actions::{copy::CopyFile, tree::CopyTree},
     formats::{new_master::masked, roster::Listed},
-    inspect::parity::{Made, Wanted},
+    inspect::parity::{
+        Made, Wanted,
+        copied::{CNI_PLUGINS, CRICTL, KUBEADM_BINARIES},
+    },
     remote::SecretBytes,
     steps::{
         copy::{copied, directories::Missing, programs::copies},
-        host::users::Owners,
         kubeadm::carried::Carried,
         prelude::*,
     },
 };
 
 pub const ABOUT: About = About::new("kubeadm.programs", Risk::Reversible, EtcdNeed::NotNeeded);
-
-const PROGRAMS: [&str; 4] = ["kubeadm", "kubelet", "kubectl", "crictl"];
-const CRICTL: &str = "/etc/crictl.yaml";
-/// The agent of a network brings only its own plugins.
-const PLUGINS: &str = "/opt/cni/bin";
 
 pub struct CopyPrograms;
 
@@ -32,7 +27,6 @@ impl CopyPrograms {
 }
 
 pub struct Lacking {
-    owners: Owners,
     programs: Vec<CopyFile>,
     settings: Carried,
     /// `None` if the host has some, or the source master has none.
@@ -60,7 +54,7 @@ async fn read_settings(cx: &Ctx, node: &Node) -> Result<Carried> {
 
 async fn read_plugins(cx: &Ctx, node: &Node) -> Result<Option<CopyTree>> {
     let source = &cx.source().name;
-    let root = PathBuf::from(PLUGINS);
+    let root = PathBuf::from(CNI_PLUGINS);
     if !cx.on(&node.name).names(&root).await?.is_empty() || cx.on(source).names(&root).await?.is_empty() {
         return Ok(None);
     }
@@ -82,19 +76,11 @@ impl StepOn<Node> for CopyPrograms {
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Lacking> {
         let source = cx.on(&cx.source().name);
-        let kube = &cx.layout(cx.source()).kube;
-        let dirs = vec![
-            kube.dir.clone(),
-            kube.manifests.clone(),
-            kube.pki.clone(),
-            PLUGINS.into(),
-            cx.layout(cx.source()).etcd.pki.clone(),
-        ];
-        let (theirs, mine, dirs) =
-            tokio::try_join!(source.programs(&PROGRAMS), cx.on(&node.name).programs(&PROGRAMS), source.stat_all(dirs))?;
+        let (theirs, mine) =
+            tokio::try_join!(source.programs(&KUBEADM_BINARIES), cx.on(&node.name).programs(&KUBEADM_BINARIES))?;
         let (settings, plugins) = tokio::try_join!(read_settings(cx, node), read_plugins(cx, node))?;
         let mut paths = Vec::new();
-        for program in PROGRAMS.iter().filter_map(|name| theirs.get(name)) {
+        for program in KUBEADM_BINARIES.iter().filter_map(|name| theirs.get(name)) {
             // crictl belongs to the runtime, which can have another version here.
             let fits = mine.get(&program.name).is_some_and(|own| {
                 own.name == "crictl" || (own.path == program.path && own.version == program.version)
@@ -102,15 +88,13 @@ impl StepOn<Node> for CopyPrograms {
             paths.extend((!fits).then(|| (program.real.clone(), program.path.clone())));
         }
         let programs = copies(cx, &ABOUT, node, paths).await?;
-        let users: BTreeSet<_> =
-            dirs.into_iter().map(|dir| dir.user).chain(programs.iter().map(|copy| copy.owner.user.clone())).collect();
-        Ok(Lacking { owners: Owners::among(cx, node, users).await?, programs, settings, plugins })
+        Ok(Lacking { programs, settings, plugins })
     }
 
     fn probe(&self, cx: &Ctx, _: &Node, seen: &Lacking) -> Probe {
         let paths = seen.programs.iter().map(|copy| &copy.to_path).chain(seen.settings.stale().map(|file| &file.path));
         let paths = paths.chain(seen.plugins.iter().map(|tree| &tree.root)).map(|path| path.display().to_string());
-        let lacking = join(paths.chain(seen.owners.names().iter().map(|user| tr!("the user {user}", user))));
+        let lacking = join(paths);
         if lacking.is_empty() {
             return Probe::Done(tr!(
                 "{units}: programs and units are as on {source}",
@@ -127,7 +111,6 @@ impl StepOn<Node> for CopyPrograms {
         let files = files.chain(seen.plugins.iter().map(|tree| &tree.root));
         let missing =
             Missing::among(cx, node, files.filter_map(|path| path.parent()).map(Path::to_owned).collect()).await?;
-        seen.owners.add(plan, host);
         missing.make(plan, host);
         for copy in seen.programs {
             plan.undo_run(host, cx.restore(&ABOUT, &copy.to_path));
@@ -141,7 +124,6 @@ impl StepOn<Node> for CopyPrograms {
         plan.run(host, Do::DaemonReload);
         plan.undo_run(host, Do::DaemonReload);
         missing.remove(plan, host);
-        seen.owners.remove(plan, host);
         Ok(())
     }
 }

@@ -70,12 +70,20 @@ async fn names_and_users(twin: &mut Twin) {
     let add = || Do::AddUser { name: "conformance".into(), home: "/var/lib/conformance".into() };
     let remove = || Do::RemoveUser { name: "conformance".into() };
     twin.op("a scratch directory", host, make_dir(at(""), 0o755, "root")).await;
+    twin.op("only root", host, Look::Owners { paths: vec![at("no")], trees: vec![at("")], except: Vec::new() }).await;
+    let keys = ["root", "0", "conformance"].map(String::from).into();
+    twin.op("by name, by ID, and unknown", host, Look::Accounts { keys }).await;
+    for op in [Do::AddGroup { name: "readers".into() }, Do::RemoveGroup { name: "readers".into() }] {
+        twin.op("a group", host, op.clone()).await;
+        twin.op("again", host, op).await;
+    }
     twin.op("for a user to come", host, write(at("mine"), "x", 0o600, "conformance", None)).await;
     twin.op("a user", host, add()).await;
     twin.op("again", host, add()).await;
     twin.op("the user's file", host, write(at("mine"), "x", 0o600, "conformance", None)).await;
     twin.op_but("is the user's", host, Look::Stat { paths: vec![at("mine"), "/var/lib/conformance".into()] }, STAT)
         .await;
+    twin.op_but("by name", host, Look::StatSmall { paths: vec![at("mine")], trees: Vec::new() }, STAT).await;
     twin.op("gone", host, remove()).await;
     twin.op("again", host, remove()).await;
     twin.op("the file is nobody's", host, Do::RemoveTree { path: at("") }).await;
