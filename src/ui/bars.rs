@@ -160,11 +160,15 @@ pub fn bottom(model: &Model, width: u16) -> Lines {
     let mut lines = Lines::new(usize::from(width) - 2);
     let waits = model.page != Page::Main && (model.run.asking.is_some() || model.run.choosing);
     match (model.run.stopping, model.remark()) {
-        (Stopping::Asked, _) if model.busy() => {
-            lines.prose(trs!("? Stop the run? The current step finishes first. You can continue later."), Tone::Warn);
-        }
-        (Stopping::Asked, _) => {
-            lines.prose(trs!("? Stop the run? Nothing is running now. You can continue later."), Tone::Warn);
+        (Stopping::Asked, remark) => {
+            let prompt = if model.busy() {
+                trs!("? Stop the run? The current step finishes first. You can continue later.")
+            } else {
+                trs!("? Stop the run? Nothing is running now. You can continue later.")
+            };
+            for text in std::iter::once(prompt).chain(remark) {
+                lines.prose(text, Tone::Warn);
+            }
         }
         (_, Some(remark)) => lines.prose(remark, Tone::Warn),
         (Stopping::Soon | Stopping::AndQuit, _) => lines.line(trs!("STOPPING after this step"), Tone::Warn),
@@ -201,7 +205,7 @@ fn keys(model: &Model) -> Vec<(&'static str, &'static str)> {
     let back = ("Esc", trs!("back"));
     let again = ("r", trs!("check again"));
     let mut keys = match (&model.field, model.asks.front(), model.stage) {
-        _ if model.run.stopping == Stopping::Asked => return vec![("y", trs!("stop")), ("Esc", trs!("continue"))],
+        _ if model.run.stopping == Stopping::Asked => return vec![("q", trs!("stop")), ("Esc", trs!("continue"))],
         (Some((Field::Name(_), _)), ..) => {
             return vec![("Enter", trs!("approve")), cancel, ("", trs!("(pasted text is not accepted)"))];
         }

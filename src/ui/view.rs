@@ -108,7 +108,7 @@ fn draw_sheet(model: &Model, sheet: &Sheet<'_>, area: Rect, buf: &mut Buffer) {
 fn too_small(model: &Model, area: Rect, buf: &mut Buffer) {
     let (columns, rows) = SMALLEST;
     let state = match model.stage {
-        _ if model.run.stopping == Stopping::Asked => trs!("Stop the run? y: stop, Esc: continue"),
+        _ if model.run.stopping == Stopping::Asked => trs!("Stop the run? q: stop, Esc: continue"),
         _ if model.run.asking.is_some() => trs!("a step needs approval"),
         _ if model.run.choosing => trs!("a step failed: enlarge to choose"),
         Stage::Result => trs!("the run has ended"),

@@ -614,7 +614,7 @@ pub fn seat(name: &str, size: (u16, u16), theme: Theme) -> Seat {
                 .ended(Outcome::Done, "11 of 11 steps ran")
         }
         "result-stopped" => {
-            at.running().event(Event::Failed(failure())).types("qy").ended(Outcome::Failed, "stopped halfway")
+            at.running().event(Event::Failed(failure())).types("qq").ended(Outcome::Failed, "stopped halfway")
         }
         "crash" => at.running().send(Msg::Fatal("index out of bounds".into())),
         page => at.troubled(

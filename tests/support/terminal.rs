@@ -121,7 +121,7 @@ impl Terminal {
     pub fn stop_run(&mut self) {
         self.press("\u{3}");
         self.sees("Stop the run?");
-        self.answers("y");
+        self.answers("q");
         self.sees("STOPPED");
         self.press("q");
     }

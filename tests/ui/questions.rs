@@ -98,10 +98,53 @@ fn a_question_rings_once_and_again_after_a_minute() {
 fn q_asks_and_lets_the_step_finish_and_only_a_typed_word_cuts_it_off() {
     assert_eq!(at("stop").types("\x1b").did(), []);
     let mut seat = at("stop");
-    assert_eq!(seat.types("y").shows("STOPPING").did(), [Effect::StopSoon]);
+    assert_eq!(seat.types("q").shows("STOPPING").did(), [Effect::StopSoon]);
     assert_eq!(seat.asks(question(Risk::Quorum)).did(), [Effect::Decline]);
     assert_eq!(seat.types("q\r").did(), []);
     assert_eq!(seat.types("quit\r").did(), [Effect::Quit]);
+}
+
+#[test]
+fn y_neither_stops_nor_approves_at_the_stop_prompt() {
+    assert_eq!(at("question-group").keys("qqy", 1000).did(), [Effect::StopSoon, Effect::Decline]);
+    for keys in ["qy", "qyy", "q\ry", "qny"] {
+        assert_eq!(at("question-group").keys(keys, 1000).shows("Press q again to stop").did(), [], "{keys:?}");
+    }
+    assert_eq!(at("question-group").keys("q\x1by", 1000).did(), approval("", false));
+}
+
+#[test]
+fn after_q_no_random_keys_without_esc_approve_anything() {
+    let control_c = Msg::Key(KeyEvent::new(KeyCode::Char('c'), KeyModifiers::CONTROL));
+    let keys =
+        ["y", "y", "y", "Y", "q", "\r", "\t", "n", "d", "r", "u", "s", "c", "j", "1", "/", "?", " ", "master04\r"];
+    let stopping = [Effect::StopSoon, Effect::Decline, Effect::Accept(false), Effect::Choose(Choice::Stop)];
+    let mut chance = 1_usize;
+    let mut below = |limit: usize| {
+        chance = chance * 75 % 65_537;
+        chance % limit
+    };
+    for name in ["question-group", "question-quorum", "take-over", "failed", "failed-undo", "running"] {
+        for round in 0..20 {
+            let mut seat = at(name);
+            if round % 2 == 0 {
+                seat.types("q");
+            } else {
+                seat.send(control_c.clone());
+            }
+            let mut typed = String::new();
+            for turn in 0..15 {
+                if name == "running" && turn == 3 {
+                    seat.asks(question(Risk::Disruptive));
+                }
+                let key = keys[below(keys.len())];
+                typed.push_str(key);
+                let did = seat.keys(key, [10, 200, 1000, 1000][below(4)]).did();
+                assert!(!did.iter().any(|effect| decides(effect) && !stopping.contains(effect)), "{name}: {typed:?}");
+                assert!(key == "q" || !did.contains(&Effect::StopSoon), "{name}: {typed:?}");
+            }
+        }
+    }
 }
 
 #[test]

@@ -92,9 +92,10 @@ impl Page {
     }
 }
 
-/// What `y` answers.
+/// A prompt that waits for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Question {
+    /// The only prompt that `y` does not answer: `q` stops the run, and `Esc` continues it.
     Stop,
     /// With the number of earlier ones.
     Ask(usize),

@@ -11,7 +11,7 @@ use super::{ask, cluster, plan, result, run, start, training};
 use crate::ui::{
     draw::{Lines, Tone, span},
     frame, layout, menu,
-    model::{Field, Model, Page, Stage},
+    model::{Field, Model, Page, Stage, Stopping},
     panels,
     steps::StepRow,
     text,
@@ -91,7 +91,8 @@ impl<'m> Sheet<'m> {
 
     /// Adds a key that answers the question. It is dim until it counts.
     pub(super) fn answer(&mut self, model: &Model, key: &str, does: &str) {
-        self.foot.marked(span(key, if model.settled() { Tone::Active } else { Tone::Dim }), 3, does, Tone::Plain);
+        let is_active = model.settled() && model.run.stopping != Stopping::Asked;
+        self.foot.marked(span(key, if is_active { Tone::Active } else { Tone::Dim }), 3, does, Tone::Plain);
     }
 
     pub(super) fn add_finding(&mut self, finding: &Finding) {

@@ -52,8 +52,7 @@ pub fn reject_paste(model: &mut Model) {
 pub fn press(model: &mut Model, action: Action) {
     match model.question() {
         None => model.say(trs!("There is no question on this page.")),
-        // Stopping changes nothing in the cluster.
-        Some(question) if model.settled() || question == Question::Stop => {
+        Some(_) if model.settled() => {
             model.timing.answer = Some((action, model.now.at));
         }
         Some(_) => {
@@ -67,14 +66,13 @@ pub fn press(model: &mut Model, action: Action) {
 pub fn tick(model: &mut Model) {
     let Some((action, _)) = model.timing.answer.take_if(|(_, at)| *at + ALONE <= model.now.at) else { return };
     match model.question() {
-        Some(Question::Stop) => stop(model, Stopping::Soon),
         Some(Question::Ask(_)) => reply(model, true),
         Some(Question::Choice(choice)) => choose(model, choice),
         Some(Question::Step(_)) => match model.run.asking.as_ref().and_then(|request| request.type_this.clone()) {
             Some(word) => model.field = Some((Field::Name(word), String::new())),
             None => approve(model, String::new(), action == Action::YesToMore),
         },
-        None => {}
+        Some(Question::Stop) | None => {}
     }
 }
 

@@ -86,9 +86,11 @@ fn run_action(model: &mut Model, action: Action) {
     }
     model.said = None;
     match action {
-        Action::Yes | Action::YesToMore => answers::press(model, action),
-        _ if model.run.stopping == Stopping::Asked => model.run.stopping = Stopping::No,
         Action::Quit => quit(model),
+        Action::Back if model.run.stopping == Stopping::Asked => model.run.stopping = Stopping::No,
+        // No other key closes the stop prompt, because a `y` that follows would approve the step behind it.
+        _ if model.run.stopping == Stopping::Asked => model.say(trs!("Press q again to stop, or Esc to continue.")),
+        Action::Yes | Action::YesToMore => answers::press(model, action),
         Action::Back => back(model),
         Action::Search => model.field = Some((Field::Search, String::new())),
         Action::Help => {
@@ -195,9 +197,11 @@ fn back(model: &mut Model) {
 }
 
 fn quit(model: &mut Model) {
+    model.said = None;
     match model.run.stopping {
         _ if model.stage != Stage::Run || model.fatal.is_some() => answers::stop(model, Stopping::AndQuit),
-        Stopping::No | Stopping::Asked => model.run.stopping = Stopping::Asked,
+        Stopping::No => model.run.stopping = Stopping::Asked,
+        Stopping::Asked => answers::stop(model, Stopping::Soon),
         Stopping::Soon | Stopping::AndQuit => model.field = Some((Field::Quit, String::new())),
     }
 }
