@@ -16,6 +16,7 @@ use super::{
     commands::no_tui::{Console, asker, print_messages},
     paths,
     session::{Hosts, Session},
+    target,
     tui::{Visit, welcome::yaml_files},
 };
 use crate::{
@@ -76,8 +77,11 @@ pub(super) async fn find(argument: &Path, console: &Console) -> Result<Option<Ar
     Ok(Some(Arc::new(found.cluster)))
 }
 
-/// An argument is a file, the name of a saved cluster, or an address, in this order.
+/// An argument is `practice:NAME`, a file, the name of a saved cluster, or an address, in this order.
 pub(super) fn place(argument: PathBuf) -> Place {
+    if let Some(name) = target::explicit_name(&argument) {
+        return Place::Practice(name.into());
+    }
     match (saved(&argument), argument.to_str().filter(|text| !argument.exists() && parse(text).is_some())) {
         (None, Some(address)) => Place::Address(address.into()),
         (saved, _) => Place::File(saved.unwrap_or(argument), None),

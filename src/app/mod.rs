@@ -10,6 +10,7 @@ mod options;
 mod paths;
 mod session;
 mod start;
+mod target;
 mod tty;
 mod tui;
 

@@ -23,7 +23,16 @@ pub struct Home(tempfile::TempDir);
 
 impl Home {
     pub fn new() -> Self {
-        Self(tempfile::tempdir().unwrap())
+        let home = Self(tempfile::tempdir().unwrap());
+        std::fs::create_dir(home.path("bin")).unwrap();
+        home.install("getent");
+        home
+    }
+
+    /// Puts a program from `tests/fixtures/bin` on the `PATH`.
+    pub fn install(&self, program: &str) {
+        let fake = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/bin").join(program);
+        std::os::unix::fs::symlink(fake, self.path("bin").join(program)).unwrap();
     }
 
     /// With this run log for the scenario `etcd-3.4`.
@@ -42,6 +51,8 @@ impl Home {
     pub fn command(&self, program: &Path) -> Command {
         let mut command = Command::new(program);
         command.current_dir(self.0.path()).stdin(Stdio::null()).env_clear().env("HOME", self.0.path());
+        // Neither the SSH settings of this machine nor its name servers are used.
+        command.env("PATH", self.path("bin"));
         command
     }
 

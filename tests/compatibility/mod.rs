@@ -9,6 +9,7 @@ mod home;
 mod screens;
 mod scripts;
 mod stored;
+mod targets;
 mod unattended;
 
 pub use contract::paths;

@@ -37,8 +37,6 @@ async fn run_script(release: &str, known_hosts: &str) {
     write(&home.path(known_hosts), accepted.concat());
 
     let program = std::env::var_os(format!("BANISTER_AT_{release}")).map_or_else(banister, PathBuf::from);
-    // Without an ssh client, no settings of this machine apply.
-    std::fs::create_dir(home.path("bin")).unwrap();
     symlink(program, home.path("bin/banister")).unwrap();
     for tool in ["cp", "grep", "mkdir", "tail"] {
         let found = std::env::split_paths(&std::env::var_os("PATH").unwrap())
@@ -47,7 +45,7 @@ async fn run_script(release: &str, known_hosts: &str) {
         symlink(found.unwrap(), home.path("bin").join(tool)).unwrap();
     }
     let mut shell = home.command("/bin/sh".as_ref());
-    shell.env("PATH", home.path("bin")).args(["-c", r#". "$1"; . "$2""#, "sh"]);
+    shell.args(["-c", r#". "$1"; . "$2""#, "sh"]);
     shell.arg(fixture("", "checks.sh")).arg(fixture(release, "script.sh"));
     let out = tokio::process::Command::from(shell).kill_on_drop(true).output().await.unwrap();
     assert!(out.status.success(), "{}", String::from_utf8_lossy(&[out.stdout, out.stderr].concat()));

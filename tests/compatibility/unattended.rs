@@ -13,14 +13,13 @@ use serde_json::Value;
 use super::home::{Home, write};
 use crate::support::terminal::banister;
 
-/// Without an ssh client, no settings of this machine apply.
 fn command(home: &Home, line: &str) -> Command {
     let mut command = home.command(&banister());
-    command.args(line.split(' ')).env("PATH", home.path("")).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command.args(line.split(' ')).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }
 
-fn run(home: &Home, line: &str) -> Output {
+pub fn run(home: &Home, line: &str) -> Output {
     command(home, line).output().unwrap()
 }
 
@@ -34,7 +33,7 @@ fn save_cluster(home: &Home, name: &str) -> TcpListener {
 }
 
 /// The master closes each connection.
-fn hang_up(master: TcpListener) {
+pub fn hang_up(master: TcpListener) {
     std::thread::spawn(move || master.incoming().for_each(drop));
 }
 
@@ -108,9 +107,9 @@ fn a_signal_lets_the_current_step_finish() {
 #[test]
 fn a_quiet_renewal_prints_only_if_something_is_left_to_do() {
     let home = Home::new();
-    let well = run(&home, "renew kubeadm --quiet");
+    let well = run(&home, "renew practice:kubeadm --quiet");
     assert!(well.status.success() && well.stdout.is_empty() && well.stderr.is_empty(), "{well:?}");
-    let due = run(&home, "renew all-expired --quiet");
+    let due = run(&home, "renew practice:all-expired --quiet");
     let text = String::from_utf8_lossy(&due.stdout);
     assert_eq!(due.status.code(), Some(3), "{text}");
     assert!(text.contains("cert.expired") && text.contains("add --auto-approve"), "{text}");

@@ -253,13 +253,13 @@ fn cron_needs_no_flag_and_its_run_logs_stay_apart_and_few() {
     for number in 0..40 {
         fs::write(logs.join(format!("1{number}.jsonl")), "").unwrap();
     }
-    let out = banister(&["backup", "no-backup"]);
+    let out = banister(&["backup", "practice:no-backup"]);
     assert!(out.status.success(), "{out:?}");
     assert_eq!(backups::list(&home.path().join("data/banister/practice-no-backup")).len(), 1);
     assert_eq!(fs::read_dir(logs).unwrap().count(), RoutineLogs::KEPT);
-    assert_eq!(banister(&["report", "no-backup"]).status.code(), Some(1), "no change to report");
+    assert_eq!(banister(&["report", "practice:no-backup"]).status.code(), Some(1), "no change to report");
     for flag in ["--to=real", "--keep=0", "--encrypt-to=AGE-SECRET-KEY-1ABC"] {
-        let out = banister(&["backup", "no-backup", flag]);
+        let out = banister(&["backup", "practice:no-backup", flag]);
         assert!(out.status.code() == Some(2) && !String::from_utf8_lossy(&out.stderr).contains("SECRET"), "{out:?}");
     }
 }

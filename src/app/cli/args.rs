@@ -31,7 +31,7 @@ pub struct Cli {
     /// Without a command: a start screen with your cluster files, unfinished runs and practice
     #[command(subcommand)]
     pub command: Option<Command>,
-    /// Cluster file, saved cluster, or address of one of its masters
+    /// Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO
     pub cluster: Option<PathBuf>,
     #[command(flatten)]
     pub looks: Looks,
@@ -112,7 +112,7 @@ pub enum Command {
 
 #[derive(Debug, Args)]
 pub struct CheckArgs {
-    /// Cluster file, saved cluster, or address of one of its masters
+    /// Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO
     #[arg(required_unless_present = "inventory")]
     pub file: Option<PathBuf>,
     /// Take hosts and SSH settings from an Ansible inventory: a file or a directory
@@ -151,7 +151,7 @@ impl CheckArgs {
 
 #[derive(Debug, Args)]
 pub struct PlanArgs {
-    /// Cluster file or saved cluster
+    /// Cluster file, saved cluster, or practice:SCENARIO
     pub file: PathBuf,
     /// Last phase to show
     #[arg(long, value_name = "PHASE", value_parser = phases(&Phase::SHARED))]
@@ -257,7 +257,7 @@ impl PracticeArgs {
 
 #[derive(Debug, Args)]
 pub struct UndoArgs {
-    /// Cluster file, saved cluster, address of one of its masters, or a scenario of `practice --list`
+    /// Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO
     pub file: PathBuf,
     #[command(flatten)]
     pub batches: BatchArgs,
@@ -270,7 +270,7 @@ pub struct UndoArgs {
 
 #[derive(Debug, Args)]
 pub struct ReportArgs {
-    /// Cluster file, saved cluster, address of one of its masters, or a scenario of `practice --list`
+    /// Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO
     pub file: PathBuf,
     /// Output format
     #[arg(long, short, default_value = "markdown")]
@@ -319,7 +319,7 @@ pub enum Format {
 
 #[derive(Debug, Args)]
 pub struct ApplyArgs {
-    /// Cluster file or saved cluster
+    /// Cluster file, saved cluster, or practice:SCENARIO
     pub file: PathBuf,
     #[command(flatten)]
     pub run: RunArgs,
@@ -334,7 +334,7 @@ pub struct ApplyArgs {
 #[derive(Debug, Args)]
 #[command(mut_arg("stop_after", |arg| arg.value_parser(phases_with(&Phase::SHARED, help_in_renewal))))]
 pub struct RenewArgs {
-    /// Cluster file, saved cluster, address of one of its masters, or a scenario of `practice --list`
+    /// Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO
     pub file: PathBuf,
     /// Renew certificates that expire within this number of days
     #[arg(long, value_name = "DAYS", default_value = "30d", value_parser = days)]

@@ -9,7 +9,7 @@ use crate::{backups::PublicKey, engine::Risk, inspect::backup::Limits, procedure
 
 #[derive(Debug, Args)]
 pub struct BackupArgs {
-    /// Cluster file, saved cluster, address of one of its masters, or a scenario of `practice --list`
+    /// Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO
     pub file: PathBuf,
     /// Directory for the backup, instead of ~/.local/share/banister/CLUSTER
     #[arg(long, value_name = "DIR")]

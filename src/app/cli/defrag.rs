@@ -14,7 +14,7 @@ use crate::{
 #[command(mut_arg("stop_after", |arg| arg.value_parser(phases_with(&[Phase::BACKUP], |_| Some("1: only save a snapshot")))))]
 #[command(mut_arg("max_unavailable", |arg| arg.hide(true)))]
 pub struct DefragArgs {
-    /// Cluster file, saved cluster, address of one of its masters, or a scenario of `practice --list`
+    /// Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO
     pub file: PathBuf,
     /// Defragment all members, even if that frees up little space
     #[arg(long)]

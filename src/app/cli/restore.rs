@@ -13,7 +13,7 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(mut_arg("stop_after", |arg| arg.value_parser(phases(&Restore::PHASES))))]
 pub struct RestoreArgs {
-    /// Cluster file, saved cluster, address of one of its masters, or a scenario of `practice --list`
+    /// Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO
     pub file: PathBuf,
     /// Snapshot or backup on this machine, or HOST:PATH [default: the newest data]
     #[arg(long, value_name = "FILE")]

@@ -18,10 +18,12 @@ use crate::{
         inventory,
         options::{Extras, Flags, Printing, Stdout},
         session::Hosts,
+        target,
         tui::{self, Visit, welcome},
     },
     cluster::{Cluster, file},
     lang,
+    practice::{Options, Scenario, build},
     procedures::{Masters, Task, Undo},
     ui::{Place, Theme},
 };
@@ -68,20 +70,8 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
         | Command::Plan(PlanArgs { file, .. }) => file,
         Command::Check(args) => args.source(),
     };
-    if let Some(scenario) = practice::named(file) {
-        match &command {
-            Command::Undo(args) => {
-                return practice::run(&PracticeArgs::undo(scenario.name, args), theme, console).await;
-            }
-            Command::Renew(args) => return practice::run_task(&scenario, args.task(), &args.run, theme, console).await,
-            Command::Defrag(args) => {
-                return practice::run_task(&scenario, args.task(), &args.run, theme, console).await;
-            }
-            Command::Restore(args) => return practice::restore(&scenario, args, theme, console).await,
-            Command::Report(args) => return practice::report(&scenario, args),
-            Command::Backup(args) => return backup::simulate(&scenario, args, theme, console).await,
-            _ => {}
-        }
+    if let Some(scenario) = target::scenario(&command, file, console).await.map_err(|why| console.bad_input(why))? {
+        return Box::pin(run_on_scenario(command, scenario, theme, console)).await;
     }
     let cluster = find_cluster(&command, file, has_lang, console).await;
     if let (Err(_), Command::Check(args)) = (&cluster, &command) {
@@ -117,6 +107,29 @@ async fn find_cluster(command: &Command, file: &Path, has_lang: bool, console: &
         (None, Some(_)) => Err(console.bad_input(trs!("--save needs the address of a master, not a cluster file"))),
         (None, None) => load(saved.as_deref().unwrap_or(file), has_lang).map_err(|errors| console.bad_file(errors)),
     }
+}
+
+async fn run_on_scenario(command: Command, mut scenario: Scenario, theme: Theme, console: &Console) -> Code {
+    if scenario.is_otherwise_healthy && !matches!(command, Command::Check(_) | Command::Plan(_) | Command::Apply(_)) {
+        scenario = scenario.unchanged();
+    }
+    match &command {
+        Command::Undo(args) => return practice::run(&PracticeArgs::undo(scenario.name, args), theme, console).await,
+        Command::Report(args) => return practice::report(&scenario, args),
+        Command::Backup(args) => return backup::simulate(&scenario, args, theme, console).await,
+        Command::Restore(args) => practice::refuse_local_source(&scenario, args, console)?,
+        Command::Check(args) if args.save.is_some() || args.textfile.is_some() => {
+            let why = trs!("--save and --textfile are only for real clusters; leave them out for a practice scenario");
+            return Err(console.bad_input(why));
+        }
+        _ => {}
+    }
+    let mut practice = build(&scenario, Options::default()).map_err(|why| console.bad_input(why))?;
+    if let Command::Check(args) = &command {
+        Arc::make_mut(&mut practice.cluster).thresholds = args.thresholds.into();
+    }
+    let hosts = Hosts::Practice(practice).limited(command.max_unavailable());
+    run_on_cluster(command, &hosts, theme, console).await
 }
 
 async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: &Console) -> Code {

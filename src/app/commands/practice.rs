@@ -1,6 +1,6 @@
 //! `banister practice`: runs the same steps on a simulated cluster in memory.
 
-use std::{path::Path, sync::Arc};
+use std::sync::Arc;
 
 use tokio::sync::mpsc;
 
@@ -11,8 +11,7 @@ use super::{
 };
 use crate::{
     app::{
-        address,
-        cli::{OnFailure, PracticeArgs, ReportArgs, RestoreArgs, RunArgs},
+        cli::{OnFailure, PracticeArgs, ReportArgs, RestoreArgs},
         exit::{Code, bad_input},
         options::Flags,
         paths::Home,
@@ -86,23 +85,15 @@ fn goal_of(scenario: &str) -> Goal {
     }
 }
 
-/// Runs a task on a simulated cluster.
-pub async fn run_task(scenario: &Scenario, task: Task, run: &RunArgs, theme: Theme, console: &Console) -> Code {
-    let practice = practice::build(scenario, Options::default()).map_err(bad_input)?;
-    let flags = run.no_tui.flags(run.on_failure, false);
-    run_steps(&Hosts::Practice(practice).limited(run.batches.max_unavailable), task, flags, run.extras(theme), console)
-        .await
-}
-
 /// A file on this machine can have the Secrets of a real cluster, so it is refused.
-pub async fn restore(scenario: &Scenario, args: &RestoreArgs, theme: Theme, console: &Console) -> Code {
+pub fn refuse_local_source(scenario: &Scenario, args: &RestoreArgs, console: &Console) -> Result<(), u8> {
     let cluster = practice::cluster_of(scenario, Options::default()).map_err(bad_input)?;
     let request = Request { snapshot: args.snapshot.clone(), ..Request::default() };
     if args.identity.is_some() || request.path_here(&cluster).is_some() {
         return Err(console
             .bad_input(trs!("a practice cluster reads no backup on this machine; name a simulated one as HOST:PATH")));
     }
-    run_task(scenario, args.task(), &args.run, theme, console).await
+    Ok(())
 }
 
 /// A guided walk or a drill of the first screen.
@@ -160,15 +151,6 @@ fn list(console: &Console) {
         let level = "*".repeat(usize::from(drill.level));
         console.say([format!("  {:20} {level:3} {}", drill.name, drill.title.get())]);
     }
-}
-
-/// Built-in scenario with the name given as FILE. `None` if a file or a saved cluster has that name.
-pub fn named(file: &Path) -> Option<Scenario> {
-    if file.exists() || address::saved(file).is_some() {
-        return None;
-    }
-    let scenario = Scenario::built_in(file.to_str()?)?.ok()?;
-    Some(if scenario.is_otherwise_healthy { scenario.unchanged() } else { scenario })
 }
 
 /// Prints the report of the latest practice run of a scenario.

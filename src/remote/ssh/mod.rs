@@ -14,6 +14,7 @@ mod handler;
 mod hostkey;
 mod hosts;
 mod keys;
+mod known_name;
 mod places;
 mod program;
 mod prompts;
@@ -32,6 +33,7 @@ mod tunnel;
 
 pub use ask::Entered;
 pub use hosts::SshRemote;
+pub use known_name::is_host_name;
 pub use program::askpass;
 pub use settings::Environment;
 pub use state::{ConnectState, Connected};

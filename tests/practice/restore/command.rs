@@ -19,7 +19,7 @@ fn assert_ends(line: &str, code: i32, words: &str) {
 fn a_scenario_without_quorum_is_restored() {
     assert_ends("practice lost-quorum --fast", 0, "restores master01:etcd, the newest of 2 sources");
     assert_ends(
-        "restore lost-quorum --snapshot master01:/var/backups/etcd.db --stop-after prepare",
+        "restore practice:lost-quorum --snapshot master01:/var/backups/etcd.db --stop-after prepare",
         0,
         "NOT the newest",
     );
@@ -27,10 +27,10 @@ fn a_scenario_without_quorum_is_restored() {
 
 #[test]
 fn approving_all_overwrites_no_quorum() {
-    assert_ends("restore kubeadm --snapshot master01:etcd", 4, "etcd has quorum");
+    assert_ends("restore practice:kubeadm --snapshot master01:etcd", 4, "etcd has quorum");
 }
 
 #[test]
 fn a_scenario_reads_no_file_of_this_machine() {
-    assert_ends("restore lost-quorum --snapshot prod.db", 2, "reads no backup on this machine");
+    assert_ends("restore practice:lost-quorum --snapshot prod.db", 2, "reads no backup on this machine");
 }
