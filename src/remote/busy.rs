@@ -1,12 +1,16 @@
 //! Runs only one changing script at a time on each host. A script continues after its connection breaks or its deadline
 //! passes, so it holds a lock on its host until it ends. The next script, of this or another run, does not start before
-//! that.
+//! that. A script that hangs is ended by its host, so the lock is released even if banister is gone.
 
 use std::time::Duration;
 
 use super::{
     Do, Look, Op, Put, RemoteError, clean,
-    script::{lock::DIR, shell::q},
+    script::{
+        balancer::PAUSE_SECONDS,
+        lock::DIR,
+        shell::{q, without_comments},
+    },
 };
 use crate::cluster::HostName;
 
@@ -18,6 +22,41 @@ pub const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Files are copied in parallel, so each one also waits for the others of its action.
 const PATIENCE_OF_COPY: Duration = Duration::from_mins(5);
+
+/// The time that a script gets to clean up after its limit, before it is killed.
+const CLEANUP: Duration = Duration::from_secs(30);
+
+/// The limit for a transfer that keeps making progress.
+const LONGEST_TRANSFER: Duration = Duration::from_hours(24);
+
+const STALL_WATCH: &str = include_str!("../../assets/scripts/stall-watch.sh");
+
+/// When a host ends a script by itself.
+#[derive(Debug, Clone, Copy)]
+pub struct Limit {
+    pub time: Duration,
+    /// For a transfer, only the time without progress counts, because the connection may be slow.
+    pub is_transfer: bool,
+}
+
+impl Limit {
+    /// The longest time that the script can run.
+    pub fn total(self) -> Duration {
+        if self.is_transfer { LONGEST_TRANSFER } else { self.time }
+    }
+}
+
+/// How long a host lets an operation run. That is longer than banister waits, so a change that is merely slow can finish.
+pub fn time_on_host(op: &Op, deadline: Duration) -> Duration {
+    let deadline = deadline.max(op.deadline());
+    match op {
+        // The limit would also end the background job that resumes the load balancer.
+        Op::Do(Do::PauseServer { .. } | Do::StopBalancer { is_pause: true, .. }) => {
+            deadline + Duration::from_secs(PAUSE_SECONDS)
+        }
+        _ => deadline + deadline.clamp(Duration::from_mins(1), Duration::from_mins(5)),
+    }
+}
 
 /// How long an operation waits for the lock of its host.
 pub fn patience(op: &Op) -> Duration {
@@ -33,15 +72,23 @@ pub fn alone(op: &Op) -> bool {
     }
 }
 
-/// Wraps a script in the lock of its host. Background processes of the script do not hold the lock. The script starts
-/// on the first line, so that line numbers in shell errors are those of the script.
-pub fn guarded(script: &str, what: &str, patience: Duration) -> String {
+/// Wraps a script in the lock of its host. Background processes of the script do not hold the lock. At the limit, all
+/// its processes get SIGTERM, and its `EXIT` trap runs.
+pub fn guarded(script: &str, what: &str, patience: Duration, limit: Limit) -> String {
     let guard = [
         format!("d={DIR}; mkdir -p -m 0700 $d && exec 8<>$d/busy || exit 1"),
         format!("flock -w {} 8 || {{ head -c 200 $d/busy >&2; exit {BUSY}; }}", patience.as_secs()),
         format!("printf '%s\\n' {} >$d/busy", q(&clean::line(what))),
     ];
-    format!("{}; ( {script}\n) 8>&-\nexit $?", guard.join("; "))
+    let watch = if limit.is_transfer {
+        format!("stall_limit={}\n{}", limit.time.as_secs(), without_comments(STALL_WATCH))
+    } else {
+        String::new()
+    };
+    // Without this trap, dash would skip the `EXIT` trap. It gets SIGPIPE when it reports a signal to a closed connection.
+    let script = q(&format!("{watch}trap 'exit 143' TERM PIPE; {script}"));
+    let timeout = format!("timeout -k {} {}", CLEANUP.as_secs(), limit.total().as_secs());
+    format!("{}; {timeout} /bin/sh -c {script} 8>&-\nexit $?", guard.join("; "))
 }
 
 /// Returns an error if the [`guarded`] script did not start because another one still runs.
@@ -58,10 +105,35 @@ mod tests {
 
     /// Starts a guarded script, with a test directory in place of `/run/banister`.
     fn start(dir: &tempfile::TempDir, script: &str, what: &str) -> Command {
+        start_with(dir, script, what, Limit { time: Duration::from_mins(10), is_transfer: false })
+    }
+
+    fn start_with(dir: &tempfile::TempDir, script: &str, what: &str, limit: Limit) -> Command {
         let own = dir.path().join("banister").display().to_string();
         let mut command = Command::new("sh");
-        command.args(["-c", &guarded(script, what, Duration::from_secs(1)).replace(DIR, &own)]);
+        command.args(["-c", &guarded(script, what, Duration::from_secs(1), limit).replace(DIR, &own)]);
         command
+    }
+
+    #[test]
+    fn a_script_that_hangs_cleans_up_and_releases_the_lock() {
+        for is_transfer in [false, true] {
+            let dir = tempfile::tempdir().unwrap();
+            let limit = Limit { time: Duration::from_secs(3), is_transfer };
+            let script = "trap 'echo cleaned' EXIT; sleep 90 | cat; echo continued";
+            let out = start_with(&dir, script, "a", limit).output().unwrap();
+            assert!(!out.status.success());
+            assert_eq!(out.stdout, b"cleaned\n");
+            assert_eq!(start(&dir, "echo next", "b").output().unwrap().stdout, b"next\n");
+        }
+    }
+
+    #[test]
+    fn a_slow_transfer_outlasts_its_limit() {
+        let dir = tempfile::tempdir().unwrap();
+        let limit = Limit { time: Duration::from_secs(4), is_transfer: true };
+        let script = "for _ in $(seq 40); do echo; sleep 0.2; done | wc -l";
+        assert_eq!(start_with(&dir, script, "a", limit).output().unwrap().stdout, b"40\n");
     }
 
     #[test]

@@ -171,6 +171,7 @@ pub fn reload_with(balancer: &Balancer, tolerated: Option<&str>) -> String {
 {current}
 [ ! -e "../$n" ] || cp -a -- "../$n" before
 give_up() {{ if [ -e before ]; then place before; else rm -f -- "../$n"; fi; stop "$1; the old $f stays"; }}
+trap 'give_up "$name did not accept the new file in time"' TERM
 place new
 if ! said=$(check 2>&1) && [ "$(complaints)" != {tolerated} ]; then
   printf '%s\n' "$said" | grep -viE 'auth|pass' | tail -n 10 >&2
@@ -246,6 +247,7 @@ cp -a -- "../$n" before
 cp -a before new
 server={server} awk '$1 == "server" && $3 == ENVIRON["server"] {{ $3 = $3 " disabled" }} {{ print }}' before > new
 {later}
+trap 'place before; exit 1' TERM
 place new
 if reload; then place before; else place before; rm -f "$mark"; stop "$name cannot reload, check its log"; fi"#,
         path = qp(path),

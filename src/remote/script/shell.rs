@@ -1,5 +1,5 @@
 //! Renders operations as POSIX shell scripts, with all quoting in one place. The scripts need GNU's tools.
-//! `/bin/sh -c` runs them as root with `LC_ALL=C`, and the preview shows them. Exit status 44 means "not
+//! `/bin/sh -c` runs them as root in a clean environment, and the preview shows them. Exit status 44 means "not
 //! found" where an operation says so.
 
 use std::path::{Path, PathBuf};
@@ -60,6 +60,11 @@ pub fn qp(path: &Path) -> String {
 
 pub fn qps(paths: &[PathBuf]) -> String {
     paths.iter().map(|p| qp(p)).collect::<Vec<_>>().join(" ")
+}
+
+/// A script from `assets/scripts` without its comment lines, which sudo would write to the host's log each time.
+pub fn without_comments(script: &str) -> String {
+    script.split_inclusive('\n').filter(|line| !line.starts_with('#')).collect()
 }
 
 impl Op {

@@ -11,6 +11,7 @@ use super::{
     ask::Questions,
     endpoint::{Endpoint, Shared},
     exec,
+    launch::Launch,
     places::Places,
     task::Ends,
 };
@@ -140,12 +141,17 @@ impl Remote for SshRemote {
         let shell = endpoint.root_shell(&self.shared).await?;
         let what = op.summary();
         let alone = busy::alone(op);
-        let script = if alone { busy::guarded(&op.script(), &what, busy::patience(op)) } else { op.script() };
         let stays = until_closed(op);
         let bulk = io.stdin.is_some() || (io.stdout.is_some() && !stays);
         let deadline = io.deadline.unwrap_or_else(|| op.deadline());
+        let limit = busy::Limit { time: busy::time_on_host(op, deadline), is_transfer: bulk };
+        let command = if alone {
+            shell.command(&busy::guarded(&op.script(), &what, busy::patience(op), limit), Launch::of_change(op))
+        } else {
+            shell.command(&op.script(), Launch::Limited(limit.total()))
+        };
         let job = exec::Job {
-            command: shell.command(&script).map_err(|why| endpoint.unexpected(&what, why))?,
+            command: command.map_err(|why| endpoint.unexpected(&what, why))?,
             marked: true,
             first: shell.preamble().into_iter().chain(op.stdin()).collect(),
             still: bulk.then(|| io.deadline.unwrap_or(STILL)),

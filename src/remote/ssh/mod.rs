@@ -15,6 +15,7 @@ mod hostkey;
 mod hosts;
 mod keys;
 mod known_name;
+mod launch;
 mod places;
 mod program;
 mod prompts;

@@ -7,6 +7,7 @@ use tokio::time::timeout;
 use super::{
     connect,
     endpoint::{Endpoint, Shared},
+    launch::Launch,
     root_shell::{BEGIN, RootShell, until_begin},
     tunnel::Tunnel,
 };
@@ -69,7 +70,7 @@ impl Endpoint {
     ) -> Result<Result<Tunnel, String>, RemoteError> {
         let what = tr!("connecting to {to}", to);
         let shell = RootShell { encoded: self.root_shell(shared).await?.encoded, ..RootShell::default() };
-        let line = shell.unmarked(&script(to, &PROGRAMS)).map_err(|why| self.unexpected(&what, why))?;
+        let line = shell.unmarked(&script(to, &PROGRAMS), Launch::Plain).map_err(|why| self.unexpected(&what, why))?;
         let mut full = 0;
         let (session, seat, mut channel) = loop {
             let session = self.session(shared).await?;

@@ -23,7 +23,7 @@ impl Endpoint {
     async fn probe(&self, shared: &Shared, shell: &RootShell) -> Result<(Probed, Output), RemoteError> {
         let what = trs!("testing the login shell");
         let job = Job {
-            command: shell.unmarked(root_shell::PROBE).map_err(|why| self.unexpected(what, why))?,
+            command: shell.probe().map_err(|why| self.unexpected(what, why))?,
             first: shell.preamble().into_iter().collect(),
             most: 1 << 20,
             ..Job::default()

@@ -7,13 +7,14 @@ use bytes::Bytes;
 use russh::ChannelMsg;
 use secrecy::{ExposeSecret, SecretString};
 
-use super::channel::Reading;
+use super::{
+    channel::Reading,
+    launch::{Launch, SYSTEM_PATH},
+};
 use crate::remote::{SecretBytes, clean};
 
 /// The line before a script's own output.
 pub(super) const BEGIN: &str = "banister-output-begins";
-/// Directories that every script searches after those of the login: sudo's `secure_path` can lack them.
-const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin:/opt/kube/bin";
 
 /// Maximum length of the command line: Linux limits a single argument to 128 KiB, and sshd passes the whole line as
 /// one.
@@ -21,7 +22,7 @@ const LONGEST: usize = 120 << 10;
 /// Marks the end of the sudo password, which sudo may not have read.
 const END_OF_PASSWORD: &str = "banister: end of password";
 /// Test script with everything that a login shell might change: quotes, backslashes, an exclamation mark, a newline.
-pub(super) const PROBE: &str = "printf '%s\\n' 'it'\"'\"'s a\\\\b!\nc'; id -u";
+const PROBE: &str = "printf '%s\\n' 'it'\"'\"'s a\\\\b!\nc'; id -u";
 /// Output of [`PROBE`] before the user id.
 const PROBED: &str = "it's a\\\\b!\nc\n";
 /// Maximum number of attempts to enter the sudo password.
@@ -52,14 +53,22 @@ pub(super) struct RootShell {
 
 impl RootShell {
     /// Returns the command line for the login shell. It prints [`BEGIN`] to both outputs first.
-    pub fn command(&self, script: &str) -> Result<String, String> {
-        self.unmarked(&format!("echo {BEGIN}; echo {BEGIN} >&2; {script}"))
+    pub fn command(&self, script: &str, launch: Launch) -> Result<String, String> {
+        self.unmarked(&format!("echo {BEGIN}; echo {BEGIN} >&2; {script}"), launch)
     }
 
     /// The same without [`BEGIN`].
-    pub fn unmarked(&self, script: &str) -> Result<String, String> {
-        // Programs must answer in English, because banister parses the answers.
-        let mut whole = format!("export LC_ALL=C PATH=\"${{PATH:+$PATH:}}{PATH}\"\n");
+    pub fn unmarked(&self, script: &str, launch: Launch) -> Result<String, String> {
+        self.line(&launch.launcher(), &(launch.prelude() + script))
+    }
+
+    /// Returns the command line for [`PROBE`]. It tests the login itself, so it runs in the login's environment.
+    pub fn probe(&self) -> Result<String, String> {
+        self.line("", &format!("PATH=\"${{PATH:+$PATH:}}{SYSTEM_PATH}\"\n{PROBE}"))
+    }
+
+    fn line(&self, launcher: &str, script: &str) -> Result<String, String> {
+        let mut whole = String::new();
         if let Rights::SudoPassword(_) = self.rights {
             // If sudo needed no password, the password is still in standard input. Skip it, so that it never becomes
             // content.
@@ -73,6 +82,7 @@ impl RootShell {
         } else {
             format!("/bin/sh -c {}", quote(&script))
         };
+        let shell = if launcher.is_empty() { shell } else { format!("{launcher} {shell}") };
         let line = match self.rights {
             Rights::Own => format!("exec {shell}"),
             Rights::Sudo => format!("exec sudo -n -- {shell}"),
@@ -191,14 +201,14 @@ mod tests {
     fn a_script_arrives_unharmed_plain_and_encoded() {
         for encoded in [false, true] {
             let shell = RootShell { encoded, ..RootShell::default() };
-            let out = under(&shell.command(PROBE).unwrap(), b"", "");
+            let out = under(&shell.command(PROBE, Launch::Plain).unwrap(), b"", "");
             assert!(matches!(probed(&out), Probed::Clean(_)), "{encoded}: {out:?}");
         }
     }
 
     #[test]
     fn an_encoded_line_holds_nothing_a_shell_could_trip_over() {
-        let line = RootShell { encoded: true, ..RootShell::default() }.command(PROBE).unwrap();
+        let line = RootShell { encoded: true, ..RootShell::default() }.command(PROBE, Launch::Downloading).unwrap();
         assert!(!line.contains(['\\', '!', '\n']), "{line}");
     }
 
@@ -213,7 +223,7 @@ mod tests {
     #[test]
     fn a_sudo_password_never_reaches_the_script_whether_sudo_reads_it_or_not() {
         let shell = RootShell { rights: Rights::SudoPassword("hunter2".into()), encoded: false };
-        let line = shell.unmarked("cat").unwrap();
+        let line = shell.unmarked("cat", Launch::Plain).unwrap();
         assert!(!line.contains("hunter2"), "the password must not be in argv");
         let mut stdin = shell.preamble().unwrap().expose().to_vec();
         stdin.extend_from_slice(b"content\n");
@@ -238,17 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn scripts_find_programs_that_the_login_does_not() {
-        let line = RootShell::default().unmarked("echo $PATH").unwrap();
-        let path = under(&format!("PATH=/first; {line}"), b"", "");
-        assert!(
-            path.starts_with("/first:") && path.contains(":/usr/local/bin:") && path.contains(":/opt/bin:"),
-            "{path}"
-        );
-    }
-
-    #[test]
     fn a_script_too_long_for_one_argument_is_refused() {
-        assert!(RootShell::default().command(&"x".repeat(LONGEST)).is_err());
+        assert!(RootShell::default().command(&"x".repeat(LONGEST), Launch::Plain).is_err());
     }
 }
