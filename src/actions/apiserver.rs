@@ -11,6 +11,7 @@ use tokio::time::Instant;
 
 use super::{
     Action, ActionContext, ActionError, Observer, Shown,
+    crashes::Watched,
     handshake::check_served,
     wait::{Check, Condition, Timer, poll},
 };
@@ -180,6 +181,10 @@ impl Condition for ApiserverUpdated {
                 node = self.port
             ),
         }
+    }
+
+    fn watched(&self) -> Vec<Watched> {
+        vec![Watched::program(&self.host, Program::Apiserver)]
     }
 
     /// Reports each change of the state.

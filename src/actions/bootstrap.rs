@@ -7,17 +7,16 @@ use serde_json::{Value, json};
 use super::{
     Action, ActionContext, ActionError, Observer, Shown,
     apiserver::processes,
-    fail,
+    crashes::{Watched, with_last_error},
     kube::MarkNode,
     restart::Daemon,
     run::run_op,
-    wait::{Condition, check_unit},
+    wait::Condition,
 };
 use crate::{
-    cluster::{HostName, KubeLayout},
+    cluster::{HostName, Layout},
     formats::kubeconfig::{Kubeconfig, Pem, beside},
     guard::Impact,
-    inspect::outage::last_error,
     remote::{
         FileKind, Reader, RemoteError,
         kube::{ApiAt, KubeLook, Node, bytes},
@@ -27,9 +26,6 @@ use crate::{
 
 /// Before 1.34, `kubeadm upgrade` and `kubeadm reset` read the socket of the container runtime from this annotation.
 pub const CRI_SOCKET: &str = "kubeadm.alpha.kubernetes.io/cri-socket";
-
-/// After this number of restarts by systemd, kubelet counts as failed.
-const TOO_MANY_RESTARTS: u32 = 3;
 
 /// kubelet runs, and has written its kubeconfig.
 #[derive(Debug, Clone)]
@@ -47,13 +43,16 @@ impl Condition for KubeletStarted {
         Shown { host: Some(self.host.clone()), title, commands: String::new() }
     }
 
+    fn watched(&self) -> Vec<Watched> {
+        vec![Watched::program(&self.host, Program::Kubelet)]
+    }
+
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
         let host = observer.remote.on(&self.host);
         let (unit, file) = tokio::try_join!(host.unit(&self.unit), host.stat(&self.kubeconfig))?;
         if unit.active == "active" && file.kind == FileKind::File {
             return Ok(Vec::new());
         }
-        check_unit(observer, &self.host, &self.unit, TOO_MANY_RESTARTS).await?;
         Ok(vec![tr!("{host}: {name} has not started yet", host = self.host, name = "kubelet")])
     }
 }
@@ -89,6 +88,10 @@ impl Condition for Registered {
             seconds = limit.as_secs()
         );
         Shown { host: Some(self.host.clone()), title, commands: String::new() }
+    }
+
+    fn watched(&self) -> Vec<Watched> {
+        vec![Watched::program(&self.host, Program::Kubelet)]
     }
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
@@ -191,13 +194,12 @@ impl Action for MarkRole {
     }
 }
 
-/// An action that needs kubelet, or one of its static pods. After a failure, the error quotes their last one.
+/// An action that needs a unit or a static pod. After a failure, the error quotes the last error in its log.
 #[derive(Debug, Clone)]
 pub struct Quoting<A> {
     pub action: A,
     pub host: HostName,
-    pub kube: KubeLayout,
-    /// kubelet, or the program of the pod.
+    pub layout: Layout,
     pub program: Program,
 }
 
@@ -213,16 +215,7 @@ impl<A: Action> Action for Quoting<A> {
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         match self.action.run(cx).await {
             Err(error @ (ActionError::NotVerified(_) | ActionError::Remote(RemoteError::Failed { .. }))) => {
-                let Some(found) = last_error(&cx.reader(), &self.host, &self.kube, self.program).await else {
-                    return Err(error);
-                };
-                let (host, program, line) = (&self.host, self.program.name(), found.text);
-                // Without the pod, the error of a wait only says that its port is closed.
-                fail(if found.is_fatal && self.program != Program::Kubelet {
-                    tr!("{program} does not start on {host}: {line}", program, host, line)
-                } else {
-                    tr!("{error}; last error of {program} on {host}: {line}", error, program, host, line)
-                })
+                Err(with_last_error(cx, error, &self.host, &self.layout, self.program).await)
             }
             result => result,
         }

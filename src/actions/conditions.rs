@@ -4,7 +4,7 @@ use std::{collections::HashSet, net::IpAddr, path::PathBuf, time::Duration};
 
 use futures::{StreamExt as _, future::join_all};
 
-use super::{ActionError, Observer, Shown, apiserver::processes, fail, wait::Condition};
+use super::{ActionError, Observer, Shown, apiserver::processes, crashes::Watched, fail, wait::Condition};
 use crate::{
     cluster::HostName,
     inspect::{Ready, read_nodes, read_running, side_by_side},
@@ -42,6 +42,10 @@ impl Condition for ApiserverHealthy {
 
     fn shown(&self, limit: Duration) -> Shown {
         shown(tr!("wait for a new, healthy apiserver (at most {seconds} s)", seconds = limit.as_secs()), String::new())
+    }
+
+    fn watched(&self) -> Vec<Watched> {
+        vec![Watched::apiserver(&self.0)]
     }
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
@@ -101,6 +105,10 @@ impl Condition for EtcdRestarted {
         shown(title, String::new())
     }
 
+    fn watched(&self) -> Vec<Watched> {
+        vec![Watched::program(&self.host, Program::Etcd)]
+    }
+
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
         Ok(missing_if_failed(self.verify(&observer.remote).await))
     }
@@ -149,6 +157,10 @@ impl Condition for NodesReady {
             tr!("wait until {nodes} nodes are Ready (at most {seconds} s)", nodes, seconds = limit.as_secs()),
             tr!("# repeat until the API answers and reports {nodes} nodes as Ready", nodes),
         )
+    }
+
+    fn watched(&self) -> Vec<Watched> {
+        self.apiservers.iter().map(Watched::apiserver).collect()
     }
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {

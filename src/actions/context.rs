@@ -6,7 +6,7 @@ use tokio::sync::mpsc::{self, UnboundedSender};
 
 use super::{ActionError, ActionProgress, Lease, wait::Condition};
 use crate::{
-    cluster::{HostName, MaxUnavailable},
+    cluster::{Cluster, HostName, MaxUnavailable},
     guard::Admit,
     remote::{
         Io, Op, Output, Reader, RemoteError, SharedRemote,
@@ -25,6 +25,8 @@ pub struct ActionContext {
     pub lock: Lease,
     /// For the pods that an undo restarts: its run log has no limit.
     pub max_unavailable: MaxUnavailable,
+    /// Tells a wait where each host has its units and manifests.
+    pub cluster: Arc<Cluster>,
     /// Text before each line: the name of the host, if several hosts work in parallel.
     prefix: String,
 }
@@ -37,7 +39,16 @@ impl ActionContext {
         lock: Lease,
         progress: UnboundedSender<ActionProgress>,
     ) -> Self {
-        Self { remote, guard, etcd, progress, lock, max_unavailable: MaxUnavailable::default(), prefix: String::new() }
+        Self {
+            remote,
+            guard,
+            etcd,
+            progress,
+            lock,
+            max_unavailable: MaxUnavailable::default(),
+            cluster: Arc::default(),
+            prefix: String::new(),
+        }
     }
 
     /// Runs an operation, if the guard admits it. A non-zero exit status is not an error.

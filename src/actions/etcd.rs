@@ -5,12 +5,16 @@ use std::{fmt, time::Duration};
 
 use super::{
     Action, ActionContext, ActionError, Observer, Shown,
-    wait::{Condition, Timer, check_unit},
+    crashes::Watched,
+    wait::{Condition, Timer},
 };
 use crate::{
     cluster::{HostName, quorum},
     guard::{Impact, MemberKey},
-    remote::etcd::{EtcdError, Member, Membership, Refusal},
+    remote::{
+        etcd::{EtcdError, Member, Membership, Refusal},
+        script::processes::Program,
+    },
 };
 
 /// Maximum time between two checks.
@@ -18,9 +22,6 @@ const PAUSE: Duration = Duration::from_millis(400);
 
 /// Maximum time until etcd accepts a new member, or removes one.
 const SETTLES: Duration = Duration::from_secs(30);
-
-/// After this number of restarts by systemd, a member counts as failed.
-const TOO_MANY_RESTARTS: u32 = 3;
 
 /// Adds an etcd member: a learner if all members support learners, otherwise a voter.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -140,11 +141,10 @@ impl Action for MemberPromote {
     }
 }
 
-/// A member is healthy and has caught up with the leader. A wait stops early if its systemd unit keeps failing.
+/// A member is healthy and has caught up with the leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberInSync {
     pub host: HostName,
-    pub unit: String,
     pub peer_url: String,
     /// Whether it must also be a voter.
     pub voter: bool,
@@ -170,6 +170,10 @@ impl Condition for MemberInSync {
         }
     }
 
+    fn watched(&self) -> Vec<Watched> {
+        vec![Watched::program(&self.host, Program::Etcd)]
+    }
+
     async fn check(&self, observer: &Observer, goal: &mut Option<i64>) -> Result<Vec<String>, ActionError> {
         let members = observer.etcd.look().await.map_err(|e| unreadable(&e).to_string());
         match members.and_then(|members| self.judge(&members, goal)) {
@@ -177,10 +181,7 @@ impl Condition for MemberInSync {
                 observer.say(done);
                 Ok(Vec::new())
             }
-            Err(now) => {
-                check_unit(observer, &self.host, &self.unit, TOO_MANY_RESTARTS).await?;
-                Ok(vec![format!("{}: {now}", self.host)])
-            }
+            Err(now) => Ok(vec![format!("{}: {now}", self.host)]),
         }
     }
 }

@@ -12,6 +12,7 @@ pub mod conditions;
 mod context;
 pub mod copy;
 pub mod copy_cert;
+pub mod crashes;
 pub mod defrag;
 pub mod detour;
 pub mod endpoint;

@@ -112,7 +112,7 @@ impl KubeletsReached {
 
     /// Like [`Self::try_all`]. With `only`, for the nodes and apiservers of those ways.
     async fn try_some(&self, remote: &Reader, only: Option<&[Way]>) -> Result<Vec<Tried>, String> {
-        if self.nodes.is_empty() {
+        if self.nodes.is_empty() || self.apiservers.is_empty() {
             return Ok(Vec::new());
         }
         let mut apiservers = self.apiservers.clone();

@@ -9,6 +9,7 @@ use super::{
     apiserver::ApiserverUpdated,
     batch::PerHost,
     conditions::check_health,
+    crashes::{Watched, watching},
     detour::{BeginDetours, Detour, EndDetours},
     renew::AT_ONCE,
     run::run_op,
@@ -97,6 +98,12 @@ impl Daemon {
     #[must_use]
     pub fn serving(self, api: ApiAt, detours: Vec<Detour>) -> Self {
         Self { api: Some(api), detours, ..self }
+    }
+
+    /// The same apiserver, whose health is read with other credentials.
+    #[must_use]
+    pub fn checked_at(self, api: ApiAt) -> Self {
+        Self { api: Some(api), ..self }
     }
 
     /// Starts the unit, or gives a parked manifest its name back.
@@ -194,9 +201,14 @@ impl Action for Restart {
 impl Restart {
     async fn replace_process(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let old = self.processes(cx).await?;
-        run_op(cx, &HostName::new(&self.host), &self.op.clone().into()).await?;
+        let host = HostName::new(&self.host);
+        run_op(cx, &host, &self.op.clone().into()).await?;
+        watching(cx, &[Watched::program(&host, self.program)], Box::pin(self.wait_for_new(cx, &old))).await
+    }
+
+    async fn wait_for_new(&self, cx: &ActionContext, old: &[Process]) -> Result<(), ActionError> {
         let timer = Timer::start(NEW_PROCESS, PAUSE);
-        poll(cx, timer, || self.check_started(cx, &old)).await?;
+        poll(cx, timer, || self.check_started(cx, old)).await?;
         let Some(api) = &self.api else { return Ok(()) };
         poll(cx, timer, || async {
             let health = check_health(&cx.reader(), api).await;

@@ -7,13 +7,19 @@ use serde::{Deserialize, Serialize};
 use super::{
     Action, ActionContext, ActionError, Shown,
     conditions::check_health,
+    crashes::{Watched, watching},
     run::run_op,
     wait::{Check, Timer, poll},
 };
 use crate::{
     cluster::HostName,
     guard::Impact,
-    remote::{Do, kube::ApiAt, script::holders::PodContainer},
+    inspect::outage::Subject,
+    remote::{
+        Do,
+        kube::ApiAt,
+        script::{holders::PodContainer, pod_log::StaticContainer},
+    },
 };
 
 /// kubelet waits up to 5 min before it starts a container that has often ended.
@@ -40,6 +46,14 @@ impl RestartInPod {
     pub(super) async fn processes(&self, cx: &ActionContext) -> Result<Vec<(u32, u64)>, ActionError> {
         let all = cx.reader().on(&HostName::new(&self.host)).holders(Vec::new()).await?;
         Ok(all.iter().filter(|p| p.container.as_ref() == Some(&self.container)).map(|p| (p.pid, p.start)).collect())
+    }
+
+    fn watched(&self) -> Watched {
+        let PodContainer { namespace, pod, name } = self.container.clone();
+        // kubelet has appended the name of the node. The logs are found by any prefix that ends before a dash.
+        let pod = pod.rsplit_once('-').map_or(pod.as_str(), |(prefix, _)| prefix).to_owned();
+        let subject = Subject::Pod(StaticContainer { namespace, pod, container: name });
+        Watched { host: HostName::new(&self.host), subject }
     }
 
     async fn check_new(&self, cx: &ActionContext, old: &[(u32, u64)]) -> Result<Check, ActionError> {
@@ -80,12 +94,12 @@ impl Action for RestartInPod {
         }
         run_op(cx, &HostName::new(&self.host), &self.op().into()).await?;
         let timer = Timer::start(NEW_CONTAINER, Duration::from_secs(1));
-        poll(cx, timer, || self.check_new(cx, &old)).await?;
+        watching(cx, &[self.watched()], poll(cx, timer, || self.check_new(cx, &old))).await?;
         let Some(api) = &self.api else { return Ok(()) };
-        poll(cx, timer, || async {
+        let healthy = poll(cx, timer, || async {
             let health = check_health(&cx.reader(), api).await;
             Ok(Check::unless(health.err().map(|why| why.to_string())))
-        })
-        .await
+        });
+        watching(cx, &[self.watched(), Watched::apiserver(api)], Box::pin(healthy)).await
     }
 }

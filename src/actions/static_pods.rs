@@ -2,9 +2,10 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use super::{ActionError, Observer, Shown, wait::Condition};
+use super::{ActionError, Observer, Shown, crashes::Watched, wait::Condition};
 use crate::{
     cluster::HostName,
+    inspect::outage::Subject,
     remote::{FileKind, Look, script::pod_log::StaticContainer},
 };
 
@@ -50,6 +51,11 @@ impl Condition for PodsRun {
         let pods = self.containers.iter().map(|container| container.pod.as_str()).collect::<Vec<_>>().join(", ");
         let title = tr!("wait until these pods run: {pods} (at most {seconds} s)", pods, seconds = limit.as_secs());
         Shown { host: Some(self.host.clone()), title, commands: String::new() }
+    }
+
+    fn watched(&self) -> Vec<Watched> {
+        let subjects = self.containers.iter().cloned().map(Subject::Pod);
+        subjects.map(|subject| Watched { host: self.host.clone(), subject }).collect()
     }
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {

@@ -5,7 +5,11 @@ use std::{fmt, time::Duration};
 
 use tokio::{sync::Mutex, time::Instant};
 
-use super::{Action, ActionContext, ActionError, ActionProgress, Observer, Shown, fail};
+use super::{
+    Action, ActionContext, ActionError, ActionProgress, Observer, Shown,
+    crashes::{Watched, watching},
+    fail,
+};
 use crate::{cluster::HostName, guard::Impact, remote::RemoteError};
 
 /// Maximum time for a command to end after its connection was lost. The slowest operation may take this long.
@@ -85,6 +89,11 @@ pub trait Condition: fmt::Debug + Send + Sync {
     /// Describes a wait for this state.
     fn shown(&self, limit: Duration) -> Shown;
 
+    /// The components without which the state cannot be reached. A [`Wait`] ends early if one of them keeps failing.
+    fn watched(&self) -> Vec<Watched> {
+        Vec::new()
+    }
+
     /// Lists everything that does not hold yet. An error means that more time does not help.
     fn check(
         &self,
@@ -130,7 +139,7 @@ impl<C: Condition> Action for Wait<C> {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let result = wait_for(cx, &self.condition, self.limit).await;
+        let result = watching(cx, &self.condition.watched(), Box::pin(wait_for(cx, &self.condition, self.limit))).await;
         if result.is_err() {
             self.condition.explain(&cx.observer()).await;
         }
@@ -151,20 +160,4 @@ pub async fn wait_until_idle(cx: &ActionContext, host: &HostName) -> Result<(), 
         }
     })
     .await
-}
-
-/// Fails if a systemd unit has failed, or if systemd has restarted it `restarts` times. Shows its last log lines then.
-pub async fn check_unit(observer: &Observer, host: &HostName, unit: &str, restarts: u32) -> Result<(), ActionError> {
-    let Ok(state) = observer.remote.on(host).unit(unit).await else { return Ok(()) };
-    if state.active != "failed" && state.restarts < restarts {
-        return Ok(());
-    }
-    observer.show_log(observer.remote.on(host).unit_log(unit, 15).await);
-    fail(tr!(
-        "{host}: {unit}.service does not stay up ({active}, {restarts} restarts); check its last log lines in the output",
-        host,
-        unit,
-        active = state.active,
-        restarts = state.restarts
-    ))
 }

@@ -18,6 +18,7 @@ pub mod joining;
 pub mod kubeadm;
 mod layouts;
 pub mod leaving;
+mod moved;
 pub mod names;
 pub mod nodes;
 mod observed;

@@ -22,7 +22,11 @@ use super::{
 };
 use crate::{
     cluster::{Cluster, HostName, Role},
-    remote::{Reader, etcd::Membership, kube::ApiAt},
+    remote::{
+        Reader,
+        etcd::Membership,
+        kube::{ApiAt, KubeError, read_kubeconfig},
+    },
 };
 
 /// Time for the API after it is known that etcd has no leader, and that etcd does not answer banister. An apiserver without
@@ -91,6 +95,7 @@ pub async fn preflight(
     observed.parity = Box::pin(parity::read(cluster, remote, &observed, last.as_ref())).await;
     observed.joining.prerequisites = Box::pin(prerequisites::read(cluster, remote, &observed, last.as_ref())).await;
     read_proxies(cluster, remote, &mut observed).await;
+    Box::pin(read_admin_confs(cluster, remote, &mut observed)).await;
     let now = jiff::Timestamp::now().as_second();
     // Thousands of hosts take longer than a Lease lasts. So each keeps the age that it had when it was read.
     let renewed = renewed.into_iter().map(|(program, at)| (program, at + now - asked)).collect();
@@ -103,6 +108,17 @@ pub async fn preflight(
     let at = observed.findings.partition_point(|finding| finding.severity == Severity::Block);
     observed.findings.splice(at..at, blockers);
     observed
+}
+
+/// Notes on each existing master whether its administrator's kubeconfig is missing or invalid.
+async fn read_admin_confs(cluster: &Cluster, remote: &Reader, observed: &mut Observed) {
+    for (node, host) in cluster.hosts().zip(&mut observed.hosts) {
+        let Some(seen) = host.seen.as_mut().ok().filter(|_| node.role == Role::Existing) else { continue };
+        let path = &cluster.layout(node).kube.admin_conf;
+        if let Err(error @ KubeError::Config { .. }) = read_kubeconfig(remote, &node.name, path).await {
+            seen.admin_conf_error = Some(error.to_string());
+        }
+    }
 }
 
 /// Compares the proxy with its file on the workers that are not Ready. Asking docker on all of them would take long.

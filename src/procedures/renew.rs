@@ -15,7 +15,7 @@ use crate::{
     steps::{
         Ctx, backup, calico,
         certs::{
-            self,
+            self, faults,
             foreign::Foreign,
             hosts::{has_due, has_expired},
             reach::Before,
@@ -70,7 +70,7 @@ impl Procedure for Renew {
         let foreign = Foreign::find(&all);
         let cx = &Arc::new(foreign.leave_out(&all));
         // An etcd on hosts of its own has its own backups.
-        let needs_snapshot = has_due(cx) && !cx.cluster.has_external_etcd();
+        let needs_snapshot = has_due(cx) && !cx.cluster.has_external_etcd() && !faults::lacks_quorum(cx);
         let all_answer = cx.answering().count() == all.cluster.masters.keep.len();
         let before = Before::default();
 
@@ -84,10 +84,14 @@ impl Procedure for Renew {
         }
         steps.push(on_cluster(cx, certs::renew::Renew(foreign.clone(), before.clone())));
         steps.push(on_cluster(cx, certs::restart::RestartNodes));
-        steps.push(on_cluster(cx, certs::restart::RestartRest(before)));
-        steps.push(on_cluster(cx, calico::secret::UpdateSecret::ForRenewal));
-        steps.push(on_cluster(cx, calico::pods::RestartPods(MasterList::of(&cx.cluster))));
-        if needs_snapshot && has_expired(cx) && all_answer {
+        if faults::any_api(cx).is_some() {
+            steps.push(on_cluster(cx, certs::restart::RestartRest(before)));
+        }
+        if !faults::admin_apis(cx).is_empty() {
+            steps.push(on_cluster(cx, calico::secret::UpdateSecret::ForRenewal));
+            steps.push(on_cluster(cx, calico::pods::RestartPods(MasterList::of(&cx.cluster))));
+        }
+        if needs_snapshot && has_expired(cx) && all_answer && !faults::has_broken_member(cx) {
             steps.push(on_cluster(cx, backup::snapshot::Snapshot));
         }
         steps.push(on_cluster(cx, certs::verify::Verify(foreign)));

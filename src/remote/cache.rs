@@ -101,6 +101,7 @@ fn is_steady(look: &Look) -> bool {
             | Look::StatSmall { .. }
             | Look::ListTree { .. }
             | Look::ListDir { .. }
+            | Look::StoredMember { .. }
             | Look::Homes
             | Look::UnitState { .. }
             | Look::EtcdVersion { .. }

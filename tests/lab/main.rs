@@ -31,6 +31,7 @@ mod results;
 mod speed;
 mod ssh;
 mod terminal;
+mod troubled;
 mod units;
 mod unusual;
 mod versions;

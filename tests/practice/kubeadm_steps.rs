@@ -28,7 +28,7 @@ use crate::support::harness::{Ran, SPEED, TestCluster, differences};
 const AUDIT_LOG: &str = "/var/log/audit.log";
 
 /// Runs one step, whatever the preflight check has found.
-async fn run_step(desk: &TestCluster, id: &str, choice: Choice) -> Ran {
+pub(super) async fn run_step(desk: &TestCluster, id: &str, choice: Choice) -> Ran {
     let (prepared, mut steps) = desk.steps_for(desk.look().await).await;
     steps.retain(|step| step.id().to_string() == id);
     assert_eq!(steps.len(), 1, "{id}");
@@ -36,7 +36,7 @@ async fn run_step(desk: &TestCluster, id: &str, choice: Choice) -> Ran {
 }
 
 /// Runs the steps before this one.
-async fn run_until(desk: &TestCluster, id: &str) {
+pub(super) async fn run_until(desk: &TestCluster, id: &str) {
     let (prepared, steps) = desk.steps().await;
     let steps: Vec<_> = steps.into_iter().take_while(|step| step.id().to_string() != id).collect();
     let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;

@@ -29,11 +29,11 @@ fn cluster() -> TestCluster {
     TestCluster::of(&scenario, SPEED)
 }
 
-fn manifest(host: &str, program: &str) -> String {
+pub(super) fn manifest(host: &str, program: &str) -> String {
     format!("{host}:/etc/kubernetes/manifests/{program}.yaml")
 }
 
-fn edit(desk: &TestCluster, file: &str, from: &str, to: &str) {
+pub(super) fn edit(desk: &TestCluster, file: &str, from: &str, to: &str) {
     let text = desk.practice.read_text(file).unwrap();
     assert!(text.contains(from), "{file}");
     desk.practice.write_text(file, &text.replace(from, to)).unwrap();

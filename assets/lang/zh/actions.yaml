@@ -25,7 +25,6 @@
 "is still a learner": "仍是 learner"
 "at revision {revision}, waiting for {goal}": "revision 为 {revision}，等待达到 {goal}"
 "{host} is in sync: revision {revision} (leader: {goal}), version {version}": "{host} 已同步：revision {revision}（leader：{goal}），版本 {version}"
-"{host}: {unit}.service does not stay up ({active}, {restarts} restarts); check its last log lines in the output": "{host}：{unit}.service 无法保持运行（{active}，重启 {restarts} 次）；查看输出中它的最后几行日志"
 "etcd: transfer leadership from {host}, if it is the leader": "etcd：若 {host} 是 leader，则把 leader 转移到其他成员"
 "{host} is not the leader": "{host} 不是 leader"
 "no other voter is healthy, so none can become leader; fix one first": "没有其他健康的 voter 可接任 leader；先修复一个 voter"

@@ -7,8 +7,9 @@ use crate::{
     actions::{
         Action, ActionContext, ActionError, Shown,
         batch::PerHost,
+        crashes::{Watched, watching},
         run::run_op,
-        wait::{Check, Timer, check_unit, poll},
+        wait::{Check, Timer, poll},
     },
     cluster::HostName,
     guard::Impact,
@@ -18,15 +19,12 @@ use crate::{
         kube::{ApiAt, KubeApi, Route},
         locked,
         op::UnitVerb,
-        script::shell,
+        script::{processes::Program, shell},
     },
 };
 
 /// Maximum time between two checks.
 const PAUSE: Duration = Duration::from_millis(500);
-
-/// After this number of restarts by systemd, a unit counts as failed.
-const TOO_MANY_RESTARTS: u32 = 5;
 
 /// Enables and starts the container runtime of a new master, then its other units.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -143,7 +141,8 @@ impl Action for WaitMasters {
         let timer = Timer::start(self.deadline, PAUSE);
         let api = cx.api(&self.at).await?;
         let late: Mutex<Vec<&Starting>> = Mutex::new(self.masters.iter().collect());
-        let result = poll(cx, timer, || check_late(cx, &api, &late)).await;
+        let watched: Vec<_> = self.masters.iter().flat_map(Starting::watched).collect();
+        let result = watching(cx, &watched, poll(cx, timer, || check_late(cx, &api, &late))).await;
         // The list is empty after a check that has failed: that one shows its own cause.
         let late = std::mem::take(&mut *locked(&late));
         for master in late {
@@ -179,11 +178,14 @@ async fn check_late(cx: &ActionContext, api: &KubeApi, late: &Mutex<Vec<&Startin
 }
 
 impl Starting {
+    fn watched(&self) -> impl Iterator<Item = Watched> {
+        let programs = [Program::Apiserver, Program::ControllerManager, Program::Scheduler];
+        let units = self.units.iter().map(|unit| Watched::unit(&self.host, unit));
+        units.chain(programs.map(|program| Watched::program(&self.host, program)))
+    }
+
     /// Checks the master once. An error means that more waiting does not help.
     async fn check(&self, cx: &ActionContext, api: &KubeApi) -> Result<Check, ActionError> {
-        for unit in &self.units {
-            check_unit(&cx.naming(&self.host).observer(), &self.host, unit, TOO_MANY_RESTARTS).await?;
-        }
         let silent = self.silent(cx).await?;
         if !silent.is_empty() {
             return Ok(Check::NotYet(tr!("not listening yet: {words}", words = silent.join(", "))));

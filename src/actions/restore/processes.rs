@@ -9,6 +9,7 @@ use crate::{
     actions::{
         Action, ActionContext, ActionError, Shown,
         batch::PerHost,
+        crashes::{Watched, watching},
         run::run_op,
         wait::{Check, Timer, poll},
     },
@@ -232,6 +233,7 @@ impl Action for Launch {
         {
             run_op(cx, &self.host, &wake.into()).await?;
         }
-        poll(cx, Timer::start(STARTS, PAUSE), || self.check(cx)).await
+        let watched: Vec<_> = self.parts.iter().map(|part| Watched::program(&self.host, part.program)).collect();
+        watching(cx, &watched, poll(cx, Timer::start(STARTS, PAUSE), || self.check(cx))).await
     }
 }

@@ -8,6 +8,7 @@ use crate::{
     actions::{
         Action, ActionContext, ActionError, Observer, Shown,
         conditions::LeasesRenewed,
+        crashes::Watched,
         fail,
         wait::{Condition, wait_for},
     },
@@ -17,6 +18,7 @@ use crate::{
     remote::{
         SecretBytes,
         kube::{ApiAt, KubeError},
+        script::processes::Program,
     },
 };
 
@@ -76,6 +78,10 @@ impl Condition for RestoredRuns {
             title: tr!("verify the cluster ID, the revision and the keys"),
             commands: String::new(),
         }
+    }
+
+    fn watched(&self) -> Vec<Watched> {
+        vec![Watched::program(&self.host, Program::Etcd)]
     }
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {

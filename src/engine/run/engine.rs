@@ -175,6 +175,7 @@ impl Engine {
         let mut cx =
             ActionContext::new(self.remote.clone(), self.guard.clone(), self.etcd.clone(), self.lock.clone(), progress);
         cx.max_unavailable = self.cluster.max_unavailable.unwrap_or_default();
+        cx.cluster = self.cluster.clone();
         (cx, arriving)
     }
 

@@ -15,12 +15,14 @@ use crate::{
         Code, Component, Finding, HostModel, NodeSeen, Severity, api_in,
         balancers::virtual_ips_on,
         layouts::ports_of,
+        moved::{former_address, member_with},
         names,
         nodes::{get_as_kubectl, read_nodes_as_kubectl},
         preflight::{WITHOUT_ETCD, WITHOUT_LEADER, has_no_leader},
     },
     remote::{
         Facts, Reader, RemoteError, clean,
+        etcd::Membership,
         script::{processes::Program, stored_hosts::StoredHosts},
     },
 };
@@ -81,6 +83,9 @@ pub async fn discover(start: &Cluster, remote: &Reader) -> Result<Discovered, No
     cluster.layouts.set_usual(model.layout.clone());
 
     let mut found = Found::read(remote, host, &model, own, cluster.ports).await;
+    if let Some(old) = found.former_address(remote, given, &model, &facts).await {
+        found.follow(old, own);
+    }
     found.match_nodes();
     found.sort_out_etcd_hosts(model.etcd.is_some(), own);
     let own_name = kubelet.and_then(|kubelet| kubelet.flag("hostname-override"));
@@ -104,6 +109,7 @@ struct Found {
     /// Only root on a master can change the member list or the flags. A kubelet sets the address of its node, and etcd's
     /// file also has the text of each ConfigMap.
     confirmed: Vec<IpAddr>,
+    members: Option<Membership>,
     /// Why etcd does not answer.
     etcd_error: Option<String>,
     warnings: Vec<String>,
@@ -132,6 +138,7 @@ impl Found {
                         tr!("etcd members whose URLs lead to no IP address are left out: {members}", members = lost);
                     found.warnings.push(what);
                 }
+                found.members = Some(seen);
             }
             Err(why) => {
                 found.etcd_error = Some(why);
@@ -156,16 +163,18 @@ impl Found {
             Ok(nodes) => found.nodes = nodes,
             Err(why) => {
                 let stored = remote.on(host).stored_hosts(&model.layout.etcd.data).await;
-                found.use_stored(stored.unwrap_or_default(), own, &why);
+                let advertised = model.etcd.iter().flat_map(|etcd| etcd.urls("initial-advertise-peer-urls"));
+                let addresses: Vec<_> = advertised.map(|url| url.address).chain([own]).collect();
+                found.use_stored(stored.unwrap_or_default(), &addresses, &why);
             }
         }
         found
     }
 
     /// Takes the hosts from etcd's files, because the API does not answer.
-    fn use_stored(&mut self, stored: StoredHosts, own: IpAddr, why: &str) {
+    fn use_stored(&mut self, stored: StoredHosts, own: &[IpAddr], why: &str) {
         match &self.etcd_error {
-            Some(_) if stored.members.contains_key(&own) => self.masters = stored.members,
+            Some(_) if own.iter().any(|address| stored.members.contains_key(address)) => self.masters = stored.members,
             Some(why) => {
                 self.warnings.push(tr!("etcd does not answer, so the list of masters may be incomplete: {why}", why));
             }
@@ -178,6 +187,33 @@ impl Found {
         });
         let node = |(address, name)| NodeSeen { name, address: Some(address), ..NodeSeen::default() };
         self.nodes = stored.nodes.into_iter().map(node).collect();
+    }
+
+    /// The address under which the cluster knows the given host, if the host no longer has it.
+    async fn former_address(&self, remote: &Reader, given: &Node, model: &HostModel, facts: &Facts) -> Option<IpAddr> {
+        let etcd = model.etcd.as_ref()?;
+        if self.members.is_some() && facts.addresses.iter().any(|address| self.masters.contains_key(address)) {
+            return None;
+        }
+        let stored = remote.on(&given.name).etcd_data(&model.layout.etcd).await.ok()??;
+        let member = member_with(stored.member, self.members.as_ref());
+        // The data is that of a removed member, or a clone of one that works on another host.
+        if self.members.is_some() && member.is_none_or(|member| member.healthy() && !etcd.is_running()) {
+            return None;
+        }
+        former_address(member, Some(&etcd.flags), &facts.addresses, given.address)
+    }
+
+    /// Lists a master and its node only under the new address, unless that belongs to another member.
+    fn follow(&mut self, old: IpAddr, new: IpAddr) {
+        if self.masters.contains_key(&new) {
+            return;
+        }
+        let name = self.masters.remove(&old).unwrap_or_default();
+        self.masters.insert(new, name);
+        for node in self.nodes.iter_mut().filter(|node| node.address == Some(old)) {
+            node.address = Some(new);
+        }
     }
 
     /// kubelet can register in another network than etcd uses. The node of such a master counts as one at its member's address.

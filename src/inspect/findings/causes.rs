@@ -8,6 +8,18 @@ use crate::inspect::Finding;
 /// A finding with the first code explains those with the other codes on the same host, or on all hosts if it concerns
 /// the whole cluster. The deepest cause comes first. The rule for outages links those itself, because it needs their logs.
 const EXPLAINS: &[(Code, &[Code])] = &[
+    (
+        Code::HostAddressChanged,
+        &[
+            Code::CertAddressMissing,
+            Code::EtcdMemberDown,
+            Code::EtcdPodDown,
+            Code::EtcdUnitDown,
+            Code::ApiserverDown,
+            Code::NodeNotReady,
+            Code::MastersDiffer,
+        ],
+    ),
     // Its rule chooses the nodes that it explains.
     (Code::ApiEndpointLost, &[]),
     (Code::HostNoAnswer, &[Code::EtcdMemberDown, Code::EtcdMemberUnhealthy, Code::NodeNotReady]),

@@ -53,6 +53,7 @@ codes! {
     HostFirewall = "host.firewall-on",
     HostArchitecture = "host.architecture-differs",
     HostAddress = "host.address-missing",
+    HostAddressChanged = "host.address-changed",
     HostAddressUnknown = "host.address-unknown",
     HostNameShared = "host.name-shared",
     HostMachineIdShared = "host.machine-id-shared",

@@ -252,6 +252,7 @@ fn on_existing() -> EtcdOnHost {
         flags: Some(etcd_conf::flags("--name=m --data-dir=/var/lib/etcd --initial-cluster-state=existing")),
         unit_text: Some("[Service]\nExecStart=/usr/local/bin/etcd $ETCD_OPTS\n".into()),
         data_entries: Some(1),
+        stored: None,
         ca: Some(cert("ca", "CN=etcd-ca", true)),
         ca_key: Some(true),
         certs: EtcdPair::ALL.into_iter().map(|p| (p, cert(&p.to_string(), &format!("CN=etcd-{p}"), false))).collect(),

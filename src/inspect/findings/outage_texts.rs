@@ -8,7 +8,7 @@ use crate::{
     remote::script::container::parked,
 };
 
-pub(super) fn what(outage: &Outage) -> String {
+pub fn what(outage: &Outage) -> String {
     let name = outage.part.name();
     let place = &outage.runs;
     let what = match &outage.state {
@@ -54,7 +54,7 @@ pub(super) fn why(code: Code, is_gone: bool) -> &'static str {
     }
 }
 
-pub(super) fn fix(outage: &Outage) -> String {
+pub fn fix(outage: &Outage) -> String {
     let place = &outage.runs;
     match &outage.state {
         State::Parked => {

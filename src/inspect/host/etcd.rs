@@ -14,7 +14,9 @@ use super::{
 use crate::{
     cluster::{EtcdLayout, EtcdPair, HostName},
     formats::{etcd_conf, flags::Flags},
-    remote::{Facts, FileState, Reader, RemoteError, UnitState, clean, script::processes::Program},
+    remote::{
+        Facts, FileState, Reader, RemoteError, UnitState, clean, etcd::wal::StoredMember, script::processes::Program,
+    },
 };
 
 /// Files and unit of etcd on one host.
@@ -33,6 +35,8 @@ pub struct EtcdOnHost {
     pub unit_text: Option<String>,
     /// Number of entries in the data directory; `None` if it does not exist.
     pub data_entries: Option<usize>,
+    /// The IDs in the data directory; `None` if it has no data, or if they cannot be read.
+    pub stored: Option<StoredMember>,
     pub ca: Option<CertOnDisk>,
     /// `None` if there is no CA key, `Some(false)` if it does not match the CA certificate or cannot be read.
     pub ca_key: Option<bool>,
@@ -60,6 +64,7 @@ impl EtcdOnHost {
         );
         // etcd ignores other entries, such as `lost+found` on a disk of its own.
         let has_data = or_default(data)?.iter().any(|name| name == "member");
+        let stored = if has_data { or_default(on.etcd_data(layout).await)? } else { None };
         let config = or_default(config)?;
         let pod = layout.manifest().and_then(|_| StaticPod::parse(config.as_deref()?).ok());
         let mut etcd = Self {
@@ -70,6 +75,7 @@ impl EtcdOnHost {
             config,
             unit_text: or_default(unit_text)?,
             data_entries: facts.entries.get(&layout.data).map(|&entries| if has_data { entries } else { 0 }),
+            stored: stored.and_then(|data| data.member),
             files: files?,
             ..Self::default()
         };

@@ -64,6 +64,7 @@ pub(in crate::inspect) fn usual_looks(cluster: &Cluster, node: &Node) -> Vec<Loo
     looks.extend(EtcdPair::ALL.into_iter().flat_map(|pair| [file(etcd.cert(pair)), secret(etcd.key(pair))]));
     looks.extend([
         Look::EtcdVersion { bin: etcd.bin.clone() },
+        Look::StoredMember { data: etcd.data.clone(), wal: etcd.wal.clone() },
         Look::ListTree { dir: etcd.dir.clone() },
         secret(etcd.ca_key()),
         secret(kube.admin_conf.clone()),

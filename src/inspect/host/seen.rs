@@ -106,6 +106,8 @@ pub struct HostSeen {
     pub api: Option<ApiOfNode>,
     /// How the users of the other kubeconfigs reach it.
     pub kubeconfigs: BTreeMap<PathBuf, ApiOfNode>,
+    /// Why the administrator's kubeconfig cannot be used. Only read on existing masters.
+    pub admin_conf_error: Option<String>,
     /// Files with a private key that other users can read. Not read on new masters.
     pub open_keys: Vec<FileState>,
     /// Node name of the kubelet. Only read on existing and removed masters.

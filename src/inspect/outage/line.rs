@@ -25,6 +25,31 @@ const NOT_STARTED: [&str; 9] = [
     "ImagePullBackOff",
 ];
 
+/// Words of errors that can end once another component is up or has stopped, in lower case.
+const TRANSIENT: &[&str] = &[
+    "dial unix",
+    "connection reset",
+    "network is unreachable",
+    "no such host",
+    "context canceled",
+    ": timeout",
+    "client.timeout",
+    "\": eof",
+    "unavailable",
+    "unable to handle the request",
+    "too many requests",
+    "unauthorized",
+    "is forbidden",
+    "remote error: tls",
+    "handshake failed",
+    "unable to load configmap",
+    "cannot fetch cluster info",
+    "no leader",
+    "leader changed",
+    "for learner",
+    "file already locked",
+];
+
 /// A line of a log that is safe to show: short, and without control characters and secrets.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogLine {
@@ -48,6 +73,18 @@ impl LogLine {
         Self { text, cause, is_fatal }
     }
 
+    /// Whether the error can end without a change to the component itself, for example when etcd comes up.
+    pub fn may_pass(&self) -> bool {
+        match self.cause {
+            Some(Cause::NoAnswer | Cause::NoRuntime | Cause::PortInUse | Cause::OutOfMemory | Cause::Expired) => true,
+            Some(Cause::Flag) => false,
+            _ => {
+                let lower = self.text.to_ascii_lowercase();
+                TRANSIENT.iter().any(|words| lower.contains(words))
+            }
+        }
+    }
+
     /// From the log of one container.
     pub fn in_container(log: &str) -> Option<Self> {
         choose(&log.lines().map(|line| Entry::parse(&unwrap(line))).collect::<Vec<_>>())
@@ -56,9 +93,6 @@ impl LogLine {
     /// From the journal of a unit: of its last process that has failed, or else of its last one.
     pub fn in_failed_unit(journal: &str) -> Option<Self> {
         let lines: Vec<_> = journal.lines().filter_map(JournalLine::parse).collect();
-        // The second is that of systemd 219 (CentOS 7).
-        let ends = ["Failed with result", "entered failed state"];
-        let has_failed = |line: &JournalLine<'_>| line.is_systemd && ends.iter().any(|end| line.message.contains(end));
         let runs: Vec<_> = lines.split(is_start).collect();
         let run = runs.iter().rev().find(|run| run.iter().any(has_failed)).or(runs.last())?;
         let own = of_program(run);
@@ -118,6 +152,11 @@ fn without_operation(text: &str) -> &str {
     let after_with = text.split_once("failed to \"").and_then(|(_, rest)| rest.split_once("\" with "));
     let mount = text.find("MountVolume.").map(|at| &text[at..]);
     after_with.map(|(_, error)| error).or(mount).unwrap_or(text)
+}
+
+pub(super) fn has_failed(line: &JournalLine<'_>) -> bool {
+    // The second is that of systemd 219 (CentOS 7).
+    line.is_systemd && ["Failed with result", "entered failed state"].iter().any(|end| line.message.contains(end))
 }
 
 fn is_start(line: &JournalLine<'_>) -> bool {

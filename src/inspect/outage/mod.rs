@@ -3,6 +3,7 @@
 
 mod api;
 mod cause;
+mod failures;
 mod format;
 mod line;
 mod model;
@@ -14,6 +15,7 @@ mod units;
 
 pub(super) use api::ApiState;
 pub use cause::Cause;
+pub use failures::{FailedStart, Restarter, Subject};
 pub use line::LogLine;
 pub use model::{Outage, Part, State};
 pub use quote::last_error;

@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use super::faults;
 use crate::{
     actions::{
         conditions::{LeasesRenewed, SETTLES},
@@ -24,8 +25,8 @@ pub(super) fn restart_in_batches<T>(
 ) {
     let mut names = Vec::new();
     for batch in cx.cluster.in_batches(all, |one| daemon(one).host.clone()) {
-        if !names.is_empty() {
-            plan.wait(LeasesRenewed { api: cx.api_at(cx.source()), namespace: "kube-node-lease", names }, SETTLES);
+        if let Some(api) = faults::any_api(cx).filter(|_| !names.is_empty()) {
+            plan.wait(LeasesRenewed { api, namespace: "kube-node-lease", names }, SETTLES);
         }
         names = must_report(cx, &batch, daemon);
         plan.batch(batch, &add);
@@ -36,6 +37,7 @@ pub(super) fn restart_in_batches<T>(
 fn must_report<T>(cx: &Ctx, batch: &[OnHost<T>], daemon: fn(&T) -> &Daemon) -> Vec<String> {
     let kubelets = batch.iter().flat_map(|one| &one.changes).map(daemon).filter(|one| one.program == Program::Kubelet);
     let workers = kubelets.filter_map(|kubelet| cx.cluster.workers.named(&kubelet.host));
+    let workers = workers.filter(|worker| faults::can_report(cx, worker));
     let addresses: HashSet<_> =
         workers.flat_map(|worker| worker.ssh_address().into_iter().chain([worker.address])).collect();
     let ready = cx.observed.nodes.iter().flat_map(|seen| &seen.nodes).filter(|node| node.ready == Ready::Yes);

@@ -6,6 +6,7 @@ use futures::TryStreamExt as _;
 use serde_json::Value;
 
 use super::{
+    faults,
     hosts::{is_outage, stat_renewed},
     self_signed::is_made_by_kubelet,
 };
@@ -112,7 +113,7 @@ pub(super) async fn find(cx: &Ctx, remote: &Reader, node: &Node, files: &[PathBu
         let comes_back = definition.is_some_and(|(manifest, _)| {
             manifest["spec"]["restartPolicy"].as_str().is_none_or(|when| when == "Always")
         });
-        let api = (node.role == Role::Existing && !is_outage(cx)).then(|| cx.api_at(node));
+        let api = (node.role == Role::Existing && !is_outage(cx)).then(|| faults::api_of(cx, node)).flatten();
         let restart = container.filter(|_| comes_back).map(|container| RestartInPod {
             host: node.name.to_string(),
             container: container.clone(),

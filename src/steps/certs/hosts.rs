@@ -6,7 +6,7 @@ use crate::{
     cluster::Role,
     inspect::{Code, HostSeen, inspect_host, is_rotated, side_by_side},
     pki::CertInfo,
-    remote::Reader,
+    remote::{Reader, script::processes::Program},
     steps::prelude::*,
 };
 
@@ -39,7 +39,14 @@ pub fn has_expired(cx: &Ctx) -> bool {
 
 /// Whether the API was down at the start of this run. Then a restart interrupts nothing.
 pub(super) fn is_outage(cx: &Ctx) -> bool {
-    cx.observed.nodes.is_err()
+    // Without a kubeconfig, the preflight check cannot read the nodes from an apiserver that works.
+    let may_serve = |master: &Node| {
+        let seen = cx.observed.host(&master.name);
+        seen.is_some_and(|seen| {
+            seen.admin_conf_error.is_some() && !seen.outages.iter().any(|down| down.is(Program::Apiserver))
+        })
+    };
+    cx.observed.nodes.is_err() && (has_expired(cx) || !cx.answering().any(may_serve))
 }
 
 /// States of the files, each with whether this procedure has renewed it: then it differs from its backup.

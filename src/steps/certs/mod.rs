@@ -4,6 +4,7 @@ mod batches;
 mod controllers;
 pub(super) mod copy;
 pub mod due;
+pub mod faults;
 pub mod foreign;
 mod holders;
 pub mod hosts;

@@ -4,7 +4,10 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use tokio::sync::OnceCell;
 
-use super::hosts::{has_expired, is_outage};
+use super::{
+    faults,
+    hosts::{has_expired, is_outage},
+};
 use crate::{
     actions::reach::{KubeletsReached, Tried, Way},
     cluster::Role,
@@ -40,8 +43,13 @@ impl Before {
         let workers: Vec<_> = hosts.filter(|node| node.role == Role::Worker).collect();
         let sample = workers.iter().copied().step_by(workers.len().div_ceil(SAMPLE).max(1));
         KubeletsReached {
-            apiservers: cx.answering().map(|master| cx.api_at(master)).collect(),
-            nodes: cx.answering().chain(sample).map(|node| node.address).collect(),
+            apiservers: faults::admin_apis(cx),
+            nodes: cx
+                .answering()
+                .chain(sample)
+                .filter(|node| faults::can_report(cx, node))
+                .map(|node| node.address)
+                .collect(),
             worked: self.0.get().cloned().unwrap_or_default(),
             had_expired: has_expired(cx),
         }

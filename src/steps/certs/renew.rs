@@ -4,6 +4,7 @@ use futures::TryStreamExt as _;
 
 use super::{
     due::{Certificates, Due, sort_out},
+    faults,
     foreign::Foreign,
     holders::{self, Holding},
     hosts::{is_outage, now, read_hosts},
@@ -95,7 +96,7 @@ async fn undo_restarts(cx: &Ctx, node: &Node, seen: &HostSeen, due: &[Due]) -> R
         let files = startup_files(&remote, node, seen, component).await?;
         if restored.iter().any(|path| files.contains(path))
             && let Some(process) = &component.process
-            && let Some(daemon) = cx.daemon(node, component)
+            && let Some(daemon) = faults::restartable(cx, node, component)
         {
             restarts
                 .push(UndoAction::Restart { restart: daemon.restart().into(), unless: (process.pid, process.start) });
@@ -193,6 +194,9 @@ impl StepOn<Cluster> for Renew {
         let hosts = super::verify::silent_hosts(cx).into_iter().chain(self.0.finding());
         for Finding { what, why, fix, .. } in seen.left.into_iter().chain(hosts) {
             plan.warn(tr!("not everything is renewed: {what}; {why}; {fix}", what, why, fix));
+        }
+        for fault in faults::remaining(cx) {
+            plan.warn(tr!("the renewal does not repair this fault: {fault}", fault = fault.headline()));
         }
         Ok(())
     }

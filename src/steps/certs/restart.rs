@@ -5,7 +5,7 @@ use futures::future::try_join_all;
 
 use super::{
     batches::restart_in_batches,
-    controllers,
+    controllers, faults,
     holders::{self, Holding},
     hosts::{has_due, is_outage, now, read_hosts},
     reach::Before,
@@ -61,7 +61,9 @@ impl<C: Condition> Pending<C> {
         Ok(Self { restarts, pods, goal, missing, remarks: Vec::new() })
     }
 
-    fn probe(&self, done: &str) -> Probe {
+    fn probe(&self, cx: &Ctx, done: &str) -> Probe {
+        let done =
+            if faults::remaining(cx).is_empty() { done } else { trs!("done as far as the remaining faults allow") };
         let components =
             self.restarts.iter().map(|Stale { daemon, .. }| (daemon.program.name().to_owned(), &daemon.host));
         let pods = self.pods.iter().map(|pod| (pod.name(), &pod.host));
@@ -96,6 +98,9 @@ impl<C: Condition> Pending<C> {
 }
 
 async fn kubelet_restart(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen) -> Result<Option<Stale>> {
+    if faults::stays_down(cx, node, Program::Kubelet) {
+        return Ok(None);
+    }
     let backup = self_signed::backup(cx, node).await?;
     let pair = DuePair::find(cx, remote, node, seen, &backup).await?;
     if let Some(kubelet) = kubelet_of(seen) {
@@ -129,7 +134,7 @@ async fn find_stale(
                 checks.push(async move {
                     let is_old = component.loopback_days(&seen.facts, now()).is_some_and(|left| left < days)
                         || is_stale(cx, remote, node, seen, component).await?;
-                    Result::<_>::Ok(if is_old { cx.daemon(node, component) } else { None })
+                    Result::<_>::Ok(if is_old { faults::restartable(cx, node, component) } else { None })
                 });
             }
         }
@@ -140,7 +145,9 @@ async fn find_stale(
 /// Whether a node must be Ready afterwards. It may have had another problem before. A host for etcd alone is not a node.
 fn must_be_ready(cx: &Ctx, node: &Node) -> bool {
     let mut before = cx.observed.nodes.iter().flat_map(|seen| &seen.nodes);
-    node.role != Role::Etcd && !before.any(|n| n.address == Some(node.address) && matches!(n.ready, Ready::No(_)))
+    node.role != Role::Etcd
+        && faults::can_report(cx, node)
+        && !before.any(|n| n.address == Some(node.address) && matches!(n.ready, Ready::No(_)))
 }
 
 /// Whether a kubelet knows the API only at the address of a master that does not answer. No certificate helps it.
@@ -182,7 +189,8 @@ impl StepOn<Cluster> for RestartNodes {
                 nodes.push(node.address);
             }
         }
-        let goal = NodesReady { apiservers: cx.answering().map(|master| cx.api_at(master)).collect(), nodes };
+        let goal =
+            NodesReady { apiservers: cx.answering().filter_map(|master| faults::api_of(cx, master)).collect(), nodes };
         let restarts = kubelets.into_iter().flatten().chain(apiservers).collect();
         let (pods, others): (Vec<_>, Vec<_>) = pods.into_iter().partition(|pod| pod.restart.is_some());
         let cut_off = (!cut_off.is_empty()).then(|| {
@@ -200,8 +208,8 @@ impl StepOn<Cluster> for RestartNodes {
         true
     }
 
-    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
-        seen.probe(trs!("the API answers, and the nodes are Ready"))
+    fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
+        seen.probe(cx, trs!("the API answers, and the nodes are Ready"))
     }
 
     fn follows(&self, cx: &Ctx, _: &Self::State) -> bool {
@@ -243,10 +251,11 @@ impl StepOn<Cluster> for RestartNodes {
             restart_in_turn(cx, kubelets.into_iter().chain(apiservers), plan);
         }
         restart_pods(late, plan);
+        let Some(api) = faults::any_api(cx) else { return Ok(()) };
         plan.wait(seen.goal, SETTLES);
         // Without a controller-manager, a silent node stays Ready.
         if !names.is_empty() {
-            plan.wait(LeasesRenewed { api: cx.api_at(cx.source()), namespace: "kube-node-lease", names }, SETTLES);
+            plan.wait(LeasesRenewed { api, namespace: "kube-node-lease", names }, SETTLES);
         }
         Ok(())
     }
@@ -280,13 +289,16 @@ fn restart_pods(pods: Vec<Holding>, plan: &mut Plan) {
 }
 
 /// The Leases of the controller-manager and the scheduler, if these ran before, or only the outage has stopped them.
-fn leaders(cx: &Ctx) -> LeasesRenewed {
+fn leaders(cx: &Ctx) -> Option<LeasesRenewed> {
     let elects = |c: &Component| c.flag("leader-elect") != Some("false") && (c.is_running() || is_outage(cx));
-    let masters = cx.answering().filter_map(|master| cx.observed.host(&master.name));
-    let must_lead = |program: &Program| masters.clone().any(|seen| seen.components.of(*program).any(elects));
+    let must_lead = |program: &Program| {
+        let able =
+            cx.answering().filter(|master| faults::can_report(cx, master) && !faults::stays_down(cx, master, *program));
+        able.filter_map(|master| cx.observed.host(&master.name)).any(|seen| seen.components.of(*program).any(elects))
+    };
     let programs = [Program::ControllerManager, Program::Scheduler].into_iter().filter(must_lead);
     let names = programs.map(|program| program.name().to_owned()).collect();
-    LeasesRenewed { api: cx.api_at(cx.source()), namespace: "kube-system", names }
+    Some(LeasesRenewed { api: faults::any_api(cx)?, namespace: "kube-system", names })
 }
 
 /// Ports of a component, each with the file of its certificate.
@@ -326,7 +338,7 @@ impl StepOn<Cluster> for RestartRest {
         let programs = [Program::ControllerManager, Program::Scheduler, Program::Proxy, Program::Apiserver];
         let restarts = find_stale(cx, remote, &hosts, &programs, SOON_DAYS).await?;
         let mut ports = Vec::new();
-        for (node, seen) in &hosts {
+        for (node, seen) in hosts.iter().filter(|(node, _)| !faults::is_api_broken(cx, node)) {
             ports.extend(seen.components.running().flat_map(|component| served(cx, node, component)));
             if let Some((mut served, kubelet)) = served_by_kubelet(node, seen).zip(kubelet_of(seen)) {
                 // On a host of etcd alone, it listens only on loopback.
@@ -337,16 +349,22 @@ impl StepOn<Cluster> for RestartRest {
         let mut pending = Pending::new(cx, restarts, Vec::new(), CertsServed(ports)).await?;
         if pending.restarts.is_empty() && pending.missing.is_empty() {
             let observer = Observer::silent(&cx.remote, &cx.etcd);
-            pending.missing = leaders(cx).check(&observer, &mut Some(now() - LEASE_LASTS)).await?;
+            if let Some(leaders) = leaders(cx) {
+                pending.missing = leaders.check(&observer, &mut Some(now() - LEASE_LASTS)).await?;
+            }
             let reached = self.0.compare(cx).await;
             pending.missing.extend(reached.missing);
-            pending.remarks.push(reached.warning.unwrap_or_else(|| trs!("each apiserver reaches the kubelets").into()));
+            let all_reached = faults::remaining(cx).is_empty().then(|| tr!("each apiserver reaches the kubelets"));
+            pending.remarks.extend(reached.warning.or(all_reached));
         }
         Ok(pending)
     }
 
-    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
-        seen.probe(trs!("no restart is left to do, and each port of etcd and the API serves its current certificate"))
+    fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
+        seen.probe(
+            cx,
+            trs!("no restart is left to do, and each port of etcd and the API serves its current certificate"),
+        )
     }
 
     fn follows(&self, cx: &Ctx, _: &Self::State) -> bool {
@@ -360,12 +378,14 @@ impl StepOn<Cluster> for RestartRest {
         let idle: Vec<_> = idle.into_iter().map(|stale| stale.daemon).collect();
         controllers::restart_together(cx, &idle, plan).await;
         restart_in_turn(cx, working.into_iter(), plan);
-        let leaders = leaders(cx);
-        if !leaders.names.is_empty() {
+        if let Some(leaders) = leaders(cx).filter(|leaders| !leaders.names.is_empty()) {
             plan.wait(leaders, SETTLES);
         }
         plan.wait(seen.goal, SETTLES);
-        plan.wait(self.0.goal(cx), SETTLES);
+        let reached = self.0.goal(cx);
+        if !reached.apiservers.is_empty() {
+            plan.wait(reached, SETTLES);
+        }
         Ok(())
     }
 }

@@ -1,6 +1,6 @@
 //! Names everything that a renewal has left out, so that it does not end as if all were done.
 
-use super::{due::sort_out, foreign::Foreign, hosts::read_hosts};
+use super::{due::sort_out, faults, foreign::Foreign, hosts::read_hosts};
 use crate::{
     inspect::{NodeSeen, Runs, apiservers, pending_requests, read_nodes},
     remote::{clean, script::processes::Program},
@@ -62,12 +62,18 @@ impl StepOn<Cluster> for Verify {
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let remote = &cx.remote.cached();
         let hosts = read_hosts(cx, remote).await?;
+        let mut blockers = faults::remaining(cx);
+        if faults::admin_apis(cx).is_empty() {
+            blockers.extend(sort_out(cx, remote, &hosts).await?.left);
+            blockers.extend(silent_hosts(cx).into_iter().chain(self.0.finding()));
+            return Ok(Verdict { blockers, remarks: Vec::new() });
+        }
         let (certs, services, SecretState { found: secret, .. }) = tokio::try_join!(
             sort_out(cx, remote, &hosts),
             unavailable_services(cx),
             UpdateSecret::ForRenewal.read(cx, &cx.cluster)
         )?;
-        let mut blockers = certs.left;
+        blockers.extend(certs.left);
         if let Found::Left(finding) = secret {
             blockers.push(finding);
         }

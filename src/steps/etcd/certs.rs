@@ -165,7 +165,7 @@ impl StepOn<Node> for Reissue {
             ));
             plan.add(MoveLeaderAway { host: host.clone() });
             plan.restart_without_wait(&Daemon::unit(host, Program::Etcd, unit));
-            let in_sync = MemberInSync { host: host.clone(), unit: unit.clone(), peer_url, voter: true };
+            let in_sync = MemberInSync { host: host.clone(), peer_url, voter: true };
             plan.wait(in_sync, Duration::from_mins(2));
         } else {
             plan.note(tr!(

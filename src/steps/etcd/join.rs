@@ -210,8 +210,7 @@ impl StepOn<Node> for Join {
             // A running etcd may still use the old file.
             plan.restart_without_wait(&daemon);
         }
-        let in_sync =
-            MemberInSync { host: host.clone(), unit: etcd.unit.clone(), peer_url: peer_url.clone(), voter: !learner };
+        let in_sync = MemberInSync { host: host.clone(), peer_url: peer_url.clone(), voter: !learner };
         plan.wait(in_sync, CATCH_UP);
         add_undo(cx, node, peer_url, plan);
         if learner {

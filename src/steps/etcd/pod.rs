@@ -74,9 +74,8 @@ impl StepOn<Node> for UpdatePod {
         }
         plan.wait(goal, SETTLES);
         if cx.cluster.is_etcd_host(node) {
-            let unit = cx.layout(node).kube.kubelet_unit();
             let peer_url = cx.peer_url(&cx.membership().await?, node);
-            plan.wait(MemberInSync { host: host.clone(), unit, peer_url, voter: true }, SETTLES);
+            plan.wait(MemberInSync { host: host.clone(), peer_url, voter: true }, SETTLES);
             plan.view.unavailable = Some(tr!("etcd on {host}, for about a minute", host));
             return Ok(());
         }

@@ -44,7 +44,7 @@ impl StepOn<Node> for Promote {
         // No undo here: a voter cannot become a learner again. The undo of the join step removes the member.
         plan.view.quorum = Some(QuorumChange { before, during: after, after });
         plan.add(MemberPromote { host: host.clone(), peer_url: peer_url.clone(), deadline: Duration::from_mins(2) });
-        let in_sync = MemberInSync { host, unit: cx.layout(node).etcd.unit.clone(), peer_url, voter: true };
+        let in_sync = MemberInSync { host, peer_url, voter: true };
         plan.wait(in_sync, Duration::from_mins(1));
         Ok(())
     }

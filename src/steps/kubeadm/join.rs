@@ -81,7 +81,7 @@ pub(in crate::steps) fn add_quoting(
     action: impl Action + 'static,
     plan: &mut Plan,
 ) {
-    plan.add(Quoting { action, host: node.name.clone(), kube: cx.layout(node).kube.clone(), program });
+    plan.add(Quoting { action, host: node.name.clone(), layout: cx.layout(node).clone(), program });
 }
 
 /// Settings of kubelet on the source master.

@@ -1,15 +1,14 @@
 //! Starts kubelet on a new master, which registers its node.
 
 use super::{
-    join::{absent, add_quoting, has_joined, kubeadm_join, undo_join},
+    join::{absent, has_joined, kubeadm_join, undo_join},
     role,
 };
 use crate::{
-    actions::{bootstrap::KubeletStarted, conditions::SETTLES, kube::KubeUndo, wait::Wait},
+    actions::{bootstrap::KubeletStarted, conditions::SETTLES, kube::KubeUndo},
     remote::{
         UnitState,
         op::{JoinPhase, UnitVerb},
-        script::processes::Program,
     },
     steps::{host::inputs, prelude::*},
 };
@@ -34,7 +33,7 @@ pub struct Kubelet;
 async fn plan_join(cx: &Ctx, node: &Node, kubeconfig: PathBuf, plan: &mut Plan) -> Result<()> {
     kubeadm_join(cx, node, &[JoinPhase::StartKubelet], plan).await?;
     let started = KubeletStarted { host: node.name.clone(), unit: cx.layout(node).kube.kubelet_unit(), kubeconfig };
-    add_quoting(cx, node, Program::Kubelet, Wait { condition: started, limit: SETTLES }, plan);
+    plan.wait(started, SETTLES);
     let (at, api) = cx.kube().await?;
     plan.add(role::read(cx, node, &at, &api).await?);
     Ok(())

@@ -1,12 +1,8 @@
 //! Joins a new master to etcd: adds a learner, starts its static pod, and promotes it when it has caught up. kubeadm has no
 //! phase for this that works in all versions.
 
-use super::join::add_quoting;
 use crate::{
-    actions::{
-        etcd::{MemberAdd, MemberInSync, MemberPromote},
-        wait::Wait,
-    },
+    actions::etcd::{MemberAdd, MemberInSync, MemberPromote},
     cluster::Voters,
     engine::plan::QuorumChange,
     formats::{
@@ -16,7 +12,6 @@ use crate::{
     remote::{
         etcd::{Member, Membership},
         op::Owner,
-        script::processes::Program,
     },
     steps::{
         context::cannot_edit,
@@ -133,10 +128,8 @@ impl StepOn<Node> for JoinEtcd {
         if let Some(manifest) = make_manifest(cx, node, &seen).await? {
             plan.write_without_undo(manifest);
         }
-        let unit = cx.layout(node).kube.kubelet_unit();
-        let in_sync =
-            |voter| MemberInSync { host: host.clone(), unit: unit.clone(), peer_url: peer_url.clone(), voter };
-        add_quoting(cx, node, Program::Etcd, Wait { condition: in_sync(!learner), limit: catch_up(&seen) }, plan);
+        let in_sync = |voter| MemberInSync { host: host.clone(), peer_url: peer_url.clone(), voter };
+        plan.wait(in_sync(!learner), catch_up(&seen));
         if learner {
             plan.add(MemberPromote { host: host.clone(), peer_url: peer_url.clone(), deadline: ANSWERS });
             plan.wait(in_sync(true), ANSWERS);

@@ -1,7 +1,7 @@
 //! Waits until the new master serves the API, and completes what `kubeadm join` does after etcd has joined.
 
 use super::{
-    join::{add_quoting, join_dir, source_kubelet},
+    join::{join_dir, source_kubelet},
     role,
     status::NewStatus,
 };
@@ -10,12 +10,8 @@ use crate::{
         bootstrap::{Awaited, MarkRole, Registered, WakeKubelet},
         conditions::{ApiserverHealthy, SETTLES},
         kube::{Starting, WaitMasters},
-        wait::Wait,
     },
-    remote::{
-        kube::{self, ApiAt},
-        script::processes::Program,
-    },
+    remote::kube::{self, ApiAt},
     steps::{
         copy::{start::find_missing, units},
         prelude::*,
@@ -91,10 +87,9 @@ impl StepOn<Node> for Ready {
             kubeconfig: kube.dir.join("kubelet.conf"),
         };
         plan.add(wake(Awaited::Apiserver));
-        let healthy = Wait { condition: ApiserverHealthy(cx.api_at(node)), limit: SETTLES };
-        add_quoting(cx, node, Program::Apiserver, healthy, plan);
+        plan.wait(ApiserverHealthy(cx.api_at(node)), SETTLES);
         plan.add(wake(Awaited::Node(registered.clone())));
-        add_quoting(cx, node, Program::Kubelet, Wait { condition: registered, limit: SETTLES }, plan);
+        plan.wait(registered, SETTLES);
         plan.add(seen.role);
         // Also before kubelet's start has created it: one question can cover both steps.
         plan.run(host, Do::RemoveFiles { paths: vec![kube.dir.join(BOOTSTRAP)] });

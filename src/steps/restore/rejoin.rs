@@ -137,9 +137,7 @@ impl StepOn<Node> for Rejoin {
             plan.add(MemberAdd { host: host.clone(), peer_url: peer_url.clone(), learner });
         }
         let parts = parts(cx, &self.1, &ETCD);
-        let unit = parts.first().map(|etcd| etcd.unit().to_owned()).unwrap_or_default();
-        let in_sync =
-            |voter| MemberInSync { host: host.clone(), unit: unit.clone(), peer_url: peer_url.clone(), voter };
+        let in_sync = |voter| MemberInSync { host: host.clone(), peer_url: peer_url.clone(), voter };
         let limit = catch_up(&seen);
         add_quoting(cx, node, Program::Etcd, Launch { host: host.clone(), parts }, plan);
         add_quoting(cx, node, Program::Etcd, Wait { condition: in_sync(!learner), limit }, plan);

@@ -55,7 +55,7 @@ impl Hosts {
                 (0, paths.iter().map(line).collect::<String>().into_bytes())
             }
             Look::ListDir { dir } if dir == Path::new("/var/lib/etcd") => (0, b"member\n".into()),
-            Look::Components { .. } | Look::ListDir { .. } | Look::Homes => (0, Vec::new()),
+            Look::Components { .. } | Look::ListDir { .. } | Look::Homes | Look::StoredMember { .. } => (0, Vec::new()),
             Look::Several { looks, mark } => {
                 let marked = |look: &Look| {
                     let (status, text) = self.answer(&look.clone().into());

@@ -1,0 +1,91 @@
+//! One master with a cluttered environment, and with faults that a renewal cannot repair.
+
+use std::time::Duration;
+
+use super::{
+    banister::Ran,
+    discover::Operator,
+    hosts::{Lab, say, wait_for},
+    masters,
+    renew::{KUBECTL, RENEW_ALL, succeeds},
+};
+
+const MASTER: &str = "master01";
+
+const CLUTTER: &str = "cat >>/etc/environment <<END
+ETCDCTL_ENDPOINTS=https://127.0.0.1:1
+ETCDCTL_CACERT=/nowhere
+ETCD_NAME=other
+ETCD_DATA_DIR=/nowhere
+TAR_OPTIONS=--no-such-option
+HTTPS_PROXY=http://127.0.0.1:1
+END
+echo 'Defaults env_file=/etc/environment' >/etc/sudoers.d/environment";
+
+#[test]
+#[ignore = "another cluster; tests/lab/run --all-faults"]
+fn each_fault_is_named_without_a_futile_wait() {
+    let lab = Lab::fresh(&["--kubeadm", "--masters", "1", "--bare", "0", "--workers", "0"]);
+    lab.on(MASTER, CLUTTER);
+    let operator = masters::operator(&lab);
+    run(&operator, &["backup", "--quiet"]).with_code(0);
+    without_admin_conf(&lab, &operator);
+    with_a_component_that_cannot_start_again(&lab, &operator);
+    with_damaged_data(&lab, &operator);
+    with_a_new_address(&lab);
+}
+
+fn run(operator: &Operator, arguments: &[&str]) -> Ran {
+    let ran = operator.desk.run(arguments, "prod".as_ref());
+    say(format!("{arguments:?} took {:.0?}:\n{}", ran.took, ran.last()));
+    assert!(!ran.said.contains("(waited"), "a wait has reached its deadline");
+    ran
+}
+
+fn without_admin_conf(lab: &Lab, operator: &Operator) {
+    lab.on(MASTER, "rm -f /etc/kubernetes/admin.conf /root/.kube/config");
+    let scheduler = lab.on(MASTER, "pidof kube-scheduler");
+    let ran = run(operator, &RENEW_ALL).with_code(4).saying("admin.conf: file not found");
+    assert_ne!(lab.on(MASTER, "pidof kube-scheduler"), scheduler);
+    let advice = ran.said.split('`').find(|part| part.starts_with("kubeadm init")).expect("a command");
+    lab.on(MASTER, &advice.replace('\n', " "));
+    succeeds(lab, &format!("{KUBECTL} get nodes"));
+}
+
+/// The controller-manager needs this file only when it starts, and a newer kubeconfig makes the renewal restart it.
+fn with_a_component_that_cannot_start_again(lab: &Lab, operator: &Operator) {
+    lab.on(MASTER, "cd /etc/kubernetes; mv pki/front-proxy-ca.crt /root; touch controller-manager.conf");
+    let ran = run(operator, &["renew", "--no-tui", "--auto-approve", "all"]);
+    ran.saying("kube-controller-manager does not start on master01").saying("front-proxy-ca.crt: no such file");
+    lab.on(MASTER, "mv /root/front-proxy-ca.crt /etc/kubernetes/pki");
+}
+
+fn with_damaged_data(lab: &Lab, operator: &Operator) {
+    lab.lab(["expire"]);
+    lab.on(
+        MASTER,
+        "head -c 1M /dev/urandom >/root/db; mv /root/db /var/lib/etcd/member/snap; kill -KILL $(pidof etcd)",
+    );
+    wait_for("etcd to crash", Duration::from_mins(3), || {
+        let ran = operator.desk.run(&["check"], "prod".as_ref());
+        if ran.said.contains("etcd keeps failing") { Ok(()) } else { Err(ran.last()) }
+    });
+    let renew = ["renew", "--no-tui", "--auto-approve", "all"];
+    run(operator, &renew).with_code(4).saying("etcd keeps failing").saying("If etcd's data is damaged");
+    lab.on(MASTER, "openssl x509 -checkend 86400 -in /etc/kubernetes/pki/apiserver.crt");
+    run(operator, &["restore", "--no-tui", "--auto-approve", "all"]).with_code(0);
+    run(operator, &renew).with_code(0);
+}
+
+fn with_a_new_address(lab: &Lab) {
+    let old = lab.masters[0].address.to_string();
+    let new = format!("{}.137", old.rsplit_once('.').expect("an IPv4 address").0);
+    lab.on(MASTER, &format!("ip addr del {old}/24 dev eth0 && ip addr add {new}/24 dev eth0"));
+    let known_hosts = lab.state().join("known_hosts");
+    let keys = std::fs::read_to_string(&known_hosts).unwrap();
+    std::fs::write(&known_hosts, keys.replace(&old, &new)).unwrap();
+    let ran = Operator::of(lab).desk.run(&["check"], format!("ops@{new}:2222").as_ref());
+    say(&ran.said);
+    let ran = ran.with_code(4).saying(&format!("its address has changed from {old} to {new}"));
+    assert!(!ran.said.contains("away") && !ran.said.contains("gone for good"));
+}
