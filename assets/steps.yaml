@@ -432,6 +432,104 @@ rebuild.manifests:
         why: >-
           API 中没有的 Pod 都会被 kubelet 停止。
 
+restore.nodes:
+  expected_seconds: 2
+  en:
+    title: "Update the masters' Nodes"
+    what: >-
+      Deletes the Nodes of masters that have left since the restored data was written. Each current master gets a Node
+      with the labels and taints of the others.
+    why: >-
+      The restored data describes the masters at the time of the backup. A master without its taint receives workloads,
+      and the Node of a removed master blocks every DaemonSet rollout.
+    runbook: >-
+      The runbook has no such step.
+    interrupts: "pods on the deleted Nodes, until they start elsewhere"
+    undo:
+      short: "none: a kubelet registers again"
+      until: "not possible"
+      cost: "none"
+  zh:
+    title: "更新 master 的 Node"
+    what: >-
+      删除在恢复点之后已移除的 master 的 Node。当前每台 master 都会有一个 Node，其标签和污点与其他 master 相同。
+    why: >-
+      恢复的数据描述的是备份时的 master。没有污点的 master 会被调度工作负载，已移除 master 的 Node 会阻塞 DaemonSet 的滚动更新。
+    runbook: >-
+      手册中没有这一步。
+    interrupts: "被删除 Node 上的 Pod，直到它们在别处启动"
+    undo:
+      short: "无：kubelet 会重新注册"
+      until: "无法回滚"
+      cost: "无"
+  questions:
+    node-of-later-master:
+      answer: fixed
+      en:
+        ask: What does a running kubelet do when its Node disappears?
+        choices:
+          - It logs errors until it is restarted
+          - It registers again at once
+          - It shuts down its host
+        why: >-
+          A kubelet registers its Node only once, when it starts.
+      zh:
+        ask: Node 消失后，正在运行的 kubelet 会怎样？
+        choices:
+          - 持续报错，直到被重启
+          - 立即重新注册
+          - 关闭所在主机
+        why: >-
+          kubelet 只在启动时注册一次 Node。
+
+restore.endpoint:
+  expected_seconds: 3
+  en:
+    title: "Update the endpoint"
+    what: >-
+      Writes the endpoint that the nodes use now to kubeadm-config, cluster-info and kube-proxy's ConfigMap. If every node
+      has its own proxy, a current master takes the place of a removed one.
+    why: >-
+      The restored ConfigMaps have the endpoint from the time of the backup. kube-proxy and joining nodes would connect to a
+      master that no longer exists.
+    runbook: >-
+      The runbook has no such step.
+    undo:
+      short: "restores the ConfigMaps"
+      until: "only if this step fails"
+      cost: "none"
+  zh:
+    title: "更新 endpoint"
+    what: >-
+      把节点当前使用的 endpoint 写入 kubeadm-config、cluster-info 和 kube-proxy 的 ConfigMap。如果每个节点都有自己的代理，则用现有 master 替换已移除的 master。
+    why: >-
+      恢复的 ConfigMap 中是备份时的 endpoint。kube-proxy 和新加入的节点会连接已不存在的 master。
+    runbook: >-
+      手册中没有这一步。
+    undo:
+      short: "恢复这些 ConfigMap"
+      until: "仅在这一步失败时"
+      cost: "无"
+  questions:
+    endpoint-after-restore:
+      answer: fixed
+      en:
+        ask: Which of these does a restore of etcd revert?
+        choices:
+          - The endpoint in kube-proxy's ConfigMap
+          - The endpoint in kubelet.conf
+          - The certificates of the apiservers
+        why: >-
+          etcd stores the objects of the API, but no files of the hosts.
+      zh:
+        ask: 恢复 etcd 会还原下列哪一项？
+        choices:
+          - kube-proxy 的 ConfigMap 中的 endpoint
+          - kubelet.conf 中的 endpoint
+          - apiserver 的证书
+        why: >-
+          etcd 保存 API 对象，不保存主机上的文件。
+
 rebuild.role:
   expected_seconds: 10
   en:

@@ -27,6 +27,7 @@ mod output;
 mod owner;
 mod parallel;
 pub mod parity;
+pub mod ports;
 mod preflight;
 pub mod prerequisites;
 pub mod protection;
@@ -42,9 +43,9 @@ pub use discover::{Discovered, NotDiscovered, discover, provisional};
 pub use finding::{Finding, SOON_DAYS, Severity};
 pub use findings::{Code, differing_lists, findings};
 pub use host::{
-    CONTROL_PLANE, CertOnDisk, Component, Components, ControlPlane, EtcdOnHost, FlagSource, HostModel, HostObserved,
-    HostSeen, KubeOnHost, Manifests, POD_PROGRAMS, Running, Runs, Shared, SharedFlag, StaticPod, UnitSettings,
-    certificates_of, drop_ins, inspect_host, inspect_kube, is_rotated,
+    CONTROL_PLANE, CertOnDisk, Component, Components, ContainerPath, ControlPlane, EtcdOnHost, FlagSource, HostModel,
+    HostObserved, HostSeen, KubeOnHost, Manifests, Mounts, POD_PROGRAMS, Running, Runs, Shared, SharedFlag, StaticPod,
+    UnitSettings, WrongStorage, certificates_of, drop_ins, inspect_host, inspect_kube, is_rotated,
     kubelet::{self, ApiOfNode, api_in},
     read_running, read_unit, unit_of,
 };

@@ -21,15 +21,19 @@ use crate::{
     remote::{Reader, script::processes::Program},
     steps::{
         Ctx, balancers,
-        calico::{endpoints::UpdateEndpoints, pods::RestartPods},
+        calico::{self, controllers, endpoints::UpdateEndpoints, pods::RestartPods, reach, secret::UpdateSecret},
         clients::{
             lists::{self, MasterList},
             proxies::Proxies,
         },
         control_plane::rollout::Rollout,
         etcd::conf::UpdateConf,
-        rebuild::role,
-        restore::{after_api, fence, prepare, rejoin, replace, start, verify},
+        kubeadm::{self, endpoint::proxy},
+        restore::{
+            after_api, fence,
+            kubeadm::{ENDPOINT, UpdateEndpoint, UpdateLists},
+            nodes, prepare, rejoin, replace, start, verify,
+        },
         step::{on_cluster, on_cluster_as, on_host, on_host_as},
     },
 };
@@ -51,7 +55,7 @@ const PHASES: &[KindsOfPhase] = &[
     // It leaves only copies, which no undo has to reverse.
     KindsOfPhase { phase: Phase::BACKUP, kinds: &[&prepare::ABOUT] },
     KindsOfPhase { phase: ETCD, kinds: &[&replace::ABOUT, &fence::ABOUT] },
-    KindsOfPhase { phase: API, kinds: &[&start::API, &start::CONTROLLERS, &role::ABOUT] },
+    KindsOfPhase { phase: API, kinds: &[&start::API, &start::CONTROLLERS, &nodes::REBUILT_ROLE] },
     KindsOfPhase { phase: MASTERS, kinds: &[&rejoin::ABOUT, &start::FURTHER_API] },
     KindsOfPhase {
         phase: MASTERS.titled(mark!("Clients")),
@@ -59,7 +63,14 @@ const PHASES: &[KindsOfPhase] = &[
             &balancers::lists::LATE,
             &lists::LATE.proxies,
             &lists::LATE.apiserver,
+            &ENDPOINT,
+            &kubeadm::lists::ABOUT,
+            &nodes::ABOUT,
+            &proxy::ABOUT,
+            &calico::endpoints::SECRET,
             &lists::LATE.calico,
+            &reach::ABOUT,
+            &controllers::ABOUT,
             &lists::LATE.pods,
             &lists::CONF,
         ],
@@ -85,7 +96,7 @@ fn start_control_plane(cx: &Arc<Ctx>, recovery: &Arc<Recovery>, one: &Survivor) 
 }
 
 /// Takes the lost masters out of all lists, so that no client reaches one that returns.
-fn update_clients(cx: &Arc<Ctx>, recovery: &Recovery) -> Vec<SharedStep> {
+fn update_clients(cx: &Arc<Ctx>, recovery: &Arc<Recovery>) -> Vec<SharedStep> {
     let mut list = MasterList::of(&cx.cluster);
     list.serving.retain(|node| recovery.serves(node));
     // A master that has returned is new to the lists of apiservers.
@@ -113,13 +124,51 @@ fn update_clients(cx: &Arc<Ctx>, recovery: &Recovery) -> Vec<SharedStep> {
     {
         steps.push(on_host_as(&kinds.apiserver, cx, &one.node, Rollout(list.clone())));
     }
-    if recovery.has_kubernetes() && cx.cluster.installed() == Installed::Copies {
-        steps.push(on_cluster_as(&kinds.calico, cx, UpdateEndpoints(list.clone())));
-        steps.push(on_cluster_as(&kinds.pods, cx, RestartPods(list.clone())));
+    if recovery.has_kubernetes() {
+        steps.extend(update_objects(cx, recovery, &list));
+        steps.extend(update_calico(cx, recovery, &list));
     }
     if cx.cluster.etcd_runs() == EtcdRuns::Unit {
         steps.push(on_cluster_as(&lists::CONF, cx, UpdateConf(list)));
     }
+    steps
+}
+
+/// Makes the Nodes and kubeadm's ConfigMaps describe the current masters.
+fn update_objects(cx: &Arc<Ctx>, recovery: &Arc<Recovery>, list: &MasterList) -> Vec<SharedStep> {
+    let has_changed = !recovery.record.changes.is_empty();
+    let may_have_moved = cx.cluster.installed() == Installed::Kubeadm && (has_changed || cx.cluster.endpoint.is_some());
+    let mut steps = Vec::new();
+    if may_have_moved {
+        steps.push(on_cluster(cx, UpdateEndpoint(recovery.clone())));
+    }
+    if has_changed && kubeadm::lists::Lists::is_needed(cx) {
+        steps.push(on_cluster(cx, UpdateLists(recovery.clone(), list.clone())));
+    }
+    // The steps above need the names of the old Nodes. The following ones would wait for the pods on them.
+    steps.push(on_cluster(cx, nodes::UpdateNodes(recovery.clone())));
+    if may_have_moved && recovery.has_endpoint(&recovery.survivors) {
+        steps.push(on_cluster(cx, proxy::RestartProxy));
+    }
+    steps
+}
+
+/// Gives Calico the current etcd members.
+fn update_calico(cx: &Arc<Ctx>, recovery: &Recovery, list: &MasterList) -> Vec<SharedStep> {
+    let is_copied = cx.cluster.installed() == Installed::Copies;
+    let has_changed = !recovery.record.changes.is_empty();
+    let has_departed = recovery.departed().next().is_some();
+    let mut steps = Vec::new();
+    if !is_copied && !has_changed {
+        return steps;
+    }
+    if is_copied && has_changed {
+        steps.push(on_cluster(cx, UpdateSecret::ForNewMasters));
+    }
+    steps.push(on_cluster_as(&lists::LATE.calico, cx, UpdateEndpoints(list.clone())));
+    steps.extend(has_departed.then(|| on_cluster(cx, reach::Reach)));
+    steps.push(on_cluster_as(&lists::LATE.pods, cx, RestartPods(list.clone())));
+    steps.extend(has_departed.then(|| on_cluster(cx, controllers::Controllers)));
     steps
 }
 
@@ -197,22 +246,13 @@ impl Procedure for Restore {
         let rejoin = |one: &Survivor| on_host(cx, &one.node, rejoin::Rejoin(recovery.clone(), one.clone()));
         steps.extend(added.into_iter().map(rejoin));
         steps.extend(start_control_plane(cx, recovery, recovery.first()));
-        let is_rebuilt = !cx.observed.rebuild.ca.is_empty();
-        if is_rebuilt {
-            steps.extend(after_api(cx, recovery, vec![on_host(cx, &recovery.first().node, role::GiveRole)], true));
-        }
         // The etcd of a half-added master may never have worked.
         let has_served = |one: &&Survivor| one.has_apiserver() || one.stored.is_some() || !recovery.has_kubernetes();
         steps.extend(others.into_iter().filter(has_served).map(rejoin));
         for one in recovery.others().iter().filter(|one| one.has_apiserver()) {
             steps.extend(start_control_plane(cx, recovery, one));
         }
-        steps.extend(after_api(
-            cx,
-            recovery,
-            update_clients(cx, recovery),
-            recovery.others().is_empty() && !is_rebuilt,
-        ));
+        steps.extend(after_api(cx, recovery, update_clients(cx, recovery), recovery.others().is_empty()));
         steps.push(on_cluster(cx, verify::Verify(recovery.clone())));
         steps
     }

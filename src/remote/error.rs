@@ -64,7 +64,7 @@ pub enum RemoteError {
         what: String,
         running: String,
     },
-    /// The host could not connect to a port.
+    /// The host tried to connect to a port, and failed. A failure of SSH itself is a different error.
     Dial {
         host: HostName,
         target: String,

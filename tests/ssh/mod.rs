@@ -8,6 +8,7 @@ mod keys;
 mod logins;
 mod losses;
 mod memory;
+mod power;
 mod program;
 mod running;
 mod setup;

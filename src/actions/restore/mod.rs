@@ -2,10 +2,12 @@
 
 mod data;
 mod processes;
+mod register;
 mod undo;
 mod waits;
 
 pub use data::{Measured, RaiseRevision, SendSnapshot};
 pub use processes::{Halt, Launch, Part, Starter};
+pub use register::{InitialSettings, RegisterEarly, RegisterMaster};
 pub use undo::Unrestore;
 pub use waits::{AwaitKubelets, KubeletsReport, RestoredRuns, TestWrite};

@@ -1,6 +1,6 @@
 //! Verifies the restored etcd, and that its clients use it.
 
-use std::{net::IpAddr, path::PathBuf, time::Duration};
+use std::{path::PathBuf, time::Duration};
 
 use serde_json::json;
 
@@ -14,10 +14,10 @@ use crate::{
     },
     cluster::HostName,
     guard::Impact,
-    inspect::{read_nodes, restore::Record},
+    inspect::restore::{KubeletIdentity, Record, nodes_by_name},
     remote::{
         SecretBytes,
-        kube::{ApiAt, KubeError},
+        kube::{ApiAt, KubeError, KubeLook},
         script::processes::Program,
     },
 };
@@ -89,11 +89,11 @@ impl Condition for RestoredRuns {
     }
 }
 
-/// The kubelets at these addresses have renewed their Leases. A restored node is Ready even if its kubelet is not.
+/// These kubelets have renewed their Leases. A restored node is Ready even if its kubelet is not.
 #[derive(Debug, Clone)]
 pub struct KubeletsReport {
     pub api: ApiAt,
-    pub addresses: Vec<IpAddr>,
+    pub kubelets: Vec<KubeletIdentity>,
     /// In seconds since the epoch.
     pub since: i64,
 }
@@ -108,15 +108,19 @@ impl Condition for KubeletsReport {
     }
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
-        let nodes = match read_nodes(&observer.remote, std::slice::from_ref(&self.api), &mut None).await {
-            Ok(seen) => seen.nodes,
-            Err(tried) => return Ok(tried.into_iter().map(|(_, why)| why).collect()),
+        let nodes = match async { nodes_by_name(&KubeLook::open(&observer.remote, &self.api).await?).await }.await {
+            Ok(nodes) => nodes,
+            Err(why) => return Ok(vec![why.to_string()]),
         };
-        let own = nodes.into_iter().filter(|node| self.addresses.iter().any(|address| node.has_address(*address)));
+        let own: Vec<_> = self.kubelets.iter().filter_map(|kubelet| kubelet.find(&nodes)).collect();
+        // A Node that the restore has created has no Lease until its kubelet adopts it.
+        if let Some(node) = own.iter().find(|node| node.version.is_empty()) {
+            return Ok(vec![tr!("{name} is not registered yet", name = node.name)]);
+        }
         let leases = LeasesRenewed {
             api: self.api.clone(),
             namespace: "kube-node-lease",
-            names: own.map(|node| node.name).collect(),
+            names: own.iter().map(|node| node.name.clone()).collect(),
         };
         leases.check(observer, &mut Some(self.since)).await
     }

@@ -12,6 +12,11 @@ impl Review<'_> {
     pub(super) async fn check_node(&mut self, at: &ApiAt, name: &str, deletes: bool) -> Result<(), GuardError> {
         let Some(node) = KubeLook::open(&self.remote, at).await?.node(name).await? else { return Ok(()) };
         let cluster = &self.site.cluster;
+        let observed = &self.site.observed;
+        if deletes && observed.recovery.as_ref().is_some_and(|recovery| recovery.is_obsolete(cluster, observed, &node))
+        {
+            return Ok(());
+        }
         let is_undo = self.terms.is_undo;
         let mut hosts = cluster.masters.all().filter(|host| {
             let has_name = cluster.node_name(host) == name;

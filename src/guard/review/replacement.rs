@@ -6,7 +6,7 @@ use super::Review;
 use crate::{
     cluster::HostName,
     guard::{GuardError, Impact, Replacement, Rule},
-    inspect::read_running,
+    inspect::{WrongStorage, read_running},
     remote::{FileKind, op::Effect, script::processes::Program, timeout},
 };
 
@@ -43,6 +43,9 @@ impl Review<'_> {
             Replacement::Restore { restored, .. } if stored == Some(restored) => return Ok(false),
             Replacement::Restore { restored, ends_quorum } => (restored, ends_quorum),
         };
+        if !self.is_now || matches!(effect, Effect::Moves(_)) {
+            self.check_storage(host).await?;
+        }
         let peer_port = self.site.cluster.ports.etcd_peer;
         let runs =
             self.remote.on(host).processes(&[Program::Etcd]).await?.iter().any(|etcd| etcd.ports.contains(&peer_port));
@@ -62,6 +65,15 @@ impl Review<'_> {
         };
         self.refuse(Rule::WholeVoters.broken(Some(host), &found, trs!("run again, and check the new plan")));
         Ok(true)
+    }
+
+    /// Refuses to replace a directory that etcd does not use, even if the cluster file names it.
+    async fn check_storage(&mut self, host: &HostName) -> Result<(), GuardError> {
+        let layout = &self.site.cluster.layout(host).etcd;
+        if let Some(wrong) = WrongStorage::read(&self.remote, host, layout).await? {
+            self.refuse(Rule::WholeVoters.broken(Some(host), &wrong.what(layout), wrong.fix(layout)));
+        }
+        Ok(())
     }
 
     async fn sees_leader(&self, host: &HostName) -> bool {

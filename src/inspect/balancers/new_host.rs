@@ -276,7 +276,7 @@ impl<'a> Comparison<'a> {
         let scripts: Vec<_> = commands.flat_map(scripts_in).filter_map(|path| model.path_of(&path)).collect();
         let named = model.haproxy().map(|conf| conf.files()).unwrap_or_default();
         let named: Vec<_> = named.iter().filter_map(|path| model.path_of(path)).collect();
-        let mut paths: BTreeSet<_> = scripts.iter().chain(&named).chain(model.mounts.values()).cloned().collect();
+        let mut paths: BTreeSet<_> = scripts.iter().chain(&named).chain(model.mounts.sources()).cloned().collect();
         for dir in there.stat_any_mode(named.into_iter().take(MOST_FILES).collect()).await? {
             if dir.kind == FileKind::Dir {
                 paths.extend(there.names(&dir.path).await?.iter().map(|name| dir.path.join(name)));

@@ -58,8 +58,8 @@ impl LocalProxy {
         setup.balancer.executable.clone_from(&process.executable);
         setup.processes = Some(Processes { count: 1, ports: Vec::new(), last_start: process.last_start });
         if setup.balancer.unit().is_none() {
-            setup.mounts.clone_from(&process.mounts);
-            setup.mounts.insert("/".into(), format!("/proc/{}/root", process.pid).into());
+            let root = ("/".into(), format!("/proc/{}/root", process.pid).into());
+            setup.mounts = process.mounts.clone().into_iter().chain([root]).collect();
         }
         if process.program == Program::Haproxy {
             setup.roots =

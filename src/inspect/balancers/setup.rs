@@ -1,7 +1,7 @@
 //! One program on one host. Its process or its manifest tells how it is started, and that gives its files.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::VecDeque,
     net::IpAddr,
     path::{Path, PathBuf},
 };
@@ -18,7 +18,7 @@ use crate::{
         },
         nginx_conf, yaml,
     },
-    inspect::{Component, Manifests, Runs, host::on_host},
+    inspect::{Component, ContainerPath, Manifests, Mounts, Runs},
     remote::{
         FileKind, FileState, HostReader, Reader, RemoteError, SecretBytes, clean,
         op::{Balancer, ConfPath, Starter},
@@ -57,7 +57,7 @@ pub struct Setup {
     /// Files and directories in its flags, as it sees them.
     pub(super) roots: Vec<PathBuf>,
     /// Paths on the host, by their paths in the static pod.
-    pub(super) mounts: BTreeMap<PathBuf, PathBuf>,
+    pub(super) mounts: Mounts,
     /// Content of [`Balancer::files`], in UTF-8.
     pub(super) texts: Vec<SecretBytes>,
 }
@@ -134,7 +134,7 @@ impl Setup {
             instances: Vec::new(),
             serves_api: false,
             roots,
-            mounts: BTreeMap::new(),
+            mounts: Mounts::default(),
             texts: Vec::new(),
         }
     }
@@ -195,8 +195,8 @@ impl Setup {
 
     /// Path on the host of a file that the program sees. `None` if it is only in the image of its pod.
     pub(super) fn path_of(&self, seen_as: &Path) -> Option<PathBuf> {
-        let is_there = self.balancer.unit().is_some() || self.mounts.keys().any(|mount| seen_as.starts_with(mount));
-        on_host(seen_as.to_str().filter(|_| is_there)?, &self.mounts)
+        let mounted = self.mounts.on_host(&ContainerPath::new(seen_as)?);
+        mounted.or_else(|| self.balancer.unit().map(|_| seen_as.to_owned()))
     }
 
     /// Paths of the files with a pattern in their name, as the program sees them.
@@ -306,7 +306,7 @@ impl Setup {
         let scripts = confs.iter().flat_map(Keepalived::commands).flat_map(super::new_host::scripts_in);
         let named = scripts.chain(self.haproxy().map(|conf| conf.files()).unwrap_or_default());
         let own = self.files().map(|(path, _)| path.to_owned());
-        named.filter_map(|path| self.path_of(&path)).chain(own).chain(self.mounts.values().cloned()).collect()
+        named.filter_map(|path| self.path_of(&path)).chain(own).chain(self.mounts.sources().cloned()).collect()
     }
 
     /// All files of a haproxy as one.

@@ -1,12 +1,10 @@
 //! Findings about etcd on each host: unit, configuration, programs, data directory, ports.
 
-use std::path::Path;
-
 use super::{Code, View, names};
 use crate::{
     cluster::{Node, Role},
     formats::flags::is_on,
-    inspect::{EtcdOnHost, HostSeen, Severity},
+    inspect::{EtcdOnHost, HostSeen, Severity, WrongStorage},
     remote::etcd::{Member, Membership, Version},
 };
 
@@ -33,7 +31,7 @@ fn check_existing(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
             Code::EtcdDataMissing,
             tr!("{data} is empty or missing", data),
             trs!("etcd stores its data in another directory, so the cluster file is wrong. New members would use the wrong directory, too."),
-            trs!("Set `layout.etcd.data` in the cluster file to the value of etcd's `--data-dir` on this host. If most members have lost their data, use `banister restore`."),
+            trs!("Set `layout.etcd.data` in the cluster file to etcd's data directory on this host; for a static pod, that is the hostPath of its volume. If most members have lost their data, use `banister restore`."),
         );
     }
 }
@@ -94,19 +92,12 @@ fn check_config(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
         );
         return;
     };
-    // A variable from another file cannot be resolved here. An empty data directory is reported anyway.
-    let data = flags.get("data-dir").filter(|data| !data.contains('$') && Path::new(data) != layout.data);
-    if let Some(data) = data {
+    if let Some(wrong) = WrongStorage::find(layout, flags, etcd.config.as_deref()) {
         view.on(node).warn(
             Code::EtcdDataElsewhere,
-            tr!("etcd's data directory is {data}, but the cluster file says {filed}",
-                data,
-                filed = layout.data.display()
-            ),
+            wrong.what(layout),
             trs!("New members would use the wrong directory, and banister checks the wrong one on this host."),
-            tr!("Check that etcd's data is in {data}. Then set `layout.etcd.data` in the cluster file to this directory.",
-                data
-            ),
+            wrong.fix(layout),
         );
     }
     if flags.get("force-new-cluster").is_some_and(|value| is_on(value)) {

@@ -55,7 +55,7 @@ pub(super) async fn read_certificates(
     }
     remote.prepare(host, named).await;
     let found = try_join_all(certificates.iter().map(|path| read_file(remote, host, path))).await?;
-    let clients = try_join_all(configs.iter().map(|path| read_kubeconfig(remote, host, path))).await?;
+    let clients = try_join_all(configs.iter().map(|path| read_kubeconfig(remote, host, path, components))).await?;
     Ok(found.into_iter().chain(clients.into_iter().flatten().filter(|client| !client.is_spare)).collect())
 }
 
@@ -71,7 +71,7 @@ pub(super) async fn of_kubelet(
     host: &HostName,
     config: &Path,
 ) -> Result<Option<OfKubelet>, RemoteError> {
-    let clients = read_kubeconfig(remote, host, config).await?;
+    let clients = read_kubeconfig(remote, host, config, &[]).await?;
     let Some(file) = clients.into_iter().find(|client| !client.is_spare) else { return Ok(None) };
     if file.cert.is_ok() || !file.path.ends_with(ROTATED_CLIENT) {
         return Ok(Some(OfKubelet { file, is_lost: false }));
@@ -192,6 +192,7 @@ pub(super) async fn read_others(
     host: &HostName,
     files: &BTreeSet<PathBuf>,
     known: &[CertOnDisk],
+    components: &[&Component],
 ) -> Result<Vec<CertOnDisk>, RemoteError> {
     let mut found: Vec<CertOnDisk> = Vec::new();
     for path in files {
@@ -201,7 +202,7 @@ pub(super) async fn read_others(
         // A full disk leaves empty files.
         let is_emptied = content.expose().is_empty() && (has_extension_crt(path) || path.ends_with("admin.conf"));
         let read = if has("client-certificate") && has("users") {
-            read_kubeconfig(remote, host, path).await?
+            read_kubeconfig(remote, host, path, components).await?
         } else if is_emptied || (!is_config && has("-BEGIN CERTIFICATE-")) {
             vec![CertOnDisk::parse(path.clone(), Ok(content.expose()))]
         } else {
@@ -241,7 +242,12 @@ async fn read_file(remote: &Reader, host: &HostName, path: &Path) -> Result<Cert
 
 /// Client certificates of all users of a kubeconfig, that of the current context first: inside it, or in a file that it
 /// names, such as the one that kubelet renews.
-async fn read_kubeconfig(remote: &Reader, host: &HostName, path: &Path) -> Result<Vec<CertOnDisk>, RemoteError> {
+async fn read_kubeconfig(
+    remote: &Reader,
+    host: &HostName,
+    path: &Path,
+    components: &[&Component],
+) -> Result<Vec<CertOnDisk>, RemoteError> {
     let Some(text) = content(remote, host, path).await? else { return Ok(Vec::new()) };
     let config = match text.and_then(|text| Kubeconfig::parse(text.expose())) {
         Ok(config) => config,
@@ -255,7 +261,12 @@ async fn read_kubeconfig(remote: &Reader, host: &HostName, path: &Path) -> Resul
                 let not_base64 = || trs!("an embedded certificate or key is not base64; fix the file").to_owned();
                 CertOnDisk::parse(path.to_owned(), pem.as_ref().map(SecretBytes::expose).ok_or_else(not_base64))
             }
-            Pem::File(file) => read_file(remote, host, &beside(path, file)).await?,
+            Pem::File(file) => {
+                // A static pod resolves this path inside its container.
+                let mounted =
+                    components.iter().filter(|user| user.names(path)).find_map(|user| user.on_host(file.to_str()?));
+                read_file(remote, host, &mounted.unwrap_or_else(|| beside(path, file))).await?
+            }
         };
         found.push(CertOnDisk { is_spare: config.client_cert() != Some(pem), ..file });
     }

@@ -135,7 +135,8 @@ impl Inspection<'_> {
         }
         let mut others = others.into_iter().chain(certificates::kubeconfigs(&running)).collect();
         self.drop_unused_serving(seen, &mut others).await?;
-        seen.other_certificates = certificates::read_others(self.remote, name, &others, &seen.certificates).await?;
+        seen.other_certificates =
+            certificates::read_others(self.remote, name, &others, &seen.certificates, &running).await?;
         others.remove(&of_kubelet);
         seen.kubeconfigs = kubelet::read_servers(self.remote, name, &others).await?;
         seen.certificates.shrink_to_fit();

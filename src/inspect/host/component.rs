@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::{Runs, StaticPod, manifests::on_host, units::UnitFiles};
+use super::{Mounts, Runs, StaticPod, mounts::named_file, units::UnitFiles};
 use crate::{
     cluster::EtcdLayout,
     formats::{
@@ -102,8 +102,8 @@ pub struct Component {
     pub unit: Option<UnitSettings>,
     /// `None` if it is installed, but stopped.
     pub process: Option<Running>,
-    /// Paths on the host, by their paths in the static pod.
-    mounts: BTreeMap<PathBuf, PathBuf>,
+    /// `None` unless it is a static pod.
+    mounts: Option<Mounts>,
 }
 
 impl From<Process> for Component {
@@ -153,7 +153,7 @@ fn is_set_up(flags: &Flags) -> bool {
 
 impl Component {
     fn new(program: Program, runs: Runs, flags: Flags) -> Self {
-        Self { program, runs, flags, source: None, unit: None, process: None, mounts: BTreeMap::new() }
+        Self { program, runs, flags, source: None, unit: None, process: None, mounts: None }
     }
 
     pub(super) fn stopped_pod(program: Program, manifest: PathBuf, pod: &StaticPod) -> Self {
@@ -179,7 +179,7 @@ impl Component {
     pub(super) fn set_manifest(&mut self, manifest: PathBuf, pod: &StaticPod) {
         self.runs = Runs::StaticPod(manifest.clone());
         self.source = Some(FlagSource::Manifest(manifest));
-        self.mounts.clone_from(&pod.mounts);
+        self.mounts = Some(pod.mounts.clone());
     }
 
     pub(super) fn set_unit(&mut self, files: &UnitFiles) {
@@ -265,7 +265,20 @@ impl Component {
         if !self.is_managed() {
             return None;
         }
-        on_host(self.flag(flag)?, &self.mounts)
+        self.on_host(self.flag(flag)?)
+    }
+
+    /// Translates an absolute path in its settings to the path on the host. `None` if its pod does not mount that file.
+    pub fn on_host(&self, path: &str) -> Option<PathBuf> {
+        named_file(path, self.mounts.as_ref())
+    }
+
+    /// etcd's data directory on the host. Without the flag, etcd creates one in its working directory.
+    pub fn data_dir(&self) -> Option<PathBuf> {
+        if self.flag("data-dir").is_some() || self.config_file().is_some() {
+            return self.file("data-dir");
+        }
+        Some(self.origin()?.directory.join(format!("{}.etcd", self.flag("name").unwrap_or("default"))))
     }
 
     /// URLs with an IP address in the value of a flag.
@@ -275,12 +288,12 @@ impl Component {
 
     /// Whether one of its flags names this file.
     pub fn names(&self, path: &Path) -> bool {
-        self.flags.values().any(|value| on_host(value, &self.mounts).is_some_and(|file| file == path))
+        self.flags.values().any(|value| self.on_host(value).is_some_and(|file| file == path))
     }
 
     /// Whether a file is mounted without its directory. Then the container still has the old one after it is replaced.
     pub fn mounts_alone(&self, path: &Path) -> bool {
-        self.mounts.values().any(|mounted| mounted == path)
+        self.mounts.iter().flat_map(Mounts::sources).any(|mounted| mounted == path)
     }
 
     /// Start time of its process in seconds since the epoch. Linux has 100 ticks in a second on all platforms of Kubernetes.

@@ -104,7 +104,7 @@ impl EtcdOnHost {
 }
 
 /// `config` is the text of the manifest, the environment file or the unit, whichever the layout names.
-async fn next_flags(
+pub(super) async fn next_flags(
     remote: &Reader,
     host: &HostName,
     layout: &EtcdLayout,

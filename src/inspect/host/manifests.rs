@@ -8,8 +8,9 @@ use std::{
 use serde_json::Value;
 
 use super::{
-    POD_PROGRAMS,
+    Mounts, POD_PROGRAMS,
     answer::{Answer, ask, or_default},
+    mounts::named_file,
 };
 use crate::{
     cluster::HostName,
@@ -140,8 +141,7 @@ pub struct StaticPod {
     /// Tag of the image, or the whole image name if it has no tag.
     pub version: String,
     pub flags: Flags,
-    /// Paths on the host, by their paths in the container.
-    pub mounts: BTreeMap<PathBuf, PathBuf>,
+    pub mounts: Mounts,
 }
 
 /// Whether a word is the name of a program, or its path. hyperkube's subcommands have no `kube-` prefix.
@@ -171,16 +171,6 @@ pub fn container_words(container: &Value) -> Vec<String> {
     items.map(clean::text).flat_map(words).collect()
 }
 
-fn mounts(manifest: &Value, container: &Value) -> BTreeMap<PathBuf, PathBuf> {
-    let volumes = list(&manifest["spec"]["volumes"]);
-    let host = |name: &Value| {
-        let volume = volumes.iter().find(|v| &v["name"] == name)?;
-        volume["hostPath"]["path"].as_str().map(PathBuf::from)
-    };
-    let mounts = list(&container["volumeMounts"]);
-    mounts.into_iter().filter_map(|m| Some((m["mountPath"].as_str()?.into(), host(&m["name"])?))).collect()
-}
-
 impl StaticPod {
     /// Parses a manifest. Uses its first container with flags, or else the first one. The error says why it is not a
     /// pod.
@@ -206,7 +196,7 @@ impl StaticPod {
             version: tag.unwrap_or_else(|| image.clone()),
             image,
             flags: flags(&words),
-            mounts: mounts(&manifest, container),
+            mounts: Mounts::of_container(&manifest, container),
         })
     }
 
@@ -225,24 +215,8 @@ impl StaticPod {
 
     /// Path on the host of the file that a flag names, according to the pod's mounts.
     pub fn file(&self, flag: &str) -> Option<PathBuf> {
-        on_host(self.flags.get(flag)?, &self.mounts)
+        named_file(self.flags.get(flag)?, Some(&self.mounts))
     }
-}
-
-/// Path on the host of a file that a flag names, according to the mounts of the container. `None` if the value is not
-/// an absolute path. Of a list of files, the last one counts.
-pub(in crate::inspect) fn on_host(value: &str, mounts: &BTreeMap<PathBuf, PathBuf>) -> Option<PathBuf> {
-    let path = Path::new(value.rsplit(',').next()?);
-    if !path.is_absolute() {
-        return None;
-    }
-    // The longest mount path wins. They are sorted, so a directory comes before its subdirectories.
-    let inside = mounts.iter().rev().find_map(|(seen, host)| Some((host, path.strip_prefix(seen).ok()?)));
-    Some(match inside {
-        Some((host, below)) if below.as_os_str().is_empty() => host.clone(),
-        Some((host, below)) => host.join(below),
-        None => path.to_owned(),
-    })
 }
 
 #[cfg(test)]

@@ -14,9 +14,11 @@ pub mod kubelet;
 mod layout;
 mod looks;
 mod manifests;
+mod mounts;
 mod runs;
 mod seen;
 mod shared;
+mod storage;
 mod units;
 
 pub use certificates::{certificates_of, is_rotated};
@@ -31,10 +33,12 @@ pub use layout::HostModel;
 #[cfg(test)]
 pub(super) use looks::facts_op;
 pub(super) use looks::{needed_programs, usual_looks};
+pub(super) use manifests::container_words;
 pub use manifests::{Manifests, StaticPod};
-pub(super) use manifests::{container_words, on_host};
+pub use mounts::{ContainerPath, Mounts};
 pub use runs::Runs;
 pub use seen::{CertOnDisk, HostObserved, HostSeen};
 pub use shared::{Shared, SharedFlag};
+pub use storage::WrongStorage;
 pub(super) use units::UnitFiles;
 pub use units::drop_ins;

@@ -85,14 +85,12 @@ impl Comparison {
     }
 
     fn reset_mounts(&mut self, running: &StaticPod, planned: &StaticPod) -> Option<()> {
-        let paths: BTreeSet<_> = running.mounts.keys().chain(planned.mounts.keys()).collect();
-        let differs =
-            |path: &Path| !is_system_mount(running, path) && running.mounts.get(path) != planned.mounts.get(path);
-        let changed: Vec<_> = paths.into_iter().filter(|path| differs(path)).collect();
+        let differing =
+            running.mounts.differing(&planned.mounts).into_iter().map(crate::inspect::ContainerPath::inside);
+        let changed: Vec<_> = differing.filter(|path| !is_system_mount(running, path)).collect();
         self.names.extend(changed.iter().map(|path| tr!("mount {path}", path = path.display())));
-        let is_changed = |mount: &Value| {
-            changed.iter().any(|path| mount["mountPath"].as_str().map(Path::new) == Some(path.as_path()))
-        };
+        let is_changed =
+            |mount: &Value| changed.iter().any(|path| mount["mountPath"].as_str().map(Path::new) == Some(*path));
         let mut kept = Vec::new();
         if let Some(mounts) = self.container()?.get_mut("volumeMounts").and_then(Value::as_array_mut) {
             mounts.retain(|mount| !is_changed(mount));

@@ -216,7 +216,12 @@ impl Settings {
             mounts.insert(PathBuf::from(inside), PathBuf::from(on_host));
         }
         mounts.extend(volumes.into_values().map(|path| (PathBuf::from(&path), PathBuf::from(path))));
-        StaticPod { flags: all, mounts, image: self.image(component), ..StaticPod::default() }
+        StaticPod {
+            flags: all,
+            mounts: mounts.into_iter().collect(),
+            image: self.image(component),
+            ..StaticPod::default()
+        }
     }
 }
 

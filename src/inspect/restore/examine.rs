@@ -63,6 +63,7 @@ pub async fn examine(
     let of_preflight = findings.len();
     let decide = async {
         let survivors = find_survivors(&mut checked, remote).await.map_err(|e| texts::unread(&e))?;
+        limits::check_storage(&checked.cluster, remote, &survivors).await?;
         let etcd =
             checked.etcd.as_ref().filter(|_| !survivors.is_empty()).ok_or_else(|| texts::no_survivor(&file.cluster))?;
         let now = jiff::Timestamp::now().as_second();
@@ -187,6 +188,7 @@ impl Search<'_> {
             members: latest.map_or(survivors.len() + lost.len(), |source| source.members().len()),
             stopped: survivors.iter().map(|one| one.node.address).collect(),
             lost: addresses.into_iter().collect(),
+            changes: super::MasterChanges::find(&file.cluster, self.remote, &survivors, chosen.source.members()).await,
             emptied: find_emptied(self.checked, latest.map_or(&[], Source::members)),
         };
         // Members without data can form a quorum at any moment.
@@ -227,12 +229,16 @@ impl Search<'_> {
         Ok(())
     }
 
+    /// The restored ConfigMaps can name a removed master, which counts only if a kubelet still uses it.
     fn endpoint_on(&self) -> Option<HostName> {
         let Checked { cluster, observed, .. } = self.checked;
         cluster
             .masters
             .all()
-            .find(|node| SingleEndpoint::on(cluster, observed, node).is_some())
+            .find(|node| {
+                SingleEndpoint::on(cluster, observed, node)
+                    .is_some_and(|single| node.role != crate::cluster::Role::Removed || !single.nodes.is_empty())
+            })
             .map(|node| node.name.clone())
     }
 

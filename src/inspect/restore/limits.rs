@@ -1,22 +1,24 @@
 //! What would stop a restore halfway. It is found before anything stops.
 
-use std::time::Duration;
-
 use futures::future::join_all;
 
-use super::{Place, Recovery, Survivor, texts::finding};
+use super::{
+    Place, Recovery, Survivor,
+    texts::{finding, unread},
+};
 use crate::{
     cluster::{Cluster, Node},
     formats::flags,
-    inspect::{Checked, Code, Finding, Manifests, POD_PROGRAMS, Severity},
+    inspect::{
+        Checked, Code, Finding, Manifests, POD_PROGRAMS, Severity, WrongStorage,
+        ports::{PortState, unknown_power},
+    },
     lang,
-    remote::{Reader, RemoteError, Target, etcd::Version, script::processes::Program, timeout},
+    remote::{Reader, RemoteError, Target, etcd::Version, script::processes::Program},
 };
 
 /// Bytes for etcd's write-ahead log, or for its programs.
 const RESERVE: u64 = 192 << 20;
-/// Time for a host in the same network to accept a connection.
-const ACCEPTS: Duration = Duration::from_millis(700);
 
 /// The findings of the preflight check that matter. Most of the others follow from the outage.
 pub fn of_preflight(checked: &Checked) -> Vec<Finding> {
@@ -51,6 +53,20 @@ pub(super) async fn check(
     Ok(findings)
 }
 
+/// Blocks if etcd does not use the directories that a restore would replace. This comes before the search for sources,
+/// which would mistake a stale directory for the current data.
+pub(super) async fn check_storage(cluster: &Cluster, remote: &Reader, survivors: &[Survivor]) -> Result<(), Finding> {
+    let checks = survivors.iter().map(|one| async move {
+        let layout = &cluster.layout(one.host()).etcd;
+        let found = WrongStorage::read(remote, one.host(), layout).await.map_err(|error| unread(&error))?;
+        let Some(wrong) = found else { return Ok(()) };
+        let why = trs!("The restore would stop the API, and etcd would not start on the restored data.");
+        let blocker = Finding::block(Some(one.host()), wrong.what(layout), why, wrong.fix(layout));
+        Err(Finding { code: Code::EtcdDataElsewhere, ..blocker })
+    });
+    join_all(checks).await.into_iter().collect()
+}
+
 /// A restore stops only masters that have etcd. An apiserver that uses only its own host cannot reach the restored data.
 fn check_apiserver(checked: &Checked, node: &Node) -> Option<Finding> {
     let apiserver =
@@ -67,7 +83,7 @@ fn check_apiserver(checked: &Checked, node: &Node) -> Option<Finding> {
     (!apiserver.flag("etcd-servers")?.split(',').all(is_own)).then_some(finding)
 }
 
-/// Blocks for each lost host on which a port of a master is open.
+/// Blocks for each lost host on which a port of a master is open, or cannot be tested.
 pub async fn check_lost(cluster: &Cluster, remote: &Reader, recovery: &Recovery) -> Vec<Finding> {
     check_off(cluster, remote, recovery.first().host(), &recovery.lost).await
 }
@@ -82,8 +98,15 @@ pub async fn check_off(
     let checks = lost.iter().map(|lost| async move {
         let address = lost.address?;
         let ports = [cluster.ports.etcd_peer, cluster.ports.api];
-        let dials = join_all(ports.map(|port| timeout(ACCEPTS, remote.dial(via, Target { address, port })))).await;
-        let (port, _) = ports.iter().zip(dials).find(|(_, dial)| matches!(dial, Ok(Ok(_))))?;
+        let states = join_all(ports.map(|port| PortState::test(remote, via, Target { address, port }))).await;
+        let Some((port, _)) = ports.iter().zip(&states).find(|(_, state)| **state == PortState::Open) else {
+            return states.iter().find_map(|state| match state {
+                PortState::Unknown(why) => {
+                    Some(Finding { code: Code::RestoreNotOff, ..unknown_power(&lost.name, via, why) })
+                }
+                PortState::Open | PortState::Closed => None,
+            });
+        };
         Some(finding(
             Code::RestoreNotOff,
             Severity::Block,

@@ -137,8 +137,16 @@ fn address_of(cluster: &Cluster, member: &OldMember) -> Option<IpAddr> {
     flags::urls_with(&member.peer_urls.join(","), resolve).first().map(|url| url.address)
 }
 
-/// The address of a member with a DNS name, as the host `via` sees it.
-async fn resolve(remote: &Reader, via: &HostName, member: &OldMember) -> Option<IpAddr> {
+/// The address of a member. The host `via` resolves a DNS name that the cluster file does not know.
+pub(super) async fn find_address(
+    cluster: &Cluster,
+    remote: &Reader,
+    via: &HostName,
+    member: &OldMember,
+) -> Option<IpAddr> {
+    if let Some(address) = address_of(cluster, member) {
+        return Some(address);
+    }
     let url: hyper::Uri = member.peer_urls.first()?.parse().ok()?;
     remote
         .on(via)
@@ -164,10 +172,7 @@ pub(super) async fn find_lost(
         cluster.masters.all().filter(|node| !answers(node.address) && (node.role != Role::Removed || was_member(node)));
     let mut lost: Vec<_> = silent.map(|node| Lost { name: node.name.clone(), address: Some(node.address) }).collect();
     for member in members.iter().filter(|member| survivors.iter().all(|survivor| !survivor.is(member))) {
-        let address = match address_of(cluster, member) {
-            None => resolve(remote, survivors[0].host(), member).await,
-            known => known,
-        };
+        let address = find_address(cluster, remote, survivors[0].host(), member).await;
         if cluster.masters.all().all(|node| Some(node.address) != address) {
             let unnamed = || address.map_or_else(|| member.peer_urls.join(","), |address| address.to_string());
             lost.push(Lost {
@@ -189,10 +194,10 @@ pub(super) fn find_emptied(checked: &Checked, members: &[OldMember]) -> Vec<IpAd
         .collect()
 }
 
-/// Adds the lost masters that the cluster file lacks as removed ones, so that they leave all lists.
+/// Adds the lost and departed masters that the cluster file lacks as removed ones, so that they leave all lists.
 pub(super) fn add_unlisted(cluster: &mut Cluster, recovery: &super::Recovery) {
-    for &address in &recovery.record.lost {
-        if cluster.hosts().all(|node| node.address != address) {
+    for address in recovery.record.lost.iter().copied().chain(recovery.departed().filter_map(|old| old.address)) {
+        if cluster.masters.all().all(|node| node.address != address) {
             let known =
                 recovery.lost.iter().find(|lost| lost.address == Some(address) && cluster.node(&lost.name).is_none());
             let name = known.map_or_else(|| HostName::new(address.to_string()), |lost| lost.name.clone());

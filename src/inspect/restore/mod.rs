@@ -2,6 +2,7 @@
 //! decision tree of `docs/restore.md`.
 
 mod bolt;
+mod changes;
 mod choice;
 mod contents;
 mod examine;
@@ -9,17 +10,20 @@ mod file;
 mod limits;
 mod loss;
 mod masters;
+mod nodes;
 mod record;
 mod recovery;
 mod sources;
 mod texts;
 
+pub use changes::{Departed, MasterChanges};
 pub use contents::{Revision, read_revision};
 pub use examine::{Overwrite, Request, examine};
 pub use file::{LocalSnapshot, Readable};
 pub(super) use limits::of_preflight;
 pub use limits::{check_lost, check_off};
 pub use masters::{Lost, Survivor};
+pub use nodes::{KubeletIdentity, NodesByName, has_address, has_master_role, nodes_by_name};
 pub use record::{ID, LastRestore, Record};
 pub use recovery::{Chosen, Recovery};
 pub use sources::{Place, Source};

@@ -36,6 +36,8 @@ pub struct Record {
     /// Addresses of the members whose hosts were reset or reinstalled.
     #[serde(default)]
     pub emptied: Vec<IpAddr>,
+    #[serde(default)]
+    pub changes: super::MasterChanges,
 }
 
 impl Record {

@@ -1,6 +1,8 @@
 //! The decision of a restore, which all of its steps follow.
 
-use super::{Lost, Record, Source, Survivor};
+use std::net::IpAddr;
+
+use super::{Departed, Lost, Record, Source, Survivor};
 use crate::{
     cluster::{BackupName, HostName, Node},
     remote::script::processes::Program,
@@ -42,6 +44,16 @@ impl Recovery {
 
     pub fn others(&self) -> &[Survivor] {
         &self.survivors[1..]
+    }
+
+    /// The masters that have left since the restored data was written, unless they have returned.
+    pub fn departed(&self) -> impl Iterator<Item = &Departed> {
+        let all = self.record.changes.departed.iter();
+        all.filter(|old| self.survivors.iter().all(|one| Some(one.node.address) != old.address))
+    }
+
+    pub fn has_left(&self, address: IpAddr) -> bool {
+        self.departed().any(|old| old.address == Some(address))
     }
 
     /// `false` for masters that have only etcd so far.

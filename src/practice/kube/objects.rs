@@ -151,7 +151,7 @@ impl NodeObject {
         if self.unschedulable {
             spec["unschedulable"] = true.into();
         }
-        json!({
+        let mut node = json!({
             "kind": "Node",
             "apiVersion": "v1",
             "metadata": {
@@ -177,7 +177,11 @@ impl NodeObject {
                     "architecture": "amd64",
                 },
             },
-        })
+        });
+        if self.address.is_unspecified() {
+            node["status"] = json!({});
+        }
+        node
     }
 
     /// Applies labels, taints and `unschedulable` from changed JSON.
@@ -276,6 +280,7 @@ fn register(world: &mut World, name: &HostName, etcd: u64) {
     let store = world.kube.stores.entry(etcd).or_default();
     let new = || NodeObject::new(&kubelet.node, name, host.address, &kubelet.version, epoch_ms() / 1000);
     let mut node = store.nodes.get(&kubelet.node).cloned().unwrap_or_else(new);
+    node.labels.extend(new().labels);
     node.host = name.clone();
     node.address = host.address;
     node.version.clone_from(&kubelet.version);

@@ -332,8 +332,10 @@ fn launch_etcd(world: &mut World, at: usize, now: Duration) {
         image: image.rsplit(':').next().map(str::to_owned),
         pid,
     };
+    let manifest = process.manifest.clone();
     let config = Config::of_flags(&process.args[1..], &BTreeMap::new());
-    let started = config.map_err(|(_, why)| why).and_then(|config| {
+    let started = config.map_err(|(_, why)| why).and_then(|mut config| {
+        config.data = mounted(&manifest, &config.data).unwrap_or(config.data);
         start::process(world, launch, config).map_err(|exit| exit.lines.last().cloned().unwrap_or_default())
     });
     if let Err(why) = started {
@@ -419,4 +421,12 @@ fn check_files(files: &Files, args: &[String]) -> Result<(), String> {
         read_optional(files, args, name)?;
     }
     Ok(())
+}
+
+/// The `hostPath` of the volume that a pod mounts at this path.
+fn mounted(manifest: &Value, inside: &std::path::Path) -> Option<std::path::PathBuf> {
+    let mut mounts = manifest["spec"]["containers"][0]["volumeMounts"].as_array()?.iter();
+    let mount = mounts.find(|mount| mount["mountPath"].as_str() == inside.to_str())?;
+    let volume = manifest["spec"]["volumes"].as_array()?.iter().find(|volume| volume["name"] == mount["name"])?;
+    volume["hostPath"]["path"].as_str().map(Into::into)
 }

@@ -25,6 +25,7 @@ pub(super) struct Request<'a> {
 impl Request<'_> {
     pub fn answer(&mut self, parts: &[&str]) -> Result<Reply, Reply> {
         match parts {
+            ["api", "v1", "nodes"] if self.asked.method == "POST" => self.create_node(),
             ["api", "v1", "nodes"] => {
                 let page = self.page();
                 let nodes = self.world.kube.stores.get(&self.etcd).into_iter().flat_map(|s| s.nodes.values());
@@ -86,6 +87,22 @@ impl Request<'_> {
 
     fn store(&mut self) -> &mut Store {
         self.world.kube.stores.entry(self.etcd).or_default()
+    }
+
+    /// Creates a Node without a status. The kubelet with its name adopts it when it registers.
+    fn create_node(&mut self) -> Result<Reply, Reply> {
+        let value: Value = serde_json::from_slice(self.asked.body).map_err(|_| unrecognized("nodes"))?;
+        let name = value["metadata"]["name"].as_str().unwrap_or_default();
+        if self.store().nodes.contains_key(name) {
+            return Err(Reply::no(409, "AlreadyExists", format!("nodes \"{name}\" already exists")));
+        }
+        check_taints(name, &value)?;
+        let short = name.split('.').next().unwrap_or_default();
+        let host = self.world.hosts.values().find(|host| host.hostname().split('.').next() == Some(short));
+        let host = host.map_or_else(|| crate::cluster::HostName::new(short), |host| host.name.clone());
+        let mut node = super::objects::NodeObject::new(name, &host, [0; 4].into(), "", self.now);
+        node.read(&value, self.now);
+        Ok(Reply::of(201, &self.store().put_node(node).clone().json(self.world)))
     }
 
     fn node(&mut self, name: &str) -> Result<Reply, Reply> {
@@ -186,7 +203,8 @@ impl Request<'_> {
         let nodes: Vec<_> = self.store().nodes.values().cloned().collect();
         let mut leases = Vec::new();
         for node in nodes {
-            let reports = super::kubelet::reached_by(self.world, &node.host) == Some(self.etcd);
+            let is_own = self.world.kube.kubelets.get(&node.host).is_some_and(|kubelet| kubelet.node == node.name);
+            let reports = is_own && super::kubelet::reached_by(self.world, &node.host) == Some(self.etcd);
             let renewed = if reports { self.now } else { restored - 3600 };
             leases.push(json!({ "metadata": { "name": node.name }, "spec": { "renewTime": rfc3339(renewed) } }));
         }

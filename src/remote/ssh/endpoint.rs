@@ -290,7 +290,15 @@ impl Endpoint {
                 }
                 // SELinux can forbid sshd a port.
                 Err(NotOpened::Refused(_, words)) if words == "Permission denied" => {}
-                other => return Ok(other.map_err(|e| connect::tunnel_words(&e))),
+                Ok(tunnel) => return Ok(Ok(tunnel)),
+                Err(error) => {
+                    let why = connect::tunnel_words(&error);
+                    return match error {
+                        NotOpened::Refused(ChannelOpenFailure::ConnectFailed, _) => Ok(Err(why)),
+                        NotOpened::Slow(_) if !to.address.is_loopback() => Ok(Err(why)),
+                        _ => Err(self.unexpected(&tr!("connecting to {to}", to), why)),
+                    };
+                }
             }
         }
         self.open_relay(shared, to, limit).await

@@ -85,15 +85,18 @@ impl Endpoint {
                 Err(e) => return Err(self.not_opened(&what, &e)),
             }
         };
-        Ok(match timeout(CONNECTED, until_begin(&mut channel.read)).await {
-            Ok(Ok(first)) => Ok(Tunnel::new(channel, first, limit, Arc::new((session, seat)))),
-            Ok(Err(ended)) if ended.status == Some(NO_PROGRAM) => Err(trs!(
+        let why = match timeout(CONNECTED, until_begin(&mut channel.read)).await {
+            Ok(Ok(first)) => return Ok(Ok(Tunnel::new(channel, first, limit, Arc::new((session, seat))))),
+            Ok(Err(ended)) if ended.status == Some(NO_PROGRAM) => tr!(
                 "sshd forbids forwarding, and the host has no bash, python3, socat or nc; install one, or check AllowTcpForwarding, DisableForwarding and PermitOpen"
-            )
-            .into()),
-            Ok(Err(ended)) => Err(connect::failure_words(reason(&ended.stderr))),
-            Err(_) => Err(connect::slow_words(CONNECTED)),
-        })
+            ),
+            Ok(Err(ended)) if ended.status.is_none() && !session.alive() => {
+                tr!("the SSH connection was lost; try again")
+            }
+            Ok(Err(ended)) => return Ok(Err(connect::failure_words(reason(&ended.stderr)))),
+            Err(_) => tr!("SSH did not respond within {seconds} s", seconds = CONNECTED.as_secs()),
+        };
+        Err(self.unexpected(&what, why))
     }
 }
 

@@ -64,7 +64,9 @@ impl StepOn<Cluster> for Controllers {
             at: seen.at.clone(), object: path(cx), what: format!("deployment {NAME}"), namespace: cx.calico().namespace,
             patch: json!({ "spec": { "template": { "metadata": { "annotations": { RESTARTED: time.to_string() } } } } }),
         });
-        plan.wait(RolledOut { at: seen.at, object: path(cx), name: NAME.into() }, Duration::from_mins(3));
+        if !cx.keeps_offline_nodes() {
+            plan.wait(RolledOut { at: seen.at, object: path(cx), name: NAME.into() }, Duration::from_mins(3));
+        }
         plan.view.unavailable = Some(tr!("changes of network policies take effect some seconds later"));
         Ok(())
     }

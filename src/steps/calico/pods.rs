@@ -18,15 +18,6 @@ fn repairs(cx: &Ctx) -> bool {
     cx.cluster.masters.add.is_empty() && cx.cluster.masters.remove.is_empty()
 }
 
-/// The hosts that a restore has found lost or empty. Their nodes are in the restored data, and even Ready at first.
-fn off(cx: &Ctx) -> Vec<std::net::IpAddr> {
-    let Some(recovery) = &cx.observed.recovery else { return Vec::new() };
-    let silent = cx.cluster.workers.iter().filter(|worker| cx.observed.host(&worker.name).is_none());
-    let all =
-        silent.chain(&cx.cluster.masters.remove).map(|node| node.address).chain(recovery.record.lost.iter().copied());
-    all.filter(|address| cx.answering().all(|master| master.address != *address)).collect()
-}
-
 /// Note about pods that could not be checked on their hosts.
 fn describe_unseen(pods: &Pods) -> Option<String> {
     (!pods.unseen.is_empty())
@@ -52,7 +43,7 @@ impl StepOn<Cluster> for RestartPods {
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let (at, api) = cx.kube().await?;
-        let pods = stale_pods(&cx.remote, &api, &cx.calico(), &cx.node_hosts(), &off(cx)).await?;
+        let pods = stale_pods(&cx.remote, &api, &cx.calico(), &cx.node_hosts(), &cx.offline_in_restore()).await?;
         Ok(CalicoPods { at, api, pods })
     }
 
@@ -96,7 +87,7 @@ impl StepOn<Cluster> for RestartPods {
             at,
             calico: cx.calico(),
             hosts: cx.node_hosts(),
-            off: off(cx),
+            off: cx.offline_in_restore(),
             repairs: repairs(cx),
             limit,
             deadline: POD,

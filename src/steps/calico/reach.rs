@@ -69,7 +69,7 @@ impl StepOn<Cluster> for Reach {
             namespace: calico.namespace,
             patch: json!({ "spec": { "template": { "spec": { "containers": containers } } } }),
         });
-        if seen.set["spec"]["updateStrategy"]["type"] != "OnDelete" {
+        if seen.set["spec"]["updateStrategy"]["type"] != "OnDelete" && !cx.keeps_offline_nodes() {
             let pods = u32::try_from(cx.cluster.hosts().count()).unwrap_or(u32::MAX);
             plan.wait(RolledOut { at: seen.at, object, name: calico.daemonset }, POD * pods);
             plan.view.unavailable =

@@ -29,6 +29,21 @@ impl Ctx {
         self.cluster.workers.iter().filter(|node| self.observed.host(&node.name).is_some())
     }
 
+    /// The addresses of the hosts that a restore has found lost or empty. Their restored Nodes are even Ready at first.
+    pub fn offline_in_restore(&self) -> Vec<std::net::IpAddr> {
+        let Some(recovery) = &self.observed.recovery else { return Vec::new() };
+        let unreachable = self.cluster.workers.iter().filter(|worker| self.observed.host(&worker.name).is_none());
+        let listed = unreachable.chain(&self.cluster.masters.remove).map(|node| node.address);
+        let all = listed.chain(recovery.record.lost.iter().copied());
+        all.filter(|address| self.staying_hosts().all(|host| host.address != *address)).collect()
+    }
+
+    /// Whether a restore keeps the Node of an offline host. A rollout would wait for the pod there forever.
+    pub fn keeps_offline_nodes(&self) -> bool {
+        let Some(recovery) = &self.observed.recovery else { return false };
+        self.offline_in_restore().into_iter().any(|address| !recovery.has_left(address))
+    }
+
     /// All hosts that answered the preflight check, and that the run does not remove.
     pub fn staying_hosts(&self) -> impl Iterator<Item = &Node> {
         self.cluster.hosts().filter(|node| node.role != Role::Removed && self.observed.host(&node.name).is_some())

@@ -3,7 +3,12 @@
 use crate::{
     actions::{etcd::RemoveMember, kube::DeleteNode},
     engine::plan::QuorumChange,
-    inspect::{Leaving, NodeOf, NodeSeen, findings::unclear_nodes, nodes::list_nodes},
+    inspect::{
+        Leaving, NodeOf, NodeSeen,
+        findings::unclear_nodes,
+        nodes::list_nodes,
+        ports::{PortState, unknown_power},
+    },
     remote::{
         Target,
         etcd::{Member, Membership},
@@ -101,8 +106,12 @@ async fn check_apiserver_down(cx: &Ctx, node: &Node) -> Option<Finding> {
     if cx.observed.host(&node.name).is_some() || cx.cluster.takes_address(node).is_some() {
         return None;
     }
-    let dial = cx.remote.dial(&cx.source().name, Target { address: node.address, port: cx.cluster.api_port(node) });
-    tokio::time::timeout(Duration::from_secs(2), dial).await.ok()?.ok()?;
+    let via = &cx.source().name;
+    match PortState::test(&cx.remote, via, Target { address: node.address, port: cx.cluster.api_port(node) }).await {
+        PortState::Closed => return None,
+        PortState::Unknown(why) => return Some(unknown_power(&node.name, via, &why)),
+        PortState::Open => {}
+    }
     Some(Finding::block(
         Some(&node.name),
         trs!("its apiserver answers, so it is not dead"),

@@ -25,10 +25,6 @@ pub(super) async fn read(cx: &Ctx, node: &Node, at: &ApiAt, api: &KubeLook) -> R
     Ok(like(&find_model(cx, api).await?, cx.cluster.node_name(node), at))
 }
 
-pub(in crate::steps) fn is_master(node: &Value) -> bool {
-    ROLES.iter().any(|role| node["metadata"]["labels"][role].is_string())
-}
-
 /// The action that gives a node the role of the node `model`.
 pub(in crate::steps) fn like(model: &Value, node: String, at: &ApiAt) -> MarkRole {
     let mut marks = Marks::default();

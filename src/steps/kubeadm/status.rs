@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use crate::{
     actions::kube::{KubeUndo, PatchObject, SaveObject},
     formats::yaml,
+    inspect::restore::{KubeletIdentity, Recovery},
     remote::kube::{ApiAt, KubeLook},
     steps::prelude::*,
 };
@@ -35,6 +36,21 @@ impl NewStatus {
             (is_at(old) || is_named(old)) && !cluster.masters.target().any(|node| is_at(node) && is_named(node))
         };
         Self::read(api, |all| all.retain(|name, endpoint| !is_old(name, endpoint))).await
+    }
+
+    /// `None` if the restored list has the current masters under their current names, or if the cluster has no list.
+    pub async fn after_restore(cx: &Ctx, api: &KubeLook, recovery: &Recovery) -> Result<Option<Self>> {
+        let address_in = |endpoint: &Value| endpoint["advertiseAddress"].as_str()?.parse().ok();
+        let change = |all: &mut Endpoints| {
+            all.retain(|_, endpoint| !address_in(endpoint).is_some_and(|address| recovery.has_left(address)));
+            for node in recovery.survivors.iter().filter(|one| one.has_apiserver()).map(|one| &one.node) {
+                let Some(kubelet) = KubeletIdentity::of(&cx.observed, node) else { continue };
+                all.retain(|name, endpoint| *name == kubelet.name || address_in(endpoint) != Some(node.address));
+                let endpoint = json!({ "advertiseAddress": node.address, "bindPort": cx.cluster.api_port(node) });
+                all.entry(kubelet.name).or_insert(endpoint);
+            }
+        };
+        Self::read(api, change).await
     }
 
     async fn read(api: &KubeLook, change: impl FnOnce(&mut Endpoints)) -> Result<Option<Self>> {

@@ -26,7 +26,7 @@ const SET_BY_HAND: [&str; 3] =
     ["kubernetes.io/role", "node.kubernetes.io/role", "node.kubernetes.io/exclude-from-external-load-balancers"];
 
 /// Labels, taints and cordon that all existing masters share, and a note if only some are cordoned.
-fn shared(peers: &[kube::Node]) -> (Marks, Option<String>) {
+pub(in crate::steps) fn shared(peers: &[kube::Node]) -> (Marks, Option<String>) {
     let Some((first, rest)) = peers.split_first() else { return (Marks::default(), None) };
     let own = |key: &str| OWN_LABELS.iter().any(|prefix| key.starts_with(prefix)) && !SET_BY_HAND.contains(&key);
     let on_all = |k: &String, v: &String| rest.iter().all(|p| p.labels.get(k) == Some(v));

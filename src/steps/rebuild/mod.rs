@@ -3,4 +3,3 @@
 pub mod balancers;
 pub mod files;
 pub mod host;
-pub mod role;

@@ -54,6 +54,10 @@ impl Step for AfterApi {
         self.starts_question
     }
 
+    fn ends_question(&self) -> bool {
+        self.step.ends_question()
+    }
+
     fn has_fixed_plan(&self) -> bool {
         self.step.has_fixed_plan()
     }

@@ -1,11 +1,14 @@
 //! Restores etcd on one master, and starts the cluster from there.
 
 pub mod fence;
+pub mod kubeadm;
 mod later;
+pub mod nodes;
 mod parts;
 pub mod prepare;
 pub mod rejoin;
 pub mod replace;
+mod roles;
 pub mod start;
 pub mod verify;
 

@@ -6,7 +6,7 @@ use crate::{
     guard::Replacement,
     inspect::{
         CONTROL_PLANE,
-        restore::{Record, Recovery, Survivor},
+        restore::{KubeletIdentity, Record, Recovery, Survivor},
     },
     remote::{
         etcd::wal::StoredData,
@@ -104,7 +104,7 @@ pub(super) fn kubelets(cx: &Ctx, recovery: &Recovery, serving: &[Survivor]) -> O
         .filter(|one| one.has_apiserver())
         .map(|one| &one.node)
         .chain(cx.cluster.workers.iter().filter(runs));
-    let addresses = hosts.flat_map(|node| node.ssh_address().into_iter().chain([node.address])).collect();
-    let report = KubeletsReport { api: cx.api_at(&recovery.first().node), addresses, since: recovery.began };
+    let kubelets = hosts.filter_map(|node| KubeletIdentity::of(&cx.observed, node)).collect();
+    let report = KubeletsReport { api: cx.api_at(&recovery.first().node), kubelets, since: recovery.began };
     recovery.has_endpoint(serving).then_some(report)
 }

@@ -136,6 +136,9 @@ impl StepOn<Node> for StartControllers {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, _: bool, plan: &mut Plan) -> Result<()> {
+        if self.0.first() == &self.1 {
+            plan.add(super::nodes::register_early(cx, &self.0).await?);
+        }
         if let Some(report) = kubelets(cx, &self.0, &self.0.survivors[..1]).filter(|_| self.0.first() == &self.1) {
             plan.add(AwaitKubelets(report));
         }

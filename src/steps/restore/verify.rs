@@ -9,7 +9,7 @@ use crate::{
         conditions::{LeasesRenewed, SETTLES},
         wait::Condition,
     },
-    inspect::{nodes::list_nodes, restore::Recovery},
+    inspect::restore::{KubeletIdentity, Recovery, nodes_by_name},
     remote::{kube::KubeLook, script::processes::Program},
     steps::{prelude::*, safety::unhealthy},
 };
@@ -64,11 +64,10 @@ impl Verify {
             .extend(controllers.check(&Observer::silent(&cx.remote, &cx.etcd), &mut Some(self.0.began)).await?);
         answers.wrong.extend(cx.missing(&report).await?);
         answers.results.push(tr!("controllers and kubelets renew their Leases"));
-        let nodes = list_nodes(&cx.kube().await?.1).await?;
-        let known: std::collections::BTreeSet<_> =
-            nodes.iter().filter_map(|node| Some(&cx.host_of(node)?.name)).collect();
-        let workers = cx.cluster.workers.iter().filter(|worker| report.addresses.contains(&worker.address));
-        let newer: Vec<_> = workers.map(|worker| &worker.name).filter(|host| !known.contains(host)).collect();
+        let nodes = nodes_by_name(&cx.kube().await?.1).await?;
+        let lacks_node =
+            |host: &&Node| KubeletIdentity::of(&cx.observed, host).is_some_and(|own| own.find(&nodes).is_none());
+        let newer: Vec<_> = cx.cluster.workers.iter().filter(lacks_node).map(|worker| &worker.name).collect();
         if !newer.is_empty() {
             answers.results.insert(
                 0,

@@ -20,6 +20,7 @@ const REMOVE: Part = Part { name: "remove", tell: changes::a_living_master_leave
 const RENEW: Part = Part { name: "renew", tell: upkeep::a_renewal_keeps_copies_identical };
 const BACKUP: Part = Part { name: "backup", tell: upkeep::a_backup_is_listed };
 const RESTORE: Part = Part { name: "restore", tell: upkeep::a_backup_replaces_destroyed_data };
+const EARLIER: Part = Part { name: "earlier", tell: upkeep::an_earlier_backup_keeps_the_current_masters };
 
 fn story(layout: &[&str], all: &[Part]) {
     let (lab, parts) = parts::select(all, |part| part.name, || Lab::fresh(&[layout, &["--workers", "1"]].concat()));
@@ -57,4 +58,16 @@ fn external_etcd_of_kubeadm() {
 #[ignore = "another cluster; tests/lab/run --all-faults"]
 fn external_etcd_of_kubespray() {
     story(&["--kubespray", "--external-etcd", "--bare", "1"], &[CHECK, REPLACE, MEMBER, BACKUP]);
+}
+
+#[test]
+#[ignore = "another cluster; tests/lab/run --all-faults"]
+fn backup_replace_and_restore_on_kubespray() {
+    story(&["--kubespray", "--bare", "1"], &[BACKUP, REPLACE, EARLIER]);
+}
+
+#[test]
+#[ignore = "another cluster; tests/lab/run --all-faults"]
+fn backup_replace_and_restore_on_kubeasz() {
+    story(&["--kubeasz", "--bare", "1"], &[BACKUP, REPLACE, EARLIER]);
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::cluster::Cluster;
 use crate::{
     hosts::{Installer, text},
-    restore::{Data, RESTORE, assert_a_pod_starts, destroy_data, kubectl},
+    restore::{Data, RESTORE, assert_a_pod_starts, destroy_data, kubectl, master_roles},
     writer::Writer,
 };
 
@@ -97,6 +97,19 @@ pub fn a_backup_replaces_destroyed_data(cluster: &Cluster<'_>) {
     for master in masters {
         assert_eq!(kubectl(lab, master, "k get secret kept -o jsonpath={.data.word} | base64 -d"), "sesame");
     }
+    assert_a_pod_starts(lab, &masters[0]);
+    cluster.assert_whole();
+}
+
+/// Follows `backup` and `replace`. The cluster file no longer lists the first master.
+pub fn an_earlier_backup_keeps_the_current_masters(cluster: &Cluster<'_>) {
+    let Cluster { lab, operator, masters, .. } = cluster;
+    let roles = master_roles(lab, &masters[0]);
+    let backup = &backups::list(&operator.desk.path().join("data/banister/lab"))[0];
+    cluster.run(&[&RESTORE[..], &["--snapshot", &backup.path.to_string_lossy(), "--overwrite-etcd"]].concat());
+
+    assert_eq!(master_roles(lab, &masters[0]), roles);
+    assert_eq!(cluster.mentions(&lab.masters[0]), [""; 0], "these have the address of the replaced master again");
     assert_a_pod_starts(lab, &masters[0]);
     cluster.assert_whole();
 }

@@ -82,6 +82,18 @@ pub fn kubectl(lab: &Lab, master: &Host, script: &str) -> String {
     lab.on(&master.name, &with_kubectl(master, script))
 }
 
+/// The labels, the cordon and the permanent taints of the masters' Nodes, one line for each.
+pub fn master_roles(lab: &Lab, master: &Host) -> String {
+    let nodes: Value = kubectl(lab, master, "k get nodes -o json").parse().expect("JSON");
+    let describe = |node: &Value| {
+        let name = node["metadata"]["name"].as_str().filter(|name| name.starts_with("master"))?;
+        let keys = node["spec"]["taints"].as_array().into_iter().flatten().filter_map(|taint| taint["key"].as_str());
+        let taints: BTreeSet<_> = keys.filter(|key| !key.starts_with("node.kubernetes.io/")).collect();
+        Some(format!("{name} {} {taints:?} {}\n", node["metadata"]["labels"], node["spec"]["unschedulable"]))
+    };
+    nodes["items"].as_array().expect("items").iter().filter_map(describe).collect()
+}
+
 pub fn wait_for_api(lab: &Lab, master: &Host) {
     wait_for("the API", Duration::from_mins(3), || {
         let out = lab.try_on(&master.name, &with_kubectl(master, "k --request-timeout 3s get --raw /readyz"));

@@ -3,7 +3,8 @@
 mod etcd;
 mod figures;
 mod judge;
+mod replaced;
 mod stories;
 
-pub use judge::{Data, RESTORE, assert_a_pod_starts, kubectl};
+pub use judge::{Data, RESTORE, assert_a_pod_starts, kubectl, master_roles};
 pub use stories::{destroy_data, the_last_master_is_restored};

@@ -32,7 +32,7 @@ impl Action for Declares {
     }
 }
 
-async fn assert_op_is_refused(outage: &Outage, reason: &str, replacement: Replacement, op: &Do) {
+pub async fn assert_op_is_refused(outage: &Outage, reason: &str, replacement: Replacement, op: &Do) {
     let op = op.clone();
     let plan = move |plan: &mut Plan| {
         plan.run(&HostName::new("master02"), op.clone());

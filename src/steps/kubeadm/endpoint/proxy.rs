@@ -7,6 +7,7 @@ use crate::{
     actions::kube::{OldProxy, ProxyPods, RestartProxies},
     inspect::{
         endpoint::{ApiMap, Requests, proxy_has_old_hosts},
+        nodes::list_nodes,
         side_by_side,
     },
     remote::kube::{ApiAt, Pod},
@@ -31,6 +32,17 @@ struct Checked {
     is_answered: bool,
 }
 
+/// The maximum difference between the clocks of an apiserver and of this machine, in seconds.
+const SKEW: i64 = 30;
+
+/// Whether this procedure sets kube-proxy's endpoint.
+fn has_new_endpoint(cx: &Ctx, all: &ProxyPods) -> bool {
+    match &cx.observed.recovery {
+        Some(recovery) => all.config.changed.is_some_and(|time| time + SKEW >= recovery.name.at.as_second()),
+        None => cx.cluster.endpoint.is_some(),
+    }
+}
+
 /// Asks the process. Where that is not possible, a new endpoint needs a pod that is younger than the ConfigMap.
 async fn check(cx: &Ctx, all: &ProxyPods, pod: &Pod) -> Result<Checked> {
     let node = cx.observed.nodes.iter().flat_map(|seen| &seen.nodes).find(|node| node.name == pod.node);
@@ -43,7 +55,7 @@ async fn check(cx: &Ctx, all: &ProxyPods, pod: &Pod) -> Result<Checked> {
     }
     let is_stale = match requests {
         Requests::Elsewhere => true,
-        Requests::Unknown | Requests::Unanswered => cx.cluster.endpoint.is_some() && all.is_older(pod),
+        Requests::Unknown | Requests::Unanswered => has_new_endpoint(cx, all) && all.is_older(pod),
         Requests::Answered => false,
     };
     Ok(Checked {
@@ -61,9 +73,15 @@ impl StepOn<Cluster> for RestartProxy {
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Proxies> {
         let (at, api) = cx.kube().await?;
-        let Some(all) = ProxyPods::read(&api).await?.filter(|all| !all.config.is_local()) else {
+        let Some(mut all) = ProxyPods::read(&api).await?.filter(|all| !all.config.is_local()) else {
             return Ok(Proxies { at, follows: false, pods: Vec::new() });
         };
+        let offline = cx.offline_in_restore();
+        if !offline.is_empty() {
+            let mut nodes = list_nodes(&api).await?;
+            nodes.retain(|node| offline.iter().any(|address| node.has_address(*address)));
+            all.pods.retain(|pod| nodes.iter().all(|node| node.name != pod.node));
+        }
         let follows = is_pending(cx, &ApiMap::read_all(&api).await?);
         let checks = all.pods.iter().filter(|_| !follows).map(|pod| check(cx, &all, pod));
         let pods = side_by_side(checks).try_collect().await?;
