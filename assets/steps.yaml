@@ -205,7 +205,7 @@ backup.prune:
   en:
     title: "Delete the oldest backups"
     what: >-
-      Deletes the oldest backups of this cluster in the directory of the new one. All other files stay.
+      Deletes the oldest backups of this cluster in the directory of the new one. Backups of a different history stay, and so do all other files.
     why: >-
       Daily backups would fill the disk. This step comes last, so a failed backup never costs a good one.
     runbook: >-
@@ -217,7 +217,7 @@ backup.prune:
   zh:
     title: "删除最旧的备份"
     what: >-
-      在新备份所在的目录中删除本集群最旧的备份。其他文件都保留。
+      在新备份所在的目录中删除本集群最旧的备份。属于其他数据历史的备份和其他文件都保留。
     why: >-
       每日备份会占满磁盘。这一步最后执行，因此备份失败时不会损失正常的备份。
     runbook: >-

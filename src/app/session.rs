@@ -136,7 +136,9 @@ impl Session {
         let silent = self.connect().await;
         let mut checked = check_with(&self.cluster, &self.reader(), silent, progress).await;
         let now = self.date.unwrap_or_else(jiff::Timestamp::now).as_second();
-        checked.read_backups(&self.home.backups(&self.cluster), Limits::default(), now);
+        let dir = self.home.backups(&self.cluster);
+        Box::pin(checked.read_history(&dir, &self.reader())).await;
+        checked.read_backups(&dir, Limits::default(), now);
         checked
     }
 

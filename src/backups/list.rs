@@ -3,28 +3,70 @@
 use std::{
     cmp::Reverse,
     fs::{self, DirBuilder},
-    io::{self, Write},
+    io::{self, Read, Write},
     os::unix::fs::DirBuilderExt,
     path::{Path, PathBuf},
 };
 
+use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    error::{BackupError, unwritable},
+    Backup, History, Point,
+    error::{BackupError, Problem, unwritable},
     manifest::{FORMAT, Summary, Versioned},
 };
+use crate::pki::hex;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Listed {
     pub path: PathBuf,
     pub summary: Summary,
+    /// From the summary. If that has none, the search for backups reads it from the snapshot.
+    pub history: History,
+    sha256: Option<String>,
+}
+
+impl Listed {
+    /// `sha256` is the checksum of the whole file.
+    pub fn new(path: PathBuf, summary: Summary, sha256: Option<String>) -> Self {
+        let history = summary.lineage.as_ref().map(|lineage| lineage.history.clone()).unwrap_or_default();
+        Self { path, summary, history, sha256 }
+    }
+
+    pub fn point(&self) -> Point {
+        Point { history: self.history.clone(), revision: self.summary.revision, time: self.summary.taken }
+    }
+
+    /// Reads the whole file. For an encrypted backup of an earlier version, only the size and the first line can be checked.
+    pub fn is_intact(&self) -> bool {
+        match Backup::open(&self.path, None) {
+            Ok(backup) => backup.verify(drop).is_ok(),
+            Err(error) if error.problem == Problem::NeedsKey => {
+                self.sha256.is_none() || sha256_of(&self.path).ok() == self.sha256
+            }
+            Err(_) => false,
+        }
+    }
+}
+
+pub(super) fn sha256_of(path: &Path) -> io::Result<String> {
+    let mut file = fs::File::open(path)?;
+    let mut sum = Context::new(&SHA256);
+    let mut piece = vec![0; 1 << 20];
+    while let count @ 1.. = file.read(&mut piece)? {
+        sum.update(&piece[..count]);
+    }
+    Ok(hex(sum.finish().as_ref()))
 }
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct Record {
     pub path: PathBuf,
     pub size: u64,
+    /// The checksum of an encrypted file, which shows damage without the key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sha256: Option<String>,
     pub summary: Summary,
 }
 
@@ -46,7 +88,7 @@ fn read(file: &Path) -> Option<Listed> {
         path.file_name() == file.file_stem() && path.metadata().is_ok_and(|found| found.len() == content.size)
     };
     let path = [beside, content.path].into_iter().find(is_whole)?;
-    (format == FORMAT).then_some(Listed { path, summary: content.summary })
+    (format == FORMAT).then(|| Listed::new(path, content.summary, content.sha256))
 }
 
 fn records_of(backup: &Path, dir: &Path) -> [PathBuf; 2] {

@@ -3,11 +3,13 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::IpAddr,
+    num::NonZeroUsize,
     path::{Path, PathBuf},
 };
 
 use serde::{Deserialize, Serialize};
 
+use super::{Lineage, Suspicion};
 use crate::{
     pki::sha256_hex,
     remote::{
@@ -37,6 +39,22 @@ pub struct Summary {
     pub etcd_version: String,
     /// Without those that kubelet renews by itself.
     pub certificates: Vec<Certificate>,
+    /// Backups of earlier versions lack this field and the following ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lineage: Option<Lineage>,
+    /// Fingerprints of the CAs whose private keys are in the backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_keys: Option<BTreeSet<String>>,
+    /// The number of backups to keep in its directory, which a later run without `--keep` takes over.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep: Option<NonZeroUsize>,
+}
+
+impl Summary {
+    /// Why the data was suspect when the backup was taken.
+    pub fn suspicion(&self) -> Option<Suspicion> {
+        self.lineage.as_ref()?.suspicion
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,16 +2,22 @@
 //! function holds a snapshot in memory.
 
 mod error;
+mod history;
 mod key;
+mod lineage;
 mod list;
 mod manifest;
 mod read;
+mod retention;
 mod stream;
 mod write;
 
 pub use error::{BackupError, Problem};
+pub use history::{History, KubeSystem, Lineage, Point, Suspicion};
 pub use key::PublicKey;
+pub use lineage::Live;
 pub use list::{Listed, list, remove};
 pub use manifest::{Blob, Certificate, Contents, Entry, Kind, Manifest, Master, Summary};
 pub use read::{Backup, is_backup};
+pub use retention::{Retention, assumed_keep, ca_keys};
 pub use write::{Draft, free_space, remove_drafts};

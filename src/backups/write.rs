@@ -13,7 +13,7 @@ use super::{
     Backup,
     error::{BackupError, unwritable},
     key::{PublicKey, encryptor},
-    list::{Record, create_dir_of},
+    list::{Record, create_dir_of, sha256_of},
     manifest::{Contents, FORMAT, MANIFEST, Manifest, SNAPSHOT, SUMS, Versioned},
     stream::{BLOCK, Keys},
 };
@@ -86,6 +86,7 @@ impl Draft {
     pub fn finish(self, dir: &Path, progress: impl FnMut(u64)) -> Result<(), BackupError> {
         let Self { path, file, sink, snapshot_size } = self;
         let failed = unwritable(&path);
+        let is_encrypted = matches!(sink, Sink::Encrypted(..));
         let backup = Backup::with_keys(file.path(), sink.finish(snapshot_size).map_err(&failed)?)?;
         backup.verify(progress)?;
         if path.exists() {
@@ -93,7 +94,8 @@ impl Draft {
         }
         // A record without its backup is ignored, but a backup without its record would never be deleted.
         let size = file.as_file().metadata().map_err(&failed)?.len();
-        Record { path: path.clone(), size, summary: backup.summary }.write(dir)?;
+        let sha256 = is_encrypted.then(|| sha256_of(file.path())).transpose().map_err(&failed)?;
+        Record { path: path.clone(), size, sha256, summary: backup.summary }.write(dir)?;
         file.persist(&path).map_err(|error| failed(error.error))?;
         create_dir_of(&path).and_then(File::open).and_then(|dir| dir.sync_all()).map_err(&failed)
     }

@@ -70,6 +70,20 @@ pub struct Cluster {
 }
 
 impl Cluster {
+    /// The quoted argument that selects this cluster in a command: its file, or the address from which it was read.
+    pub fn argument(&self) -> String {
+        if !self.path.as_os_str().is_empty() {
+            return shell_words::quote(&self.path.to_string_lossy()).into_owned();
+        }
+        let user = self.ssh.user.as_ref().map(|user| format!("{user}@")).unwrap_or_default();
+        let address = match self.ssh.port {
+            Some(port) if self.name.contains(':') => format!("{user}[{}]:{port}", self.name),
+            Some(port) => format!("{user}{}:{port}", self.name),
+            None => format!("{user}{}", self.name),
+        };
+        shell_words::quote(&address).into_owned()
+    }
+
     /// The same cluster, with the masters that are not part of it yet as new ones.
     #[must_use]
     pub fn adding(mut self, is_new: impl Fn(&Node) -> bool) -> Self {

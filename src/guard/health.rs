@@ -38,7 +38,7 @@ pub(super) struct Health {
 /// Parts that approved plans have ended on purpose.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Ended {
-    /// Whether a restore replaces the whole cluster. Its last step verifies the new one.
+    /// Whether nothing is compared: a restore verifies the new cluster itself, and a backup changes none of its parts.
     pub all: bool,
     pub members: BTreeSet<u64>,
     /// Hosts whose member was removed.

@@ -120,6 +120,11 @@ impl Guard {
         Self { site, ledger, step: Mutex::default(), before: OnceCell::new(), ended }
     }
 
+    /// For a run that changes nothing in the cluster. Whatever stops working meanwhile is not its doing.
+    pub fn skip_ending_check(&self) {
+        locked(&self.ended).all = true;
+    }
+
     pub fn identity(&self) -> &Identity {
         &self.site.identity
     }

@@ -1,12 +1,16 @@
 //! The newest backup of a cluster on this machine, and whether it is too old.
 
-use std::{cmp::Reverse, collections::BTreeSet, path::Path, sync::Arc};
+use std::{cmp::Reverse, path::Path, sync::Arc};
 
-use super::{CertOnDisk, Checked, Code, Finding, Observed, Severity, is_rotated};
+use super::{
+    Checked, Code, Finding, Observed, Severity,
+    history::{BackupSearch, LiveReader},
+    is_rotated,
+};
 use crate::{
-    backups::{self, Certificate, Listed},
-    cluster::Role,
-    remote::{clean, etcd::Version},
+    backups::{Certificate, Listed, Suspicion},
+    cluster::{Cluster, Role},
+    remote::{Reader, clean, etcd::Version, script::shell::qp},
 };
 
 const WARN_HOURS: u32 = 24;
@@ -38,13 +42,6 @@ pub fn certificates(observed: &Observed) -> Vec<Certificate> {
     all
 }
 
-/// The newest one in `dir` with a CA of these hosts. If none of them tells its CA, the cluster's name decides.
-pub fn newest(dir: &Path, observed: &Observed) -> Option<Listed> {
-    let files = observed.hosts.iter().flat_map(|host| &host.seen).flat_map(super::HostSeen::all_certificates);
-    let ca: BTreeSet<_> = files.flat_map(CertOnDisk::cas).map(|ca| ca.key_fingerprint.clone()).collect();
-    backups::list(dir).into_iter().find(|listed| ca.is_empty() || !ca.is_disjoint(&listed.summary.ca))
-}
-
 /// How long ago it was taken. `now` is in seconds since the epoch.
 pub fn age(backup: &Listed, now: i64) -> String {
     let minutes = usize::try_from((now - backup.summary.taken.as_second()) / 60).unwrap_or(0);
@@ -56,24 +53,95 @@ pub fn age(backup: &Listed, now: i64) -> String {
 }
 
 impl Checked {
-    /// Adds the newest backup in `dir` and its findings, in place of earlier ones.
+    fn find_backups(&self, dir: &Path) -> Vec<Listed> {
+        let search = BackupSearch { cluster: &self.cluster, observed: &self.observed, dir, identity: None };
+        let mut all = search.find();
+        // The others come from the test of a restore, or from a cluster that shares a CA with this one.
+        all.retain(|listed| {
+            listed.summary.cluster == self.cluster.name || search.has_listed_master(listed) != Some(false)
+        });
+        all
+    }
+
+    /// Reads the history of the data in etcd for [`Self::read_backups`], if there are backups and etcd has quorum.
+    pub async fn read_history(&mut self, dir: &Path, remote: &Reader) {
+        let Self { cluster, observed, etcd: Some(etcd) } = &*self else { return };
+        let Ok(members) = &observed.etcd else { return };
+        let host = members.members.iter().filter(|one| one.in_quorum()).find_map(|one| one.host.as_ref());
+        let Some(host) = host.filter(|_| !self.find_backups(dir).is_empty()) else { return };
+        let reader = LiveReader { cluster, observed, remote, etcd };
+        let (mut live, status) = tokio::join!(reader.read(members, host), etcd.own_status(host));
+        // A backup may have been taken since the member list was read.
+        live.point.revision = live.point.revision.max(status.map_or(0, |status| status.revision));
+        Arc::make_mut(&mut self.observed).live = Some(live);
+    }
+
+    /// Adds the newest trusted backup and its findings, in place of earlier ones.
     pub fn read_backups(&mut self, dir: &Path, limits: Limits, now: i64) {
-        let observed = Arc::make_mut(&mut self.observed);
-        observed.backup = newest(dir, observed);
-        observed.findings.retain(|finding| !finding.code.is_of_backup());
-        let found = match &observed.backup {
-            Some(backup) => too_old(backup, limits, now).or_else(|| outdated(backup, observed, now)),
-            None => Some(missing(limits)),
+        let mut all = self.find_backups(dir);
+        let live = self.observed.live.as_ref();
+        let lineage = live.map(|live| live.lineage(&self.cluster.name, &all));
+        all.retain(|listed| listed.summary.suspicion().is_none());
+        let own = all.iter().find(|listed| {
+            live.zip(lineage.as_ref()).is_none_or(|(live, lineage)| lineage.includes(&live.point, listed))
+        });
+        let found = match (lineage.and_then(|lineage| lineage.suspicion), own, all.first()) {
+            (Some(why), ..) => Some(broken_history(&self.cluster, why, &all)),
+            (None, Some(own), _) => too_old(own, limits, now).or_else(|| outdated(own, &self.observed, now)),
+            (None, None, Some(earlier)) => Some(predates_history(earlier, limits, now)),
+            (None, None, None) => Some(missing(limits)),
         };
+        let observed = Arc::make_mut(&mut self.observed);
+        observed.backup = own.or(all.first()).cloned();
+        observed.findings.retain(|finding| !finding.code.is_of_backup());
         observed.findings.extend(found);
         observed.findings.sort_by_key(|finding| Reverse(finding.severity));
     }
 }
 
+/// The blocker for data that does not continue the `earlier` backups, which are sorted with the newest first.
+pub fn broken_history(cluster: &Cluster, why: Suspicion, earlier: &[Listed]) -> Finding {
+    let target = cluster.argument();
+    let mut restore = format!("banister restore {target}");
+    let mut impact = tr!("Every backup exits with code 4 and deletes nothing until this is resolved.");
+    if let Some(good) = earlier.iter().find(|listed| listed.summary.suspicion().is_none()) {
+        restore = format!("{restore} --snapshot {}", qp(&good.path));
+        let last = tr!(
+            "The last trusted backup was taken at {time}, at revision {revision}.",
+            time = good.summary.taken.strftime("%Y-%m-%d %H:%M UTC"),
+            revision = good.summary.revision
+        );
+        impact = format!("{last} {impact}");
+    }
+    let fix = match why {
+        Suspicion::HashesDiffer => tr!(
+            "Replace the member that `banister check {target}` reports. Once the hashes agree, run your backup command once with --accept-new-history. To return to earlier data instead, run `{restore}`.",
+            target,
+            restore
+        ),
+        Suspicion::Unreadable => tr!(
+            "Run the command again when the API is available. If the namespace stays unreadable, run your backup command once with --accept-new-history."
+        ),
+        _ => tr!(
+            "If data was lost, run `{restore}`. If you intended this change, run your backup command once with --accept-new-history.",
+            restore
+        ),
+    };
+    let what = tr!("the data in etcd is suspect: {why}", why);
+    Finding { code: Code::BackupHistory, ..Finding::block(None, what, impact, clean::line(&fix)) }
+}
+
+/// The current history has no backup, which is at least as severe as the age of the `earlier` one.
+fn predates_history(earlier: &Listed, limits: Limits, now: i64) -> Finding {
+    let none = missing(limits);
+    let severity = too_old(earlier, limits, now).map_or(none.severity, |old| old.severity.max(none.severity));
+    Finding { what: tr!("all backups on this machine predate the last restore"), severity, ..none }
+}
+
 impl Code {
     /// Such a finding is about this machine. It matters to no procedure.
     pub fn is_of_backup(self) -> bool {
-        matches!(self, Self::BackupNone | Self::BackupOld | Self::BackupOutdated)
+        matches!(self, Self::BackupNone | Self::BackupOld | Self::BackupOutdated | Self::BackupHistory)
     }
 }
 

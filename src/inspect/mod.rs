@@ -12,6 +12,7 @@ pub mod endpoint;
 mod entries;
 mod finding;
 pub mod findings;
+pub mod history;
 mod host;
 pub mod installer;
 pub mod joining;

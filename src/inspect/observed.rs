@@ -33,6 +33,8 @@ pub struct Observed {
     pub recovery: Option<std::sync::Arc<Recovery>>,
     /// The newest one on this machine, after [`Checked::read_backups`](super::Checked::read_backups).
     pub backup: Option<crate::backups::Listed>,
+    /// The history of the data in etcd. It is only read if there are backups to compare it with.
+    pub live: Option<crate::backups::Live>,
     pub rebuild: super::rebuild::Rebuilding,
     pub joining: joining::Joining,
     /// haproxy, keepalived and kube-vip on the masters.

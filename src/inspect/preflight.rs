@@ -77,6 +77,7 @@ pub async fn preflight(
         tokio::join!(inspect_hosts(cluster, remote, progress), etcd, Box::pin(nodes), unready);
     let mut observed = Observed {
         backup: None,
+        live: None,
         rebuild: super::rebuild::Rebuilding::default(),
         hosts: hosts.into(),
         etcd,

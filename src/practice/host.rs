@@ -92,6 +92,8 @@ pub struct Host {
     pub broken: Option<(String, Exit)>,
     /// Whether another process holds the package manager's lock.
     pub packages_locked: bool,
+    /// Directories that a search cannot read before its deadline.
+    pub slow_dirs: Vec<PathBuf>,
     /// Free bytes before a fault filled the disk.
     pub full: Option<u64>,
     /// Files as they were before a fault changed them; `None` for files that did not exist.
@@ -124,6 +126,7 @@ impl Host {
             busy: None,
             broken: None,
             packages_locked: false,
+            slow_dirs: Vec::new(),
             full: None,
             before: BTreeMap::new(),
             next_pid: first_pid,

@@ -14,7 +14,10 @@ use crate::{
     inspect::{Code, Finding, Severity},
     steps::{
         Ctx,
-        backup::{clean, prune, save},
+        backup::{
+            clean, prune, save,
+            series::{Keep, NewBackup},
+        },
         step::on_cluster,
     },
 };
@@ -26,8 +29,11 @@ const PHASES: &[KindsOfPhase] =
 pub struct BackUp {
     /// An absolute path. `None` means the cluster's directory on this machine.
     pub to: Option<PathBuf>,
-    /// `None` deletes no backup: the menu does not know how many a cron job keeps.
+    /// The number of backups to keep in the directory from now on.
     pub keep: Option<NonZeroUsize>,
+    /// Whether the last number applies if there is no new one. If not, as in the menu, no backup is deleted.
+    pub uses_remembered_keep: bool,
+    pub accept_new_history: bool,
     pub encrypt_to: Vec<PublicKey>,
 }
 
@@ -55,8 +61,8 @@ impl BackUp {
             others.iter().any(|finding| finding.severity == Severity::Block) || !now.cluster.masters.add.is_empty();
         match own.first().filter(|_| !is_busy).map(|finding| finding.code) {
             Some(Code::BackupNone) => Verdict::Recommended { note: tr!("no backup on this machine"), next },
+            Some(Code::BackupHistory) | None => Verdict::Possible { note: String::new(), next },
             Some(_) => Verdict::Recommended { note: tr!("the newest one is too old"), next },
-            None => Verdict::Possible { note: String::new(), next },
         }
     }
 }
@@ -75,10 +81,11 @@ impl Procedure for BackUp {
     }
 
     fn steps(&self, cx: &Arc<Ctx>, _: &[Begun]) -> Vec<SharedStep> {
-        let path = self.path(cx);
-        let save = save::Save { path: path.clone(), encrypt_to: self.encrypt_to.clone() };
-        let prune = self.keep.map(|keep| on_cluster(cx, prune::Prune { new: path, keep }));
-        [on_cluster(cx, clean::Clean), on_cluster(cx, save)].into_iter().chain(prune).collect()
+        let otherwise = if self.uses_remembered_keep { Keep::Remembered } else { Keep::All };
+        let keep = self.keep.map_or(otherwise, Keep::Newest);
+        let new = NewBackup { path: self.path(cx), keep, accept_new_history: self.accept_new_history };
+        let save = save::Save { new: new.clone(), encrypt_to: self.encrypt_to.clone() };
+        vec![on_cluster(cx, clean::Clean), on_cluster(cx, save), on_cluster(cx, prune::Prune::after(new))]
     }
 
     /// A cluster with a problem needs its backup most.

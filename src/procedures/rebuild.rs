@@ -18,10 +18,8 @@ use crate::{
     cluster::{BackupName, HostName},
     engine::{Phase, SharedStep, undo::Begun},
     inspect::{
-        Checked, Finding, Severity,
-        backup::newest,
-        rebuild,
-        restore::{Overwrite, Request},
+        Checked, Finding, Severity, rebuild,
+        restore::{Overwrite, Request, choose_backup},
     },
     remote::Reader,
     steps::{
@@ -54,7 +52,8 @@ impl Rebuild {
         let backup = match &request.snapshot {
             // For a path with a typo, the rebuild says that it cannot be read.
             Some(path) => (backups::is_backup(path) || !path.exists()).then(|| path.clone())?,
-            None => newest(local_dir, &checked.observed)?.path,
+            // If the choice is not clear, the restore itself blocks and explains why.
+            None => choose_backup(checked, request, local_dir).ok()??,
         };
         Some(Self { backup, identity: request.identity.clone() })
     }

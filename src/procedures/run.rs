@@ -144,11 +144,15 @@ impl Prepared {
         let name = format!("{}-{}.jsonl", self.workplace.now().strftime("%Y%m%dT%H%M%S%.3fZ"), std::process::id());
         let run = format!("{} {name}", cx.cluster.name);
         let claim = |host| Claim::new(remote.clone(), host, &operator_name(), &run);
+        let guard = Guard::new(cx.site(self.identity.clone()), self.ledger.clone());
+        if self.goal.is_routine() {
+            guard.skip_ending_check();
+        }
         Ok(Engine {
             cluster: cx.cluster.clone(),
             remote: remote.clone(),
             etcd: Arc::new(EtcdApi::new(remote.clone(), cx.etcd.access().clone())),
-            guard: Arc::new(Guard::new(cx.site(self.identity.clone()), self.ledger.clone())),
+            guard: Arc::new(guard),
             operator,
             events,
             run_log: self.start_run_log(&name)?,

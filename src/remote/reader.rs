@@ -21,8 +21,7 @@ use super::{
     script::{
         accounts::{self, HostAccount},
         balancer::{Address, parse_addresses},
-        databases::{self, DatabaseFile},
-        etcd_version, facts,
+        databases, etcd_version, facts,
         firewall::Rules,
         holders::{self, Holder},
         kubeadm::{self, KubeadmAbilities},
@@ -408,7 +407,7 @@ impl HostReader<'_> {
     }
 
     /// See [`Look::FindDatabases`].
-    pub async fn databases(self, data: &Path, backups: &Path, named: Vec<PathBuf>) -> Result<Vec<DatabaseFile>> {
+    pub async fn databases(self, data: &Path, backups: &Path, named: Vec<PathBuf>) -> Result<databases::Found> {
         let look = Look::FindDatabases { data: data.to_owned(), backups: backups.to_owned(), named };
         Ok(databases::parse(&self.ok(&look).await?.text()))
     }

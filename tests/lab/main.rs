@@ -15,6 +15,7 @@ mod discover;
 mod endpoint;
 mod etcd;
 mod guard;
+mod history;
 mod hosts;
 mod installers;
 mod kubeadm;

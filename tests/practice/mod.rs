@@ -13,6 +13,7 @@ mod full_disk;
 mod groups;
 mod guard;
 mod hashes;
+mod history;
 mod identity;
 mod installer_checks;
 mod installers;

@@ -384,6 +384,7 @@ pub fn observed(blocked: bool) -> Observed {
         last_restore: None,
         recovery: None,
         backup: None,
+        live: None,
         rebuild: banister::inspect::rebuild::Rebuilding::default(),
         joining: Joining::default(),
         balancers: Balancers::default(),

@@ -14,9 +14,12 @@ pub struct BackupArgs {
     /// Directory for the backup, instead of ~/.local/share/banister/CLUSTER
     #[arg(long, value_name = "DIR")]
     pub to: Option<PathBuf>,
-    /// Number of backups of this cluster to keep in that directory
-    #[arg(long, value_name = "N", default_value = "7")]
-    pub keep: NonZeroUsize,
+    /// Number of backups of this cluster to keep in that directory [default: the last number used there, or 7]
+    #[arg(long, value_name = "N")]
+    pub keep: Option<NonZeroUsize>,
+    /// Trust the data in etcd although it does not continue the earlier backups, which are then kept
+    #[arg(long)]
+    pub accept_new_history: bool,
     // Not parsed here: clap's error would print a private key that was given by mistake.
     /// Encrypt to this public key of age; repeat it for further keys
     #[arg(long, value_name = "KEY")]
@@ -37,7 +40,13 @@ impl BackupArgs {
 
     pub(in crate::app) fn procedure(&self) -> Result<BackUp, String> {
         let to = self.to.as_ref().map(std::path::absolute).transpose().map_err(|error| format!("--to: {error}"))?;
-        Ok(BackUp { to, keep: Some(self.keep), encrypt_to: PublicKey::parse_all(&self.encrypt_to)? })
+        Ok(BackUp {
+            to,
+            keep: self.keep,
+            uses_remembered_keep: true,
+            accept_new_history: self.accept_new_history,
+            encrypt_to: PublicKey::parse_all(&self.encrypt_to)?,
+        })
     }
 }
 

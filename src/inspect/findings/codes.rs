@@ -31,6 +31,8 @@ codes! {
     RestoreLoss = "restore.loss",
     RestoreNotNeeded = "restore.not-needed",
     RestoreNoSource = "restore.no-source",
+    RestoreAmbiguous = "restore.ambiguous",
+    RestoreNotSearched = "restore.not-searched",
     RestoreNoMaster = "restore.no-master",
     RestoreRebuild = "restore.rebuild",
     RestoreNotOff = "restore.not-off",
@@ -201,6 +203,7 @@ codes! {
     BackupNone = "backup.none",
     BackupOld = "backup.old",
     BackupOutdated = "backup.outdated",
+    BackupHistory = "backup.history",
 }
 
 impl Code {

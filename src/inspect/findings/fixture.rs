@@ -94,6 +94,7 @@ impl Base {
         let nodes = self.nodes.clone();
         let mut observed = Observed {
             backup: None,
+            live: None,
             rebuild: crate::inspect::rebuild::Rebuilding::default(),
             hosts,
             etcd,

@@ -39,7 +39,7 @@ pub fn cleaned(value: Value) -> Value {
     }
 }
 
-fn backup(Listed { path, summary }: &Listed) -> Value {
+fn backup(Listed { path, summary, .. }: &Listed) -> Value {
     json!({ "file": path.to_string_lossy(), "taken": format!("{:.0}", summary.taken), "revision": summary.revision })
 }
 

@@ -1,70 +1,211 @@
 //! Chooses the source: the one that the operator has named, or else the newest one of this cluster that is whole.
 
-use std::collections::BTreeSet;
+use std::{
+    cmp::Reverse,
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
-use futures::future::join_all;
+use futures::{StreamExt, stream};
 
 use super::{
-    Chosen, Place, Source,
-    contents::{Founded, Origin},
-    sources::Search,
+    Chosen, Place, Request, Source,
+    candidate::{Candidate, Kind},
+    contents::Origin,
+    sources::{AT_ONCE, Search},
     texts,
 };
-use crate::{backups, inspect::Finding};
+use crate::{
+    backups::{self, History, Lineage, Listed, Point},
+    inspect::{Checked, Finding, history::BackupSearch},
+};
 
-/// Seconds for which a cluster counts as one that has started empty, if an older one has left a snapshot.
-const YOUNG: i64 = 24 * 3600;
-/// Seconds by which clocks and the last writes of members can differ.
-const SAME_TIME: i64 = 600;
+/// Chooses the backup from which to rebuild a master when none is left. `None` if this machine has no backup of the cluster.
+pub fn choose_backup(checked: &Checked, request: &Request, dir: &Path) -> Result<Option<PathBuf>, Finding> {
+    let search = request.backup_search(checked, dir);
+    let candidate = |listed: &Listed| Candidate::of_backup(listed, search.has_listed_master(listed) == Some(false));
+    let all: Vec<_> = search.find().iter().map(candidate).collect();
+    let now = jiff::Timestamp::now().as_second();
+    let mut left: Vec<_> = all.iter().filter(|one| one.rejection(&all, now).is_none()).cloned().collect();
+    left.sort_by_key(|one| Reverse(one.point.revision));
+    let Some((best, lower)) = left.split_first() else { return Ok(None) };
+    match texts::ambiguous(&checked.cluster, request, best, best.rival(lower)) {
+        Some(blocker) => Err(blocker),
+        None => Ok(Some(best.name.clone().into())),
+    }
+}
+
+impl Request {
+    pub(super) fn backup_search<'a>(&'a self, checked: &'a Checked, dir: &'a Path) -> BackupSearch<'a> {
+        BackupSearch { cluster: &checked.cluster, observed: &checked.observed, dir, identity: self.identity.as_deref() }
+    }
+}
+
+/// A source while the choice is made.
+struct Entry<'s> {
+    source: &'s mut Source,
+    /// `None` if nothing is known about its data, or if that belongs to a cluster with a different CA.
+    candidate: Option<Candidate>,
+    has_origin: bool,
+    /// Data that cannot be chosen still shows that its history existed.
+    is_eligible: bool,
+}
+
+impl Entry<'_> {
+    fn reject(&mut self, why: String) {
+        self.source.contents = Err(why);
+        self.is_eligible = false;
+    }
+
+    fn is(&self, name: &str) -> bool {
+        self.source.place.to_string() == name
+    }
+}
 
 impl Search<'_> {
     /// Gives each source that it rejects the reason. `ca` are the fingerprints of this cluster's CAs.
     pub async fn choose(&self, sources: &mut [Source], ca: &BTreeSet<String>) -> Result<Chosen, Finding> {
-        let origins = self.read_origins(sources, ca).await;
-        self.reject_empty_starts(sources, &origins);
-        if let Some(name) = self.request.named(&self.checked.cluster) {
-            let found = sources.iter().find(|source| source.place.to_string() == name);
-            let found =
-                found.ok_or_else(|| texts::unusable(&name, trs!("it does not exist, or its host does not answer")))?;
-            return verified(found).await.map_err(|why| texts::unusable(&name, &why));
-        }
-        reject_earlier_lines(sources, &origins);
-        for at in 0..sources.len() {
-            let checked = match &origins[at] {
-                None if sources[at].contents.is_ok() => self.own_origin(&sources[at], ca).await.map(drop),
-                _ => Ok(()),
-            };
-            match checked.and(verified(&sources[at]).await) {
-                Ok(chosen) => return self.locked_backup(sources, ca, chosen.source.revision()).map_or(Ok(chosen), Err),
-                Err(why) => sources[at].contents = Err(why),
-            }
-        }
-        Err(self.locked_backup(sources, ca, 0).unwrap_or_else(texts::no_source))
-    }
-
-    /// Reads the origins that can decide: of the current data, of the named source, and of the best other one. Rejects those of
-    /// other clusters.
-    async fn read_origins(&self, sources: &mut [Source], ca: &BTreeSet<String>) -> Vec<Option<Origin>> {
         let named = self.request.named(&self.checked.cluster);
-        let decides = |source: &Source| source.is_current || Some(source.place.to_string()) == named;
-        let reads = sources
-            .iter_mut()
-            .map(|source| async move { if decides(source) { self.accept(source, ca).await } else { None } });
-        let mut origins = join_all(reads.collect::<Vec<_>>()).await;
-        for (source, origin) in sources.iter_mut().zip(&mut origins).filter(|(source, _)| !source.is_current) {
-            if origin.is_none() {
-                *origin = self.accept(source, ca).await;
-            }
-            if origin.is_some() {
-                break;
-            }
+        let mut entries: Vec<_> = sources.iter_mut().map(|source| self.entry(source)).collect();
+        // An origin can take many round trips. A Lease places a file in time well enough, until that file decides something.
+        let is_needed = |entry: &&mut Entry<'_>| {
+            let is_dated = entry.source.contents.as_ref().is_ok_and(|contents| contents.renewed.is_some());
+            let is_costly = entry.source.place.host().is_some() && !entry.source.is_current;
+            !(is_dated && is_costly) || named.as_ref().is_some_and(|name| entry.is(name))
+        };
+        let reads: Vec<_> = entries.iter_mut().filter(is_needed).map(|entry| self.read_origin(entry, ca)).collect();
+        stream::iter(reads).buffer_unordered(AT_ONCE).count().await;
+        match named {
+            Some(name) => self.choose_named(&mut entries, &name).await,
+            None => self.choose_newest(&mut entries, ca).await,
         }
-        origins
     }
 
-    async fn accept(&self, source: &mut Source, ca: &BTreeSet<String>) -> Option<Origin> {
-        source.contents.as_ref().ok()?;
-        self.own_origin(source, ca).await.map_err(|why| source.contents = Err(why)).ok()
+    async fn choose_named(&self, entries: &mut [Entry<'_>], name: &str) -> Result<Chosen, Finding> {
+        let found = entries.iter().find(|entry| entry.is(name));
+        let found =
+            found.ok_or_else(|| texts::unusable(name, trs!("it does not exist, or its host does not answer")))?;
+        let chosen = verified(found.source).await.map_err(|why| texts::unusable(name, &why))?;
+        let Some(wanted) = found.candidate.clone() else { return Ok(chosen) };
+        self.reject_unwanted(entries, Some(name));
+        // Their objects are not lost by this restore, and their members are not those of this cluster.
+        let conflicts = |other: &Candidate| {
+            if other.point.revision > wanted.point.revision {
+                other.conflicts_with(&wanted)
+            } else {
+                wanted.conflicts_with(other)
+            }
+        };
+        for entry in entries.iter_mut().filter(|entry| entry.is_eligible && !entry.source.is_current) {
+            if entry.candidate.as_ref().is_some_and(conflicts) {
+                entry.reject(tr!("it belongs to a different history than the source that you named"));
+            }
+        }
+        Ok(chosen)
+    }
+
+    /// Each round reads an origin, rejects a source, or ends the choice.
+    async fn choose_newest(&self, entries: &mut [Entry<'_>], ca: &BTreeSet<String>) -> Result<Chosen, Finding> {
+        loop {
+            self.reject_unwanted(entries, None);
+            let eligible = entries.iter().filter(|entry| entry.is_eligible);
+            let mut left: Vec<_> = eligible.filter_map(|entry| entry.candidate.clone()).collect();
+            left.sort_by_key(|one| Reverse(one.point.revision));
+            let (best, lower) = left.split_first().ok_or_else(texts::no_source)?;
+            let rival = best.rival(lower);
+            let best_file = left.iter().find(|one| one.kind != Kind::Current);
+            let deciding = [Some(best), rival, best_file];
+            let decides = |entry: &Entry<'_>| deciding.iter().flatten().any(|one| entry.is(&one.name));
+            if let Some(entry) = entries.iter_mut().find(|entry| !entry.has_origin && decides(entry)) {
+                self.read_origin(entry, ca).await;
+                continue;
+            }
+            if let Some(blocker) = texts::ambiguous(&self.checked.cluster, self.request, best, rival) {
+                return Err(blocker);
+            }
+            let entry = entries.iter_mut().find(|entry| entry.is_eligible && entry.is(&best.name));
+            let entry = entry.ok_or_else(texts::no_source)?;
+            match verified(entry.source).await {
+                Ok(chosen) => return Ok(chosen),
+                Err(why) if entry.source.is_unopened() => return Err(texts::unusable(&best.name, &why)),
+                Err(why) => entry.reject(why),
+            }
+        }
+    }
+
+    fn reject_unwanted(&self, entries: &mut [Entry<'_>], except: Option<&str>) {
+        let read = entries.iter().filter(|entry| entry.has_origin);
+        let all: Vec<_> = read.filter_map(|entry| entry.candidate.clone()).collect();
+        for entry in entries.iter_mut().filter(|entry| entry.is_eligible && except.is_none_or(|name| !entry.is(name))) {
+            if let Some(why) = entry.candidate.as_ref().and_then(|one| one.rejection(&all, self.now)) {
+                entry.reject(why);
+            }
+        }
+    }
+
+    /// A backup that cannot be opened takes part with its summary, because it may only lack its key.
+    fn entry<'s>(&self, source: &'s mut Source) -> Entry<'s> {
+        let is_it = |listed: &&Listed| matches!(&source.place, Place::Here(file) if file.path == listed.path);
+        let candidate = match self.backups.iter().find(is_it) {
+            Some(listed) => Some(self.of_backup(listed)),
+            None => source.contents.is_ok().then(|| self.of_data(source)),
+        };
+        let record = self.checked.observed.last_restore.as_ref().map(|last| &last.record);
+        let candidate = candidate.map(|one| {
+            let record = record.filter(|record| !one.is_foreign && record.has_led_to(&one.point));
+            Candidate { restored_here: record.map(|record| record.revision), ..one }
+        });
+        let is_eligible = candidate.is_some() && (source.contents.is_ok() || source.is_unopened());
+        Entry { source, candidate, has_origin: false, is_eligible }
+    }
+
+    fn of_backup(&self, listed: &Listed) -> Candidate {
+        let has_master = self.request.backup_search(self.checked, self.local_dir).has_listed_master(listed);
+        // A test in an isolated network can use the addresses of the masters, but it leaves no record on them.
+        let known = self.checked.observed.last_restore.as_ref().map(|last| last.record.revision);
+        let is_restored_elsewhere = listed.summary.lineage.as_ref().is_some_and(|lineage| lineage.restored > known)
+            && !self.survivors.iter().filter_map(|one| one.stored).any(|id| listed.history.is_of_etcd(id));
+        Candidate::of_backup(listed, has_master == Some(false) || is_restored_elsewhere)
+    }
+
+    fn of_data(&self, source: &Source) -> Candidate {
+        let owner = self.survivors.iter().find(|one| source.is_current && source.place.host() == Some(one.host()));
+        let etcd = owner.and_then(|one| one.status.map(|status| status.cluster).or(one.stored));
+        Candidate {
+            name: source.place.to_string(),
+            kind: if source.is_current { Kind::Current } else { Kind::Other },
+            point: Point {
+                history: History::new(backups::KubeSystem::Unknown, etcd),
+                revision: source.revision(),
+                time: jiff::Timestamp::from_second(source.time()).unwrap_or_default(),
+            },
+            lineage: Lineage::default(),
+            is_foreign: !source.is_current && !self.has_own_member(source),
+            restored_here: None,
+        }
+    }
+
+    async fn read_origin(&self, entry: &mut Entry<'_>, ca: &BTreeSet<String>) {
+        entry.has_origin = true;
+        let Some(candidate) = entry.candidate.as_mut().filter(|_| entry.source.contents.is_ok()) else { return };
+        // The search for backups has compared its CAs, and knows its history.
+        if candidate.kind == Kind::Backup {
+            return;
+        }
+        match self.own_origin(entry.source, ca).await {
+            Ok(origin) => candidate.point.history.kube_system = origin.kube_system,
+            Err(why) => {
+                entry.candidate = None;
+                entry.reject(why);
+            }
+        }
+    }
+
+    fn has_own_member(&self, source: &Source) -> bool {
+        let cluster = &self.checked.cluster;
+        let own_urls = self.survivors.iter().flat_map(super::Survivor::peer_urls);
+        let known: Vec<_> = own_urls.chain(cluster.masters.all().map(|node| cluster.peer_url(node))).collect();
+        source.members().iter().flat_map(|member| &member.peer_urls).any(|url| known.contains(url))
     }
 
     /// A snapshot has no cluster ID. The CA in it tells its cluster, or else its members do.
@@ -75,58 +216,13 @@ impl Search<'_> {
         {
             origin.ca.extend(backup.summary.ca);
         }
-        let cluster = &self.checked.cluster;
-        let own_urls = self.survivors.iter().flat_map(super::Survivor::peer_urls);
-        let known: Vec<_> = own_urls.chain(cluster.masters.all().map(|node| cluster.peer_url(node))).collect();
-        let mut urls = source.members().iter().flat_map(|member| &member.peer_urls);
         match (origin.ca.is_empty(), origin.ca.is_disjoint(ca)) {
             _ if source.is_current => Ok(origin),
             (false, true) => Err(tr!("it is of another cluster: it has another CA")),
-            (true, _) if !urls.any(|url| known.contains(url)) => {
+            (true, _) if !self.has_own_member(source) => {
                 Err(tr!("it is of another cluster: it has none of these masters"))
             }
             _ => Ok(origin),
-        }
-    }
-
-    /// An etcd whose data directory is lost can start empty, and an apiserver fills it with a new cluster.
-    fn reject_empty_starts(&self, sources: &mut [Source], origins: &[Option<Origin>]) {
-        let founded = |origin: &Option<Origin>| origin.as_ref().map_or(Founded::Unknown, |origin| origin.founded);
-        let times =
-            origins.iter().filter_map(|origin| if let Founded::At(time) = founded(origin) { Some(time) } else { None });
-        let first = times.min();
-        let highest = sources.iter().map(Source::revision).max().unwrap_or(0);
-        for (source, origin) in sources.iter_mut().zip(origins).filter(|(source, _)| source.is_current) {
-            let is_empty = match founded(origin) {
-                Founded::Unknown => false,
-                Founded::Never => first.is_some() || (source.revision() <= 1 && highest > 1),
-                Founded::At(time) => Some(time) > first && self.now - time < YOUNG,
-            };
-            if is_empty {
-                source.contents = Err(tr!("etcd has started empty here, after its data was lost"));
-            }
-        }
-    }
-
-    /// Blocks if a backup that cannot be opened is newer than this revision: it can only lack its key.
-    fn locked_backup(&self, sources: &[Source], ca: &BTreeSet<String>, revision: i64) -> Option<Finding> {
-        let mut newer = self.backups.to_vec();
-        newer.retain(|listed| listed.summary.revision > revision && !listed.summary.ca.is_disjoint(ca));
-        let name = newer.iter().max_by_key(|listed| listed.summary.revision)?.path.display().to_string();
-        let source = sources.iter().find(|source| source.place.to_string() == name && source.size == 0)?;
-        Some(texts::unusable(&name, source.contents.as_ref().err()?))
-    }
-}
-
-/// A new installation, or a restore by hand, lets the revisions begin again. Then an old file has a higher one than the current data.
-fn reject_earlier_lines(sources: &mut [Source], origins: &[Option<Origin>]) {
-    let Some(at) = sources.iter().position(|source| source.is_current && source.contents.is_ok()) else { return };
-    let founded = origins[at].as_ref().map(|origin| origin.founded);
-    let time = sources[at].time();
-    for source in sources[..at].iter_mut().filter(|source| source.contents.is_ok()) {
-        if source.time() < time - SAME_TIME || matches!(founded, Some(Founded::At(founded)) if source.time() < founded)
-        {
-            source.contents = Err(tr!("it has a higher revision than the current data, but is older"));
         }
     }
 }

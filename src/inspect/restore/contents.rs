@@ -2,13 +2,16 @@
 
 use std::{collections::BTreeSet, path::Path};
 
+use futures::FutureExt;
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::{
     bolt::{Database, Entry, Order},
-    file::File,
+    file::{File, LocalSnapshot},
 };
 use crate::{
+    backups::KubeSystem,
     cluster::HostName,
     pki::{CertInfo, pem_to_der},
     remote::{
@@ -19,8 +22,6 @@ use crate::{
 
 /// The bucket with all writes, by their revisions.
 pub(super) const WRITES: &str = "key";
-/// An apiserver creates it at its first start, and it cannot be deleted.
-pub(super) const FIRST_OBJECT: &str = "/registry/namespaces/kube-system";
 /// Only the control plane writes these, and both have the cluster's CA.
 const WITH_CA: [&str; 2] = [
     "/registry/configmaps/kube-system/kube-root-ca.crt",
@@ -56,22 +57,34 @@ pub struct OldMember {
 pub(super) struct Origin {
     /// Fingerprints of the public keys of its CAs. Empty if they were not found, or are encrypted.
     pub ca: BTreeSet<String>,
-    pub founded: Founded,
+    pub kube_system: KubeSystem,
 }
 
-/// The creation of [`FIRST_OBJECT`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum Founded {
-    #[default]
-    Unknown,
-    Never,
-    /// In seconds since the epoch.
-    At(i64),
+fn kube_system(uid: &str, created: i64) -> KubeSystem {
+    KubeSystem::Present { uid: clean::line(uid).chars().take(64).collect(), created }
 }
 
-impl Founded {
-    pub fn of(namespace: &[u8]) -> Self {
-        time_in(namespace, [1, 8]).map_or(Self::Unknown, Self::At)
+/// Parses the namespace as etcd stores it. `None` if it is encrypted.
+pub fn kube_system_in(stored: &[u8]) -> Option<KubeSystem> {
+    let Some(message) = stored.strip_prefix(b"k8s\0") else {
+        return kube_system_of_json(&serde_json::from_slice(stored).ok()?);
+    };
+    let uid = [2, 1, 5].into_iter().try_fold(message, protobuf::bytes).unwrap_or_default();
+    Some(kube_system(&String::from_utf8_lossy(uid), time_in(stored, [1, 8])?))
+}
+
+pub fn kube_system_of_json(namespace: &Value) -> Option<KubeSystem> {
+    let metadata = &namespace["metadata"];
+    let created: jiff::Timestamp = metadata["creationTimestamp"].as_str()?.parse().ok()?;
+    Some(kube_system(metadata["uid"].as_str()?, created.as_second()))
+}
+
+impl LocalSnapshot {
+    /// Reads the namespace with this key from the snapshot.
+    pub fn kube_system(&self, key: &str) -> KubeSystem {
+        let origin = async { Database::open(File::Here(self.open()?)).await?.origin(key).await };
+        // Only the reads from a host are asynchronous.
+        origin.now_or_never().and_then(Result::ok).unwrap_or_default().kube_system
     }
 }
 
@@ -178,19 +191,19 @@ impl Database {
     }
 
     /// Both objects are among the oldest writes.
-    pub async fn origin(&mut self) -> Result<Origin, String> {
+    pub async fn origin(&mut self, kube_system_key: &str) -> Result<Origin, String> {
         let mut ca = BTreeSet::new();
-        let mut founded = None;
+        let mut found = None;
         let search = |entry| {
             let write = Write::of(&entry);
-            if write.key == FIRST_OBJECT.as_bytes() {
-                founded = Some(Founded::of(write.value));
+            if write.key == kube_system_key.as_bytes() {
+                found = Some(kube_system_in(write.value).unwrap_or_default());
             } else if WITH_CA.iter().any(|key| key.as_bytes() == write.key) {
                 ca.extend(keys_of_certificates(write.value));
             }
-            ca.is_empty() || founded.is_none()
+            ca.is_empty() || found.is_none()
         };
         let is_whole = self.walk(WRITES, Order::Forward, search).await?;
-        Ok(Origin { ca, founded: founded.unwrap_or(if is_whole { Founded::Never } else { Founded::Unknown }) })
+        Ok(Origin { ca, kube_system: found.unwrap_or(if is_whole { KubeSystem::Absent } else { KubeSystem::Unknown }) })
     }
 }

@@ -7,14 +7,14 @@ use std::{
 };
 
 use super::{
-    Chosen, LastRestore, Record, Recovery, Source, Survivor, limits,
+    LastRestore, Record, Recovery, Source, Survivor, choose_backup, limits,
     masters::{add_unlisted, find_emptied, find_lost, find_survivors, through_first},
-    sources::{Search, own_backups},
+    sources::Search,
     texts,
 };
 use crate::{
     cluster::{BackupName, HostName, quorum},
-    inspect::{Checked, Finding, endpoint::SingleEndpoint},
+    inspect::{Checked, Code, Finding, endpoint::SingleEndpoint},
     remote::{
         Reader,
         etcd::ids::{cluster_id, member_id},
@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// The least distance from each revision that is known, as etcd's manual advises.
-const BUMP: i64 = 1_000_000_000;
+pub(super) const BUMP: i64 = 1_000_000_000;
 /// The raised revision also follows the clock, faster than a cluster writes. So it is higher than those of an earlier restore,
 /// even if no trace of that is left. It counts from the start of 2025.
 const REVISIONS_PER_SECOND: i64 = 10_000;
@@ -64,10 +64,13 @@ pub async fn examine(
     let decide = async {
         let survivors = find_survivors(&mut checked, remote).await.map_err(|e| texts::unread(&e))?;
         limits::check_storage(&checked.cluster, remote, &survivors).await?;
+        if survivors.is_empty() && request.snapshot.is_none() {
+            choose_backup(&file, request, local_dir)?;
+        }
         let etcd =
             checked.etcd.as_ref().filter(|_| !survivors.is_empty()).ok_or_else(|| texts::no_survivor(&file.cluster))?;
         let now = jiff::Timestamp::now().as_second();
-        let backups = &own_backups(local_dir, ca);
+        let backups = &request.backup_search(&checked, local_dir).with_ca(ca);
         let search =
             Search { checked: &checked, remote, etcd, survivors: &survivors, request, local_dir, backups, now };
         let recovery = match search.continued()? {
@@ -137,11 +140,15 @@ impl Search<'_> {
         name: BackupName,
         findings: &mut Vec<Finding>,
     ) -> Result<Recovery, Finding> {
-        let mut sources = self.find_sources().await.map_err(|e| texts::unread(&e))?;
+        let mut sources = self.find_sources(findings).await.map_err(|e| texts::unread(&e))?;
         let raised = self.checked.observed.last_restore.as_ref().map(|last| last.record.revision);
         let highest = sources.iter().map(Source::revision).chain(raised).max().unwrap_or(0);
         let chosen = self.choose(&mut sources, ca).await;
         findings.extend(sources.iter().map(|source| texts::source(source, self.now)));
+        // A choice between two histories must not distract from members that only have to be started.
+        if chosen.as_ref().is_err_and(|blocker| blocker.code == Code::RestoreAmbiguous) {
+            findings.extend(self.check_needed(&sources, false, false).err());
+        }
         let mut chosen = chosen?;
         // The run that has stopped the cluster had the approval for that.
         let stopped = self.checked.observed.last_restore.as_ref().filter(|last| {
@@ -155,7 +162,7 @@ impl Search<'_> {
         {
             return Err(texts::other_source(last));
         }
-        self.check_needed(&sources, &chosen, stopped.is_some())?;
+        self.check_needed(&sources, chosen.source.is_current, stopped.is_some())?;
 
         let newer = sources.iter().find(|source| source.revision() > chosen.source.revision());
         chosen.loss = texts::loss(&chosen.source, newer, self.now);
@@ -198,7 +205,7 @@ impl Search<'_> {
     }
 
     /// Blocks if etcd has quorum, or gets it when its members start.
-    fn check_needed(&self, sources: &[Source], chosen: &Chosen, has_stopped: bool) -> Result<(), Finding> {
+    fn check_needed(&self, sources: &[Source], keeps_data: bool, has_stopped: bool) -> Result<(), Finding> {
         let overwrite = self.request.overwrite;
         let is_named = self.request.snapshot.is_some();
         if overwrite == Overwrite::Always || (overwrite == Overwrite::IfAsked && is_named) {
@@ -210,7 +217,7 @@ impl Search<'_> {
         let working: Vec<_> = self.survivors.iter().filter(|one| one.has_leader()).collect();
         let is_empty = working.iter().all(|one| data_of(one).is_none());
         if !(working.is_empty() || is_empty && overwrite == Overwrite::IfAsked) {
-            return Err(texts::has_quorum(&working, is_empty || !chosen.source.is_current));
+            return Err(texts::has_quorum(&working, is_empty || !keeps_data));
         }
         for one in self.survivors.iter().filter(|one| one.stored.is_some() && !has_stopped) {
             let voters: Vec<_> =

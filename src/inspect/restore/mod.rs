@@ -2,6 +2,7 @@
 //! decision tree of `docs/restore.md`.
 
 mod bolt;
+mod candidate;
 mod changes;
 mod choice;
 mod contents;
@@ -17,7 +18,9 @@ mod sources;
 mod texts;
 
 pub use changes::{Departed, MasterChanges};
+pub use choice::choose_backup;
 pub use contents::{Revision, read_revision};
+pub(super) use contents::{kube_system_in, kube_system_of_json};
 pub use examine::{Overwrite, Request, examine};
 pub use file::{LocalSnapshot, Readable};
 pub(super) use limits::of_preflight;

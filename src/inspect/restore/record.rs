@@ -9,6 +9,7 @@ use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    backups::Point,
     cluster::{BackupName, Cluster, Node, Role},
     inspect::{Code, Finding, Observed, Severity, owner::member_of},
     remote::{Reader, RemoteError, clean, etcd::Membership, script::processes::Program},
@@ -42,6 +43,11 @@ pub struct Record {
 
 impl Record {
     pub const FORMAT: u32 = 1;
+
+    /// Whether data at this point results from this restore. An etcd that starts empty afterwards has a lower revision.
+    pub fn has_led_to(&self, point: &Point) -> bool {
+        point.revision >= self.revision && (point.history.etcd.is_none() || point.history.is_of_etcd(self.cluster))
+    }
 
     /// `dir` is the backup directory of the restore.
     pub fn path(dir: &Path) -> PathBuf {

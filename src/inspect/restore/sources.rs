@@ -2,7 +2,6 @@
 
 use std::{
     cmp::Reverse,
-    collections::BTreeSet,
     fmt,
     io::SeekFrom,
     os::unix::fs::MetadataExt,
@@ -14,23 +13,26 @@ use futures::{StreamExt, future::join_all, stream};
 use super::{
     LocalSnapshot, Request, Survivor,
     bolt::Database,
-    contents::{Contents, FIRST_OBJECT, Founded, OldMember, Origin},
+    contents::{Contents, OldMember, Origin, kube_system_in},
     file::File,
+    texts,
 };
 use crate::{
-    backups,
+    backups::{KubeSystem, Listed},
     cluster::{Cluster, HostName},
-    inspect::Checked,
+    inspect::{Checked, Finding, history::kube_system_key},
     remote::{
         Reader, RemoteError,
         etcd::{EtcdLook, OwnStatus},
-        script::databases::{DatabaseFile, has_sum},
+        script::databases::{DatabaseFile, Found, has_sum},
     },
 };
 
-/// Of the files of one machine, only the newest ones are read.
+/// Of the files of one machine and one history, only the newest ones are read.
 const NEWEST: usize = 12;
-const AT_ONCE: usize = 4;
+/// The number of further files that are opened to find the end of an earlier history.
+const PROBES: usize = 20;
+pub(super) const AT_ONCE: usize = 4;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Place {
@@ -92,6 +94,11 @@ impl Source {
         self.contents.as_ref().ok().and_then(|contents| contents.renewed).unwrap_or(self.changed)
     }
 
+    /// Whether it is a file on this machine that could not be opened, for example without its key.
+    pub(super) fn is_unopened(&self) -> bool {
+        matches!(self.place, Place::Here(_)) && self.size == 0
+    }
+
     pub(super) fn members(&self) -> &[OldMember] {
         self.contents.as_ref().map_or(&[], |contents| &contents.members)
     }
@@ -106,16 +113,15 @@ pub(super) struct Search<'a> {
     pub request: &'a Request,
     /// Directory of the backups on this machine.
     pub local_dir: &'a Path,
-    pub backups: &'a [backups::Listed],
+    pub backups: &'a [Listed],
     /// In seconds since the epoch.
     pub now: i64,
 }
 
-/// The backups in `dir`, and those with this CA beside it: a cluster has another name by its file than by each of its addresses.
-pub(super) fn own_backups(dir: &Path, ca: &BTreeSet<String>) -> Vec<backups::Listed> {
-    let beside = dir.parent().into_iter().flat_map(std::fs::read_dir).flatten().flatten().map(|entry| entry.path());
-    let others = beside.filter(|other| other != dir).flat_map(|other| backups::list(&other));
-    others.filter(|listed| !listed.summary.ca.is_disjoint(ca)).chain(backups::list(dir)).collect()
+/// The result of the search on one host.
+struct OnHost {
+    sources: Vec<Source>,
+    warnings: Vec<Finding>,
 }
 
 /// A source in a form that tells its keys.
@@ -146,14 +152,16 @@ impl Request {
 
 impl Search<'_> {
     /// The highest revision first. Of equal ones, the one that needs the least work.
-    pub async fn find_sources(&self) -> Result<Vec<Source>, RemoteError> {
+    pub async fn find_sources(&self, findings: &mut Vec<Finding>) -> Result<Vec<Source>, RemoteError> {
         let Checked { cluster, observed, .. } = self.checked;
         let reached = cluster.masters.all().filter(|node| observed.host(&node.name).is_some());
         let mut all = Vec::new();
         for found in join_all(reached.map(|node| self.find_on(&node.name))).await {
-            all.extend(found?);
+            let OnHost { sources, warnings } = found?;
+            all.extend(sources);
+            findings.extend(warnings);
         }
-        all.extend(self.find_here());
+        all.extend(self.find_here().await);
         let reads: Vec<_> =
             all.iter_mut().filter(|source| source.contents.is_ok()).map(|source| self.read(source)).collect();
         stream::iter(reads).buffer_unordered(AT_ONCE).count().await;
@@ -165,12 +173,12 @@ impl Search<'_> {
         Ok(all)
     }
 
-    async fn find_on(&self, host: &HostName) -> Result<Vec<Source>, RemoteError> {
+    async fn find_on(&self, host: &HostName) -> Result<OnHost, RemoteError> {
         let cluster = &self.checked.cluster;
         let data = &cluster.layout(host).etcd.data;
         let survivor = self.survivors.iter().find(|survivor| survivor.host() == host);
         let named = self.request.path_on(host).into_iter().flat_map(|path| [path.join("snap/db"), path]).collect();
-        let files = self.remote.on(host).databases(data, &cluster.backup_dir, named).await?;
+        let Found { files, unsearched } = self.remote.on(host).databases(data, &cluster.backup_dir, named).await?;
         let is_directory = |file: &DatabaseFile| files.iter().any(|other| other.path == file.path.join("snap/db"));
         let source = |DatabaseFile { path, size, changed }| {
             let is_current = survivor.is_some() && path == data.join("member/snap/db");
@@ -186,13 +194,56 @@ impl Search<'_> {
             };
             Source { place, size, changed, is_current, contents }
         };
-        let mut sources: Vec<_> =
-            files.iter().filter(|file| !is_directory(file)).take(NEWEST).cloned().map(source).collect();
+        let all = files.iter().filter(|file| !is_directory(file)).cloned().map(source).collect();
+        let mut sources = self.newest_files(all).await;
         if let Some(status) = survivor.and_then(|survivor| survivor.status) {
             let file = sources.extract_if(.., |source| source.is_current).next().filter(|_| !status.has_leader);
             sources.insert(0, self.of_member(host, status, file.map_or(self.now, |file| file.changed)));
         }
-        Ok(sources)
+        Ok(OnHost { sources, warnings: unsearched.iter().map(|dir| texts::not_searched(host, dir)).collect() })
+    }
+
+    /// Shortens a list that has the newest file first. A cron job keeps taking snapshots of an etcd that has started empty, so a
+    /// binary search also finds the last files of the history before.
+    async fn newest_files(&self, mut files: Vec<Source>) -> Vec<Source> {
+        if files.len() <= NEWEST {
+            return files;
+        }
+        let mut older = files.split_off(NEWEST);
+        let recent = self.origin(&files[NEWEST - 1].place).await.unwrap_or_default().kube_system;
+        let mut undecided = 0..older.len();
+        for _ in 0..PROBES {
+            if undecided.is_empty() {
+                break;
+            }
+            // Usually all files share one history, which the oldest one shows at once.
+            let at =
+                if undecided.end == older.len() { undecided.end - 1 } else { undecided.start.midpoint(undecided.end) };
+            match self.origin(&older[at].place).await {
+                Ok(origin) if [&recent, &KubeSystem::Absent].contains(&&origin.kube_system) => undecided.start = at + 1,
+                Ok(_) => undecided.end = at,
+                Err(_) => {
+                    older.remove(at);
+                    undecided.end -= 1;
+                }
+            }
+        }
+        files.extend(older.into_iter().skip(undecided.end).take(NEWEST));
+        files
+    }
+
+    /// The newest backups of each history. Suspect ones never take the place of trusted ones.
+    fn newest_backups(&self) -> Vec<&Listed> {
+        let mut newest: Vec<&Listed> = Vec::new();
+        for listed in self.backups {
+            let successors = newest.iter().filter(|later| {
+                later.summary.suspicion() == listed.summary.suspicion() && later.point().continues(&listed.point())
+            });
+            if successors.count() < NEWEST {
+                newest.push(listed);
+            }
+        }
+        newest
     }
 
     fn of_member(&self, host: &HostName, status: OwnStatus, changed: i64) -> Source {
@@ -217,24 +268,26 @@ impl Search<'_> {
     }
 
     /// The backups, and the snapshots that banister has fetched before its changes.
-    fn find_here(&self) -> Vec<Source> {
+    async fn find_here(&self) -> Vec<Source> {
         let entries = |dir: &Path| std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
         let below = entries(self.local_dir).flat_map(|path| entries(&path).chain([path]));
         let mut paths: Vec<_> =
             below.filter(|path| path.extension().is_some_and(|extension| extension == "db")).collect();
-        paths.extend(self.backups.iter().map(|listed| listed.path.clone()));
         let changed = |path: &Path| std::fs::metadata(path).map_or(0, |file| file.mtime());
         paths.sort_by_key(|path| Reverse(changed(path)));
-        paths.truncate(NEWEST);
-        paths.extend(self.request.path_here(&self.checked.cluster).filter(|named| !paths.contains(named)));
         let source = |path: PathBuf| {
-            let changed = changed(&path);
+            let listed = self.backups.iter().find(|listed| listed.path == path);
+            let changed = listed.map_or_else(|| changed(&path), |listed| listed.summary.taken.as_second());
             let file = LocalSnapshot { path, identity: self.request.identity.clone() };
             let size = file.open().and_then(|mut open| open.seek(SeekFrom::End(0)).map_err(|e| e.to_string()));
             let contents = size.clone().map(|_| Contents::default());
             Source { place: Place::Here(file), size: size.unwrap_or(0), changed, is_current: false, contents }
         };
-        paths.into_iter().map(source).collect()
+        let mut all: Vec<_> = self.newest_backups().into_iter().map(|listed| source(listed.path.clone())).collect();
+        all.extend(self.newest_files(paths.into_iter().map(source).collect()).await);
+        let named = self.request.path_here(&self.checked.cluster).map(source);
+        all.extend(named.filter(|named| all.iter().all(|known| known.place != named.place)));
+        all
     }
 
     pub async fn open<'s>(&self, place: &'s Place) -> Result<Opened<'s>, String> {
@@ -262,13 +315,16 @@ impl Search<'_> {
     }
 
     pub async fn origin(&self, place: &Place) -> Result<Origin, String> {
+        let key = kube_system_key(&self.checked.observed);
         match self.open(place).await? {
-            Opened::File(mut database) => database.origin().await,
+            Opened::File(mut database) => database.origin(&key).await,
             Opened::Member(host) => {
-                let namespace = self.etcd.own_value(host, FIRST_OBJECT).await;
-                let founded =
-                    namespace.map_or(Founded::Unknown, |found| found.as_deref().map_or(Founded::Never, Founded::of));
-                Ok(Origin { founded, ..Origin::default() })
+                let kube_system = match self.etcd.own_value(host, &key).await {
+                    Ok(Some(stored)) => kube_system_in(&stored).unwrap_or_default(),
+                    Ok(None) => KubeSystem::Absent,
+                    Err(_) => KubeSystem::Unknown,
+                };
+                Ok(Origin { kube_system, ..Origin::default() })
             }
         }
     }

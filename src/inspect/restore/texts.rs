@@ -1,14 +1,18 @@
 //! The findings of the decision tree.
 
 use super::{
-    Chosen, LastRestore, Source, Survivor,
+    Chosen, LastRestore, Overwrite, Request, Source, Survivor,
+    candidate::Candidate,
     loss::{Fate, Loss},
 };
 use crate::{
-    cluster::Cluster,
+    cluster::{Cluster, HostName},
     inspect::{Code, Finding, Severity},
     lang,
-    remote::RemoteError,
+    remote::{
+        RemoteError,
+        script::shell::{q, qp},
+    },
 };
 
 /// Objects of each fate that are listed by name.
@@ -182,6 +186,61 @@ pub fn unusable(place: &str, why: &str) -> Finding {
         "",
         trs!("Fix this, or choose another source with --snapshot."),
     )
+}
+
+fn command(cluster: &Cluster, request: &Request, source: &Candidate) -> String {
+    let mut words = vec![format!("banister restore {} --snapshot {}", cluster.argument(), q(&source.name))];
+    words.extend(request.identity.iter().map(|file| format!("--identity {}", qp(file))));
+    words.extend((request.overwrite == Overwrite::Always).then(|| "--overwrite-etcd".to_owned()));
+    words.join(" ")
+}
+
+fn describe(source: &Candidate) -> String {
+    let mut sentences = vec![tr!(
+        "{place} has revision {revision} and dates from {time}.",
+        place = source.name,
+        revision = source.point.revision,
+        time = source.point.time.strftime("%Y-%m-%d %H:%M:%S UTC")
+    )];
+    let created = source.point.history.created();
+    sentences.extend(created.map(|created| tr!("Its cluster was created at {time}.", time = date(created))));
+    sentences.extend(source.lineage.restored.map(|_| tr!("Its revision was raised by a restore.")));
+    sentences.extend(source.is_foreign.then(|| tr!("It does not appear to come from these masters.")));
+    sentences.extend(source.lineage.suspicion.map(|why| tr!("It is suspect: {why}.", why)));
+    sentences.join(" ")
+}
+
+/// Blocks if the source with the highest revision has a rival, or is suspect.
+pub(super) fn ambiguous(
+    cluster: &Cluster,
+    request: &Request,
+    best: &Candidate,
+    rival: Option<&Candidate>,
+) -> Option<Finding> {
+    let first = command(cluster, request, best);
+    let blocker = |what: &str, why, fix| finding(Code::RestoreAmbiguous, Severity::Block, what, why, fix);
+    let Some(rival) = rival else {
+        let fix = tr!("To restore it anyway, run `{first}`.", first);
+        return best.lineage.suspicion.map(|_| blocker(trs!("only suspect backups were found"), describe(best), fix));
+    };
+    Some(blocker(
+        trs!(
+            "two sources may belong to different histories, so the higher revision need not be the data that you want"
+        ),
+        format!("{} {}", describe(best), describe(rival)),
+        tr!("Choose one: run `{first}` or `{second}`.", first, second = command(cluster, request, rival)),
+    ))
+}
+
+pub(super) fn not_searched(host: &HostName, dir: &str) -> Finding {
+    let warning = finding(
+        Code::RestoreNotSearched,
+        Severity::Warn,
+        tr!("{dir} was not searched fully, because it is too large, too slow or unreadable", dir),
+        trs!("It may contain a newer snapshot than the sources that are listed."),
+        tr!("If it does, name that file with `--snapshot {host}:PATH`.", host),
+    );
+    Finding { host: Some(host.clone()), ..warning }
 }
 
 pub(super) fn no_source() -> Finding {

@@ -3,7 +3,7 @@
 use etcd_client::proto::{PbDeleteRequest, PbPutRequest};
 use serde::{Deserialize, Serialize};
 
-use super::objects::{NodeObject, Object, Store};
+use super::objects::{NodeObject, Object, Store, uid};
 use crate::practice::{
     clock::epoch_ms,
     etcd::{
@@ -61,7 +61,9 @@ pub(super) fn found(world: &mut World, etcd: u64, ca: &[u8], created: i64) {
     let keys = world.etcd.clusters.get_mut(&etcd).map(|cluster| &mut cluster.store);
     let Some(keys) = keys.filter(|keys| !keys.has(NAMESPACE)) else { return };
     let wrapped = |object: &[u8]| [b"k8s\0".to_vec(), bytes_field(2, object)].concat();
-    put(keys, NAMESPACE, wrapped(&bytes_field(1, &bytes_field(8, &number_field(1, created)))));
+    let uid = uid(&[&created.to_string(), &world.clock.now().as_nanos().to_string()]);
+    let metadata = [bytes_field(5, uid.as_bytes()), bytes_field(8, &number_field(1, created))].concat();
+    put(keys, NAMESPACE, wrapped(&bytes_field(1, &metadata)));
     put(keys, WITH_CA, wrapped(&bytes_field(2, &[bytes_field(1, b"client-ca-file"), bytes_field(2, ca)].concat())));
 }
 

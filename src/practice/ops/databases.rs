@@ -46,6 +46,7 @@ pub fn find(world: &World, host: &Host, data: &Path, backups: &Path, named: &[Pa
             && entry.mode & 0o002 == 0
             && ["root", user].contains(&entry.owner.user.as_str())
             && is_searched(path)
+            && !host.slow_dirs.iter().any(|dir| path.starts_with(dir))
     };
     let stat = |path: &PathBuf| Some((path.clone(), disk::entry(world, host, path)?));
     let likely =
@@ -55,6 +56,9 @@ pub fn find(world: &World, host: &Host, data: &Path, backups: &Path, named: &[Pa
     let mut out = String::new();
     for (path, entry) in [data.join(disk::DATABASE)].iter().chain(named).filter_map(stat).chain(found) {
         let _ = writeln!(out, "{} {} {}", size(&entry), entry.mtime, path.display());
+    }
+    for dir in &host.slow_dirs {
+        let _ = writeln!(out, "begin {}", dir.display());
     }
     Done::out(out)
 }

@@ -6,4 +6,5 @@ pub mod files;
 mod needed;
 pub mod prune;
 pub mod save;
+pub mod series;
 pub mod snapshot;

@@ -1,42 +1,124 @@
-//! Deletes the oldest backups of this cluster, in the directory of the new one.
+//! Deletes the oldest backups of the same history in the directory of the new one, or fails if the new one is suspect.
 
-use std::num::NonZeroUsize;
+use std::{
+    collections::BTreeMap,
+    num::NonZeroUsize,
+    sync::{Arc, Mutex},
+};
 
-use super::save::own_backups;
-use crate::{actions::archive::DeleteBackups, steps::prelude::*};
+use super::series::{Keep, NewBackup, Series};
+use crate::{
+    actions::archive::{DeleteBackups, on_disk},
+    backups::{Listed, Retention, Suspicion},
+    inspect::backup::broken_history,
+    remote::locked,
+    steps::prelude::*,
+};
 
 pub const ABOUT: About = About::new("backup.prune", Risk::Reversible, EtcdNeed::NotNeeded);
 
 pub struct Prune {
-    /// It stays, even if a wrong clock makes others look newer.
-    pub new: PathBuf,
-    /// With the new one.
-    pub keep: NonZeroUsize,
+    new: NewBackup,
+    /// Whether each backup is intact. The step is probed several times, but reads a large file only once.
+    verified: Arc<Mutex<BTreeMap<PathBuf, bool>>>,
+}
+
+pub enum State {
+    Suspect(Suspicion),
+    KeepsAll,
+    Decided { keep: NonZeroUsize, retention: Retention },
+}
+
+impl Prune {
+    pub fn after(new: NewBackup) -> Self {
+        Self { new, verified: Arc::default() }
+    }
+
+    /// The backup that the previous step is expected to write, so that a plan can name the files to delete.
+    async fn expected(&self, cx: &Ctx, series: &Series) -> Result<Listed> {
+        let members = cx.membership().await?;
+        let Some(host) = members.members.iter().filter(|one| one.in_quorum()).find_map(|one| one.host.as_ref()) else {
+            return fail(trs!("no host that answers over SSH has a voter with quorum"));
+        };
+        let mut summary = self.new.summary(cx, series, host).await?;
+        let last_keys = series.beside.first().and_then(|last| last.summary.ca_keys.clone());
+        summary.ca_keys = last_keys.or_else(|| Some(summary.ca.clone()));
+        Ok(Listed::new(self.new.path.clone(), summary, None))
+    }
+}
+
+fn names(backups: &[Listed]) -> String {
+    join(backups.iter().filter_map(|listed| Some(listed.path.file_name()?.display())))
+}
+
+/// Explains why more backups stay than the operator asked for.
+fn exceptions(Retention { of_other_history, with_ca_keys, damaged, .. }: &Retention) -> Vec<String> {
+    let mut lines = Vec::new();
+    if !of_other_history.is_empty() {
+        lines.push(tr!("{n} backup of a different history is kept"
+            | "{n} backups of a different history are kept" % of_other_history.len()));
+    }
+    if !with_ca_keys.is_empty() {
+        lines.push(tr!("kept because the newer backups lack a CA key: {names}", names = names(with_ca_keys)));
+    }
+    if !damaged.is_empty() {
+        lines.push(tr!("damaged, and therefore not counted: {names}", names = names(damaged)));
+    }
+    lines
 }
 
 impl StepOn<Cluster> for Prune {
     const ABOUT: &'static About = &ABOUT;
-    type State = Vec<PathBuf>;
+    type State = State;
 
-    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        let all = own_backups(cx).await.into_iter().map(|listed| listed.path);
-        Ok(all
-            .filter(|path| path.parent() == self.new.parent() && *path != self.new)
-            .skip(self.keep.get() - 1)
-            .collect())
-    }
-
-    fn probe(&self, _: &Ctx, _: &Cluster, old: &Self::State) -> Probe {
-        if old.is_empty() {
-            return Probe::Done(tr!("no more backups than --keep {keep}", keep = self.keep));
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<State> {
+        let series = self.new.series(cx).await;
+        let is_saved = series.saved.is_some();
+        let new = match &series.saved {
+            Some(saved) => saved.clone(),
+            None => self.expected(cx, &series).await?,
+        };
+        if let Some(suspicion) = new.summary.suspicion() {
+            return Ok(State::Suspect(suspicion));
         }
-        Probe::Todo(tr!("more backups than --keep {keep}", keep = self.keep))
+        let Some(keep) = new.summary.keep.filter(|_| self.new.keep != Keep::All) else { return Ok(State::KeepsAll) };
+        let verified = self.verified.clone();
+        let is_intact = move |old: &Listed| {
+            !is_saved || *locked(&verified).entry(old.path.clone()).or_insert_with(|| old.is_intact())
+        };
+        let retention = on_disk(move || Ok(Retention::decide(&new, series.beside, keep, is_intact))).await?;
+        Ok(State::Decided { keep, retention })
     }
 
-    async fn preview(&self, cx: &Ctx, _: &Cluster, old: Self::State, plan: &mut Plan) -> Result<()> {
-        let names = join(old.iter().filter_map(|path| Some(path.file_name()?.display())));
-        plan.warn(tr!("deletes for good: {names}", names));
-        plan.add(DeleteBackups { old, new: self.new.clone(), listed_in: cx.local_dir.clone() });
+    fn probe(&self, _: &Ctx, _: &Cluster, state: &State) -> Probe {
+        match state {
+            // A blocked probe would also prevent the backup. The safety check refuses after it is saved.
+            State::Suspect(suspicion) => Probe::Todo(suspicion.to_string()),
+            State::KeepsAll => Probe::Done(tr!("a backup from the menu deletes no others")),
+            State::Decided { keep, retention } if retention.expired.is_empty() => {
+                let mut lines = exceptions(retention);
+                lines.insert(0, tr!("no more backups than --keep {keep}", keep));
+                Probe::Done(lines.join("; "))
+            }
+            State::Decided { keep, .. } => Probe::Todo(tr!("more backups than --keep {keep}", keep)),
+        }
+    }
+
+    async fn safety_check(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
+        let series = self.new.series(cx).await;
+        let Some(why) = series.saved.and_then(|saved| saved.summary.suspicion()) else { return Ok(Vec::new()) };
+        let what = tr!("the backup was saved, but it is suspect, and no backup was deleted: {why}", why);
+        Ok(vec![Finding { what, ..broken_history(cluster, why, &series.earlier) }])
+    }
+
+    async fn preview(&self, cx: &Ctx, _: &Cluster, state: State, plan: &mut Plan) -> Result<()> {
+        let State::Decided { retention, .. } = state else { return Ok(()) };
+        plan.warn(tr!("deletes for good: {names}", names = names(&retention.expired)));
+        for line in exceptions(&retention) {
+            plan.note(line);
+        }
+        let old = retention.expired.into_iter().map(|listed| listed.path).collect();
+        plan.add(DeleteBackups { old, new: self.new.path.clone(), listed_in: cx.local_dir.clone() });
         Ok(())
     }
 }

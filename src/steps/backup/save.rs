@@ -4,14 +4,14 @@ use futures::future::try_join_all;
 
 use super::{
     clean::find_leftovers,
+    series::NewBackup,
     snapshot::{etcdctl_access, tools},
 };
 use crate::{
     actions::{archive::WriteBackup, snapshot::VerifySnapshot},
     backups::{self, Contents, Listed, Manifest, Master, PublicKey, Summary},
     cluster::EtcdPair,
-    guard::Identity,
-    inspect::{backup::certificates, parity::Saved},
+    inspect::parity::Saved,
     lang::bytes,
     remote::{etcd::MemberStatus, op::EtcdctlAccess},
     steps::prelude::*,
@@ -26,12 +26,12 @@ const RESERVE_ON_HOST: u64 = 256 << 20;
 const RESERVE_HERE: u64 = 32 << 20;
 
 pub struct Save {
-    pub path: PathBuf,
+    pub new: NewBackup,
     pub encrypt_to: Vec<PublicKey>,
 }
 
 pub enum State {
-    Saved(Listed),
+    Saved(Box<Listed>),
     Possible(Box<Source>),
     Blocked(Vec<Finding>),
 }
@@ -40,12 +40,6 @@ pub enum State {
 pub struct Source {
     node: Node,
     status: MemberStatus,
-}
-
-/// The backups with the CAs of this cluster, the newest first. Two clusters can share a name, and one of their CAs.
-pub(super) async fn own_backups(cx: &Ctx) -> Vec<Listed> {
-    let identity = Identity::read(&cx.cluster, &cx.observed, &cx.remote).await;
-    backups::list(&cx.local_dir).into_iter().filter(|listed| listed.summary.ca == identity.ca).collect()
 }
 
 fn no_space(host: Option<&HostName>, dir: &Path, free: u64, needed: u64) -> Finding {
@@ -148,21 +142,21 @@ impl StepOn<Cluster> for Save {
     type State = State;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<State> {
-        if self.path.exists()
-            && let Some(listed) = own_backups(cx).await.into_iter().find(|listed| listed.path == self.path)
+        if self.new.path.exists()
+            && let Some(listed) = self.new.series(cx).await.saved
         {
-            return Ok(State::Saved(listed));
+            return Ok(State::Saved(Box::new(listed)));
         }
         let state = choose_source(cx).await?;
         let State::Possible(source) = &state else { return Ok(state) };
-        let dir = self.path.parent().unwrap_or(&self.path);
+        let dir = self.new.path.parent().unwrap_or(&self.new.path);
         let needed = source.status.db_size.unsigned_abs().saturating_add(RESERVE_HERE);
         let free = backups::free_space(dir).or_else(|error| fail(error.to_string()))?;
         Ok(if free < needed { State::Blocked(vec![no_space(None, dir, free, needed)]) } else { state })
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, state: &State) -> Probe {
-        let path = self.path.display();
+        let path = self.new.path.display();
         match state {
             State::Saved(listed) => Probe::Done(tr!(
                 "{path} matches its checksums, and restores to revision {revision}",
@@ -179,20 +173,18 @@ impl StepOn<Cluster> for Save {
         if find_leftovers(cx).await?.is_empty() { self.blockers_now(cx, cluster).await } else { Ok(Vec::new()) }
     }
 
-    async fn preview(&self, cx: &Ctx, cluster: &Cluster, state: State, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, state: State, plan: &mut Plan) -> Result<()> {
         let State::Possible(source) = state else { return Ok(()) };
         let Source { node, status } = *source;
         let host = &node.name;
         let mut contents = Contents::new();
         let masters = Box::pin(read_masters(cx, &mut contents, plan)).await?;
-        let summary = Summary {
-            cluster: cluster.name.clone(),
-            taken: jiff::Timestamp::now(),
-            revision: status.revision,
-            ca: Identity::read(cluster, &cx.observed, &cx.remote).await.ca,
-            etcd_version: status.version,
-            certificates: certificates(&cx.observed),
-        };
+        let series = self.new.series(cx).await;
+        let described = Box::pin(self.new.summary(cx, &series, host)).await?;
+        let summary = Summary { etcd_version: status.version, ca_keys: Some(backups::ca_keys(&contents)), ..described };
+        if let Some(why) = summary.suspicion() {
+            plan.warn(tr!("the data in etcd is suspect: {why}", why));
+        }
         let dir = cx.backup_dir();
         // Not `.db`: a restore must not count on a file that is about to be deleted.
         let path = dir.join("snapshot");
@@ -209,7 +201,7 @@ impl StepOn<Cluster> for Save {
             },
             manifest: Manifest { summary, masters, ..Manifest::default() },
             contents,
-            path: self.path.clone(),
+            path: self.new.path.clone(),
             listed_in: cx.local_dir.clone(),
             encrypt_to: self.encrypt_to.clone(),
         });

@@ -46,8 +46,9 @@ async fn raise(side: Side) -> String {
 
 async fn find(side: Side) -> String {
     let host = HostName::new(HOST);
-    let files = side.reader().on(&host).databases(&at("data"), &at("snap"), vec![at("none")]).await.expect("a list");
-    let mut paths: Vec<_> = files.iter().map(|file| &file.path).filter(|path| path.starts_with(DIR)).collect();
+    let found = side.reader().on(&host).databases(&at("data"), &at("snap"), vec![at("none")]).await.expect("a list");
+    assert!(found.unsearched.is_empty(), "{found:?}");
+    let mut paths: Vec<_> = found.files.iter().map(|file| &file.path).filter(|path| path.starts_with(DIR)).collect();
     paths.sort();
     let ids = side.reader().on(&host).etcd_data_in(&at("data"), None).await.expect("an answer").map(|data| data.member);
     format!("{paths:?} {ids:?}")

@@ -1,0 +1,5 @@
+//! Retention, the choice of a source and the age of backups only compare data of the same history.
+
+mod choice;
+mod cron;
+mod retention;
