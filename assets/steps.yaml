@@ -200,6 +200,53 @@ backup.save:
           - "备份旁边，供 cron 使用"
         why: "备份只需要公钥。私钥在集群丢失后才会用到。"
 
+backup.trial:
+  expected_seconds: 5
+  en:
+    title: "Trial restore on {host}"
+    what: >-
+      Restores the snapshot of a backup to a temporary directory, and starts a temporary etcd on it. The running etcd and its
+      data are not touched.
+    why: >-
+      Checksums only show that the file has not changed. A restore runs this same trial before it stops anything.
+    runbook: >-
+      The runbook saves a snapshot, but never tests it.
+    undo:
+      short: "deletes the temporary directory"
+      until: "at any time"
+      cost: "none"
+  zh:
+    title: "在 {host} 上试恢复"
+    what: >-
+      将备份中的快照恢复到临时目录，并用它启动一个临时 etcd。不会改动运行中的 etcd 及其数据。
+    why: >-
+      校验和只能说明文件没有变化。正式恢复在停止任何组件之前，也会执行同样的试恢复。
+    runbook: >-
+      手册会保存快照，但从不测试它。
+    undo:
+      short: "删除临时目录"
+      until: "随时"
+      cost: "无"
+  questions:
+    trial-keys:
+      answer: fixed
+      en:
+        ask: "etcd starts on a snapshot. What else does the apiserver need to read its encrypted Secrets?"
+        choices:
+          - The key that encrypted them
+          - The current encryption key, whichever it is
+          - The private key of the CA that etcd uses
+        why: >-
+          etcd stores the encrypted values as they are. After a key rotation, an older snapshot still needs the old key.
+      zh:
+        ask: "etcd 能用某个快照启动。apiserver 要读取其中加密的 Secret，还需要什么？"
+        choices:
+          - 加密它们时所用的密钥
+          - 当前的加密密钥，无论是哪一个
+          - etcd 所用 CA 的私钥
+        why: >-
+          etcd 原样保存加密后的值。轮换密钥后，较早的快照仍然需要旧密钥。
+
 backup.prune:
   expected_seconds: 1
   en:
@@ -3295,28 +3342,30 @@ restore.api:
     what: >-
       Starts the first apiserver, with only the restored member in its list. Then writes and reads an object through it.
     why: >-
-      An apiserver with the old list would also use an old member that returns. From now on, clients write to the restored
+      An apiserver with the old list would also use an old member that returns. Once it is ready, clients write to the restored
       data, so an undo would lose their work.
     runbook: >-
       The runbook saves a snapshot, but has no restore.
     interrupts: pods that the restored data lacks
+    after_failure: No apiserver has been ready on the restored data, so `banister undo` can still return to the previous data.
     undo:
-      short: "not possible: the restored data is in use"
-      until: not possible after the first start of the API
-      cost: restore again, from another source
+      short: only if the apiserver never becomes ready
+      until: until the apiserver has been ready once
+      cost: stops the apiserver; `banister undo` then returns to the previous data
   zh:
     title: 在 {host} 上启动 API
     what: >-
       启动第一个 apiserver，其列表中只有恢复的成员。然后通过它写入并读取一个对象。
     why: >-
-      使用旧列表的 apiserver 也会连接重新上线的旧成员。从现在起，客户端会写入恢复的数据，回滚会丢失这些写入。
+      使用旧列表的 apiserver 也会连接重新上线的旧成员。它就绪后，客户端会写入恢复的数据，回滚会丢失这些写入。
     runbook: >-
       手册只保存快照，没有恢复步骤。
     interrupts: 恢复的数据中没有的 Pod
+    after_failure: 还没有 apiserver 在恢复的数据上就绪过，因此仍可用 `banister undo` 回到之前的数据。
     undo:
-      short: 无法回滚：恢复的数据已在使用
-      until: API 首次启动后无法回滚
-      cost: 从其他数据源重新恢复
+      short: 仅当 apiserver 从未就绪时
+      until: apiserver 首次就绪之前
+      cost: 停止 apiserver；随后可用 `banister undo` 回到之前的数据
   questions:
     restore-returns:
       answer: fixed

@@ -11,6 +11,7 @@ use super::{
 use crate::{
     backups::{self, BackupError, Blob, Contents, Draft, Manifest, PublicKey},
     guard::Impact,
+    inspect::restore::verification::find_undecryptable,
     remote::{Io, Look, Op, script::shell::qps},
 };
 
@@ -57,6 +58,9 @@ impl WriteBackup {
         let VerifySnapshot { host, path, .. } = &self.snapshot;
         let mut manifest = self.manifest.clone();
         manifest.summary.revision = self.snapshot.verify(cx).await?;
+        manifest.summary.undecryptable = find_undecryptable(&cx.reader(), host, path, &self.contents)
+            .await
+            .or_else(|why| fail(format!("{host}:{}: {why}", path.display())))?;
         let state = cx.reader().on(host).stat_large(path, None).await?;
         let Some(sha256) = state.sha256 else {
             return fail(tr!("{source}: {path} is not a file", source = host, path = path.display()));

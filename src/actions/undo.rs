@@ -17,7 +17,7 @@ use super::{
     proxy::restart_if_stale,
     restart::Restart,
     restart_in_pod::RestartInPod,
-    restore::Unrestore,
+    restore::{StopUnreadyApi, Unrestore},
     run::run_op,
     wait::{Wait, wait_until_idle},
 };
@@ -47,6 +47,9 @@ pub enum UndoAction {
     Kube(KubeUndo),
     Unrestore {
         restore: Box<Unrestore>,
+    },
+    StopUnreadyApi {
+        stop: Box<StopUnreadyApi>,
     },
     /// Restores the manifest of an apiserver, and waits until the apiserver runs with its old flags. Does not wait if
     /// the manifest was never changed.
@@ -110,6 +113,7 @@ impl UndoAction {
         match self {
             Self::Kube(undo) => undo.host(),
             Self::Unrestore { restore } => HostName::new(&restore.host),
+            Self::StopUnreadyApi { stop } => HostName::new(&stop.host),
             Self::AwaitApiserver { api } => HostName::new(&api.host),
             Self::Restart { restart, .. } => HostName::new(&restart.host),
             Self::RestartInPod { restart, .. } => HostName::new(&restart.host),
@@ -153,9 +157,11 @@ impl UndoAction {
     /// The operations that it can run on its host.
     fn ops(&self) -> Vec<Do> {
         match self {
-            Self::Kube(_) | Self::MemberRemove { .. } | Self::Unrestore { .. } | Self::AwaitApiserver { .. } => {
-                Vec::new()
-            }
+            Self::Kube(_)
+            | Self::MemberRemove { .. }
+            | Self::Unrestore { .. }
+            | Self::StopUnreadyApi { .. }
+            | Self::AwaitApiserver { .. } => Vec::new(),
             Self::RestoreCert { until, .. } if has_expired(*until) => Vec::new(),
             Self::Restart { restart, .. } => vec![restart.op.clone()],
             Self::RestartInPod { restart, .. } => vec![restart.op()],
@@ -204,6 +210,7 @@ impl Action for UndoAction {
         let ops = match self {
             Self::Kube(undo) => return undo.impacts(),
             Self::Unrestore { restore } => return restore.impacts(),
+            Self::StopUnreadyApi { stop } => return stop.action().impacts(),
             Self::Restart { restart, .. } => return restart.impacts(),
             Self::MemberRemove { peer_url, .. } => {
                 return vec![Impact::RemovesMember(MemberKey::PeerUrl(peer_url.clone()))];
@@ -217,6 +224,7 @@ impl Action for UndoAction {
         let then = match self {
             Self::Kube(undo) => return undo.shown(),
             Self::Unrestore { restore } => return restore.shown(),
+            Self::StopUnreadyApi { stop } => return stop.action().shown(),
             Self::AwaitApiserver { api } => return Shown { host: Some(self.host()), ..awaiting(api).shown() },
             Self::MemberRemove { name, peer_url, .. } => {
                 return RemoveMember { id: None, name: name.clone(), peer_url: peer_url.clone() }.shown();
@@ -246,6 +254,7 @@ impl Action for UndoAction {
         match self {
             Self::Kube(undo) => Box::pin(undo.undo(cx)).await,
             Self::Unrestore { restore } => restore.run(cx).await,
+            Self::StopUnreadyApi { stop } => stop.action().run(cx).await,
             Self::AwaitApiserver { api } => match awaiting(api).run(cx).await {
                 Err(ActionError::NotVerified(why)) => {
                     cx.say(why);
@@ -291,7 +300,7 @@ impl Action for UndoAction {
     }
 
     fn changes_membership(&self) -> bool {
-        matches!(self, Self::MemberRemove { .. } | Self::Unrestore { .. })
+        matches!(self, Self::MemberRemove { .. } | Self::Unrestore { .. } | Self::StopUnreadyApi { .. })
     }
 
     fn undoes(&self) -> Vec<&UndoAction> {

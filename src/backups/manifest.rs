@@ -48,6 +48,9 @@ pub struct Summary {
     /// The number of backups to keep in its directory, which a later run without `--keep` takes over.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keep: Option<NonZeroUsize>,
+    /// Describes the objects that none of the encryption keys in the backup can decrypt.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undecryptable: Option<String>,
 }
 
 impl Summary {

@@ -64,7 +64,7 @@ impl Retention {
                 retention.expired.push(old);
             } else if !is_intact(&old) {
                 retention.damaged.push(old);
-            } else if old.summary.suspicion().is_none() {
+            } else if old.summary.suspicion().is_none() && old.summary.undecryptable.is_none() {
                 staying.push(keys.unwrap_or_default());
                 retention.with_ca_keys.extend(is_surplus.then_some(old));
             }

@@ -38,6 +38,8 @@ pub(super) fn failure(
     };
     if let Some(why) = against {
         left = format!("{left} {}", tr!("It cannot be undone now: {why}", why));
+    } else if let Some(advice) = texts::text(step.about().kind).after_failure.as_ref().filter(|_| !undo.is_empty()) {
+        left = format!("{left} {advice}");
     }
     Failure {
         step: step.id(),

@@ -33,6 +33,8 @@ pub struct StepText {
     pub undo: UndoCard,
     /// What is unavailable if it or its undo restarts something, in a few words for the plan page.
     pub interrupts: Option<String>,
+    /// The way back after the step has failed. It is shown only while the step can be undone.
+    pub after_failure: Option<String>,
 }
 
 /// Part of the file for one kind of step. `training::quiz` reads its questions.

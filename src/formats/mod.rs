@@ -3,6 +3,7 @@
 pub mod balancers;
 #[cfg(test)]
 mod chance;
+pub mod encryption;
 mod error;
 pub mod etcd_conf;
 pub mod etcd_member;

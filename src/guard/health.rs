@@ -75,7 +75,7 @@ impl Site {
         served.failed.map_or(Ok(()), Err)
     }
 
-    async fn is_ready(&self, master: &Node) -> Result<(), String> {
+    pub(super) async fn is_ready(&self, master: &Node) -> Result<(), String> {
         let at = api_at(&self.cluster, master);
         async { KubeLook::open(&self.remote, &at).await?.ready().await }.await.map_err(|e| e.to_string())
     }

@@ -81,14 +81,18 @@ impl Observed {
     }
 
     /// Those of the process count: its files can have changed since its start. On a new master, only the files are read.
-    fn quota_in_flags(&self, host: &HostName) -> Option<u64> {
+    pub fn quota_in_flags(&self, host: &HostName) -> Option<u64> {
         let seen = self.host(host)?;
         let running = seen.components.get(Program::Etcd).map(|etcd| &etcd.flags);
-        let flags = running.or_else(|| seen.etcd.as_ref()?.flags.as_ref())?;
-        match flags.get("quota-backend-bytes").map(String::as_str) {
-            None | Some("0") => Some(DEFAULT_QUOTA),
-            // A negative number turns it off.
-            Some(quota) => quota.parse().ok(),
-        }
+        quota_of(running.or_else(|| seen.etcd.as_ref()?.flags.as_ref())?)
+    }
+}
+
+/// The quota that etcd's flags set, in bytes. `None` if it is off.
+pub fn quota_of(flags: &crate::formats::flags::Flags) -> Option<u64> {
+    match flags.get("quota-backend-bytes").map(String::as_str) {
+        None | Some("0") => Some(DEFAULT_QUOTA),
+        // A negative number turns it off.
+        Some(quota) => quota.parse().ok(),
     }
 }

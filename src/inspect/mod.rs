@@ -6,7 +6,7 @@ pub mod backup;
 pub mod balancers;
 mod check;
 mod consistency;
-mod database;
+pub(crate) mod database;
 pub mod discover;
 pub mod endpoint;
 mod entries;

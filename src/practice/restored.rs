@@ -36,8 +36,14 @@ pub(super) fn restore(world: &mut World, cluster: &Cluster, node: &Node) -> Resu
     process::killed(world, &node.name);
     for op in [
         RestoreOp::CopyTools { image: format!("etcd:{}", etcd.version), pid: None, bin: bin.clone() },
-        RestoreOp::SnapshotOfData { bin: bin.clone(), member: data.join("member"), wal: None, path: snapshot.clone() },
-        RestoreOp::Stage { bin, snapshot, data: data.clone(), member, count },
+        RestoreOp::SnapshotOfData {
+            bin: bin.clone(),
+            member: data.join("member"),
+            wal: None,
+            path: snapshot.clone(),
+            commit: None,
+        },
+        RestoreOp::Stage { bin, snapshot, data: data.clone(), member, count, quota: None, clears_corrupt: false },
         RestoreOp::Place { data: data.clone(), wal: None, kept },
     ] {
         run(world, op.into())?;

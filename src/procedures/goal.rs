@@ -47,6 +47,7 @@ procedures! {
     Restore,
     BackUp,
     Rebuild,
+    VerifyBackup,
 }
 
 impl Goal {

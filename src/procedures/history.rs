@@ -92,12 +92,31 @@ pub fn begun(lines: &[Line]) -> Vec<Begun> {
     steps
 }
 
-/// The line at which the removal of a member began, or the API on restored data. No undo goes back further: the older files name
-/// a master that is gone.
+/// The line at which the removal of a member began, or at which the API became ready on restored data. An undo cannot go back
+/// further, because the older files name a master that is gone.
 fn last_removal(lines: &[Line]) -> Option<usize> {
-    let removes =
-        |step| [etcd::remove::ABOUT.kind, host::retire::ABOUT.kind, restore::start::API.kind].contains(&kind_of(step));
-    lines.iter().rposition(|line| matches!(&line.record, Record::ActionIntent { step, .. } if removes(step)))
+    let starts_api = |step: &str| kind_of(step) == restore::start::API.kind;
+    let mut can_stop_api = false;
+    let mut last = None;
+    for (at, line) in lines.iter().enumerate() {
+        let is_final = match &line.record {
+            // In the run logs of 36ba000f, this step has no undo.
+            Record::Intent { step, undo, .. } if starts_api(step) => {
+                can_stop_api = !undo.is_empty();
+                false
+            }
+            Record::ActionIntent { step, .. } if starts_api(step) => !can_stop_api,
+            Record::ActionIntent { step, .. } => {
+                [etcd::remove::ABOUT.kind, host::retire::ABOUT.kind].contains(&kind_of(step))
+            }
+            Record::Outcome { step, error: None, .. } | Record::Found { step, .. } => starts_api(step) && can_stop_api,
+            _ => false,
+        };
+        if is_final {
+            last = Some(at);
+        }
+    }
+    last
 }
 
 fn kind_of(step: &str) -> &str {

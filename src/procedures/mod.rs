@@ -23,6 +23,7 @@ mod restore;
 mod run;
 mod run_logs;
 mod undo;
+mod verify_backup;
 
 pub use backup::BackUp;
 pub use defrag::Defrag;
@@ -36,3 +37,4 @@ pub use restore::Restore;
 pub use run::{Prepared, Task, Workplace, operator_name, prepare};
 pub use run_logs::{RoutineLogs, RunLogDir, RunLogs};
 pub use undo::Undo;
+pub use verify_backup::VerifyBackup;

@@ -132,6 +132,7 @@ impl Procedure for Rebuild {
             snapshot: Some(self.backup.clone()),
             identity: self.identity.clone(),
             overwrite: Overwrite::Never,
+            ..Request::default()
         };
         Some(Restore(request).into())
     }

@@ -107,16 +107,6 @@ fn text(inside: &[TokenTree]) -> Result<String, String> {
     Ok(key)
 }
 
-/// Every identifier, also inside of groups.
-pub fn identifiers(tokens: TokenStream) -> Vec<String> {
-    let of = |token| match token {
-        TokenTree::Ident(ident) => vec![ident.to_string()],
-        TokenTree::Group(group) => identifiers(group.stream()),
-        _ => Vec::new(),
-    };
-    tokens.into_iter().flat_map(of).collect()
-}
-
 fn literal(token: Option<&TokenTree>) -> Result<String, String> {
     let Some(TokenTree::Literal(literal)) = token else { return Err("the text must be a literal".into()) };
     match syn::Lit::new(literal.clone()) {

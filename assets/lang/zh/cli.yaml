@@ -78,6 +78,8 @@
 "Confirm that a lost master is powered off; the screens ask for that": "确认失效的 master 已关机；界面会询问"
 "Restore even if etcd has quorum, or if most members have their data": "即使 etcd 有 quorum，或多数成员的数据还在，也执行恢复"
 "1: restore and test a copy; nothing stops": "1：恢复并测试一份副本；不停止任何组件"
+"Restore the data even though it has this flaw": "即使数据有此缺陷也进行恢复"
+"Test an existing backup instead of taking one; name the cluster to include a trial restore": "测试现有备份，而不是创建新备份；指定集群后还会试恢复"
 "2: stop all masters, and start the restored etcd": "2：停止所有 master，启动恢复的 etcd"
 "3: start the API on one master; this ends the undo": "3：在一台 master 上启动 API；此后无法回滚"
 "4: the other masters join, and clients get the new lists": "4：其他 master 加入，并更新客户端的列表"

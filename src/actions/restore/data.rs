@@ -13,9 +13,11 @@ use crate::{
     },
     cluster::HostName,
     guard::Impact,
-    inspect::restore::{LocalSnapshot, read_revision},
+    inspect::restore::{LocalSnapshot, read_revision, read_size},
+    lang::bytes,
     remote::{
         Do, Io, Op,
+        etcd::wal_end::CommitRecord,
         op::{RestoreOp, staged},
         script::restore::write_revision,
     },
@@ -96,6 +98,48 @@ impl Action for Measured {
     }
 }
 
+/// Saves a snapshot from a copy of a data directory, with all writes in its write-ahead log.
+#[derive(Debug, Clone)]
+pub struct SnapshotOfData {
+    pub host: HostName,
+    pub bin: PathBuf,
+    pub member: PathBuf,
+    pub wal: Option<PathBuf>,
+    pub path: PathBuf,
+    /// Size of the database, in bytes.
+    pub size: u64,
+}
+
+impl SnapshotOfData {
+    fn with(&self, commit: Option<CommitRecord>) -> Measured {
+        let Self { host, bin, member, wal, path, size } = self.clone();
+        let file = path.with_added_extension("part");
+        let op = RestoreOp::SnapshotOfData { bin, member, wal, path, commit }.into();
+        Measured { action: RunOp { host, op }, file, total: size }
+    }
+}
+
+impl Action for SnapshotOfData {
+    fn impacts(&self) -> Vec<Impact> {
+        self.with(None).impacts()
+    }
+
+    fn shown(&self) -> Shown {
+        let shown = self.with(None).shown();
+        let remark = trs!("# segment, offset and commit are filled in if the log ends with uncommitted entries");
+        Shown { commands: format!("{remark}\n{}", shown.commands), ..shown }
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let wal = self.wal.clone().unwrap_or_else(|| self.member.join("wal"));
+        let commit = CommitRecord::for_log(cx.reader().on(&self.host), &wal).await?;
+        if let Some(CommitRecord { entries, .. }) = &commit {
+            cx.say(tr!("entries recovered from the end of the write-ahead log: {entries}", entries));
+        }
+        self.with(commit).run(cx).await
+    }
+}
+
 /// Before 3.4.27 and 3.5.10, etcd's tools cannot raise the revision. But etcd starts at that of its last compaction if that is
 /// the highest, and ends all older watches. So this writes the new revision there, in the staged copy.
 #[derive(Debug, Clone)]
@@ -131,5 +175,44 @@ impl Action for RaiseRevision {
                 host = self.host
             )),
         }
+    }
+}
+
+/// Fails if the staged database would raise the NOSPACE alarm at once.
+#[derive(Debug, Clone)]
+pub struct CheckQuota {
+    pub host: HostName,
+    pub data: PathBuf,
+    /// In bytes.
+    pub quota: u64,
+    /// The file with etcd's flags.
+    pub settings: PathBuf,
+}
+
+/// Bytes that a starting control plane needs for its writes. Of a small quota, a tenth is enough.
+const HEADROOM: u64 = 16 << 20;
+
+impl Action for CheckQuota {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
+    fn shown(&self) -> Shown {
+        let title = tr!("check that the restored data fits etcd's quota of {quota}", quota = bytes(self.quota));
+        Shown { host: Some(self.host.clone()), title, commands: String::new() }
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let size = read_size(&cx.reader(), &self.host, &staged(&self.data)).await.or_else(fail)?;
+        if size <= self.quota - HEADROOM.min(self.quota / 10) {
+            return Ok(());
+        }
+        fail(tr!(
+            "the restored database has {size} even after defragmentation, so etcd would exceed its quota of {quota} and refuse writes; set --quota-backend-bytes={needed} in {path} on each master, restart etcd where it runs, then run again",
+            size = bytes(size),
+            quota = bytes(self.quota),
+            needed = size.saturating_mul(2),
+            path = self.settings.display()
+        ))
     }
 }

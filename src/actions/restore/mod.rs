@@ -6,8 +6,8 @@ mod register;
 mod undo;
 mod waits;
 
-pub use data::{Measured, RaiseRevision, SendSnapshot};
+pub use data::{CheckQuota, Measured, RaiseRevision, SendSnapshot, SnapshotOfData};
 pub use processes::{Halt, Launch, Part, Starter};
 pub use register::{InitialSettings, RegisterEarly, RegisterMaster};
-pub use undo::Unrestore;
+pub use undo::{StopUnreadyApi, Unrestore};
 pub use waits::{AwaitKubelets, KubeletsReport, RestoredRuns, TestWrite};

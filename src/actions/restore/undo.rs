@@ -1,15 +1,23 @@
 //! Gives the first master of a restore its old data again.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
 use super::{Halt, Part};
 use crate::{
-    actions::{Action, ActionContext, ActionError, Shown, batch::PerHost, run::run_op},
+    actions::{
+        Action, ActionContext, ActionError, Shown,
+        batch::{Batch, PerHost},
+        run::run_op,
+    },
     cluster::HostName,
     guard::{Impact, Replacement},
-    remote::{Do, op::RestoreOp},
+    inspect::restore::Record,
+    remote::{
+        Do, FileKind,
+        op::{RestoreOp, staged},
+    },
 };
 
 /// Does nothing if the old data is still in place: a member without quorum must not restart. Run logs have it in this form.
@@ -27,26 +35,30 @@ pub struct Unrestore {
 
 impl Unrestore {
     fn halt(&self) -> Halt {
-        let host = HostName::new(&self.host);
-        let replacement =
-            Replacement::Undo { restored: self.cluster, host: host.clone(), api_mark: self.api_mark.clone() };
-        Halt { host, parts: vec![self.etcd.clone()], replacement }
+        halt_for_undo(&self.host, vec![self.etcd.clone()], self.cluster, &self.api_mark)
     }
 
     fn op(&self) -> Do {
         RestoreOp::Unplace { data: self.data.clone(), wal: self.wal.clone(), kept: self.kept.clone() }.into()
+    }
+
+    /// Even an apiserver that was never ready can have accepted writes. The search for sources skips this hidden directory.
+    fn keep_op(&self) -> Do {
+        Do::MoveToBackup { path: staged(&self.data).join("member"), backup: self.data.join(".banister-undone") }
     }
 }
 
 impl Action for Unrestore {
     fn impacts(&self) -> Vec<Impact> {
         let halt = self.halt();
-        [halt.impacts(), Impact::of(&halt.host, [self.op()])].concat()
+        [halt.impacts(), Impact::of(&halt.host, [self.op(), self.keep_op()])].concat()
     }
 
     fn shown(&self) -> Shown {
         let halt = self.halt();
-        let commands = format!("{}\n{}", halt.script(), self.op().script());
+        let keep =
+            tr!("# if an apiserver was started on the restored data:\n{script}", script = self.keep_op().script());
+        let commands = [halt.script(), self.op().script(), keep].join("\n");
         Shown {
             host: Some(halt.host),
             title: tr!("stop the restored etcd, and {action}", action = self.op().summary()),
@@ -61,6 +73,32 @@ impl Action for Unrestore {
             Some(_) => halt.run(cx).await?,
             None => {}
         }
-        run_op(cx, &halt.host, &self.op().into()).await
+        run_op(cx, &halt.host, &self.op().into()).await?;
+        if cx.reader().on(&halt.host).stat(&Record::unready_mark(&self.api_mark)).await?.kind != FileKind::Absent {
+            run_op(cx, &halt.host, &self.keep_op().into()).await?;
+        }
+        Ok(())
     }
+}
+
+/// Stops the first apiserver of a restore. The guard refuses that if it has ever been ready. Run logs have it in this form.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StopUnreadyApi {
+    pub host: String,
+    pub parts: Vec<Part>,
+    /// ID of the restored cluster.
+    pub cluster: u64,
+    pub api_mark: PathBuf,
+}
+
+impl StopUnreadyApi {
+    pub(in crate::actions) fn action(&self) -> Batch<Halt> {
+        Batch(vec![halt_for_undo(&self.host, self.parts.clone(), self.cluster, &self.api_mark)])
+    }
+}
+
+fn halt_for_undo(host: &str, parts: Vec<Part>, restored: u64, api_mark: &Path) -> Halt {
+    let host = HostName::new(host);
+    let replacement = Replacement::Undo { restored, host: host.clone(), api_mark: api_mark.into() };
+    Halt { host, parts, replacement }
 }

@@ -10,7 +10,8 @@ use crate::{backups::PublicKey, engine::Risk, inspect::backup::Limits, procedure
 #[derive(Debug, Args)]
 pub struct BackupArgs {
     /// Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO
-    pub file: PathBuf,
+    #[arg(required_unless_present = "verify")]
+    pub file: Option<PathBuf>,
     /// Directory for the backup, instead of ~/.local/share/banister/CLUSTER
     #[arg(long, value_name = "DIR")]
     pub to: Option<PathBuf>,
@@ -24,6 +25,12 @@ pub struct BackupArgs {
     /// Encrypt to this public key of age; repeat it for further keys
     #[arg(long, value_name = "KEY")]
     pub encrypt_to: Vec<String>,
+    /// Test an existing backup instead of taking one; name the cluster to include a trial restore
+    #[arg(long, value_name = "BACKUP", conflicts_with_all = ["to", "keep", "encrypt_to", "accept_new_history"])]
+    pub verify: Option<PathBuf>,
+    /// File with the age key of an encrypted backup
+    #[arg(long, value_name = "FILE", requires = "verify")]
+    pub identity: Option<PathBuf>,
     #[command(flatten)]
     no_tui: NoTui,
     /// Take over an expired cluster lock without asking (with --no-tui)
@@ -35,7 +42,11 @@ impl BackupArgs {
     /// A backup interrupts nothing, so cron needs no flag for it.
     pub(in crate::app) fn no_tui(&self) -> NoTui {
         let has_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
-        NoTui { plain: self.no_tui.plain || !has_terminal, auto_approve: Some(Risk::Reversible), ..self.no_tui }
+        NoTui {
+            plain: self.no_tui.plain || !has_terminal || self.verify.is_some(),
+            auto_approve: Some(Risk::Reversible),
+            ..self.no_tui
+        }
     }
 
     pub(in crate::app) fn procedure(&self) -> Result<BackUp, String> {

@@ -6,7 +6,7 @@ use clap::Args;
 
 use super::args::{NO_SCREEN, RunArgs, phases};
 use crate::{
-    inspect::restore::{Overwrite, Request},
+    inspect::restore::{Flaw, Overwrite, Request},
     procedures::{Restore, Task},
 };
 
@@ -27,6 +27,9 @@ pub struct RestoreArgs {
     /// Restore even if etcd has quorum, or if most members have their data
     #[arg(long)]
     pub overwrite_etcd: bool,
+    /// Restore the data even though it has this flaw
+    #[arg(long, value_name = "FLAW", value_delimiter = ',')]
+    pub accept: Vec<Flaw>,
     #[command(flatten)]
     pub run: RunArgs,
     /// Take over an expired cluster lock without asking (with --no-tui)
@@ -41,7 +44,12 @@ impl RestoreArgs {
             (false, true) => Overwrite::Never,
             (false, false) => Overwrite::IfAsked,
         };
-        let request = Request { snapshot: self.snapshot.clone(), identity: self.identity.clone(), overwrite };
+        let request = Request {
+            snapshot: self.snapshot.clone(),
+            identity: self.identity.clone(),
+            overwrite,
+            accept: self.accept.clone(),
+        };
         Task { goal: Restore(request).into(), stop_after: self.run.stop_after }
     }
 }

@@ -1,10 +1,10 @@
 //! `banister backup`.
 
-use super::{dispatch::run_steps, no_tui::Console};
+use super::{dispatch::run_steps, no_tui::Console, verify_backup};
 use crate::{
     app::{
         cli::{BackupArgs, OnFailure},
-        exit::Code,
+        exit::{BAD_INPUT, Code},
         options::Extras,
         session::Hosts,
     },
@@ -14,9 +14,17 @@ use crate::{
 };
 
 pub async fn run(hosts: &Hosts, args: &BackupArgs, theme: Theme, console: &Console) -> Code {
+    if let Some(path) = &args.verify {
+        return verify_backup::run(Some(hosts), path, args, console).await;
+    }
     let task = Task::whole(args.procedure().map_err(|why| console.bad_input(why))?);
     let flags = args.no_tui().flags(OnFailure::Undo, args.take_over_lock);
     run_steps(hosts, task, flags, Extras { theme, ..Extras::default() }, console).await
+}
+
+/// The command without a cluster, which the parser accepts only with `--verify`.
+pub async fn verify_file(args: &BackupArgs, console: &Console) -> Code {
+    verify_backup::run(None, args.verify.as_ref().ok_or(BAD_INPUT)?, args, console).await
 }
 
 pub async fn simulate(scenario: &Scenario, args: &BackupArgs, theme: Theme, console: &Console) -> Code {

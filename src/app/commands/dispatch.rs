@@ -60,13 +60,14 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
         Command::Practice(args) => return practice::run(args, theme, console).await,
         Command::Replay(args) => return replay::run(args).await,
         Command::Approve(args) => return approve::run(args),
+        Command::Backup(args @ BackupArgs { file: None, .. }) => return backup::verify_file(args, console).await,
         Command::Defrag(args) => &args.file,
         Command::Restore(args) => &args.file,
         Command::Apply(ApplyArgs { file, .. })
         | Command::Undo(UndoArgs { file, .. })
         | Command::Renew(RenewArgs { file, .. })
         | Command::Report(ReportArgs { file, .. })
-        | Command::Backup(BackupArgs { file, .. })
+        | Command::Backup(BackupArgs { file: Some(file), .. })
         | Command::Plan(PlanArgs { file, .. }) => file,
         Command::Check(args) => args.source(),
     };

@@ -9,3 +9,4 @@ mod plan;
 pub mod practice;
 mod replay;
 pub mod report;
+mod verify_backup;

@@ -6,7 +6,7 @@ use super::Review;
 use crate::{
     cluster::HostName,
     guard::{GuardError, Impact, Replacement, Rule},
-    inspect::{WrongStorage, read_running},
+    inspect::{WrongStorage, read_running, restore::Record},
     remote::{FileKind, op::Effect, script::processes::Program, timeout},
 };
 
@@ -14,11 +14,16 @@ use crate::{
 const STILL_SILENT: Duration = Duration::from_millis(500);
 
 impl Review<'_> {
-    /// Refuses the undo of a restore after the first start of an apiserver.
+    /// Refuses the undo of a restore once an apiserver has been ready on the restored data.
     pub(super) async fn check_replacement(&mut self, replacement: &Replacement) -> Result<(), GuardError> {
         let Replacement::Undo { restored, host, api_mark } = replacement else { return Ok(()) };
         let has_mark = self.remote.on(host).stat(api_mark).await?.kind != FileKind::Absent;
-        if has_mark || (self.stored_cluster(host).await? == Some(*restored) && self.find_apiserver().await?.is_some()) {
+        let was_never_ready =
+            self.remote.on(host).stat(&Record::unready_mark(api_mark)).await?.kind != FileKind::Absent;
+        let runs = self.stored_cluster(host).await? == Some(*restored) && self.find_apiserver().await?.is_some();
+        // It can have become ready after banister stopped waiting.
+        let is_in_use = if was_never_ready { runs && self.has_ready_apiserver().await } else { has_mark || runs };
+        if is_in_use {
             self.refuse(Rule::NothingDestroyed.broken(
                 Some(host),
                 trs!("the API has started on the restored data, so an undo would lose its writes"),
@@ -26,6 +31,15 @@ impl Review<'_> {
             ));
         }
         Ok(())
+    }
+
+    async fn has_ready_apiserver(&self) -> bool {
+        for master in self.site.masters() {
+            if self.site.is_ready(master).await.is_ok() {
+                return true;
+            }
+        }
+        false
     }
 
     /// Judges an effect that harms the etcd on a host. Returns `false` if the plan does not replace that etcd.

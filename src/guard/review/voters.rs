@@ -237,6 +237,11 @@ impl Review<'_> {
         if !self.terms.is_undo || self.judged.stopped.contains(host) || self.judged.leaving.contains(host) {
             return Ok(());
         }
+        // The undo of a restore has its own rule, which refuses it if the apiserver is ready.
+        let undoes_restore = |impact: &Impact| matches!(impact, Impact::ReplacesEtcd(crate::guard::Replacement::Undo { host: first, .. }) if first == host);
+        if matches!(effect, Effect::Moves(_)) && self.terms.impacts.iter().any(undoes_restore) {
+            return Ok(());
+        }
         let is_of_balancer = |path: &Path| {
             let reloads = Effect::Restarts(Service::Balancer(path.to_owned()));
             self.terms.impacts.contains(&Impact::OnHost(host.clone(), reloads))

@@ -33,6 +33,8 @@ codes! {
     RestoreNoSource = "restore.no-source",
     RestoreAmbiguous = "restore.ambiguous",
     RestoreNotSearched = "restore.not-searched",
+    RestoreKeys = "restore.keys",
+    RestoreCorrupt = "restore.corrupt",
     RestoreNoMaster = "restore.no-master",
     RestoreRebuild = "restore.rebuild",
     RestoreNotOff = "restore.not-off",

@@ -1,7 +1,10 @@
 //! Reads etcd's database, a file of bbolt, page by page. So a few reads tell what a file of any size has, no tool has to run on
 //! its host, and nothing can change it: old versions of etcdctl write to the file whose status they print.
 
-use std::{collections::BTreeMap, ops::Range};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 use super::file::File;
 
@@ -17,6 +20,8 @@ const AHEAD: usize = 32;
 /// Limits in bytes: of one read, and of one walk. The second one also ends a loop of pages.
 const LARGEST_READ: u64 = 16 << 20;
 const LONGEST_WALK: usize = 16 << 20;
+/// Bytes that a scan reads with one command.
+const SCANNED_AT_ONCE: u64 = 8 << 20;
 
 pub(super) struct Database {
     file: File,
@@ -146,13 +151,58 @@ impl Database {
 
     /// Visits the entries of a bucket until `visit` returns `false`. Returns `false` if [`LONGEST_WALK`] has ended it before.
     pub async fn walk(&mut self, bucket: &str, order: Order, visit: impl FnMut(Entry) -> bool) -> Result<bool, String> {
-        let Some(bucket) = self.buckets.iter().find(|entry| entry.key == bucket.as_bytes()) else { return Ok(true) };
+        self.walk_from(self.root_of(bucket)?, order, visit).await
+    }
+
+    /// Visits all entries of a bucket of any size, in no particular order. It reads the file in large pieces.
+    pub async fn scan(&mut self, bucket: &str, mut visit: impl FnMut(Entry)) -> Result<(), String> {
+        let mut take = |node, below: &mut Vec<u64>| match node {
+            Node::Leaf(entries) => entries.into_iter().for_each(&mut visit),
+            Node::Branch(pages) => below.extend(pages),
+        };
+        let mut level = Vec::new();
+        take(self.root_of(bucket)?, &mut level);
+        let mut seen = BTreeSet::new();
+        let pages_at_once = SCANNED_AT_ONCE / self.meta.page_size;
+        while !level.is_empty() {
+            let mut ids = std::mem::take(&mut level);
+            if !ids.iter().all(|id| *id < self.meta.pages && seen.insert(*id)) {
+                return Err(damaged());
+            }
+            ids.sort_unstable();
+            for near in ids.chunk_by(|one, next| one / pages_at_once == next / pages_at_once) {
+                for node in self.read_nodes(near).await? {
+                    take(node, &mut level);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads sorted pages in one piece, including the pages between them.
+    async fn read_nodes(&mut self, ids: &[u64]) -> Result<Vec<Node>, String> {
+        let (Some(first), Some(last)) = (ids.first(), ids.last()) else { return Ok(Vec::new()) };
+        let size = self.meta.page_size;
+        let mut bytes = self.file.read(std::iter::once(first * size..last * size).collect()).await?;
+        bytes.append(&mut self.read_pages(&[*last]).await?.remove(last).ok_or_else(damaged)?);
+        let node = |id: &u64| {
+            let page = bytes.get(usize::try_from((id - first) * size).ok()?..)?;
+            Node::parse(page, id * size).filter(|_| number(page, 0, 8) == Some(*id))
+        };
+        ids.iter().map(node).collect::<Option<_>>().ok_or_else(damaged)
+    }
+
+    /// A missing bucket counts as empty.
+    fn root_of(&self, bucket: &str) -> Result<Node, String> {
+        let Some(bucket) = self.buckets.iter().find(|entry| entry.key == bucket.as_bytes()) else {
+            return Ok(Node::Leaf(Vec::new()));
+        };
         // A small bucket has its page inside.
         let root = match number(&bucket.value, 0, 8) {
             Some(0) => bucket.value.get(HEADER..).and_then(|page| Node::parse(page, bucket.offset + HEADER as u64)),
             page => page.map(|page| Node::Branch(vec![page])),
         };
-        self.walk_from(root.ok_or_else(damaged)?, order, visit).await
+        root.ok_or_else(damaged)
     }
 
     async fn walk_from(

@@ -102,7 +102,8 @@ pub(super) struct Write<'a> {
     pub key: &'a [u8],
     /// 0 for a deletion.
     pub created: i64,
-    value: &'a [u8],
+    pub value: &'a [u8],
+    pub has_lease: bool,
 }
 
 impl<'a> Write<'a> {
@@ -112,6 +113,7 @@ impl<'a> Write<'a> {
             key: protobuf::bytes(&entry.value, 1).unwrap_or_default(),
             created: protobuf::number(&entry.value, 2).unwrap_or(0).cast_signed(),
             value: protobuf::bytes(&entry.value, 5).unwrap_or_default(),
+            has_lease: protobuf::number(&entry.value, 6).is_some_and(|lease| lease != 0),
         }
     }
 }
@@ -137,8 +139,7 @@ fn keys_of_certificates(value: &[u8]) -> Vec<String> {
 
 /// Reads the revision of the database in a data directory.
 pub async fn read_revision(remote: &Reader, host: &HostName, data: &Path) -> Result<Revision, String> {
-    let file = File::OnHost { remote: remote.clone(), host: host.clone(), path: data.join("member/snap/db") };
-    Database::open(file).await?.revision().await
+    Database::in_directory(remote, host, data).await?.revision().await
 }
 
 impl Database {

@@ -36,6 +36,8 @@ pub struct Request {
     /// File with the key of an encrypted backup.
     pub identity: Option<PathBuf>,
     pub overwrite: Overwrite,
+    /// The values of `--accept`.
+    pub accept: Vec<super::Flaw>,
 }
 
 /// Whether a restore may replace an etcd that has quorum, or could get it.
@@ -73,11 +75,12 @@ pub async fn examine(
         let backups = &request.backup_search(&checked, local_dir).with_ca(ca);
         let search =
             Search { checked: &checked, remote, etcd, survivors: &survivors, request, local_dir, backups, now };
-        let recovery = match search.continued()? {
+        let mut recovery = match search.continued()? {
             Some(last) => search.resume(&file, last, &mut findings)?,
             None => search.begin(&file, ca, name, &mut findings).await?,
         };
         findings.extend(limits::check(&checked, remote, &recovery).await.map_err(|e| texts::unread(&e))?);
+        recovery.adjustments = search.check_usable(&recovery, &mut findings).await?;
         Ok::<_, Finding>(recovery)
     };
     match Box::pin(decide).await {
@@ -262,6 +265,7 @@ impl Search<'_> {
             lost: Vec::new(),
             empty,
             chosen: None,
+            adjustments: super::Adjustments::default(),
             ends_quorum: false,
             endpoint_on: self.endpoint_on(),
             began: self.now,

@@ -169,21 +169,26 @@ async fn check_host(
         );
     }
     let written = recovery.chosen.as_ref().and_then(|chosen| chosen.source.contents.as_ref().ok()?.version);
-    let installed = seen.and_then(|seen| Version::parse(seen.etcd.as_ref()?.version.as_ref()?));
-    if let Some((written, installed)) = written.zip(installed)
-        && !(written.1..=written.1.saturating_add(1)).contains(&installed.1)
-    {
-        block(
-            tr!(
-                "the data is of etcd {major}.{minor}, but this host has {installed}",
-                major = written.0,
-                minor = written.1,
-                installed
-            ),
-            trs!("Install that version of etcd, or choose another source with --snapshot."),
-        );
-    }
+    findings.extend(check_version(&checked.observed, host, written));
     Ok(findings)
+}
+
+/// Blocks if the etcd of a host cannot use the data of the version that has `written` it.
+pub fn check_version(
+    observed: &crate::inspect::Observed,
+    host: &crate::cluster::HostName,
+    written: Option<Version>,
+) -> Option<Finding> {
+    let Version(major, minor, _) = written?;
+    let installed = Version::parse(observed.host(host)?.etcd.as_ref()?.version.as_ref()?)?;
+    (!(minor..=minor.saturating_add(1)).contains(&installed.1)).then(|| {
+        Finding::block(
+            Some(host),
+            tr!("the data is of etcd {major}.{minor}, but this host has {installed}", major, minor, installed),
+            trs!("The restore would stop halfway."),
+            trs!("Install that version of etcd, or choose another source with --snapshot."),
+        )
+    })
 }
 
 /// The old data stays on each master. The first one also needs the snapshot, and a copy of a data directory to make it from.

@@ -58,6 +58,11 @@ impl Record {
     pub fn api_mark(dir: &Path) -> PathBuf {
         dir.join("api-started")
     }
+
+    /// A directory beside the [`Self::api_mark`] that exists until the first apiserver has become ready. It allows an undo.
+    pub fn unready_mark(api_mark: &Path) -> PathBuf {
+        api_mark.with_file_name("api-not-ready")
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

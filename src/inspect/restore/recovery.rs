@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use super::{Departed, Lost, Record, Source, Survivor};
+use super::{Adjustments, Departed, Lost, Record, Source, Survivor};
 use crate::{
     cluster::{BackupName, HostName, Node},
     remote::script::processes::Program,
@@ -20,6 +20,7 @@ pub struct Recovery {
     pub empty: Vec<HostName>,
     /// `None` if the restored data is in place.
     pub chosen: Option<Chosen>,
+    pub adjustments: Adjustments,
     /// Whether an etcd that it stops may have quorum.
     pub ends_quorum: bool,
     /// The master without which the kubelets cannot reach the API.
@@ -54,6 +55,11 @@ impl Recovery {
 
     pub fn has_left(&self, address: IpAddr) -> bool {
         self.departed().any(|old| old.address == Some(address))
+    }
+
+    /// The smallest quota of the members, in bytes.
+    pub fn quota(&self) -> Option<u64> {
+        self.survivors.iter().filter_map(|one| crate::inspect::database::quota_of(&one.etcd.flags)).min()
     }
 
     /// `false` for masters that have only etcd so far.

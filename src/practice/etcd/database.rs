@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::{
     bolt::{self, Bucket, Buckets},
-    model::{Cluster, Member},
+    model::{Alarm, Cluster, Member},
     store::Store,
 };
 use crate::{
@@ -17,6 +17,8 @@ use crate::{
     },
 };
 
+pub use crate::remote::etcd::protobuf::{bytes_field, number_field};
+
 const COMPACTION: &[u8] = b"finishedCompactRev";
 const VERSION: &[u8] = b"clusterVersion";
 
@@ -25,6 +27,7 @@ pub struct Database {
     pub store: Store,
     pub members: Vec<Member>,
     pub version: Option<Version>,
+    pub alarms: Vec<Alarm>,
     /// In seconds since the epoch.
     pub changed: i64,
 }
@@ -36,29 +39,10 @@ impl Cluster {
             store: self.store.clone(),
             members: self.members.values().cloned().collect(),
             version: self.version,
+            alarms: self.alarms.iter().copied().collect(),
             changed: epoch_ms() / 1000,
         })
     }
-}
-
-fn varint(key: u8, mut number: u64) -> Vec<u8> {
-    let mut bytes = vec![key];
-    while number >= 0x80 {
-        bytes.push(number.to_le_bytes()[0] | 0x80);
-        number >>= 7;
-    }
-    bytes.push(number.to_le_bytes()[0]);
-    bytes
-}
-
-/// A number in a protobuf message.
-pub fn number_field(field: u8, number: i64) -> Vec<u8> {
-    varint(field << 3, number.cast_unsigned())
-}
-
-/// A text or a message in a protobuf message.
-pub fn bytes_field(field: u8, bytes: &[u8]) -> Vec<u8> {
-    [&varint(field << 3 | 2, bytes.len() as u64), bytes].concat()
 }
 
 /// `sub` counts the writes of one revision.
@@ -99,7 +83,11 @@ impl Database {
         let compaction = (self.store.compacted > 0).then(|| (COMPACTION.into(), revision_key(self.store.compacted, 0)));
         let version =
             self.version.map(|Version(major, minor, _)| (VERSION.into(), format!("{major}.{minor}.0").into()));
+        let alarm = |(member, kind): &Alarm| {
+            ([number_field(1, member.cast_signed()), number_field(2, (*kind).into())].concat(), Vec::new())
+        };
         bolt::write(&Buckets::from([
+            ("alarm".into(), self.alarms.iter().map(alarm).collect()),
             ("cluster".into(), Bucket::from_iter(version)),
             ("key".into(), writes(&self.store)),
             ("members".into(), self.members.iter().map(member).collect()),
@@ -137,7 +125,9 @@ impl Database {
         }
         let members = buckets.get("members")?.values().map(|value| serde_json::from_slice(value).ok());
         let version = buckets.get("cluster")?.get(VERSION).and_then(|text| Version::parse(str::from_utf8(text).ok()?));
-        Some(Self { store, members: members.collect::<Option<_>>()?, version, changed: epoch_ms() / 1000 })
+        let alarm = |key: &Vec<u8>| Some((protobuf::number(key, 1)?, protobuf::number(key, 2)?.try_into().ok()?));
+        let alarms = buckets.get("alarm").into_iter().flat_map(Bucket::keys).filter_map(alarm).collect();
+        Some(Self { store, members: members.collect::<Option<_>>()?, version, alarms, changed: epoch_ms() / 1000 })
     }
 }
 

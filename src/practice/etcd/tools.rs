@@ -25,7 +25,6 @@ use crate::{
         Do, SecretBytes, Target,
         etcd::Version,
         op::{EtcdctlAccess, Owner},
-        script::etcd_version,
         tls::{ClientIdentity, Roots, TlsClient},
     },
 };
@@ -41,10 +40,6 @@ const BAD_ARGUMENTS: u32 = 128;
 
 /// Size of the checksum at the end of a snapshot, in bytes.
 const SUM: usize = 32;
-
-/// Exit status of etcdctl for invalid input, and for an I/O error.
-const INVALID_INPUT: u32 = 3;
-const IO: u32 = 6;
 
 /// Output of `etcd --version` for a simulated program.
 pub fn version_of(binary: &[u8]) -> Option<String> {
@@ -134,22 +129,23 @@ fn check_tool(host: &Host, bin: &Path) -> Result<(), Done> {
 /// `snapshot status -w json`.
 pub fn snapshot_status(host: &Host, bin: &Path, path: &Path) -> Result<Done, Done> {
     check_tool(host, bin)?;
-    status(host, bin, path, false).map(Done::out)
+    status(&host.files, path, false).map(Done::out)
 }
 
 /// Status of a database. If `summed` is set, the errors are those of a restore, which also needs a correct SHA-256.
-fn status(host: &Host, bin: &Path, path: &Path, summed: bool) -> Result<String, Done> {
-    // A restore with etcdctl 3.3 has an exit status for each kind of error. Later versions always use 1.
-    let version = etcd_version::parse(&host.files.text(bin.join("etcdctl")).unwrap_or_default());
-    let has_codes = summed && version.is_some_and(|v| !v.has_learners());
-    let failed = |status, why: String| Done::failed(if has_codes { status } else { 1 }, format!("Error: {why}\n"));
+pub(in crate::practice) fn status(
+    files: &crate::practice::files::Files,
+    path: &Path,
+    summed: bool,
+) -> Result<String, Done> {
+    let failed = |why: String| Done::failed(1, format!("Error: {why}\n"));
     let verb = if summed { "open" } else { "stat" };
-    let missing = |_| failed(INVALID_INPUT, format!("{verb} {}: no such file or directory", path.display()));
-    let bytes = host.files.read(path).map_err(missing)?;
+    let missing = |_| failed(format!("{verb} {}: no such file or directory", path.display()));
+    let bytes = files.read(path).map_err(missing)?;
     if summed && bytes.len() < SUM {
-        return Err(failed(IO, format!("seek {}: invalid argument", path.display())));
+        return Err(failed(format!("seek {}: invalid argument", path.display())));
     }
-    database::status(&bytes, summed).map_err(|why| failed(INVALID_INPUT, why))
+    database::status(&bytes, summed).map_err(failed)
 }
 
 /// Tests a restore into a temporary directory, and returns the status of the restored database.
@@ -166,9 +162,18 @@ pub fn snapshot_trial(host: &Host, bin: &Path, path: &Path, scratch: &Path) -> R
         let db = scratch.join("member/snap/db");
         return Err(Done::failed(1, format!("Error: write {}: no space left on device\n", db.display())));
     }
-    let json = status(host, bin, path, true)?;
-    let stderr = format!("restored {} into {}\n", path.display(), scratch.display());
+    let json = status(&host.files, path, true).map_err(|failure| cannot_restore(path, &failure.stderr))?;
+    let stderr = "etcd starts on the restored data\n".into();
     Ok(Done { stdout: json.into(), stderr, ..Done::default() })
+}
+
+/// How the scripts report the error of a tool that restores a snapshot.
+pub(in crate::practice) fn cannot_restore(snapshot: &Path, error: &str) -> Done {
+    let path = snapshot.display();
+    if error.contains("expected sha256") {
+        return Done::failed(1, format!("{path} is damaged: its checksum is wrong; use a different snapshot\n"));
+    }
+    Done::failed(1, format!("cannot restore {path}: {error}"))
 }
 
 /// Removes the temporary etcd, its directory and its cluster on drop.

@@ -127,7 +127,10 @@ fn try_answer(world: &mut World, host: &HostName, pid: u32, asked: &Asked<'_>) -
         "/healthz" | "/livez" | "/readyz" => {
             let mut checks = vec![("etcd", etcd.is_some())];
             if path == "/readyz" {
-                checks.push(("informer-sync", !world.kube.unready.contains(host)));
+                // After a restore, each apiserver has to fill its caches with all Secrets.
+                let restored = etcd.and_then(|id| world.kube.stores.get(&id)).filter(|store| store.restored.is_some());
+                let reads_all = restored.is_none_or(|store| api.providers.reads_all(store));
+                checks.push(("informer-sync", reads_all && !world.kube.unready.contains(host)));
             }
             return Ok(health(path, &checks, asked.query.contains("verbose")));
         }
@@ -167,11 +170,11 @@ fn try_answer(world: &mut World, host: &HostName, pid: u32, asked: &Asked<'_>) -
         }
         return token(api, namespace, account, asked, now);
     }
-    let sealing = api.sealing.clone();
+    let providers = api.providers.clone();
     if let Some(reply) = super::reach::answer(world, host, &parts) {
         return Ok(reply);
     }
-    Request { world, etcd, asked, now, sealing }.answer(&parts)
+    Request { world, etcd, asked, now, providers }.answer(&parts)
 }
 
 /// `checks` has the name of each check that can fail, and whether it passes.

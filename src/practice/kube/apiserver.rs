@@ -10,12 +10,11 @@ use std::{
 use bytes::Bytes;
 use rustls::{ServerConfig, server::danger::ClientCertVerifier};
 
-use super::{server, tokens::Verifier};
+use super::{encryption::Providers, server, tokens::Verifier};
 use crate::{
     cluster::HostName,
     formats::flags::flag,
     practice::{etcd::links::wrong_name, files::Files, host::Power, memo::is_signed_by, tls, world::World},
-    remote::op::sha256_hex,
 };
 
 /// Interval at which an apiserver reads its serving certificate again (since Kubernetes 1.17).
@@ -38,8 +37,7 @@ pub struct Apiserver {
     /// Key that signs service account tokens.
     pub sa_signer: Option<Bytes>,
     pub issuer: String,
-    /// ID of the encryption config for Secrets; empty without encryption.
-    pub sealing: String,
+    pub providers: Providers,
     /// Whether it has reached etcd and listens.
     pub up: bool,
     /// Endpoints in `--etcd-servers`.
@@ -51,11 +49,6 @@ pub struct Apiserver {
     read: (Bytes, Bytes),
     /// Simulated time at which it reads them again.
     pub(super) reads: Duration,
-}
-
-/// ID of an encryption config. Configs with the same content have the same ID.
-pub fn sealing(config: Option<&[u8]>) -> String {
-    config.map(|c| sha256_hex(c)[..16].to_owned()).unwrap_or_default()
 }
 
 /// Reads the file that a flag names; `None` without the flag.
@@ -93,7 +86,7 @@ impl Apiserver {
             sa_key: sa_key.and_then(|pem| Verifier::from_pem(&pem)),
             sa_signer: optional("service-account-signing-key-file")?,
             issuer: flag(args, "service-account-issuer").unwrap_or_default().to_owned(),
-            sealing: sealing(encryption.as_deref()),
+            providers: Providers::of(encryption.as_deref()),
             etcd: servers.filter_map(|s| s.trim().trim_end_matches('/').split_once("://")?.1.parse().ok()).collect(),
             etcd_ca: file("etcd-cafile")?,
             etcd_cert,

@@ -239,7 +239,7 @@ impl<'a> Builder<'a> {
         let apiserver =
             world.kube.processes.iter().find(|process| process.host == master.name && process.is_apiserver());
         let config = apiserver.and_then(|process| flag(&process.args, "encryption-provider-config"));
-        let sealing = super::apiserver::sealing(config.map(text).as_deref().map(str::as_bytes));
+        let providers = super::encryption::Providers::of(config.map(text).as_deref().map(str::as_bytes));
         let texts = [self.template.fill(&self.layout.objects, master), text(CALICO)];
         let store = world.kube.stores.entry(etcd).or_default();
         for document in texts.iter().flat_map(|text| serde_yaml::Deserializer::from_str(text)) {
@@ -252,7 +252,7 @@ impl<'a> Builder<'a> {
                 _ => continue,
             };
             let list = list.replace("kube-system", value["metadata"]["namespace"].as_str().unwrap_or("default"));
-            store.create(&list, value, epoch_ms() / 1000 - MADE, &sealing);
+            store.create(&list, value, epoch_ms() / 1000 - MADE, providers.first());
         }
     }
 }

@@ -8,6 +8,7 @@ pub mod apiserver;
 pub mod calico;
 mod complaints;
 pub mod docker;
+pub mod encryption;
 pub mod endpoint;
 mod external;
 pub mod kubeadm;

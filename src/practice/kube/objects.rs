@@ -54,7 +54,7 @@ pub struct Store {
 pub struct Object {
     /// Object as in the API.
     pub value: Value,
-    /// ID of the config that encrypted this Secret.
+    /// The [provider](super::encryption::Providers) that wrote it. It matters only for a Secret.
     pub sealed: String,
 }
 

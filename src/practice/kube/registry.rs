@@ -3,7 +3,10 @@
 use etcd_client::proto::{PbDeleteRequest, PbPutRequest};
 use serde::{Deserialize, Serialize};
 
-use super::objects::{NodeObject, Object, Store, uid};
+use super::{
+    encryption,
+    objects::{NodeObject, Object, Store, uid},
+};
 use crate::practice::{
     clock::epoch_ms,
     etcd::{
@@ -22,6 +25,16 @@ const WITH_CA: &str = "/registry/configmaps/kube-system/extension-apiserver-auth
 enum Stored {
     Node(NodeObject),
     Other { path: String, object: Object },
+}
+
+impl Stored {
+    fn encode(&self) -> Vec<u8> {
+        let header = match self {
+            Self::Other { path, object } if encryption::is_secret(path) => encryption::header(&object.sealed),
+            _ => None,
+        };
+        [header.unwrap_or_default(), serde_json::to_vec(self).unwrap_or_default()].concat()
+    }
 }
 
 /// The key for a path in the API.
@@ -49,7 +62,7 @@ pub(in crate::practice) fn save(world: &mut World) {
                 None => objects.objects.get(&path).cloned().map(|object| Stored::Other { path, object }),
             };
             match stored {
-                Some(stored) => put(keys, &key, serde_json::to_vec(&stored).unwrap_or_default()),
+                Some(stored) => put(keys, &key, stored.encode()),
                 None => drop(keys.delete(&PbDeleteRequest { key: key.into(), ..PbDeleteRequest::default() })),
             }
         }
@@ -73,7 +86,7 @@ pub(in crate::practice) fn load(world: &mut World, etcd: u64) {
     let mut objects =
         Store { version: keys.revision.unsigned_abs(), restored: Some(epoch_ms() / 1000), ..Store::default() };
     let latest = world.kube.stores.values().max_by_key(|store| store.version);
-    for stored in keys.all().filter_map(|kv| serde_json::from_slice(&kv.value).ok()) {
+    for stored in keys.all().filter_map(|kv| serde_json::from_slice(encryption::without_header(&kv.value)).ok()) {
         match stored {
             Stored::Node(mut node) => {
                 node.silent_since = (!world.kube.kubelets.contains_key(&node.host)).then(|| world.clock.now());

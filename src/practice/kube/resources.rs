@@ -18,8 +18,7 @@ pub(super) struct Request<'a> {
     pub asked: &'a Asked<'a>,
     /// Time on the host, in seconds since the epoch.
     pub now: i64,
-    /// ID of the apiserver's encryption config.
-    pub sealing: String,
+    pub providers: super::encryption::Providers,
 }
 
 impl Request<'_> {
@@ -215,7 +214,7 @@ impl Request<'_> {
     fn read(&self, kind: &str, path: &str) -> Result<Option<Value>, Reply> {
         let store = self.world.kube.stores.get(&self.etcd);
         let Some(object) = store.and_then(|s| s.objects.get(path)) else { return Ok(None) };
-        if kind == "secrets" && !object.sealed.is_empty() && object.sealed != self.sealing {
+        if kind == "secrets" && !self.providers.reads(&object.sealed) {
             let key = path.replace("/api/v1/namespaces/", "").replace("/secrets/", "/");
             let message = format!(
                 "Internal error occurred: unable to transform key \"/registry/secrets/{key}\": no matching key was found for the provided AES transformer"
@@ -233,7 +232,7 @@ impl Request<'_> {
             return Err(Reply::no(422, "Invalid", format!("{} \"\" {why}", singular(kind))));
         }
         let store = self.world.kube.stores.entry(self.etcd).or_default();
-        match store.create(path, value, self.now, &self.sealing) {
+        match store.create(path, value, self.now, self.providers.first()) {
             Some(made) => Ok(Reply::of(201, &made)),
             None => Err(Reply::no(409, "AlreadyExists", format!("{kind} \"{name}\" already exists"))),
         }
@@ -289,7 +288,7 @@ impl Request<'_> {
                     self.store().outdate_agents();
                 }
                 let store = self.world.kube.stores.entry(self.etcd).or_default();
-                Ok(Reply::ok(&store.put(path, value, self.now, &self.sealing)))
+                Ok(Reply::ok(&store.put(path, value, self.now, self.providers.first())))
             }
             _ => Err(Reply::not_allowed()),
         }

@@ -27,20 +27,33 @@ use crate::{
     },
 };
 
+/// etcd's number for the alarm about members whose data differs.
+const CORRUPT: i32 = 2;
+
 pub fn run(world: &mut World, name: &HostName, op: &RestoreOp) -> Result<(), Done> {
     let Some(files) = world.hosts.get_mut(name).map(|host| &mut host.files) else { return Ok(()) };
     match op {
         RestoreOp::CopyTools { image, bin, .. } => copy_tools(files, image, bin).map_err(cannot_write(bin))?,
         RestoreOp::SnapshotOfData { member, path, .. } => snapshot_of_data(world, name, member, path)?,
-        RestoreOp::Stage { bin, snapshot, data, member, count } => {
+        RestoreOp::Stage { bin, snapshot, data, member, count, clears_corrupt, .. } => {
             check_depth(&[&staged(data)])?;
             files.remove(&staged(data)).map_err(cannot_write(data))?;
-            let database = restored(files, bin, snapshot, member)?;
-            if let Err(why) = stage(files, data, &database, &member.owner, count) {
+            files.remove(count).map_err(cannot_write(count))?;
+            let mut database = restored(files, bin, snapshot, member)?;
+            if std::mem::take(&mut database.alarms).iter().any(|(_, kind)| *kind == CORRUPT) && !clears_corrupt {
+                return Err(Done::failed(1, "this data has a CORRUPT alarm\n"));
+            }
+            if let Err(why) = stage(files, data, &database, &member.owner) {
                 // The trap in the shell script does this.
                 let _ = files.remove(&staged(data));
                 return Err(cannot_write(&staged(data))(why));
             }
+        }
+        RestoreOp::TestStaged { data, count, .. } => {
+            let database = Database::parse(&files.read(&staged(data).join(disk::DATABASE)).unwrap_or_default());
+            let database = database.ok_or_else(|| Done::failed(1, "etcd does not start on this data\n"))?;
+            write(files, count, format!("{}\n", database.store.all().count()).into(), 0o600)
+                .map_err(cannot_write(count))?;
         }
         RestoreOp::WriteRevision { data, offset, revision } => {
             write_revision(files, &staged(data).join(disk::DATABASE), *offset, *revision)
@@ -100,27 +113,28 @@ fn snapshot_of_data(world: &mut World, name: &HostName, member: &Path, path: &Pa
 
 /// The data of a snapshot, with one member, and compacted.
 fn restored(files: &Files, bin: &Path, snapshot: &Path, first: &FirstMember) -> Result<Database, Done> {
-    let damaged = |why: &str| {
-        Done::failed(1, format!("{} is damaged{why}; choose another one with --snapshot\n", snapshot.display()))
-    };
+    let failed = |tool: Done| tools::cannot_restore(snapshot, &tool.stderr);
     let bytes = files.read(snapshot).unwrap_or_default();
     let version = files.text(bin.join("etcd")).and_then(|text| etcd_version::parse(&text));
-    let (mut database, version) = Database::parse(&bytes).zip(version).ok_or_else(|| damaged(""))?;
-    database::status(&bytes, true).map_err(|_| damaged(": its checksum is wrong"))?;
+    let version = version.ok_or_else(|| Done::failed(1, format!("cannot run {}\n", bin.join("etcd").display())))?;
     let can_raise = version >= Version(3, 5, 10) || (Version(3, 4, 27)..Version(3, 5, 0)).contains(&version);
+    if can_raise {
+        tools::status(files, snapshot, false).map_err(failed)?;
+    }
+    tools::status(files, snapshot, true).map_err(failed)?;
+    let mut database = Database::parse(&bytes).unwrap_or_default();
     database.store.compacted = if can_raise { first.revision } else { database.store.revision };
     database.members = vec![Member::new(first.peer_urls.clone(), &first.token, None)];
     Ok(database)
 }
 
-fn stage(files: &mut Files, data: &Path, database: &Database, owner: &Owner, count: &Path) -> Result<(), Errno> {
+fn stage(files: &mut Files, data: &Path, database: &Database, owner: &Owner) -> Result<(), Errno> {
     if !files.is_dir(data) {
         files.make_dirs(data, 0o700)?;
         files.set(data, 0o700, owner)?;
     }
     let member = database.members[0].id;
-    disk::create(files, &staged(data), StoredMember { cluster: cluster_id([member]), member }, Some(database), owner)?;
-    write(files, count, format!("{}\n", database.store.all().count()).into(), 0o600)
+    disk::create(files, &staged(data), StoredMember { cluster: cluster_id([member]), member }, Some(database), owner)
 }
 
 fn write_revision(files: &mut Files, path: &Path, offset: u64, revision: i64) -> Option<()> {

@@ -16,6 +16,7 @@ mod tests;
 mod usage;
 mod version;
 pub mod wal;
+pub mod wal_end;
 
 pub use alone::OwnStatus;
 pub use client::{EtcdAccess, EtcdApi, EtcdLook, client_of};

@@ -1,4 +1,4 @@
-//! Reads single fields of a protobuf message, by their numbers.
+//! Reads and writes single fields of a protobuf message, by their numbers.
 
 /// Value in a protobuf message.
 enum Field<'a> {
@@ -39,4 +39,24 @@ fn varint(bytes: &mut &[u8]) -> Option<u64> {
         }
     }
     None
+}
+
+fn keyed_varint(key: u8, mut number: u64) -> Vec<u8> {
+    let mut bytes = vec![key];
+    while number >= 0x80 {
+        bytes.push(number.to_le_bytes()[0] | 0x80);
+        number >>= 7;
+    }
+    bytes.push(number.to_le_bytes()[0]);
+    bytes
+}
+
+/// A number in a protobuf message.
+pub fn number_field(field: u8, number: i64) -> Vec<u8> {
+    keyed_varint(field << 3, number.cast_unsigned())
+}
+
+/// A text or a message in a protobuf message.
+pub fn bytes_field(field: u8, bytes: &[u8]) -> Vec<u8> {
+    [&keyed_varint(field << 3 | 2, bytes.len() as u64), bytes].concat()
 }

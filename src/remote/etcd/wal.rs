@@ -27,6 +27,15 @@ pub(in crate::remote) fn script(data: &Path, wal: Option<&Path>) -> String {
     )
 }
 
+/// Takes the next frame from `rest`, and returns its record. Takes nothing if the frame is incomplete.
+pub(super) fn next_record<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
+    // The highest byte of a frame's length has the number of padding bytes after the record.
+    let (frame, after) = rest.split_first_chunk::<8>()?;
+    let length = usize::try_from(u64::from_le_bytes(*frame) & (u64::MAX >> 8)).ok()?;
+    *rest = after.get(length + usize::from(frame[7] & 7)..)?;
+    Some(&after[..length])
+}
+
 /// A data directory that has data.
 #[derive(Debug)]
 pub struct StoredData {
@@ -41,15 +50,11 @@ impl StoredMember {
             hex.split_whitespace().map(|byte| u8::from_str_radix(byte, 16).ok()).collect::<Option<_>>()?;
         let mut rest = bytes.as_slice();
         loop {
-            // The highest byte of a frame's length has the number of padding bytes after the record.
-            let (frame, after) = rest.split_first_chunk::<8>()?;
-            let length = usize::try_from(u64::from_le_bytes(*frame) & (u64::MAX >> 8)).ok()?;
-            let record = after.get(..length)?;
+            let record = next_record(&mut rest)?;
             if number(record, 1) == Some(METADATA) {
                 let ids = protobuf::bytes(record, 3)?;
                 return Some(Self { member: number(ids, 1)?, cluster: number(ids, 2)? });
             }
-            rest = after.get(length + usize::from(frame[7] & 7)..)?;
         }
     }
 }

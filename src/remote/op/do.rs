@@ -175,6 +175,7 @@ impl Do {
             Self::AcquireLock { .. } | Self::RenewLock { .. } | Self::ReleaseLock { .. } => 10,
             Self::UnparkManifest { .. } => 20,
             Self::Restore { part } => part.deadline(),
+            Self::SnapshotTrial { .. } => super::TRIAL_DEADLINE,
             Self::RestartPod { seconds, .. } => seconds + 30,
             Self::RestartContainer { .. } => 90,
             Self::Systemctl { .. } | Self::FirewallOff(_) | Self::OpenPorts { .. } | Self::ClosePorts { .. } => 120,
@@ -182,7 +183,6 @@ impl Do {
             Self::StopUnit { .. } => 3 * 120,
             Self::BackupTrees { .. }
             | Self::SnapshotSave { .. }
-            | Self::SnapshotTrial { .. }
             | Self::TlsTestEtcd { .. }
             | Self::AddRules { .. }
             | Self::RemoveRules { .. }

@@ -22,7 +22,7 @@ pub use r#do::Do;
 pub use effect::{Effect, Service};
 pub use look::Look;
 pub use put::Put;
-pub use restore::{FirstMember, RestoreOp, staged};
+pub use restore::{FirstMember, RestoreOp, TRIAL_DEADLINE, staged};
 pub(super) use words::list;
 
 pub use crate::pki::{hex, sha256_hex};

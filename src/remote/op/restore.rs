@@ -6,7 +6,10 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::{Do, Effect, Op, Owner, Service};
-use crate::remote::script::processes::Program;
+use crate::remote::{etcd::wal_end::CommitRecord, script::processes::Program};
+
+/// Seconds that banister waits for an operation with a temporary etcd.
+pub const TRIAL_DEADLINE: u64 = 1800;
 
 /// Where the restored data waits. It is on etcd's own disk, so that a rename moves it into place.
 pub fn staged(data: &Path) -> PathBuf {
@@ -41,12 +44,26 @@ pub enum RestoreOp {
         member: PathBuf,
         wal: Option<PathBuf>,
         path: PathBuf,
+        /// Appended to the log of the copy, so that etcd also applies its last entries.
+        commit: Option<CommitRecord>,
     },
-    /// Restores a snapshot to [`staged`], with the member's revision if the tool can raise it. A temporary etcd then writes
-    /// the number of keys to the file `count`, compacts, and clears the alarms of the old members.
+    /// Restores a snapshot to [`staged`], with the member's revision if the tool can raise it. A temporary etcd then clears
+    /// the alarms of the old members, and compacts. Deletes the file `count` of an earlier [`Self::TestStaged`].
     Stage {
         bin: PathBuf,
         snapshot: PathBuf,
+        data: PathBuf,
+        member: FirstMember,
+        count: PathBuf,
+        /// The smallest quota of the members, in bytes. A database that uses more than half of it is defragmented.
+        quota: Option<u64>,
+        /// Whether the operator has accepted a CORRUPT alarm. If not, the operation fails on one.
+        #[serde(default)]
+        clears_corrupt: bool,
+    },
+    /// Starts a temporary etcd on the final [`staged`] data, and writes its number of keys to the file `count`.
+    TestStaged {
+        bin: PathBuf,
         data: PathBuf,
         member: FirstMember,
         count: PathBuf,
@@ -103,7 +120,11 @@ impl From<RestoreOp> for Op {
 impl RestoreOp {
     /// In seconds.
     pub(super) fn deadline(&self) -> u64 {
-        if matches!(self, Self::SnapshotOfData { .. } | Self::Stage { .. }) { 1800 } else { 180 }
+        if matches!(self, Self::SnapshotOfData { .. } | Self::Stage { .. } | Self::TestStaged { .. }) {
+            TRIAL_DEADLINE
+        } else {
+            180
+        }
     }
 
     pub(super) fn effect(&self) -> Effect {
@@ -114,6 +135,7 @@ impl RestoreOp {
             Self::SnapshotOfData { path, .. } => Effect::writes(path, None),
             // The staged data is a copy that no client has used.
             Self::Stage { .. }
+            | Self::TestStaged { .. }
             | Self::WriteRevision { .. }
             | Self::DropStaged { .. }
             | Self::CopyTools { .. }
@@ -128,8 +150,9 @@ impl RestoreOp {
                 tr!("save a snapshot from a copy of {path}", path = member.display())
             }
             Self::Stage { data, .. } => {
-                tr!("restore the snapshot to {path}, and test it", path = staged(data).display())
+                tr!("restore the snapshot to {path}", path = staged(data).display())
             }
+            Self::TestStaged { .. } => tr!("test that etcd starts on the restored data"),
             Self::WriteRevision { .. } => tr!("raise the revision, if this etcd's tools cannot"),
             Self::DropStaged { data } => tr!("remove {path} and its contents", path = staged(data).display()),
             Self::Place { data, .. } => {

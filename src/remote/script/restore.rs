@@ -5,32 +5,26 @@ use std::{fmt::Write, path::Path};
 use super::{
     files::REAL,
     processes::Program,
-    shell::{deep_enough, q, qp, refuse, snapshot_tool},
+    shell::{deep_enough, q, qp, refuse},
 };
-use crate::remote::op::{FirstMember, RestoreOp, staged};
+use crate::remote::op::{FirstMember, RestoreOp, TRIAL_DEADLINE, staged};
 
 /// Seconds for etcd to end by itself. Its log has each write that it has confirmed.
 const ETCD_ENDS: u32 = 3;
 
-/// `up FLAGS` starts an etcd on the current directory. It has only sockets in that directory, so no member and no other user
-/// reaches it. If it does not start, only its log's messages are shown: other fields can have values.
-const TEMPORARY_ETCD: &str = r#"p=
-ctl() { ETCDCTL_API=3 "$bin/etcdctl" --endpoints unix://localhost:1 "$@"; }
-down() { if [ -n "$p" ]; then kill $p 2>/dev/null || :; wait $p 2>/dev/null || :; p=; fi; rm -f localhost:1 localhost:2; }
-up() {
-  "$bin/etcd" --data-dir . --listen-client-urls unix://localhost:1 --advertise-client-urls unix://localhost:1 \
-    --listen-peer-urls unix://localhost:2 --heartbeat-interval 10 --election-timeout 100 \
-    --quota-backend-bytes 107374182400 "$@" </dev/null >log 2>&1 & p=$!
-  until [ -S localhost:1 ] && ctl endpoint health >/dev/null 2>&1; do
-    if ! kill -0 $p 2>/dev/null; then
-      { grep -iE 'panic|fatal| C \|' log || tail -n 1 log; } | head -n 2 | sed 's/.*"msg":"\([^"]*\)".*/\1/' | cut -c1-200 >&2
-      return 1
-    fi
-    sleep 0.1
-  done
-}"#;
+/// Seconds after which a script with a temporary etcd stops itself. banister waits a little longer, to get its message.
+const TIME_LIMIT: u64 = TRIAL_DEADLINE - 60;
+/// Seconds for a temporary etcd to respond. It first reads every key, which takes minutes in a large database.
+const START_LIMIT: u64 = 600;
 
-const COPY_TOOLS: &str = r#"[ ! -x "$bin/etcd" ] || exit 0
+const SUPERVISED: &str = include_str!("../../../assets/scripts/supervised.sh");
+const TEMPORARY_ETCD: &str = include_str!("../../../assets/scripts/temporary-etcd.sh");
+const SNAPSHOT_OF_DATA: &str = include_str!("../../../assets/scripts/snapshot-of-data.sh");
+const SNAPSHOT_TRIAL: &str = include_str!("../../../assets/scripts/snapshot-trial.sh");
+const STAGE: &str = include_str!("../../../assets/scripts/stage.sh");
+const TEST_STAGED: &str = include_str!("../../../assets/scripts/test-staged.sh");
+
+const COPY_TOOLS: &str = r#"[ ! -e "$bin/etcd" ] || exit 0
 rm -rf -- "$bin.partial"
 mkdir -p -- "$bin.partial" "$bin.image"
 take() {
@@ -56,53 +50,6 @@ fi
 rmdir -- "$bin.image"
 mv -T -- "$bin.partial" "$bin""#;
 
-/// A snapshot is a database with its SHA-256 at the end.
-const SNAPSHOT_OF_DATA: &str = r#"rm -rf -- "$to.copy" "$to.part"
-mkdir -p -- "$to.copy"
-cd -- "$to.copy"
-trap 'down; rm -rf -- "$to.copy" "$to.part"' EXIT
-cp -RH -- "$from" member
-if [ -d "$wal" ]; then rm -rf member/wal; cp -RH -- "$wal" member/wal; fi
-if ! { ls member/wal/*.wal >/dev/null && up --force-new-cluster && ctl snapshot save "$to" >&2; }; then
-  echo "the write-ahead log cannot be used, so the snapshot has only $from/snap/db" >&2
-  down
-  rm -rf member
-  cp -- "$from/snap/db" "$to.part"
-  for b in $(sha256sum < "$to.part" | cut -c1-64 | sed 's/../& /g'); do printf "\\$(printf %o "0x$b")" >> "$to.part"; done
-  mv -- "$to.part" "$to"
-fi"#;
-
-/// etcd's user can own the data directory, so all happens in a directory of root that the script has entered. With users in
-/// etcd, the temporary one refuses the requests.
-const STAGE: &str = r#"real "${s%/*}"
-[ -d "$f" ] || { mkdir -p -- "$f"; chown -- "$owner" "$f"; }
-s=$f/${s##*/}
-rm -rf -- "$s"
-mkdir -p -- "$s" "${count%/*}"
-enter "$s"
-ours . || stop "$s does not belong to root"
-trap 'down; rm -rf -- "$s"' EXIT
-rev=$("$tool" snapshot status "$from" -w json 2>log | sed -n 's/.*"revision":\([0-9]*\).*/\1/p')
-[ -n "$rev" ] || stop "$from is damaged; choose another one with --snapshot"
-raise=
-if "$tool" snapshot restore --help 2>&1 | grep -q bump-revision; then raise="--bump-revision $((revision - rev)) --mark-compacted"; fi
-if ! "$tool" snapshot restore "$from" --data-dir new --name "$name" --initial-cluster "$members" \
-  --initial-advertise-peer-urls "$peers" --initial-cluster-token "$token" $raise >log 2>&1; then
-  ! grep -q sha256 log || stop "$from is damaged: its checksum is wrong; choose another one with --snapshot"
-  stop "$(tail -n 1 log | cut -c1-300)"
-fi
-mv new/member member
-up --name "$name" || stop 'etcd does not start with this data; choose another snapshot with --snapshot'
-if ctl get '' --from-key --keys-only --limit 1 --command-timeout 10m -w fields >fields 2>/dev/null; then
-  sed -n 's/^"Count" : //p' fields > "$count"
-  ctl compact --physical --command-timeout 20m "$(sed -n 's/^"Revision" : //p' fields)" >/dev/null 2>&1 || :
-  if [ -n "$(ctl alarm list 2>/dev/null)" ]; then ctl defrag --command-timeout 20m >&2; ctl alarm disarm >&2; fi
-fi
-down
-rm -rf new log fields
-chown -hR -- "$owner" member
-trap - EXIT"#;
-
 const MOVES: &str = r#"put_away() {
   [ ! -e "$m" ] || mv -T -- "$m" "$1"
   if [ -e "$w" ]; then mkdir -p -m 0700 -- "$1"; mv -T --backup=numbered -- "$w" "$1/wal"; fi
@@ -121,20 +68,29 @@ impl RestoreOp {
                 let pid = pid.map(|pid| pid.to_string()).unwrap_or_default();
                 format!("set -e\numask 077\nbin={}\nimage={}\npid={pid}\n{COPY_TOOLS}", qp(bin), q(image))
             }
-            Self::SnapshotOfData { bin, member, wal, path } => {
-                let wal = wal.as_deref().map(qp).unwrap_or_default();
-                let [bin, from, to] = [bin, member, path].map(|path| qp(path));
-                format!(
-                    "set -e\numask 077\nbin={bin}\nfrom={from}\nwal={wal}\nto={to}\n{TEMPORARY_ETCD}\n{SNAPSHOT_OF_DATA}"
-                )
+            Self::SnapshotOfData { bin, member, wal, path, commit } => {
+                let commit = commit.clone().unwrap_or_default();
+                let variables = [
+                    ("from", qp(member)),
+                    ("wal", wal.as_deref().map(qp).unwrap_or_default()),
+                    ("to", qp(path)),
+                    ("segment", q(&commit.segment)),
+                    ("offset", commit.offset.to_string()),
+                    ("commit", q(&octal(&commit.frame))),
+                ];
+                with_temporary_etcd(bin, &variables, SNAPSHOT_OF_DATA)
             }
-            Self::Stage { bin, snapshot, data, member, count } => {
-                let tool = snapshot_tool(bin);
-                let [bin, from, dir, count] = [bin, snapshot, &staged(data), count].map(|path| qp(path));
-                let member = variables(member);
-                format!(
-                    "{tool}\numask 077\nbin={bin}\nfrom={from}\ns={dir}\ncount={count}\n{member}\n{REAL}\n{TEMPORARY_ETCD}\n{STAGE}"
-                )
+            Self::Stage { bin, snapshot, data, member, count, quota, clears_corrupt } => {
+                let mut variables = staging_variables(data, member, count);
+                variables.extend([
+                    ("from", qp(snapshot)),
+                    ("quota", quota.map(|bytes| bytes.to_string()).unwrap_or_default()),
+                    ("clears_corrupt", clears_corrupt.to_string()),
+                ]);
+                with_temporary_etcd(bin, &variables, STAGE)
+            }
+            Self::TestStaged { bin, data, member, count } => {
+                with_temporary_etcd(bin, &staging_variables(data, member, count), TEST_STAGED)
             }
             Self::WriteRevision { data, offset, revision } => write_revision(data, &offset.to_string(), *revision),
             Self::DropStaged { data } => format!("rm -rf --one-file-system -- {}", qp(&staged(data))),
@@ -160,11 +116,47 @@ impl RestoreOp {
     }
 }
 
-fn variables(FirstMember { name, peer_urls, token, revision, owner }: &FirstMember) -> String {
+/// The name of a shell variable, and its quoted value.
+type Variable = (&'static str, String);
+
+/// Puts the variables and the shared functions before a script that runs a temporary etcd.
+fn with_temporary_etcd(bin: &Path, variables: &[Variable], body: &str) -> String {
+    let mut script = format!("set -e\numask 077\nlimit={TIME_LIMIT}\nstart_limit={START_LIMIT}\nbin={}\n", qp(bin));
+    for (name, value) in variables {
+        let _ = writeln!(script, "{name}={value}");
+    }
+    [&script, REAL, SUPERVISED, TEMPORARY_ETCD, body].join("\n")
+}
+
+fn staging_variables(data: &Path, member: &FirstMember, count: &Path) -> Vec<Variable> {
+    let FirstMember { name, peer_urls, token, revision, owner } = member;
     let members: Vec<_> = peer_urls.iter().map(|url| format!("{name}={url}")).collect();
-    let [name, peers, members, token, owner] =
-        [name, &peer_urls.join(","), &members.join(","), token, &owner.to_string()].map(|word| q(word));
-    format!("name={name}\npeers={peers}\nmembers={members}\ntoken={token}\nrevision={revision}\nowner={owner}")
+    vec![
+        ("staged", qp(&staged(data))),
+        ("count", qp(count)),
+        ("name", q(name)),
+        ("peers", q(&peer_urls.join(","))),
+        ("members", q(&members.join(","))),
+        ("token", q(token)),
+        ("revision", revision.to_string()),
+        ("owner", q(&owner.to_string())),
+    ]
+}
+
+pub(super) fn snapshot_trial(bin: &Path, path: &Path, scratch: &Path) -> String {
+    if !deep_enough(scratch) {
+        return refuse(scratch);
+    }
+    with_temporary_etcd(bin, &[("from", qp(path)), ("scratch", qp(scratch))], SNAPSHOT_TRIAL)
+}
+
+/// Escapes bytes for `printf %b`.
+fn octal(bytes: &[u8]) -> String {
+    let mut text = String::new();
+    for byte in bytes {
+        let _ = write!(text, "\\0{byte:03o}");
+    }
+    text
 }
 
 fn places(data: &Path, wal: Option<&Path>, kept: &Path) -> String {
@@ -174,12 +166,9 @@ fn places(data: &Path, wal: Option<&Path>, kept: &Path) -> String {
 
 /// A preview has a word in place of the offset.
 pub fn write_revision(data: &Path, offset: &str, revision: i64) -> String {
-    let mut bytes = String::new();
-    for byte in revision.to_be_bytes() {
-        let _ = write!(bytes, "\\{byte:03o}");
-    }
+    let bytes = octal(&revision.to_be_bytes());
     format!(
-        "set -e\n{REAL}\nreal {dir}\nenter \"$f\"\nours . || stop \"$f does not belong to root\"\nprintf '{bytes}' | dd of=member/snap/db bs=1 seek={offset} conv=notrunc,nocreat,fsync 2>/dev/null",
+        "set -e\n{REAL}\nreal {dir}\nenter \"$f\"\nours . || stop \"$f does not belong to root\"\nprintf %b '{bytes}' | dd of=member/snap/db bs=1 seek={offset} conv=notrunc,nocreat,fsync 2>/dev/null",
         dir = qp(&staged(data))
     )
 }

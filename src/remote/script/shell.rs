@@ -180,7 +180,7 @@ impl Do {
                 p = qp(path),
                 ctl = etcdctl(access),
             ),
-            Self::SnapshotTrial { bin, path, scratch } => snapshot_trial(bin, path, scratch),
+            Self::SnapshotTrial { bin, path, scratch } => super::restore::snapshot_trial(bin, path, scratch),
             Self::TlsTestEtcd { .. } => tls_test(self),
             Self::EndContainer { container } => holders::end(container),
             Self::RestartContainer { container } => format!("docker restart {} >/dev/null", q(container)),
@@ -295,22 +295,10 @@ fn etcdctl(access: &EtcdctlAccess) -> String {
 }
 
 /// `snapshot status` and `snapshot restore` moved from etcdctl to etcdutl in 3.5; etcdctl 3.6 no longer has them.
-pub(super) fn snapshot_tool(bin: &Path) -> String {
+fn snapshot_tool(bin: &Path) -> String {
     let ctl = qp(&bin.join("etcdctl"));
     let utl = qp(&bin.join("etcdutl"));
-    format!("set -e\nexport ETCDCTL_API=3\ntool={ctl}\nif [ -x {utl} ]; then tool={utl}; fi")
-}
-
-fn snapshot_trial(bin: &Path, path: &Path, scratch: &Path) -> String {
-    if !deep_enough(scratch) {
-        return refuse(scratch);
-    }
-    let tool = snapshot_tool(bin);
-    let s = qp(scratch);
-    let p = qp(path);
-    format!(
-        "{tool}\numask 077\ns={s}\n[ ! -e \"$s\" ] || {{ echo \"$s exists\" >&2; exit 1; }}\ntrap 'rm -rf -- \"$s\"' EXIT\n\"$tool\" snapshot restore {p} --data-dir \"$s\" --name trial --initial-cluster trial=http://localhost:2380 --initial-advertise-peer-urls http://localhost:2380 >&2\n\"$tool\" snapshot status \"$s/member/snap/db\" -w json"
-    )
+    format!("set -e\nexport ETCDCTL_API=3\ntool={ctl}\nif [ -e {utl} ]; then tool={utl}; fi")
 }
 
 fn tls_test(op: &Do) -> String {

@@ -8,3 +8,4 @@ pub mod prune;
 pub mod save;
 pub mod series;
 pub mod snapshot;
+pub mod trial;

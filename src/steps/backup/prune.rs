@@ -25,8 +25,13 @@ pub struct Prune {
 
 pub enum State {
     Suspect(Suspicion),
+    /// Describes the objects for which the new backup has no key.
+    Undecryptable(String),
     KeepsAll,
-    Decided { keep: NonZeroUsize, retention: Retention },
+    Decided {
+        keep: NonZeroUsize,
+        retention: Retention,
+    },
 }
 
 impl Prune {
@@ -49,6 +54,17 @@ impl Prune {
 
 fn names(backups: &[Listed]) -> String {
     join(backups.iter().filter_map(|listed| Some(listed.path.file_name()?.display())))
+}
+
+fn lacks_keys(objects: &str) -> Finding {
+    Finding::block(
+        None,
+        tr!("the backup was saved, but it has no encryption key for {objects}, so no backup was deleted", objects),
+        trs!("Neither a restore nor a restarted apiserver could read these objects."),
+        trs!(
+            "Put the key back into the encryption config on the masters; an earlier backup may have it. If it is lost, replace or delete these objects. Then take a new backup."
+        ),
+    )
 }
 
 /// Explains why more backups stay than the operator asked for.
@@ -81,6 +97,9 @@ impl StepOn<Cluster> for Prune {
         if let Some(suspicion) = new.summary.suspicion() {
             return Ok(State::Suspect(suspicion));
         }
+        if let Some(objects) = new.summary.undecryptable {
+            return Ok(State::Undecryptable(objects));
+        }
         let Some(keep) = new.summary.keep.filter(|_| self.new.keep != Keep::All) else { return Ok(State::KeepsAll) };
         let verified = self.verified.clone();
         let is_intact = move |old: &Listed| {
@@ -94,6 +113,7 @@ impl StepOn<Cluster> for Prune {
         match state {
             // A blocked probe would also prevent the backup. The safety check refuses after it is saved.
             State::Suspect(suspicion) => Probe::Todo(suspicion.to_string()),
+            State::Undecryptable(objects) => Probe::Blocked(vec![lacks_keys(objects)]),
             State::KeepsAll => Probe::Done(tr!("a backup from the menu deletes no others")),
             State::Decided { keep, retention } if retention.expired.is_empty() => {
                 let mut lines = exceptions(retention);

@@ -42,7 +42,7 @@ pub struct Source {
     status: MemberStatus,
 }
 
-fn no_space(host: Option<&HostName>, dir: &Path, free: u64, needed: u64) -> Finding {
+pub(super) fn no_space(host: Option<&HostName>, dir: &Path, free: u64, needed: u64) -> Finding {
     let fix = match host {
         Some(_) => trs!("Free up space, or set `layout.backup_dir` in the cluster file."),
         None => trs!("Free up space on this machine, or choose another directory with --to."),

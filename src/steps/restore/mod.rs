@@ -10,6 +10,7 @@ pub mod rejoin;
 pub mod replace;
 mod roles;
 pub mod start;
+pub(super) mod trial;
 pub mod verify;
 
 pub use later::after_api;

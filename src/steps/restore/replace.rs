@@ -13,7 +13,7 @@ use crate::{
     },
     inspect::{
         POD_PROGRAMS,
-        restore::{Chosen, Place, Record, Recovery, Survivor, check_lost, read_revision},
+        restore::{Chosen, KeyEdit, Place, Record, Recovery, Survivor, check_lost, read_revision},
     },
     remote::{
         Put,
@@ -76,6 +76,30 @@ impl Replace {
             ops: ops.clone(),
         });
         plan.in_parallel(all.collect());
+    }
+
+    /// Writes the keys while the apiservers are stopped, because some reload the file, and would use them on the old data.
+    async fn add_keys(&self, cx: &Ctx, plan: &mut Plan) -> Result<()> {
+        let edits = &self.0.adjustments.keys;
+        for KeyEdit { host, file, content, .. } in edits {
+            let content = Content::Secret(content.clone());
+            let now = cx.on(host).stat(&file.path).await?;
+            if now.sha256.as_ref().is_none_or(|sum| *sum != file.sha256 && *sum != content.sha256()) {
+                return fail(tr!(
+                    "{host}: {path} has changed since the plan was made; run again",
+                    host,
+                    path = file.path.display()
+                ));
+            }
+            plan.write(cx.write_like(&ABOUT, host, now, content));
+        }
+        if let Some(edit) = edits.first() {
+            plan.warn(tr!(
+                "adds {names} to the encryption config, to read the restored data",
+                names = listed(&edit.added)
+            ));
+        }
+        Ok(())
     }
 
     async fn add_undo(&self, cx: &Ctx, plan: &mut Plan) -> Result<()> {
@@ -156,6 +180,7 @@ impl StepOn<Cluster> for Replace {
         if let (Progress::OldData, Some(chosen)) = (progress, &self.0.chosen) {
             self.add_records(cx, plan);
             stop_all(cx, &self.0, &self.0.survivors, plan);
+            self.add_keys(cx, plan).await?;
             plan.run(
                 host,
                 RestoreOp::Place {

@@ -6,7 +6,7 @@ use super::parts::{edit_stopped, has_api, is_placed, kubelets, parts, private_di
 use crate::{
     actions::{
         conditions::{ApiserverHealthy, SETTLES},
-        restore::{AwaitKubelets, Launch, Part, TestWrite},
+        restore::{AwaitKubelets, Launch, Part, StopUnreadyApi, TestWrite},
         wait::Wait,
     },
     inspect::{
@@ -21,7 +21,7 @@ use crate::{
     },
 };
 
-/// On the first master. It ends the undo.
+/// On the first master. Once its apiserver has been ready, the restore cannot be undone.
 pub const API: About = About::new("restore.api", Risk::Disruptive, EtcdNeed::NotNeeded);
 pub const FURTHER_API: About = API.renamed("restore.further-api");
 pub const CONTROLLERS: About = About::new("restore.controllers", Risk::Disruptive, EtcdNeed::NotNeeded);
@@ -33,6 +33,15 @@ pub struct StartApi(pub Arc<Recovery>, pub Survivor);
 impl StartApi {
     fn is_first(&self) -> bool {
         self.0.first() == &self.1
+    }
+
+    /// Whether this is the first apiserver, and banister has not seen it ready yet.
+    async fn is_on_trial(&self, cx: &Ctx) -> Result<bool> {
+        if !self.is_first() || !self.0.has_kubernetes() {
+            return Ok(false);
+        }
+        let mark = Record::unready_mark(&Record::api_mark(&cx.backup_dir()));
+        Ok(!has_api(cx, &self.0).await? || cx.on(self.1.host()).stat(&mark).await?.kind != FileKind::Absent)
     }
 
     /// Leaves only members of the restored cluster in `--etcd-servers`: the apiserver would also use an old one that returns.
@@ -63,6 +72,9 @@ impl StepOn<Node> for StartApi {
         if !self.0.has_kubernetes() {
             return Ok(None);
         }
+        if self.is_on_trial(cx).await? {
+            return Ok(Some(tr!("the apiserver has not been ready on the restored data yet")));
+        }
         Ok(cx.missing(&ApiserverHealthy(cx.api_at(node))).await?.pop())
     }
 
@@ -83,10 +95,22 @@ impl StepOn<Node> for StartApi {
 
     async fn preview(&self, cx: &Ctx, node: &Node, _: Self::State, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
+        let api_mark = Record::api_mark(&cx.backup_dir());
+        let is_on_trial = self.is_on_trial(cx).await?;
         if self.is_first() {
-            plan.warn(trs!("after this, the restore has no undo: clients write to the restored data"));
+            plan.warn(trs!("once the API is ready, you cannot roll back the restore"));
         }
-        plan.run(host, private_dir(Record::api_mark(&cx.backup_dir())));
+        if is_on_trial {
+            plan.run(host, private_dir(Record::unready_mark(&api_mark)));
+            let stop = StopUnreadyApi {
+                host: host.to_string(),
+                parts: parts(cx, &self.1, &[Program::Apiserver]),
+                cluster: self.0.record.cluster,
+                api_mark: api_mark.clone(),
+            };
+            plan.undo(UndoAction::StopUnreadyApi { stop: Box::new(stop) });
+        }
+        plan.run(host, private_dir(api_mark.clone()));
         if !self.0.has_kubernetes() {
             return Ok(());
         }
@@ -94,11 +118,16 @@ impl StepOn<Node> for StartApi {
             plan.view.unavailable.clone_from(&crate::engine::texts::text(API.kind).interrupts);
         }
         let file = FlagFile::read(cx, host).await?;
-        if let Some(edit) = self.edit_servers(cx, &file).await? {
-            plan.write_without_undo(edit);
+        match self.edit_servers(cx, &file).await? {
+            Some(edit) if is_on_trial => plan.write(edit),
+            Some(edit) => plan.write_without_undo(edit),
+            None => {}
         }
         if !matches!(file.source, FlagSource::Manifest(_)) {
             plan.run(host, Do::DaemonReload);
+            if is_on_trial {
+                plan.undo_run(host, Do::DaemonReload);
+            }
         }
         let launch = Launch { host: host.clone(), parts: parts(cx, &self.1, &[Program::Apiserver]) };
         add_quoting(cx, node, Program::Apiserver, launch, plan);
@@ -109,6 +138,10 @@ impl StepOn<Node> for StartApi {
             Wait { condition: ApiserverHealthy(cx.api_at(node)), limit: SETTLES },
             plan,
         );
+        if is_on_trial {
+            plan.run(host, Do::RemoveEmptyDir { path: Record::unready_mark(&api_mark) });
+            plan.undo_run(host, Do::RemoveEmptyDir { path: api_mark });
+        }
         plan.add(TestWrite(cx.api_at(node)));
         Ok(())
     }

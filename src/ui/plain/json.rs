@@ -53,6 +53,7 @@ pub enum Record<'a> {
         state: State<'a>,
     },
     Plan(Box<PlanJson<'a>>),
+    BackupTest(&'a crate::inspect::restore::verification::Tested),
     NotPlanned {
         step: &'a StepId,
         why: &'a str,

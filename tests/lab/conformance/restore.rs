@@ -18,16 +18,21 @@ const HOST: &str = "master01";
 const BIN: &str = "/usr/local/bin";
 const REVISION: i64 = 1_000_000_000;
 
-fn stage(snapshot: &str) -> RestoreOp {
+fn member() -> FirstMember {
     let peer_urls = vec!["https://127.0.0.1:23800".into()];
-    let member = FirstMember {
-        name: "one".into(),
-        peer_urls,
-        token: "twin".into(),
-        revision: REVISION,
-        owner: Owner::both("etcd"),
-    };
-    RestoreOp::Stage { bin: BIN.into(), snapshot: at(snapshot), data: at("data"), member, count: at("snap/keys") }
+    FirstMember { name: "one".into(), peer_urls, token: "twin".into(), revision: REVISION, owner: Owner::both("etcd") }
+}
+
+fn stage(snapshot: &str) -> RestoreOp {
+    RestoreOp::Stage {
+        bin: BIN.into(),
+        snapshot: at(snapshot),
+        data: at("data"),
+        member: member(),
+        count: at("snap/keys"),
+        quota: None,
+        clears_corrupt: false,
+    }
 }
 
 /// Tells whether etcd's tool has raised the revision, and what a write makes of it.
@@ -65,6 +70,13 @@ pub async fn all(twin: &mut Twin) {
     twin.op("nothing to place", HOST, place.clone()).await;
     twin.op("staged", HOST, stage("snap/one.db")).await;
     twin.both("master01: the revision is raised", raise).await;
+    let member = FirstMember { revision: 2 * REVISION, ..member() };
+    twin.op(
+        "tested",
+        HOST,
+        RestoreOp::TestStaged { bin: BIN.into(), data: at("data"), member, count: at("snap/keys") },
+    )
+    .await;
     twin.tried(Look::FindDatabases { data: at("data"), backups: at("snap"), named: Vec::new() });
     let unplace = RestoreOp::Unplace { data: at("data"), wal: None, kept: at("data/old") };
     for (case, op) in

@@ -3,8 +3,10 @@
 mod etcd;
 mod figures;
 mod judge;
+mod keys;
 mod replaced;
 mod stories;
+mod trial;
 
 pub use judge::{Data, RESTORE, assert_a_pod_starts, kubectl, master_roles};
 pub use stories::{destroy_data, the_last_master_is_restored};

@@ -1,4 +1,4 @@
-//! A restore that has stopped or was killed: it continues, or is undone until the API starts.
+//! A restore that has stopped or was killed: it continues, or is undone until the API is ready.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,9 @@ use crate::{practice::guard::jump_host::everything, support::harness::difference
 /// The files and processes, without the copies that a restore makes.
 fn state(outage: &Outage) -> BTreeMap<String, String> {
     let mut state = everything(&outage.desk.practice);
-    state.retain(|key, _| !["member ", ":/root", ".banister-restore"].iter().any(|part| key.contains(part)));
+    state.retain(|key, _| {
+        !["member ", ":/root", ".banister-restore", ".banister-undone"].iter().any(|part| key.contains(part))
+    });
     outage.desk.practice.with(|world| {
         for process in &world.etcd.processes {
             state.insert(format!("etcd on {}", process.host), process.cluster.to_string());
@@ -47,6 +49,36 @@ async fn an_undo_leaves_the_survivor_as_it_was() {
         assert_ne!(before, state(&outage));
         assert_undone(&mut outage, &before).await;
     }
+}
+
+/// Runs a restore whose apiserver starts, but does not become ready.
+async fn fail_at_the_api(outage: &mut Outage) {
+    outage.desk.practice.with(|world| world.kube.unready.extend([banister::cluster::HostName::new("master01")]));
+    outage.run(Task::whole(newest())).await.ends(Outcome::Failed).says("`banister undo` can still return");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_apiserver_that_was_never_ready_allows_the_return_to_the_previous_data() {
+    for layout in LAYOUTS {
+        let mut outage = Outage::new(layout);
+        outage.lose_two();
+        let before = state(&outage);
+        fail_at_the_api(&mut outage).await;
+        fail_at_the_api(&mut outage).await;
+        assert_undone(&mut outage, &before).await;
+        let kept = "/var/lib/etcd/.banister-undone/snap/db";
+        assert!(outage.desk.host("master01", |host| host.files.entry(kept.as_ref()).is_some()));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_apiserver_that_becomes_ready_late_ends_the_undo() {
+    let mut outage = Outage::new("kubeadm");
+    outage.lose_two();
+    fail_at_the_api(&mut outage).await;
+    outage.desk.practice.with(|world| world.kube.unready.clear());
+    outage.assert_blocked(Undo, "the API has started on the restored data").await;
+    outage.finish(newest()).await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -11,3 +11,5 @@ pub mod referee;
 mod runs;
 mod sources;
 mod storage;
+mod usable;
+mod verify;

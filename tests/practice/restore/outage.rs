@@ -367,7 +367,11 @@ impl Operator for Attendant {
     }
 
     async fn failed(&self, failure: Failure) -> Choice {
-        self.notes.lock().unwrap().failures.push(format!("{}: {} {:?}", failure.step, failure.error, failure.output));
+        self.notes
+            .lock()
+            .unwrap()
+            .failures
+            .push(format!("{}: {} {:?} {}", failure.step, failure.error, failure.output, failure.left));
         Choice::Stop
     }
 

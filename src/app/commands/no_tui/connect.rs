@@ -34,7 +34,7 @@ pub async fn start(hosts: &Hosts, task: &Task, console: &Console) -> (Session, S
     (session, start)
 }
 
-pub(super) async fn start_from(session: &Session, task: &Task, checked: Checked, console: &Console) -> Start {
+pub async fn start_from(session: &Session, task: &Task, checked: Checked, console: &Console) -> Start {
     let start = session.start(task, checked).await;
     let Checked { cluster, observed, .. } = &start.checked;
     console.tell(&Record::check(cluster, observed), plain::preflight(observed, console.printing.detail));

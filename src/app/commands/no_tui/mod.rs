@@ -6,7 +6,7 @@ mod events;
 mod run;
 mod signals;
 
-pub use connect::{asker, check, start};
+pub use connect::{asker, check, start, start_from};
 pub use console::{Console, print_lines, print_messages};
-pub use run::{ByFlags, run};
+pub use run::{ByFlags, run, run_one};
 pub use signals::until_signal;

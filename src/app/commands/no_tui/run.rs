@@ -41,7 +41,7 @@ pub async fn run(hosts: &Hosts, task: &Task, flags: Flags, powered_off: &[String
     }
 }
 
-async fn run_one(
+pub async fn run_one(
     hosts: &Hosts,
     task: &Task,
     start: Start,

@@ -1,0 +1,79 @@
+//! The resource that a key in etcd belongs to, and the patterns that select it in an `EncryptionConfiguration`.
+
+use std::fmt;
+
+/// Keys do not contain the group of most built-in resources. These are in the core group.
+const CORE: [&str; 15] = [
+    "configmaps",
+    "endpoints",
+    "events",
+    "limitranges",
+    "namespaces",
+    "nodes",
+    "persistentvolumeclaims",
+    "persistentvolumes",
+    "pods",
+    "podtemplates",
+    "replicationcontrollers",
+    "resourcequotas",
+    "secrets",
+    "serviceaccounts",
+    "services",
+];
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Resource {
+    name: String,
+    /// Empty for the core group, and `None` if the key does not tell it.
+    group: Option<String>,
+}
+
+/// How a pattern selects a resource. The apiserver uses the most specific match, which is the first one here.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Match {
+    Name,
+    Group,
+    All,
+    /// A wildcard for a group to which the resource may belong.
+    Possible,
+}
+
+impl Resource {
+    /// Returns `None` for a key that is not an API object. `prefix` is the value of `--etcd-prefix`.
+    pub fn of_key(key: &str, prefix: &str) -> Option<Self> {
+        let below = key.trim_start_matches('/').strip_prefix(prefix.trim_matches('/'))?;
+        let mut parts = below.strip_prefix('/')?.split('/');
+        let name = match (parts.next()?, parts.next()?) {
+            ("masterleases" | "peerserverleases" | "ranges", _) => return None,
+            (group, name) if group.contains('.') => return Some(Self { name: name.into(), group: Some(group.into()) }),
+            ("services", "endpoints") => "endpoints",
+            ("minions", _) => "nodes",
+            ("controllers", _) => "replicationcontrollers",
+            ("ingress", _) => "ingresses",
+            ("podsecuritypolicy", _) => "podsecuritypolicies",
+            (name, _) => name,
+        };
+        Some(Self { name: name.into(), group: CORE.contains(&name).then(String::new) })
+    }
+
+    pub(super) fn matched_by(&self, pattern: &str) -> Option<Match> {
+        let (name, group) = pattern.split_once('.').unwrap_or((pattern, ""));
+        let group_fits = self.group.as_ref().map_or(!group.is_empty(), |own| own == group);
+        match (name, group) {
+            ("*", "*") => Some(Match::All),
+            _ if !group_fits => None,
+            ("*", _) if self.group.is_none() => Some(Match::Possible),
+            ("*", _) => Some(Match::Group),
+            _ => (name == self.name).then_some(Match::Name),
+        }
+    }
+}
+
+impl fmt::Display for Resource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.group.as_deref() {
+            None | Some("") => f.write_str(&self.name),
+            Some(group) => write!(f, "{}.{group}", self.name),
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! The part of `banister backup --verify` that needs a host: the trial restore. It changes nothing in the cluster.
+
+use std::{path::PathBuf, sync::Arc};
+
+use super::{
+    BackUp, KindsOfPhase, Procedure,
+    history::{History, Runs},
+    offer::{Offer, Situation, Verdict},
+};
+use crate::{
+    backups::Backup,
+    cluster::{BackupName, Cluster, HostName, Node},
+    engine::{Phase, SharedStep, undo::Begun},
+    inspect::{Finding, Severity, restore::LocalSnapshot},
+    remote::etcd::Version,
+    steps::{
+        Ctx,
+        backup::{clean, trial},
+        step::{on_cluster, on_host},
+    },
+};
+
+const PHASES: &[KindsOfPhase] = &[KindsOfPhase { phase: Phase::BACKUP, kinds: &[&trial::ABOUT, &clean::ABOUT] }];
+
+/// The default has no backup, and only stands for the procedure in the list of all.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct VerifyBackup(Option<Box<trial::TrialRestore>>);
+
+impl VerifyBackup {
+    pub fn of(backup: &Backup, identity: Option<PathBuf>) -> Self {
+        Self(Some(Box::new(trial::TrialRestore {
+            file: LocalSnapshot { path: backup.path.clone(), identity },
+            snapshot: backup.database.clone(),
+            revision: backup.summary.revision,
+            version: Version::parse(&backup.summary.etcd_version),
+        })))
+    }
+}
+
+/// A reachable etcd host. The trial keeps the disk busy, so the leader is the last choice.
+fn choose_host(cx: &Ctx) -> Option<&Node> {
+    let is_leader = |node: &&Node| {
+        cx.observed.etcd.as_ref().is_ok_and(|seen| seen.on(&node.name).map(|member| member.id) == seen.leader())
+    };
+    cx.cluster.members().filter(|node| cx.observed.host(&node.name).is_some()).min_by_key(is_leader)
+}
+
+impl Procedure for VerifyBackup {
+    fn id(&self) -> &'static str {
+        "verify-backup"
+    }
+
+    fn title(&self) -> &'static str {
+        trs!("Verify a backup")
+    }
+
+    fn phases(&self) -> &'static [KindsOfPhase] {
+        PHASES
+    }
+
+    fn steps(&self, cx: &Arc<Ctx>, _: &[Begun]) -> Vec<SharedStep> {
+        let Some((trial, node)) = self.0.clone().zip(choose_host(cx)) else { return Vec::new() };
+        vec![on_host(cx, node, *trial), on_cluster(cx, clean::Clean)]
+    }
+
+    fn refusal(&self, _: &Ctx) -> Option<Finding> {
+        let fix = trs!("Run `banister check`, and fix its first finding.");
+        Some(Finding::block(None, trs!("no etcd host is reachable for a trial restore"), "", fix))
+    }
+
+    /// The state of the cluster does not affect the trial.
+    fn severity(&self, _: &Finding) -> Severity {
+        Severity::Info
+    }
+
+    fn offer(&self, _: &Situation) -> Offer {
+        Offer { title: self.title(), verdict: Verdict::No("banister backup --verify FILE".into()) }
+    }
+
+    fn is_always_listed(&self) -> bool {
+        false
+    }
+
+    fn has_command(&self) -> bool {
+        false
+    }
+
+    fn is_routine(&self) -> bool {
+        true
+    }
+
+    fn continues<'h>(&self, _: &'h History, _: &BackupName) -> Option<&'h Runs> {
+        None
+    }
+
+    fn cluster(&self, checked: &Cluster) -> Cluster {
+        checked.as_it_is()
+    }
+
+    /// With the name of a backup's temporary directory, the next backup deletes what a killed run has left.
+    fn backup_name(&self, cluster: &Cluster, now: jiff::Timestamp) -> BackupName {
+        BackUp::default().backup_name(cluster, now)
+    }
+
+    fn lock_hosts(&self, cx: &Ctx) -> Vec<HostName> {
+        BackUp::default().lock_hosts(cx)
+    }
+}
