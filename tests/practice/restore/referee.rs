@@ -17,6 +17,8 @@ use banister::{
 };
 
 pub const DATA: &str = "/var/lib/etcd";
+/// Names of the apiserver's serving certificate in the simulated layouts.
+const API_CERTIFICATES: [&str; 3] = ["apiserver.crt", "apiserver.pem", "kubernetes.pem"];
 
 fn in_place(host: &Host) -> Option<u64> {
     disk::stored_in(host, DATA.as_ref()).map(|ids| ids.cluster)
@@ -127,7 +129,12 @@ pub fn flaw(world: &World) -> Option<String> {
         let mut files = ["/etc/kubernetes/manifests", "/etc/systemd/system"]
             .into_iter()
             .flat_map(|dir| world.hosts[&own.host].files.children(dir.as_ref()));
-        if serving.count() != 3 && files.any(|path| path.to_string_lossy().contains("kube-apiserver")) {
+        let mut on_disk = world.hosts[&own.host].files.below("/etc/kubernetes".as_ref());
+        let has_certificate = on_disk.any(|(path, _)| API_CERTIFICATES.iter().any(|name| path.ends_with(name)));
+        if serving.count() != 3
+            && has_certificate
+            && files.any(|path| path.to_string_lossy().contains("kube-apiserver"))
+        {
             return Some(format!("the control plane of {} is not whole", own.host));
         }
     }

@@ -4,6 +4,7 @@ use std::{
     convert::Infallible,
     fmt,
     future::{pending, poll_fn},
+    path::PathBuf,
     sync::{
         Arc, Mutex,
         atomic::{AtomicUsize, Ordering},
@@ -109,16 +110,22 @@ pub struct Attendant {
 }
 
 impl Attendant {
-    /// Runs the command to its end, or until it is killed.
-    pub async fn attend(practice: &Practice, session: &Session, command: &Command) -> (Arc<Self>, Ended) {
+    /// Runs the command to its end, or until it is killed. `snapshot` is the source of a restore.
+    pub async fn attend(
+        practice: &Practice,
+        session: &Session,
+        command: &Command,
+        snapshot: Option<PathBuf>,
+    ) -> (Arc<Self>, Ended) {
         let (sender, events) = mpsc::unbounded_channel();
+        let may_end_quorum = matches!(command.verb, Verb::Restore { overwrite: Overwrite::Always, .. });
         let seen = Seen {
             events,
             shown: None,
             acting: None,
             kinds: Vec::new(),
             vitals: practice.with(|world| Vitals::of(world)),
-            referee: practice.with(|world| Referee::of(world, command.verb == Verb::Restore(Overwrite::Always))),
+            referee: practice.with(|world| Referee::of(world, may_end_quorum)),
             operations: 0,
             has_changed: false,
             outage_was_announced: false,
@@ -136,7 +143,7 @@ impl Attendant {
         let ended = tokio::select! {
             biased;
             () = attendant.killed.notified() => Ended { ending: Ending::Killed, why: attendant.step() },
-            ended = Box::pin(attendant.run(session, sender)) => ended,
+            ended = Box::pin(attendant.run(session, snapshot, sender)) => ended,
             never = attendant.watch() => match never {},
             () = tokio::time::sleep(ENDLESS) => {
                 attendant.blame(Broken::NoEnd, String::new());
@@ -147,13 +154,18 @@ impl Attendant {
         (attendant, ended)
     }
 
-    async fn run(self: &Arc<Self>, session: &Session, events: mpsc::UnboundedSender<Event>) -> Ended {
+    async fn run(
+        self: &Arc<Self>,
+        session: &Session,
+        snapshot: Option<PathBuf>,
+        events: mpsc::UnboundedSender<Event>,
+    ) -> Ended {
         let goal = match self.command.verb {
             Verb::Apply(_) => Masters.into(),
-            Verb::Backup => BackUp { keep: std::num::NonZero::new(1), ..BackUp::default() }.into(),
+            Verb::Backup { keep } => BackUp { keep, ..BackUp::default() }.into(),
             Verb::Renew(within) => Renew { within }.into(),
             Verb::Defrag => Defrag::default().into(),
-            Verb::Restore(overwrite) => Restore(Request { overwrite, ..Request::default() }).into(),
+            Verb::Restore { overwrite, .. } => Restore(Request { snapshot, overwrite, ..Request::default() }).into(),
             Verb::Undo => Undo.into(),
         };
         let stop_after = if let End::AfterPhase(phase) = self.command.end { Some(phase) } else { None };
@@ -193,7 +205,12 @@ impl Attendant {
 
     /// Whether it is a restore, or the undo of one.
     pub fn replaces_etcd(&self) -> bool {
-        matches!(self.command.verb, Verb::Restore(_)) || self.has_approved_step("restore.etcd")
+        matches!(self.command.verb, Verb::Restore { .. }) || self.has_approved_step("restore.etcd")
+    }
+
+    /// Whether a restore has gone beyond its trial, which stops nothing.
+    pub fn has_begun_to_restore(&self) -> bool {
+        self.seen.lock().unwrap().kinds.iter().any(|kind| *kind != "restore.prepare")
     }
 
     pub fn outage_was_announced(&self) -> bool {

@@ -1,6 +1,6 @@
 //! What a story consists of, and how it reads.
 
-use std::fmt;
+use std::{fmt, num::NonZeroUsize};
 
 use banister::{
     cluster::HostName,
@@ -60,11 +60,27 @@ pub struct Command {
 pub enum Verb {
     /// The edits stay in the cluster file, which both jump hosts share.
     Apply(Vec<Edit>),
-    Backup,
+    Backup {
+        keep: Option<NonZeroUsize>,
+    },
     Renew(Option<u16>),
-    Restore(Overwrite),
+    Restore {
+        overwrite: Overwrite,
+        source: Source,
+    },
     Defrag,
     Undo,
+}
+
+/// The data that a restore asks for. If the jump host has no such backup, banister chooses.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Source {
+    Unnamed,
+    /// The oldest of the restorable backups.
+    OldestBackup,
+    LatestBackup,
+    /// The file of [`Change::Snapshot`], which has no encryption keys.
+    Snapshot(Master),
 }
 
 /// An edit of the cluster file.
@@ -109,9 +125,28 @@ pub enum Change {
     Snapshot(Master),
     /// Its etcd stops, and its data is deleted.
     LosesData(Master),
+    /// All running members lose their data, and start again without it.
+    StartsEmpty,
+    /// Clients raise the revision by this number.
+    Writes(usize),
+    /// Secrets are encrypted with a new key, and the old key is dropped.
+    KeyRotates,
+}
+
+impl Story {
+    pub fn has_command(&self, word: &str) -> bool {
+        self.events.iter().any(|event| matches!(event, Event::Command(_, command) if command.verb.word() == word))
+    }
 }
 
 impl Event {
+    /// A non-interactive command on the first jump host, which runs to its end.
+    pub fn uninterrupted(which: Which, verb: Verb) -> Self {
+        let command =
+            Command { verb, from: JumpHost::A, end: End::Never, on_failure: Choice::Undo, style: Style::Flags };
+        Self::Command(which, command)
+    }
+
     pub fn cluster(&self) -> Option<Which> {
         match self {
             Self::Command(which, _) | Self::Change(which, _) => Some(*which),
@@ -124,9 +159,9 @@ impl Verb {
     pub fn word(&self) -> &'static str {
         match self {
             Self::Apply(_) => "apply",
-            Self::Backup => "backup",
+            Self::Backup { .. } => "backup",
             Self::Renew(_) => "renew",
-            Self::Restore(_) => "restore",
+            Self::Restore { .. } => "restore",
             Self::Defrag => "defrag",
             Self::Undo => "undo",
         }
@@ -158,9 +193,10 @@ impl fmt::Display for Command {
         match &self.verb {
             Verb::Apply(edits) => edits.iter().try_for_each(|edit| write!(f, " [{edit}]"))?,
             Verb::Renew(Some(days)) => write!(f, " --within {days}")?,
-            Verb::Restore(overwrite) => write!(f, ", overwrite: {overwrite:?}")?,
+            Verb::Restore { overwrite, source } => write!(f, ", source: {source:?}, overwrite: {overwrite:?}")?,
+            Verb::Backup { keep: Some(keep) } => write!(f, " --keep {keep}")?,
             Verb::Renew(None) => write!(f, " --all")?,
-            Verb::Backup | Verb::Defrag | Verb::Undo => {}
+            Verb::Backup { keep: None } | Verb::Defrag | Verb::Undo => {}
         }
         if self.style != Style::Flags {
             write!(f, ", at the screen")?;
@@ -205,6 +241,9 @@ impl fmt::Display for Change {
             Self::EtcdFills => write!(f, "etcd uses up its quota"),
             Self::Snapshot(master) => write!(f, "cron saves a snapshot on {master}"),
             Self::LosesData(master) => write!(f, "{master} loses etcd's data"),
+            Self::StartsEmpty => write!(f, "etcd loses all its data and starts empty"),
+            Self::Writes(count) => write!(f, "clients write {count} times"),
+            Self::KeyRotates => write!(f, "the encryption key is rotated, and the old one is dropped"),
             Self::Dies(master) => write!(f, "{master} dies"),
             Self::Returns(master) => write!(f, "{master} returns"),
         }

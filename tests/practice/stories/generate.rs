@@ -1,6 +1,6 @@
 //! Makes a story from a seed. It depends on nothing else: not on what banister does, nor on the version of a library.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, num::NonZero};
 
 use banister::{
     engine::{Phase, confirm::Choice, questions::Style},
@@ -8,7 +8,7 @@ use banister::{
 };
 
 use super::{
-    events::{Change, Command, Edit, End, Event, JumpHost, Master, Story, Verb, Which},
+    events::{Change, Command, Edit, End, Event, JumpHost, Master, Source, Story, Verb, Which},
     shape::{Layout, Names, Shape, Urls},
 };
 
@@ -51,6 +51,9 @@ pub fn story(seed: u64) -> Story {
     let has_second = dice.percent(25);
     let guesses = [Which::First, Which::Second].map(|which| Guess::new(shape, which));
     let mut author = Author { dice, shape, has_second, guesses, can_undo: Vec::new() };
+    if seed.is_multiple_of(4) {
+        return Story { shape, events: author.life_of_backups() };
+    }
     let mut events: Vec<_> = (0..length).map(|_| author.event()).collect();
     if seed % 4 == 1 {
         author.fill_etcd(&mut events);
@@ -59,7 +62,7 @@ pub fn story(seed: u64) -> Story {
     for _ in 0..author.dice.weighted(&[(5, 0), (2, 1), (2, 2), (1, 3)]) {
         let at = author.dice.below(events.len());
         let which = events[at].cluster().unwrap_or(Which::First);
-        events.insert(at, author.command(which, Verb::Backup));
+        events.insert(at, author.command(which, Verb::Backup { keep: NonZero::new(1) }));
     }
     if seed % 4 == 3 {
         author.lose_quorum(&mut events);
@@ -231,7 +234,7 @@ impl Author {
         let returns_after = self.dice.below(4);
         for turn in 0..3 {
             let overwrite = self.dice.weighted(&[(6, Overwrite::Never), (turn, Overwrite::Always)]);
-            added.push(self.command(which, Verb::Restore(overwrite)));
+            added.push(self.command(which, Verb::Restore { overwrite, source: Source::Unnamed }));
             if self.dice.percent(25) {
                 added.push(self.command(which, Verb::Undo));
             }
@@ -242,6 +245,62 @@ impl Author {
         let at = self.dice.below(events.len());
         events.splice(at..at, added);
         events.insert(self.dice.below(at + 1), Event::Change(which, Change::Snapshot(survivor)));
+    }
+
+    /// A cron job takes backups while the cluster changes, and goes on after etcd has lost its data. Restores follow.
+    fn life_of_backups(&mut self) -> Vec<Event> {
+        let change = |change| Event::Change(Which::First, change);
+        let keep = self.dice.weighted(&[(3, 1), (3, 2), (1, 3)]);
+        let saver = self.host(Which::First, true);
+        let has_snapshot = self.dice.percent(30);
+        let mut events = Vec::from_iter(self.dice.percent(40).then_some(change(Change::KeyRotates)));
+        events.extend(has_snapshot.then_some(change(Change::Snapshot(saver))));
+        events.push(Event::uninterrupted(Which::First, Verb::Backup { keep: NonZero::new(keep) }));
+        for _ in 0..self.dice.weighted(&[(4, 1), (1, 2)]) {
+            for _ in 0..self.dice.below(3) {
+                events.push(if self.dice.percent(45) { self.event() } else { self.routine(keep) });
+            }
+            events.extend(self.dice.percent(35).then_some(change(Change::KeyRotates)));
+            match self.dice.below(10) {
+                0..5 => {
+                    events.push(change(Change::StartsEmpty));
+                    // Then the empty etcd has a higher revision than the backups.
+                    events.extend(self.dice.percent(40).then_some(change(Change::Writes(200))));
+                    events.extend((0..self.dice.below(keep + 3)).map(|_| self.routine(keep)));
+                }
+                5..7 => events.extend(self.shape.hosts().map(|master| change(Change::LosesData(master)))),
+                _ => events.push(change(Change::Writes(3))),
+            }
+            let source = self.dice.weighted(&[
+                (4, Source::Unnamed),
+                (2, Source::OldestBackup),
+                (2, Source::LatestBackup),
+                (5 * usize::from(has_snapshot), Source::Snapshot(saver)),
+            ]);
+            let restore = Verb::Restore { overwrite: Overwrite::Always, source };
+            if self.dice.percent(30) {
+                events.push(self.command(Which::First, restore.clone()));
+                events.extend(self.dice.percent(30).then(|| self.command(Which::First, Verb::Undo)));
+                events.extend(self.dice.percent(30).then(|| self.routine(keep)));
+            }
+            events.push(Event::uninterrupted(Which::First, restore));
+            events.extend((0..self.dice.below(3)).map(|_| self.routine(keep)));
+        }
+        events.extend(self.dice.percent(40).then(|| self.event()));
+        events
+    }
+
+    /// Usually the backup of the cron job; otherwise a manual backup, or some writes.
+    fn routine(&mut self, keep: usize) -> Event {
+        let which = if self.has_second && self.dice.percent(25) { Which::Second } else { Which::First };
+        match self.dice.below(10) {
+            0..7 => Event::uninterrupted(which, Verb::Backup { keep: NonZero::new(keep) }),
+            7..9 => {
+                let keep = NonZero::new(self.dice.below(2));
+                self.command(which, Verb::Backup { keep })
+            }
+            _ => Event::Change(which, Change::Writes(5)),
+        }
     }
 
     fn kind(&mut self, which: Which) -> Kind {
@@ -318,9 +377,9 @@ impl Author {
                     guess.finish();
                 }
             }
-            Verb::Backup | Verb::Defrag => {}
+            Verb::Backup { .. } | Verb::Defrag => {}
             Verb::Renew(Some(30)) if self.shape.days_left != Some(20) => {}
-            Verb::Restore(_) | Verb::Renew(_) => self.can_undo.push(Undoable { from, added: Vec::new() }),
+            Verb::Restore { .. } | Verb::Renew(_) => self.can_undo.push(Undoable { from, added: Vec::new() }),
             Verb::Undo if self.can_undo.is_empty() || self.dice.percent(8) => {}
             Verb::Undo => {
                 // Sometimes it is an older one, which only the other jump host knows.
@@ -345,8 +404,8 @@ impl Author {
         let scale = if self.shape.layout == Layout::Kubeadm { 1 } else { 3 };
         let (questions, operations) = match verb {
             Verb::Apply(_) => (7 * scale, 40 * scale),
-            Verb::Backup => (2, 10),
-            Verb::Restore(_) => (5, 15 + 12 * self.shape.masters),
+            Verb::Backup { .. } => (2, 10),
+            Verb::Restore { .. } => (5, 15 + 12 * self.shape.masters),
             Verb::Renew(_) => (5, 12 + 12 * self.shape.masters),
             Verb::Defrag => (4, 3 + 4 * self.shape.masters),
             Verb::Undo => (3 * scale, 16 * scale),

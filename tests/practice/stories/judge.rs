@@ -31,6 +31,9 @@ pub enum Broken {
     UndoInAnotherCluster,
     BadDefrag,
     BadRestore,
+    BackupLost,
+    BadBackup,
+    ValidCommandRefused,
     NoEnd,
     Panic,
 }
@@ -53,6 +56,9 @@ impl fmt::Display for Broken {
             Self::UndoInAnotherCluster => "an undo changed another cluster",
             Self::BadDefrag => "a defragmentation went wrong",
             Self::BadRestore => "a restore went wrong",
+            Self::BackupLost => "the last restorable backup was deleted",
+            Self::BadBackup => "a backup went wrong",
+            Self::ValidCommandRefused => "a valid command on a healthy cluster was blocked or failed",
             Self::NoEnd => "a command did not end",
             Self::Panic => "a panic",
         })
@@ -168,6 +174,28 @@ impl Health {
         let running = model::running(world, etcd.id);
         let missing = etcd.voters().map(|voter| voter.id).filter(|id| !running.contains(id)).collect();
         Self { has_leader: etcd.leader.is_some(), missing, working }
+    }
+
+    /// Whether the host runs a voter and a complete control plane, and is a Ready node.
+    pub fn is_working_master(&self, host: &HostName) -> bool {
+        let needed = [
+            Service::Voter,
+            Service::EtcdCertificates,
+            Service::Apiserver,
+            Service::ControllerManager,
+            Service::Scheduler,
+            Service::NodeIsReady,
+        ];
+        self.working.get(host).is_some_and(|working| working.is_superset(&needed.into()))
+    }
+
+    pub fn is_ready_node(&self, host: &HostName) -> bool {
+        self.working.get(host).is_some_and(|working| working.contains(&Service::NodeIsReady))
+    }
+
+    /// Whether the host is up, and runs no part of the cluster.
+    pub fn is_idle(&self, host: &HostName) -> bool {
+        self.working.get(host).is_some_and(BTreeSet::is_empty)
     }
 
     /// What is worse `now`, except on the hosts that have `left` as they should.

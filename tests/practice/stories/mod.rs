@@ -3,11 +3,13 @@
 //!
 //! The simulator judges. No operation of banister may end quorum unless its question said so, or leave a member without
 //! its data. No command may leave a certificate beside another key, and exit code 0 means that nothing is worse.
+//! The last restorable backup is never deleted, and a valid command on a healthy cluster is never blocked.
 //!
 //! `cargo test` plays the first seeds. For 5,000, use
 //! `cargo test --release --test main -- --ignored --nocapture many_stories`.
-//! `BANISTER_STORIES_FROM` is another first seed, and `BANISTER_STORIES` another number. Up to 20 are printed in full.
+//! `docs/testing.md` lists the environment variables that select other stories.
 
+mod backups;
 mod command;
 mod events;
 mod generate;
@@ -15,10 +17,13 @@ mod judge;
 mod play;
 mod shape;
 mod shrink;
+mod validity;
+mod workload;
 
 use std::{
     collections::BTreeMap,
     fmt::Write as _,
+    str::FromStr,
     sync::{
         Mutex,
         atomic::{AtomicUsize, Ordering},
@@ -30,12 +35,17 @@ use command::Ending;
 use events::Event;
 use play::{Played, play};
 
+const VERBS: [&str; 6] = ["apply", "backup", "defrag", "renew", "restore", "undo"];
+
 /// Number of stories in `cargo test`, and with all faults.
-const SAMPLE: u64 = 16;
-const MANY: u64 = 5000;
+const SAMPLE: usize = 16;
+const MANY: usize = 5000;
 
 /// If there are no more stories than this, all are printed.
-const PRINTED: u64 = 20;
+const PRINTED: usize = 20;
+
+/// Number of stories between two lines of progress.
+const PROGRESS: usize = 25;
 
 /// Stories that are shrunk, of those that go wrong in the same way. Each takes as long as some dozen stories.
 const SHRUNK: usize = 2;
@@ -64,6 +74,8 @@ fn on_all_processors<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Syn
 struct Tally {
     endings: BTreeMap<Ending, usize>,
     changed: usize,
+    /// Valid commands on a healthy cluster.
+    valid: usize,
 }
 
 impl Tally {
@@ -80,6 +92,7 @@ fn tallies<'p>(all: impl Iterator<Item = &'p Played>) -> BTreeMap<&'static str, 
             let tally = tallies.entry(command.verb.word()).or_default();
             *tally.endings.entry(told.ended.ending).or_default() += 1;
             tally.changed += usize::from(told.has_changed);
+            tally.valid += usize::from(told.must_succeed);
         }
     }
     tallies
@@ -99,37 +112,75 @@ fn failures(all: &BTreeMap<u64, Played>) -> String {
         seeds.sort_by_key(|seed| all[seed].story.events.len());
     }
     print!("{text}");
-    let seeds: Vec<_> = groups.values().flat_map(|seeds| seeds.iter().take(SHRUNK)).collect();
+    let shrunk = number("BANISTER_STORIES_SHRINK").unwrap_or(SHRUNK);
+    let seeds: Vec<_> = groups.values().flat_map(|seeds| seeds.iter().take(shrunk)).collect();
     on_all_processors(&seeds, |seed| {
         println!("\nseed {seed}, in its shortest form:\n{}", shrink::shrink(all[seed].clone()));
     });
     text
 }
 
-fn play_seeds(usual_count: u64) {
-    let number = |variable: &str| std::env::var(variable).ok().map(|text| text.parse::<u64>().expect(variable));
+fn number<T: FromStr>(variable: &str) -> Option<T> {
+    std::env::var(variable).ok().map(|text| text.parse().ok().expect(variable))
+}
+
+/// The seeds that the environment selects.
+fn seeds(usual_count: usize) -> Vec<u64> {
+    if let Ok(list) = std::env::var("BANISTER_STORIES_SEEDS") {
+        return list.split(',').map(|seed| seed.trim().parse().expect(seed)).collect();
+    }
+    let verb = std::env::var("BANISTER_STORIES_WITH").ok();
+    assert!(verb.as_deref().is_none_or(|verb| VERBS.contains(&verb)), "BANISTER_STORIES_WITH is one of {VERBS:?}");
+    let is_selected = |seed: &u64| verb.as_ref().is_none_or(|verb| generate::story(*seed).has_command(verb));
     let first = number("BANISTER_STORIES_FROM").unwrap_or(0);
-    let count = number("BANISTER_STORIES").unwrap_or(usual_count);
-    let seeds: Vec<_> = (first..first + count).collect();
+    (first..).filter(is_selected).take(number("BANISTER_STORIES").unwrap_or(usual_count)).collect()
+}
+
+/// Counts the stories that have been played.
+#[derive(Default)]
+struct Progress {
+    played: usize,
+    restored: usize,
+    failed: usize,
+}
+
+/// Plays all stories, even if some of them fail.
+fn play_seeds(usual_count: usize) {
+    let seeds = seeds(usual_count);
+    let count = seeds.len();
     let began = Instant::now();
+    let progress = Mutex::new(Progress::default());
     let all = on_all_processors(&seeds, |seed| {
-        let played = play(&generate::story(*seed));
-        if count <= PRINTED || played.wrong.is_some() {
-            println!("seed {seed}:\n{played}");
+        let story = play(&generate::story(*seed));
+        if count <= PRINTED || story.wrong.is_some() {
+            println!("seed {seed}:\n{story}");
         }
-        (*seed, played)
+        let Progress { played, restored, failed } = &mut *progress.lock().unwrap();
+        *played += 1;
+        *restored += usize::from(story.has_restored());
+        *failed += usize::from(story.wrong.is_some());
+        if played.is_multiple_of(PROGRESS) || *played == count {
+            let took = began.elapsed();
+            println!(
+                "{played} of {count} stories in {took:.0?}: {failed} failed; a restore replaced the data in {restored}"
+            );
+        }
+        (*seed, story)
     });
     let all = BTreeMap::from_iter(all);
-    println!("{count} stories from seed {first} in {:.0?}", began.elapsed());
     let tallies = tallies(all.values());
-    for (verb, tally) in &tallies {
-        println!("{verb}: {} commands, {} changed something; {:?}", tally.total(), tally.changed, tally.endings);
+    for (verb, tally @ Tally { endings, changed, valid }) in &tallies {
+        println!(
+            "{verb}: {} commands, {valid} had to be accepted, {changed} changed something; {endings:?}",
+            tally.total()
+        );
     }
     let failures = failures(&all);
-    assert!(failures.is_empty(), "to play one again, set BANISTER_STORIES=1 and BANISTER_STORIES_FROM:\n{failures}");
-    // A banister that refuses everything would break no promise.
-    for verb in ["apply", "defrag", "renew", "restore", "undo"].into_iter().filter(|_| count >= SAMPLE) {
-        assert!(5 * tallies[verb].changed >= tallies[verb].total(), "{verb} changes something too rarely");
+    assert!(failures.is_empty(), "to play one again, set BANISTER_STORIES_SEEDS:\n{failures}");
+    // Stories in which the cluster is always broken would prove little.
+    for (verb, tally) in tallies.iter().filter(|_| count >= SAMPLE) {
+        assert!(*verb == "backup" || 5 * tally.changed >= tally.total(), "{verb} changes something too rarely");
+        assert!(*verb == "defrag" || tally.valid > 0, "no {verb} had to be accepted");
     }
 }
 
@@ -158,6 +209,15 @@ fn a_restore_finds_a_running_member_by_its_name() {
 fn a_renewal_waits_for_a_stopped_restore() {
     let played = play(&generate::story(735));
     assert!(played.wrong.is_none(), "{played}");
+}
+
+/// An add stops when the new master has its manifests, but no certificate for its apiserver yet. The restore must not
+/// try to start that apiserver.
+#[test]
+fn a_restore_leaves_a_half_installed_control_plane_alone() {
+    let played = play(&generate::story(519));
+    assert!(played.wrong.is_none() && played.has_restored(), "{played}");
+    assert!(played.commands.values().all(|told| told.ended.ending != Ending::Failed), "{played}");
 }
 
 #[test]

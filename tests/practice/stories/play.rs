@@ -4,7 +4,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
     panic::{AssertUnwindSafe, catch_unwind},
-    path::Path,
+    path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
 };
@@ -19,10 +19,13 @@ use regex::{Captures, Regex};
 use tempfile::TempDir;
 
 use super::{
+    backups::Backups,
     command::{Attendant, Ended, Ending},
-    events::{Change, Command, Event, JumpHost, Master, Story, Verb, Which},
+    events::{Change, Command, Event, JumpHost, Master, Source, Story, Verb, Which},
     judge::{self, Broken, Health, Wrong},
     shape::{File, Listed, Shape},
+    validity::Situation,
+    workload,
 };
 use crate::practice::restore::referee;
 use crate::practice::{
@@ -38,6 +41,10 @@ const PAUSE: Duration = Duration::from_mins(10);
 pub struct Told {
     pub ended: Ended,
     pub has_changed: bool,
+    /// Whether it was a valid command on a healthy cluster.
+    pub must_succeed: bool,
+    /// Whether a restore has put other data in place.
+    pub has_restored: bool,
 }
 
 /// A story as far as it was played.
@@ -48,6 +55,12 @@ pub struct Played {
     pub commands: BTreeMap<usize, Told>,
     /// The last event is its cause.
     pub wrong: Option<Wrong>,
+}
+
+impl Played {
+    pub fn has_restored(&self) -> bool {
+        self.commands.values().any(|told| told.has_restored)
+    }
 }
 
 pub fn play(story: &Story) -> Played {
@@ -81,11 +94,13 @@ pub fn play(story: &Story) -> Played {
 struct Stage {
     sites: BTreeMap<Which, Site>,
     homes: TempDir,
+    backups: BTreeMap<JumpHost, Backups>,
     date: jiff::Timestamp,
 }
 
 /// One cluster.
 struct Site {
+    which: Which,
     shape: Shape,
     practice: Practice,
     file: File,
@@ -93,6 +108,10 @@ struct Site {
     founders: BTreeSet<HostName>,
     /// The jump hosts on which a step for this cluster was approved.
     known_to: BTreeSet<JumpHost>,
+    /// The jump host that has just renewed certificates or added masters, if nothing has happened since.
+    can_undo: Option<JumpHost>,
+    /// Whether etcd has neither lost its data nor been restored, so that retention has no reason to keep more backups.
+    has_one_history: bool,
 }
 
 impl Stage {
@@ -102,13 +121,23 @@ impl Stage {
             let shape = story.shape;
             let practice = story.shape.build(which);
             let founders = practice.with(|world| judge::members(world));
-            let site = Site { shape, practice, file: File::new(shape, which), founders, known_to: BTreeSet::new() };
+            let site = Site {
+                which,
+                shape,
+                practice,
+                file: File::new(shape, which),
+                founders,
+                known_to: BTreeSet::new(),
+                can_undo: None,
+                has_one_history: true,
+            };
             site.rest().await;
+            site.practice.with(|world| workload::deploy(world, which));
             sites.insert(which, site);
         }
         // Each line of a run log is synced to its disk.
         let homes = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
-        Self { sites, homes, date: jiff::Timestamp::now() }
+        Self { sites, homes, backups: BTreeMap::new(), date: jiff::Timestamp::now() }
     }
 
     fn home(&self, host: JumpHost) -> Home {
@@ -128,20 +157,28 @@ impl Stage {
                 site.file.edit(*edit, &members);
             }
         }
-        match site.file.read() {
-            Ok(cluster) => {
-                let backups = home.backups(&cluster);
-                let session = Session::simulated(cluster, Arc::new(site.practice.clone()), home, self.date);
-                site.command(&session, &backups, command).await
+        let cluster = match site.file.read() {
+            Ok(cluster) => cluster,
+            Err(why) => {
+                let ended = Ended { ending: Ending::BadFile, why };
+                return (Told { ended, has_changed: false, must_succeed: false, has_restored: false }, None);
             }
-            Err(why) => (Told { ended: Ended { ending: Ending::BadFile, why }, has_changed: false }, None),
-        }
+        };
+        let dir = home.backups(&cluster);
+        let session = Session::simulated(cluster, Arc::new(site.practice.clone()), home, self.date);
+        let before = self.backups.remove(&command.from).unwrap_or_default();
+        let (told, wrong) = site.command(&session, &before.restorable(which), command).await;
+        let now = before.refreshed(&dir);
+        let wrong = wrong.or_else(|| site.judge_backups(&command.verb, &told, &before, &now));
+        self.backups.insert(command.from, now);
+        (told, wrong)
     }
 
     async fn year_passes(&mut self) {
         self.date += YEAR;
         let mut rewritten = Vec::new();
-        for site in self.sites.values() {
+        for site in self.sites.values_mut() {
+            site.can_undo = None;
             rewritten.extend(site.practice.with(others::a_year_passes));
             site.rest().await;
         }
@@ -169,16 +206,32 @@ fn age_run_log(path: &Path, rewritten: &[Rewritten]) {
 }
 
 impl Site {
-    async fn command(&mut self, session: &Session, backups: &Path, command: &Command) -> (Told, Option<Wrong>) {
+    /// `backups` are the restorable ones on the jump host, the oldest first.
+    async fn command(&mut self, session: &Session, backups: &[PathBuf], command: &Command) -> (Told, Option<Wrong>) {
         let (health, mismatched) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
-        let backups_before = banister::backups::list(backups);
-        let (attendant, ended) = Attendant::attend(&self.practice, session, command).await;
+        let must_succeed = self.practice.with(|world| {
+            let situation = Situation {
+                which: self.which,
+                world,
+                health: &health,
+                file: &self.file,
+                has_backup: !backups.is_empty(),
+                follows_own_change: self.can_undo == Some(command.from),
+            };
+            situation.must_accept(&command.verb)
+        });
+        let etcd_id = || self.practice.with(|world| referee::current(world).id);
+        let etcd_before = etcd_id();
+        let (attendant, ended) =
+            Attendant::attend(&self.practice, session, command, snapshot(&command.verb, backups)).await;
         self.rest().await;
         attendant.look("after the command");
         self.practice.with(expire_locks);
 
-        assert_backups_hold(backups, &backups_before, command.verb == Verb::Backup && ended.ending == Ending::Done);
-        let told = Told { ended, has_changed: attendant.has_changed() };
+        let has_restored = matches!(command.verb, Verb::Restore { .. }) && etcd_id() != etcd_before;
+        let told = Told { ended, has_changed: attendant.has_changed(), must_succeed, has_restored };
+        self.has_one_history &= !has_restored;
+        self.can_undo = (must_succeed && self.has_undo(command, &told)).then_some(command.from);
         let (now, mismatched_now) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
         let mismatched: Vec<_> = mismatched_now.difference(&mismatched).cloned().collect();
         let worse = health.worse(&now, &self.left(&command.verb, &attendant));
@@ -188,12 +241,20 @@ impl Site {
         let wrong = |broken, details| Some(Wrong { broken, by: command.verb.word().into(), details });
         let wrong = if let Some(wrong) = attendant.wrong() {
             Some(wrong)
+        } else if must_succeed && matches!(told.ended.ending, Ending::Blocked | Ending::Failed) {
+            wrong(Broken::ValidCommandRefused, told.ended.why.clone())
         } else if attendant.replaces_etcd() {
             let is_done = command.verb != Verb::Undo && told.ended.ending == Ending::Done;
-            self.practice
-                .with(|world| referee::flaw(world))
-                .filter(|_| is_done)
-                .and_then(|flaw| wrong(Broken::BadRestore, flaw))
+            let has_workload = |world: &mut World| workload::is_in(&referee::current(world).store, self.which);
+            if is_done && has_restored && !backups.is_empty() && !self.practice.with(has_workload) {
+                wrong(Broken::BadRestore, "the workload is missing, although a backup has it".into())
+            } else if is_done {
+                self.practice.with(|world| referee::flaw(world)).and_then(|flaw| wrong(Broken::BadRestore, flaw))
+            } else if told.ended.ending == Ending::Failed && attendant.has_begun_to_restore() {
+                wrong(Broken::BadRestore, "it has started, but could not finish".into())
+            } else {
+                None
+            }
         } else if health.has_leader && !now.has_leader && !attendant.outage_was_announced() {
             wrong(Broken::QuorumEnded, "the voters run, but elect no leader".into())
         } else if !mismatched.is_empty() {
@@ -213,12 +274,41 @@ impl Site {
         (told, wrong)
     }
 
+    fn has_undo(&self, command: &Command, told: &Told) -> bool {
+        let is_reversible = match command.verb {
+            Verb::Apply(_) => self.file.masters.values().all(|listed| *listed == Listed::Stays),
+            Verb::Renew(_) => true,
+            _ => false,
+        };
+        is_reversible && told.has_changed && told.ended.ending == Ending::Done
+    }
+
+    fn judge_backups(&self, verb: &Verb, told: &Told, before: &Backups, now: &Backups) -> Option<Wrong> {
+        let wrong = |broken, details| Some(Wrong { broken, by: verb.word().into(), details });
+        if let Some(path) = now.lost_since(before) {
+            return wrong(Broken::BackupLost, path.display().to_string());
+        }
+        let (Verb::Backup { keep }, Ending::Done) = (verb, told.ended.ending) else { return None };
+        let count = now.restorable(self.which).len();
+        let all = before.restorable(self.which).len() + 1;
+        let wanted = keep.map_or(all, |keep| all.min(keep.get()));
+        if !now.has_new_since(before) {
+            wrong(Broken::BadBackup, "exit code 0, but there is no new backup".into())
+        } else if all > 1 && !self.practice.with(|world| workload::is_in(&referee::current(world).store, self.which)) {
+            wrong(Broken::BadBackup, "exit code 0, although etcd has lost the data of the earlier backups".into())
+        } else if told.must_succeed && (count < wanted || self.has_one_history && count > wanted) {
+            wrong(Broken::BadBackup, format!("{count} backups are kept instead of {wanted}"))
+        } else {
+            None
+        }
+    }
+
     /// The masters whose services this command was meant to end.
     fn left(&self, verb: &Verb, attendant: &Attendant) -> BTreeSet<HostName> {
         let members = self.practice.with(|world| judge::members(world));
         let may_leave = |master: &Master| match verb {
             Verb::Apply(_) => self.file.masters.get(master) == Some(&Listed::Removed),
-            Verb::Backup | Verb::Defrag | Verb::Renew(_) | Verb::Restore(_) => false,
+            Verb::Backup { .. } | Verb::Defrag | Verb::Renew(_) | Verb::Restore { .. } => false,
             Verb::Undo => !self.founders.contains(&master.name()),
         };
         // The other jump host can have added the member. Then this undo only stops the control plane that its run has started.
@@ -232,6 +322,8 @@ impl Site {
     }
 
     async fn change(&mut self, change: Change) {
+        self.can_undo = None;
+        self.has_one_history &= !matches!(change, Change::StartsEmpty | Change::LosesData(_));
         if change == Change::CertsRenew(None) {
             // One after the other, as kubeadm's guide says.
             for master in self.shape.hosts() {
@@ -260,10 +352,26 @@ impl Site {
             Change::LosesData(master) => {
                 Fault::DataLost { host: master.to_string() }.strike(world, &self.practice.cluster);
             }
+            Change::StartsEmpty => {
+                let faults: Vec<_> =
+                    world.etcd.processes.iter().map(|etcd| Fault::DataLost { host: etcd.host.to_string() }).collect();
+                for fault in &faults {
+                    fault.strike(world, &self.practice.cluster);
+                }
+                world.settle();
+                for fault in &faults {
+                    fault.fix(world, &self.practice.cluster);
+                }
+            }
+            Change::Writes(count) => (0..count).for_each(|_| workload::write(world, "counter")),
+            Change::KeyRotates => {}
             Change::Dies(master) => others::host_dies(world, &master.name()),
             Change::Returns(master) => others::host_returns(world, &master.name()),
         });
         self.rest().await;
+        if change == Change::StartsEmpty {
+            self.practice.with(forget_lost_clusters);
+        }
     }
 
     /// Waits until pods have started or ended, also after kubelet's longest back-off, and the nodes' states are final.
@@ -277,17 +385,22 @@ impl Site {
     }
 }
 
-/// No command leaves a cluster without the backup that it had, or lists one that is not whole.
-fn assert_backups_hold(dir: &Path, before: &[banister::backups::Listed], has_new: bool) {
-    let now = banister::backups::list(dir);
-    assert!(
-        before.iter().all(|old| now.iter().any(|new| new.summary.ca == old.summary.ca)),
-        "{before:?} became {now:?}"
-    );
-    assert!(!has_new || now.first() != before.first(), "no new backup in {now:?}");
-    for new in now.iter().filter(|new| !before.contains(new)) {
-        banister::backups::Backup::open(&new.path, None).unwrap().verify(drop).unwrap();
+/// The value of `--snapshot`.
+fn snapshot(verb: &Verb, backups: &[PathBuf]) -> Option<PathBuf> {
+    let Verb::Restore { source, .. } = verb else { return None };
+    match source {
+        Source::Unnamed => None,
+        Source::OldestBackup => backups.first().cloned(),
+        Source::LatestBackup => backups.last().cloned(),
+        Source::Snapshot(master) => Some(format!("{master}:/var/backups/etcd.db").into()),
     }
+}
+
+/// An etcd that starts empty can get another cluster ID. The judge must then follow it, although its revision is lower.
+fn forget_lost_clusters(world: &mut World) {
+    let Some(id) = world.etcd.clusters.values().find(|etcd| etcd.leader.is_some()).map(|etcd| etcd.id) else { return };
+    world.kube.stores.entry(id).or_default();
+    world.kube.stores.retain(|other, _| *other == id);
 }
 
 /// The lock of a killed run expires by the real clock, which a story does not wait for.
@@ -305,7 +418,7 @@ impl fmt::Display for Played {
         for (index, event) in self.story.events.iter().enumerate() {
             writeln!(f, "  {}. {event}", index + 1)?;
             if let Some(told) = self.commands.get(&index) {
-                writeln!(f, "       {}", told.ended)?;
+                writeln!(f, "       {}{}", if told.must_succeed { "(valid) " } else { "" }, told.ended)?;
             }
         }
         self.wrong.iter().try_for_each(|wrong| writeln!(f, "  => {} ({}): {}", wrong.broken, wrong.by, wrong.details))

@@ -184,7 +184,7 @@ pub struct File {
     which: Which,
     pub masters: BTreeMap<Master, Listed>,
     /// The edits that are not about masters.
-    settings: Vec<Edit>,
+    pub settings: Vec<Edit>,
 }
 
 impl File {

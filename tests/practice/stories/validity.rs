@@ -1,0 +1,77 @@
+//! Decides from the simulator's state whether banister has to accept a command. Without this, a banister that blocks
+//! everything would pass every story.
+
+use std::collections::BTreeSet;
+
+use banister::{cluster::HostName, inspect::restore::Overwrite, practice::world::World};
+
+use super::{
+    events::{Edit, Source, Verb, Which},
+    judge::{self, Health},
+    shape::{File, Listed},
+    workload,
+};
+use crate::practice::restore::referee;
+
+/// The state right before a command.
+pub struct Situation<'s> {
+    pub which: Which,
+    pub world: &'s World,
+    pub health: &'s Health,
+    pub file: &'s File,
+    /// Whether the jump host has a restorable backup.
+    pub has_backup: bool,
+    /// Whether the previous event was a change by this jump host that has an undo.
+    pub follows_own_change: bool,
+}
+
+impl Situation<'_> {
+    pub fn must_accept(&self, verb: &Verb) -> bool {
+        let members = judge::members(self.world);
+        let staying = self.listed(Listed::Stays);
+        let file_is_exact = staying == members && self.listed(Listed::Removed).is_disjoint(&members);
+        let has_plain_settings = self.file.settings.iter().all(|edit| *edit == Edit::RestartEtcd);
+        let is_valid = match verb {
+            Verb::Apply(_) => self.is_valid_change(&members),
+            Verb::Backup { .. } => self.lists_all(&members),
+            Verb::Renew(_) | Verb::Defrag => file_is_exact,
+            Verb::Undo => file_is_exact && self.follows_own_change,
+            // The masters may no longer have the encryption key of a bare snapshot.
+            Verb::Restore { source: Source::Snapshot(_), .. } => false,
+            Verb::Restore { overwrite, .. } => file_is_exact && self.has_backup && *overwrite == Overwrite::Always,
+        };
+        is_valid && has_plain_settings && self.is_healthy(&members)
+    }
+
+    fn listed(&self, how: Listed) -> BTreeSet<HostName> {
+        self.file.masters.iter().filter(|(_, listed)| **listed == how).map(|(master, _)| master.name()).collect()
+    }
+
+    fn lists_all(&self, members: &BTreeSet<HostName>) -> bool {
+        members.is_subset(&self.file.masters.keys().map(|master| master.name()).collect())
+    }
+
+    /// Whether a member stays, and each new master is an empty host.
+    fn is_valid_change(&self, members: &BTreeSet<HostName>) -> bool {
+        let staying = self.listed(Listed::Stays);
+        let is_empty = |host| self.world.hosts[host].files.children(referee::DATA.as_ref()).is_empty();
+        self.lists_all(members) && !staying.is_disjoint(members) && staying.difference(members).all(is_empty)
+    }
+
+    fn is_healthy(&self, members: &BTreeSet<HostName>) -> bool {
+        let etcd = referee::current(self.world);
+        let works = |host: &HostName| {
+            if members.contains(host) {
+                self.health.is_working_master(host)
+            } else if host.as_str().starts_with("node") {
+                self.health.is_ready_node(host)
+            } else {
+                self.health.is_idle(host)
+            }
+        };
+        etcd.alarms.is_empty()
+            && workload::is_in(&etcd.store, self.which)
+            && self.world.hosts.keys().all(works)
+            && self.world.etcd.processes.iter().all(|process| process.cluster == etcd.id)
+    }
+}
