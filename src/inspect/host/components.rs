@@ -67,6 +67,11 @@ impl Components {
         Ok(Self { all, static_pods })
     }
 
+    /// Treats these programs as not installed.
+    pub fn forget(&mut self, programs: &[Program]) {
+        self.all.retain(|component| !programs.contains(&component.program));
+    }
+
     pub fn running(&self) -> impl Iterator<Item = &Component> + Clone {
         self.all.iter().filter(|component| component.is_running())
     }

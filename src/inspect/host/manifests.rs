@@ -164,8 +164,8 @@ fn list(value: &Value) -> Vec<&Value> {
 /// Command and arguments. A command line for a shell is split into words.
 pub fn container_words(container: &Value) -> Vec<String> {
     let items = ["command", "args"].into_iter().flat_map(|key| list(&container[key])).filter_map(Value::as_str);
-    let words = |item: String| match shell_words::split(&item) {
-        Ok(words) if item.contains(" --") => words,
+    let words = |item: String| match item.contains(" --").then(|| shell_words::split(&item)) {
+        Some(Ok(words)) => words,
         _ => vec![item],
     };
     items.map(clean::text).flat_map(words).collect()

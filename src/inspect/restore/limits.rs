@@ -127,6 +127,7 @@ async fn check_host(
     let host = one.host();
     let layout = checked.cluster.layout(host);
     let mut findings = check_space(&checked.cluster, remote, recovery, one).await?;
+    findings.extend(super::startable::check(remote, recovery, one).await?);
     let mut block = |what: String, fix: &str| {
         findings.push(Finding::block(Some(host), what, trs!("The restore would stop halfway."), fix));
     };

@@ -4,11 +4,11 @@ use std::{net::IpAddr, sync::Arc};
 
 use futures::future::join_all;
 
-use super::contents::OldMember;
+use super::{contents::OldMember, startable::is_half_installed};
 use crate::{
     cluster::{Change, Cluster, HostName, Node, Role, SshSettings},
     formats::flags,
-    inspect::{Checked, Component, Components, HostModel, POD_PROGRAMS, Runs, preflight},
+    inspect::{CONTROL_PLANE, Checked, Component, Components, HostModel, POD_PROGRAMS, Runs, preflight},
     remote::{
         Reader, RemoteError,
         etcd::{EtcdAccess, EtcdLook, OwnStatus},
@@ -76,7 +76,7 @@ pub(super) async fn find_survivors(checked: &mut Checked, remote: &Reader) -> Re
     let models = join_all(reached.iter().map(|node| HostModel::read(&checked.cluster, once, &node.name))).await;
     let mut survivors = Vec::new();
     for (node, model) in reached.into_iter().zip(models) {
-        let HostModel { components, layout, etcd: Some(etcd) } = model? else { continue };
+        let HostModel { mut components, layout, etcd: Some(etcd) } = model? else { continue };
         let data = once.on(&node.name).etcd_data(&layout.etcd).await?;
         // A retired master can still have its units, but no manifests.
         let can_serve = components
@@ -84,6 +84,9 @@ pub(super) async fn find_survivors(checked: &mut Checked, remote: &Reader) -> Re
             .is_some_and(|one| one.is_running() || matches!(one.runs, Runs::StaticPod(_)));
         if node.role == Role::Removed && data.is_none() && !etcd.is_running() && !can_serve {
             continue;
+        }
+        if is_half_installed(once, &node.name, &etcd, &components).await? {
+            components.forget(&CONTROL_PLANE);
         }
         cluster.layouts.set(&node.name, layout);
         let stored = data.and_then(|data| Some(data.member?.cluster));

@@ -17,6 +17,7 @@ mod objects;
 mod record;
 mod recovery;
 mod sources;
+mod startable;
 mod texts;
 mod usable;
 pub mod verification;
