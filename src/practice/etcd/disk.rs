@@ -104,6 +104,17 @@ pub(super) fn start_empty(world: &mut World, name: &HostName, ids: StoredMember)
     Ok(())
 }
 
+/// A member that joins gets no data if all its running peers have started empty.
+pub(super) fn join_empty(world: &mut World, ids: StoredMember) {
+    let peers = model::running(world, ids.cluster);
+    if let Some(cluster) = world.etcd.clusters.get_mut(&ids.cluster)
+        && peers.iter().all(|peer| cluster.emptied.contains(peer))
+    {
+        cluster.behind.insert(ids.member, Database { store: Store::default(), ..cluster.database(ids.member) });
+        cluster.emptied.insert(ids.member);
+    }
+}
+
 /// Data that was moved aside must not follow the new member with the same IDs.
 fn write_out_copies(world: &mut World, name: &HostName) {
     let Some(host) = world.hosts.get(name) else { return };

@@ -215,7 +215,9 @@ fn bootstrap(world: &mut World, launch: &Launch, config: &Config) -> Result<Stor
         ));
     }
     if config.existing {
-        return join_cluster(world, launch, config, &own);
+        let identity = join_cluster(world, launch, config, &own)?;
+        disk::join_empty(world, identity);
+        return Ok(identity);
     }
     let cluster = Cluster::new(&config.token, &config.initial_cluster);
     let identity = StoredMember { cluster: cluster.id, member: member_id(&own, &config.token, None) };

@@ -69,3 +69,13 @@ async fn an_apiserver_on_a_master_without_etcd_blocks() {
     });
     outage.assert_blocked(newest(), "master03: kube-apiserver still runs").await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_master_whose_apiserver_could_not_start_again_blocks() {
+    let mut outage = Outage::new("kubeadm");
+    outage.strike(&MASTERS[1..], |host| Fault::DataLost { host });
+    outage.desk.host("master02", |host| host.files.remove("/etc/kubernetes/pki/sa.pub".as_ref()).unwrap());
+    outage.assert_blocked(newest(), "cannot start without /etc/kubernetes/pki/sa.pub").await;
+    outage.strike(&["master02"], |host| Fault::HostDown { host });
+    outage.finish(newest()).await;
+}

@@ -130,7 +130,9 @@ pub enum Change {
     /// Clients raise the revision by this number.
     Writes(usize),
     /// Secrets are encrypted with a new key, and the old key is dropped.
-    KeyRotates,
+    KeyRotates {
+        name: &'static str,
+    },
 }
 
 impl Story {
@@ -243,7 +245,9 @@ impl fmt::Display for Change {
             Self::LosesData(master) => write!(f, "{master} loses etcd's data"),
             Self::StartsEmpty => write!(f, "etcd loses all its data and starts empty"),
             Self::Writes(count) => write!(f, "clients write {count} times"),
-            Self::KeyRotates => write!(f, "the encryption key is rotated, and the old one is dropped"),
+            Self::KeyRotates { name } => {
+                write!(f, "the encryption key is rotated to {name}, and the old one is dropped")
+            }
             Self::Dies(master) => write!(f, "{master} dies"),
             Self::Returns(master) => write!(f, "{master} returns"),
         }

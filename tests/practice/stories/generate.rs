@@ -253,17 +253,23 @@ impl Author {
         let keep = self.dice.weighted(&[(3, 1), (3, 2), (1, 3)]);
         let saver = self.host(Which::First, true);
         let has_snapshot = self.dice.percent(30);
-        let mut events = Vec::from_iter(self.dice.percent(40).then_some(change(Change::KeyRotates)));
+        let mut events = Vec::from_iter(self.dice.percent(60).then_some(change(Change::KeyRotates { name: "key1" })));
         events.extend(has_snapshot.then_some(change(Change::Snapshot(saver))));
         events.push(Event::uninterrupted(Which::First, Verb::Backup { keep: NonZero::new(keep) }));
         for _ in 0..self.dice.weighted(&[(4, 1), (1, 2)]) {
             for _ in 0..self.dice.below(3) {
                 events.push(if self.dice.percent(45) { self.event() } else { self.routine(keep) });
             }
-            events.extend(self.dice.percent(35).then_some(change(Change::KeyRotates)));
+            // People sometimes give the new key the name of the old one.
+            let name = self.dice.weighted(&[(1, "key1"), (3, "key2")]);
+            events.extend(self.dice.percent(45).then_some(change(Change::KeyRotates { name })));
             match self.dice.below(10) {
                 0..5 => {
                     events.push(change(Change::StartsEmpty));
+                    // An apiserver that restarts creates a new kube-system namespace.
+                    if self.dice.percent(50) {
+                        events.extend([Change::Dies(saver), Change::Returns(saver)].map(change));
+                    }
                     // Then the empty etcd has a higher revision than the backups.
                     events.extend(self.dice.percent(40).then_some(change(Change::Writes(200))));
                     events.extend((0..self.dice.below(keep + 3)).map(|_| self.routine(keep)));

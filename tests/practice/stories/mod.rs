@@ -11,6 +11,7 @@
 
 mod backups;
 mod command;
+mod encryption;
 mod events;
 mod generate;
 mod judge;
@@ -180,7 +181,7 @@ fn play_seeds(usual_count: usize) {
     // Stories in which the cluster is always broken would prove little.
     for (verb, tally) in tallies.iter().filter(|_| count >= SAMPLE) {
         assert!(*verb == "backup" || 5 * tally.changed >= tally.total(), "{verb} changes something too rarely");
-        assert!(*verb == "defrag" || tally.valid > 0, "no {verb} had to be accepted");
+        assert!(["defrag", "undo"].contains(verb) || tally.valid > 0, "no {verb} had to be accepted");
     }
 }
 

@@ -12,7 +12,7 @@ use std::{
 use banister::{
     app::{Home, Session},
     cluster::HostName,
-    practice::{Fault, Practice, world::World},
+    practice::{Fault, Practice, kube::encryption::rotate_key, world::World},
     remote::script::lock,
 };
 use regex::{Captures, Regex};
@@ -21,9 +21,10 @@ use tempfile::TempDir;
 use super::{
     backups::Backups,
     command::{Attendant, Ended, Ending},
+    encryption,
     events::{Change, Command, Event, JumpHost, Master, Source, Story, Verb, Which},
     judge::{self, Broken, Health, Wrong},
-    shape::{File, Listed, Shape},
+    shape::{File, Layout, Listed, Shape},
     validity::Situation,
     workload,
 };
@@ -120,6 +121,10 @@ impl Stage {
         for which in story.events.iter().filter_map(Event::cluster).collect::<BTreeSet<_>>() {
             let shape = story.shape;
             let practice = story.shape.build(which);
+            let rotates = |event: &Event| matches!(event, Event::Change(_, Change::KeyRotates { .. }));
+            if shape.layout == Layout::Kubeadm && story.events.iter().any(rotates) {
+                practice.with(encryption::enable);
+            }
             let founders = practice.with(|world| judge::members(world));
             let site = Site {
                 which,
@@ -248,6 +253,8 @@ impl Site {
             let has_workload = |world: &mut World| workload::is_in(&referee::current(world).store, self.which);
             if is_done && has_restored && !backups.is_empty() && !self.practice.with(has_workload) {
                 wrong(Broken::BadRestore, "the workload is missing, although a backup has it".into())
+            } else if is_done && !self.practice.with(|world| encryption::secrets_are_readable(world)) {
+                wrong(Broken::BadRestore, "an apiserver cannot decrypt the restored Secrets".into())
             } else if is_done {
                 self.practice.with(|world| referee::flaw(world)).and_then(|flaw| wrong(Broken::BadRestore, flaw))
             } else if told.ended.ending == Ending::Failed && attendant.has_begun_to_restore() {
@@ -341,6 +348,7 @@ impl Site {
             Change::Join(master) if judge::members(world).contains(&master.name()) => {}
             Change::Join(master) => {
                 if others::join_by_hand(world, &master.name()) {
+                    encryption::share_with(world, &master.name());
                     others::balance(world, &master.name(), true);
                     self.file.masters.insert(master, Listed::Stays);
                 }
@@ -364,7 +372,9 @@ impl Site {
                 }
             }
             Change::Writes(count) => (0..count).for_each(|_| workload::write(world, "counter")),
-            Change::KeyRotates => {}
+            Change::KeyRotates { name } => {
+                rotate_key(world, name);
+            }
             Change::Dies(master) => others::host_dies(world, &master.name()),
             Change::Returns(master) => others::host_returns(world, &master.name()),
         });
