@@ -2,8 +2,9 @@
 //!
 //! `tests/fixtures/releases` has a directory for each released commit. That commit's program wrote `run.jsonl`, `report.json`
 //! and `practice.cast` for `scenario.yaml`; only the home directory and the operator's name are replaced.
-//! `practice/guard/released_logs.rs` continues and undoes these runs.
+//! `practice/guard/released_logs.rs` continues and undoes these runs. [`backups`] describes the files of 36ba000f.
 
+mod backups;
 mod contract;
 mod home;
 mod screens;

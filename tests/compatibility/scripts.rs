@@ -1,6 +1,6 @@
 //! Scripts and cluster files that were written for released commits.
 //!
-//! To see that a script is valid for its commit, build that commit and give the program as `BANISTER_AT_80fa4f5` or `BANISTER_AT_5007e7a`.
+//! To see that a script is valid for its commit, build that commit and give the program as `BANISTER_AT_COMMIT`, for example `BANISTER_AT_80fa4f5`.
 
 use std::{os::unix::fs::symlink, path::PathBuf};
 
@@ -61,6 +61,11 @@ async fn a_script_for_80fa4f5_works() {
 #[tokio::test]
 async fn a_script_for_5007e7a_works() {
     run_script("5007e7a", ".local/state/banister/known_hosts").await;
+}
+
+#[tokio::test]
+async fn a_script_for_36ba000f_works() {
+    run_script("36ba000f", ".local/state/banister/known_hosts").await;
 }
 
 #[test]
