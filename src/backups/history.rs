@@ -73,6 +73,11 @@ impl History {
         self.etcd == Some(format!("{id:x}"))
     }
 
+    /// Whether the namespace is missing here, and is not known to be missing in the `earlier` data as well.
+    pub fn may_have_lost_kube_system(&self, earlier: &Self) -> bool {
+        self.kube_system == KubeSystem::Absent && earlier.kube_system != KubeSystem::Absent
+    }
+
     /// When Kubernetes was first started on the data, in seconds since the epoch.
     pub fn created(&self) -> Option<i64> {
         if let KubeSystem::Present { created, .. } = self.kube_system { Some(created) } else { None }

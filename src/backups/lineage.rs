@@ -16,7 +16,9 @@ impl Live {
     /// its names, the newest first, and `name` is the name in use now.
     pub fn lineage(&self, name: &str, earlier: &[Listed]) -> Lineage {
         let recorded = || earlier.iter().filter_map(|listed| listed.summary.lineage.as_ref());
-        let previous = recorded().find(|lineage| lineage.history == self.point.history);
+        // An apiserver can create kube-system after the operator has accepted data without it.
+        let previous = self.previous(earlier).or(earlier.first().filter(|last| self.point.continues(&last.point())));
+        let previous = previous.and_then(|listed| listed.summary.lineage.as_ref());
         Lineage {
             history: self.point.history.clone(),
             sequence: recorded().map(|lineage| lineage.sequence).max().unwrap_or(0).saturating_add(1),
@@ -27,13 +29,23 @@ impl Live {
         }
     }
 
+    /// The last backup with the same identity. All empty starts without `kube-system` look alike, so for such data the search ends
+    /// at the last trusted backup that has the namespace.
+    fn previous<'l>(&self, earlier: &'l [Listed]) -> Option<&'l Listed> {
+        let history = &self.point.history;
+        let ends_search = |listed: &Listed| {
+            history.created().is_none() && listed.history.created().is_some() && listed.summary.suspicion().is_none()
+        };
+        earlier.iter().take_while(|listed| !ends_search(listed)).find(|listed| listed.history == *history)
+    }
+
     fn suspicion(&self, name: &str, earlier: &[Listed]) -> Option<Suspicion> {
         let history = &self.point.history;
         let trusted: Vec<_> = earlier.iter().filter(|listed| listed.summary.suspicion().is_none()).collect();
         let is_newly_restored =
             self.restored.is_some() && trusted.iter().all(|listed| listed.history.etcd != history.etcd);
         // A suspicion outlasts its symptom: a revision that went backward soon overtakes the old one.
-        if let Some(previous) = earlier.iter().find(|listed| listed.history == *history) {
+        if let Some(previous) = self.previous(earlier) {
             return match previous.summary.suspicion() {
                 Some(Suspicion::OtherCluster | Suspicion::OtherEtcd) if is_newly_restored => None,
                 known => known.or_else(|| self.point.break_since(&previous.point())),
@@ -47,12 +59,16 @@ impl Live {
         if history.kube_system == KubeSystem::Unknown && last.history.created().is_some() {
             return self.point.break_since(&last.point()).or(Some(Suspicion::Unreadable));
         }
+        let suspicion_since = |listed: &Listed| {
+            let may_be_empty = history.may_have_lost_kube_system(&listed.history);
+            may_be_empty.then_some(Suspicion::OtherCluster).or(self.point.break_since(&listed.point()))
+        };
         if last.summary.lineage.is_some() {
-            return self.point.break_since(&last.point());
+            return suspicion_since(last);
         }
         // Earlier versions made no such comparison, so the data may have been lost before the last of their backups.
         let mut series = trusted.iter().filter(|listed| listed.summary.cluster == last.summary.cluster);
-        series.find_map(|listed| self.point.break_since(&listed.point()))
+        series.find_map(|listed| suspicion_since(listed))
     }
 
     /// Records that the operator wants to continue with this data. That is impossible while the members disagree about it.

@@ -65,9 +65,12 @@ impl Candidate {
         let history = &self.point.history;
         let (same, others): (Vec<&Self>, Vec<&Self>) =
             all.iter().partition(|other| other.point.history.kube_system == history.kube_system);
+        let last_backup = all.iter().max_by_key(|one| one.lineage.sequence);
+        let continues_accepted =
+            last_backup.is_some_and(|last| last.is_accepted() && self.point.continues(&last.point));
         match history.kube_system {
             KubeSystem::Unknown => false,
-            _ if self.is_restored() => false,
+            _ if self.is_restored() || self.is_accepted() || continues_accepted => false,
             KubeSystem::Absent => {
                 let has_more = |other: &&Self| other.point.revision > self.point.revision;
                 others.iter().any(|other| other.point.history.created().is_some() || has_more(other))
@@ -84,6 +87,10 @@ impl Candidate {
                 has_predecessor && !is_wanted && (now - created < YOUNG || (is_reported && !is_established))
             }
         }
+    }
+
+    fn is_accepted(&self) -> bool {
+        self.lineage.accepted.is_some() && self.lineage.suspicion.is_none()
     }
 
     fn is_restored(&self) -> bool {
@@ -107,7 +114,8 @@ impl Candidate {
         if gap.is_none() && self.kind == Kind::Current && lower.kind == Kind::Current {
             return false;
         }
-        let is_other_cluster = [gap, lower.point.break_since(&self.point)].contains(&Some(Suspicion::OtherCluster));
+        let is_other_cluster = [gap, lower.point.break_since(&self.point)].contains(&Some(Suspicion::OtherCluster))
+            || (lower.kind == Kind::Backup && self.point.history.may_have_lost_kube_system(&lower.point.history));
         let has_forked = gap.is_some() || self.point.revision - lower.point.revision > BUMP / 2;
         let tolerance = match (self.kind, lower.kind) {
             (Kind::Backup, Kind::Backup) => SignedDuration::ZERO,

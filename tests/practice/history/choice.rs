@@ -3,26 +3,13 @@
 use std::{fs, path::PathBuf, sync::Arc};
 
 use banister::{
-    practice::{
-        Fault,
-        etcd::database::{bytes_field, number_field},
-    },
+    practice::Fault,
     procedures::{Goal, Rebuild},
     remote::op::Owner,
 };
-use etcd_client::proto::PbPutRequest;
 
-use super::cron::{change_etcd, damage, finding_of_check, keep, rename, save, save_suspect, start_empty};
+use super::cron::{create_kube_system, damage, finding_of_check, keep, rename, save, save_suspect, start_empty};
 use crate::practice::restore::outage::{MASTERS, Outage, from, newest, overwriting};
-
-/// Makes the cluster look as if it had been created this number of days ago.
-fn set_age(outage: &Outage, days: i64) {
-    let created = jiff::Timestamp::now().as_second() - days * 86_400;
-    let metadata = [bytes_field(5, b"new"), bytes_field(8, &number_field(1, created))].concat();
-    let value = [b"k8s\0".to_vec(), bytes_field(2, &bytes_field(1, &metadata))].concat();
-    let request = PbPutRequest { key: "/registry/namespaces/kube-system".into(), value, ..PbPutRequest::default() };
-    change_etcd(outage, |etcd| etcd.store.put(&request));
-}
 
 /// Restores an isolated copy of the hosts, and backs that up under another name.
 async fn test_a_restore(outage: &mut Outage) -> PathBuf {
@@ -55,7 +42,7 @@ async fn an_empty_start_never_wins_however_old_it_is() {
         outage.write_map("saved");
         let good = save(&mut outage, keep(2)).await;
         start_empty(&outage);
-        set_age(&outage, days);
+        create_kube_system(&outage, days);
         outage.assert_blocked(overwriting(newest()), &format!("--snapshot {} --overwrite-etcd", good.display())).await;
         save_suspect(&mut outage, keep(2), "started empty").await;
         outage.assert_blocked(newest(), verdict).await;
@@ -86,6 +73,7 @@ async fn snapshots_of_an_empty_start_do_not_hide_the_last_good_one_on_a_master()
         match hour {
             14 => outage.write_map("saved"),
             15 => start_empty(&outage),
+            20 => create_kube_system(&outage, 0),
             _ => {}
         }
         let snapshot = outage.snapshot();

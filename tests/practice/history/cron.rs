@@ -11,9 +11,16 @@ use banister::{
     backups::{self, PublicKey},
     engine::Outcome,
     inspect::{Code, Severity},
-    practice::{Fault, etcd::model::Cluster},
+    practice::{
+        Fault,
+        etcd::{
+            database::{bytes_field, number_field},
+            model::Cluster,
+        },
+    },
     procedures::{BackUp, Task},
 };
+use etcd_client::proto::PbPutRequest;
 use serde_json::Value;
 
 use crate::practice::restore::{
@@ -75,13 +82,22 @@ pub fn change_etcd<T>(outage: &Outage, change: impl FnOnce(&mut Cluster) -> T) -
     })
 }
 
-/// The new cluster has the old cluster ID, and its revision overtakes the old one.
+/// The new cluster has the old cluster ID and no `kube-system`, and its revision overtakes the old one.
 pub fn start_empty(outage: &Outage) {
     let (id, revision) = change_etcd(outage, |etcd| (etcd.id, etcd.store.revision));
     outage.lose_all_data();
     outage.fix(&MASTERS, |host| Fault::DataLost { host });
     (0..revision).for_each(|_| outage.write_map("junk"));
     assert!(change_etcd(outage, |etcd| etcd.id == id && etcd.store.revision > revision));
+}
+
+/// Creates the namespace as if an apiserver had restarted this number of days ago.
+pub fn create_kube_system(outage: &Outage, days: i64) {
+    let created = jiff::Timestamp::now().as_second() - days * 86_400;
+    let metadata = [bytes_field(5, b"new"), bytes_field(8, &number_field(1, created))].concat();
+    let value = [b"k8s\0".to_vec(), bytes_field(2, &bytes_field(1, &metadata))].concat();
+    let request = PbPutRequest { key: "/registry/namespaces/kube-system".into(), value, ..PbPutRequest::default() };
+    change_etcd(outage, |etcd| etcd.store.put(&request));
 }
 
 /// Removes from the JSON file of a backup what 36ba000f did not write, and makes the backup an hour older.

@@ -14,8 +14,8 @@ use banister::{
 use etcd_client::proto::PbDeleteRequest;
 
 use super::cron::{
-    accepting, change_etcd, damage, encrypted, files, finding_of_check, keep, make_old, rename, save, save_suspect,
-    start_empty, without_keep,
+    accepting, change_etcd, create_kube_system, damage, encrypted, files, finding_of_check, keep, make_old, rename,
+    save, save_suspect, start_empty, without_keep,
 };
 use crate::{
     practice::restore::outage::{MASTERS, Outage, newest, overwriting},
@@ -29,8 +29,10 @@ async fn after_an_empty_start_every_backup_fails_and_deletes_nothing_until_the_r
     let good = save(&mut outage, keep(2)).await;
     assert_eq!(finding_of_check(&mut outage).await, None);
     start_empty(&outage);
+    save_suspect(&mut outage, keep(2), "started empty").await;
+    create_kube_system(&outage, 0);
     // These are more than a restore reads of one history.
-    for _ in 0..13 {
+    for _ in 0..12 {
         save_suspect(&mut outage, keep(2), "started empty").await;
     }
     assert_eq!(finding_of_check(&mut outage).await, Some((Code::BackupHistory, Severity::Block)));
@@ -52,9 +54,12 @@ async fn an_accepted_history_is_pruned_and_restored_while_the_earlier_one_stays(
     let good = save(&mut outage, keep(1)).await;
     start_empty(&outage);
     save_suspect(&mut outage, BackUp::default(), "started empty").await;
-    save(&mut outage, accepting(keep(1))).await;
-    let last = save(&mut outage, keep(1)).await;
-    assert_eq!(files(&outage), [good, last]);
+    let accepted = save(&mut outage, accepting(keep(1))).await;
+    create_kube_system(&outage, 0);
+    let last = save(&mut outage, keep(2)).await;
+    assert_eq!(files(&outage), [good, accepted, last]);
+    start_empty(&outage);
+    save_suspect(&mut outage, keep(1), "started empty").await;
     outage.lose_all_data();
     outage.finish(newest()).await.says("--accept-new-history has replaced");
     assert_eq!(outage.maps(), ["junk"]);
@@ -171,6 +176,7 @@ async fn the_backups_of_an_earlier_version_reveal_an_empty_start_before_the_upgr
         make_old(&save(&mut outage, nightly).await);
         start_empty(&outage);
         make_old(&save_suspect(&mut outage, keep(1), "started empty").await);
+        create_kube_system(&outage, 0);
         save_suspect(&mut outage, keep(1), "started empty").await;
     }
 }
