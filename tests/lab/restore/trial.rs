@@ -97,6 +97,7 @@ impl Story {
         self.set_quota(8);
         self.on("n=0; while head -c 300000 /dev/zero | ctl put /full/$n; do n=$((n + 1)); done
             ctl alarm list | grep NOSPACE; ctl snapshot save /tmp/saved.db");
+        self.set_quota(4);
         self.assert_stops_nothing(1, "set --quota-backend-bytes=");
         self.set_quota(30);
         self.restore().with_code(0).saying("NOSPACE");
