@@ -38,7 +38,7 @@ finish() {
 }
 
 supervise() {
-  # $$ would be the shell that holds the lock of the host.
+  # In a subshell, $$ would be the parent.
   read -r script _ </proc/self/stat
   trap '' PIPE
   watch_banister >/dev/null &

@@ -8,6 +8,7 @@ use super::{Action, ActionContext, ActionError, Shown, fail};
 use crate::{
     cluster::HostName,
     guard::Impact,
+    inspect::restore::read_snapshot_revision,
     remote::{Do, Io, Look, Op},
 };
 
@@ -96,16 +97,17 @@ impl VerifySnapshot {
             revision = restored.revision,
             keys = restored.total_key
         ));
-        let why = if taken.revision < self.at_least {
-            tr!(
-                "is at revision {revision}, but etcd was already at {at_least}",
-                revision = taken.revision,
-                at_least = self.at_least
-            )
+        let mut revision = taken.revision;
+        // Until the first write after a restore, only the last compaction has the current revision.
+        if revision < self.at_least {
+            revision = read_snapshot_revision(&cx.reader(), &self.host, &self.path).await.unwrap_or(revision);
+        }
+        let why = if revision < self.at_least {
+            tr!("is at revision {revision}, but etcd was already at {at_least}", revision, at_least = self.at_least)
         } else if restored.revision != taken.revision {
             tr!("restores to revision {revision}, not {wanted}", revision = restored.revision, wanted = taken.revision)
         } else {
-            return Ok(taken.revision);
+            return Ok(revision);
         };
         fail(tr!("{host}: the snapshot {why}; run again to take a new one", host = self.host, why))
     }

@@ -142,6 +142,12 @@ pub async fn read_revision(remote: &Reader, host: &HostName, data: &Path) -> Res
     Database::in_directory(remote, host, data).await?.revision().await
 }
 
+/// Reads the revision at which etcd starts on a snapshot. `snapshot status` shows only that of the last stored write.
+pub async fn read_snapshot_revision(remote: &Reader, host: &HostName, path: &Path) -> Result<i64, String> {
+    let file = File::OnHost { remote: remote.clone(), host: host.clone(), path: path.into() };
+    Ok(Database::open(file).await?.revision().await?.current)
+}
+
 impl Database {
     async fn revision(&mut self) -> Result<Revision, String> {
         let compaction = self.entries("meta").await?.into_iter().find(|entry| entry.key == b"finishedCompactRev");

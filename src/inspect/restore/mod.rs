@@ -24,7 +24,7 @@ pub mod verification;
 
 pub use changes::{Departed, MasterChanges};
 pub use choice::choose_backup;
-pub use contents::{Revision, read_revision};
+pub use contents::{Revision, read_revision, read_snapshot_revision};
 pub(super) use contents::{kube_system_in, kube_system_of_json};
 pub use examine::{Overwrite, Request, examine};
 pub use file::{LocalSnapshot, Readable};

@@ -121,6 +121,8 @@ impl Story {
             while head -c 1000000 /dev/zero | ctl put /rewritten; do :; done
             ctl alarm list | grep NOSPACE; ctl snapshot save /tmp/saved.db"#);
         self.restore().with_code(0).saying("keys of the snapshot");
+        // A backup also works before the first write at the raised revision.
+        self.desk.run(&["backup", "--quiet"], &self.lab.cluster_file()).with_code(0);
         self.on("ctl put /writable yes; ctl user list | grep -x root");
     }
 }
