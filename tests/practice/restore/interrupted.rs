@@ -65,6 +65,8 @@ async fn an_apiserver_that_was_never_ready_allows_the_return_to_the_previous_dat
         let before = state(&outage);
         fail_at_the_api(&mut outage).await;
         fail_at_the_api(&mut outage).await;
+        // The kubelets have written through the apiserver, so the referee would defend the restored etcd.
+        outage.has_referee = false;
         assert_undone(&mut outage, &before).await;
         let kept = "/var/lib/etcd/.banister-undone/snap/db";
         assert!(outage.desk.host("master01", |host| host.files.entry(kept.as_ref()).is_some()));
