@@ -23,7 +23,7 @@ k create -f - <<END
 apiVersion: v1
 kind: List
 items:
-- { apiVersion: v1, kind: LimitRange, metadata: { name: one }, spec: { limits: [] } }
+- { apiVersion: v1, kind: LimitRange, metadata: { name: one }, spec: { limits: [type: Pod] } }
 - { apiVersion: v1, kind: PodTemplate, metadata: { name: one }, template: { spec: { containers: [{ name: a, image: a }] } } }
 END";
 const READ_ALL: &str = "k get secrets,podtemplates,limitranges -A -o json";
