@@ -2,7 +2,7 @@
 # Completes the clean environment in which every script runs. $login_path is the PATH of the login or of sudo.
 # Its directories come after the system's, so they add binaries but replace none. Relative directories are dropped.
 login_path=${login_path-}:
-while [ -n "$login_path" ]; do
+until [ -z "$login_path" ]; do
   case $login_path in /*) PATH=$PATH:${login_path%%:*} ;; esac
   login_path=${login_path#*:}
 done

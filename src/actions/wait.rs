@@ -12,8 +12,8 @@ use super::{
 };
 use crate::{cluster::HostName, guard::Impact, remote::RemoteError};
 
-/// Maximum time for a command to end after its connection was lost. The slowest operation may take this long.
-const ENDS: Duration = Duration::from_mins(30);
+/// Maximum time for a command to end after its connection was lost. By then, its host has ended even the slowest one.
+const ENDS: Duration = Duration::from_mins(36);
 
 /// First pause between two checks. It is short, because most conditions hold after a moment.
 const SOON: Duration = Duration::from_millis(20);

@@ -150,10 +150,11 @@ fn a_member_that_does_not_start_is_quoted_and_never_votes() {
     in_still_time(async {
         let desk = TestCluster::new("kubeadm");
         run_until(&desk, "kubeadm.etcd@master04").await;
-        desk.practice.remove_file("master04:/etc/kubernetes/pki/etcd/peer.key").unwrap();
+        let other_key = rcgen::KeyPair::generate().unwrap().serialize_pem();
+        desk.practice.write_text("master04:/etc/kubernetes/pki/etcd/peer.key", &other_key).unwrap();
         let ran = run_step(&desk, "kubeadm.etcd@master04", Choice::Stop).await;
         let said = format!("{} {:?}", ran.why, ran.failures());
-        assert!(said.contains("etcd does not start on master04") && said.contains("peer.key"), "{said}");
+        assert!(said.contains("etcd does not start on master04") && said.contains("does not match"), "{said}");
         assert_eq!(desk.members().await.voters().total, 3);
     });
 }
