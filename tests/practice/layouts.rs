@@ -164,8 +164,12 @@ fn the_check_compares_the_same_shared_files_as_the_steps() {
             "master03",
             manifest,
             "--root-ca-file=/etc/kubernetes/pki/ca.pem",
-            "--root-ca-file=/etc/etcd/ssl/ca.crt",
+            "--root-ca-file=/etc/kubernetes/other-ca.crt",
         );
+        // The pod mounts only /etc/kubernetes.
+        desk.host("master03", |host| {
+            host.files.copy("/etc/etcd/ssl/ca.crt".as_ref(), "/etc/kubernetes/other-ca.crt".as_ref(), None).unwrap();
+        });
         let observed = desk.look().await.observed;
         let found: Vec<_> = observed.findings.iter().filter(|finding| finding.code == Code::KeysDiffer).collect();
         assert!(

@@ -41,6 +41,13 @@ pub async fn inspect_kube(cluster: &Cluster, node: &Node, remote: &Reader) -> Re
     let ((), apiserver) =
         tokio::join!(on.prepare_secrets(paths.values().cloned().collect()), serving_pair(remote, host, layout, &plane));
     let mut shared = BTreeMap::new();
+    // A file that its pod does not mount is missing for the component, even if the host has it.
+    for flag in SharedFlag::ALL.iter().filter(|flag| !paths.contains_key(&flag.kind)) {
+        let Some(component) = plane.get(flag.program) else { continue };
+        if component.flag(flag.flag).is_some_and(|path| path.starts_with('/')) {
+            shared.insert(flag.kind, Err(trs!("missing").into()));
+        }
+    }
     for (kind, path) in paths {
         shared.insert(kind, read_fingerprint(remote, host, &path, kind).await?);
     }

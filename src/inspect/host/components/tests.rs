@@ -101,7 +101,7 @@ async fn kubeadm_with_containerd() {
         ),
         (
             "/etc/kubernetes/manifests/kube-apiserver.yaml",
-            "spec:\n  containers:\n  - command:\n    - kube-apiserver\n    - --etcd-servers=https://127.0.0.1:2379\n    name: kube-apiserver\n",
+            "spec:\n  containers:\n  - command:\n    - kube-apiserver\n    - --etcd-servers=https://127.0.0.1:2379\n    name: kube-apiserver\n    volumeMounts:\n    - {mountPath: /etc/kubernetes/pki, name: certs}\n  volumes:\n  - {name: certs, hostPath: {path: /etc/kubernetes/pki}}\n",
         ),
     ];
     assert_eq!(
