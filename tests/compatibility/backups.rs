@@ -1,7 +1,7 @@
 //! The backups, run logs and restore record that 36ba000f has written.
 //!
 //! The backups are of the scenario `dead-endpoint`, and the run log of the restore is of `lost-quorum`. The record comes from a
-//! restore in the lab.
+//! restore in the lab, with the addresses of the scenarios.
 
 use std::{fs, sync::Arc};
 

@@ -114,7 +114,8 @@ impl Candidate {
         if gap.is_none() && self.kind == Kind::Current && lower.kind == Kind::Current {
             return false;
         }
-        let is_other_cluster = [gap, lower.point.break_since(&self.point)].contains(&Some(Suspicion::OtherCluster))
+        let reverse_gap = lower.point.break_since(&self.point).filter(|_| lower.point.time > self.point.time);
+        let is_other_cluster = [gap, reverse_gap].contains(&Some(Suspicion::OtherCluster))
             || (lower.kind == Kind::Backup && self.point.history.may_have_lost_kube_system(&lower.point.history));
         let has_forked = gap.is_some() || self.point.revision - lower.point.revision > BUMP / 2;
         let tolerance = match (self.kind, lower.kind) {
