@@ -16,7 +16,9 @@ const POLICY: &str = "/var/log/audit-k8s/policy.yaml";
 const WRITE_POLICY: &str = "set -e
 groupadd --system auditors
 install -d -g auditors -m 750 /var/log/audit-k8s
-echo '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: Metadata, verbs: [get]}]}' >/var/log/audit-k8s/policy.yaml";
+echo 'apiVersion: audit.k8s.io/v1
+kind: Policy
+rules: [{level: Metadata, verbs: [get]}]' >/var/log/audit-k8s/policy.yaml";
 
 const AUDIT_IN_POD: &str = r"set -e
 sed -e '/- kube-apiserver$/a\    - --audit-policy-file=/var/log/audit-k8s/policy.yaml\n    - --audit-log-path=/var/log/audit-k8s/audit.log' \
