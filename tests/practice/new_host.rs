@@ -43,7 +43,7 @@ fn each_fault_of_the_host_is_one_blocker_with_its_command() {
         (
             remove_image,
             Code::HostSetup,
-            ["registry.k8s.io does not resolve", "images export - registry.k8s.io/kube-api"],
+            ["registry.k8s.io does not resolve", "images export --local - registry.k8s.io/kube-api"],
         ),
         (
             |d| edit(d, &[NEW], "/usr/bin/kubeadm", "v1.36.3", "v1.35.1"),
@@ -113,7 +113,7 @@ fn an_older_runtime_is_named_and_gets_the_pause_image_that_the_masters_have() {
         desk.practice
             .with(|world| world.kube.missing_images.insert((HostName::new(NEW), "example.com/pause:3.6".into())));
         let said = blocker(&desk, Code::HostSetup).await;
-        for words in ["containerd is 1.6.20, but 2.2.10 on master01", "export - example.com/pause:3.10 |"] {
+        for words in ["containerd is 1.6.20, but 2.2.10 on master01", "export --local - example.com/pause:3.10 |"] {
             assert!(said.contains(words), "{said}");
         }
     });

@@ -180,14 +180,16 @@ impl<'a> Installer<'a> {
         self.install(&packages.join(" "))
     }
 
-    /// Copies images from the existing master.
-    pub fn images(&self, runtime: &Runtime, images: &[String]) -> String {
+    /// Copies images from the existing master, whose runtime has this version.
+    pub fn images(&self, runtime: &Runtime, version: Option<Version>, images: &[String]) -> String {
+        // By default, ctr 2 exports through a stream from the daemon, and can exit before the archive is complete.
+        let export = if version >= Some(Version(2, 0, 0)) { "export --local" } else { "export" };
         let source = self.source;
         let images = images.iter().map(|image| full_name(image)).collect::<Vec<_>>().join(" ");
         match runtime.unit() {
             Some("docker") => format!("ssh {source} docker save {images} | docker load"),
             Some("crio") => format!("ssh {source} podman save -m {images} | podman load"),
-            _ => format!("ssh {source} ctr -n k8s.io images export - {images} | ctr -n k8s.io images import -"),
+            _ => format!("ssh {source} ctr -n k8s.io images {export} - {images} | ctr -n k8s.io images import -"),
         }
     }
 }

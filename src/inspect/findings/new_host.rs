@@ -225,7 +225,8 @@ impl Gaps<'_> {
             images.insert(theirs.clone());
             commands.extend([self.installer.sandbox(unit, mine, theirs), format!("systemctl restart {unit}")]);
         }
-        commands.push(self.installer.images(&kubelet.runtime, &Vec::from_iter(images)));
+        let version = kubelet.runtime.unit().and_then(|unit| runtime_version(&self.setup.source_runtime, unit));
+        commands.push(self.installer.images(&kubelet.runtime, version, &Vec::from_iter(images)));
         commands.join(" && ")
     }
 
