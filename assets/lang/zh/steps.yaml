@@ -571,6 +571,7 @@
 "{host}: {path} names no image; restore that file": "{host}：{path} 没有指定镜像；恢复该文件"
 "the restored data waits on {host}, with revision {revision}": "恢复的数据已在 {host} 上就绪，revision 为 {revision}"
 "{host} has no restored data yet": "{host} 上还没有恢复的数据"
+"{host}: etcd runs with the peer URL {running}, but {path} has a different one; change it back, or stop etcd on this host to use the new URL": "{host}：正在运行的 etcd 使用 peer URL {running}，但 {path} 中的值不同；改回原值，或停止这台主机上的 etcd 以使用新 URL"
 "{host}: etcd has several peer URLs; leave one in --initial-advertise-peer-urls": "{host}：etcd 有多个 peer URL；在 --initial-advertise-peer-urls 中只保留一个"
 "record the restore on the masters": "在 master 上记录本次恢复"
 "Overwrite etcd, even if it has quorum?": "覆盖有 quorum 的 etcd？"

@@ -58,6 +58,26 @@ impl Rejoin {
         edit_stopped(cx, self.1.host(), source.path(), change).await
     }
 
+    /// Fails if the peer URL was edited after etcd started. The member would be added with one URL and start with another.
+    async fn check_peer_url(&self, cx: &Ctx) -> Result<()> {
+        let host = self.1.host();
+        let source = FlagSource::of_etcd(&cx.layout(host).etcd);
+        let text = cx.on(host).text(source.path()).await?;
+        let configured = text.and_then(|text| source.flag(&text, "initial-advertise-peer-urls").ok().flatten());
+        let running = self.peer_url();
+        // A value with variables cannot be compared.
+        if self.1.etcd.is_running() && configured.is_some_and(|url| !url.contains(['$', '%']) && url.trim() != running)
+        {
+            return fail(tr!(
+                "{host}: etcd runs with the peer URL {running}, but {path} has a different one; change it back, or stop etcd on this host to use the new URL",
+                host,
+                running,
+                path = source.path().display()
+            ));
+        }
+        Ok(())
+    }
+
     /// Gives the host an empty data directory, and the flags of a member that joins.
     async fn add_reset(&self, cx: &Ctx, seen: &Membership, plan: &mut Plan) -> Result<()> {
         let host = self.1.host();
@@ -101,6 +121,7 @@ impl StepOn<Node> for Rejoin {
                 host = node.name
             ));
         }
+        self.check_peer_url(cx).await?;
         self.edit_flags(cx, Vec::new()).await.map(|_| Vec::new())
     }
 

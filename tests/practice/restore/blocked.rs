@@ -79,3 +79,13 @@ async fn a_master_whose_apiserver_could_not_start_again_blocks() {
     outage.strike(&["master02"], |host| Fault::HostDown { host });
     outage.finish(newest()).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_peer_url_that_was_edited_without_a_restart_blocks() {
+    let mut outage = Outage::new("etcd-3.4");
+    let file = outage.save_here(&outage.snapshot());
+    let text = outage.desk.host("master02", |host| host.files.text("/etc/etcd/etcd.conf").unwrap());
+    let edited = text.replace("advertise-peer-urls https://10.10.33.38", "advertise-peer-urls https://master02");
+    outage.desk.practice.write_text("master02:/etc/etcd/etcd.conf", &edited).unwrap();
+    outage.assert_blocked(overwriting(from(file)), "etcd runs with the peer URL https://10.10.33.38:2380").await;
+}

@@ -251,7 +251,9 @@ impl Site {
         } else if attendant.replaces_etcd() {
             let is_done = command.verb != Verb::Undo && told.ended.ending == Ending::Done;
             let has_workload = |world: &mut World| workload::is_in(&referee::current(world).store, self.which);
-            if is_done && has_restored && !backups.is_empty() && !self.practice.with(has_workload) {
+            // A restore that continues an earlier one keeps its source, which another jump host may have chosen.
+            let has_chosen = has_restored && attendant.has_approved_step("restore.prepare");
+            if is_done && has_chosen && !backups.is_empty() && !self.practice.with(has_workload) {
                 wrong(Broken::BadRestore, "the workload is missing, although a backup has it".into())
             } else if is_done && !self.practice.with(|world| encryption::secrets_are_readable(world)) {
                 wrong(Broken::BadRestore, "an apiserver cannot decrypt the restored Secrets".into())

@@ -144,6 +144,13 @@ fn use_dns_name(world: &mut World, name: &HostName, urls: Urls) {
             let text = replaced.iter().fold(text, |text, (old, new)| text.replace(old, new));
             others::rewrite(host, &path, text.into_bytes());
         }
+        // The running process has started with these settings.
+        if let Some(unit) = host.units.get_mut("etcd") {
+            unit.args = replaced.iter().fold(unit.args.clone(), |text, (old, new)| text.replace(old, new));
+            for variable in ["ETCD_INITIAL_ADVERTISE_PEER_URLS", "ETCD_INITIAL_CLUSTER"] {
+                unit.env.entry(variable.into()).and_modify(|value| *value = value.replace(&old, &peer));
+            }
+        }
         if let Some(hosts) = host.files.text("/etc/hosts") {
             others::rewrite(host, "/etc/hosts".as_ref(), format!("{hosts}{address} {dns}\n").into_bytes());
         }
@@ -160,6 +167,9 @@ fn rename_node(world: &mut World, name: &HostName) {
         let text = text.replace(&format!("hostname-override={name}"), &format!("hostname-override={new}"));
         others::rewrite(host, path, text.into_bytes());
         banister::practice::units::daemon_reload(host);
+    }
+    if let Some(unit) = host.units.get_mut("kubelet") {
+        unit.args = unit.args.replace(&format!("hostname-override={name}"), &format!("hostname-override={new}"));
     }
     let old = std::mem::replace(&mut world.kube.kubelets.get_mut(name).unwrap().node, new.clone());
     for store in world.kube.stores.values_mut() {

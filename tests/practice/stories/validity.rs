@@ -51,11 +51,16 @@ impl Situation<'_> {
         members.is_subset(&self.file.masters.keys().map(|master| master.name()).collect())
     }
 
-    /// Whether a member stays, and each new master is an empty host.
+    /// Whether a member stays, each new master is an empty host, and etcd keeps quorum if it has to restart.
     fn is_valid_change(&self, members: &BTreeSet<HostName>) -> bool {
         let staying = self.listed(Listed::Stays);
         let is_empty = |host| self.world.hosts[host].files.children(referee::DATA.as_ref()).is_empty();
-        self.lists_all(members) && !staying.is_disjoint(members) && staying.difference(members).all(is_empty)
+        let can_restart =
+            !self.file.settings.contains(&Edit::RestartEtcd) || staying.intersection(members).count() >= 3;
+        can_restart
+            && self.lists_all(members)
+            && !staying.is_disjoint(members)
+            && staying.difference(members).all(is_empty)
     }
 
     fn is_healthy(&self, members: &BTreeSet<HostName>) -> bool {
