@@ -29,16 +29,15 @@ fn each_fault_is_named_without_a_futile_wait() {
     lab.on(MASTER, CLUTTER);
     let operator = masters::operator(&lab);
     run(&operator, &["backup", "--quiet"]).with_code(0);
+    with_a_new_address(&lab);
     without_admin_conf(&lab, &operator);
     with_a_component_that_cannot_start_again(&lab, &operator);
     with_damaged_data(&lab, &operator);
-    with_a_new_address(&lab);
 }
 
 fn run(operator: &Operator, arguments: &[&str]) -> Ran {
     let ran = operator.desk.run(arguments, "prod".as_ref());
-    say(format!("{arguments:?} took {:.0?}:\n{}", ran.took, ran.last()));
-    assert!(!ran.said.contains("(waited"), "a wait has reached its deadline");
+    assert!(!ran.said.contains("(waited"), "a wait has reached its deadline: {}", ran.last());
     ran
 }
 
@@ -80,12 +79,24 @@ fn with_damaged_data(lab: &Lab, operator: &Operator) {
 fn with_a_new_address(lab: &Lab) {
     let old = lab.masters[0].address.to_string();
     let new = format!("{}.137", old.rsplit_once('.').expect("an IPv4 address").0);
-    lab.on(MASTER, &format!("ip addr del {old}/24 dev eth0 && ip addr add {new}/24 dev eth0"));
+    let change = |from: &str, to: &str| {
+        lab.on(MASTER, &format!("ip addr del {from}/24 dev eth0 && ip addr add {to}/24 dev eth0"))
+    };
+    lab.on(MASTER, "ip route | grep -v 'proto kernel' >/root/routes; true");
+    change(&old, &new);
     let known_hosts = lab.state().join("known_hosts");
     let keys = std::fs::read_to_string(&known_hosts).unwrap();
-    std::fs::write(&known_hosts, keys.replace(&old, &new)).unwrap();
+    std::fs::write(&known_hosts, keys.replace(&old, &new) + &keys).unwrap();
     let ran = Operator::of(lab).desk.run(&["check"], format!("ops@{new}:2222").as_ref());
     say(&ran.said);
     let ran = ran.with_code(4).saying(&format!("its address has changed from {old} to {new}"));
     assert!(!ran.said.contains("away") && !ran.said.contains("gone for good"));
+
+    change(&new, &old);
+    lab.on(MASTER, "xargs -r -L1 ip route replace </root/routes");
+    let operator = Operator::of(lab);
+    wait_for("the master to work again", Duration::from_mins(3), || {
+        let (code, found) = operator.check(&format!("ops@{old}:2222"), &[]);
+        if code == Some(0) { Ok(()) } else { Err(found.join("\n")) }
+    });
 }

@@ -1,16 +1,16 @@
 //! A renewal on a cluster with another fault does what it can, and then names that fault.
 
 use banister::{
-    engine::event::Outcome,
+    engine::{Phase, event::Outcome},
     inspect::{Code, Finding},
 };
 
 use super::{
     matrix::in_still_time,
     outages::{edit, manifest},
-    renew_limits::{assert_done, text},
+    renew_limits::{assert_done, client, kubeadm_ca, put, text},
 };
-use crate::support::harness::TestCluster;
+use crate::support::harness::{RENEWAL_DATE, TestCluster};
 
 const MASTERS: [&str; 3] = ["master01", "master02", "master03"];
 const ADMIN_CONF: &str = "/etc/kubernetes/admin.conf";
@@ -76,4 +76,18 @@ fn an_etcd_that_cannot_start_is_named() {
 fn an_apiserver_that_cannot_start_is_named() {
     with_broken("kubeadm", &MASTERS[..1], "kube-apiserver", "sa.pub");
     with_broken("all-expired", &MASTERS, "kube-apiserver", "sa.pub");
+}
+
+#[test]
+fn a_continued_renewal_renews_a_certificate_that_has_expired_since() {
+    in_still_time(async {
+        let desk = TestCluster::unchanged("kubeadm");
+        desk.renew_through(None, RENEWAL_DATE, Phase::CERTIFICATE).await;
+        let path = "/etc/kubernetes/pki/apiserver-kubelet-client.crt";
+        let [expired, key] = client(&kubeadm_ca(&desk), "system:masters", "api", 400, 365);
+        put(&desk, "master02", path, &expired);
+        put(&desk, "master02", &path.replace(".crt", ".key"), &key);
+        let ran = desk.renew_through(Some(30), RENEWAL_DATE, Phase::CERTIFICATE).await;
+        assert_ne!(text(&desk, "master02", path), expired, "{}", ran.why);
+    });
 }

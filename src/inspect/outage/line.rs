@@ -76,6 +76,8 @@ impl LogLine {
     /// Whether the error can end without a change to the component itself, for example when etcd comes up.
     pub fn may_pass(&self) -> bool {
         match self.cause {
+            // Other expired certificates can be those of a peer that has not reloaded its files yet.
+            Some(Cause::Expired) if self.text.contains("existing bootstrap client") => false,
             Some(Cause::NoAnswer | Cause::NoRuntime | Cause::PortInUse | Cause::OutOfMemory | Cause::Expired) => true,
             Some(Cause::Flag) => false,
             _ => {

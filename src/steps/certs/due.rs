@@ -249,7 +249,8 @@ async fn read_leaves<'a>(cx: &Ctx, remote: &Reader, node: &Node, seen: &'a HostS
         found.push(Leaf {
             cert,
             file: file.clone(),
-            is_renewed: *is_renewed,
+            // Someone may have put an expired certificate there since the run that this one continues.
+            is_renewed: *is_renewed && cert.not_after > now(),
             is_replaceable: is_editable && !file.is_open_to_all(),
             is_named_self_signed: matches!(&serving, Serving::Reads(path) if *path == file.path),
         });
