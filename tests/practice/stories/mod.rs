@@ -218,6 +218,7 @@ fn a_renewal_waits_for_a_stopped_restore() {
 fn a_restore_leaves_a_half_installed_control_plane_alone() {
     let played = play(&generate::story(519));
     assert!(played.wrong.is_none() && played.has_restored(), "{played}");
+    assert!(played.commands[&4].has_changed, "the add that stops after phase 3 must run: {played}");
     assert!(played.commands.values().all(|told| told.ended.ending != Ending::Failed), "{played}");
 }
 

@@ -11,6 +11,7 @@ use std::{
 use banister::{
     cluster::{Cluster, HostName, file},
     practice::{Options, Practice, Scenario, build, world::World},
+    remote::op::Owner,
 };
 
 use super::events::{Edit, Master, Which};
@@ -151,9 +152,8 @@ fn use_dns_name(world: &mut World, name: &HostName, urls: Urls) {
                 unit.env.entry(variable.into()).and_modify(|value| *value = value.replace(&old, &peer));
             }
         }
-        if let Some(hosts) = host.files.text("/etc/hosts") {
-            others::rewrite(host, "/etc/hosts".as_ref(), format!("{hosts}{address} {dns}\n").into_bytes());
-        }
+        let hosts = format!("{}{address} {dns}\n", host.files.text("/etc/hosts").unwrap_or_default());
+        host.files.put("/etc/hosts".as_ref(), hosts.into(), 0o644, Owner::root()).unwrap();
     }
 }
 
