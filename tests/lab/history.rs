@@ -49,7 +49,7 @@ fn an_empty_start_costs_no_backup(lab: &Lab, operator: &Operator) {
     });
     for _ in 0..2 {
         let ran = operator.desk.run(&NIGHTLY, "prod".as_ref()).with_code(4);
-        say(ran.saying("started empty").saying("--accept-new-history").saying(&good).last());
+        ran.saying("started empty").saying("--accept-new-history").saying(&good);
     }
     assert_eq!(backups::list(&dir(operator, "prod")).len(), 3);
     restore(operator, "prod", &["--overwrite-etcd"]).with_code(0).saying(&format!("restores {good}"));
@@ -68,7 +68,7 @@ fn test_a_restore(lab: &Lab, operator: &Operator) {
     lab.on(&host.name, &format!("ip route add unreachable {}", master.address));
     point_endpoint_to(lab, host);
     let file = format!(
-        "cluster: test\nssh: {{ user: ops, port: 2222 }}\nmasters:\n  - {{ name: {}, address: {} }}\n",
+        "cluster: test\nssh: {{ user: ops, port: 2222, sudo: true }}\nmasters:\n  - {{ name: {}, address: {} }}\n",
         host.name, host.address
     );
     std::fs::write(operator.desk.path().join("config/banister/test.yaml"), file).expect("a file");
