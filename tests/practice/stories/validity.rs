@@ -3,7 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use banister::{cluster::HostName, inspect::restore::Overwrite, practice::world::World};
+use banister::{
+    cluster::HostName,
+    inspect::restore::Overwrite,
+    practice::{host::Host, tls, world::World},
+};
 
 use super::{
     events::{Edit, Source, Verb, Which},
@@ -11,7 +15,7 @@ use super::{
     shape::{File, Listed},
     workload,
 };
-use crate::practice::restore::referee;
+use crate::practice::{others, restore::referee};
 
 /// The state right before a command.
 pub struct Situation<'s> {
@@ -57,7 +61,9 @@ impl Situation<'_> {
         let is_empty = |host| self.world.hosts[host].files.children(referee::DATA.as_ref()).is_empty();
         let can_restart =
             !self.file.settings.contains(&Edit::RestartEtcd) || staying.intersection(members).count() >= 3;
+        let can_issue = staying.is_subset(members) || !self.world.hosts.values().any(has_stale_copy);
         can_restart
+            && can_issue
             && self.lists_all(members)
             && !staying.is_disjoint(members)
             && staying.difference(members).all(is_empty)
@@ -79,4 +85,12 @@ impl Situation<'_> {
             && self.world.hosts.keys().all(works)
             && self.world.etcd.processes.iter().all(|process| process.cluster == etcd.id)
     }
+}
+
+/// Whether someone has replaced the apiserver's key, but not the certificate that a hand-built cluster keeps beside its
+/// CA. New masters get that copy, so banister asks the operator to update it first.
+fn has_stale_copy(host: &Host) -> bool {
+    let Ok(copy) = host.files.read("/opt/kubernetes/pki/apiserver.pem".as_ref()) else { return false };
+    let mut in_use = others::pairs(host).into_iter().filter(|pair| pair.cert_path.ends_with("apiserver.pem"));
+    in_use.any(|pair| tls::fits(&copy, &pair.key).is_err())
 }
