@@ -2,8 +2,10 @@
 
 use std::{path::PathBuf, sync::Arc};
 
+use futures::future::BoxFuture;
+
 use super::{
-    BackUp, KindsOfPhase, Procedure,
+    BackUp, KindsOfPhase, Procedure, Workplace,
     history::{History, Runs},
     offer::{Offer, Situation, Verdict},
 };
@@ -11,7 +13,7 @@ use crate::{
     backups::Backup,
     cluster::{BackupName, Cluster, HostName, Node},
     engine::{Phase, SharedStep, undo::Begun},
-    inspect::{Finding, Severity, restore::LocalSnapshot},
+    inspect::{Checked, Finding, Severity, restore::LocalSnapshot},
     remote::etcd::Version,
     steps::{
         Ctx,
@@ -68,9 +70,14 @@ impl Procedure for VerifyBackup {
         Some(Finding::block(None, trs!("no etcd host is reachable for a trial restore"), "", fix))
     }
 
-    /// The state of the cluster does not affect the trial.
-    fn severity(&self, _: &Finding) -> Severity {
-        Severity::Info
+    /// The findings about the cluster do not affect the trial, and would bury its result.
+    fn examine<'a>(&'a self, mut checked: Checked, _: &'a Workplace) -> BoxFuture<'a, Checked> {
+        Arc::make_mut(&mut checked.observed).findings.clear();
+        Box::pin(async { checked })
+    }
+
+    fn severity(&self, finding: &Finding) -> Severity {
+        finding.severity
     }
 
     fn offer(&self, _: &Situation) -> Offer {
