@@ -103,6 +103,8 @@ impl Referee {
             .in_place
             .iter()
             .filter(|id| !before.revisions.contains_key(id))
+            // An etcd that has started empty was not restored.
+            .filter(|id| world.kube.stores.get(*id).is_some_and(|objects| objects.restored.is_some()))
             .filter_map(|id| world.etcd.clusters.get(id));
         if let Some(copy) = before.copies.difference(&self.copies).next() {
             Some(format!("old data on {} was changed or deleted", copy.host))

@@ -217,6 +217,11 @@ impl File {
         }
     }
 
+    /// Whether the nodes have a domain in their names that this file lacks. A new master would get the wrong name.
+    pub fn lacks_domain(&self) -> bool {
+        matches!(self.shape.layout, Layout::Runbook(_)) && self.shape.node_names == Names::Other
+    }
+
     pub fn read(&self) -> Result<Arc<Cluster>, String> {
         file::parse(&self.text(), Path::new("prod.yaml"), None).map(Arc::new).map_err(|errors| errors.to_string())
     }

@@ -61,9 +61,9 @@ impl Situation<'_> {
         let is_empty = |host| self.world.hosts[host].files.children(referee::DATA.as_ref()).is_empty();
         let can_restart =
             !self.file.settings.contains(&Edit::RestartEtcd) || staying.intersection(members).count() >= 3;
-        let can_issue = staying.is_subset(members) || !self.world.hosts.values().any(has_stale_copy);
+        let can_add = !self.file.lacks_domain() && !self.world.hosts.values().any(has_stale_copy);
         can_restart
-            && can_issue
+            && (can_add || staying.is_subset(members))
             && self.lists_all(members)
             && !staying.is_disjoint(members)
             && staying.difference(members).all(is_empty)
