@@ -42,8 +42,14 @@ impl Live {
     fn suspicion(&self, name: &str, earlier: &[Listed]) -> Option<Suspicion> {
         let history = &self.point.history;
         let trusted: Vec<_> = earlier.iter().filter(|listed| listed.summary.suspicion().is_none()).collect();
-        let is_newly_restored =
-            self.restored.is_some() && trusted.iter().all(|listed| listed.history.etcd != history.etcd);
+        // Restoring the data of an empty start does not bring back what was lost.
+        let latest_of_cluster = earlier.iter().find(|listed| listed.history.kube_system == history.kube_system);
+        let is_empty_start = latest_of_cluster
+            .is_some_and(|listed| listed.summary.suspicion() == Some(Suspicion::OtherCluster))
+            && trusted.iter().all(|listed| listed.history.kube_system != history.kube_system);
+        let is_newly_restored = !is_empty_start
+            && self.restored.is_some()
+            && trusted.iter().all(|listed| listed.history.etcd != history.etcd);
         // A suspicion outlasts its symptom: a revision that went backward soon overtakes the old one.
         if let Some(previous) = self.previous(earlier) {
             return match previous.summary.suspicion() {

@@ -88,8 +88,13 @@ impl Ledger {
     pub fn ends(&mut self, at: i64, changed: &[Sighting]) {
         if let Some((intended, _)) = &mut self.pending {
             // A kubelet that the step has started can register its node a moment later.
-            intended.retain(|Intended { thing, .. }| {
-                matches!(thing, Thing::Node { .. }) && changed.iter().all(|seen| seen.thing != *thing)
+            intended.retain(|Intended { thing, sum }| match thing {
+                Thing::Node { .. } => changed.iter().all(|seen| seen.thing != *thing),
+                // A manifest that the step has edited and then started returns to this path when an undo stops its pod.
+                Thing::File { path, .. } => {
+                    sum.is_some() && path.extension().is_some_and(|end| end == "banister-parked")
+                }
+                _ => false,
             });
         }
         self.ends_unseen(at);

@@ -72,7 +72,9 @@ pub async fn find_shared(cx: &Ctx) -> Result<Vec<SharedFile>> {
                 component = flag.program.name()
             ));
         };
-        if let Some(path) = component.file(flag.flag)
+        // A file that no volume mounts must be reported, not skipped.
+        let unmounted = component.flag(flag.flag).map(PathBuf::from).filter(|path| path.is_absolute());
+        if let Some(path) = component.file(flag.flag).or(unmounted)
             && !found.iter().any(|file| file.path == path)
         {
             found.push(SharedFile { flag, path });
