@@ -28,7 +28,8 @@ pub(super) async fn scenario(command: &Command, target: &Path, console: &Console
         (None, Some(name)) if selects_scenario(command, name, console).await? => name,
         _ => return Ok(None),
     };
-    let unknown = || ScenarioError::Unknown { name: name.into(), known: Vec::from_iter(Scenario::names()).join(", ") };
+    let unknown =
+        || ScenarioError::Unknown { name: name.into(), known: Scenario::names().collect::<Vec<_>>().join(", ") };
     let scenario = Scenario::built_in(name).unwrap_or_else(|| Err(unknown())).map_err(|error| error.to_string())?;
     console.mention(tr!("[practice] practice:{name} is a simulated cluster; no real host is read or changed", name));
     Ok(Some(scenario))

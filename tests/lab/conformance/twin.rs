@@ -208,7 +208,8 @@ impl Side {
                     let own = norms.iter().filter(|n| n.of_stderr() == stderr || (stderr && **n == Norm::Journal));
                     own.fold(text.to_owned(), |t, n| n.of(&t))
                 };
-                let err = (out.status, take(&out.stderr, true));
+                let line_number = regex::Regex::new(r"(?m)^/bin/sh: [0-9]+:").expect("a pattern");
+                let err = (out.status, take(&line_number.replace_all(&out.stderr, "/bin/sh: LINE:"), true));
                 let out = take(&out.text(), false);
                 format!("status {}\n{out}--\n{}", err.0, err.1)
             }
