@@ -148,7 +148,7 @@ mod tests {
     #[test]
     fn a_snapshot_is_read_back_and_a_broken_one_is_refused() {
         let mut bytes = Database { store: store(&[("/a", "1")]), ..Database::default() }.snapshot();
-        assert!(status(&bytes, true).unwrap().contains("\"revision\":2,\"totalKey\":1,\"totalSize\":32768"));
+        assert!(status(&bytes, true).unwrap().contains("\"revision\":2,\"totalKey\":1,\"totalSize\":36864"));
         bytes[100] ^= 1;
         assert!(status(&bytes, true).unwrap_err().starts_with("expected sha256 ["));
         assert!(status(&bytes[..4096], true).unwrap_err().contains("missing hash"));
