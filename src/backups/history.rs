@@ -78,6 +78,16 @@ impl History {
         self.kube_system == KubeSystem::Absent && earlier.kube_system != KubeSystem::Absent
     }
 
+    /// Whether this data comes from an empty start after the cluster of `earlier` was created.
+    pub fn has_started_after(&self, earlier: &Self) -> bool {
+        let Some(then) = earlier.created() else { return false };
+        match self.kube_system {
+            KubeSystem::Unknown => false,
+            KubeSystem::Absent => true,
+            KubeSystem::Present { created, .. } => created > then,
+        }
+    }
+
     /// When Kubernetes was first started on the data, in seconds since the epoch.
     pub fn created(&self) -> Option<i64> {
         if let KubeSystem::Present { created, .. } = self.kube_system { Some(created) } else { None }

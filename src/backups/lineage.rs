@@ -44,8 +44,9 @@ impl Live {
         let trusted: Vec<_> = earlier.iter().filter(|listed| listed.summary.suspicion().is_none()).collect();
         // Restoring the data of an empty start does not bring back what was lost.
         let latest_of_cluster = earlier.iter().find(|listed| listed.history.kube_system == history.kube_system);
-        let is_empty_start = latest_of_cluster
-            .is_some_and(|listed| listed.summary.suspicion() == Some(Suspicion::OtherCluster))
+        let was_reported =
+            latest_of_cluster.is_some_and(|listed| listed.summary.suspicion() == Some(Suspicion::OtherCluster));
+        let is_empty_start = (was_reported || trusted.iter().any(|listed| history.has_started_after(&listed.history)))
             && trusted.iter().all(|listed| listed.history.kube_system != history.kube_system);
         let is_newly_restored = !is_empty_start
             && self.restored.is_some()

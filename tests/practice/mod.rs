@@ -49,6 +49,7 @@ mod round_trips;
 mod scale_out;
 mod secrets;
 mod start;
+mod step_order;
 mod stories;
 mod two_person_approval;
 mod undo;

@@ -233,7 +233,6 @@
 "entries recovered from the end of the write-ahead log: {entries}": "从预写日志末尾找回的条目数：{entries}"
 "check that the restored data fits etcd's quota of {quota}": "检查恢复的数据未超过 etcd 的配额 {quota}"
 "the restored database has {size} even after defragmentation, so etcd would exceed its quota of {quota} and refuse writes; set --quota-backend-bytes={needed} in {path} on each master, restart etcd where it runs, then run again": "恢复的数据库在碎片整理后仍有 {size}，etcd 会超出配额 {quota} 并拒绝写入；在每台 master 的 {path} 中设置 --quota-backend-bytes={needed}，重启正在运行的 etcd，然后重新运行"
-"# if an apiserver was started on the restored data:\n{script}": "# 如果曾在恢复的数据上启动过 apiserver：\n{script}"
 "{host}: this is not the restored etcd: {found}; check its --data-dir": "{host}：这不是恢复出的 etcd：{found}；检查它的 --data-dir"
 "{found}; all {keys} keys of the snapshot": "{found}；快照中的 {keys} 个 key 都在"
 "{host}: etcd has {keys} keys, but the snapshot has {wanted}": "{host}：etcd 有 {keys} 个 key，但快照有 {wanted} 个"

@@ -878,3 +878,7 @@
 "{advice} If it is gone for good, power it off and replace it: give it `remove: true` in the cluster file, list a new host in `etcd` and run `banister apply`.": "{advice}如果它已无法恢复，将其断电并替换：在集群文件中为它设置 `remove: true`，在 `etcd` 中列出新主机，再执行 `banister apply`。"
 "No action needed if an installer keeps a copy on each member. Otherwise, keep one in a safe place, and remove the others.": "如果是安装工具在每个成员上保留副本，则无需处理。否则在安全的地方保留一份，删除其余副本。"
 "the etcd CA key is on several hosts: {name}": "etcd CA 密钥存在于多台主机上：{name}"
+"Start a complete master. If none is left, power off this host, list an empty host in the cluster file, and restore a backup there.": "启动一台完整的 master。如果一台都不剩，关闭这台主机，在集群文件中加入一台空主机，并在其上恢复备份。"
+"still has the Node {name} from before it was reset": "仍保留着重置之前的 Node {name}"
+"The new master would inherit the labels, taints and pods of that Node.": "新 master 会继承该 Node 的标签、污点和 Pod。"
+"Run `kubectl delete node {name}`, then run again.": "执行 `kubectl delete node {name}`，然后重新运行。"

@@ -13,9 +13,8 @@ use crate::{
     },
     cluster::HostName,
     guard::{Impact, Replacement},
-    inspect::restore::Record,
     remote::{
-        Do, FileKind,
+        Do,
         op::{RestoreOp, staged},
     },
 };
@@ -42,7 +41,8 @@ impl Unrestore {
         RestoreOp::Unplace { data: self.data.clone(), wal: self.wal.clone(), kept: self.kept.clone() }.into()
     }
 
-    /// Even an apiserver that was never ready can have accepted writes. The search for sources skips this hidden directory.
+    /// Clients can have written to the restored etcd, such as the apiserver of a master that has returned.
+    /// The search for sources skips this hidden directory.
     fn keep_op(&self) -> Do {
         Do::MoveToBackup { path: staged(&self.data).join("member"), backup: self.data.join(".banister-undone") }
     }
@@ -56,9 +56,7 @@ impl Action for Unrestore {
 
     fn shown(&self) -> Shown {
         let halt = self.halt();
-        let keep =
-            tr!("# if an apiserver was started on the restored data:\n{script}", script = self.keep_op().script());
-        let commands = [halt.script(), self.op().script(), keep].join("\n");
+        let commands = [halt.script(), self.op().script(), self.keep_op().script()].join("\n");
         Shown {
             host: Some(halt.host),
             title: tr!("stop the restored etcd, and {action}", action = self.op().summary()),
@@ -74,10 +72,7 @@ impl Action for Unrestore {
             None => {}
         }
         run_op(cx, &halt.host, &self.op().into()).await?;
-        if cx.reader().on(&halt.host).stat(&Record::unready_mark(&self.api_mark)).await?.kind != FileKind::Absent {
-            run_op(cx, &halt.host, &self.keep_op().into()).await?;
-        }
-        Ok(())
+        run_op(cx, &halt.host, &self.keep_op().into()).await
     }
 }
 

@@ -87,7 +87,14 @@ fn check_unused(view: &View<'_>, node: &Node, seen: &HostSeen, host: &NewMaster)
         return;
     }
     let own = own.into_iter().find(|own| host.is_node || own.name == name || own.ready == Ready::Yes);
-    if host.is_node || own.is_some() {
+    if let Some(NodeSeen { name, .. }) = own.filter(|own| !host.is_node && own.ready != Ready::Yes) {
+        view.on(node).block(
+            Code::NodeIsWorker,
+            tr!("still has the Node {name} from before it was reset", name),
+            trs!("The new master would inherit the labels, taints and pods of that Node."),
+            tr!("Run `kubectl delete node {name}`, then run again.", name),
+        );
+    } else if host.is_node || own.is_some() {
         view.on(node).block(
             Code::NodeIsWorker,
             trs!("is already a node of this cluster, but not a master"),

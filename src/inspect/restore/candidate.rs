@@ -126,7 +126,9 @@ impl Candidate {
         let is_older =
             self.point.revision > lower.point.revision && lower.point.time.duration_since(self.point.time) > tolerance;
         let is_from_elsewhere = lower.kind == Kind::Current || (self.is_foreign && !lower.is_foreign);
-        is_older || (is_other_cluster && !self.is_restored()) || (has_forked && is_from_elsewhere)
+        // A restore shows that the operator wanted this data, but they may not have had the backup of the original cluster.
+        let is_wanted = self.is_restored() && !self.point.history.has_started_after(&lower.point.history);
+        is_older || (is_other_cluster && !is_wanted) || (has_forked && is_from_elsewhere)
     }
 
     /// The latest of the candidates with a lower revision that the operator may want instead of this one.

@@ -43,6 +43,28 @@ async fn missing_files(
 ) -> Result<Vec<PathBuf>, RemoteError> {
     let paths: BTreeSet<_> =
         components.iter().flat_map(|one| FILE_FLAGS.map(|flag| one.file(flag))).flatten().collect();
+    absent(remote, host, paths).await
+}
+
+/// The files that a stopped kubelet lacks, if the apiserver is one of its static pods.
+async fn missing_for_kubelet(
+    remote: &Reader,
+    host: &HostName,
+    components: &Components,
+) -> Result<Vec<PathBuf>, RemoteError> {
+    let has_pod = components.get(Program::Apiserver).is_some_and(|one| matches!(one.runs, Runs::StaticPod(_)));
+    let kubelet = components.get(Program::Kubelet).filter(|kubelet| has_pod && !kubelet.is_running());
+    let [config, kubeconfig, bootstrap] =
+        ["config", "kubeconfig", "bootstrap-kubeconfig"].map(|flag| kubelet?.file(flag));
+    let mut missing =
+        absent(remote, host, config.iter().chain(&kubeconfig).chain(&bootstrap).cloned().collect()).await?;
+    // kubelet creates its kubeconfig from the bootstrap one, which is usually deleted afterwards.
+    let can_bootstrap = bootstrap.is_some_and(|path| !missing.contains(&path));
+    missing.retain(|path| config.as_ref() == Some(path) || (kubeconfig.as_ref() == Some(path) && !can_bootstrap));
+    Ok(missing)
+}
+
+async fn absent(remote: &Reader, host: &HostName, paths: BTreeSet<PathBuf>) -> Result<Vec<PathBuf>, RemoteError> {
     if paths.is_empty() {
         return Ok(Vec::new());
     }
@@ -50,7 +72,8 @@ async fn missing_files(
     Ok(files.into_iter().filter(|file| file.kind == FileKind::Absent).map(|file| file.path).collect())
 }
 
-/// Whether an `apply` has stopped after installing the control plane of a host, but before issuing its certificate.
+/// Whether an `apply` has stopped after installing the control plane of a host, but before issuing its certificate or
+/// configuring its kubelet.
 /// Such a control plane does not run, and starting etcd does not start it, so a restore can leave it alone.
 pub(super) async fn is_half_installed(
     remote: &Reader,
@@ -62,7 +85,8 @@ pub(super) async fn is_half_installed(
     if is_active || matches!(etcd.runs, Runs::StaticPod(_)) {
         return Ok(false);
     }
-    Ok(!missing_files(remote, host, components.get(Program::Apiserver).as_slice()).await?.is_empty())
+    Ok(!missing_files(remote, host, components.get(Program::Apiserver).as_slice()).await?.is_empty()
+        || !missing_for_kubelet(remote, host, components).await?.is_empty())
 }
 
 /// Blocks if the restore would start something that cannot start, and warns about a master that only gets etcd back.
@@ -76,7 +100,13 @@ pub(super) async fn check(
     if recovery.has_kubernetes() && !one.has_apiserver() {
         let what = tr!("the control plane of {host} is not completely installed", host);
         if one == recovery.first() {
-            let fix = trs!("Use --snapshot to choose a source on a complete master, or a file on this machine.");
+            let fix = if recovery.survivors.iter().any(Survivor::has_apiserver) {
+                trs!("Use --snapshot to choose a source on a complete master, or a file on this machine.")
+            } else {
+                trs!(
+                    "Start a complete master. If none is left, power off this host, list an empty host in the cluster file, and restore a backup there."
+                )
+            };
             return Ok(block(what, fix));
         }
         let why = trs!("The restore starts no apiserver on this master.");
@@ -84,7 +114,8 @@ pub(super) async fn check(
         return Ok(Some(finding(Code::MasterUnfinished, Severity::Warn, what, why, fix)));
     }
     let started: Vec<_> = POD_PROGRAMS.into_iter().filter_map(|program| one.components.get(program)).collect();
-    let missing = missing_files(remote, host, &started).await?;
+    let mut missing = missing_files(remote, host, &started).await?;
+    missing.extend(missing_for_kubelet(remote, host, &one.components).await?);
     if missing.is_empty() {
         return Ok(None);
     }

@@ -30,12 +30,14 @@ pub fn clients(cx: &Ctx) -> Vec<ApiAt> {
     if cx.observed.balancers.is_whole_way() || cx.has_unused_endpoint() {
         return Vec::new();
     }
-    // A name can lead each master to its own apiserver.
+    // A name that resolves to the local apiserver on two masters is an entry in `/etc/hosts`, not a load balancer.
     let uses = &cx.observed.endpoints.uses;
     let is_own = |one: &MapUse| {
         one.api.addresses.iter().all(|at| at.is_loopback() || *at == one.from) && one.api.port() == cx.cluster.ports.api
     };
-    let needs_none = cx.cluster.masters.keep.len() > 1 && !uses.is_empty() && uses.iter().all(is_own);
+    let masters: BTreeSet<_> = uses.iter().map(|one| one.from).collect();
+    let local = masters.iter().filter(|master| uses.iter().filter(|one| one.from == **master).all(is_own)).count();
+    let needs_none = local > 1 || (local == 1 && masters.len() == 1 && cx.cluster.masters.keep.len() > 1);
     if cx.cluster.installed() == Installed::Kubeadm && (cx.cluster.endpoint.is_some() || !needs_none) {
         return cx.answering().map(|master| cx.api_at(master)).collect();
     }

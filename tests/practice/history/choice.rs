@@ -149,3 +149,21 @@ async fn a_directory_that_was_not_searched_fully_is_reported() {
     outage.assert_blocked(newest(), "master02: /var/backups was not searched fully").await;
     outage.finish(from(hidden)).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn restoring_an_empty_start_from_another_machine_does_not_make_it_trusted() {
+    let mut outage = Outage::new("kubeadm");
+    outage.write_map("saved");
+    let good = save(&mut outage, keep(1)).await;
+    start_empty(&outage);
+    create_kube_system(&outage, 0);
+    outage.machine = "b";
+    outage.finish(overwriting(newest())).await;
+
+    outage.machine = "a";
+    outage.assert_blocked(overwriting(newest()), &format!("--snapshot {} --overwrite-etcd", good.display())).await;
+    save_suspect(&mut outage, keep(1), "started empty").await;
+    save_suspect(&mut outage, keep(1), "started empty").await;
+    outage.finish(overwriting(from(good))).await;
+    assert_eq!(outage.maps(), ["saved"]);
+}

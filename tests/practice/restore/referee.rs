@@ -1,6 +1,9 @@
 //! What a restore and its undo must never do, and what exit code 0 means. It reads only the simulator.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+};
 
 use banister::{
     cluster::HostName,
@@ -53,21 +56,27 @@ struct Copy {
     sum: String,
 }
 
+struct Place {
+    path: PathBuf,
+    /// Whether it may hold writes of clients.
+    must_stay: bool,
+}
+
 pub struct Referee {
     may_end_quorum: bool,
-    copies: BTreeSet<Copy>,
+    copies: BTreeMap<Copy, Place>,
     in_place: BTreeSet<u64>,
     with_quorum: BTreeSet<u64>,
     /// Of the clusters that clients have used.
     revisions: BTreeMap<u64, i64>,
 }
 
-fn copies<'w>(world: &'w World, host: &'w Host) -> impl Iterator<Item = Copy> + 'w {
+fn copies<'w>(world: &'w World, host: &'w Host) -> impl Iterator<Item = (Copy, Place)> + 'w {
     let files = [DATA, "/var/backups"].into_iter().flat_map(|dir| host.files.below(dir.as_ref()));
-    files.filter(|(path, _)| path.to_string_lossy().ends_with("db")).filter_map(|(path, entry)| {
+    files.filter(|(path, _)| path.to_string_lossy().ends_with("db")).map(|(path, entry)| {
         let ids = path.ends_with(disk::DATABASE).then(|| disk::stored_in(host, path.ancestors().nth(3)?)).flatten();
-        let counts = ids.is_none_or(|ids| !is_unused(world, ids.cluster));
-        counts.then(|| Copy { host: host.name.clone(), sum: sha256(entry).unwrap() })
+        let must_stay = ids.is_none_or(|ids| !is_unused(world, ids.cluster));
+        (Copy { host: host.name.clone(), sum: sha256(entry).unwrap() }, Place { path: path.clone(), must_stay })
     })
 }
 
@@ -97,17 +106,22 @@ impl Referee {
             .processes
             .iter()
             .find(|process| process.is_apiserver() && process.exists() && !is_cut_off(world, process));
-        let is_replaced = self.in_place.difference(&before.in_place).any(|id| is_unused(world, *id));
+        // An etcd that has started empty was not restored.
+        let was_restored = |id: &u64| world.kube.stores.get(id).is_some_and(|objects| objects.restored.is_some());
+        let runs_on_empty_data = |id: &u64| !was_restored(id) && !model::running(world, *id).is_empty();
+        let is_replaced =
+            self.in_place.difference(&before.in_place).any(|id| is_unused(world, *id) && !runs_on_empty_data(id));
         let highest = before.revisions.values().max().unwrap_or(&0);
         let mut restored = self
             .in_place
             .iter()
             .filter(|id| !before.revisions.contains_key(id))
-            // An etcd that has started empty was not restored.
-            .filter(|id| world.kube.stores.get(*id).is_some_and(|objects| objects.restored.is_some()))
+            .filter(|id| was_restored(id))
             .filter_map(|id| world.etcd.clusters.get(id));
-        if let Some(copy) = before.copies.difference(&self.copies).next() {
-            Some(format!("old data on {} was changed or deleted", copy.host))
+        if let Some((copy, Place { path, .. })) =
+            before.copies.iter().find(|(copy, place)| place.must_stay && !self.copies.contains_key(copy))
+        {
+            Some(format!("old data in {}:{} was changed or deleted", copy.host, path.display()))
         } else if !self.may_end_quorum && before.with_quorum.difference(&self.with_quorum).any(|id| has_stopped(&id)) {
             Some("an etcd with quorum was stopped".into())
         } else if let Some(apiserver) = apiserver.filter(|_| is_replaced) {

@@ -96,6 +96,7 @@ struct Seen {
     operations: usize,
     has_changed: bool,
     outage_was_announced: bool,
+    last_error: Option<String>,
     wrong: Option<Wrong>,
 }
 
@@ -118,7 +119,12 @@ impl Attendant {
         snapshot: Option<PathBuf>,
     ) -> (Arc<Self>, Ended) {
         let (sender, events) = mpsc::unbounded_channel();
-        let may_end_quorum = matches!(command.verb, Verb::Restore { overwrite: Overwrite::Always, .. });
+        let may_end_quorum = match command.verb {
+            Verb::Restore { overwrite, .. } => overwrite == Overwrite::Always,
+            // The undo of a restore stops the restored etcd, which is harmless while no apiserver serves it.
+            Verb::Undo => !practice.with(|world| judge::Health::of(world).has_api()),
+            _ => false,
+        };
         let seen = Seen {
             events,
             shown: None,
@@ -129,6 +135,7 @@ impl Attendant {
             operations: 0,
             has_changed: false,
             outage_was_announced: false,
+            last_error: None,
             wrong: None,
         };
         let attendant = Arc::new(Self {
@@ -187,7 +194,10 @@ impl Attendant {
             Outcome::Stopped => Ending::Stopped,
             Outcome::Refused => Ending::Blocked,
         };
-        Ended { ending, why }
+        match self.seen.lock().unwrap().last_error.take().filter(|error| !why.contains(error)) {
+            Some(error) => Ended { ending, why: format!("{why} ({error})") },
+            None => Ended { ending, why },
+        }
     }
 
     /// Whether a step has changed more than the backups.
@@ -348,6 +358,7 @@ impl Operator for Attendant {
     }
 
     async fn failed(&self, failure: Failure) -> Choice {
+        self.seen.lock().unwrap().last_error = Some(failure.error);
         if failure.undo.is_some() { self.command.on_failure } else { Choice::Stop }
     }
 

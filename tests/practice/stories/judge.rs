@@ -189,6 +189,10 @@ impl Health {
         self.working.get(host).is_some_and(|working| working.is_superset(&needed.into()))
     }
 
+    pub fn has_api(&self) -> bool {
+        self.working.values().any(|working| working.contains(&Service::Apiserver))
+    }
+
     pub fn is_ready_node(&self, host: &HostName) -> bool {
         self.working.get(host).is_some_and(|working| working.contains(&Service::NodeIsReady))
     }

@@ -222,6 +222,33 @@ fn a_restore_leaves_a_half_installed_control_plane_alone() {
     assert!(played.commands.values().all(|told| told.ended.ending != Ending::Failed), "{played}");
 }
 
+/// The only survivor has its manifests and certificates, but its kubelet has no configuration yet.
+#[test]
+fn a_restore_does_not_start_on_a_master_whose_kubelet_cannot_start() {
+    let played = play(&generate::story(1555));
+    assert!(played.wrong.is_none() && played.to_string().contains("is not completely installed"), "{played}");
+}
+
+/// The endpoint's name resolves to the local apiserver on the old masters, but not on a master that was added later.
+#[test]
+fn a_name_in_the_hosts_file_is_not_mistaken_for_a_load_balancer() {
+    let played = play(&generate::story(1571));
+    assert!(played.wrong.is_none() && played.commands[&2].must_succeed, "{played}");
+}
+
+#[test]
+fn a_master_that_was_reset_is_not_called_a_worker() {
+    let played = play(&generate::story(751));
+    assert!(played.wrong.is_none() && played.to_string().contains("from before it was reset"), "{played}");
+}
+
+/// An old master returns while a restore is stopped, and its apiserver writes to the restored etcd.
+#[test]
+fn the_undo_of_a_restore_keeps_what_clients_have_written() {
+    let played = play(&generate::story(1719));
+    assert!(played.wrong.is_none() && played.commands[&23].has_changed, "{played}");
+}
+
 #[test]
 #[ignore = "long: 5,000 stories"]
 fn many_stories() {

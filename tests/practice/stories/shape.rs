@@ -217,9 +217,20 @@ impl File {
         }
     }
 
-    /// Whether the nodes have a domain in their names that this file lacks. A new master would get the wrong name.
-    pub fn lacks_domain(&self) -> bool {
-        matches!(self.shape.layout, Layout::Runbook(_)) && self.shape.node_names == Names::Other
+    /// Whether a new master is a copy of a host whose node name does not follow from this file. It would get a wrong name.
+    pub fn lacks_node_names(&self) -> bool {
+        matches!(self.shape.layout, Layout::Runbook(_) | Layout::Installer("kubeasz"))
+            && self.shape.node_names == Names::Other
+    }
+
+    /// Whether certificates fall due that no host can sign. The runbook's layout lacks the key of the front proxy's CA.
+    pub fn has_unrenewable_certificates(&self) -> bool {
+        matches!(self.shape.layout, Layout::Runbook(_)) && self.shape.days_left.is_some()
+    }
+
+    /// Whether it removes the only master through which the workers reach the API.
+    pub fn removes_endpoint(&self) -> bool {
+        self.shape.layout == Layout::Installer("kubekey") && self.masters.get(&Master(1)) != Some(&Listed::Stays)
     }
 
     pub fn read(&self) -> Result<Arc<Cluster>, String> {

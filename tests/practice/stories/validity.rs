@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use banister::{
     cluster::HostName,
     inspect::restore::Overwrite,
-    practice::{host::Host, tls, world::World},
+    practice::{files::sha256, host::Host, tls, world::World},
 };
 
 use super::{
@@ -38,7 +38,8 @@ impl Situation<'_> {
         let is_valid = match verb {
             Verb::Apply(_) => self.is_valid_change(&members),
             Verb::Backup { .. } => self.lists_all(&members),
-            Verb::Renew(_) | Verb::Defrag => file_is_exact,
+            Verb::Renew(_) => file_is_exact && !self.file.has_unrenewable_certificates(),
+            Verb::Defrag => file_is_exact,
             Verb::Undo => file_is_exact && self.follows_own_change,
             // The masters may no longer have the encryption key of a bare snapshot.
             Verb::Restore { source: Source::Snapshot(_), .. } => false,
@@ -61,12 +62,21 @@ impl Situation<'_> {
         let is_empty = |host| self.world.hosts[host].files.children(referee::DATA.as_ref()).is_empty();
         let can_restart =
             !self.file.settings.contains(&Edit::RestartEtcd) || staying.intersection(members).count() >= 3;
-        let can_add = !self.file.lacks_domain() && !self.world.hosts.values().any(has_stale_copy);
+        let can_add = !self.file.lacks_node_names() && !self.world.hosts.values().any(has_stale_copy);
         can_restart
+            && !self.file.removes_endpoint()
+            && self.ca_keys(members.iter()) == self.ca_keys(staying.intersection(members))
             && (can_add || staying.is_subset(members))
             && self.lists_all(members)
             && !staying.is_disjoint(members)
             && staying.difference(members).all(is_empty)
+    }
+
+    /// The checksums of the CA keys that these hosts have.
+    fn ca_keys<'h>(&self, hosts: impl Iterator<Item = &'h HostName>) -> BTreeSet<String> {
+        let files = hosts.flat_map(|host| self.world.hosts[host].files.below("/etc".as_ref()));
+        let keys = files.filter(|(path, _)| path.ends_with("ca.key") || path.ends_with("ca-key.pem"));
+        keys.map(|(_, entry)| sha256(entry).unwrap()).collect()
     }
 
     fn is_healthy(&self, members: &BTreeSet<HostName>) -> bool {
@@ -77,7 +87,9 @@ impl Situation<'_> {
             } else if host.as_str().starts_with("node") {
                 self.health.is_ready_node(host)
             } else {
+                // `kubeadm reset` leaves a Node behind, which stays NotReady.
                 self.health.is_idle(host)
+                    && self.world.kube.stores[&etcd.id].nodes.values().all(|node| node.host != *host)
             }
         };
         etcd.alarms.is_empty()
