@@ -15,13 +15,7 @@ use crate::{
     },
 };
 
-/// Certificate and key of a CA on a host.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Ca {
-    pub host: HostName,
-    pub cert: PathBuf,
-    pub key: PathBuf,
-}
+pub use crate::inspect::authorities::Ca;
 
 /// A CA in memory. The key is wiped at the end.
 pub struct Signer {

@@ -106,6 +106,10 @@ impl Daemon {
         Self { api: Some(api), ..self }
     }
 
+    pub fn is_unit(&self) -> bool {
+        matches!(self.manager, Manager::Systemd { .. })
+    }
+
     /// Starts the unit, or gives a parked manifest its name back.
     pub fn start_op(&self) -> Do {
         match &self.manager {

@@ -10,7 +10,7 @@ use crate::{
     engine::blockers_at_start,
     inspect::{Checked, Code, backup::Limits, check_with},
     practice::Practice,
-    procedures::{self, Goal, Masters, Prepared, RoutineLogs, RunLogDir, RunLogs, Task, Workplace},
+    procedures::{self, Examination, Goal, Masters, Prepared, RoutineLogs, RunLogDir, RunLogs, Task, Workplace},
     remote::{
         Asker, Attended, Reader, RemoteError, SharedRemote,
         ssh::{ConnectState, Connected, Environment, SshRemote},
@@ -66,6 +66,7 @@ pub struct Session {
 pub struct Start {
     /// With the findings as severe as they are for this task, and with the blockers of its steps.
     pub checked: Checked,
+    pub examination: Examination,
     /// `None` if it is blocked.
     pub prepared: Option<Result<Prepared, String>>,
 }
@@ -143,12 +144,13 @@ impl Session {
     }
 
     /// Finds all that blocks a task before its first change, and makes its steps if nothing does.
-    pub async fn start(&self, task: &Task, checked: Checked) -> Start {
-        let mut checked = task.goal.judge(task.goal.examine(checked, &self.workplace(task)).await);
+    pub async fn start(&self, task: &Task, mut checked: Checked) -> Start {
+        let examination = task.goal.examine(&mut checked, &self.workplace(task)).await;
+        let mut checked = task.goal.judge(checked);
         if !checked.observed.blocking().is_empty() || checked.etcd.is_none() {
-            return Start { checked, prepared: None };
+            return Start { checked, examination, prepared: None };
         }
-        let prepared = Box::pin(self.prepare(task, &checked)).await;
+        let prepared = Box::pin(self.prepare_examined(task, &checked, &examination)).await;
         if let Ok(prepared) = &prepared {
             checked.block(blockers_at_start(&prepared.steps).await);
             if prepared.steps.is_empty() {
@@ -156,7 +158,7 @@ impl Session {
             }
         }
         let prepared = checked.observed.blocking().is_empty().then_some(prepared);
-        Start { checked, prepared }
+        Start { checked, examination, prepared }
     }
 
     /// Adds the blockers of the steps that would change the masters as the cluster file says.
@@ -173,9 +175,19 @@ impl Session {
         checked
     }
 
-    /// See [`procedures::prepare`].
+    /// Prepares a task from the preflight check alone.
     pub async fn prepare(&self, task: &Task, checked: &Checked) -> Result<Prepared, String> {
-        procedures::prepare(task, checked, self.workplace(task)).await
+        self.prepare_examined(task, checked, &Examination::default()).await
+    }
+
+    /// See [`procedures::prepare`].
+    pub(super) async fn prepare_examined(
+        &self,
+        task: &Task,
+        checked: &Checked,
+        examination: &Examination,
+    ) -> Result<Prepared, String> {
+        procedures::prepare(task, checked, examination, self.workplace(task)).await
     }
 
     /// See [`procedures::Procedure::instead`].

@@ -3,16 +3,19 @@
 
 pub mod approval;
 mod blockers;
+mod cert_edit;
 mod changes;
 pub mod confirm;
 mod edit;
 pub mod event;
 mod failure;
+mod joining;
 mod ledger;
 mod markdown;
 pub mod phase;
 pub mod plan;
 pub mod questions;
+mod reconfigure;
 pub mod report;
 pub mod run;
 pub mod run_log;
@@ -21,13 +24,16 @@ pub mod texts;
 pub mod undo;
 
 pub use blockers::blockers_at_start;
+pub use cert_edit::{CertEdit, Previous};
 pub use changes::changes;
 pub use confirm::{Confirmed, Operator};
 pub use edit::Edit;
 pub use event::{Ending, Event, Outcome};
+pub(crate) use joining::Joining;
 pub use ledger::ledger;
 pub use phase::{Phase, PhasedStep};
 pub use plan::{Plan, PlanView};
+pub(crate) use reconfigure::Rollback;
 pub use run::{Advisor, CompleteAfter, Engine, Mark};
 pub use run_log::RunLog;
 pub use step::{About, EtcdNeed, Probe, Risk, SharedStep, Step, StepId};

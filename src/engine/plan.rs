@@ -36,6 +36,7 @@ pub struct Plan {
     /// See [`Self::restarts_etcd`].
     pub stops_etcd: Vec<HostName>,
     pub view: PlanView,
+    pub(super) checksums: Vec<super::edit::Checksums>,
 }
 
 impl Plan {
@@ -44,7 +45,7 @@ impl Plan {
         let expected = Duration::from_secs(texts::entry(about.kind).expected_seconds);
         let undo = texts::text(about.kind).undo.clone();
         let view = PlanView { risk: about.risk, undo, expected, ..PlanView::default() };
-        Self { actions: Vec::new(), undo: Vec::new(), stops_etcd: Vec::new(), view }
+        Self { actions: Vec::new(), undo: Vec::new(), stops_etcd: Vec::new(), view, checksums: Vec::new() }
     }
 
     /// Adds an action.

@@ -8,9 +8,11 @@ use super::{
     etcd_conf,
     etcd_member::{self, NewMember, Syntax},
     etcd_pod, etcd_yaml, kubeadm_config, kubelet_env, manifest,
-    new_master::{self, Who},
+    master_lists::Completion,
+    new_master::{self, Conversion, Master},
     nginx_conf, openssl_conf,
     renaming::Renaming,
+    roster::Listed,
     unit,
 };
 use crate::{cluster::HostName, pki::San};
@@ -133,9 +135,12 @@ fn a_new_member_differs_only_in_its_own_settings() {
 
 /// Gives a text to each parser and editor.
 fn read_in_every_way(text: &str) {
-    let names = |n: u8| (format!("m{n}"), format!("m{n}.example.com"), address(n));
-    let existing = vec![("m1".into(), address(1)), ("m2".into(), address(2))];
-    let who = Who { source: names(1), new_master: names(4), existing, all: [1, 2, 4].map(address).into() };
+    let master = |n: u8| Master {
+        host: Listed { name: format!("m{n}"), address: address(n) },
+        node_name: format!("m{n}.example.com"),
+    };
+    let lists = Completion { existing: vec![master(1).host, master(2).host], new: vec![address(4)] };
+    let conversion = Conversion::new(master(1), master(4), lists);
     for (_, edit) in EDITORS {
         let _ = edit(text, NEW);
     }
@@ -147,8 +152,8 @@ fn read_in_every_way(text: &str) {
     let _ = nginx_conf::without_servers(text, &masters(&[1]), &masters(&[2])[0]);
     let _ = openssl_conf::with_names(text, &[San::Ip(address(4)), San::Dns("b".into())]);
     let _ = manifest::set_config_entry(text, "etcd_endpoints", NEW);
-    let _ = new_master::structured_for_new_master(text, &who);
-    new_master::mentions(&new_master::plain_for_new_master(text, &who), &who);
+    let _ = conversion.structured(text);
+    new_master::mentions(&conversion.lines(text), &conversion);
     new_master::masked(text);
     let _ = Renaming { names: vec![("m1".into(), "m4".into())], ..Renaming::default() }.file(text, &["m2"]);
     kubeadm_config::with_cert_san(&kubeadm_config::with_value(text, "name", "x"), "a");

@@ -5,23 +5,32 @@ use std::{cmp::Reverse, collections::BTreeSet, net::IpAddr, ops::Range};
 
 use super::{
     Result,
-    new_master::{is_comment, keyed, words},
-    structured,
+    structured::{self, with_host},
+    url_host,
+    values::{Changes, edit_lines, edit_structured, is_comment, keyed, names, plain_key, whole_and_words, words},
 };
 
-/// Settings that name the cluster or another service, even if their value is the address of a master. In lower case,
-/// without dashes and underscores.
-const OF_CLUSTER: [&str; 9] = [
-    "serviceaccountissuer",
-    "serviceaccountjwksuri",
-    "apiaudiences",
-    "externalhostname",
-    "oidcissuerurl",
-    "address",
-    "vip",
-    "vipaddress",
-    "bgppeeraddress",
-];
+/// Settings that must be the same on all masters, even if their value is the address of one. With another issuer, for
+/// example, a new apiserver would reject all existing tokens.
+const OF_CLUSTER: [&str; 4] = ["serviceaccountissuer", "serviceaccountjwksuri", "apiaudiences", "oidcissuerurl"];
+
+/// Settings that usually name a virtual IP or another service in a static pod.
+const OF_SERVICES: [&str; 5] = ["externalhostname", "address", "vip", "vipaddress", "bgppeeraddress"];
+
+pub(super) fn is_of_cluster(key: &str) -> bool {
+    OF_CLUSTER.contains(&plain_key(key).as_str())
+}
+
+/// Which occurrences of a name or an address a [`Renaming`] replaces.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Reach {
+    /// Those within values, too. This suits the files that a component is known to read.
+    #[default]
+    WithinValues,
+    /// Only values that are a single name, address or URL. This suits files of unknown purpose, whose other occurrences the
+    /// operator must judge.
+    WholeValues,
+}
 
 /// Words of a text, and their replacements.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -80,6 +89,7 @@ pub struct Renaming {
     pub blank: Words,
     /// Host and port of the API for all nodes.
     pub endpoint: Option<String>,
+    pub reach: Reach,
 }
 
 /// The values in the files of other masters, each with its key.
@@ -89,24 +99,13 @@ impl Renaming {
     /// Converts JSON, YAML or lines of flags and variables. `peers` are the texts of this file on other masters.
     pub fn file(&self, text: &str, peers: &[&str]) -> Result<String> {
         let theirs: Values = peers.iter().flat_map(|peer| values(peer)).collect();
-        let Ok(docs) = structured::parse(text) else {
-            let lines = text.split_inclusive('\n').map(|line| {
-                let changes = if is_comment(line) { Vec::new() } else { self.changes(line, "", &theirs) };
-                changes.into_iter().fold(line.to_owned(), |mut line, (part, new)| {
-                    line.replace_range(part, &new);
-                    line
-                })
-            });
-            return Ok(lines.collect());
-        };
-        let mut out = text.to_owned();
-        for (found, key) in keyed(&structured::texts(&docs)) {
-            for (part, new) in self.changes(&found.value, key, &theirs) {
-                out =
-                    structured::replace(&out, &found.path, &part, &new, if key.is_empty() { "command" } else { key })?;
-            }
-        }
-        Ok(out)
+        let changes = |text: &str, key: &str| self.changes(text, key, &theirs);
+        if structured::parse(text).is_ok() { edit_structured(text, changes) } else { Ok(edit_lines(text, changes)) }
+    }
+
+    /// Converts a file that is known to have lines of flags and variables.
+    pub(super) fn lines(&self, text: &str) -> String {
+        edit_lines(text, |text, key| self.changes(text, key, &Values::new()))
     }
 
     /// Replaces all names and addresses, for a text that is known to be a master's own.
@@ -118,14 +117,37 @@ impl Renaming {
         self.addresses.iter().map(|(old, new)| (old.to_string(), new.to_string()))
     }
 
-    /// The parts of a text that change, the last one first.
-    fn changes(&self, text: &str, key: &str, theirs: &Values) -> Vec<(Range<usize>, String)> {
+    fn changes(&self, text: &str, key: &str, theirs: &Values) -> Changes {
+        if self.reach == Reach::WholeValues {
+            let rule = |value: &str, flag: &str| {
+                self.whole_value(value).filter(|new| new != value && !is_of_cluster(key) && !is_of_cluster(flag))
+            };
+            return whole_and_words(text, key, rule);
+        }
         let changed = parts(text, key).into_iter().rev().filter_map(|(part, key)| {
             let old = &text[part.clone()];
             let new = self.value(old, key, theirs);
             (new != old).then_some((part, new))
         });
         changed.collect()
+    }
+
+    fn whole_value(&self, value: &str) -> Option<String> {
+        if value.contains(',') {
+            return None;
+        }
+        if let Some((old, new)) = self.addresses.iter().find(|(old, _)| names(value, *old)) {
+            return Some(with_host(value, *old, *new));
+        }
+        let renamed = |name: &str| self.names.iter().find(|(old, _)| old == name).map(|(_, new)| new.clone());
+        let Some((scheme, rest)) = value.split_once("://").filter(|_| !value.contains([' ', '='])) else {
+            return renamed(value);
+        };
+        // A URL with the old name, in any domain, gets the new address, which needs no DNS.
+        let (host, tail) = rest.split_at(rest.find([':', '/']).unwrap_or(rest.len()));
+        renamed(host.split('.').next()?)?;
+        let (_, address) = self.addresses.first()?;
+        Some(format!("{scheme}://{}{tail}", url_host(*address)))
     }
 
     fn value(&self, value: &str, key: &str, theirs: &Values) -> String {
@@ -138,9 +160,9 @@ impl Renaming {
             return own;
         }
         // No other master tells. A name such as `master` or `kubernetes` can also be an ordinary word.
-        let key: String = key.chars().filter(|c| !matches!(c, '-' | '_')).flat_map(char::to_lowercase).collect();
+        let key = plain_key(key);
         let is_endpoint = self.endpoint.as_ref().is_some_and(|endpoint| value.contains(&format!("://{endpoint}")));
-        if is_endpoint || OF_CLUSTER.contains(&key.as_str()) {
+        if is_endpoint || is_of_cluster(&key) || OF_SERVICES.contains(&key.as_str()) {
             value.to_owned()
         } else if ["host", "hostname", "hostnameoverride", "nodename", "id"].iter().any(|end| key.ends_with(end)) {
             own
@@ -176,6 +198,7 @@ mod tests {
             addresses: vec![pair("10.0.0.1", "10.0.0.4"), pair("fd00::1", "fd00::4")],
             blank: Words::blanking([name, "m2", "10.0.0.1", "10.0.0.2", "fd00::1", "fd00::2"].map(str::to_owned)),
             endpoint: Some("10.0.0.1:6443".into()),
+            reach: Reach::WithinValues,
         }
     }
 

@@ -9,7 +9,7 @@ use std::{
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 
-use super::{Rule, Site};
+use super::{Cas, Mandate, Rule, Site};
 use crate::{
     cluster::{Cluster, HostName, Installed},
     inspect::{CertOnDisk, Finding, Observed, read_running},
@@ -62,12 +62,11 @@ impl Identity {
         let members = observed.etcd.as_ref().ok();
         let mut hosts: Vec<_> =
             cluster.masters.keep.iter().chain(&cluster.etcd_hosts.keep).map(|node| &node.name).collect();
-        // A host that gets the files of a backup does not tell the cluster.
-        hosts.retain(|host| observed.host(host).is_some() && observed.rebuild.master.is_none());
+        hosts.retain(|host| observed.host(host).is_some());
         hosts.sort_by_key(|host| !members.and_then(|seen| seen.on(host)).is_some_and(Member::in_quorum));
         let reads = hosts.iter().map(|host| async { read_keys(remote, host, &ca_files(cluster, host)).await });
         let found: Vec<_> = join_all(reads).await.into_iter().flatten().collect();
-        let mut ca = observed.rebuild.ca.clone();
+        let mut ca = Keys::new();
         for file in 0..found.first().map_or(0, Vec::len) {
             let copies: Vec<_> = found.iter().map(|keys| &keys[file]).filter(|keys| !keys.is_empty()).collect();
             ca.extend(most_common(&copies).into_iter().flatten().cloned());
@@ -77,6 +76,18 @@ impl Identity {
             etcd: members.map(|seen| format!("{:x}", seen.cluster_id)),
             hosts: cluster.hosts().map(|node| (node.name.to_string(), node.address)).collect(),
         }
+    }
+
+    /// The identity that fits the cluster both before and after a run with this mandate.
+    pub async fn of_run(cluster: &Cluster, observed: &Observed, remote: &Reader, mandate: &Mandate) -> Self {
+        let mut identity = Self::read(cluster, observed, remote).await;
+        match &mandate.cas {
+            Cas::OfMasters => {}
+            Cas::Also(keys) => identity.ca.extend(keys.iter().cloned()),
+            Cas::Only(keys) => identity.ca.clone_from(keys),
+        }
+        identity.etcd.take_if(|_| mandate.etcd.is_some());
+        identity
     }
 
     pub fn has_same_ca(&self, other: &Self) -> bool {

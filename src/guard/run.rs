@@ -111,9 +111,7 @@ impl Guard {
     /// `ledger` has the earlier runs of the same procedure.
     pub fn new(site: Site, ledger: Ledger) -> Self {
         let removed = site.cluster.hosts().filter(|node| node.role == Role::Removed);
-        // Without quorum, each question about what works would wait for its deadline.
-        let all =
-            site.observed.recovery.as_ref().is_some_and(|recovery| recovery.chosen.is_some() && !recovery.ends_quorum);
+        let all = site.mandate.etcd.as_ref().is_some_and(|etcd| etcd.is_down);
         let ended = Ended { all, hosts: removed.map(|node| node.name.clone()).collect(), ..Ended::default() };
         let ledger = Mutex::new(Arc::new(ledger));
         let ended = Mutex::new(ended);

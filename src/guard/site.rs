@@ -16,6 +16,7 @@ pub struct Site {
     pub remote: Reader,
     pub etcd: EtcdLook,
     pub identity: Identity,
+    pub mandate: super::Mandate,
 }
 
 impl Site {

@@ -147,7 +147,7 @@ impl Code {
 
 fn finding(code: Code, severity: Severity, what: &str, why: &str) -> Finding {
     let fix = trs!("Run `banister backup`, and let cron or a timer run it every day.");
-    Finding { code, severity, ..Finding::block(None, clean::line(what), why, fix) }
+    Finding { code, severity, remedy: Some(super::Remedy::BackUp), ..Finding::block(None, clean::line(what), why, fix) }
 }
 
 fn missing(limits: Limits) -> Finding {

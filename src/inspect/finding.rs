@@ -1,6 +1,6 @@
 //! A problem or a note, with its reason and its fix.
 
-use std::iter;
+use std::{iter, path::PathBuf};
 
 use super::Code;
 use crate::cluster::{HostName, Thresholds};
@@ -17,6 +17,32 @@ pub enum Severity {
     Block,
 }
 
+/// What a finding is about, besides its host. Rules link findings by it, and never by their texts.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Subject {
+    File(PathBuf),
+    /// Components or static pods, by their names.
+    Components(Vec<String>),
+    /// An etcd member, by its ID.
+    Member(u64),
+}
+
+/// What banister can do about a finding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Remedy {
+    Renew,
+    Defrag,
+    BackUp,
+    /// Apply the cluster file as it is.
+    Apply,
+    /// Let an empty master join again.
+    Rejoin,
+    /// Replace a dead master, if it cannot be started.
+    Replace,
+    /// Restore etcd, if the lost members cannot be started.
+    Restore,
+}
+
 /// A problem or a note from the preflight check or a safety check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finding {
@@ -24,8 +50,13 @@ pub struct Finding {
     pub severity: Severity,
     /// `None` if it concerns the whole cluster.
     pub host: Option<HostName>,
+    pub subject: Option<Subject>,
+    /// `None` if only the operator can fix it.
+    pub remedy: Option<Remedy>,
     /// Short description.
     pub what: String,
+    /// The description without its evidence, for the list of effects under a cause. `None` if that is all of `what`.
+    pub brief: Option<String>,
     /// Reason or consequence.
     pub why: String,
     /// Advice on how to fix it.
@@ -48,7 +79,11 @@ impl Finding {
         let code = Code::StepUnsafe;
         let severity = Severity::Block;
         let causes = Vec::new();
-        Self { code, severity, host: host.cloned(), what, why, fix, causes }
+        Self { code, severity, host: host.cloned(), subject: None, remedy: None, what, brief: None, why, fix, causes }
+    }
+
+    pub fn is_about_component(&self, name: &str) -> bool {
+        matches!(&self.subject, Some(Subject::Components(names)) if names.iter().any(|own| own == name))
     }
 
     /// Host and description, in one clean line.
@@ -74,8 +109,7 @@ impl Finding {
 
     /// The findings that this one explains, in one line. Empty if there are none.
     pub fn consequences(&self) -> String {
-        // After a colon comes the reason, and that is this finding.
-        let brief = |f: &Self| f.what.split([':', '：']).next().unwrap_or_default().to_owned();
+        let brief = |f: &Self| f.brief.as_ref().unwrap_or(&f.what).clone();
         let one = |same: &[Self]| {
             let hosts = same.iter().filter_map(|f| f.host.as_ref()).filter(|_| self.host.is_none());
             match hosts.map(HostName::as_str).collect::<Vec<_>>().join(", ") {

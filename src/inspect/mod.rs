@@ -2,6 +2,7 @@
 //! [`discover`](mod@discover) finds a cluster from one master, [`findings`](mod@findings) derives the findings, and [`show`](mod@show) and
 //! [`json`] format them.
 
+pub mod authorities;
 pub mod backup;
 pub mod balancers;
 mod check;
@@ -41,7 +42,7 @@ pub use check::{Checked, check, check_with};
 pub use consistency::{differing_hashes, has_comparable_hashes};
 pub use database::Database;
 pub use discover::{Discovered, NotDiscovered, discover, provisional};
-pub use finding::{Finding, SOON_DAYS, Severity};
+pub use finding::{Finding, Remedy, SOON_DAYS, Severity, Subject};
 pub use findings::{Code, differing_lists, findings};
 pub use host::{
     CONTROL_PLANE, CertOnDisk, Component, Components, ContainerPath, ControlPlane, EtcdOnHost, FlagSource, HostModel,

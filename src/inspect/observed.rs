@@ -7,7 +7,7 @@ use super::{
     joining,
     owner::{member_of, owner},
     parity::Parity,
-    restore::{LastRestore, Recovery},
+    restore::LastRestore,
 };
 use crate::{
     cluster::{Cluster, HostList, HostName, Installed, Node, Role},
@@ -29,13 +29,10 @@ pub struct Observed {
     /// Nodes of Kubernetes.
     pub nodes: NodesLook,
     pub last_restore: Option<LastRestore>,
-    /// Only for a restore that can run.
-    pub recovery: Option<std::sync::Arc<Recovery>>,
     /// The newest one on this machine, after [`Checked::read_backups`](super::Checked::read_backups).
     pub backup: Option<crate::backups::Listed>,
     /// The history of the data in etcd. It is only read if there are backups to compare it with.
     pub live: Option<crate::backups::Live>,
-    pub rebuild: super::rebuild::Rebuilding,
     pub joining: joining::Joining,
     /// haproxy, keepalived and kube-vip on the masters.
     pub balancers: Balancers,

@@ -78,12 +78,10 @@ pub async fn preflight(
     let mut observed = Observed {
         backup: None,
         live: None,
-        rebuild: super::rebuild::Rebuilding::default(),
         hosts: hosts.into(),
         etcd,
         nodes,
         last_restore: None,
-        recovery: None,
         joining: Joining::default(),
         balancers: Balancers::default(),
         endpoints: Endpoints::default(),

@@ -1,29 +1,25 @@
 //! Saves all that a restore needs in one file on this machine. It changes nothing in the cluster.
 
-use std::{num::NonZeroUsize, path::PathBuf, sync::Arc};
+use std::{num::NonZeroUsize, path::PathBuf};
 
 use super::{
-    KindsOfPhase, Procedure, Urgency,
+    Listing, Nature, Procedure, Profile, Steps, Urgency,
     history::{History, Runs},
     offer::{Next, Offer, Situation, Verdict},
 };
 use crate::{
     backups::PublicKey,
     cluster::{BackupName, Cluster, HostName, Node},
-    engine::{Phase, SharedStep, undo::Begun},
-    inspect::{Code, Finding, Severity},
+    engine::Phase,
+    inspect::{Code, Finding, Remedy, Severity},
     steps::{
         Ctx,
         backup::{
             clean, prune, save,
             series::{Keep, NewBackup},
         },
-        step::on_cluster,
     },
 };
-
-const PHASES: &[KindsOfPhase] =
-    &[KindsOfPhase { phase: Phase::BACKUP, kinds: &[&clean::ABOUT, &save::ABOUT, &prune::ABOUT] }];
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct BackUp {
@@ -68,24 +64,22 @@ impl BackUp {
 }
 
 impl Procedure for BackUp {
-    fn id(&self) -> &'static str {
-        clean::PROCEDURE
+    fn profile(&self) -> Profile {
+        Profile {
+            listing: Listing::WhenRecommended,
+            nature: Nature::Routine,
+            urgency: Urgency::Precaution,
+            remedy: Some(Remedy::BackUp),
+            ..Profile::new(clean::PROCEDURE, trs!("Back up the cluster"))
+        }
     }
 
-    fn title(&self) -> &'static str {
-        trs!("Back up the cluster")
-    }
-
-    fn phases(&self) -> &'static [KindsOfPhase] {
-        PHASES
-    }
-
-    fn steps(&self, cx: &Arc<Ctx>, _: &[Begun]) -> Vec<SharedStep> {
+    fn steps(&self, cx: &Ctx, steps: &mut Steps) {
         let otherwise = if self.uses_remembered_keep { Keep::Remembered } else { Keep::All };
         let keep = self.keep.map_or(otherwise, Keep::Newest);
         let new = NewBackup { path: self.path(cx), keep, accept_new_history: self.accept_new_history };
         let save = save::Save { new: new.clone(), encrypt_to: self.encrypt_to.clone() };
-        vec![on_cluster(cx, clean::Clean), on_cluster(cx, save), on_cluster(cx, prune::Prune::after(new))]
+        steps.phase(Phase::BACKUP).on_cluster(clean::Clean).on_cluster(save).on_cluster(prune::Prune::after(new));
     }
 
     /// A cluster with a problem needs its backup most.
@@ -94,19 +88,7 @@ impl Procedure for BackUp {
     }
 
     fn offer(&self, now: &Situation) -> Offer {
-        Offer { title: self.title(), verdict: self.verdict(now) }
-    }
-
-    fn is_always_listed(&self) -> bool {
-        false
-    }
-
-    fn urgency(&self) -> Urgency {
-        Urgency::Precaution
-    }
-
-    fn is_routine(&self) -> bool {
-        true
+        Offer { title: self.profile().title, verdict: self.verdict(now) }
     }
 
     fn continues<'h>(&self, _: &'h History, _: &BackupName) -> Option<&'h Runs> {

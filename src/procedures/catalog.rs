@@ -1,38 +1,171 @@
 //! The kinds of steps of all procedures. Old run logs can name any of them.
 
-use std::collections::BTreeMap;
-
-use super::{Goal, KindsOfPhase};
+use super::{
+    rebuild::REBUILD,
+    renew::{RENEW, RESTART},
+    restore::{API, ETCD, MASTERS},
+};
 use crate::{
     engine::{About, Phase},
     old_names,
+    steps::{
+        backup, balancers, calico, certs, clients, control_plane, copy, defrag, etcd, host, kubeadm, node, rebuild,
+        restore, verify,
+    },
 };
 
-/// Sorted by name.
+struct Kind {
+    about: &'static About,
+    /// The phase under which an undo lists it. `None` if an undo leaves it alone.
+    undo: Option<Phase>,
+}
+
+const fn reversed(about: &'static About, phase: Phase) -> Kind {
+    Kind { about, undo: Some(phase) }
+}
+
+/// A kind that no undo reverses. Backups, for example, do no harm, and the undos of other steps need them.
+const fn kept(about: &'static About) -> Kind {
+    Kind { about, undo: None }
+}
+
+/// A kind stays here as long as a stored run log can name it.
+const KINDS: &[Kind] = &[
+    kept(&backup::clean::ABOUT),
+    kept(&backup::external::ABOUT),
+    kept(&backup::files::ABOUT),
+    kept(&backup::prune::ABOUT),
+    kept(&backup::save::ABOUT),
+    kept(&backup::snapshot::ABOUT),
+    kept(&backup::trial::ABOUT),
+    reversed(&balancers::leave::ABOUT, Phase::WORKERS),
+    reversed(&balancers::lists::ABOUT, Phase::WORKERS),
+    reversed(&balancers::lists::EARLY, Phase::ETCD),
+    reversed(&balancers::lists::LATE, Phase::WORKERS),
+    reversed(&balancers::start::ABOUT, Phase::WORKERS),
+    reversed(&calico::controllers::ABOUT, Phase::WORKERS),
+    reversed(&calico::endpoints::ENDPOINTS, Phase::START),
+    reversed(&calico::endpoints::SECRET, Phase::START),
+    reversed(&calico::pods::ABOUT, Phase::START),
+    reversed(&calico::reach::ABOUT, Phase::START),
+    reversed(&certs::renew::ABOUT, RENEW),
+    reversed(&certs::restart::NODES, RESTART),
+    reversed(&certs::restart::REST, RESTART),
+    kept(&certs::verify::ABOUT),
+    reversed(&clients::balancer::ABOUT, Phase::WORKERS),
+    reversed(&clients::kubeconfigs::ABOUT, Phase::ETCD),
+    reversed(&clients::lists::CONF, Phase::WORKERS),
+    reversed(&clients::lists::EARLY.apiserver, Phase::ETCD),
+    reversed(&clients::lists::EARLY.calico, Phase::ETCD),
+    reversed(&clients::lists::EARLY.pods, Phase::ETCD),
+    reversed(&clients::lists::EARLY.proxies, Phase::ETCD),
+    reversed(&clients::lists::LATE.apiserver, Phase::WORKERS),
+    reversed(&clients::lists::LATE.calico, Phase::WORKERS),
+    reversed(&clients::lists::LATE.pods, Phase::WORKERS),
+    reversed(&clients::lists::LATE.proxies, Phase::WORKERS),
+    reversed(&clients::lists::MEMBERS.apiserver, Phase::WORKERS),
+    reversed(&clients::lists::MEMBERS.calico, Phase::WORKERS),
+    reversed(&clients::lists::MEMBERS_EARLY.apiserver, Phase::ETCD),
+    reversed(&clients::lists::MEMBERS.pods, Phase::WORKERS),
+    reversed(&clients::proxies::ABOUT, Phase::WORKERS),
+    reversed(&control_plane::cert::ABOUT, Phase::CERTIFICATE),
+    reversed(&control_plane::openssl::ABOUT, Phase::CERTIFICATE),
+    reversed(&control_plane::rollout::ABOUT, Phase::CERTIFICATE),
+    reversed(&control_plane::stop::ABOUT, Phase::WORKERS),
+    reversed(&control_plane::token::ABOUT, Phase::START),
+    reversed(&copy::addresses::ABOUT, Phase::KUBERNETES),
+    reversed(&copy::kubelet::ABOUT, Phase::KUBERNETES),
+    reversed(&copy::packages::ABOUT, Phase::KUBERNETES),
+    reversed(&copy::packages::EARLY, Phase::ETCD),
+    reversed(&copy::pki::ABOUT, Phase::START),
+    reversed(&copy::proxy::ABOUT, Phase::START),
+    reversed(&copy::services::ABOUT, Phase::KUBERNETES),
+    reversed(&copy::start::ABOUT, Phase::START),
+    reversed(&copy::trees::ABOUT, Phase::KUBERNETES),
+    reversed(&copy::trees::EARLY, Phase::ETCD),
+    kept(&defrag::alarm::ABOUT),
+    kept(&defrag::compact::ABOUT),
+    kept(&defrag::members::ABOUT),
+    kept(&defrag::snapshot::EXTERNAL),
+    reversed(&etcd::certs::ABOUT, Phase::ETCD),
+    reversed(&etcd::conf::ABOUT, Phase::ETCD),
+    reversed(&etcd::install::ABOUT, Phase::ETCD),
+    reversed(&etcd::join::ABOUT, Phase::ETCD),
+    reversed(&etcd::kubelet::ABOUT, Phase::ETCD),
+    reversed(&etcd::new_master_certs::ABOUT, Phase::ETCD),
+    reversed(&etcd::own_certs::ABOUT, Phase::ETCD),
+    reversed(&etcd::pod::ABOUT, Phase::WORKERS),
+    reversed(&etcd::promote::ABOUT, Phase::ETCD),
+    reversed(&etcd::remove::ABOUT, Phase::ETCD),
+    reversed(&etcd::share_certs::ABOUT, Phase::ETCD),
+    reversed(&etcd::test_tls::ABOUT, Phase::ETCD),
+    reversed(&host::accounts::ABOUT, Phase::ETCD),
+    reversed(&host::inputs::ABOUT, Phase::ETCD),
+    reversed(&host::lookups::ABOUT, Phase::ETCD),
+    reversed(&host::names::ABOUT, Phase::KUBERNETES),
+    reversed(&host::names::LATE, Phase::WORKERS),
+    reversed(&host::prepare::ABOUT, Phase::ETCD),
+    reversed(&host::retire::ABOUT, Phase::WORKERS),
+    reversed(&kubeadm::endpoint::ABOUT, Phase::ETCD),
+    reversed(&kubeadm::endpoint::own::ABOUT, Phase::START),
+    reversed(&kubeadm::endpoint::proxy::ABOUT, Phase::ETCD),
+    reversed(&kubeadm::endpoint::same_address::BYPASS, Phase::ETCD),
+    reversed(&kubeadm::endpoint::same_address::RETURN, Phase::WORKERS),
+    reversed(&kubeadm::files::ABOUT, Phase::KUBERNETES),
+    reversed(&kubeadm::images::ABOUT, Phase::ETCD),
+    reversed(&kubeadm::kubelet::ABOUT, Phase::START),
+    reversed(&kubeadm::lists::ABOUT, Phase::KUBERNETES),
+    reversed(&kubeadm::member::ABOUT, Phase::START),
+    reversed(&kubeadm::pods::ABOUT, Phase::START),
+    reversed(&kubeadm::programs::ABOUT, Phase::ETCD),
+    reversed(&kubeadm::ready::ABOUT, Phase::START),
+    reversed(&kubeadm::settings::ABOUT, Phase::START),
+    reversed(&node::drain::ABOUT, Phase::WORKERS),
+    reversed(&node::mark::ABOUT, Phase::START),
+    reversed(&rebuild::balancers::ABOUT, REBUILD),
+    reversed(&rebuild::files::FILES, REBUILD),
+    reversed(&rebuild::files::MANIFESTS, REBUILD),
+    reversed(&rebuild::host::ABOUT, REBUILD),
+    reversed(&restore::fence::ABOUT, ETCD),
+    reversed(&restore::kubeadm::ENDPOINT, MASTERS),
+    reversed(&restore::nodes::ABOUT, MASTERS),
+    reversed(&restore::nodes::REBUILT_ROLE, API),
+    kept(&restore::prepare::ABOUT),
+    reversed(&restore::rejoin::ABOUT, MASTERS),
+    reversed(&restore::replace::ABOUT, ETCD),
+    reversed(&restore::start::API, API),
+    reversed(&restore::start::CONTROLLERS, API),
+    reversed(&restore::start::FURTHER_API, MASTERS),
+    kept(&restore::verify::ABOUT),
+    reversed(&verify::ABOUT, Phase::WORKERS),
+];
+
+/// `word` can come from a run log, so it can be an old name.
+fn find(word: &str) -> Option<&'static Kind> {
+    let name = old_names::STEP_KINDS.today(word);
+    KINDS.iter().find(|kind| kind.about.kind == name)
+}
+
+/// All kinds, sorted by name.
 pub fn kinds() -> Vec<&'static About> {
-    let phases = Goal::all().into_iter().flat_map(|goal| goal.phases());
-    let by_name: BTreeMap<_, _> = phases.flat_map(|phase| phase.kinds).map(|about| (about.kind, *about)).collect();
-    by_name.into_values().collect()
+    let mut all: Vec<_> = KINDS.iter().map(|kind| kind.about).collect();
+    all.sort_by_key(|about| about.kind);
+    all
 }
 
-/// Facts about a kind of step. `word` comes from a run log, so it can be an old name.
 pub fn about(word: &str) -> Option<&'static About> {
-    let kind = old_names::STEP_KINDS.today(word);
-    kinds().into_iter().find(|about| about.kind == kind)
+    find(word).map(|kind| kind.about)
 }
 
-/// Phase of a kind of step, in the first procedure that has it.
-pub fn phase(kind: &str) -> Option<Phase> {
-    Goal::all().iter().find_map(|goal| KindsOfPhase::find(goal.phases(), kind))
-}
-
-/// Whether an undo reverses steps of this kind.
-pub(super) fn is_undone(word: &str) -> bool {
-    about(word).and_then(|about| phase(about.kind)).is_some_and(|phase| phase != Phase::BACKUP)
+/// The phase under which an undo lists a kind of step. `None` if no undo reverses it.
+pub fn undo_phase(word: &str) -> Option<Phase> {
+    find(word)?.undo
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use unicode_width::UnicodeWidthStr as _;
 
     use super::*;

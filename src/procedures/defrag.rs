@@ -4,28 +4,24 @@
 use std::{sync::Arc, time::Duration};
 
 use super::{
-    KindsOfPhase, Procedure, Urgency,
+    Listing, Procedure, Profile, Steps, Urgency,
     history::{History, Runs},
     offer::{Next, Offer, Situation, Verdict},
 };
 use crate::{
     actions::alarm::TestWrites,
     cluster::{BackupName, Cluster},
-    engine::{Phase, SharedStep, undo::Begun},
-    inspect::{Code, Database, Finding, Severity},
+    engine::Phase,
+    inspect::{Code, Database, Finding, Remedy, Severity},
     remote::etcd::Membership,
     steps::{
-        Ctx, backup,
+        Ctx,
         defrag::{Work, alarm, blockers, compact, due, members, snapshot},
-        step::on_cluster,
     },
 };
 
-const PHASES: &[KindsOfPhase] = &[
-    KindsOfPhase { phase: Phase::BACKUP, kinds: &[&backup::snapshot::ABOUT, &snapshot::EXTERNAL] },
-    KindsOfPhase { phase: Phase::ETCD.titled(mark!("Defragment")), kinds: &[&compact::ABOUT, &members::ABOUT] },
-    KindsOfPhase { phase: Phase::ETCD.titled(mark!("Verify")), kinds: &[&alarm::ABOUT] },
-];
+const DEFRAGMENT: Phase = Phase::ETCD.titled(mark!("Defragment"));
+const VERIFY: Phase = Phase::ETCD.titled(mark!("Verify"));
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Defrag {
@@ -42,38 +38,32 @@ impl Default for Defrag {
 }
 
 impl Procedure for Defrag {
-    fn id(&self) -> &'static str {
-        "defrag"
-    }
-
-    fn title(&self) -> &'static str {
-        trs!("Free up space in etcd")
-    }
-
-    fn phases(&self) -> &'static [KindsOfPhase] {
-        PHASES
-    }
-
-    fn steps(&self, cx: &Arc<Ctx>, _: &[Begun]) -> Vec<SharedStep> {
-        let work = Arc::new(Work::new(&cx.observed, self.all));
-        let test = TestWrites { watch: Duration::from_secs(self.watch_seconds.into()), has_passed: Arc::default() };
-        let last = on_cluster(cx, alarm::ClearAlarm { work: work.clone(), test });
-        if work.candidates.is_empty() {
-            // A member that does not answer can be full.
-            let is_fine = |seen: &Membership| seen.alarms.is_empty() && blockers::of_members(seen).is_empty();
-            return if cx.observed.etcd.as_ref().is_ok_and(is_fine) { Vec::new() } else { vec![last] };
+    fn profile(&self) -> Profile {
+        Profile {
+            listing: Listing::WhenRecommended,
+            urgency: Urgency::Emergency,
+            remedy: Some(Remedy::Defrag),
+            ..Profile::new("defrag", trs!("Free up space in etcd"))
         }
-        let first = if cx.cluster.has_external_etcd() {
-            on_cluster(cx, snapshot::External(work.clone()))
-        } else {
-            on_cluster(cx, snapshot::OnMaster(work.clone()))
-        };
-        vec![
-            first,
-            on_cluster(cx, compact::CompactHistory(work.clone())),
-            on_cluster(cx, members::Defragment(work)),
-            last,
-        ]
+    }
+
+    fn steps(&self, cx: &Ctx, steps: &mut Steps) {
+        let work = Arc::new(Work::new(&cx.observed, self.all));
+        // A member that does not answer can be full.
+        let is_fine = |seen: &Membership| seen.alarms.is_empty() && blockers::of_members(seen).is_empty();
+        if !work.candidates.is_empty() {
+            if cx.cluster.has_external_etcd() {
+                steps.phase(Phase::BACKUP).on_cluster(snapshot::External(work.clone()));
+            } else {
+                steps.phase(Phase::BACKUP).on_cluster(snapshot::OnMaster(work.clone()));
+            }
+            steps.phase(DEFRAGMENT).on_cluster(compact::CompactHistory(work.clone()));
+            steps.on_cluster(members::Defragment(work.clone()));
+        } else if cx.observed.etcd.as_ref().is_ok_and(is_fine) {
+            return;
+        }
+        let test = TestWrites { watch: Duration::from_secs(self.watch_seconds.into()), has_passed: Arc::default() };
+        steps.phase(VERIFY).on_cluster(alarm::ClearAlarm { work, test });
     }
 
     /// A full etcd makes much else fail. The steps judge its members and alarms.
@@ -88,15 +78,7 @@ impl Procedure for Defrag {
     }
 
     fn offer(&self, now: &Situation) -> Offer {
-        Offer { title: self.title(), verdict: now.blocked(self).unwrap_or_else(|| self.verdict(now)) }
-    }
-
-    fn is_always_listed(&self) -> bool {
-        false
-    }
-
-    fn urgency(&self) -> Urgency {
-        Urgency::Emergency
+        Offer { title: self.profile().title, verdict: now.blocked(self).unwrap_or_else(|| self.verdict(now)) }
     }
 
     /// So its snapshot counts, and no second one fills the disk.
@@ -106,10 +88,6 @@ impl Procedure for Defrag {
 
     fn cluster(&self, checked: &Cluster) -> Cluster {
         checked.as_it_is()
-    }
-
-    fn fixes(&self, finding: &Finding) -> bool {
-        matches!(finding.code, Code::EtcdAlarm | Code::EtcdDatabaseFull)
     }
 }
 

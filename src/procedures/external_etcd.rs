@@ -1,81 +1,78 @@
 //! The steps that change the hosts of an external etcd. Their order is that for masters, and they come before those.
 
-use std::sync::Arc;
-
-use super::joining;
+use super::{
+    Steps,
+    clients::{Client, Clients, Stage},
+    joining,
+    masters::{ADD, CLEAN_UP, REMOVE},
+};
 use crate::{
-    cluster::{EtcdRuns, Node},
-    engine::SharedStep,
+    cluster::Node,
+    engine::Phase,
     steps::{
         Ctx,
-        backup::{external::External, snapshot::Snapshot},
-        clients::lists::{self, MasterList},
-        control_plane::rollout::Rollout,
-        etcd::{self, conf::UpdateConf, remove::Remove},
+        clients::lists::MasterList,
+        etcd::{self, remove::Remove},
         host::{prepare::PrepareHost, retire::Retire},
         kubeadm::member::JoinEtcd,
-        step::{on_cluster, on_cluster_as, on_host, on_host_as},
     },
 };
 
-/// With etcd's own tools, which also test it. Without a login on its hosts, through its API.
-pub(super) fn snapshot(cx: &Arc<Ctx>) -> SharedStep {
-    let has_tools = |node: &Node| {
+/// Whether banister can log in to the etcd hosts and use etcd's own tools, which also test a snapshot.
+pub(super) fn has_tools(cx: &Ctx) -> bool {
+    let has_version = |node: &Node| {
         cx.observed.host(&node.name).and_then(|seen| seen.etcd.as_ref()).is_some_and(|etcd| etcd.version.is_some())
     };
-    if cx.cluster.members().all(has_tools) {
-        on_cluster(&Arc::new(cx.of_etcd()), Snapshot)
-    } else {
-        on_cluster(cx, External)
-    }
+    cx.cluster.members().all(has_version)
 }
 
-pub(super) fn change(cx: &Arc<Ctx>) -> Vec<SharedStep> {
-    let hosts = &cx.cluster.etcd_hosts;
+pub(super) fn change(cx: &Ctx, steps: &mut Steps) {
+    let cluster = &cx.cluster;
+    let hosts = &cluster.etcd_hosts;
     if hosts.is_none() {
-        return Vec::new();
+        return;
     }
-    let members = &Arc::new(cx.of_etcd());
     let (reached, dead): (Vec<_>, Vec<_>) = hosts.remove.iter().partition(|old| cx.observed.host(&old.name).is_some());
-    let (living, broken): (Vec<_>, Vec<_>) = reached.into_iter().partition(|old| cx.observed.works(&cx.cluster, old));
-    let mut steps: Vec<_> = dead.into_iter().map(|old| on_host(cx, old, Remove::default())).collect();
-    steps.extend(broken.into_iter().map(|old| on_host(cx, old, Retire)));
+    let (living, broken): (Vec<_>, Vec<_>) = reached.into_iter().partition(|old| cx.observed.works(cluster, old));
+    // The apiservers that run before any master changes.
+    let serving = cluster.masters.keep.iter().chain(cx.living()).cloned().collect();
+    let list = &MasterList { serving, new: Vec::new(), gone: Vec::new(), etcd_hosts: hosts.clone() };
+
+    steps.heading(REMOVE).on_each(dead, |_| Remove::default());
+    // The last phase begins when no host is left to join.
+    if cluster.new_hosts().next().is_none() {
+        steps.phase(Phase::WORKERS);
+    }
+    steps.on_each(broken, |_| Retire);
     // A learner at the old address would refuse the requests of the apiservers.
-    if hosts.add.iter().any(|new| cx.cluster.has_old_address(new)) {
-        let early = &Arc::new(cx.before_members_join());
-        steps.extend(
-            serving(cx).answering(cx).map(|node| on_host_as(&lists::MEMBERS_EARLY, early, node, Rollout(serving(cx)))),
-        );
+    if hosts.add.iter().any(|new| cluster.has_old_address(new)) {
+        let mut without_new = list.clone();
+        without_new.etcd_hosts.add.clear();
+        steps.extend(Clients::find(cx, Stage::BeforeMembersJoin).point_at(&without_new, &[Client::Apiservers]));
     }
-    steps.extend(join(members));
-    steps.extend(joining::point_clients_at_members(&Arc::new(cx.with_backups_in("members")), serving(cx)));
-    steps.extend(living.into_iter().map(|old| on_host(cx, old, Retire)));
-    if !hosts.remove.is_empty() && members.cluster.etcd_runs() == EtcdRuns::Unit {
-        let later = &Arc::new(members.after_adding());
-        steps.push(on_cluster_as(&lists::CONF, later, UpdateConf(MasterList::of(&later.cluster))));
+    if !hosts.add.is_empty() {
+        join(cx, steps.heading(ADD));
     }
-    steps
+
+    if cluster.masters.add.is_empty() {
+        steps.phase(Phase::WORKERS);
+    }
+    steps.extend(Clients::find(cx, Stage::AfterMembersJoin).point_at(list, &Client::OF_MEMBERS));
+    steps.heading(if hosts.add.is_empty() { REMOVE } else { CLEAN_UP }).on_each(living, |_| Retire);
+    if !hosts.remove.is_empty() {
+        steps.extend(Clients::find(cx, Stage::AfterMembersLeave).point_at(list, &[Client::EtcdSettings]));
+    }
 }
 
-/// `members` is [`Ctx::of_etcd`].
-fn join(members: &Arc<Ctx>) -> Vec<SharedStep> {
-    let new = &members.cluster.masters.add;
-    if !new.is_empty() && members.cluster.etcd_runs() == EtcdRuns::Unit {
-        return joining::join_etcd_as_unit(members, &MasterList::of(&members.cluster));
+fn join(cx: &Ctx, steps: &mut Steps) {
+    if !cx.layout(cx.etcd_source()).etcd.is_pod() {
+        return joining::join_etcd_as_unit(cx, steps);
     }
-    let as_pod = |node: &Node| {
-        [
-            on_host(members, node, PrepareHost),
-            on_host(members, node, etcd::kubelet::Kubelet),
-            on_host(members, node, etcd::own_certs::OwnCerts),
-            on_host(members, node, JoinEtcd),
-        ]
-    };
-    new.iter().flat_map(as_pod).collect()
-}
-
-/// The masters whose apiservers run, before any master changes.
-fn serving(cx: &Ctx) -> MasterList {
-    let serving = cx.cluster.masters.keep.iter().chain(cx.living()).cloned().collect();
-    MasterList { serving, new: Vec::new(), gone: Vec::new() }
+    for node in &cx.cluster.etcd_hosts.add {
+        steps.on_host(node, PrepareHost);
+        steps.on_host(node, etcd::kubelet::Kubelet);
+        steps.on_host(node, etcd::own_certs::OwnCerts);
+        // As on a kubeadm master, a static pod joins in the phase `start`.
+        steps.phase(Phase::START).on_host(node, JoinEtcd);
+    }
 }

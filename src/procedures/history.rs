@@ -85,7 +85,7 @@ impl Runs {
 pub fn begun(lines: &[Line]) -> Vec<Begun> {
     let removal = last_removal(lines);
     let mut steps = undo::begun(&lines[removal.unwrap_or(0)..]);
-    steps.retain(|begun| catalog::is_undone(kind_of(&begun.step)));
+    steps.retain(|begun| catalog::undo_phase(kind_of(&begun.step)).is_some());
     if removal.is_some() {
         steps.retain(|begun| !begun.step.starts_with(clients::lists::PREFIX));
     }

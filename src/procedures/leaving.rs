@@ -1,25 +1,22 @@
 //! The steps that remove masters, and that move their clients to the others.
 
-use std::sync::Arc;
-
-use super::joining::update_balancer;
+use super::{
+    Steps,
+    clients::{Client, Clients, Stage},
+    joining::wait_for_balancer,
+};
 use crate::{
     cluster::{EtcdRuns, Installed, Node},
-    engine::SharedStep,
+    engine::Phase,
     remote::script::processes::Program,
     steps::{
         Ctx,
-        balancers::{self, leave::Leave, lists::Lists},
-        calico::{endpoints::UpdateEndpoints, pods::RestartPods, reach::Reach},
-        clients::{
-            lists::{self, MasterList},
-            proxies::Proxies,
-        },
-        control_plane::{rollout::Rollout, stop::Stop},
-        etcd::{conf::UpdateConf, remove::Remove},
+        balancers::{self, leave::Leave},
+        clients::lists::MasterList,
+        control_plane::stop::Stop,
+        etcd::remove::Remove,
         host::retire::Retire,
         node::drain::Drain,
-        step::{on_cluster, on_cluster_as, on_host, on_host_as},
     },
 };
 
@@ -54,118 +51,71 @@ impl Leaving {
         leaving
     }
 
-    /// Removes all that do not serve.
-    pub fn remove_dead(&self, cx: &Arc<Ctx>) -> Vec<SharedStep> {
+    /// Removes all that do not serve. This comes before new masters join.
+    pub fn remove_dead(&self, cx: &Ctx, steps: &mut Steps) {
+        let masters = &cx.cluster.masters;
+        let clients = Clients::find(cx, Stage::BeforeJoin);
+        let list = MasterList {
+            serving: masters.keep.iter().chain(&self.living).cloned().collect(),
+            new: Vec::new(),
+            gone: masters.remove.iter().filter(|node| !self.living.contains(node)).cloned().collect(),
+            ..clients.final_list()
+        };
+
+        steps.on_each(&self.dead, |_| Remove::default());
+        if !list.gone.is_empty() {
+            // After an interruption, a new master can be listed under the name of an old one.
+            let joined = masters.add.iter().filter(|node| cx.observed.member(&cx.cluster, node).is_some());
+            let serving = list.serving.iter().chain(joined).cloned().collect();
+            steps.extend(clients.point_at(&MasterList { serving, ..list.clone() }, &[Client::Balancers]));
+        }
+
+        // A reachable master leaves in the last phase, unless a new one has to wait for that.
+        if masters.add.is_empty() {
+            steps.phase(Phase::WORKERS);
+        }
         // Without its own member, an apiserver can still serve with the others, and its node can still have pods.
         let serves =
             |node: &&Node| cx.observed.member(&cx.cluster, node).is_some() && runs_apiserver(cx, node) == Some(true);
-        let reached = [self.broken.clone(), self.stopped.clone()].concat();
-        [
-            self.dead.iter().map(|node| on_host(cx, node, Remove::default())).collect(),
-            self.unlist_dead(cx),
-            update_balancer(cx, self.broken.iter().filter(serves)),
-            stop_balancers(cx, &reached),
-            drain(cx, &reached),
-            retire(cx, &reached),
-        ]
-        .concat()
-    }
-
-    /// Takes all that do not serve out of haproxy and keepalived on the masters.
-    fn unlist_dead(&self, cx: &Arc<Ctx>) -> Vec<SharedStep> {
-        let masters = &cx.cluster.masters;
-        let gone: Vec<_> = masters.remove.iter().filter(|node| !self.living.contains(node)).cloned().collect();
-        if gone.is_empty() || !cx.observed.balancers.has_lists() {
-            return Vec::new();
+        let reachable = || self.broken.iter().chain(&self.stopped);
+        wait_for_balancer(cx, self.broken.iter().filter(serves), steps);
+        stop_balancers(cx, reachable(), steps);
+        steps.on_each(reachable(), |_| Drain);
+        retire(reachable(), steps);
+        if self.moves_clients_early(cx) {
+            steps.extend(clients.point_at(&list, due_before_join(cx)));
         }
-        // After an interruption, a new master can be listed under the name of an old one.
-        let joined = masters.add.iter().filter(|node| cx.observed.member(&cx.cluster, node).is_some());
-        let serving = masters.keep.iter().chain(&self.living).chain(joined).cloned().collect();
-        let cx = &Arc::new(cx.with_backups_in("dead"));
-        vec![on_cluster_as(&balancers::lists::EARLY, cx, Lists(MasterList { serving, new: Vec::new(), gone }))]
     }
 
-    /// Takes the others out of haproxy on the masters.
-    pub fn unlist_living(&self, later: &Arc<Ctx>, has_added: bool) -> Vec<SharedStep> {
+    /// Moves clients and pods away from the masters that still serve, and removes them. This comes after new masters join.
+    pub fn remove_living(&self, cx: &Ctx, steps: &mut Steps) {
+        let has_added = !cx.cluster.masters.add.is_empty();
+        let clients = Clients::find(cx, Stage::Removal);
+        let list = &clients.final_list();
+
         // A dead master stays in a list of peers as long as it is the only one there.
-        if !later.observed.balancers.has_lists() || (self.living.is_empty() && !has_added) {
-            return Vec::new();
+        if has_added || !self.living.is_empty() {
+            steps.extend(clients.point_at(list, &[Client::Balancers]));
         }
-        vec![on_cluster_as(&balancers::lists::LATE, later, Lists(MasterList::of(&later.cluster)))]
-    }
-
-    /// Before new masters join, takes the others out of the lists.
-    pub fn point_clients_at_living(&self, cx: &Arc<Ctx>) -> Vec<SharedStep> {
-        if !self.moves_clients_early(cx) {
-            return Vec::new();
-        }
-        let masters = &cx.cluster.masters;
-        let list = MasterList {
-            serving: [masters.keep.clone(), self.living.clone()].concat(),
-            new: Vec::new(),
-            gone: masters.remove.iter().filter(|node| !self.living.contains(node)).cloned().collect(),
-        };
-        let takes_address = masters.add.iter().any(|node| cx.cluster.has_old_address(node));
-        // A new apiserver of kubeadm gets the final list, so the others can wait for it, too.
-        let can_wait =
-            cx.cluster.installed() == Installed::Kubeadm && cx.cluster.etcd_runs() == EtcdRuns::Unit && !takes_address;
-        let cx = &Arc::new(cx.with_backups_in("dead"));
-        let kinds = &lists::EARLY;
-        let mut steps =
-            Vec::from_iter(has_proxies(cx, &list).then(|| on_cluster_as(&kinds.proxies, cx, Proxies(list.clone()))));
-        if can_wait || !has_lists(cx, &list) {
-            return steps;
-        }
-        // The restart of a unit takes long, and one follows for the new masters.
-        if cx.layout(cx.source()).kube.units.apiserver.is_some() && !takes_address {
-            steps.push(on_cluster_as(&kinds.calico, cx, UpdateEndpoints(list.clone())));
-        } else {
-            steps.extend(point_etcd_clients_at(cx, kinds, &list));
-        }
-        // Calico restarts for the new masters anyway. But until then, it must not reach a learner at the old address.
-        if takes_address {
-            steps.push(on_cluster_as(&kinds.pods, cx, RestartPods(list)));
-        }
-        steps
-    }
-
-    /// Moves clients and pods away from the masters that still serve. `later` is [`Ctx::after_adding`].
-    pub fn point_clients_at_target(&self, cx: &Arc<Ctx>, later: &Arc<Ctx>) -> Vec<SharedStep> {
         if !self.moves_clients_late(cx) {
-            return Vec::new();
+            return;
         }
-        let list = MasterList::of(&later.cluster);
-        // A drain needs kubelet, which can use the haproxy on its own host.
-        let uses_own = |node: &&Node| {
-            cx.observed
-                .host(&node.name)
-                .and_then(|seen| seen.api.as_ref())
-                .is_some_and(|api| api.is_on(node.address) && api.port() != cx.cluster.api_port(node))
-        };
-        let (after, before): (Vec<_>, Vec<_>) = self.living.iter().partition(uses_own);
-        let balancer = [update_balancer(cx, &self.living), stop_balancers(later, before)].concat();
-        let drains = [drain(later, &self.living), stop_balancers(later, after)].concat();
-        let kinds = &lists::LATE;
-        let mut steps = balancer;
-        steps.extend(has_proxies(cx, &list).then(|| on_cluster_as(&kinds.proxies, later, Proxies(list.clone()))));
-        steps.extend(drains);
-        if has_lists(cx, &list) {
-            steps.extend(point_etcd_clients_at(later, kinds, &list));
-            // New masters come with this step.
-            if cx.cluster.masters.add.is_empty() {
-                steps.push(on_cluster(later, Reach));
-            }
-            steps.push(on_cluster_as(&kinds.pods, later, RestartPods(list)));
+        wait_for_balancer(cx, &self.living, steps);
+        steps.within(cx.after_adding(), |cx, steps| {
+            // A drain needs kubelet, which can use the haproxy on its own host.
+            let (after, before): (Vec<_>, Vec<_>) = self.living.iter().partition(|node| uses_own_balancer(cx, node));
+            stop_balancers(cx, before, steps);
+            steps.extend(clients.point_at(list, &[Client::Proxies]));
+            steps.on_each(&self.living, |_| Drain);
+            stop_balancers(cx, after, steps);
+        });
+        steps.extend(clients.point_at(list, &[Client::Apiservers, Client::CalicoSettings]));
+        if !has_added {
+            steps.extend(clients.point_at(list, &[Client::CalicoRoute]));
         }
-        steps
-    }
-
-    pub fn remove_living(&self, cx: &Arc<Ctx>, later: &Arc<Ctx>) -> Vec<SharedStep> {
-        let mut steps = retire(cx, &self.living);
-        if self.moves_clients_late(cx) && cx.cluster.etcd_runs() == EtcdRuns::Unit && !cx.cluster.has_external_etcd() {
-            steps.push(on_cluster_as(&lists::CONF, later, UpdateConf(MasterList::of(&later.cluster))));
-        }
-        steps
+        steps.extend(clients.point_at(list, &[Client::CalicoPods]));
+        retire(&self.living, steps);
+        steps.extend(clients.point_at(list, &[Client::EtcdSettings]));
     }
 
     /// Whether masters leave before the first new one joins.
@@ -183,43 +133,38 @@ impl Leaving {
     }
 }
 
-fn stop_balancers<'a>(cx: &Arc<Ctx>, nodes: impl IntoIterator<Item = &'a Node>) -> Vec<SharedStep> {
+/// The clients that lose the dead masters before new ones join. The others wait, which saves them a restart.
+fn due_before_join(cx: &Ctx) -> &'static [Client] {
+    let cluster = &cx.cluster;
+    if cluster.masters.add.iter().any(|node| cluster.has_old_address(node)) {
+        // No client may reach a learner at the old address.
+        &[Client::Proxies, Client::Apiservers, Client::CalicoSettings, Client::CalicoPods]
+    } else if cluster.installed() == Installed::Kubeadm && cluster.etcd_runs() == EtcdRuns::Unit {
+        // A new apiserver gets the final list, so the others can wait for it, too.
+        &[Client::Proxies]
+    } else if cx.layout(cx.source()).kube.units.apiserver.is_some() {
+        // The restart of a unit takes long, and one follows for the new masters.
+        &[Client::Proxies, Client::CalicoSettings]
+    } else {
+        &[Client::Proxies, Client::Apiservers, Client::CalicoSettings]
+    }
+}
+
+fn uses_own_balancer(cx: &Ctx, node: &Node) -> bool {
+    let api = cx.observed.host(&node.name).and_then(|seen| seen.api.as_ref());
+    api.is_some_and(|api| api.is_on(node.address) && api.port() != cx.cluster.api_port(node))
+}
+
+fn stop_balancers<'a>(cx: &Ctx, nodes: impl IntoIterator<Item = &'a Node>, steps: &mut Steps) {
     let seen = &cx.observed.balancers;
     let has_any = |node: &&Node| seen.all().any(|setup| setup.host == node.name);
-    let stop = |node| on_host(cx, node, Leave { holds: balancers::leave::holds(seen, node) });
-    nodes.into_iter().filter(has_any).map(stop).collect()
+    steps.on_each(nodes.into_iter().filter(has_any), |node| Leave { holds: balancers::leave::holds(seen, node) });
 }
 
-fn drain(cx: &Arc<Ctx>, nodes: &[Node]) -> Vec<SharedStep> {
-    nodes.iter().map(|node| on_host(cx, node, Drain)).collect()
-}
-
-fn retire(cx: &Arc<Ctx>, nodes: &[Node]) -> Vec<SharedStep> {
-    nodes.iter().flat_map(|node| [on_host(cx, node, Stop), on_host(cx, node, Retire)]).collect()
-}
-
-/// Gives the list to the apiservers and to Calico.
-fn point_etcd_clients_at(cx: &Arc<Ctx>, kinds: &'static lists::Kinds, list: &MasterList) -> Vec<SharedStep> {
-    let rollout = |node| on_host_as(&kinds.apiserver, cx, node, Rollout(list.clone()));
-    let mut steps: Vec<_> = list.answering(cx).map(rollout).collect();
-    steps.push(on_cluster_as(&kinds.calico, cx, UpdateEndpoints(list.clone())));
-    steps
-}
-
-fn has_proxies(cx: &Ctx, list: &MasterList) -> bool {
-    has_lists(cx, list) || cx.observed.with_proxy(&cx.cluster).next().is_some()
-}
-
-/// Whether clients have lists of masters. With kubeadm, each apiserver has only its own member, unless its flags were
-/// changed.
-fn has_lists(cx: &Ctx, list: &MasterList) -> bool {
-    let hosts = list.answering(cx).filter_map(|node| cx.observed.host(&node.name));
-    let mut components = hosts.flat_map(|host| host.components.running());
-    cx.cluster.installed() != Installed::Kubeadm
-        || (!cx.cluster.has_external_etcd()
-            && (cx.cluster.etcd_runs() == EtcdRuns::Unit
-                || components
-                    .any(|component| component.flags.get("etcd-servers").is_some_and(|servers| servers.contains(',')))))
+fn retire<'a>(nodes: impl IntoIterator<Item = &'a Node>, steps: &mut Steps) {
+    for node in nodes {
+        steps.on_host(node, Stop).on_host(node, Retire);
+    }
 }
 
 /// Whether only etcd is left of a master, and no new one has to join first. Its node has lost the API, so other steps would wait for it.

@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{Goal, Masters, Procedure, edits, history::Summary};
+use super::{Goal, Listing, Masters, Procedure, edits, history::Summary};
 use crate::{
     cluster::{Cluster, Node, file::Edit},
     inspect::{Finding, Observed, Severity},
@@ -161,8 +161,9 @@ impl Situation<'_> {
     pub fn menu(&self) -> Vec<Offer> {
         let goals = Goal::all();
         let edits = goals.iter().flat_map(|goal| goal.edits(self));
-        let (always, mut others): (Vec<_>, Vec<_>) = goals.iter().partition(|goal| goal.is_always_listed());
-        others.sort_by_key(|goal| std::cmp::Reverse(goal.urgency()));
+        let (always, mut others): (Vec<_>, Vec<_>) =
+            goals.iter().partition(|goal| goal.profile().listing == Listing::Always);
+        others.sort_by_key(|goal| std::cmp::Reverse(goal.profile().urgency));
         let needed = others
             .iter()
             .map(|goal| goal.offer(self))
@@ -173,7 +174,7 @@ impl Situation<'_> {
     /// The procedures, sorted by their ids, then the edits of the cluster file.
     pub fn as_json(&self) -> Vec<Value> {
         let mut goals = Goal::all();
-        goals.retain(|goal| goal.has_command());
+        goals.retain(|goal| goal.profile().listing != Listing::Never);
         goals.sort_by_key(|goal| goal.id());
         let procedures = goals.iter().map(|goal| ActionJson::new(goal.id(), goal.offer(self).verdict));
         let none_is_empty = || Verdict::No("no master is empty, or another one is dead".into());

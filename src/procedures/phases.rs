@@ -1,9 +1,8 @@
 //! The phases that several procedures share. A procedure can define others in its own file.
 
-use crate::engine::{About, Phase};
+use crate::engine::Phase;
 
 impl Phase {
-    /// No undo reverses its steps: backups do no harm, and the other undo actions restore files from them.
     pub const BACKUP: Self =
         Self { number: 1, name: "backup", title: mark!("Back up"), help: "1: back up the existing masters" };
     pub const ETCD: Self = Self { number: 2, name: "etcd", title: "etcd", help: "2: etcd on the new masters" };
@@ -17,18 +16,4 @@ impl Phase {
 
     pub const SHARED: [Self; 6] =
         [Self::BACKUP, Self::ETCD, Self::KUBERNETES, Self::CERTIFICATE, Self::START, Self::WORKERS];
-}
-
-/// A phase of a procedure, with the kinds of steps that belong to it.
-#[derive(Debug)]
-pub struct KindsOfPhase {
-    pub phase: Phase,
-    pub kinds: &'static [&'static About],
-}
-
-impl KindsOfPhase {
-    /// The phase that has a kind of step.
-    pub(super) fn find(phases: &[Self], kind: &str) -> Option<Phase> {
-        phases.iter().find(|of| of.kinds.iter().any(|about| about.kind == kind)).map(|of| of.phase)
-    }
 }

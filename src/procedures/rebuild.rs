@@ -9,14 +9,16 @@ use std::{
 use futures::future::BoxFuture;
 
 use super::{
-    Goal, KindsOfPhase, Procedure, Restore, Workplace,
+    Examination, Goal, Listing, Procedure, Profile, Restore, Steps, Workplace,
+    examination::Decision,
     history::{History, Runs},
     offer::{Offer, Situation, Verdict},
 };
 use crate::{
     backups,
-    cluster::{BackupName, HostName},
-    engine::{Phase, SharedStep, undo::Begun},
+    cluster::BackupName,
+    engine::Phase,
+    guard::{Cas, Mandate},
     inspect::{
         Checked, Finding, Severity, rebuild,
         restore::{Overwrite, Request, choose_backup},
@@ -27,16 +29,26 @@ use crate::{
         host::accounts,
         kubeadm::images,
         rebuild::{balancers, files, host},
-        step::on_host,
     },
 };
 
-const REBUILD: Phase = Restore::PHASES[0].titled(mark!("Rebuild"));
+pub(super) const REBUILD: Phase = Restore::PHASES[0].titled(mark!("Rebuild"));
 
-const PHASES: &[KindsOfPhase] = &[KindsOfPhase {
-    phase: REBUILD,
-    kinds: &[&host::ABOUT, &images::ABOUT, &accounts::ABOUT, &files::FILES, &balancers::ABOUT, &files::MANIFESTS],
-}];
+impl Decision for rebuild::NewMaster {
+    fn steps(self: Arc<Self>, _: &Ctx, steps: &mut Steps) {
+        let node = &self.node;
+        steps.phase(REBUILD).on_host(node, host::Begin(self.clone()));
+        steps.on_host(node, images::PullImages { runtime: self.kubelet.runtime.clone(), images: self.images.clone() });
+        if let Some(create) = accounts::CreateAccounts::of(&self.accounts) {
+            steps.on_host(node, create);
+        }
+        steps.on_host(node, files::WriteFiles(self.clone()));
+        if !self.old.balancers.is_empty() {
+            steps.on_host(node, balancers::StartBalancers(self.clone()));
+        }
+        steps.on_host(node, files::WriteManifests(self.clone()));
+    }
+}
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Rebuild {
@@ -60,16 +72,8 @@ impl Rebuild {
 }
 
 impl Procedure for Rebuild {
-    fn id(&self) -> &'static str {
-        rebuild::ID
-    }
-
-    fn title(&self) -> &'static str {
-        trs!("Rebuild a master from a backup")
-    }
-
-    fn phases(&self) -> &'static [KindsOfPhase] {
-        PHASES
+    fn profile(&self) -> Profile {
+        Profile { listing: Listing::Never, ..Profile::new(rebuild::ID, trs!("Rebuild a master from a backup")) }
     }
 
     /// The first screen continues a stopped run without its options.
@@ -77,29 +81,30 @@ impl Procedure for Rebuild {
         (*self == Self::default()).then(|| Restore::default().into())
     }
 
-    fn examine<'a>(&'a self, checked: Checked, workplace: &'a Workplace) -> BoxFuture<'a, Checked> {
-        let remote = Reader::new(workplace.remote.clone());
-        Box::pin(async move { rebuild::examine(checked, &remote, &self.backup, self.identity.as_deref()).await })
+    fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {
+        Box::pin(async move {
+            let remote = Reader::new(workplace.remote.clone());
+            let Some(master) = rebuild::examine(checked, &remote, &self.backup, self.identity.as_deref()).await else {
+                return Examination::default();
+            };
+            let request = Request {
+                snapshot: Some(self.backup.clone()),
+                identity: self.identity.clone(),
+                overwrite: Overwrite::Never,
+                ..Request::default()
+            };
+            Examination {
+                mandate: Mandate { cas: Cas::Only(master.cas.clone()), ..Mandate::default() },
+                must_be_off: master.lost.iter().map(|lost| lost.name.clone()).collect(),
+                then: Some(Restore(request).into()),
+                backup_name: None,
+                decision: Some(Arc::new(master)),
+            }
+        })
     }
 
-    fn steps(&self, cx: &Arc<Ctx>, _: &[Begun]) -> Vec<SharedStep> {
-        let Some(master) = &cx.observed.rebuild.master else { return Vec::new() };
-        let node = &master.node;
-        let mut steps = vec![
-            on_host(cx, node, host::Begin(master.clone())),
-            on_host(
-                cx,
-                node,
-                images::PullImages { runtime: master.kubelet.runtime.clone(), images: master.images.clone() },
-            ),
-        ];
-        steps.extend(accounts::CreateAccounts::of(&master.accounts).map(|create| on_host(cx, node, create)));
-        steps.push(on_host(cx, node, files::WriteFiles(master.clone())));
-        if !master.old.balancers.is_empty() {
-            steps.push(on_host(cx, node, balancers::StartBalancers(master.clone())));
-        }
-        steps.push(on_host(cx, node, files::WriteManifests(master.clone())));
-        steps
+    fn phase_in_undo(&self, _: Phase) -> Phase {
+        REBUILD
     }
 
     /// [`Self::examine`] leaves only the findings that matter.
@@ -108,32 +113,10 @@ impl Procedure for Rebuild {
     }
 
     fn offer(&self, _: &Situation) -> Offer {
-        Offer { title: self.title(), verdict: Verdict::No(tr!("Continue it with `banister restore`.")) }
-    }
-
-    fn is_always_listed(&self) -> bool {
-        false
-    }
-
-    fn has_command(&self) -> bool {
-        false
+        Offer { title: self.profile().title, verdict: Verdict::No(tr!("Continue it with `banister restore`.")) }
     }
 
     fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs> {
         history.unfinished(new, &files::MANIFESTS)
-    }
-
-    fn must_be_off(&self, checked: &Checked) -> Vec<HostName> {
-        checked.observed.rebuild.master.iter().flat_map(|master| &master.lost).map(|lost| lost.name.clone()).collect()
-    }
-
-    fn then(&self, _: &Ctx) -> Option<Goal> {
-        let request = Request {
-            snapshot: Some(self.backup.clone()),
-            identity: self.identity.clone(),
-            overwrite: Overwrite::Never,
-            ..Request::default()
-        };
-        Some(Restore(request).into())
     }
 }

@@ -1,39 +1,31 @@
 //! Renews certificates: the files on all hosts first, then what still uses the old ones. Calico's Secret has a client
 //! certificate for etcd.
 
-use std::sync::Arc;
-
 use super::{
-    KindsOfPhase, Procedure,
+    Procedure, Profile, Steps,
     history::{History, Runs},
     offer::{Next, Offer, Situation, Verdict},
 };
 use crate::{
     cluster::{BackupName, Cluster},
-    engine::{Phase, PhasedStep, SharedStep, undo::Begun},
-    inspect::{Code, Finding, SOON_DAYS, Severity},
+    engine::Phase,
+    inspect::{Code, Finding, Remedy, SOON_DAYS, Severity},
     steps::{
         Ctx, backup, calico,
         certs::{
             self, faults,
             foreign::Foreign,
-            hosts::{has_due, has_expired},
+            hosts::{DueWithin, has_expired},
             reach::Before,
         },
-        clients::lists::MasterList,
-        step::on_cluster,
+        clients::{lists::MasterList, offline::Offline},
     },
 };
 
-const PHASES: &[KindsOfPhase] = &[
-    KindsOfPhase { phase: Phase::BACKUP, kinds: &[&backup::files::ABOUT, &backup::snapshot::ABOUT] },
-    KindsOfPhase { phase: Phase::CERTIFICATE.titled(mark!("Renew")), kinds: &[&certs::renew::ABOUT] },
-    KindsOfPhase {
-        phase: Phase::START.titled(mark!("Restart")),
-        kinds: &[&certs::restart::NODES, &certs::restart::REST, &calico::endpoints::SECRET, &calico::pods::ABOUT],
-    },
-    KindsOfPhase { phase: Phase::START.titled(mark!("Verify")), kinds: &[&certs::verify::ABOUT] },
-];
+pub(super) const RENEW: Phase = Phase::CERTIFICATE.titled(mark!("Renew"));
+pub(super) const RESTART: Phase = Phase::START.titled(mark!("Restart"));
+const SNAPSHOT: Phase = Phase::START.titled(mark!("Snapshot"));
+const VERIFY: Phase = Phase::START.titled(mark!("Verify"));
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Renew {
@@ -53,57 +45,52 @@ impl Default for Renew {
 }
 
 impl Procedure for Renew {
-    fn id(&self) -> &'static str {
-        "renew"
+    fn profile(&self) -> Profile {
+        Profile { remedy: Some(Remedy::Renew), ..Profile::new("renew", trs!("Renew certificates")) }
     }
 
-    fn title(&self) -> &'static str {
-        trs!("Renew certificates")
+    fn steps(&self, cx: &Ctx, steps: &mut Steps) {
+        let foreign = Foreign::find(cx);
+        let masters = cx.cluster.masters.keep.len();
+        steps.within(foreign.leave_out(cx), |cx, steps| {
+            let due = DueWithin(self.within);
+            let before = Before::default();
+            // An etcd on hosts of its own has its own backups.
+            let needs_snapshot = due.has_any(cx) && !cx.cluster.has_external_etcd() && !faults::lacks_quorum(cx);
+
+            if due.has_any(cx) {
+                steps.phase(Phase::BACKUP).on_cluster(backup::files::Files);
+            }
+            // Its safety check blocks while etcd cannot lose a member. With expired certificates, the repair comes first.
+            if needs_snapshot && !has_expired(cx) {
+                steps.on_cluster(backup::snapshot::Snapshot);
+            }
+            steps.phase(RENEW).on_cluster(certs::renew::Renew {
+                due,
+                foreign: foreign.clone(),
+                before: before.clone(),
+            });
+            steps.phase(RESTART).on_cluster(certs::restart::RestartNodes { due });
+            if faults::any_api(cx).is_some() {
+                steps.on_cluster(certs::restart::RestartRest { due, before });
+            }
+            if !faults::admin_apis(cx).is_empty() {
+                steps.on_cluster(calico::secret::UpdateSecret::ForRenewal(due));
+                steps.on_cluster(calico::pods::RestartPods {
+                    list: MasterList::of(&cx.cluster),
+                    offline: Offline::default(),
+                });
+            }
+            if needs_snapshot && has_expired(cx) && cx.answering().count() == masters && !faults::has_broken_member(cx)
+            {
+                steps.phase(SNAPSHOT).on_cluster(backup::snapshot::Snapshot);
+            }
+            steps.phase(VERIFY).on_cluster(certs::verify::Verify { due, foreign });
+        });
     }
 
-    fn phases(&self) -> &'static [KindsOfPhase] {
-        PHASES
-    }
-
-    fn steps(&self, cx: &Arc<Ctx>, _: &[Begun]) -> Vec<SharedStep> {
-        let all = Ctx { renew_within: self.within, ..(**cx).clone() };
-        let foreign = Foreign::find(&all);
-        let cx = &Arc::new(foreign.leave_out(&all));
-        // An etcd on hosts of its own has its own backups.
-        let needs_snapshot = has_due(cx) && !cx.cluster.has_external_etcd() && !faults::lacks_quorum(cx);
-        let all_answer = cx.answering().count() == all.cluster.masters.keep.len();
-        let before = Before::default();
-
-        let mut steps = Vec::new();
-        if has_due(cx) {
-            steps.push(on_cluster(cx, backup::files::Files));
-        }
-        // Its safety check blocks while etcd cannot lose a member. With expired certificates, the repair comes first.
-        if needs_snapshot && !has_expired(cx) {
-            steps.push(on_cluster(cx, backup::snapshot::Snapshot));
-        }
-        steps.push(on_cluster(cx, certs::renew::Renew(foreign.clone(), before.clone())));
-        steps.push(on_cluster(cx, certs::restart::RestartNodes));
-        if faults::any_api(cx).is_some() {
-            steps.push(on_cluster(cx, certs::restart::RestartRest(before)));
-        }
-        if !faults::admin_apis(cx).is_empty() {
-            steps.push(on_cluster(cx, calico::secret::UpdateSecret::ForRenewal));
-            steps.push(on_cluster(cx, calico::pods::RestartPods(MasterList::of(&cx.cluster))));
-        }
-        if needs_snapshot && has_expired(cx) && all_answer && !faults::has_broken_member(cx) {
-            steps.push(on_cluster(cx, backup::snapshot::Snapshot));
-        }
-        steps.push(on_cluster(cx, certs::verify::Verify(foreign)));
-        steps
-    }
-
-    /// With expired certificates, the snapshot comes after the restarts.
-    fn retitle_phases(&self, _: &Ctx, steps: &mut [PhasedStep]) {
-        let later = steps.iter_mut().skip_while(|step| step.phase == Phase::BACKUP);
-        for step in later.filter(|step| step.phase == Phase::BACKUP) {
-            step.phase.title = mark!("Snapshot");
-        }
+    fn phase_in_undo(&self, usual: Phase) -> Phase {
+        if usual == Phase::START { RESTART } else { usual }
     }
 
     /// New certificates get their dates from this machine's clock, and each host checks them with its own. Other findings can
@@ -118,7 +105,7 @@ impl Procedure for Renew {
     }
 
     fn offer(&self, now: &Situation) -> Offer {
-        Offer { title: self.title(), verdict: self.verdict(now) }
+        Offer { title: self.profile().title, verdict: self.verdict(now) }
     }
 
     /// The backups of a renewal from long ago have other certificates than those to replace now.
@@ -129,10 +116,6 @@ impl Procedure for Renew {
 
     fn cluster(&self, checked: &Cluster) -> Cluster {
         checked.as_it_is()
-    }
-
-    fn fixes(&self, finding: &Finding) -> bool {
-        matches!(finding.code, Code::CertExpired | Code::CertExpiresSoon | Code::CertOfKubeletLost)
     }
 }
 

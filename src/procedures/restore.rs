@@ -5,78 +5,55 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 
 use super::{
-    Goal, KindsOfPhase, Masters, Procedure, Urgency, Workplace,
+    Examination, Goal, Listing, Masters, Procedure, Profile, Steps, Urgency, Workplace,
+    clients::{Client, Clients, Stage},
+    examination::Decision,
     history::{History, Runs},
     offer::{Next, Offer, Situation, Verdict},
 };
 use crate::{
-    cluster::{BackupName, Cluster, EtcdRuns, HostName, Installed, Node},
-    engine::{CompleteAfter, Mark, Phase, PhasedStep, SharedStep, undo::Begun},
-    guard::Identity,
+    cluster::{BackupName, Cluster, Installed, Node},
+    engine::{CompleteAfter, Mark, Phase, SharedStep, undo::Begun},
+    guard::{Cas, EtcdToReplace, Identity, Mandate},
     inspect::{
-        Checked, Code, Finding, Observed, Severity,
-        rebuild::Rebuilding,
+        Checked, Code, Finding, Observed, Remedy, Severity, rebuild,
         restore::{self, Recovery, Request, Survivor},
     },
     remote::{Reader, script::processes::Program},
     steps::{
-        Ctx, balancers,
-        calico::{self, controllers, endpoints::UpdateEndpoints, pods::RestartPods, reach, secret::UpdateSecret},
-        clients::{
-            lists::{self, MasterList},
-            proxies::Proxies,
-        },
-        control_plane::rollout::Rollout,
-        etcd::conf::UpdateConf,
-        kubeadm::{self, endpoint::proxy},
+        Ctx,
+        calico::secret::UpdateSecret,
+        clients::{lists::MasterList, offline::Offline},
+        kubeadm::{self, endpoint::proxy::RestartProxy},
         restore::{
-            after_api, fence,
-            kubeadm::{ENDPOINT, UpdateEndpoint, UpdateLists},
-            nodes, prepare, rejoin, replace, start, verify,
+            after_api,
+            fence::Fence,
+            kubeadm::{UpdateEndpoint, UpdateLists},
+            nodes::UpdateNodes,
+            prepare::Prepare,
+            rejoin::Rejoin,
+            replace::Replace,
+            start, verify,
         },
-        step::{on_cluster, on_cluster_as, on_host, on_host_as},
+        step::on_cluster,
     },
 };
 
 const PREPARE: Phase =
     Phase { number: 1, name: "prepare", title: mark!("Prepare"), help: "1: restore and test a copy; nothing stops" };
-const ETCD: Phase =
+pub(super) const ETCD: Phase =
     Phase { number: 2, name: "etcd", title: "etcd", help: "2: stop all masters, and start the restored etcd" };
-const API: Phase =
+pub(super) const API: Phase =
     Phase { number: 3, name: "api", title: "API", help: "3: start the API on one master; this ends the undo" };
-const MASTERS: Phase = Phase {
+pub(super) const MASTERS: Phase = Phase {
     number: 4,
     name: "masters",
     title: mark!("Masters"),
     help: "4: the other masters join, and clients get the new lists",
 };
 
-const PHASES: &[KindsOfPhase] = &[
-    // It leaves only copies, which no undo has to reverse.
-    KindsOfPhase { phase: Phase::BACKUP, kinds: &[&prepare::ABOUT] },
-    KindsOfPhase { phase: ETCD, kinds: &[&replace::ABOUT, &fence::ABOUT] },
-    KindsOfPhase { phase: API, kinds: &[&start::API, &start::CONTROLLERS, &nodes::REBUILT_ROLE] },
-    KindsOfPhase { phase: MASTERS, kinds: &[&rejoin::ABOUT, &start::FURTHER_API] },
-    KindsOfPhase {
-        phase: MASTERS.titled(mark!("Clients")),
-        kinds: &[
-            &balancers::lists::LATE,
-            &lists::LATE.proxies,
-            &lists::LATE.apiserver,
-            &ENDPOINT,
-            &kubeadm::lists::ABOUT,
-            &nodes::ABOUT,
-            &proxy::ABOUT,
-            &calico::endpoints::SECRET,
-            &lists::LATE.calico,
-            &reach::ABOUT,
-            &controllers::ABOUT,
-            &lists::LATE.pods,
-            &lists::CONF,
-        ],
-    },
-    KindsOfPhase { phase: MASTERS.titled(mark!("Verify")), kinds: &[&verify::ABOUT] },
-];
+const CLIENTS: Phase = MASTERS.titled(mark!("Clients"));
+const VERIFY: Phase = MASTERS.titled(mark!("Verify"));
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Restore(pub Request);
@@ -86,56 +63,108 @@ impl Restore {
     pub const PHASES: [Phase; 4] = [PREPARE, ETCD, API, MASTERS];
 }
 
-fn start_control_plane(cx: &Arc<Ctx>, recovery: &Arc<Recovery>, one: &Survivor) -> Vec<SharedStep> {
-    let about = if one == recovery.first() { &start::API } else { &start::FURTHER_API };
-    let mut steps = vec![on_host_as(about, cx, &one.node, start::StartApi(recovery.clone(), one.clone()))];
-    if recovery.has_kubernetes() {
-        steps.push(on_host(cx, &one.node, start::StartControllers(recovery.clone(), one.clone())));
+impl Decision for Recovery {
+    fn steps(self: Arc<Self>, cx: &Ctx, steps: &mut Steps) {
+        match self.chosen.clone() {
+            Some(chosen) => steps.phase(PREPARE).on_cluster(Prepare { recovery: self.clone(), chosen }),
+            None => steps.phase(ETCD).on_cluster(Fence(self.clone())),
+        };
+        steps.phase(ETCD).on_cluster(Replace(self.clone()));
+
+        // Without learners, a member that an earlier run has added takes the quorum until it starts.
+        let (added, others): (Vec<_>, Vec<_>) = self.others().iter().partition(|one| is_added(cx, &self, one));
+        rejoin(&self, added, steps.phase(MASTERS));
+        start_control_plane(&self, self.first(), steps.phase(API));
+
+        // The etcd of a half-added master may never have worked.
+        let has_served = |one: &&Survivor| one.has_apiserver() || one.stored.is_some() || !self.has_kubernetes();
+        rejoin(&self, others.into_iter().filter(has_served), steps.phase(MASTERS));
+        for one in self.others().iter().filter(|one| one.has_apiserver()) {
+            start_control_plane(&self, one, steps);
+        }
+
+        let cx = &Arc::new(cx.clone());
+        steps.phase(CLIENTS).extend(after_api(cx, &self, forget_lost_masters(cx, &self), self.others().is_empty()));
+        steps.phase(VERIFY).on_cluster(verify::Verify(self.clone()));
     }
-    steps
+}
+
+/// Whether a master is a member of the restored etcd that has not started yet.
+fn is_added(cx: &Ctx, recovery: &Recovery, one: &Survivor) -> bool {
+    let members = cx.observed.etcd.as_ref().ok().filter(|seen| seen.cluster_id == recovery.record.cluster);
+    members.and_then(|seen| seen.by_peer_url(&one.peer_urls()[0])).is_some_and(|member| !member.started())
+}
+
+fn rejoin<'a>(recovery: &Arc<Recovery>, masters: impl IntoIterator<Item = &'a Survivor>, steps: &mut Steps) {
+    for one in masters {
+        steps.on_host(&one.node, Rejoin { recovery: recovery.clone(), master: one.clone() });
+    }
+}
+
+fn start_control_plane(recovery: &Arc<Recovery>, one: &Survivor, steps: &mut Steps) {
+    let about = if one == recovery.first() { &start::API } else { &start::FURTHER_API };
+    steps.on_host_as(about, &one.node, start::StartApi { recovery: recovery.clone(), master: one.clone() });
+    if recovery.has_kubernetes() {
+        steps.on_host(&one.node, start::StartControllers { recovery: recovery.clone(), master: one.clone() });
+    }
 }
 
 /// Takes the lost masters out of all lists, so that no client reaches one that returns.
-fn update_clients(cx: &Arc<Ctx>, recovery: &Arc<Recovery>) -> Vec<SharedStep> {
-    let mut list = MasterList::of(&cx.cluster);
+fn forget_lost_masters(cx: &Arc<Ctx>, recovery: &Arc<Recovery>) -> Vec<SharedStep> {
+    let clients = find_clients(cx, recovery);
+    let mut list = clients.final_list();
     list.serving.retain(|node| recovery.serves(node));
-    // A master that has returned is new to the lists of apiservers.
-    let (new, serving) = list.serving.iter().cloned().partition(|node| recovery.record.lost.contains(&node.address));
-    let apiservers = MasterList { serving, new, gone: list.gone.clone() };
-    let kinds = &lists::LATE;
-    let is_changed = !list.gone.is_empty() || !recovery.record.lost.is_empty();
     let mut steps = Vec::new();
-    if is_changed && cx.observed.balancers.has_lists() {
-        steps.push(on_cluster_as(&balancers::lists::LATE, cx, balancers::lists::Lists(apiservers.clone())));
+
+    if !list.gone.is_empty() || !recovery.record.lost.is_empty() {
+        // A master that has returned is new to the lists of apiservers.
+        let (new, serving) =
+            list.serving.iter().cloned().partition(|node| recovery.record.lost.contains(&node.address));
+        let apiservers = &MasterList { serving, new, ..list.clone() };
+        steps.extend(clients.point_at(apiservers, &[Client::Balancers]));
+        if recovery.has_kubernetes() {
+            steps.extend(clients.point_at(apiservers, &[Client::Proxies]));
+        }
     }
-    if is_changed
-        && recovery.has_kubernetes()
-        && (cx.observed.with_proxy(&cx.cluster).next().is_some() || cx.observed.masters_have_proxy(&cx.cluster))
-    {
-        steps.push(on_cluster_as(&kinds.proxies, &without_silent_workers(cx), Proxies(apiservers)));
-    }
-    // The others start with the whole list.
-    let started_early = |one: &&Survivor| *one == recovery.first() || one.stored == Some(recovery.record.cluster);
-    for one in recovery
-        .survivors
-        .iter()
-        .filter(started_early)
-        .filter(|one| !recovery.others().is_empty() && lists_members(one))
-    {
-        steps.push(on_host_as(&kinds.apiserver, cx, &one.node, Rollout(list.clone())));
-    }
+    steps.extend(clients.point_at(&list, &[Client::Apiservers]));
     if recovery.has_kubernetes() {
-        steps.extend(update_objects(cx, recovery, &list));
-        steps.extend(update_calico(cx, recovery, &list));
+        steps.extend(update_objects(cx, recovery, &list, &clients.offline));
+        if recovery.departed().next().is_some() {
+            steps.extend(clients.point_at(&list, &Client::CALICO));
+        } else {
+            steps.extend(clients.point_at(&list, &[Client::CalicoSettings, Client::CalicoPods]));
+        }
     }
-    if cx.cluster.etcd_runs() == EtcdRuns::Unit {
-        steps.push(on_cluster_as(&lists::CONF, cx, UpdateConf(list)));
-    }
+    steps.extend(clients.point_at(&list, &[Client::EtcdSettings]));
     steps
 }
 
-/// Makes the Nodes and kubeadm's ConfigMaps describe the current masters.
-fn update_objects(cx: &Arc<Ctx>, recovery: &Arc<Recovery>, list: &MasterList) -> Vec<SharedStep> {
+/// The preflight check has seen neither the restored objects nor running apiservers, so it knows less than usual.
+fn find_clients(cx: &Ctx, recovery: &Recovery) -> Clients {
+    let mut clients = Clients::find(cx, Stage::Restore);
+    clients.assume(&[Client::Apiservers]);
+    if !recovery.record.changes.is_empty() {
+        clients.assume(&Client::CALICO);
+    }
+    // Only the apiservers that start before the other members have joined get a short list.
+    let has_short_list = |one: &Survivor| {
+        let starts_early = one == recovery.first() || one.stored == Some(recovery.record.cluster);
+        starts_early && !recovery.others().is_empty() && lists_members(one)
+    };
+    clients.up_to_date =
+        recovery.survivors.iter().filter(|one| !has_short_list(one)).map(|one| one.node.clone()).collect();
+
+    // Workers can be lost with the masters.
+    let workers = cx.cluster.workers.iter().filter(|worker| cx.observed.host(&worker.name).is_none());
+    let listed = workers.chain(&cx.cluster.masters.remove).map(|node| node.address);
+    let mut addresses: Vec<_> = listed.chain(recovery.record.lost.iter().copied()).collect();
+    addresses.retain(|address| cx.staying_hosts().all(|host| host.address != *address));
+    clients.offline = Offline { have_nodes: addresses.iter().any(|address| !recovery.has_left(*address)), addresses };
+    clients
+}
+
+/// Makes the restored objects describe the current masters.
+fn update_objects(cx: &Arc<Ctx>, recovery: &Arc<Recovery>, list: &MasterList, offline: &Offline) -> Vec<SharedStep> {
     let has_changed = !recovery.record.changes.is_empty();
     let may_have_moved = cx.cluster.installed() == Installed::Kubeadm && (has_changed || cx.cluster.endpoint.is_some());
     let mut steps = Vec::new();
@@ -146,37 +175,30 @@ fn update_objects(cx: &Arc<Ctx>, recovery: &Arc<Recovery>, list: &MasterList) ->
         steps.push(on_cluster(cx, UpdateLists(recovery.clone(), list.clone())));
     }
     // The steps above need the names of the old Nodes. The following ones would wait for the pods on them.
-    steps.push(on_cluster(cx, nodes::UpdateNodes(recovery.clone())));
+    steps.push(on_cluster(cx, UpdateNodes(recovery.clone())));
     if may_have_moved && recovery.has_endpoint(&recovery.survivors) {
-        steps.push(on_cluster(cx, proxy::RestartProxy));
+        steps.push(on_cluster(cx, RestartProxy { offline: offline.clone(), may_change_since: Some(recovery.name.at) }));
     }
-    steps
-}
-
-/// Gives Calico the current etcd members.
-fn update_calico(cx: &Arc<Ctx>, recovery: &Recovery, list: &MasterList) -> Vec<SharedStep> {
-    let is_copied = cx.cluster.installed() == Installed::Copies;
-    let has_changed = !recovery.record.changes.is_empty();
-    let has_departed = recovery.departed().next().is_some();
-    let mut steps = Vec::new();
-    if !is_copied && !has_changed {
-        return steps;
-    }
-    if is_copied && has_changed {
+    if has_changed && cx.cluster.installed() == Installed::Copies {
         steps.push(on_cluster(cx, UpdateSecret::ForNewMasters));
     }
-    steps.push(on_cluster_as(&lists::LATE.calico, cx, UpdateEndpoints(list.clone())));
-    steps.extend(has_departed.then(|| on_cluster(cx, reach::Reach)));
-    steps.push(on_cluster_as(&lists::LATE.pods, cx, RestartPods(list.clone())));
-    steps.extend(has_departed.then(|| on_cluster(cx, controllers::Controllers)));
     steps
 }
 
-/// Workers can be lost with the masters. One that returns gets its list from `banister apply`.
-fn without_silent_workers(cx: &Ctx) -> Arc<Ctx> {
-    let mut cluster = (*cx.cluster).clone();
-    cluster.workers.retain(|worker| cx.observed.host(&worker.name).is_some());
-    Arc::new(Ctx { cluster: cluster.into(), ..cx.clone() })
+fn mandate(recovery: &Recovery, cas: Cas) -> Mandate {
+    let hanging = recovery.survivors.iter().filter(|one| one.etcd.is_listening() && one.status.is_none());
+    let etcd = EtcdToReplace {
+        is_down: recovery.chosen.is_some() && !recovery.ends_quorum,
+        unresponsive: hanging.map(|one| one.host().clone()).collect(),
+    };
+    Mandate { cas, etcd: Some(etcd), nodes: recovery.obsolete_nodes() }
+}
+
+/// Whether the cluster file has empty hosts in place of the lost masters, or a new endpoint.
+fn needs_apply(cluster: &Cluster, recovery: &Recovery) -> bool {
+    let replaces = !recovery.empty.is_empty() && recovery.survivors.len() < recovery.record.members;
+    let moves_endpoint = cluster.endpoint.is_some() && !recovery.has_endpoint(&recovery.survivors);
+    recovery.has_kubernetes() && (replaces || moves_endpoint)
 }
 
 /// Whether a master's apiserver uses more than the member on its own host.
@@ -196,89 +218,43 @@ fn has_started_empty(observed: &Observed) -> bool {
 }
 
 impl Procedure for Restore {
-    fn id(&self) -> &'static str {
-        restore::ID
-    }
-
-    fn title(&self) -> &'static str {
-        trs!("Restore etcd")
-    }
-
-    fn phases(&self) -> &'static [KindsOfPhase] {
-        PHASES
+    fn profile(&self) -> Profile {
+        Profile {
+            listing: Listing::WhenRecommended,
+            urgency: Urgency::Emergency,
+            remedy: Some(Remedy::Restore),
+            ..Profile::new(restore::ID, trs!("Restore etcd"))
+        }
     }
 
     fn instead(&self, checked: &Checked, local_dir: &std::path::Path) -> Option<Goal> {
         super::Rebuild::before(&self.0, checked, local_dir).map(Goal::from)
     }
 
-    fn examine<'a>(&'a self, checked: Checked, workplace: &'a Workplace) -> BoxFuture<'a, Checked> {
+    fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {
         Box::pin(async move {
             let remote = Reader::new(workplace.remote.clone());
             let all = (*checked.cluster).clone().adding(|_| false);
             let ca = Identity::read(&all, &checked.observed, &remote).await.ca;
-            let name = BackupName { at: workplace.now(), procedure: self.id().into(), hosts: Vec::new() };
-            let mut checked = restore::examine(checked, &remote, &self.0, &workplace.backups, &ca, name).await;
-            if let Some(recovery) = &checked.observed.recovery
-                && let Some(found) = Rebuilding::read(&checked.cluster, &remote, recovery.first().host()).await
-            {
-                Arc::make_mut(&mut checked.observed).rebuild = found;
+            let name = BackupName { at: workplace.now(), procedure: restore::ID.into(), hosts: Vec::new() };
+            let Some(recovery) = restore::examine(checked, &remote, &self.0, &workplace.backups, &ca, name).await
+            else {
+                return Examination::default();
+            };
+            let of_backup = rebuild::read_cas(&checked.cluster, &remote, recovery.first().host()).await;
+            Examination {
+                mandate: mandate(&recovery, Cas::Also(of_backup.unwrap_or_default())),
+                backup_name: Some(recovery.name.clone()),
+                must_be_off: recovery.lost.iter().map(|lost| lost.name.clone()).collect(),
+                then: needs_apply(&checked.cluster, &recovery).then(|| Masters.into()),
+                decision: Some(Arc::new(recovery)),
             }
-            checked
         })
-    }
-
-    fn steps(&self, cx: &Arc<Ctx>, _: &[Begun]) -> Vec<SharedStep> {
-        let Some(recovery) = &cx.observed.recovery else { return Vec::new() };
-        let mut steps = vec![
-            match &recovery.chosen {
-                Some(chosen) => on_cluster(cx, prepare::Prepare(recovery.clone(), chosen.clone())),
-                None => on_cluster(cx, fence::Fence(recovery.clone())),
-            },
-            on_cluster(cx, replace::Replace(recovery.clone())),
-        ];
-        // Without learners, a member that an earlier run has added takes the quorum until it starts.
-        let members = cx.observed.etcd.as_ref().ok().filter(|seen| seen.cluster_id == recovery.record.cluster);
-        let is_added = |one: &&Survivor| {
-            members.and_then(|seen| seen.by_peer_url(&one.peer_urls()[0])).is_some_and(|member| !member.started())
-        };
-        let (added, others): (Vec<_>, Vec<_>) = recovery.others().iter().partition(is_added);
-        let rejoin = |one: &Survivor| on_host(cx, &one.node, rejoin::Rejoin(recovery.clone(), one.clone()));
-        steps.extend(added.into_iter().map(rejoin));
-        steps.extend(start_control_plane(cx, recovery, recovery.first()));
-        // The etcd of a half-added master may never have worked.
-        let has_served = |one: &&Survivor| one.has_apiserver() || one.stored.is_some() || !recovery.has_kubernetes();
-        steps.extend(others.into_iter().filter(has_served).map(rejoin));
-        for one in recovery.others().iter().filter(|one| one.has_apiserver()) {
-            steps.extend(start_control_plane(cx, recovery, one));
-        }
-        steps.extend(after_api(cx, recovery, update_clients(cx, recovery), recovery.others().is_empty()));
-        steps.push(on_cluster(cx, verify::Verify(recovery.clone())));
-        steps
-    }
-
-    /// The controllers of the other masters start in their phase.
-    fn retitle_phases(&self, _: &Ctx, steps: &mut [PhasedStep]) {
-        let mut last = PREPARE;
-        for step in steps {
-            if step.phase == Phase::BACKUP || step.phase.number < last.number {
-                step.phase = last;
-            }
-            last = step.phase;
-        }
     }
 
     /// [`Self::examine`] leaves only the findings that matter.
     fn severity(&self, finding: &Finding) -> Severity {
         finding.severity
-    }
-
-    fn urgency(&self) -> Urgency {
-        Urgency::Emergency
-    }
-
-    fn is_always_listed(&self) -> bool {
-        false
     }
 
     fn offer(&self, now: &Situation) -> Offer {
@@ -308,7 +284,7 @@ impl Procedure for Restore {
         } else {
             recommended(tr!("if the lost masters cannot start"))
         };
-        Offer { title: self.title(), verdict }
+        Offer { title: self.profile().title, verdict }
     }
 
     /// The record on the masters names them.
@@ -316,20 +292,8 @@ impl Procedure for Restore {
         None
     }
 
-    fn must_be_off(&self, checked: &Checked) -> Vec<HostName> {
-        checked.observed.recovery.iter().flat_map(|recovery| &recovery.lost).map(|lost| lost.name.clone()).collect()
-    }
-
     fn mark(&self, cx: &Ctx, _: &[Begun]) -> Option<Mark> {
         Some(super::masters::mark(cx, CompleteAfter::Step(verify::ABOUT.kind)))
-    }
-
-    /// The cluster file can have empty hosts in place of the lost masters, or a new endpoint.
-    fn then(&self, cx: &Ctx) -> Option<Goal> {
-        let recovery = cx.observed.recovery.as_ref().filter(|recovery| recovery.has_kubernetes())?;
-        let replaces = !recovery.empty.is_empty() && recovery.survivors.len() < recovery.record.members;
-        let moves_endpoint = cx.cluster.endpoint.is_some() && !recovery.has_endpoint(&recovery.survivors);
-        (replaces || moves_endpoint).then(|| Masters.into())
     }
 
     fn afterwards(&self, cluster: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {

@@ -8,16 +8,16 @@ use std::{
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::{
-    Goal, RunLogs, backup_dir,
+    Examination, Goal, RunLogs, Steps, backup_dir, catalog,
     history::{History, Runs},
 };
 use crate::{
     actions::{Lease, lock::Claim},
+    cluster::HostName,
     engine::{
-        Advisor, Engine, Event, Operator, Phase, PhasedStep, RunLog, SharedStep, ledger, phase::up_to, run_log::Record,
-        undo::Begun,
+        Advisor, Engine, Event, Operator, Phase, PhasedStep, RunLog, ledger, phase::up_to, run_log::Record, undo::Begun,
     },
-    guard::{Guard, Identity, Ledger},
+    guard::{Guard, Identity, Ledger, Mandate},
     inspect::{Checked, Finding, Observed, Severity},
     remote::{Reader, SharedRemote, clean, etcd::EtcdApi},
     steps::Ctx,
@@ -60,11 +60,14 @@ impl Workplace {
 pub struct Prepared {
     pub cx: Arc<Ctx>,
     pub steps: Vec<PhasedStep>,
-    /// See [`Procedure::then`](super::Procedure::then).
+    /// The unreachable hosts that the operator must have powered off.
+    pub must_be_off: Vec<HostName>,
+    /// The procedure that follows a successful run, after a new preflight check.
     pub then: Option<Goal>,
     goal: Goal,
     workplace: Workplace,
     identity: Identity,
+    mandate: Mandate,
     /// Of the runs that this one continues.
     ledger: Ledger,
     earlier: Vec<Begun>,
@@ -72,7 +75,12 @@ pub struct Prepared {
 }
 
 /// Creates the steps of a task from the results of the preflight check. Changes nothing.
-pub async fn prepare(task: &Task, checked: &Checked, workplace: Workplace) -> Result<Prepared, String> {
+pub async fn prepare(
+    task: &Task,
+    checked: &Checked,
+    examination: &Examination,
+    workplace: Workplace,
+) -> Result<Prepared, String> {
     let procedure = &task.goal;
     let cluster = Arc::new(procedure.cluster(&checked.cluster));
     let etcd = checked.etcd.clone().ok_or_else(|| checked.observed.etcd.clone().err().unwrap_or_default())?;
@@ -80,13 +88,10 @@ pub async fn prepare(task: &Task, checked: &Checked, workplace: Workplace) -> Re
         return Err(trs!("no master in the cluster file is part of this cluster").into());
     }
     let remote = Reader::new(workplace.remote.clone());
-    let mut identity = Identity::read(&checked.cluster, &checked.observed, &remote).await;
-    let recovery = checked.observed.recovery.as_ref();
-    // A restore changes the ID, and its run logs must fit before and after.
-    identity.etcd.take_if(|_| recovery.is_some());
+    let mandate = examination.mandate.clone();
+    let identity = Identity::of_run(&checked.cluster, &checked.observed, &remote, &mandate).await;
     let history = History::read(&*workplace.run_logs, &cluster, &identity, &remote).await?;
-    let new =
-        recovery.map_or_else(|| procedure.backup_name(&cluster, workplace.now()), |recovery| recovery.name.clone());
+    let new = examination.backup_name.clone().unwrap_or_else(|| procedure.backup_name(&cluster, workplace.now()));
     let backup_name = match procedure.continues(&history, &new) {
         Some(runs) => runs.backup_name.clone(),
         None => backup_dir::choose(new, &cluster, &remote).await.to_string(),
@@ -108,26 +113,46 @@ pub async fn prepare(task: &Task, checked: &Checked, workplace: Workplace) -> Re
         observed: checked.observed.clone(),
         backup_name,
         local_dir: workplace.backups.clone(),
-        renew_within: None,
         added: Vec::new(),
     });
-    let steps = in_phases(task, &cx, procedure.steps(&cx, &earlier))?;
-    let then = procedure.then(&cx).filter(|_| task.stop_after.is_none());
+    let steps = list_steps(task, examination, &cx, &earlier)?;
+    let must_be_off = examination.must_be_off.clone();
+    let then = examination.then.clone().filter(|_| task.stop_after.is_none());
     let advisor = super::inventory::advisor(task, &cx, &steps);
-    Ok(Prepared { cx, steps, then, goal: procedure.clone(), workplace, identity, ledger, earlier, advisor })
+    Ok(Prepared {
+        cx,
+        steps,
+        must_be_off,
+        then,
+        goal: procedure.clone(),
+        workplace,
+        identity,
+        mandate,
+        ledger,
+        earlier,
+        advisor,
+    })
 }
 
-/// Gives each step its phase, and leaves out those after the last phase of the task.
-fn in_phases(task: &Task, cx: &Ctx, steps: Vec<SharedStep>) -> Result<Vec<PhasedStep>, String> {
-    let with_phase = |step: SharedStep| match task.goal.phase_of(cx, step.about().kind) {
-        Some(phase) => Ok(PhasedStep { phase, step }),
-        None => Err(tr!("step {id} has no phase; this is a bug in banister", id = step.id())),
-    };
-    let mut all = steps.into_iter().map(with_phase).collect::<Result<Vec<_>, _>>()?;
-    task.goal.retitle_phases(cx, &mut all);
+/// Lists the steps up to the last phase of the task.
+fn list_steps(
+    task: &Task,
+    examination: &Examination,
+    cx: &Arc<Ctx>,
+    earlier: &[Begun],
+) -> Result<Vec<PhasedStep>, String> {
+    let mut steps = Steps::new(cx, earlier.to_vec());
+    match examination.decision.clone() {
+        Some(decision) => decision.steps(cx, &mut steps),
+        None => task.goal.steps(cx, &mut steps),
+    }
+    // An undo would silently skip such a step.
+    if let Some(step) = steps.list.iter().find(|step| catalog::about(step.about().kind).is_none()) {
+        return Err(tr!("step {id} is not in the catalog; this is a bug in banister", id = step.id()));
+    }
     Ok(match task.stop_after {
-        Some(last) => up_to(&all, last).to_vec(),
-        None => all,
+        Some(last) => up_to(&steps.list, last).to_vec(),
+        None => steps.list,
     })
 }
 
@@ -144,7 +169,7 @@ impl Prepared {
         let name = format!("{}-{}.jsonl", self.workplace.now().strftime("%Y%m%dT%H%M%S%.3fZ"), std::process::id());
         let run = format!("{} {name}", cx.cluster.name);
         let claim = |host| Claim::new(remote.clone(), host, &operator_name(), &run);
-        let guard = Guard::new(cx.site(self.identity.clone()), self.ledger.clone());
+        let guard = Guard::new(cx.site(self.identity.clone(), self.mandate.clone()), self.ledger.clone());
         if self.goal.is_routine() {
             guard.skip_ending_check();
         }

@@ -41,7 +41,7 @@ impl RunLogs for RunLogDir {
     }
 }
 
-/// The latest run logs of a [routine](super::Procedure::is_routine). They are for people: no run continues another.
+/// The latest run logs of a [routine](super::Nature::Routine). They are for people: no run continues another.
 pub struct RoutineLogs(pub RunLogDir);
 
 impl RoutineLogs {

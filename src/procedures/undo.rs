@@ -1,20 +1,19 @@
 //! Undoes the latest runs that changed something, from their run logs.
 
-use std::sync::Arc;
-
 use futures::future::BoxFuture;
 
 use super::{
-    Goal, KindsOfPhase, Masters, Procedure, catalog,
+    Examination, Goal, Masters, Nature, Procedure, Profile, Steps, Workplace, catalog,
     history::{History, Runs},
     offer::{Next, Offer, Situation, Verdict},
 };
 use crate::{
     cluster::{BackupName, Cluster, HostName},
     engine::{
-        CompleteAfter, Mark, Phase, SharedStep,
+        CompleteAfter, Mark, PhasedStep,
         undo::{self, Begun},
     },
+    guard::{Cas, Mandate},
     inspect::{Checked, Finding, Severity, rebuild},
     remote::Reader,
     steps::Ctx,
@@ -24,33 +23,26 @@ use crate::{
 pub struct Undo;
 
 impl Procedure for Undo {
-    fn id(&self) -> &'static str {
-        "undo"
+    fn profile(&self) -> Profile {
+        Profile { nature: Nature::Undo, ..Profile::new("undo", trs!("Undo the last change")) }
     }
 
-    fn title(&self) -> &'static str {
-        trs!("Undo the last change")
+    fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {
+        Box::pin(async move {
+            let cas = rebuild::for_undo(checked, &Reader::new(workplace.remote.clone())).await;
+            Examination { mandate: Mandate { cas: Cas::Also(cas), ..Mandate::default() }, ..Examination::default() }
+        })
     }
 
-    fn is_undo(&self) -> bool {
-        true
-    }
-
-    fn phases(&self) -> &'static [KindsOfPhase] {
-        &[]
-    }
-
-    /// The phase that the step had in its own procedure.
-    fn phase_of(&self, cx: &Ctx, kind: &str) -> Option<Phase> {
-        KindsOfPhase::find(Goal::of_backup(&cx.backup_name).phases(), kind).or_else(|| catalog::phase(kind))
-    }
-
-    fn examine<'a>(&'a self, checked: Checked, workplace: &'a super::Workplace) -> BoxFuture<'a, Checked> {
-        Box::pin(async move { rebuild::for_undo(checked, &Reader::new(workplace.remote.clone())).await })
-    }
-
-    fn steps(&self, cx: &Arc<Ctx>, earlier: &[Begun]) -> Vec<SharedStep> {
-        undo::steps(&through_current_master(cx, earlier.to_vec()), &cx.cluster, &cx.etcd, catalog::about)
+    /// An undo goes through the phases of the original procedure backward.
+    fn steps(&self, cx: &Ctx, steps: &mut Steps) {
+        let original = Goal::of_backup(&cx.backup_name);
+        let begun = through_current_master(cx, steps.earlier.clone());
+        for step in undo::steps(&begun, &cx.cluster, &cx.etcd, catalog::about) {
+            if let Some(usual) = catalog::undo_phase(step.about().kind) {
+                steps.list.push(PhasedStep { phase: original.phase_in_undo(usual), step });
+            }
+        }
     }
 
     /// No finding blocks an undo, because that can fix the cluster.
@@ -73,7 +65,7 @@ impl Procedure for Undo {
             0 => Verdict::No(tr!("nothing to undo")),
             steps => Verdict::Possible { note: tr!("{n} step" | "{n} steps" % steps), next: Next::plan(Self) },
         });
-        Offer { title: self.title(), verdict }
+        Offer { title: self.profile().title, verdict }
     }
 
     fn continues<'h>(&self, history: &'h History, _: &BackupName) -> Option<&'h Runs> {

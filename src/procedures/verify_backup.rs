@@ -5,24 +5,21 @@ use std::{path::PathBuf, sync::Arc};
 use futures::future::BoxFuture;
 
 use super::{
-    BackUp, KindsOfPhase, Procedure, Workplace,
+    BackUp, Examination, Listing, Nature, Procedure, Profile, Steps, Workplace,
     history::{History, Runs},
     offer::{Offer, Situation, Verdict},
 };
 use crate::{
     backups::Backup,
     cluster::{BackupName, Cluster, HostName, Node},
-    engine::{Phase, SharedStep, undo::Begun},
+    engine::Phase,
     inspect::{Checked, Finding, Severity, restore::LocalSnapshot},
     remote::etcd::Version,
     steps::{
         Ctx,
         backup::{clean, trial},
-        step::{on_cluster, on_host},
     },
 };
-
-const PHASES: &[KindsOfPhase] = &[KindsOfPhase { phase: Phase::BACKUP, kinds: &[&trial::ABOUT, &clean::ABOUT] }];
 
 /// The default has no backup, and only stands for the procedure in the list of all.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -48,21 +45,17 @@ fn choose_host(cx: &Ctx) -> Option<&Node> {
 }
 
 impl Procedure for VerifyBackup {
-    fn id(&self) -> &'static str {
-        "verify-backup"
+    fn profile(&self) -> Profile {
+        Profile {
+            listing: Listing::Never,
+            nature: Nature::Routine,
+            ..Profile::new("verify-backup", trs!("Verify a backup"))
+        }
     }
 
-    fn title(&self) -> &'static str {
-        trs!("Verify a backup")
-    }
-
-    fn phases(&self) -> &'static [KindsOfPhase] {
-        PHASES
-    }
-
-    fn steps(&self, cx: &Arc<Ctx>, _: &[Begun]) -> Vec<SharedStep> {
-        let Some((trial, node)) = self.0.clone().zip(choose_host(cx)) else { return Vec::new() };
-        vec![on_host(cx, node, *trial), on_cluster(cx, clean::Clean)]
+    fn steps(&self, cx: &Ctx, steps: &mut Steps) {
+        let Some((trial, node)) = self.0.clone().zip(choose_host(cx)) else { return };
+        steps.phase(Phase::BACKUP).on_host(node, *trial).on_cluster(clean::Clean);
     }
 
     fn refusal(&self, _: &Ctx) -> Option<Finding> {
@@ -71,9 +64,9 @@ impl Procedure for VerifyBackup {
     }
 
     /// The findings about the cluster do not affect the trial, and would bury its result.
-    fn examine<'a>(&'a self, mut checked: Checked, _: &'a Workplace) -> BoxFuture<'a, Checked> {
+    fn examine<'a>(&'a self, checked: &'a mut Checked, _: &'a Workplace) -> BoxFuture<'a, Examination> {
         Arc::make_mut(&mut checked.observed).findings.clear();
-        Box::pin(async { checked })
+        Box::pin(async { Examination::default() })
     }
 
     fn severity(&self, finding: &Finding) -> Severity {
@@ -81,19 +74,7 @@ impl Procedure for VerifyBackup {
     }
 
     fn offer(&self, _: &Situation) -> Offer {
-        Offer { title: self.title(), verdict: Verdict::No("banister backup --verify FILE".into()) }
-    }
-
-    fn is_always_listed(&self) -> bool {
-        false
-    }
-
-    fn has_command(&self) -> bool {
-        false
-    }
-
-    fn is_routine(&self) -> bool {
-        true
+        Offer { title: self.profile().title, verdict: Verdict::No("banister backup --verify FILE".into()) }
     }
 
     fn continues<'h>(&self, _: &'h History, _: &BackupName) -> Option<&'h Runs> {

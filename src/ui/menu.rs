@@ -65,7 +65,7 @@ impl Item {
 
     fn urgency(&self) -> Urgency {
         match &self.does {
-            Does::Plan(intent) => intent.goal.urgency(),
+            Does::Plan(intent) => intent.goal.profile().urgency,
             _ => Urgency::Usual,
         }
     }

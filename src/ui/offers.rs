@@ -7,7 +7,7 @@ use super::{
     model::{Field, Model},
 };
 use crate::{
-    inspect::{Code, Finding},
+    inspect::{Code, Finding, Remedy},
     procedures::offer::{HostChoice, Next, Offer, Situation, Verdict, Way},
 };
 
@@ -20,21 +20,21 @@ fn offers(model: &Model) -> Vec<Offer> {
 pub fn fix(model: &Model, finding: &Finding) -> String {
     let offers = offers(model);
     let line = |at: usize| format!("{} “{}”", at + 1, offers[at].title);
-    let is_named = |id| finding.fix.contains(&format!("`banister {id}`"));
-    let is_fix = |offer: &Offer| matches!(offer.next(), Some(Next::Plan(intent)) if is_named(intent.goal.id()));
-    // The first line replaces a dead master, or rejoins an empty one.
-    let replaces = offers.first().is_some_and(|offer| offer.next().is_some());
-    // Commands are the same in all languages.
-    match (finding.code, offers.iter().position(is_fix)) {
-        _ if model.list.is_some() || !finding.fix.contains("`banister ") => finding.fix.clone(),
+    let Some(remedy) = finding.remedy.filter(|_| model.list.is_none()) else { return finding.fix.clone() };
+    let is_it = |offer: &Offer| matches!(offer.next(), Some(Next::Plan(intent)) if intent.goal.profile().remedy == Some(remedy));
+    let position = match remedy {
+        // The first line replaces a dead master, or rejoins an empty one.
+        Remedy::Replace | Remedy::Rejoin => offers.first().and_then(Offer::next).map(|_| 0),
+        _ => offers.iter().position(is_it),
+    };
+    match (remedy, position.map(line)) {
+        (Remedy::Apply, _) | (_, None) => finding.fix.clone(),
         // A restore is the last choice, so the other advice stays.
-        (_, Some(at)) if is_named(crate::inspect::restore::ID) => finding.fix.replace("`banister restore`", &line(at)),
-        (_, Some(at)) => tr!("Choose {line} below.", line = line(at)),
-        (Code::MasterEmpty, _) if replaces => tr!("Choose {line} below.", line = line(0)),
-        (Code::HostNoAnswer, _) if replaces => {
-            tr!("Start the host. If it is gone for good, power it off and choose {line} below.", line = line(0))
+        (Remedy::Restore, Some(line)) => tr!("{fix} Menu: {line}.", fix = finding.fix, line),
+        (Remedy::Replace, Some(line)) => {
+            tr!("Start the host. If it is gone for good, power it off and choose {line} below.", line)
         }
-        _ => finding.fix.clone(),
+        (_, Some(line)) => tr!("Choose {line} below.", line),
     }
 }
 

@@ -92,7 +92,8 @@ impl StepRow {
     }
 
     pub fn is_backup(&self) -> bool {
-        self.info.phase.name == Phase::BACKUP.name
+        // With expired certificates, a renewal takes its snapshot in a later phase.
+        self.info.phase.name == Phase::BACKUP.name || self.info.id.kind == crate::steps::backup::snapshot::ABOUT.kind
     }
 
     /// Whether it changes something that no undo reverses.

@@ -184,8 +184,9 @@ fn an_empty_voter_is_one_finding_and_rejoins() {
         });
         assert_finds(&desk, &[("Block master.empty", "master03: is empty, but still a voter")]).await;
 
+        let (judged, examination) = desk.examine(&Masters.into()).await;
+        assert_eq!(desk.prepare_examined(Masters.into(), judged, &examination).await.must_be_off, []);
         let checked = desk.look().await;
-        assert_eq!(Masters.must_be_off(&checked), []);
         let history = &Summary::default();
         let menu = Situation { cluster: &checked.cluster, observed: &checked.observed, history, time: 0 }.menu();
         assert!(menu[0].title == "Rejoin an empty master" && matches!(menu[0].verdict, Verdict::Recommended { .. }));

@@ -34,25 +34,19 @@ async fn instead(cluster: &TestCluster) -> Option<Goal> {
     Restore::default().instead(&cluster.look().await, &cluster.home.path().join("backups"))
 }
 
-async fn examine(cluster: &TestCluster, goal: &Goal) -> Checked {
-    let run_logs = Arc::new(cluster.paper.clone());
-    let workplace = Workplace { remote: cluster.remote(), run_logs, backups: cluster.home.path().into(), date: None };
-    goal.judge(goal.examine(cluster.look().await, &workplace).await)
-}
-
 /// Runs all steps but the last `left`.
 async fn run(cluster: &TestCluster, goal: impl Into<Goal>, left: usize) {
     let goal = goal.into();
-    let checked = examine(cluster, &goal).await;
+    let (checked, examination) = cluster.examine(&goal).await;
     assert_eq!(checked.observed.blocking(), []);
-    let prepared = cluster.prepare(goal, checked).await;
+    let prepared = cluster.prepare_examined(goal, checked, &examination).await;
     let ran = cluster.run(&prepared, &prepared.steps[..prepared.steps.len() - left], Choice::Stop).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
 }
 
 /// Returns `says` if no blocker has it.
 async fn unsaid(cluster: &TestCluster, rebuild: &Rebuild, says: &'static str) -> Option<&'static str> {
-    let blockers = examine(cluster, &rebuild.clone().into()).await.observed.blocking();
+    let blockers = cluster.examine(&rebuild.clone().into()).await.0.observed.blocking();
     blockers.iter().all(|finding| !finding.what.contains(says)).then_some(says)
 }
 
@@ -128,7 +122,7 @@ async fn a_rebuild_maps_owners_by_name_and_reports_what_the_host_does_not_know()
         cluster.practice.attempt(&Attempt::Strike { of: Fault::HostDown { host: host.into() } }).unwrap();
     }
     cluster.rest().await;
-    let findings = examine(&cluster, &rebuild.clone().into()).await.observed.findings.clone();
+    let findings = cluster.examine(&rebuild.clone().into()).await.0.observed.findings.clone();
     for words in [numbered, "login.corp does not resolve"] {
         assert!(findings.iter().any(|finding| finding.what.contains(words)), "{findings:#?}");
     }

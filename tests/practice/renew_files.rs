@@ -124,3 +124,25 @@ async fn a_chain_leads_to_the_ca_and_stays_in_its_file() {
     assert!(new.ends_with(&between.pem()) && days_left(&info(&new)) > 360);
     assert!(is_signed_by(new.as_bytes(), text(&desk, "master01", &at("ca.crt")).as_bytes()));
 }
+
+/// Halfway through a rotation, `ca.key` already belongs to the new CA, while the certificates are still from the old one.
+#[tokio::test(start_paused = true)]
+async fn a_new_san_is_signed_by_the_ca_of_its_certificate_whatever_the_key_is_called() {
+    let desk = TestCluster::new("etcd-3.4");
+    let at = |name: &str| format!("/etc/kubernetes/pki/{name}");
+    let old = text(&desk, "master01", &at("ca.pem"));
+    let old_key = text(&desk, "master01", "/opt/kubernetes/pki/ca-key.pem");
+    let new = authority(params(&[(DnType::CommonName, "kubernetes-ca")], 1, 3650)).unwrap();
+    for host in ["master01", "master02", "master03"] {
+        put(&desk, host, &at("ca.pem"), &(new.pem() + &old));
+        put(&desk, host, &at("ca-key.pem"), &new.key().serialize_pem());
+        put(&desk, host, &at("old-ca-key.pem"), &old_key);
+    }
+    put(&desk, "master01", "/opt/kubernetes/pki/ca.pem", &new.pem());
+    put(&desk, "master01", "/opt/kubernetes/pki/ca-key.pem", &new.key().serialize_pem());
+
+    assert_done(&desk.add_through(Phase::CERTIFICATE).await);
+    let served = text(&desk, "master02", &at("apiserver.pem"));
+    assert!(is_signed_by(served.as_bytes(), old.as_bytes()));
+    assert!(info(&served).sans.iter().any(|san| san.to_string() == "10.10.33.40"));
+}

@@ -55,7 +55,7 @@ async fn the_journal_has_edited_words_and_checksums_of_new_files() {
     let ran = desk.add_through(Phase::CERTIFICATE).await;
     assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
     let [shown, recorded] = said(&desk, &ran);
-    assert!(!shown.contains("hunter2") && !["hunter2", "hunter3", "hunter4"].iter().any(|h| recorded.contains(h)));
+    assert!(!shown.contains("hunter") && !recorded.contains("hunter"));
     let json: String =
         ran.events.iter().filter_map(Record::of).map(|record| record.line(jiff::Timestamp::UNIX_EPOCH)).collect();
     assert!(json.contains("--initial-cluster master01=") && !json.contains("hunter") && !json.contains("PRIVATE KEY"));

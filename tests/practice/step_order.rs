@@ -4,7 +4,7 @@ use std::{fmt::Write as _, sync::Arc};
 
 use banister::{
     cluster::Role,
-    engine::{Outcome, PhasedStep},
+    engine::{Outcome, Phase, PhasedStep},
     practice::{Fault, Scenario},
     procedures::{BackUp, Defrag, Goal, Masters, Renew, Task, Undo},
 };
@@ -24,10 +24,15 @@ impl Listing {
         let checked = Box::pin(session.check()).await;
         let goal = goal.into();
         let goal = session.instead(&goal, &checked).unwrap_or(goal);
+        let is_undo = goal.is_undo();
         let start = Box::pin(session.start(&Task::whole(goal), checked)).await;
         writeln!(self.0, "# {case}").unwrap();
         match start.prepared {
-            Some(prepared) => self.add_steps(&prepared.unwrap().steps),
+            Some(prepared) => {
+                let steps = prepared.unwrap().steps;
+                assert!(is_undo || steps.is_sorted_by_key(|step| step.phase.number), "{case}: the phases run backward");
+                self.add_steps(&steps);
+            }
             None => writeln!(self.0, "blocked by {}", start.checked.observed.blocking()[0].code.word()).unwrap(),
         }
     }
@@ -126,4 +131,15 @@ async fn in_other_undos() {
         }
     }
     listing.assert_snapshot("steps_of_undos");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_replacement_of_a_broken_master_has_started_after_the_phase_start() {
+    let outage = &mut healthy("etcd-3.4", 1);
+    outage.has_referee = false;
+    remove_third_master(outage);
+    outage.strike(&MASTERS[2..], |host| Fault::MemberDown { host });
+    outage.run(Task { goal: Masters.into(), stop_after: Some(Phase::START) }).await.ends(Outcome::Done);
+    let on_new = outage.processes().into_iter().filter(|(host, _)| host.as_str() == "master04");
+    assert_eq!((outage.voters(), on_new.count()), (3, 4));
 }

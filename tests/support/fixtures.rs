@@ -182,7 +182,7 @@ pub fn steps() -> Vec<StepInfo> {
         Some(StepInfo {
             title: banister::engine::texts::title(id.kind, id.host.as_ref()),
             id,
-            phase: catalog::phase(about.kind)?,
+            phase: catalog::undo_phase(about.kind).unwrap_or(banister::engine::Phase::BACKUP),
             risk: about.risk,
         })
     };
@@ -319,7 +319,7 @@ fn finding(code: Code, severity: Severity, on: &str, what: &str, why: &str, fix:
     let what = what.into();
     let why = why.into();
     let fix = fix.into();
-    Finding { code, severity, host, what, why, fix, causes: vec![] }
+    Finding { code, severity, host, subject: None, remedy: None, what, brief: None, why, fix, causes: vec![] }
 }
 
 /// Result of a preflight check, with or without a blocker.
@@ -382,10 +382,8 @@ pub fn observed(blocked: bool) -> Observed {
     }
     Observed {
         last_restore: None,
-        recovery: None,
         backup: None,
         live: None,
-        rebuild: banister::inspect::rebuild::Rebuilding::default(),
         joining: Joining::default(),
         balancers: Balancers::default(),
         endpoints: banister::inspect::endpoint::Endpoints::default(),

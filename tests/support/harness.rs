@@ -27,7 +27,7 @@ use banister::{
         files::{Kind, sha256},
         world::World,
     },
-    procedures::{self, Goal, Masters, Prepared, Renew, RunLogs, Task, Undo, Workplace},
+    procedures::{self, Examination, Goal, Masters, Prepared, Renew, RunLogs, Task, Undo, Workplace},
     remote::{
         Reader, SharedRemote,
         etcd::{EtcdLook, Membership},
@@ -205,7 +205,13 @@ impl TestCluster {
     }
 
     /// Prepares a procedure as the program does at this time, whatever the preflight check has found.
-    async fn prepare_at(&self, goal: Goal, checked: Checked, date: jiff::Timestamp) -> Prepared {
+    async fn prepare_at(
+        &self,
+        goal: Goal,
+        checked: Checked,
+        examination: &Examination,
+        date: jiff::Timestamp,
+    ) -> Prepared {
         let workplace = Workplace {
             remote: self.remote(),
             run_logs: Arc::new(self.paper.clone()),
@@ -213,14 +219,27 @@ impl TestCluster {
             date: Some(date),
         };
         let checked = goal.judge(checked);
-        Box::pin(procedures::prepare(&Task::whole(goal), &checked, workplace)).await.unwrap()
+        Box::pin(procedures::prepare(&Task::whole(goal), &checked, examination, workplace)).await.unwrap()
+    }
+
+    pub async fn prepare(&self, goal: impl Into<Goal>, checked: Checked) -> Prepared {
+        self.prepare_examined(goal.into(), checked, &Examination::default()).await
+    }
+
+    /// The findings of a procedure, and what it has decided.
+    pub async fn examine(&self, goal: &Goal) -> (Checked, Examination) {
+        let run_logs = Arc::new(self.paper.clone());
+        let workplace = Workplace { remote: self.remote(), run_logs, backups: self.home.path().into(), date: None };
+        let mut checked = self.look().await;
+        let examination = goal.examine(&mut checked, &workplace).await;
+        (goal.judge(checked), examination)
     }
 
     /// Each run begins in another second, because the names of backup directories have no finer time.
-    pub async fn prepare(&self, goal: impl Into<Goal>, checked: Checked) -> Prepared {
+    pub async fn prepare_examined(&self, goal: Goal, checked: Checked, examination: &Examination) -> Prepared {
         let runs = Duration::from_secs(self.paper.read().unwrap().len() as u64);
         let date = jiff::Timestamp::now() + *self.later.lock().unwrap() + runs;
-        self.prepare_at(goal.into(), checked, date).await
+        self.prepare_at(goal, checked, examination, date).await
     }
 
     /// Prepares the change of the masters, which nothing may block. Also returns its steps, for the test to choose from.
@@ -249,7 +268,8 @@ impl TestCluster {
     }
 
     pub async fn renewal(&self, within: Option<u16>, date: &str) -> Prepared {
-        self.prepare_at(Renew { within }.into(), self.look().await, date.parse().unwrap()).await
+        self.prepare_at(Renew { within }.into(), self.look().await, &Examination::default(), date.parse().unwrap())
+            .await
     }
 
     /// A run of those steps with a run log of its own.

@@ -29,7 +29,6 @@
 "nothing to do: all {n} steps were done already": "无需操作：{n} 个步骤此前均已完成"
 "could not release the cluster lock ({e}); it expires by itself": "无法释放集群锁（{e}）；它会自动过期"
 "could not record the result on the masters: {why}": "无法在 master 上记录结果：{why}"
-"step {id} has no phase; this is a bug in banister": "步骤 {id} 不属于任何阶段；这是 banister 的缺陷"
 "{e}; nothing was changed": "{e}；未做任何改动"
 "the cluster lock of {who} (since {since}) was {how}": "{who} 的集群锁（始于 {since}）：{how}"
 "stopped at {id}; run again to continue": "已在 {id} 处停止；重新运行可继续"

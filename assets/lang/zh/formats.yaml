@@ -5,8 +5,6 @@
 "has no {what}; add it as on the other masters, then run again": "没有 {what}；参照其他 master 手工添加，然后重新运行"
 "line {line} contains {needle} for an unknown purpose, so banister does not copy the file; change that line or copy the file by hand, then run again": "第 {line} 行含有用途不明的 {needle}，因此 banister 不会复制该文件；修改这一行，或手工复制该文件，然后重新运行"
 "line {line}: {why}, then run again": "第 {line} 行：{why}，然后重新运行"
-"the address or name of {host}": "{host} 的地址或名称"
-"conflicting names or addresses": "互相冲突的名称或地址"
 "a comment": "一条注释"
 "a list of all masters": "全部 master 的列表"
 "part of a list of all masters, one per line": "全部 master 列表中的一项，每行一个"
@@ -41,3 +39,4 @@
 "the file has more than {levels} levels": "文件的嵌套超过 {levels} 层"
 "line {line} cannot be parsed": "第 {line} 行无法解析"
 "more than {levels} blocks are inside each other; fix the file": "嵌套的块超过 {levels} 层；请修复该文件"
+"a setting that all masters share": "所有 master 共用的配置"

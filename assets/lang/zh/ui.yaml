@@ -472,3 +472,4 @@
 "all others": "其余全部"
 "not read in time": "超时未读取"
 "ALARM": "告警"
+"{fix} Menu: {line}.": "{fix}菜单：{line}。"

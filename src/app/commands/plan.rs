@@ -15,14 +15,14 @@ use crate::{
 
 /// Prints each step with its current operations, diffs and undo.
 pub async fn plan(hosts: &Hosts, task: &Task, console: &Console) -> Ending {
-    let (session, Start { checked, prepared }) = start(hosts, task, console).await;
+    let (session, Start { checked, examination, prepared }) = start(hosts, task, console).await;
     if checked.etcd.is_none() {
         return Outcome::Refused.because(trs!("etcd does not answer"));
     }
     // The steps of a blocked task still show what it would do.
     let prepared = match prepared {
         Some(prepared) => prepared,
-        None => session.prepare(task, &checked).await,
+        None => session.prepare_examined(task, &checked, &examination).await,
     };
     let steps = match prepared {
         Ok(prepared) => prepared.steps,

@@ -58,7 +58,7 @@ impl Planner {
         self.show_estimate(&known.session, assumed).await;
         let checked = if is_fresh { known.checked } else { self.session.check().await };
 
-        let Start { checked: judged, prepared } = self.session.start(&self.task, checked.clone()).await;
+        let Start { checked: judged, prepared, .. } = self.session.start(&self.task, checked.clone()).await;
         let prepared = prepared.transpose()?;
         let steps = prepared.as_ref().map_or(&[][..], |prepared| &prepared.steps);
         let progress = |done| self.tell(Msg::Planning(done, steps.len()));

@@ -13,9 +13,9 @@ use crate::{
         Ending, Engine, Event, Outcome, PhasedStep, Plan, plan::FileDiff, questions::Style, step::SharedStep,
         undo::is_undo,
     },
+    formats::secrets::Masking,
     guard::{Doubt, Impact, Proposal, Purpose, Reviewed, Thing},
     inspect::Finding,
-    pki::sha256_hex,
     remote::{locked, op::Effect},
 };
 
@@ -34,14 +34,10 @@ fn proposal(purpose: Purpose, plan: &Plan) -> Proposal {
             _ => None,
         })
         .collect();
-    // Other diffs are masked, start from the file of another host, or stand for an object.
-    let is_exact = |diff: &&FileDiff| {
-        let after = Some(sha256_hex(diff.after.as_bytes()));
-        diff.whole.is_none() && written.contains(&(&diff.host, &diff.path, &after))
-    };
-    let start =
-        |diff: &FileDiff| Some((Thing::file(&diff.host, &diff.path), sha256_hex(diff.before.as_ref()?.as_bytes())));
-    let shown = plan.view.diffs.iter().filter(is_exact).filter_map(start).collect();
+    // Other diffs show only an excerpt, or stand for an object.
+    let exact =
+        plan.checksums.iter().filter(|sums| written.contains(&(&sums.host, &sums.path, &Some(sums.after.clone()))));
+    let shown = exact.map(|sums| (Thing::file(&sums.host, &sums.path), sums.before.clone())).collect();
     let undo = plan.undo.iter().flat_map(UndoAction::impacts).collect();
     let announces_pause =
         plan.view.unavailable.is_some() && plan.view.quorum.is_some_and(|quorum| quorum.during.margin() < 0);
@@ -57,7 +53,10 @@ fn show(doubt: &Doubt, plan: &mut Plan) {
         let host = HostName::new(host);
         let path = path.clone();
         let whole = Some(FileDiff::sum(restored.as_bytes()));
-        plan.view.diffs.push(FileDiff { host, path, before: Some(now.clone()), after: restored.clone(), whole });
+        plan.show_diff(
+            FileDiff { host, path, before: Some(now.clone()), after: restored.clone(), whole },
+            Masking::Settings,
+        );
     }
 }
 

@@ -105,7 +105,10 @@ impl Review<'_> {
     /// Whether a kubeconfig has only the key that the administrator has on a master that stays.
     async fn has_admin_key(&self, host: &HostName, file: &SecretBytes) -> bool {
         let Some(key) = only_key(file) else { return false };
-        for master in self.site.masters().filter(|master| master.name != *host) {
+        // A run that continues a join can remove the master that the credentials came from.
+        let reachable =
+            self.site.cluster.masters.all().filter(|master| self.site.observed.host(&master.name).is_some());
+        for master in reachable.filter(|master| master.name != *host).collect::<Vec<_>>() {
             let theirs = self.remote.on(&master.name).secret(&self.site.cluster.layout(master).kube.admin_conf).await;
             if theirs.is_ok_and(|theirs| theirs.as_ref().and_then(only_key).as_ref() == Some(&key)) {
                 return true;

@@ -13,8 +13,7 @@ impl Review<'_> {
         let Some(node) = KubeLook::open(&self.remote, at).await?.node(name).await? else { return Ok(()) };
         let cluster = &self.site.cluster;
         let observed = &self.site.observed;
-        if deletes && observed.recovery.as_ref().is_some_and(|recovery| recovery.is_obsolete(cluster, observed, &node))
-        {
+        if deletes && self.site.mandate.nodes.include(cluster, observed, &node) {
             return Ok(());
         }
         let is_undo = self.terms.is_undo;

@@ -91,9 +91,8 @@ impl Review<'_> {
     }
 
     async fn sees_leader(&self, host: &HostName) -> bool {
-        let mut survivors = self.site.observed.recovery.iter().flat_map(|recovery| &recovery.survivors);
         let asked = self.site.etcd.sees_leader(host);
-        if survivors.any(|one| one.host() == host && one.etcd.is_listening() && one.status.is_none()) {
+        if self.site.mandate.etcd.as_ref().is_some_and(|etcd| etcd.unresponsive.contains(host)) {
             timeout(STILL_SILENT, asked).await.unwrap_or(false)
         } else {
             asked.await

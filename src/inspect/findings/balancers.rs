@@ -6,7 +6,7 @@ use super::{Code, View, names};
 use crate::{
     cluster::{HostName, Node, Role},
     inspect::{
-        Severity,
+        Severity, Subject,
         balancers::{Balancers, Setup, Unknown, VirtualIp},
         protection::{Passage, Protection},
     },
@@ -145,7 +145,7 @@ impl Rules<'_, '_> {
                     tr!("Check {path} on this host, and its log in /var/log/pods.", path = manifest.display())
                 }
             };
-            self.view.on(node).add(
+            self.view.on(node).about(Subject::Components(vec![name.into()])).add(
                 Code::BalancerDown,
                 if is_trap { Severity::Block } else { Severity::Warn },
                 tr!("{name} does not serve the API here, but on {other}", name, other = model.host),

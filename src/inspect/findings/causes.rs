@@ -161,12 +161,7 @@ mod tests {
 
     #[test]
     fn a_warning_never_hides_a_blocker() {
-        let finding = |code, severity| {
-            let what = String::new();
-            let why = String::new();
-            let fix = String::new();
-            Finding { code, severity, host: None, what, why, fix, causes: Vec::new() }
-        };
+        let finding = |code, severity| Finding { code, severity, ..Finding::block(None, "", "", "") };
         let down = Code::EtcdMemberDown;
         let expired = Code::CertExpired;
         let sorted = vec![finding(down, Severity::Block), finding(expired, Severity::Warn)];

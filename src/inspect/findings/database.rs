@@ -2,7 +2,7 @@
 
 use super::{Code, View};
 use crate::{
-    inspect::{Database, Observed, Severity},
+    inspect::{Database, Observed, Remedy, Severity},
     remote::etcd::{Alarm, Version},
 };
 
@@ -26,7 +26,7 @@ fn check_size(view: &View<'_>, databases: &[Database]) {
     let Some(fullest) = databases.iter().filter(|db| db.reaches(percent.warning)).max_by_key(|db| db.percent()) else {
         return;
     };
-    view.on(None).add(
+    view.on(None).fixed_by(Remedy::Defrag).add(
         Code::EtcdDatabaseFull,
         if fullest.reaches(percent.blocker) { Severity::Block } else { Severity::Warn },
         fullest.to_string(),

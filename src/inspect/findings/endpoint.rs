@@ -33,12 +33,14 @@ fn check_maps(view: &View<'_>, observed: &Observed) {
         return;
     }
     match &observed.endpoints.maps {
-        Some(Err(why)) if cluster.endpoint.is_some() || !cluster.masters.remove.is_empty() => view.on(None).block(
-            Code::KubeadmSettings,
-            tr!("the ConfigMaps with the API's endpoint cannot be read: {why}", why),
-            trs!("It is unknown how kube-proxy and new nodes find the API."),
-            trs!("Fix the API first, then run again."),
-        ),
+        Some(Err(why)) if cluster.endpoint.is_some() || !cluster.masters.remove.is_empty() => {
+            view.on(None).in_brief(tr!("the ConfigMaps with the API's endpoint cannot be read")).block(
+                Code::KubeadmSettings,
+                tr!("the ConfigMaps with the API's endpoint cannot be read: {why}", why),
+                trs!("It is unknown how kube-proxy and new nodes find the API."),
+                trs!("Fix the API first, then run again."),
+            )
+        }
         Some(Ok(maps)) if cluster.endpoint.is_some() && ApiMap::SETTINGS.among(maps).is_none() => view.on(None).block(
             Code::KubeadmSettings,
             trs!("this cluster has no ConfigMap kubeadm-config"),
@@ -170,7 +172,7 @@ fn report_lost(view: &View<'_>, observed: &Observed, lost: &SingleEndpoint<'_>) 
         _ => false,
     };
     let (causes, mut others): (Vec<_>, Vec<_>) = view.found.take().into_iter().partition(is_effect);
-    others.push(Finding { code, severity, host: None, what, why, fix, causes });
+    others.push(Finding { code, severity, causes, ..Finding::block(None, what, why, fix) });
     view.found.replace(others);
 }
 

@@ -4,7 +4,7 @@ use super::{Code, View, names};
 use crate::{
     cluster::{Node, Role},
     formats::flags::is_on,
-    inspect::{EtcdOnHost, HostSeen, Severity, WrongStorage},
+    inspect::{EtcdOnHost, HostSeen, Remedy, Severity, WrongStorage},
     remote::etcd::{Member, Membership, Version},
 };
 
@@ -27,7 +27,7 @@ fn check_existing(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
     check_version(view, node, etcd);
     let data = etcd.layout.data.display();
     if etcd.data_entries.unwrap_or(0) == 0 {
-        view.on(node).block(
+        view.on(node).fixed_by(Remedy::Restore).block(
             Code::EtcdDataMissing,
             tr!("{data} is empty or missing", data),
             trs!("etcd stores its data in another directory, so the cluster file is wrong. New members would use the wrong directory, too."),

@@ -12,7 +12,7 @@ pub(super) fn check_host<'a>(view: &View<'a>, node: &'a Node, etcd: &'a EtcdOnHo
         match etcd.certs.get(&pair) {
             Some(on_disk) => check_leaf(view, node, etcd, on_disk),
             // The clients of an etcd host are on the masters.
-            None if node.role == Role::Existing || (node.role == Role::Etcd && pair != EtcdPair::Client) => view.on(node).block(
+            None if node.role == Role::Existing || (node.role == Role::Etcd && pair != EtcdPair::Client) => view.on(node).about_file(&etcd.layout.cert(pair)).block(
                 Code::CertMissing,
                 tr!("{pair} is missing", pair = etcd.layout.cert(pair).display()),
                 tr!("To re-issue the {pair} certificate, banister needs the subject, key, usages and lifetime of the current one.",
@@ -31,7 +31,7 @@ fn check_ca<'a>(view: &View<'a>, node: &'a Node, etcd: &'a EtcdOnHost) {
     let path = path.display();
     let cert = etcd.ca.as_ref().and_then(|on_disk| check_dates(view, node, on_disk, view.where_it_serves(node)));
     if etcd.ca.is_none() && node.role != Role::New {
-        host.block(
+        host.about_file(&etcd.layout.ca()).block(
             Code::CertMissing,
             tr!("{path} is missing", path),
             trs!("Without the CA certificate, banister cannot verify the other certificates on this host."),

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::{Code, View, names};
 use crate::{
     cluster::{Levels, Node, Thresholds},
-    inspect::{CertOnDisk, SOON_DAYS, Severity, is_rotated},
+    inspect::{CertOnDisk, Remedy, SOON_DAYS, Severity, is_rotated},
     pki::CertInfo,
 };
 
@@ -70,7 +70,7 @@ fn check_others(view: &View<'_>) {
 }
 
 fn report_lost(view: &View<'_>, node: &Node, path: &Path) {
-    view.on(node).add(
+    view.on(node).about_file(path).fixed_by(Remedy::Renew).add(
         Code::CertOfKubeletLost,
         view.where_it_serves(node),
         tr!("kubelet's certificate {path} is missing or damaged", path = path.display()),
@@ -91,7 +91,7 @@ pub(super) fn check_dates<'a>(
     let cert = match &on_disk.cert {
         Ok(cert) => cert,
         Err(why) => {
-            host.add(
+            host.about_file(&on_disk.path).add(
                 Code::CertUnreadable,
                 severity,
                 tr!("{path} cannot be read: {why}", path, why),
@@ -155,7 +155,7 @@ fn report_due(view: &View<'_>) {
             }
         };
         let is_same = due.iter().all(|other| other.node.name == first.node.name);
-        let place = view.on(is_same.then_some(first.node));
+        let place = view.on(is_same.then_some(first.node)).fixed_by((!first.cert.is_ca).then_some(Remedy::Renew));
         let renew = advice(view, first.cert, is_expired);
         let severity = due.iter().map(|due| due.severity).max().unwrap_or(first.severity);
         if is_expired {
@@ -201,7 +201,7 @@ fn check_loopback(view: &View<'_>) {
             .running()
             .any(|c| c.loopback_days(&seen.facts, view.now).is_some_and(|days| days < SOON_DAYS))
         {
-            view.on(node).warn(
+            view.on(node).fixed_by(Remedy::Renew).warn(
                 Code::CertLoopback,
                 trs!("its apiserver has run for more than 11 months"),
                 trs!("It has an internal certificate from its start, which many versions create for one year."),

@@ -95,12 +95,10 @@ impl Base {
         let mut observed = Observed {
             backup: None,
             live: None,
-            rebuild: crate::inspect::rebuild::Rebuilding::default(),
             hosts,
             etcd,
             nodes,
             last_restore: None,
-            recovery: None,
             joining: Joining::default(),
             balancers: Balancers::default(),
             endpoints: crate::inspect::endpoint::Endpoints::default(),

@@ -3,7 +3,7 @@
 use super::{Code, View, firewall};
 use crate::{
     cluster::{BinarySource, Node, Role},
-    inspect::{HostSeen, Severity, host::needed_programs, show::bytes},
+    inspect::{HostSeen, Remedy, Severity, host::needed_programs, show::bytes},
     lang::{self, Lang},
     remote::{
         Facts, RemoteError,
@@ -76,7 +76,13 @@ fn check_connections(view: &View<'_>) {
             Some(etcd) => is_dead && etcd.voters().margin() < 0,
             None => unread(error) == Code::HostNoAnswer && is_minority,
         };
-        let fix = if node.role == Role::Existing && lacks_quorum {
+        let can_be_replaced = is_dead || (view.cluster.has_external_etcd() && unread(error) == Code::HostNoAnswer);
+        let remedy = match node.role {
+            Role::Existing if lacks_quorum => Some(Remedy::Restore),
+            Role::Existing if can_be_replaced => Some(Remedy::Replace),
+            _ => None,
+        };
+        let fix = if remedy == Some(Remedy::Restore) {
             tr!(
                 "Start the host: etcd needs it for quorum. If too many masters are gone for good, power them off and use `banister restore`."
             )
@@ -85,9 +91,7 @@ fn check_connections(view: &View<'_>) {
                 "{advice} If it is gone for good, power it off and replace it: give it `remove: true` in the cluster file, list a new host in `etcd` and run `banister apply`.",
                 advice = advice(error)
             )
-        } else if node.role == Role::Existing
-            && (is_dead || (view.cluster.has_external_etcd() && unread(error) == Code::HostNoAnswer))
-        {
+        } else if remedy == Some(Remedy::Replace) {
             tr!(
                 "{advice} If it is gone for good, power it off and replace it: run `banister ADDRESS` and choose \"Replace a dead master\", or give it `remove: true` in the cluster file, list a new master and run `banister apply`.",
                 advice = advice(error)
@@ -95,7 +99,7 @@ fn check_connections(view: &View<'_>) {
         } else {
             advice(error)
         };
-        view.on(node).add(unread(error), severity, what, why, fix);
+        view.on(node).fixed_by(remedy).add(unread(error), severity, what, why, fix);
     }
 }
 

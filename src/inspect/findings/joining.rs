@@ -34,7 +34,7 @@ pub(super) fn check(view: &View<'_>, joining: &Joining) {
     }
     match &joining.settings {
         None => {}
-        Some(Err(why)) => view.on(None).block(
+        Some(Err(why)) => view.on(None).in_brief(tr!("ConfigMap kubeadm-config cannot be read")).block(
             Code::KubeadmSettings,
             tr!("ConfigMap kubeadm-config cannot be read: {why}", why),
             trs!("kubeadm needs it to add a master."),

@@ -3,7 +3,7 @@
 use super::{Code, View};
 use crate::{
     cluster::{Node, Role, Voters, quorum, tolerated},
-    inspect::{Finding, Observed, Severity, owner::owner},
+    inspect::{Finding, Observed, Remedy, Severity, Subject, owner::owner},
     remote::{
         clean,
         etcd::{Differing, Member, Membership, Version},
@@ -46,7 +46,7 @@ pub(super) fn check(view: &View<'_>) {
             trs!("No action needed: banister starts them next."),
         );
     } else if etcd.leader().is_none() && etcd.voters().margin() < 0 {
-        view.on(None).block(
+        view.on(None).fixed_by(Remedy::Restore).in_brief(tr!("etcd has lost quorum")).block(
             Code::EtcdNoQuorum,
             tr!("etcd has lost quorum: {now}", now = etcd.voters().sentence()),
             trs!("The Kubernetes API is down. Pods keep running, but nothing can be changed."),
@@ -110,6 +110,9 @@ pub fn differing_lists(etcd: &Membership) -> Vec<Finding> {
         what: tr!("its etcd member list differs from that of {other}: {what}", other = d.from, what = d.what),
         why: trs!("A wrong list can hide a member, so it is unknown how many members quorum needs.").into(),
         fix: tr!("Compare `etcdctl member list` on all masters, fix etcd on {host}, then run again.", host = d.host),
+        subject: None,
+        remedy: None,
+        brief: None,
         causes: Vec::new(),
     };
     etcd.differing.iter().map(finding).collect()
@@ -168,7 +171,7 @@ fn check_unknown(view: &View<'_>, member: &Member) {
             trs!("Add its host to `masters` in the cluster file, or remove the member if that host no longer exists"),
         ),
     };
-    view.on(None).block(
+    view.on(None).about(Subject::Member(member.id)).block(
         Code::EtcdMemberUnknown,
         tr!("member {member} {state}", member = label(member), state),
         trs!("banister cannot check this member or re-issue its certificates, so adding masters may be unsafe."),
@@ -263,7 +266,7 @@ fn check_health(view: &View<'_>, node: &Node, member: &Member) {
         Ok(status) if status.errors.is_empty() => (Code::EtcdMemberUnhealthy, trs!("it sees no leader").into()),
         Ok(status) => (Code::EtcdMemberUnhealthy, status.errors.join("; ")),
     };
-    view.on(node).block(
+    view.on(node).in_brief(tr!("its etcd member is not healthy")).block(
         code,
         view.with_complaint(node, Program::Etcd, tr!("its etcd member is not healthy: {why}", why = clean::line(&why))),
         trs!("Adding a master while a member is down can leave etcd one failure away from losing quorum."),
@@ -320,7 +323,7 @@ fn check_alarms(view: &View<'_>, etcd: &Membership) {
                 "Look it up in etcd's documentation and fix the cause. Run `etcdctl alarm disarm` only if `etcdctl alarm list` shows no CORRUPT: it clears all alarms."
             ),
         };
-        view.on(member.and_then(|m| owner(view.cluster, m))).block(
+        view.on(member.and_then(|m| owner(view.cluster, m))).fixed_by((alarm.kind == "NOSPACE").then_some(Remedy::Defrag)).block(
             Code::EtcdAlarm,
             tr!("alarm {kind} is on", kind = clean::line(&alarm.kind)),
             trs!(

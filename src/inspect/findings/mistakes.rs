@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Code, View, names};
 use crate::{
     cluster::{EtcdPair, HostName, Node, Role},
-    inspect::{EtcdOnHost, HostSeen, KubeOnHost, Manifests, POD_PROGRAMS, Severity, Shared, owner::dns_urls},
+    inspect::{EtcdOnHost, HostSeen, KubeOnHost, Manifests, POD_PROGRAMS, Remedy, Severity, Shared, owner::dns_urls},
     pki::San,
     remote::script::processes::Program,
 };
@@ -56,7 +56,7 @@ pub(super) fn check(view: &View<'_>) {
         view.cluster.etcd().remove.iter().filter(|node| view.member(node).is_some_and(|member| !member.healthy()))
     {
         if let Some(empty) = view.cluster.rejoins(node) {
-            view.on(empty).block(
+            view.on(empty).fixed_by(Remedy::Rejoin).block(
                 Code::MasterEmpty,
                 trs!("is empty, but still a voter of etcd"),
                 trs!("It has neither etcd's data nor a control plane, as after `kubeadm reset`. etcd can lose one fewer member."),
@@ -94,7 +94,7 @@ fn explain_member(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
         if let Some((key, user)) =
             key.zip(user).filter(|(key, user)| *user != "root" && key.user != *user && key.mode & 0o044 == 0)
         {
-            place.block(
+            place.about_file(&key.path).block(
                 Code::EtcdKeyOwner,
                 tr!("the user {user} cannot read {key}", user, key = key.path.display()),
                 trs!("etcd does not start without its key."),

@@ -7,7 +7,7 @@ use super::{Code, View};
 use crate::{
     cluster::{Node, Role},
     inspect::{
-        EtcdOnHost, Finding, HostSeen, Severity,
+        EtcdOnHost, Finding, HostSeen, Severity, Subject,
         moved::{former_address, member_with},
     },
     remote::etcd::Member,
@@ -72,7 +72,9 @@ fn report(view: &View<'_>, node: &Node, old: IpAddr, member: Option<&Member>) {
     let is_mistaken = |finding: &Finding| match (&finding.host, finding.code) {
         (Some(host), code) if *host == node.name => CLEARS_HOST.contains(&code) || MISTAKEN.contains(&code),
         (Some(host), Code::HostNoAnswer) => old_entry.is_some_and(|entry| entry.name == *host),
-        (None, Code::EtcdMemberUnknown) => id.as_ref().is_some_and(|id| finding.fix.contains(id)),
+        (None, Code::EtcdMemberUnknown) => {
+            member.is_some_and(|member| finding.subject == Some(Subject::Member(member.id)))
+        }
         _ => false,
     };
     let mistaken: Vec<_> = view.found.borrow_mut().extract_if(.., |finding| is_mistaken(finding)).collect();

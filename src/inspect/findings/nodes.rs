@@ -18,7 +18,7 @@ pub(super) fn check(view: &View<'_>) {
         // Without a kubelet, there is only etcd.
         Err(tried) if view.of(Role::Existing).any(|(_, seen)| seen.kubelet.is_some()) => {
             let why = tried.first().map_or("", |(_, why)| why);
-            view.on(None).warn(
+            view.on(None).in_brief(tr!("the Kubernetes API does not answer")).warn(
                 Code::ApiNoAnswer,
                 tr!("the Kubernetes API does not answer: {why}", why),
                 trs!("The state of the nodes is unknown. Running pods continue, but nothing in the cluster can be changed."),
@@ -47,7 +47,7 @@ fn check_nodes(view: &View<'_>, seen: &NodesSeen) {
         };
         let (Ready::No(why) | Ready::Unknown(why)) = &node.ready else { continue };
         if host.role != Role::New {
-            view.on(host).warn(
+            view.on(host).in_brief(tr!("its node is not Ready")).warn(
                 Code::NodeNotReady,
                 view.with_complaint(host, Program::Kubelet, tr!("its node is not Ready: {why}", why)),
                 trs!("It gets no new pods. After some minutes, Kubernetes starts its pods on other nodes."),

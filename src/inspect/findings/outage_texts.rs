@@ -8,10 +8,10 @@ use crate::{
     remote::script::container::parked,
 };
 
-pub fn what(outage: &Outage) -> String {
+pub(super) fn brief(outage: &Outage) -> String {
     let name = outage.part.name();
     let place = &outage.runs;
-    let what = match &outage.state {
+    match &outage.state {
         State::Unit(state) if state == "not-found" => tr!("{name}.service does not exist", name),
         State::Unit(state) => {
             tr!("{unit} is {state}", unit = place, state = if state.is_empty() { trs!("unknown") } else { state })
@@ -24,7 +24,11 @@ pub fn what(outage: &Outage) -> String {
         State::NoManifest(_) | State::Parked => {
             tr!("{name} does not run, because {manifest} is missing", name, manifest = place)
         }
-    };
+    }
+}
+
+pub fn what(outage: &Outage) -> String {
+    let what = brief(outage);
     match &outage.line {
         Some(line) => format!("{what}: {}", line.text),
         None => what,

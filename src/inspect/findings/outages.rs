@@ -5,7 +5,7 @@ use super::{Code, View, members::waits_for_new_masters, names, outage_texts as t
 use crate::{
     cluster::{Node, Role},
     inspect::{
-        Finding, HostSeen, Severity,
+        Finding, HostSeen, Remedy, Severity, Subject,
         outage::{Cause, Outage, Part},
     },
     remote::{etcd::Member, script::processes::Program},
@@ -37,7 +37,7 @@ pub(super) fn check(view: &View<'_>) {
             None => found.push(finding),
         }
     }
-    merge(view, &mut found);
+    merge(view, &all, &mut found);
 }
 
 /// An outage, and its host.
@@ -69,7 +69,14 @@ impl Down<'_, '_> {
         let blocks = self.outage.is(Program::Etcd) || (is_gone && !waits_for_new_masters(self.view));
         let why = texts::why(code, is_gone);
         let finding = Finding::block(Some(&self.node.name), texts::what(self.outage), why, texts::fix(self.outage));
-        Finding { code, severity: if blocks { Severity::Block } else { Severity::Warn }, ..finding }
+        Finding {
+            code,
+            severity: if blocks { Severity::Block } else { Severity::Warn },
+            subject: Some(Subject::Components(vec![self.outage.part.name().into()])),
+            remedy: (self.outage.cause() == Some(&Cause::Expired)).then_some(Remedy::Renew),
+            brief: Some(texts::brief(self.outage)),
+            ..finding
+        }
     }
 
     /// Whether this part of the control plane works on no master. One that cannot be read counts if its etcd works.
@@ -96,7 +103,7 @@ impl Down<'_, '_> {
     /// Whether a finding of another rule is an effect of this outage.
     fn explains(&self, other: &Finding) -> bool {
         let is_here = other.host.as_ref() == Some(&self.node.name);
-        let names_it = other.what.contains(self.outage.part.name());
+        let names_it = other.is_about_component(self.outage.part.name());
         match (self.code(), other.code) {
             (Code::RuntimeDown | Code::KubeletDown, Code::NodeNotReady)
             | (Code::EtcdPodDown | Code::EtcdUnitDown, Code::EtcdMemberDown | Code::EtcdMemberUnhealthy) => is_here,
@@ -126,11 +133,7 @@ impl Down<'_, '_> {
         let is_here = other.host.as_ref() == Some(&self.node.name);
         let is_near = is_here || other.host.is_none();
         let path = outage.cause().and_then(Cause::path);
-        let is_about_file = matches!(
-            other.code,
-            Code::CertMissing | Code::CertUnreadable | Code::CertOfKubeletLost | Code::EtcdKeyOwner
-        );
-        if is_near && is_about_file && path.is_some_and(|path| other.what.contains(path)) {
+        if is_near && path.is_some_and(|path| other.subject == Some(Subject::File(path.into()))) {
             return true;
         }
         let is_dependent = !outage.has_own_cause();
@@ -166,11 +169,16 @@ impl Down<'_, '_> {
 
 /// Makes one finding of the same outage on several hosts. Members of etcd stay apart unless all are down, because each
 /// one counts for quorum.
-fn merge(view: &View<'_>, found: &mut Vec<Finding>) {
+fn merge(view: &View<'_>, all: &[Down<'_, '_>], found: &mut Vec<Finding>) {
     // Lines differ in names and addresses.
     let key = |finding: &Finding| {
         let host = finding.host.as_ref().filter(|_| Code::OUTAGES.contains(&finding.code))?;
-        Some((finding.code, finding.what.replace(host.as_str(), "").replace(|c: char| c.is_ascii_digit(), "")))
+        let is_it =
+            |down: &&Down<'_, '_>| down.node.name == *host && finding.is_about_component(down.outage.part.name());
+        let Outage { part, state, line, .. } = all.iter().find(is_it)?.outage;
+        let line =
+            line.as_ref().map(|line| line.text.replace(host.as_str(), "").replace(|c: char| c.is_ascii_digit(), ""));
+        Some((finding.code, part, state, line))
     };
     for own in found.iter().filter_map(key).collect::<Vec<_>>() {
         let is_same = |finding: &Finding| key(finding).as_ref() == Some(&own);
@@ -185,7 +193,8 @@ fn merge(view: &View<'_>, found: &mut Vec<Finding>) {
             hosts = tr!("{hosts} and {more} more", hosts, more = same.len() - NAMED);
         }
         let what = format!("{hosts}: {}", same[0].what);
-        let mut merged = Finding { host: None, what, causes: Vec::new(), ..same[0].clone() };
+        let brief = same[0].brief.as_ref().map(|brief| format!("{hosts}: {brief}"));
+        let mut merged = Finding { host: None, what, brief, causes: Vec::new(), ..same[0].clone() };
         for effect in same.into_iter().flat_map(|finding| finding.causes) {
             merged.explain(effect);
         }

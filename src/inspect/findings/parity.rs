@@ -4,7 +4,7 @@ use super::{Code, View, names};
 use crate::{
     cluster::{HostName, Node, Role},
     inspect::{
-        Finding, Severity,
+        Finding, Severity, Subject,
         parity::{Need, Parity, Why},
     },
     remote::clean,
@@ -38,7 +38,13 @@ pub(super) fn check(view: &View<'_>, parity: &Parity) {
         let fix = trs!(
             "Compare these manifests and files on the masters, and give all of them the right settings, one master at a time."
         );
-        view.on(place).add(Code::MastersDiffer, for_new(difference.is_vital), what, why, fix);
+        view.on(place).about(Subject::Components(difference.names.keys().cloned().collect())).add(
+            Code::MastersDiffer,
+            for_new(difference.is_vital),
+            what,
+            why,
+            fix,
+        );
     }
     let Some(model) = parity.model.as_ref().filter(|_| !new.is_empty()) else { return };
     for (node, outlook) in new.iter().filter_map(|node| Some((node, parity.new.get(&node.name)?))) {

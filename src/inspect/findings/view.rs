@@ -5,7 +5,7 @@ use std::{cell::RefCell, path::Path};
 use super::{Code, expiry};
 use crate::{
     cluster::{Cluster, EtcdRuns, HostName, Node, Role},
-    inspect::{Finding, HostObserved, HostSeen, NodesLook, Severity, owner::member_of},
+    inspect::{Finding, HostObserved, HostSeen, NodesLook, Remedy, Severity, Subject, owner::member_of},
     remote::{
         etcd::{Member, Membership},
         script::processes::Program,
@@ -27,12 +27,33 @@ pub(super) struct View<'a> {
 }
 
 /// Adds findings for one host, or for the whole cluster.
+#[derive(Clone)]
 pub(super) struct Place<'v> {
     found: &'v RefCell<Vec<Finding>>,
     host: Option<HostName>,
+    subject: Option<Subject>,
+    remedy: Option<Remedy>,
+    brief: Option<String>,
 }
 
 impl Place<'_> {
+    pub fn about(&self, subject: Subject) -> Self {
+        Self { subject: Some(subject), ..self.clone() }
+    }
+
+    pub fn about_file(&self, path: &Path) -> Self {
+        self.about(Subject::File(path.to_owned()))
+    }
+
+    pub fn fixed_by(&self, remedy: impl Into<Option<Remedy>>) -> Self {
+        Self { remedy: remedy.into(), ..self.clone() }
+    }
+
+    /// See [`Finding::brief`].
+    pub fn in_brief(&self, brief: impl Into<String>) -> Self {
+        Self { brief: Some(brief.into()), ..self.clone() }
+    }
+
     pub fn add(
         &self,
         code: Code,
@@ -41,11 +62,16 @@ impl Place<'_> {
         why: impl Into<String>,
         fix: impl Into<String>,
     ) {
-        let host = self.host.clone();
-        let what = what.into();
-        let why = why.into();
-        let fix = fix.into();
-        self.found.borrow_mut().push(Finding { code, severity, host, what, why, fix, causes: Vec::new() });
+        let Self { found, host, subject, remedy, brief } = self.clone();
+        found.borrow_mut().push(Finding {
+            code,
+            severity,
+            host,
+            subject,
+            remedy,
+            brief,
+            ..Finding::block(None, what, why, fix)
+        });
     }
 
     pub fn block(&self, code: Code, what: impl Into<String>, why: impl Into<String>, fix: impl Into<String>) {
@@ -65,7 +91,7 @@ impl<'a> View<'a> {
     /// Place of findings: `node`, or the whole cluster if it is `None`.
     pub fn on<'n>(&self, node: impl Into<Option<&'n Node>>) -> Place<'_> {
         let node: Option<&Node> = node.into();
-        Place { found: &self.found, host: node.map(|node| node.name.clone()) }
+        Place { found: &self.found, host: node.map(|node| node.name.clone()), subject: None, remedy: None, brief: None }
     }
 
     /// Hosts of one role that were reached.

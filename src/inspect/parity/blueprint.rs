@@ -149,7 +149,8 @@ impl<'a> Model<'a> {
         }
         let settings = observed.joining.settings.iter().flatten().flatten().next();
         let endpoint = settings.and_then(|settings| settings.endpoint.clone());
-        let renaming = Renaming { names, addresses, blank: blanking(cluster, observed), endpoint };
+        let renaming =
+            Renaming { names, addresses, blank: blanking(cluster, observed), endpoint, ..Renaming::default() };
         Some(Self { setup, peers: setups.iter().filter(|other| other.host != *host).collect(), renaming, unmatched })
     }
 }

@@ -1,6 +1,6 @@
 //! Issues the certificates of a backup again, if they are due or lack the new master. Their keys stay.
 
-use std::path::PathBuf;
+use std::{collections::BTreeMap, path::PathBuf};
 
 use super::{
     files::{Conversion, Files},
@@ -12,7 +12,11 @@ use crate::{
         kubeconfig::{Kubeconfig, Pem, beside, decode},
         kubeconfig_edit,
     },
-    inspect::{Finding, SOON_DAYS, Severity, kubeadm::created},
+    inspect::{
+        Finding, SOON_DAYS, Severity,
+        authorities::{Authorities, Ca},
+        kubeadm::created,
+    },
     pki::{CertInfo, NewClient, PrivateKey, Reissue, San, issue_client, reissue, with_added},
     remote::SecretBytes,
 };
@@ -22,15 +26,11 @@ const END: &str = "-----END CERTIFICATE-----";
 /// As the API issues it.
 const KUBELET_DAYS: u32 = 365;
 
-struct Authority {
-    pem: SecretBytes,
-    cert: CertInfo,
-    key: PrivateKey,
-}
-
 pub(super) struct Issuer<'a> {
     conversion: &'a Conversion<'a>,
-    authorities: Vec<Authority>,
+    authorities: Authorities,
+    /// The files in which the authorities were found.
+    originals: BTreeMap<PathBuf, SecretBytes>,
     now: i64,
 }
 
@@ -44,17 +44,17 @@ fn no_key() -> String {
 
 impl<'a> Issuer<'a> {
     pub fn new(conversion: &'a Conversion<'a>, files: &Files) -> Self {
-        let authority = |file: &File| {
-            let (first, rest) = CertInfo::with_rest(file.content.expose()).ok()?;
-            let key = PrivateKey::from_pem(files.get(&file.path.with_extension("key"))?.content.expose()).ok()?;
-            let cert = [first].into_iter().chain(rest).find(|cert| cert.is_ca && key.matches(cert))?;
-            Some(Authority { pem: file.content.clone(), cert, key })
-        };
+        let contents = files.values().map(|file| (file.path.as_path(), file.content.expose())).collect();
         Self {
             conversion,
-            authorities: files.values().filter_map(authority).collect(),
+            authorities: Authorities::in_backup(&conversion.node.name, &contents),
+            originals: files.values().map(|file| (file.path.clone(), file.content.clone())).collect(),
             now: jiff::Timestamp::now().as_second(),
         }
+    }
+
+    fn key_of(&self, ca: &Ca) -> Result<PrivateKey, String> {
+        PrivateKey::from_pem(self.originals[&ca.key].expose()).map_err(|error| error.to_string())
     }
 
     /// The old SANs stay, because the endpoint can be one of them.
@@ -75,7 +75,7 @@ impl<'a> Issuer<'a> {
         let Some(cert) = CertInfo::from_pem(old.as_bytes()).ok().filter(|cert| !cert.is_ca) else { return Ok(None) };
         let sans = &self.sans(&cert);
         let serves = cert.valid_at(self.now) && sans.iter().all(|san| cert.sans.contains(san));
-        let ca = self.authorities.iter().find(|ca| cert.is_from(&ca.cert));
+        let ca = self.authorities.signer_of(&cert, &self.conversion.node.name);
         if serves && (ca.is_none() || cert.days_left(self.now) >= SOON_DAYS) {
             return Ok(None);
         }
@@ -83,8 +83,8 @@ impl<'a> Issuer<'a> {
         let lifetime_days = self.conversion.cluster.lifetime_days;
         let request = Reissue {
             cert: old.as_bytes(),
-            ca: ca.pem.expose(),
-            ca_key: &ca.key,
+            ca: self.originals[&ca.cert].expose(),
+            ca_key: &self.key_of(ca)?,
             sans,
             new_key: None,
             lifetime_days,
@@ -118,15 +118,15 @@ impl<'a> Issuer<'a> {
     pub fn add_kubelet_identity(&self, files: &mut Files) -> Result<Option<PathBuf>, Finding> {
         let path = kubelet_conf();
         let failed = unfit::<String>(&path);
-        let trusted = files.get(&KubeLayout::default().pki.join("ca.crt")).map(|file| &file.content);
-        let ca = self.authorities.iter().find(|ca| Some(&ca.pem) == trusted).ok_or_else(|| failed(no_key()))?;
+        let trusted = self.authorities.of_kubernetes(&self.conversion.node.name);
+        let ca = trusted.and_then(|ca| ca.signer.as_ref()).ok_or_else(|| failed(no_key()))?;
         let user = &format!("system:node:{}", self.conversion.name);
         let request = NewClient {
             user,
             group: "system:nodes",
             sans: &[],
-            ca: ca.pem.expose(),
-            ca_key: &ca.key,
+            ca: self.originals[&ca.cert].expose(),
+            ca_key: &self.key_of(ca).map_err(&failed)?,
             lifetime_days: KUBELET_DAYS,
             now: self.now,
         };

@@ -1,11 +1,11 @@
 //! Chooses the host, and makes it the only master of a run.
 
-use std::{path::Path, sync::Arc};
+use std::{collections::BTreeSet, path::Path, sync::Arc};
 
 use super::{
     files::Conversion,
     limits,
-    model::{NewMaster, Rebuilding, blocker},
+    model::{NewMaster, blocker, read_cas},
     names, owners,
 };
 use crate::{
@@ -34,37 +34,36 @@ pub fn find_empty_host(Checked { cluster, observed, .. }: &Checked) -> Option<&N
 }
 
 /// Gives `checked` the master and the findings of a rebuild. Changes nothing.
-pub async fn examine(mut checked: Checked, remote: &Reader, backup: &Path, identity: Option<&Path>) -> Checked {
-    let mut findings = restore::of_preflight(&checked);
-    let decided = async {
-        let backup = open(backup, identity).await?;
-        let master = decide(&checked, remote, &backup, &mut findings).await?;
-        Ok((backup.summary.ca, master))
-    };
-    match Box::pin(decided).await {
-        Ok((ca, master)) => {
-            keep_only(&mut checked, remote, &master.node);
-            Arc::make_mut(&mut checked.observed).rebuild = Rebuilding { ca, master: Some(Arc::new(master)) };
-        }
-        Err(blocker) => findings.insert(0, blocker),
+pub async fn examine(
+    checked: &mut Checked,
+    remote: &Reader,
+    backup: &Path,
+    identity: Option<&Path>,
+) -> Option<NewMaster> {
+    let mut findings = restore::of_preflight(checked);
+    let decided =
+        Box::pin(async { decide(checked, remote, &open(backup, identity).await?, &mut findings).await }).await;
+    match &decided {
+        Ok(master) => keep_only(checked, remote, &master.node),
+        Err(blocker) => findings.insert(0, blocker.clone()),
     }
     Arc::make_mut(&mut checked.observed).findings = findings;
-    checked
+    decided.ok()
 }
 
-/// Lets an undo reach a host that was rebuilt in part or in full, while no master has etcd's data.
-pub async fn for_undo(mut checked: Checked, remote: &Reader) -> Checked {
+/// Lets an undo reach a host that was rebuilt in part or in full, while no master has etcd's data. Returns the CAs of the
+/// backup from which it was rebuilt.
+pub async fn for_undo(checked: &mut Checked, remote: &Reader) -> BTreeSet<String> {
     let Checked { cluster, observed, .. } = checked.clone();
     for node in cluster.masters.target().filter(|_| observed.etcd.is_err() && observed.last_restore.is_none()) {
         if observed.host(&node.name).is_some()
-            && let Some(found) = Rebuilding::read(&cluster, remote, &node.name).await
+            && let Some(cas) = read_cas(&cluster, remote, &node.name).await
         {
-            keep_only(&mut checked, remote, node);
-            Arc::make_mut(&mut checked.observed).rebuild = found;
-            break;
+            keep_only(checked, remote, node);
+            return cas;
         }
     }
-    checked
+    BTreeSet::new()
 }
 
 async fn open(path: &Path, identity: Option<&Path>) -> Result<Backup, Finding> {
@@ -88,6 +87,7 @@ async fn decide(
     };
     let conversion = Conversion::read(checked, remote, backup, node).await?;
     let mut master = conversion.finish(find_lost(checked, backup), findings)?;
+    master.cas.clone_from(&backup.summary.ca);
     findings.extend(owners::map(remote.on(&node.name), &mut master).await.map_err(|error| restore::unread(&error))?);
     findings.extend(names::check(remote.on(&node.name), &master).await);
     findings.extend(limits::check(checked, remote, backup, &master).await.map_err(|error| restore::unread(&error))?);

@@ -170,6 +170,7 @@ impl<'a> Conversion<'a> {
             node: self.node.clone(),
             old: self.old.clone(),
             lost,
+            cas: BTreeSet::new(),
             accounts: BTreeSet::new(),
             dirs: self.dirs(files.values().chain(&manifests)),
             kubelet: kubelet_settings(&files),
@@ -200,7 +201,7 @@ impl<'a> Conversion<'a> {
             names: of_node.into_iter().chain([(self.old.name.clone(), self.node.name.to_string())]).collect(),
             addresses: vec![(self.old.address, self.node.address)],
             blank: Words::blanking(self.backup.masters.iter().flat_map(words)),
-            endpoint: None,
+            ..Renaming::default()
         }
     }
 

@@ -10,4 +10,4 @@ mod names;
 mod owners;
 
 pub use examine::{examine, find_empty_host, for_undo};
-pub use model::{File, ID, NewMaster, Rebuilding};
+pub use model::{File, ID, NewMaster, cas_file, read_cas};

@@ -3,7 +3,6 @@
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
-    sync::Arc,
 };
 
 use crate::{
@@ -16,20 +15,14 @@ use crate::{
 /// Of the procedure, in the names of its backup directories.
 pub const ID: &str = "rebuild";
 
-#[derive(Debug, Clone, PartialEq, Default)]
-pub struct Rebuilding {
-    /// Fingerprints of the CAs in the backup. They tell the cluster while no master can.
-    pub ca: BTreeSet<String>,
-    /// Only for a rebuild that can run.
-    pub master: Option<Arc<NewMaster>>,
-}
-
 #[derive(Debug, Clone, PartialEq)]
 pub struct NewMaster {
     pub node: Node,
     /// The master whose files it gets.
     pub old: Master,
     pub lost: Vec<Lost>,
+    /// Fingerprints of the CAs in the backup. They identify the cluster while no master can.
+    pub cas: BTreeSet<String>,
     /// The owners of its files that the host does not have yet.
     pub accounts: BTreeSet<Account>,
     /// Parents first.
@@ -75,21 +68,18 @@ impl NewMaster {
     }
 }
 
-impl Rebuilding {
-    /// The file with [`Self::ca`] in the backup directory of a rebuild. It is written before all others.
-    pub fn record(dir: &Path) -> PathBuf {
-        dir.join("ca-fingerprints")
-    }
+/// The file with [`NewMaster::cas`] in the backup directory of a rebuild. It is written before all others.
+pub fn cas_file(dir: &Path) -> PathBuf {
+    dir.join("ca-fingerprints")
+}
 
-    /// The last rebuild of a host.
-    pub async fn read(cluster: &Cluster, remote: &Reader, host: &HostName) -> Option<Self> {
-        let names = remote.on(host).names(&cluster.backup_dir).await.ok()?;
-        let all = names.iter().filter_map(|name| BackupName::parse(name));
-        let last = all.filter(|name| name.procedure == ID && name.hosts.is_empty()).max_by_key(|name| name.at)?;
-        let text =
-            remote.on(host).lossy_text(&Self::record(&cluster.backup_dir.join(last.to_string()))).await.ok()??;
-        Some(Self { ca: text.lines().map(clean::line).collect(), master: None })
-    }
+/// The [`NewMaster::cas`] of the last rebuild of a host.
+pub async fn read_cas(cluster: &Cluster, remote: &Reader, host: &HostName) -> Option<BTreeSet<String>> {
+    let names = remote.on(host).names(&cluster.backup_dir).await.ok()?;
+    let all = names.iter().filter_map(|name| BackupName::parse(name));
+    let last = all.filter(|name| name.procedure == ID && name.hosts.is_empty()).max_by_key(|name| name.at)?;
+    let text = remote.on(host).lossy_text(&cas_file(&cluster.backup_dir.join(last.to_string()))).await.ok()??;
+    Some(text.lines().map(clean::line).collect())
 }
 
 pub(super) fn blocker(host: Option<&HostName>, what: impl AsRef<str>, fix: impl Into<String>) -> Finding {

@@ -50,21 +50,21 @@ pub enum Overwrite {
     Always,
 }
 
-/// Gives `checked` the masters, the findings and the [`Recovery`] of a restore. Without that, a finding blocks. `ca` are the
+/// Gives `checked` the masters and the findings of a restore. Without a [`Recovery`], a finding blocks. `ca` are the
 /// fingerprints of the cluster's CAs, and `name` is for a restore that continues no other. Changes nothing.
 pub async fn examine(
-    file: Checked,
+    checked: &mut Checked,
     remote: &Reader,
     request: &Request,
     local_dir: &Path,
     ca: &BTreeSet<String>,
     name: BackupName,
-) -> Checked {
-    let mut checked = file.clone();
+) -> Option<Recovery> {
+    let file = checked.clone();
     let mut findings = limits::of_preflight(&file);
     let of_preflight = findings.len();
     let decide = async {
-        let survivors = find_survivors(&mut checked, remote).await.map_err(|e| texts::unread(&e))?;
+        let survivors = find_survivors(checked, remote).await.map_err(|e| texts::unread(&e))?;
         limits::check_storage(&checked.cluster, remote, &survivors).await?;
         if survivors.is_empty() && request.snapshot.is_none() {
             choose_backup(&file, request, local_dir)?;
@@ -72,29 +72,31 @@ pub async fn examine(
         let etcd =
             checked.etcd.as_ref().filter(|_| !survivors.is_empty()).ok_or_else(|| texts::no_survivor(&file.cluster))?;
         let now = jiff::Timestamp::now().as_second();
-        let backups = &request.backup_search(&checked, local_dir).with_ca(ca);
-        let search =
-            Search { checked: &checked, remote, etcd, survivors: &survivors, request, local_dir, backups, now };
+        let backups = &request.backup_search(checked, local_dir).with_ca(ca);
+        let search = Search { checked, remote, etcd, survivors: &survivors, request, local_dir, backups, now };
         let mut recovery = match search.continued()? {
             Some(last) => search.resume(&file, last, &mut findings)?,
             None => search.begin(&file, ca, name, &mut findings).await?,
         };
-        findings.extend(limits::check(&checked, remote, &recovery).await.map_err(|e| texts::unread(&e))?);
+        findings.extend(limits::check(checked, remote, &recovery).await.map_err(|e| texts::unread(&e))?);
         recovery.adjustments = search.check_usable(&recovery, &mut findings).await?;
         Ok::<_, Finding>(recovery)
     };
-    match Box::pin(decide).await {
+    let recovery = match Box::pin(decide).await {
         Ok(recovery) => {
-            checked.etcd = checked.etcd.map(|etcd| through_first(&etcd, remote, &recovery.survivors));
+            checked.etcd = checked.etcd.as_ref().map(|etcd| through_first(etcd, remote, &recovery.survivors));
             Arc::make_mut(&mut checked.cluster).masters.keep.sort_by_key(|node| node.name != *recovery.first().host());
             add_unlisted(Arc::make_mut(&mut checked.cluster), &recovery);
-            Arc::make_mut(&mut checked.observed).recovery = Some(Arc::new(recovery));
+            Some(recovery)
         }
         // A refused login explains what the search lacks.
-        Err(blocker) => findings.insert(of_preflight, blocker),
-    }
+        Err(blocker) => {
+            findings.insert(of_preflight, blocker);
+            None
+        }
+    };
     Arc::make_mut(&mut checked.observed).findings = findings;
-    checked
+    recovery
 }
 
 impl Search<'_> {

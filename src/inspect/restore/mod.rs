@@ -33,7 +33,7 @@ pub(crate) use limits::check_version;
 pub(super) use limits::of_preflight;
 pub use limits::{check_lost, check_off};
 pub use masters::{Lost, Survivor};
-pub use nodes::{KubeletIdentity, NodesByName, has_address, has_master_role, nodes_by_name};
+pub use nodes::{KubeletIdentity, NodesByName, ObsoleteNodes, has_address, has_master_role, nodes_by_name};
 pub use objects::read_size;
 pub use record::{ID, LastRestore, Record};
 pub use recovery::{Chosen, Recovery};

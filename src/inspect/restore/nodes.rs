@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, net::IpAddr};
 
-use super::Recovery;
+use super::{Departed, Recovery};
 use crate::{
     cluster::{Cluster, Node},
     inspect::{Observed, kubelet::NAME_FLAG},
@@ -73,16 +73,30 @@ pub fn has_master_role(node: &kube::Node) -> bool {
     })
 }
 
+/// The Nodes in restored data that describe no current host.
+#[derive(Debug, Clone, Default)]
+pub struct ObsoleteNodes {
+    departed: Vec<Departed>,
+    masters: Vec<Node>,
+}
+
 impl Recovery {
+    pub fn obsolete_nodes(&self) -> ObsoleteNodes {
+        let masters = self.survivors.iter().map(|one| one.node.clone()).collect();
+        ObsoleteNodes { departed: self.departed().cloned().collect(), masters }
+    }
+}
+
+impl ObsoleteNodes {
     /// Whether a Node describes a master that has left, or the previous host at the address of a current master.
-    pub fn is_obsolete(&self, cluster: &Cluster, observed: &Observed, node: &kube::Node) -> bool {
-        let has_left = self.departed().any(|old| {
+    pub fn include(&self, cluster: &Cluster, observed: &Observed, node: &kube::Node) -> bool {
+        let has_left = self.departed.iter().any(|old| {
             old.address.is_some_and(|address| has_address(node, address))
                 || (node.name.split('.').next() == old.name.split('.').next() && has_master_role(node))
         });
         let is_replaced =
             |host: &Node| has_address(node, host.address) && KubeletIdentity::of(observed, host).is_some();
-        let masters = self.survivors.iter().map(|one| &one.node);
+        let masters = self.masters.iter();
         let is_owned = |host: &Node| match KubeletIdentity::of(observed, host) {
             Some(kubelet) => kubelet.may_own(node),
             None => cluster.node_name(host) == node.name,

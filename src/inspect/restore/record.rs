@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     backups::Point,
     cluster::{BackupName, Cluster, Node, Role},
-    inspect::{Code, Finding, Observed, Severity, owner::member_of},
+    inspect::{Code, Finding, Observed, Remedy, Severity, owner::member_of},
     remote::{Reader, RemoteError, clean, etcd::Membership, script::processes::Program},
 };
 
@@ -161,7 +161,12 @@ impl LastRestore {
             let needs_renewal =
                 self.has_api && observed.findings.iter().any(|finding| finding.code == Code::CertExpired);
             let severity = if all_serve || needs_renewal { Severity::Warn } else { Severity::Block };
-            findings.push(Finding { code: Code::RestoreUnfinished, severity, ..finding });
+            findings.push(Finding {
+                code: Code::RestoreUnfinished,
+                remedy: Some(Remedy::Restore),
+                severity,
+                ..finding
+            });
         }
         // Their fixes would start old members, or take the restored one for the wrong one.
         let follows = |finding: &mut Finding| {
@@ -185,7 +190,7 @@ fn left_out(node: &Node) -> Finding {
         trs!("It was off. banister treats it like an entry with `remove: true`."),
         trs!("Add new masters, or apply the cluster file to delete its node. Then delete its entry."),
     );
-    Finding { code: Code::RestoreLostMaster, severity: Severity::Warn, ..finding }
+    Finding { code: Code::RestoreLostMaster, remedy: Some(Remedy::Apply), severity: Severity::Warn, ..finding }
 }
 
 fn returned(node: &Node) -> Finding {
@@ -195,5 +200,5 @@ fn returned(node: &Node) -> Finding {
         trs!("The restored etcd refuses it. But with other old members, its apiserver can serve the old data."),
         trs!("Power it off, or let it join again with `banister restore`."),
     );
-    Finding { code: Code::RestoreOldMember, ..finding }
+    Finding { code: Code::RestoreOldMember, remedy: Some(Remedy::Restore), ..finding }
 }

@@ -36,7 +36,7 @@ pub struct Fetched {
 }
 
 async fn find_snapshot(cx: &Ctx) -> Option<Fetched> {
-    for master in cx.answering() {
+    for master in cx.answering_members() {
         let file = snapshot_in(&cx.local_dir, cx, &master.name);
         let Ok(found) = tokio::fs::metadata(&file).await else { continue };
         // If the clock was set back, the file is from the future. The same limit applies.
@@ -62,7 +62,7 @@ fn choose_member<'a>(cx: &'a Ctx, seen: &Membership) -> Result<(&'a Node, i64)> 
     healthy.sort_by_key(|m| Some(m.id) == leader);
     let revision = healthy.iter().filter_map(|m| m.status.as_ref().ok()).map(|s| s.revision).min().unwrap_or(0);
     let mut hosts = healthy.iter().filter_map(|m| m.host.as_ref());
-    match hosts.find_map(|h| cx.cluster.masters.keep.iter().find(|m| &m.name == h)) {
+    match hosts.find_map(|h| cx.cluster.etcd().keep.iter().find(|m| &m.name == h)) {
         Some(node) => Ok((node, revision)),
         None => fail(trs!("no existing master has a healthy etcd voter; fix etcd first")),
     }

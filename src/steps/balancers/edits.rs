@@ -2,7 +2,7 @@
 
 use crate::{
     engine::plan::FileDiff,
-    formats::balancers::{ListChange, masked},
+    formats::balancers::ListChange,
     inspect::balancers::{Balancers, Setup},
     remote::{Put, SecretBytes, op::Balancer},
     steps::prelude::*,
@@ -72,8 +72,11 @@ impl ListEdit {
         plan.run(host, reload(cx, step, balancer, &self.setup, &like, self.after.as_bytes()).await?);
         plan.undo_run(host, restore(cx, step, &self.path, Some(balancer)));
         if self.before != self.after {
-            let (before, after) = (Some(masked(&self.before)), masked(&self.after));
-            plan.view.diffs.push(FileDiff { host: host.clone(), path: self.path.clone(), before, after, whole: None });
+            let (before, after) = (Some(self.before.clone()), self.after.clone());
+            plan.show_diff(
+                FileDiff { host: host.clone(), path: self.path.clone(), before, after, whole: None },
+                Masking::Balancer,
+            );
         }
         Ok(())
     }

@@ -35,7 +35,7 @@ impl StepOn<Cluster> for Lists {
     type State = Outdated;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Outdated> {
-        let MasterList { serving, new, gone } = &self.0;
+        let MasterList { serving, new, gone, .. } = &self.0;
         let balancers = cx.balancers().await?;
         let servers = balancers.change(new, gone, serving);
         // A keepalived that hears no other one takes the address. So it stays a peer until it has stopped.

@@ -6,7 +6,6 @@ use super::edits::{reload, restore};
 use crate::{
     actions::virtual_ip::{ProxyServes, Trial},
     engine::plan::FileDiff,
-    formats::balancers::masked,
     inspect::{
         balancers::{Balancers, Install, NewFile, NewHost},
         protection::{Passage, Protection},
@@ -135,10 +134,13 @@ impl Planner<'_> {
             };
             self.run(write);
             self.undo.push(restore(cx, &ABOUT, path, (index == 0).then_some(&install.balancer)));
-            let before = cx.on(host).secret(path).await?.map(|old| masked(&String::from_utf8_lossy(old.expose())));
-            let after = masked(&String::from_utf8_lossy(file.content.expose()));
+            let before = cx.on(host).secret(path).await?.map(|old| String::from_utf8_lossy(old.expose()).into_owned());
+            let after = String::from_utf8_lossy(file.content.expose()).into_owned();
             let whole = Some(FileDiff::sum(file.content.expose()));
-            self.plan.view.diffs.push(FileDiff { host: host.clone(), path: path.clone(), before, after, whole });
+            self.plan.show_diff(
+                FileDiff { host: host.clone(), path: path.clone(), before, after, whole },
+                Masking::Balancer,
+            );
         }
         Ok(())
     }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::{
     actions::kube::{ENTRY, PatchObject, RolledOut},
     remote::kube::{ApiAt, changed_at},
-    steps::prelude::*,
+    steps::{clients::offline::Offline, prelude::*},
 };
 
 pub const ABOUT: About = About::new("leave.calico-controllers", Risk::Disruptive, EtcdNeed::CanLoseOne);
@@ -15,7 +15,9 @@ const NAME: &str = "calico-kube-controllers";
 /// The annotation of `kubectl rollout restart`.
 const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
 
-pub struct Controllers;
+pub struct Controllers {
+    pub offline: Offline,
+}
 
 pub struct Deployment {
     at: ApiAt,
@@ -64,7 +66,7 @@ impl StepOn<Cluster> for Controllers {
             at: seen.at.clone(), object: path(cx), what: format!("deployment {NAME}"), namespace: cx.calico().namespace,
             patch: json!({ "spec": { "template": { "metadata": { "annotations": { RESTARTED: time.to_string() } } } } }),
         });
-        if !cx.keeps_offline_nodes() {
+        if !self.offline.have_nodes {
             plan.wait(RolledOut { at: seen.at, object: path(cx), name: NAME.into() }, Duration::from_mins(3));
         }
         plan.view.unavailable = Some(tr!("changes of network policies take effect some seconds later"));

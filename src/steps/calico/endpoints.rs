@@ -4,10 +4,7 @@
 use crate::{
     actions::kube::{ENTRY, KubeUndo, SaveObject, SetEndpoints},
     engine::plan::FileDiff,
-    formats::{
-        EditError, manifest,
-        new_master::{masked, with_every_member},
-    },
+    formats::{EditError, manifest},
     inspect::side_by_side,
     remote::{SecretBytes, kube::ApiAt},
     steps::{
@@ -73,10 +70,8 @@ pub struct MemberLists {
 struct StaleFile {
     host: HostName,
     path: PathBuf,
-    /// Current and new text, as shown to the operator.
     before: String,
-    shown: String,
-    after: SecretBytes,
+    after: String,
 }
 
 async fn find_stale_files(cx: &Ctx, masters: &MasterList) -> Result<Vec<StaleFile>> {
@@ -96,16 +91,16 @@ async fn find_stale_files(cx: &Ctx, masters: &MasterList) -> Result<Vec<StaleFil
 /// Checks the settings of calicoctl and the CNI plugin on one host.
 async fn check_settings(cx: &Ctx, masters: &MasterList, node: &Node) -> Result<Vec<StaleFile>> {
     let host = &node.name;
-    let who = cx.who_among(masters, node);
+    let lists = masters.completion();
     let mut words = stale_urls(&cx.cluster, masters);
 
-    words.extend(masters.members(&cx.cluster).serving.iter().map(|n| n.address.to_string()));
+    words.extend(masters.members().serving.iter().map(|n| n.address.to_string()));
     let found = cx.on(host).mentions(SETTINGS.map(PathBuf::from).to_vec(), Vec::new(), words).await?;
     let mut stale = Vec::new();
     for path in found {
         let secret = cx.on(host).need_secret(&path).await?;
         let Ok(text) = std::str::from_utf8(secret.expose()) else { continue };
-        let after = match with_every_member(text, &who, &who.new_master) {
+        let after = match lists.structured(text) {
             // Neither JSON nor YAML, so it is not a settings file of Calico.
             Err(EditError::Unreadable(_)) => continue,
             _ if cx.cluster.has_external_etcd() => with_member_lists(&cx.cluster, masters, text),
@@ -114,9 +109,7 @@ async fn check_settings(cx: &Ctx, masters: &MasterList, node: &Node) -> Result<V
         let after =
             stale_urls(&cx.cluster, masters).iter().fold(after, |text, url| without_url(cx, masters, &text, url));
         if after != text {
-            let before = masked(text);
-            let shown = masked(&after);
-            stale.push(StaleFile { host: host.clone(), path, before, shown, after: SecretBytes::new(after.into()) });
+            stale.push(StaleFile { host: host.clone(), path, before: text.to_owned(), after });
         }
     }
     Ok(stale)
@@ -161,33 +154,7 @@ async fn check_manifest(cx: &Ctx, masters: &MasterList, node: &Node) -> Result<O
     let after = manifest::set_config_entry(text, ENTRY, &endpoints).map_err(|_| {
         odd(trs!("has etcd_endpoints in a form that banister cannot edit; add the new members by hand"))
     })?;
-    let before = hide_secrets(text);
-    let shown = hide_secrets(&after);
-    let host = host.clone();
-    let path = path.clone();
-    let after = SecretBytes::new(after.into());
-    Ok(Some(StaleFile { host, path, before, shown, after }))
-}
-
-/// The text for a diff. Hides everything that looks like an encoded value of a Secret.
-fn hide_secrets(text: &str) -> String {
-    let is_encoded = |value: &str| {
-        value.len() >= 40 && value.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '+' | '/' | '='))
-    };
-    let hide = |line: &str| {
-        // A value that spans several lines, or unencoded PEM.
-        if is_encoded(line.trim()) {
-            return trs!("    (secret line)").to_owned();
-        }
-        let Some((key, value)) = line.split_once(':') else { return line.to_owned() };
-        let value = value.trim().trim_matches(['"', '\'']);
-        if !is_encoded(value) {
-            return line.to_owned();
-        }
-        tr!("{key}: (secret, {length} characters)", key, length = value.len())
-    };
-    let ending = if text.ends_with('\n') { "\n" } else { "" };
-    text.lines().map(hide).collect::<Vec<_>>().join("\n") + ending
+    Ok(Some(StaleFile { host: host.clone(), path: path.clone(), before: text.to_owned(), after }))
 }
 
 impl StepOn<Cluster> for UpdateEndpoints {
@@ -223,7 +190,7 @@ impl StepOn<Cluster> for UpdateEndpoints {
         Probe::Done(tr!(
             "ConfigMap {configmap} and Calico's files on the masters list all {members} members",
             configmap = cx.calico().configmap,
-            members = self.0.members(&cx.cluster).listed().count()
+            members = self.0.members().listed().count()
         ))
     }
 
@@ -241,36 +208,24 @@ impl StepOn<Cluster> for UpdateEndpoints {
         if endpoints != list || !further.is_empty() {
             save(plan, cx, &at, &ENDPOINTS, "configmap", &calico.configmap, calico.configmap_path());
             plan.undo(restart_pods(cx, &at));
-            plan.view.diffs.push(FileDiff {
-                host: cx.source().name.clone(),
-                path: format!("ConfigMap {}/{}: {ENTRY}", calico.namespace, calico.configmap).into(),
-                before: Some(list.replace(',', ",\n")),
-                after: endpoints.replace(',', ",\n"),
-                whole: None,
-            });
+            plan.show_diff(
+                FileDiff {
+                    host: cx.source().name.clone(),
+                    path: format!("ConfigMap {}/{}: {ENTRY}", calico.namespace, calico.configmap).into(),
+                    before: Some(list.replace(',', ",\n")),
+                    after: endpoints.replace(',', ",\n"),
+                    whole: None,
+                },
+                Masking::Settings,
+            );
             plan.add(SetEndpoints { at, calico, endpoints, further });
         }
-        let edits = stale.into_iter().map(|StaleFile { host, path, before, shown, after }| async move {
-            let edit = cx.overwrite(&ENDPOINTS, &host, &path, Content::Secret(after)).await?;
-            Result::<_>::Ok(edit.with_diff(before, shown))
+        let edits = stale.into_iter().map(|StaleFile { host, path, before, after }| async move {
+            let edit =
+                cx.overwrite(&ENDPOINTS, &host, &path, Content::Secret(SecretBytes::new(after.clone().into()))).await?;
+            Result::<_>::Ok(edit.with_diff(before, after).masked_as(Masking::Objects))
         });
         plan.write_all(&cx.cluster, side_by_side(edits).try_collect().await?);
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn no_value_of_a_secret_is_shown() {
-        let key = "LS0tLS1CRUdJTiBSU0EgUFJJVkFURSBLRVktLS0tLQpNSUlFcEFJQkFBS0NBUUVB";
-        let text =
-            format!("data:\n  etcd-key: {key}\n  etcd_endpoints: \"https://10.0.0.1:2379\"\n  folded: |\n    {key}\n");
-        let shown = hide_secrets(&text);
-        assert!(!shown.contains("LS0tLS1"), "{shown}");
-        assert!(shown.contains("etcd-key: (secret, 64 characters)"));
-        assert!(shown.contains("  etcd_endpoints: \"https://10.0.0.1:2379\"\n"));
     }
 }

@@ -3,7 +3,7 @@
 use crate::{
     actions::kube::{Pods, RollPods, stale_pods},
     remote::kube::{ApiAt, KubeLook, Pod},
-    steps::prelude::*,
+    steps::{clients::offline::Offline, prelude::*},
 };
 
 pub const ABOUT: About = About::new("calico.pods", Risk::Disruptive, EtcdNeed::CanLoseOne);
@@ -11,7 +11,10 @@ pub const ABOUT: About = About::new("calico.pods", Risk::Disruptive, EtcdNeed::C
 /// Time limit for one pod to become Ready.
 const POD: Duration = Duration::from_mins(3);
 
-pub struct RestartPods(pub MasterList);
+pub struct RestartPods {
+    pub list: MasterList,
+    pub offline: Offline,
+}
 
 /// Unless the masters change, the pods restart for a renewed certificate. The old one can be why they are not Ready.
 fn repairs(cx: &Ctx) -> bool {
@@ -38,12 +41,12 @@ impl StepOn<Cluster> for RestartPods {
     type State = CalicoPods;
 
     fn relies_on(&self) -> &[Node] {
-        &self.0.serving
+        &self.list.serving
     }
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let (at, api) = cx.kube().await?;
-        let pods = stale_pods(&cx.remote, &api, &cx.calico(), &cx.node_hosts(), &cx.offline_in_restore()).await?;
+        let pods = stale_pods(&cx.remote, &api, &cx.calico(), &cx.node_hosts(), &self.offline.addresses).await?;
         Ok(CalicoPods { at, api, pods })
     }
 
@@ -87,7 +90,7 @@ impl StepOn<Cluster> for RestartPods {
             at,
             calico: cx.calico(),
             hosts: cx.node_hosts(),
-            off: cx.offline_in_restore(),
+            off: self.offline.addresses.clone(),
             repairs: repairs(cx),
             limit,
             deadline: POD,
@@ -101,7 +104,7 @@ impl StepOn<Cluster> for RestartPods {
         let Some(pods) = pods.filter(|p| !p.stale.is_empty()) else { return Ok(Vec::new()) };
         // These do not block: pods of new masters, and pods that are terminating or starting after an interrupted run.
         // The step waits for them before it restarts another pod.
-        let new: Vec<_> = self.0.new.iter().map(|n| cx.cluster.node_name(n)).collect();
+        let new: Vec<_> = self.list.new.iter().map(|n| cx.cluster.node_name(n)).collect();
         let now = jiff::Timestamp::now().as_second();
         let patience = i64::try_from(POD.as_secs()).unwrap_or(i64::MAX);
         let coming = |p: &Pod| p.ending || now.saturating_sub(p.created) < patience;

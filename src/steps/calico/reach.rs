@@ -6,7 +6,7 @@ use crate::{
     actions::kube::{PatchObject, RolledOut},
     formats::roster::Roster,
     remote::kube::ApiAt,
-    steps::prelude::*,
+    steps::{clients::offline::Offline, prelude::*},
 };
 
 pub const ABOUT: About = About::new("leave.calico-reach", Risk::Disruptive, EtcdNeed::CanLoseOne);
@@ -15,7 +15,9 @@ const METHOD: &str = "can-reach=";
 /// Time for the controller to replace one pod.
 const POD: Duration = Duration::from_mins(2);
 
-pub struct Reach;
+pub struct Reach {
+    pub offline: Offline,
+}
 
 pub struct Agent {
     at: ApiAt,
@@ -69,7 +71,7 @@ impl StepOn<Cluster> for Reach {
             namespace: calico.namespace,
             patch: json!({ "spec": { "template": { "spec": { "containers": containers } } } }),
         });
-        if seen.set["spec"]["updateStrategy"]["type"] != "OnDelete" && !cx.keeps_offline_nodes() {
+        if seen.set["spec"]["updateStrategy"]["type"] != "OnDelete" && !self.offline.have_nodes {
             let pods = u32::try_from(cx.cluster.hosts().count()).unwrap_or(u32::MAX);
             plan.wait(RolledOut { at: seen.at, object, name: calico.daemonset }, POD * pods);
             plan.view.unavailable =

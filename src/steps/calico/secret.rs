@@ -8,11 +8,12 @@ use crate::{
     actions::kube::{CERT_ENTRY, NewCert, SetSecret},
     cluster::EtcdPair,
     inspect::{HostSeen, SOON_DAYS},
-    pki::{CertInfo, SanDiff, is_signed_by},
+    pki::{CertInfo, is_signed_by},
     remote::kube::ApiAt,
     steps::{
         certs::{
             due::{Signing, signing_for_copy},
+            hosts::DueWithin,
             hosts::stat_renewed,
             renew::{describe, lifetime_days},
         },
@@ -26,7 +27,7 @@ pub enum UpdateSecret {
     /// It is due if it expires soon.
     ForNewMasters,
     /// It is due like all other certificates.
-    ForRenewal,
+    ForRenewal(DueWithin),
 }
 
 pub enum Found {
@@ -108,7 +109,7 @@ impl UpdateSecret {
         }
         let within = match self {
             Self::ForNewMasters => Some(SOON_DAYS),
-            Self::ForRenewal => cx.renew_within.map(i64::from),
+            Self::ForRenewal(due) => due.days(),
         };
         let is_urgent = held.days_left(now) < within.unwrap_or(SOON_DAYS);
         if !(is_urgent || within.is_none()) || is_renewed(cx, &held).await? {
@@ -197,13 +198,11 @@ impl StepOn<Cluster> for UpdateSecret {
                     new = file.serial
                 );
                 let notes = vec![serials, trs!("the private key stays the same").into()];
-                let sans = SanDiff::between(&held.sans, &file.sans);
-                let replaces = Some(held.fingerprint.clone());
-                let new = NewCert::File { host: host.clone(), path: source };
-                (held, new, CertChange { host, path, replaces, sans, compared: Vec::new(), notes })
+                let change = Previous::Cert(&held).change_to(&file.sans, &host, &path, notes);
+                (held, NewCert::File { host, path: source }, change)
             }
             Found::Due { held, signing } => {
-                let change = describe(cx, host, path, &held, signing.ca_expires);
+                let change = describe(cx, &host, &path, &held, signing.ca_expires);
                 let new = NewCert::Signed { ca: signing.ca, lifetime_days: lifetime_days(cx, &held) };
                 (held, new, change)
             }

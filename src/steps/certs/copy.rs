@@ -18,9 +18,25 @@ pub struct Expected<'a> {
     pub ca: PathBuf,
 }
 
-/// Adds the copy to the plan. A source that has the SANs but is not as expected is shown with its checksum, so that only
-/// an approval of that very file holds for it.
-pub async fn copy_cert(cx: &Ctx, file: CopyFile, expected: Expected<'_>, plan: &mut Plan) -> Result<()> {
+/// Adds the copy, its preview and its undo.
+pub async fn copy_cert(
+    cx: &Ctx,
+    file: CopyFile,
+    expected: Expected<'_>,
+    previous: Previous<'_>,
+    notes: Vec<String>,
+    plan: &mut Plan,
+) -> Result<()> {
+    plan.view.certs.push(previous.change_to(expected.sans, &file.to, &file.to_path, notes));
+    if let Some(backup) = file.backup.clone() {
+        plan.undo_run(&file.to, Do::RestoreFile { path: file.to_path.clone(), backup });
+    }
+    add_verified_copy(cx, file, expected, plan).await
+}
+
+/// Adds only the copy. A source that has the SANs but is not as expected is shown with its checksum, so that only an approval
+/// of that very file holds for it.
+pub async fn add_verified_copy(cx: &Ctx, file: CopyFile, expected: Expected<'_>, plan: &mut Plan) -> Result<()> {
     let ca = cx.on(&file.from).need_secret(&expected.ca).await?;
     let source = cx.on(&file.from).secret(&file.from_path).await?;
     let pem = source.as_ref().map(SecretBytes::expose).unwrap_or_default();

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures::future::try_join_all;
 
 use super::{
-    hosts::{is_outage, now, stat_renewed},
+    hosts::{DueWithin, is_outage, now, stat_renewed},
     identity::{Identities, Refusal, is_short_lived},
     lost::Lost,
     self_signed,
@@ -16,8 +16,11 @@ use crate::{
         issue::Ca,
         renew::{Successor, renewed},
     },
-    cluster::{Layout, Role},
-    inspect::{HostSeen, SOON_DAYS, kubelet::Serving},
+    inspect::{
+        HostSeen, SOON_DAYS,
+        authorities::{Authorities, Authority, Trust},
+        kubelet::Serving,
+    },
     pki::{CertInfo, day},
     remote::Reader,
     steps::prelude::*,
@@ -52,16 +55,6 @@ pub struct Certificates {
     pub skipped: Vec<String>,
     /// Days left of each certificate that is not due.
     pub valid: Vec<i64>,
-}
-
-struct Issuer<'a> {
-    cert: &'a CertInfo,
-    host: &'a HostName,
-    /// `None` if the key is not on this host.
-    signer: Option<Ca>,
-    /// Whether it is the CA of etcd or of Kubernetes.
-    is_main: bool,
-    is_of_kubernetes: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -157,40 +150,6 @@ impl Obstacle {
     }
 }
 
-/// All copies of the CA certificates. A worker does not decide which CAs the cluster has.
-fn find_issuers<'a>(cx: &Ctx, hosts: impl Iterator<Item = (&'a Node, &'a HostSeen)>) -> Vec<Issuer<'a>> {
-    let mut found = Vec::new();
-    for (node, seen) in hosts.filter(|(node, _)| node.role != Role::Worker) {
-        let Layout { etcd, kube } = cx.layout(node);
-        for file in seen.all_certificates() {
-            let path = &file.path;
-            let stem = path.file_stem().unwrap_or_default().display();
-            let beside = [".key", "-key.pem"].map(|end| path.with_file_name(format!("{stem}{end}")));
-            let is_of_kubernetes = *path == kube.ca();
-            let elsewhere = is_of_kubernetes.then(|| kube.issuing_ca_key());
-            let named = beside.iter().chain(&elsewhere).find(|key| seen.ca_keys.contains(key));
-            for cert in file.cas() {
-                let matching = seen.ca_key_fingerprints.iter().find(|(_, key)| **key == cert.key_fingerprint);
-                let key = if file.rest.is_empty() { named } else { matching.map(|(key, _)| key) };
-                let signer = key.map(|key| Ca { host: node.name.clone(), cert: path.clone(), key: key.clone() });
-                let is_main = is_of_kubernetes || *path == etcd.ca();
-                found.push(Issuer { cert, host: &node.name, signer, is_main, is_of_kubernetes });
-            }
-        }
-    }
-    found
-}
-
-/// The copies of the CA that has signed a certificate. The best one for this host comes last.
-fn issuers_of<'a, 'b>(all: &'a [Issuer<'b>], cert: &CertInfo, host: &HostName) -> Vec<&'a Issuer<'b>> {
-    // One signature check for each key is enough.
-    let mut signed = BTreeMap::new();
-    let mut has_signed = |ca: &'b CertInfo| *signed.entry(&ca.key_fingerprint).or_insert_with(|| cert.is_from(ca));
-    let mut own: Vec<_> = all.iter().filter(|ca| ca.cert.subject == cert.issuer && has_signed(ca.cert)).collect();
-    own.sort_by_key(|ca| (ca.cert.valid_at(now()), ca.signer.is_some(), ca.host == host, ca.cert.not_after));
-    own
-}
-
 /// The CA that can renew a certificate that is not in a file, or the reason why there is none.
 pub(in crate::steps) fn signing_for_copy(
     cx: &Ctx,
@@ -198,15 +157,18 @@ pub(in crate::steps) fn signing_for_copy(
     is_urgent: bool,
     place: String,
 ) -> Result<Signing, Box<Finding>> {
-    let issuers = find_issuers(cx, cx.cluster.hosts().filter_map(|node| Some((node, cx.observed.host(&node.name)?))));
-    let signing = match choose_ca(issuers_of(&issuers, cert, &cx.source().name).pop(), cert, is_urgent) {
+    let issuers = Authorities::on_hosts(
+        &cx.cluster,
+        cx.cluster.hosts().filter_map(|node| Some((node, cx.observed.host(&node.name)?))),
+    );
+    let signing = match choose_ca(issuers.issuers_of(cert, &cx.source().name).first().copied(), cert, is_urgent) {
         Ok(_) if is_short_lived(cert) => Err(Obstacle::Refused(Refusal::ShortLived)),
         signing => signing,
     };
     signing.map_err(|obstacle| obstacle.explain(&cert.issuer, &[place]).into())
 }
 
-fn choose_ca(issuer: Option<&Issuer<'_>>, cert: &CertInfo, is_urgent: bool) -> Result<Signing, Obstacle> {
+fn choose_ca(issuer: Option<&Authority>, cert: &CertInfo, is_urgent: bool) -> Result<Signing, Obstacle> {
     let issuer = issuer.ok_or(Obstacle::ExternalCa)?;
     let ends = issuer.cert.not_after;
     match &issuer.signer {
@@ -259,9 +221,14 @@ async fn read_leaves<'a>(cx: &Ctx, remote: &Reader, node: &Node, seen: &'a HostS
 }
 
 /// `remote` has read the `hosts`, and remembers their files.
-pub(super) async fn sort_out(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSeen)]) -> Result<Certificates> {
+pub(super) async fn sort_out(
+    cx: &Ctx,
+    remote: &Reader,
+    hosts: &[(&Node, HostSeen)],
+    within: DueWithin,
+) -> Result<Certificates> {
     let leaves = try_join_all(hosts.iter().map(|(node, seen)| read_leaves(cx, remote, node, seen))).await?;
-    let issuers = find_issuers(cx, hosts.iter().map(|(node, seen)| (*node, seen)));
+    let issuers = Authorities::on_hosts(&cx.cluster, hosts.iter().map(|(node, seen)| (*node, seen)));
     let identities = Identities::of(cx, hosts);
     let now = now();
     let mut found = Certificates::default();
@@ -270,17 +237,17 @@ pub(super) async fn sort_out(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSee
     let mut skipped: BTreeMap<Obstacle, Vec<String>> = BTreeMap::new();
     for ((node, seen), leaves) in hosts.iter().zip(leaves) {
         for Leaf { cert, file, is_renewed, is_replaceable, is_named_self_signed } in leaves {
-            let own = issuers_of(&issuers, cert, &node.name);
-            let issuer = own.last().copied();
-            let is_main = own.iter().any(|ca| ca.is_main);
+            let own = issuers.issuers_of(cert, &node.name);
+            let issuer = own.first().copied();
+            let is_main = own.iter().any(|ca| ca.trust != Trust::Other);
             let has_ca_expired = issuer.is_some_and(|ca| ca.cert.not_after < now);
             let days = cert.days_left(now);
-            let is_urgent = has_ca_expired || days < cx.renew_within.map_or(SOON_DAYS, i64::from);
-            let is_due = !is_renewed && (is_urgent || cx.renew_within.is_none());
+            let is_urgent = has_ca_expired || days < within.days().unwrap_or(SOON_DAYS);
+            let is_due = !is_renewed && (is_urgent || within.includes(cert));
             let refusal = identities.refusal(cx, node, seen, &file.path, cert).map(Obstacle::Refused);
             let of_file = if issuer.is_some() { refusal.or((!is_replaceable).then_some(Obstacle::File)) } else { None };
             let of_file = of_file.or(is_named_self_signed.then_some(Obstacle::SelfSigned));
-            let is_unsupported = issuer.is_none() && cert.unsupported_kind(issuers.iter().map(|ca| ca.cert)).is_some();
+            let is_unsupported = issuer.is_none() && cert.unsupported_kind(issuers.certificates()).is_some();
             let of_file = of_file.or(is_unsupported.then_some(Obstacle::Unsupported));
             let is_used = is_named_self_signed || (seen.uses(&file.path) && !seen.is_spare(&file.path, cert));
             // After a reboot, no component may run that names the file.
@@ -301,7 +268,7 @@ pub(super) async fn sort_out(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSee
                 _ => {
                     found.valid.push(days);
                     let path = file.path;
-                    fresh.extend(issuer.map(|ca| Fresh { host: &node.name, path, cert, ca: ca.cert, is_renewed }));
+                    fresh.extend(issuer.map(|ca| Fresh { host: &node.name, path, cert, ca: &ca.cert, is_renewed }));
                 }
             }
         }
@@ -311,8 +278,7 @@ pub(super) async fn sort_out(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSee
     }
     for (node, seen) in hosts {
         let Some(path) = &seen.lost_kubelet_cert else { continue };
-        let own = issuers.iter().filter(|ca| ca.is_of_kubernetes);
-        let Some(ca) = own.max_by_key(|ca| (ca.cert.valid_at(now), ca.signer.is_some())) else { continue };
+        let Some(ca) = issuers.of_kubernetes(&cx.source().name) else { continue };
         let lost = match &ca.signer {
             _ if ca.cert.not_after < now => Err(Obstacle::CaExpires(ca.cert.not_after)),
             Some(signer) => Lost::read(cx, remote, node, seen, path, signer.clone())

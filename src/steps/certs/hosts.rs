@@ -24,12 +24,25 @@ pub fn now() -> i64 {
     jiff::Timestamp::now().as_second()
 }
 
-/// Whether the preflight check has found a certificate to renew.
-pub fn has_due(cx: &Ctx) -> bool {
-    let mut hosts = cx.cluster.hosts().filter_map(|node| cx.observed.host(&node.name));
-    let is_due =
-        |cert: &CertInfo| !cert.is_ca && cx.renew_within.is_none_or(|days| cert.days_left(now()) < days.into());
-    hosts.any(|seen| seen.lost_kubelet_cert.is_some() || seen.readable_certificates().any(|(_, cert)| is_due(cert)))
+/// The certificates to renew: those with fewer days left, or all of them for `None`.
+#[derive(Debug, Clone, Copy)]
+pub struct DueWithin(pub Option<u16>);
+
+impl DueWithin {
+    pub fn days(self) -> Option<i64> {
+        self.0.map(i64::from)
+    }
+
+    pub fn includes(self, cert: &CertInfo) -> bool {
+        self.days().is_none_or(|days| cert.days_left(now()) < days)
+    }
+
+    /// Whether the preflight check has found a certificate to renew.
+    pub fn has_any(self, cx: &Ctx) -> bool {
+        let mut hosts = cx.cluster.hosts().filter_map(|node| cx.observed.host(&node.name));
+        let is_due = |cert: &CertInfo| !cert.is_ca && self.includes(cert);
+        hosts.any(|seen| seen.lost_kubelet_cert.is_some() || seen.readable_certificates().any(|(_, cert)| is_due(cert)))
+    }
 }
 
 /// Whether the preflight check has found an expired certificate.

@@ -1,50 +1,9 @@
-//! Re-issues a certificate for the same key, and describes the new one.
+//! Notes about a certificate that is re-issued for the same key.
 
-use crate::{
-    actions::issue::{Ca, ForKey, IssueCert},
-    pki::{CertInfo, San},
-    steps::prelude::*,
-};
+use crate::{pki::CertInfo, steps::prelude::*};
 
 /// Longest lifetime without a note: a limit of the CA/Browser Forum. Apple clients reject longer ones.
 const LONG_LIFETIME_DAYS: i64 = 825;
-
-/// Re-issues a certificate in place, for the same key. `file` is the current one.
-pub fn reissue(cx: &Ctx, step: &About, ca: Ca, host: &HostName, file: &FileState, sans: Vec<San>) -> IssueCert {
-    IssueCert {
-        ca,
-        template_host: host.clone(),
-        template: file.path.clone(),
-        host: host.clone(),
-        path: file.path.clone(),
-        mode: file.mode,
-        owner: file.owner(),
-        backup: Some(cx.backup_path(step.kind, &file.path)),
-        sans,
-        lifetime_days: cx.cluster.lifetime_days,
-        key: ForKey::Kept,
-    }
-}
-
-/// etcd's CA, on the existing master with its key. The preflight check has verified that the key matches the CA
-/// certificate.
-pub fn etcd_ca(cx: &Ctx) -> Result<Ca> {
-    let has =
-        |n: &&Node| cx.observed.host(&n.name).and_then(|h| h.etcd.as_ref()).is_some_and(|e| e.ca_key == Some(true));
-    match cx.cluster.masters.keep.iter().find(has) {
-        Some(node) => {
-            let etcd = &cx.layout(node).etcd;
-            Ok(Ca { host: node.name.clone(), cert: etcd.ca(), key: etcd.ca_key() })
-        }
-        None => Err(ActionError::Pki {
-            what: trs!("etcd CA key").into(),
-            why: tr!(
-                "no existing master has {ca_key}; restore it on one of them, then run again",
-                ca_key = cx.layout(cx.source()).etcd.ca_key().display()
-            ),
-        }),
-    }
-}
 
 /// Lifetime of the certificate that replaces `cert`, as text.
 pub fn lifetime(cx: &Ctx, cert: &CertInfo) -> String {

@@ -7,7 +7,7 @@ use super::{
     faults,
     foreign::Foreign,
     holders::{self, Holding},
-    hosts::{is_outage, now, read_hosts},
+    hosts::{DueWithin, is_outage, now, read_hosts},
     identity::is_short_lived,
     reach::Before,
     readers::startup_files,
@@ -15,7 +15,7 @@ use super::{
 use crate::{
     actions::renew::{RenewCert, RenewCerts},
     inspect::{HostSeen, side_by_side},
-    pki::{BACKDATED, CertInfo, SanDiff, day},
+    pki::{BACKDATED, CertInfo, day},
     remote::script::processes::Program,
     steps::prelude::*,
 };
@@ -27,7 +27,11 @@ const DAY: i64 = 86_400;
 /// Days for a certificate that would be due again at once with its old lifetime.
 pub(super) const USUAL_LIFETIME: u32 = 365;
 
-pub struct Renew(pub Foreign, pub Before);
+pub struct Renew {
+    pub due: DueWithin,
+    pub foreign: Foreign,
+    pub before: Before,
+}
 
 /// `None` keeps the lifetime of the old certificate.
 pub(in crate::steps) fn lifetime_days(cx: &Ctx, cert: &CertInfo) -> Option<u32> {
@@ -36,8 +40,8 @@ pub(in crate::steps) fn lifetime_days(cx: &Ctx, cert: &CertInfo) -> Option<u32> 
 
 pub(in crate::steps) fn describe(
     cx: &Ctx,
-    host: HostName,
-    path: PathBuf,
+    host: &HostName,
+    path: &Path,
     cert: &CertInfo,
     ca_expires: i64,
 ) -> CertChange {
@@ -54,7 +58,7 @@ pub(in crate::steps) fn describe(
     CertChange { notes, ..with_expiry(host, path, cert, ends.min(ca_expires)) }
 }
 
-fn with_expiry(host: HostName, path: PathBuf, cert: &CertInfo, ends: i64) -> CertChange {
+fn with_expiry(host: &HostName, path: &Path, cert: &CertInfo, ends: i64) -> CertChange {
     let now = now();
     let expiry = |at: i64| match (at - now).div_euclid(DAY) {
         days @ 0.. => tr!("{day}, in {days} days", day = day(at), days),
@@ -69,8 +73,7 @@ fn with_expiry(host: HostName, path: PathBuf, cert: &CertInfo, ends: i64) -> Cer
         same(trs!("usages"), &cert.usages.join(" ")),
     ];
     compared.retain(|[_, old, _]| !old.is_empty());
-    let sans = SanDiff::between(&cert.sans, &cert.sans);
-    CertChange { host, path, replaces: Some(cert.fingerprint.clone()), sans, compared, notes: Vec::new() }
+    CertChange { compared, ..Previous::Cert(cert).change_to(&cert.sans, host, path, Vec::new()) }
 }
 
 /// After the old files are restored, the processes that have read the new ones restart.
@@ -121,7 +124,7 @@ impl StepOn<Cluster> for Renew {
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Certificates> {
         let remote = &cx.remote.cached();
-        sort_out(cx, remote, &read_hosts(cx, remote).await?).await
+        sort_out(cx, remote, &read_hosts(cx, remote).await?, self.due).await
     }
 
     /// The new files tell which processes must restart.
@@ -153,7 +156,7 @@ impl StepOn<Cluster> for Renew {
                 backup: cx.backup_path(ABOUT.kind, &file.path),
                 lifetime_days: lifetime_days(cx, cert),
             });
-            let (host, path) = (host.clone(), file.path.clone());
+            let path = &file.path;
             plan.view.certs.push(match successor {
                 Some(successor) => with_expiry(host, path, cert, successor.cert.not_after),
                 None => describe(cx, host, path, cert, signing.ca_expires),
@@ -174,7 +177,7 @@ impl StepOn<Cluster> for Renew {
         }
         let hosts = cx.cluster.hosts().filter_map(|node| Some((node, cx.observed.host(&node.name)?)));
         let reads = hosts.map(|(node, host)| undo_restarts(cx, node, host, &seen.due));
-        let (restarts, ()) = tokio::join!(side_by_side(reads).try_concat(), self.1.record(cx));
+        let (restarts, ()) = tokio::join!(side_by_side(reads).try_concat(), self.before.record(cx));
         for restart in restarts? {
             plan.undo(restart);
         }
@@ -191,7 +194,7 @@ impl StepOn<Cluster> for Renew {
             ));
         }
         plan.view.notes.extend(seen.skipped);
-        let hosts = super::verify::silent_hosts(cx).into_iter().chain(self.0.finding());
+        let hosts = super::verify::silent_hosts(cx).into_iter().chain(self.foreign.finding());
         for Finding { what, why, fix, .. } in seen.left.into_iter().chain(hosts) {
             plan.warn(tr!("not everything is renewed: {what}; {why}; {fix}", what, why, fix));
         }

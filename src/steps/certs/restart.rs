@@ -7,7 +7,7 @@ use super::{
     batches::restart_in_batches,
     controllers, faults,
     holders::{self, Holding},
-    hosts::{has_due, is_outage, now, read_hosts},
+    hosts::{DueWithin, is_outage, now, read_hosts},
     reach::Before,
     readers::{is_older, is_stale},
     self_signed::{self, DuePair, is_made_by_kubelet, kubelet_of},
@@ -29,10 +29,15 @@ pub const NODES: About = About::new("certs.nodes", Risk::Disruptive, EtcdNeed::N
 pub const REST: About = About::new("certs.restart", Risk::Disruptive, EtcdNeed::NotNeeded);
 
 /// Restarts kubelets, apiservers that cannot continue, and other static pods: one of them can hold the address of the API.
-pub struct RestartNodes;
+pub struct RestartNodes {
+    pub due: DueWithin,
+}
 
 /// Restarts all other components, and checks the certificate of each port, the Leases and the connections to the kubelets.
-pub struct RestartRest(pub Before);
+pub struct RestartRest {
+    pub due: DueWithin,
+    pub before: Before,
+}
 
 /// Seconds after which a Lease of the controller-manager or the scheduler has no holder, even if the clocks differ.
 const LEASE_LASTS: i64 = 60;
@@ -97,12 +102,18 @@ impl<C: Condition> Pending<C> {
     }
 }
 
-async fn kubelet_restart(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen) -> Result<Option<Stale>> {
+async fn kubelet_restart(
+    cx: &Ctx,
+    remote: &Reader,
+    node: &Node,
+    seen: &HostSeen,
+    due: DueWithin,
+) -> Result<Option<Stale>> {
     if faults::stays_down(cx, node, Program::Kubelet) {
         return Ok(None);
     }
     let backup = self_signed::backup(cx, node).await?;
-    let pair = DuePair::find(cx, remote, node, seen, &backup).await?;
+    let pair = DuePair::find(cx, remote, node, seen, &backup, due).await?;
     if let Some(kubelet) = kubelet_of(seen) {
         let is_old =
             pair.is_some() || is_older(seen, kubelet, &backup) || is_stale(cx, remote, node, seen, kubelet).await?;
@@ -172,7 +183,7 @@ impl StepOn<Cluster> for RestartNodes {
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let remote = &cx.remote.cached();
         let hosts = read_hosts(cx, remote).await?;
-        let kubelets = try_join_all(hosts.iter().map(|(node, seen)| kubelet_restart(cx, remote, node, seen)));
+        let kubelets = try_join_all(hosts.iter().map(|(node, seen)| kubelet_restart(cx, remote, node, seen, self.due)));
         let apiservers = find_stale(cx, remote, &hosts, &[Program::Apiserver], 0);
         let (kubelets, apiservers, mut pods) =
             tokio::try_join!(kubelets, apiservers, holders::find_stale(cx, remote, &hosts))?;
@@ -213,7 +224,7 @@ impl StepOn<Cluster> for RestartNodes {
     }
 
     fn follows(&self, cx: &Ctx, _: &Self::State) -> bool {
-        has_due(cx)
+        self.due.has_any(cx)
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
@@ -352,7 +363,7 @@ impl StepOn<Cluster> for RestartRest {
             if let Some(leaders) = leaders(cx) {
                 pending.missing = leaders.check(&observer, &mut Some(now() - LEASE_LASTS)).await?;
             }
-            let reached = self.0.compare(cx).await;
+            let reached = self.before.compare(cx).await;
             pending.missing.extend(reached.missing);
             let all_reached = faults::remaining(cx).is_empty().then(|| tr!("each apiserver reaches the kubelets"));
             pending.remarks.extend(reached.warning.or(all_reached));
@@ -368,7 +379,7 @@ impl StepOn<Cluster> for RestartRest {
     }
 
     fn follows(&self, cx: &Ctx, _: &Self::State) -> bool {
-        has_due(cx)
+        self.due.has_any(cx)
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
@@ -382,7 +393,7 @@ impl StepOn<Cluster> for RestartRest {
             plan.wait(leaders, SETTLES);
         }
         plan.wait(seen.goal, SETTLES);
-        let reached = self.0.goal(cx);
+        let reached = self.before.goal(cx);
         if !reached.apiservers.is_empty() {
             plan.wait(reached, SETTLES);
         }

@@ -1,7 +1,7 @@
 //! The serving certificate that a kubelet signs for itself. No CA can renew it, but kubelet makes a new one, with a new
 //! key, if it starts without the files.
 
-use super::{hosts::now, restart::NODES};
+use super::{hosts::DueWithin, restart::NODES};
 use crate::{
     actions::{copy::CopyFile, restart::Daemon},
     inspect::{
@@ -69,10 +69,10 @@ impl DuePair {
         node: &Node,
         seen: &HostSeen,
         backup: &FileState,
+        due: DueWithin,
     ) -> Result<Option<Self>> {
         let Serving::Makes(path) = serving(cx, remote, node, seen).await? else { return Ok(None) };
-        let is_due = |cert: &CertInfo| cx.renew_within.is_none_or(|days| cert.days_left(now()) < days.into());
-        if !seen.readable_certificates().any(|(file, cert)| *file == path && is_due(cert)) {
+        if !seen.readable_certificates().any(|(file, cert)| *file == path && due.includes(cert)) {
             return Ok(None);
         }
         let mut files = cx.on(&node.name).stat_all(vec![path.with_extension("key"), path]).await?;

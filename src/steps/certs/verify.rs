@@ -1,6 +1,11 @@
 //! Names everything that a renewal has left out, so that it does not end as if all were done.
 
-use super::{due::sort_out, faults, foreign::Foreign, hosts::read_hosts};
+use super::{
+    due::sort_out,
+    faults,
+    foreign::Foreign,
+    hosts::{DueWithin, read_hosts},
+};
 use crate::{
     inspect::{NodeSeen, Runs, apiservers, pending_requests, read_nodes},
     remote::{clean, script::processes::Program},
@@ -12,7 +17,10 @@ use crate::{
 
 pub const ABOUT: About = About::new("certs.verify", Risk::ReadOnly, EtcdNeed::NotNeeded);
 
-pub struct Verify(pub Foreign);
+pub struct Verify {
+    pub due: DueWithin,
+    pub foreign: Foreign,
+}
 
 pub(super) fn silent_hosts(cx: &Ctx) -> Option<Finding> {
     let hosts = join(cx.cluster.hosts().map(|node| &node.name).filter(|name| cx.observed.host(name).is_none()));
@@ -64,20 +72,21 @@ impl StepOn<Cluster> for Verify {
         let hosts = read_hosts(cx, remote).await?;
         let mut blockers = faults::remaining(cx);
         if faults::admin_apis(cx).is_empty() {
-            blockers.extend(sort_out(cx, remote, &hosts).await?.left);
-            blockers.extend(silent_hosts(cx).into_iter().chain(self.0.finding()));
+            blockers.extend(sort_out(cx, remote, &hosts, self.due).await?.left);
+            blockers.extend(silent_hosts(cx).into_iter().chain(self.foreign.finding()));
             return Ok(Verdict { blockers, remarks: Vec::new() });
         }
-        let (certs, services, SecretState { found: secret, .. }) = tokio::try_join!(
-            sort_out(cx, remote, &hosts),
-            unavailable_services(cx),
-            UpdateSecret::ForRenewal.read(cx, &cx.cluster)
-        )?;
+        let (certs, services, SecretState { found: secret, .. }) =
+            tokio::try_join!(sort_out(cx, remote, &hosts, self.due), unavailable_services(cx), async {
+                UpdateSecret::ForRenewal(self.due).read(cx, &cx.cluster).await
+            })?;
         blockers.extend(certs.left);
         if let Found::Left(finding) = secret {
             blockers.push(finding);
         }
-        blockers.extend([silent_hosts(cx), self.0.finding(), unknown_nodes(cx, &self.0).await].into_iter().flatten());
+        blockers.extend(
+            [silent_hosts(cx), self.foreign.finding(), unknown_nodes(cx, &self.foreign).await].into_iter().flatten(),
+        );
         let mut remarks = vec![tr!("certificates checked on {n} hosts", n = hosts.len())];
         remarks.extend(certs.skipped);
         if let Some(Finding { what, fix, .. }) = pending_requests(&cx.kube().await?.1).await {

@@ -1,7 +1,11 @@
 //! The lists of masters that clients use. The same steps add masters to them and take removed ones out: each gets the list
 //! that it is to write. For a removal, they run under other names.
 
-use crate::steps::{calico, control_plane, etcd, prelude::*};
+use crate::{
+    cluster::Change,
+    formats::master_lists::Completion,
+    steps::{balancers, calico, control_plane, etcd, prelude::*},
+};
 
 /// The masters that clients are to use.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -12,23 +16,43 @@ pub struct MasterList {
     pub new: Vec<Node>,
     /// They must go from the lists.
     pub gone: Vec<Node>,
+    /// The hosts of an external etcd that go with these masters. It is empty with stacked etcd.
+    pub etcd_hosts: Change<Node>,
 }
 
 impl MasterList {
     /// The masters that a cluster has after its change.
     pub fn of(cluster: &Cluster) -> Self {
         let masters = &cluster.masters;
-        Self { serving: masters.keep.clone(), new: masters.add.clone(), gone: masters.remove.clone() }
+        Self {
+            serving: masters.keep.clone(),
+            new: masters.add.clone(),
+            gone: masters.remove.clone(),
+            etcd_hosts: cluster.etcd_hosts.clone(),
+        }
     }
 
     /// The hosts of the members that go with these masters.
     #[must_use]
-    pub fn members(&self, cluster: &Cluster) -> Self {
-        if !cluster.has_external_etcd() {
+    pub fn members(&self) -> Self {
+        let hosts = &self.etcd_hosts;
+        if hosts.all().next().is_none() {
             return self.clone();
         }
-        let hosts = &cluster.etcd_hosts;
-        Self { serving: hosts.keep.clone(), new: hosts.add.clone(), gone: hosts.remove.clone() }
+        Self {
+            serving: hosts.keep.clone(),
+            new: hosts.add.clone(),
+            gone: hosts.remove.clone(),
+            etcd_hosts: hosts.clone(),
+        }
+    }
+
+    /// The edit that adds the new masters to the lists in a file.
+    pub fn completion(&self) -> Completion {
+        Completion {
+            existing: self.serving.iter().map(Into::into).collect(),
+            new: self.new.iter().map(|node| node.address).collect(),
+        }
     }
 
     pub fn listed(&self) -> impl Iterator<Item = &Node> + Clone {
@@ -62,30 +86,48 @@ pub fn spellings(cluster: &Cluster, node: &Node, port: u16) -> Vec<String> {
 /// Start of the kinds of these steps.
 pub const PREFIX: &str = "leave.";
 
+/// The kinds under which the run log has these steps at one stage of a run.
 pub struct Kinds {
+    pub balancers: About,
     pub proxies: About,
     pub apiserver: About,
     pub calico: About,
     pub pods: About,
 }
 
-const fn kinds([proxies, apiserver, calico, pods]: [&'static str; 4]) -> Kinds {
-    Kinds {
-        proxies: super::proxies::ABOUT.renamed(proxies),
-        apiserver: control_plane::rollout::ABOUT.renamed(apiserver),
-        calico: calico::endpoints::ENDPOINTS.renamed(calico),
-        pods: calico::pods::ABOUT.renamed(pods),
-    }
-}
+pub const JOIN: Kinds = Kinds {
+    balancers: balancers::lists::ABOUT,
+    proxies: super::proxies::ABOUT,
+    apiserver: control_plane::rollout::ABOUT,
+    calico: calico::endpoints::ENDPOINTS,
+    pods: calico::pods::ABOUT,
+};
 
-/// For dead masters, before new ones join. A run can have both sets.
-pub const EARLY: Kinds =
-    kinds(["leave.dead-proxies", "leave.dead-apiserver", "leave.dead-calico", "leave.dead-calico-pods"]);
-pub const LATE: Kinds = kinds(["leave.proxies", "leave.apiserver", "leave.calico", "leave.calico-pods"]);
-pub const CONF: About = etcd::conf::ABOUT.renamed("leave.etcd-conf");
+/// For dead masters, before new ones join.
+pub const EARLY: Kinds = Kinds {
+    balancers: balancers::lists::EARLY,
+    proxies: JOIN.proxies.renamed("leave.dead-proxies"),
+    apiserver: JOIN.apiserver.renamed("leave.dead-apiserver"),
+    calico: JOIN.calico.renamed("leave.dead-calico"),
+    pods: JOIN.pods.renamed("leave.dead-calico-pods"),
+};
+
+pub const LATE: Kinds = Kinds {
+    balancers: balancers::lists::LATE,
+    proxies: JOIN.proxies.renamed("leave.proxies"),
+    apiserver: JOIN.apiserver.renamed("leave.apiserver"),
+    calico: JOIN.calico.renamed("leave.calico"),
+    pods: JOIN.pods.renamed("leave.calico-pods"),
+};
 
 /// For a change of members that needs no other certificate of the apiservers.
-pub const MEMBERS_EARLY: About = control_plane::rollout::ABOUT.renamed("leave.dead-members");
-pub const MEMBERS_APISERVER: About = control_plane::rollout::ABOUT.renamed("members.apiserver");
-pub const MEMBERS_CALICO: About = calico::endpoints::ENDPOINTS.renamed("members.calico");
-pub const MEMBERS_PODS: About = calico::pods::ABOUT.renamed("members.calico-pods");
+pub const MEMBERS: Kinds = Kinds {
+    apiserver: JOIN.apiserver.renamed("members.apiserver"),
+    calico: JOIN.calico.renamed("members.calico"),
+    pods: JOIN.pods.renamed("members.calico-pods"),
+    ..JOIN
+};
+
+pub const MEMBERS_EARLY: Kinds = Kinds { apiserver: JOIN.apiserver.renamed("leave.dead-members"), ..EARLY };
+
+pub const CONF: About = etcd::conf::ABOUT.renamed("leave.etcd-conf");

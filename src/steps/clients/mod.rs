@@ -4,5 +4,6 @@ pub mod balancer;
 pub mod kubeconfigs;
 pub mod leftovers;
 pub mod lists;
+pub mod offline;
 pub mod proxies;
 pub(super) mod worker_proxy;

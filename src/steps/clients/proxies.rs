@@ -3,11 +3,13 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use super::worker_proxy::{WorkerProxy, proxied, read_all};
+use super::{
+    offline::Offline,
+    worker_proxy::{WorkerProxy, proxied, read_all},
+};
 use crate::{
     actions::proxy::{Proxy, ProxySettings, UpdateProxy},
     engine::plan::FileDiff,
-    formats::balancers::masked,
     remote::script::processes::Program,
     steps::{
         control_plane::apiserver::{find_down, port_taken},
@@ -21,7 +23,20 @@ pub const ABOUT: About = About::new("workers.nginx", Risk::Disruptive, EtcdNeed:
 /// Time limit for the API to answer through a restarted proxy.
 const ANSWERS: Duration = Duration::from_secs(30);
 
-pub struct Proxies(pub MasterList);
+pub struct Proxies {
+    list: MasterList,
+    /// The hosts that have a proxy.
+    hosts: Vec<Node>,
+}
+
+impl Proxies {
+    /// A worker that is `offline` gets its list from `banister apply` when it returns.
+    pub fn new(cx: &Ctx, list: MasterList, offline: &Offline) -> Self {
+        let mut hosts = proxied(cx, &list);
+        hosts.retain(|host| !offline.addresses.contains(&host.address));
+        Self { list, hosts }
+    }
+}
 
 fn blocker(node: &Node, error: &ActionError) -> Finding {
     let why = if matches!(error, ActionError::Remote(_)) {
@@ -56,8 +71,8 @@ fn reloads(cx: &Ctx, list: &MasterList, todo: &[WorkerProxy]) -> bool {
 }
 
 /// Adds the actions for the workers `todo`.
-fn update(cx: &Ctx, list: &MasterList, plan: &mut Plan, todo: &[WorkerProxy]) {
-    let all = proxied(cx, list).len();
+fn update(cx: &Ctx, Proxies { list, hosts }: &Proxies, plan: &mut Plan, todo: &[WorkerProxy]) {
+    let all = hosts.len();
     let settings = Arc::new(ProxySettings::new(all, ANSWERS, reloads(cx, list, todo)));
     let up_to_date = all - todo.len();
     let updates = todo.iter().zip(up_to_date + 1..).map(|(worker, number)| UpdateProxy {
@@ -93,14 +108,17 @@ fn show_diffs(plan: &mut Plan, todo: &[WorkerProxy]) {
         }
         let is_haproxy =
             matches!(&first.proxy, Proxy::Reloading { balancer, .. } if balancer.program == Program::Haproxy);
-        let shown = |text: &str| if is_haproxy { masked(text) } else { text.to_owned() };
-        plan.view.diffs.push(FileDiff {
-            host: first.node.name.clone(),
-            path: first.file.path.clone(),
-            before: Some(shown(&first.text.before)),
-            after: shown(&first.text.after),
-            whole: None,
-        });
+        let masking = if is_haproxy { Masking::Balancer } else { Masking::Settings };
+        plan.show_diff(
+            FileDiff {
+                host: first.node.name.clone(),
+                path: first.file.path.clone(),
+                before: Some(first.text.before.clone()),
+                after: first.text.after.clone(),
+                whole: None,
+            },
+            masking,
+        );
     }
 }
 
@@ -110,12 +128,11 @@ impl StepOn<Cluster> for Proxies {
     type State = Result<Vec<WorkerProxy>, Vec<Finding>>;
 
     fn relies_on(&self) -> &[Node] {
-        &self.0.serving
+        &self.list.serving
     }
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        let nodes = proxied(cx, &self.0);
-        let workers = nodes.iter().zip(read_all(cx, &self.0, &cx.client().await?, &nodes).await);
+        let workers = self.hosts.iter().zip(read_all(cx, &self.list, &cx.client().await?, &self.hosts).await);
         Ok(all_or_findings(workers.map(|(node, seen)| seen.map_err(|e| blocker(node, &e)))))
     }
 
@@ -124,9 +141,9 @@ impl StepOn<Cluster> for Proxies {
         if !cx.added.is_empty() {
             return Ok(Vec::new());
         }
-        let mut nodes = proxied(cx, &self.0);
+        let mut nodes = self.hosts.clone();
         nodes.retain(|node| cx.observed.host(&node.name).is_some());
-        let workers = nodes.iter().zip(read_all(cx, &self.0, &cx.client().await?, &nodes).await);
+        let workers = nodes.iter().zip(read_all(cx, &self.list, &cx.client().await?, &nodes).await);
         let failed = workers.filter_map(|(node, seen)| Some((node, seen.err()?)));
         // A worker that does not answer can be back in time. The preflight check warns of it.
         let lasting = failed.filter(|(_, error)| !matches!(error, ActionError::Remote(_)));
@@ -160,14 +177,14 @@ impl StepOn<Cluster> for Proxies {
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         let mut todo = seen.map_err(ActionError::Blocked)?;
         todo.retain(|s| !s.done());
-        update(cx, &self.0, plan, &todo);
+        update(cx, self, plan, &todo);
         for seen in todo.iter().filter(|seen| seen.text.changes()) {
             plan.undo(undo(cx, seen));
         }
         show_diffs(plan, &todo);
         match todo.iter().find_map(container_of) {
             None => plan.note(tr!("each proxy reloads, and keeps its connections")),
-            Some(nginx_container) if reloads(cx, &self.0, &todo) => {
+            Some(nginx_container) if reloads(cx, &self.list, &todo) => {
                 plan.warn(tr!("only if nginx cannot reload, {nginx_container} restarts for 1–2 s", nginx_container));
             }
             Some(nginx_container) => {
@@ -178,7 +195,7 @@ impl StepOn<Cluster> for Proxies {
             }
         }
         // New masters that do not answer yet are only reported, because nginx skips them.
-        let silent = join(find_down(cx, &self.0.new).await?.iter().map(|(n, _)| &n.name));
+        let silent = join(find_down(cx, &self.list.new).await?.iter().map(|(n, _)| &n.name));
         if !silent.is_empty() {
             plan.note(tr!(
                 "no answer from {silent} on port {api_port} yet: nginx uses the other masters",
@@ -186,15 +203,15 @@ impl StepOn<Cluster> for Proxies {
                 api_port = cx.cluster.ports.api
             ));
         }
-        for finding in port_taken(cx, &self.0).await? {
+        for finding in port_taken(cx, &self.list).await? {
             plan.note(format!("{}: {}; {}", finding.what, finding.why, finding.fix));
         }
         Ok(())
     }
 
     async fn safety_check(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
-        let down = find_down(cx, self.0.answering(cx)).await?;
-        if down.len() < self.0.answering(cx).count() {
+        let down = find_down(cx, self.list.answering(cx)).await?;
+        if down.len() < self.list.answering(cx).count() {
             return Ok(Vec::new());
         }
         let why = down.into_iter().next().map(|(_, seen)| seen.why).unwrap_or_default();
@@ -206,8 +223,8 @@ impl StepOn<Cluster> for Proxies {
         )])
     }
 
-    async fn verify(&self, cx: &Ctx, _: &Cluster, _: Self::State, _: String) -> Result<Vec<String>> {
-        let seen = proxied(cx, &self.0).len();
+    async fn verify(&self, _: &Ctx, _: &Cluster, _: Self::State, _: String) -> Result<Vec<String>> {
+        let seen = self.hosts.len();
         Ok(vec![
             tr!("{seen} of {seen} workers: the proxy uses the new file", seen),
             tr!(

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::{
     actions::{Observer, wait::Condition},
     cluster::Layout,
-    guard::{Identity, Site},
+    guard::{Identity, Mandate, Site},
     inspect::Observed,
     remote::{HostReader, Reader, etcd::EtcdLook},
     steps::prelude::*,
@@ -24,8 +24,6 @@ pub struct Ctx {
     pub backup_name: String,
     /// Directory for fetched backups on the operator's machine.
     pub local_dir: PathBuf,
-    /// Certificates with fewer days left are renewed. `None` means all.
-    pub renew_within: Option<u16>,
     /// After [`Self::after_adding`]: the masters that count as existing, but are not yet when the run starts.
     pub added: Vec<HostName>,
 }
@@ -42,10 +40,10 @@ impl Ctx {
     }
 
     /// The same cluster for the guard.
-    pub fn site(&self, identity: Identity) -> Site {
+    pub fn site(&self, identity: Identity, mandate: Mandate) -> Site {
         let cluster = self.cluster.clone();
         let observed = self.observed.clone();
-        Site { cluster, observed, remote: self.remote.clone(), etcd: self.etcd.clone(), identity }
+        Site { cluster, observed, remote: self.remote.clone(), etcd: self.etcd.clone(), identity, mandate }
     }
 
     /// Checks a condition once, and lists everything that does not hold.

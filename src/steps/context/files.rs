@@ -3,7 +3,7 @@
 use crate::{actions::copy::CopyFile, formats::EditError, steps::prelude::*};
 
 impl Ctx {
-    /// Reads a text file without secrets and changes it. `None` if it does not exist, or if nothing changes.
+    /// Reads a text file without keys and changes it. `None` if it does not exist, or if nothing changes.
     pub async fn edit(
         &self,
         step: &About,

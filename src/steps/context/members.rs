@@ -6,6 +6,33 @@ use crate::{
 };
 
 impl Ctx {
+    /// The hosts of the members that stay, if they answered the preflight check. They are masters unless etcd is external.
+    pub fn answering_members(&self) -> impl Iterator<Item = &Node> + Clone {
+        self.cluster.etcd().keep.iter().filter(move |node| self.observed.host(&node.name).is_some())
+    }
+
+    /// [`Self::answering_members`], then the hosts of the new ones.
+    pub fn members_with_new(&self) -> impl Iterator<Item = &Node> + Clone {
+        self.answering_members().chain(&self.cluster.etcd().add)
+    }
+
+    /// The host that new members get etcd's files from.
+    pub fn etcd_source(&self) -> &Node {
+        let hosts = &self.cluster.etcd().keep;
+        self.observed.source_among(&self.cluster, hosts).or(hosts.first()).unwrap_or_else(|| self.source())
+    }
+
+    /// [`Self::etcd_source`], under the name that etcd's files use for it.
+    pub fn source_in_files(&self) -> Node {
+        let source = self.etcd_source();
+        Node { name: self.layout(source).name_in_files(&source.name), ..source.clone() }
+    }
+
+    /// Whether a new member gets certificates of its own. Copies of a master get those of the others, with more addresses.
+    pub fn has_own_certs(&self) -> bool {
+        self.cluster.installed() == Installed::Kubeadm || self.cluster.has_external_etcd()
+    }
+
     /// Reads etcd's current member list and health.
     pub async fn membership(&self) -> Result<Membership> {
         self.etcd.look().await.map_err(|e| no_members(&e))

@@ -3,6 +3,7 @@
 mod api;
 mod backups;
 mod balancers;
+mod certificates;
 mod daemons;
 mod data;
 mod files;

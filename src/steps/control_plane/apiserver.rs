@@ -13,29 +13,10 @@ use crate::{
     steps::{etcd::members::required_sans, host::ports::port_in_use, prelude::*},
 };
 
-/// Finds an existing master that can sign the apiserver's certificate: with the CA key in the issuing directory, or else
-/// with the one in the PKI directory. Returns the path of the certificate that was issued last there, too.
-pub(in crate::steps) async fn find_ca(cx: &Ctx) -> Result<(Ca, PathBuf)> {
-    if let Some(node) = first_with(cx, |kube| vec![kube.issuing_ca(), kube.issuing_ca_key()]).await? {
-        let kube = &cx.layout(node).kube;
-        let ca = Ca { host: node.name.clone(), cert: kube.issuing_ca(), key: kube.issuing_ca_key() };
-        return Ok((ca, kube.issued_cert()));
-    }
-    for name in ["ca-key.pem", "ca.key"] {
-        if let Some(node) = first_with(cx, |kube| vec![kube.ca(), kube.pki.join(name)]).await? {
-            let kube = &cx.layout(node).kube;
-            let ca = Ca { host: node.name.clone(), cert: kube.ca(), key: kube.pki.join(name) };
-            return Ok((ca, cert_path(cx, &node.name).await?));
-        }
-    }
-    let kube = &cx.layout(cx.source()).kube;
-    Err(ActionError::Pki {
-        what: trs!("cluster CA key").into(),
-        why: tr!(
-            "no existing master has {issuing_ca} and {issuing_ca_key}; restore both on one of them, or fix `layout.kubernetes.issue_dir`",
-            issuing_ca = kube.issuing_ca().display(),
-            issuing_ca_key = kube.issuing_ca_key().display()
-        ),
+/// The master on which the written runbook signs certificates: the one with a CA key in its issuing directory.
+fn issuing_host(cx: &Ctx) -> Option<&Node> {
+    cx.answering().find(|node| {
+        cx.observed.host(&node.name).is_some_and(|seen| seen.ca_keys.contains(&cx.layout(node).kube.issuing_ca_key()))
     })
 }
 
@@ -67,10 +48,20 @@ pub struct Certs {
 
 impl Certs {
     pub async fn read(cx: &Ctx, host: &HostName) -> Result<Self> {
-        let (ca, issued_path) = find_ca(cx).await?;
-        let issued = cx.on(&ca.host).cert(&issued_path).await?;
         let in_use_path = cert_path(cx, host).await?;
         let in_use = cx.on(host).need_cert(&in_use_path).await?;
+        let issuing = issuing_host(cx);
+        let near = &issuing.or_else(|| cx.answering().next()).unwrap_or_else(|| cx.source()).name;
+        let ca = match cx.signer_of(&in_use, near) {
+            // A certificate from an external CA can have the new masters already.
+            Err(_) if lacking(cx, &in_use.sans).is_empty() => cx.kubernetes_signer(near)?,
+            found => found?,
+        };
+        let issued_path = match issuing.filter(|node| node.name == ca.host) {
+            Some(node) => cx.layout(node).kube.issued_cert(),
+            None => cert_path(cx, &ca.host).await?,
+        };
+        let issued = cx.on(&ca.host).cert(&issued_path).await?;
         Ok(Self { ca, issued, issued_path, in_use, in_use_path })
     }
 

@@ -2,10 +2,9 @@
 
 use super::apiserver::{Certs, lacking};
 use crate::{
-    actions::issue::IssueCert,
-    pki::{San, SanDiff, with_added},
+    pki::{San, with_added},
     steps::{
-        certs::reissue::{key_note, lifetime, reissue},
+        certs::reissue::{key_note, lifetime},
         prelude::*,
     },
 };
@@ -74,20 +73,9 @@ impl StepOn<Cluster> for Sign {
         let (on, model) = if seen.issued.is_some() { (&host, &seen.issued_path) } else { (source, &seen.in_use_path) };
         let state = FileState { path: seen.issued_path.clone(), ..cx.on(on).stat(model).await? };
         let signer = tr!("signed by {host}:{ca_key}", host, ca_key = seen.ca.key.display());
-        plan.undo_run(&host, cx.restore(&ABOUT, &state.path));
-        plan.view.certs.push(CertChange {
-            host: host.clone(),
-            path: state.path.clone(),
-            replaces: Some(seen.in_use.fingerprint.clone()),
-            sans: SanDiff::between(&seen.in_use.sans, &sans),
-            compared: Vec::new(),
-            notes: vec![key_note(&seen.in_use), lifetime(cx, &seen.in_use), signer],
-        });
-        plan.add(IssueCert {
-            template_host: source.clone(),
-            template: seen.in_use_path,
-            ..reissue(cx, &ABOUT, seen.ca, &host, &state, sans)
-        });
+        let edit = cx.edit_cert(&ABOUT, &host, &state, Previous::Cert(&seen.in_use), seen.ca);
+        let edit = edit.like(source, &seen.in_use_path).with_sans(sans);
+        plan.issue(edit.note(key_note(&seen.in_use)).note(lifetime(cx, &seen.in_use)).note(signer));
         plan.note(trs!("apiservers get it in later steps"));
         Ok(())
     }

@@ -11,16 +11,14 @@ use crate::{
         apiserver::{ApiserverUpdated, Unhealthy, WaitUntilUsed, own, processes},
         copy::CopyFile,
         restart::Daemon,
+        wait::Wait,
     },
-    formats::{EditError, new_master::masked},
+    engine::Rollback,
+    formats::EditError,
     inspect::FlagSource,
-    pki::SanDiff,
     remote::script::{container::parked, processes::Program},
     steps::{
-        certs::{
-            copy::{Expected, copy_cert},
-            reissue::reissue,
-        },
+        certs::copy::{Expected, copy_cert},
         context::cannot_edit,
         copy::{copied::holds_etcd, pki::can_plan_ahead},
         etcd::members::{required_sans, with_all_members},
@@ -78,72 +76,47 @@ async fn replace_cert(cx: &Ctx, node: &Node, certs: &Certs, plan: &mut Plan) -> 
     let state = cx.on(host).stat(path).await?;
     let of_source = Certs::read(cx, &cx.source().name).await?;
     let issued = certs.issued.as_ref().unwrap_or(&of_source.in_use);
-    let (sans, note) = if issued.key_fingerprint == certs.in_use.key_fingerprint {
+    let previous = Previous::Cert(&certs.in_use);
+    if issued.key_fingerprint == certs.in_use.key_fingerprint {
         let from = &certs.ca.host;
         let theirs = cx.on(from).stat(&certs.issued_path).await?;
         let file = CopyFile { mode: state.mode, owner: state.owner(), ..cx.copy_as(&ABOUT, from, &theirs, host, path) };
         let sans = signed_sans(cx, &of_source);
         let expected = Expected { like: &certs.in_use, sans: &sans, ca: certs.ca.cert.clone() };
-        copy_cert(cx, file, expected, plan).await?;
-        let cert = certs.issued_path.display();
-        (sans, tr!("copy of the new certificate, {host}:{cert}", host = from, cert))
+        let note = tr!("copy of the new certificate, {host}:{cert}", host = from, cert = certs.issued_path.display());
+        copy_cert(cx, file, expected, previous, vec![note], plan).await?;
     } else {
-        let sans = required_sans(&cx.cluster, &certs.in_use.sans);
-        plan.add(reissue(cx, &ABOUT, certs.ca.clone(), host, &state, sans.clone()));
-        (sans, trs!("signed for this master's own key").to_owned())
-    };
-    plan.undo_run(host, cx.restore(&ABOUT, path));
-    let sans = SanDiff::between(&certs.in_use.sans, &sans);
-    plan.view.certs.push(CertChange {
-        host: host.clone(),
-        path: path.clone(),
-        replaces: Some(certs.in_use.fingerprint.clone()),
-        sans,
-        compared: Vec::new(),
-        notes: vec![note],
-    });
+        let edit = cx.edit_cert(&ABOUT, host, &state, previous, certs.ca.clone());
+        plan.issue(
+            edit.with_sans(required_sans(&cx.cluster, &certs.in_use.sans))
+                .note(trs!("signed for this master's own key")),
+        );
+    }
     Ok(())
 }
 
-/// Adds the new manifest to the plan.
-async fn replace_manifest(cx: &Ctx, node: &Node, seen: &ApiserverState, plan: &mut Plan) -> Result<()> {
-    let host = &node.name;
-    let file = &seen.file;
-    let kube = &cx.layout(node).kube;
-    let path = file.path().to_owned();
-    let state = cx.on(host).stat(&if file.parked { parked(&path) } else { path.clone() }).await?;
-    let backup = cx.backup_path(ABOUT.kind, &path);
-    plan.undo(UndoAction::RestoreManifest {
-        host: host.to_string(),
-        path: path.clone(),
-        backup: backup.clone(),
-        flags: seen.flags.iter().map(|f| (f.name.to_owned(), f.old.clone())).collect(),
-        address: node.address,
-        port: cx.cluster.api_port(node),
-        ca: kube.ca(),
-        admin_conf: kube.admin_conf.clone(),
-    });
-    let edit = Edit::new(host, FileState { path, ..state }, Content::Text(seen.after.clone()), backup);
-    plan.write_without_undo(edit.with_diff(file.text.clone(), seen.after.clone()));
-    Ok(())
-}
+impl ApiserverState {
+    async fn edit(&self, cx: &Ctx, host: &HostName) -> Result<Edit> {
+        let path = self.file.path().to_owned();
+        let state = cx.on(host).stat(&if self.file.parked { parked(&path) } else { path.clone() }).await?;
+        let edit = cx.write_like(&ABOUT, host, FileState { path, ..state }, Content::Text(self.after.clone()));
+        Ok(edit.with_diff(self.file.text.clone(), self.after.clone()))
+    }
 
-/// Adds the new file of the apiserver's unit to the plan, and the restart. `old` is the process that serves now.
-async fn replace_unit_file(
-    cx: &Ctx,
-    apiserver: &Daemon,
-    seen: &ApiserverState,
-    old: Option<(u32, u64)>,
-    plan: &mut Plan,
-) -> Result<()> {
-    let host = &apiserver.host;
-    let edit = cx.overwrite(&ABOUT, host, seen.file.path(), Content::Text(seen.after.clone())).await?;
-    plan.write(edit.with_diff(masked(&seen.file.text), masked(&seen.after)));
-    plan.run(host, Do::DaemonReload);
-    plan.restart_without_wait(apiserver);
-    plan.undo_run(host, Do::DaemonReload);
-    plan.undo(UndoAction::Restart { restart: Box::new(apiserver.restart()), unless: old.unwrap_or_default() });
-    Ok(())
+    fn rollback(&self, cx: &Ctx, node: &Node, process: (u32, u64)) -> Rollback {
+        let kube = &cx.layout(node).kube;
+        let of_pod = UndoAction::RestoreManifest {
+            host: node.name.to_string(),
+            path: self.file.path().to_owned(),
+            backup: cx.backup_path(ABOUT.kind, self.file.path()),
+            flags: self.flags.iter().map(|flag| (flag.name.to_owned(), flag.old.clone())).collect(),
+            address: node.address,
+            port: cx.cluster.api_port(node),
+            ca: kube.ca(),
+            admin_conf: kube.admin_conf.clone(),
+        };
+        Rollback { process, of_pod }
+    }
 }
 
 fn unavailable(cx: &Ctx, list: &MasterList, node: &Node) -> String {
@@ -265,19 +238,20 @@ impl StepOn<Node> for Rollout {
         if changed && self.0.answering(cx).skip(1).eq([node]) {
             plan.add(WaitUntilUsed);
         }
-        if changed && unit.is_some() {
-            replace_unit_file(cx, &apiserver, &seen, old, plan).await?;
-        } else if changed {
-            replace_manifest(cx, node, &seen, plan).await?;
-        } else if !file.parked {
+        if changed {
+            let until = Wait { condition: ApiserverUpdated { not: old, ..seen.goal.clone() }, limit: NEW_PROCESS };
+            let rollback = seen.rollback(cx, node, old.unwrap_or_default());
+            plan.reconfigure(&apiserver, seen.edit(cx, host).await?, until, Some(rollback));
+        } else {
             // An interrupted run can have written the file of a unit, and nothing more.
-            if unit.is_some() {
+            if apiserver.is_unit() {
                 plan.run(host, Do::DaemonReload);
             }
-            plan.restart_unless(&apiserver, seen.goal.clone(), PATIENCE);
+            if !file.parked {
+                plan.restart_unless(&apiserver, seen.goal.clone(), PATIENCE);
+            }
+            plan.wait(seen.goal, NEW_PROCESS);
         }
-        let goal = ApiserverUpdated { not: if changed { old } else { None }, ..seen.goal };
-        plan.wait(goal, NEW_PROCESS);
         cx.add_detours(node, plan).await?;
         plan.view.unavailable = Some(unavailable(cx, &self.0, node));
         plan.note(if unit.is_some() {
@@ -300,8 +274,7 @@ impl StepOn<Node> for Rollout {
 
     async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
         let seen = cx.membership().await?;
-        let mut findings: Vec<_> =
-            self.0.members(&cx.cluster).new.iter().filter_map(|n| check_voter(cx, n, &seen)).collect();
+        let mut findings: Vec<_> = self.0.members().new.iter().filter_map(|n| check_voter(cx, n, &seen)).collect();
         findings.extend(find_second_failure(node, &find_down(cx, self.0.answering(cx)).await?));
         Ok(findings)
     }

@@ -48,7 +48,7 @@ impl StepOn<Node> for Addresses {
     type State = AddressFiles;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<AddressFiles> {
-        let who = cx.who(node);
+        let conversion = cx.conversion_for(node);
         let running = host_checks::is_running(cx, node).await?;
         // A master that leaves goes from the lists on one master after the other, so their files differ for a while.
         let is_node =
@@ -61,15 +61,15 @@ impl StepOn<Node> for Addresses {
         let ours = |path: &PathBuf| !running || path.starts_with(&cx.layout(node).kube.dir);
         let mut made = Vec::new();
         for file in special.named.iter().filter(|f| ours(&f.path)) {
-            let text = for_new_master(cx, file, &who).map_err(cannot_edit(&cx.source().name, &file.path))?;
-            made.push(DerivedFile::read(cx, node, &who, file, text).await?);
+            let text = for_new_master(cx, file, &conversion).map_err(cannot_edit(&cx.source().name, &file.path))?;
+            made.push(DerivedFile::read(cx, node, &conversion, file, text).await?);
         }
         let mut paths = copied::find_mentions(cx, &node.name).await?;
         let known: Vec<_> = special.made().collect();
         paths.retain(|path| !known.contains(&path) && ours(path));
         let mut elsewhere = Vec::new();
         for file in copied::read_all(cx, &node.name, paths).await? {
-            elsewhere.extend(mentions(file.text(), &who).into_iter().map(|m| (file.path.clone(), m)));
+            elsewhere.extend(mentions(file.text(), &conversion).into_iter().map(|m| (file.path.clone(), m)));
         }
         Ok(AddressFiles { made, elsewhere, running })
     }

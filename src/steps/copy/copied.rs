@@ -96,7 +96,7 @@ pub(super) fn never(cx: &Ctx) -> Vec<PathBuf> {
 /// Finds the files on the source master that must not be copied unchanged.
 pub async fn find_special(cx: &Ctx, new_master: &Node) -> Result<Special> {
     let host = &cx.source().name;
-    let who = cx.who(new_master);
+    let conversion = cx.conversion_for(new_master);
     let services = inputs::units(cx).await?;
     let config = inputs::config_of(cx, inputs::on_source(cx, Program::Kubelet)).await?;
     let mut special = Special {
@@ -112,7 +112,7 @@ pub async fn find_special(cx: &Ctx, new_master: &Node) -> Result<Special> {
     paths.retain(|path| special.made().all(|made| made != path));
     paths.extend(further.iter().cloned());
     special.named = read_all(cx, host, paths).await?;
-    special.named.retain(|f| !mentions(f.text(), &who).is_empty());
+    special.named.retain(|f| !mentions(f.text(), &conversion).is_empty());
     special.inputs = further.into_iter().filter(|path| special.named.iter().all(|file| file.path != *path)).collect();
     Ok(special)
 }

@@ -4,7 +4,7 @@ use super::copied::{self, Existing};
 use crate::{
     formats::{
         EditError,
-        new_master::{Mention, Who, is_environment, masked, mentions, plain_for_new_master, structured_for_new_master},
+        new_master::{Conversion, Mention, is_environment, mentions},
     },
     inspect::FlagSource,
     remote::SecretBytes,
@@ -16,8 +16,8 @@ use crate::{
 pub struct DerivedFile {
     /// The file on the source master. The new one gets the same path, mode and owner.
     pub source: FileState,
-    /// The source master's text, with secrets masked.
-    source_shown: String,
+    /// The source master's text.
+    source_text: SecretBytes,
     /// Expected content.
     text: SecretBytes,
     /// Current file on the new master.
@@ -31,14 +31,20 @@ pub struct DerivedFile {
 
 impl DerivedFile {
     /// Reads the current file on the new master. `text` is the expected one.
-    pub async fn read(cx: &Ctx, new_master: &Node, who: &Who, existing: &Existing, text: String) -> Result<Self> {
+    pub async fn read(
+        cx: &Ctx,
+        new_master: &Node,
+        conversion: &Conversion,
+        existing: &Existing,
+        text: String,
+    ) -> Result<Self> {
         let now = copied::read(cx, &new_master.name, &existing.path).await?;
-        let unexplained = |text: &str| mentions(text, who).iter().any(|m| m.explained.is_none());
+        let unexplained = |text: &str| mentions(text, conversion).iter().any(|m| m.explained.is_none());
         let by_hand = unexplained(&text) && now.as_ref().is_some_and(|now| !unexplained(now.text()));
         Ok(Self {
             source: cx.on(&cx.source().name).stat(&existing.path).await?,
-            source_shown: masked(existing.text()),
-            mentions: mentions(&text, who),
+            source_text: SecretBytes::new(existing.text().into()),
+            mentions: mentions(&text, conversion),
             text: SecretBytes::new(text.into_bytes()),
             now,
             now_state: cx.on(&new_master.name).stat(&existing.path).await?,
@@ -69,12 +75,12 @@ impl DerivedFile {
     /// Adds the file to the plan, with its undo and diff. If the new master has no such file, the diff is against the
     /// source master's.
     pub fn write(&self, plan: &mut Plan, cx: &Ctx, new_master: &Node, step: &About) {
-        let after = masked(self.text());
-        let secret = after != self.text() || self.source.mode.is_multiple_of(0o100);
-        let content = if secret { Content::Secret(self.text.clone()) } else { Content::Text(after.clone()) };
-        let before = self.now.as_ref().map_or_else(|| self.source_shown.clone(), |now| masked(now.text()));
-        let edit = cx.write_like(step, &new_master.name, self.source.clone(), content);
-        plan.write(edit.with_whole_diff(Some(before), after));
+        let before = self
+            .now
+            .as_ref()
+            .map_or_else(|| String::from_utf8_lossy(self.source_text.expose()), |now| now.text().into());
+        let edit = cx.write_like(step, &new_master.name, self.source.clone(), Content::Secret(self.text.clone()));
+        plan.write(edit.with_whole_diff(Some(before.into_owned()), self.text().to_owned()));
     }
 
     pub fn absent(&self) -> bool {
@@ -106,17 +112,17 @@ pub(super) fn blockers(cx: &Ctx, node: &Node, unexplained: impl Iterator<Item = 
 
 /// Text for the new master. Changes values in JSON and YAML, and flags and variables in environment files. Other files
 /// stay as they are, so each mention of the source master in them needs a known reason.
-pub(super) fn for_new_master(cx: &Ctx, file: &Existing, who: &Who) -> Result<String, EditError> {
-    match structured_for_new_master(file.text(), who) {
-        Err(EditError::Unreadable(_)) if is_environment(file.text()) => Ok(unit_for_new_master(cx, file, who)),
+pub(super) fn for_new_master(cx: &Ctx, file: &Existing, conversion: &Conversion) -> Result<String, EditError> {
+    match conversion.structured(file.text()) {
+        Err(EditError::Unreadable(_)) if is_environment(file.text()) => Ok(unit_for_new_master(cx, file, conversion)),
         Err(EditError::Unreadable(_)) => Ok(file.text().to_owned()),
         made => Ok(with_members(cx, &FlagSource::Manifest(file.path.clone()), file.text(), made?)),
     }
 }
 
 /// Like [`for_new_master`], for a unit or one of its environment files.
-pub(super) fn unit_for_new_master(cx: &Ctx, file: &Existing, who: &Who) -> String {
-    with_members(cx, &FlagSource::UnitFile(file.path.clone()), file.text(), plain_for_new_master(file.text(), who))
+pub(super) fn unit_for_new_master(cx: &Ctx, file: &Existing, conversion: &Conversion) -> String {
+    with_members(cx, &FlagSource::UnitFile(file.path.clone()), file.text(), conversion.lines(file.text()))
 }
 
 /// Gives `made` the `--etcd-servers` that the source master will have. The conversion only knows lists of addresses.

@@ -22,7 +22,7 @@ impl Missing {
         if absent.is_empty() {
             return Ok(Self::default());
         }
-        Ok(Self(cx.on(&cx.source().name).stat_any_mode(absent).await?))
+        Ok(Self(cx.on(&cx.source_for(node).name).stat_any_mode(absent).await?))
     }
 
     /// The directories of these files, unless they come with the copied ones.

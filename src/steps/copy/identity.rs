@@ -16,12 +16,12 @@ use crate::{
     cluster::KeyPair,
     formats::{
         kubeconfig::{Kubeconfig, Pem, User, beside, decode},
-        new_master::{mentions, structured_for_new_master},
+        new_master::mentions,
     },
     inspect::{CONTROL_PLANE, is_rotated},
     pki::{CertInfo, PrivateKey, San, with_added},
     remote::{SecretBytes, script::processes::Program},
-    steps::{context::cannot_edit, control_plane::apiserver::find_ca, prelude::*},
+    steps::{context::cannot_edit, prelude::*},
 };
 
 /// The file behind the link that kubelet changes when it rotates its certificate.
@@ -197,7 +197,7 @@ impl Unissued {
             path,
             store,
             sans: if own.serves { with_added(&[], &sans) } else { Vec::new() },
-            ca: find_ca(cx).await?.0,
+            ca: cx.kubernetes_signer(&cx.source().name)?,
             lifetime_days: cx.cluster.lifetime_days.unwrap_or(own.lifetime_days),
         });
         Ok(())
@@ -205,10 +205,11 @@ impl Unissued {
 
     /// The kubeconfig with the new master's address. Its user and context can keep the name of the source master.
     fn kubeconfig(&mut self, cx: &Ctx, node: &Node, file: &Existing) -> Result<SecretBytes> {
-        let who = cx.who(node);
-        let text = structured_for_new_master(file.text(), &who).map_err(cannot_edit(&cx.source().name, &file.path))?;
+        let conversion = cx.conversion_for(node);
+        let text = conversion.structured(file.text()).map_err(cannot_edit(&cx.source().name, &file.path))?;
         let is_server = |line: usize| text.lines().nth(line - 1).is_some_and(|line| line.contains("://"));
-        let left = mentions(&text, &who).into_iter().filter(|found| found.explained.is_none() && is_server(found.line));
+        let left =
+            mentions(&text, &conversion).into_iter().filter(|found| found.explained.is_none() && is_server(found.line));
         self.blockers.extend(derived_file::blockers(
             cx,
             node,

@@ -2,7 +2,7 @@
 
 use super::{copied, derived_file::DerivedFile, directories::Missing, host_checks, identity::Unissued};
 use crate::{
-    formats::{kubelet_env, new_master::plain_for_new_master},
+    formats::kubelet_env,
     inspect::kubelet::{NAME_FLAG, Named, named},
     steps::prelude::*,
 };
@@ -28,7 +28,7 @@ impl KubeletFiles {
 
     /// `hostname` is that of the new master when this step runs.
     async fn read(cx: &Ctx, node: &Node, hostname: &str) -> Result<Self> {
-        let who = cx.who(node);
+        let conversion = cx.conversion_for(node);
         let source = &cx.source().name;
         let name = cx.cluster.node_name(node);
         let special = copied::find_special(cx, node).await?;
@@ -40,20 +40,20 @@ impl KubeletFiles {
             Named::Flag(name) => (true, name),
             Named::Hostname | Named::NoUnit => (false, cx.on(source).hostname().await?),
         };
-        if on_source != who.source.1 {
+        if on_source != conversion.source.node_name {
             block(
                 tr!(
                     "kubelet on {source} registers as {on_source}, but the cluster file says {by_file}",
                     source,
                     on_source,
-                    by_file = who.source.1
+                    by_file = conversion.source.node_name
                 ),
                 trs!("the new master would get the wrong node name, and its certificates depend on that name"),
                 trs!("set `domain` in the cluster file so that NAME.DOMAIN matches `kubectl get nodes`").into(),
             );
         }
         let add_flag = !by_flag && hostname != name;
-        let mut texts: Vec<_> = special.kubelet.iter().map(|f| plain_for_new_master(f.text(), &who)).collect();
+        let mut texts: Vec<_> = special.kubelet.iter().map(|f| conversion.lines(f.text())).collect();
         if add_flag && !texts.iter_mut().any(|t| kubelet_env::append(t, &format!("--{NAME_FLAG}={name}"))) {
             block(
                 tr!(
@@ -66,7 +66,7 @@ impl KubeletFiles {
         }
         let mut made = Vec::new();
         for (file, text) in special.kubelet.iter().zip(texts) {
-            made.push(DerivedFile::read(cx, node, &who, file, text).await?);
+            made.push(DerivedFile::read(cx, node, &conversion, file, text).await?);
         }
         for what in made.iter().flat_map(DerivedFile::unexplained) {
             block(

@@ -7,7 +7,6 @@ use super::{copied::KUBELET, directories::Missing, host_checks, inputs, programs
 use crate::{
     actions::copy::CopyFile,
     cluster::PackageChoice,
-    formats::new_master::masked,
     inspect::{
         drop_ins,
         parity::copied::{BINARIES, CLIENTS, DOCKER_CONFIG, HELPERS},
@@ -328,7 +327,7 @@ impl StepOn<Node> for Packages {
                 plan.run(host, Do::MakeDir { path: dir.clone(), mode: 0o755, owner: state.owner() });
             }
             let edit = cx.write_like(&ABOUT, host, state, Content::Text(text.clone()));
-            plan.write(edit.with_whole_diff(now.map(|now| masked(&now)), masked(&text)));
+            plan.write(edit.with_whole_diff(now, text));
             if no_dir {
                 plan.undo_run(host, Do::RemoveEmptyDir { path: dir });
             }

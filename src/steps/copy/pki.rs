@@ -6,7 +6,7 @@ use super::{copied, directories::Missing};
 use crate::{
     actions::copy::{CopyFile, CopyFiles},
     steps::{
-        certs::copy::{Expected, copy_cert},
+        certs::copy::{Expected, add_verified_copy},
         control_plane::{apiserver::Certs, cert::signed_sans, shared_keys},
         etcd::members::required_sans,
         prelude::*,
@@ -207,7 +207,7 @@ impl StepOn<Node> for CopyPki {
             let sans =
                 if has_own_key { required_sans(&cx.cluster, &certs.in_use.sans) } else { signed_sans(cx, &certs) };
             let expected = Expected { like: &certs.in_use, sans: &sans, ca: cx.layout(cx.source()).kube.ca() };
-            copy_cert(cx, copy(cx, node, file), expected, plan).await?;
+            add_verified_copy(cx, copy(cx, node, file), expected, plan).await?;
         }
         Ok(())
     }

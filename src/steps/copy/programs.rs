@@ -28,7 +28,7 @@ pub(in crate::steps) async fn copies(
         return Ok(Vec::new());
     }
     let (from, to): (Vec<_>, Vec<_>) = BTreeSet::from_iter(paths).into_iter().unzip();
-    let source = &cx.source().name;
+    let source = &cx.source_for(node).name;
     let (theirs, mine) = tokio::try_join!(cx.on(source).stat_all(from), cx.on(&node.name).stat_all(to))?;
     let differing = theirs.iter().zip(mine).filter(|(t, m)| t.sha256.is_some() && t.sha256 != m.sha256);
     Ok(differing.map(|(theirs, mine)| cx.copy_as(step, source, theirs, &node.name, &mine.path)).collect())

@@ -2,7 +2,7 @@
 
 use super::{copied, directories::Missing};
 use crate::{
-    formats::{new_master::masked, renaming::has_word},
+    formats::renaming::has_word,
     inspect::{
         balancers::LocalProxy,
         parity::{Made, Wanted},
@@ -154,7 +154,7 @@ impl StepOn<Node> for OwnProxy {
             plan.undo_run(host, cx.restore(&ABOUT, &copy.to_path));
             plan.add(copy);
         }
-        seen.files.write(cx, &ABOUT, plan, |text| Some((None, masked(text))));
+        seen.files.write(cx, &ABOUT, plan, |text| Some((None, text.to_owned())));
         plan.run(host, Do::DaemonReload);
         for verb in [UnitVerb::Enable, UnitVerb::Restart] {
             plan.run(host, Do::Systemctl { verb, unit: unit.clone() });

@@ -56,12 +56,12 @@ impl StepOn<Node> for Units {
     type State = UnitsOnHost;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<UnitsOnHost> {
-        let who = cx.who(node);
+        let conversion = cx.conversion_for(node);
         let units = inputs::units(cx).await?;
         let mut made = Vec::new();
         for file in copied::files_of_units(cx, &units).await? {
-            let text = derived_file::unit_for_new_master(cx, &file, &who);
-            made.push(DerivedFile::read(cx, node, &who, &file, text).await?);
+            let text = derived_file::unit_for_new_master(cx, &file, &conversion);
+            made.push(DerivedFile::read(cx, node, &conversion, &file, text).await?);
         }
         let mut blockers = derived_file::blockers(cx, node, made.iter().flat_map(DerivedFile::unexplained));
         let mut unloaded = Vec::new();

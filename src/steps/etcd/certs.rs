@@ -11,12 +11,12 @@ use crate::{
         restart::Daemon,
     },
     cluster::EtcdPair,
-    pki::{CertInfo, San, SanDiff},
+    pki::{CertInfo, San},
     remote::{etcd::Version, locked, script::processes::Program},
     steps::{
         certs::{
             copy::{Expected, copy_cert},
-            reissue::{etcd_ca, key_note, lifetime, reissue},
+            reissue::{key_note, lifetime},
         },
         copy::copied::holds_etcd,
         prelude::*,
@@ -83,22 +83,18 @@ async fn replace(cx: &Ctx, node: &Node, lacking: Lacking, plan: &mut Plan) -> Re
     let host = &node.name;
     let path = cx.layout(node).etcd.cert(lacking.pair);
     let state = cx.on(host).stat(&path).await?;
-    let mut notes = vec![key_note(&lacking.now)];
-    let sans = SanDiff::between(&lacking.now.sans, &lacking.sans);
+    let previous = Previous::Cert(&lacking.now);
     if let Some((twin, twin_sans)) = find_twin(cx, node, &lacking).await? {
         let theirs = cx.on(&twin.name).stat(&cx.layout(twin).etcd.cert(lacking.pair)).await?;
-        notes.push(tr!("same certificate as on {name}", name = twin.name));
+        let notes = vec![key_note(&lacking.now), tr!("same certificate as on {name}", name = twin.name)];
         let file =
             CopyFile { mode: state.mode, owner: state.owner(), ..cx.copy_as(&ABOUT, &twin.name, &theirs, host, &path) };
         let expected = Expected { like: &lacking.now, sans: &twin_sans, ca: cx.layout(twin).etcd.ca() };
-        copy_cert(cx, file, expected, plan).await?;
+        copy_cert(cx, file, expected, previous, notes, plan).await?;
     } else {
-        notes.push(lifetime(cx, &lacking.now));
-        plan.add(reissue(cx, &ABOUT, etcd_ca(cx)?, host, &state, lacking.sans));
+        let edit = cx.edit_cert(&ABOUT, host, &state, previous, cx.signer_of(&lacking.now, &cx.source().name)?);
+        plan.issue(edit.with_sans(lacking.sans).note(key_note(&lacking.now)).note(lifetime(cx, &lacking.now)));
     }
-    plan.undo_run(host, cx.restore(&ABOUT, &path));
-    let replaces = Some(lacking.now.fingerprint);
-    plan.view.certs.push(CertChange { host: host.clone(), path, replaces, sans, compared: Vec::new(), notes });
     Ok(())
 }
 

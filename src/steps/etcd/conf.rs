@@ -35,7 +35,7 @@ impl StepOn<Cluster> for UpdateConf {
     }
 
     fn follows(&self, cx: &Ctx, _: &Self::State) -> bool {
-        cx.cluster.masters.remove.iter().any(|node| cx.observed.member(&cx.cluster, node).is_some())
+        cx.cluster.etcd().remove.iter().any(|node| cx.observed.member(&cx.cluster, node).is_some())
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, stale: &Self::State) -> Probe {

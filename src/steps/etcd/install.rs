@@ -7,7 +7,7 @@ use bytes::Bytes;
 use crate::{
     actions::copy::{CopyFile, SendFile},
     cluster::{BinarySource, EtcdLayout},
-    formats::{EditError, etcd_conf::leftover, new_master::masked, roster::Listed},
+    formats::{EditError, etcd_conf::leftover, roster::Listed},
     remote::{
         Put,
         etcd::Version,
@@ -50,7 +50,7 @@ struct UnitFile {
 
 /// Leaves out the file with the flags, which the new master gets when it joins.
 async fn read_unit(cx: &Ctx, node: &Node) -> Result<Vec<UnitFile>> {
-    let source = cx.source();
+    let source = cx.etcd_source();
     let theirs = &cx.layout(source).etcd;
     let mut files = Vec::new();
     for file in unit_files(cx, &source.name, &theirs.unit_file).await? {
@@ -78,7 +78,7 @@ async fn read_unit(cx: &Ctx, node: &Node) -> Result<Vec<UnitFile>> {
 
 /// A script beside etcdctl that calls it with the certificate of its host.
 async fn read_wrapper(cx: &Ctx, node: &Node) -> Result<Option<UnitFile>> {
-    let source = cx.source();
+    let source = cx.etcd_source();
     let path = cx.layout(source).etcd.bin.join("etcdctl.sh");
     let Some(text) = cx.on(&source.name).text(&path).await? else { return Ok(None) };
     let convert = |line: &str| {
@@ -107,7 +107,7 @@ pub struct Installation {
 async fn read_binaries(cx: &Ctx, node: &Node) -> Result<Vec<Binary>> {
     let bin = &cx.layout(node).etcd.bin;
     let mode = 0o755;
-    let source = &cx.source().name;
+    let source = &cx.etcd_source().name;
     let source_bin = &cx.layout(source).etcd.bin;
     let binaries: Vec<_> = match &cx.cluster.binaries {
         BinarySource::Existing => {
@@ -156,7 +156,7 @@ impl StepOn<Node> for Install {
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Installation> {
         let host = &node.name;
-        let source = cx.source();
+        let source = cx.etcd_source();
         let etcd = &cx.layout(node).etcd;
         let on_source = &cx.layout(source).etcd;
         let binaries = read_binaries(cx, node).await?;
@@ -223,9 +223,8 @@ impl StepOn<Node> for Install {
         }
         let has_files = !seen.files.is_empty();
         for UnitFile { state, text, now } in seen.files {
-            let shown = masked(&text);
-            let edit = cx.write_like(&ABOUT, host, state, Content::Text(text));
-            plan.write(edit.with_whole_diff(now.as_deref().map(masked), shown));
+            let edit = cx.write_like(&ABOUT, host, state, Content::Text(text.clone()));
+            plan.write(edit.with_whole_diff(now, text));
         }
         if has_files {
             plan.run(host, Do::DaemonReload);

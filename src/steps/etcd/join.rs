@@ -2,14 +2,10 @@
 
 use std::{collections::BTreeSet, net::IpAddr};
 
-use super::members::{initial_cluster, learners, verify_served};
+use super::members::{initial_cluster, joining, learners, verify_served};
 use crate::{
-    actions::{
-        etcd::{MemberAdd, MemberInSync},
-        restart::Daemon,
-    },
-    cluster::{EtcdLayout, Voters},
-    engine::plan::QuorumChange,
+    actions::restart::Daemon,
+    cluster::EtcdLayout,
     formats::etcd_member::{self, NewMember, Syntax},
     inspect::names::names_in,
     remote::{
@@ -23,14 +19,11 @@ use crate::{
 
 pub const ABOUT: About = About::new("etcd.join", Risk::Quorum, EtcdNeed::AddsMember);
 
-/// Time limit for a new member to fetch the database and catch up.
-const CATCH_UP: Duration = Duration::from_mins(10);
-
 pub struct Join;
 
 /// etcd.conf for the new master, made from the source master's file and the current member list.
 async fn make_conf(cx: &Ctx, node: &Node, seen: &Membership) -> Result<String> {
-    let source = cx.source();
+    let source = cx.etcd_source();
     let theirs = &cx.layout(source).etcd;
     let path = theirs.flags_file();
     let peer_url = cx.peer_url(seen, node);
@@ -60,12 +53,13 @@ fn renamed_files(theirs: &EtcdLayout, own: &EtcdLayout) -> Vec<(&'static str, St
 
 /// Blocks unless the new master can resolve the names by which its etcd and its apiserver will know the members.
 async fn check_names(cx: &Ctx, node: &Node, seen: &Membership) -> Result<Option<Finding>> {
-    let apiserver = cx.observed.host(&cx.source().name).and_then(|seen| seen.components.get(Program::Apiserver));
+    let apiserver = cx.observed.host(&cx.etcd_source().name).and_then(|seen| seen.components.get(Program::Apiserver));
     let peers = seen.members.iter().flat_map(|member| &member.peer_urls).map(String::as_str);
     let used: BTreeSet<_> =
         peers.chain(apiserver.and_then(|found| found.flag("etcd-servers"))).flat_map(names_in).collect();
     let mut lines = Vec::new();
-    for master in cx.answering().chain(cx.living()).collect::<Vec<_>>() {
+    let leaving = cx.cluster.etcd().remove.iter().filter(|old| cx.observed.works(&cx.cluster, old));
+    for master in cx.answering_members().chain(leaving).collect::<Vec<_>>() {
         for name in cx.cluster.dns_names.of(master.address).filter(|name| used.contains(*name)).collect::<Vec<_>>() {
             if cx.on(&node.name).resolve(name).await?.iter().all(IpAddr::is_loopback) {
                 lines.push(format!("`{} {name}`", master.address));
@@ -86,23 +80,13 @@ fn add_undo(cx: &Ctx, node: &Node, peer_url: String, plan: &mut Plan) {
     let etcd = &cx.layout(node).etcd;
     let host = &node.name;
     // Remove the member first: a stopped voter that is still listed reduces the failure tolerance.
-    plan.undo(UndoAction::MemberRemove { host: cx.source().name.to_string(), name: host.to_string(), peer_url });
+    plan.undo(UndoAction::MemberRemove { host: cx.etcd_source().name.to_string(), name: host.to_string(), peer_url });
     plan.undo_run(host, Daemon::unit(host, Program::Etcd, &etcd.unit).stop_op());
     plan.undo_run(host, cx.move_etcd_data(node));
     plan.undo_run(host, cx.restore(&ABOUT, etcd.flags_file()));
     if etcd.flags_file() == etcd.unit_file {
         plan.undo_run(host, Do::DaemonReload);
     }
-}
-
-fn quorum_change(seen: &Membership, learner: bool, is_member: bool) -> QuorumChange {
-    let before = seen.voters();
-    let added = |healthy: usize| match (learner, is_member) {
-        (_, true) => before,
-        (true, false) => Voters { learners: before.learners + 1, ..before },
-        (false, false) => Voters { total: before.total + 1, healthy: before.healthy + healthy, ..before },
-    };
-    QuorumChange { before, during: added(0), after: added(1) }
 }
 
 /// etcd as a new master finds it.
@@ -168,14 +152,12 @@ impl StepOn<Node> for Join {
     ) -> Result<()> {
         let etcd = &cx.layout(node).etcd;
         let host = &node.name;
-        let peer_url = cx.peer_url(&members, node);
-        let learner = learners(cx);
-        let member = cx.member(&members, node);
+        let new = joining(cx, &members, node);
         let enable = Do::Systemctl { verb: UnitVerb::Enable, unit: etcd.unit.clone() };
-        plan.view.quorum = Some(quorum_change(&members, learner, member.is_some()));
         // A healthy member is not restarted, only enabled. There is no undo, so that a failure here cannot remove the
         // member.
-        if member.is_some_and(Member::healthy) {
+        if new.member().is_some_and(Member::healthy) {
+            plan.view.quorum = Some(new.quorum_change());
             plan.view.risk = Risk::Reversible;
             plan.show_no_undo(trs!("not needed: only a unit is enabled"));
             plan.run(host, enable);
@@ -185,7 +167,7 @@ impl StepOn<Node> for Join {
         plan.view.risk = self.risk(cx);
         let conf = make_conf(cx, node, &members).await?;
         let before = cx.on(host).text(etcd.flags_file()).await?;
-        let theirs = cx.on(&cx.source().name).stat(cx.layout(cx.source()).etcd.flags_file()).await?;
+        let theirs = cx.on(&cx.etcd_source().name).stat(cx.layout(cx.etcd_source()).etcd.flags_file()).await?;
         if before.as_ref() != Some(&conf) {
             let edit = cx.write_like(
                 &ABOUT,
@@ -199,29 +181,22 @@ impl StepOn<Node> for Join {
             plan.run(host, Do::DaemonReload);
         }
         plan.run(host, Do::MakeDir { path: etcd.data.clone(), mode: 0o700, owner: Owner::both(&etcd.user) });
-        if member.is_none() {
-            plan.add(MemberAdd { host: host.clone(), peer_url: peer_url.clone(), learner });
-        }
-        plan.run(host, enable);
-        let daemon = Daemon::unit(host, Program::Etcd, &etcd.unit);
-        if unit.active == "inactive" {
-            plan.start(&daemon);
-        } else {
-            // A running etcd may still use the old file.
-            plan.restart_without_wait(&daemon);
-        }
-        let in_sync = MemberInSync { host: host.clone(), peer_url: peer_url.clone(), voter: !learner };
-        plan.wait(in_sync, CATCH_UP);
-        add_undo(cx, node, peer_url, plan);
-        if learner {
+        plan.join_member(&new, |plan| {
+            plan.run(host, enable);
+            let daemon = Daemon::unit(host, Program::Etcd, &etcd.unit);
+            if unit.active == "inactive" {
+                plan.start(&daemon);
+            } else {
+                // A running etcd may still use the old file.
+                plan.restart_without_wait(&daemon);
+            }
+        });
+        if new.is_learner() {
             plan.note(trs!("a learner has no vote: quorum does not change while it catches up"));
         } else {
-            plan.warn(tr!(
-                "this etcd version has no learners: {host} counts as a voter as soon as it is added, before it starts",
-                host
-            ));
             plan.warn(trs!("etcd can lose quorum if another member fails before this one has started"));
         }
+        add_undo(cx, node, new.peer_url, plan);
         Ok(())
     }
 

@@ -1,7 +1,7 @@
 //! Starts the kubelet that runs the static pod on a new host of an external etcd. It belongs to no cluster.
 
 use crate::{
-    formats::{new_master::masked, roster::Listed},
+    formats::roster::Listed,
     inspect::{
         kubeadm::KubeletSettings,
         parity::{Made, Wanted},
@@ -21,7 +21,7 @@ pub struct Standalone {
 
 /// The settings of the source's kubelet, and the directory for its manifest.
 async fn read_files(cx: &Ctx, node: &Node) -> Result<Carried> {
-    let source = &cx.source().name;
+    let source = &cx.etcd_source().name;
     let kube = &cx.layout(source).kube;
     let mut files = copied::unit_files(cx, source, &kube.kubelet_unit_file).await?;
     files.retain(|file| file.path.starts_with("/etc"));
@@ -37,7 +37,7 @@ async fn read_files(cx: &Ctx, node: &Node) -> Result<Carried> {
         made: Made::Empty,
     }];
     for file in files {
-        let text = Listed::from(cx.source()).rewritten_for(&node.into(), file.text());
+        let text = Listed::from(cx.etcd_source()).rewritten_for(&node.into(), file.text());
         let like = cx.on(source).stat(&file.path).await?;
         wanted.push(Wanted { path: file.path, like, made: Made::Text(SecretBytes::new(text.into())) });
     }
@@ -46,7 +46,7 @@ async fn read_files(cx: &Ctx, node: &Node) -> Result<Carried> {
 
 /// Why this host cannot run the pod as the source does.
 async fn find_obstacle(cx: &Ctx, node: &Node) -> Result<Option<String>> {
-    let source = &cx.source().name;
+    let source = &cx.etcd_source().name;
     let seen = cx.observed.host(source);
     let host = cx.on(&node.name);
     let kubelet = KubeletSettings::read(&cx.remote, source, seen).await?;
@@ -78,7 +78,7 @@ impl StepOn<Node> for Kubelet {
 
     async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
         let why = trs!("etcd's static pod needs a container runtime, and a kubelet that belongs to no cluster");
-        let fix = tr!("install it as on {source}, then run again", source = cx.source().name);
+        let fix = tr!("install it as on {source}, then run again", source = cx.etcd_source().name);
         Ok(Vec::from_iter(find_obstacle(cx, node).await?.map(|what| Finding::block(Some(&node.name), what, why, fix))))
     }
 
@@ -106,7 +106,7 @@ impl StepOn<Node> for Kubelet {
         // Again, because kubelet can have restarted etcd during the undo of the member.
         plan.undo_run(host, cx.move_etcd_data(node));
         let dirs = Carried::make_dirs(cx, &[&seen.files], plan).await?;
-        seen.files.write(cx, &ABOUT, plan, |text| Some((None, masked(text))));
+        seen.files.write(cx, &ABOUT, plan, |text| Some((None, text.to_owned())));
         plan.run(host, Do::DaemonReload);
         plan.run(host, Do::Systemctl { verb: UnitVerb::Enable, unit: cx.layout(node).kube.kubelet_unit() });
         plan.restart(&kubelet);

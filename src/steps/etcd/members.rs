@@ -3,6 +3,7 @@
 use crate::{
     actions::handshake::check_served,
     cluster::EtcdPair,
+    engine::Joining,
     pki::{San, with_added},
     remote::{
         Target,
@@ -20,6 +21,11 @@ pub fn version(cx: &Ctx) -> Option<Version> {
 /// without an error.
 pub fn learners(cx: &Ctx) -> bool {
     version(cx).is_some_and(Version::has_learners)
+}
+
+/// A new master or a new etcd host, as it joins these members.
+pub(crate) fn joining<'a>(cx: &Ctx, members: &'a Membership, node: &'a Node) -> Joining<'a> {
+    Joining { members, host: &node.name, peer_url: cx.peer_url(members, node), has_learners: learners(cx) }
 }
 
 /// SANs that a certificate must have: its current ones and the address of every master. If it contains host names of
@@ -81,7 +87,7 @@ pub fn initial_cluster<'a>(
             members.push((super::name::of_new_member(cx, seen, node), url));
         }
     }
-    let order: Vec<_> = cx.cluster.masters.target().map(|n| cx.peer_url(seen, n)).collect();
+    let order: Vec<_> = cx.cluster.etcd().target().map(|n| cx.peer_url(seen, n)).collect();
     members.sort_by_key(|(_, url)| order.iter().position(|known| known == url));
     members
 }
@@ -93,7 +99,7 @@ pub fn client_urls(cluster: &Cluster, node: &Node) -> Vec<String> {
 
 pub fn stale_urls(cluster: &Cluster, masters: &MasterList) -> Vec<String> {
     masters
-        .members(cluster)
+        .members()
         .stale_spellings(cluster, cluster.ports.etcd_client)
         .iter()
         .map(|name| format!("https://{name}"))
@@ -129,7 +135,7 @@ pub fn with_all_members(cluster: &Cluster, masters: &MasterList, list: &str) -> 
     if is_only_local(list) || is_unaffected {
         return list.to_owned();
     }
-    let masters = &masters.members(cluster);
+    let masters = &masters.members();
     let spelled = |n: &Node| client_urls(cluster, n);
     let form = |n: &Node| spelled(n).iter().position(|s| listed.contains(&s.as_str()));
     let usual = masters.serving.iter().find_map(form).unwrap_or(0);

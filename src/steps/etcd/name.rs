@@ -21,11 +21,11 @@ fn next_in_row(names: &[&str], skipped: usize) -> Option<String> {
 fn like_others(cx: &Ctx, node: &Node) -> Option<String> {
     let name_of = |node| Some(cx.observed.member(&cx.cluster, node).filter(|member| member.started())?.name.as_str());
     let for_new = |old| Some(Listed::from(old).rewritten_for(&node.into(), name_of(old)?));
-    let like = for_new(cx.source())?;
-    if Some(like.as_str()) != name_of(cx.source()) {
-        return cx.answering().all(|other| for_new(other).as_ref() == Some(&like)).then_some(like);
+    let like = for_new(cx.etcd_source())?;
+    if Some(like.as_str()) != name_of(cx.etcd_source()) {
+        return cx.answering_members().all(|other| for_new(other).as_ref() == Some(&like)).then_some(like);
     }
-    let masters = &cx.cluster.masters;
+    let masters = cx.cluster.etcd();
     if let Some(own) = masters.remove.iter().find(|old| cx.cluster.takes_name(old) == Some(node)).and_then(name_of) {
         return Some(own.to_owned());
     }

@@ -5,17 +5,14 @@ use std::collections::BTreeSet;
 
 use super::members::pair_sans;
 use crate::{
-    actions::{
-        copy::CopyFile,
-        issue::{ForKey, IssueCert},
-    },
+    actions::{copy::CopyFile, issue::ForKey},
     cluster::{EtcdLayout, EtcdPair},
-    pki::{CertInfo, PrivateKey, SanDiff},
+    pki::{CertInfo, PrivateKey},
     remote::op::Owner,
     steps::{
         certs::{
             copy::{Expected, copy_cert},
-            reissue::{etcd_ca, key_note, reissue},
+            reissue::key_note,
         },
         copy::directories::Missing,
         prelude::*,
@@ -114,31 +111,28 @@ async fn add_pair(cx: &Ctx, node: &Node, pair: EtcdPair, plan: &mut Plan) -> Res
     let own = cx.on(host).cert(&path).await?;
     let old = own.as_ref().map(|c| c.sans.clone()).unwrap_or_default();
     let new = pair_sans(&cx.cluster, pair, &template.sans);
-    let sans = SanDiff::between(&old, &new);
+    let previous = Previous::Sans(&old);
     let states = cx.on(source).stat_all(vec![theirs.cert.clone(), theirs.key.clone()]).await?;
-    let mut notes = vec![format!("{}; {}", template.subject, template.key_type)];
+    let subject = format!("{}; {}", template.subject, template.key_type);
     if is_shared(cx, pair) {
-        notes.push(tr!("same certificate and key as on all existing masters, from {source}", source));
         plan.add(copy(cx, node, &states[1], &key, true));
+        plan.undo_run(host, cx.restore(&ABOUT, &key));
+        let notes = vec![subject, tr!("same certificate and key as on all existing masters, from {source}", source)];
         let expected = Expected { like: &template, sans: &new, ca: on_source(cx).ca() };
-        copy_cert(cx, copy(cx, node, &states[0], &path, false), expected, plan).await?;
-        plan.undo_run(host, cx.restore(&ABOUT, &key));
-    } else if let Some(own) = with_usable_key(cx, node, pair, own, &template).await? {
-        notes = vec![key_note(&own)];
-        plan.add(reissue(cx, &ABOUT, etcd_ca(cx)?, host, &cx.on(host).stat(&path).await?, new));
-    } else {
-        notes.push(trs!("new key of the same type, with a certificate from the same CA").into());
-        let file = FileState { path: path.clone(), ..states[0].clone() };
-        plan.add(IssueCert {
-            template_host: source.clone(),
-            template: theirs.cert.clone(),
-            key: ForKey::Fresh { path: key.clone(), common_name: None, backup: Some(cx.backup_path(ABOUT.kind, &key)) },
-            ..reissue(cx, &ABOUT, etcd_ca(cx)?, host, &file, new)
-        });
-        plan.undo_run(host, cx.restore(&ABOUT, &key));
+        return copy_cert(cx, copy(cx, node, &states[0], &path, false), expected, previous, notes, plan).await;
     }
-    plan.undo_run(host, cx.restore(&ABOUT, &path));
-    plan.view.certs.push(CertChange { host: host.clone(), path, replaces: None, sans, compared: Vec::new(), notes });
+    let ca = cx.signer_of(&template, source)?;
+    let edit = if let Some(own) = with_usable_key(cx, node, pair, own, &template).await? {
+        cx.edit_cert(&ABOUT, host, &cx.on(host).stat(&path).await?, previous, ca).note(key_note(&own))
+    } else {
+        let key = ForKey::Fresh { backup: Some(cx.backup_path(ABOUT.kind, &key)), path: key, common_name: None };
+        cx.edit_cert(&ABOUT, host, &FileState { path, ..states[0].clone() }, previous, ca)
+            .like(source, &theirs.cert)
+            .with_key(key)
+            .note(subject)
+            .note(trs!("new key of the same type, with a certificate from the same CA"))
+    };
+    plan.issue(edit.with_sans(new));
     Ok(())
 }
 

@@ -4,17 +4,12 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    actions::issue::{ForKey, IssueCert},
+    actions::issue::ForKey,
     cluster::{KeyPair, is_named_after, renamed},
     formats::roster::Listed,
     inspect::parity::{Made, Wanted},
-    pki::{CertInfo, PrivateKey, San, SanDiff, is_signed_by, with_added},
-    steps::{
-        certs::reissue::{etcd_ca, reissue},
-        copy::directories::Missing,
-        kubeadm::carried::Carried,
-        prelude::*,
-    },
+    pki::{CertInfo, PrivateKey, San, is_signed_by, with_added},
+    steps::{copy::directories::Missing, kubeadm::carried::Carried, prelude::*},
 };
 
 pub const ABOUT: About = About::new("etcd.own-certs", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -50,8 +45,9 @@ struct Members {
 impl Members {
     async fn read(cx: &Ctx) -> Result<Self> {
         let others: Vec<_> =
-            cx.answering().filter(|node| *node != cx.source()).map(|node| read_files(cx, node)).collect();
-        let (source, others) = tokio::try_join!(read_files(cx, cx.source()), futures::future::try_join_all(others))?;
+            cx.answering_members().filter(|node| *node != cx.etcd_source()).map(|node| read_files(cx, node)).collect();
+        let (source, others) =
+            tokio::try_join!(read_files(cx, cx.etcd_source()), futures::future::try_join_all(others))?;
         Ok(Self { source, others })
     }
 
@@ -64,7 +60,7 @@ impl Members {
     /// The certificates of which each member has its own.
     fn own(&self, cx: &Ctx, node: &Node) -> Vec<Counterpart> {
         let source = &cx.source_in_files().name;
-        let theirs = &cx.layout(cx.source()).etcd.files;
+        let theirs = &cx.layout(cx.etcd_source()).etcd.files;
         let mine = &cx.layout(node).etcd.files;
         let mut own = vec![
             Counterpart { template: theirs.server.cert.clone(), new: mine.server.clone(), serves: true },
@@ -122,33 +118,22 @@ impl Counterpart {
 
     async fn issue(self, cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
-        let source = &cx.source().name;
+        let source = &cx.etcd_source().name;
         let (template, like) =
             tokio::try_join!(cx.on(source).need_cert(&self.template), cx.on(source).stat(&self.template))?;
         let sans = self.sans(cx, node, &template);
         let old_name = template.subject_values("CN").concat();
         let new_name = Listed::from(&cx.source_in_files()).rewritten_for(&node.into(), &old_name);
         let KeyPair { cert, key } = self.new;
-        plan.undo_run(host, cx.restore(&ABOUT, &key));
-        plan.undo_run(host, cx.restore(&ABOUT, &cert));
-        plan.view.certs.push(CertChange {
-            host: host.clone(),
-            path: cert.clone(),
-            replaces: None,
-            sans: SanDiff::between(&[], &sans),
-            compared: Vec::new(),
-            notes: vec![trs!("new key of the same type, with a certificate from the same CA").into()],
-        });
         let user = &cx.layout(node).etcd.user;
         // Only its owner can read the new key.
         let user = if cx.layout(node).etcd.is_pod() || user == "root" { like.user.clone() } else { user.clone() };
         let common_name = (new_name != old_name).then_some(new_name);
-        plan.add(IssueCert {
-            template_host: source.clone(),
-            template: self.template,
-            key: ForKey::Fresh { backup: Some(cx.backup_path(ABOUT.kind, &key)), path: key, common_name },
-            ..reissue(cx, &ABOUT, etcd_ca(cx)?, host, &FileState { path: cert, user, ..like }, sans)
-        });
+        let key = ForKey::Fresh { backup: Some(cx.backup_path(ABOUT.kind, &key)), path: key, common_name };
+        let file = FileState { path: cert, user, ..like };
+        let edit = cx.edit_cert(&ABOUT, host, &file, Previous::Sans(&[]), cx.signer_of(&template, source)?);
+        let edit = edit.like(source, &self.template).with_key(key).with_sans(sans);
+        plan.issue(edit.note(trs!("new key of the same type, with a certificate from the same CA")));
         Ok(())
     }
 }
@@ -172,7 +157,7 @@ impl StepOn<Node> for OwnCerts {
     type State = Lacking;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Lacking> {
-        let source = &cx.source().name;
+        let source = &cx.etcd_source().name;
         let used = &cx.layout(node).etcd.files;
         let members = Members::read(cx).await?;
         let ca = cx.on(source).need_bytes(&cx.layout(source).etcd.ca()).await?;

@@ -5,8 +5,11 @@ use crate::{
     actions::{
         conditions::{EtcdRestarted, SETTLES},
         etcd::{MemberInSync, MoveLeaderAway},
+        restart::Daemon,
+        wait::Wait,
     },
     inspect::{FlagSource, leaving::check_restart},
+    remote::script::processes::Program,
     steps::{
         control_plane::{apiserver::find_down, rollout::second_failure},
         prelude::*,
@@ -69,10 +72,12 @@ impl StepOn<Node> for UpdatePod {
         if let Some(edit) = edit {
             plan.add(MoveLeaderAway { host: host.clone() });
             plan.restarts_etcd(host);
+            let etcd = Daemon::static_pod(host, Program::Etcd, edit.file.path.clone(), SETTLES);
             // An undo would restart all members without a wait, for a list that is wrong.
-            plan.write_without_undo(edit);
+            plan.reconfigure(&etcd, edit, Wait { condition: goal, limit: SETTLES }, None);
+        } else {
+            plan.wait(goal, SETTLES);
         }
-        plan.wait(goal, SETTLES);
         if cx.cluster.is_etcd_host(node) {
             let peer_url = cx.peer_url(&cx.membership().await?, node);
             plan.wait(MemberInSync { host: host.clone(), peer_url, voter: true }, SETTLES);

@@ -1,9 +1,7 @@
 //! Promotes a learner that has caught up to voter.
 
+use super::members::joining;
 use crate::{
-    actions::etcd::{MemberInSync, MemberPromote},
-    cluster::Voters,
-    engine::plan::QuorumChange,
     remote::etcd::{Member, Membership},
     steps::{host::inputs, prelude::*},
 };
@@ -33,19 +31,8 @@ impl StepOn<Node> for Promote {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Membership, plan: &mut Plan) -> Result<()> {
-        let before = seen.voters();
-        let after = Voters {
-            total: before.total + 1,
-            healthy: before.healthy + 1,
-            learners: before.learners.saturating_sub(1),
-        };
-        let host = node.name.clone();
-        let peer_url = cx.peer_url(&seen, node);
         // No undo here: a voter cannot become a learner again. The undo of the join step removes the member.
-        plan.view.quorum = Some(QuorumChange { before, during: after, after });
-        plan.add(MemberPromote { host: host.clone(), peer_url: peer_url.clone(), deadline: Duration::from_mins(2) });
-        let in_sync = MemberInSync { host, peer_url, voter: true };
-        plan.wait(in_sync, Duration::from_mins(1));
+        plan.promote_member(&joining(cx, &seen, node));
         Ok(())
     }
 

@@ -15,8 +15,8 @@ pub struct ShareCerts;
 impl ShareCerts {
     /// Whether the certificate of the source is named after it, and all members have that file.
     pub fn is_needed(cx: &Ctx) -> bool {
-        let cert = &cx.layout(cx.source()).etcd.files.server.cert;
-        let mut members = cx.answering().filter_map(|node| cx.observed.host(&node.name)?.etcd.as_ref());
+        let cert = &cx.layout(cx.etcd_source()).etcd.files.server.cert;
+        let mut members = cx.answering_members().filter_map(|node| cx.observed.host(&node.name)?.etcd.as_ref());
         is_named_after(cert, &cx.source_in_files().name)
             && members.all(|etcd| etcd.files.iter().any(|file| file.path == *cert))
     }
@@ -28,10 +28,10 @@ impl StepOn<Cluster> for ShareCerts {
 
     async fn read(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Carried>> {
         let mut all = Vec::new();
-        for new in &cluster.masters.add {
+        for new in &cluster.etcd().add {
             let mut files = read_files(cx, new).await?;
             files.retain(|path, _| is_named_after(path, &new.name));
-            for other in cx.with_new().filter(|other| *other != new).collect::<Vec<_>>() {
+            for other in cx.members_with_new().filter(|other| *other != new).collect::<Vec<_>>() {
                 let spare =
                     files.values().filter(|file| cx.layout(other).etcd.files.all().all(|used| *used != file.path));
                 let wanted = spare

@@ -44,7 +44,7 @@ impl StepOn<Node> for TestTls {
         plan: &mut Plan,
     ) -> Result<()> {
         // Members on hosts outside the cluster file cannot be tested. The preflight check blocks them.
-        let others = cx.with_new().filter(|n| n.name != node.name);
+        let others = cx.members_with_new().filter(|n| n.name != node.name);
         plan.add(RunTlsTest {
             cluster: cx.cluster.clone(),
             new_master: node.clone(),

@@ -32,15 +32,16 @@ fn needed_ports(cx: &Ctx) -> [u16; 4] {
 }
 
 /// The rules that all masters with these firewalls have, and those about a master: none needs a rule about itself.
-async fn rules_of_masters(cx: &Ctx, firewalls: Protections) -> Result<BTreeSet<Rule>> {
+async fn rules_of_masters(cx: &Ctx, node: &Node, firewalls: Protections) -> Result<BTreeSet<Rule>> {
+    let peers = if cx.cluster.is_etcd_host(node) { &cx.cluster.etcd_hosts } else { &cx.cluster.masters };
     let has_same = |master: &&Node| {
         let on = cx.observed.host(&master.name).map(|seen| Protections::of(&seen.facts)).unwrap_or_default();
         (on.firewalld && firewalls.firewalld) || (on.ufw && firewalls.ufw)
     };
-    let reads: Vec<_> = cx.answering().filter(has_same).map(|master| cx.on(&master.name).firewall_rules()).collect();
+    let reads: Vec<_> = peers.keep.iter().filter(has_same).map(|master| cx.on(&master.name).firewall_rules()).collect();
     let all = try_join_all(reads).await?;
     let is_about_master =
-        |rule: &Rule| cx.cluster.masters.all().any(|master| has_word(&rule.to_string(), &master.address.to_string()));
+        |rule: &Rule| peers.all().any(|master| has_word(&rule.to_string(), &master.address.to_string()));
     let counts = |rule: &&Rule| all.iter().all(|seen| seen.in_use.contains(rule)) || is_about_master(rule);
     Ok(all.iter().flat_map(|seen| &seen.in_use).filter(|rule| rule.is_for(firewalls)).filter(counts).cloned().collect())
 }
@@ -60,7 +61,7 @@ impl FirewallChanges {
     async fn add_rules(&mut self, cx: &Ctx, node: &Node, firewalls: Protections) -> Result<()> {
         let own = cx.on(&node.name).firewall_rules().await?;
         let (mut wanted, left_out): (BTreeSet<_>, _) =
-            rules_of_masters(cx, firewalls).await?.into_iter().partition(|rule| own.can_take(rule));
+            rules_of_masters(cx, node, firewalls).await?.into_iter().partition(|rule| own.can_take(rule));
         // A port that the masters open only for some addresses is not opened for all.
         let mut ports = needed_ports(cx).to_vec();
         ports.retain(|port| !wanted.iter().any(|rule| rule.lets_some_reach(*port)));

@@ -2,7 +2,6 @@
 //! file that a flag names.
 
 use crate::{
-    cluster::Role,
     inspect::{
         findings::need_blocker,
         parity::{MissingInput, copied::comes_with_installation, extras::Extras, missing_inputs},
@@ -101,7 +100,7 @@ pub async fn check_before_installation(cx: &Ctx, node: &Node) -> Result<Vec<Find
 async fn find_missing(cx: &Ctx, node: &Node) -> Result<Vec<MissingInput>> {
     let source = cx.source();
     // The hosts of an external etcd have no control plane.
-    let is_master = source.role != Role::Etcd;
+    let is_master = !cx.cluster.is_etcd_host(node);
     let Some(seen) = cx.observed.host(&source.name).filter(|_| is_master) else { return Ok(Vec::new()) };
     Ok(Box::pin(missing_inputs(&cx.cluster, &cx.remote, source, seen, node)).await?)
 }

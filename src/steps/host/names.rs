@@ -18,12 +18,9 @@ pub const LATE: About = ABOUT.renamed("leave.names");
 pub struct Names(Roster);
 
 impl Names {
-    /// `None` unless the masters have such a block. Hosts that `stay` keep their lines, although the run removes them later.
-    pub fn of(cx: &Ctx, stay: &[&Node]) -> Option<Self> {
-        let cluster = &cx.cluster;
-        let listed = cluster.masters.target().chain(cluster.etcd_hosts.target());
-        let gone = cluster.removed_hosts().filter(|old| !stay.contains(old));
-        cx.observed.host(&cx.source().name)?.has_block_of_hosts.then(|| Self(Roster::of(listed, gone)))
+    pub fn of(list: &MasterList) -> Self {
+        let listed = list.listed().chain(list.etcd_hosts.target());
+        Self(Roster::of(listed, list.gone.iter().chain(&list.etcd_hosts.remove)))
     }
 
     /// `block` is that of the source master, for a new host that has none.

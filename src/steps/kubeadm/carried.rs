@@ -93,7 +93,7 @@ impl Carried {
         }
         let dirs = absent(cx, &first.to, counterparts.keys().map(PathBuf::from).collect()).await?;
         let paths: BTreeSet<_> = dirs.iter().map(|dir| counterparts[dir.as_path()].to_owned()).collect();
-        let models = cx.on(&cx.source().name).stat_small(paths.into_iter().collect(), Vec::new()).await?;
+        let models = cx.on(&cx.source_for(&first.to).name).stat_small(paths.into_iter().collect(), Vec::new()).await?;
         for path in &dirs {
             let model = models.get(counterparts[path.as_path()]).filter(|model| model.kind == FileKind::Dir);
             let (mode, owner) = model.map_or((0o755, Owner::root()), |dir| (dir.mode, dir.owner()));
@@ -103,7 +103,7 @@ impl Carried {
     }
 
     /// Adds the files that are missing or differ, with their undo. `diff` gives the texts before and after for a file that
-    /// can be shown, without secrets.
+    /// can be shown.
     pub fn write(
         &self,
         cx: &Ctx,

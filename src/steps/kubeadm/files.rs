@@ -5,7 +5,6 @@ use super::{
     join::{absent, has_joined, kubeadm_join, kubeadm_settings, undo_join},
 };
 use crate::{
-    formats::new_master::masked,
     inspect::{
         StaticPod,
         kubeadm::{CONTROL_PLANE, Settings, created, is_for_etcd, shared_files, shared_names},
@@ -180,7 +179,7 @@ impl StepOn<Node> for Files {
         }
         compared.shared.write(cx, &ABOUT, plan, |_| None);
         compared.inputs.write(cx, &ABOUT, plan, |_| None);
-        compared.unit_parts.write(cx, &ABOUT, plan, |text| Some((None, masked(text))));
+        compared.unit_parts.write(cx, &ABOUT, plan, |text| Some((None, text.to_owned())));
         if compared.unit_parts.stale().next().is_some() {
             plan.run(host, Do::DaemonReload);
             plan.undo_run(host, Do::DaemonReload);
@@ -201,10 +200,10 @@ impl StepOn<Node> for Files {
 fn manifest_diff(cx: &Ctx, settings: Option<&Settings>, text: &str) -> Option<(Option<String>, String)> {
     let pod = StaticPod::parse(text).ok()?;
     if !CONTROL_PLANE.into_iter().any(|program| pod.is(program)) {
-        return Some((None, masked(text)));
+        return Some((None, text.to_owned()));
     }
     let (plain, whole) = settings?.plain_and_whole(text, cx.cluster.ports.api)?;
-    Some((Some(masked(&plain)), masked(&whole)))
+    Some((Some(plain), whole))
 }
 
 fn add_notes(cx: &Ctx, node: &Node, compared: &Compared, plan: &mut Plan) {

@@ -2,20 +2,14 @@
 //! phase for this that works in all versions.
 
 use crate::{
-    actions::etcd::{MemberAdd, MemberInSync, MemberPromote},
-    cluster::Voters,
-    engine::plan::QuorumChange,
-    formats::{
-        etcd_pod::{self, NewMember},
-        new_master::masked,
-    },
+    formats::etcd_pod::{self, NewMember},
     remote::{
         etcd::{Member, Membership},
         op::Owner,
     },
     steps::{
         context::cannot_edit,
-        etcd::members::{initial_cluster, learners},
+        etcd::members::{initial_cluster, joining},
         host::inputs,
         prelude::*,
     },
@@ -23,20 +17,7 @@ use crate::{
 
 pub const ABOUT: About = About::new("kubeadm.etcd", Risk::Quorum, EtcdNeed::AddsMember);
 
-/// Time for kubelet to start the pod, and for the new voter to answer.
-const ANSWERS: Duration = Duration::from_mins(3);
-
-/// A new member fetches the database at least this fast, in bytes per second.
-const SLOWEST_FETCH: u64 = 5_000_000;
-
 pub struct JoinEtcd;
-
-/// Time for a new member to start and catch up.
-pub(in crate::steps) fn catch_up(seen: &Membership) -> Duration {
-    let sizes = seen.members.iter().filter_map(|m| u64::try_from(m.status.as_ref().ok()?.db_size).ok());
-    // In whole minutes, so that the plan stays the same while the database changes.
-    ANSWERS + Duration::from_mins(sizes.max().unwrap_or(0) / SLOWEST_FETCH / 60)
-}
 
 fn new_member(cx: &Ctx, node: &Node, seen: &Membership) -> NewMember {
     let peer_url = cx.peer_url(seen, node);
@@ -55,7 +36,7 @@ fn new_member(cx: &Ctx, node: &Node, seen: &Membership) -> NewMember {
 /// The manifest, made from that of the source master. `None` if the host has it, or has started as a member with another.
 async fn make_manifest(cx: &Ctx, node: &Node, seen: &Membership) -> Result<Option<Edit>> {
     let host = &node.name;
-    let source = cx.source();
+    let source = cx.etcd_source();
     let theirs = &cx.layout(source).etcd.config;
     let path = &cx.layout(node).etcd.config;
     let (text, file, before) = tokio::try_join!(
@@ -68,24 +49,8 @@ async fn make_manifest(cx: &Ctx, node: &Node, seen: &Membership) -> Result<Optio
     if before.as_ref().is_some_and(|before| *before == after || cx.member(seen, node).is_some_and(Member::started)) {
         return Ok(None);
     }
-    let shown = masked(&after);
-    let edit = cx.write_like(&ABOUT, host, FileState { path: path.clone(), ..file }, Content::Text(after));
-    Ok(Some(edit.with_whole_diff(before.as_deref().map(masked), shown)))
-}
-
-pub(in crate::steps) fn quorum_change(seen: &Membership, member: Option<&Member>, as_learner: bool) -> QuorumChange {
-    let before = seen.voters();
-    let during = match member {
-        Some(_) => before,
-        None if as_learner => Voters { learners: before.learners + 1, ..before },
-        None => Voters { total: before.total + 1, ..before },
-    };
-    let more = usize::from(member.is_none_or(|member| member.learner));
-    QuorumChange {
-        before,
-        during,
-        after: Voters { total: before.total + more, healthy: before.healthy + more, learners: 0 },
-    }
+    let edit = cx.write_like(&ABOUT, host, FileState { path: path.clone(), ..file }, Content::Text(after.clone()));
+    Ok(Some(edit.with_whole_diff(before, after)))
 }
 
 impl StepOn<Node> for JoinEtcd {
@@ -113,33 +78,24 @@ impl StepOn<Node> for JoinEtcd {
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Membership, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
         let etcd = &cx.layout(node).etcd;
-        let peer_url = cx.peer_url(&seen, node);
-        let member = cx.member(&seen, node);
-        let learner = member.map_or_else(|| learners(cx), |member| member.learner);
-        plan.view.quorum = Some(quorum_change(&seen, member, learner));
-        if !member.is_some_and(Member::started) {
+        let new = joining(cx, &seen, node);
+        if !new.member().is_some_and(Member::started) {
             // kubelet would create it readable for all, and some versions of etcd refuse that.
             plan.run(host, Do::MakeDir { path: etcd.data.clone(), mode: 0o700, owner: Owner::root() });
         }
-        // Before the manifest: etcd ends if it is not a member, and kubelet pauses before each restart.
-        if member.is_none() {
-            plan.add(MemberAdd { host: host.clone(), peer_url: peer_url.clone(), learner });
-        }
-        if let Some(manifest) = make_manifest(cx, node, &seen).await? {
-            plan.write_without_undo(manifest);
-        }
-        let in_sync = |voter| MemberInSync { host: host.clone(), peer_url: peer_url.clone(), voter };
-        plan.wait(in_sync(!learner), catch_up(&seen));
-        if learner {
-            plan.add(MemberPromote { host: host.clone(), peer_url: peer_url.clone(), deadline: ANSWERS });
-            plan.wait(in_sync(true), ANSWERS);
-        } else if member.is_none() {
-            plan.warn(tr!(
-                "this etcd version has no learners: {host} counts as a voter as soon as it is added, before it starts",
-                host
-            ));
-        }
-        plan.undo(UndoAction::MemberRemove { host: cx.source().name.to_string(), name: host.to_string(), peer_url });
+        let manifest = make_manifest(cx, node, &seen).await?;
+        plan.join_member(&new, |plan| {
+            if let Some(manifest) = manifest {
+                plan.write_without_undo(manifest);
+            }
+        });
+        plan.promote_member(&new);
+        let peer_url = new.peer_url;
+        plan.undo(UndoAction::MemberRemove {
+            host: cx.etcd_source().name.to_string(),
+            name: host.to_string(),
+            peer_url,
+        });
         plan.undo_run(host, Do::RemoveFiles { paths: vec![etcd.config.clone()] });
         plan.undo_run(host, cx.move_etcd_data(node));
         Ok(())

@@ -9,7 +9,6 @@ use crate::{
         conditions::{ApiserverHealthy, SETTLES},
         static_pods::PodsRun,
     },
-    formats::new_master::masked,
     inspect::{Components, StaticPod, parity::read_pods},
     steps::prelude::*,
 };
@@ -65,7 +64,7 @@ impl StepOn<Node> for FurtherPods {
 
     async fn preview(&self, cx: &Ctx, node: &Node, Pods { lacking, running, .. }: Pods, plan: &mut Plan) -> Result<()> {
         plan.wait(ApiserverHealthy(cx.api_at(node)), SETTLES);
-        lacking.write(cx, &ABOUT, plan, |text| Some((None, masked(text))));
+        lacking.write(cx, &ABOUT, plan, |text| Some((None, text.to_owned())));
         if !running.containers.is_empty() {
             plan.wait(running, STARTS);
         }

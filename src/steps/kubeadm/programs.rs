@@ -2,7 +2,7 @@
 
 use crate::{
     actions::{copy::CopyFile, tree::CopyTree},
-    formats::{new_master::masked, roster::Listed},
+    formats::roster::Listed,
     inspect::parity::{
         Made, Wanted,
         copied::{CNI_PLUGINS, CRICTL, KUBEADM_BINARIES},
@@ -120,7 +120,7 @@ impl StepOn<Node> for CopyPrograms {
             plan.undo_run(host, Do::RestoreTree { path: tree.root.clone(), kept: tree.kept.clone() });
             plan.add(tree);
         }
-        seen.settings.write(cx, &ABOUT, plan, |text| Some((None, masked(text))));
+        seen.settings.write(cx, &ABOUT, plan, |text| Some((None, text.to_owned())));
         plan.run(host, Do::DaemonReload);
         plan.undo_run(host, Do::DaemonReload);
         missing.remove(plan, host);

@@ -2,9 +2,7 @@
 
 use super::settings::ABOUT;
 use crate::{
-    actions::issue::{Ca, ForKey, IssueCert},
-    pki::{San, SanDiff, with_added},
-    remote::op::Owner,
+    pki::{San, with_added},
     steps::prelude::*,
 };
 
@@ -68,32 +66,14 @@ impl ExtraSans {
     }
 
     /// Re-issues the certificate that kubeadm has created.
-    pub fn add(&self, cx: &Ctx, node: &Node, plan: &mut Plan) {
-        let host = &node.name;
-        let kube = &cx.layout(node).kube;
-        let path = kube.pki.join(CERT);
-        let sans = with_added(&self.own, &self.lacking);
-        plan.view.certs.push(CertChange {
-            host: host.clone(),
-            path: path.clone(),
-            replaces: None,
-            sans: SanDiff::between(&self.own, &sans),
-            compared: Vec::new(),
-            notes: vec![trs!("all masters have these SANs, but `certSANs` in kubeadm-config does not").into()],
-        });
-        plan.undo_run(host, cx.restore(&ABOUT, &path));
-        plan.add(IssueCert {
-            ca: Ca { host: host.clone(), cert: kube.ca(), key: kube.pki.join("ca.key") },
-            template_host: host.clone(),
-            template: path.clone(),
-            host: host.clone(),
-            backup: Some(cx.backup_path(ABOUT.kind, &path)),
-            path,
-            mode: 0o644,
-            owner: Owner::root(),
-            sans,
-            lifetime_days: None,
-            key: ForKey::Kept,
-        });
+    pub async fn add(&self, cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<()> {
+        let source = &cx.source().name;
+        // It does not exist yet when the plan is first shown, so that of the source master stands in for it.
+        let model = cx.layout(source).kube.pki.join(CERT);
+        let file = FileState { path: cx.layout(node).kube.pki.join(CERT), ..cx.on(source).stat(&model).await? };
+        let edit = cx.edit_cert(&ABOUT, &node.name, &file, Previous::Sans(&self.own), cx.kubernetes_signer(source)?);
+        let edit = edit.with_sans(with_added(&self.own, &self.lacking)).with_lifetime(None);
+        plan.issue(edit.note(trs!("all masters have these SANs, but `certSANs` in kubeadm-config does not")));
+        Ok(())
     }
 }

@@ -6,9 +6,7 @@ use super::{
     join::has_joined,
     sans::ExtraSans,
 };
-use crate::{
-    actions::static_pods::PathsExist, formats::new_master::masked, inspect::parity::changed_settings, steps::prelude::*,
-};
+use crate::{actions::static_pods::PathsExist, inspect::parity::changed_settings, steps::prelude::*};
 
 pub const ABOUT: About = About::new("kubeadm.settings", Risk::Reversible, EtcdNeed::CanLoseOne);
 
@@ -100,10 +98,10 @@ impl StepOn<Node> for Complete {
     ) -> Result<()> {
         let host = &node.name;
         if let Some(sans) = sans {
-            sans.add(cx, node, plan);
+            sans.add(cx, node, plan).await?;
         }
         if let Some(Config { file, path, plain, changed }) = config {
-            file.write(cx, &ABOUT, plan, |text| Some((Some(masked(&plain)), masked(text))));
+            file.write(cx, &ABOUT, plan, |text| Some((Some(plain.clone()), text.to_owned())));
             let states = POLICIES.iter().filter(|(policy, _)| changed.iter().any(|name| name == policy));
             let paths: Vec<_> = states.map(|(_, state)| path.with_file_name(state)).collect();
             if !paths.is_empty() {

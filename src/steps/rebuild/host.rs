@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::{
     inspect::{
-        rebuild::{NewMaster, Rebuilding},
+        rebuild::{NewMaster, cas_file},
         restore::check_off,
     },
     remote::{Put, op::Owner},
@@ -37,7 +37,7 @@ impl StepOn<Node> for Begin {
     type State = State;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<State> {
-        let is_recorded = cx.on(&node.name).bytes(&Rebuilding::record(&cx.backup_dir())).await?.is_some();
+        let is_recorded = cx.on(&node.name).bytes(&cas_file(&cx.backup_dir())).await?.is_some();
         Ok(State { is_recorded, host: PrepareHost.read(cx, node).await? })
     }
 
@@ -50,8 +50,8 @@ impl StepOn<Node> for Begin {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, state: State, plan: &mut Plan) -> Result<()> {
-        let path = Rebuilding::record(&cx.backup_dir());
-        let content = Content::Text(Vec::from_iter(cx.observed.rebuild.ca.clone()).join("\n"));
+        let path = cas_file(&cx.backup_dir());
+        let content = Content::Text(Vec::from_iter(self.0.cas.clone()).join("\n"));
         plan.run(&node.name, Do::MakeDir { path: cx.backup_dir(), mode: 0o700, owner: Owner::root() });
         plan.run(&node.name, Put::WriteFile { path, content, mode: 0o600, owner: Owner::root(), backup: None });
         ask_if_off(&self.0, plan);

@@ -52,8 +52,11 @@ pub(super) async fn find_obsolete(
     api: &KubeLook,
     nodes: &NodesByName,
 ) -> Result<Vec<kube::Node>> {
-    let mut obsolete: Vec<_> =
-        nodes.values().filter(|node| recovery.is_obsolete(&cx.cluster, &cx.observed, node)).cloned().collect();
+    let mut obsolete: Vec<_> = nodes
+        .values()
+        .filter(|node| recovery.obsolete_nodes().include(&cx.cluster, &cx.observed, node))
+        .cloned()
+        .collect();
     if obsolete.is_empty() {
         return Ok(obsolete);
     }

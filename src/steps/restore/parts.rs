@@ -2,7 +2,7 @@
 
 use crate::{
     actions::restore::{Halt, KubeletsReport, Part},
-    formats::{EditError, new_master::masked},
+    formats::EditError,
     guard::Replacement,
     inspect::{
         CONTROL_PLANE,
@@ -90,9 +90,7 @@ pub(super) async fn edit_stopped(
     if after == before {
         return Ok(None);
     }
-    let shown = [&before, &after].map(|text| masked(text));
-    let edit = cx.overwrite(&super::replace::ABOUT, host, &file, Content::Text(after)).await?;
-    let [before, after] = shown;
+    let edit = cx.overwrite(&super::replace::ABOUT, host, &file, Content::Text(after.clone())).await?;
     Ok(Some(edit.with_diff(before, after)))
 }
 

@@ -19,13 +19,16 @@ use crate::{
 
 pub const ABOUT: About = About::new("restore.prepare", Risk::Reversible, EtcdNeed::NotNeeded);
 
-pub struct Prepare(pub Arc<Recovery>, pub Chosen);
+pub struct Prepare {
+    pub recovery: Arc<Recovery>,
+    pub chosen: Chosen,
+}
 
 impl Prepare {
     /// Brings the source to the first master as a snapshot, and returns its path.
     async fn add_snapshot(&self, cx: &Ctx, bin: PathBuf, plan: &mut Plan) -> Result<PathBuf> {
-        let Chosen { source, sha256, .. } = &self.1;
-        let first = self.0.first();
+        let Chosen { source, sha256, .. } = &self.chosen;
+        let first = self.recovery.first();
         let to = first.host();
         let path = cx.backup_dir().join(format!("source-{}.db", source.revision()));
         match &source.place {
@@ -67,23 +70,25 @@ impl StepOn<Cluster> for Prepare {
     type State = bool;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<bool> {
-        let host = self.0.first().host();
+        let host = self.recovery.first().host();
         let dir = staged(&cx.layout(host).etcd.data);
-        if !is_restored(&self.0, cx.on(host).etcd_data_in(&dir, None).await?) {
-            return is_placed(cx, &self.0, self.0.first()).await;
+        if !is_restored(&self.recovery, cx.on(host).etcd_data_in(&dir, None).await?) {
+            return is_placed(cx, &self.recovery, self.recovery.first()).await;
         }
         let is_tested = Trial::counted_keys(cx, host).await?.is_some();
         Ok(is_tested
-            && read_revision(&cx.remote, host, &dir).await.is_ok_and(|found| found.current >= self.0.record.revision))
+            && read_revision(&cx.remote, host, &dir)
+                .await
+                .is_ok_and(|found| found.current >= self.recovery.record.revision))
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, is_ready: &bool) -> Probe {
-        let host = self.0.first().host();
+        let host = self.recovery.first().host();
         if *is_ready {
             Probe::Done(tr!(
                 "the restored data waits on {host}, with revision {revision}",
                 host,
-                revision = self.0.record.revision
+                revision = self.recovery.record.revision
             ))
         } else {
             Probe::Todo(tr!("{host} has no restored data yet", host))
@@ -91,16 +96,16 @@ impl StepOn<Cluster> for Prepare {
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, _: bool, plan: &mut Plan) -> Result<()> {
-        let first = self.0.first();
+        let first = self.recovery.first();
         let host = first.host();
         let data = cx.layout(host).etcd.data.clone();
-        let revision = self.0.record.revision;
+        let revision = self.recovery.record.revision;
         let bin = add_tools(cx, host, first.etcd.process.as_ref().map(|process| process.pid), plan).await?;
         let snapshot = self.add_snapshot(cx, bin.clone(), plan).await?;
         let member = FirstMember {
             name: first.member_name().into(),
             peer_urls: first.peer_urls(),
-            token: self.0.name.to_string(),
+            token: self.recovery.name.to_string(),
             revision,
             owner: data_owner(cx, first).await?,
         };
@@ -108,11 +113,11 @@ impl StepOn<Cluster> for Prepare {
             host: host.clone(),
             bin,
             snapshot,
-            size: self.1.source.size,
+            size: self.chosen.source.size,
             data: data.clone(),
             member,
-            quota: self.0.quota(),
-            clears_corrupt: self.0.adjustments.clears_corrupt,
+            quota: self.recovery.quota(),
+            clears_corrupt: self.recovery.adjustments.clears_corrupt,
         };
         trial.add_to(cx, plan);
         plan.undo_run(host, RestoreOp::DropStaged { data }.into());

@@ -4,11 +4,8 @@ use std::sync::Arc;
 
 use super::parts::{ETCD, data_owner, edit_stopped, halt, is_placed, kept, parts};
 use crate::{
-    actions::{
-        etcd::{MemberAdd, MemberInSync, MemberPromote},
-        restore::Launch,
-        wait::Wait,
-    },
+    actions::restore::Launch,
+    engine::Joining,
     formats::{etcd_conf, etcd_member::Syntax},
     inspect::{
         FlagSource,
@@ -19,10 +16,7 @@ use crate::{
         script::{container::parked, processes::Program},
     },
     steps::{
-        kubeadm::{
-            join::add_quoting,
-            member::{catch_up, quorum_change},
-        },
+        kubeadm::join::add_quoting,
         prelude::*,
         safety::{check_healthy_voter, check_quorum, unhealthy},
     },
@@ -31,11 +25,14 @@ use crate::{
 /// Its safety check is that of [`EtcdNeed::AddsMember`].
 pub const ABOUT: About = About::new("restore.rejoin", Risk::Quorum, EtcdNeed::NotNeeded);
 
-pub struct Rejoin(pub Arc<Recovery>, pub Survivor);
+pub struct Rejoin {
+    pub recovery: Arc<Recovery>,
+    pub master: Survivor,
+}
 
 impl Rejoin {
     fn peer_url(&self) -> String {
-        self.1.peer_urls().join(",")
+        self.master.peer_urls().join(",")
     }
 
     fn member<'m>(&self, seen: &'m Membership) -> Option<&'m Member> {
@@ -44,9 +41,9 @@ impl Rejoin {
 
     async fn edit_flags(&self, cx: &Ctx, mut members: Vec<(String, String)>) -> Result<Option<Edit>> {
         members.retain(|(_, url)| *url != self.peer_url());
-        members.push((self.1.member_name().into(), self.peer_url()));
+        members.push((self.master.member_name().into(), self.peer_url()));
         members.sort();
-        let source = FlagSource::of_etcd(&cx.layout(self.1.host()).etcd);
+        let source = FlagSource::of_etcd(&cx.layout(self.master.host()).etcd);
         let change = |text: &str| {
             let text = source.with_flag(text, "initial-cluster", &etcd_conf::join(&members))?;
             match source {
@@ -55,18 +52,19 @@ impl Rejoin {
                 FlagSource::EnvFile(_) | FlagSource::UnitFile(_) => Syntax::Words.set_state(&text, "existing"),
             }
         };
-        edit_stopped(cx, self.1.host(), source.path(), change).await
+        edit_stopped(cx, self.master.host(), source.path(), change).await
     }
 
     /// Fails if the peer URL was edited after etcd started. The member would be added with one URL and start with another.
     async fn check_peer_url(&self, cx: &Ctx) -> Result<()> {
-        let host = self.1.host();
+        let host = self.master.host();
         let source = FlagSource::of_etcd(&cx.layout(host).etcd);
         let text = cx.on(host).text(source.path()).await?;
         let configured = text.and_then(|text| source.flag(&text, "initial-advertise-peer-urls").ok().flatten());
         let running = self.peer_url();
         // A value with variables cannot be compared.
-        if self.1.etcd.is_running() && configured.is_some_and(|url| !url.contains(['$', '%']) && url.trim() != running)
+        if self.master.etcd.is_running()
+            && configured.is_some_and(|url| !url.contains(['$', '%']) && url.trim() != running)
         {
             return fail(tr!(
                 "{host}: etcd runs with the peer URL {running}, but {path} has a different one; change it back, or stop etcd on this host to use the new URL",
@@ -80,11 +78,11 @@ impl Rejoin {
 
     /// Gives the host an empty data directory, and the flags of a member that joins.
     async fn add_reset(&self, cx: &Ctx, seen: &Membership, plan: &mut Plan) -> Result<()> {
-        let host = self.1.host();
+        let host = self.master.host();
         let etcd = &cx.layout(host).etcd;
         let mut edit = self.edit_flags(cx, seen.initial_cluster()).await?;
         // After a failed attempt, it still runs.
-        plan.in_parallel(vec![halt(cx, &self.0, &self.1, &ETCD)]);
+        plan.in_parallel(vec![halt(cx, &self.recovery, &self.master, &ETCD)]);
         if let Some(edit) = edit.as_mut().filter(|edit| Some(&edit.file.path) == etcd.manifest()) {
             edit.file.path = parked(&edit.file.path);
         }
@@ -93,7 +91,10 @@ impl Rejoin {
             plan.run(host, Do::MoveToBackup { path, backup: kept(cx, host).join("wal") });
         }
         if cx.on(host).stat(&etcd.data).await?.kind == FileKind::Absent {
-            plan.run(host, Do::MakeDir { path: etcd.data.clone(), mode: 0o700, owner: data_owner(cx, &self.1).await? });
+            plan.run(
+                host,
+                Do::MakeDir { path: etcd.data.clone(), mode: 0o700, owner: data_owner(cx, &self.master).await? },
+            );
         }
         if let Some(edit) = edit {
             plan.write_without_undo(edit);
@@ -111,11 +112,15 @@ impl StepOn<Node> for Rejoin {
     type State = Option<Membership>;
 
     async fn read(&self, cx: &Ctx, _: &Node) -> Result<Self::State> {
-        if is_placed(cx, &self.0, self.0.first()).await? { cx.membership().await.map(Some) } else { Ok(None) }
+        if is_placed(cx, &self.recovery, self.recovery.first()).await? {
+            cx.membership().await.map(Some)
+        } else {
+            Ok(None)
+        }
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        if self.1.peer_urls().len() > 1 {
+        if self.master.peer_urls().len() > 1 {
             return fail(tr!(
                 "{host}: etcd has several peer URLs; leave one in --initial-advertise-peer-urls",
                 host = node.name
@@ -148,30 +153,17 @@ impl StepOn<Node> for Rejoin {
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Self::State, plan: &mut Plan) -> Result<()> {
         let Some(seen) = seen else { return fail(tr!("etcd does not use the restored data yet")) };
         let host = &node.name;
-        let peer_url = self.peer_url();
-        let member = self.member(&seen);
-        let learner =
-            member.map_or_else(|| seen.lowest_version().is_some_and(Version::has_learners), |member| member.learner);
-        plan.view.quorum = Some(quorum_change(&seen, member, learner));
-        if member.is_none() {
+        let has_learners = seen.lowest_version().is_some_and(Version::has_learners);
+        let new = Joining { members: &seen, host, peer_url: self.peer_url(), has_learners };
+        if new.member().is_none() {
             self.add_reset(cx, &seen, plan).await?;
-            plan.add(MemberAdd { host: host.clone(), peer_url: peer_url.clone(), learner });
+            if !has_learners && seen.members.len() == 1 {
+                plan.view.unavailable = Some(tr!("the API, until etcd runs on {host}", host));
+            }
         }
-        let parts = parts(cx, &self.1, &ETCD);
-        let in_sync = |voter| MemberInSync { host: host.clone(), peer_url: peer_url.clone(), voter };
-        let limit = catch_up(&seen);
-        add_quoting(cx, node, Program::Etcd, Launch { host: host.clone(), parts }, plan);
-        add_quoting(cx, node, Program::Etcd, Wait { condition: in_sync(!learner), limit }, plan);
-        if learner {
-            plan.add(MemberPromote { host: host.clone(), peer_url: peer_url.clone(), deadline: limit });
-            plan.wait(in_sync(true), limit);
-        } else if member.is_none() {
-            plan.view.unavailable = (seen.members.len() == 1).then(|| tr!("the API, until etcd runs on {host}", host));
-            plan.warn(tr!(
-                "this etcd version has no learners: {host} counts as a voter as soon as it is added, before it starts",
-                host
-            ));
-        }
+        let launch = Launch { host: host.clone(), parts: parts(cx, &self.master, &ETCD) };
+        plan.join_member(&new, |plan| add_quoting(cx, node, Program::Etcd, launch, plan));
+        plan.promote_member(&new);
         Ok(())
     }
 }

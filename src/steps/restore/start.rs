@@ -28,31 +28,34 @@ pub const CONTROLLERS: About = About::new("restore.controllers", Risk::Disruptiv
 
 const WITH_LEASES: [Program; 2] = [Program::ControllerManager, Program::Scheduler];
 
-pub struct StartApi(pub Arc<Recovery>, pub Survivor);
+pub struct StartApi {
+    pub recovery: Arc<Recovery>,
+    pub master: Survivor,
+}
 
 impl StartApi {
     fn is_first(&self) -> bool {
-        self.0.first() == &self.1
+        self.recovery.first() == &self.master
     }
 
     /// Whether this is the first apiserver, and banister has not seen it ready yet.
     async fn is_on_trial(&self, cx: &Ctx) -> Result<bool> {
-        if !self.is_first() || !self.0.has_kubernetes() {
+        if !self.is_first() || !self.recovery.has_kubernetes() {
             return Ok(false);
         }
         let mark = Record::unready_mark(&Record::api_mark(&cx.backup_dir()));
-        Ok(!has_api(cx, &self.0).await? || cx.on(self.1.host()).stat(&mark).await?.kind != FileKind::Absent)
+        Ok(!has_api(cx, &self.recovery).await? || cx.on(self.master.host()).stat(&mark).await?.kind != FileKind::Absent)
     }
 
     /// Leaves only members of the restored cluster in `--etcd-servers`: the apiserver would also use an old one that returns.
     async fn edit_servers(&self, cx: &Ctx, file: &FlagFile) -> Result<Option<Edit>> {
         let mut list = MasterList::of(&cx.cluster);
-        list.serving.retain(|node| self.0.serves(node));
+        list.serving.retain(|node| self.recovery.serves(node));
         if self.is_first() {
             list.gone.extend(list.serving.drain(1..));
         }
         let change = |text: &str| Ok(edit_flags(&cx.cluster, &list, &file.source, text)?.0);
-        edit_stopped(cx, self.1.host(), file.path(), change).await
+        edit_stopped(cx, self.master.host(), file.path(), change).await
     }
 }
 
@@ -62,14 +65,14 @@ impl StepOn<Node> for StartApi {
     type State = Option<String>;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
-        if !has_api(cx, &self.0).await? || !is_placed(cx, &self.0, &self.1).await? {
+        if !has_api(cx, &self.recovery).await? || !is_placed(cx, &self.recovery, &self.master).await? {
             return Ok(Some(tr!(
                 "{host}: {name} has not started yet",
                 host = node.name,
                 name = Program::Apiserver.name()
             )));
         }
-        if !self.0.has_kubernetes() {
+        if !self.recovery.has_kubernetes() {
             return Ok(None);
         }
         if self.is_on_trial(cx).await? {
@@ -79,7 +82,7 @@ impl StepOn<Node> for StartApi {
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        if self.0.has_kubernetes() {
+        if self.recovery.has_kubernetes() {
             self.edit_servers(cx, &FlagFile::read(cx, &node.name).await?).await?;
         }
         Ok(Vec::new())
@@ -88,7 +91,7 @@ impl StepOn<Node> for StartApi {
     fn probe(&self, _: &Ctx, node: &Node, missing: &Self::State) -> Probe {
         match missing {
             Some(why) => Probe::Todo(why.clone()),
-            None if self.0.has_kubernetes() => Probe::Done(tr!("the API answers on {host}", host = node.name)),
+            None if self.recovery.has_kubernetes() => Probe::Done(tr!("the API answers on {host}", host = node.name)),
             None => Probe::Done(tr!("the restored data is in use")),
         }
     }
@@ -104,14 +107,14 @@ impl StepOn<Node> for StartApi {
             plan.run(host, private_dir(Record::unready_mark(&api_mark)));
             let stop = StopUnreadyApi {
                 host: host.to_string(),
-                parts: parts(cx, &self.1, &[Program::Apiserver]),
-                cluster: self.0.record.cluster,
+                parts: parts(cx, &self.master, &[Program::Apiserver]),
+                cluster: self.recovery.record.cluster,
                 api_mark: api_mark.clone(),
             };
             plan.undo(UndoAction::StopUnreadyApi { stop: Box::new(stop) });
         }
         plan.run(host, private_dir(api_mark.clone()));
-        if !self.0.has_kubernetes() {
+        if !self.recovery.has_kubernetes() {
             return Ok(());
         }
         if self.is_first() {
@@ -129,7 +132,7 @@ impl StepOn<Node> for StartApi {
                 plan.undo_run(host, Do::DaemonReload);
             }
         }
-        let launch = Launch { host: host.clone(), parts: parts(cx, &self.1, &[Program::Apiserver]) };
+        let launch = Launch { host: host.clone(), parts: parts(cx, &self.master, &[Program::Apiserver]) };
         add_quoting(cx, node, Program::Apiserver, launch, plan);
         add_quoting(
             cx,
@@ -147,7 +150,10 @@ impl StepOn<Node> for StartApi {
     }
 }
 
-pub struct StartControllers(pub Arc<Recovery>, pub Survivor);
+pub struct StartControllers {
+    pub recovery: Arc<Recovery>,
+    pub master: Survivor,
+}
 
 impl StepOn<Node> for StartControllers {
     const ABOUT: &'static About = &CONTROLLERS;
@@ -155,8 +161,8 @@ impl StepOn<Node> for StartControllers {
     type State = bool;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<bool> {
-        let parts = parts(cx, &self.1, &WITH_LEASES);
-        Ok(is_placed(cx, &self.0, &self.1).await?
+        let parts = parts(cx, &self.master, &WITH_LEASES);
+        Ok(is_placed(cx, &self.recovery, &self.master).await?
             && Part::running(&cx.remote, &node.name, &parts).await?.len() >= parts.len())
     }
 
@@ -169,13 +175,15 @@ impl StepOn<Node> for StartControllers {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, _: bool, plan: &mut Plan) -> Result<()> {
-        if self.0.first() == &self.1 {
-            plan.add(super::nodes::register_early(cx, &self.0).await?);
+        if self.recovery.first() == &self.master {
+            plan.add(super::nodes::register_early(cx, &self.recovery).await?);
         }
-        if let Some(report) = kubelets(cx, &self.0, &self.0.survivors[..1]).filter(|_| self.0.first() == &self.1) {
+        if let Some(report) = kubelets(cx, &self.recovery, &self.recovery.survivors[..1])
+            .filter(|_| self.recovery.first() == &self.master)
+        {
             plan.add(AwaitKubelets(report));
         }
-        plan.add(Launch { host: node.name.clone(), parts: parts(cx, &self.1, &WITH_LEASES) });
+        plan.add(Launch { host: node.name.clone(), parts: parts(cx, &self.master, &WITH_LEASES) });
         Ok(())
     }
 }

@@ -82,7 +82,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let warnings = if model.holds_back() && !is_restore { Vec::new() } else { of(Severity::Warn).collect() };
     for finding in warnings {
         sheet.body.blank();
-        if run.intent.goal.fixes(finding) {
+        if finding.remedy.is_some() && finding.remedy == run.intent.goal.profile().remedy {
             add_headline(finding, &mut sheet.body);
         } else {
             sheet.add_finding(finding);

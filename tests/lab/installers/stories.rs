@@ -51,7 +51,7 @@ fn all_of_kubeasz() {
 #[test]
 #[ignore = "another cluster; tests/lab/run --all-faults"]
 fn external_etcd_of_kubeadm() {
-    story(&["--kubeadm", "--external-etcd"], &[CHECK, REPLACE, MEMBER, ADD, REMOVE, BACKUP]);
+    story(&["--kubeadm", "--external-etcd"], &[CHECK, REPLACE, MEMBER, ADD, REMOVE, RENEW, BACKUP]);
 }
 
 #[test]

@@ -36,7 +36,7 @@ async fn lost_hosts_need_a_confirmation_even_if_the_file_lacks_them() {
     let session = outage.session();
     let task = Task::whole(newest());
     let start = Box::pin(session.start(&task, session.check().await)).await;
-    assert_eq!(task.goal.must_be_off(&start.checked), ["master02", "master03"].map(HostName::new));
+    assert_eq!(start.prepared.unwrap().unwrap().must_be_off, ["master02", "master03"].map(HostName::new));
 }
 
 #[tokio::test(start_paused = true)]

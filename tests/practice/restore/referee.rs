@@ -53,7 +53,8 @@ fn is_cut_off(world: &World, process: &Process) -> bool {
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Copy {
     host: HostName,
-    sum: String,
+    /// The checksum of a snapshot, or the IDs of a member.
+    content: String,
 }
 
 struct Place {
@@ -76,7 +77,9 @@ fn copies<'w>(world: &'w World, host: &'w Host) -> impl Iterator<Item = (Copy, P
     files.filter(|(path, _)| path.to_string_lossy().ends_with("db")).map(|(path, entry)| {
         let ids = path.ends_with(disk::DATABASE).then(|| disk::stored_in(host, path.ancestors().nth(3)?)).flatten();
         let must_stay = ids.is_none_or(|ids| !is_unused(world, ids.cluster));
-        (Copy { host: host.name.clone(), sum: sha256(entry).unwrap() }, Place { path: path.clone(), must_stay })
+        // The file of a member is a placeholder, which the simulator fills in when it needs to.
+        let content = ids.map_or_else(|| sha256(entry).unwrap(), |ids| format!("{ids:?}"));
+        (Copy { host: host.name.clone(), content }, Place { path: path.clone(), must_stay })
     })
 }
 

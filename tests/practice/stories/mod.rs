@@ -250,6 +250,12 @@ fn the_undo_of_a_restore_keeps_what_clients_have_written() {
 }
 
 #[test]
+fn a_stopped_join_continues_in_a_run_that_removes_its_source_master() {
+    let played = play(&generate::story(355));
+    assert!(played.wrong.is_none() && played.commands[&20].must_succeed, "{played}");
+}
+
+#[test]
 #[ignore = "long: 5,000 stories"]
 fn many_stories() {
     play_seeds(MANY);

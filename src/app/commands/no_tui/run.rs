@@ -33,7 +33,7 @@ pub async fn run(hosts: &Hosts, task: &Task, flags: Flags, powered_off: &[String
     loop {
         let start = start_from(&session, &task, checked, console).await;
         let then = start.prepared.iter().flatten().find_map(|prepared| prepared.then.clone());
-        let ending = run_one(hosts, &task, start, flags, powered_off, console).await;
+        let ending = run_one(hosts, start, flags, powered_off, console).await;
         let Some(next) = then.filter(|_| ending.outcome == Outcome::Done) else { return ending };
         console.say([tr!("[run] next: {title}", title = next.title())]);
         task = Task::whole(next);
@@ -41,15 +41,8 @@ pub async fn run(hosts: &Hosts, task: &Task, flags: Flags, powered_off: &[String
     }
 }
 
-pub async fn run_one(
-    hosts: &Hosts,
-    task: &Task,
-    start: Start,
-    flags: Flags,
-    powered_off: &[String],
-    console: &Console,
-) -> Ending {
-    let Start { checked, prepared } = start;
+pub async fn run_one(hosts: &Hosts, start: Start, flags: Flags, powered_off: &[String], console: &Console) -> Ending {
+    let Start { checked, prepared, .. } = start;
     let Some(prepared) = prepared else {
         let why = match checked.observed.blocking().len() {
             0 => {
@@ -62,9 +55,9 @@ pub async fn run_one(
         console.say([format!("[run] {why}")]);
         return Outcome::Refused.because(why);
     };
-    let must_be_off = if hosts.practice() { Vec::new() } else { task.goal.must_be_off(&checked) };
+    let must_be_off = prepared.iter().filter(|_| !hosts.practice()).flat_map(|prepared| &prepared.must_be_off);
     let unconfirmed: Vec<_> =
-        must_be_off.iter().map(HostName::plain).filter(|host| powered_off.iter().all(|off| off != host)).collect();
+        must_be_off.map(HostName::plain).filter(|host| powered_off.iter().all(|off| off != host)).collect();
     if !unconfirmed.is_empty() {
         let why = tr!(
             "{hosts} may still run, even if it does not answer: power it off, then add {flags}"

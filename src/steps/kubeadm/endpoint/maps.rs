@@ -69,13 +69,16 @@ impl<'a> Maps<'a> {
         let SaveObject { at, object, what, namespace, .. } = save;
         plan.add(PatchObject { at, object, what, namespace, patch: json!({ "data": { map.entry: text } }) });
 
-        plan.view.diffs.push(FileDiff {
-            host: HostName::new(&self.at.host),
-            path: format!("ConfigMap {}/{}: {}", map.namespace, map.name, map.entry).into(),
-            before: Some(only_in(&seen.text, text)),
-            after: only_in(text, &seen.text),
-            whole: None,
-        });
+        plan.show_diff(
+            FileDiff {
+                host: HostName::new(&self.at.host),
+                path: format!("ConfigMap {}/{}: {}", map.namespace, map.name, map.entry).into(),
+                before: Some(only_in(&seen.text, text)),
+                after: only_in(text, &seen.text),
+                whole: None,
+            },
+            Masking::Settings,
+        );
     }
 
     /// kubeadm gives a new master the SANs of its settings. They keep an old name, which clients outside can still use.

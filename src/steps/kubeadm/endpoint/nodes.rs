@@ -127,7 +127,10 @@ fn show(updates: &[Update<'_>], to: &ApiEndpoint, plan: &mut Plan) {
         }
         let before = Some(format!("server: {}\n", clean::line(url)));
         let after = format!("server: {}\n", to.url());
-        plan.view.diffs.push(FileDiff { host: hosts[0].clone(), path: path.clone(), before, after, whole: None });
+        plan.show_diff(
+            FileDiff { host: hosts[0].clone(), path: path.clone(), before, after, whole: None },
+            Masking::Settings,
+        );
     }
     for (path, hosts) in left {
         let path = clean::line(&path.to_string_lossy());

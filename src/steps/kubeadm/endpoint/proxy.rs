@@ -11,12 +11,17 @@ use crate::{
         side_by_side,
     },
     remote::kube::{ApiAt, Pod},
-    steps::prelude::*,
+    steps::{clients::offline::Offline, prelude::*},
 };
 
 pub const ABOUT: About = About::new("kubeadm.kube-proxy", Risk::Disruptive, EtcdNeed::CanLoseOne);
 
-pub struct RestartProxy;
+#[derive(Default)]
+pub struct RestartProxy {
+    pub offline: Offline,
+    /// The start of a procedure that can change the endpoint, even if the cluster file names none.
+    pub may_change_since: Option<jiff::Timestamp>,
+}
 
 pub struct Proxies {
     at: ApiAt,
@@ -36,15 +41,15 @@ struct Checked {
 const SKEW: i64 = 30;
 
 /// Whether this procedure sets kube-proxy's endpoint.
-fn has_new_endpoint(cx: &Ctx, all: &ProxyPods) -> bool {
-    match &cx.observed.recovery {
-        Some(recovery) => all.config.changed.is_some_and(|time| time + SKEW >= recovery.name.at.as_second()),
+fn has_new_endpoint(cx: &Ctx, step: &RestartProxy, all: &ProxyPods) -> bool {
+    match step.may_change_since {
+        Some(start) => all.config.changed.is_some_and(|time| time + SKEW >= start.as_second()),
         None => cx.cluster.endpoint.is_some(),
     }
 }
 
 /// Asks the process. Where that is not possible, a new endpoint needs a pod that is younger than the ConfigMap.
-async fn check(cx: &Ctx, all: &ProxyPods, pod: &Pod) -> Result<Checked> {
+async fn check(cx: &Ctx, step: &RestartProxy, all: &ProxyPods, pod: &Pod) -> Result<Checked> {
     let node = cx.observed.nodes.iter().flat_map(|seen| &seen.nodes).find(|node| node.name == pod.node);
     let host = node.and_then(|node| cx.host_of(node)).map(|host| &host.name);
     let mut requests = Requests::Unknown;
@@ -55,7 +60,7 @@ async fn check(cx: &Ctx, all: &ProxyPods, pod: &Pod) -> Result<Checked> {
     }
     let is_stale = match requests {
         Requests::Elsewhere => true,
-        Requests::Unknown | Requests::Unanswered => has_new_endpoint(cx, all) && all.is_older(pod),
+        Requests::Unknown | Requests::Unanswered => has_new_endpoint(cx, step, all) && all.is_older(pod),
         Requests::Answered => false,
     };
     Ok(Checked {
@@ -76,14 +81,14 @@ impl StepOn<Cluster> for RestartProxy {
         let Some(mut all) = ProxyPods::read(&api).await?.filter(|all| !all.config.is_local()) else {
             return Ok(Proxies { at, follows: false, pods: Vec::new() });
         };
-        let offline = cx.offline_in_restore();
+        let offline = &self.offline.addresses;
         if !offline.is_empty() {
             let mut nodes = list_nodes(&api).await?;
             nodes.retain(|node| offline.iter().any(|address| node.has_address(*address)));
             all.pods.retain(|pod| nodes.iter().all(|node| node.name != pod.node));
         }
         let follows = is_pending(cx, &ApiMap::read_all(&api).await?);
-        let checks = all.pods.iter().filter(|_| !follows).map(|pod| check(cx, &all, pod));
+        let checks = all.pods.iter().filter(|_| !follows).map(|pod| check(cx, self, &all, pod));
         let pods = side_by_side(checks).try_collect().await?;
         Ok(Proxies { at, follows, pods })
     }

@@ -1,0 +1,111 @@
+//! A new certificate for a file on a host. One value gives the action, its preview and its undo.
+
+use std::path::{Path, PathBuf};
+
+use super::plan::{CertChange, Plan};
+use crate::{
+    actions::issue::{Ca, ForKey, IssueCert},
+    cluster::HostName,
+    pki::{CertInfo, San, SanDiff},
+    remote::{Do, FileState},
+};
+
+/// What the preview of a new certificate compares it with.
+#[derive(Clone, Copy)]
+pub enum Previous<'a> {
+    /// An approval holds only for replacing this very certificate.
+    Cert(&'a CertInfo),
+    /// There is no certificate yet, or an earlier step changes it.
+    Sans(&'a [San]),
+}
+
+impl<'a> Previous<'a> {
+    fn sans(self) -> &'a [San] {
+        match self {
+            Self::Cert(cert) => &cert.sans,
+            Self::Sans(sans) => sans,
+        }
+    }
+
+    /// The preview of a successor with these SANs.
+    pub fn change_to(self, sans: &[San], host: &HostName, path: &Path, notes: Vec<String>) -> CertChange {
+        let replaces = if let Self::Cert(cert) = self { Some(cert.fingerprint.clone()) } else { None };
+        let sans = SanDiff::between(self.sans(), sans);
+        CertChange { host: host.clone(), path: path.to_owned(), replaces, sans, compared: Vec::new(), notes }
+    }
+}
+
+#[must_use]
+pub struct CertEdit<'a> {
+    issue: IssueCert,
+    previous: Previous<'a>,
+    notes: Vec<String>,
+}
+
+impl<'a> CertEdit<'a> {
+    /// Re-issues the certificate in a file with the same subject, key, SANs and lifetime.
+    pub fn new(host: &HostName, file: &FileState, previous: Previous<'a>, ca: Ca, backup: PathBuf) -> Self {
+        let issue = IssueCert {
+            ca,
+            template_host: host.clone(),
+            template: file.path.clone(),
+            host: host.clone(),
+            path: file.path.clone(),
+            mode: file.mode,
+            owner: file.owner(),
+            backup: Some(backup),
+            sans: previous.sans().to_vec(),
+            lifetime_days: None,
+            key: ForKey::Kept,
+        };
+        Self { issue, previous, notes: Vec::new() }
+    }
+
+    /// Sets all of its SANs.
+    pub fn with_sans(mut self, sans: Vec<San>) -> Self {
+        self.issue.sans = sans;
+        self
+    }
+
+    /// `None` keeps the old lifetime.
+    pub fn with_lifetime(mut self, days: Option<u32>) -> Self {
+        self.issue.lifetime_days = days;
+        self
+    }
+
+    pub fn with_key(mut self, key: ForKey) -> Self {
+        self.issue.key = key;
+        self
+    }
+
+    /// Takes the subject and the usages from another certificate.
+    pub fn like(mut self, host: &HostName, template: &Path) -> Self {
+        self.issue.template_host = host.clone();
+        self.issue.template = template.into();
+        self
+    }
+
+    pub fn note(mut self, text: impl Into<String>) -> Self {
+        self.notes.push(text.into());
+        self
+    }
+}
+
+impl Plan {
+    /// Adds the new certificate, its preview, and the undo that restores the old files.
+    pub fn issue(&mut self, edit: CertEdit<'_>) {
+        let IssueCert { host, path, backup, key, .. } = edit.issue.clone();
+        if let ForKey::Fresh { path, backup: Some(backup), .. } = key {
+            self.undo_run(&host, Do::RestoreFile { path, backup });
+        }
+        if let Some(backup) = backup {
+            self.undo_run(&host, Do::RestoreFile { path, backup });
+        }
+        self.issue_without_undo(edit);
+    }
+
+    pub fn issue_without_undo(&mut self, CertEdit { issue, previous, notes }: CertEdit<'_>) {
+        self.view.certs.push(previous.change_to(&issue.sans, &issue.host, &issue.path, notes));
+        self.add(issue);
+    }
+}

@@ -1,0 +1,29 @@
+//! What a procedure finds out beyond the preflight check.
+
+use std::sync::Arc;
+
+use super::{Goal, Steps};
+use crate::{
+    cluster::{BackupName, HostName},
+    guard::Mandate,
+    steps::Ctx,
+};
+
+/// The result of [`Procedure::examine`](super::Procedure::examine). The default is that of a procedure that needs only the
+/// preflight check.
+#[derive(Clone, Default)]
+pub struct Examination {
+    pub(super) mandate: Mandate,
+    pub(super) decision: Option<Arc<dyn Decision>>,
+    /// The name of the backup directory, if the hosts determine it.
+    pub(super) backup_name: Option<BackupName>,
+    /// The unreachable hosts that the operator must have powered off.
+    pub(super) must_be_off: Vec<HostName>,
+    /// The procedure that follows a successful run, after a new preflight check.
+    pub(super) then: Option<Goal>,
+}
+
+/// A procedure's own type for what it has decided, from which its steps follow.
+pub(super) trait Decision: Send + Sync {
+    fn steps(self: Arc<Self>, cx: &Ctx, steps: &mut Steps);
+}
