@@ -1,5 +1,8 @@
 # shellcheck shell=sh disable=SC2154
 # Saves the snapshot $to from a copy of the data directory $from. A temporary etcd applies what only the write-ahead log has.
+set -e
+umask 077
+
 clean_up() {
   stop_etcd KILL
   rm -rf -- "$to.copy" "$to.part"

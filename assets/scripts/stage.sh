@@ -1,22 +1,25 @@
 # shellcheck shell=sh disable=SC2154
 # Restores the snapshot $from to $staged, as the only member of a new cluster, and clears the alarms of the old members.
 # etcd's user can own the parent directory, so everything happens in a directory of root that the script has entered.
+set -e
+umask 077
+
 is_complete=
 clean_up() {
   stop_etcd KILL
   [ -n "$is_complete" ] || rm -rf -- "$staged"
 }
 
-real "${staged%/*}"
-if [ ! -d "$f" ]; then
-  mkdir -p -- "$f"
-  chown -- "$owner" "$f"
+resolve "${staged%/*}"
+if [ ! -d "$resolved" ]; then
+  mkdir -p -- "$resolved"
+  chown -- "$owner" "$resolved"
 fi
-staged=$f/${staged##*/}
+staged=$resolved/${staged##*/}
 rm -rf -- "$staged" "$count"
 mkdir -- "$staged"
 enter "$staged"
-ours . || stop "$staged does not belong to root"
+is_ours . || stop "$staged does not belong to root"
 supervise
 
 find_tool
@@ -26,7 +29,7 @@ if grep -q bump-revision answer; then
   saved=$(sed -n 's/.*"revision":\([0-9]*\).*/\1/p' answer)
   set -- --bump-revision $((revision - saved)) --mark-compacted
 fi
-restore_snapshot --name "$name" --initial-cluster "$members" --initial-advertise-peer-urls "$peers" \
+restore_snapshot "$from" --name "$name" --initial-cluster "$members" --initial-advertise-peer-urls "$peers" \
   --initial-cluster-token "$token" "$@"
 start_etcd --name "$name" || does_not_start
 

@@ -1,14 +1,17 @@
 # shellcheck shell=sh disable=SC2154
 # Starts etcd on the final data in $staged, and writes its number of keys to the file $count. It counts at the raised revision,
 # so a lease that expires later does not change the result.
+set -e
+umask 077
+
 clean_up() {
   stop_etcd KILL
   remove_work_files
 }
 
-real "$staged"
-enter "$f"
-ours . || stop "$staged does not belong to root"
+resolve "$staged"
+enter "$resolved"
+is_ours . || stop "$staged does not belong to root"
 supervise
 
 start_etcd --name "$name" || does_not_start

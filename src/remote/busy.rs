@@ -6,11 +6,7 @@ use std::time::Duration;
 
 use super::{
     Do, Look, Op, Put, RemoteError, clean,
-    script::{
-        balancer::PAUSE_SECONDS,
-        lock::DIR,
-        shell::{q, without_comments},
-    },
+    script::{Script, balancer::PAUSE_SECONDS, lock::DIR, script},
 };
 use crate::cluster::HostName;
 
@@ -28,8 +24,6 @@ const CLEANUP: Duration = Duration::from_secs(30);
 
 /// The limit for a transfer that keeps making progress.
 const LONGEST_TRANSFER: Duration = Duration::from_hours(24);
-
-const STALL_WATCH: &str = include_str!("../../assets/scripts/stall-watch.sh");
 
 /// When a host ends a script by itself.
 #[derive(Debug, Clone, Copy)]
@@ -75,20 +69,21 @@ pub fn alone(op: &Op) -> bool {
 /// Wraps a script in the lock of its host. Background processes of the script do not hold the lock. At the limit, all
 /// its processes get SIGTERM, and its `EXIT` trap runs.
 pub fn guarded(script: &str, what: &str, patience: Duration, limit: Limit) -> String {
-    let guard = [
-        format!("d={DIR}; mkdir -p -m 0700 $d && exec 8<>$d/busy || exit 1"),
-        format!("flock -w {} 8 || {{ head -c 200 $d/busy >&2; exit {BUSY}; }}", patience.as_secs()),
-        format!("printf '%s\\n' {} >$d/busy", q(&clean::line(what))),
-    ];
     let watch = if limit.is_transfer {
-        format!("stall_limit={}\n{}", limit.time.as_secs(), without_comments(STALL_WATCH))
+        script!("stall-watch.sh").word("stall_limit", limit.time.as_secs())
     } else {
-        String::new()
+        Script::default()
     };
-    // Without this trap, dash would skip the `EXIT` trap. It gets SIGPIPE when it reports a signal to a closed connection.
-    let script = q(&format!("{watch}trap 'exit 143' TERM PIPE; {script}"));
-    let timeout = format!("timeout -k {} {}", CLEANUP.as_secs(), limit.total().as_secs());
-    format!("{}; {timeout} /bin/sh -c {script} 8>&-\nexit $?", guard.join("; "))
+    let prelude = watch.then(script!("exit-on-signal.sh")).render();
+    script!("host-lock.sh")
+        .word("dir", DIR)
+        .word("summary", clean::line(what))
+        .word("patience", patience.as_secs())
+        .word("code_if_busy", BUSY)
+        .word("limit", limit.total().as_secs())
+        .word("cleanup", CLEANUP.as_secs())
+        .word("script", format!("{prelude}\n{script}"))
+        .render()
 }
 
 /// Returns an error if the [`guarded`] script did not start because another one still runs.
@@ -102,6 +97,7 @@ mod tests {
     use std::{io::Write as _, process::Command};
 
     use super::*;
+    use crate::remote::script::samples;
 
     /// Starts a guarded script, with a test directory in place of `/run/banister`.
     fn start(dir: &tempfile::TempDir, script: &str, what: &str) -> Command {
@@ -113,6 +109,12 @@ mod tests {
         let mut command = Command::new("sh");
         command.args(["-c", &guarded(script, what, Duration::from_secs(1), limit).replace(DIR, &own)]);
         command
+    }
+
+    #[test]
+    fn the_lock_is_valid_shell() {
+        let limit = Limit { time: PATIENCE, is_transfer: true };
+        samples::check("host-lock", &guarded(":", "do nothing", PATIENCE, limit));
     }
 
     #[test]

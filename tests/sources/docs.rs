@@ -83,7 +83,10 @@ fn the_table_in_the_readme_has_every_page() {
 
 #[test]
 fn every_asset_is_compiled_in() {
-    let included = captures(r#"include_(?:str|bytes)!\(\s*"[./]*(assets/[^"]+)""#, &code("src"));
+    let mut included = captures(r#"include_(?:str|bytes)!\(\s*"[./]*(assets/[^"]+)""#, &code("src"));
+    for names in captures(r"script!\(([^)]*)\)", &code("src")) {
+        included.extend(captures(r#""([^"]+)""#, &names).into_iter().map(|name| format!("assets/scripts/{name}")));
+    }
     // A macro makes the paths of the drills from their names.
     let drills = Drill::names().map(|name| format!("assets/practice/drills/{name}.yaml"));
     let compiled: BTreeSet<_> = included.into_iter().chain(drills).map(|path| root().join(path)).collect();

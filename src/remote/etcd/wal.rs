@@ -6,7 +6,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::protobuf::{self, number};
-use crate::remote::script::shell::{NOT_THERE, qp};
+use crate::remote::script::script;
 
 /// Type of the record with the IDs. Each file has one, right after a checksum.
 pub const METADATA: u64 = 1;
@@ -20,11 +20,8 @@ pub struct StoredMember {
 
 /// Script of [`Look::StoredMember`](crate::remote::Look::StoredMember).
 pub(in crate::remote) fn script(data: &Path, wal: Option<&Path>) -> String {
-    let dir = qp(&data.join("member"));
-    let wal = qp(wal.unwrap_or(&data.join("member/wal")));
-    format!(
-        "[ -d {dir} ] || exit {NOT_THERE}\nfor f in {wal}/*.wal; do [ ! -f \"$f\" ] || exec od -An -v -tx1 -N 128 \"$f\"; done"
-    )
+    let member = data.join("member");
+    script!("stored-member.sh").path("member", &member).path("wal", wal.unwrap_or(&member.join("wal"))).render()
 }
 
 /// Takes the next frame from `rest`, and returns its record. Takes nothing if the frame is incomplete.

@@ -1,12 +1,9 @@
 //! Scripts that look up users and groups, and their parser. Each line of output is `user:ID:NAME:PATH` or
 //! `group:ID:NAME:PATH`.
 
-use std::{fmt::Write as _, path::PathBuf};
+use std::path::PathBuf;
 
-use super::{
-    shell::{q, qp, qps},
-    tree::pruned,
-};
+use super::{as_words, script, shell::q, tree::find_arguments};
 use crate::remote::clean;
 
 /// The maximum number of lines in an answer.
@@ -57,18 +54,12 @@ pub struct HostAccount {
 }
 
 pub fn look_up(keys: &[String]) -> String {
-    let keys: Vec<_> = keys.iter().map(|key| q(key)).collect();
-    format!("set -- {}\n{}", keys.join(" "), include_str!("../../../assets/scripts/accounts.sh"))
+    script!("accounts.sh").args(keys).render()
 }
 
 pub fn owners(paths: &[PathBuf], trees: &[PathBuf], except: &[PathBuf]) -> String {
-    let print = r"-printf 'user:%U:%u:%p\ngroup:%G:%g:%p\n'";
-    // The root directory always exists, so an empty answer shows that `find` has failed.
-    let mut script = format!("{{\nfind -L / {} -maxdepth 0 {print}\n", qps(paths));
-    for tree in trees {
-        let _ = writeln!(script, "find -H {} {} {print}", qp(tree), pruned(tree, &tree.to_string_lossy(), except));
-    }
-    script + "} 2>/dev/null | sort -t : -k 1,2 -u"
+    let trees = trees.iter().map(|tree| find_arguments(tree, except));
+    script!("owners.sh").args(as_words(paths)).each("each_tree", trees).render()
 }
 
 pub fn add_group(name: &str) -> String {

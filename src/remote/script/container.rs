@@ -3,86 +3,29 @@
 use std::path::{Path, PathBuf};
 
 use super::{
-    files::{REAL, TARGET},
+    Script,
+    files::target,
     processes::{self, Program},
-    shell::{NOT_THERE, q, qp},
+    script,
+    shell::qp,
 };
 
 pub fn state(container: &str, file: &Path) -> String {
-    let c = q(container);
-    let f = qp(file);
-    format!(
-        "c={c}\nf={f}\n{INSIDE}\ndocker inspect --type container --format 'state {{{{.State.Status}}}}\nstarted {{{{.State.StartedAt}}}}' \"$c\" 2>/dev/null || {{ docker version >/dev/null || exit 1; echo 'state absent'; exit 0; }}\npid=$(docker inspect --format '{{{{.State.Pid}}}}' \"$c\")\ninside | while IFS= read -r p; do\n  s=-\n  if [ \"$pid\" -gt 0 ]; then s=$(sha256sum < \"/proc/$pid/root$p\" | cut -c1-64); fi\n  echo \"sees ${{s:--}} $p\"\ndone"
-    )
+    script!("lib/docker-mounts.sh", "container-state.sh").word("container", container).path("file", file).render()
 }
 
-/// Uses one `tail` for all files, so that there is only one process to end. kubelet creates a new container with a new
-/// log file at every restart: when the list of files changes, `tail` ends and the caller starts again.
 pub fn follow(components: &[String], lines: u32) -> String {
-    let names = components.iter().map(|c| q(c)).collect::<Vec<_>>().join(" ");
-    format!(
-        r#"list() {{
-  if ids=$(docker ps -q --filter label=io.kubernetes.pod.namespace=kube-system 2>/dev/null) && [ -n "$ids" ]; then
-    docker inspect --format '{{{{index .Config.Labels "io.kubernetes.container.name"}}}} {{{{index .Config.Labels "io.kubernetes.pod.name"}}}} {{{{.LogPath}}}}' $ids 2>/dev/null
-  else
-    for d in /var/log/pods/kube-system_*/*/; do
-      f=$(ls -t "$d"*.log 2>/dev/null | head -n 1)
-      p=${{d#/var/log/pods/kube-system_}}
-      [ -z "$f" ] || echo "- ${{p%%_*}} $f"
-    done
-  fi | while read -r container pod path; do
-    [ "$container" != POD ] && [ -e "$path" ] || continue
-    for n in {names}; do case $pod in "$n"-*) echo "$n $path" ;; esac; done
-  done | sort
-}}
-l=$(list)
-[ -n "$l" ] || exit {NOT_THERE}
-echo "$l" | sed 's/^/file /'
-exec 3<&0
-set -- $(echo "$l" | cut -d ' ' -f 2)
-tail -n {lines} -F "$@" </dev/null 2>/dev/null & p=$!
-(cat <&3 >/dev/null; kill $p) >/dev/null 2>&1 &
-(while sleep 10; do [ "$(list)" = "$l" ] || break; done; kill $p) >/dev/null 2>&1 3<&- &
-w=$!
-wait $p
-kill $w 2>/dev/null
-exit 0"#
-    )
+    script!("follow-pods.sh").args(components).word("lines", lines).render()
 }
 
-/// Waits until kubelet has run for 10 s. If a manifest disappears before a new kubelet has set up the volumes of its pod,
-/// that pod keeps running for minutes (seen with 1.24).
-const KUBELET_HAS_STARTED: &str = r#"k=$(grep -lx kubelet /proc/[0-9]*/comm 2>/dev/null | head -n 1)
-if [ -n "$k" ] && ticks=$(cut -d' ' -f22 "${k%comm}stat" 2>/dev/null); then
-  age=$(($(cut -d. -f1 /proc/uptime) - ticks / 100))
-  if [ "$age" -ge 0 ] && [ "$age" -lt 10 ]; then sleep $((10 - age)); fi
-fi"#;
-
-/// Restores the manifest when the script ends, also after a signal: sshd, sudo and logind send one when a connection
-/// ends. Prints nothing before that, because the reader may be gone.
 pub fn restart_pod(manifest: &Path, program: Program, seconds: u64) -> String {
-    let m = qp(manifest);
-    let p = qp(&parked(manifest));
-    let name = program.name();
-    let found = processes::script(&[program]);
-    format!(
-        r#"m={m}
-p={p}
-runs() (
-{found}
-)
-{KUBELET_HAS_STARTED}
-trap '[ ! -e "$p" ] || mv -f -- "$p" "$m"' EXIT
-trap 'exit 1' HUP INT PIPE TERM
-mv -f -- "$m" "$p" || exit 1
-n=0
-while [ -n "$(runs)" ]; do
-  if [ "$n" -ge {seconds} ]; then echo "{name} still runs after {seconds} s; check the journal of kubelet" >&2; exit 1; fi
-  n=$((n + 1))
-  sleep 1
-done
-mv -f -- "$p" "$m""#
-    )
+    processes::lister(&[program])
+        .then(script!("restart-pod.sh"))
+        .word("program", program.name())
+        .path("manifest", manifest)
+        .path("parked", &parked(manifest))
+        .word("seconds", seconds)
+        .render()
 }
 
 pub fn unpark(manifest: &Path) -> String {
@@ -103,117 +46,17 @@ pub fn unparked(there: &Path) -> Option<PathBuf> {
     Some(there.with_file_name(name)).filter(|path| parked(path) == there)
 }
 
-/// `inside` prints the path of the host file `$f` inside container `$c`. A mount of the file itself comes before a
-/// mount of its directory.
-const INSIDE: &str = r#"inside() {
-  r=$(readlink -f -- "$f") || r=$f
-  docker inspect --format '{{range .Mounts}}{{.Destination}}{{"\t"}}{{.Source}}{{"\n"}}{{end}}' "$c" | while IFS="$(printf '\t')" read -r to from; do
-    [ -n "$from" ] || continue
-    from=$(readlink -f -- "$from") || continue
-    case $r in
-      "$from") echo "0 $to" ;;
-      "$from"/*) echo "1 $to${r#"$from"}" ;;
-    esac
-  done | sort | head -n 1 | cut -c3-
-}"#;
-
 pub fn nginx_test(container: &str, file: &Path) -> String {
-    let f = qp(file);
-    let c = q(container);
-    format!("set -eu\numask 077\n{REAL}\n{TARGET}\ntarget {f}\nfresh\nc={c}\n{INSIDE}\n{NGINX_TEST}")
+    target(file).then(script!("lib/docker-mounts.sh", "test-nginx.sh")).word("container", container).render()
 }
-
-/// Starts a second container with the same image, command, environment, user, directory and mounts as `$c`. Only the
-/// new file replaces `$f`, and nginx gets `-t`. The new file is in a new directory next to the old one, so that both
-/// get the same SELinux label.
-///
-/// docker itself quotes the words for this shell, where `\x27` is a single quote. Environment variables can be secret,
-/// and every user can read the arguments of a command. So they are passed on standard input, and those with several
-/// lines in the environment of this shell.
-const NGINX_TEST: &str = r#"cp -p -- "$f" new
-cat > new
-i=$(inside)
-[ -n "$i" ] || { echo "container $c does not see $f" >&2; exit 1; }
-of() { docker inspect --format "$1" "$c"; }
-word='{{"\x27"}}{{join (split . "\x27") "\x27\\\x27\x27"}}{{"\x27"}} '
-long='{{if gt (len (split . "\n")) 1}}'
-eval "$(of "{{range .Config.Env}}${long}export $word;{{end}}{{end}}")"
-eval "set -- $(of "{{range .Args}}$word{{end}}")"
-p=$(of '{{.Path}}')
-# A script that names no nginx starts it in its own way: then nginx is tested alone.
-case "$p $*" in *nginx*|*openresty*) ;; *) p=nginx; set -- -c "$i" ;; esac
-# nginx is what a shell's text ends with.
-w=${p##*/}
-for a do
-  shift
-  case $w:$a in
-    sh:-*c|ash:-*c|bash:-*c|dash:-*c) w=/text ;;
-    /text:*) a="$(printf %s "$a") -t"; w=/done ;;
-    /done:*) ;;
-    *) w=${a##*/} ;;
-  esac
-  set -- "$@" "$a"
-done
-[ "$w" = /done ] || set -- "$@" -t
-n=container:$c
-[ "$(of '{{.State.Pid}}')" -gt 0 ] || n=$(of '{{.HostConfig.NetworkMode}}')
-of "{{range .Config.Env}}$long{{index (split . \"=\") 0}}{{else}}{{.}}{{end}}{{println}}{{end}}" |
-  timeout 60 docker run --rm --network "$n" --volumes-from "$c" --volume "$d/$t/new:$i" --env-file /dev/stdin \
-    --user "$(of '{{.Config.User}}')" --workdir "$(of '{{.Config.WorkingDir}}')" \
-    --entrypoint "$p" "$(of '{{.Image}}')" "$@" >&2"#;
 
 /// Continues [`new_file`](super::files::new_file).
-pub fn nginx_reload(container: &str) -> String {
-    format!("\nc={}\n{INSIDE}\n{NGINX_RELOAD}", q(container))
+pub(super) fn nginx_reload(container: &str) -> Script {
+    script!("lib/docker-mounts.sh", "reload-nginx.sh").word("container", container)
 }
 
-/// A mount of a single file keeps its inode. So that inode gets the new text while the path leads to another one, and
-/// then gets its name again. `docker kill` is not used: after it, docker does not restart the container by itself.
-const NGINX_RELOAD: &str = r#"pid=$(docker inspect --format '{{.State.Pid}}' "$c")
-mounted=/proc/$pid/root$(inside)
-cp new text
-ln -- "../$n" old || :
-mv -fT -- new "../$n"
-if [ ! -L old ] && [ old -ef "$mounted" ]; then cat text > old; sync; mv -fT -- old "../$n"; fi
-workers() { grep -lsx "PPid:.$pid" /proc/[0-9]*/status || :; }
-if [ "../$n" -ef "$mounted" ] && grep -qs '^nginx: master' "/proc/$pid/cmdline"; then
-  workers > before
-  kill -HUP "$pid"
-  for _ in $(seq 20); do
-    sleep 0.5
-    if workers | grep -qvxFf before; then exit 0; fi
-  done
-fi
-echo "nginx cannot reload, so $c restarts" >&2
-docker restart "$c" >/dev/null"#;
-
-/// With docker, kubelet's containers have a label. `crictl` only shows pods that kubelet created. Its own time limit is
-/// 2 s, and without its configuration file, it waits that long for each socket that it knows.
-pub const STOP_PODS: &str = r#"set -u
-e=
-[ -e /etc/crictl.yaml ] || for s in /run/containerd/containerd.sock /run/crio/crio.sock /run/cri-dockerd.sock; do
-  if [ -S $s ]; then e="-r unix://$s"; break; fi
-done
-if command -v docker >/dev/null && ids=$(docker ps -aq --filter label=io.kubernetes.pod.uid 2>/dev/null) && [ -n "$ids" ]; then
-  docker stop -t 3 $ids >/dev/null 2>&1
-  docker rm -f $ids >/dev/null
-elif { [ -n "$e" ] || [ -e /etc/crictl.yaml ]; } && ids=$(crictl $e --timeout 30s pods -q 2>/dev/null) && [ -n "$ids" ]; then
-  crictl $e --timeout 120s stopp $ids >/dev/null && crictl $e --timeout 120s rmp -f $ids >/dev/null
-elif ! command -v crictl >/dev/null && ls -d /run/containerd/io.containerd.runtime.*/k8s.io/* >/dev/null 2>&1; then
-  echo 'crictl not found, so the pods cannot be stopped' >&2; false
-fi || exit 1
-while read -r _ m _; do
-  case $m in /var/lib/kubelet/pods/*) printf '%s\n' "$m";; esac
-done </proc/mounts | sort -r | while IFS= read -r m; do umount -- "$m" || umount -l -- "$m"; done"#;
-
-/// Reads the environment with `docker inspect`. With other runtimes, reads it from a process of the container, which it
-/// finds by its cgroup.
 pub fn env(container: &str, variable: &str) -> String {
-    let v = q(variable);
-    let id = q(container);
-    format!(
-        "v={v}\nshow() {{ while IFS= read -r l; do case $l in \"$v=\"*) printf '%s\\n' \"${{l#*=}}\"; return 0;; esac; done; return 1; }}\nif command -v docker >/dev/null && docker inspect --format '{{{{range .Config.Env}}}}{{{{println .}}}}{{{{end}}}}' {id} 2>/dev/null | show; then exit 0; fi\nfor p in /proc/[0-9]*; do\n  grep -qsF {id} \"$p/cgroup\" || continue\n  tr '\\0' '\\n' 2>/dev/null <\"$p/environ\" | show && exit 0\ndone\nexit {NOT_THERE}"
-    )
+    script!("container-env.sh").word("container", container).word("variable", variable).render()
 }
 
 /// State of a container and its view of a host file.
@@ -259,8 +102,11 @@ mod tests {
 
     use super::*;
     use crate::remote::{
-        Do, Look, Op, Put,
-        script::testing::{Place, run, text},
+        Do, Look, Put,
+        script::{
+            shell::{NOT_THERE, q},
+            testing::{Place, run, text},
+        },
     };
 
     #[test]
@@ -411,7 +257,7 @@ esac"#,
         let script = restart_pod(&manifest, Program::Scheduler, 1)
             .replace("/proc/", &format!("{}/", place.path("proc").display()));
         let slept = place.path("slept");
-        let script = format!("sleep() {{ [ -e \"$m\" ] && echo \"$1\" >{}; }}\n{script}", qp(&slept));
+        let script = format!("sleep() {{ [ -e \"$manifest\" ] && echo \"$1\" >{}; }}\n{script}", qp(&slept));
         for (uptime, seconds) in [("900.20 1.00", ""), ("501.20 1.00", "9\n")] {
             place.put("proc/uptime", uptime, 0o644);
             assert!(place.shell(&script).status().unwrap().success());
@@ -446,13 +292,5 @@ esac"#,
         let out = Command::new("sh").args(["-c", &op.script()]).output().unwrap();
         assert_eq!(out.status.code(), i32::try_from(NOT_THERE).ok());
         assert!(out.stdout.is_empty());
-    }
-
-    #[test]
-    fn the_scripts_are_shell_that_parses() {
-        let env = Look::ContainerEnv { container: "it's".into(), variable: "A B".into() };
-        for op in [Op::from(Do::StopPods), env.into()] {
-            assert!(Command::new("sh").args(["-n", "-c", &op.script()]).status().unwrap().success(), "{op:?}");
-        }
     }
 }

@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::shell::{NOT_THERE, q, qp, qps};
+use super::{as_words, script};
 use crate::remote::clean;
 
 /// Where administrators and installers keep snapshots. Directories of users and volumes of pods are left out: their data must
@@ -15,7 +15,6 @@ use crate::remote::clean;
 pub const USUAL: &str = "/root /var/backups /backup* /etc/kubernetes/tmp /etc/kubeasz /var/lib/etcd?* /opt/*backup* /data/*backup* /mnt/*backup* /srv/*backup*";
 /// Size of the SHA-256 at the end of a snapshot.
 pub const SUM: u64 = 32;
-const SEARCH: &str = include_str!("../../../assets/scripts/find-databases.sh");
 const SEARCH_SECONDS: u32 = 10;
 /// Limits for the answer of a host.
 const MOST_FILES: usize = 2000;
@@ -48,19 +47,15 @@ pub fn find(data: &Path, backups: &Path, named: &[PathBuf]) -> String {
     find_in(data, backups, named, USUAL)
 }
 
-/// `timeout` kills itself together with the search, which gives exit code 137. Any other failure means that nothing was searched.
 fn find_in(data: &Path, backups: &Path, named: &[PathBuf], patterns: &str) -> String {
-    format!(
-        r#"exec 2>/dev/null
-d={data}
-stat -L -c '%s %Y %n' -- "$d/member/snap/db" {named}
-timeout -s KILL {SEARCH_SECONDS} sh -c {search} sh "$d" {backups} {patterns} || [ $? = 137 ] || echo 'begin /'"#,
-        data = qp(data),
-        backups = qp(backups),
-        named = qps(named),
-        search = q(SEARCH),
-        patterns = patterns.split(' ').map(q).collect::<Vec<_>>().join(" "),
-    )
+    script!("find-databases.sh")
+        .path("data", data)
+        .path("backups", backups)
+        .args(as_words(named))
+        .list("with_patterns", patterns.split(' '))
+        .word("seconds", SEARCH_SECONDS)
+        .word("search", script!("search-databases.sh").render())
+        .render()
 }
 
 fn parse_file(line: &str) -> Option<DatabaseFile> {
@@ -91,12 +86,8 @@ pub fn parse(text: &str) -> Found {
 }
 
 pub fn read_parts(path: &Path, parts: &[Range<u64>]) -> String {
-    let reads: Vec<_> = parts.iter().map(|part| format!("part {} {}", part.start, part.end - part.start)).collect();
-    format!(
-        "f={}\n[ -e \"$f\" ] || exit {NOT_THERE}\npart() {{ dd if=\"$f\" bs=64K iflag=skip_bytes,count_bytes skip=$1 count=$2 2>/dev/null; }}\n{}",
-        qp(path),
-        reads.join("\n")
-    )
+    let parts = parts.iter().map(|part| format!("{}+{}", part.start, part.end - part.start));
+    script!("read-parts.sh").path("file", path).args(parts).render()
 }
 
 #[cfg(test)]
@@ -104,6 +95,7 @@ mod tests {
     use std::{fs, os::unix::fs::PermissionsExt, process::Command};
 
     use super::*;
+    use crate::remote::script::shell::qp;
 
     #[test]
     fn a_search_that_hangs_or_fails_keeps_its_hits_and_names_the_directory() {

@@ -28,13 +28,12 @@
 
 use std::{
     collections::{BTreeMap, HashSet},
-    fmt::Write as _,
     net::{IpAddr, Ipv6Addr},
     path::PathBuf,
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use super::shell::bad_line;
+use super::{Script, as_words, script, shell::bad_line};
 use crate::remote::clean;
 
 /// Facts about one host.
@@ -77,146 +76,15 @@ pub struct Facts {
     pub uid: u32,
 }
 
-/// Part without parameters. Runs in a subshell with empty standard input; [`TAIL`] closes the subshell.
-const HEAD: &str = r#"(
-LC_ALL=C; export LC_ALL
-bn_clock() { printf 'clock=%s\n' "$(date +%s.%N)"; }
-bn_have() { command -v "$1" >/dev/null 2>&1; }
-if timeout 5 true >/dev/null 2>&1; then bn_soon() { timeout 5 "$@"; }; else bn_soon() { "$@"; }; fi
-bn_value() { # KEY FILE: the value of KEY=... in FILE
-  while IFS= read -r bn_l || [ -n "$bn_l" ]; do
-    case $bn_l in "$1="*) printf '%s\n' "${bn_l#*=}"; return;; esac
-  done <"$2"
-}
-bn_line() { # FILE...: the first line that says something
-  for bn_f in "$@"; do
-    [ -r "$bn_f" ] || continue
-    while read -r bn_l || [ -n "$bn_l" ]; do
-      case $bn_l in ''|'#'*) ;; *) printf '%s\n' "$bn_l"; return;; esac
-    done <"$bn_f"
-  done
-}
-bn_clock
-printf 'uid=%s\n' "$(id -u)"
-for bn_f in /etc/os-release /usr/lib/os-release; do
-  [ -r "$bn_f" ] && { printf 'os=%s\n' "$(bn_value PRETTY_NAME "$bn_f")"; break; }
-done
-printf 'arch=%s\n' "$(uname -m)"
-bn_h=$(bn_line /etc/hostname)
-[ -n "$bn_h" ] || bn_h=$(bn_soon hostnamectl --static 2>/dev/null)
-[ -n "$bn_h" ] || bn_h=$(uname -n)
-printf 'hostname=%s\n' "$bn_h"
-printf 'machine_id=%s\n' "$(bn_line /etc/machine-id /var/lib/dbus/machine-id)"
-[ -r /proc/stat ] && while read -r bn_w bn_x; do
-  [ "$bn_w" != btime ] || printf 'boot=%s\n' "$bn_x"
-done </proc/stat
-bn_a=$(ip -o addr show 2>/dev/null)
-if [ -n "$bn_a" ]; then
-  printf '%s\n' "$bn_a" | while read -r _ bn_if bn_fam bn_ip _; do
-    case $bn_if:$bn_fam in lo:*) ;; *:inet|*:inet6) printf 'addr=%s\n' "${bn_ip%%/*}";; esac
-  done
-else
-  bn_ip=
-  while read -r bn_w bn_x bn_y; do
-    case "$bn_w $bn_x $bn_y" in
-      '|-- '*) bn_ip=$bn_x;;
-      '/32 host LOCAL') printf 'addr=%s\n' "$bn_ip";;
-    esac
-  done </proc/net/fib_trie 2>/dev/null
-  [ -r /proc/net/if_inet6 ] && while read -r bn_ip _ _ _ _ bn_if; do
-    [ "$bn_if" = lo ] || printf 'addr6=%s\n' "$bn_ip"
-  done </proc/net/if_inet6
-fi
-bn_space() {
-  bn_d=$1
-  # Shorter at each turn, so that it ends whatever happens.
-  while [ ! -d "${bn_d:-/}" ]; do case $bn_d in */*) bn_d=${bn_d%/*};; *) bn_d=;; esac; done
-  bn_d=${bn_d:-/}
-  [ -w "$bn_d" ] || printf 'readonly=%s\n' "$1"
-  bn_l=$(bn_soon df -Pk "$bn_d" 2>/dev/null | tail -n 1)
-  # Available is the last word before the percentage; the device's name may hold blanks.
-  bn_l=${bn_l%%%*}; bn_l=${bn_l% *}; bn_l=${bn_l% }
-  while [ "$bn_l" != "${bn_l% }" ]; do bn_l=${bn_l% }; done
-  printf 'free=%s %s\n' "${bn_l##* }" "$1"
-  [ -d "$1" ] && printf 'entries=%s %s\n' "$(bn_soon ls -A "$1" 2>/dev/null | wc -l)" "$1"
-}
-bn_program() {
-  bn_l=$(command -v "$1" 2>/dev/null) && printf 'program=%s %s\n' "$1" "$bn_l"
-}
-"#;
-
-/// Part about firewalls, which only matter where ports do. It asks systemd, which takes longer than all of [`HEAD`].
-const FIREWALLS: &str = r#"if bn_have firewall-cmd || bn_have firewalld; then
-  case $(bn_soon systemctl is-active firewalld 2>/dev/null) in
-    active|activating|reloading) echo firewalld=active;;
-    *) echo firewalld=inactive;;
-  esac
-else
-  echo firewalld=absent
-fi
-if ! bn_have ufw; then
-  echo ufw=absent
-elif [ -r /etc/ufw/ufw.conf ] && [ "$(bn_value ENABLED /etc/ufw/ufw.conf)" = yes ]; then
-  echo ufw=active
-else
-  echo ufw=inactive
-fi
-for bn_w in nftables iptables netfilter-persistent; do
-  for bn_f in /etc/systemd/system/*.wants/$bn_w.service; do [ ! -e "$bn_f" ] || echo "filter=$bn_w"; done
-done
-case $(bn_line /sys/fs/selinux/enforce) in
-  1) echo selinux=Enforcing;;
-  0) echo selinux=Permissive;;
-  *) if [ -e /etc/selinux/config ]; then echo selinux=Disabled; else echo selinux=absent; fi;;
-esac
-"#;
-
-/// Closes the subshell of [`HEAD`]. The exit status is that of the last line, so it is always 0.
-const TAIL: &str = "bn_clock\necho end=1\n) </dev/null\n";
-
 /// Script for the given ports, directories and programs (names or absolute paths).
 pub fn script(ports: &[u16], space: &[PathBuf], programs: &[String]) -> String {
-    let mut text = HEAD.to_owned();
-    for path in space {
-        let _ = writeln!(text, "bn_space {}", shell_words::quote(&path.to_string_lossy()));
-    }
-    for name in programs {
-        let _ = writeln!(text, "bn_program {}", shell_words::quote(name));
-    }
-    text + &listeners(ports) + TAIL
-}
-
-/// Part that finds firewalls and listening programs; empty without ports.
-fn listeners(ports: &[u16]) -> String {
-    if ports.is_empty() {
-        return String::new();
-    }
-    let wanted = ports.iter().map(u16::to_string).collect::<Vec<_>>().join("|");
-    let hex = ports.iter().fold(String::new(), |mut arms, port| {
-        let _ = write!(arms, " {port:04X}) echo 'listen={port} ';;");
-        arms
-    });
-    // In `/proc/net/tcp`, the local address is HEX:PORT, and state 0A is LISTEN (`net/tcp_states.h` in the kernel).
-    let found = format!(
-        r#"if bn_l=$(bn_soon ss -ltnp 2>/dev/null) && [ -n "$bn_l" ]; then
-  printf '%s\n' "$bn_l" | while read -r bn_w _ _ bn_ip _ bn_x; do
-    [ "$bn_w" = LISTEN ] || continue
-    case ${{bn_ip##*:}} in {wanted}) ;; *) continue;; esac
-    case $bn_x in *'"'*) bn_x=${{bn_x#*\"}}; bn_x=${{bn_x%%\"*}};; *) bn_x=;; esac
-    printf 'listen=%s %s\n' "${{bn_ip##*:}}" "$bn_x"
-  done
-else
-  for bn_f in /proc/net/tcp /proc/net/tcp6; do
-    [ -r "$bn_f" ] || continue
-    while read -r _ bn_ip _ bn_w _; do
-      [ "$bn_w" = 0A ] || continue
-      case ${{bn_ip##*:}} in{hex} esac
-    done <"$bn_f"
-  done
-fi
-"#
-    );
-    FIREWALLS.to_owned() + &found
+    let port_facts = if ports.is_empty() { Script::default() } else { script!("lib/port-facts.sh") };
+    port_facts
+        .then(script!("facts.sh"))
+        .words("ports", ports)
+        .each("each_dir", as_words(space).map(|dir| [dir]))
+        .each("each_program", programs.iter().map(|program| [program]))
+        .render()
 }
 
 /// Maximum size of an answer, in bytes: enough for 200,000 addresses.

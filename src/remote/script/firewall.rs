@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{facts::Facts, shell::q};
+use super::{Script, facts::Facts, script, shell::q};
 use crate::remote::clean;
 
 /// Maximum number of rules that are read from one host.
@@ -49,54 +49,30 @@ impl Protections {
 
     /// Separated by commas.
     pub fn names(self) -> String {
-        self.choose(["firewalld", "ufw", "SELinux"]).join(", ")
+        let all = [(self.firewalld, "firewalld"), (self.ufw, "ufw"), (self.selinux, "SELinux")];
+        all.into_iter().filter_map(|(is_on, name)| is_on.then_some(name)).collect::<Vec<_>>().join(", ")
     }
 
-    /// Of one item for each field, those that are on.
-    fn choose(self, items: [&'static str; 3]) -> Vec<&'static str> {
-        let all = [self.firewalld, self.ufw, self.selinux].into_iter().zip(items);
-        all.filter(|(is_on, _)| *is_on).map(|(_, item)| item).collect()
+    fn variables(self) -> Script {
+        Script::default().word("firewalld", self.firewalld).word("ufw", self.ufw).word("selinux", self.selinux)
     }
 }
 
-/// The lasting change of each part comes first: if it fails, the part is still on, and the next run sees that.
 pub fn turn_off(parts: Protections) -> String {
-    let scripts = parts.choose([
-        r#"if [ "$(systemctl is-enabled firewalld 2>/dev/null)" = enabled ]; then systemctl --quiet disable firewalld; fi
-if [ "$(systemctl is-active firewalld 2>/dev/null)" = active ]; then systemctl stop firewalld; fi"#,
-        "if command -v ufw >/dev/null && ufw status | grep -q '^Status: active'; then ufw --force disable; fi",
-        r#"if grep -qs '^SELINUX=enforcing' /etc/selinux/config; then sed -i 's/^SELINUX=enforcing/SELINUX=permissive/' /etc/selinux/config; fi
-if command -v getenforce >/dev/null && [ "$(getenforce)" = Enforcing ]; then setenforce 0; fi"#,
-    ]);
-    [vec!["set -e"], scripts].concat().join("\n")
+    parts.variables().then(script!("lib/firewalls.sh", "firewall-off.sh")).render()
 }
 
 pub fn turn_on(parts: Protections) -> String {
-    let scripts = parts.choose([
-        "systemctl --quiet enable firewalld\nsystemctl start firewalld",
-        "ufw --force enable",
-        "if grep -qs '^SELINUX=permissive' /etc/selinux/config; then sed -i 's/^SELINUX=permissive/SELINUX=enforcing/' /etc/selinux/config; fi\nsetenforce 1",
-    ]);
-    [vec!["set -e"], scripts].concat().join("\n")
-}
-
-fn list(ports: &[u16]) -> String {
-    ports.iter().map(u16::to_string).collect::<Vec<_>>().join(" ")
+    parts.variables().then(script!("firewall-on.sh")).render()
 }
 
 pub fn set_ports(ports: &[u16], is_open: bool) -> String {
-    let list = list(ports);
-    let (firewalld, ufw) = if is_open { ("add", "allow") } else { ("remove", "delete allow") };
-    format!(
-        "set -e\nfor p in {list}; do\n  if [ \"$(systemctl is-active firewalld 2>/dev/null)\" = active ]; then\n    firewall-cmd --quiet --permanent --{firewalld}-port=$p/tcp\n    firewall-cmd --quiet --{firewalld}-port=$p/tcp\n  fi\n  if command -v ufw >/dev/null && ufw status | grep -q '^Status: active'; then ufw {ufw} $p/tcp; fi\ndone"
-    )
+    let change = if is_open { "add" } else { "remove" };
+    script!("lib/firewalls.sh", "set-ports.sh").word("change", change).args(ports).render()
 }
 
 pub fn ports_missing(ports: &[u16]) -> String {
-    let list = list(ports);
-    format!(
-        "for p in {list}; do\n  if [ \"$(systemctl is-active firewalld 2>/dev/null)\" = active ]; then\n    firewall-cmd --quiet --permanent --query-port=$p/tcp && firewall-cmd --quiet --query-port=$p/tcp || {{ echo $p; continue; }}\n  fi\n  if command -v ufw >/dev/null && ufw status | grep -q '^Status: active'; then\n    ufw status | grep -q \"^$p/tcp  *ALLOW\" || echo $p\n  fi\ndone"
-    )
+    script!("lib/firewalls.sh", "ports-missing.sh").args(ports).render()
 }
 
 /// A setting of one of firewalld's zones.
@@ -197,42 +173,15 @@ impl std::fmt::Display for Rule {
     }
 }
 
-/// Without `firewall-cmd`, which needs the service, the files are read and changed.
-const IS_RUNNING: &str = r#"[ "$(systemctl is-active firewalld 2>/dev/null)" = active ]"#;
-
-/// sudo takes `SSH_CONNECTION` out of the environment, so a parent process has it.
 pub fn read_rules() -> String {
-    format!(
-        r#"p=$$
-while [ "${{p:-0}}" -gt 1 ]; do
-  tr '\0' '\n' </proc/$p/environ | sed -n 's/^SSH_CONNECTION=.* /ssh /p'
-  p=$(sed -n 's/^PPid:.//p' /proc/$p/status)
-done 2>/dev/null
-set -e
-if command -v firewall-cmd >/dev/null; then
-  if {IS_RUNNING}; then c=firewall-cmd; else c=firewall-offline-cmd; fi
-  default=$($c --get-default-zone) services=$($c --get-services) zones=$($c --list-all-zones)
-  printf 'default %s\nservices %s\n' "$default" "$services"
-  printf '%s\n' "$zones" | sed 's/^/firewalld /'
-fi
-if command -v ufw >/dev/null; then
-  ufw app list | sed -n 's/^  /profile /p'
-  ufw show added | sed -n '/^ufw /p'
-fi"#
-    )
+    script!("lib/firewalls.sh", "firewall-rules.sh").render()
 }
 
 /// Adds or removes rules, now and after a reboot. The firewall can be off.
 pub fn set_rules(rules: &[Rule], is_added: bool) -> String {
     let mut lines = vec!["set -e".to_owned()];
     if rules.iter().any(|rule| matches!(rule, Rule::Firewalld { .. })) {
-        lines.push(format!(
-            r#"if {IS_RUNNING}; then
-  service=service; wall() {{ firewall-cmd --quiet --permanent "$@"; firewall-cmd --quiet "$@"; }}
-else
-  service=service-from-zone; wall() {{ firewall-offline-cmd --quiet "$@"; }}
-fi"#
-        ));
+        lines.push(script!("lib/firewalls.sh", "lib/change-firewalld.sh").render());
     }
     for rule in rules {
         lines.push(match rule {
@@ -240,9 +189,9 @@ fi"#
                 let zone = zone.as_ref().map(|zone| format!(" --zone={}", q(zone))).unwrap_or_default();
                 let value = if value.is_empty() { String::new() } else { format!("={}", q(value)) };
                 match (is_added, setting) {
-                    (true, _) => format!("wall{zone} --add-{}{value}", setting.word()),
-                    (false, Setting::Service) => format!("wall{zone} --remove-$service{value}"),
-                    (false, _) => format!("wall{zone} --remove-{}{value}", setting.word()),
+                    (true, _) => format!("change_firewalld{zone} --add-{}{value}", setting.word()),
+                    (false, Setting::Service) => format!("change_firewalld{zone} $remove_service{value}"),
+                    (false, _) => format!("change_firewalld{zone} --remove-{}{value}", setting.word()),
                 }
             }
             Rule::Ufw(words) => {
@@ -442,7 +391,11 @@ mod tests {
     fn a_rule_is_removed_with_the_words_that_have_added_it() {
         let rules: Vec<_> = Rules::parse(HOST).in_use.into_iter().collect();
         let removal = set_rules(&rules, false);
-        for line in ["ufw delete allow 'Nginx Full'", "ufw route delete allow in on cni0", "wall --remove-masquerade"] {
+        for line in [
+            "ufw delete allow 'Nginx Full'",
+            "ufw route delete allow in on cni0",
+            "change_firewalld --remove-masquerade",
+        ] {
             assert!(removal.lines().any(|found| found == line), "{removal}");
         }
     }

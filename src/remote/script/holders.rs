@@ -8,7 +8,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::shell::{q, qps};
+use super::{as_words, script};
 use crate::remote::clean;
 
 /// Seconds that a container gets to end by itself.
@@ -49,49 +49,7 @@ pub struct Holder {
 
 /// Start of the line in `mountinfo` for the termination log, which kubelet mounts in each container from
 /// `pods/UID/containers/NAME`. The UID of a static pod has no dashes.
-const OF_KUBELET: &str = "^[0-9]+ [0-9]+ [0-9:]+ [^ ]*/pods/";
-
-/// `mountinfo` has the device and the path within it, so `place DEVICE PATH PATH_ON_HOST` comes first for each path. Then
-/// each process has `process PID START PROGRAM`, `cgroup`, `container NAME NAMESPACE_POD_UID`, and a `has` line for each
-/// text that was found. Arguments and variables can be secret: only the path in them is printed. Reading them can hang.
-const SCRIPT: &str = r#"exec 2>/dev/null
-nl='
-'
-places=' no place ' names=/no-file-$$
-for p do
-  [ ! -f "$p" ] || names=$names$nl$p
-  r=$(readlink -e -- "$p") || continue
-  m=$(findmnt -rn -o MAJ:MIN,FSROOT,TARGET -T "$r" | tail -n 1)
-  [ -n "$m" ] || continue
-  at=${m##* } m=${m% *}
-  w=${m%/}${r#"${at%/}"}
-  case $w in *' ') w=$w/ ;; esac
-  printf 'place %s %s\n' "$w" "$p"
-  places="$places$nl $w $nl $w//deleted "
-done
-own= apart=
-for d in /proc/[0-9]*; do
-  if [ "$d/root" -ef / ]; then own="$own $d/cmdline $d/environ"; else apart="$apart $d/mountinfo"; fi
-done
-{
-  grep -HoF -e "$places" /dev/null $apart
-  grep -HoE -m 1 'OF_KUBELET[0-9a-f]{32}/containers/' /dev/null $apart
-  timeout 10 grep -HoaF -e "$names" /dev/null $own
-} | sort -u | while IFS= read -r line; do
-  pid=${line#/proc/} pid=${pid%%/*}
-  if [ "$pid" != "$last" ]; then
-    last=$pid d=/proc/$pid s= n=
-    read -r s < "$d/stat"
-    read -r n < "$d/comm"
-    set -- ${s##*) }
-    printf 'process %s %s %s\n' "$pid" "${20}" "$n"
-    printf 'cgroup %s\n' "$(grep -e ':name=systemd:' -e '^0::' "$d/cgroup" | head -n 1 | cut -d : -f 3-)"
-    c=$(sed -nE 's|OF_KUBELET([0-9a-f-]+)/containers/([^/ ]+)/.*|\2 \1|p' "$d/mountinfo" | head -n 1)
-    for l in /var/log/pods/*_"${c#* }"; do [ ! -d "$l" ] || printf 'container %s %s\n' "${c% *}" "${l##*/}"; done
-  fi
-  printf 'has %s\n' "${line#*:}"
-done
-exit 0"#;
+const POD_MOUNT: &str = "^[0-9]+ [0-9]+ [0-9:]+ [^ ]*/pods/";
 
 /// The files and the directories above them, except `/`.
 pub fn with_dirs(files: &[PathBuf]) -> Vec<PathBuf> {
@@ -100,7 +58,7 @@ pub fn with_dirs(files: &[PathBuf]) -> Vec<PathBuf> {
 }
 
 pub fn script(files: &[PathBuf]) -> String {
-    format!("set -- {}\n{}", qps(&with_dirs(files)), SCRIPT.replace("OF_KUBELET", OF_KUBELET))
+    script!("holders.sh").args(as_words(&with_dirs(files))).word("pod_mount", POD_MOUNT).render()
 }
 
 /// Parses the output of [`Look::Holders`](crate::remote::Look::Holders). The oldest process comes first.
@@ -155,30 +113,12 @@ impl Holder {
 /// has not reached the API since its start deletes no pod, so renaming the manifest would not end a pod that holds the
 /// API's address. But it starts a container again.
 pub fn end(container: &PodContainer) -> String {
-    let pod = q(&format!("{}_{}", container.namespace, container.pod));
-    let name = q(&container.name);
-    format!(
-        r#"pod={pod} name={name}
-among() {{
-  for l in /var/log/pods/"$pod"_*; do
-    [ ! -d "$l" ] || grep -lsE "{OF_KUBELET}${{l##*_}}/containers/$name/" /dev/null "$@"
-  done
-}}
-pids() {{ for f do f=${{f%/*}}; printf '%s ' "${{f##*/}}"; done; }}
-left=$(among /proc/[0-9]*/mountinfo)
-all=" $(pids $left)"
-for p in $all; do
-  parent=$(sed -n 's/^PPid:[[:space:]]*//p' "/proc/$p/status" 2>/dev/null)
-  case $all in *" $parent "*) ;; *) kill -TERM "$p" 2>/dev/null ;; esac
-done
-n=0
-while left=$(among $left); [ -n "$left" ]; do
-  if [ "$n" -ge 30 ]; then echo "container $name does not end" >&2; exit 1; fi
-  [ "$n" -lt {GRACE} ] || kill -KILL $(pids $left) 2>/dev/null
-  n=$((n + 1))
-  sleep 1
-done"#
-    )
+    script!("end-container.sh")
+        .word("pod", format!("{}_{}", container.namespace, container.pod))
+        .word("container", &container.name)
+        .word("grace", GRACE)
+        .word("pod_mount", POD_MOUNT)
+        .render()
 }
 
 #[cfg(test)]

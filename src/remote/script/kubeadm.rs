@@ -1,6 +1,6 @@
 //! What the installed kubeadm can do: its script and its parser.
 
-use super::shell::{NOT_THERE, q};
+use super::script;
 use crate::remote::op::JoinPhase;
 
 #[derive(Debug, Default)]
@@ -11,14 +11,8 @@ pub struct KubeadmAbilities {
     pub uses_admin_group: bool,
 }
 
-/// For a phase that is hidden or unknown, kubeadm prints the help of the command above it, which has no `--config`.
 pub fn script() -> String {
-    format!(
-        "command -v kubeadm >/dev/null || exit {NOT_THERE}\nfor p in {phases}; do\n  \
-         if kubeadm join phase $p --help 2>&1 | grep -q '^  *--config '; then echo \"phase=$p\"; fi\ndone\n\
-         if kubeadm init phase kubeconfig --help 2>&1 | grep -q super-admin; then echo super-admin=1; fi",
-        phases = JoinPhase::NEEDED.map(|phase| q(phase.words())).join(" ")
-    )
+    script!("kubeadm-phases.sh").args(JoinPhase::NEEDED.map(JoinPhase::words)).render()
 }
 
 pub fn parse(stdout: &str) -> KubeadmAbilities {

@@ -2,11 +2,11 @@
 //! needs no disk space, and a reboot removes it. Its lease uses the host's time since boot, so clock changes have no
 //! effect. `flock` makes sure that two runs never both acquire it.
 
-use std::{fmt, path::Path};
+use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::shell::{q, qp};
+use super::script;
 use crate::remote::clean;
 
 /// Directory for banister's files on a host during a run. Only root can open it, so that other users cannot hold a lock
@@ -78,46 +78,30 @@ pub struct Over {
 }
 
 pub fn release(run: &str) -> String {
-    guarded(&format!("[ \"$(get run)\" != {} ] || rm -f -- \"$f\"", q(&one_line(run))))
+    script!("lib/lock.sh", "release-lock.sh").word("lock", PATH).word("run", one_line(run)).render()
 }
 
 pub fn acquire(holder: &Holder, lease: u32, over: Option<&Over>) -> String {
-    let (over, dead) = over.map_or(("", false), |o| (o.run.as_str(), o.dead));
-    let run = q(&one_line(&holder.run));
-    let over = q(&one_line(over));
-    let may = format!(
-        "may() {{ [ ! -e \"$f\" ] || [ \"$(get run)\" = {run} ] || {{ [ \"$(get run)\" = {over} ] && {{ {dead} || [ \"$(get ends)\" -le \"$now\" ]; }}; }}; }}",
-    );
-    guarded(&format!("{SHOW}\n{may}\n{}", write(holder, lease)))
+    let takeover = if over.is_some_and(|over| over.dead) { "at-once" } else { "when-expired" };
+    write(holder, lease, takeover, over)
 }
 
 pub fn renew(holder: &Holder, lease: u32) -> String {
-    let may = format!("may() {{ [ ! -e \"$f\" ] || [ \"$(get run)\" = {} ]; }}", q(&one_line(&holder.run)));
-    guarded(&format!("{SHOW}\n{may}\n{}", write(holder, lease)))
+    write(holder, lease, "never", None)
 }
 
-fn guarded(script: &str) -> String {
-    format!("set -u\nf={}\n{GUARD}\n{script}", qp(Path::new(PATH)))
-}
-
-/// Sets `$now` to the time since boot, defines `get` for the fields of the lock, and keeps other processes out. `flock`
-/// locks the directory, so that no second file is needed.
-const GUARD: &str = r#"umask 077
-read -r now _ </proc/uptime; now=${now%%.*}
-get() { sed -n "s/^$1=//p" "$f" 2>/dev/null | head -n 1; }
-d=$(dirname -- "$f")
-mkdir -p -m 0700 -- "$d" && exec 9<"$d" || exit 1
-flock -w 5 9 || { echo "$d: cannot lock it within 5 s; find the process that holds the lock with lslocks" >&2; exit 1; }"#;
-
-/// Prints the lock in the format that [`parse`] reads.
-const SHOW: &str = r#"show() { cat -- "$f"; read -r up _ </proc/uptime; echo "now=${up%%.*}"; }"#;
-
-fn write(holder: &Holder, lease: u32) -> String {
-    let [run, who, machine] = [&holder.run, &holder.who, &holder.machine].map(|word| q(&one_line(word)));
-    let pid = holder.pid;
-    format!(
-        "if ! may; then show; exit {HELD}; fi\nsince=$(get since)\n[ \"$(get run)\" = {run} ] || since=$(date -u +%Y-%m-%dT%H:%M:%SZ)\nt=$f.$$\ntrap 'rm -f -- \"$t\"' EXIT\nprintf '%s\\n' run={run} who={who} pid={pid} machine={machine} since=\"$since\" ends=$((now + {lease})) > \"$t\" || exit 1\nmv -f -- \"$t\" \"$f\" || exit 1\nshow"
-    )
+fn write(holder: &Holder, lease: u32, takeover: &str, over: Option<&Over>) -> String {
+    script!("lib/lock.sh", "acquire-lock.sh")
+        .word("lock", PATH)
+        .word("run", one_line(&holder.run))
+        .word("who", one_line(&holder.who))
+        .word("pid", holder.pid)
+        .word("machine", one_line(&holder.machine))
+        .word("lease", lease)
+        .word("takeover", takeover)
+        .optional("other_run", over.map(|over| one_line(&over.run)))
+        .word("code_if_held", HELD)
+        .render()
 }
 
 /// Cleans a value for the lock file: it must fit on one line, even if a machine has a strange name.

@@ -1,7 +1,9 @@
-//! The shell script of each operation, with the parser of its output.
+//! The shell script of each operation, with the parser of its output. A script of more than two lines is a file in
+//! `assets/scripts`.
 
 pub mod accounts;
 pub mod balancer;
+mod builder;
 pub mod container;
 pub mod databases;
 pub mod etcd_version;
@@ -17,6 +19,8 @@ pub mod pod_log;
 pub mod processes;
 pub mod proxy;
 pub mod restore;
+#[cfg(test)]
+pub(super) mod samples;
 pub mod shell;
 pub mod stat;
 pub mod stored_hosts;
@@ -24,3 +28,6 @@ pub mod stored_hosts;
 pub(crate) mod testing;
 pub mod tree;
 pub mod unit;
+
+use builder::as_words;
+pub(super) use builder::{Script, script};

@@ -13,7 +13,7 @@
 
 use std::collections::BTreeSet;
 
-use super::shell::q;
+use super::{script, shell::q};
 use crate::remote::{clean, op::Runtime};
 
 /// The programs that some version of kubeadm demands, the container runtimes, and the package managers.
@@ -61,36 +61,6 @@ impl NodeSetup {
     }
 }
 
-const HOST: &str = r#"have() { command -v "$1" >/dev/null 2>&1; }
-for p in $programs; do if have $p; then echo has=$p; fi; done
-for s in $sysctls; do if grep -qsx 1 /proc/sys/$(echo $s | tr . /); then echo has=$s; fi; done
-if grep -qs ^/ /proc/swaps; then echo problem=swap; fi
-if [ ! -e /sys/fs/cgroup/cgroup.controllers ] && kubelet --help 2>&1 | grep -q 'fail-cgroupv1 .*default true'; then echo problem=cgroup-v1; fi
-systemctl cat kubelet.service 2>/dev/null | grep -q kubeadm-flags || echo problem=no-unit
-down() { printf 'runtime-error=%s\nend=1\n' "$(printf '%s\n' "$1" | tail -n 1)"; exit 0; }"#;
-
-/// containerd 2 calls the setting `sandbox`, and CRI-O prints a default as a comment.
-const SETTINGS: &str = r#"case $unit in
-  containerd)
-    c=$(containerd config dump 2>/dev/null)
-    sandbox=$(printf '%s\n' "$c" | sed -n "s/^ *sandbox\(_image\)\{0,1\} = ['\"]\(..*\)['\"]\$/\2/p" | head -n 1)
-    case $c in *'SystemdCgroup = true'*) echo driver=systemd ;; ?*) echo driver=cgroupfs ;; esac ;;
-  crio)
-    c=$(crio config 2>/dev/null)
-    sandbox=$(printf '%s\n' "$c" | sed -n 's/^[# ]*pause_image = "\(..*\)"$/\1/p' | head -n 1)
-    printf '%s\n' "$c" | sed -n 's/^[# ]*cgroup_manager = "\(..*\)"$/driver=\1/p' ;;
-  docker) docker info --format 'driver={{.CgroupDriver}}' 2>/dev/null ;;
-esac
-[ -z "$sandbox" ] || echo "sandbox=$sandbox"
-for p in $(pidof containerd crio dockerd 2>/dev/null); do
-  if tr '\0' '\n' 2>/dev/null </proc/$p/environ | grep -qi '^https_proxy=.'; then echo relay=1; fi
-done
-if grep -rqsE '^ *(endpoint *= *\[|\[host\.|\[\[registry\.mirror|location *=)|registry-mirrors|https-proxy' \
-  /etc/containerd /etc/containers/registries.conf* /etc/docker/daemon.json; then echo relay=1; fi"#;
-
-/// Succeeds if the list of `ctr` has the image `$i`. That list has full names, and a digest takes the place of the tag.
-const IS_STORED: &str = r#"printf '%s\n' "$stored" | sed 'p;s,^docker.io/,,;p;s,^library/,,;s,.*@,,' | grep -qxF -e "${i#*@}" -e "$i:latest""#;
-
 /// The command line of the runtime's client. `crictl` alone gives up after 2 s.
 fn client(runtime: &Runtime, seconds: u32) -> String {
     match runtime {
@@ -106,25 +76,14 @@ fn inspect(runtime: &Runtime) -> String {
 }
 
 pub fn script(runtime: &Runtime, images: &[String]) -> String {
-    let client = client(runtime, 30);
-    let answers = match runtime {
-        Runtime::Dockershim => "e=$(timeout 30 docker version 2>&1 >/dev/null) || down \"$e\"".to_owned(),
-        // Without crictl or ctr, the rest cannot be read, and the list of programs shows that.
-        Runtime::Cri(socket) => format!(
-            "s={path}\n[ -S \"$s\" ] || down \"$s does not exist\"\n\
-             if have crictl; then e=$({client} version 2>&1 >/dev/null) || down \"$e\"\n\
-             else stored=$(timeout 30 ctr -a \"$s\" -n k8s.io images ls -q 2>/dev/null) || {{ echo end=1; exit 0; }}; fi",
-            path = q(socket.trim_start_matches("unix://"))
-        ),
-    };
-    format!(
-        "programs='{PROGRAMS}'\nsysctls='{sysctls}'\nunit={unit}\nsandbox=\nstored=\n{HOST}\n{answers}\n{SETTINGS}\n\
-         for i in {images} \"$sandbox\"; do\n  [ -z \"$i\" ] || {inspect} \"$i\" >/dev/null 2>&1 || {IS_STORED} || echo \"missing=$i\"\ndone\necho end=1",
-        sysctls = SYSCTLS.join(" "),
-        unit = runtime.unit().unwrap_or_default(),
-        images = images.iter().map(|image| q(image)).collect::<Vec<_>>().join(" "),
-        inspect = inspect(runtime)
-    )
+    script!("node-setup.sh")
+        .word("programs", PROGRAMS)
+        .words("sysctls", SYSCTLS)
+        .word("is_dockershim", *runtime == Runtime::Dockershim)
+        .word("endpoint", runtime.socket())
+        .optional("unit", runtime.unit())
+        .args(images)
+        .render()
 }
 
 pub fn pull(runtime: &Runtime, image: &str) -> String {

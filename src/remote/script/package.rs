@@ -1,8 +1,8 @@
 //! Scripts for the package manager, and the versions of installed programs.
 
-use std::{fmt::Write as _, path::PathBuf};
+use std::path::PathBuf;
 
-use super::shell::q;
+use super::script;
 use crate::remote::clean;
 
 /// A supported package manager.
@@ -68,84 +68,21 @@ impl Programs {
     }
 }
 
-/// kubeadm has no `--version`. Without `--client`, kubectl also asks the API for the server's version.
 pub fn find(programs: &[String]) -> String {
-    let mut script = String::from(
-        r#"for m in apt-get dnf yum; do if command -v $m >/dev/null 2>&1; then echo "manager=$m"; break; fi; done
-owner() {
-  if command -v rpm >/dev/null 2>&1 && o=$(rpm -qf --qf '%{NAME} %{VERSION}-%{RELEASE}\n' -- "$1" 2>/dev/null); then echo "$o" | head -n 1; return; fi
-  command -v dpkg-query >/dev/null 2>&1 || return 0
-  for f in "$1" "${1#/usr}"; do
-    o=$(dpkg-query -S -- "$f" 2>/dev/null | head -n 1) || continue
-    [ -n "$o" ] || continue
-    case $o in diversion*) continue;; esac
-    dpkg-query -W -f '${binary:Package} ${Version}\n' "${o%%: /*}" 2>/dev/null | head -n 1
-    return
-  done
-}
-prog() {
-  p=$(command -v "$1" 2>/dev/null) || return 0
-  r=$(readlink -f -- "$p")
-  case $1 in kubectl) v=$("$p" version --client --short 2>/dev/null || "$p" version --client 2>/dev/null);; kubeadm) v=$("$p" version -o short 2>/dev/null);; *) v=$("$p" --version 2>/dev/null);; esac
-  printf 'program=%s %s\nreal=%s\nversion=%s\npackage=%s\n' "$1" "$p" "$r" "$(printf '%s\n' "$v" | head -n 1)" "$(owner "$r")"
-}
-"#,
-    );
-    for program in programs {
-        let _ = writeln!(script, "prog {}", q(program));
-    }
-    script + "echo end=1"
+    script!("find-programs.sh").args(programs).render()
 }
 
-/// `patient COMMAND` runs a command of the package manager. If another process holds the lock (unattended-upgrades, an
-/// operator), tries again for up to 5 min: apt before 1.9.11, dpkg and rpm fail immediately.
-const PATIENT: &str = r#"LC_ALL=C; export LC_ALL
-patient() {
-  n=0
-  while :; do
-    s=0; e=$("$@" 2>&1 >&3) || s=$?
-    case $e in *" lock"*) [ "$s" = 0 ] || [ "$n" -ge 60 ] || {
-      [ "$n" -gt 0 ] || printf 'waiting for another package manager to end: %s\n' "$e" >&2
-      n=$((n + 1)); sleep 5; continue
-    } ;; esac
-    [ -z "$e" ] || printf '%s\n' "$e" >&2
-    return "$s"
-  done
-} 3>&2"#;
-
-/// Debian packages start their services, and kubelet would then register with whatever name it finds. `policy-rc.d` is
-/// Debian's way to prevent that; rpm packages start nothing. First finishes an installation that a power loss
-/// interrupted, because apt refuses all other work until then.
 pub fn install(manager: Manager, packages: &[Package]) -> String {
-    let list =
-        |sep: &str| packages.iter().map(|p| q(&format!("{}{sep}{}", p.name, p.version))).collect::<Vec<_>>().join(" ");
-    match manager {
-        Manager::Apt => format!(
-            "set -eu\nr=/usr/sbin/policy-rc.d\nif [ ! -e \"$r\" ]; then\n  trap 'rm -f -- \"$r\"' EXIT\n  printf '#!/bin/sh\\nexit 101\\n' > \"$r\"\n  chmod 0755 \"$r\"\nfi\nexport DEBIAN_FRONTEND=noninteractive\n{PATIENT}\npatient apt-get update -q\npatient dpkg --configure -a\npatient apt-get install -qy --no-install-recommends --allow-downgrades --allow-change-held-packages -o Dpkg::Options::=--force-confold {}",
-            list("=")
-        ),
-        Manager::Dnf | Manager::Yum => {
-            let word = manager.word();
-            // The repository configuration often excludes kubelet's packages, so this command ignores excludes. dnf 5
-            // has no option for that, and dnf 4 has no setting.
-            format!(
-                "set -eu\ncase $({word} --version 2>/dev/null) in\n  *dnf5*) all='--setopt=disable_excludes=*';;\n  *) all=--disableexcludes=all;;\nesac\n{PATIENT}\npatient {word} install -y \"$all\" {}",
-                list("-")
-            )
-        }
-    }
+    let (install, separator) = match manager {
+        Manager::Apt => (script!("install-deb.sh"), '='),
+        Manager::Dnf | Manager::Yum => (script!("install-rpm.sh").word("manager", manager.word()), '-'),
+    };
+    let pinned = packages.iter().map(|Package { name, version }| format!("{name}{separator}{version}"));
+    script!("lib/package-lock.sh").then(install).args(pinned).render()
 }
 
 pub fn remove(manager: Manager, packages: &[String]) -> String {
-    let names = packages.iter().map(|p| q(p)).collect::<Vec<_>>().join(" ");
-    let there = match manager {
-        Manager::Apt => "dpkg-query -W -f '${db:Status-Status}' \"$p\" 2>/dev/null | grep -qx installed",
-        Manager::Dnf | Manager::Yum => "rpm -q \"$p\" >/dev/null 2>&1",
-    };
-    format!(
-        "set -eu\nexport DEBIAN_FRONTEND=noninteractive\n{PATIENT}\nfor p in {names}; do\n  if {there}; then patient {word} remove -y \"$p\"; fi\ndone",
-        word = manager.word()
-    )
+    script!("lib/package-lock.sh", "remove-packages.sh").word("manager", manager.word()).args(packages).render()
 }
 
 /// Whether a package name or version is safe as an argument of the package manager. It comes from another host and is

@@ -1,6 +1,6 @@
 //! State and last logs of a container in a static pod: the script and its parser.
 
-use super::shell::q;
+use super::script;
 use crate::remote::clean;
 
 /// A container of a static pod, by the names in its manifest.
@@ -22,50 +22,13 @@ pub struct PodLog {
     pub logs: Vec<String>,
 }
 
-/// kubelet's files come first, because they work without the runtime and cost least. With journald as its log driver, docker
-/// has none. The UID of a static pod has no dashes. Go's stack traces can have megabytes, so they stay on the host.
-const SCRIPT: &str = r#"exec 2>/dev/null
-l=io.kubernetes
-cri() { timeout 4 crictl "$@"; }
-dock() { timeout 4 docker "$@"; }
-ids() {
-  cri ps -q "$@" --label "$l.pod.namespace=$n" --label "$l.container.name=$c" | grep . ||
-    dock ps -q "$@" --filter "label=$l.pod.namespace=$n" --filter "label=$l.container.name=$c"
-}
-short() {
-  echo log
-  tail -c 20000000 | grep -avE '\.(go|s):[0-9]+ \+0x|goroutine [0-9]+ \[|\(0x[0-9a-f]+[,)?]|\(\.\.\.\)|created by [^ ]*\.' |
-    tail -n 800 | cut -c1-2000 | sed 's/^/|/'
-  echo
-}
-runs=
-for f in /var/log/containers/"$p"-*_"$n"_"$c"-*.log; do
-  id=${f%.log} id=${id##*-}
-  if [ ${#id} = 64 ] && grep -qsF -- "$id" /proc/[0-9]*/cgroup; then runs=1; fi
-done
-[ -n "$runs" ] || runs=$(ids)
-if [ -n "$runs" ]; then
-  echo running
-  [ "$always" = true ] || exit 0
-fi
-files=$(ls -t /var/log/pods/"$n"_"$p"-*/"$c"/*.log | grep -E '_[0-9a-f]{32}/' | head -n 2)
-last=$(ids -a | head -n 2)
-for id in $last; do
-  if { cri inspect "$id" || dock inspect "$id"; } | grep -qE '"reason": "OOMKilled"|"OOMKilled": true'; then echo oom; fi
-  break
-done
-if [ -n "$files" ]; then
-  printf '%s\n' "$files" | while IFS= read -r f; do short < "$f"; done
-else
-  for id in $last; do
-    if cri inspect "$id" >/dev/null; then cri logs "$id"; else dock logs "$id"; fi 2>&1 | short
-  done
-fi
-exit 0"#;
-
 pub fn script(container: &StaticContainer, also_running: bool) -> String {
-    let [n, p, c] = [&container.namespace, &container.pod, &container.container].map(|name| q(name));
-    format!("n={n}\np={p}\nc={c}\nalways={also_running}\n{SCRIPT}")
+    script!("pod-log.sh")
+        .word("namespace", &container.namespace)
+        .word("pod", &container.pod)
+        .word("container", &container.container)
+        .word("also_running", also_running)
+        .render()
 }
 
 /// Each line of a log has a bar before it, so that it cannot pass as another part of the answer.

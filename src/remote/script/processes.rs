@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use super::{Script, script};
 use crate::{formats::flags::flag, remote::clean};
 
 /// Program of a component.
@@ -122,56 +123,20 @@ impl Process {
     }
 }
 
-/// Prints for each process a `process PID START PROGRAM` line, a `cgroup` line, and a `port`, `arg` or `env` line for
-/// each port, argument and variable. Prints nothing if there is no such process.
-///
-/// The shell reads `comm` without starting a program, so most processes cost little. But `comm` has only 15 characters,
-/// which are the same for Calico's `kube-controllers` and the controller-manager. `hyperkube` contains all components:
-/// its first argument names one. Any other `apiserver` can be Calico's. With version 1 of cgroups, a process has
-/// several; systemd's names the unit.
-///
-/// A process that is found starts few programs: a check runs this on all hosts. `echo` is not used for texts of a process,
-/// because it turns `\n` in them into a new line. The limit of 64 KiB is more than components need, and keeps a process of
-/// any user from filling the answer.
-const SCRIPT: &str = r#"exec 2>/dev/null
-listens=$(sed -n 's/^ *[0-9]*: [0-9A-F]*:\([0-9A-F]*\) [0-9A-F:]* 0A [^ ]* [^ ]* [^ ]* *[0-9]* *[0-9]* \([0-9]*\) .*/\2 \1/p' /proc/net/tcp /proc/net/tcp6)
-words() { head -c 65536 "$1" | tr '\n\0' ' \n'; echo; }
-nl='
-'
-for d in /proc/[0-9]*; do
-  read -r n < "$d/comm" || continue
-  case $n in COMMS|hyperkube) ;; *) continue ;; esac
-  args=$(words "$d/cmdline")
-  n=${args%%"$nl"*} n=${n##*/}
-  if [ "$n" = hyperkube ]; then
-    n=${args#*"$nl"} n=${n%%"$nl"*}
-    case $n in kube*) ;; *) n=kube-$n ;; esac
-  fi
-  case $n in NAMES) ;; *) continue ;; esac
-  s=
-  read -r s < "$d/stat"
-  set -- ${s##*) }
-  [ $# -ge 20 ] || continue
-  echo "process ${d#/proc/} ${20} $n"
-  own=
-  while IFS=: read -r id kind path; do
-    case $id:$kind in *:name=systemd) own=$path; break ;; 0:) own=$path ;; esac
-  done < "$d/cgroup"
-  printf 'cgroup %s\n' "$own"
-  fds=$(ls -l "$d/fd")
-  echo "$listens" | while read -r i p; do
-    case $fds in *"socket:[$i]"*) echo "port $((0x$p))" ;; esac
-  done
-  printf '%s\n' "$args" | while IFS= read -r word; do printf 'arg %s\n' "$word"; done
-  [ "$n" = etcd ] || continue
-  words "$d/environ" | sed -n '/^[^=]*PASS/d;/^[^=]*SECRET/d;s/^ETCD_/env &/p'
-  printf 'origin %s\n' "$(readlink "$d/exe" "$d/cwd" | tr '\t\n' ' \t')"
-done"#;
+/// Defines the shell function `list_processes` for these programs.
+pub(super) fn lister(programs: &[Program]) -> Script {
+    let names = programs.iter().map(|program| program.name());
+    let short_names = names.clone().map(short_name);
+    script!("lib/processes.sh").words("programs", names).words("short_names", short_names)
+}
+
+/// The name of a binary as `/proc/PID/comm` has it.
+pub(super) fn short_name(name: &str) -> &str {
+    name.get(..15).unwrap_or(name)
+}
 
 pub fn script(programs: &[Program]) -> String {
-    let names: Vec<_> = programs.iter().map(|p| p.name()).collect();
-    let comms: Vec<_> = names.iter().map(|name| name.get(..15).unwrap_or(name)).collect();
-    SCRIPT.replace("COMMS", &comms.join("|")).replace("NAMES", &names.join("|"))
+    lister(programs).then(script!("components.sh")).render()
 }
 
 /// Parses the output of [`Look::Components`](crate::remote::Look::Components), and removes control characters.

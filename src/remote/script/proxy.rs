@@ -5,34 +5,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::processes::Program;
+use super::{processes::Program, script};
 use crate::remote::clean;
 
-/// nginx can have any name, so its title tells. It replaces the arguments, which lose their quotes.
-pub const SCRIPT: &str = r#"exec 2>/dev/null
-kind() {
-  n= t=
-  read -r n < "$1/comm"
-  [ "$n" != haproxy ] || { k=haproxy; return; }
-  IFS= read -r t < "$1/cmdline"
-  case $t in 'nginx: master process'*) k=nginx ;; *) return 1 ;; esac
+pub fn script() -> String {
+    script!("proxies.sh").render()
 }
-for d in /proc/[0-9]*; do
-  kind "$d" || continue
-  pid=${d#/proc/} own=$k
-  if kind "/proc/$(sed -n 's/^PPid:.//p' "$d/status")" && [ "$k" = "$own" ]; then continue; fi
-  echo "proxy $own $pid"
-  sed -n 's/^Uid:.\([0-9]*\).*/uid \1/p' "$d/status"
-  sed -n 's/^[0-9]*:name=systemd:/cgroup /p; s/^0::/cgroup /p' "$d/cgroup" | head -n 1
-  printf 'exe %s\ncwd %s\n' "$(readlink "$d/exe" | tr '\n' ' ')" "$(readlink "$d/cwd" | tr '\n' ' ')"
-  head -c 65536 "$d/cmdline" | tr '\n\0' ' \n' | sed 's/^/arg /'; echo
-  for p in $pid $(grep -lsx "PPid:.$pid" /proc/[0-9]*/status | cut -d / -f 3); do
-    sed 's/.*) //' "/proc/$p/stat" | cut -d ' ' -f 20 | sed 's/^/start /'
-  done
-  [ "$d/root" -ef / ] || cut -d ' ' -f 3-5 "$d/mountinfo" | head -n 200 | sed 's/^/mount /'
-done
-[ -z "${own:-}" ] || cut -d ' ' -f 3-5 /proc/self/mountinfo | grep -v ' /var/lib/kubelet/pods/' | head -n 2000 | sed 's/^/host /'
-exit 0"#;
 
 /// The main process of nginx or haproxy.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -149,7 +127,7 @@ mod tests {
         let mounts = "1 1 0:50 / / rw\n2 1 8:2 /srv/my\\040lb /lb rw\n3 1 8:1 /etc/a.conf//deleted /a.conf rw\n4 1 0:9 / /tmp rw\n";
         place.put("proc/20/mountinfo", mounts, 0o444);
         place.put("proc/self/mountinfo", "1 1 8:1 / / rw\n2 1 8:2 /srv /data rw\n3 1 0:50 / /run/rootfs rw\n", 0o444);
-        let script = SCRIPT.replace("/proc/", &format!("{}/", place.path("proc").display()));
+        let script = script().replace("/proc/", &format!("{}/", place.path("proc").display()));
         let found = parse(&String::from_utf8(place.shell(&script).output().unwrap().stdout).unwrap());
         let [nginx, haproxy] = &found[..] else { panic!("{found:?}") };
         assert_eq!((nginx.program, nginx.is_root, haproxy.pid), (Program::Nginx, true, 30));

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::{
     accounts, balancer, container, databases, etcd_version, facts, files, firewall, holders, kubeadm, lock, node_setup,
-    package, pod_log, processes, proxy, stat, stored_hosts, tree, unit,
+    package, pod_log, processes, proxy, script, stat, stored_hosts, tree, unit,
 };
 use crate::remote::{
     clean,
@@ -14,7 +14,7 @@ use crate::remote::{
     op::{Do, EtcdctlAccess, Look, Op, Put},
 };
 
-/// Exit status of a read operation if the file or object does not exist.
+/// Exit status of a read operation if the file or object does not exist. The files in `assets/scripts` use the number.
 pub const NOT_THERE: u32 = 44;
 
 /// One of several operations: after its output come a line break, the mark and its exit status.
@@ -62,11 +62,6 @@ pub fn qps(paths: &[PathBuf]) -> String {
     paths.iter().map(|p| qp(p)).collect::<Vec<_>>().join(" ")
 }
 
-/// A script from `assets/scripts` without its comment lines, which sudo would write to the host's log each time.
-pub fn without_comments(script: &str) -> String {
-    script.split_inclusive('\n').filter(|line| !line.starts_with('#')).collect()
-}
-
 impl Op {
     /// Shell script for this operation. Contains no secret.
     pub fn script(&self) -> String {
@@ -96,20 +91,18 @@ impl Look {
             Self::UnitLog { unit, lines } => {
                 format!("journalctl -u {}.service -n {lines} --no-pager -o short-iso 2>/dev/null", q(unit))
             }
-            // systemd before 234 (CentOS 7) does not have `short-iso-precise`.
-            Self::FollowLog { unit, lines } => format!(
-                "o=short-iso-precise\njournalctl -n 0 -o $o </dev/null >/dev/null 2>&1 || o=short-iso\n{}",
-                until_closed(&format!("journalctl -u {}.service -n {lines} -f --no-pager -o $o 2>/dev/null", q(unit)))
-            ),
+            Self::FollowLog { unit, lines } => {
+                script!("follow-log.sh").word("unit", unit).word("lines", lines).render()
+            }
             Self::PortsMissing { ports } => firewall::ports_missing(ports),
             Self::FirewallRules => firewall::read_rules(),
-            Self::Proxies => proxy::SCRIPT.into(),
+            Self::Proxies => proxy::script(),
             Self::FindPrograms { programs } => package::find(programs),
             Self::KubeadmPhases => kubeadm::script(),
             Self::NodeSetup { runtime, images } => node_setup::script(runtime, images),
             Self::EtcdVersion { bin } => etcd_version::script(bin),
             Self::SnapshotStatus { bin, path } => {
-                format!("{}\n\"$tool\" snapshot status {} -w json", snapshot_tool(bin), qp(path))
+                script!("snapshot-status.sh").path("bin", bin).path("snapshot", path).render()
             }
             Self::Components { programs } => processes::script(programs),
             Self::Holders { files } => holders::script(files),
@@ -149,16 +142,13 @@ impl Do {
             Self::MoveToBackup { path, backup } => move_to_backup(path, backup),
             Self::RestoreFile { path, backup } => files::restore_file(path, backup),
             Self::BackupTrees { from, except, to } => files::backup_trees(from, except, to),
-            Self::PlaceTree { path, kept } => tree::swap(path, kept, tree::PLACE),
-            Self::RestoreTree { path, kept } => tree::swap(path, kept, tree::RESTORE),
+            Self::PlaceTree { path, kept } => tree::place(path, kept),
+            Self::RestoreTree { path, kept } => tree::restore(path, kept),
             Self::Systemctl { verb, unit } => format!("systemctl {} {}.service", verb.word(), q(unit)),
-            Self::StopUnit { unit } => format!(
-                "exec 2>/dev/null\nsystemctl stop {u}.service\nsystemctl disable {u}.service\nsystemctl reset-failed {u}.service\nexit 0",
-                u = q(unit)
-            ),
+            Self::StopUnit { unit } => script!("stop-unit.sh").word("unit", unit).render(),
             Self::DaemonReload => "systemctl daemon-reload".into(),
             Self::SetHostname { name } => format!("hostnamectl set-hostname {}", q(name)),
-            Self::AddUser { name, home } => add_user(name, home),
+            Self::AddUser { name, home } => script!("add-user.sh").word("name", name).path("home", home).render(),
             Self::RemoveUser { name } => format!(
                 "if grep -q {line} /etc/passwd; then userdel {n}; fi\nif grep -q {line} /etc/group; then groupdel {n}; fi",
                 line = q(&format!("^{name}:")),
@@ -174,20 +164,27 @@ impl Do {
             Self::RemoveRules { rules } => firewall::set_rules(rules, false),
             Self::InstallPackages { manager, packages } => package::install(*manager, packages),
             Self::RemovePackages { manager, packages } => package::remove(*manager, packages),
-            Self::SnapshotSave { access, path } => format!(
-                "set -e\numask 077\nmkdir -p -- {d}\nrm -f -- {p}.part\n{ctl} snapshot save {p} >&2\nchmod 0600 -- {p}\nsync",
-                d = path.parent().map(qp).unwrap_or_default(),
-                p = qp(path),
-                ctl = etcdctl(access),
-            ),
+            Self::SnapshotSave { access, path } => snapshot_save(access, path),
             Self::SnapshotTrial { bin, path, scratch } => super::restore::snapshot_trial(bin, path, scratch),
-            Self::TlsTestEtcd { .. } => tls_test(self),
+            Self::TlsTestEtcd { scratch, .. } if !deep_enough(scratch) => refuse(scratch),
+            Self::TlsTestEtcd { bin, user, scratch, peer_url, client_url, ca, peer, server } => script!("tls-test.sh")
+                .path("bin", bin)
+                .word("user", user)
+                .path("scratch", scratch)
+                .word("peer_url", peer_url)
+                .word("client_url", client_url)
+                .path("ca", ca)
+                .path("peer_cert", &peer.0)
+                .path("peer_key", &peer.1)
+                .path("server_cert", &server.0)
+                .path("server_key", &server.1)
+                .render(),
             Self::EndContainer { container } => holders::end(container),
             Self::RestartContainer { container } => format!("docker restart {} >/dev/null", q(container)),
             Self::RestartPod { manifest, program, seconds } => container::restart_pod(manifest, *program, *seconds),
             Self::UnparkManifest { manifest } => container::unpark(manifest),
             Self::Restore { part } => part.script(),
-            Self::StopPods => container::STOP_PODS.into(),
+            Self::StopPods => script!("stop-pods.sh").render(),
             Self::PullImage { runtime, image } => node_setup::pull(runtime, image),
             Self::RemoveImage { runtime, image } => node_setup::remove(runtime, image),
             // Its output is for people.
@@ -222,21 +219,18 @@ impl Put {
             }
             Self::ReloadNginx { container, path, content, mode, owner, backup } => {
                 files::new_file(path, *mode, owner, &content.sha256(), Some(backup))
-                    + &container::nginx_reload(container)
+                    .then(container::nginx_reload(container))
+                    .render()
             }
             Self::ReloadBalancer { balancer, path, content, mode, owner, backup, tolerated } => {
                 files::new_file(path, *mode, owner, &content.sha256(), Some(backup))
-                    + &balancer::reload_with(balancer, tolerated.as_deref())
+                    .then(balancer::reload_with(balancer, tolerated.as_deref()))
+                    .render()
             }
             Self::UnpackTree { path } => tree::unpack(path),
             Self::TestNginx { container, file, .. } => container::nginx_test(container, file),
         }
     }
-}
-
-/// Runs a command until standard input closes, that is, until the channel closes.
-fn until_closed(command: &str) -> String {
-    format!("exec 3<&0\n{command} </dev/null & p=$!\n(cat <&3 >/dev/null; kill $p) >/dev/null 2>&1 &\nwait $p")
 }
 
 /// Whether a path is absolute and has at least two components, such as `/var/lib`, but not `/var`.
@@ -254,72 +248,33 @@ fn remove_tree(path: &Path) -> String {
     if deep_enough(path) { format!("rm -rf --one-file-system -- {}", qp(path)) } else { refuse(path) }
 }
 
-/// The directory can be a link, or a disk of its own with `lost+found`. An interrupted move between disks leaves a part.
 fn set_aside(dir: &Path, to: &Path) -> String {
     if !deep_enough(dir) || !deep_enough(to) {
         return refuse(dir);
     }
-    let d = qp(dir);
-    let to = qp(to);
-    format!(
-        "set -e\n[ -d {d} ] || exit 0\nmkdir -p -m 0700 -- {to}\nfind -H {d} -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv --backup=numbered -t {to} -- {{}} +"
-    )
+    script!("set-aside.sh").path("dir", dir).path("to", to).render()
 }
 
-/// Between two disks, `mv` removes the source only after a complete copy.
 fn move_to_backup(path: &Path, backup: &Path) -> String {
     if !deep_enough(path) || !deep_enough(backup) {
         return refuse(path);
     }
-    let p = qp(path);
-    let b = qp(backup);
-    let dir = backup.parent().map(qp).unwrap_or_default();
-    format!(
-        "set -e\numask 077\n[ -e {p} ] || exit 0\nmkdir -p -- {dir}\nb={b}; n=1\nwhile [ -e \"$b\" ]; do n=$((n + 1)); b={b}.$n; done\nmv -T -- {p} \"$b\""
-    )
+    script!("move-to-backup.sh")
+        .path("path", path)
+        .path("backup", backup)
+        .optional("backup_dir", backup.parent().map(Path::display))
+        .render()
 }
 
-fn add_user(name: &str, home: &Path) -> String {
-    let n = q(name);
-    let h = qp(home);
-    format!(
-        "set -e\ngetent group {n} >/dev/null || groupadd --system {n}\ngetent passwd {n} >/dev/null || useradd --system --gid {n} --home-dir {h} --no-create-home --shell \"$(command -v nologin || echo /usr/sbin/nologin)\" {n}"
-    )
-}
-
-fn etcdctl(access: &EtcdctlAccess) -> String {
-    let ctl = qp(&access.bin.join("etcdctl"));
-    let e = q(&access.endpoint);
-    let [ca, cert, key] = [&access.ca, &access.cert, &access.key].map(|path| qp(path));
-    format!("ETCDCTL_API=3 {ctl} --endpoints={e} --cacert={ca} --cert={cert} --key={key}")
-}
-
-/// `snapshot status` and `snapshot restore` moved from etcdctl to etcdutl in 3.5; etcdctl 3.6 no longer has them.
-fn snapshot_tool(bin: &Path) -> String {
-    let ctl = qp(&bin.join("etcdctl"));
-    let utl = qp(&bin.join("etcdutl"));
-    format!("set -e\nexport ETCDCTL_API=3\ntool={ctl}\nif [ -e {utl} ]; then tool={utl}; fi")
-}
-
-fn tls_test(op: &Do) -> String {
-    let Do::TlsTestEtcd { bin, user, scratch, peer_url, client_url, ca, peer, server } = op else {
-        return String::new();
-    };
-    if !deep_enough(scratch) {
-        return refuse(scratch);
-    }
-    // Only `data` belongs to etcd, because root writes the log. `mkdir` without `-p` fails if another user created the
-    // directory. `trap '' PIPE`: when the channel is closed, bash fails to report the killed etcd. That must not end
-    // bash before it has removed the directory. `pkill`: runuser pauses for 2 s if it gets the signal itself.
-    let s = qp(scratch);
-    let u = q(user);
-    let etcd = qp(&bin.join("etcd"));
-    let pu = q(peer_url);
-    let cu = q(client_url);
-    let [ca, sc, sk, pc, pk] = [ca, &server.0, &server.1, &peer.0, &peer.1].map(|path| qp(path));
-    format!(
-        "umask 077\ntrap '' PIPE\ns={s}\nrm -rf -- \"$s\"\nmkdir -m 0711 -- \"$s\" || exit 1\ntrap 'rm -rf -- \"$s\"' EXIT\nmkdir -- \"$s/data\" && chown -- {u} \"$s/data\" || exit 1\nexec 3<&0\nrunuser -u {u} -- {etcd} --name banister-tls-test --data-dir \"$s/data\" \\\n  --listen-peer-urls {pu} --initial-advertise-peer-urls {pu} --listen-client-urls {cu} --advertise-client-urls {cu} \\\n  --initial-cluster banister-tls-test={pu} --initial-cluster-token \"banister-tls-test-$$\" --initial-cluster-state new \\\n  --client-cert-auth --trusted-ca-file {ca} --cert-file {sc} --key-file {sk} \\\n  --peer-client-cert-auth --peer-trusted-ca-file {ca} --peer-cert-file {pc} --peer-key-file {pk} \\\n  </dev/null >\"$s/log\" 2>&1 3<&- & p=$!\n(cat <&3 >/dev/null; pkill -P $p || kill $p) >/dev/null 2>&1 & g=$!\nwait $p; r=$?\nkill $g 2>/dev/null\ntail -n 20 \"$s/log\" >&2\nexit $r"
-    )
+fn snapshot_save(access: &EtcdctlAccess, path: &Path) -> String {
+    script!("snapshot-save.sh")
+        .path("snapshot", path)
+        .path("bin", &access.bin)
+        .word("endpoint", &access.endpoint)
+        .path("ca", &access.ca)
+        .path("cert", &access.cert)
+        .path("key", &access.key)
+        .render()
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::shell::{bad_line, qp, qps};
+use super::{Script, as_words, script, shell::bad_line};
 use crate::remote::{clean, op::Owner};
 
 /// A file or directory on a host.
@@ -44,33 +44,17 @@ pub enum FileKind {
     Other,
 }
 
-/// `st PATH` prints the line that [`Look::Stat`](crate::remote::Look::Stat) describes. Returns 1 if the path does not exist, or is
-/// removed during the check. If `$largest` is set afterwards, larger files get no checksum.
-const STAT_LINE: &str = r#"largest=
-st() {
-  o=-L
-  if [ -f "$1" ]; then t=file; elif [ -d "$1" ]; then t=dir; elif [ -e "$1" ]; then t=other
-  elif [ -L "$1" ]; then t=link; o=; else return 1; fi
-  s=$(stat $o -c '%a/%U/%G/%u/%g/%s %Y' -- "$1") || { if [ -e "$1" ] || [ -L "$1" ]; then exit 1; else return 1; fi; }
-  case ${s% *} in *' '*) s="$(printf %s "${s% *}" | tr ' ' :) ${s##* }" ;; esac
-  o=$IFS; IFS=/; set -f; set -- "$1" $s; set +f; IFS=$o
-  u=$3; [ "$u" != UNKNOWN ] || u=$5
-  g=$4; [ "$g" != UNKNOWN ] || g=$6
-  h=-
-  if [ $t = file ] && { [ -z "$largest" ] || [ "${7% *}" -le "$largest" ]; }; then h=$(sha256sum < "$1" | cut -c1-64); fi
-  if [ -L "$1" ] && [ $t != link ]; then t=link:$t; fi
-  printf '%s %s %s %s %s %s %s\n' $t "$2" "$u" "$g" "$7" "$h" "$1"
-}"#;
+/// Defines the shell function `describe`. Files with more than `largest` bytes get no checksum.
+fn describer(largest: Option<u64>) -> Script {
+    script!("lib/describe.sh").optional("largest", largest)
+}
 
 pub fn stat(paths: &[PathBuf]) -> String {
-    format!("{STAT_LINE}\nfor p in {}; do st \"$p\" || printf 'absent - - - - - - %s\\n' \"$p\"; done", qps(paths))
+    describer(None).then(script!("stat.sh")).args(as_words(paths)).render()
 }
 
 pub fn list_tree(dir: &Path) -> String {
-    format!(
-        "{STAT_LINE}\n[ -d {d} ] || exit 0\nfind -H {d} -mindepth 1 ! -name '*\n*' | sort | while IFS= read -r p; do st \"$p\" || :; done",
-        d = qp(dir)
-    )
+    describer(None).then(script!("list-tree.sh")).path("dir", dir).render()
 }
 
 /// Limits of [`Look::StatSmall`](crate::remote::Look::StatSmall): the entries of a directory, and the bytes of a file.
@@ -78,19 +62,12 @@ pub const MOST_ENTRIES: usize = 200;
 pub const LARGEST_FILE: u64 = 1 << 20;
 
 pub fn stat_small(paths: &[PathBuf], trees: &[PathBuf]) -> String {
-    format!(
-        r#"{STAT_LINE}
-largest={LARGEST_FILE}
-for p in {paths}; do st "$p" || printf 'absent - - - - - - %s\n' "$p"; done
-for d in {trees}; do
-  [ -d "$d" ] || continue
-  find -H "$d" -xdev -mindepth 1 ! -name '*
-*' | head -n {most} | LC_ALL=C sort | while IFS= read -r p; do st "$p" || :; done
-done"#,
-        paths = qps(paths),
-        trees = qps(trees),
-        most = MOST_ENTRIES + 1
-    )
+    describer(Some(LARGEST_FILE))
+        .then(script!("stat.sh", "list-small-trees.sh"))
+        .args(as_words(paths))
+        .each("each_tree", as_words(trees).map(|tree| [tree]))
+        .word("most_entries", MOST_ENTRIES + 1)
+        .render()
 }
 
 /// Parses the output of [`Look::Stat`](crate::remote::Look::Stat) and [`Look::ListTree`](crate::remote::Look::ListTree). Each

@@ -4,13 +4,12 @@
 
 use std::{
     collections::BTreeMap,
-    fmt::Write as _,
     path::{Path, PathBuf},
 };
 
 use super::{
-    files::REAL,
-    shell::{NOT_THERE, deep_enough, q, qp, refuse},
+    Script, script,
+    shell::{deep_enough, refuse},
 };
 use crate::remote::clean;
 
@@ -21,14 +20,12 @@ pub fn staging(root: &Path) -> PathBuf {
     root.with_file_name(format!(".{name}.banister"))
 }
 
-/// Sets `$x` to the options for extended attributes, if this version of tar has them.
-const XATTRS: &str = "x=; if tar --xattrs --version >/dev/null 2>&1; then x='--xattrs --xattrs-include=*'; fi";
-
 /// Returns `find` arguments that leave out the paths `except` below `at`, which `find` shows as `as_seen`. Special
 /// characters in the paths are escaped. Names with a newline are left out too, because they would break the listing;
 /// the trees that banister copies have none.
-pub(super) fn pruned(at: &Path, as_seen: &str, except: &[PathBuf]) -> String {
-    let mut out = String::from("-xdev \\( -type s -o -type p -o -type b -o -type c -o -name '*\n*'");
+fn pruned(at: &Path, as_seen: &str, except: &[PathBuf]) -> Vec<String> {
+    let always = "-xdev ( -type s -o -type p -o -type b -o -type c -o -name *\n*";
+    let mut words: Vec<_> = always.split(' ').map(String::from).collect();
     for path in except.iter().filter_map(|p| p.strip_prefix(at).ok()) {
         let mut pattern = format!("{as_seen}/");
         for c in path.to_string_lossy().chars() {
@@ -37,137 +34,56 @@ pub(super) fn pruned(at: &Path, as_seen: &str, except: &[PathBuf]) -> String {
             }
             pattern.push(c);
         }
-        let _ = write!(out, " -o -path {}", q(&pattern));
+        words.extend(["-o".into(), "-path".into(), pattern]);
     }
-    out + " \\) -prune -o"
+    words.extend([")", "-prune", "-o"].map(String::from));
+    words
+}
+
+/// Returns the arguments with which `find` searches a directory without the paths `except`.
+pub(super) fn find_arguments(root: &Path, except: &[PathBuf]) -> Vec<String> {
+    let start = root.to_string_lossy();
+    [vec![start.to_string()], pruned(root, &start, except)].concat()
 }
 
 pub fn pack(root: &Path, except: &[PathBuf]) -> String {
-    // tar exits with 1 if a file changed or was removed while tar read it. The comparison after that shows whether it
-    // matters.
-    let r = qp(root);
-    let p = pruned(root, ".", except);
-    format!(
-        "set -eu\n[ -d {r} ] || exit {NOT_THERE}\ncd {r}\n{XATTRS}\nset -f\nfind . {p} -print0 | tar --null --no-recursion --ignore-failed-read --format=posix $x -cf - -T - || [ $? = 1 ]"
-    )
+    script!("lib/tar.sh", "pack-tree.sh").path("dir", root).args(pruned(root, ".", except)).render()
 }
 
 pub fn unpack(root: &Path) -> String {
     if !deep_enough(root) {
         return refuse(root);
     }
-    let s = qp(&staging(root));
-    let d = root.parent().map(qp).unwrap_or_default();
-    format!(
-        "set -eu\numask 022\ns={s}\nrm -rf --one-file-system -- \"$s\"\nmkdir -p -- {d}\nmkdir -m 0700 -- \"$s\"\ntrap 'rm -rf -- \"$s\"' EXIT\n{XATTRS}\nset -f\ntar $x --same-owner -xpf - -C \"$s\"\nsync\ntrap - EXIT"
-    )
+    script!("lib/tar.sh", "unpack-tree.sh").path("staged", &staging(root)).render()
 }
-
-/// Turns `/USER/GROUP/` into two words, with a colon for each space in a name.
-const OWNERS: &str = r"sed -e :a -e 's|^\(S [0-9a-f]* /\([^/]*/\)\{0,1\}[^/ ]*\) |\1:|;ta' -e 's,^\(S [0-9a-f]* \)/\([^/]*\)/\([^/]*\)/,\1\2 \3,'";
 
 pub fn list(dir: &Path, except: &[PathBuf]) -> String {
-    let d = qp(dir);
-    let p = pruned(dir, ".", except);
-    format!(
-        "[ -d {d} ] || exit 0\nset -e\ncd {d}\nfind . {p} -exec stat -c 'S %f /%U/%G/ %s %Y %n' {{}} + | {OWNERS}\nfind . {p} -type f -exec sha256sum {{}} + | sed 's/^/H /'\nfind . {p} -type l -exec sh -c 'for l; do printf \"L %s\\n%s\\n\" \"$l\" \"$(readlink -- \"$l\")\"; done' sh {{}} +"
-    )
+    script!("list-entries.sh").path("dir", dir).args(pruned(dir, ".", except)).render()
 }
 
-/// Returns the script [`PLACE`] or [`RESTORE`], after the variables and functions that both use. A directory that is a
-/// mount point cannot be renamed or removed, only its content.
-pub fn swap(root: &Path, kept: &Path, then: &str) -> String {
+pub fn place(root: &Path, kept: &Path) -> String {
+    swap(root, kept, script!("place-tree.sh"))
+}
+
+pub fn restore(root: &Path, kept: &Path) -> String {
+    swap(root, kept, script!("restore-tree.sh"))
+}
+
+fn swap(root: &Path, kept: &Path, body: Script) -> String {
     if !deep_enough(root) || !deep_enough(kept) {
         return refuse(root);
     }
-    let staged = qp(&staging(root));
-    let root = qp(root);
-    let kept = qp(kept);
-    format!(
-        r#"set -eu
-umask 077
-{REAL}
-real {root}
-r=$f
-s={staged}
-o=${{r%/*}}/.${{r##*/}}.banister-old
-k={kept}
-mounted() {{ mountpoint -q -- "$r" 2>/dev/null; }}
-clear() {{
-  if mounted; then find "$r" -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf --one-file-system -- {{}} +
-  else rm -rf --one-file-system -- "$r"; fi
-}}
-same_disk() {{ [ "$(stat -c %d -- "$1")" = "$(stat -c %d -- "${{2%/*}}")" ]; }}
-{then}"#
-    )
+    script!("lib/paths.sh", "lib/tree.sh")
+        .then(body)
+        .path("tree", root)
+        .path("staged", &staging(root))
+        .path("kept", kept)
+        .render()
 }
-
-/// Moves the old tree aside first, and backs it up when the new tree is in place: the backup may be a slow copy to
-/// another disk. The copy gets its name only when it is complete, and the old tree is removed last.
-pub const PLACE: &str = r#"keep() {
-  if [ -e "$k" ] || [ -e "$k.absent" ]; then return; fi
-  if [ "$1" = "$o" ] && same_disk "$o" "$k"; then mv -T -- "$o" "$k"; return; fi
-  rm -rf -- "$k.part"
-  cp -a -- "$1" "$k.part" || { rm -rf -- "$k.part"; exit 1; }
-  sync
-  mv -T -- "$k.part" "$k"
-}
-mkdir -p -- "${k%/*}"
-[ -d "$s" ] || { echo "nothing is staged at $s" >&2; exit 44; }
-if [ -e "$o" ] && [ ! -e "$r" ]; then mv -T -- "$o" "$r"; fi
-if [ -e "$o" ]; then keep "$o"; rm -rf --one-file-system -- "$o"; fi
-if mounted; then
-  keep "$r"
-  clear
-  cp -a -- "$s/." "$r/"
-  rm -rf -- "$s"
-elif [ -e "$r" ]; then
-  mv -T -- "$r" "$o"
-  mv -T -- "$s" "$r"
-  keep "$o"
-  rm -rf --one-file-system -- "$o"
-else
-  [ -e "$k" ] || : > "$k.absent"
-  mv -T -- "$s" "$r"
-fi
-sync"#;
-
-/// The backup stays until the tree is complete, and is renamed before it is removed: half a backup must never look like
-/// a complete one.
-pub const RESTORE: &str = r#"rm -rf -- "$k.part"
-if [ -e "$k" ]; then
-  clear
-  if [ ! -e "$r" ] && same_disk "$k" "$r"; then mv -T -- "$k" "$r"; else
-    mkdir -p -- "$r"
-    cp -a -- "$k/." "$r/"
-    sync
-    mv -T -- "$k" "$k.part"
-  fi
-elif [ -e "$k.absent" ]; then
-  clear
-  rm -f -- "$k.absent"
-elif [ -e "$o" ]; then
-  if mounted; then cp -a -- "$o/." "$r/"; else clear; mv -T -- "$o" "$r"; fi
-else
-  echo "$r was never replaced" >&2
-fi
-rm -rf --one-file-system -- "$s" "$o" "$k.part"
-sync"#;
 
 pub fn mentions(roots: &[PathBuf], except: &[PathBuf], words: &[String]) -> String {
-    let words = words.iter().fold(String::new(), |out, w| out + " -e " + &q(w));
-    let mut script = String::from("set -e\n");
-    for root in roots {
-        // grep exits with 1 if it finds nothing.
-        let _ = writeln!(
-            script,
-            "[ ! -d {r} ] || find -H {r} {p} -type f -exec sh -c 'grep -lIF{words_in} -- \"$@\" || [ $? = 1 ]' sh {{}} +",
-            r = qp(root),
-            p = pruned(root, &root.to_string_lossy(), except),
-            words_in = words.replace('\'', "'\\''"),
-        );
-    }
-    script
+    let trees = roots.iter().map(|root| find_arguments(root, except));
+    script!("find-mentions.sh").word("words", words.join("\n")).each("each_tree", trees).render()
 }
 
 /// An entry of a listing.

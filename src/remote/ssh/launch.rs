@@ -3,16 +3,17 @@
 
 use std::time::Duration;
 
-use crate::remote::{Do, Op, op::Runtime, script::shell::without_comments};
+use crate::remote::{
+    Do, Op,
+    op::Runtime,
+    script::{Script, script},
+};
 
 /// The directories that every script searches first.
 pub(super) const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// The allow list. Scripts find the operator's home directory by `SUDO_USER`, and the port of sshd by `SSH_CONNECTION`.
 const PASSED_ON: &str = r#"login_path="${PATH-}" SUDO_USER="${SUDO_USER-}" SSH_CONNECTION="${SSH_CONNECTION-}""#;
-
-const ENVIRONMENT: &str = include_str!("../../../assets/scripts/environment.sh");
-const DOWNLOAD_SETTINGS: &str = include_str!("../../../assets/scripts/download-settings.sh");
 
 /// What a script gets in addition to the clean environment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,8 +59,8 @@ impl Launch {
 
     /// The lines that come before the script.
     pub fn prelude(self) -> String {
-        let settings = if self == Self::Downloading { DOWNLOAD_SETTINGS } else { "" };
-        without_comments(ENVIRONMENT) + &without_comments(settings)
+        let settings = if self == Self::Downloading { script!("download-settings.sh") } else { Script::default() };
+        script!("environment.sh").then(settings).render() + "\n"
     }
 }
 

@@ -11,7 +11,7 @@ use super::{
     root_shell::{BEGIN, RootShell, until_begin},
     tunnel::Tunnel,
 };
-use crate::remote::{RemoteError, Target};
+use crate::remote::{RemoteError, Target, script::script};
 
 /// Deadline for the login shell and the connection. Each program gives up after 4 s by itself, so that it does not keep one of
 /// sshd's sessions.
@@ -19,45 +19,17 @@ const CONNECTED: Duration = Duration::from_secs(10);
 /// Exit status of the script if the host has none of the programs.
 const NO_PROGRAM: u32 = 127;
 
-/// Programs and their scripts, which get `$a` (address), `$p` (port) and `$m`. They print the line `$m` when they are
-/// connected. socat and nc cannot do that, so they test the port first.
-const PROGRAMS: [(&str, &str); 4] = [
-    (
-        "bash",
-        r#"exec bash --norc -c '{ sleep 4; kill $$; } </dev/null >/dev/null 2>&1 & w=$!
-exec 3<>"/dev/tcp/$1/$2" 4<&0; s=$?; kill $w; [ $s = 0 ] || exit 1
-echo "$3"; { cat <&4 >&3; kill $$; } >/dev/null 2>&1 & exec cat <&3' bash "$a" "$p" "$m""#,
-    ),
-    (
-        "python3",
-        r#"exec python3 -ISc 'import os, socket, sys, threading
-try: s = socket.create_connection((sys.argv[1], sys.argv[2]), 4)
-except OSError as e: sys.exit(e.strerror or "connection timed out")
-s.settimeout(None); print(sys.argv[3], flush=True)
-def send():
-    try:
-        for data in iter(lambda: os.read(0, 65536), b""): s.sendall(data)
-    finally: os._exit(0)
-threading.Thread(target=send, daemon=True).start()
-for data in iter(lambda: s.recv(65536), b""): sys.stdout.buffer.write(data); sys.stdout.flush()' "$a" "$p" "$m""#,
-    ),
-    (
-        "socat",
-        r#"case $a in *:*) t="TCP6:[$a]" ;; *) t=TCP4:$a ;; esac; t=$t:$p,connect-timeout=4
-socat -u /dev/null "$t" || exit 1; echo "$m"; exec socat - "$t""#,
-    ),
-    (
-        "nc",
-        r#"nc -z -w 4 "$a" "$p" </dev/null >&2 || exit 1; echo "$m"
-case $(nc -h 2>&1 </dev/null) in *OpenBSD*) exec nc -N "$a" "$p" ;; *) exec nc "$a" "$p" ;; esac"#,
-    ),
-];
+/// The programs that can relay a connection, in order of preference.
+const PROGRAMS: [&str; 4] = ["bash", "python3", "socat", "nc"];
 
-fn script(to: Target, programs: &[(&str, &str)]) -> String {
-    let Target { address, port } = to;
-    let branch = |(name, script): &(&str, &str)| format!("if command -v {name} >/dev/null; then\n{script}\nfi\n");
-    let branches: String = programs.iter().map(branch).collect();
-    format!("a={address} p={port} m={BEGIN}\n{branches}exit {NO_PROGRAM}")
+fn script(to: Target, programs: &[&str]) -> String {
+    script!("relay.sh")
+        .word("address", to.address)
+        .word("port", to.port)
+        .word("mark", BEGIN)
+        .word("code_if_missing", NO_PROGRAM)
+        .args(programs)
+        .render()
 }
 
 impl Endpoint {
@@ -114,6 +86,7 @@ mod tests {
     };
 
     use super::*;
+    use crate::remote::script::samples;
 
     fn shell(script: &str) -> Command {
         let mut command = Command::new("sh");
@@ -130,18 +103,19 @@ mod tests {
                 let _ = std::io::copy(&mut &stream, &mut &stream);
             }
         });
+        samples::check("relay", &script(open, &PROGRAMS));
         let bytes: Vec<u8> = (0..=255).collect();
-        let is_here = |(name, _): &&(&str, &str)| shell(&format!("command -v {name}")).status().unwrap().success();
+        let is_here = |name: &&&str| shell(&format!("command -v {name}")).status().unwrap().success();
         for program in PROGRAMS.iter().filter(is_here) {
             let closed = shell(&script(Target { port: 1, ..open }, &[*program])).output().unwrap();
-            assert_eq!((closed.status.code(), &*closed.stdout), (Some(1), &[][..]), "{}", program.0);
+            assert_eq!((closed.status.code(), &*closed.stdout), (Some(1), &[][..]), "{program}");
 
             let mut child = shell(&script(open, &[*program])).spawn().unwrap();
             child.stdin.as_mut().unwrap().write_all(&bytes).unwrap();
             let wanted = [BEGIN.as_bytes(), b"\n", &bytes].concat();
             let mut got = vec![0; wanted.len()];
             child.stdout.as_mut().unwrap().read_exact(&mut got).unwrap();
-            assert_eq!(got, wanted, "{}", program.0);
+            assert_eq!(got, wanted, "{program}");
             child.kill().unwrap();
             child.wait().unwrap();
         }

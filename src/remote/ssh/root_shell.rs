@@ -11,7 +11,7 @@ use super::{
     channel::Reading,
     launch::{Launch, SYSTEM_PATH},
 };
-use crate::remote::{SecretBytes, clean};
+use crate::remote::{SecretBytes, clean, script::script};
 
 /// The line before a script's own output.
 pub(super) const BEGIN: &str = "banister-output-begins";
@@ -68,15 +68,11 @@ impl RootShell {
     }
 
     fn line(&self, launcher: &str, script: &str) -> Result<String, String> {
-        let mut whole = String::new();
-        if let Rights::SudoPassword(_) = self.rights {
-            // If sudo needed no password, the password is still in standard input. Skip it, so that it never becomes
-            // content.
-            whole += "while IFS= read -r banister_line && [ \"$banister_line\" != '";
-            whole += END_OF_PASSWORD;
-            whole += "' ]; do :; done\n";
-        }
-        let script = whole + script;
+        let script = if let Rights::SudoPassword(_) = self.rights {
+            script!("skip-password.sh").word("end_of_password", END_OF_PASSWORD).render() + "\n" + script
+        } else {
+            script.to_owned()
+        };
         let shell = if self.encoded {
             format!("/bin/sh -c 'eval \"$(printf %s {} | base64 -d)\"'", STANDARD.encode(script))
         } else {

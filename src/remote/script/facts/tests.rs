@@ -47,10 +47,8 @@ fn a_port_is_found_without_any_tool() {
     // `ss` fails here, so the script reads `/proc/net/tcp`.
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
-    let hidden = listeners(&[port, 1]);
-    let tools = "bn_soon() { return 127; }\nbn_have() { return 1; }\nbn_line() { :; }";
-    let out = run(&["sh"], &format!("{tools}\n{hidden}"));
-    assert_eq!(out.lines().last(), Some(&*format!("listen={port} ")));
+    let out = run(&["sh"], &format!("exec 2>/dev/null\nPATH=/nonexistent\n{}", script(&[port, 1], &[], &[])));
+    assert_eq!(values(&out, "listen"), [format!("{port} ")]);
 }
 
 #[test]

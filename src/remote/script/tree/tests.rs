@@ -9,7 +9,10 @@ use std::{
 use super::*;
 use crate::remote::{
     Do, Look, Put,
-    script::testing::{Place, run, text},
+    script::{
+        shell::qp,
+        testing::{Place, run, text},
+    },
 };
 
 fn with_tree() -> Place {

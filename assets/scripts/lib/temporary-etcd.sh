@@ -94,11 +94,13 @@ start_etcd() {
 
 does_not_start() { stop "etcd does not start on this data: $(reason_in log)"; }
 
-# restore_snapshot FLAG...: restores $from to the directory "member".
+# restore_snapshot FILE FLAG...: restores the snapshot to the directory "member".
 restore_snapshot() {
-  if ! run "$tool" snapshot restore "$from" --data-dir new "$@" >log 2>&1; then
-    ! grep -q 'expected sha256' log || stop "$from is damaged: its checksum is wrong; use a different snapshot"
-    stop "cannot restore $from: $(reason_in log)"
+  snapshot=$1
+  shift
+  if ! run "$tool" snapshot restore "$snapshot" --data-dir new "$@" >log 2>&1; then
+    ! grep -q 'expected sha256' log || stop "$snapshot is damaged: its checksum is wrong; use a different snapshot"
+    stop "cannot restore $snapshot: $(reason_in log)"
   fi
   mv new/member member
 }

@@ -1,0 +1,3 @@
+# shellcheck shell=sh
+# Lists the addresses that the host announces.
+list_addresses

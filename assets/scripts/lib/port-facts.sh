@@ -1,0 +1,50 @@
+# shellcheck shell=sh disable=SC2154
+# Prints the facts that only matter if facts.sh is asked about $ports. Asking systemd takes longer than all other facts together.
+have() { command -v "$1" >/dev/null 2>&1; }
+
+print_protections() {
+  if have firewall-cmd || have firewalld; then
+    case $(briefly systemctl is-active firewalld 2>/dev/null) in
+      active | activating | reloading) echo firewalld=active ;;
+      *) echo firewalld=inactive ;;
+    esac
+  else
+    echo firewalld=absent
+  fi
+  if ! have ufw; then
+    echo ufw=absent
+  elif [ -r /etc/ufw/ufw.conf ] && [ "$(value_in ENABLED /etc/ufw/ufw.conf)" = yes ]; then
+    echo ufw=active
+  else
+    echo ufw=inactive
+  fi
+  for unit in nftables iptables netfilter-persistent; do
+    for file in /etc/systemd/system/*.wants/"$unit.service"; do [ ! -e "$file" ] || echo "filter=$unit"; done
+  done
+  case $(first_line /sys/fs/selinux/enforce) in
+    1) echo selinux=Enforcing ;;
+    0) echo selinux=Permissive ;;
+    *) if [ -e /etc/selinux/config ]; then echo selinux=Disabled; else echo selinux=absent; fi ;;
+  esac
+}
+
+# print_listener PORT PROGRAM
+print_listener() { case " $ports " in *" $1 "*) printf 'listen=%s %s\n' "$1" "$2" ;; esac; }
+
+print_listeners() {
+  if sockets=$(briefly ss -ltnp 2>/dev/null) && [ -n "$sockets" ]; then
+    printf '%s\n' "$sockets" | while read -r state _ _ address _ users; do
+      [ "$state" = LISTEN ] || continue
+      case $users in *'"'*) program=${users#*\"}; program=${program%%\"*} ;; *) program= ;; esac
+      print_listener "${address##*:}" "$program"
+    done
+  else
+    # These files have the port in hex, and the state 0A is LISTEN (net/tcp_states.h in the kernel).
+    for file in /proc/net/tcp /proc/net/tcp6; do
+      [ -r "$file" ] || continue
+      while read -r _ address _ state _; do
+        [ "$state" != 0A ] || print_listener $((0x${address##*:})) ''
+      done <"$file"
+    done
+  fi
+}

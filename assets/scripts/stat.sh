@@ -1,0 +1,3 @@
+# shellcheck shell=sh
+# Describes each path in the arguments.
+for path; do describe "$path" || printf 'absent - - - - - - %s\n' "$path"; done
