@@ -167,6 +167,8 @@ cmd_check() {
   ((LAB_KUBE)) || die "this lab has no Kubernetes: lab up --kube"
   ((!LAB_UNITS)) || die "check does not know the cluster of --units: use banister check"
   expect_hosts "$@"
+  # These checks come first, because they wait for the pod network, without which a new node is not ready.
+  ((!LAB_ADDONS)) || check_addons
   gather_facts
   if ((LAB_KUBEADM)); then
     check_members

@@ -17,7 +17,7 @@ prefer_hosts() {
 }
 
 # How the hosts are reached, and their kind. Those of a kubeadm cluster differ.
-LAB_SSH_USER=root LAB_SSH_PORT=22 LAB_KUBEADM=0 LAB_PRODUCTION=0 LAB_UNITS=0 LAB_INSTALLER='' LAB_ETCD_HOSTS=''
+LAB_SSH_USER=root LAB_SSH_PORT=22 LAB_KUBEADM=0 LAB_PRODUCTION=0 LAB_UNITS=0 LAB_ADDONS=0 LAB_INSTALLER='' LAB_ETCD_HOSTS=''
 
 # Everything about a running lab is read from its env file.
 load_env() {
@@ -83,10 +83,10 @@ running_hosts() {
   done
 }
 
-# Docker gives an interface another name when it returns, and keepalived knows only eth0.
+# Docker gives an interface another name when it returns, and keepalived and flannel know only eth0.
 cmd_cut() {
   load_env
-  if ((LAB_PRODUCTION)); then
+  if ((LAB_PRODUCTION || LAB_ADDONS)); then
     in_docker exec "$(container_of "$1")" ip link set eth0 down
   else
     in_docker network disconnect "$LAB_NETWORK" "$(container_of "$1")"
@@ -98,7 +98,7 @@ cmd_heal() {
   host=$(host_of "$1")
   container=$LAB_NAME-$host
   load_env
-  if ((LAB_PRODUCTION)); then
+  if ((LAB_PRODUCTION || LAB_ADDONS)); then
     in_docker exec "$container" ip link set eth0 up 2>/dev/null || true
   else
     # One that is in stays in.
@@ -116,7 +116,7 @@ cmd_status() {
 }
 
 cmd_up() {
-  UP_ETCD='' UP_MASTERS='' UP_BARE=2 UP_WORKERS=2 UP_KUBE=0 UP_KUBEADM=0 UP_LATE_ELECTIONS=0
+  UP_ETCD='' UP_MASTERS='' UP_BARE=2 UP_WORKERS=2 UP_KUBE=0 UP_KUBEADM=0 UP_LATE_ELECTIONS=0 UP_ADDONS=0
   UP_KUBERNETES='' UP_PRODUCTION=0 UP_UNUSUAL=0 UP_UNITS=0 UP_ENDPOINT='' UP_CERTIFICATES='' UP_INSTALLER='' UP_EXTERNAL=0
   local arguments=("$@")
   while (($#)); do
@@ -132,6 +132,7 @@ cmd_up() {
       --no-endpoint) UP_ENDPOINT+=none; shift ;;
       --endpoint-address) UP_ENDPOINT+=address; shift ;;
       --production) UP_PRODUCTION=1 UP_ENDPOINT+=virtual; shift ;;
+      --addons) UP_ADDONS=1; shift ;;
       --unusual) UP_UNUSUAL=1; shift ;;
       --certificates) UP_CERTIFICATES=${2:?}; shift 2 ;;
       --masters) UP_MASTERS=${2:?}; shift 2 ;;
@@ -142,6 +143,7 @@ cmd_up() {
   done
   layout_options
   kubeadm_options
+  addon_options
   UP_ETCD=${UP_ETCD:-3.4.23} UP_MASTERS=${UP_MASTERS:-3}
   ((UP_MASTERS >= 1 && UP_MASTERS <= 3)) || die "up: --masters must be 1 to 3"
   ((UP_BARE >= 0 && UP_BARE <= 10)) || die "up: --bare must be 0 to 10"
@@ -149,6 +151,7 @@ cmd_up() {
   ((!UP_KUBE)) || needs+=(--kube)
   ((!UP_KUBEADM)) || needs=(--kubernetes "$UP_KUBERNETES")
   [[ -z $UP_INSTALLER ]] || needs=("--$UP_INSTALLER")
+  ((!UP_ADDONS)) || needs+=(--addons)
   with_lock "$LAB_CACHE" cmd_prepare "${needs[@]}"
   ((!UP_UNITS)) || with_lock "$LAB_CACHE" nginx_root
   remove_hosts "$LAB_NAME"
@@ -279,7 +282,7 @@ write_env() {
       LAB_SSH_USER "$LAB_SSH_USER" LAB_SSH_PORT "$LAB_SSH_PORT" LAB_PRODUCTION "$UP_PRODUCTION" LAB_VIP "$LAB_VIP" \
       LAB_HOSTS "${HOSTS[*]}" LAB_MASTERS "${MASTERS[*]}" LAB_BARE "${BARE[*]}" LAB_WORKERS "${WORKERS[*]}" \
       LAB_ENDPOINTS "$(endpoints)" LAB_PKI "$LAB_PKI" LAB_API_PORT "$LAB_API_PORT" LAB_UNITS "$UP_UNITS" \
-      LAB_INSTALLER "$UP_INSTALLER" LAB_ETCD_HOSTS "${ETCD_HOSTS[*]}"
+      LAB_INSTALLER "$UP_INSTALLER" LAB_ETCD_HOSTS "${ETCD_HOSTS[*]}" LAB_ADDONS "$UP_ADDONS"
     for host in "${HOSTS[@]}"; do printf 'LAB_ADDRESS_%s=%s\n' "$host" "${ADDRESS[$host]}"; done
   } >"$LAB_STATE/env.new"
   mv "$LAB_STATE/env.new" "$LAB_STATE/env"

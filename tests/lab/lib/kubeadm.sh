@@ -77,7 +77,8 @@ seed_pod_network() {
 # seed_kubeadm HOST ROLE SEED: the files that differ from host to host.
 seed_kubeadm() {
   local host=$1 role=$2 root=$3/root
-  if [[ $host == etcd* ]]; then seed_routes "$host" "$root"; else seed_pod_network "$host" "$root"; fi
+  if [[ $host == etcd* || $UP_ADDONS == 1 ]]; then seed_routes "$host" "$root"; else seed_pod_network "$host" "$root"; fi
+  ((!UP_ADDONS)) || seed_addons "$root"
   mkdir -m 700 "$root/root"
   if [[ $host == "${MASTERS[0]}" ]]; then
     init_configuration "$host" >"$root/root/kubeadm.yaml"
@@ -120,6 +121,8 @@ host_routes() {
   printf '#!/bin/sh -e\n'
   # It leads nowhere; kubeadm and service addresses need one.
   echo "ip route replace default via $LAB_NET.1"
+  # With add-ons, flannel adds the routes to pods.
+  ((!UP_ADDONS)) || return 0
   for other in "${HOSTS[@]}"; do
     [[ $other == "$1" ]] || echo "ip route replace $(pods_of "$other") via ${ADDRESS[$other]}"
   done
@@ -179,6 +182,7 @@ networking:
 YAML
   [[ $UP_ENDPOINT == none ]] || echo "controlPlaneEndpoint: $(api_endpoint)"
   ((!UP_PRODUCTION)) || apiserver_settings
+  ((!UP_ADDONS)) || dns_setting
   ((!UP_UNUSUAL)) || echo 'encryptionAlgorithm: ECDSA-P256'
   [[ -z $UP_CERTIFICATES ]] || cat <<YAML
 certificateValidityPeriod: $UP_CERTIFICATES
@@ -199,6 +203,7 @@ evictionHard:
 YAML
   ! since 31 || echo 'failCgroupV1: false'
   ((!UP_UNUSUAL)) || echo 'serverTLSBootstrap: true'
+  ((!UP_ADDONS)) || echo "resolvConf: $POD_RESOLV_CONF"
   cat <<'YAML'
 ---
 apiVersion: kubeproxy.config.k8s.io/v1alpha1
@@ -250,8 +255,10 @@ kubeadm_ready() {
   for host in "${MASTERS[@]:1}"; do run_kubeadm "$host" join --skip-phases=preflight; done
   for host in "${jobs[@]}"; do wait "$host" || die "a worker did not join"; done
   say "every node has joined"
+  ((!UP_ADDONS)) || install_addons
   wait_for 120 'every node to be ready' nodes_ready || kubeadm_failed "${MASTERS[0]}"
   ((!UP_PRODUCTION)) || production_ready
+  ((!UP_ADDONS)) || addons_ready
   wait_for 120 'the pods of kube-system' system_pods_ready || kubeadm_failed "${MASTERS[0]}"
   ((!UP_UNUSUAL)) || wait_for 120 'the serving certificates of the kubelets' approve_requests || die 'a kubelet has no certificate'
   seed_data

@@ -25,7 +25,7 @@ debian_mirror() {
 }
 
 cmd_prepare() {
-  local versions=() kube=0 kubeadm=0 releases=() installers=() installer
+  local versions=() kube=0 kubeadm=0 addons=0 releases=() installers=() installer
   while (($#)); do
     case $1 in
       --etcd) versions+=("${2:?--etcd wants a version}"); shift 2 ;;
@@ -33,6 +33,7 @@ cmd_prepare() {
       --kubeadm) kubeadm=1 releases+=("${KUBEADM_VERSION%.*}"); shift ;;
       --kubernetes) kubeadm=1 releases+=("${2:?--kubernetes wants a version}"); shift 2 ;;
       --kubespray | --kubeasz) kubeadm=1 installers+=("${1#--}"); shift ;;
+      --addons) kubeadm=1 addons=1; shift ;;
       *) die "prepare: unknown argument $1" ;;
     esac
   done
@@ -61,6 +62,7 @@ cmd_prepare() {
       kubeadm_image
       installer_image "$installer"
     done
+    ((!addons)) || addon_images
   fi
 }
 
