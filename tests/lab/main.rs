@@ -3,6 +3,7 @@
 
 #![cfg(test)]
 
+mod addons;
 mod backup;
 mod banister;
 mod bar;
