@@ -5,10 +5,9 @@ use std::{io::Read, path::Path, sync::Arc};
 use banister::{
     backups::{Backup, Blob, Draft, Kind, Manifest},
     engine::{Outcome, confirm::Choice},
-    inspect::Checked,
     pki::{CertInfo, PrivateKey, Reissue, San, reissue},
     practice::{Fault, attempts::Attempt},
-    procedures::{BackUp, Goal, Procedure, Rebuild, Restore, Undo, Workplace},
+    procedures::{BackUp, Goal, Procedure, Rebuild, Restore, Undo},
     remote::SecretBytes,
 };
 

@@ -10,14 +10,15 @@ use regex::Regex;
 
 use super::tree::{files, files_ending, root};
 
-fn read(path: impl AsRef<Path>) -> String {
+pub(super) fn read(path: impl AsRef<Path>) -> String {
     let path = root().join(path);
     std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()))
 }
 
 /// All Markdown files.
 fn pages() -> Vec<PathBuf> {
-    let top = ["README.md", "README.zh.md", "CHANGELOG.md"].map(|name| root().join(name));
+    let top =
+        ["README.md", "README.zh.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"].map(|name| root().join(name));
     let below = ["docs", "tests"].into_iter().flat_map(|dir| files_ending(&root().join(dir), "md"));
     top.into_iter().chain(below).collect()
 }

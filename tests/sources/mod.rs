@@ -2,6 +2,7 @@
 
 mod catalog;
 mod choice;
+mod claims;
 mod descriptors;
 mod docs;
 mod layout;

@@ -102,7 +102,7 @@ impl Review<'_> {
         Ok(())
     }
 
-    /// Whether a kubeconfig has only the key that the administrator has on a master that stays.
+    /// Whether a kubeconfig has only the key that the administrator has on another master.
     async fn has_admin_key(&self, host: &HostName, file: &SecretBytes) -> bool {
         let Some(key) = only_key(file) else { return false };
         // A run that continues a join can remove the master that the credentials came from.

@@ -53,8 +53,7 @@ fn is_cut_off(world: &World, process: &Process) -> bool {
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Copy {
     host: HostName,
-    /// The checksum of a snapshot, or the IDs of a member.
-    content: String,
+    sum: String,
 }
 
 struct Place {
@@ -77,9 +76,7 @@ fn copies<'w>(world: &'w World, host: &'w Host) -> impl Iterator<Item = (Copy, P
     files.filter(|(path, _)| path.to_string_lossy().ends_with("db")).map(|(path, entry)| {
         let ids = path.ends_with(disk::DATABASE).then(|| disk::stored_in(host, path.ancestors().nth(3)?)).flatten();
         let must_stay = ids.is_none_or(|ids| !is_unused(world, ids.cluster));
-        // The file of a member is a placeholder, which the simulator fills in when it needs to.
-        let content = ids.map_or_else(|| sha256(entry).unwrap(), |ids| format!("{ids:?}"));
-        (Copy { host: host.name.clone(), content }, Place { path: path.clone(), must_stay })
+        (Copy { host: host.name.clone(), sum: sha256(entry).unwrap() }, Place { path: path.clone(), must_stay })
     })
 }
 
@@ -97,6 +94,12 @@ impl Referee {
             with_quorum: used().filter(has_quorum).map(|etcd| etcd.id).collect(),
             revisions: used().map(|etcd| (etcd.id, etcd.store.revision)).collect(),
         }
+    }
+
+    /// The database of a member is a placeholder, which the simulator can fill in after it was moved aside.
+    fn still_has(&self, copy: &Copy, place: &Place) -> bool {
+        let is_there = || self.copies.iter().any(|(now, at)| now.host == copy.host && at.path == place.path);
+        self.copies.contains_key(copy) || (place.path.ends_with(".banister-undone/snap/db") && is_there())
     }
 
     /// What has gone wrong since the last look.
@@ -122,7 +125,7 @@ impl Referee {
             .filter(|id| was_restored(id))
             .filter_map(|id| world.etcd.clusters.get(id));
         if let Some((copy, Place { path, .. })) =
-            before.copies.iter().find(|(copy, place)| place.must_stay && !self.copies.contains_key(copy))
+            before.copies.iter().find(|(copy, place)| place.must_stay && !self.still_has(copy, place))
         {
             Some(format!("old data in {}:{} was changed or deleted", copy.host, path.display()))
         } else if !self.may_end_quorum && before.with_quorum.difference(&self.with_quorum).any(|id| has_stopped(&id)) {

@@ -289,7 +289,15 @@ impl Attendant {
                 self.look("after the step");
                 if let Some(host) = step.host.as_ref().filter(|_| step.kind == balancer::ABOUT.kind) {
                     let stays = self.cluster.masters.target().any(|master| master.name == *host);
-                    self.practice.with(|world| others::balance(world, host, stays));
+                    self.practice.with(|world| {
+                        // An add that was killed can have left its master out of the load balancer.
+                        for member in judge::members(world) {
+                            if self.cluster.masters.target().any(|master| master.name == member) {
+                                others::balance(world, &member, true);
+                            }
+                        }
+                        others::balance(world, host, stays);
+                    });
                 }
                 let mut seen = self.seen.lock().unwrap();
                 seen.kinds.push(step.kind);

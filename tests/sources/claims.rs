@@ -1,0 +1,123 @@
+//! The README says "real hosts" only where a lab test has passed from start to end.
+
+use super::docs::read;
+
+/// A lab test that shows some actions on the cluster in one row of the table.
+struct Proof {
+    /// Words that only this row has.
+    row: &'static str,
+    actions: &'static str,
+    test: &'static str,
+}
+
+/// A cell with several proofs needs all of them.
+const PROOFS: &[Proof] = &[
+    Proof {
+        row: "kubeadm 1.36, etcd 3.6",
+        actions: "check renew add replace remove restore",
+        test: "kubeadm::is_checked_and_renewed_then_masters_are_added_removed_and_replaced",
+    },
+    Proof { row: "kubeadm 1.29", actions: "check renew add replace remove", test: "versions::kubeadm_1_29" },
+    Proof { row: "kubeadm 1.29", actions: "check renew add replace remove", test: "versions::kubeadm_1_33" },
+    Proof { row: "kubeadm 1.29", actions: "check renew add replace remove", test: "versions::kubeadm_1_34" },
+    Proof { row: "kubeadm 1.24", actions: "check renew add replace remove", test: "versions::kubeadm_1_24" },
+    Proof { row: "kubeadm 1.24", actions: "restore", test: "restore::stories::kubeadm_with_etcd_3_5" },
+    Proof { row: "kubeadm 1.20", actions: "renew add replace remove", test: "versions::kubeadm_1_20" },
+    Proof { row: "kubeadm 1.20", actions: "check restore", test: "restore::stories::kubeadm_with_etcd_3_4" },
+    Proof {
+        row: "external etcd",
+        actions: "check renew add replace remove",
+        test: "installers::stories::external_etcd_of_kubeadm",
+    },
+    Proof {
+        row: "Kubernetes 1.20, etcd 3.4",
+        actions: "check add",
+        test: "kubernetes::three_masters_become_five_on_the_screens",
+    },
+    Proof { row: "Kubernetes 1.20, etcd 3.4", actions: "renew", test: "renew::hand_built_while_valid" },
+    Proof {
+        row: "Kubernetes 1.20, etcd 3.4",
+        actions: "replace remove",
+        test: "masters::one_run_replaces_a_dead_master_at_its_address_and_a_living_one",
+    },
+    Proof { row: "Kubernetes 1.20, etcd 3.4", actions: "restore", test: "restore::stories::hand_built_with_etcd_3_4" },
+    Proof {
+        row: "as units",
+        actions: "renew add",
+        test: "units::an_added_master_is_undone_and_certificates_are_renewed",
+    },
+    Proof {
+        row: "as units",
+        actions: "replace remove",
+        test: "units::masters_change_with_containerd_units_and_dns_names",
+    },
+    Proof { row: "as units", actions: "check restore", test: "restore::stories::hand_built_with_etcd_3_6" },
+    Proof { row: "etcd 3.2", actions: "check add", test: "kubernetes::three_masters_become_five_with_etcd_3_2" },
+    Proof { row: "hand-built, etcd 3.5", actions: "check restore", test: "restore::stories::hand_built_with_etcd_3_5" },
+    Proof {
+        row: "kubespray",
+        actions: "check replace",
+        test: "installers::stories::the_first_master_of_kubespray_is_replaced",
+    },
+    Proof { row: "kubespray", actions: "renew add remove restore", test: "installers::stories::all_of_kubespray" },
+    Proof {
+        row: "kubeasz",
+        actions: "check renew add replace remove restore",
+        test: "installers::stories::all_of_kubeasz",
+    },
+];
+
+/// The cells of the first table after a heading, including its head.
+fn table<'p>(page: &'p str, heading: &str) -> Vec<Vec<&'p str>> {
+    let lines = page.split_once(heading).unwrap().1.lines().skip_while(|line| !line.starts_with('|'));
+    let rows = lines.take_while(|line| line.starts_with('|'));
+    rows.map(|row| row.trim_matches('|').split('|').map(str::trim).collect()).collect()
+}
+
+/// The cells that claim more than a record shows.
+fn unproven(table: &[Vec<&str>], record: &str) -> Vec<String> {
+    let has_passed =
+        |proof: &&Proof| record.lines().any(|line| line.split_whitespace().take(2).eq([proof.test, "passed"]));
+    let mut found = Vec::new();
+    for row in table {
+        for (action, _) in table[0].iter().zip(row).filter(|(_, cell)| cell.contains("real hosts")) {
+            let proofs: Vec<_> =
+                PROOFS.iter().filter(|proof| row[0].contains(proof.row) && proof.actions.contains(action)).collect();
+            if proofs.is_empty() || !proofs.iter().all(has_passed) {
+                found.push(format!("{}: {action}", row[0]));
+            }
+        }
+    }
+    found
+}
+
+#[test]
+fn every_claim_of_real_hosts_has_a_recorded_pass() {
+    let readme = read("README.md");
+    let table = table(&readme, "## What works where");
+    for proof in PROOFS {
+        assert_eq!(table.iter().filter(|row| row[0].contains(proof.row)).count(), 1, "rows with {:?}", proof.row);
+    }
+    let cells = unproven(&table, &read("tests/lab/record.txt"));
+    assert!(cells.is_empty(), "run their tests with tests/lab/run --only, or weaken these cells: {cells:#?}");
+}
+
+#[test]
+fn a_failed_or_missing_run_proves_nothing() {
+    let table = [vec!["cluster", "add"], vec!["kubeasz", "real hosts"], vec!["k3s", "real hosts"]];
+    assert_eq!(unproven(&table, "installers::stories::all_of_kubeasz  passed  36ba000f"), ["k3s: add"]);
+    for record in ["installers::stories::all_of_kubeasz  FAILED  36ba000f", ""] {
+        assert_eq!(unproven(&table, record), ["kubeasz: add", "k3s: add"]);
+    }
+}
+
+#[test]
+fn the_chinese_readme_claims_the_same() {
+    let claims = |file: &str, heading: &str, words: &str| -> Vec<bool> {
+        table(&read(file), heading).iter().flatten().map(|cell| cell.contains(words)).collect()
+    };
+    assert_eq!(
+        claims("README.zh.md", "## 支持范围", "真实主机"),
+        claims("README.md", "## What works where", "real hosts")
+    );
+}
