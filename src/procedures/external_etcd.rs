@@ -4,7 +4,7 @@ use super::{
     Steps,
     clients::{Client, Clients, Stage},
     joining,
-    masters::{ADD, CLEAN_UP, REMOVE},
+    list::Heading,
 };
 use crate::{
     cluster::Node,
@@ -38,7 +38,7 @@ pub(super) fn change(cx: &Ctx, steps: &mut Steps) {
     let serving = cluster.masters.keep.iter().chain(cx.living()).cloned().collect();
     let list = &MasterList { serving, new: Vec::new(), gone: Vec::new(), etcd_hosts: hosts.clone() };
 
-    steps.heading(REMOVE).on_each(dead, |_| Remove::default());
+    steps.heading(Heading::Remove).on_each(dead, |_| Remove::default());
     // The last phase begins when no host is left to join.
     if cluster.new_hosts().next().is_none() {
         steps.phase(Phase::WORKERS);
@@ -51,14 +51,14 @@ pub(super) fn change(cx: &Ctx, steps: &mut Steps) {
         steps.extend(Clients::find(cx, Stage::BeforeMembersJoin).point_at(&without_new, &[Client::Apiservers]));
     }
     if !hosts.add.is_empty() {
-        join(cx, steps.heading(ADD));
+        join(cx, steps.heading(Heading::Add));
     }
 
     if cluster.masters.add.is_empty() {
         steps.phase(Phase::WORKERS);
     }
     steps.extend(Clients::find(cx, Stage::AfterMembersJoin).point_at(list, &Client::OF_MEMBERS));
-    steps.heading(if hosts.add.is_empty() { REMOVE } else { CLEAN_UP }).on_each(living, |_| Retire);
+    steps.heading(if hosts.add.is_empty() { Heading::Remove } else { Heading::CleanUp }).on_each(living, |_| Retire);
     if !hosts.remove.is_empty() {
         steps.extend(Clients::find(cx, Stage::AfterMembersLeave).point_at(list, &[Client::EtcdSettings]));
     }

@@ -11,13 +11,35 @@ use crate::{
     },
 };
 
+/// A title on the screens that can span several phases, or a part of one.
+#[derive(Clone, Copy)]
+pub(super) enum Heading {
+    Prepare,
+    Remove,
+    Add,
+    CleanUp,
+    Verify,
+}
+
+impl Heading {
+    fn title(self) -> &'static str {
+        match self {
+            Self::Prepare => mark!("Prepare"),
+            Self::Remove => mark!("Remove"),
+            Self::Add => mark!("Add"),
+            Self::CleanUp => mark!("Clean up"),
+            Self::Verify => mark!("Verify"),
+        }
+    }
+}
+
 pub struct Steps {
     cx: Arc<Ctx>,
     /// The steps of the runs that this one continues.
     pub(super) earlier: Vec<Begun>,
     pub(super) list: Vec<PhasedStep>,
     phase: Phase,
-    heading: Option<&'static str>,
+    heading: Option<Heading>,
 }
 
 impl Steps {
@@ -34,7 +56,7 @@ impl Steps {
     }
 
     /// Shows the following steps under this title instead of the titles of their phases.
-    pub(super) fn heading(&mut self, title: impl Into<Option<&'static str>>) -> &mut Self {
+    pub(super) fn heading(&mut self, title: impl Into<Option<Heading>>) -> &mut Self {
         self.heading = title.into();
         self
     }
@@ -64,7 +86,7 @@ impl Steps {
     }
 
     pub(super) fn extend(&mut self, steps: impl IntoIterator<Item = SharedStep>) -> &mut Self {
-        let phase = self.heading.map_or(self.phase, |title| self.phase.titled(title));
+        let phase = self.heading.map_or(self.phase, |heading| self.phase.titled(heading.title()));
         self.list.extend(steps.into_iter().map(|step| PhasedStep { phase, step }));
         self
     }

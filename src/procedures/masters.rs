@@ -10,6 +10,7 @@ use super::{
     history::{History, Runs},
     joining,
     leaving::Leaving,
+    list::Heading,
     offer::{Next, Offer, Situation, Verdict, names},
 };
 use crate::{
@@ -25,12 +26,6 @@ use crate::{
     },
 };
 
-const PREPARE: &str = mark!("Prepare");
-pub(super) const REMOVE: &str = mark!("Remove");
-pub(super) const ADD: &str = mark!("Add");
-pub(super) const CLEAN_UP: &str = mark!("Clean up");
-const VERIFY: &str = mark!("Verify");
-
 fn change_hosts(cx: &Ctx, steps: &mut Steps) {
     let cluster = &cx.cluster;
     let removes = !cluster.masters.remove.is_empty();
@@ -40,25 +35,25 @@ fn change_hosts(cx: &Ctx, steps: &mut Steps) {
     let heading = |title| needs_headings.then_some(title);
 
     back_up(cx, steps.phase(Phase::BACKUP));
-    joining::meet_prerequisites(cx, steps.phase(Phase::ETCD).heading(heading(PREPARE)));
+    joining::meet_prerequisites(cx, steps.phase(Phase::ETCD).heading(heading(Heading::Prepare)));
     external_etcd::change(cx, steps);
-    set_endpoint(cx, steps.phase(Phase::ETCD).heading(heading(PREPARE)));
+    set_endpoint(cx, steps.phase(Phase::ETCD).heading(heading(Heading::Prepare)));
     if removes {
         steps.on_cluster(Kubeconfigs);
         // A voter that is down counts for quorum, so adding another one first could end it.
-        old.remove_dead(cx, steps.heading(REMOVE));
+        old.remove_dead(cx, steps.heading(Heading::Remove));
     }
-    joining::add(cx, steps.heading(heading(ADD)));
+    joining::add(cx, steps.heading(heading(Heading::Add)));
 
     let only_traces_are_left = cluster.new_hosts().next().is_some() && cx.living().next().is_none();
-    steps.phase(Phase::WORKERS).heading(heading(if only_traces_are_left { CLEAN_UP } else { REMOVE }));
+    steps.phase(Phase::WORKERS).heading(heading(if only_traces_are_left { Heading::CleanUp } else { Heading::Remove }));
     if removes {
         old.remove_living(cx, steps);
     }
     tidy_up(cx, steps);
     steps.within(if removes { cx.after_adding() } else { cx.clone() }, |cx, steps| {
         restart_etcd_pods(cx, steps);
-        steps.heading(heading(VERIFY)).on_cluster(verify::Verify);
+        steps.heading(heading(Heading::Verify)).on_cluster(verify::Verify);
     });
 }
 

@@ -82,6 +82,7 @@ fn assert_is_like_the_first(lab: &Lab, host: &str) {
 }
 
 #[test]
+#[ignore = "another cluster; tests/lab/run --all-faults"]
 fn kubeadm_1_24() {
     story("1.24");
 }

@@ -10,7 +10,7 @@ use banister::{
         units::{self, Exit},
     },
     procedures::{
-        Goal, Masters, Procedure as _, Renew, Undo,
+        Goal, Masters, Renew, Undo,
         history::Summary,
         offer::{Situation, Verdict},
     },

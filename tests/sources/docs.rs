@@ -107,7 +107,7 @@ fn the_json_page_has_exactly_the_finding_codes() {
 
 #[test]
 fn every_variable_of_the_program_is_documented() {
-    let pages = read("docs/files.md");
+    let pages = read("docs/files.md") + &read("docs/testing.md");
     let variables = captures(r#""(BANISTER_[A-Z_]+)""#, &code("src"));
     assert!(!variables.is_empty());
     for variable in variables {

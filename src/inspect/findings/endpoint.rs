@@ -39,7 +39,7 @@ fn check_maps(view: &View<'_>, observed: &Observed) {
                 tr!("the ConfigMaps with the API's endpoint cannot be read: {why}", why),
                 trs!("It is unknown how kube-proxy and new nodes find the API."),
                 trs!("Fix the API first, then run again."),
-            )
+            );
         }
         Some(Ok(maps)) if cluster.endpoint.is_some() && ApiMap::SETTINGS.among(maps).is_none() => view.on(None).block(
             Code::KubeadmSettings,

@@ -6,7 +6,7 @@ use crate::{
     cluster::{Node, Role},
     inspect::{
         Finding, HostSeen, Remedy, Severity, Subject,
-        outage::{Cause, Outage, Part},
+        outage::{Cause, Outage, Part, State},
     },
     remote::{etcd::Member, script::processes::Program},
 };
@@ -178,7 +178,8 @@ fn merge(view: &View<'_>, all: &[Down<'_, '_>], found: &mut Vec<Finding>) {
         let Outage { part, state, line, .. } = all.iter().find(is_it)?.outage;
         let line =
             line.as_ref().map(|line| line.text.replace(host.as_str(), "").replace(|c: char| c.is_ascii_digit(), ""));
-        Some((finding.code, part, state, line))
+        let unit_state = if let State::Unit(word) = state { Some(word) } else { None };
+        Some((finding.code, part, std::mem::discriminant(state), unit_state, line))
     };
     for own in found.iter().filter_map(key).collect::<Vec<_>>() {
         let is_same = |finding: &Finding| key(finding).as_ref() == Some(&own);

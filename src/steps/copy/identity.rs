@@ -168,13 +168,13 @@ impl Unissued {
         let mut seen = Self::default();
         for own in of_source {
             if !is_issued(cx, node, &own).await? {
-                seen.add(cx, node, own).await?;
+                seen.add(cx, node, own)?;
             }
         }
         Ok(seen)
     }
 
-    async fn add(&mut self, cx: &Ctx, node: &Node, own: Own) -> Result<()> {
+    fn add(&mut self, cx: &Ctx, node: &Node, own: Own) -> Result<()> {
         let mut path = own.paths()[0].clone();
         let store = match own.place {
             Place::Kubeconfig(file) => Store::InKubeconfig(self.kubeconfig(cx, node, &file)?),

@@ -32,6 +32,7 @@ fn story(layout: &[&str], all: &[Part]) {
 }
 
 #[test]
+#[ignore = "another cluster; tests/lab/run --all-faults"]
 fn the_first_master_of_kubespray_is_replaced() {
     story(&["--kubespray", "--bare", "1"], &[CHECK, REPLACE]);
 }
