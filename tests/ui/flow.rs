@@ -117,7 +117,7 @@ fn a_dead_master_that_the_file_removes_has_its_row() {
 #[test]
 fn a_fix_names_the_line_of_the_menu_and_the_expiry_is_one_figure() {
     let mut observed = observed(false);
-    observed.findings[0].fix = "Run `banister renew`.".into();
+    observed.findings[0].remedy = Some(banister::inspect::Remedy::Renew);
     let certificate = observed.hosts[0].seen.as_mut().unwrap().certificates[0].cert.as_mut().unwrap();
     certificate.is_ca = true;
     certificate.not_after -= 1000 * 86_400;
