@@ -179,7 +179,9 @@ fn merge(view: &View<'_>, all: &[Down<'_, '_>], found: &mut Vec<Finding>) {
         let line =
             line.as_ref().map(|line| line.text.replace(host.as_str(), "").replace(|c: char| c.is_ascii_digit(), ""));
         let unit_state = if let State::Unit(word) = state { Some(word) } else { None };
-        Some((finding.code, part, std::mem::discriminant(state), unit_state, line))
+        // A parked manifest is reported as a missing one.
+        let kind = std::mem::discriminant(if *state == State::Parked { &State::NoManifest(None) } else { state });
+        Some((finding.code, part, kind, unit_state, line))
     };
     for own in found.iter().filter_map(key).collect::<Vec<_>>() {
         let is_same = |finding: &Finding| key(finding).as_ref() == Some(&own);

@@ -58,6 +58,10 @@ impl StepOn<Cluster> for Sign {
         if seen.issued.is_none() || !missing.is_empty() {
             return Probe::Todo(tr!("{cert} lacks SANs: {names}", cert, names = join(missing)));
         }
+        // A renewal leaves the issuing directory alone, and later steps copy this file to the apiservers.
+        if seen.issued.as_ref().is_some_and(|issued| !issued.valid_at(jiff::Timestamp::now().as_second())) {
+            return Probe::Todo(tr!("the certificate in {path} is not valid now", path = cert));
+        }
         Probe::Done(tr!(
             "{host}:{cert} has {sans} SANs and matches the key in use",
             host,

@@ -255,6 +255,13 @@ fn a_stopped_join_continues_in_a_run_that_removes_its_source_master() {
     assert!(played.wrong.is_none() && played.commands[&20].must_succeed, "{played}");
 }
 
+/// The certificate in the issuing directory has all SANs from an earlier add, but has expired since.
+#[test]
+fn an_expired_certificate_is_not_rolled_out_to_the_apiservers() {
+    let played = play(&generate::story(1791));
+    assert!(played.wrong.is_none() && played.commands[&24].must_succeed, "{played}");
+}
+
 #[test]
 #[ignore = "long: 5,000 stories"]
 fn many_stories() {
