@@ -94,7 +94,7 @@ impl Review<'_> {
                     }
                 }
             } else if let Some(file) = self.small_file(host, path).await?.filter(has_private_key)
-                && !self.has_admin_key(host, &file).await
+                && !self.has_admin_key(host, path, &file).await
             {
                 self.need_copy(host, path, &now).await?;
             }
@@ -102,13 +102,17 @@ impl Review<'_> {
         Ok(())
     }
 
-    /// Whether a kubeconfig has only the key that the administrator has on another master.
-    async fn has_admin_key(&self, host: &HostName, file: &SecretBytes) -> bool {
+    /// Whether a kubeconfig has only the key that the administrator has on a master that stays.
+    async fn has_admin_key(&self, host: &HostName, path: &Path, file: &SecretBytes) -> bool {
         let Some(key) = only_key(file) else { return false };
-        // A run that continues a join can remove the master that the credentials came from.
-        let reachable =
-            self.site.cluster.masters.all().filter(|master| self.site.observed.host(&master.name).is_some());
-        for master in reachable.filter(|master| master.name != *host).collect::<Vec<_>>() {
+        let mut masters: Vec<_> = self.site.masters().collect();
+        // This file is a temporary copy, and a run that continues a join can remove the master that it came from.
+        if path.ends_with("bootstrap-kubelet.conf") {
+            let leaving = self.site.cluster.masters.remove.iter();
+            masters.extend(leaving.filter(|master| self.site.observed.host(&master.name).is_some()));
+        }
+        masters.retain(|master| master.name != *host);
+        for master in masters {
             let theirs = self.remote.on(&master.name).secret(&self.site.cluster.layout(master).kube.admin_conf).await;
             if theirs.is_ok_and(|theirs| theirs.as_ref().and_then(only_key).as_ref() == Some(&key)) {
                 return true;
