@@ -4,7 +4,7 @@ use banister::{
     engine::Phase,
     formats::kubeconfig::{Kubeconfig, Pem, decode},
     inspect::{Code, Finding, Severity},
-    pki::{CertInfo, is_signed_by},
+    pki::{CertInfo, PrivateKey, Reissue, San, is_signed_by, reissue, with_added},
     practice::pki::{authority, leaf, params},
 };
 use base64::{Engine as _, engine::general_purpose::STANDARD};
@@ -145,4 +145,34 @@ async fn a_new_san_is_signed_by_the_ca_of_its_certificate_whatever_the_key_is_ca
     let served = text(&desk, "master02", &at("apiserver.pem"));
     assert!(is_signed_by(served.as_bytes(), old.as_bytes()));
     assert!(info(&served).sans.iter().any(|san| san.to_string() == "10.10.33.40"));
+}
+
+/// The issuing directory has a certificate with the new masters from an earlier add. Since then, the apiservers' certificate
+/// was renewed, or has got an additional SAN.
+#[tokio::test(start_paused = true)]
+async fn an_add_keeps_the_validity_and_the_sans_that_the_apiservers_have() {
+    const IN_USE: &str = "/etc/kubernetes/pki/apiserver.pem";
+    for (age, extra) in [(300, None), (0, Some(San::Dns("api.example.org".into())))] {
+        let desk = TestCluster::new("etcd-3.4");
+        let read = |name: &str| text(&desk, "master01", &format!("/opt/kubernetes/pki/{name}"));
+        let (old, ca) = (read("apiserver.pem"), read("ca.pem"));
+        let ca_key = &PrivateKey::from_pem(read("ca-key.pem").as_bytes()).unwrap();
+        let issue = |days_ago: i64, more: &[San]| {
+            let now = jiff::Timestamp::now().as_second() - days_ago * 86_400;
+            let sans = &with_added(&info(&old).sans, more);
+            let (cert, ca) = (old.as_bytes(), ca.as_bytes());
+            reissue(&Reissue { cert, ca, ca_key, sans, new_key: None, lifetime_days: Some(365), now }).unwrap().pem
+        };
+        let new_masters = [40, 41].map(|last| San::Ip([10, 10, 33, last].into()));
+        put(&desk, "master01", "/opt/kubernetes/pki/apiserver.pem", &issue(age, &new_masters));
+        let in_use = issue(0, extra.as_slice());
+        for host in ["master01", "master02", "master03"] {
+            put(&desk, host, IN_USE, &in_use);
+        }
+
+        assert_done(&desk.add_through(Phase::CERTIFICATE).await);
+        let served = info(&text(&desk, "master02", IN_USE));
+        assert!(days_left(&served) > 360, "{} days are left", days_left(&served));
+        assert!(extra.iter().chain(&new_masters).all(|san| served.sans.contains(san)), "{:?}", served.sans);
+    }
 }

@@ -628,3 +628,4 @@
 "no host that stays in the cluster has the key of the CA {issuer}": "留在集群中的主机都没有 CA {issuer} 的私钥"
 "this change needs a new certificate from that CA": "此变更需要该 CA 签发新证书"
 "copy the key next to the CA certificate on a master, or set `layout.kubernetes.issue_dir` to its directory; with an external CA, get the certificate there. Then run again": "把私钥复制到某台 master 的 CA 证书旁，或把 `layout.kubernetes.issue_dir` 设为私钥所在目录；使用外部 CA 时，向它申请证书。然后重新运行"
+"{cert} is older than the certificate in use": "{cert} 比正在使用的证书旧"

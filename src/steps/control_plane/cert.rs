@@ -4,12 +4,18 @@ use super::apiserver::{Certs, lacking};
 use crate::{
     pki::{San, with_added},
     steps::{
-        certs::reissue::{key_note, lifetime},
+        certs::{
+            hosts::now,
+            reissue::{key_note, lifetime},
+        },
         prelude::*,
     },
 };
 
 pub const ABOUT: About = About::new("apiserver.cert", Risk::Reversible, EtcdNeed::CanLoseOne);
+
+/// The number of seconds by which tools can differ in how far they backdate a new certificate.
+const BACKDATING: i64 = 86_400;
 
 pub struct Sign;
 
@@ -17,10 +23,20 @@ fn issued_sans(certs: &Certs) -> &[San] {
     certs.issued.as_ref().map_or(&[], |issued| issued.sans.as_slice())
 }
 
+/// Whether the apiservers would lose validity or SANs if they got the issued certificate. Neither a renewal nor an edit by
+/// hand updates the issuing directory.
+fn is_outdated(Certs { issued, in_use, .. }: &Certs) -> bool {
+    issued.as_ref().is_some_and(|issued| {
+        !issued.valid_at(now())
+            || issued.not_before + BACKDATING < in_use.not_before
+            || in_use.sans.iter().any(|san| !issued.sans.contains(san))
+    })
+}
+
 /// The SANs of the issued certificate after this step. `certs` are those of the source master.
 pub(in crate::steps) fn signed_sans(cx: &Ctx, certs: &Certs) -> Vec<San> {
     let issued = issued_sans(certs);
-    if lacking(cx, issued).is_empty() {
+    if lacking(cx, issued).is_empty() && !is_outdated(certs) {
         return issued.to_vec();
     }
     let old = with_added(&certs.in_use.sans, issued);
@@ -58,9 +74,8 @@ impl StepOn<Cluster> for Sign {
         if seen.issued.is_none() || !missing.is_empty() {
             return Probe::Todo(tr!("{cert} lacks SANs: {names}", cert, names = join(missing)));
         }
-        // A renewal leaves the issuing directory alone, and later steps copy this file to the apiservers.
-        if seen.issued.as_ref().is_some_and(|issued| !issued.valid_at(jiff::Timestamp::now().as_second())) {
-            return Probe::Todo(tr!("the certificate in {path} is not valid now", path = cert));
+        if is_outdated(seen) {
+            return Probe::Todo(tr!("{cert} is older than the certificate in use", cert));
         }
         Probe::Done(tr!(
             "{host}:{cert} has {sans} SANs and matches the key in use",
