@@ -1,4 +1,4 @@
-//! CoreDNS, flannel, metrics-server and an admission webhook still work after banister has changed the control plane.
+//! Cluster DNS, flannel, metrics-server and an admission webhook still work after banister has changed the control plane.
 
 use super::{
     hosts::{Lab, say},
