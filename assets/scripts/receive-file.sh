@@ -15,7 +15,7 @@ fi
 # A second run must not overwrite the copy with its own changes. The copy gets its name only when it is complete, because on a
 # full disk, half a copy would look like the old file.
 if [ -n "$backup" ] && [ ! -e "$backup" ] && [ ! -e "$backup.absent" ]; then
-  mkdir -p -- "${backup%/*}/"
+  mkdir -p -- "$(dirname -- "$backup")"
   if [ -e "$target_name" ]; then
     cp -a -- "$target_name" "$backup.part" || { rm -f -- "$backup.part"; exit 1; }
     mv -f -- "$backup.part" "$backup"

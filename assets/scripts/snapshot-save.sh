@@ -2,7 +2,7 @@
 # Saves a snapshot of the member at $endpoint to the file $snapshot, which only root can read.
 set -e
 umask 077
-mkdir -p -- "${snapshot%/*}/"
+mkdir -p -- "$(dirname -- "$snapshot")"
 rm -f -- "$snapshot.part"
 ETCDCTL_API=3 "$bin/etcdctl" --endpoints="$endpoint" --cacert="$ca" --cert="$cert" --key="$key" snapshot save "$snapshot" >&2
 chmod 0600 -- "$snapshot"
