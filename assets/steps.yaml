@@ -1,11 +1,13 @@
 # Texts about each step for the operator, in English (`en`) and Chinese (`zh`), and its questions in a training.
 #
 # expected_seconds  duration on hosts with little load and a database of some 10 MB
+# permanent         true if no undo can reverse the step; its prompt and the plan page then say so
 # title             at most 34 columns; {host} is the host's name, if the step is about one host
 # what              the changes, two to four sentences; a question before the step shows the first one alone
 # why               reason for the step and for the way it is done, two to five sentences
 # runbook           the matching instruction of the written runbook, and its mistakes
 # interrupts        what can be unavailable during the step or its undo, in a few words
+# verify            how the step is verified, in one sentence of at most 70 columns
 # undo.short        what the undo does, or why there is none; at most 58 columns
 # undo.until        until when you can undo the step
 # undo.cost         impact of the undo
@@ -31,6 +33,7 @@ backup.files:
     runbook: >-
       Chapter 1 copies /etc/etcd and /etc/kubernetes to /root/backup, but checks neither the free space nor the result.
       A second run there mixes old and new files. banister uses a new directory for each scale-out.
+    verify: Each copy has the same checksum as its source.
     undo:
       short: "not needed: it only adds a backup"
       until: any time
@@ -43,6 +46,7 @@ backup.files:
       后续步骤可能替换运行中 master 的文件，有了备份就能快速恢复旧文件。校验和用于确认备份完整。各台 master 的文件不同，因此每台都要备份。
     runbook: >-
       第 1 章把 /etc/etcd 和 /etc/kubernetes 复制到 /root/backup，但不检查可用空间，也不检查结果。重复执行会使新旧文件混在一起。banister 每次扩容都使用新目录。
+    verify: 每个副本的校验和都与源文件一致。
     undo:
       short: 不需要：只新增备份
       until: 随时可以
@@ -101,6 +105,7 @@ backup.clean:
       Such a file has all Secrets. It also takes space that etcd can need.
     runbook: >-
       The runbook has no such step.
+    verify: No host has a temporary snapshot.
     undo:
       short: "none: the next step takes a new snapshot"
       until: "nothing to undo"
@@ -113,6 +118,7 @@ backup.clean:
       这类文件包含所有 Secret，还会占用 etcd 可能需要的空间。
     runbook: >-
       手册中没有这一步。
+    verify: 所有主机上都没有临时快照。
     undo:
       short: "无：下一步会创建新的快照"
       until: "无需回滚"
@@ -150,6 +156,7 @@ backup.save:
       encrypted Secrets need the old key.
     runbook: >-
       Chapter 1 leaves the copies of the files on the masters, where they are lost with them.
+    verify: The backup matches its checksums, and its snapshot can be restored.
     undo:
       short: "not needed: it only adds a backup"
       until: "any time"
@@ -162,6 +169,7 @@ backup.save:
       master 全部丢失后，仅凭快照无法恢复集群。worker 只信任原来的 CA，加密的 Secret 也需要原来的密钥。
     runbook: >-
       第 1 章把文件副本留在 master 上，它们会随 master 一起丢失。
+    verify: 备份的校验和正确，且快照可以恢复。
     undo:
       short: "不需要：只新增备份"
       until: "随时可以"
@@ -211,6 +219,7 @@ backup.trial:
       Checksums only show that the file has not changed. A restore runs this same trial before it stops anything.
     runbook: >-
       The runbook saves a snapshot, but never tests it.
+    verify: A temporary etcd serves the keys of the backup.
     undo:
       short: "deletes the temporary directory"
       until: "at any time"
@@ -223,6 +232,7 @@ backup.trial:
       校验和只能说明文件没有变化。正式恢复在停止任何组件之前，也会执行同样的试恢复。
     runbook: >-
       手册会保存快照，但从不测试它。
+    verify: 临时 etcd 能够读出备份中的键。
     undo:
       short: "删除临时目录"
       until: "随时"
@@ -248,6 +258,7 @@ backup.trial:
           etcd 原样保存加密后的值。轮换密钥后，较早的快照仍然需要旧密钥。
 
 backup.prune:
+  permanent: true
   expected_seconds: 1
   en:
     title: "Delete the oldest backups"
@@ -257,6 +268,7 @@ backup.prune:
       Daily backups would fill the disk. This step comes last, so a failed backup never costs a good one.
     runbook: >-
       The runbook has no such step.
+    verify: No backup remains that is due for deletion.
     undo:
       short: "none: the old backups are deleted"
       until: "not possible"
@@ -269,6 +281,7 @@ backup.prune:
       每日备份会占满磁盘。这一步最后执行，因此备份失败时不会损失正常的备份。
     runbook: >-
       手册中没有这一步。
+    verify: 应删除的备份均已删除。
     undo:
       short: "无：旧备份已删除"
       until: "无法回滚"
@@ -305,6 +318,7 @@ rebuild.host:
       keys.
     runbook: >-
       The runbook has no such step.
+    verify: The hostname, the firewall and SELinux have the planned settings.
     undo:
       short: "restores hostname and firewall"
       until: "until the restore has placed the data"
@@ -317,6 +331,7 @@ rebuild.host:
       该主机将取代所有旧 master。如果旧 master 仍在运行，就会用相同的密钥提供不同的数据。
     runbook: >-
       手册中没有这一步。
+    verify: 主机名、防火墙和 SELinux 的设置与计划一致。
     undo:
       short: "恢复主机名和防火墙"
       until: "恢复的数据就位之前"
@@ -353,6 +368,7 @@ rebuild.files:
       too.
     runbook: >-
       The runbook has no such step.
+    verify: All files match their checksums.
     undo:
       short: "removes the files, and restores replaced ones"
       until: "until the restore has placed the data"
@@ -365,6 +381,7 @@ rebuild.files:
       沿用原来的 CA 和密钥，worker 及其 Pod 才能照常连接。加密的 Secret 也需要原来的密钥。
     runbook: >-
       手册中没有这一步。
+    verify: 所有文件的校验和都正确。
     undo:
       short: "删除这些文件，并恢复被替换的文件"
       until: "恢复的数据就位之前"
@@ -395,6 +412,7 @@ rebuild.balancers:
       The workers know only the old endpoint. If it leads here, they need no change.
     runbook: >-
       The runbook has no such step.
+    verify: The load balancers are set up, and start after a reboot.
     undo:
       short: "stops them"
       until: "until the restore has placed the data"
@@ -407,6 +425,7 @@ rebuild.balancers:
       worker 只知道原来的 endpoint。只要它指向本主机，worker 就无需改动。
     runbook: >-
       手册中没有这一步。
+    verify: 负载均衡器已配置好，且会开机启动。
     undo:
       short: "停止它们"
       until: "恢复的数据就位之前"
@@ -443,6 +462,7 @@ rebuild.manifests:
       placed the data.
     runbook: >-
       The runbook has no such step.
+    verify: All files match their checksums.
     undo:
       short: "stops kubelet, and removes the manifests"
       until: "until the restore has placed the data"
@@ -455,6 +475,7 @@ rebuild.manifests:
       连接空 etcd 的 apiserver 会让 worker 停止所有 Pod。因此要等恢复的数据就位后再启动。
     runbook: >-
       手册中没有这一步。
+    verify: 所有文件的校验和都正确。
     undo:
       short: "停止 kubelet，并删除这些清单"
       until: "恢复的数据就位之前"
@@ -480,6 +501,7 @@ rebuild.manifests:
           API 中没有的 Pod 都会被 kubelet 停止。
 
 restore.nodes:
+  permanent: true
   expected_seconds: 2
   en:
     title: "Update the masters' Nodes"
@@ -492,6 +514,7 @@ restore.nodes:
     runbook: >-
       The runbook has no such step.
     interrupts: "pods on the deleted Nodes, until they start elsewhere"
+    verify: The Nodes match the current masters.
     undo:
       short: "none: a kubelet registers again"
       until: "not possible"
@@ -505,6 +528,7 @@ restore.nodes:
     runbook: >-
       手册中没有这一步。
     interrupts: "被删除 Node 上的 Pod，直到它们在别处启动"
+    verify: Node 对象与当前的 master 一致。
     undo:
       short: "无：kubelet 会重新注册"
       until: "无法回滚"
@@ -541,6 +565,7 @@ restore.endpoint:
       master that no longer exists.
     runbook: >-
       The runbook has no such step.
+    verify: kubeadm's ConfigMaps have the endpoint that the nodes use.
     undo:
       short: "restores the ConfigMaps"
       until: "only if this step fails"
@@ -553,6 +578,7 @@ restore.endpoint:
       恢复的 ConfigMap 中是备份时的 endpoint。kube-proxy 和新加入的节点会连接已不存在的 master。
     runbook: >-
       手册中没有这一步。
+    verify: kubeadm 的 ConfigMap 中的端点与节点所用的一致。
     undo:
       short: "恢复这些 ConfigMap"
       until: "仅在这一步失败时"
@@ -587,6 +613,7 @@ rebuild.role:
       Without the taint, applications run beside etcd. Upgrades with kubeadm find the masters by the label.
     runbook: >-
       The runbook has no such step.
+    verify: The Nodes match the current masters.
     undo:
       short: "none: a master needs its role"
       until: "not possible"
@@ -599,6 +626,7 @@ rebuild.role:
       没有污点，应用就会与 etcd 运行在一起。kubeadm 升级时通过标签查找 master。
     runbook: >-
       手册中没有这一步。
+    verify: Node 对象与当前的 master 一致。
     undo:
       short: "无：master 需要该角色"
       until: "无法回滚"
@@ -637,6 +665,7 @@ backup.snapshot:
     runbook: >-
       Chapter 1 has no closing quote after the key's path, so the shell waits for more input. The endpoint has no
       https://, so TLS is not used as intended. Use exactly one endpoint, with https://. The text never checks the file.
+    verify: The snapshot can be restored, and the local copy has its checksum.
     undo:
       short: "not needed: it only adds a backup"
       until: any time
@@ -649,6 +678,7 @@ backup.snapshot:
       其他办法都失败时，可以用这个文件恢复集群。没有验证过的快照可能无法使用：只有恢复时才会检查内置的校验和。即使各台 master 本身出故障，本机仍有一份副本。
     runbook: >-
       第 1 章的命令在密钥路径后缺少右引号，shell 会一直等待输入。endpoint 前没有 https://，TLS 未按预期使用。正确做法是只写一个带 https:// 的 endpoint。手册没有检查生成的文件。
+    verify: 快照可以恢复，且本机副本的校验和与之一致。
     undo:
       short: 不需要：只新增备份
       until: 随时可以
@@ -719,6 +749,7 @@ etcd.host:
       Chapter 2 chains three commands with &&. The second one says system instead of systemctl, and setenforce fails if
       SELinux is already off, which ends the chain. setenforce also lasts only until the next reboot, so the
       configuration file must change, too. banister turns both off only if the existing masters have them off.
+    verify: The hostname, the firewall and SELinux have the planned settings.
     undo:
       short: restores firewall, SELinux and hostname
       until: etcd starts on this host
@@ -731,6 +762,7 @@ etcd.host:
       etcd 成员之间双向连接。不做这一步，端口不通的问题要到主机加入 etcd 之后才会暴露，那时可能失去 quorum。etcd 成员、主机和 Kubernetes 节点使用同一个名称。
     runbook: >-
       第 2 章用 && 连接三条命令。第二条把 systemctl 误写成 system；SELinux 已关闭时 setenforce 会失败，后面的命令不再执行。setenforce 重启后失效，还需要修改配置文件。如果不允许关闭防火墙，使用 `firewall: open-ports`。
+    verify: 主机名、防火墙和 SELinux 的设置与计划一致。
     undo:
       short: 恢复防火墙、SELinux 和主机名
       until: 该主机启动 etcd 之前
@@ -786,6 +818,7 @@ etcd.install:
       Chapter 2 unpacks version 3.2.20 without a checksum, and writes the unit and etcd.conf by hand. In its etcd.conf,
       the line with --data-dir has no backslash at the end, so systemd before version 239 ignores all options. banister
       copies the files that run on the existing masters.
+    verify: The files are in place, and etcd reports the cluster's version.
     undo:
       short: removes the new files
       until: etcd starts on this host
@@ -798,6 +831,7 @@ etcd.install:
       新成员必须与其他成员版本相同，较新的版本可能写入其他成员无法读取的数据。从现有 master 复制最稳妥，而且 master 之间不需要 SSH 密钥。属主和权限也一并复制：数据目录不可写时，etcd 无法启动。
     runbook: >-
       第 2 章解压 3.2.20 版而不核对校验和，并手写 unit 和 etcd.conf。其中 --data-dir 一行末尾缺少反斜杠，239 之前的 systemd 会忽略全部参数。banister 直接复制现有 master 正在使用的文件。
+    verify: 文件已就位，且 etcd 的版本与集群一致。
     undo:
       short: 删除新文件
       until: 该主机启动 etcd 之前
@@ -852,6 +886,7 @@ etcd.certs:
       seconds, and the API is down until each apiserver has restarted. The text also restarts etcd on the existing
       masters, which interrupts writes and is not needed. Its lists of SANs contain 127.0.0.1 twice, and also ::.
       banister keeps the current SANs and removes duplicates.
+    verify: Both etcd ports serve the new certificates.
     undo:
       short: restores the old certificates
       until: a new master joins etcd; the old certificates lack its address
@@ -865,6 +900,7 @@ etcd.certs:
       旧版 apiserver 用同一个名称校验所有 etcd 成员，因此每张证书都要包含所有成员的地址。此时出错还没有影响，而且只涉及一个成员。etcd 每次 TLS 握手都会重新读取证书，无需重启；不支持这一点的旧版本会逐台重启，并先移走 leader。CA 密钥只读入内存，不会复制。
     runbook: >-
       第 2 章新建 CA 并覆盖旧 CA。这样几秒内旧 CA 的所有客户端都会断开，API 要到每个 apiserver 重启后才恢复。手册还重启现有 master 上的 etcd，既中断写入，又没有必要。手册的 SAN 列表中 127.0.0.1 重复，还有 ::。banister 保留现有 SAN，去掉重复项。
+    verify: etcd 的两个端口都已使用新证书。
     undo:
       short: 恢复旧证书
       until: 新 master 加入 etcd 之前；旧证书中没有它的地址
@@ -944,6 +980,7 @@ etcd.new-master-certs:
       Chapter 2 copies the CA's private key to every node. etcd never needs it there, and each copy can leak, so
       banister does not copy it. The text names signing profiles, but does not show them. banister reads the usages from
       the current certificates.
+    verify: The CA, certificates and keys are correct, and the keys are private.
     undo:
       short: removes the new files
       until: etcd starts on this host
@@ -956,6 +993,7 @@ etcd.new-master-certs:
       etcd 成员只接受由集群 CA 签发且包含对方地址的证书。新 master 的证书与现有 master 类型相同，以后可以用同样的方法更新。密钥一旦泄露，集群中的所有 Secret 都可能被读取，因此其他用户不得读取密钥。
     runbook: >-
       第 2 章把 CA 私钥复制到每个节点。etcd 不需要它，每多一份副本就多一分泄露的风险，因此 banister 不复制。手册提到签发 profile，却没有给出内容。banister 从现有证书中读取用途。
+    verify: CA、证书和密钥均正确，且密钥仅属主可读。
     undo:
       short: 删除新文件
       until: 该主机启动 etcd 之前
@@ -1009,6 +1047,7 @@ etcd.test-tls:
     runbook: >-
       The text has no such test. It also gives the new member's peer URL port 2378 instead of 2380, and you notice this
       only after `member add`.
+    verify: TLS connections to and from every member succeed.
     undo:
       short: "not needed: it only tests"
       until: nothing to undo
@@ -1021,6 +1060,7 @@ etcd.test-tls:
       在主机加入 etcd 之前，就能发现证书地址错误、端口不通和 NAT 问题。如果在 `member add` 之后才出现同样的问题，新成员将无法启动。etcd 还会检查来源地址，因此只有从该主机发起连接，才能发现网卡选错的问题。
     runbook: >-
       手册没有这项测试。手册还把新成员 peer URL 的端口 2380 误写成 2378，要到 `member add` 之后才会发现。
+    verify: 与每个成员之间的双向 TLS 连接均成功。
     undo:
       short: 不需要：只做测试
       until: 无需回滚
@@ -1075,6 +1115,7 @@ etcd.join:
       Chapter 2 adds both new members in one pass. Then etcd has five voters, but only three run, and the next failure
       loses quorum. The text also changes the lists on the existing masters and restarts etcd there first, which is not
       needed.
+    verify: The member catches up with the leader, and serves its certificates.
     undo:
       short: removes the member again
       until: the member becomes a voter; after that, the undo changes quorum
@@ -1087,6 +1128,7 @@ etcd.join:
       一次只加入一个成员：上一个成为健康的 voter 后，才加入下一个。learner 没有投票权，复制数据库期间 quorum 不变。voter 一加入就计入 quorum，即使还没有运行；如果原有三个成员，在它运行之前其他成员都不能出故障。成员列表必须完全正确，否则新成员无法启动。
     runbook: >-
       第 2 章一次加入两个新成员。此时 etcd 有五个 voter，只有三个在运行，再有一个故障就会失去 quorum。手册还先修改现有 master 上的成员列表并重启 etcd，这没有必要。
+    verify: 该成员已追上 leader，并使用正确的证书。
     undo:
       short: 重新移除该成员
       until: 该成员成为 voter 之前；之后回滚会变更 quorum
@@ -1202,6 +1244,7 @@ defrag.snapshot:
     why: >-
       The next steps rewrite the database of every member. The API needs neither a login nor tools on etcd's hosts.
     runbook: It has no such step.
+    verify: The snapshot matches the checksum that etcd sends with it.
     undo:
       short: "not needed: it only adds a backup"
       until: nothing to undo
@@ -1213,6 +1256,7 @@ defrag.snapshot:
     why: >-
       后续步骤会重写每个成员的数据库。使用 API 无需登录 etcd 主机，也不依赖主机上的工具。
     runbook: 手册中没有这一步。
+    verify: 快照与 etcd 随附的校验和一致。
     undo:
       short: "不需要：只新增备份"
       until: 无需回滚
@@ -1236,6 +1280,7 @@ defrag.snapshot:
           告警只阻止新增数据的请求。
 
 defrag.compact:
+  permanent: true
   expected_seconds: 3
   en:
     title: Compact etcd's history
@@ -1246,6 +1291,7 @@ defrag.compact:
       cannot during the alarm. A client that watches from an older revision lists its objects again.
     runbook: It has no such step.
     interrupts: old watches
+    verify: etcd has no history before the chosen revision.
     undo:
       short: "none: only old revisions and free pages are lost"
       until: nothing to undo
@@ -1258,6 +1304,7 @@ defrag.compact:
       旧 revision 计入配额。apiserver 每 5 分钟压缩一次，但压缩前要先写入，因此告警期间无法进行。从旧 revision 开始 watch 的客户端会重新列出对象。
     runbook: 手册中没有这一步。
     interrupts: 旧的 watch
+    verify: etcd 中已没有所选 revision 之前的历史。
     undo:
       short: "无：只丢弃旧 revision 和空闲页"
       until: 无需回滚
@@ -1295,6 +1342,7 @@ defrag.members:
       its own file, and any full one raises the alarm again.
     runbook: It has no such step.
     interrupts: each member in turn
+    verify: All members serve reads again after each defragmentation.
     undo:
       short: "none: only old revisions and free pages are lost"
       until: nothing to undo
@@ -1307,6 +1355,7 @@ defrag.members:
       成员重写文件期间不响应请求。如果它是 leader，所有写入都要等待。每个成员有自己的文件，任何一个写满都会再次触发告警。
     runbook: 手册中没有这一步。
     interrupts: 各成员依次暂停
+    verify: 每次碎片整理后，所有成员都能正常读取。
     undo:
       short: "无：只丢弃旧 revision 和空闲页"
       until: 无需回滚
@@ -1361,6 +1410,7 @@ defrag.alarm:
       The alarm stays on until it is cleared, also after a restart. A member checks its quota only at a write, so only
       a write shows that it has space.
     runbook: It has no such step.
+    verify: Each member accepts writes, and no alarm is active.
     undo:
       short: "none: only old revisions and free pages are lost"
       until: nothing to undo
@@ -1372,6 +1422,7 @@ defrag.alarm:
     why: >-
       告警在解除前一直存在，重启也不会消失。成员只在写入时检查配额，所以只有写入才能验证空间是否足够。
     runbook: 手册中没有这一步。
+    verify: 每个成员都能写入，且没有告警。
     undo:
       short: "无：只丢弃旧 revision 和空闲页"
       until: 无需回滚
@@ -1411,6 +1462,7 @@ etcd.promote:
     runbook: >-
       The text is for a version without learners, where new members vote from the start. So it has no such step. From
       etcd 3.4 on, learners make the join safe.
+    verify: The member is a healthy voter that is in sync with the leader.
     undo:
       short: removes the voter again
       until: any time while the other voters keep quorum and no apiserver uses this member
@@ -1423,6 +1475,7 @@ etcd.promote:
       只有 voter 能提高集群的容错能力。从此新成员计入 quorum，它的故障会影响集群。4 个 voter 的 quorum 是 3，可容忍 1 个故障，与 3 个 voter 相同；5 个 voter 可容忍 2 个故障。有些版本会提升从未启动过的 learner，因此 banister 先检查这一点。
     runbook: >-
       手册针对没有 learner 的版本，新成员一加入就有投票权，因此没有这一步。从 etcd 3.4 起，learner 使加入过程更安全。
+    verify: 该成员是正常的 voter，且已与 leader 同步。
     undo:
       short: 重新移除该 voter
       until: 只要其余 voter 保有 quorum，且没有 apiserver 使用该成员，随时可以
@@ -1506,6 +1559,7 @@ etcd.conf:
       Chapter 2 makes this change before the join, and restarts etcd on the existing masters for it. The change is
       right, but the restart is not needed: etcd reads the option only when it creates its data directory. One peer URL
       in the text's list has port 2378 instead of 2380, and would get into every file.
+    verify: Each file lists the current members, and all of them are healthy.
     undo:
       short: restores the old files
       until: any time
@@ -1518,6 +1572,7 @@ etcd.conf:
       etcd 已有数据时会忽略这个参数，因此现在没有变化。但以后用这个文件重建主机时，列表必须正确。
     runbook: >-
       第 2 章在加入成员之前修改这个文件，并为此重启现有 master 上的 etcd。修改正确，但无需重启：etcd 只在创建数据目录时读取这个参数。手册的列表中有一个 peer URL 的端口误写成 2378（应为 2380），照抄会写入每个文件。
+    verify: 每个文件都列出当前成员，且所有成员均正常。
     undo:
       short: 恢复旧文件
       until: 随时可以
@@ -1564,6 +1619,7 @@ kube.packages:
       all programs.
     runbook: >-
       Chapter 3 names no versions. When it was written, this installed the right ones; today it does not.
+    verify: The binaries have the same versions as on the existing hosts.
     undo:
       short: removes the new packages
       until: kubelet starts on this host
@@ -1576,6 +1632,7 @@ kube.packages:
       kubelet 的版本不得高于 apiserver，所有 master 版本相同最稳妥。不指定版本时，包管理器会安装最新版本。集群文件中的 `packages` 可以为所有程序指定同一种安装方式。
     runbook: >-
       第 3 章安装时不指定版本。编写手册时装上的版本正确，现在则不然。
+    verify: 二进制文件的版本与现有主机一致。
     undo:
       short: 删除新安装的软件包
       until: 该主机启动 kubelet 之前
@@ -1617,6 +1674,7 @@ kube.trees:
       Chapter 3 copies all of /var/lib/kubelet with scp, which nests the directory if the target exists. Then it deletes
       parts of the copy, once with a wrong path: device-plugins is in /var/lib/kubelet. It leaves Calico's node name
       empty, because an editor would add a newline. As in the text, the certificates follow before the start.
+    verify: Each file has the owner, mode and checksum of its source.
     undo:
       short: removes the new files
       until: kubelet starts on this host
@@ -1629,6 +1687,7 @@ kube.trees:
       不复制比复制后再删除更安全：使用其他节点的客户端证书时，kubelet 会冒用该节点的身份；它还会启动目录中的所有 manifest。连接中断时，不会装上只复制了一半的目录。所有数据都经过本机，因此 master 之间不需要 SSH 密钥。
     runbook: >-
       第 3 章用 scp 复制整个 /var/lib/kubelet，目标已存在时会多出一层目录。随后又删除其中一部分，有一处路径写错：device-plugins 在 /var/lib/kubelet 中。Calico 的节点名留空，因为编辑器会加上换行符。证书与手册一样，在第 5 阶段处理。
+    verify: 每个文件的属主、权限和校验和都与源文件一致。
     undo:
       short: 删除新文件
       until: 该主机启动 kubelet 之前
@@ -1698,6 +1757,7 @@ kube.units:
       flags, because a client can reach any of them.
     runbook: >-
       The runbook has no such step: its control plane runs in static pods.
+    verify: The binaries and units match those of the source master.
     undo:
       short: removes the new files
       until: the control plane starts on this host
@@ -1710,6 +1770,7 @@ kube.units:
       在这个集群中，这些程序由 systemd 而不是 kubelet 启动。客户端可能连接到任意一台 master，因此所有 master 必须以相同的参数运行相同的程序。
     runbook: >-
       手册中没有这一步：它的控制平面以静态 Pod 运行。
+    verify: 二进制文件和 unit 与源 master 一致。
     undo:
       short: 删除新文件
       until: 该主机启动控制平面之前
@@ -1750,6 +1811,7 @@ kube.addresses:
       banister keeps the form of each file. The text changes the etcd members only for the new master's apiserver, and
       skips Calico. banister also lists all members in Calico's files on the new master, and a later step updates the running
       Calico.
+    verify: The files are as planned, with no stray mention of the source master.
     undo:
       short: removes the new files
       until: kubelet starts on this host
@@ -1762,6 +1824,7 @@ kube.addresses:
       只逐个修改相关的值，因为 etcd 成员列表中必须保留现有 master 的地址。遗漏的地址现在不会报错，要到那台 master 停机时，新 master 才会出故障。
     runbook: >-
       第 3 章只查找地址，修改由你完成。手册中 kubeconfig 的 server 没有协议前缀；banister 保持每个文件原有的写法。手册只修改新 master 上 apiserver 的 etcd 成员列表，并跳过 Calico。banister 还在新 master 的 Calico 文件中列出全部成员，并在第 5 阶段更新运行中的 Calico。
+    verify: 文件与计划一致，且没有误留源 master 的名称或地址。
     undo:
       short: 删除新文件
       until: 该主机启动 kubelet 之前
@@ -1810,6 +1873,7 @@ kube.kubelet:
     runbook: >-
       Chapter 3 prints a unit file to type in. banister copies the one that the existing masters really use, because it
       has changed since.
+    verify: kubelet's unit is loaded, and its files are correct for this node.
     undo:
       short: removes the new files
       until: kubelet starts on this host
@@ -1822,6 +1886,7 @@ kube.kubelet:
       kubelet 必须以本节点的名称注册，并与主机和证书一致。两个 kubelet 使用同一名称时，会互相覆盖对方的节点。
     runbook: >-
       第 3 章给出一份需要手工输入的 unit 文件。现有 master 实际使用的文件后来改过，因此 banister 复制的是后者。
+    verify: kubelet 的 unit 已加载，且其文件适用于本节点。
     undo:
       short: 删除新文件
       until: 该主机启动 kubelet 之前
@@ -1874,6 +1939,7 @@ apiserver.openssl:
     runbook: >-
       Chapter 4 appends the lines with echo, so a second run adds them again. Its numbers skip IP.2, which does no harm,
       so banister keeps them.
+    verify: The file lists the address of every master.
     undo:
       short: restores the old files
       until: any time
@@ -1886,6 +1952,7 @@ apiserver.openssl:
       以后可能用这个文件签发 apiserver 证书，因此其中的 SAN 必须与当前证书一致。现有编号不变，diff 中只有新增的行。
     runbook: >-
       第 4 章用 echo 追加，重复执行会重复追加。手册的编号跳过了 IP.2，这没有影响，因此 banister 保持不变。
+    verify: 该文件列出了每台 master 的地址。
     undo:
       short: 恢复旧文件
       until: 随时可以
@@ -1926,6 +1993,7 @@ apiserver.cert:
     runbook: >-
       Chapter 4 deletes the private key, but the next command needs it. It signs for 36135 days (99 years). banister
       keeps the current lifetime, and warns if it is over 825 days.
+    verify: The certificate has all SANs, and matches the CA and the key in use.
     undo:
       short: restores the old certificate
       until: an apiserver uses the new certificate
@@ -1938,6 +2006,7 @@ apiserver.cert:
       连接新 master 的客户端会在这张证书中查找它的地址。密钥不变，其他内容就无需修改。如果更换 CA，现有 master 和新 master 会互相拒绝对方的证书，成为共用一个数据库的两个集群。
     runbook: >-
       第 4 章删除了私钥，但下一条命令还要用它。手册签发的有效期为 36135 天（99 年）。banister 沿用当前的有效期，超过 825 天时给出警告。
+    verify: 证书包含所有 SAN，且与 CA 和当前密钥匹配。
     undo:
       short: 恢复旧证书
       until: apiserver 使用新证书之前
@@ -1989,6 +2058,7 @@ apiserver.rollout:
     runbook: >-
       Chapter 4 replaces the certificate on one master and restarts nothing, and the existing apiservers never get the
       new etcd members. Do not leave a backup in the manifests directory: kubelet would start it as a second pod.
+    verify: The apiserver uses the new flags and certificate, and is ready.
     undo:
       short: restores the old files, and restarts the apiserver
       until: the workers' proxies list the new masters
@@ -2002,6 +2072,7 @@ apiserver.rollout:
       apiserver 只在启动时读取 etcd 成员列表，1.17 之前的版本也只在启动时读取证书。其他 apiserver 继续服务，客户端最多需要重试一次请求。banister 检查新进程，因为文件复制成功并不表示 apiserver 已经使用它。
     runbook: >-
       第 4 章只更换一台 master 的证书，没有重启任何服务，现有 apiserver 也一直没有新的 etcd 成员。不要把备份留在 manifests 目录中：kubelet 会把它当作第二个 Pod 启动。
+    verify: apiserver 已使用新的参数和证书，且已就绪。
     undo:
       short: 恢复旧文件并重启 apiserver
       until: worker 的代理列出新 master 之前
@@ -2083,6 +2154,7 @@ kube.pki:
     runbook: >-
       Chapter 5 copies the directory with scp and compares nothing. The FAQ at its end describes the result of a new CA:
       two clusters on one database.
+    verify: The files match their sources, and all masters share the same keys.
     undo:
       short: removes the new files
       until: kubelet starts on this host
@@ -2095,6 +2167,7 @@ kube.pki:
       所有 master 必须用相同的密钥签名和校验。service account 密钥不同时，只有部分客户端在访问部分 master 时收到 401，可能要查好几天。
     runbook: >-
       第 5 章用 scp 复制目录，不作任何比对。手册末尾的 FAQ 说明了更换 CA 的后果：两个集群共用一个数据库。
+    verify: 文件与源文件一致，且所有 master 的共用密钥相同。
     undo:
       short: 删除新文件
       until: 该主机启动 kubelet 之前
@@ -2136,6 +2209,7 @@ kube.start:
     runbook: >-
       Chapter 5 ends a line with systemctl kubelet; the word enable is missing, so kubelet does not start after a
       reboot. The text starts one master after the other, and only checks the list of nodes.
+    verify: Each new apiserver is ready, and so is its node if it has one.
     undo:
       short: stops the new masters, and deletes their nodes
       until: the workers' proxies list the new masters
@@ -2149,6 +2223,7 @@ kube.start:
       learner 会拒绝 apiserver 的读取请求，因此 etcd 成员必须先成为 voter。此时还没有客户端使用新 master，可以并行启动。如果不设为不可调度，节点打上 taint 之前可能会有普通 Pod 调度上去。
     runbook: >-
       第 5 章有一行以 systemctl kubelet 结尾，漏写了 enable，因此主机重启后 kubelet 不会启动。手册逐台启动 master，并且只检查节点列表。
+    verify: 每个新的 apiserver 及其节点（如有）均已就绪。
     undo:
       short: 停止新 master 并删除其节点
       until: worker 的代理列出新 master 之前
@@ -2203,6 +2278,7 @@ kube.node:
       and taints, all masters behave alike.
     runbook: >-
       Chapter 5 shows the new masters cordoned and with the master role, but not the commands for this.
+    verify: The node has the labels and taints of the existing masters.
     undo:
       short: removes the added labels and taints
       until: any time
@@ -2215,6 +2291,7 @@ kube.node:
       没有 taint 时，普通 Pod 也会在新 master 上运行，与 etcd 争用磁盘。label 和 taint 相同，各台 master 的行为才一致。
     runbook: >-
       第 5 章中新 master 已设为不可调度并带有 master 角色，但没有给出相应的命令。
+    verify: 该节点的标签和污点与现有 master 一致。
     undo:
       short: 删除新增的标签和污点
       until: 随时可以
@@ -2245,6 +2322,7 @@ kube.token:
     runbook: >-
       Chapter 5 has the same test, but the command has no closing quote, and -k turns certificate checks off, so a wrong
       certificate goes unnoticed. It tests only the new masters, with a single token.
+    verify: Every apiserver accepts every tested service account token.
     undo:
       short: "not needed: it only checks"
       until: nothing to undo
@@ -2257,6 +2335,7 @@ kube.token:
       任何一台 master 签发的 token，所有 master 都必须接受。如果密钥或 CA 不同，这项测试会立即失败。不做测试，以后会出现间歇性的 401，很难排查。
     runbook: >-
       第 5 章有同样的测试，但命令缺少右引号，而且 -k 关闭了证书校验，证书错误不会被发现。手册只测试新 master，且只用一个 token。
+    verify: 每个 apiserver 都接受所有被测的 ServiceAccount 令牌。
     undo:
       short: 不需要：只做检查
       until: 无需回滚
@@ -2279,6 +2358,7 @@ calico.secret:
       Chapter 5 saves the Secret to one directory, and continues with a copy from another. One backup and one change are
       enough. If a manifest file also contains this Secret, update it, too: kubectl apply would restore the old
       certificate.
+    verify: The Secret is read back, and contains the new certificate.
     undo:
       short: restores the old Secret
       until: any time
@@ -2292,6 +2372,7 @@ calico.secret:
       Calico 用这个 Secret 中的证书连接 etcd。它的每个 Pod 都能读取密钥，所以其他客户端的密钥绝不能写入其中。这一步在启动新 master 之前完成，它们的 Calico Pod 就无需重启。
     runbook: >-
       第 5 章把 Secret 保存到一个目录，却用另一个目录中的副本继续操作。一次备份、一次修改就够了。如果某个 manifest 文件也包含这个 Secret，一并更新：否则 kubectl apply 会恢复旧证书。
+    verify: 重新读取 Secret，确认其中是新证书。
     undo:
       short: 恢复旧 Secret
       until: 随时可以
@@ -2322,6 +2403,7 @@ calico.endpoints:
       them. If a manifest kept the old list, the next kubectl apply would restore it.
     runbook: >-
       The text says that you can skip this. That is true only while the existing masters run.
+    verify: Calico's ConfigMap and files list the planned etcd members.
     undo:
       short: restores Calico's old list of members
       until: any time
@@ -2335,6 +2417,7 @@ calico.endpoints:
       使用旧列表时，如果现有 master 都没有响应（例如以后全部更换），Calico 就无法连接 etcd。如果 manifest 仍是旧列表，下一次 kubectl apply 会把它恢复。
     runbook: >-
       手册说可以跳过。这只在现有 master 仍在运行时成立。
+    verify: Calico 的 ConfigMap 和文件列出了计划中的 etcd 成员。
     undo:
       short: 恢复 Calico 原来的成员列表
       until: 随时可以
@@ -2374,6 +2457,7 @@ calico.pods:
     runbook: >-
       Chapter 5 applies the Secret and stops there, so the change takes effect at some later restart, when you do not
       expect it.
+    verify: Calico's pods are Ready, and use the endpoints in the ConfigMap.
     undo:
       short: the undo of Calico's settings restarts the pods again
       until: any time
@@ -2387,6 +2471,7 @@ calico.pods:
       Calico Pod 只在启动时读取 Secret 和 ConfigMap。重启期间，该节点上的已有连接不受影响，新 Pod 要多等几秒才有网络。banister 在每个节点上检查 Pod 实际使用的列表。
     runbook: >-
       第 5 章 apply Secret 后就结束了，改动要到以后某次重启时才生效，那时你可能毫无准备。
+    verify: Calico 的 Pod 均已就绪，并使用 ConfigMap 中的端点。
     undo:
       short: 回滚 Calico 配置时会再次重启 Pod
       until: 随时可以
@@ -2428,6 +2513,7 @@ workers.nginx:
     runbook: >-
       Chapter 6 edits the file and restarts the proxy on every worker, without a test and without waiting. It is the
       only step of the text that changes all nodes.
+    verify: Each proxy uses the new file, and the API responds through it.
     undo:
       short: gives each proxy its old list again
       until: any time
@@ -2441,6 +2527,7 @@ workers.nginx:
       worker 只通过这个代理访问 API，而代理还没有新 master 的地址。容器必须重启，因为容器中仍是旧文件，reload 读到的还是它。如果在所有 worker 上同时使用未经检查的文件，可能一次失去所有节点。
     runbook: >-
       第 6 章在每台 worker 上修改文件并重启代理，不检查也不等待。这是手册中唯一改动所有节点的步骤。
+    verify: 每个代理都已使用新文件，且可通过它访问 API。
     undo:
       short: 恢复各代理原来的列表
       until: 随时可以
@@ -2514,6 +2601,7 @@ verify.final:
     runbook: >-
       The text ends with the list of nodes. Ready nodes say little about etcd, certificates or the connections between
       hosts.
+    verify: etcd, the apiservers and the nodes pass all checks of this step.
     undo:
       short: "not needed: it only checks"
       until: nothing to undo
@@ -2526,6 +2614,7 @@ verify.final:
       每个步骤只验证了自己的结果。这一步检查整个集群，结果写入报告，供下一位值班人员查阅。
     runbook: >-
       手册以查看节点列表结束。节点 Ready 并不能说明 etcd、证书和主机间的连接是否正常。
+    verify: etcd、apiserver 和节点均通过本步骤的各项检查。
     undo:
       short: 不需要：只做检查
       until: 无需回滚
@@ -2544,6 +2633,7 @@ certs.renew:
       each other, so the order of the hosts does not matter. etcd and the apiserver read the new files by themselves.
     runbook: >-
       The runbook renews nothing. `kubeadm certs renew` leaves out kubelets and workers, and restarts nothing.
+    verify: The certificates are read again, and are valid for long enough.
     undo:
       short: restores the old certificates that are still valid
       until: the old certificates expire
@@ -2557,6 +2647,7 @@ certs.renew:
       密钥不变，就只替换一个文件，证书和密钥始终匹配。新旧证书互相信任，所以主机的先后顺序无关紧要。etcd 和 apiserver 会自行读取新文件。
     runbook: >-
       手册没有更新证书的步骤。`kubeadm certs renew` 不处理 kubelet 和 worker，也不重启任何组件。
+    verify: 重新读取证书，确认剩余有效期足够。
     undo:
       short: 恢复仍然有效的旧证书
       until: 在旧证书过期之前
@@ -2595,6 +2686,7 @@ certs.nodes:
       starts. Pods keep running while it restarts.
     runbook: >-
       The runbook renews nothing. `kubeadm certs renew` leaves out the kubelets.
+    verify: No kubelet still needs a restart, and the nodes are Ready.
     undo:
       short: restores self-signed certificates, and restarts kubelets
       until: any time
@@ -2608,6 +2700,7 @@ certs.nodes:
       kubelet 只在启动时读取证书，证书过期则退出。没有 kubelet，静态 Pod 就无法启动。重启期间 Pod 继续运行。
     runbook: >-
       手册没有更新证书的步骤。`kubeadm certs renew` 不处理 kubelet。
+    verify: 没有仍需重启的 kubelet，且节点均已就绪。
     undo:
       short: 恢复自签名证书并重启 kubelet
       until: 随时可以
@@ -2642,6 +2735,7 @@ certs.verify:
       A host that was off, or a certificate without its CA key, fails later. So the run names them, and ends with exit code 4.
     runbook: >-
       The runbook renews nothing. `kubeadm certs renew` reports success even if it has skipped certificates.
+    verify: A new check finds no certificate that the renewal has missed.
     undo:
       short: "not needed: it only checks"
       until: nothing to undo
@@ -2654,6 +2748,7 @@ certs.verify:
       关机的主机或缺少 CA 私钥的证书，以后会出故障。所以任务会列出它们，并以退出码 4 结束。
     runbook: >-
       手册没有更新证书的步骤。`kubeadm certs renew` 即使跳过了证书也报告成功。
+    verify: 重新检查，确认续期没有遗漏证书。
     undo:
       short: 不需要：只做检查
       until: 无需回滚
@@ -2673,6 +2768,7 @@ certs.restart:
       controller-managers come last, because they would evict the pods of nodes that are not Ready.
     runbook: >-
       The runbook renews nothing. Often, the files are new but the processes are old, and the failure comes weeks later.
+    verify: The components have restarted, and serve their new certificates.
     undo:
       short: "not needed: it only restarts"
       until: any time
@@ -2686,6 +2782,7 @@ certs.restart:
       这些组件只在启动时读取证书。controller-manager 放在最后，否则它会驱逐未 Ready 节点上的 Pod。
     runbook: >-
       手册没有更新证书的步骤。常见的情况是文件已更新，进程却还是旧的，几周后才出现故障。
+    verify: 各组件已重启，并使用新证书。
     undo:
       short: 不需要：只做重启
       until: 随时可以
@@ -2724,6 +2821,7 @@ kubeadm.files:
     runbook: >-
       The runbook knows only masters without kubeadm. `kubeadm join --control-plane` leaves out files such as an audit policy,
       and all changes by hand to the manifests.
+    verify: The files match their sources, and the manifests are in place.
     undo:
       short: removes the new files
       until: any time
@@ -2736,6 +2834,7 @@ kubeadm.files:
       所有 master 用相同的 CA 密钥签名。缺少其中任何一个文件时，kubeadm 会不加提示地创建新的 CA，新 master 就无法加入。文件只经过本机内存，集群中不会有保存这些密钥的 Secret。
     runbook: >-
       手册只涉及不用 kubeadm 的 master。`kubeadm join --control-plane` 会漏掉审计策略之类的文件，以及对清单的所有手动修改。
+    verify: 文件与源文件一致，且清单已就位。
     undo:
       short: 删除新文件
       until: 随时可以
@@ -2772,6 +2871,7 @@ host.accounts:
       accounts must exist first.
     runbook: >-
       The runbook creates only the user of etcd.
+    verify: The owners of all files to be copied exist on the host.
     undo:
       short: removes these users and groups
       until: as long as the host is not a master
@@ -2784,6 +2884,7 @@ host.accounts:
       同一个 ID 在不同主机上可能属于不同的账号。因此文件属主按名称映射，这些账号必须先存在。
     runbook: >-
       手册只创建 etcd 用户。
+    verify: 待复制文件的属主在该主机上均已存在。
     undo:
       short: 删除这些用户和用户组
       until: 该主机成为 master 之前
@@ -2819,6 +2920,7 @@ host.lookups:
       The copied settings use these names. Without them, the new host could not pull images or call webhooks.
     runbook: >-
       The runbook assumes that all names resolve.
+    verify: Each added name resolves on the host.
     undo:
       short: restores /etc/hosts
       until: as long as the host is not a master
@@ -2831,6 +2933,7 @@ host.lookups:
       复制的配置会用到这些域名。缺少它们时，新主机无法拉取镜像或调用 webhook。
     runbook: >-
       手册假定所有域名都能解析。
+    verify: 添加的每个名称都能在该主机上解析。
     undo:
       short: 恢复 /etc/hosts
       until: 该主机成为 master 之前
@@ -2867,6 +2970,7 @@ host.inputs:
       so a failure does not affect the cluster.
     runbook: >-
       The runbook copies only the usual directories.
+    verify: The files match those of the source master.
     undo:
       short: removes or restores these files
       until: as long as the host is not a master
@@ -2879,6 +2983,7 @@ host.inputs:
       缺少审计策略等文件时，apiserver 无法启动。这些文件在变更 etcd 之前复制，因此失败不会影响集群。
     runbook: >-
       手册只复制常规目录。
+    verify: 文件与源 master 一致。
     undo:
       short: 删除或恢复这些文件
       until: 该主机成为 master 之前
@@ -2914,6 +3019,7 @@ kubeadm.images:
       is added or removed for it.
     runbook: >-
       The runbook lets kubelet pull them at its first start.
+    verify: The container runtime has all images.
     undo:
       short: removes these images
       until: as long as the host is not a master
@@ -2926,6 +3032,7 @@ kubeadm.images:
       没有镜像，新 master 无法启动。这一步最先执行，这样此类主机不会得到密钥，也不会为它添加或移除成员。
     runbook: >-
       手册让 kubelet 在首次启动时拉取镜像。
+    verify: 容器运行时已有全部镜像。
     undo:
       short: 删除这些镜像
       until: 该主机成为 master 之前
@@ -2963,6 +3070,7 @@ kubeadm.settings:
       kubeadm knows only its ConfigMaps, not changes by hand. A failure is still harmless here, because etcd has not changed.
     runbook: >-
       The runbook copies kubelet's files from an existing master.
+    verify: kubelet has the settings of the source master.
     undo:
       short: restores kubeadm's files, and restarts kubelet
       until: any time
@@ -2976,6 +3084,7 @@ kubeadm.settings:
       kubeadm 只知道自己的 ConfigMap，不知道手动修改。此时 etcd 尚未改变，失败不会造成损害。
     runbook: >-
       手册从现有 master 复制 kubelet 的文件。
+    verify: kubelet 的配置与源 master 一致。
     undo:
       short: 恢复 kubeadm 的文件并重启 kubelet
       until: 随时可以
@@ -3012,6 +3121,7 @@ kubeadm.pods:
       Such a pod can take the virtual IP. So it starts only when the new apiserver is ready.
     runbook: >-
       The runbook has no further static pods, and `kubeadm join` does not copy them.
+    verify: The host has the same static pods as the existing masters.
     undo:
       short: stops these pods
       until: any time
@@ -3025,6 +3135,7 @@ kubeadm.pods:
       这类 Pod 可能接管虚拟 IP，所以要等新的 apiserver 就绪后才启动。
     runbook: >-
       手册中没有其他静态 Pod，`kubeadm join` 也不会复制它们。
+    verify: 该主机的静态 Pod 与现有 master 一致。
     undo:
       short: 停止这些 Pod
       until: 随时可以
@@ -3061,6 +3172,7 @@ kubeadm.kubelet:
       etcd is a static pod, and only kubelet starts static pods. So kubelet must run before etcd can join.
     runbook: >-
       The runbook starts kubelet last, because its etcd is a systemd unit.
+    verify: kubelet is running.
     undo:
       short: stops kubelet and its pods, and deletes the node
       until: any time
@@ -3074,6 +3186,7 @@ kubeadm.kubelet:
       etcd 是静态 Pod，只有 kubelet 能启动静态 Pod。所以必须先运行 kubelet，etcd 才能加入。
     runbook: >-
       手册最后才启动 kubelet，因为那里的 etcd 是 systemd unit。
+    verify: kubelet 正在运行。
     undo:
       short: 停止 kubelet 及其 Pod，并删除节点
       until: 随时可以
@@ -3110,6 +3223,7 @@ kubeadm.etcd:
       master changes: each apiserver uses only the etcd on its own host.
     runbook: >-
       The runbook adds the member by hand and restarts etcd on the existing masters, which is not needed.
+    verify: The member is a healthy voter that is in sync with the leader.
     undo:
       short: removes the member again
       until: any time while the remaining voters keep quorum
@@ -3122,6 +3236,7 @@ kubeadm.etcd:
       learner 没有投票权，复制数据库期间 quorum 不变。一次只加入一个成员。其他 master 不变：每个 apiserver 只使用本机的 etcd。
     runbook: >-
       手册手动添加成员，还重启现有 master 上的 etcd，这没有必要。
+    verify: 该成员是正常的 voter，且已与 leader 同步。
     undo:
       short: 重新移除该成员
       until: 只要其余 voter 保持 quorum，随时可以
@@ -3151,6 +3266,7 @@ kubeadm.ready:
       The apiserver answers only some time after its etcd. A load balancer must not send clients there earlier.
     runbook: >-
       The runbook sets label and taint by hand, and checks only the node.
+    verify: The apiserver passes /readyz, and the node is Ready.
     undo:
       short: the undo of the earlier steps deletes the node
       until: any time
@@ -3164,6 +3280,7 @@ kubeadm.ready:
       etcd 启动后，apiserver 还要过一段时间才响应。在此之前，负载均衡器不能把客户端转发到这里。
     runbook: >-
       手册手动设置标签和污点，并且只检查节点。
+    verify: apiserver 通过 /readyz 检查，且节点已就绪。
     undo:
       short: 回滚之前的步骤时会删除该节点
       until: 随时可以
@@ -3200,6 +3317,7 @@ restore.prepare:
       member cannot join. The raised revision makes all clients read their objects again.
     runbook: >-
       The runbook saves a snapshot, but has no restore.
+    verify: A temporary etcd starts on the restored copy, at the new revision.
     undo:
       short: removes the restored copy
       until: any time
@@ -3212,6 +3330,7 @@ restore.prepare:
       快照损坏或磁盘已满会在任何组件停止之前暴露。新的 token 产生新的集群 ID，旧成员无法加入。提高 revision 后，所有客户端都会重新读取对象。
     runbook: >-
       手册只保存快照，没有恢复步骤。
+    verify: 临时 etcd 能在恢复出的副本上以新的 revision 启动。
     undo:
       short: 删除恢复出的副本
       until: 随时
@@ -3249,6 +3368,7 @@ restore.etcd:
     runbook: >-
       The runbook saves a snapshot, but has no restore.
     interrupts: the API
+    verify: etcd has the new cluster ID and revision, and the snapshot's keys.
     undo:
       short: uses the old data again, until the API starts
       until: until the first apiserver starts
@@ -3262,6 +3382,7 @@ restore.etcd:
     runbook: >-
       手册只保存快照，没有恢复步骤。
     interrupts: API
+    verify: etcd 使用新的集群 ID 和 revision，且键数与快照一致。
     undo:
       short: API 启动前，可以换回旧数据
       until: 第一个 apiserver 启动之前
@@ -3287,6 +3408,7 @@ restore.etcd:
           运行中的 apiserver 会把缓存与恢复的数据混在一起。Pod 不依赖 API 也能继续运行。
 
 restore.fence:
+  permanent: true
   expected_seconds: 5
   en:
     title: Stop the old members
@@ -3298,6 +3420,7 @@ restore.fence:
     runbook: >-
       The runbook saves a snapshot, but has no restore.
     interrupts: the API on the old masters
+    verify: No reachable master can start with the old data.
     undo:
       short: "not possible: the restored data is in use"
       until: not possible after the first start of the API
@@ -3311,6 +3434,7 @@ restore.fence:
     runbook: >-
       手册只保存快照，没有恢复步骤。
     interrupts: 旧 master 上的 API
+    verify: 所有可连接的 master 都无法再用旧数据启动。
     undo:
       short: 无法回滚：恢复的数据已在使用
       until: API 首次启动后无法回滚
@@ -3336,6 +3460,7 @@ restore.fence:
           新的集群 ID 使它们无法加入恢复的 etcd，但它们彼此仍能通信。
 
 restore.api:
+  permanent: true
   expected_seconds: 10
   en:
     title: Start the API on {host}
@@ -3348,6 +3473,7 @@ restore.api:
       The runbook saves a snapshot, but has no restore.
     interrupts: pods that the restored data lacks
     after_failure: No apiserver has been ready on the restored data, so `banister undo` can still return to the previous data.
+    verify: The API responds on this host.
     undo:
       short: only if the apiserver never becomes ready
       until: until the apiserver has been ready once
@@ -3362,6 +3488,7 @@ restore.api:
       手册只保存快照，没有恢复步骤。
     interrupts: 恢复的数据中没有的 Pod
     after_failure: 还没有 apiserver 在恢复的数据上就绪过，因此仍可用 `banister undo` 回到之前的数据。
+    verify: 该主机上的 API 正常响应。
     undo:
       short: 仅当 apiserver 从未就绪时
       until: apiserver 首次就绪之前
@@ -3387,6 +3514,7 @@ restore.api:
           恢复的 etcd 使用另一个集群 ID，会拒绝它们。但三个旧 voter 中的两个就能形成 quorum。
 
 restore.controllers:
+  permanent: true
   expected_seconds: 20
   en:
     title: Start controllers on {host}
@@ -3398,6 +3526,7 @@ restore.controllers:
     runbook: >-
       The runbook saves a snapshot, but has no restore.
     interrupts: pods on silent nodes
+    verify: The controller-manager and the scheduler are running.
     undo:
       short: "not possible: the restored data is in use"
       until: not possible after the first start of the API
@@ -3411,6 +3540,7 @@ restore.controllers:
     runbook: >-
       手册只保存快照，没有恢复步骤。
     interrupts: 未上报节点上的 Pod
+    verify: controller-manager 和 scheduler 正在运行。
     undo:
       short: 无法回滚：恢复的数据已在使用
       until: API 首次启动后无法回滚
@@ -3436,6 +3566,7 @@ restore.controllers:
           这个状态来自恢复的数据。连上 API 的 kubelet 每 10 秒续约一次 Lease。
 
 restore.rejoin:
+  permanent: true
   expected_seconds: 15
   en:
     title: Rejoin {host} to etcd
@@ -3446,6 +3577,7 @@ restore.rejoin:
       end quorum.
     runbook: >-
       The runbook saves a snapshot, but has no restore.
+    verify: The member is a healthy voter that is in sync with the leader.
     undo:
       short: "not possible: the restored data is in use"
       until: not possible after the first start of the API
@@ -3458,6 +3590,7 @@ restore.rejoin:
       每个成员都从 leader 获取数据，所以数据完全相同。learner 没有投票权，启动失败不会导致失去 quorum。
     runbook: >-
       手册只保存快照，没有恢复步骤。
+    verify: 该成员是正常的 voter，且已与 leader 同步。
     undo:
       short: 无法回滚：恢复的数据已在使用
       until: API 首次启动后无法回滚
@@ -3483,6 +3616,7 @@ restore.rejoin:
           旧目录中是旧的集群 ID，所以它从空目录启动。
 
 restore.further-api:
+  permanent: true
   expected_seconds: 10
   en:
     title: Start the API on {host}
@@ -3493,6 +3627,7 @@ restore.further-api:
     runbook: >-
       The runbook saves a snapshot, but has no restore.
     interrupts: the first requests to this apiserver
+    verify: The API responds on this host.
     undo:
       short: "not possible: the restored data is in use"
       until: not possible after the first start of the API
@@ -3506,6 +3641,7 @@ restore.further-api:
     runbook: >-
       手册只保存快照，没有恢复步骤。
     interrupts: 发往该 apiserver 的最初几个请求
+    verify: 该主机上的 API 正常响应。
     undo:
       short: 无法回滚：恢复的数据已在使用
       until: API 首次启动后无法回滚
@@ -3541,6 +3677,7 @@ restore.verify:
       A restored node is Ready even if its kubelet cannot reach the API. Only a new Lease shows that it does.
     runbook: >-
       The runbook saves a snapshot, but has no restore.
+    verify: etcd, the apiservers and the nodes pass all checks of this step.
     undo:
       short: "not needed: it only reads"
       until: nothing to undo
@@ -3553,12 +3690,14 @@ restore.verify:
       即使 kubelet 连不上 API，恢复出的节点也显示为 Ready。只有新的 Lease 才能说明它已连上。
     runbook: >-
       手册只保存快照，没有恢复步骤。
+    verify: etcd、apiserver 和节点均通过本步骤的各项检查。
     undo:
       short: 不需要：只读取
       until: 没有可回滚的内容
       cost: 无
 
 master.remove:
+  permanent: true
   expected_seconds: 5
   en:
     title: Remove dead master {host}
@@ -3570,6 +3709,7 @@ master.remove:
       leaves first, and new masters join after that.
     runbook: >-
       The runbook removes no master. Deleting the node alone leaves the etcd member.
+    verify: Its member and Node are gone, and the remaining members are healthy.
     undo:
       short: "not possible: the host can only join as a new master"
       until: not possible, because the member's identity is gone
@@ -3582,6 +3722,7 @@ master.remove:
       停机的 voter 仍计入 quorum。此时如果新 master 启动失败，就可能失去 quorum。所以先移除失效成员，再加入新 master。
     runbook: >-
       手册没有移除 master 的步骤。只删除节点会留下 etcd 成员。
+    verify: 其成员和 Node 已移除，其余成员均正常。
     undo:
       short: 无法回滚：该主机只能作为新 master 加入
       until: 无法回滚，因为该成员的身份已不存在
@@ -3618,6 +3759,7 @@ balancer.lists:
       or it takes the virtual IP, too.
     runbook: >-
       The runbook has no virtual IP, but a proxy on each worker.
+    verify: The lists are correct, and each virtual IP still works.
     undo:
       short: gives the balancers their old lists again
       until: any time
@@ -3630,6 +3772,7 @@ balancer.lists:
       haproxy 列出新 master 之前，它收不到请求。它的 keepalived 启动前必须已是其他 master 的 peer，否则它也会抢占虚拟 IP。
     runbook: >-
       手册没有虚拟 IP，而是在每台 worker 上运行代理。
+    verify: 列表正确，且每个虚拟 IP 仍然可用。
     undo:
       short: 恢复负载均衡器原来的列表
       until: 随时可以
@@ -3667,6 +3810,7 @@ balancer.start:
       the address does not move now.
     runbook: >-
       The runbook has no virtual IP, but a proxy on each worker.
+    verify: The load balancers are running, and the API responds through them.
     undo:
       short: stops the balancers on the new master
       until: any time
@@ -3680,6 +3824,7 @@ balancer.start:
       其他 master 故障或移除时，新 master 必须能承载虚拟 IP。它的优先级最低，因此地址现在不会漂移。
     runbook: >-
       手册没有虚拟 IP，而是在每台 worker 上运行代理。
+    verify: 负载均衡器正在运行，且可通过它访问 API。
     undo:
       short: 停止新 master 上的负载均衡器
       until: 随时可以
@@ -3715,6 +3860,7 @@ leave.dead-balancers:
       A new master can have the address of a dead one. It must get no requests before its apiserver is ready.
     runbook: >-
       The runbook has no virtual IP, but a proxy on each worker.
+    verify: The lists are correct, and each virtual IP still works.
     undo:
       short: gives the balancers their old lists again
       until: a member is removed
@@ -3727,6 +3873,7 @@ leave.dead-balancers:
       新 master 可能沿用故障 master 的地址。它的 apiserver 就绪之前不能收到请求。
     runbook: >-
       手册没有虚拟 IP，而是在每台 worker 上运行代理。
+    verify: 列表正确，且每个虚拟 IP 仍然可用。
     undo:
       short: 恢复负载均衡器原来的列表
       until: 成员被移除之前
@@ -3762,6 +3909,7 @@ leave.balancers:
       haproxy notices a stopped apiserver only after some seconds. Until then, requests to it fail.
     runbook: >-
       The runbook has no virtual IP, but a proxy on each worker.
+    verify: The lists are correct, and each virtual IP still works.
     undo:
       short: gives the balancers their old lists again
       until: the master is removed
@@ -3774,6 +3922,7 @@ leave.balancers:
       haproxy 要过几秒才会发现 apiserver 已停止。在此之前，发往它的请求会失败。
     runbook: >-
       手册没有虚拟 IP，而是在每台 worker 上运行代理。
+    verify: 列表正确，且每个虚拟 IP 仍然可用。
     undo:
       short: 恢复负载均衡器原来的列表
       until: master 被移除之前
@@ -3811,6 +3960,7 @@ leave.virtual-ip:
       address moves, so that no request is cut off.
     runbook: >-
       The runbook has no virtual IP, but a proxy on each worker.
+    verify: The host runs no load balancer, and each virtual IP still works.
     undo:
       short: starts the balancers again
       until: the master is removed
@@ -3824,6 +3974,7 @@ leave.virtual-ip:
       持有虚拟 IP 却不提供服务的 master 会使所有客户端无法访问 API。地址漂移期间新连接会等待，因此请求不会被中途切断。
     runbook: >-
       手册没有虚拟 IP，而是在每台 worker 上运行代理。
+    verify: 该主机不再运行负载均衡器，且每个虚拟 IP 仍然可用。
     undo:
       short: 重新启动负载均衡器
       until: master 被移除之前
@@ -3860,6 +4011,7 @@ balancer.update:
       gets requests until it is taken out.
     runbook: >-
       The runbook has a proxy on each worker instead.
+    verify: Test connections show which masters are behind the API endpoint.
     undo:
       short: "by hand: change your load balancer again"
       until: any time, by hand
@@ -3872,6 +4024,7 @@ balancer.update:
       客户端只知道 API 入口。新 master 列入之前收不到请求，旧 master 摘除之前仍会收到请求。
     runbook: >-
       手册改用每台 worker 上的代理。
+    verify: 通过测试连接确认 API 端点后面有哪些 master。
     undo:
       short: 手动：再次修改你的负载均衡器
       until: 随时可以，需手动操作
@@ -3907,6 +4060,7 @@ master.drain:
       The kubelet of a master uses the apiserver and etcd on its own host. After they have stopped, no eviction can end.
     runbook: >-
       The runbook removes no master.
+    verify: No pod that has to move is left on the node.
     undo:
       short: uncordons the node; evicted pods do not return
       until: the master is removed
@@ -3920,6 +4074,7 @@ master.drain:
       master 的 kubelet 使用本机的 apiserver 和 etcd。它们停止后，驱逐就无法完成。
     runbook: >-
       手册没有移除 master 的步骤。
+    verify: 该节点上已没有需要迁移的 Pod。
     undo:
       short: 恢复节点调度；已驱逐的 Pod 不会迁回
       until: 在该 master 被移除之前
@@ -3945,6 +4100,7 @@ master.drain:
           它们属于该节点。`kubectl drain --ignore-daemonsets` 同样会保留它们。
 
 master.retire:
+  permanent: true
   expected_seconds: 10
   en:
     title: Remove and clean {host}
@@ -3956,6 +4112,7 @@ master.retire:
       runs, because etcd can need its vote for that.
     runbook: >-
       The runbook removes no master. `kubeadm reset` deletes the data even if the member could not be removed.
+    verify: It runs no etcd or apiserver, and the remaining members are healthy.
     undo:
       short: "not possible: the host can only join as a new master"
       until: not possible, because the member's identity is gone
@@ -3968,6 +4125,7 @@ master.retire:
       仍在运行的 kubelet 会重新注册节点。成员要在运行时移除，因为 etcd 可能需要它的投票。
     runbook: >-
       手册没有移除 master 的步骤。`kubeadm reset` 即使移除成员失败也会删除数据。
+    verify: 该主机不再运行 etcd 和 apiserver，其余成员均正常。
     undo:
       short: 无法回滚：该主机只能作为新 master 加入
       until: 无法回滚，因为该成员的身份已不存在
@@ -4005,6 +4163,7 @@ kubeadm.endpoint:
       certificates come first, or clients would reject the new name.
     runbook: >-
       The runbook has a proxy on each worker instead. kubeadm has no command for this.
+    verify: The ConfigMaps and the kubeconfigs have the new endpoint.
     undo:
       short: restores the old address; kubelets and kube-proxy restart
       until: while the old address leads to a master
@@ -4019,6 +4178,7 @@ kubeadm.endpoint:
       只通向一台 master 的入口会随它一起失效；没有入口地址时，kubeadm 也拒绝加入更多 master。必须先改证书，否则客户端会拒绝新名称。
     runbook: >-
       手册改用每台 worker 上的代理。kubeadm 没有对应的命令。
+    verify: ConfigMap 和 kubeconfig 均已使用新端点。
     undo:
       short: 恢复旧地址；kubelet 和 kube-proxy 会重启
       until: 只要旧地址仍通向 master
@@ -4056,6 +4216,7 @@ kubeadm.kube-proxy:
       its node lead to pods that no longer exist. `kubectl rollout restart` would wait for the pod on a dead node.
     runbook: >-
       The runbook has a proxy on each worker instead.
+    verify: Each replaced kube-proxy pod is Ready.
     undo:
       short: "not needed: it only restarts"
       until: not needed
@@ -4070,6 +4231,7 @@ kubeadm.kube-proxy:
       rollout restart` 会一直等待失效节点上的 Pod。
     runbook: >-
       手册改用每台 worker 上的代理。
+    verify: 替换后的每个 kube-proxy Pod 均已就绪。
     undo:
       short: 不需要：只做重启
       until: 不需要
@@ -4105,6 +4267,7 @@ kubeadm.bypass:
       in cluster-info, whatever address it was given.
     runbook: >-
       The runbook does not use kubeadm.
+    verify: cluster-info points to an existing master.
     undo:
       short: restores the old endpoint
       until: any time
@@ -4117,6 +4280,7 @@ kubeadm.bypass:
       入口就是新 master 的地址，加入完成后才会响应。但无论给 kubeadm 什么地址，它都会连接 cluster-info 中的服务器。
     runbook: >-
       手册不使用 kubeadm。
+    verify: cluster-info 指向一台现有 master。
     undo:
       short: 恢复原来的 endpoint
       until: 随时
@@ -4154,6 +4318,7 @@ kubeadm.endpoint-back:
       connect again by themselves.
     runbook: >-
       The runbook replaces no master.
+    verify: The original endpoint responds, and is in use again.
     undo:
       short: uses the address of an existing master again
       until: any time
@@ -4167,6 +4332,7 @@ kubeadm.endpoint-back:
       新 master 使用原地址，证书也来自同一个 CA。因此 kubelet 和 kube-proxy 会接受它，并自行重新连接。
     runbook: >-
       手册没有替换 master 的步骤。
+    verify: 原端点正常响应，并已重新启用。
     undo:
       short: 重新使用现有 master 的地址
       until: 随时
@@ -4203,6 +4369,7 @@ master.stop:
       An apiserver without etcd accepts requests and fails them. So it stops before its member leaves.
     runbook: >-
       The runbook removes no master.
+    verify: No control plane runs on the host.
     undo:
       short: starts its control plane again
       until: the member is removed
@@ -4216,6 +4383,7 @@ master.stop:
       失去 etcd 的 apiserver 会接受请求然后报错。所以在移除成员之前先停止它。
     runbook: >-
       手册没有移除 master 的步骤。
+    verify: 该主机不再运行控制平面。
     undo:
       short: 重新启动其控制平面
       until: 移除成员之前
@@ -4251,6 +4419,7 @@ leave.kubeconfigs:
       A copy of the first master's kubeconfig often has its address. Without that master, kubectl stops working there.
     runbook: >-
       The runbook removes no master.
+    verify: No kubeconfig on the masters points to a removed master.
     undo:
       short: restores the old files
       until: the member is removed
@@ -4263,6 +4432,7 @@ leave.kubeconfigs:
       从第一台 master 复制的 kubeconfig 常带有它的地址。没有了那台 master，kubectl 就无法使用。
     runbook: >-
       手册没有移除 master 的步骤。
+    verify: master 上没有 kubeconfig 指向已移除的 master。
     undo:
       short: 恢复旧文件
       until: 移除成员之前
@@ -4299,6 +4469,7 @@ leave.proxies:
       nginx tries a dead master again and again. Each time, a client waits.
     runbook: >-
       The runbook removes no master.
+    verify: Each proxy uses the new file, and the API responds through it.
     undo:
       short: gives each proxy its old list again
       until: the member is removed
@@ -4312,6 +4483,7 @@ leave.proxies:
       nginx 会反复尝试已失效的 master。每次都有客户端要等待。
     runbook: >-
       手册没有移除 master 的步骤。
+    verify: 每个代理都已使用新文件，且可通过它访问 API。
     undo:
       short: 恢复各代理原来的列表
       until: 移除成员之前
@@ -4348,6 +4520,7 @@ leave.apiserver:
       trying the old address.
     runbook: >-
       The runbook removes no master.
+    verify: The apiserver runs with the new etcd list, and passes /readyz.
     undo:
       short: restores the old files, and restarts the apiserver
       until: the member is removed
@@ -4361,6 +4534,7 @@ leave.apiserver:
       1.15 及更早的版本中，列表里第一个 etcd 失效时 apiserver 无法启动。之后的版本会不断尝试旧地址。
     runbook: >-
       手册没有移除 master 的步骤。
+    verify: apiserver 已使用新的 etcd 列表，并通过 /readyz 检查。
     undo:
       short: 恢复旧文件并重启 apiserver
       until: 移除成员之前
@@ -4397,6 +4571,7 @@ leave.calico:
       Calico connects to etcd by itself. It keeps trying each address in its list.
     runbook: >-
       The runbook removes no master.
+    verify: Calico's ConfigMap and files list the planned etcd members.
     undo:
       short: restores Calico's old list of members
       until: the member is removed
@@ -4410,6 +4585,7 @@ leave.calico:
       Calico 直接连接 etcd。它会不断尝试列表中的每个地址。
     runbook: >-
       手册没有移除 master 的步骤。
+    verify: Calico 的 ConfigMap 和文件列出了计划中的 etcd 成员。
     undo:
       short: 恢复 Calico 原来的成员列表
       until: 移除成员之前
@@ -4445,6 +4621,7 @@ leave.calico-pods:
       A pod reads the list of etcd members only at start. Until then, it keeps trying the removed masters.
     runbook: >-
       The runbook removes no master.
+    verify: Calico's pods are Ready, and use the endpoints in the ConfigMap.
     undo:
       short: the undo of Calico's settings restarts the pods again
       until: the member is removed
@@ -4458,6 +4635,7 @@ leave.calico-pods:
       Pod 只在启动时读取 etcd 成员列表。在此之前它会不断尝试被移除的 master。
     runbook: >-
       手册没有移除 master 的步骤。
+    verify: Calico 的 Pod 均已就绪，并使用 ConfigMap 中的端点。
     undo:
       short: 回滚 Calico 配置时会再次重启 Pod
       until: 移除成员之前
@@ -4492,6 +4670,7 @@ leave.etcd-conf:
       etcd ignores this list while it has data. But you need the right one when you rebuild a member.
     runbook: >-
       The runbook removes no master.
+    verify: Each file lists the current members, and all of them are healthy.
     undo:
       short: restores the old files
       until: the member is removed
@@ -4504,6 +4683,7 @@ leave.etcd-conf:
       etcd 有数据时会忽略该列表。但重建成员时需要正确的列表。
     runbook: >-
       手册没有移除 master 的步骤。
+    verify: 每个文件都列出当前成员，且所有成员均正常。
     undo:
       short: 恢复旧文件
       until: 移除成员之前
@@ -4568,6 +4748,7 @@ leave.etcd-pod:
       etcd ignores this flag while it has data. But an old list misleads the person who has to rebuild a member.
     runbook: >-
       The runbook removes no master.
+    verify: etcd runs with the new member list, and is healthy.
     undo:
       short: "not needed: the members stay the same"
       until: not needed
@@ -4581,6 +4762,7 @@ leave.etcd-pod:
       etcd 有数据时会忽略这个参数。但旧列表会误导需要重建成员的人。
     runbook: >-
       手册没有移除 master 的步骤。
+    verify: etcd 已使用新的成员列表，且状态正常。
     undo:
       short: 不需要：成员不变
       until: 不需要
@@ -4615,6 +4797,7 @@ backup.external:
     why: >-
       The next steps change the cluster. The API needs neither a login nor tools on etcd's hosts.
     runbook: It has no such step.
+    verify: The snapshot matches the checksum that etcd sends with it.
     undo:
       short: "not needed: it only adds a backup"
       until: nothing to undo
@@ -4626,6 +4809,7 @@ backup.external:
     why: >-
       后续步骤会变更集群。使用 API 无需登录 etcd 主机，也不需要其上的工具。
     runbook: 手册没有这一步。
+    verify: 快照与 etcd 随附的校验和一致。
     undo:
       short: 不需要：只新增备份
       until: 无需回滚
@@ -4660,6 +4844,7 @@ kubeadm.programs:
     why: >-
       No package has brought these programs to the masters. Copies have the same versions and paths.
     runbook: It has no such step.
+    verify: The binaries and units match those of the source master.
     undo:
       short: removes the programs and the users
       until: kubelet runs on this host
@@ -4671,6 +4856,7 @@ kubeadm.programs:
     why: >-
       master 上的这些程序不是由软件包安装的。副本的版本和路径都相同。
     runbook: 手册没有这一步。
+    verify: 二进制文件和 unit 与源 master 一致。
     undo:
       short: 删除程序和用户
       until: kubelet 在这台主机上运行之前
@@ -4705,6 +4891,7 @@ etcd.kubelet:
     why: >-
       etcd is a static pod on the other hosts. Only kubelet can start that.
     runbook: It has no such step.
+    verify: kubelet is running.
     undo:
       short: stops kubelet, and restores its files
       until: the host is a member
@@ -4716,6 +4903,7 @@ etcd.kubelet:
     why: >-
       其他主机上的 etcd 是静态 Pod。只有 kubelet 能启动它。
     runbook: 手册没有这一步。
+    verify: kubelet 正在运行。
     undo:
       short: 停止 kubelet 并恢复其文件
       until: 这台主机成为成员之前
@@ -4751,6 +4939,7 @@ etcd.own-certs:
       A certificate needs only the address of its own host. So the other members keep theirs, and do not restart.
       All apiservers can use a file with the name of the first master, so that is copied, too.
     runbook: It has no such step.
+    verify: The host has its own certificates, and the files that members share.
     undo:
       short: removes the certificates and keys
       until: the host is a member
@@ -4762,6 +4951,7 @@ etcd.own-certs:
     why: >-
       证书只需要包含所在主机的地址。所以其他成员保留原证书，也不重启。所有 apiserver 可能都在使用以第一台 master 命名的文件，所以也会复制它。
     runbook: 手册没有这一步。
+    verify: 该主机已有自己的证书以及各成员共用的文件。
     undo:
       short: 删除证书和密钥
       until: 这台主机成为成员之前
@@ -4796,6 +4986,7 @@ etcd.share-certs:
       In this cluster, each member has the files of all. An installer that misses some issues all certificates
       again, and restarts etcd.
     runbook: It has no such step.
+    verify: Each member has the certificates of all members.
     undo:
       short: removes the copies
       until: any time
@@ -4807,6 +4998,7 @@ etcd.share-certs:
     why: >-
       在这个集群中，每个成员都有全部成员的文件。安装工具发现缺少文件时会重新签发所有证书，并重启 etcd。
     runbook: 手册没有这一步。
+    verify: 每个成员都有全部成员的证书。
     undo:
       short: 删除副本
       until: 任何时候
@@ -4842,6 +5034,7 @@ hosts.names:
       The hosts of this cluster know each other through this block. An apiserver can need it to find the kubelet
       of a node.
     runbook: It has no such step.
+    verify: /etc/hosts is up to date on all reachable hosts.
     undo:
       short: restores the old files
       until: any time
@@ -4853,6 +5046,7 @@ hosts.names:
     why: >-
       这个集群的主机通过该块互相解析。apiserver 可能需要它来找到节点的 kubelet。
     runbook: 手册没有这一步。
+    verify: 所有可连接主机的 /etc/hosts 均已更新。
     undo:
       short: 恢复旧文件
       until: 任何时候
@@ -4895,6 +5089,7 @@ kubeadm.lists:
       kubeadm does not run this etcd, and knows its members only from these settings. The next upgrade writes them
       to each apiserver.
     runbook: It has no such step.
+    verify: kubeadm's settings list the current members and masters.
     undo:
       short: restores the ConfigMap and the files
       until: any time
@@ -4906,6 +5101,7 @@ kubeadm.lists:
     why: >-
       这个 etcd 不由 kubeadm 运行，kubeadm 只从这些配置得知其成员。下次升级会把它们写入每个 apiserver。
     runbook: 手册没有这一步。
+    verify: kubeadm 的配置列出了当前的成员和 master。
     undo:
       short: 恢复 ConfigMap 和文件
       until: 任何时候
@@ -4941,6 +5137,7 @@ kube.proxy:
       kubelet, the scheduler and the controller-manager of each master reach the API through this proxy. It must
       run before they start.
     runbook: It has no such step.
+    verify: The proxy is running, and lists the masters.
     undo:
       short: stops the proxy, and removes its files
       until: kubelet runs on this host
@@ -4952,6 +5149,7 @@ kube.proxy:
     why: >-
       每台 master 的 kubelet、scheduler 和 controller-manager 都通过这个代理访问 API。它必须先于它们运行。
     runbook: 手册没有这一步。
+    verify: 代理正在运行，并列出了各台 master。
     undo:
       short: 停止代理并删除其文件
       until: kubelet 在这台主机上运行之前
@@ -4988,6 +5186,7 @@ leave.calico-reach:
       Calico takes the address of the interface that leads to this master. The old address can move to another
       network later.
     runbook: It has no such step.
+    verify: Calico's DaemonSet no longer names a removed master.
     undo:
       short: "not needed: the new value stays right"
       until: nothing to undo
@@ -5000,6 +5199,7 @@ leave.calico-reach:
     why: >-
       Calico 使用通向这台 master 的网卡的地址。旧地址以后可能被移到其他网络。
     runbook: 手册没有这一步。
+    verify: Calico 的 DaemonSet 不再引用已移除的 master。
     undo:
       short: 不需要：新值仍然正确
       until: 无需回滚
@@ -5035,6 +5235,7 @@ members.apiserver:
     why: >-
       An apiserver uses only the members in this flag. With an old list, it can lose etcd while etcd has quorum.
     runbook: It has no such step.
+    verify: The apiserver runs with the new etcd list, and passes /readyz.
     undo:
       short: restores the old list
       until: any time
@@ -5047,6 +5248,7 @@ members.apiserver:
     why: >-
       apiserver 只使用该参数中的成员。列表过时的话，即使 etcd 有 quorum，它也可能连不上。
     runbook: 手册没有这一步。
+    verify: apiserver 已使用新的 etcd 列表，并通过 /readyz 检查。
     undo:
       short: 恢复旧列表
       until: 任何时候
@@ -5103,6 +5305,7 @@ kubeadm.own-api:
       kubeadm writes its endpoint there, which is a single master in this cluster. The new master must work
       without that one.
     runbook: It has no such step.
+    verify: The host's kubeconfigs depend on no other master.
     undo:
       short: restores the old files
       until: any time
@@ -5114,6 +5317,7 @@ kubeadm.own-api:
     why: >-
       kubeadm 会写入它的 endpoint，在这个集群中那只是一台 master。新 master 不能依赖那一台。
     runbook: 手册没有这一步。
+    verify: 该主机的 kubeconfig 不依赖其他 master。
     undo:
       short: 恢复旧文件
       until: 任何时候
@@ -5149,6 +5353,7 @@ leave.calico-controllers:
     why: >-
       It reads the members of etcd only at its start. After a few replacements, it would know none of them.
     runbook: It has no such step.
+    verify: No Calico controller runs with the old member list.
     undo:
       short: "not needed: it only restarts a pod"
       until: nothing to undo
@@ -5161,6 +5366,7 @@ leave.calico-controllers:
     why: >-
       它只在启动时读取 etcd 的成员。经过几次替换后，它知道的成员就都不存在了。
     runbook: 手册没有这一步。
+    verify: 没有 Calico 控制器仍在使用旧的成员列表。
     undo:
       short: 不需要：只重启一个 Pod
       until: 无需回滚

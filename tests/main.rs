@@ -7,6 +7,7 @@
 
 #![cfg(test)]
 
+mod cli;
 mod compatibility;
 mod practice;
 mod pty;

@@ -4,7 +4,7 @@ use std::fmt;
 
 use futures::future::BoxFuture;
 
-use super::{ActionContext, ActionError, UndoAction};
+use super::{ActionContext, ActionError, ShortCommand, UndoAction};
 use crate::{cluster::HostName, guard::Impact};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub enum ActionProgress {
 }
 
 /// Description of an action for the operator.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Shown {
     /// `None` for the operator's machine and for API calls.
     pub host: Option<HostName>,
@@ -34,9 +34,16 @@ pub struct Shown {
     pub title: String,
     /// Exact shell commands, or the API call as text. May be empty.
     pub commands: String,
+    /// The commands that an expert would type. Empty for waits and for banister's own bookkeeping.
+    pub short: Vec<ShortCommand>,
 }
 
 impl Shown {
+    /// Describes an action that has no host to work on.
+    pub(super) fn without_hosts() -> Self {
+        Self { host: None, title: String::new(), commands: String::new(), short: Vec::new() }
+    }
+
     /// Host and title on one line.
     pub fn line(&self) -> String {
         self.host.as_ref().map_or_else(|| self.title.clone(), |host| format!("{host}: {}", self.title))

@@ -9,7 +9,7 @@ use std::{
 };
 
 use super::{
-    Action, ActionContext, ActionError, Shown, fail,
+    Action, ActionContext, ActionError, ShortCommand, Shown, fail,
     wait::{Check, Timer, poll},
 };
 use crate::{guard::Impact, remote::etcd::TEST_KEY};
@@ -29,6 +29,7 @@ impl Action for ClearNoSpace {
             host: None,
             title: tr!("etcd: clear each NOSPACE alarm, and no other"),
             commands: "# through the API: Alarm(DEACTIVATE, NOSPACE, ID-OF-THE-MEMBER)".into(),
+            short: vec![ShortCommand::anywhere("etcdctl alarm list | grep -v NOSPACE || etcdctl alarm disarm")],
         }
     }
 
@@ -67,6 +68,7 @@ impl Action for TestWrites {
             commands: format!(
                 "etcdctl put {TEST_KEY} ok   # through the API\netcdctl del {TEST_KEY}\netcdctl alarm list"
             ),
+            short: vec![ShortCommand::anywhere(format!("etcdctl put {TEST_KEY} ok && etcdctl del {TEST_KEY}"))],
         }
     }
 

@@ -180,6 +180,7 @@ impl Condition for ApiserverUpdated {
                 name = self.host,
                 node = self.port
             ),
+            short: Vec::new(),
         }
     }
 
@@ -232,7 +233,7 @@ impl Action for WaitUntilUsed {
     fn shown(&self) -> Shown {
         let title =
             tr!("wait {seconds} s, until load balancers use the other apiserver again", seconds = SKIPPED.as_secs());
-        Shown { host: None, title, commands: String::new() }
+        Shown { host: None, title, commands: String::new(), short: Vec::new() }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

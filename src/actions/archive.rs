@@ -5,14 +5,18 @@ use std::{path::PathBuf, time::Duration};
 use tokio::io::{AsyncRead, AsyncReadExt};
 
 use super::{
-    Action, ActionContext, ActionError, ActionProgress, Shown, fail, run::RunOp, snapshot::VerifySnapshot,
-    wait::wait_until_idle,
+    Action, ActionContext, ActionError, ActionProgress, ShortCommand, Shown, fail, run::RunOp,
+    snapshot::VerifySnapshot, wait::wait_until_idle,
 };
 use crate::{
     backups::{self, BackupError, Blob, Contents, Draft, Manifest, PublicKey},
     guard::Impact,
     inspect::restore::verification::find_undecryptable,
-    remote::{Io, Look, Op, script::shell::qps},
+    remote::{
+        Io, Look, Op,
+        script::shell::qps,
+        short::{file, files},
+    },
 };
 
 /// Bytes between two reports of progress.
@@ -106,10 +110,16 @@ impl Action for WriteBackup {
     }
 
     fn shown(&self) -> Shown {
+        let mut short = self.snapshot.shown().short;
+        short.push(ShortCommand::anywhere(tr!(
+            "# pack the snapshot and the hosts' files into {path}",
+            path = file(&self.path)
+        )));
         Shown {
             host: Some(self.snapshot.host.clone()),
             title: tr!("test a restore, then write and verify {path} on this machine", path = self.path.display()),
             commands: format!("{}\n\n{}", self.snapshot.shown().commands, self.read().script()),
+            short,
         }
     }
 
@@ -150,6 +160,7 @@ impl Action for DeleteBackups {
             title: tr!("delete {n} old backup and its JSON file"
                 | "delete {n} old backups and their JSON files" % self.old.len()),
             commands: format!("rm -- {}", qps(&self.old)),
+            short: vec![ShortCommand::anywhere(format!("rm {}", files(&self.old)))],
         }
     }
 

@@ -102,7 +102,7 @@ impl Condition for BalancerUpdated {
     fn shown(&self, limit: Duration) -> Shown {
         let title =
             tr!("wait for you (at most {seconds} s): {what}", seconds = limit.as_secs(), what = self.instruction());
-        Shown { host: None, title, commands: String::new() }
+        Shown { host: None, title, commands: String::new(), short: Vec::new() }
     }
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {

@@ -5,7 +5,7 @@ use std::{path::PathBuf, time::Duration};
 use serde_json::{Value, json};
 
 use super::{
-    Action, ActionContext, ActionError, Observer, Shown,
+    Action, ActionContext, ActionError, Observer, ShortCommand, Shown,
     apiserver::processes,
     crashes::{Watched, with_last_error},
     kube::MarkNode,
@@ -40,7 +40,7 @@ impl Condition for KubeletStarted {
 
     fn shown(&self, limit: Duration) -> Shown {
         let title = tr!("wait until kubelet runs (at most {seconds} s)", seconds = limit.as_secs());
-        Shown { host: Some(self.host.clone()), title, commands: String::new() }
+        Shown { host: Some(self.host.clone()), title, commands: String::new(), short: Vec::new() }
     }
 
     fn watched(&self) -> Vec<Watched> {
@@ -87,7 +87,7 @@ impl Condition for Registered {
             node = self.node,
             seconds = limit.as_secs()
         );
-        Shown { host: Some(self.host.clone()), title, commands: String::new() }
+        Shown { host: Some(self.host.clone()), title, commands: String::new(), short: Vec::new() }
     }
 
     fn watched(&self) -> Vec<Watched> {
@@ -136,6 +136,7 @@ impl Action for WakeKubelet {
             host: Some(self.kubelet.host.clone()),
             title: title.into(),
             commands: self.kubelet.restart_op().script(),
+            short: ShortCommand::if_needed(&self.kubelet.host, &self.kubelet.restart_op()),
         }
     }
 
@@ -178,7 +179,9 @@ impl Action for MarkRole {
         shown.title = tr!("{action}, if it is registered", action = shown.title);
         if let Some(socket) = &self.socket {
             let annotation = q(&format!("{CRI_SOCKET}={socket}"));
-            shown.commands = format!("{}\nkubectl annotate node {} {annotation}", shown.commands, q(&self.mark.node));
+            let annotate = format!("kubectl annotate node {} {annotation}", q(&self.mark.node));
+            shown.commands = format!("{}\n{annotate}", shown.commands);
+            shown.short.push(ShortCommand::anywhere(annotate));
         }
         shown
     }

@@ -21,7 +21,7 @@ use crate::{
 pub const SETTLES: Duration = Duration::from_mins(5);
 
 fn shown(title: String, commands: String) -> Shown {
-    Shown { host: None, title, commands }
+    Shown { host: None, title, commands, short: Vec::new() }
 }
 
 /// A failed check as the one thing that is missing: the cluster can still recover from it.

@@ -1,6 +1,7 @@
 //! Copies files between hosts, and to and from the operator's machine.
 
 use std::{
+    collections::BTreeMap,
     path::{Path, PathBuf},
     pin::{Pin, pin},
     task::{Context, Poll},
@@ -13,7 +14,7 @@ use tokio::{
 };
 
 use super::{
-    Action, ActionContext, ActionError, ActionProgress, Shown,
+    Action, ActionContext, ActionError, ActionProgress, ShortCommand, Shown,
     batch::{Job, in_parallel},
     fail,
 };
@@ -23,6 +24,7 @@ use crate::{
     remote::{
         Io, Look, Op, Put,
         op::{Owner, sha256_of},
+        short::{file, files, install, over_ssh, word},
     },
 };
 
@@ -46,6 +48,17 @@ pub struct CopyFile {
 }
 
 impl CopyFile {
+    /// The short command that prints the source on the target host.
+    pub(super) fn short_read(&self) -> String {
+        let read = format!("cat {}", file(&self.from_path));
+        if self.from == self.to { read } else { over_ssh(&self.from, &read) }
+    }
+
+    fn short(&self) -> ShortCommand {
+        let read = self.short_read();
+        ShortCommand::on(&self.to, format!("{read} | {}", install(&self.to_path, self.mode, &self.owner)))
+    }
+
     fn ops(&self) -> (Op, Op) {
         let path = self.from_path.clone();
         let read = if self.secret { Look::ReadSecret { path } } else { Look::ReadFile { path } };
@@ -84,6 +97,7 @@ impl Action for CopyFile {
                 to = self.to,
                 into = write.script()
             ),
+            short: vec![self.short()],
         }
     }
 
@@ -131,6 +145,28 @@ pub struct CopyFiles {
 /// Number of files to copy in parallel. Each needs a session on both hosts.
 const COPIES: usize = 4;
 
+impl CopyFiles {
+    /// Files that keep their paths, and get the same mode and owner, share one command.
+    fn short(&self) -> Vec<ShortCommand> {
+        let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for copy in &self.files {
+            let new_path = (copy.from_path != copy.to_path).then_some(&copy.to_path);
+            groups.entry((&copy.to, &copy.from, new_path, copy.mode, copy.owner.to_string())).or_default().push(copy);
+        }
+        groups.values().map(|same| if let [only] = same[..] { only.short() } else { through_tar(same) }).collect()
+    }
+}
+
+fn through_tar(copies: &[&CopyFile]) -> ShortCommand {
+    let CopyFile { from, to, to_path, mode, owner, .. } = copies[0];
+    let has_all = |dir: &&Path| copies.iter().all(|copy| copy.to_path.starts_with(dir));
+    let dir = to_path.ancestors().find(has_all).unwrap_or(Path::new("/"));
+    let names = files(copies.iter().filter_map(|copy| copy.to_path.strip_prefix(dir).ok()));
+    let permissions = format!("--mode={mode:o} --owner={} --group={}", word(&owner.user), word(&owner.group));
+    let pack = over_ssh(from, &format!("tar -chC {} {permissions} {names}", file(dir)));
+    ShortCommand::on(to, format!("{pack} | tar -xpC {}", file(dir)))
+}
+
 impl Action for CopyFiles {
     fn impacts(&self) -> Vec<Impact> {
         self.files.iter().flat_map(CopyFile::impacts).collect()
@@ -142,6 +178,7 @@ impl Action for CopyFiles {
             host: shown.first().and_then(|s| s.host.clone()),
             title: tr!("copy {title}", title = self.title),
             commands: shown.into_iter().map(|s| s.commands).collect::<Vec<_>>().join("\n"),
+            short: self.short(),
         }
     }
 
@@ -158,12 +195,23 @@ impl Action for CopyFiles {
 /// Sends a file from the operator's machine to a host. The file is already in memory and checked.
 #[derive(Debug, Clone)]
 pub struct SendFile {
-    /// Origin of the file, for display only.
+    /// The tarball that contains the file, for display only.
     pub source: String,
     pub bytes: bytes::Bytes,
     pub to: HostName,
     /// Operation that writes the file.
     pub op: Put,
+}
+
+impl SendFile {
+    fn short(&self) -> Vec<ShortCommand> {
+        let Put::ReceiveFile { path, mode, owner, .. } = &self.op else {
+            return ShortCommand::of(&self.to, [self.op.clone()]);
+        };
+        let member = Path::new("*").join(path.file_name().unwrap_or_default());
+        let unpack = format!("tar -xzOf {} --wildcards {}", file(&self.source), file(member));
+        vec![ShortCommand::anywhere(format!("{unpack} | {}", over_ssh(&self.to, &install(path, *mode, owner))))]
+    }
 }
 
 impl Action for SendFile {
@@ -176,6 +224,7 @@ impl Action for SendFile {
             host: Some(self.to.clone()),
             title: tr!("{summary} from {source}", summary = self.op.summary(), source = self.source),
             commands: self.op.script(),
+            short: self.short(),
         }
     }
 
@@ -209,6 +258,7 @@ impl Action for FetchFile {
 
     fn shown(&self) -> Shown {
         let read = Look::ReadFile { path: self.path.clone() };
+        let fetch = over_ssh(&self.from, &read.short().unwrap_or_default());
         Shown {
             host: None,
             title: tr!(
@@ -218,6 +268,10 @@ impl Action for FetchFile {
                 local = self.local.display()
             ),
             commands: tr!("# on {source}:\n{script}", source = self.from, script = read.script()),
+            short: vec![ShortCommand::anywhere(format!(
+                "{fetch} | install -D -m 600 /dev/stdin {}",
+                file(&self.local)
+            ))],
         }
     }
 

@@ -2,10 +2,11 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
-use super::{Action, ActionContext, ActionError, Shown, copy::CopyFile, fail};
+use super::{Action, ActionContext, ActionError, ShortCommand, Shown, copy::CopyFile, fail};
 use crate::{
     guard::Impact,
     pki::{CertInfo, San},
+    remote::short::install,
 };
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,7 +38,11 @@ impl Action for CopyCert {
             names = self.sans.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
         );
         let copy = CopyFile { sha256: "$SHA256".into(), ..self.file.clone() }.shown();
-        Shown { commands: format!("{rule}\n{}", copy.commands), ..copy }
+        // The target can be in use, so a failed read must not leave it empty.
+        let read = self.file.short_read();
+        let write = install(&self.file.to_path, self.file.mode, &self.file.owner);
+        let short = vec![ShortCommand::on(&self.file.to, format!(r#"pem=$({read}) && echo "$pem" | {write}"#))];
+        Shown { commands: format!("{rule}\n{}", copy.commands), short, ..copy }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

@@ -6,7 +6,7 @@ use std::{
 };
 
 use super::{
-    Action, ActionContext, ActionError, Shown,
+    Action, ActionContext, ActionError, ShortCommand, Shown,
     etcd::hand_over,
     fail,
     wait::{Check, Timer, poll},
@@ -14,7 +14,10 @@ use super::{
 use crate::{
     guard::Impact,
     inspect::show::bytes,
-    remote::etcd::{EtcdError, Member, Membership},
+    remote::{
+        etcd::{EtcdError, Member, Membership},
+        short::word,
+    },
 };
 
 /// Time for all members to serve, and the same while one of them may still be defragmented.
@@ -36,6 +39,7 @@ impl Action for Compact {
             host: None,
             title: tr!("etcd: drop the history before revision {revision}", revision = self.0),
             commands: format!("etcdctl compact --physical {}   # through the API", self.0),
+            short: vec![ShortCommand::anywhere(format!("etcdctl compact --physical {}", self.0))],
         }
     }
 
@@ -81,6 +85,17 @@ pub struct DefragmentNext {
 }
 
 impl DefragmentNext {
+    /// Names the open candidates in their own order. The run moves the leader to the end.
+    fn short(&self) -> Option<ShortCommand> {
+        let done = self.candidates.len() - self.open().count();
+        let Candidate { id, name, .. } = self.open().nth(self.number.checked_sub(done + 1)?)?;
+        let endpoint = format!("$(etcdctl member list | awk -F', ' '/^{id:x},/ {{print $5}}')");
+        Some(ShortCommand::anywhere(format!(
+            "ETCDCTL_ENDPOINTS={endpoint} etcdctl defrag --command-timeout=15m  # {}",
+            word(name)
+        )))
+    }
+
     fn open(&self) -> impl Iterator<Item = &Candidate> {
         self.candidates.iter().filter(|candidate| candidate.is_open())
     }
@@ -121,7 +136,7 @@ impl Action for DefragmentNext {
             number = self.number,
             all = self.candidates.len()
         );
-        Shown { host: None, title, commands: commands.join("\n") }
+        Shown { host: None, title, commands: commands.join("\n"), short: Vec::from_iter(self.short()) }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

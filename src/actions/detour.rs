@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Action, ActionContext, ActionError, Shown, UndoAction, run::run_op};
+use super::{Action, ActionContext, ActionError, ShortCommand, Shown, UndoAction, run::run_op};
 use crate::{
     cluster::HostName,
     guard::Impact,
@@ -59,6 +59,11 @@ impl Detour {
         if all.is_empty() { script } else { [begin.commands, script, end.commands].join("\n\n") }
     }
 
+    /// Short commands between those of the beginnings and the ends.
+    pub(super) fn short_around(all: &[Self], commands: Vec<ShortCommand>) -> Vec<ShortCommand> {
+        [short(all, |detour| &detour.begin), commands, short(all, |detour| &detour.end)].concat()
+    }
+
     /// The undo actions for its beginning and its end.
     pub fn in_undo(&self) -> [UndoAction; 2] {
         [&self.begin, &self.end].map(|op| UndoAction::run(&self.host(), op.clone()))
@@ -71,9 +76,18 @@ pub struct BeginDetours(pub Vec<Detour>);
 #[derive(Debug, Clone)]
 pub struct EndDetours(pub Vec<Detour>);
 
+fn short(all: &[Detour], op: fn(&Detour) -> &Do) -> Vec<ShortCommand> {
+    ShortCommand::in_parallel(all.iter().map(|detour| ShortCommand::of(&detour.host(), [op(detour).clone()])))
+}
+
 fn shown(title: &str, all: &[Detour], op: fn(&Detour) -> &Do) -> Shown {
     let one = |detour: &Detour| format!("# {}: {}\n{}", detour.host, op(detour).summary(), op(detour).script());
-    Shown { host: None, title: title.into(), commands: all.iter().map(one).collect::<Vec<_>>().join("\n") }
+    Shown {
+        host: None,
+        title: title.into(),
+        commands: all.iter().map(one).collect::<Vec<_>>().join("\n"),
+        short: short(all, op),
+    }
 }
 
 impl Action for BeginDetours {

@@ -5,7 +5,7 @@ use std::{path::PathBuf, time::Duration};
 use tokio::time::Instant;
 
 use super::{
-    Action, ActionContext, ActionError, Observer, Shown,
+    Action, ActionContext, ActionError, Observer, ShortCommand, Shown,
     apiserver::client_of,
     batch::{Job, PerHost, in_parallel},
     fail,
@@ -66,7 +66,7 @@ impl Action for TestEndpoint {
 
     fn shown(&self) -> Shown {
         let title = tr!("test TLS to {endpoint} from each node", endpoint = self.endpoint);
-        Shown { host: None, title, commands: String::new() }
+        Shown { host: None, title, commands: String::new(), short: Vec::new() }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
@@ -113,7 +113,12 @@ impl PerHost for UpdateKubeconfigs {
             tr!("update the kubeconfigs on {hosts}, and restart the components that read them", hosts)
         };
         let script = |one: &Self| one.ops().map(|op| op.script()).collect::<Vec<_>>().join("\n\n");
-        Shown { host: None, title, commands: scripts_of_hosts(batch.iter().map(|one| (&one.host, script(one)))) }
+        Shown {
+            host: None,
+            title,
+            commands: scripts_of_hosts(batch.iter().map(|one| (&one.host, script(one)))),
+            short: ShortCommand::in_parallel(batch.iter().map(|one| ShortCommand::of(&one.host, one.ops()))),
+        }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
@@ -160,7 +165,7 @@ impl Condition for InfoSigned {
     fn shown(&self, _: Duration) -> Shown {
         let title =
             tr!("wait until cluster-info is signed again (at most {seconds} s)", seconds = Self::PATIENCE.as_secs());
-        Shown { host: None, title, commands: String::new() }
+        Shown { host: None, title, commands: String::new(), short: Vec::new() }
     }
 
     async fn check(&self, observer: &Observer, since: &mut Option<Instant>) -> Result<Vec<String>, ActionError> {

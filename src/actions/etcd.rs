@@ -4,8 +4,9 @@
 use std::{fmt, time::Duration};
 
 use super::{
-    Action, ActionContext, ActionError, Observer, Shown,
+    Action, ActionContext, ActionError, Observer, ShortCommand, Shown,
     crashes::Watched,
+    etcdctl::{OTHER_VOTER, member_id},
     wait::{Condition, Timer},
 };
 use crate::{
@@ -14,6 +15,7 @@ use crate::{
     remote::{
         etcd::{EtcdError, Member, Membership, Refusal},
         script::processes::Program,
+        short::word,
     },
 };
 
@@ -37,6 +39,9 @@ impl Action for MemberAdd {
     }
 
     fn shown(&self) -> Shown {
+        let learner = if self.learner { " --learner" } else { "" };
+        let add =
+            format!("etcdctl member add {}{learner} --peer-urls={}", word(self.host.as_str()), word(&self.peer_url));
         Shown {
             host: None,
             title: tr!(
@@ -46,11 +51,10 @@ impl Action for MemberAdd {
                 peer_url = self.peer_url
             ),
             commands: format!(
-                "etcdctl member add {} --peer-urls={}{}   # through the API",
-                self.host,
-                self.peer_url,
-                if self.learner { " --learner" } else { "" }
+                "etcdctl member add {} --peer-urls={}{learner}   # through the API",
+                self.host, self.peer_url
             ),
+            short: vec![ShortCommand::anywhere(add)],
         }
     }
 
@@ -108,6 +112,7 @@ impl Action for MemberPromote {
             host: None,
             title: tr!("etcd: promote learner {host} to voter", host = self.host),
             commands: format!("etcdctl member promote ID-OF-{}   # through the API", self.host),
+            short: vec![ShortCommand::anywhere(format!("etcdctl member promote {}", member_id(&self.peer_url)))],
         }
     }
 
@@ -167,6 +172,7 @@ impl Condition for MemberInSync {
                 seconds = limit.as_secs()
             ),
             commands: String::new(),
+            short: Vec::new(),
         }
     }
 
@@ -235,6 +241,10 @@ impl Action for MoveLeaderAway {
             host: None,
             title: tr!("etcd: transfer leadership from {host}, if it is the leader", host = self.host),
             commands: "etcdctl move-leader ID-OF-A-HEALTHY-VOTER   # through the API".into(),
+            short: vec![ShortCommand::anywhere(tr!(
+                "{command}  # only on the leader",
+                command = format!("etcdctl move-leader {OTHER_VOTER}")
+            ))],
         }
     }
 
@@ -276,11 +286,13 @@ impl Action for RemoveMember {
 
     fn shown(&self) -> Shown {
         let Self { id, name, peer_url } = self;
+        let member = id.map_or_else(|| member_id(peer_url), |id| format!("{id:x}"));
         let id = id.map_or_else(|| format!("ID-OF-{name}"), |id| format!("{id:x}"));
         Shown {
             host: None,
             title: tr!("etcd: remove member {name} ({peer_url}), if it exists", name, peer_url),
             commands: format!("etcdctl member remove {id}   # through the API"),
+            short: vec![ShortCommand::anywhere(format!("etcdctl member remove {member}"))],
         }
     }
 

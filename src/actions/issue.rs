@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 
-use super::{Action, ActionContext, ActionError, Shown, run::run_op};
+use super::{Action, ActionContext, ActionError, ShortCommand, Shown, run::run_op};
 use crate::{
     cluster::HostName,
     guard::Impact,
@@ -12,6 +12,7 @@ use crate::{
     remote::{
         Content, Op, Put, Reader, SecretBytes,
         op::{Effect, Owner},
+        short::file,
     },
 };
 
@@ -108,6 +109,7 @@ impl Action for IssueCert {
                 .common_name()
                 .map(|name| tr!("\n#   but the subject gets CN={name}", name))
                 .unwrap_or_default(),
+            short: vec![ShortCommand::on(&self.host, self.short())],
         }
     }
 
@@ -153,6 +155,16 @@ impl Action for IssueCert {
 }
 
 impl IssueCert {
+    /// No `openssl` command keeps all other fields of the certificate in every version.
+    fn short(&self) -> String {
+        let path = file(&self.path);
+        let ca = file(&self.ca.key);
+        match self.key {
+            ForKey::Kept => tr!("# re-issue {path}, signed with {ca}", path, ca),
+            ForKey::Fresh { .. } => tr!("# issue {path} for a new key, signed with {ca}", path, ca),
+        }
+    }
+
     fn common_name(&self) -> Option<&str> {
         match &self.key {
             ForKey::Kept => None,

@@ -1,6 +1,6 @@
 //! Runs phases of `kubeadm join`.
 
-use super::{Action, ActionContext, ActionError, Shown, copy::CopyFile, run::run_op};
+use super::{Action, ActionContext, ActionError, ShortCommand, Shown, copy::CopyFile, run::run_op};
 use crate::{
     cluster::HostName,
     guard::Impact,
@@ -23,6 +23,12 @@ pub struct Join {
 }
 
 impl Join {
+    fn short(&self) -> Vec<ShortCommand> {
+        let (make, phases, remove) = self.ops();
+        let rest = ShortCommand::of(&self.host, phases.into_iter().chain([remove]));
+        [ShortCommand::of(&self.host, [make]), self.kubeconfig.shown().short, rest].concat()
+    }
+
     /// Operations before and after the copy of the kubeconfig, and the last one.
     fn ops(&self) -> (Op, Vec<Op>, Op) {
         let dir = self.kubeconfig.to_path.parent().unwrap_or(&self.kubeconfig.to_path).to_owned();
@@ -51,6 +57,7 @@ impl Action for Join {
             host: Some(self.host.clone()),
             title: tr!("run `kubeadm join phase` for {phases}", phases = names.join(", ")),
             commands: [make.script(), self.kubeconfig.shown().commands, phases, remove.script()].join("\n\n"),
+            short: self.short(),
         }
     }
 

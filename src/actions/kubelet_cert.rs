@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Action, ActionContext, ActionError, Shown, issue::Ca, run::run_op};
+use super::{Action, ActionContext, ActionError, ShortCommand, Shown, issue::Ca, run::run_op};
 use crate::{
     cluster::HostName,
     formats::kubeconfig_edit::with_identity,
@@ -11,6 +11,7 @@ use crate::{
     remote::{
         Content, Put, SecretBytes,
         op::{Effect, Owner},
+        short::file,
     },
 };
 
@@ -96,6 +97,10 @@ impl Action for IssueKubeletCert {
                 ca_key = self.ca.key.display(),
                 path = self.paths().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ")
             ) + &sans,
+            short: vec![ShortCommand::on(
+                &self.host,
+                tr!("# issue {path} for a new key, signed with {ca}", path = file(&self.path), ca = file(&self.ca.key)),
+            )],
         }
     }
 

@@ -10,7 +10,7 @@ use std::{
 use tokio::sync::Semaphore;
 
 use super::{
-    ActionContext, ActionError, Shown,
+    ActionContext, ActionError, ShortCommand, Shown,
     apiserver::ready,
     batch::{Failed, PerHost},
     fail,
@@ -24,6 +24,7 @@ use crate::{
     remote::{
         Content, Do, Op, Put, Reader, SecretBytes, Target,
         op::{Balancer, Owner, sha256_hex},
+        short::file,
         tls::TlsClient,
     },
 };
@@ -178,6 +179,18 @@ impl UpdateProxy {
         Ok(())
     }
 
+    /// By hand, the file is edited in place first, and then tested in the running container.
+    fn short(&self) -> Vec<ShortCommand> {
+        let ops = self.ops();
+        let tests_first = matches!(ops[0], Op::Put(Put::TestNginx { .. }));
+        let mut commands = ShortCommand::of(&self.host, ops);
+        if tests_first {
+            commands.swap(0, 1);
+            commands[0] = ShortCommand::on(&self.host, tr!("# edit {path} as the diff shows", path = file(&self.file)));
+        }
+        commands
+    }
+
     fn commands(&self) -> String {
         tr!(
             "# on each worker, in parallel; shown for {host}\n{scripts}\n\n# then check the file in the container, and GET https://{cluster}/readyz on the worker with the cluster's CA;\n# if this fails, restore the old file on that worker and restart its proxy",
@@ -198,7 +211,7 @@ impl PerHost for UpdateProxy {
     }
 
     fn shown(batch: &[Self]) -> Shown {
-        let Some(first) = batch.first() else { return Shown::default() };
+        let Some(first) = batch.first() else { return Shown::without_hosts() };
         let names = batch.iter().map(|worker| worker.host.as_str()).collect::<Vec<_>>().join(", ");
         let all = first.settings.workers;
         let range = match batch {
@@ -220,6 +233,7 @@ impl PerHost for UpdateProxy {
                 tr!("worker {range} of {all}: test, replace, reload, verify ({names})", range, all, names)
             },
             commands: different.into_iter().map(Self::commands).collect::<Vec<_>>().join("\n\n"),
+            short: ShortCommand::in_parallel(batch.iter().map(Self::short)),
         }
     }
 

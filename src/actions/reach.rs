@@ -162,7 +162,12 @@ impl Condition for KubeletsReached {
             let server = std::net::SocketAddr::new(at.address, at.port);
             format!("kubectl --server https://{server} -n kube-system logs --tail 1 POD")
         };
-        Shown { host: None, title, commands: self.apiservers.iter().map(command).collect::<Vec<_>>().join("\n") }
+        Shown {
+            host: None,
+            title,
+            commands: self.apiservers.iter().map(command).collect::<Vec<_>>().join("\n"),
+            short: Vec::new(),
+        }
     }
 
     async fn check(&self, observer: &Observer, failed: &mut Self::Memory) -> Result<Vec<String>, ActionError> {

@@ -9,7 +9,7 @@ use futures::future::try_join_all;
 use memchr::memmem;
 
 use super::{
-    Action, ActionContext, ActionError, Shown,
+    Action, ActionContext, ActionError, ShortCommand, Shown,
     batch::{Job, in_parallel},
     fail,
     issue::{Ca, Signer},
@@ -26,6 +26,7 @@ use crate::{
     remote::{
         Content, FileState, Put, SecretBytes,
         op::{Effect, sha256_hex},
+        short::{file, files},
     },
 };
 
@@ -93,6 +94,17 @@ impl RenewCerts {
     }
 }
 
+/// One line for each CA that signs these certificates of one host.
+fn short(certs: &[RenewCert]) -> Vec<ShortCommand> {
+    let mut by_ca: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for cert in certs {
+        by_ca.entry(&cert.ca.key).or_default().insert(&cert.file.path);
+    }
+    let lines =
+        by_ca.iter().map(|(ca, paths)| tr!("# re-issue {path}, signed with {ca}", path = files(paths), ca = file(ca)));
+    lines.map(|line| ShortCommand::on(&certs[0].host, line)).collect()
+}
+
 impl Action for RenewCerts {
     fn impacts(&self) -> Vec<Impact> {
         let writes = |cert: &RenewCert| Effect::writes(&cert.file.path, Some(&cert.backup));
@@ -125,6 +137,7 @@ impl Action for RenewCerts {
                 backup = self.0.first().map(|c| c.backup.display().to_string()).unwrap_or_default(),
                 list = self.0.iter().map(line).collect::<Vec<_>>().join("\n")
             ),
+            short: ShortCommand::in_parallel(self.0.chunk_by(|a, b| a.host == b.host).map(short)),
         }
     }
 

@@ -5,7 +5,7 @@ use std::{path::PathBuf, time::Duration};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Action, ActionContext, ActionError, Shown,
+    Action, ActionContext, ActionError, ShortCommand, Shown,
     apiserver::ApiserverUpdated,
     batch::PerHost,
     conditions::check_health,
@@ -161,6 +161,10 @@ pub struct Restart {
 }
 
 impl Restart {
+    fn short(&self) -> Vec<ShortCommand> {
+        Detour::short_around(&self.detours, ShortCommand::of(&HostName::new(&self.host), [self.op.clone()]))
+    }
+
     pub(super) async fn processes(&self, cx: &ActionContext) -> Result<Vec<Process>, ActionError> {
         Ok(cx.reader().on(&HostName::new(&self.host)).processes(&[self.program]).await?)
     }
@@ -185,6 +189,7 @@ impl Action for Restart {
             host: Some(HostName::new(&self.host)),
             title: tr!("{action}, then wait for the new process", action = self.op.summary()),
             commands: Detour::script_around(&self.detours, self.op.script()),
+            short: self.short(),
         }
     }
 
@@ -242,7 +247,12 @@ impl PerHost for RestartIdle {
         let commands: Vec<_> = batch.iter().map(|Self(one)| format!("{}  # {}", one.op.script(), one.host)).collect();
         let name = batch.first().map_or("", |Self(one)| one.program.name());
         let title = tr!("restart {name} on {n} hosts in parallel, because it has lost the API", name, n = batch.len());
-        Shown { host: None, title, commands: commands.join("\n") }
+        Shown {
+            host: None,
+            title,
+            commands: commands.join("\n"),
+            short: ShortCommand::in_parallel(batch.iter().map(|Self(one)| one.short())),
+        }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
@@ -273,6 +283,7 @@ impl Action for RestartUnless {
                 seconds = self.patience.as_secs()
             ),
             commands: self.daemon.restart_op().script(),
+            short: ShortCommand::if_needed(&self.daemon.host, &self.daemon.restart_op()),
         }
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Action, ActionContext, ActionError, Shown,
+    Action, ActionContext, ActionError, ShortCommand, Shown,
     conditions::check_health,
     crashes::{Watched, watching},
     run::run_op,
@@ -83,6 +83,7 @@ impl Action for RestartInPod {
             host: Some(HostName::new(&self.host)),
             title: tr!("{action}, then wait until kubelet has started a new one", action = self.op().summary()),
             commands: self.op().script(),
+            short: ShortCommand::of(&HostName::new(&self.host), [self.op()]),
         }
     }
 

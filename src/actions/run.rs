@@ -1,6 +1,6 @@
 //! Runs one operation on one host.
 
-use super::{Action, ActionContext, ActionError, Shown};
+use super::{Action, ActionContext, ActionError, ShortCommand, Shown};
 use crate::{
     cluster::HostName,
     guard::Impact,
@@ -20,11 +20,37 @@ impl Action for RunOp {
     }
 
     fn shown(&self) -> Shown {
-        Shown { host: Some(self.host.clone()), title: self.op.summary(), commands: self.op.script() }
+        Shown {
+            host: Some(self.host.clone()),
+            title: self.op.summary(),
+            commands: self.op.script(),
+            short: ShortCommand::of(&self.host, [self.op.clone()]),
+        }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         run_op(cx, &self.host, &self.op).await
+    }
+}
+
+/// An operation whose purpose gives it a better short form than its own, such as the origin of a file's content.
+#[derive(Debug)]
+pub struct RunOpAs {
+    pub action: RunOp,
+    pub short: String,
+}
+
+impl Action for RunOpAs {
+    fn impacts(&self) -> Vec<Impact> {
+        self.action.impacts()
+    }
+
+    fn shown(&self) -> Shown {
+        Shown { short: vec![ShortCommand::on(&self.action.host, &self.short)], ..self.action.shown() }
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        self.action.run(cx).await
     }
 }
 
@@ -48,7 +74,12 @@ impl super::batch::PerHost for RunOps {
     fn shown(batch: &[Self]) -> Shown {
         let scripts = batch.iter().flat_map(|one| one.ops.iter().map(|op| format!("# {}\n{}", one.host, op.script())));
         let title = batch.first().map(|one| one.title.clone()).unwrap_or_default();
-        Shown { host: None, title, commands: scripts.collect::<Vec<_>>().join("\n") }
+        Shown {
+            host: None,
+            title,
+            commands: scripts.collect::<Vec<_>>().join("\n"),
+            short: ShortCommand::in_parallel(batch.iter().map(|one| ShortCommand::of(&one.host, one.ops.clone()))),
+        }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

@@ -1,6 +1,6 @@
 //! Any actions of one host as its part of a batch, and how such a batch is shown.
 
-use super::{ActionContext, ActionError, AnyAction, Shown, batch::PerHost};
+use super::{ActionContext, ActionError, AnyAction, ShortCommand, Shown, batch::PerHost};
 use crate::{cluster::HostName, guard::Impact};
 
 /// Actions that run one after the other.
@@ -38,8 +38,10 @@ impl PerHost for Sequence {
 pub(super) fn shown_together<'a>(batch: impl Iterator<Item = (&'a HostName, Vec<Shown>)>) -> Shown {
     let mut names = Vec::new();
     let mut titles = None;
+    let mut short = Vec::new();
     let commands = scripts_of_hosts(batch.map(|(host, actions)| {
         names.push(host.as_str());
+        short.push(actions.iter().flat_map(|shown| shown.short.clone()).collect());
         titles.get_or_insert_with(|| actions.iter().map(|shown| shown.title.as_str()).collect::<Vec<_>>().join("; "));
         (host, actions.into_iter().map(|shown| shown.commands).collect::<Vec<_>>().join("\n\n"))
     }));
@@ -49,7 +51,7 @@ pub(super) fn shown_together<'a>(batch: impl Iterator<Item = (&'a HostName, Vec<
         actions = titles.unwrap_or_default(),
         names = names.join(", ")
     );
-    Shown { host: None, title, commands }
+    Shown { host: None, title, commands, short: ShortCommand::in_parallel(short.into_iter()) }
 }
 
 /// The scripts of a batch. One that is like an earlier one, often but for a checksum, has only the lines that differ.

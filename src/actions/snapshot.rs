@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use serde::Deserialize;
 
-use super::{Action, ActionContext, ActionError, Shown, fail};
+use super::{Action, ActionContext, ActionError, ShortCommand, Shown, fail};
 use crate::{
     cluster::HostName,
     guard::Impact,
@@ -71,6 +71,7 @@ impl Action for VerifySnapshot {
                 path = self.path.display()
             ),
             commands: self.ops().map(|op| op.script()).join("\n\n"),
+            short: ShortCommand::of(&self.host, self.ops()),
         }
     }
 

@@ -25,6 +25,7 @@ impl Condition for PathsExist {
             host: Some(self.host.clone()),
             title: tr!("wait for {paths} (at most {seconds} s)", paths, seconds = limit.as_secs()),
             commands: Look::Stat { paths: self.paths.clone() }.script(),
+            short: Vec::new(),
         }
     }
 
@@ -50,7 +51,7 @@ impl Condition for PodsRun {
     fn shown(&self, limit: Duration) -> Shown {
         let pods = self.containers.iter().map(|container| container.pod.as_str()).collect::<Vec<_>>().join(", ");
         let title = tr!("wait until these pods run: {pods} (at most {seconds} s)", pods, seconds = limit.as_secs());
-        Shown { host: Some(self.host.clone()), title, commands: String::new() }
+        Shown { host: Some(self.host.clone()), title, commands: String::new(), short: Vec::new() }
     }
 
     fn watched(&self) -> Vec<Watched> {

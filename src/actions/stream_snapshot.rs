@@ -6,8 +6,12 @@ use futures::TryStreamExt as _;
 use ring::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
 use tokio::{fs, io::AsyncWriteExt as _};
 
-use super::{Action, ActionContext, ActionError, ActionProgress, Shown, copy::local, fail};
-use crate::{guard::Impact, inspect::Database, remote::etcd::EtcdError};
+use super::{Action, ActionContext, ActionError, ActionProgress, ShortCommand, Shown, copy::local, fail};
+use crate::{
+    guard::Impact,
+    inspect::Database,
+    remote::{etcd::EtcdError, short},
+};
 
 /// The database can get larger after the plan, but a host must not send without end.
 const MARGIN: u64 = 1 << 30;
@@ -26,10 +30,16 @@ impl Action for StreamSnapshot {
 
     fn shown(&self) -> Shown {
         let file = self.file.display();
+        let name = short::file(self.file.file_name().unwrap_or_default());
+        let short = [
+            format!("etcdctl snapshot save {name}"),
+            tr!("# move {name} to {path} on the machine that runs banister", name, path = short::file(&self.file)),
+        ];
         Shown {
             host: None,
             title: tr!("etcd: save a snapshot of {name} to {file} (0600)", name = self.of.name, file),
             commands: format!("etcdctl snapshot save {file}   # through the API"),
+            short: short.map(ShortCommand::anywhere).into(),
         }
     }
 

@@ -9,13 +9,19 @@ use std::{
 };
 
 use super::{
-    Action, ActionContext, ActionError, Shown, fail, handshake,
+    Action, ActionContext, ActionError, ShortCommand, Shown, fail, handshake,
     wait::{Check, Timer, poll},
 };
 use crate::{
     cluster::{Cluster, EtcdPair, Node, url},
     guard::Impact,
-    remote::{Do, FileKind, Io, Op, RemoteError, etcd::client_of, lines::lines, locked},
+    remote::{
+        Do, FileKind, Io, Op, RemoteError,
+        etcd::client_of,
+        lines::lines,
+        locked,
+        short::{file, word},
+    },
 };
 
 /// Maximum time until the temporary etcd listens.
@@ -58,6 +64,20 @@ impl RunTlsTest {
             peer: pair(EtcdPair::Peer),
             server: pair(EtcdPair::Server),
         }
+    }
+
+    fn short(&self) -> Vec<ShortCommand> {
+        let test = |from: &Node, to: &[Node]| {
+            let etcd = &self.cluster.layout(from).etcd;
+            let [ca, cert, key] = [etcd.ca(), etcd.cert(EtcdPair::Peer), etcd.key(EtcdPair::Peer)].map(file);
+            let urls: Vec<_> =
+                to.iter().map(|node| word(&format!("{}/version", self.cluster.peer_url(node)))).collect();
+            ShortCommand::on(&from.name, format!("curl -g --cacert {ca} --cert {cert} --key {key} {}", urls.join(" ")))
+        };
+        let mut commands = ShortCommand::of(&self.new_master.name, [self.op()]);
+        commands.push(test(&self.new_master, &self.members));
+        commands.extend(self.members.iter().map(|member| test(member, std::slice::from_ref(&self.new_master))));
+        commands
     }
 
     /// Waits until the temporary etcd answers on the new master itself, then tests all connections.
@@ -135,6 +155,7 @@ impl Action for RunTlsTest {
                 members = self.members.len()
             ),
             commands,
+            short: self.short(),
         }
     }
 

@@ -2,13 +2,14 @@
 
 use std::path::PathBuf;
 
-use super::{Action, ActionContext, ActionError, Shown, copy::stream, fail, run::run_op};
+use super::{Action, ActionContext, ActionError, ShortCommand, Shown, copy::stream, fail, run::run_op};
 use crate::{
     cluster::HostName,
     guard::Impact,
     remote::{
         Do, Look, Op, Put,
         script::tree::{Listing, staging},
+        short::{file, over_ssh},
     },
 };
 
@@ -55,6 +56,7 @@ impl Action for CopyTree {
     fn shown(&self) -> Shown {
         let on = |host: &HostName, script: String| tr!("on {host}:\n{script}", host, script);
         let ([pack, unpack, place], [list, list_staged]) = self.ops();
+        let read = over_ssh(&self.from, &pack.short().concat());
         Shown {
             host: Some(self.to.clone()),
             title: tr!(
@@ -71,6 +73,7 @@ impl Action for CopyTree {
                 list_staged = on(&self.to, list_staged.script()),
                 place = on(&self.to, place.script())
             ),
+            short: vec![ShortCommand::on(&self.to, format!("mkdir -p {0} && {read} | tar -xpC {0}", file(&self.root)))],
         }
     }
 

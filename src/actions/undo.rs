@@ -9,7 +9,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Action, ActionContext, ActionError, Shown,
+    Action, ActionContext, ActionError, ShortCommand, Shown,
     apiserver::{ApiserverUpdated, client_of},
     conditions::ApiserverHealthy,
     etcd::{RemoveMember, remove_member},
@@ -230,7 +230,12 @@ impl Action for UndoAction {
                 return RemoveMember { id: None, name: name.clone(), peer_url: peer_url.clone() }.shown();
             }
             Self::RestoreCert { path, until, .. } if has_expired(*until) => {
-                return Shown { host: Some(self.host()), title: keeps_new(path), commands: String::new() };
+                return Shown {
+                    host: Some(self.host()),
+                    title: keeps_new(path),
+                    commands: String::new(),
+                    short: Vec::new(),
+                };
             }
             Self::Restart { .. } | Self::RestartInPod { .. } | Self::RestoreProxy { .. } => trs!(" if needed"),
             Self::RestoreManifest { .. } => trs!(", then wait until the apiserver has restarted"),
@@ -243,6 +248,10 @@ impl Action for UndoAction {
             commands: match self {
                 Self::Restart { restart, .. } => restart.shown().commands,
                 _ => ops.iter().map(Do::script).collect::<Vec<_>>().join("\n"),
+            },
+            short: match self {
+                Self::Restart { restart, .. } => restart.shown().short,
+                _ => ShortCommand::of(&self.host(), ops),
             },
         }
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::join_all;
 
 use super::{
-    Action, ActionContext, ActionError, Observer, Shown,
+    Action, ActionContext, ActionError, Observer, ShortCommand, Shown,
     apiserver::ready,
     fail,
     run::run_op,
@@ -116,6 +116,7 @@ impl Action for Trial {
             host: Some(self.host.clone()),
             title: tr!("{action}, then verify the virtual IP", action),
             commands: scripts.collect::<Vec<_>>().join("\n"),
+            short: ShortCommand::of(&self.host, self.change.clone()),
         }
     }
 
@@ -145,7 +146,7 @@ impl Condition for ProxyServes {
     fn shown(&self, limit: Duration) -> Shown {
         let title =
             tr!("wait until the API answers at {to} (at most {seconds} s)", to = self.to, seconds = limit.as_secs());
-        Shown { host: Some(self.host.clone()), title, commands: String::new() }
+        Shown { host: Some(self.host.clone()), title, commands: String::new(), short: Vec::new() }
     }
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {

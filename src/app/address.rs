@@ -94,21 +94,39 @@ pub(super) async fn visit(address: &str, asker: Arc<dyn Asker>) -> Result<Visit,
         parse(address).ok_or_else(|| tr!("{address} is not an address; write it like root@10.0.0.11", address))?;
     let Discovered { cluster, findings, .. } = read(first, ssh, asker, drop).await?;
     let mut notes: Vec<_> = findings.iter().map(|finding| format!("{}. {}", finding.headline(), finding.fix)).collect();
-    // Clusters behind different bastions can have the same names and addresses.
-    let is_it = |saved: &Cluster| {
-        saved.ssh == cluster.ssh
-            && cluster.hosts().all(|node| saved.node(&node.name).is_some_and(|own| own.address == node.address))
-    };
-    let known = yaml_files(&paths::config()).iter().filter_map(|path| file::load(path).ok()).find(is_it);
-    let saved = known.map_or_else(|| save_new(&cluster), Ok);
+    let saved = find_saved(&cluster, &[]).map_or_else(|| save_new(&cluster), Ok);
     notes.push(
         saved.as_ref().map_or_else(Clone::clone, |saved| tr!("Cluster file: {file}", file = saved.path.display())),
     );
     Ok(Visit { notes, ..Visit::of(Hosts::Real(Arc::new(saved.unwrap_or(cluster))), None) })
 }
 
+/// The saved cluster that has all hosts of a discovered one. The masters that are `joining` may not have their names yet.
+pub(super) fn find_saved(cluster: &Cluster, joining: &[IpAddr]) -> Option<Cluster> {
+    let has = |saved: &Cluster, node: &Node| {
+        let mut entries = [node.name.clone(), node.name.old()].into_iter().filter_map(|name| saved.node(&name));
+        joining.contains(&node.address) || entries.any(|own| own.address == node.address)
+    };
+    // Clusters behind different bastions can have the same names and addresses.
+    let is_it = |saved: &Cluster| {
+        saved.ssh == cluster.ssh
+            && cluster.hosts().all(|node| has(saved, node))
+            && cluster.hosts().any(|node| !joining.contains(&node.address))
+    };
+    yaml_files(&paths::config()).iter().filter_map(|path| file::load(path).ok()).find(is_it)
+}
+
+pub(super) fn save_new(cluster: &Cluster) -> Result<Cluster, String> {
+    let saved = draft(cluster)?;
+    paths::write_private(&saved.path, &file::write(&saved))
+        .map_err(|why| tr!("cannot save the cluster as {path}: {why}", path = saved.path.display(), why))?;
+    Ok(saved)
+}
+
+/// The cluster as [`save_new`] would save it.
+///
 /// The file is not named like the address, so that `banister check ADDRESS` still reads the cluster from its hosts.
-fn save_new(cluster: &Cluster) -> Result<Cluster, String> {
+pub(super) fn draft(cluster: &Cluster) -> Result<Cluster, String> {
     // Each host in a cluster file counts as confirmed, so a master must not get into one unnoticed.
     if let Some(hosts) = unconfirmed_masters(cluster) {
         return Err(tr!("the cluster is not saved, because etcd does not confirm these masters: {hosts}", hosts));
@@ -120,7 +138,6 @@ fn save_new(cluster: &Cluster) -> Result<Cluster, String> {
     let text = file::write(&Cluster { name: name.clone(), ..cluster.clone() });
     let fail = |why: String| tr!("cannot save the cluster as {path}: {why}", path = path.display(), why);
     let saved = file::parse(&text, &path, None).map_err(|e| fail(e.to_string()))?;
-    paths::write_private(&path, &text).map_err(|e| fail(e.to_string()))?;
     Ok(Cluster { unconfirmed: cluster.unconfirmed.clone(), ..saved })
 }
 

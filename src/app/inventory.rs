@@ -1,4 +1,4 @@
-//! Finds the cluster of `banister check -i`.
+//! Finds the cluster of a command with `-i`.
 
 use std::{path::Path, sync::Arc};
 
@@ -7,7 +7,10 @@ use super::{
     session::{Hosts, Session},
 };
 use crate::{
-    cluster::{Cluster, inventory::Inventory},
+    cluster::{
+        Cluster,
+        inventory::{Inventory, RoleGroups},
+    },
     inspect::discover::{for_logins, identify},
 };
 
@@ -15,14 +18,19 @@ use crate::{
 const MOST_MESSAGES: usize = 20;
 
 /// Messages go to standard error.
-pub(super) async fn find(path: &Path, console: &Console) -> Result<Arc<Cluster>, u8> {
-    let inventory = Inventory::load(path).map_err(|problem| console.bad_file(problem))?;
+pub(super) async fn find(path: &Path, groups: RoleGroups, console: &Console) -> Result<Arc<Cluster>, u8> {
+    let inventory = Inventory::load(path)
+        .and_then(|inventory| inventory.with_groups(groups))
+        .map_err(|problem| console.bad_file(problem))?;
     let home = std::env::home_dir().filter(|home| home.is_absolute());
     let listed = inventory.hosts(home.as_deref()).map_err(|problems| {
         console.bad_file(problems.iter().take(MOST_MESSAGES).map(ToString::to_string).collect::<Vec<_>>().join("\n"))
     })?;
     for note in listed.notes.iter().take(MOST_MESSAGES) {
         console.mention(format!("[inventory] {note}"));
+    }
+    if let more @ 1.. = listed.notes.len().saturating_sub(MOST_MESSAGES) {
+        console.mention(format!("[inventory] {}", tr!("{more} more problems are not shown", more)));
     }
     let path = std::path::absolute(path).map_err(|error| console.bad_input(error))?;
     let start = for_logins(&cluster_name(&path), &listed.hosts).ok_or(super::exit::BAD_INPUT)?;

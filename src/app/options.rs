@@ -2,25 +2,36 @@
 
 use std::path::PathBuf;
 
-use super::cli::{ApplyArgs, CheckFormat, Command, Format, NoTui, OnFailure, PracticeArgs, RenewArgs};
-use crate::{engine::Risk, inspect::show::Detail, ui::Theme};
+use super::cli::{CheckFormat, Command, Format, NoTui, OnFailure};
+use crate::{
+    engine::{Pace, Risk},
+    inspect::show::Detail,
+    ui::Theme,
+};
 
 /// Answers of a run without a screen.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Flags {
     /// Highest risk to approve.
     pub approve: Risk,
     pub on_failure: OnFailure,
     pub take_over: bool,
+    /// Whether only the plan is printed.
+    pub is_dry_run: bool,
 }
 
 impl NoTui {
     pub(super) fn is_on(self) -> bool {
-        self.plain || self.quiet || self.output.is_some()
+        self.plain || self.dry_run || self.quiet || self.output.is_some()
     }
 
     pub(super) fn flags(self, on_failure: OnFailure, take_over: bool) -> Option<Flags> {
-        self.is_on().then_some(Flags { approve: self.auto_approve.unwrap_or_default(), on_failure, take_over })
+        self.is_on().then_some(Flags {
+            approve: self.auto_approve.unwrap_or_default(),
+            on_failure,
+            take_over,
+            is_dry_run: self.dry_run,
+        })
     }
 }
 
@@ -53,14 +64,7 @@ impl Printing {
             Command::Plan(args) => {
                 Self { stdout: Stdout::Events(args.output), detail: detail(args.verbose), is_quiet: false }
             }
-            Command::Apply(ApplyArgs { run, .. })
-            | Command::Renew(RenewArgs { run, .. })
-            | Command::Practice(PracticeArgs { run, .. }) => Self::of_run(run.no_tui),
-            Command::Defrag(args) => Self::of_run(args.run.no_tui),
-            Command::Undo(args) => Self::of_run(args.no_tui),
-            Command::Restore(args) => Self::of_run(args.run.no_tui),
-            Command::Backup(args) => Self::of_run(args.no_tui()),
-            Command::Report(_) | Command::Approve(_) | Command::Replay(_) => Self::default(),
+            _ => command.no_tui().map(Self::of_run).unwrap_or_default(),
         }
     }
 
@@ -84,6 +88,8 @@ pub(super) struct Extras {
     /// File for the recording.
     pub record: Option<PathBuf>,
     pub theme: Theme,
+    /// `None` lets the terminal UI choose.
+    pub pace: Option<Pace>,
     /// Whether quorum changes need the approval of a second person.
     pub two_person_approval: bool,
     /// Whether `--lang` was given. Otherwise, a cluster file can set the language.

@@ -8,7 +8,7 @@ use super::{Home, debug::Logged, paths};
 use crate::{
     cluster::{Cluster, HostName, MaxUnavailable, Node, SshSettings},
     engine::blockers_at_start,
-    inspect::{Checked, Code, backup::Limits, check_with},
+    inspect::{Checked, Code, Finding, backup::Limits, check_with},
     practice::Practice,
     procedures::{self, Examination, Goal, Masters, Prepared, RoutineLogs, RunLogDir, RunLogs, Task, Workplace},
     remote::{
@@ -145,6 +145,9 @@ impl Session {
 
     /// Finds all that blocks a task before its first change, and makes its steps if nothing does.
     pub async fn start(&self, task: &Task, mut checked: Checked) -> Start {
+        if checked.observed.findings.iter().any(Finding::is_about_no_connection) {
+            return Start { checked: task.goal.judge(checked), examination: Examination::default(), prepared: None };
+        }
         let examination = task.goal.examine(&mut checked, &self.workplace(task)).await;
         let mut checked = task.goal.judge(checked);
         if !checked.observed.blocking().is_empty() || checked.etcd.is_none() {

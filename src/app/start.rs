@@ -12,7 +12,10 @@ pub fn main() -> ExitCode {
     if let Err(e) = color_eyre::install() {
         eprintln!("banister: {e}");
     }
-    let cli = cli::read();
+    let cli = match cli::read() {
+        Ok(cli) => cli,
+        Err(e) => return ExitCode::from(bad_input(e)),
+    };
     let log = match debug::start(cli.debug) {
         Ok(log) => log,
         Err(e) => return ExitCode::from(bad_input(e)),

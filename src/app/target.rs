@@ -2,12 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{
-    Home, address,
-    cli::{CheckArgs, Command},
-    commands::no_tui::Console,
-    paths,
-};
+use super::{Home, address, cli::Command, commands::no_tui::Console, mistakes, paths};
 use crate::{
     practice::{Scenario, ScenarioError},
     remote::ssh::{Environment, is_host_name},
@@ -20,7 +15,7 @@ pub(super) fn explicit_name(target: &Path) -> Option<&str> {
 
 /// The scenario that a command runs on, or `None` for a real cluster. Fails if the target is ambiguous.
 pub(super) async fn scenario(command: &Command, target: &Path, console: &Console) -> Result<Option<Scenario>, String> {
-    if matches!(command, Command::Check(CheckArgs { inventory: Some(_), .. })) {
+    if command.inventory_groups().is_some() {
         return Ok(None);
     }
     let name = match (explicit_name(target), target.to_str()) {
@@ -30,14 +25,16 @@ pub(super) async fn scenario(command: &Command, target: &Path, console: &Console
     };
     let unknown =
         || ScenarioError::Unknown { name: name.into(), known: Scenario::names().collect::<Vec<_>>().join(", ") };
-    let scenario = Scenario::built_in(name).unwrap_or_else(|| Err(unknown())).map_err(|error| error.to_string())?;
+    let scenario = Scenario::built_in(name)
+        .unwrap_or_else(|| Err(unknown()))
+        .map_err(|error| mistakes::scenario(name, Scenario::names()).unwrap_or_else(|| error.to_string()))?;
     console.mention(tr!("[practice] practice:{name} is a simulated cluster; no real host is read or changed", name));
     Ok(Some(scenario))
 }
 
 /// Whether a name without the prefix selects a scenario. It does so only if it can mean nothing else.
 async fn selects_scenario(command: &Command, name: &str, console: &Console) -> Result<bool, String> {
-    let needs_prefix = matches!(command, Command::Check(_) | Command::Plan(_) | Command::Apply(_));
+    let needs_prefix = command.compares_masters();
     let is_file = Path::new(name).exists() || address::saved(name.as_ref()).is_some();
     if needs_prefix || is_file || Scenario::built_in(name).is_none() {
         return Ok(false);
@@ -70,14 +67,8 @@ async fn selects_scenario(command: &Command, name: &str, console: &Console) -> R
 }
 
 fn changes_without_asking(command: &Command) -> bool {
-    let flags = match command {
-        Command::Renew(args) => args.run.no_tui,
-        Command::Defrag(args) => args.run.no_tui,
-        Command::Restore(args) => args.run.no_tui,
-        Command::Undo(args) => args.no_tui,
-        _ => return false,
-    };
-    flags.auto_approve.is_some()
+    !matches!(command, Command::Backup(_))
+        && command.no_tui().is_some_and(|flags| flags.auto_approve.is_some() && !flags.dry_run)
 }
 
 /// A cluster file, run logs or backups with this name. The directories of scenarios begin with `practice-`.

@@ -33,6 +33,8 @@ pub struct Cluster {
     pub unfinished: Vec<HostName>,
     /// Hosts that discovery has only found in data that tenants or workers can write. Empty for a cluster file.
     pub unconfirmed: Vec<HostName>,
+    /// Workers of an inventory that are left out, because their addresses are unknown.
+    pub unresolved: Vec<HostName>,
     /// Hosts that only run etcd. If there are any, the masters do not run it.
     pub etcd_hosts: Change<Node>,
     pub workers: HostList<Node>,

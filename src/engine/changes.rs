@@ -27,7 +27,7 @@ pub fn changes(view: &PlanView) -> Vec<ChangedFile> {
 }
 
 /// Makes a unified diff without context and without the unchanged words of a line.
-fn edits(before: &str, after: &str) -> String {
+pub(crate) fn edits(before: &str, after: &str) -> String {
     let diff = TextDiff::from_lines(before, after);
     let mut out = String::new();
     for hunk in diff.unified_diff().context_radius(0).iter_hunks() {

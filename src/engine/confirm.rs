@@ -7,6 +7,7 @@ use async_trait::async_trait;
 
 use super::{
     approval::Second,
+    pace::Pace,
     plan::{PlanView, UndoCard},
     questions::{Planned, Style},
     step::{Risk, StepId},
@@ -19,13 +20,11 @@ pub struct Confirmed {
     step: StepId,
     by: String,
     second: Option<String>,
-    /// Whether it also covers [`ConfirmRequest::further`].
-    further: bool,
 }
 
 impl Confirmed {
     fn new(step: &StepId, by: &str) -> Self {
-        Self { step: step.clone(), by: by.into(), second: None, further: false }
+        Self { step: step.clone(), by: by.into(), second: None }
     }
 
     /// Approves a step if its risk is not higher than `approved`, the risk that `--auto-approve` covers.
@@ -48,20 +47,10 @@ impl Confirmed {
         (risk == Risk::ReadOnly).then(|| Self::new(step, "read-only"))
     }
 
-    #[must_use]
-    pub fn with_further(self, further: bool) -> Self {
-        Self { further, ..self }
-    }
-
     /// Approvals of the later steps that this answer covers, each with the plan that was shown. `number` is that of its step.
     pub(super) fn of_later(&self, request: ConfirmRequest, number: usize) -> Vec<(Self, Arc<PlanView>)> {
-        let by =
-            tr!("{by} with {key} at step {number}", by = self.by, key = if self.further { 'Y' } else { 'y' }, number);
-        let mut later = request.with;
-        if self.further {
-            later.extend(request.further);
-        }
-        later.into_iter().map(|Planned { step, plan }| (Self::new(&step, &by), plan)).collect()
+        let by = tr!("{by} with y at step {number}", by = self.by, number);
+        request.with.into_iter().map(|Planned { step, plan }| (Self::new(&step, &by), plan)).collect()
     }
 
     /// Adds the approval of a second person. Ignores an approval for another step.
@@ -107,8 +96,8 @@ pub struct ConfirmRequest {
     pub plan: Arc<PlanView>,
     /// Later steps that each approval covers. Their risk can be higher than `risk`, but none changes quorum.
     pub with: Vec<Planned>,
-    /// Steps after those, which the operator can approve too.
-    pub further: Vec<Planned>,
+    /// The pace that has chosen those steps.
+    pub pace: Pace,
     /// Whether the step was approved with another plan.
     pub changed: bool,
 }
@@ -154,6 +143,12 @@ pub trait Operator: Send + Sync {
 
     fn style(&self) -> Style {
         Style::Flags
+    }
+
+    /// Whether the operator has paused or changed the pace since the last call. That withdraws the approvals of all steps
+    /// that have not started, and a prompt that was closed for it is asked again.
+    fn take_pause(&self) -> bool {
+        false
     }
 
     /// Whether quorum changes need the approval of a second person.

@@ -1,13 +1,17 @@
 //! New content for a file on a host. One value gives the write, its backup, its undo and its diff.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::plan::{FileDiff, Plan};
 use crate::{
+    actions::run::{RunOp, RunOpAs},
     cluster::{Cluster, HostName},
     formats::secrets::Masking,
     pki::sha256_hex,
-    remote::{Content, Do, FileState, Put},
+    remote::{
+        Content, Do, FileState, Put,
+        short::{file, install, over_ssh, sed, word},
+    },
 };
 
 /// It has no `Debug`, because its diff is not masked yet.
@@ -20,6 +24,8 @@ pub struct Edit {
     content: Content,
     diff: Option<FileDiff>,
     masking: Masking,
+    /// Its short form, if more is known about the content than the write itself can tell.
+    short: Option<String>,
 }
 
 /// The checksums of the real texts behind a masked diff. The guard refuses the write if the file no longer has the old one.
@@ -33,7 +39,7 @@ pub(super) struct Checksums {
 
 impl Edit {
     pub fn new(host: &HostName, file: FileState, content: Content, backup: PathBuf) -> Self {
-        Self { host: host.clone(), file, backup, content, diff: None, masking: Masking::Settings }
+        Self { host: host.clone(), file, backup, content, diff: None, masking: Masking::Settings, short: None }
     }
 
     /// Masks its diff as another kind of file.
@@ -45,7 +51,39 @@ impl Edit {
     /// Shows it as an edit in place. The screen and the run log get both texts, with their secrets masked.
     #[must_use]
     pub fn with_diff(self, before: String, after: String) -> Self {
-        self.shown(Some(before), after, None)
+        let short = Some(tr!("# edit {path} as the diff shows", path = file(&self.file.path)));
+        Self { short, ..self }.shown(Some(before), after, None)
+    }
+
+    /// Puts the content itself into its short form. It must be one line, and no secret.
+    #[must_use]
+    pub fn spelled_out(self) -> Self {
+        let text = word(&String::from_utf8_lossy(self.content.bytes()));
+        Self { short: Some(format!("printf %s {text} >{}", file(&self.file.path))), ..self }
+    }
+
+    /// Says in its short form that it is an adapted copy of another host's file.
+    #[must_use]
+    pub fn adapted_from(self, host: &HostName) -> Self {
+        let short =
+            tr!("# copy {path} from {host}, with this host's name and address", path = file(&self.file.path), host);
+        Self { short: Some(short), ..self }
+    }
+
+    /// Like [`Self::adapted_from`], with the commands that produce it from that file's `text`, unless they would show a secret.
+    #[must_use]
+    pub fn derived_from(self, host: &HostName, path: &Path, text: &str) -> Self {
+        let new = String::from_utf8_lossy(self.content.bytes());
+        let mut pipeline = vec![over_ssh(host, &format!("cat {}", file(path)))];
+        if new != text {
+            let masked = sed(&self.masking.apply(text), &self.masking.apply(&new));
+            match sed(text, &new) {
+                Some(command) if masked.as_ref() == Some(&command) => pipeline.push(command),
+                _ => return self.adapted_from(host),
+            }
+        }
+        pipeline.push(install(&self.file.path, self.file.mode, &self.file.owner()));
+        Self { short: Some(pipeline.join(" | ")), ..self }
     }
 
     /// Shows it as a file that is written as a whole. Only the screen gets the texts; the run log gets a checksum.
@@ -77,9 +115,14 @@ impl Plan {
 
     /// Like [`Self::write`], for a step that has another undo, or none.
     pub fn write_without_undo(&mut self, edit: Edit) {
-        let Edit { host, file, backup, content, diff, masking } = edit;
+        let Edit { host, file, backup, content, diff, masking, short } = edit;
         let owner = file.owner();
-        self.run(&host, Put::WriteFile { path: file.path, content, mode: file.mode, owner, backup: Some(backup) });
+        let op = Put::WriteFile { path: file.path, content, mode: file.mode, owner, backup: Some(backup) }.into();
+        let action = RunOp { host, op };
+        match short {
+            Some(short) => self.add(RunOpAs { action, short }),
+            None => self.add(action),
+        }
         if let Some(diff) = diff {
             self.show_diff(diff, masking);
         }

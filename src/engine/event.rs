@@ -7,6 +7,7 @@ use super::{
     phase::{Phase, PhasedStep},
     plan::PlanView,
     step::{Risk, StepId},
+    undo::is_undo,
 };
 use crate::{
     actions::ActionProgress,
@@ -21,11 +22,13 @@ pub struct StepInfo {
     pub title: String,
     /// Highest possible risk.
     pub risk: Risk,
+    /// Whether it rolls back a step of its kind.
+    pub is_undo: bool,
 }
 
 impl StepInfo {
     pub fn of(step: &PhasedStep) -> Self {
-        Self { id: step.id(), phase: step.phase, title: step.title(), risk: step.risk() }
+        Self { id: step.id(), phase: step.phase, title: step.title(), risk: step.risk(), is_undo: is_undo(step) }
     }
 }
 

@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use super::plan::{Plan, QuorumChange};
 use crate::{
-    actions::etcd::{MemberAdd, MemberInSync, MemberPromote},
+    actions::{
+        Etcdctl, UndoAction,
+        etcd::{MemberAdd, MemberInSync, MemberPromote},
+    },
     cluster::{HostName, Voters},
     remote::etcd::{Member, Membership},
 };
@@ -22,6 +25,8 @@ pub(crate) struct Joining<'a> {
     pub peer_url: String,
     /// Whether all members support learners.
     pub has_learners: bool,
+    /// On the host of a current member.
+    pub etcdctl: Etcdctl,
 }
 
 impl Joining<'_> {
@@ -61,7 +66,7 @@ impl Plan {
         let learner = new.is_learner();
         self.view.quorum = Some(new.quorum_change());
         if new.member().is_none() {
-            self.add(MemberAdd { host: new.host.clone(), peer_url: new.peer_url.clone(), learner });
+            self.call_etcd(&new.etcdctl, MemberAdd { host: new.host.clone(), peer_url: new.peer_url.clone(), learner });
             if !learner {
                 self.warn(tr!(
                     "this etcd version has no learners: {host} counts as a voter as soon as it is added, before it starts",
@@ -71,6 +76,15 @@ impl Plan {
         }
         start(self);
         self.wait(new.in_sync(!learner), new.time_limit());
+    }
+
+    /// Adds the removal of the new member to the undo.
+    pub(crate) fn undo_member(&mut self, new: &Joining<'_>) {
+        let host = new.etcdctl.host.to_string();
+        self.undo(UndoAction::MemberRemove { host, name: new.host.to_string(), peer_url: new.peer_url.clone() });
+        if let Some(shown) = self.view.undo.actions.last_mut() {
+            shown.short = new.etcdctl.running(&shown.short);
+        }
     }
 
     /// Promotes the learner that this plan or an earlier step has added. It does nothing for a voter.
@@ -87,7 +101,10 @@ impl Plan {
         };
         let during = self.view.quorum.map_or(after, |quorum| quorum.during);
         self.view.quorum = Some(QuorumChange { before, during, after });
-        self.add(MemberPromote { host: new.host.clone(), peer_url: new.peer_url.clone(), deadline: new.time_limit() });
+        self.call_etcd(
+            &new.etcdctl,
+            MemberPromote { host: new.host.clone(), peer_url: new.peer_url.clone(), deadline: new.time_limit() },
+        );
         self.wait(new.in_sync(true), RESPONDS);
     }
 }

@@ -6,7 +6,7 @@ use crate::remote::clean;
 const SPECIAL: &str = r"\`*_[]<>&|~#$";
 
 /// For any place in a paragraph, a heading or a list item. The result is one line.
-pub(super) fn text(raw: &str) -> String {
+pub(crate) fn text(raw: &str) -> String {
     let cleaned = clean::text(raw);
     let mut words: Vec<_> = cleaned.split_whitespace().map(word).collect();
     if let Some(first) = words.first_mut().filter(|first| starts_block(first)) {
@@ -16,18 +16,18 @@ pub(super) fn text(raw: &str) -> String {
 }
 
 /// As code within a line.
-pub(super) fn code(raw: &str) -> String {
+pub(crate) fn code(raw: &str) -> String {
     let line = clean::line(raw);
     let ticks = "`".repeat(most_backticks(&line) + 1);
     let space = if line.is_empty() || line.contains('`') { " " } else { "" };
     format!("{ticks}{space}{line}{space}{ticks}")
 }
 
-pub(super) fn diff_block(raw: &str) -> String {
+pub(crate) fn diff_block(raw: &str) -> String {
     block("diff", raw)
 }
 
-pub(super) fn block(language: &str, raw: &str) -> String {
+pub(crate) fn block(language: &str, raw: &str) -> String {
     // Cleaning can join backticks, so it comes first.
     let lines = clean::text(raw);
     let fence = "`".repeat(most_backticks(&lines).max(2) + 1);

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     actions::{
-        Action, AnyAction, Shown, UndoAction,
+        Action, AnyAction, Etcdctl, Shown, UndoAction,
         apiserver::ApiserverUpdated,
         batch::{Batch, PerHost},
         restart::{Daemon, RestartUnless},
@@ -36,6 +36,8 @@ pub struct Plan {
     /// See [`Self::restarts_etcd`].
     pub stops_etcd: Vec<HostName>,
     pub view: PlanView,
+    /// Whether it is made before the earlier steps have run. Such a plan never runs, so it may assume their results.
+    pub is_forecast: bool,
     pub(super) checksums: Vec<super::edit::Checksums>,
 }
 
@@ -45,7 +47,14 @@ impl Plan {
         let expected = Duration::from_secs(texts::entry(about.kind).expected_seconds);
         let undo = texts::text(about.kind).undo.clone();
         let view = PlanView { risk: about.risk, undo, expected, ..PlanView::default() };
-        Self { actions: Vec::new(), undo: Vec::new(), stops_etcd: Vec::new(), view, checksums: Vec::new() }
+        Self {
+            actions: Vec::new(),
+            undo: Vec::new(),
+            stops_etcd: Vec::new(),
+            view,
+            is_forecast: false,
+            checksums: Vec::new(),
+        }
     }
 
     /// Adds an action.
@@ -59,7 +68,35 @@ impl Plan {
 
     /// Adds an operation on a host.
     pub fn run(&mut self, host: &HostName, op: impl Into<Op>) {
-        self.add(RunOp { host: host.clone(), op: op.into() });
+        let op = op.into();
+        if let Op::Do(change) = &op {
+            self.warn_about(change);
+        }
+        self.add(RunOp { host: host.clone(), op });
+    }
+
+    /// Adds an action that calls etcd's API. Its short form uses this `etcdctl`.
+    pub fn call_etcd(&mut self, etcdctl: &Etcdctl, action: impl Action + 'static) {
+        self.add(action);
+        if let Some(shown) = self.view.actions.last_mut() {
+            shown.short = etcdctl.running(&shown.short);
+        }
+    }
+
+    /// Adds actions that only keep banister's own records, and so have no short form.
+    pub fn bookkeeping(&mut self, add: impl FnOnce(&mut Self)) {
+        let first = self.view.actions.len();
+        add(self);
+        for shown in &mut self.view.actions[first..] {
+            shown.short.clear();
+        }
+    }
+
+    /// Warns if an operation weakens security.
+    pub(super) fn warn_about(&mut self, op: &Do) {
+        for warning in op.security_warnings() {
+            self.warn(warning);
+        }
     }
 
     /// Waits until a condition holds. The plan fails if that takes longer than `limit`.

@@ -7,9 +7,10 @@ use tokio::time::timeout;
 
 use super::{
     event::StepInfo,
+    pace::{Pace, PromptNumber},
     phase::PhasedStep,
     plan::PlanView,
-    step::{Probe, Risk, StepId},
+    step::{About, Probe, Risk, StepId},
     undo::{self, is_undo},
 };
 
@@ -23,8 +24,8 @@ const PATIENCE: Duration = Duration::from_secs(90);
 pub enum Style {
     /// Flags have answered in advance.
     Flags,
-    EachStep,
-    Groups,
+    /// A person answers prompts at this pace.
+    Prompts(Pace),
 }
 
 /// A later step with the plan that a question shows.
@@ -49,8 +50,8 @@ pub enum Ahead {
 pub struct Foreseen {
     pub info: StepInfo,
     pub ahead: Ahead,
-    /// Number of the question that covers it, from 1.
-    pub question: Option<usize>,
+    /// `None` if it needs no approval.
+    pub question: Option<PromptNumber>,
 }
 
 /// A question that is still open for further steps. Both the plan page and the run use its rule.
@@ -58,25 +59,44 @@ pub struct Foreseen {
 struct OpenQuestion {
     /// The highest risk of a step that it can cover.
     limit: Risk,
+    /// The title of the phase with which it ends. `None` at the quick pace.
+    phase: Option<&'static str>,
+    /// The kind of disruptive step that it begins with, and also covers on other hosts.
+    rolling: Option<&'static About>,
+}
+
+/// The risk that decides which steps share a question. For `--auto-approve`, even a harmless undo is disruptive.
+fn weight(step: &PhasedStep, risk: Risk) -> Risk {
+    if risk == Risk::Disruptive && is_undo(step) && undo::is_harmless(step.about()) { Risk::Reversible } else { risk }
 }
 
 impl OpenQuestion {
-    /// The question that a step begins; `None` if it covers no other step. The first one of a run does not add restarts
-    /// to a harmless start.
-    fn at(step: &PhasedStep, risk: Risk, is_first: bool) -> Option<Self> {
-        let stands_alone = risk == Risk::Quorum || step.ends_question() || is_undo(step);
-        let limit = if is_first { risk.max(Risk::Reversible) } else { Risk::Disruptive };
-        (!stands_alone).then_some(Self { limit })
+    /// The question that a step begins; `None` if it covers no other step. Even at the quick pace, the first one of a run
+    /// does not add restarts to a harmless start.
+    fn at(step: &PhasedStep, risk: Risk, pace: Pace, is_first: bool) -> Option<Self> {
+        if risk == Risk::Quorum || step.ends_question() {
+            return None;
+        }
+        let is_disruptive = weight(step, risk) == Risk::Disruptive;
+        let rolling = is_disruptive.then(|| step.about());
+        match pace {
+            Pace::Step => None,
+            Pace::Phase => Some(Self { limit: Risk::Reversible, phase: Some(step.phase.title), rolling }),
+            Pace::Quick if is_first && !is_disruptive => Some(Self { limit: Risk::Reversible, phase: None, rolling }),
+            Pace::Quick => Some(Self { limit: Risk::Disruptive, phase: None, rolling }),
+        }
     }
 
-    /// Whether each question ends before this step, whatever its state is.
-    fn ends_before(step: &PhasedStep) -> bool {
-        step.risk() == Risk::Quorum || step.starts_question()
+    /// Whether it ends before this step, whatever the step's state is.
+    fn ends_before(self, step: &PhasedStep) -> bool {
+        let leaves_phase = self.phase.is_some_and(|title| title != step.phase.title);
+        leaves_phase || step.risk() == Risk::Quorum || step.starts_question()
     }
 
     /// Whether it continues with this step.
     fn takes(self, step: &PhasedStep, ahead: &Ahead) -> bool {
-        !Self::ends_before(step) && (!ahead.asks(step) || ahead.risk(step) <= self.limit)
+        let limit = if self.rolling == Some(step.about()) { Risk::Disruptive } else { self.limit };
+        !self.ends_before(step) && (!ahead.asks(step) || weight(step, ahead.risk(step)) <= limit)
     }
 
     fn ends_after(step: &PhasedStep, ahead: &Ahead) -> bool {
@@ -109,7 +129,7 @@ async fn patiently(ahead: impl Future<Output = Option<Ahead>>) -> Ahead {
 }
 
 async fn preview(step: &PhasedStep) -> Option<Ahead> {
-    Some(Ahead::Planned(Arc::new(step.preview().await.ok()?.view)))
+    Some(Ahead::Planned(Arc::new(step.forecast().await.ok()?.view)))
 }
 
 async fn preview_ahead(step: &PhasedStep) -> Ahead {
@@ -140,7 +160,7 @@ async fn preview_all(steps: &[PhasedStep], progress: &(dyn Fn(usize) + Sync)) ->
 }
 
 /// Plans all steps as far as that is possible now, and numbers their questions. Changes nothing.
-pub async fn foresee(steps: &[PhasedStep], style: Style, progress: &(dyn Fn(usize) + Sync)) -> Vec<Foreseen> {
+pub async fn foresee(steps: &[PhasedStep], progress: &(dyn Fn(usize) + Sync)) -> Vec<Foreseen> {
     let mut known = Vec::new();
     let mut has_changes = false;
     for (step, now) in steps.iter().zip(preview_all(steps, progress).await) {
@@ -148,38 +168,54 @@ pub async fn foresee(steps: &[PhasedStep], style: Style, progress: &(dyn Fn(usiz
         has_changes |= ahead.asks(step);
         known.push(ahead);
     }
-    number(steps, style, known)
+    number(steps, known)
 }
 
 /// Like [`foresee`], but reads no host: each step counts as still to do.
-pub fn sketch(steps: &[PhasedStep], style: Style) -> Vec<Foreseen> {
-    number(steps, style, vec![Ahead::Unknown; steps.len()])
+pub fn sketch(steps: &[PhasedStep]) -> Vec<Foreseen> {
+    number(steps, vec![Ahead::Unknown; steps.len()])
 }
 
-fn number(steps: &[PhasedStep], style: Style, known: Vec<Ahead>) -> Vec<Foreseen> {
+fn number(steps: &[PhasedStep], known: Vec<Ahead>) -> Vec<Foreseen> {
+    let [by_step, by_phase, quickly] = Pace::ALL.map(|pace| questions_so_far(steps, pace, &known));
+    let foreseen = |(at, ahead): (usize, Ahead)| {
+        let step = &steps[at];
+        let number = PromptNumber { step: by_step[at], phase: by_phase[at], quick: quickly[at] };
+        let info = StepInfo { risk: ahead.risk(step), ..StepInfo::of(step) };
+        Foreseen { info, question: ahead.asks(step).then_some(number), ahead }
+    };
+    known.into_iter().enumerate().map(foreseen).collect()
+}
+
+/// For each step, the number of questions up to and including its own.
+fn questions_so_far(steps: &[PhasedStep], pace: Pace, known: &[Ahead]) -> Vec<usize> {
     let mut all = Vec::new();
     let mut questions = 0;
     let mut open: Option<OpenQuestion> = None;
     for (step, ahead) in steps.iter().zip(known) {
-        let info = StepInfo { risk: ahead.risk(step), ..StepInfo::of(step) };
-        let asks = ahead.asks(step);
-        open = open.filter(|question| style == Style::Groups && question.takes(step, &ahead));
-        if asks && open.is_none() {
-            open = OpenQuestion::at(step, info.risk, questions == 0);
+        open = open.filter(|question| question.takes(step, ahead));
+        if ahead.asks(step) && open.is_none() {
+            open = OpenQuestion::at(step, ahead.risk(step), pace, questions == 0);
             questions += 1;
-        } else if OpenQuestion::ends_after(step, &ahead) {
+        } else if OpenQuestion::ends_after(step, ahead) {
             open = None;
         }
-        all.push(Foreseen { info, ahead, question: asks.then_some(questions) });
+        all.push(questions);
     }
     all
 }
 
 /// The later steps that share the question of `step`.
-pub(super) async fn covered(step: &PhasedStep, risk: Risk, is_first: bool, later: &[PhasedStep]) -> Vec<Planned> {
+pub(super) async fn covered(
+    step: &PhasedStep,
+    risk: Risk,
+    pace: Pace,
+    is_first: bool,
+    later: &[PhasedStep],
+) -> Vec<Planned> {
     let mut with = Vec::new();
-    let Some(question) = OpenQuestion::at(step, risk, is_first) else { return with };
-    let count = later.iter().take_while(|next| !OpenQuestion::ends_before(next)).count();
+    let Some(question) = OpenQuestion::at(step, risk, pace, is_first) else { return with };
+    let count = later.iter().take_while(|next| !question.ends_before(next)).count();
     // In parts, so that no host is read for the steps after the end of the question.
     let parts: Vec<_> = later[..count].split_inclusive(|next| next.ends_question()).collect();
     for part in parts {
@@ -199,19 +235,4 @@ pub(super) async fn covered(step: &PhasedStep, risk: Risk, is_first: bool, later
         }
     }
     with
-}
-
-/// Each step of an undo asks. With it, the operator can approve the same undo on other hosts, and those that interrupt
-/// nothing.
-pub(super) async fn further(step: &PhasedStep, risk: Risk, later: &[PhasedStep]) -> Vec<Planned> {
-    if !is_undo(step) || risk == Risk::Quorum {
-        return Vec::new();
-    }
-    let count = later.iter().take_while(|next| next.about() == step.about() || undo::is_harmless(next.about())).count();
-    let known = preview_all(&later[..count], &|_| ()).await;
-    let planned = |(next, ahead): (&PhasedStep, Ahead)| match ahead {
-        Ahead::Planned(plan) if plan.risk <= risk => Some(Planned { step: next.id(), plan }),
-        _ => None,
-    };
-    later.iter().zip(known).map_while(planned).collect()
 }

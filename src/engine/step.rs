@@ -170,6 +170,11 @@ pub trait Step: Send + Sync {
     /// Plans the actions from the current state. Changes nothing.
     async fn preview(&self) -> Result<Plan, ActionError>;
 
+    /// Like [`Self::preview`], before the earlier steps have run. The plan is only shown.
+    async fn forecast(&self) -> Result<Plan, ActionError> {
+        self.preview().await
+    }
+
     /// Checks the effect in the cluster, not exit codes. Returns one line per result. Must change nothing, because the
     /// engine repeats it after a failure.
     async fn verify(&self) -> Result<Vec<String>, ActionError>;

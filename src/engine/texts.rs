@@ -30,6 +30,8 @@ pub struct StepText {
     pub why: String,
     /// The matching instruction of the written runbook, and its mistakes.
     pub runbook: String,
+    /// How the step is verified, in one short sentence.
+    pub verify: String,
     pub undo: UndoCard,
     /// What is unavailable if it or its undo restarts something, in a few words for the plan page.
     pub interrupts: Option<String>,
@@ -42,6 +44,9 @@ pub struct StepText {
 pub struct Entry {
     /// Duration on hosts with little load.
     pub expected_seconds: u64,
+    /// Whether the step does something that no undo can reverse.
+    #[serde(default)]
+    pub permanent: bool,
     pub en: StepText,
     pub zh: StepText,
 }

@@ -18,7 +18,7 @@ use super::{
     texts,
 };
 use crate::{
-    actions::{ActionError, UndoAction, undo_batch::UndoBatch},
+    actions::{ActionError, Etcdctl, UndoAction, undo_batch::UndoBatch},
     cluster::{Cluster, HostName, quorum},
     inspect::{Finding, differing_lists},
     remote::{
@@ -213,6 +213,21 @@ impl UndoStep {
         })
     }
 
+    fn add(&self, undo: UndoAction, plan: &mut Plan) {
+        if let UndoAction::Run { op, .. } = &undo {
+            plan.warn_about(op);
+        }
+        let cluster = &self.cluster;
+        if let UndoAction::MemberRemove { host, name, .. } = &undo
+            && let others = cluster.etcd().target().filter(|node| node.name.as_str() != name)
+            && let Some(node) = others.min_by_key(|node| node.name.as_str() != host)
+        {
+            plan.call_etcd(&Etcdctl::on(cluster, node, cluster.client_url(node)), undo);
+        } else {
+            plan.add(undo);
+        }
+    }
+
     fn removes_member(&self) -> bool {
         self.removed().next().is_some()
     }
@@ -282,7 +297,7 @@ impl Step for UndoStep {
         plan.view.undo.cost = trs!("the step must run again").into();
         for batch in self.cluster.in_batches(self.begun.undo.iter().cloned(), UndoAction::host) {
             if batch.len() == 1 {
-                plan.batch(batch, Plan::add);
+                plan.batch(batch, |plan, undo| self.add(undo, plan));
             } else {
                 plan.add(UndoBatch::new(batch));
             }

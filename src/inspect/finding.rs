@@ -86,6 +86,11 @@ impl Finding {
         matches!(&self.subject, Some(Subject::Components(names)) if names.iter().any(|own| own == name))
     }
 
+    /// Whether it says that no host at all is reachable.
+    pub fn is_about_no_connection(&self) -> bool {
+        self.code == Code::HostNoAnswer && self.host.is_none()
+    }
+
     /// Host and description, in one clean line.
     pub fn headline(&self) -> String {
         let host = self.host.as_ref().map(|host| format!("{host}: ")).unwrap_or_default();

@@ -3,14 +3,14 @@
 use std::{num::NonZeroUsize, path::PathBuf};
 
 use super::{
-    Listing, Nature, Procedure, Profile, Steps, Urgency,
+    Nature, Procedure, Profile, Steps, Urgency,
     history::{History, Runs},
     offer::{Next, Offer, Situation, Verdict},
 };
 use crate::{
     backups::PublicKey,
     cluster::{BackupName, Cluster, HostName, Node},
-    engine::Phase,
+    engine::{About, Phase},
     inspect::{Code, Finding, Remedy, Severity},
     steps::{
         Ctx,
@@ -46,7 +46,8 @@ impl BackUp {
     }
 
     fn verdict(&self, now: &Situation) -> Verdict {
-        if !now.observed.etcd.as_ref().is_ok_and(|seen| seen.leader().is_some()) {
+        let Ok(etcd) = &now.observed.etcd else { return Verdict::No(tr!("blocked: etcd is unreachable")) };
+        if etcd.leader().is_none() {
             return Verdict::No(tr!("blocked: etcd has no quorum"));
         }
         let next = Next::plan(self.clone());
@@ -57,7 +58,7 @@ impl BackUp {
             others.iter().any(|finding| finding.severity == Severity::Block) || !now.cluster.masters.add.is_empty();
         match own.first().filter(|_| !is_busy).map(|finding| finding.code) {
             Some(Code::BackupNone) => Verdict::Recommended { note: tr!("no backup on this machine"), next },
-            Some(Code::BackupHistory) | None => Verdict::Possible { note: String::new(), next },
+            Some(Code::BackupHistory) | None => Verdict::Possible { note: tr!("saves a backup on this machine"), next },
             Some(_) => Verdict::Recommended { note: tr!("the newest one is too old"), next },
         }
     }
@@ -66,7 +67,6 @@ impl BackUp {
 impl Procedure for BackUp {
     fn profile(&self) -> Profile {
         Profile {
-            listing: Listing::WhenRecommended,
             nature: Nature::Routine,
             urgency: Urgency::Precaution,
             remedy: Some(Remedy::BackUp),
@@ -85,6 +85,10 @@ impl Procedure for BackUp {
     /// A cluster with a problem needs its backup most.
     fn severity(&self, finding: &Finding) -> Severity {
         if finding.code == Code::EtcdNoAnswer { finding.severity } else { finding.severity.min(Severity::Warn) }
+    }
+
+    fn result_steps(&self) -> &'static [About] {
+        &[save::ABOUT]
     }
 
     fn offer(&self, now: &Situation) -> Offer {

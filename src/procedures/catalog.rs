@@ -195,6 +195,7 @@ mod tests {
         for About { kind, risk, .. } in kinds() {
             let Entry { en, zh, .. } = texts::entry(kind);
             for text in [en, zh] {
+                assert!((1..=70).contains(&text.verify.width()), "{kind}");
                 assert!((1..=UNDO_COLUMNS).contains(&text.undo.short.width()), "{kind}");
                 assert!(*risk != Risk::Disruptive || text.interrupts.is_some(), "{kind}");
                 for words in [&text.what, &text.why, &text.undo.short, &text.undo.until, &text.undo.cost] {

@@ -4,14 +4,14 @@
 use std::{sync::Arc, time::Duration};
 
 use super::{
-    Listing, Procedure, Profile, Steps, Urgency,
+    Procedure, Profile, Steps, Urgency,
     history::{History, Runs},
     offer::{Next, Offer, Situation, Verdict},
 };
 use crate::{
     actions::alarm::TestWrites,
     cluster::{BackupName, Cluster},
-    engine::Phase,
+    engine::{About, Phase},
     inspect::{Code, Database, Finding, Remedy, Severity},
     remote::etcd::Membership,
     steps::{
@@ -40,7 +40,6 @@ impl Default for Defrag {
 impl Procedure for Defrag {
     fn profile(&self) -> Profile {
         Profile {
-            listing: Listing::WhenRecommended,
             urgency: Urgency::Emergency,
             remedy: Some(Remedy::Defrag),
             ..Profile::new("defrag", trs!("Free up space in etcd"))
@@ -75,6 +74,10 @@ impl Procedure for Defrag {
             )
         };
         if finding.with_causes().any(blocks) { finding.severity } else { finding.severity.min(Severity::Warn) }
+    }
+
+    fn result_steps(&self) -> &'static [About] {
+        &[members::ABOUT, alarm::ABOUT]
     }
 
     fn offer(&self, now: &Situation) -> Offer {

@@ -80,7 +80,7 @@ enum Change {
 /// Asks for a way out first, if the endpoint ends with this master.
 fn with_ways(now: &Situation, old: &Node, change: Change) -> Next {
     let cluster = now.cluster;
-    let edit = Edit { remove: (change != Change::InFile).then(|| old.name.clone()), ..Edit::default() };
+    let edit = Edit { remove: Vec::from_iter((change != Change::InFile).then(|| old.name.clone())), ..Edit::default() };
     let is_replacement = change == Change::Replace;
     let is_open = |lost: &SingleEndpoint<'_>| {
         cluster.installed() == Installed::Kubeadm

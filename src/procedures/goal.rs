@@ -38,7 +38,7 @@ macro_rules! procedures {
     };
 }
 
-// In the order of the menu.
+// In the order of the menu. Add new ones at the end: operators know the others by their digits.
 procedures! {
     Renew,
     Undo,

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     cluster::{BackupName, Cluster, Installed, Node, backup_name},
-    engine::{CompleteAfter, Mark, Phase, undo::Begun},
+    engine::{About, CompleteAfter, Mark, Phase, undo::Begun},
     inspect::{Checked, Code, Finding, Observed, Remedy, Severity, outage::State},
     steps::{
         Ctx, backup,
@@ -160,6 +160,10 @@ impl Procedure for Masters {
             || masters.add.iter().any(|node| observed.member(cluster, node).is_some())
             || cluster.removed_hosts().any(|node| observed.is_down(cluster, node))
             || outages.any(|outage| outage.state == State::Parked)
+    }
+
+    fn result_steps(&self) -> &'static [About] {
+        &[verify::ABOUT]
     }
 
     fn offer(&self, now: &Situation) -> Offer {

@@ -157,18 +157,12 @@ impl ActionJson {
 }
 
 impl Situation<'_> {
-    /// The edits of the cluster file, then the procedures. Those that come and go are last, so that the others keep their digits.
+    /// The edits of the cluster file, then the procedures. Every action is always listed, so its digit never changes.
     pub fn menu(&self) -> Vec<Offer> {
         let goals = Goal::all();
         let edits = goals.iter().flat_map(|goal| goal.edits(self));
-        let (always, mut others): (Vec<_>, Vec<_>) =
-            goals.iter().partition(|goal| goal.profile().listing == Listing::Always);
-        others.sort_by_key(|goal| std::cmp::Reverse(goal.profile().urgency));
-        let needed = others
-            .iter()
-            .map(|goal| goal.offer(self))
-            .filter(|offer| matches!(offer.verdict, Verdict::Recommended { .. }));
-        edits.chain(always.iter().map(|goal| goal.offer(self))).chain(needed).collect()
+        let listed = goals.iter().filter(|goal| goal.profile().listing == Listing::Always);
+        edits.chain(listed.map(|goal| goal.offer(self))).collect()
     }
 
     /// The procedures, sorted by their ids, then the edits of the cluster file.

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     cluster::{BackupName, Cluster, HostName, Node},
-    engine::{Mark, Phase, undo::Begun},
+    engine::{About, Mark, Phase, undo::Begun},
     inspect::{Checked, Code, Finding, Observed, Severity},
     steps::Ctx,
 };
@@ -89,6 +89,11 @@ pub trait Procedure: Send + Sync {
         self.profile().title.into()
     }
 
+    /// The steps whose verification states the result of a whole run.
+    fn result_steps(&self) -> &'static [About] {
+        &[]
+    }
+
     /// What the operator must do after a successful run that has `changed` these hosts.
     fn afterwards(&self, _: &Cluster, _changed: &dyn Fn(&Node) -> bool) -> Vec<String> {
         Vec::new()
@@ -116,6 +121,9 @@ impl dyn Procedure + '_ {
     pub fn severity_in(&self, finding: &Finding, cluster: &Cluster, observed: &Observed) -> Severity {
         if finding.code.is_of_backup() {
             return Severity::Info;
+        }
+        if finding.is_about_no_connection() {
+            return Severity::Block;
         }
         let is_outage =
             |f: &Finding| Code::OUTAGES.contains(&f.code) && !matches!(f.code, Code::EtcdPodDown | Code::EtcdUnitDown);

@@ -35,8 +35,6 @@ pub enum Nature {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Listing {
     Always,
-    /// Its line comes after the permanent ones, so that they keep their digits.
-    WhenRecommended,
     /// It is a part of another command, and is not among the actions in JSON either.
     Never,
 }

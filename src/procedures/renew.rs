@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     cluster::{BackupName, Cluster},
-    engine::Phase,
+    engine::{About, Phase},
     inspect::{Code, Finding, Remedy, SOON_DAYS, Severity},
     steps::{
         Ctx, backup, calico,
@@ -102,6 +102,10 @@ impl Procedure for Renew {
             Code::RestoreUnfinished => finding.severity,
             _ => finding.severity.min(Severity::Warn),
         }
+    }
+
+    fn result_steps(&self) -> &'static [About] {
+        &[certs::verify::ABOUT]
     }
 
     fn offer(&self, now: &Situation) -> Offer {

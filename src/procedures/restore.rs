@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 
 use super::{
-    Examination, Goal, Listing, Masters, Procedure, Profile, Steps, Urgency, Workplace,
+    Examination, Goal, Masters, Procedure, Profile, Steps, Urgency, Workplace,
     clients::{Client, Clients, Stage},
     examination::Decision,
     history::{History, Runs},
@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     cluster::{BackupName, Cluster, Installed, Node},
-    engine::{CompleteAfter, Mark, Phase, SharedStep, undo::Begun},
+    engine::{About, CompleteAfter, Mark, Phase, SharedStep, undo::Begun},
     guard::{Cas, EtcdToReplace, Identity, Mandate},
     inspect::{
         Checked, Code, Finding, Observed, Remedy, Severity, rebuild,
@@ -32,7 +32,7 @@ use crate::{
             nodes::UpdateNodes,
             prepare::Prepare,
             rejoin::Rejoin,
-            replace::Replace,
+            replace::{self, Replace},
             start, verify,
         },
         step::on_cluster,
@@ -220,7 +220,6 @@ fn has_started_empty(observed: &Observed) -> bool {
 impl Procedure for Restore {
     fn profile(&self) -> Profile {
         Profile {
-            listing: Listing::WhenRecommended,
             urgency: Urgency::Emergency,
             remedy: Some(Remedy::Restore),
             ..Profile::new(restore::ID, trs!("Restore etcd"))
@@ -255,6 +254,10 @@ impl Procedure for Restore {
     /// [`Self::examine`] leaves only the findings that matter.
     fn severity(&self, finding: &Finding) -> Severity {
         finding.severity
+    }
+
+    fn result_steps(&self) -> &'static [About] {
+        &[replace::ABOUT]
     }
 
     fn offer(&self, now: &Situation) -> Offer {

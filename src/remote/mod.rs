@@ -15,6 +15,7 @@ pub mod lines;
 pub mod op;
 mod reader;
 pub mod script;
+pub mod short;
 pub mod ssh;
 pub mod tls;
 

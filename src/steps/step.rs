@@ -144,6 +144,16 @@ impl<T: Target, S: StepOn<T>> Bound<T, S> {
         Arc::new(Self { about, cx: cx.clone(), target, step, probed: Mutex::default(), follows: AtomicBool::default() })
     }
 
+    async fn fill(&self, mut plan: Plan) -> Result<Plan> {
+        let probed = self.probed.lock().await.take();
+        let state = match probed {
+            Some(state) => state,
+            None => self.read().await?,
+        };
+        self.step.preview(&self.cx, &self.target, state, &mut plan).await?;
+        Ok(plan)
+    }
+
     fn read(&self) -> impl Answer<S::State> {
         self.step.read(&self.cx, &self.target)
     }
@@ -200,14 +210,13 @@ impl<T: Target, S: StepOn<T>> Step for Bound<T, S> {
     }
 
     async fn preview(&self) -> Result<Plan> {
-        let probed = self.probed.lock().await.take();
-        let state = match probed {
-            Some(state) => state,
-            None => self.read().await?,
-        };
+        self.fill(Plan::of(self.about)).await
+    }
+
+    async fn forecast(&self) -> Result<Plan> {
         let mut plan = Plan::of(self.about);
-        self.step.preview(&self.cx, &self.target, state, &mut plan).await?;
-        Ok(plan)
+        plan.is_forecast = true;
+        self.fill(plan).await
     }
 
     async fn verify(&self) -> Result<Vec<String>> {

@@ -5,11 +5,12 @@ use std::{collections::BTreeSet, time::Duration};
 use ratatui::text::{Line, Span};
 
 use super::{
+    browser::{self, Depth},
     draw::{Lines, Tone, bar, span},
     keys::Action,
     menu,
     message::Ask,
-    model::{Field, Model, Page, STALE, Stage, Stopping},
+    model::{Field, Model, Page, STALE, Stage, Stopping, Target},
     pages,
     steps::StepRow,
     text,
@@ -89,15 +90,15 @@ fn describe(model: &Model, width: usize) -> (String, Line<'static>) {
 /// The time that the run still needs, after the number of the open question if there is `room`.
 fn outlook(model: &Model, room: usize) -> String {
     let run = &model.run;
-    let left = |step: &StepRow| match step.state {
-        StepState::Running => step.expected().saturating_sub(model.age(step.since)),
-        StepState::Verifying | StepState::Skipped => Duration::ZERO,
-        _ => step.expected(),
+    let is_open = |step: &&StepRow| !matches!(step.state, StepState::Verifying | StepState::Skipped);
+    let running = run.steps.iter().filter(|step| step.state == StepState::Running);
+    let spent: Duration = running.map(|step| model.age(step.since).min(run.estimate([step]))).sum();
+    let left = match run.estimate(run.steps.iter().filter(is_open)).saturating_sub(spent).as_secs() {
+        0..50 => tr!("under 1 min left"),
+        seconds => tr!("{minutes} min left", minutes = (seconds + 30) / 60),
     };
-    let minutes = (run.steps.iter().map(left).sum::<Duration>().as_secs() / 60).max(1);
-    let left = tr!("{minutes} min left", minutes);
-    let number = run.asking.as_ref().and_then(|_| run.steps.get(run.current)?.question);
-    let question = number.map(|number| tr!("question {number} of {all}", number, all = run.questions()));
+    let number = run.asking.as_ref().and_then(|_| run.steps.get(run.current)?.question).map(|all| all.at(run.pace));
+    let question = number.map(|number| tr!("prompt {number} of {all}", number, all = run.questions()));
     question.map(|question| format!("{question} · {left}")).filter(|both| text::width(both) < room).unwrap_or(left)
 }
 
@@ -120,7 +121,9 @@ fn add_etcd(model: &Model, lines: &mut Lines) {
         _ if model.stage == Stage::Run => {
             span(outlook(model, lines.width.saturating_sub(text::width(&state))), Tone::Plain)
         }
-        _ if model.checking => span(trs!("checking"), Tone::Dim),
+        _ if model.checking || (model.stage == Stage::Cluster && model.since_check.awaits_steps) => {
+            span(trs!("checking"), Tone::Dim)
+        }
         (_, Some((_, at))) if model.stage == Stage::Cluster => {
             span(tr!("checked {age} ago", age = text::age(model.age(*at).as_secs())), Tone::Dim)
         }
@@ -145,14 +148,27 @@ fn describe_etcd(model: &Model) -> (String, Tone) {
         spare => ('✓', tr!("can lose {spare} more", spare), Tone::Good),
     };
     let learners = if learners > 0 { tr!(", {n} learner" | ", {n} learners" % learners) } else { String::new() };
-    let state = tr!(
-        "etcd {healthy}/{total} healthy{learners} · quorum {quorum} · {spare}",
-        healthy,
-        total,
-        learners,
-        quorum = quorum(total),
-        spare
-    );
+    let quorum = quorum(total);
+    // A member with an alarm still counts for quorum, but no page calls it healthy.
+    let state = if membership.members.iter().any(|member| member.in_quorum() && !member.healthy()) {
+        tr!(
+            "etcd {healthy}/{total} voting{learners} · quorum {quorum} · {spare}",
+            healthy,
+            total,
+            learners,
+            quorum,
+            spare
+        )
+    } else {
+        tr!(
+            "etcd {healthy}/{total} healthy{learners} · quorum {quorum} · {spare}",
+            healthy,
+            total,
+            learners,
+            quorum,
+            spare
+        )
+    };
     if model.age(*at) >= STALE { (format!("? {state}"), Tone::Warn) } else { (format!("{sign} {state}"), tone) }
 }
 
@@ -172,7 +188,11 @@ pub fn bottom(model: &Model, width: u16) -> Lines {
         }
         (_, Some(remark)) => lines.prose(remark, Tone::Warn),
         (Stopping::Soon | Stopping::AndQuit, _) => lines.line(trs!("STOPPING after this step"), Tone::Warn),
-        _ if waits => lines.line(trs!("? The run waits for you: Esc shows the question."), Tone::Warn),
+        _ if model.run.pausing && model.busy() => {
+            lines
+                .line(tr!("PAUSING after this step ({pace}); Space cancels", pace = model.run.pace.name()), Tone::Warn);
+        }
+        _ if waits => lines.line(trs!("? The run waits for you: Esc shows the prompt."), Tone::Warn),
         _ => {}
     }
     lines.shorten(MESSAGE);
@@ -181,7 +201,7 @@ pub fn bottom(model: &Model, width: u16) -> Lines {
             Field::Search => tr!("Search:"),
             Field::Help => tr!("Type to filter:"),
             Field::Address => tr!("Address of any master, as [user@]host[:port]:"),
-            Field::Form(Form::NewMasters(edit)) => match &edit.remove {
+            Field::Form(Form::NewMasters(edit)) => match edit.remove.first() {
                 None => tr!("New masters, as NAME ADDRESS, NAME ADDRESS:"),
                 Some(old) => tr!("New master for {old}, as NAME ADDRESS:", old),
             },
@@ -202,7 +222,11 @@ fn keys(model: &Model) -> Vec<(&'static str, &'static str)> {
     let leave = if model.stage == Stage::Run { trs!("stop") } else { trs!("quit") };
     let search = ("/", trs!("search"));
     let copy = ("c", trs!("copy"));
+    let script = ("x", trs!("script"));
+    let pace = ("p", trs!("pace"));
     let back = ("Esc", trs!("back"));
+    let select = ("↑↓", trs!("select"));
+    let open = ("Enter", trs!("details"));
     let again = ("r", trs!("check again"));
     let mut keys = match (&model.field, model.asks.front(), model.stage) {
         _ if model.run.stopping == Stopping::Asked => return vec![("q", trs!("stop")), ("Esc", trs!("continue"))],
@@ -213,26 +237,54 @@ fn keys(model: &Model) -> Vec<(&'static str, &'static str)> {
             return vec![("Enter", trs!("confirm")), cancel, ("Ctrl-C", leave)];
         }
         (_, Some(_), _) => vec![cancel],
+        _ if model.focus.open.as_ref().is_some_and(Target::has_logs) => {
+            vec![("Enter", trs!("full logs")), back, search]
+        }
+        _ if matches!(model.focus.open, Some(Target::Log(_))) => vec![back, search, copy],
+        _ if model.shows_logs() => {
+            let last = if !model.focus.trail.is_empty() {
+                back
+            } else if model.journal.filter().is_set() {
+                ("a", trs!("all"))
+            } else {
+                search
+            };
+            vec![open, ("h", trs!("host")), ("o", trs!("component")), ("l", trs!("level")), last]
+        }
+        _ if model.page.is_live() && model.has_rows() => vec![select, open, back, search],
         _ if model.page.is_live() => vec![back, search],
+        (.., Stage::Cluster) if model.details => vec![select, open, back, search, copy],
+        _ if browser::is_visible(model) => match model.run.browser.depth {
+            Depth::List => vec![("↑↓", trs!("select")), ("Enter", trs!("expand")), script, copy, back],
+            Depth::Step => vec![("←→", trs!("other steps")), script, copy, back],
+            Depth::Script => vec![("←→", trs!("other steps")), search, copy, back],
+        },
         _ if model.details => vec![back, search, copy],
         (.., Stage::Plan) if pages::plan::can_start(model) => {
-            vec![("Enter", trs!("start: a question follows")), ("d", trs!("details")), back]
+            vec![("Enter", trs!("start: a prompt follows")), ("d", trs!("review steps")), back]
         }
         (.., Stage::Plan) if !model.run.is_planned() && !model.run.steps.is_empty() => {
-            vec![("Enter", trs!("wait, then start")), ("d", trs!("details")), back]
+            vec![("Enter", trs!("wait, then start")), ("d", trs!("review steps")), back]
         }
         (.., Stage::Plan | Stage::Connecting) => vec![again, back],
         (.., Stage::Result) => vec![("Esc", trs!("cluster view"))],
         _ if model.list.is_some() => vec![back, search],
         (.., Stage::Start) => vec![again, search],
-        (.., Stage::Cluster) if model.page == Page::Main => vec![("d", trs!("all findings")), again, search],
+        (.., Stage::Cluster) if model.page == Page::Main => vec![select, ("d", trs!("all findings")), again],
+        _ if model.busy() => vec![("Space", trs!("pause")), pace, ("d", trs!("commands and diffs"))],
+        _ if model.run.asking.is_some() && Action::Details.applies(model) => {
+            vec![("d", trs!("commands and diffs")), script, pace, copy]
+        }
         _ if Action::Details.applies(model) => vec![("d", trs!("commands and diffs")), search, copy],
         _ => vec![search, copy],
     };
+    let items = menu::items(model);
     if model.quiz().is_some_and(|quiz| quiz.chosen.is_some()) {
         keys.insert(0, ("Enter", trs!("continue")));
-    } else if !menu::items(model).is_empty() {
+    } else if menu::selected(model, &items).is_some() {
         keys.insert(0, ("Enter", trs!("choose")));
+    } else if !items.is_empty() {
+        keys.insert(0, open);
     }
     keys.extend([("?", trs!("help")), ("q", leave)]);
     keys

@@ -1,10 +1,14 @@
 //! A question in a few lines: what happens, on which hosts, what is unavailable, and the undo.
 
-use super::{hosts::ranges, steps::StepRow};
+use super::{
+    browser::{Audience, Work},
+    hosts::ranges,
+    steps::StepRow,
+};
 use crate::{
     actions::Shown,
     cluster::HostName,
-    engine::{PlanView, Risk, texts},
+    engine::{PlanView, Risk},
     remote::clean,
 };
 
@@ -33,6 +37,10 @@ pub struct Brief {
     pub sans: String,
     pub warnings: Vec<String>,
     pub notes: Vec<String>,
+    /// The commands and diffs of its first step.
+    pub first_work: Work,
+    /// The commands of all its steps, for the clipboard.
+    pub commands: String,
 }
 
 /// One kind of step or action, on all of its hosts.
@@ -53,7 +61,7 @@ impl Brief {
         };
         let lasting: Vec<_> = steps.iter().copied().filter(|step| step.is_lasting()).collect();
         Self {
-            risk: steps.iter().map(|step| step.info.risk).max().unwrap_or_default(),
+            risk: steps.iter().map(|step| step.risk()).max().unwrap_or_default(),
             is_group: steps.len() > 1,
             changes,
             hosts: hosts_of(steps),
@@ -62,7 +70,9 @@ impl Brief {
             undo: undo(steps, &lasting),
             can_undo: lasting.is_empty(),
             sans: sans(&plans),
-            warnings: distinct(plans.iter().flat_map(|plan| plan.notes.iter().take(plan.warnings)).cloned()),
+            warnings: warnings(steps),
+            first_work: Work::of(steps.get(..1).unwrap_or_default(), Audience::Operator),
+            commands: plans.iter().map(|plan| Work::of_actions(&plan.actions).pasteable()).collect(),
             notes: distinct(plans.iter().flat_map(|plan| plan.notes.iter().skip(plan.warnings)).cloned()),
         }
     }
@@ -73,19 +83,9 @@ impl Brief {
         Self { changes: kinds_of_actions(actions), hosts, names_hosts: true, ..Self::default() }
     }
 
-    /// This number of its changes, in their order. Those that interrupt something are the last to be left out.
-    pub fn main_changes(&self, count: usize) -> Vec<Change> {
-        let mut changes = self.changes.clone();
-        while changes.len() > count {
-            let harmless = changes.iter().rposition(|change| !change.interrupts);
-            changes.remove(harmless.unwrap_or(changes.len() - 1));
-        }
-        changes
-    }
-
     /// Whether it also fits into a narrow frame.
     pub fn is_short(&self) -> bool {
-        self.changes.len() + 3 * self.warnings.len() <= 4
+        self.is_group && self.changes.len() + 3 * self.warnings.len() <= 4
     }
 }
 
@@ -120,11 +120,9 @@ fn kinds_of_actions(actions: &[Shown]) -> Vec<Change> {
 }
 
 fn kinds_of_steps(steps: &[&StepRow]) -> Vec<Change> {
-    let change = |(kind, same): (&str, Vec<&StepRow>)| {
-        let first = &same[0].info;
+    let change = |(_, same): (&str, Vec<&StepRow>)| {
         let own = ranges(same.iter().filter_map(|step| step.info.id.host.as_ref()).map(HostName::as_str));
-        // The title of an undo has more words around that of its step.
-        let what = first.title.replace(&texts::title(kind, first.id.host.as_ref()), &texts::title_for(kind, &own));
+        let what = same[0].title_for(&own);
         let hosts = Some(hosts_of(&same)).filter(|hosts| *hosts != own).unwrap_or_default();
         Change { what, hosts, interrupts: same.iter().any(|step| step.interrupts().is_some()) }
     };
@@ -142,12 +140,32 @@ fn hosts_of(steps: &[&StepRow]) -> String {
 }
 
 /// The whole sentence if there is only one, else the few words of the plan page.
-fn unavailable(steps: &[&StepRow]) -> Option<String> {
+pub fn unavailable(steps: &[&StepRow]) -> Option<String> {
     match distinct(steps.iter().filter_map(|step| step.view()?.unavailable.as_deref()))[..] {
         [] => None,
         [only] => Some(only.to_owned()),
         _ => Some(distinct(steps.iter().filter_map(|step| step.interrupts())).join(trs!("; "))),
     }
+}
+
+/// What the operator must read before approving these steps: their warnings, and which of them are permanent.
+pub fn warnings(steps: &[&StepRow]) -> Vec<String> {
+    let all = steps.iter().flat_map(|step| {
+        let own = step.view().into_iter().flat_map(|plan| plan.notes.iter().take(plan.warnings));
+        own.map(|warning| (warning, step.info.id.host.as_ref()))
+    });
+    let mut warnings = Vec::new();
+    for (warning, same) in grouped(all, |(warning, _)| *warning) {
+        let hosts = ranges(same.iter().filter_map(|(_, host)| *host).map(HostName::as_str));
+        let is_clear = steps.len() == 1 || warning.contains(&hosts);
+        warnings.push(if is_clear { warning.clone() } else { format!("{hosts}: {warning}") });
+    }
+    let permanent: Vec<_> = steps.iter().copied().filter(|step| step.is_permanent()).collect();
+    if !permanent.is_empty() {
+        let titles: Vec<_> = kinds_of_steps(&permanent).into_iter().map(|change| change.what).collect();
+        warnings.push(tr!("This cannot be undone: {steps}.", steps = titles.join(trs!("; "))));
+    }
+    warnings
 }
 
 fn undo(steps: &[&StepRow], lasting: &[&StepRow]) -> String {

@@ -1,5 +1,7 @@
 //! Lines of text, and functions that draw them. They clip everything, so no terminal size makes them panic.
 
+use std::ops::Range;
+
 use ratatui::{
     buffer::Buffer,
     layout::Rect,
@@ -7,7 +9,7 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::text;
+use super::{model::Target, text};
 use crate::remote::clean;
 
 /// Meaning of a piece of text. [`style`] defines how it looks.
@@ -70,6 +72,15 @@ pub struct Lines {
     /// Rows on the screen. Only panels that show a part of a long list use it.
     pub height: usize,
     pub all: Vec<Line<'static>>,
+    /// From top to bottom.
+    pub selectables: Vec<Selectable>,
+}
+
+/// A row that the cursor can select.
+#[derive(Debug, Clone)]
+pub struct Selectable {
+    pub target: Target,
+    pub lines: Range<usize>,
 }
 
 impl Lines {
@@ -79,6 +90,19 @@ impl Lines {
 
     pub fn push(&mut self, line: impl Into<Line<'static>>) {
         self.all.push(line.into());
+    }
+
+    /// Makes the lines from `start` on one selectable row.
+    pub fn selectable(&mut self, start: usize, target: Target) {
+        self.selectables.push(Selectable { target, lines: start..self.all.len() });
+    }
+
+    pub fn append(&mut self, other: Self) {
+        let offset = self.all.len();
+        self.all.extend(other.all);
+        for Selectable { target, lines } in other.selectables {
+            self.selectables.push(Selectable { target, lines: lines.start + offset..lines.end + offset });
+        }
     }
 
     /// Adds a line that is not wrapped.
@@ -110,17 +134,32 @@ impl Lines {
 
     /// Adds a table whose last column wraps.
     pub fn table<const N: usize>(&mut self, head: [&str; N], rows: &[([String; N], Tone)]) {
+        self.selectable_table(head, rows, Vec::new());
+    }
+
+    /// Like [`Self::table`], with a target for each row.
+    pub fn selectable_table<const N: usize>(
+        &mut self,
+        head: [&str; N],
+        rows: &[([String; N], Tone)],
+        targets: Vec<Target>,
+    ) {
+        let mut targets = std::iter::once(None).chain(targets.into_iter().map(Some));
         let head = (head.map(str::to_owned), Tone::Dim);
         let all = || std::iter::once(&head).chain(rows);
         let widths: Vec<_> =
             (0..N - 1).map(|at| all().map(|(row, _)| text::width(&row[at])).max().unwrap_or(0)).collect();
         for (row, tone) in all() {
+            let first = self.all.len();
             let start: String = row.iter().zip(&widths).map(|(cell, width)| text::pad(cell, width + 2)).collect();
             let column = text::width(&start);
             if row[N - 1].is_empty() || column + 8 > self.width {
                 self.line(start + &row[N - 1], *tone);
             } else {
                 self.marked(span(start, *tone), column, &row[N - 1], *tone);
+            }
+            if let Some(target) = targets.next().flatten() {
+                self.selectable(first, target);
             }
         }
     }

@@ -22,7 +22,9 @@ pub enum Action {
     /// Index of a line of the menu.
     Choose(usize),
     Yes,
-    YesToMore,
+    Pace,
+    Pause,
+    Script,
     Search,
     NextMatch,
     PreviousMatch,
@@ -31,14 +33,35 @@ pub enum Action {
     Skip,
     Copy,
     Details,
+    Filter(FilterKey),
     Help,
     Quit,
     Suspend,
 }
 
+/// A key that changes the filter of the logs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FilterKey {
+    NextHost,
+    PreviousHost,
+    NextComponent,
+    PreviousComponent,
+    Level,
+    Clear,
+}
+
 /// Keys and their meanings in the help. Approvals are not in it, because Enter runs its lines.
-pub const HELP: [(Action, &str, &str); 17] = [
+pub const HELP: [(Action, &str, &str); 26] = [
+    (Action::Enter, "Enter", mark!("open the details and logs of the selected row")),
+    (Action::Filter(FilterKey::NextHost), "h H", mark!("show the logs of the next or the previous host")),
+    (Action::Filter(FilterKey::NextComponent), "o O", mark!("show the logs of the next or the previous component")),
+    (Action::Filter(FilterKey::Level), "l", mark!("show all levels, warnings and errors, or errors only")),
+    (Action::Filter(FilterKey::Clear), "a", mark!("clear the filters and show all logs")),
+    (Action::Right, "→ ←", mark!("scroll sideways")),
     (Action::Details, "d", mark!("show or hide details: commands and diffs, or all findings")),
+    (Action::Script, "x", mark!("show or hide the exact script of the step")),
+    (Action::Pace, "p", mark!("change the pace: step, phase or quick")),
+    (Action::Pause, "Space", mark!("pause after the current step")),
     (Action::NextPage, "Tab", mark!("next page; a question stays open")),
     (Action::PreviousPage, "Shift-Tab", mark!("previous page")),
     (Action::Back, "Esc", mark!("go back; never stops a run")),
@@ -75,8 +98,10 @@ impl Action {
             (KeyCode::Char('c'), None) | (_, Some('q')) => Self::Quit,
             (KeyCode::Char('z'), None) => Self::Suspend,
             (_, Some(digit @ '1'..='9')) => Self::Choose(digit as usize - '1' as usize),
-            (_, Some('y')) => Self::Yes,
-            (_, Some('Y')) => Self::YesToMore,
+            (_, Some('y' | 'Y')) => Self::Yes,
+            (_, Some('p')) => Self::Pace,
+            (_, Some(' ')) => Self::Pause,
+            (_, Some('x')) => Self::Script,
             (_, Some('/')) => Self::Search,
             (_, Some('n')) => Self::NextMatch,
             (_, Some('N')) => Self::PreviousMatch,
@@ -85,6 +110,12 @@ impl Action {
             (_, Some('s')) => Self::Skip,
             (_, Some('c')) => Self::Copy,
             (_, Some('d')) => Self::Details,
+            (_, Some('h')) => Self::Filter(FilterKey::NextHost),
+            (_, Some('H')) => Self::Filter(FilterKey::PreviousHost),
+            (_, Some('o')) => Self::Filter(FilterKey::NextComponent),
+            (_, Some('O')) => Self::Filter(FilterKey::PreviousComponent),
+            (_, Some('l')) => Self::Filter(FilterKey::Level),
+            (_, Some('a')) => Self::Filter(FilterKey::Clear),
             (_, Some('?')) => Self::Help,
             _ => return None,
         })
@@ -99,10 +130,18 @@ impl Action {
             Self::Again => !is_run || model.run.choosing,
             Self::NextMatch | Self::PreviousMatch => !model.search.0.is_empty(),
             Self::Suspend => !is_run,
+            Self::Enter => model.has_rows() && (model.page != Page::Main || model.details),
+            Self::Filter(_) => model.shows_logs(),
+            Self::Right => model.shows_logs() || model.page == Page::Masters,
+            Self::Pace => model.stage == Stage::Plan || (is_run && !model.run.choosing),
+            Self::Pause => model.busy(),
+            Self::Script => {
+                model.page == Page::Steps || (model.stage != Stage::Cluster && Self::Details.applies(model))
+            }
             Self::Details => match model.stage {
                 Stage::Plan => true,
                 _ if model.page != Page::Main => false,
-                Stage::Cluster => model.list.is_none(),
+                Stage::Cluster => model.list.is_none() && model.focus.open.is_none(),
                 Stage::Run if model.run.choosing => model.run.chosen == Some(Choice::Undo),
                 Stage::Run => model.quiz().is_none(),
                 Stage::Start | Stage::Connecting | Stage::Result => false,

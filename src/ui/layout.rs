@@ -14,6 +14,7 @@ use ratatui::layout::{
 };
 
 use super::{
+    browser::{self, Depth},
     draw::cells,
     frame::{self, BORDERS},
     model::{Field, Model, Page, SMALLEST, Stage},
@@ -25,7 +26,7 @@ const WIDE: u16 = 120;
 const WIDEST_PAGE: u16 = 102;
 /// Columns for text inside its frame.
 pub const LONGEST_LINE: usize = WIDEST_PAGE as usize - 4;
-/// Rows that a page keeps, before the logs get any: no fewer than on the smallest terminal.
+/// Rows that a page keeps, before the logs get any.
 const PAGE_ROWS: u16 = 20;
 /// Rows of a running step above the live panels.
 const RUNNING_ROWS: u16 = 8;
@@ -40,10 +41,15 @@ pub struct Areas {
     pub panels: Vec<(Page, Rect)>,
 }
 
-/// Columns for the text of a page that has no list of steps beside it.
-pub fn text_width(columns: u16) -> usize {
-    let page = if columns < WIDE { columns } else { columns - side_width(columns) };
-    frame::inner(Rect::new(0, 0, page.clamp(SMALLEST.0, WIDEST_PAGE), LOWEST_PANEL)).width.into()
+/// Columns for the text of a step in the plan browser.
+pub fn browser_text_width(columns: u16, depth: Depth) -> usize {
+    let columns = columns.max(SMALLEST.0);
+    let page = if depth == Depth::List { columns - list_width(columns) } else { columns };
+    frame::inner(Rect::new(0, 0, page, LOWEST_PANEL)).width.into()
+}
+
+fn list_width(columns: u16) -> u16 {
+    (columns / 8 * 3).min(48)
 }
 
 fn side_width(columns: u16) -> u16 {
@@ -65,6 +71,12 @@ pub fn arrange(model: &Model, mut body: Rect) -> Areas {
     areas.page = body;
     if matches!(model.stage, Stage::Start | Stage::Connecting) {
         areas.page = body.centered_horizontally(Length(WIDEST_PAGE));
+    } else if browser::is_visible(model) {
+        if browser::has_list(model) {
+            let [list, page] = body.layout(&Layout::horizontal([Length(list_width(body.width)), Fill(1)]));
+            areas.page = page;
+            areas.panels.push((Page::Steps, list));
+        }
     } else if body.width >= WIDE && model.page != Page::Logs {
         add_panels_around(model, has_steps, &mut areas);
     } else if model.busy() && is_overview(model) {
@@ -100,8 +112,12 @@ fn etcd_height(model: &Model) -> u16 {
 
 fn add_panels_below(model: &Model, areas: &mut Areas) {
     let running = RUNNING_ROWS.max(areas.page.height * 2 / 5);
-    let [page, live, logs] =
-        areas.page.layout(&Layout::vertical([Length(running), Length(etcd_height(model)), Fill(1)]));
+    let below = areas.page.height.saturating_sub(running);
+    if below < LOWEST_PANEL {
+        return;
+    }
+    let live = if below < etcd_height(model) + LOWEST_PANEL { below } else { etcd_height(model) };
+    let [page, live, logs] = areas.page.layout(&Layout::vertical([Length(running), Length(live), Fill(1)]));
     let [etcd, nodes] = live.layout(&Layout::horizontal([Fill(1), Fill(1)]));
     areas.page = page;
     areas.panels = vec![(Page::Etcd, etcd), (Page::Nodes, nodes)];
@@ -114,7 +130,8 @@ fn add_panels_around(model: &Model, has_steps: bool, areas: &mut Areas) {
     let mut body = areas.page;
     let needed = if has_steps && has_little_text(model) { PAGE_ROWS - 2 } else { PAGE_ROWS };
     let log_rows = body.height.saturating_sub(needed).min(body.height / 4);
-    if log_rows >= LOWEST_PANEL {
+    // The details of a row include its logs.
+    if log_rows >= LOWEST_PANEL && model.focus.open.is_none() {
         let [rest, logs] = body.layout(&Layout::vertical([Fill(1), Length(log_rows)]));
         areas.panels.push((Page::Logs, logs));
         body = rest;

@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use ratatui::text::{Line, Span};
+
 use super::{
     draw::{Lines, Tone, span},
     keys::{Action, HELP},
@@ -14,6 +16,9 @@ use crate::{
     lang,
     procedures::{Urgency, offer::Intent},
 };
+
+/// How many items can have a digit.
+const DIGITS: usize = 9;
 
 /// A menu that another one opens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,6 +51,8 @@ pub enum Does {
 
 #[derive(Debug, Clone)]
 pub struct Item {
+    /// Its place in the complete menu, which gives its digit even if other items are left out.
+    pub place: usize,
     pub label: String,
     pub note: String,
     /// Of the note. The most urgent item with [`Tone::Active`] is selected at first.
@@ -60,7 +67,27 @@ pub struct Item {
 impl Item {
     pub fn new(label: impl Into<String>, note: impl Into<String>, does: Does) -> Self {
         let tone = if does == Does::Nothing { Tone::Dim } else { Tone::Plain };
-        Self { label: label.into(), note: note.into(), tone, aside: String::new(), heading: None, does }
+        Self { place: 0, label: label.into(), note: note.into(), tone, aside: String::new(), heading: None, does }
+    }
+
+    /// The cursor and the digit before the label, and the tone of both.
+    fn lead(&self, model: &Model, is_selected: bool) -> (String, Tone) {
+        let has_digit = self.place < DIGITS && !model.is_typing(&Field::Help);
+        let digit = if has_digit { (self.place + 1).to_string() } else { " ".into() };
+        match self.does {
+            _ if is_selected => (format!("▶ {digit} "), Tone::Active),
+            Does::Nothing => (format!("  {digit} "), Tone::Dim),
+            _ => (format!("  {digit} "), Tone::Plain),
+        }
+    }
+
+    /// The note up to its colon, such as "blocked". It is empty for an ordinary action.
+    fn short_note(&self, columns: usize) -> &str {
+        if self.tone == Tone::Plain {
+            return "";
+        }
+        let start = self.note.split([':', '：']).next();
+        start.filter(|start| self.tone == Tone::Active || text::width(start) <= columns).unwrap_or(trs!("unavailable"))
     }
 
     fn urgency(&self) -> Urgency {
@@ -76,31 +103,44 @@ pub fn items(model: &Model) -> Vec<Item> {
     let Some((Field::Help, typed)) = &model.field else { return of_page(model) };
     let keys = HELP.into_iter().filter(|(action, ..)| action.applies(model));
     let keys = keys.map(|(action, name, does)| Item::new(name, lang::words(does), Does::Key(action)));
-    let own = of_page(model).into_iter().enumerate().filter(|(_, item)| item.does != Does::Nothing).take(9);
-    let own = own.map(|(at, item)| Item::new((at + 1).to_string(), item.label, item.does));
+    let own = of_page(model).into_iter().filter(|item| item.does != Does::Nothing && item.place < DIGITS);
+    let own = own.map(|item| Item::new((item.place + 1).to_string(), item.label, item.does));
     let typed = typed.to_lowercase();
     keys.chain(own).filter(|item| format!("{} {}", item.label, item.note).to_lowercase().contains(&typed)).collect()
 }
 
 fn of_page(model: &Model) -> Vec<Item> {
-    match (model.page, model.stage) {
-        _ if !model.asks.is_empty() || model.fatal.is_some() => Vec::new(),
+    let mut items = match (model.page, model.stage) {
+        _ if !model.asks.is_empty() || model.fatal.is_some() || model.focus.open.is_some() => Vec::new(),
         (Page::Task, _) => training::drill_items(model),
         (Page::Main, Stage::Start) => pages::start::items(model),
         (Page::Main, Stage::Cluster) if !model.details => offers::items(model),
         (Page::Main, Stage::Run) => training::quiz_items(model),
-        (Page::Main, Stage::Result) if !model.checking => {
-            offers::items(model).into_iter().filter(|item| item.tone == Tone::Active).collect()
-        }
+        (Page::Main, Stage::Result) if !model.checking => offers::items(model),
         _ => Vec::new(),
+    };
+    for (place, item) in items.iter_mut().enumerate() {
+        item.place = place;
     }
+    if (model.page, model.stage, model.list) == (Page::Main, Stage::Result, None) {
+        items.retain(|item| item.tone == Tone::Active);
+    }
+    items
 }
 
-pub fn selected(model: &Model, items: &[Item]) -> usize {
+/// The index of the item that has the cursor. In the cluster view, the cursor only starts on an action if that is
+/// recommended. Otherwise it is on one of the rows above the menu.
+pub fn selected(model: &Model, items: &[Item]) -> Option<usize> {
+    let last = items.len().checked_sub(1)?;
     let active = items.iter().enumerate().filter(|(_, item)| item.tone == Tone::Active);
     let recommended = || active.min_by_key(|(_, item)| std::cmp::Reverse(item.urgency())).map(|(at, _)| at);
     let possible = || items.iter().position(|item| item.does != Does::Nothing);
-    model.selected.or_else(recommended).or_else(possible).unwrap_or(0).min(items.len().saturating_sub(1))
+    let chosen = model.selected.map(|at| at.min(last)).or_else(recommended);
+    if model.has_rows() && !model.is_typing(&Field::Help) {
+        chosen.filter(|_| !model.focus.cursors.contains_key(&model.page))
+    } else {
+        chosen.or_else(possible).or(Some(0))
+    }
 }
 
 /// Adds the menu, and returns the lines of the selected item.
@@ -118,13 +158,7 @@ pub fn add(model: &Model, lines: &mut Lines) -> Range<usize> {
         if let Some(heading) = item.heading {
             lines.heading(heading);
         }
-        let number = if at < 9 && !model.is_typing(&Field::Help) { (at + 1).to_string() } else { " ".into() };
-        let lead = format!("{} {number} ", if at == chosen { '▶' } else { ' ' });
-        let tone = match item.does {
-            _ if at == chosen => Tone::Active,
-            Does::Nothing => Tone::Dim,
-            _ => Tone::Plain,
-        };
+        let (lead, tone) = item.lead(model, Some(at) == chosen);
         let mut own = Lines::new(lines.width - if item.aside.is_empty() { 0 } else { aside + 1 });
         if item.note.is_empty() {
             own.marked(span(lead, tone), 4, &item.label, tone);
@@ -137,9 +171,27 @@ pub fn add(model: &Model, lines: &mut Lines) -> Range<usize> {
             first.push_span(span(text::pad_left(&item.aside, lines.width.saturating_sub(first.width())), Tone::Dim));
         }
         lines.all.extend(own.all);
-        if at == chosen {
+        if Some(at) == chosen {
             range = start..lines.all.len();
         }
     }
     range
+}
+
+/// Adds the menu in two columns with short notes, and returns the whole note of the selected item.
+pub fn add_columns(model: &Model, items: &[Item], lines: &mut Lines) -> Span<'static> {
+    let chosen = selected(model, items);
+    let mut rows = vec![Line::default(); items.len().div_ceil(2)];
+    for column in items.chunks(rows.len().max(1)) {
+        let widest = column.iter().map(|item| text::width(&item.label)).max().unwrap_or(0);
+        for (row, item) in rows.iter_mut().zip(column) {
+            let (lead, tone) = item.lead(model, Some(item.place) == chosen);
+            let label = span(lead + &text::pad(&item.label, widest + 1), tone);
+            let room = (lines.width / 2).saturating_sub(label.width());
+            row.extend([label, span(text::pad(item.short_note(room), room), item.tone)]);
+        }
+    }
+    lines.all.extend(rows);
+    let explained = chosen.map(|at| &items[at]).filter(|item| !item.note.is_empty());
+    explained.map(|item| span(format!("{} {}", item.place + 1, item.note), Tone::Strong)).unwrap_or_default()
 }

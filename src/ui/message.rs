@@ -10,7 +10,7 @@ use secrecy::{ExposeSecret, SecretString};
 
 use crate::{
     cluster::{Cluster, HostName},
-    engine::{Event, StepId, confirm::Choice, plan::FileDiff, questions::Foreseen},
+    engine::{Event, Pace, StepId, confirm::Choice, plan::FileDiff, questions::Foreseen},
     inspect::{Finding, HostObserved, NodesLook, Observed, Severity},
     procedures::{Goal, history::Summary, offer::Intent},
     remote::{UnknownKey, etcd::Membership, script::lock::Lock},
@@ -41,7 +41,7 @@ impl Now {
         // Time zone offset in whole minutes. It is rounded, because the two clocks may have been read at slightly
         // different times.
         let zone = (date + time - self.epoch + 30).div_euclid(60) * 60;
-        (micros + zone * 1_000_000).rem_euclid(86_400_000_000)
+        micros.saturating_add(zone * 1_000_000).rem_euclid(86_400_000_000)
     }
 }
 
@@ -149,6 +149,8 @@ pub enum Msg {
     Checking(Arc<Cluster>),
     /// The cluster file as compared with the live cluster, and the result of the check.
     Checked(Arc<Cluster>, Arc<Observed>, Summary),
+    /// What would block the steps that apply the cluster file. It follows [`Msg::Checked`], because it takes longer to find.
+    StepBlockers(Vec<Finding>),
     /// Opens the plan page, as if the operator had chosen this action.
     Intend(Intent),
     /// Numbers of the planned steps and of all steps.
@@ -175,12 +177,15 @@ pub enum Msg {
 /// Task for `app::tui`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// Approves the open question, with or without its `further` steps. The typed text is empty if none is needed.
+    /// Approves the open question. The typed text is empty if none is needed.
     Approve {
         step: StepId,
         typed: String,
-        further: bool,
     },
+    /// Changes the pace of the run. The engine asks again before its next change.
+    Pace(Pace),
+    /// Whether the engine asks again before its next change, even if that is approved.
+    Pause(bool),
     /// Stops the run before the step that waits for approval.
     Decline,
     /// Tells the engine how to continue after a failed step.
@@ -190,7 +195,7 @@ pub enum Effect {
     Check,
     Plan(Intent),
     /// Starts the run of the plan page.
-    Start,
+    Start(Pace),
     /// Finishes and records the current step, then stops.
     StopSoon,
     /// Quits at once, even during an action.

@@ -11,10 +11,13 @@
 
 mod bars;
 mod brief;
+mod browser;
+mod certificates;
 pub mod comparison;
 mod details;
 mod draw;
 mod frame;
+mod frame_rate;
 mod hosts;
 mod journal;
 mod keys;
@@ -23,10 +26,10 @@ mod menu;
 mod message;
 mod model;
 mod offers;
-mod pace;
 mod pages;
 mod panels;
 pub mod plain;
+pub mod runbook;
 mod steps;
 pub mod terminal;
 mod text;
@@ -36,11 +39,11 @@ mod update;
 mod usage;
 mod view;
 
+pub use frame_rate::FrameRate;
 pub use message::{
     Ask, ConnectState, DrillMsg, DrillWish, Effect, Known, Lesson, Msg, Now, Outline, Place, Secret, Start,
 };
 pub use model::{Model, SMALLEST, Setup};
-pub use pace::Pace;
 pub use theme::Theme;
 pub use update::update;
 pub use view::view;

@@ -8,19 +8,30 @@ use super::{
 };
 use crate::{
     inspect::{Code, Finding, Remedy},
-    procedures::offer::{HostChoice, Next, Offer, Situation, Verdict, Way},
+    procedures::{
+        Masters,
+        offer::{HostChoice, Intent, Next, Offer, Situation, Verdict, Way},
+    },
 };
 
 fn offers(model: &Model) -> Vec<Offer> {
     let Some((observed, _)) = &model.observed else { return Vec::new() };
-    Situation { cluster: &model.cluster, observed, history: &model.history, time: model.now.epoch }.menu()
+    let mut offers =
+        Situation { cluster: &model.cluster, observed, history: &model.history, time: model.now.epoch }.menu();
+    if let Some(blocker) = model.since_check.step_blockers.first() {
+        let apply = Next::Plan(Intent::of(Masters));
+        for offer in offers.iter_mut().filter(|offer| offer.next() == Some(&apply)) {
+            offer.verdict = Verdict::Blocked(Box::new(blocker.clone()));
+        }
+    }
+    offers
 }
 
 /// The fix of a finding. If that is a line of the menu, it names the line instead of a command.
 pub fn fix(model: &Model, finding: &Finding) -> String {
+    let Some(remedy) = finding.remedy.filter(|_| model.list.is_none()) else { return finding.fix.clone() };
     let offers = offers(model);
     let line = |at: usize| format!("{} “{}”", at + 1, offers[at].title);
-    let Some(remedy) = finding.remedy.filter(|_| model.list.is_none()) else { return finding.fix.clone() };
     let is_it = |offer: &Offer| matches!(offer.next(), Some(Next::Plan(intent)) if intent.goal.profile().remedy == Some(remedy));
     let position = match remedy {
         // The first line replaces a dead master, or rejoins an empty one.

@@ -2,14 +2,13 @@
 
 use std::{sync::Arc, time::Duration};
 
-use ratatui::text::Line;
 use similar::{ChangeTag, TextDiff};
 
 use super::{draw::Tone, text};
 use crate::{
     actions::{ActionProgress, Shown},
     engine::{
-        Phase, Risk,
+        Phase, PromptNumber, Risk,
         event::{StepInfo, StepState},
         plan::{FileDiff, PlanView},
         questions::{Ahead, Foreseen},
@@ -26,13 +25,11 @@ pub struct StepRow {
     pub info: StepInfo,
     pub state: StepState,
     /// Number of its question on the plan page.
-    pub question: Option<usize>,
+    pub question: Option<PromptNumber>,
     /// Start of the current state, in the model's monotonic time.
     pub since: Duration,
     /// `None` until the step is planned.
     pub plan: Option<Arc<Prepared>>,
-    /// Its plan as lines. They are many, so they are not made again for each frame.
-    pub details: [Vec<Line<'static>>; 2],
     pub doing: Option<Doing>,
     /// Source of its approval.
     pub approved: Option<String>,
@@ -74,12 +71,37 @@ impl StepRow {
             Ahead::Planned(plan) => (StepState::Waiting, Some(Arc::new(Prepared::new(&plan)))),
             Ahead::Unknown => (StepState::Waiting, None),
         };
-        let (details, results) = Default::default();
-        Self { info, state, question, since: Duration::ZERO, plan, details, doing: None, approved: None, results }
+        Self { info, state, question, since: Duration::ZERO, plan, doing: None, approved: None, results: Vec::new() }
     }
 
     pub fn view(&self) -> Option<&PlanView> {
         self.plan.as_ref().map(|plan| &plan.view)
+    }
+
+    /// The risk to show. `--auto-approve` treats each undo as disruptive, even one that interrupts nothing.
+    pub fn risk(&self) -> Risk {
+        let is_harmless_undo = self.info.is_undo && self.view().is_some_and(|plan| plan.unavailable.is_none());
+        if is_harmless_undo && self.info.risk == Risk::Disruptive { Risk::Reversible } else { self.info.risk }
+    }
+
+    /// The title of the same step on all of these hosts.
+    pub fn title_for(&self, hosts: &str) -> String {
+        let id = &self.info.id;
+        // The title of an undo has more words around that of its step.
+        self.info.title.replace(&texts::title(id.kind, id.host.as_ref()), &texts::title_for(id.kind, hosts))
+    }
+
+    /// How the step is verified.
+    pub fn verification(&self) -> &'static str {
+        if self.info.is_undo {
+            trs!("etcd, the API and the nodes are no worse than before")
+        } else {
+            &texts::text(self.info.id.kind).verify
+        }
+    }
+
+    pub fn is_permanent(&self) -> bool {
+        !self.info.is_undo && texts::entry(self.info.id.kind).permanent
     }
 
     pub fn is_done(&self) -> bool {
@@ -105,12 +127,12 @@ impl StepRow {
     pub fn interrupts(&self) -> Option<String> {
         let exact = self.view()?.unavailable.as_deref()?;
         let what = texts::text(self.info.id.kind).interrupts.as_deref().unwrap_or(exact);
-        Some(tr!("{what}, {time}", what, time = text::age(self.expected().as_secs())))
+        Some(tr!("{what}, {time}", what, time = text::age(self.usual().as_secs())))
     }
 
     /// What can be unavailable, although its plan does not say so: earlier steps can give it more to restart.
     pub fn can_interrupt(&self) -> Option<&'static str> {
-        let is_open = self.info.risk >= Risk::Disruptive && self.interrupts().is_none();
+        let is_open = self.risk() >= Risk::Disruptive && self.interrupts().is_none();
         if is_open { texts::text(self.info.id.kind).interrupts.as_deref() } else { None }
     }
 
@@ -130,30 +152,25 @@ impl StepRow {
         }
     }
 
-    /// Time that it still needs.
-    pub fn expected(&self) -> Duration {
-        let usual = || Duration::from_secs(texts::entry(self.info.id.kind).expected_seconds);
-        if self.is_done() { Duration::ZERO } else { self.view().map_or_else(usual, |plan| plan.expected) }
+    /// The time that it takes on hosts with little load.
+    pub fn usual(&self) -> Duration {
+        let of_kind = || Duration::from_secs(texts::entry(self.info.id.kind).expected_seconds);
+        self.view().map_or_else(of_kind, |plan| plan.expected)
     }
 }
 
-/// Plan that is ready to be drawn: cleaned, and with its diffs computed once.
+/// Plan that is ready to be drawn.
 #[derive(Debug, Clone)]
 pub struct Prepared {
     /// Cleaned, because it contains text from files and certificates of the hosts.
     pub view: PlanView,
     /// Exact commands, for the clipboard.
     pub commands: String,
-    pub diffs: Vec<Diff>,
 }
 
 impl Prepared {
     pub fn new(plan: &PlanView) -> Self {
-        Self {
-            view: cleaned(plan),
-            commands: plan.actions.iter().map(as_text).collect::<Vec<_>>().join("\n"),
-            diffs: plan.diffs.iter().map(Diff::new).collect(),
-        }
+        Self { view: cleaned(plan), commands: plan.actions.iter().map(as_text).collect::<Vec<_>>().join("\n") }
     }
 }
 
@@ -203,6 +220,11 @@ pub struct DiffLine {
 
 impl Diff {
     pub fn new(file: &FileDiff) -> Self {
+        Self::on(file.host.as_str(), file)
+    }
+
+    /// The diff of a file that is the same on all of these hosts.
+    pub fn on(hosts: &str, file: &FileDiff) -> Self {
         let before = file.before.as_deref().unwrap_or_default();
         let diff = TextDiff::from_lines(before, &file.after);
         let lines: Vec<DiffLine> = diff
@@ -218,7 +240,7 @@ impl Diff {
             .collect();
         let counts = |sign| lines.iter().filter(|l| l.sign == sign).count();
         Self {
-            file: clean::line(&format!("{}:{}", file.host, file.path.display())),
+            file: clean::line(&format!("{hosts}:{}", file.path.display())),
             new: file.before.is_none(),
             counts: (counts('+'), counts('-')),
             lines,
@@ -266,7 +288,12 @@ mod tests {
 
     #[test]
     fn the_clipboard_gets_the_commands_unwrapped() {
-        let act = Shown { host: Some(HostName::new("m1")), title: "Make it".into(), commands: "mkdir -p /x".into() };
+        let act = Shown {
+            host: Some(HostName::new("m1")),
+            title: "Make it".into(),
+            commands: "mkdir -p /x".into(),
+            short: Vec::new(),
+        };
         let plan = PlanView { actions: vec![act], ..PlanView::default() };
         assert_eq!(Prepared::new(&plan).commands, "# m1: Make it\nmkdir -p /x\n");
     }

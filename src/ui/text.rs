@@ -85,6 +85,15 @@ pub fn wrap_code(text: &str, columns: usize) -> Vec<String> {
     out
 }
 
+/// Wraps a command between its words. Only a word that is longer than a line is broken.
+pub fn wrap_command(command: &str, columns: usize) -> Vec<String> {
+    let options = textwrap::Options::new(columns.max(4))
+        .subsequent_indent("↪ ")
+        .word_separator(textwrap::WordSeparator::AsciiSpace)
+        .word_splitter(textwrap::WordSplitter::NoHyphenation);
+    textwrap::wrap(command, options).into_iter().map(std::borrow::Cow::into_owned).collect()
+}
+
 /// Two spaces and the bytes per second. Empty in the first 0.5 s, when the rate is not meaningful.
 pub fn rate(done: u64, running: Duration) -> String {
     let millis = running.as_millis();

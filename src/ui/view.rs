@@ -7,12 +7,13 @@ use ratatui::{
         Constraint::{Fill, Length},
         Layout, Margin, Rect,
     },
+    style::Style,
     text::{Line, Span},
 };
 
 use super::{
     bars,
-    draw::{Lines, Tone, cells, paint, paint_line, span},
+    draw::{Lines, Tone, cells, paint, paint_line, span, style},
     frame, layout,
     model::{Model, Page, SMALLEST, Stage, Stopping},
     pages::{self, Sheet},
@@ -85,9 +86,16 @@ fn draw_sheet(model: &Model, sheet: &Sheet<'_>, area: Rect, buf: &mut Buffer) {
     frame::draw(area, sheet.tone, buf);
     paint(&sheet.head.all, words, head, buf);
     paint(sheet.lines().skip(first), words, body, buf);
+    if let Some(at) = sheet.cursor(model)
+        && let Some(row) =
+            sheet.body.selectables[at].lines.start.checked_sub(first).and_then(|row| body.rows().nth(row))
+    {
+        draw_cursor(Rect { y: row.y, height: 1, ..with_margin(area) }, buf);
+    }
     paint(&sheet.foot.all, words, foot, buf);
     if !line.is_empty() {
         frame::divide(area, line.y, sheet.tone, buf);
+        frame::label(area, area.bottom() - 1, &sheet.caption, &Span::default(), buf);
     }
 
     let more = match sheet.count().saturating_sub(sheet.room() + first) {
@@ -103,6 +111,12 @@ fn draw_sheet(model: &Model, sheet: &Sheet<'_>, area: Rect, buf: &mut Buffer) {
     };
     frame::label(area, area.y, &sheet.title, summary, buf);
     frame::label(area, if line.is_empty() { area.bottom() - 1 } else { line.y }, label, &more, buf);
+}
+
+/// The sign is in the margin of the frame, so it takes no room from the row.
+fn draw_cursor(row: Rect, buf: &mut Buffer) {
+    buf.set_string(row.x, row.y, "▶", style(Tone::Plain));
+    buf.set_style(row, Style::reset().patch(style(Tone::Selected)));
 }
 
 fn too_small(model: &Model, area: Rect, buf: &mut Buffer) {

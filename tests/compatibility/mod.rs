@@ -6,12 +6,12 @@
 
 mod backups;
 mod contract;
-mod home;
+pub mod home;
 mod screens;
 mod scripts;
 mod stored;
 mod targets;
-mod unattended;
+pub mod unattended;
 
 pub use contract::paths;
 pub use home::{RELEASES, fixture};

@@ -2,13 +2,16 @@
 
 use std::{
     path::PathBuf,
-    sync::{Arc, Mutex},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use async_trait::async_trait;
 use banister::{
     engine::{
-        Confirmed, Operator, Phase, PlanView, Risk, StepId,
+        Confirmed, Event, Operator, Pace, Phase, PlanView, Risk, StepId,
         confirm::{Choice, ConfirmRequest, Failure},
         event::Outcome,
         questions::{Foreseen, Style, foresee, sketch},
@@ -27,21 +30,54 @@ use crate::support::{
     questions::assert_all_fit,
 };
 
-/// Answers each question with `Y`, with `y` or not at all.
-struct Person<F>(F, Mutex<Vec<ConfirmRequest>>);
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Answer {
+    Yes,
+    Stop,
+    /// Changes the pace at the prompt.
+    Switch(Pace),
+}
+
+impl From<bool> for Answer {
+    fn from(approves: bool) -> Self {
+        if approves { Self::Yes } else { Self::Stop }
+    }
+}
+
+struct Person<F> {
+    answer: F,
+    pace: Mutex<Pace>,
+    pause: AtomicBool,
+    asked: Mutex<Vec<ConfirmRequest>>,
+}
+
+impl<F: Fn(&ConfirmRequest) -> Answer> Person<F> {
+    fn new(pace: Pace, answer: F) -> Arc<Self> {
+        Arc::new(Self { answer, pace: pace.into(), pause: false.into(), asked: Mutex::default() })
+    }
+}
 
 #[async_trait]
-impl<F: Fn(&ConfirmRequest) -> Option<bool> + Send + Sync> Operator for Person<F> {
+impl<F: Fn(&ConfirmRequest) -> Answer + Send + Sync> Operator for Person<F> {
     fn style(&self) -> Style {
-        Style::Groups
+        Style::Prompts(*self.pace.lock().unwrap())
+    }
+
+    fn take_pause(&self) -> bool {
+        self.pause.swap(false, Ordering::SeqCst)
     }
 
     async fn confirm(&self, request: ConfirmRequest) -> Option<Confirmed> {
-        self.1.lock().unwrap().push(request.clone());
-        Some(
-            Confirmed::by_operator(&request, request.type_this.as_deref().unwrap_or_default())?
-                .with_further(self.0(&request)?),
-        )
+        self.asked.lock().unwrap().push(request.clone());
+        match (self.answer)(&request) {
+            Answer::Yes => Confirmed::by_operator(&request, request.type_this.as_deref().unwrap_or_default()),
+            Answer::Stop => None,
+            Answer::Switch(pace) => {
+                *self.pace.lock().unwrap() = pace;
+                self.pause.store(true, Ordering::SeqCst);
+                None
+            }
+        }
     }
 
     async fn failed(&self, failure: Failure) -> Choice {
@@ -56,18 +92,19 @@ impl<F: Fn(&ConfirmRequest) -> Option<bool> + Send + Sync> Operator for Person<F
 async fn run(
     desk: &TestCluster,
     prepared: &Prepared,
-    answer: impl Fn(&ConfirmRequest) -> Option<bool> + Send + Sync + 'static,
+    pace: Pace,
+    answer: impl Fn(&ConfirmRequest) -> Answer + Send + Sync + 'static,
 ) -> (Outcome, Vec<ConfirmRequest>) {
-    let person = Arc::new(Person(answer, Mutex::default()));
+    let person = Person::new(pace, answer);
     let mut engine = desk.engine(prepared, Choice::Stop, tokio::sync::mpsc::unbounded_channel().0);
     engine.operator = person.clone();
-    (engine.run(&prepared.steps).await.outcome, person.1.lock().unwrap().clone())
+    (engine.run(&prepared.steps).await.outcome, person.asked.lock().unwrap().clone())
 }
 
 /// How the plans changed after their approval.
 fn changes(asked: &[ConfirmRequest]) -> String {
     let diff = |pair: &[ConfirmRequest]| {
-        let shown = pair[0].with.iter().chain(&pair[0].further).find(|later| later.step == pair[1].step);
+        let shown = pair[0].with.iter().find(|later| later.step == pair[1].step);
         let [old, new] =
             [shown.map_or(&pair[0].plan, |later| &later.plan), &pair[1].plan].map(|plan| format!("{plan:#?}"));
         format!("{}\n{}", pair[1].step, similar::TextDiff::from_lines(&old, &new).unified_diff().context_radius(0))
@@ -76,9 +113,9 @@ fn changes(asked: &[ConfirmRequest]) -> String {
 }
 
 /// The step at which each question is asked.
-fn first_steps(mut steps: Vec<Foreseen>) -> Vec<String> {
+fn first_steps(mut steps: Vec<Foreseen>, pace: Pace) -> Vec<String> {
     steps.retain(|step| step.question.is_some());
-    steps.dedup_by_key(|step| step.question);
+    steps.dedup_by_key(|step| step.question.map(|number| number.at(pace)));
     steps.iter().map(|step| step.info.id.to_string()).collect()
 }
 
@@ -86,7 +123,9 @@ fn assert_true_labels(step: &StepId, plan: &PlanView) {
     let denies_undo = ["never", "cannot", "not possible"].iter().any(|word| plan.undo.until.contains(word));
     assert!(!denies_undo || (plan.undo.actions.is_empty() && plan.risk == Risk::Quorum), "{step}");
     if let Some(unavailable) = &plan.unavailable {
-        assert!(!unavailable.starts_with("nothing") && texts::text(step.kind).interrupts.is_some(), "{step}");
+        let is_undo = unavailable.starts_with("services that this step changed");
+        assert!(!unavailable.starts_with("nothing"), "{step}");
+        assert!(is_undo || texts::text(step.kind).interrupts.is_some(), "{step}");
     }
 }
 
@@ -98,19 +137,29 @@ struct Asked {
     phases: Vec<&'static str>,
 }
 
-async fn asks_as_planned(desk: &TestCluster, prepared: &Prepared) -> Asked {
-    let planned = first_steps(foresee(&prepared.steps, Style::Groups, &|_| ()).await);
-    let (outcome, questions) = run(desk, prepared, |_| Some(false)).await;
+async fn asks_as_planned(desk: &TestCluster, prepared: &Prepared, pace: Pace) -> Asked {
+    let planned = first_steps(foresee(&prepared.steps, &|_| ()).await, pace);
+    let dependent = prepared.steps.iter().filter(|step| step.follows());
+    let dependent: Vec<_> = dependent.map(|step| step.id().to_string()).collect();
+    let (outcome, questions) = run(desk, prepared, pace, |_| Answer::Yes).await;
     let names: Vec<_> = questions.iter().map(|request| request.step.to_string()).collect();
-    assert_eq!(names, planned, "{}", changes(&questions));
+    // A step that depends on earlier results can turn out to have no work. Its prompt is then dropped, or begins a step later.
+    assert!(names.len() <= planned.len(), "{names:?} instead of {planned:?}\n{}", changes(&questions));
+    for name in planned.iter().filter(|name| !names.contains(name)) {
+        assert!(dependent.contains(name), "no prompt at {name}: {names:?}");
+    }
     assert_eq!(outcome, Outcome::Done);
-    assert!(first_steps(sketch(&prepared.steps, Style::Groups)).len() >= names.len());
-    assert!(questions[0].with.iter().all(|later| later.plan.risk == Risk::Reversible));
+    assert!(first_steps(sketch(&prepared.steps), pace).len() >= names.len());
+    assert!(questions[0].with.iter().all(|later| later.plan.risk <= questions[0].risk));
+    let phase = |id: &StepId| prepared.steps.iter().find(|step| step.id() == *id).unwrap().phase.title;
     for request in &questions {
         assert_true_labels(&request.step, &request.plan);
         assert_eq!(request.type_this.is_some(), request.risk == Risk::Quorum);
         for later in &request.with {
             assert_true_labels(&later.step, &later.plan);
+            let is_calm = later.plan.unavailable.is_none() || later.step.kind == request.step.kind;
+            let fits_phase = pace == Pace::Phase && is_calm && phase(&later.step) == phase(&request.step);
+            assert!(pace == Pace::Quick || fits_phase, "{} is approved with {}", later.step, request.step);
             assert!(request.risk.max(later.plan.risk) < Risk::Quorum);
         }
     }
@@ -119,9 +168,9 @@ async fn asks_as_planned(desk: &TestCluster, prepared: &Prepared) -> Asked {
     Asked { pages: assert_all_fit(prepared, &questions), questions, phases }
 }
 
-async fn apply(scenario: &Scenario) -> Asked {
+async fn apply(pace: Pace, scenario: &Scenario) -> Asked {
     let desk = TestCluster::of(scenario, SPEED);
-    asks_as_planned(&desk, &desk.steps().await.0).await
+    asks_as_planned(&desk, &desk.steps().await.0, pace).await
 }
 
 fn expired(name: &str) -> TestCluster {
@@ -148,20 +197,20 @@ fn with_fifth_master(mut scenario: Scenario) -> Scenario {
 
 #[tokio::test(start_paused = true)]
 async fn three_hand_built_masters_become_five_with_five_questions() {
-    assert_eq!(apply(&small("etcd-3.4")).await.questions.len(), 5);
+    assert_eq!(apply(Pace::Quick, &small("etcd-3.4")).await.questions.len(), 5);
 }
 
 #[tokio::test(start_paused = true)]
 async fn three_masters_of_kubeadm_become_five_with_five_questions() {
     for name in ["kubeadm", "production"] {
-        assert_eq!(apply(&with_fifth_master(healthy(name))).await.questions.len(), 5, "{name}");
+        assert_eq!(apply(Pace::Quick, &with_fifth_master(healthy(name))).await.questions.len(), 5, "{name}");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_dead_master_of_kubeadm_is_replaced_with_five_questions() {
     for name in ["dead-master", "production"] {
-        let Asked { questions, pages, phases } = apply(&small(name)).await;
+        let Asked { questions, pages, phases } = apply(Pace::Quick, &small(name)).await;
         assert_eq!(questions.len(), 5, "{name}");
         assert_eq!(phases[..4], ["Back up", "Prepare", "Remove", "Add"]);
         let removal = &questions[1].plan;
@@ -171,40 +220,41 @@ async fn a_dead_master_of_kubeadm_is_replaced_with_five_questions() {
             "{}",
             pages[1]
         );
+        assert!(pages[1].contains("! This cannot be undone"), "{}", pages[1]);
         assert!(!PlanView { condition: None, ..(**removal).clone() }.covers(removal));
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_dead_hand_built_master_is_replaced_with_five_questions() {
-    let Asked { questions, phases, .. } = apply(&remove::scenario(true)).await;
+    let Asked { questions, phases, .. } = apply(Pace::Quick, &remove::scenario(true)).await;
     assert_eq!(questions.len(), 5);
     assert_eq!(phases, ["Back up", "Prepare", "Remove", "Add", "Clean up", "Verify"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn kubespray_asks_as_planned() {
-    apply(&Scenario::find("kubespray").unwrap()).await;
+    apply(Pace::Phase, &Scenario::find("kubespray").unwrap()).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn kubeasz_asks_as_planned() {
-    apply(&Scenario::find("kubeasz").unwrap()).await;
+    apply(Pace::Phase, &Scenario::find("kubeasz").unwrap()).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn kubekey_asks_as_planned() {
-    apply(&Scenario::find("kubekey").unwrap()).await;
+    apply(Pace::Step, &Scenario::find("kubekey").unwrap()).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn external_etcd_asks_as_planned() {
-    apply(&Scenario::find("external-etcd").unwrap()).await;
+    apply(Pace::Phase, &Scenario::find("external-etcd").unwrap()).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_living_master_is_replaced_with_the_questions_of_the_plan() {
-    let asked = apply(&Scenario { faults: Vec::new(), ..small("production") }).await;
+    let asked = apply(Pace::Phase, &Scenario { faults: Vec::new(), ..small("production") }).await;
     assert_eq!(asked.phases, ["Back up", "Prepare", "Add", "Remove", "Verify"]);
 }
 
@@ -213,7 +263,7 @@ async fn an_expired_cluster_is_renewed_with_three_questions() {
     for name in ["all-expired", "production"] {
         let desk = expired(name);
         let Asked { questions, pages, phases } =
-            asks_as_planned(&desk, &desk.renewal(Some(30), RENEWAL_DATE).await).await;
+            asks_as_planned(&desk, &desk.renewal(Some(30), RENEWAL_DATE).await, Pace::Quick).await;
         assert_eq!(questions.len(), 3, "{name}");
         assert_eq!(phases, ["Back up", "Renew", "Restart", "Snapshot", "Verify"]);
         assert!(!questions[0].plan.actions[0].title.contains("etcd.service"));
@@ -228,22 +278,22 @@ async fn calico_adds_no_question_to_the_renewal_of_an_expired_cluster() {
     let mut prepared = desk.renewal(Some(30), RENEWAL_DATE).await;
     // It would report the front proxy's certificate: no host of this scenario has the key of that CA.
     prepared.steps.retain(|step| step.about().kind != "certs.verify");
-    let questions = asks_as_planned(&desk, &prepared).await.questions;
+    let questions = asks_as_planned(&desk, &prepared, Pace::Quick).await.questions;
     assert_eq!(questions.len(), 3);
     assert!(questions[0].plan.actions[0].title.contains("etcd.service"));
     assert!(questions[2].with.iter().any(|later| later.step.kind == "calico.pods"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_file_changed_by_hand_asks_again_and_capital_y_shortens_an_undo() {
+async fn a_file_changed_by_hand_asks_again_and_an_undo_has_the_same_paces() {
     let desk = TestCluster::new("etcd-3.3");
     let practice = desk.practice.clone();
     let file = format!("master01:{}", desk.cluster().usual_layout().kube.openssl_conf().display());
-    let (_, asked) = run(&desk, &desk.steps().await.0, move |request| {
+    let (_, asked) = run(&desk, &desk.steps().await.0, Pace::Quick, move |request| {
         if request.step.kind == "etcd.conf" {
             practice.write_text(&file, &format!("# by hand\n{}", practice.read_text(&file).unwrap())).unwrap();
         }
-        (!request.changed).then_some(false)
+        (!request.changed).into()
     })
     .await;
     let names = asked.iter().map(|request| format!("{}{}", request.step, if request.changed { "!" } else { "" }));
@@ -253,9 +303,9 @@ async fn a_file_changed_by_hand_asks_again_and_capital_y_shortens_an_undo() {
     assert_eq!(desk.run_log().iter().filter(|line| is_marked(&line.record)).count(), 8);
 
     let undo = desk.prepare(Undo, desk.look().await).await;
-    let (_, asked) = run(&desk, &undo, |request| (request.risk < Risk::Quorum).then_some(true)).await;
+    let (_, asked) = run(&desk, &undo, Pace::Quick, |request| (request.risk < Risk::Quorum).into()).await;
     assert_eq!(asked.iter().map(|request| request.step.kind).collect::<Vec<_>>(), ["kube.kubelet", "etcd.join"]);
-    assert!(asked[0].with.is_empty() && asked[0].plan.unavailable.is_none());
+    assert!(asked[0].with.len() > 1 && asked[0].plan.unavailable.is_none());
 }
 
 #[tokio::test(start_paused = true)]
@@ -269,7 +319,7 @@ async fn the_approved_copy_of_a_certificate_holds_for_no_other_source() {
     let target = format!("master01:{}", kube.pki.join("apiserver.pem").display());
     let old = desk.practice.read_text(&target).unwrap();
     let shown = rollout.preview().await.unwrap().view;
-    assert_eq!(run(&desk, &prepared, |_| Some(false)).await.0, Outcome::Done);
+    assert_eq!(run(&desk, &prepared, Pace::Quick, |_| Answer::Yes).await.0, Outcome::Done);
     assert!(shown.covers(&rollout.preview().await.unwrap().view));
 
     let read = |path: PathBuf| desk.practice.read_text(&format!("master01:{}", path.display())).unwrap();
@@ -310,12 +360,47 @@ async fn not_even_the_lock_is_written_before_the_first_approval() {
     let desk = Arc::new(TestCluster::new("etcd-3.4"));
     let before = desk.state();
     let same = desk.clone();
-    let (_, asked) = run(&desk, &desk.steps().await.0, move |request| {
+    let (_, asked) = run(&desk, &desk.steps().await.0, Pace::Quick, move |request| {
         let is_first = request.step.kind == "backup.files";
         assert_eq!(same.state() == before, is_first);
         assert_eq!(same.host("master01", |host| host.files.text(lock::PATH).is_none()), is_first);
-        is_first.then_some(false)
+        is_first.into()
     })
     .await;
     assert_eq!(asked.len(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_phase_pace_confirms_a_rolling_restart_once_and_so_does_its_undo() {
+    let desk = TestCluster::of(&small("etcd-3.4"), SPEED);
+    let change = asks_as_planned(&desk, &desk.steps().await.0, Pace::Phase).await;
+    let undo = asks_as_planned(&desk, &desk.prepare(Undo, desk.look().await).await, Pace::Phase).await;
+    assert!(change.pages[1].contains("firewalld"), "{}", change.pages[1]);
+    for asked in [change, undo] {
+        let kinds: Vec<_> = asked.questions.iter().map(|request| request.step.kind).collect();
+        assert_eq!(kinds.iter().filter(|kind| **kind == "apiserver.rollout").count(), 1, "{kinds:?}");
+        assert!((8..=15).contains(&kinds.len()), "{kinds:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_pace_asks_the_same_step_again_and_a_pause_withdraws_the_later_approvals() {
+    let desk = TestCluster::of(&small("etcd-3.4"), SPEED);
+    let prepared = desk.steps().await.0;
+    let person = Person::new(Pace::Step, |request| match request.pace {
+        Pace::Step => Answer::Switch(Pace::Quick),
+        _ => (request.step.kind == "backup.files").into(),
+    });
+    let (events, mut arriving) = tokio::sync::mpsc::unbounded_channel();
+    let mut engine = desk.engine(&prepared, Choice::Stop, events);
+    engine.operator = person.clone();
+    let pause_in_the_first_step = async {
+        while !matches!(arriving.recv().await.unwrap(), Event::ActionStarted(..) | Event::Finished(..)) {}
+        person.pause.store(true, Ordering::SeqCst);
+    };
+    let (ending, ()) = tokio::join!(Box::pin(engine.run(&prepared.steps)), pause_in_the_first_step);
+    assert_eq!(ending.outcome, Outcome::Stopped);
+    let asked: Vec<_> = person.asked.lock().unwrap().iter().map(|one| (one.step.kind, one.with.is_empty())).collect();
+    assert_eq!(asked, [("backup.files", true), ("backup.files", false), ("backup.snapshot", false)]);
+    assert_eq!(desk.run_log().iter().filter(|line| matches!(line.record, Record::Intent { .. })).count(), 1);
 }

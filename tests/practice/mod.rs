@@ -48,6 +48,7 @@ pub mod restore;
 mod round_trips;
 mod scale_out;
 mod secrets;
+mod short_forms;
 mod start;
 mod step_order;
 mod stories;

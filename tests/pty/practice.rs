@@ -21,7 +21,7 @@ fn without_arguments_it_begins_with_the_files_there_are_and_opens_one() {
     let shown = terminal.sees("Add masters");
     assert!(shown.lines().next().is_some_and(|l| l.contains("prod")), "{shown}");
     terminal.press("\u{1b}");
-    assert!(terminal.sees("Guided walk").contains("✗ master01"), "the result of the check is kept");
+    assert!(terminal.sees("Guided walk").contains("✗ none of the"), "the result of the check is kept");
     terminal.press("q");
     assert_eq!(terminal.ends(), 0);
     terminal.assert_restored();
@@ -34,7 +34,7 @@ fn the_first_screen_is_left_with_q_follows_the_size_and_ends_with_its_terminal()
     // Practice is offered too.
     terminal.sees("Drills");
     terminal.resize((50, 12));
-    terminal.sees("50x12, needs 80x24");
+    terminal.sees("50x12, needs 80x20");
     terminal.resize((100, 30));
     terminal.sees("Connect to a cluster");
     terminal.press("q");
@@ -65,7 +65,7 @@ fn a_run_that_loses_its_terminal_finishes_its_action_writes_it_down_and_stops() 
         );
         terminal.sees("Enter start");
         terminal.press("\r");
-        terminal.sees("question 1 of");
+        terminal.sees("run all 2 steps");
         terminal.answers("y");
         // In the middle of an action: it has an intent and no outcome.
         let records = terminal.waits_for("an action to begin", |home| {
@@ -118,10 +118,11 @@ fn journal(home: &Path) -> Vec<serde_json::Value> {
 #[test]
 fn enter_on_an_estimate_starts_this_plan_and_no_earlier_one() {
     let scenario = include_str!("../../assets/practice/kubeadm.yaml");
-    let mut terminal = Terminal::start_in(&banister(), &["practice", "./slow.yaml"], (80, 24), &[], |home| {
-        let faults = "faults: [{ fault: slow-host, host: master01, ms: 50 }]";
-        std::fs::write(home.join("slow.yaml"), format!("{scenario}\n{faults}\n")).unwrap();
-    });
+    let mut terminal =
+        Terminal::start_in(&banister(), &["practice", "./slow.yaml", "--pace", "quick"], (80, 24), &[], |home| {
+            let faults = "faults: [{ fault: slow-host, host: master01, ms: 50 }]";
+            std::fs::write(home.join("slow.yaml"), format!("{scenario}\n{faults}\n")).unwrap();
+        });
     terminal.sees("recommended");
     terminal.press("4");
     terminal.sees("Enter start");

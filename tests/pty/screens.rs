@@ -29,7 +29,7 @@ fn a_resize_is_followed_at_once_down_to_where_nothing_fits_and_back() {
     for size in [(132, 43), (60, 10), (300, 100), (80, 24)] {
         terminal.resize(size);
         if size == (60, 10) {
-            terminal.sees("60x10, needs 80x24");
+            terminal.sees("60x10, needs 80x20");
             continue;
         }
         // The header ends in the last column, the footer is in the last row.
@@ -127,4 +127,17 @@ fn an_estimate_with_the_typed_master_comes_before_the_hosts_are_read_again() {
     });
     // No such host exists.
     terminal.sees("BLOCKED");
+}
+
+#[test]
+fn the_cluster_view_shows_what_would_block_a_late_step() {
+    let scenario = include_str!("../../assets/practice/etcd-3.4.yaml");
+    let mut terminal =
+        Terminal::start_in(&banister(), &["practice", "./stray.yaml", "--fast"], (80, 20), &[], |home| {
+            let faults = "faults: [{ fault: stray-manifest, host: master02 }]";
+            std::fs::write(home.join("stray.yaml"), format!("{scenario}\n{faults}\n")).unwrap();
+        });
+    terminal.sees("kube-apiserver.json.bak must not be");
+    terminal.press("6");
+    terminal.sees("blocked: fix the problem of master02 first");
 }

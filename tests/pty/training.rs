@@ -36,7 +36,7 @@ fn a_guided_walk_asks_before_the_first_step() {
     terminal.press("1");
     terminal.sees("On a real host, type:");
     terminal.press("\r");
-    terminal.sees("run step 1");
+    terminal.sees("run this step");
     terminal.stop_run();
     assert_eq!(terminal.ends(), 3);
     terminal.sees("of 1 answers right");

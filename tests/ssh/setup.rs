@@ -80,6 +80,7 @@ impl TestCluster {
                 masters: Change::none(Vec::new()),
                 unfinished: Vec::new(),
                 unconfirmed: Vec::new(),
+                unresolved: Vec::new(),
                 etcd_hosts: Change::default(),
                 workers: Vec::new().into(),
                 layouts: Layouts::default(),

@@ -3,13 +3,13 @@
 use std::{sync::Arc, time::Duration};
 
 use banister::{
-    actions::{ActionProgress, Shown},
+    actions::{ActionProgress, ShortCommand, Shown},
     cluster::{
         BinarySource, Change, Cluster, DnsNames, FirewallChoice, HostName, Layouts, Node, Notice, PackageChoice, Ports,
         Role, SshSettings, Voters,
     },
     engine::{
-        Event, PlanView, Risk, StepId,
+        Event, Pace, PlanView, PromptNumber, Risk, StepId,
         confirm::{ConfirmRequest, Failure},
         event::{Outcome, StepInfo, StepState},
         plan::{CertChange, FileDiff, QuorumChange, UndoCard},
@@ -39,6 +39,8 @@ use super::live;
 pub const SCENES: &[&str] = &[
     "start",
     "connecting",
+    "host-details",
+    "certificate-details",
     "host-keys",
     "secret",
     "cluster",
@@ -51,6 +53,8 @@ pub const SCENES: &[&str] = &[
     "question-restart",
     "question-quorum",
     "question-details",
+    "step-expanded",
+    "step-script",
     "running",
     "steps",
     "stop",
@@ -137,6 +141,7 @@ pub fn cluster() -> Cluster {
         },
         unfinished: Vec::new(),
         unconfirmed: Vec::new(),
+        unresolved: Vec::new(),
         etcd_hosts: Change::default(),
         workers: vec![node("node01", 51, Role::Worker, None)].into(),
         layouts: Layouts::default(),
@@ -184,13 +189,15 @@ pub fn steps() -> Vec<StepInfo> {
             id,
             phase: catalog::undo_phase(about.kind).unwrap_or(banister::engine::Phase::BACKUP),
             risk: about.risk,
+            is_undo: false,
         })
     };
     all.split(' ').filter_map(step).collect()
 }
 
 fn action(on: &str, title: &str, commands: &str) -> Shown {
-    Shown { host: Some(host(on)), title: title.into(), commands: commands.into() }
+    let short = Vec::from_iter(commands.lines().last().map(|line| ShortCommand::on(&host(on), line)));
+    Shown { host: Some(host(on)), title: title.into(), commands: commands.into(), short }
 }
 
 fn voters(total: usize, healthy: usize, learners: usize) -> Voters {
@@ -266,7 +273,7 @@ pub fn question(risk: Risk) -> ConfirmRequest {
         type_this: (risk == Risk::Quorum).then(|| "master04".to_owned()),
         plan: Arc::new(join_plan(risk)),
         with: vec![],
-        further: vec![],
+        pace: Pace::Phase,
         changed: false,
     }
 }
@@ -405,12 +412,13 @@ pub fn observed(blocked: bool) -> Observed {
 
 /// The complete plan of the run.
 pub fn outline(blocked: bool) -> Outline {
-    let step = |(info, question): (StepInfo, usize)| Foreseen {
+    let step = |(at, (info, question)): (usize, (StepInfo, usize))| Foreseen {
         info,
         ahead: Ahead::Unknown,
-        question: Some(question).filter(|n| *n > 0),
+        question: (question > 0).then(|| PromptNumber { step: at + 1, phase: question, quick: question.div_ceil(2) }),
     };
-    let steps = steps().into_iter().zip([1, 1, 2, 2, 2, 3, 4, 5, 6, 7, 0]).filter(|_| !blocked).map(step).collect();
+    let steps =
+        steps().into_iter().zip([1, 1, 2, 2, 2, 3, 4, 5, 6, 7, 0]).filter(|_| !blocked).enumerate().map(step).collect();
     Outline { cluster: Arc::new(cluster()), findings: observed(blocked).findings, steps, file: None, is_complete: true }
 }
 
@@ -479,7 +487,8 @@ impl Seat {
         if let (Ok(etcd), true) = (&mut observed.etcd, blocked) {
             etcd.members[2].status = Err("no route to host".into());
         }
-        self.connecting().send(Msg::Checked(Arc::new(cluster()), Arc::new(observed), Summary::default()))
+        self.connecting().send(Msg::Checked(Arc::new(cluster()), Arc::new(observed), Summary::default()));
+        self.send(Msg::StepBlockers(Vec::new()))
     }
 
     fn planned(&mut self, blocked: bool) -> &mut Self {
@@ -580,9 +589,7 @@ pub fn seat(name: &str, size: (u16, u16), theme: Theme) -> Seat {
             .types("s3c"),
         "cluster" | "cluster-blocked" => at.checked(name != "cluster"),
         "plan" | "plan-blocked" => at.planned(name != "plan"),
-        "question-group" => {
-            at.asked(ConfirmRequest { with: later(7), further: later(8), ..question(Risk::Reversible) })
-        }
+        "question-group" => at.asked(ConfirmRequest { with: later(7), ..question(Risk::Reversible) }),
         "findings" => at.checked(true).types("d"),
         "plan-estimate" => at
             .checked(false)
@@ -590,10 +597,14 @@ pub fn seat(name: &str, size: (u16, u16), theme: Theme) -> Seat {
             .send(Msg::Outline(Box::new(Outline { is_complete: false, ..outline(false) })))
             .send(Msg::Planning(4, 11)),
         "question-details" => at.asked(question(Risk::Quorum)).types("d"),
+        "step-expanded" => at.asked(question(Risk::Quorum)).types("d\r"),
+        "step-script" => at.asked(question(Risk::Quorum)).types("x"),
         "question-restart" => at.asked(question(Risk::Disruptive)),
         "question-quorum" => at.asked(question(Risk::Quorum)),
-        "quiz" => at.asked(question(Risk::Quorum)).types("1"),
+        "quiz" => at.asked(ConfirmRequest { pace: Pace::Step, ..question(Risk::Quorum) }).types("1"),
         "drill" => at.checked(true).types("2"),
+        "host-details" => at.checked(true).types("kkkk\r"),
+        "certificate-details" => at.troubled(4).types("\r"),
         "running" => at.running(),
         "stop" => at.running().types("q"),
         "help" => at.running().types("?"),

@@ -3,12 +3,7 @@
 use std::sync::Arc;
 
 use banister::{
-    engine::{
-        Event,
-        confirm::ConfirmRequest,
-        event::StepState,
-        questions::{Style, sketch},
-    },
+    engine::{Event, Pace, confirm::ConfirmRequest, event::StepState, questions::sketch},
     lang::words,
     procedures::Prepared,
     ui::{Msg, Outline, SMALLEST, Theme},
@@ -19,22 +14,37 @@ use super::{
     look::{draw, text},
 };
 
-/// Each question fits the smallest terminal, with its impact, its undo and its warnings. Returns their pages.
+/// The size of a terminal that nobody has resized.
+pub const USUAL: (u16, u16) = (80, 24);
+
+/// Each prompt has its impact, its undo and all of its warnings, even on the smallest terminal, where it may scroll.
+/// Returns their pages at 80×24.
 pub fn assert_all_fit(prepared: &Prepared, questions: &[ConfirmRequest]) -> Vec<String> {
     let cluster = Arc::clone(&prepared.cx.cluster);
-    let outline = Outline { cluster, steps: sketch(&prepared.steps, Style::Groups), ..outline(false) };
+    let outline = Outline { cluster, steps: sketch(&prepared.steps), ..outline(false) };
     let mut seat = seat("plan", SMALLEST, Theme::default());
-    seat.send(Msg::Outline(Box::new(outline))).types("\r");
+    seat.send(Msg::Outline(Box::new(outline)));
+    let pace = questions.first().map_or(Pace::Phase, |request| request.pace);
+    seat.types(match pace {
+        Pace::Phase => "\r",
+        Pace::Step => "p\r",
+        Pace::Quick => "pp\r",
+    });
     let show = |request: &ConfirmRequest| {
-        let page = text(&draw(&seat.asks(request.clone()).model, SMALLEST));
-        let has_row = |label| page.contains(&format!("│ {} ", words(label)));
-        assert!(has_row("unavailable") && has_row("undo") && !page.contains("PgDn"), "{page}");
-        assert!(request.with.is_empty() || !page.contains("│ …"), "a step is left out:\n{page}");
+        let page = text(&draw(&seat.asks(request.clone()).model, USUAL));
         let letters = |text: &str| text.replace(['│', ' ', '\n'], "");
-        for plan in request.with.iter().map(|later| &later.plan).chain([&request.plan]) {
-            let is_shown = |warning: &String| letters(&page).contains(&letters(warning));
-            let is_announced = page.contains(words("! Press d, and read all warnings before you approve."));
-            assert!(is_announced || plan.notes[..plan.warnings].iter().all(is_shown), "{page}");
+        let plans = request.with.iter().map(|later| &later.plan).chain([&request.plan]);
+        let mut missing: Vec<_> =
+            plans.flat_map(|plan| &plan.notes[..plan.warnings]).map(|text| letters(text)).collect();
+        missing.extend(["unavailable", "undo"].map(|label| letters(words(label))));
+        loop {
+            let small = text(&draw(&seat.model, SMALLEST));
+            missing.retain(|wanted| !letters(&small).contains(wanted));
+            if missing.is_empty() {
+                break;
+            }
+            assert!(small.contains("PgDn"), "{missing:?} cannot be read:\n{small}");
+            seat.types("j");
         }
         seat.event(Event::State(request.step.clone(), StepState::Done(request.plan.expected)));
         page

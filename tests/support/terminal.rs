@@ -114,7 +114,7 @@ impl Terminal {
         self.press("\r");
         self.sees("Enter start");
         self.press("\r");
-        self.sees("question 1 of");
+        self.sees("prompt 1 of");
     }
 
     /// Stops a run and quits.

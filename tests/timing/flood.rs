@@ -1,6 +1,6 @@
 //! Keys while 50,000 lines a second come in: from the key to the frame that shows it. Goal: under 16 ms for 99 of 100.
 //!
-//! The loop is banister's: the same channel, the same order, the same pace.
+//! The loop is banister's: the same channel, the same order, the same rate.
 
 use std::{
     io::Sink,
@@ -9,7 +9,7 @@ use std::{
 };
 
 use banister::{
-    ui::{Model, Msg, Pace, Theme, update, view},
+    ui::{FrameRate, Model, Msg, Theme, update, view},
     watch::{LogLine, LogMsg},
 };
 use crossterm::event::KeyCode;
@@ -78,7 +78,7 @@ async fn press(
         }
     });
     let mut waits = Vec::with_capacity(count);
-    let mut pace = Pace::new(began.elapsed());
+    let mut rate = FrameRate::new(began.elapsed());
     while waits.len() < count {
         let mut pressed = None;
         let draw = tokio::select! {
@@ -86,17 +86,17 @@ async fn press(
             Some((key, at)) = keys.recv() => {
                 pressed = Some(at);
                 update(model, fixtures::key(key));
-                pace.changed(true, began.elapsed())
+                rate.changed(true, began.elapsed())
             }
-            () = due(pace.due(), began) => true,
+            () = due(rate.due(), began) => true,
             Some(lines) = lines.recv() => {
                 update(model, Msg::Journal(lines));
-                pace.changed(false, began.elapsed())
+                rate.changed(false, began.elapsed())
             }
         };
         if draw {
             let _ = terminal.draw(|frame| view(model, frame));
-            pace.drew(began.elapsed());
+            rate.drew(began.elapsed());
             waits.extend(pressed.map(|at| at.elapsed()));
         }
     }

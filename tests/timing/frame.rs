@@ -2,7 +2,10 @@
 
 use std::io::Sink;
 
-use banister::ui::{Model, Msg, Theme, view};
+use banister::{
+    ui::{Model, Msg, Theme, view},
+    watch::LogMsg,
+};
 use ratatui::{Terminal, TerminalOptions, Viewport, backend::CrosstermBackend, layout::Rect};
 
 use super::samples::{measure, timed};
@@ -24,7 +27,15 @@ fn terminal() -> Terminal<CrosstermBackend<Sink>> {
 /// A scene, with as many lines in the journals as are kept.
 fn model(scene: &str) -> Model {
     let mut model = fixtures::scene(scene, SIZE, Theme::default());
-    let all = live::lines().into_iter().cycle();
+    // Repeats would be folded.
+    let all = live::lines().into_iter().cycle().enumerate().map(|(batch, mut msg)| {
+        if let LogMsg::Lines(_, lines) = &mut msg {
+            for (number, line) in lines.iter_mut().enumerate() {
+                line.text = format!("{}, line {number} of {batch}", line.text).into();
+            }
+        }
+        msg
+    });
     let per_batch = 20;
     fixtures::feed(&mut model, all.take(LINES / per_batch).map(Msg::Journal));
     model

@@ -49,7 +49,8 @@ fn each_page_has_the_cluster_etcd_and_its_keys_but_no_placeholder() {
         // In an input line, these keys are letters.
         let keys = format!("? {}   q ", words("help"));
         assert!(["secret", "help", "stop"].contains(&name) || rows[rows.len() - 1].contains(&keys), "{page}");
-        assert!(!name.starts_with("question") || rows[4..6].concat().contains(": all 4"), "{page}");
+        let is_prompt = name.starts_with("question") && name != "question-details";
+        assert!(!is_prompt || rows[4..6].concat().contains(": all 4"), "{page}");
         assert!(rows.iter().all(|row| row.width() <= size.0.into()), "a character is cut in half:\n{page}");
     }
 }
@@ -82,15 +83,15 @@ fn whole_frames(screen: &Buffer) -> Option<usize> {
 }
 
 #[test]
-fn no_frame_breaks_and_no_question_scrolls_at_any_size() {
+fn no_frame_breaks_and_each_prompt_shows_its_answer_at_any_size() {
     language();
     for name in SCENES {
         let mut seat = seat(name, SIZES[0], Theme::default());
-        for size in [(80, 24), (81, 25), (103, 50), (119, 24), (120, 24), (121, 26), (139, 31), (160, 24), (161, 45)] {
+        for size in [(80, 20), (81, 23), (103, 50), (119, 24), (120, 20), (121, 26), (139, 31), (160, 24), (161, 45)] {
             let screen = draw(&seat.send(Msg::Resize(size.0, size.1)).model, size);
             let page = text(&screen);
             assert!(whole_frames(&screen) > Some(0), "{page}");
-            assert!(!name.starts_with("question") || *name == "question-details" || !page.contains("PgDn"), "{page}");
+            assert!(!name.starts_with("question") || page.contains("│ y  "), "{page}");
         }
     }
 }

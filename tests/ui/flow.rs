@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use banister::{
     cluster::{EtcdRuns, Node, Role, file::Edit},
-    engine::Event,
+    engine::{Event, Pace},
     inspect::{
         Code, Finding,
         installer::{Advice, InventoryEdit, Verb},
@@ -60,7 +60,7 @@ fn the_cluster_view_has_the_findings_of_the_json_in_their_order() {
 
 #[test]
 fn only_a_plan_without_blockers_starts() {
-    assert_eq!(at("plan").shows("11 steps, 7 questions").types("\r").did(), [Effect::Start]);
+    assert_eq!(at("plan").shows("11 steps, 7 prompts").types("\r").did(), [Effect::Start(Pace::Phase)]);
     assert_eq!(at("plan-blocked").types("\r").did(), []);
 }
 
@@ -94,7 +94,9 @@ fn an_emergency_is_one_key_away() {
 fn enter_on_an_estimate_starts_only_a_complete_plan_without_news() {
     let mut warned = outline(false);
     warned.findings.push(Finding { code: Code::CertExpiresSoon, ..warned.findings[0].clone() });
-    for (complete, effects) in [(outline(false), vec![Effect::Start]), (outline(true), vec![]), (warned, vec![])] {
+    for (complete, effects) in
+        [(outline(false), vec![Effect::Start(Pace::Phase)]), (outline(true), vec![]), (warned, vec![])]
+    {
         let mut seat = at("plan-estimate");
         assert_eq!(seat.shows("Estimate: 11 steps").types("\r").shows("when the plan is complete").did(), []);
         assert_eq!(seat.send(Msg::Outline(Box::new(complete))).did(), effects);
@@ -111,7 +113,7 @@ fn a_dead_master_that_the_file_removes_has_its_row() {
     member.host = None;
     member.status = Err("no route to host".into());
     let checked = Msg::Checked(Arc::new(cluster), Arc::new(observed), Summary::default());
-    at("cluster").send(checked).shows("✗ master03  10.10.33.39  NO ANSWER").shows("✓ node01");
+    at("cluster").send(checked).shows("✗ master03  10.10.33.39  no answer").shows("✓ node01");
 }
 
 #[test]
@@ -123,7 +125,7 @@ fn a_fix_names_the_line_of_the_menu_and_the_expiry_is_one_figure() {
     certificate.not_after -= 1000 * 86_400;
     let mut seat = at("cluster");
     seat.send(Msg::Checked(Arc::new(cluster()), Arc::new(observed), Summary::default()));
-    let page = seat.shows("Choose 4 “Renew certificates” below.").shows("4 Renew certificates").page();
+    let page = seat.shows("Choose 4 “Renew certificates” below.").types("kk").shows("▶ 4 Renew certificates").page();
     assert_eq!(page.matches("3649 days").count(), 4, "{page}");
 }
 

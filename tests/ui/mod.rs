@@ -1,9 +1,15 @@
 //! Drives the screen with messages and checks what it shows.
 
+mod browser;
 mod every;
 mod flow;
+mod logs;
+mod menu;
+mod paces;
 mod panels;
 mod pictures;
 mod plain;
 mod questions;
+mod rows;
 mod screens;
+mod small;

@@ -15,8 +15,8 @@ use crate::{
     ui::screens::at,
 };
 
-fn approval(typed: &str, further: bool) -> [Effect; 1] {
-    [Effect::Approve { step: join(), typed: typed.into(), further }]
+fn approval(typed: &str) -> [Effect; 1] {
+    [Effect::Approve { step: join(), typed: typed.into() }]
 }
 
 fn decides(effect: &Effect) -> bool {
@@ -24,12 +24,8 @@ fn decides(effect: &Effect) -> bool {
 }
 
 #[test]
-fn y_approves_the_steps_shown_and_capital_y_says_where_it_ends() {
-    assert_eq!(at("question-group").shows("y  run steps 7-8").types("ｙ").did(), approval("", false));
-    assert_eq!(
-        at("question-group").shows("Y  run steps 7-9; asks again before: Update apiserver").types("Y").did(),
-        approval("", true)
-    );
+fn y_approves_the_steps_shown() {
+    assert_eq!(at("question-group").shows("y  run all 2 steps").types("ｙ").did(), approval(""));
     assert_eq!(at("question-group").types("\t").wait(1000).types("y").did(), [], "the question is not visible");
 }
 
@@ -38,12 +34,12 @@ fn a_quorum_change_needs_the_exact_name() {
     for name in ["", "master0", "master05", "MASTER04"] {
         assert_eq!(at("question-quorum").types(&format!("Y{name}\r")).shows("not started").did(), []);
     }
-    assert_eq!(at("question-quorum").types("Ymaster04\r").did(), approval("master04", false));
+    assert_eq!(at("question-quorum").types("Ymaster04\r").did(), approval("master04"));
 }
 
 #[test]
 fn enter_esc_tab_n_and_digits_in_any_order_decide_nothing() {
-    let keys = ["\r", "\x1b", "\t", "n", "1", "2", "6"];
+    let keys = ["\r", "\x1b", "\t", "n", "1", "2", "6", "d", "x", " "];
     let mut chance = 1_usize;
     for name in SCENES {
         let mut seat = at(name);
@@ -78,10 +74,10 @@ fn pasted_text_approves_nothing_with_and_without_marks() {
 
 #[test]
 fn a_double_or_held_y_approves_one_question() {
-    assert_eq!(at("question-restart").keys("yy", 50).wait(1000).did(), approval("", false));
+    assert_eq!(at("question-restart").keys("yy", 50).wait(1000).did(), approval(""));
     let mut seat = at("question-restart");
     seat.types("y").asks(question(Risk::Disruptive)).wait(250).types("yyyyyyy").shows("too early");
-    assert_eq!(seat.did(), approval("", false));
+    assert_eq!(seat.did(), approval(""));
 }
 
 #[test]
@@ -110,7 +106,7 @@ fn y_neither_stops_nor_approves_at_the_stop_prompt() {
     for keys in ["qy", "qyy", "q\ry", "qny"] {
         assert_eq!(at("question-group").keys(keys, 1000).shows("Press q again to stop").did(), [], "{keys:?}");
     }
-    assert_eq!(at("question-group").keys("q\x1by", 1000).did(), approval("", false));
+    assert_eq!(at("question-group").keys("q\x1by", 1000).did(), approval(""));
 }
 
 #[test]
@@ -196,16 +192,6 @@ fn hostile_output_reaches_no_cell() {
 }
 
 #[test]
-fn one_key_shows_the_commands_and_diffs_and_the_question_stays() {
-    let mut seat = at("question-quorum");
-    assert!(!seat.page().contains("MemberPromote"));
-    seat.types("dG").shows("MemberPromote").shows("Join master04?");
-    seat.types("/master04=\r").shows("+ master04=https://10.10.33.40:2380");
-    assert_eq!(seat.types("ymaster04\r").did(), approval("master04", false));
-    assert!(!seat.asks(question(Risk::Quorum)).page().contains("PgDn"), "the next question is short again");
-}
-
-#[test]
 fn a_real_cluster_has_no_word_of_the_runbook() {
-    at("question-details").types("/runbook\r").shows("not found");
+    at("step-expanded").types("/runbook\r").shows("not found");
 }

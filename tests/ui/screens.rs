@@ -9,10 +9,11 @@ use ratatui::style::Color;
 use crate::support::{
     fixtures::{SCENES, Seat, scene, seat},
     look::{draw, text},
+    questions::USUAL,
 };
 
 pub fn at(name: &str) -> Seat {
-    seat(name, SMALLEST, Theme::default())
+    seat(name, USUAL, Theme::default())
 }
 
 impl Seat {
@@ -23,7 +24,7 @@ impl Seat {
     }
 
     pub fn page(&self) -> String {
-        text(&draw(&self.model, SMALLEST))
+        text(&draw(&self.model, USUAL))
     }
 
     /// Effects since the last call, without bells and titles.
@@ -44,9 +45,9 @@ fn without_color_and_unicode_there_is_neither() {
 #[test]
 fn no_size_and_no_key_makes_a_page_panic() {
     for name in SCENES {
-        for size in [(1, 1), (79, 24), (80, 23), (81, 25), (119, 24), (120, 24), (159, 30), (160, 24)] {
+        for size in [(1, 1), (79, 24), (80, 19), (80, 20), (81, 25), (119, 24), (120, 24), (159, 30), (160, 24)] {
             let mut seat = at(name);
-            for keys in ["", "Gj", "\t/e\rnN", "→c?", "\r9k"] {
+            for keys in ["", "Gj", "\t/e\rnN", "→c?", "\r9k", "dx→p "] {
                 draw(&seat.send(Msg::Resize(size.0, size.1)).types(keys).model, size);
             }
         }
@@ -58,5 +59,5 @@ fn a_terminal_that_is_too_small_approves_nothing_and_says_so() {
     let mut seat = at("question-restart");
     assert_eq!(seat.send(Msg::Resize(79, 24)).wait(1000).types("y").did(), []);
     let page = text(&draw(&seat.model, (79, 24)));
-    assert!(page.contains("79x24, needs 80x24") && page.contains("a step needs approval"), "{page}");
+    assert!(page.contains("79x24, needs 80x20") && page.contains("a step needs approval"), "{page}");
 }

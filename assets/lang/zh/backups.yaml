@@ -46,7 +46,6 @@
 "no host that answers over SSH has a voter with quorum": "能通过 SSH 访问的主机上都没有具备 quorum 的 voter"
 "{host} does not answer, so the backup lacks its files": "{host} 没有响应，因此备份中没有它的文件"
 "{host}: too large for the backup: {paths}": "{host}：过大，未纳入备份：{paths}"
-"{path} matches its checksums, and restores to revision {revision}": "{path} 与校验和一致，可恢复到 revision {revision}"
 "{path} is not written yet": "{path} 尚未写入"
 "the backup has all Secrets and keys, and is not encrypted: see --encrypt-to": "备份包含所有 Secret 和密钥，且未加密：参见 --encrypt-to"
 "encrypted to {keys}": "加密所用的公钥：{keys}"
@@ -141,3 +140,4 @@
 "Let its name or its load balancer lead to {address}, or give {host} the old address.": "让该域名或负载均衡器指向 {address}，或让 {host} 使用旧地址。"
 "Rebuild": "重建"
 "Rebuild a master from a backup": "从备份重建 master"
+"{path} ({size}) matches its checksums, and restores to revision {revision}": "{path}（{size}）校验和一致，可恢复到 revision {revision}"

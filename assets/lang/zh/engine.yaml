@@ -69,7 +69,6 @@
 "a character of the line is wrong; compare it with `banister approve` and type it again": "这一行有字符输错；与 `banister approve` 显示的核对后重新输入"
 "could not get random bytes from the system; try again": "无法从系统获取随机字节；重试"
 "nothing to do": "无需操作"
-"{by} with {key} at step {number}": "{by}（在第 {number} 步按 {key}）"
 "# Changes to {cluster}\n\n": "# {cluster} 的变更\n\n"
 "{changed} of {steps} steps ran, the others were done already": "{steps} 步中执行了 {changed} 步，其余此前已完成"
 "Back up": "备份"
@@ -87,3 +86,4 @@
 "Renew": "续期"
 "Restart": "重启"
 "Snapshot": "快照"
+"# copy {path} from {host}, with this host's name and address": "# 从 {host} 复制 {path}，并改用本主机的名称和地址"

@@ -40,7 +40,6 @@
 "no existing master has a healthy etcd voter; fix etcd first": "现有 master 上没有健康的 etcd voter；先修复 etcd"
 "etcd has no quorum until the new masters run, so no new snapshot can be taken": "新 master 运行之前 etcd 没有 quorum，因此无法创建新快照"
 "no verified snapshot from the last hour on this machine": "本机没有最近一小时内验证过的快照"
-"the snapshot contains every Secret of the cluster: protect the local copy like a private key": "快照包含集群的所有 Secret：像保护私钥一样保护本机的副本"
 "{file} matches the snapshot on {host} (sha256 {sha})": "{file} 与 {host} 上的快照一致（sha256 {sha}）"
 "same certificate as on {name}": "与 {name} 上的证书相同"
 "its certificates have all masters' addresses": "证书包含所有 master 的地址"
@@ -629,3 +628,5 @@
 "this change needs a new certificate from that CA": "此变更需要该 CA 签发新证书"
 "copy the key next to the CA certificate on a master, or set `layout.kubernetes.issue_dir` to its directory; with an external CA, get the certificate there. Then run again": "把私钥复制到某台 master 的 CA 证书旁，或把 `layout.kubernetes.issue_dir` 设为私钥所在目录；使用外部 CA 时，向它申请证书。然后重新运行"
 "{cert} is older than the certificate in use": "{cert} 比正在使用的证书旧"
+"The local snapshot is a security risk: it has every Secret, so protect it like a private key.": "本机的快照存在安全风险：其中包含所有 Secret，应像私钥一样妥善保管。"
+"Adding the masters' firewall rules weakens security: more ports become reachable.": "添加 master 的防火墙规则会降低安全性：可访问的端口将增多。"

@@ -6,10 +6,10 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::kubectl::shown;
+use super::kubectl::{kubectl, kubectl_on, shown};
 use crate::{
     actions::{
-        Action, ActionContext, ActionError, Shown, fail,
+        Action, ActionContext, ActionError, ShortCommand, Shown, fail,
         issue::Ca,
         renew::{renewed, sign_again},
     },
@@ -20,6 +20,7 @@ use crate::{
         SecretBytes,
         kube::{ApiAt, bytes, encoded},
         script::shell::{q, qp},
+        short::{file, word},
     },
 };
 
@@ -91,6 +92,23 @@ pub struct SetSecret {
 }
 
 impl SetSecret {
+    fn short(&self) -> ShortCommand {
+        let secret = word(&self.calico.secret);
+        match &self.new {
+            NewCert::File { host, path } => {
+                let patch = format!(r#"'{{"data":{{"{CERT_ENTRY}":"'$(base64 -w0 {})'"}}}}'"#, file(path));
+                kubectl_on(
+                    host.as_str(),
+                    &format!("-n {} patch secret/{secret} -p {patch}", word(&self.calico.namespace)),
+                )
+            }
+            NewCert::Signed { ca, .. } => {
+                let path = format!("secret/{secret}:{CERT_ENTRY}");
+                ShortCommand::on(&ca.host, tr!("# re-issue {path}, signed with {ca}", path, ca = file(&ca.key)))
+            }
+        }
+    }
+
     async fn new_cert(&self, cx: &ActionContext, old: &SecretBytes) -> Result<SecretBytes, ActionError> {
         let name = tr!("Secret {secret}: {names}", secret = self.calico.secret, names = CERT_ENTRY);
         let new = match &self.new {
@@ -132,7 +150,8 @@ impl Action for SetSecret {
             ),
         };
         let patch = format!(r#"'{{"data":{{"{CERT_ENTRY}":"'{value}'"}}}}'"#);
-        shown(&self.at, title, [format!("-n {namespace} patch secret {secret} --type merge -p {patch}")])
+        let exact = shown(&self.at, title, [format!("-n {namespace} patch secret {secret} --type merge -p {patch}")]);
+        Shown { short: vec![self.short()], ..exact }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
@@ -171,6 +190,18 @@ pub struct SetEndpoints {
 }
 
 impl SetEndpoints {
+    /// The other entries are whole files, which can contain secrets.
+    fn short(&self) -> Vec<ShortCommand> {
+        let namespace = word(&self.calico.namespace);
+        let name = word(&self.calico.configmap);
+        let patch = word(&json!({ "data": { ENTRY: self.endpoints } }).to_string());
+        let mut commands = vec![kubectl(&format!("-n {namespace} patch configmap/{name} -p {patch}"))];
+        for entry in self.further.keys() {
+            commands.push(kubectl(&format!("-n {namespace} edit configmap/{name}  # data.{}", word(entry))));
+        }
+        commands
+    }
+
     fn patch(&self) -> serde_json::Value {
         let mut data = self.further.clone();
         data.insert(ENTRY.into(), self.endpoints.clone());
@@ -187,11 +218,12 @@ impl Action for SetEndpoints {
         let patch = self.patch().to_string();
         let namespace = &self.calico.namespace;
         let name = &self.calico.configmap;
-        shown(
+        let exact = shown(
             &self.at,
             format!("ConfigMap {name}: {ENTRY} {}", self.endpoints),
             [format!("-n {namespace} patch configmap {name} --type merge -p {}", q(&patch))],
-        )
+        );
+        Shown { short: self.short(), ..exact }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

@@ -11,7 +11,7 @@ use futures::TryStreamExt as _;
 
 use super::{
     calico::{Calico, ENTRY, gone},
-    kubectl::shown,
+    kubectl::{restart_pods, shown},
     pod_batch::PodSet,
 };
 use crate::{
@@ -137,7 +137,7 @@ impl Action for RollPods {
 
     fn shown(&self) -> Shown {
         let namespace = &self.calico.namespace;
-        shown(
+        let exact = shown(
             &self.at,
             tr!(
                 "restart the pods of {daemonset} that use old settings, in batches of 1, 2, 4 and so on up to {limit}, and wait until each is Ready (at most {seconds} s)",
@@ -146,7 +146,8 @@ impl Action for RollPods {
                 seconds = self.deadline.as_secs()
             ),
             [format!("-n {namespace} delete pod NAME")],
-        )
+        );
+        Shown { short: restart_pods(namespace, &self.calico.daemonset), ..exact }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

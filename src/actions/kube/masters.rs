@@ -5,7 +5,7 @@ use std::{net::IpAddr, sync::Mutex, time::Duration};
 use super::{kubectl::shown, node};
 use crate::{
     actions::{
-        Action, ActionContext, ActionError, Shown,
+        Action, ActionContext, ActionError, ShortCommand, Shown,
         batch::PerHost,
         crashes::{Watched, watching},
         run::run_op,
@@ -63,12 +63,13 @@ impl PerHost for StartMaster {
     }
 
     fn shown(batch: &[Self]) -> Shown {
-        let Some(Self { runtime, units, .. }) = batch.first() else { return Shown::default() };
+        let Some(Self { runtime, units, .. }) = batch.first() else { return Shown::without_hosts() };
         let names = listed(batch.iter().map(|master| &master.host));
         Shown {
             host: None,
             title: tr!("enable and start {units} on {names}", units = listed(runtime.iter().chain(units)), names),
             commands: batch.iter().map(Self::commands).collect::<Vec<_>>().join("\n"),
+            short: ShortCommand::in_parallel(batch.iter().map(|one| ShortCommand::of(&one.host, one.ops()))),
         }
     }
 
@@ -124,7 +125,7 @@ impl Action for WaitMasters {
                 hosts = hosts.join(", "),
                 seconds = self.deadline.as_secs()
             );
-            return Shown { host: None, title, commands: String::new() };
+            return Shown { host: None, title, commands: String::new(), short: Vec::new() };
         }
         shown(
             &self.at,

@@ -2,13 +2,14 @@
 
 use serde_json::Value;
 
-use super::kubectl::shown;
+use super::kubectl::{kubectl, shown};
 use crate::{
     actions::{Action, ActionContext, ActionError, Shown},
     guard::Impact,
     remote::{
         kube::{ApiAt, bytes},
         script::shell::q,
+        short::word,
     },
 };
 
@@ -23,6 +24,26 @@ pub struct PatchObject {
     pub patch: Value,
 }
 
+impl PatchObject {
+    /// Names the field, but not its value: a whole file or a list of containers can contain secrets.
+    fn short(&self) -> String {
+        let namespace = word(&self.namespace);
+        let object = word(&self.what.replacen(' ', "/", 1));
+        let mut field = Vec::new();
+        let mut value = &self.patch;
+        while let Some((key, inner)) =
+            value.as_object().and_then(|fields| fields.iter().max_by_key(|(key, _)| *key != "metadata"))
+        {
+            field.push(key.as_str());
+            value = inner;
+        }
+        if field.contains(&"annotations") {
+            return format!("-n {namespace} patch {object} -p {}", word(&self.patch.to_string()));
+        }
+        format!("-n {namespace} edit {object}  # {}", word(&field.join(".")))
+    }
+}
+
 impl Action for PatchObject {
     fn impacts(&self) -> Vec<Impact> {
         vec![Impact::ChangesObject { at: self.at.clone(), object: self.object.clone() }]
@@ -31,7 +52,8 @@ impl Action for PatchObject {
     fn shown(&self) -> Shown {
         let Self { at, what, namespace, patch, .. } = self;
         let command = format!("-n {namespace} patch {what} --type merge -p {}", q(&patch.to_string()));
-        shown(at, tr!("update {what}", what), [command])
+        let exact = shown(at, tr!("update {what}", what), [command]);
+        Shown { short: vec![kubectl(&self.short())], ..exact }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

@@ -3,7 +3,10 @@
 
 use std::{collections::HashSet, time::Duration};
 
-use super::{kubectl::shown, pod_batch::PodSet};
+use super::{
+    kubectl::{restart_pods, shown},
+    pod_batch::PodSet,
+};
 use crate::{
     actions::{
         Action, ActionContext, ActionError, Shown,
@@ -116,7 +119,12 @@ impl Action for RestartProxies {
             limit = self.limit,
             seconds = DEADLINE.as_secs()
         );
-        shown(&self.at, title, self.old.iter().map(|old| format!("-n {NAMESPACE} delete pod {}", q(&old.pod.name))))
+        let exact = shown(
+            &self.at,
+            title,
+            self.old.iter().map(|old| format!("-n {NAMESPACE} delete pod {}", q(&old.pod.name))),
+        );
+        Shown { short: restart_pods(NAMESPACE, DAEMON_SET), ..exact }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

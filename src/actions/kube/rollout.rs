@@ -23,7 +23,8 @@ impl Condition for RolledOut {
     fn shown(&self, limit: Duration) -> Shown {
         let title =
             tr!("wait until these pods run: {pods} (at most {seconds} s)", pods = self.name, seconds = limit.as_secs());
-        shown(&self.at, title, [format!("get --raw {}", self.object)])
+        let exact = shown(&self.at, title, [format!("get --raw {}", self.object)]);
+        Shown { short: Vec::new(), ..exact }
     }
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {

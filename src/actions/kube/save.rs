@@ -37,7 +37,7 @@ impl Action for SaveObject {
     }
 
     fn shown(&self) -> Shown {
-        shown(
+        let exact = shown(
             &self.at,
             tr!(
                 "save {what} to {file} on {host} (0600)",
@@ -46,7 +46,8 @@ impl Action for SaveObject {
                 host = self.at.host
             ),
             [format!("-n {} get {} -o json >{}", self.namespace, self.what, qp(&self.file))],
-        )
+        );
+        Shown { short: Vec::new(), ..exact }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

@@ -115,7 +115,7 @@ impl Condition for TokensAccepted {
     type Memory = ();
 
     fn shown(&self, _: Duration) -> Shown {
-        let Some((name, address)) = self.masters.last() else { return Shown::default() };
+        let Some((name, address)) = self.masters.last() else { return Shown::without_hosts() };
         let at = std::net::SocketAddr::new(*address, self.at.port);
         let config = crate::remote::script::shell::qp(&self.at.kubeconfig);
         Shown {
@@ -125,6 +125,7 @@ impl Condition for TokensAccepted {
                 "TOKEN=$(kubectl --kubeconfig={config} -n {NAMESPACE} get secrets --field-selector type=kubernetes.io/service-account-token -o jsonpath='{{.items[0].data.token}}' | base64 -d)   # on {}\ncurl --cacert CA-OF-THE-CLUSTER -H @- https://{at}/api/v1/ <<< \"Authorization: Bearer $TOKEN\"   # {name}, then the same on each other master; through the API",
                 self.at.host
             ),
+            short: Vec::new(),
         }
     }
 

@@ -5,7 +5,11 @@ use std::{path::PathBuf, time::Duration};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Calico, DeleteNode, RestartProxies, RollPods, kubectl::shown, node, save};
+use super::{
+    Calico, DeleteNode, RestartProxies, RollPods,
+    kubectl::{kubectl_on, restart_pods, shown},
+    node, save,
+};
 use crate::{
     actions::{Action as _, ActionContext, ActionError, Shown, UndoAction, run::run_op},
     cluster::HostName,
@@ -14,6 +18,7 @@ use crate::{
         Do,
         kube::{ApiAt, Node, Taint},
         script::shell::{q, qp},
+        short::file,
     },
 };
 
@@ -99,27 +104,36 @@ impl KubeUndo {
                 let title = tr!("node {node}: restore labels, taints and cordon state", node);
                 shown(at, title, labels.chain(taints).chain(cordon))
             }
-            Self::RestoreObject { at, what, backup, .. } => shown(
-                at,
-                tr!("restore {what} from {backup} on {host}", what, backup = backup.display(), host = at.host),
-                [format!("replace -f {}", qp(backup))],
-            ),
-            Self::RestartProxies { at } => shown(
-                at,
-                tr!(
-                    "restart the pods of {daemonset} that use outdated endpoints, in batches up to --max-unavailable",
-                    daemonset = "kube-proxy"
-                ),
-                ["-n kube-system delete pod NAME".to_owned()],
-            ),
-            Self::RollPods { at, calico, .. } => shown(
-                at,
-                tr!(
-                    "restart the pods of {daemonset} that use outdated endpoints, in batches up to --max-unavailable",
-                    daemonset = calico.daemonset
-                ),
-                [format!("-n {} delete pod NAME", calico.namespace)],
-            ),
+            Self::RestoreObject { at, what, backup, .. } => {
+                let exact = shown(
+                    at,
+                    tr!("restore {what} from {backup} on {host}", what, backup = backup.display(), host = at.host),
+                    [format!("replace -f {}", qp(backup))],
+                );
+                Shown { short: vec![kubectl_on(&at.host, &format!("replace -f {}", file(backup)))], ..exact }
+            }
+            Self::RestartProxies { at } => {
+                let exact = shown(
+                    at,
+                    tr!(
+                        "restart the pods of {daemonset} that use outdated endpoints, in batches up to --max-unavailable",
+                        daemonset = "kube-proxy"
+                    ),
+                    ["-n kube-system delete pod NAME".to_owned()],
+                );
+                Shown { short: restart_pods("kube-system", "kube-proxy"), ..exact }
+            }
+            Self::RollPods { at, calico, .. } => {
+                let exact = shown(
+                    at,
+                    tr!(
+                        "restart the pods of {daemonset} that use outdated endpoints, in batches up to --max-unavailable",
+                        daemonset = calico.daemonset
+                    ),
+                    [format!("-n {} delete pod NAME", calico.namespace)],
+                );
+                Shown { short: restart_pods(&calico.namespace, &calico.daemonset), ..exact }
+            }
         }
     }
 

@@ -6,7 +6,7 @@ use tokio::io::AsyncWriteExt;
 
 use crate::{
     actions::{
-        Action, ActionContext, ActionError, ActionProgress, Shown,
+        Action, ActionContext, ActionError, ActionProgress, ShortCommand, Shown,
         copy::pipe,
         fail,
         run::{RunOp, run_op},
@@ -20,6 +20,7 @@ use crate::{
         etcd::wal_end::CommitRecord,
         op::{RestoreOp, staged},
         script::restore::write_revision,
+        short::{file, over_ssh},
     },
 };
 
@@ -40,7 +41,17 @@ impl Action for SendSnapshot {
 
     fn shown(&self) -> Shown {
         let title = tr!("send the snapshot in {path}", path = self.file.path.display());
-        Shown { host: Some(self.to.clone()), title, commands: self.op.script() }
+        let send = tr!(
+            "# pipe the snapshot in {path} into: {command}",
+            path = file(&self.file.path),
+            command = over_ssh(&self.to, &self.op.short().concat())
+        );
+        Shown {
+            host: Some(self.to.clone()),
+            title,
+            commands: self.op.script(),
+            short: vec![ShortCommand::anywhere(send)],
+        }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
@@ -162,7 +173,12 @@ impl Action for RaiseRevision {
 
     fn shown(&self) -> Shown {
         let commands = write_revision(&self.data, "OFFSET-OF-finishedCompactRev", self.revision);
-        Shown { host: Some(self.host.clone()), title: self.op(0).summary(), commands }
+        Shown {
+            host: Some(self.host.clone()),
+            title: self.op(0).summary(),
+            commands,
+            short: ShortCommand::of(&self.host, [self.op(0)]),
+        }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
@@ -199,7 +215,7 @@ impl Action for CheckQuota {
 
     fn shown(&self) -> Shown {
         let title = tr!("check that the restored data fits etcd's quota of {quota}", quota = bytes(self.quota));
-        Shown { host: Some(self.host.clone()), title, commands: String::new() }
+        Shown { host: Some(self.host.clone()), title, commands: String::new(), short: Vec::new() }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

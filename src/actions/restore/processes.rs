@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     actions::{
-        Action, ActionContext, ActionError, Shown,
+        Action, ActionContext, ActionError, ShortCommand, Shown,
         batch::PerHost,
         crashes::{Watched, watching},
         run::run_op,
@@ -19,7 +19,12 @@ use crate::{
     remote::{
         Do, Reader, RemoteError,
         op::{RestoreOp, UnitVerb},
-        script::{container::parked, processes::Program, restore::end_process},
+        script::{
+            container::parked,
+            processes::{Program, short_name},
+            restore::end_process,
+        },
+        short::word,
     },
 };
 
@@ -98,6 +103,16 @@ impl Part {
         }
     }
 
+    /// Ends the process of a static pod by hand. `--ns` spares the pods of applications, which have their own network.
+    fn kill_command(&self) -> String {
+        let process = match &self.data_dir {
+            Some(dir) => format!("-f {}", word(&format!("etcd .*--data-dir[= ]{dir}( |$)"))),
+            None => format!("-x {}", short_name(self.program.name())),
+        };
+        let signal = if self.program == Program::Etcd { "TERM" } else { "KILL" };
+        format!("pkill -{signal} --ns 1 --nslist net {process}")
+    }
+
     /// Its own unit, or that of kubelet.
     pub fn unit(&self) -> &str {
         let (Starter::Unit(unit) | Starter::Pod { kubelet: unit, .. }) = &self.starter;
@@ -123,6 +138,13 @@ impl Halt {
         let kubelet =
             self.parts.iter().find_map(Part::kubelet).map(|unit| Do::Systemctl { verb: UnitVerb::Stop, unit });
         kubelet.into_iter().chain(self.parts.iter().map(Part::disable_op)).collect()
+    }
+
+    pub(super) fn short(&self) -> Vec<ShortCommand> {
+        let mut commands = ShortCommand::of(&self.host, self.ops());
+        let pods = self.parts.iter().filter(|part| part.kubelet().is_some());
+        commands.extend(pods.map(|part| ShortCommand::on(&self.host, part.kill_command())));
+        commands
     }
 
     pub(super) fn script(&self) -> String {
@@ -172,6 +194,7 @@ impl PerHost for Halt {
                 .map(|halt| format!("# {}\n{}", halt.host, halt.script()))
                 .collect::<Vec<_>>()
                 .join("\n"),
+            short: ShortCommand::in_parallel(batch.iter().map(Self::short)),
         }
     }
 
@@ -220,7 +243,12 @@ impl Action for Launch {
     fn shown(&self) -> Shown {
         let wake = self.wake_op().map(|op| tr!("# if kubelet does not start the pod:\n{script}", script = op.script()));
         let commands = self.ops().iter().map(Do::script).chain(wake).collect::<Vec<_>>().join("\n");
-        Shown { host: Some(self.host.clone()), title: tr!("start {name}", name = names(&self.parts)), commands }
+        Shown {
+            host: Some(self.host.clone()),
+            title: tr!("start {name}", name = names(&self.parts)),
+            commands,
+            short: ShortCommand::of(&self.host, self.ops()),
+        }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::{
     actions::{
-        Action, ActionContext, ActionError, Shown,
+        Action, ActionContext, ActionError, ShortCommand, Shown,
         bootstrap::{CRI_SOCKET, MarkRole},
         restart::Restart,
     },
@@ -58,9 +58,13 @@ impl Action for RegisterMaster {
 
     fn shown(&self) -> Shown {
         let mut commands: Vec<_> = self.restart.iter().map(|restart| restart.shown().commands).collect();
-        commands.push(format!("echo {} | kubectl create -f -", q(&self.object().to_string())));
+        let create = format!("echo {} | kubectl create -f -", q(&self.object().to_string()));
+        let mut short: Vec<_> = self.restart.iter().flat_map(|restart| restart.shown().short).collect();
+        short.push(ShortCommand::anywhere(&create));
+        short.extend(self.role.shown().short);
+        commands.push(create);
         commands.push(self.role.shown().commands);
-        Shown { commands: commands.join("\n"), ..self.role.mark.shown() }
+        Shown { short, commands: commands.join("\n"), ..self.role.mark.shown() }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
@@ -92,6 +96,7 @@ impl Action for RegisterEarly {
             host: None,
             title: tr!("register masters that the restored data lacks"),
             commands: tr!("# for each one: restart kubelet, and create its Node with the masters' labels and taints"),
+            short: vec![ShortCommand::anywhere(tr!("# create a Node for each master that the restored data lacks"))],
         }
     }
 

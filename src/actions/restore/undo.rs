@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{Halt, Part};
 use crate::{
     actions::{
-        Action, ActionContext, ActionError, Shown,
+        Action, ActionContext, ActionError, ShortCommand, Shown,
         batch::{Batch, PerHost},
         run::run_op,
     },
@@ -56,11 +56,13 @@ impl Action for Unrestore {
 
     fn shown(&self) -> Shown {
         let halt = self.halt();
+        let short = [halt.short(), ShortCommand::of(&halt.host, [self.op(), self.keep_op()])].concat();
         let commands = [halt.script(), self.op().script(), self.keep_op().script()].join("\n");
         Shown {
             host: Some(halt.host),
             title: tr!("stop the restored etcd, and {action}", action = self.op().summary()),
             commands,
+            short,
         }
     }
 

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::{
     actions::{
-        Action, ActionContext, ActionError, Observer, Shown,
+        Action, ActionContext, ActionError, Observer, ShortCommand, Shown,
         conditions::LeasesRenewed,
         crashes::Watched,
         fail,
@@ -77,6 +77,7 @@ impl Condition for RestoredRuns {
             host: Some(self.host.clone()),
             title: tr!("verify the cluster ID, the revision and the keys"),
             commands: String::new(),
+            short: Vec::new(),
         }
     }
 
@@ -104,7 +105,7 @@ impl Condition for KubeletsReport {
 
     fn shown(&self, limit: Duration) -> Shown {
         let title = tr!("wait until the kubelets report (at most {seconds} s)", seconds = limit.as_secs());
-        Shown { host: None, title, commands: "kubectl -n kube-node-lease get lease -o yaml".into() }
+        Shown { host: None, title, commands: "kubectl -n kube-node-lease get lease -o yaml".into(), short: Vec::new() }
     }
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
@@ -168,7 +169,13 @@ impl Action for TestWrite {
         let commands = ["create", "get", "delete"]
             .map(|verb| format!("kubectl -n kube-system {verb} configmap {TEST_MAP}"))
             .join("\n");
-        Shown { host: Some(HostName::new(&self.0.host)), title: tr!("write and read through the apiserver"), commands }
+        let short = vec![ShortCommand::on(&HostName::new(&self.0.host), commands.replace('\n', " && "))];
+        Shown {
+            host: Some(HostName::new(&self.0.host)),
+            title: tr!("write and read through the apiserver"),
+            commands,
+            short,
+        }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

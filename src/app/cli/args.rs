@@ -10,6 +10,7 @@ use clap::{
 use super::{
     backup::{BackupAges, BackupArgs},
     batches::BatchArgs,
+    pace::PaceArgs,
 };
 use crate::{
     app::options::Extras,
@@ -33,6 +34,8 @@ pub struct Cli {
     pub command: Option<Command>,
     /// Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO
     pub cluster: Option<PathBuf>,
+    #[command(flatten)]
+    pub pace: PaceArgs,
     #[command(flatten)]
     pub looks: Looks,
     /// Language [default: cluster file, then locale]
@@ -92,6 +95,12 @@ pub enum Command {
     Plan(PlanArgs),
     /// Add, replace and remove masters, so that the cluster matches its file
     Apply(ApplyArgs),
+    /// Add masters to a cluster
+    Add(super::AddArgs),
+    /// Remove masters from a cluster
+    Remove(super::RemoveArgs),
+    /// Replace a dead or running master with a new one
+    Replace(super::ReplaceArgs),
     /// Renew certificates on all hosts, also when everything has expired
     Renew(RenewArgs),
     /// Free up space in etcd, and clear its NOSPACE alarm
@@ -118,6 +127,8 @@ pub struct CheckArgs {
     /// Take hosts and SSH settings from an Ansible inventory: a file or a directory
     #[arg(long, short, conflicts_with = "file")]
     pub inventory: Option<PathBuf>,
+    #[command(flatten)]
+    pub groups: super::GroupArgs,
     /// Output format
     #[arg(long, short, default_value = "text")]
     pub output: CheckFormat,
@@ -172,11 +183,15 @@ pub(super) const NO_SCREEN: &str = "no_screen";
 /// How to run without a screen.
 #[derive(Debug, Clone, Copy, Default, Args)]
 #[command(group(ArgGroup::new(NO_SCREEN).multiple(true)))]
+#[expect(clippy::struct_excessive_bools, reason = "flags of a command line")]
 pub struct NoTui {
+    /// Print the plan and change nothing
+    #[arg(long, group = NO_SCREEN)]
+    pub dry_run: bool,
     /// Print plain lines instead of full-screen panels; needs no terminal
     #[arg(long = "no-tui", group = NO_SCREEN)]
     pub plain: bool,
-    /// Output format (implies --no-tui)
+    /// Output format (implies --no-tui); markdown requires --dry-run
     #[arg(long, short, group = NO_SCREEN)]
     pub output: Option<Format>,
     /// Print no text if the exit code is 0 (implies --no-tui)
@@ -200,6 +215,8 @@ pub struct RunArgs {
     pub batches: BatchArgs,
     #[command(flatten)]
     pub no_tui: NoTui,
+    #[command(flatten)]
+    pub pace: PaceArgs,
     /// Action if a step fails (with --no-tui)
     #[arg(long, value_name = "ACTION", requires = NO_SCREEN, default_value = "undo")]
     pub on_failure: OnFailure,
@@ -214,7 +231,7 @@ pub struct RunArgs {
 impl RunArgs {
     pub(in crate::app) fn extras(&self, theme: Theme) -> Extras {
         let two_person_approval = self.two_person_approval;
-        Extras { record: self.record.clone(), theme, two_person_approval, ..Extras::default() }
+        Extras { record: self.record.clone(), two_person_approval, ..self.pace.extras(theme) }
     }
 }
 
@@ -249,8 +266,13 @@ pub struct PracticeArgs {
 impl PracticeArgs {
     /// For `undo SCENARIO`.
     pub(in crate::app) fn undo(scenario: String, args: &UndoArgs) -> Self {
-        let run =
-            RunArgs { no_tui: args.no_tui, batches: args.batches, on_failure: OnFailure::Stop, ..RunArgs::default() };
+        let run = RunArgs {
+            no_tui: args.no_tui,
+            pace: args.pace,
+            batches: args.batches,
+            on_failure: OnFailure::Stop,
+            ..RunArgs::default()
+        };
         Self { scenario, run, undo: true, ..Self::default() }
     }
 }
@@ -263,6 +285,8 @@ pub struct UndoArgs {
     pub batches: BatchArgs,
     #[command(flatten)]
     pub no_tui: NoTui,
+    #[command(flatten)]
+    pub pace: PaceArgs,
     /// Take over an expired cluster lock without asking (with --no-tui)
     #[arg(long, requires = NO_SCREEN)]
     pub take_over_lock: bool,
@@ -315,6 +339,7 @@ pub enum CheckFormat {
 pub enum Format {
     Text,
     Json,
+    Markdown,
 }
 
 #[derive(Debug, Args)]

@@ -4,7 +4,7 @@ use std::{io::IsTerminal, num::NonZeroUsize, path::PathBuf};
 
 use clap::Args;
 
-use super::NoTui;
+use super::{NoTui, pace::PaceArgs};
 use crate::{backups::PublicKey, engine::Risk, inspect::backup::Limits, procedures::BackUp};
 
 #[derive(Debug, Args)]
@@ -26,13 +26,15 @@ pub struct BackupArgs {
     #[arg(long, value_name = "KEY")]
     pub encrypt_to: Vec<String>,
     /// Test an existing backup instead of taking one; name the cluster to include a trial restore
-    #[arg(long, value_name = "BACKUP", conflicts_with_all = ["to", "keep", "encrypt_to", "accept_new_history"])]
+    #[arg(long, value_name = "BACKUP", conflicts_with_all = ["to", "keep", "encrypt_to", "accept_new_history", "dry_run"])]
     pub verify: Option<PathBuf>,
     /// File with the age key of an encrypted backup
     #[arg(long, value_name = "FILE", requires = "verify")]
     pub identity: Option<PathBuf>,
     #[command(flatten)]
     no_tui: NoTui,
+    #[command(flatten)]
+    pub pace: PaceArgs,
     /// Take over an expired cluster lock without asking (with --no-tui)
     #[arg(long)]
     pub take_over_lock: bool,

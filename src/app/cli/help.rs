@@ -1,7 +1,11 @@
-//! Translates the help of the command line. clap creates it in English, from the doc comments of [`super::args`].
+//! Arranges and translates the help of the command line. clap creates it in English, from the doc comments of [`super::args`].
 
-use clap::{ArgAction, Command};
+use clap::{
+    Arg, Command,
+    builder::{PossibleValue, StyledStr},
+};
 
+use super::examples;
 use crate::lang::{self, Lang};
 
 /// Language given with `--lang`. Read before clap runs, because clap's help must already be translated.
@@ -11,50 +15,88 @@ pub(super) fn asked(args: impl IntoIterator<Item = String>) -> Option<Lang> {
     Lang::from_code(next.or_else(|| args.iter().find_map(|a| a.strip_prefix("--lang=")))?)
 }
 
-/// Translates all help texts. clap's own error messages stay English.
-pub(super) fn in_language(command: Command) -> Command {
+/// Adds the examples, groups the flags, and translates all help texts. clap's own error messages stay English.
+pub(super) fn with_help(command: Command) -> Command {
+    let mut command = arranged(command);
     if lang::current() == Lang::English {
         return command;
     }
-    let mut command = command;
     // This adds clap's own flags and the help command.
     command.build();
     translated(command)
 }
 
-fn translated(command: Command) -> Command {
-    let words = |text: &clap::builder::StyledStr| said(&text.to_string());
-    let mut command = command.help_template(trs!("{about-with-newline}\nUsage: {usage}\n\n{all-args}{after-help}"));
-    if let Some(about) = command.get_about().map(words) {
-        command = command.about(about);
-    }
-    if let Some(after) = command.get_after_help().map(words) {
-        command = command.after_help(after);
-    }
-    command = command.subcommand_help_heading(trs!("Commands"));
-    command = command.mut_args(|arg| {
-        let heading = if arg.is_positional() { trs!("Arguments") } else { trs!("Options") };
-        let mut help = arg.get_help().map(words).unwrap_or_default();
-        let takes = matches!(arg.get_action(), ArgAction::Set | ArgAction::Append);
-        let choices = if takes { arg.get_possible_values() } else { Vec::new() };
-        for choice in choices.iter().filter(|c| !c.is_hide_set()) {
-            let about = choice.get_help().map(words).unwrap_or_default();
-            help.extend(["\n- ", choice.get_name(), ": ", &about]);
-        }
-        let defaults: Vec<_> = arg.get_default_values().iter().map(|v| v.to_string_lossy().into_owned()).collect();
-        if takes && !defaults.is_empty() {
-            help.push_str(&tr!("\n[default: {value}]", value = defaults.join(" ")));
-        }
-        // clap's own flags also have a long help text, which would stay English.
-        let arg = arg.long_help(clap::builder::Resettable::Reset);
-        arg.help(help).help_heading(heading).hide_possible_values(true).hide_default_value(true)
-    });
-    let names: Vec<String> = command.get_subcommands().map(|c| c.get_name().to_owned()).collect();
-    names.into_iter().fold(command, |command, name| command.mut_subcommand(name, translated))
+fn arranged(command: Command) -> Command {
+    let examples = examples::of(command.get_name());
+    let file = if command.get_name() == "replay" { "FILE" } else { "CLUSTER" };
+    command
+        .help_template(trs!("{about-with-newline}\n{before-help}Usage: {usage}\n\n{all-args}{after-help}"))
+        .before_help(examples)
+        .mut_args(|arg| if arg.get_id() == "file" { arg.value_name(file) } else { arg })
+        .mut_args(|arg| {
+            let help = description(&arg);
+            let heading = heading(&arg);
+            arg.help(help).help_heading(heading).hide_possible_values(true).hide_default_value(true)
+        })
+        .mut_subcommands(arranged)
 }
 
-fn said(text: &str) -> String {
-    lang::lookup(text).map_or_else(|| text.to_owned(), str::to_owned)
+/// `None` for the arguments and the main flags of a command, which come first.
+fn heading(arg: &Arg) -> Option<&'static str> {
+    Some(match arg.get_long()? {
+        _ if arg.is_global_set() => trs!("Global options"),
+        "step" | "pace" | "record" | "two-person-approval" | "quiz" => trs!("Terminal UI"),
+        "no-tui" | "auto-approve" | "on-failure" | "take-over-lock" | "powered-off" => trs!("Non-interactive runs"),
+        "output" | "quiet" | "verbose" | "wide" | "textfile" => trs!("Output options"),
+        "inventory" | "masters-group" | "etcd-group" | "workers-group" => trs!("Inventory"),
+        "cert-days" | "ca-days" | "db-percent" | "clock-seconds" | "learner-minutes" | "hash-mib" | "backup-warn"
+        | "backup-block" => trs!("Thresholds"),
+        _ => return None,
+    })
+}
+
+/// The help of an argument, with its values and its default. clap's own layout for these is twice as long, and English.
+fn description(arg: &Arg) -> String {
+    let mut help = arg.get_help().map(said).unwrap_or_default();
+    if !arg.get_action().takes_values() {
+        return help;
+    }
+    if let Some(value) = arg.get_default_values().first() {
+        help.push_str(&tr!(" [default: {value}]", value = value.to_string_lossy()));
+    }
+    let mut choices = arg.get_possible_values();
+    choices.retain(|choice| !choice.is_hide_set());
+    if !arg.is_global_set() && choices.iter().all(|choice| choice.get_help().is_some()) {
+        for choice in &choices {
+            help.extend(["\n- ", choice.get_name(), ": ", &choice.get_help().map(said).unwrap_or_default()]);
+        }
+    } else {
+        let names: Vec<_> = choices.iter().map(PossibleValue::get_name).collect();
+        help.push_str(&tr!(" [values: {names}]", names = names.join(", ")));
+    }
+    help
+}
+
+fn translated(mut command: Command) -> Command {
+    if let Some(about) = command.get_about().map(said) {
+        command = command.about(about);
+    }
+    if let Some(after) = command.get_after_help().map(said) {
+        command = command.after_help(after);
+    }
+    let translate = |arg: Arg| {
+        let usual = if arg.is_positional() { trs!("Arguments") } else { trs!("Options") };
+        let heading = heading(&arg).unwrap_or(usual);
+        let help =
+            if arg.get_id() == "help" { tr!("Print help") } else { arg.get_help().map(said).unwrap_or_default() };
+        arg.help(help).help_heading(heading)
+    };
+    command.subcommand_help_heading(trs!("Commands")).mut_args(translate).mut_subcommands(translated)
+}
+
+fn said(text: &StyledStr) -> String {
+    let text = text.to_string();
+    lang::lookup(&text).map_or(text, str::to_owned)
 }
 
 #[cfg(test)]
@@ -70,7 +112,7 @@ mod tests {
         into.extend(own.into_iter().flatten().map(ToString::to_string));
         for arg in command.get_arguments() {
             into.extend(arg.get_help().map(ToString::to_string));
-            let takes = matches!(arg.get_action(), ArgAction::Set | ArgAction::Append);
+            let takes = arg.get_action().takes_values();
             let choices = if takes { arg.get_possible_values() } else { Vec::new() };
             into.extend(choices.iter().filter_map(|c| c.get_help()).map(ToString::to_string));
         }
@@ -79,7 +121,7 @@ mod tests {
 
     #[test]
     fn every_text_of_the_help_has_its_chinese_and_none_is_left_over() {
-        let mut command = crate::app::cli::Cli::command();
+        let mut command = crate::app::cli::Cli::command().disable_help_flag(true);
         command.build();
         let mut english = BTreeSet::new();
         texts(&command, &mut english);

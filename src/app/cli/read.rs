@@ -4,15 +4,17 @@ use std::io::{IsTerminal as _, stdout};
 
 use clap::{CommandFactory as _, FromArgMatches as _};
 
-use super::{Cli, Command, DefragArgs, RenewArgs, help, old_arguments};
+use super::{Cli, Command, DefragArgs, RenewArgs, help, old_arguments, usage};
 use crate::{lang, old_names};
 
-/// Also chooses the language. For help or invalid usage, clap ends the process; for invalid usage with 2, the documented code.
-pub fn read() -> Cli {
+/// Also chooses the language. clap ends the process for help, and with code 2 for invalid usage that has no better message.
+pub fn read() -> Result<Cli, String> {
     let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
     lang::choose(help::asked(words).unwrap_or_else(|| lang::from_locale(|name| std::env::var(name).ok())));
     let arguments = old_arguments::translate(std::env::args_os(), Cli::command());
-    let matches = help::in_language(Cli::command()).get_matches_from(arguments.words);
+    let matches = help::with_help(Cli::command())
+        .try_get_matches_from(arguments.words)
+        .map_err(|error| usage::explain(&error).unwrap_or_else(|| error.exit()))?;
     let mut cli = Cli::from_arg_matches(&matches).unwrap_or_else(|e| e.exit());
     if let Some(Command::Report(report)) = &mut cli.command {
         report.has_old_keys = arguments.renamed.contains(&old_names::REPORT_JSON);
@@ -28,5 +30,6 @@ pub fn read() -> Cli {
     if !names.is_empty() {
         eprintln!("{}", tr!("banister: these names still work, but have new ones: {names}", names = names.join(", ")));
     }
-    cli
+    usage::validate(&cli)?;
+    Ok(cli)
 }

@@ -5,7 +5,6 @@ use crate::{
     app::{
         cli::{BackupArgs, OnFailure},
         exit::{BAD_INPUT, Code},
-        options::Extras,
         session::Hosts,
     },
     practice::{self, Options, Scenario},
@@ -19,7 +18,7 @@ pub async fn run(hosts: &Hosts, args: &BackupArgs, theme: Theme, console: &Conso
     }
     let task = Task::whole(args.procedure().map_err(|why| console.bad_input(why))?);
     let flags = args.no_tui().flags(OnFailure::Undo, args.take_over_lock);
-    run_steps(hosts, task, flags, Extras { theme, ..Extras::default() }, console).await
+    run_steps(hosts, task, flags, args.pace.extras(theme), console).await
 }
 
 /// The command without a cluster, which the parser accepts only with `--verify`.

@@ -3,7 +3,7 @@
 use std::{path::Path, sync::Arc};
 
 use super::{
-    approve, backup, check,
+    approve, backup, check, masters,
     no_tui::{self, Console},
     plan, practice, replay, report,
 };
@@ -11,11 +11,11 @@ use crate::{
     app::{
         address,
         cli::{
-            ApplyArgs, BackupArgs, CheckArgs, Cli, Command, OnFailure, PlanArgs, PracticeArgs, RenewArgs, ReportArgs,
+            ApplyArgs, BackupArgs, Cli, Command, OnFailure, Output, PlanArgs, PracticeArgs, RenewArgs, ReportArgs,
             UndoArgs,
         },
         exit::{BAD_INPUT, Code, bad_input},
-        inventory,
+        inventory, mistakes,
         options::{Extras, Flags, Printing, Stdout},
         session::Hosts,
         target,
@@ -30,22 +30,24 @@ use crate::{
 
 pub async fn dispatch(cli: Cli) -> Code {
     let theme = cli.looks.theme();
-    let command = match (cli.command, cli.cluster) {
-        (Some(command), None) => command,
-        (Some(_), Some(_)) => return Err(bad_input(trs!("write the command first, then the cluster"))),
-        (None, cluster) => {
-            let has_lang = cli.lang.is_some();
-            let visit = welcome::open(cluster.map_or(Place::Start, address::place), has_lang).map_err(bad_input)?;
-            return tui::show(visit, Extras { theme, has_lang, ..Extras::default() }).await;
+    let Some(command) = cli.command else {
+        if let Some(target) = &cli.cluster
+            && let Some(mistake) = mistakes::target(None, target).await
+        {
+            return Err(bad_input(mistake));
         }
+        let has_lang = cli.lang.is_some();
+        let visit = welcome::open(cli.cluster.map_or(Place::Start, address::place), has_lang).map_err(bad_input)?;
+        return tui::show(visit, Extras { has_lang, ..cli.pace.extras(theme) }).await;
     };
     let printing = Printing::of(&command);
     // JSON is never translated.
-    if printing.is_json() {
+    let is_json = printing.is_json() || matches!(command, Command::Report(ReportArgs { output: Output::Json, .. }));
+    if is_json {
         lang::choose(lang::Lang::English);
     }
     let console = Console::new(printing);
-    let running = Box::pin(run(command, printing.is_json() || cli.lang.is_some(), theme, &console));
+    let running = Box::pin(run(command, is_json || cli.lang.is_some(), theme, &console));
     let result = match printing.stdout {
         Stdout::Events(_) => no_tui::until_signal(running, &console).await,
         Stdout::Check(_) | Stdout::Other => running.await,
@@ -61,6 +63,9 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
         Command::Replay(args) => return replay::run(args).await,
         Command::Approve(args) => return approve::run(args),
         Command::Backup(args @ BackupArgs { file: None, .. }) => return backup::verify_file(args, console).await,
+        Command::Add(args) => &args.common.apply.file,
+        Command::Remove(args) => &args.common.apply.file,
+        Command::Replace(args) => &args.common.apply.file,
         Command::Defrag(args) => &args.file,
         Command::Restore(args) => &args.file,
         Command::Apply(ApplyArgs { file, .. })
@@ -88,12 +93,14 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
 
 /// Reads the cluster of `file`: a cluster file, the name of a saved cluster, or the address of a master.
 async fn find_cluster(command: &Command, file: &Path, has_lang: bool, console: &Console) -> Result<Arc<Cluster>, u8> {
+    if let Some(mistake) = mistakes::target(Some(command), file).await {
+        return Err(console.bad_input(mistake));
+    }
     let saved = address::saved(file);
-    let takes_address = !matches!(command, Command::Apply(_) | Command::Plan(_));
-    let found = match command {
-        Command::Check(CheckArgs { inventory: Some(path), .. }) => Some(inventory::find(path, console).await?),
-        _ if takes_address && saved.is_none() => address::find(file, console).await?,
-        _ => None,
+    let found = match command.inventory_groups() {
+        Some(groups) => Some(inventory::find(file, groups, console).await?),
+        None if saved.is_none() => address::find(file, console).await?,
+        None => None,
     };
     let save = match command {
         Command::Check(args) => args.save.as_ref(),
@@ -111,7 +118,7 @@ async fn find_cluster(command: &Command, file: &Path, has_lang: bool, console: &
 }
 
 async fn run_on_scenario(command: Command, mut scenario: Scenario, theme: Theme, console: &Console) -> Code {
-    if scenario.is_otherwise_healthy && !matches!(command, Command::Check(_) | Command::Plan(_) | Command::Apply(_)) {
+    if scenario.is_otherwise_healthy && !command.compares_masters() {
         scenario = scenario.unchanged();
     }
     match &command {
@@ -129,6 +136,9 @@ async fn run_on_scenario(command: Command, mut scenario: Scenario, theme: Theme,
     if let Command::Check(args) = &command {
         Arc::make_mut(&mut practice.cluster).thresholds = args.thresholds.into();
     }
+    if command.change_args().is_some() {
+        masters::drop_planned_change(Arc::make_mut(&mut practice.cluster), &scenario);
+    }
     let hosts = Hosts::Practice(practice).limited(command.max_unavailable());
     run_on_cluster(command, &hosts, theme, console).await
 }
@@ -141,6 +151,9 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: 
             run_steps(hosts, Task { goal: Masters.into(), stop_after: args.run.stop_after }, flags, extras, console)
                 .await
         }
+        Command::Add(args) => masters::run(hosts, &args.change(), &args.common, theme, console).await,
+        Command::Remove(args) => masters::run(hosts, &args.change(), &args.common, theme, console).await,
+        Command::Replace(args) => masters::run(hosts, &args.change(), &args.common, theme, console).await,
         Command::Renew(args) => {
             let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
             run_steps(hosts, args.task(), flags, args.run.extras(theme), console).await
@@ -151,7 +164,7 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: 
         }
         Command::Undo(args) => {
             let flags = args.no_tui.flags(OnFailure::Stop, args.take_over_lock);
-            run_steps(hosts, Task::whole(Undo), flags, Extras { theme, ..Extras::default() }, console).await
+            run_steps(hosts, Task::whole(Undo), flags, args.pace.extras(theme), console).await
         }
         Command::Restore(args) => {
             let extras = Extras { powered_off: args.powered_off.clone(), ..args.run.extras(theme) };
@@ -181,8 +194,9 @@ pub fn load(path: &Path, has_lang: bool) -> Result<Arc<Cluster>, file::FileError
 
 /// Runs the steps: with plain output if there are flags, otherwise on the screens.
 pub async fn run_steps(hosts: &Hosts, task: Task, flags: Option<Flags>, extras: Extras, console: &Console) -> Code {
-    if let Some(flags) = flags {
-        return Ok(console.end(no_tui::run(hosts, &task, flags, &extras.powered_off, console).await));
+    match flags {
+        Some(flags) if flags.is_dry_run => Ok(console.end(plan::plan(hosts, &task, console).await)),
+        Some(flags) => Ok(console.end(no_tui::run(hosts, &task, flags, &extras.powered_off, console).await)),
+        None => tui::show(Visit::of(hosts.clone(), Some(task)), extras).await,
     }
-    tui::show(Visit::of(hosts.clone(), Some(task)), extras).await
 }

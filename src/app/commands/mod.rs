@@ -4,6 +4,7 @@ pub mod approve;
 mod backup;
 mod check;
 pub mod dispatch;
+mod masters;
 pub mod no_tui;
 mod plan;
 pub mod practice;

@@ -13,6 +13,7 @@ use crate::{
     app::{
         cli::{OnFailure, PracticeArgs, ReportArgs, RestoreArgs},
         exit::{Code, bad_input},
+        mistakes,
         options::Flags,
         paths::Home,
         session::{Hosts, Session},
@@ -42,7 +43,7 @@ pub async fn run(args: &PracticeArgs, theme: Theme, console: &Console) -> Code {
     }
     let speed = if args.fast { FAST } else { 1 };
     let options = Options { speed, workers: args.workers, seed: args.seed };
-    let (drill, practice) = build(&args.scenario, options).map_err(|e| console.bad_input(e))?;
+    let (drill, practice) = build(&args.scenario, options).map_err(|e| console.bad_input(explain(&e)))?;
     if args.run.no_tui.is_on() {
         let (name, about) = match &drill {
             Some(drill) => (&drill.name, drill.story.get().trim().trim_end_matches(['.', '。']).to_owned()),
@@ -68,7 +69,9 @@ pub async fn run(args: &PracticeArgs, theme: Theme, console: &Console) -> Code {
     };
     let adds = task.goal == Masters.into();
     let code = run_steps(&hosts, task, Some(flags), args.run.extras(theme), console).await;
-    tell_report(&cluster, &args.scenario, code == Ok(0) && adds, console);
+    if !flags.is_dry_run {
+        tell_report(&cluster, &args.scenario, code == Ok(0) && adds, console);
+    }
     code
 }
 
@@ -98,7 +101,7 @@ pub fn refuse_local_source(scenario: &Scenario, args: &RestoreArgs, console: &Co
 
 /// A guided walk or a drill of the first screen.
 pub fn lesson(name: &str, is_walk: bool) -> Result<Visit, String> {
-    let (drill, practice) = build(name, Options::default()).map_err(|e| e.to_string())?;
+    let (drill, practice) = build(name, Options::default()).map_err(|e| explain(&e))?;
     Ok(Visit {
         walk: is_walk.then(|| name.into()),
         drill: drill.map(Arc::new),
@@ -137,6 +140,16 @@ fn build(name: &str, options: Options) -> Result<(Option<Drill>, Practice), Scen
     Ok((None, practice::build(&scenario, options)?))
 }
 
+fn explain(error: &ScenarioError) -> String {
+    let suggestion = match error {
+        ScenarioError::Unknown { name, .. } | ScenarioError::Unreadable { path: name, .. } => {
+            mistakes::scenario(name, Scenario::names().chain(Drill::names()))
+        }
+        _ => None,
+    };
+    suggestion.unwrap_or_else(|| error.to_string())
+}
+
 /// Description of a built-in scenario.
 fn about(scenario: &str) -> String {
     Scenario::find(scenario).map(|s| s.about.get().to_owned()).unwrap_or_default()
@@ -167,7 +180,7 @@ async fn add_masters(practice: &Practice, hosts: &Hosts, task: &Task, speed: u32
     if let Some(finding) = task.goal.judge(checked.clone()).observed.blocking().first() {
         return Err(format!("{}. {}", finding.what, finding.fix));
     }
-    let flags = Flags { approve: Risk::Quorum, on_failure: OnFailure::Stop, take_over: false };
+    let flags = Flags { approve: Risk::Quorum, on_failure: OnFailure::Stop, ..Flags::default() };
     let operator = Arc::new(ByFlags { flags, two_person_approval: false });
     let (events, _unread) = mpsc::unbounded_channel();
     let prepared = session.prepare(task, &checked).await?;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::no_tui::print_lines;
+use super::no_tui::{print_lines, print_messages};
 use crate::{
     app::{
         cli::{Output, ReportArgs, old_json},
@@ -39,7 +39,7 @@ pub fn print(home: &paths::Home, cluster: &Cluster, args: &ReportArgs) -> Code {
     let Some(report) = report else {
         let name = &cluster.name;
         let path = run_logs.display();
-        print_lines([tr!("no run logs of {name} in {cluster}", name, cluster = path)]);
+        print_messages([tr!("no run logs of {name} in {cluster}", name, cluster = path)]);
         return Err(Outcome::Failed.code());
     };
     let text = match args.output {

@@ -4,12 +4,7 @@ use std::path::Path;
 
 use super::no_tui::{self, Console};
 use crate::{
-    app::{
-        cli::{BackupArgs, OnFailure},
-        exit::Code,
-        options::Flags,
-        session::Hosts,
-    },
+    app::{cli::BackupArgs, exit::Code, options::Flags, session::Hosts},
     backups::{Backup, BackupError, Problem},
     engine::{Ending, Outcome, Risk},
     guard::Identity,
@@ -71,8 +66,8 @@ async fn test_on_hosts(
     report.add(intact.test_masters(&checked, &session.reader()).await);
     let task = Task::whole(VerifyBackup::of(&intact.backup, args.identity.clone()));
     let start = no_tui::start_from(&session, &task, checked, console).await;
-    let flags = Flags { approve: Risk::Reversible, on_failure: OnFailure::Undo, take_over: args.take_over_lock };
-    let ending = no_tui::run_one(hosts, start, flags, &[], console).await;
+    let flags = Flags { approve: Risk::Reversible, take_over: args.take_over_lock, ..Flags::default() };
+    let ending = no_tui::run_one(hosts, &task, start, flags, &[], console).await;
     report.add(match ending.outcome {
         Outcome::Done => Part::TrialRestore.is(Verdict::Passed, trs!("etcd starts on the data, which fits its quota")),
         Outcome::Failed => Part::TrialRestore.is(Verdict::Failed, trs!("see the error above")),

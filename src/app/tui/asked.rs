@@ -4,13 +4,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use async_trait::async_trait;
 use secrecy::SecretString;
-use tokio::sync::{mpsc::UnboundedSender, oneshot};
+use tokio::sync::{mpsc::UnboundedSender, oneshot, watch};
 
 use super::Inner;
 use crate::{
     app::paths,
     engine::{
-        Confirmed, Operator,
+        Confirmed, Operator, Pace,
         confirm::{Choice, ConfirmRequest, Failure},
         questions::Style,
     },
@@ -21,12 +21,19 @@ use crate::{
 /// Asks the operator at the screen: for the engine, during login, and for the second person's codes.
 pub(in crate::app) struct AtScreen {
     pub to: UnboundedSender<Inner>,
-    pub style: Style,
+    pub pace: watch::Sender<Pace>,
+    /// Whether the operator wants a prompt before the next change.
+    pub pause: AtomicBool,
     /// Whether quorum changes need the approval of a second person.
     pub two_person_approval: AtomicBool,
 }
 
 impl AtScreen {
+    pub fn new(to: UnboundedSender<Inner>) -> Self {
+        let pace = watch::Sender::new(Pace::default());
+        Self { to, pace, pause: AtomicBool::default(), two_person_approval: AtomicBool::default() }
+    }
+
     /// Waits for the answer to a question. `None` if the screen is closed.
     async fn ask<T>(&self, question: impl FnOnce(oneshot::Sender<T>) -> Inner) -> Option<T> {
         let (reply, answer) = oneshot::channel();
@@ -52,7 +59,11 @@ impl Operator for AtScreen {
     }
 
     fn style(&self) -> Style {
-        self.style
+        Style::Prompts(*self.pace.borrow())
+    }
+
+    fn take_pause(&self) -> bool {
+        self.pause.swap(false, Ordering::SeqCst)
     }
 
     async fn failed(&self, failure: Failure) -> Choice {

@@ -37,11 +37,11 @@ use crate::{
         Confirmed, Ending,
         confirm::{Choice, ConfirmRequest, Failure},
         event::{Event, Outcome, StepState},
-        questions::Style,
+        plan::FileDiff,
     },
     inspect::Checked,
     remote::ssh,
-    ui::{Ask, ConnectState, DrillWish, Effect, Model, Msg, Now, Pace, Secret, Setup, update, view},
+    ui::{Ask, ConnectState, DrillWish, Effect, FrameRate, Model, Msg, Now, Secret, Setup, update, view},
     watch::LogMsg,
 };
 
@@ -96,6 +96,8 @@ pub(super) struct Tui<'t> {
     pub checked: Option<(Checked, Instant)>,
     /// The run of the plan page.
     pub ready: Option<Box<Ready>>,
+    /// The saved edit of the cluster file, until the first step starts.
+    pub saved_edit: Option<FileDiff>,
     /// The procedure whose plan opens after the current run.
     pub then: Option<crate::procedures::Goal>,
     pub events: Option<UnboundedReceiver<Event>>,
@@ -115,12 +117,16 @@ impl<'t> Tui<'t> {
         let began = Instant::now();
         let practice = visit.hosts.as_ref().is_some_and(Hosts::practice);
         let notes = visit.notes.clone();
-        let mut model =
-            Model::new(Setup { theme: taken.extras.theme, now: now(began), size: taken.size(), practice, notes });
-        let mut style = Style::Groups;
+        let mut model = Model::new(Setup {
+            theme: taken.extras.theme,
+            now: now(began),
+            size: taken.size(),
+            practice,
+            notes,
+            pace: taken.extras.pace,
+        });
         if visit.walk.is_some() {
             model = model.guided();
-            style = Style::EachStep;
         }
         let mut trainee = None;
         if let (Some(drill), Some(Hosts::Practice(practice))) = (&visit.drill, &visit.hosts) {
@@ -128,7 +134,7 @@ impl<'t> Tui<'t> {
             trainee = Some(Trainee::new(drill.clone(), practice.clone(), to.clone()));
         }
         let outcome = if visit.task.is_some() { Outcome::Stopped } else { Outcome::Done };
-        let asker = Arc::new(AtScreen { to, style, two_person_approval: AtomicBool::default() });
+        let asker = Arc::new(AtScreen::new(to));
         let tui = Self {
             taken,
             visit,
@@ -140,6 +146,7 @@ impl<'t> Tui<'t> {
             job: JoinSet::new(),
             checked: None,
             ready: None,
+            saved_edit: None,
             then: None,
             events: None,
             stop: Arc::default(),
@@ -155,10 +162,10 @@ impl<'t> Tui<'t> {
     pub async fn run(&mut self, mut inbox: UnboundedReceiver<Inner>) -> Leave {
         self.check();
         self.draw();
-        let mut pace = Pace::new(self.began.elapsed());
+        let mut rate = FrameRate::new(self.began.elapsed());
         let mut ticked = Instant::now();
         loop {
-            let frame = pace.due().map(|at| at.saturating_sub(self.began.elapsed()));
+            let frame = rate.due().map(|at| at.saturating_sub(self.began.elapsed()));
             let mut at_once = true;
             let mut time = None;
             // The order matters: log lines must not delay keys or frames, and a question comes after the events before it.
@@ -195,9 +202,9 @@ impl<'t> Tui<'t> {
             if let Some(leave) = self.leave.take() {
                 return leave;
             }
-            if !(is_live && self.model.rests()) && pace.changed(at_once, self.began.elapsed()) {
+            if !(is_live && self.model.rests()) && rate.changed(at_once, self.began.elapsed()) {
                 self.draw();
-                pace.drew(self.began.elapsed());
+                rate.drew(self.began.elapsed());
             }
         }
     }
@@ -214,6 +221,9 @@ impl<'t> Tui<'t> {
             // The model may answer these at once, so it gets them below, when the engine is ready for that.
             Inner::Msg(Msg::Engine(Event::Asking(_) | Event::Failed(_) | Event::Finished(..))) => {}
             Inner::Msg(msg) => {
+                if matches!(msg, Msg::Engine(Event::State(_, StepState::Running))) {
+                    self.saved_edit = None;
+                }
                 // The step may have changed files, certificates or units.
                 if matches!(msg, Msg::Engine(Event::State(_, StepState::Done(_) | StepState::Failed(_)))) {
                     self.live.nudge();
@@ -253,7 +263,9 @@ impl<'t> Tui<'t> {
 
     fn effect(&mut self, effect: Effect) {
         match effect {
-            Effect::Approve { step, typed, further } => self.approve(&step, &typed, further),
+            Effect::Approve { step, typed } => self.approve(&step, &typed),
+            Effect::Pace(pace) => self.change_pace(pace),
+            Effect::Pause(pause) => self.asker.pause.store(pause, Ordering::SeqCst),
             Effect::Decline => answer(self.replies.confirm.take().map(|(_, reply)| reply), None),
             Effect::Choose(choice) => answer(self.replies.failed.take(), choice),
             Effect::Accept(yes) => answer(self.replies.accepts.pop_front(), yes),
@@ -264,7 +276,7 @@ impl<'t> Tui<'t> {
             },
             Effect::Check => self.check(),
             Effect::Plan(intent) => self.plan(&intent).unwrap_or_else(|why| self.tell(Msg::Problem(why))),
-            Effect::Start => self.start(),
+            Effect::Start(pace) => self.start(pace),
             Effect::StopSoon => self.stop.store(true, Ordering::SeqCst),
             Effect::Quit => self.leave = Some(Leave::Quit),
             Effect::Suspend => {

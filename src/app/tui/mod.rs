@@ -3,7 +3,6 @@
 mod asked;
 mod clipboard;
 mod drill;
-mod edit;
 mod event_loop;
 mod input;
 mod live;

@@ -63,7 +63,7 @@ impl Planner {
         let steps = prepared.as_ref().map_or(&[][..], |prepared| &prepared.steps);
         let progress = |done| self.tell(Msg::Planning(done, steps.len()));
         progress(0);
-        let outline = self.outline(&judged, foresee(steps, self.screen.style, &progress).await);
+        let outline = self.outline(&judged, foresee(steps, &progress).await);
         Ok(Ready { hosts: self.hosts, session: self.session, checked, prepared, outline })
     }
 
@@ -73,7 +73,7 @@ impl Planner {
         if judged.observed.blocking().is_empty()
             && let Ok(prepared) = session.prepare(&self.task, &judged).await
         {
-            let outline = self.outline(&judged, sketch(&prepared.steps, self.screen.style));
+            let outline = self.outline(&judged, sketch(&prepared.steps));
             self.tell(Msg::Outline(Box::new(Outline { is_complete: false, ..outline })));
         }
     }

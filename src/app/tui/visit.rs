@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{
     app::{commands::no_tui::print_lines, exit::Code, options::Extras, session::Hosts},
+    cluster::file::Edit,
     procedures::Task,
     training::drill::Drill,
 };
@@ -20,6 +21,8 @@ pub(in crate::app) struct Visit {
     pub address: Option<String>,
     /// Its plan opens instead of the cluster view.
     pub task: Option<Task>,
+    /// The change of the cluster file that the task begins with.
+    pub edit: Edit,
     pub notes: Vec<String>,
     /// Name of the guided walk.
     pub walk: Option<String>,

@@ -16,12 +16,12 @@ use crate::{
     app::{
         address,
         commands::report,
-        paths,
+        edit, paths,
         session::{Hosts, Session},
-        tui::{edit, two_person_approval::TwoPersonApproval, welcome},
+        tui::{two_person_approval::TwoPersonApproval, welcome},
     },
     cluster::Cluster,
-    engine::{Confirmed, Ending, Event, Risk, StepId, event::Outcome, questions::Ahead},
+    engine::{Confirmed, Ending, Event, Pace, Risk, StepId, event::Outcome, questions::Ahead},
     inspect::{Checked, Finding, Severity},
     procedures::{Task, history::Summary, offer::Intent},
     ui::Msg,
@@ -46,7 +46,17 @@ impl Tui<'_> {
                     let session = self.session_for(&hosts);
                     self.tell(Msg::Checking(hosts.cluster().clone()));
                     self.use_hosts(hosts, session.clone());
-                    self.work(async move { Some(Inner::Checked(session.check().await)) });
+                    let to = self.asker.to.clone();
+                    self.work(async move {
+                        let checked = session.check().await;
+                        let _ = to.send(Inner::Checked(checked.clone()));
+                        // A plan that opens at once replaces this job.
+                        tokio::task::yield_now().await;
+                        let known = checked.observed.clone();
+                        let mut blockers = Box::pin(session.with_blockers_of_steps(checked)).await.observed.blocking();
+                        blockers.retain(|blocker| !known.findings.contains(blocker));
+                        Some(Inner::Msg(Msg::StepBlockers(blockers)))
+                    });
                 }
                 Err(why) => self.tell(Msg::Problem(why)),
             },
@@ -89,7 +99,7 @@ impl Tui<'_> {
         self.tell(Msg::Checked(checked.cluster.clone(), checked.observed.clone(), history));
         let is_first = self.checked.replace((checked, Instant::now())).is_none();
         if is_first && let Some(task) = &self.visit.task {
-            self.tell(Msg::Intend(Intent::of(task.goal.clone())));
+            self.tell(Msg::Intend(Intent { goal: task.goal.clone(), edit: self.visit.edit.clone() }));
         } else if let Some(next) = self.then.take() {
             self.tell(Msg::Intend(Intent::of(next)));
         }
@@ -133,7 +143,7 @@ impl Tui<'_> {
         self.tell(Msg::Outline(outline));
     }
 
-    pub fn start(&mut self) {
+    pub fn start(&mut self, pace: Pace) {
         let Some(ready) = &mut self.ready else { return };
         let done = ready.outline.steps.iter().take_while(|step| matches!(step.ahead, Ahead::Done(_))).count();
         let Some(prepared) = ready.prepared.take() else { return };
@@ -146,6 +156,8 @@ impl Tui<'_> {
         let (events, arriving) = mpsc::unbounded_channel();
         self.events = Some(arriving);
         self.stop = Arc::default();
+        self.asker.pace.send_replace(pace);
+        self.asker.pause.store(false, Ordering::SeqCst);
         let engine = prepared.engine(self.asker.clone(), events, self.stop.clone());
         let to = self.asker.to.clone();
         tokio::spawn(async move {
@@ -157,7 +169,14 @@ impl Tui<'_> {
         });
     }
 
-    pub fn approve(&mut self, step: &StepId, typed: &str, further: bool) {
+    /// Closes the open prompt, if there is one. The engine then asks again at the new pace.
+    pub fn change_pace(&mut self, pace: Pace) {
+        self.asker.pace.send_replace(pace);
+        self.asker.pause.store(true, Ordering::SeqCst);
+        self.replies.confirm = None;
+    }
+
+    pub fn approve(&mut self, step: &StepId, typed: &str) {
         let Some((request, reply)) = self.replies.confirm.take() else { return };
         // Before the first change of a host: a stopped run continues from the cluster file.
         if let Some(file) = self.ready.as_mut().map(|ready| &mut ready.outline.file) {
@@ -165,7 +184,7 @@ impl Tui<'_> {
                 self.inner(Inner::Confirm(request, reply));
                 return self.tell(Msg::Say(why));
             }
-            *file = None;
+            self.saved_edit = file.take().or(self.saved_edit.take());
         }
         let confirmed = if request.step == *step { Confirmed::by_operator(&request, typed) } else { None };
         let approver = if request.risk == Risk::Quorum { self.approver.clone() } else { None };
@@ -175,7 +194,7 @@ impl Tui<'_> {
                 (Some(confirmed), Some(approver)) => {
                     approver.second(&request.step).await.map(|second| confirmed.with_second(&second))
                 }
-                (confirmed, _) => confirmed.map(|confirmed| confirmed.with_further(further)),
+                (confirmed, _) => confirmed,
             };
             let _ = reply.send(confirmed);
         });
@@ -202,6 +221,12 @@ impl Tui<'_> {
         self.outcome = outcome;
         self.then.take_if(|_| outcome != Outcome::Done);
         self.tell(Msg::Engine(Event::Finished(outcome, why)));
+        // The cluster lock is acquired after the first approval, so it can still block the whole run.
+        if let Some(file) = self.saved_edit.take().filter(|_| outcome != Outcome::Done)
+            && let Err(why) = edit::revert(&file)
+        {
+            self.tell(Msg::Say(why));
+        }
         match self.visit.hosts.as_ref().map(|hosts| report::write(&hosts.home(), hosts.cluster())) {
             Some(Ok(Some(path))) => self.tell(Msg::Report(path)),
             Some(Err(why)) => self.tell(Msg::Say(tr!("cannot write the report: {why}", why))),

@@ -87,6 +87,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         masters: change_of(nodes(masters)?),
         unfinished: Vec::new(),
         unconfirmed: Vec::new(),
+        unresolved: Vec::new(),
         etcd_hosts: change_of(nodes(etcd_hosts)?),
         workers: nodes(workers)?.into(),
         layouts: Layouts::new(keys),

@@ -13,7 +13,7 @@ use crate::{
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Edit {
     pub add: Vec<(HostName, IpAddr)>,
-    pub remove: Option<HostName>,
+    pub remove: Vec<HostName>,
     pub endpoint: Option<ApiEndpoint>,
 }
 
@@ -49,9 +49,14 @@ impl Edit {
     /// Reads `NAME ADDRESS`, once or several times.
     pub fn adding(typed: &str, remove: Option<HostName>) -> Option<Self> {
         let words: Vec<_> = typed.split([' ', ',', '，']).filter(|word| !word.is_empty()).collect();
-        let host = |pair: &[&str]| Some((check::host_name(pair[0]).ok()?, pair.get(1)?.parse().ok()?));
+        let host = |pair: &[&str]| Self::new_host(pair[0], pair.get(1)?);
         let add: Vec<_> = words.chunks(2).map(host).collect::<Option<_>>()?;
-        (!add.is_empty()).then_some(Self { add, remove, endpoint: None })
+        (!add.is_empty()).then_some(Self { add, remove: Vec::from_iter(remove), endpoint: None })
+    }
+
+    /// An entry for [`Self::add`], if the name and the address are valid.
+    pub fn new_host(name: &str, address: &str) -> Option<(HostName, IpAddr)> {
+        Some((check::host_name(name).ok()?, address.parse().ok()?))
     }
 
     /// The same edit with an endpoint, read from `HOST:PORT`.
@@ -63,7 +68,7 @@ impl Edit {
     pub fn apply(&self, text: &str) -> Option<String> {
         let masters = list(text, "masters")?;
         let mut replacements = vec![self.append_to(&masters, text)?];
-        if let Some(host) = &self.remove {
+        for host in &self.remove {
             let joining = list(text, old_names::JOIN.old).map(|list| list.entries).unwrap_or_default();
             let named = masters.entries.iter().chain(&joining).filter(|entry| entry.has("name", host.plain()));
             // An old master and the one that has replaced it can have the same name.

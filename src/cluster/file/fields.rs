@@ -281,7 +281,5 @@ fn nearest<'k>(key: &str, known: &'k str) -> Option<&'k str> {
     if let Some(meant) = known.split(", ").find(|known| Some(*known) == meant) {
         return Some(meant);
     }
-    let allowed = (key.chars().count() / 3).clamp(1, 3);
-    let distances = known.split(", ").map(|k| (strsim::osa_distance(&key, k), k));
-    distances.filter(|(distance, _)| *distance <= allowed).min_by_key(|(distance, _)| *distance).map(|(_, k)| k)
+    crate::lang::closest(&key, known.split(", "))
 }

@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use super::{Place, Remark, pattern::Pattern};
+use super::{Place, Remark, RoleGroups, pattern::Pattern};
 
 pub(super) const ALL: &str = "all";
 const DEEPEST: usize = 32;
@@ -90,6 +90,7 @@ pub struct Inventory {
     pub(super) hosts: BTreeMap<String, Host>,
     /// About files that were left out.
     pub(super) notes: Vec<Remark>,
+    pub(super) named: RoleGroups,
     items: usize,
 }
 
@@ -107,7 +108,7 @@ fn last<'v>(all: &'v [Variable], name: &str) -> Option<&'v Variable> {
 impl Inventory {
     pub(super) fn new(place: Place) -> Self {
         let groups = BTreeMap::from([(ALL.to_owned(), Group::default())]);
-        Self { place, groups, hosts: BTreeMap::new(), notes: Vec::new(), items: 0 }
+        Self { place, groups, hosts: BTreeMap::new(), notes: Vec::new(), named: RoleGroups::default(), items: 0 }
     }
 
     pub(super) fn group(&mut self, name: &str) -> &mut Group {

@@ -2,13 +2,8 @@
 
 use std::{collections::BTreeSet, net::IpAddr, path::Path};
 
-use super::{Entry, Inventory, Place, Remark, ssh::Logins};
+use super::{ETCD, Entry, Inventory, MASTERS, Place, Remark, WORKERS, ssh::Logins};
 use crate::cluster::{Role, SshSettings, file::check};
-
-/// Names of the groups, in today's and in older inventories.
-pub const MASTERS: &[&str] = &["kube_control_plane", "kube-master", "kube_master"];
-pub const ETCD: &[&str] = &["etcd"];
-pub const WORKERS: &[&str] = &["kube_node", "kube-node"];
 
 /// A host as the inventory describes it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -60,7 +55,7 @@ impl Inventory {
     pub fn hosts(&self, home: Option<&Path>) -> Result<ListedHosts, BTreeSet<Remark>> {
         let mut logins = Logins::new(self, home);
         let mut hosts = Vec::new();
-        let mut notes: BTreeSet<_> = self.notes.iter().cloned().collect();
+        let mut notes: BTreeSet<_> = self.notes.iter().cloned().chain(self.ignored_hosts()).collect();
         for (Entry { host, place, .. }, role) in self.roles(&mut notes).map_err(|problem| BTreeSet::from([problem]))? {
             // Without them, the live cluster tells the address.
             for variable in ["ip", "access_ip"].into_iter().filter_map(|name| self.variable(host, name)) {
@@ -87,10 +82,13 @@ impl Inventory {
 
     /// Each host has one role. As in discovery, etcd's hosts count as the masters if some masters run etcd.
     fn roles(&self, notes: &mut BTreeSet<Remark>) -> Result<Vec<(&Entry, Role)>, Remark> {
-        let [masters, etcd, workers] = [MASTERS, ETCD, WORKERS].map(|groups| self.members(groups));
+        let [masters, etcd, workers] = [MASTERS, ETCD, WORKERS].map(|groups| self.role_members(groups));
         if masters.is_empty() {
             let what = tr!("no host is in one of the groups {groups}", groups = MASTERS.join(", "));
-            return Err(self.place.remark(what, trs!("list the masters there, or use `banister check USER@MASTER`")));
+            return Err(self.place.remark(
+                what,
+                trs!("name the masters' group with --masters-group, or use `banister check USER@MASTER`"),
+            ));
         }
         let has = |group: &[&Entry], entry: &Entry| group.iter().any(|other| other.host == entry.host);
         let is_stacked = etcd.iter().any(|entry| has(&masters, entry));

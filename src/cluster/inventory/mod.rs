@@ -10,6 +10,7 @@ mod ini;
 mod load;
 mod pattern;
 mod place;
+mod roles;
 mod ssh;
 #[cfg(test)]
 mod tests;
@@ -17,5 +18,6 @@ mod tree;
 mod yaml;
 
 pub use groups::{Entry, Inventory, Syntax, Variable};
-pub use hosts::{ETCD, Listed, ListedHosts, MASTERS, WORKERS};
+pub use hosts::{Listed, ListedHosts};
 pub use place::{Place, Remark};
+pub use roles::{ETCD, MASTERS, RoleGroups, WORKERS};

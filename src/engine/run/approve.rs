@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use crate::engine::{
-    Confirmed, Engine, Event, PhasedStep, PlanView, Risk, StepId,
+    Confirmed, Engine, Event, Pace, PhasedStep, PlanView, Risk, StepId,
     confirm::ConfirmRequest,
     event::StepState,
-    questions::{Style, covered, further},
+    questions::{Style, covered},
 };
 
 /// How far a run is.
@@ -50,9 +50,6 @@ impl Engine {
     ) -> Option<Confirmed> {
         let id = step.id();
         let risk = plan.risk;
-        let later = if self.operator.style() == Style::Groups { &run.steps[run.at + 1..] } else { &[] };
-        let with = covered(step, risk, !run.locked, later).await;
-        let further = further(step, risk, later).await;
         let word = || {
             id.host
                 .as_ref()
@@ -62,11 +59,26 @@ impl Engine {
         };
         let type_this = (risk == Risk::Quorum).then(word);
         let changed = run.was_approved(&id);
-        let request =
-            ConfirmRequest { step: id.clone(), title: step.title(), risk, type_this, plan, with, further, changed };
-        self.state(&id, StepState::Asking);
-        self.send(Event::Asking(request.clone()));
-        let confirmed = self.operator.confirm(request.clone()).await.filter(|c| *c.step() == id)?;
+        let (request, confirmed) = loop {
+            let pace = if let Style::Prompts(pace) = self.operator.style() { pace } else { Pace::Step };
+            let request = ConfirmRequest {
+                step: id.clone(),
+                title: step.title(),
+                risk,
+                type_this: type_this.clone(),
+                plan: plan.clone(),
+                with: covered(step, risk, pace, !run.locked, &run.steps[run.at + 1..]).await,
+                pace,
+                changed,
+            };
+            self.state(&id, StepState::Asking);
+            self.send(Event::Asking(request.clone()));
+            match self.operator.confirm(request.clone()).await {
+                Some(confirmed) if *confirmed.step() == id => break (request, confirmed),
+                None if self.operator.take_pause() => {}
+                _ => return None,
+            }
+        };
         if risk == Risk::Quorum && self.operator.two_person_approval() && confirmed.second().is_none() {
             self.send(Event::Note(tr!(
                 "{step} needs a second person's approval: run without --no-tui, and with --two-person-approval",

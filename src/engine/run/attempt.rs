@@ -94,6 +94,9 @@ impl Engine {
         let (plan, reviewed) = self.plan(step, true).await?;
         let view = plan.view.clone();
 
+        if self.operator.take_pause() {
+            run.approved.clear();
+        }
         let confirmed = match run.approval(&id, &view) {
             Some(confirmed) => confirmed,
             None => {

@@ -69,11 +69,17 @@ pub async fn identify(start: &Cluster, hosts: &[Listed], remote: &Reader) -> Res
     let reads = start.hosts().zip(hosts).map(|(node, host)| find_address(node, host, &live, remote));
     let addresses: Vec<_> = side_by_side(reads).collect().await;
     let mut names = Names::default();
+    let mut unresolved = Vec::new();
     let mut nodes: Vec<Node> = Vec::new();
     for ((node, host), address) in start.hosts().zip(hosts).zip(addresses) {
         let name = &node.name;
+        if address.is_none() && node.role == Role::Worker {
+            unresolved.push(name.clone());
+            continue;
+        }
         let fix = trs!("give each host its own address in the cluster as `ip`");
-        let unknown = || host.place.remark(tr!("{name} does not answer, and its IP address is unknown", name), fix);
+        let connect = trs!("check this machine's DNS, VPN and bastion, or set the host's `ip`");
+        let unknown = || host.place.remark(tr!("{name} does not answer, and its IP address is unknown", name), connect);
         let address = address.ok_or_else(unknown)?;
         if let Some(other) = nodes.iter().find(|other| other.address == address) {
             return Err(host.place.remark(tr!("{name} has the address of {other}", name, other = other.name), fix));
@@ -85,7 +91,7 @@ pub async fn identify(start: &Cluster, hosts: &[Listed], remote: &Reader) -> Res
         ssh.host.take_if(|host| host.parse() == Ok(address));
         nodes.push(Node { name, address, ssh, ..node.clone() });
     }
-    Ok(with_hosts(Cluster { domain: live.domain, ..start.clone() }, &nodes))
+    Ok(with_hosts(Cluster { domain: live.domain, unresolved, ..start.clone() }, &nodes))
 }
 
 /// `None` if no master tells. The check then says why.

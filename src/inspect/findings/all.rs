@@ -4,7 +4,7 @@ use std::{cell::RefCell, cmp::Reverse, collections::HashMap};
 
 use super::{
     Code, View, balancers, causes, certs, clients, database, endpoint, etcd, exposure, hosts, identity, joining,
-    layout, members, mistakes, moved, nodes, outages, parity,
+    layout, members, mistakes, moved, nodes, outages, parity, unreachable,
 };
 use crate::{
     cluster::{Cluster, Role},
@@ -63,6 +63,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     clients::check(&view, &observed.endpoints);
     outages::check(&view);
     moved::check(&view);
+    unreachable::check(&view);
     let mut found = view.found.into_inner();
     let places: HashMap<_, _> = cluster.hosts().enumerate().map(|(place, node)| (&node.name, place)).collect();
     let position = |f: &Finding| f.host.as_ref().map(|name| places.get(name).copied());

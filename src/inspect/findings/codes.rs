@@ -44,6 +44,7 @@ codes! {
     RestoreOldMember = "restore.old-member",
 
     HostNoAnswer = "host.no-answer",
+    HostUnresolved = "host.unresolved",
     HostKey = "host.key-not-accepted",
     HostLogin = "host.login-refused",
     HostUnreadable = "host.unreadable",

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::{Code, View, names};
 use crate::{
     cluster::{Levels, Node, Thresholds},
-    inspect::{CertOnDisk, Remedy, SOON_DAYS, Severity, is_rotated},
+    inspect::{CertOnDisk, Remedy, SOON_DAYS, Severity, host::needs_manual_renewal, is_rotated},
     pki::CertInfo,
 };
 
@@ -45,7 +45,12 @@ fn check_others(view: &View<'_>) {
             let is_used = seen.uses(&on_disk.path) && !on_disk.is_spare;
             let severity = if is_used { view.where_it_serves(node) } else { Severity::Warn };
             let cert = if is_checked { on_disk.cert.as_ref().ok() } else { check_dates(view, node, on_disk, severity) };
-            let Some(days) = cert.filter(|cert| !cert.is_ca).map(|cert| cert.days_left(view.now)) else { continue };
+            let Some(days) = cert
+                .filter(|cert| needs_manual_renewal(&on_disk.path, cert, view.now))
+                .map(|cert| cert.days_left(view.now))
+            else {
+                continue;
+            };
             if first.is_none_or(|(.., least)| days < least) {
                 first = Some((node, on_disk, days));
             }

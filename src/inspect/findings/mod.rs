@@ -30,6 +30,7 @@ mod nodes;
 pub(crate) mod outage_texts;
 mod outages;
 mod parity;
+mod unreachable;
 mod view;
 
 pub use all::findings;

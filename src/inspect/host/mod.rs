@@ -37,7 +37,7 @@ pub(super) use manifests::container_words;
 pub use manifests::{Manifests, StaticPod};
 pub use mounts::{ContainerPath, Mounts};
 pub use runs::Runs;
-pub use seen::{CertOnDisk, HostObserved, HostSeen};
+pub use seen::{CertOnDisk, HostObserved, HostSeen, needs_manual_renewal};
 pub use shared::{Shared, SharedFlag};
 pub use storage::WrongStorage;
 pub(super) use units::UnitFiles;

@@ -150,11 +150,16 @@ impl HostSeen {
     /// Days until the first certificate expires that needs a renewal then: no CA, and none that kubelet still rotates.
     pub fn days_until_renewal(&self, now: i64) -> Option<i64> {
         let all = self.readable_certificates();
-        let own = all.filter(|(path, cert)| !cert.is_ca && (!is_rotated(path) || !cert.valid_at(now)));
+        let own = all.filter(|(path, cert)| needs_manual_renewal(path, cert, now));
         own.map(|(_, cert)| cert.days_left(now)).min()
     }
 
     pub fn readable_certificates(&self) -> impl Iterator<Item = (&PathBuf, &CertInfo)> {
         self.all_certificates().filter_map(|on_disk| Some((&on_disk.path, on_disk.cert.as_ref().ok()?)))
     }
+}
+
+/// Whether a certificate counts for the first expiry: it is not a CA, and kubelet does not rotate it or no longer can.
+pub fn needs_manual_renewal(path: &Path, cert: &CertInfo, now: i64) -> bool {
+    !cert.is_ca && (!is_rotated(path) || !cert.valid_at(now))
 }

@@ -85,7 +85,7 @@ impl<'a> Editor<'a> {
     }
 
     fn members(&self, groups: &[&str]) -> Vec<&'a Entry> {
-        self.inventory.map(|inventory| inventory.members(groups)).unwrap_or_default()
+        self.inventory.map(|inventory| inventory.role_members(groups)).unwrap_or_default()
     }
 
     /// A new host can have the name or the address of a removed one. If it has both, the entry stays.

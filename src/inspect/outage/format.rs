@@ -4,9 +4,11 @@ use serde_json::Value;
 
 use crate::remote::clean;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Level {
+/// The severity of a log line.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+pub enum Level {
     /// Also usage texts and stack traces.
+    #[default]
     Info,
     Warning,
     Error,
@@ -156,9 +158,10 @@ fn plain(line: &str) -> Entry {
     Entry { level, text: text.to_owned() }
 }
 
-fn level_of(word: &str) -> Option<Level> {
+/// The level that a word or a letter in a log line stands for.
+pub fn level_of(word: &str) -> Option<Level> {
     Some(match word.to_ascii_lowercase().as_str() {
-        "fatal" | "panic" | "dpanic" | "c" => Level::Fatal,
+        "fatal" | "panic" | "dpanic" | "c" | "f" => Level::Fatal,
         "error" | "e" => Level::Error,
         "warn" | "warning" | "w" => Level::Warning,
         "info" | "debug" | "trace" | "i" | "n" | "d" => Level::Info,

@@ -6,7 +6,7 @@ const HIDDEN: &str = "***";
 const NAMES: [&str; 9] =
     ["token", "password", "passwd", "pass", "secret", "credential", "key-data", "apikey", "access_key"];
 
-pub(super) fn hide(line: &str) -> String {
+pub fn hide(line: &str) -> String {
     let line = match line.find("-----BEGIN") {
         Some(pem) => format!("{}{HIDDEN}", &line[..pem]),
         None => line.to_owned(),

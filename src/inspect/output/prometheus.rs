@@ -54,7 +54,8 @@ impl<'a> Metrics<'a> {
     /// `now` is in seconds since the epoch.
     pub fn of(cluster: &'a Cluster, observed: &Observed, now: i64) -> Self {
         let mut staying = observed.hosts.iter().filter(|host| host.role != Role::Removed);
-        let mut metrics = Self::new(&cluster.name, now, observed.etcd.is_ok() && staying.all(is_readable));
+        let is_complete = observed.etcd.is_ok() && staying.all(is_readable) && cluster.unresolved.is_empty();
+        let mut metrics = Self::new(&cluster.name, now, is_complete);
         metrics.add_findings(&observed.findings);
         if let Some(backup) = &observed.backup {
             metrics.set(BACKUP, &[], backup.summary.taken.as_second());

@@ -3,7 +3,7 @@
 
 use std::iter::{once, repeat};
 
-pub use super::tables::{days_left, old_and_new};
+pub use super::tables::old_and_new;
 use super::{summary, tables};
 use crate::{
     cluster::Cluster,

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     cluster::{Cluster, Role},
-    inspect::Observed,
+    inspect::{Observed, host::needs_manual_renewal},
     remote::etcd::Membership,
 };
 
@@ -68,8 +68,10 @@ fn etcd(membership: &Membership) -> String {
 fn first_expiry(observed: &Observed, now: i64) -> Option<String> {
     let staying = reached(observed).filter(|(host, _)| host.role != Role::Removed);
     let files = staying.flat_map(|(host, seen)| certificates_on(seen).map(move |file| (&host.name, file)));
-    let readable = files.filter_map(|(host, file)| Some((host, file.path.display(), file.cert.as_ref().ok()?)));
-    let (host, path, cert) = readable.min_by_key(|(.., cert)| cert.not_after)?;
+    let readable = files.filter_map(|(host, file)| Some((host, &file.path, file.cert.as_ref().ok()?)));
+    let renewed = readable.filter(|(_, path, cert)| needs_manual_renewal(path, cert, now));
+    let (host, path, cert) = renewed.min_by_key(|(.., cert)| cert.not_after)?;
+    let path = path.display();
     Some(match usize::try_from(cert.days_left(now)) {
         Ok(days) => tr!("in {n} day: {path} on {host}" | "in {n} days: {path} on {host}" % days, path, host),
         Err(_) => tr!("EXPIRED: {path} on {host}", path, host),

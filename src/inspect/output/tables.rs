@@ -48,11 +48,6 @@ pub fn old_and_new(fields: &[[String; 3]], width: usize) -> Vec<String> {
     columns::lines(&rows, width)
 }
 
-/// Lines of the table with the days left for each certificate.
-pub fn days_left(cluster: &Cluster, observed: &Observed, now: i64, width: usize) -> Vec<String> {
-    columns::lines(&certificates(cluster, observed, now), width)
-}
-
 /// A table with its head only.
 fn table<const N: usize>(head: [&str; N]) -> Rows {
     vec![head.map(str::to_owned).into()]

@@ -12,6 +12,7 @@ mod effect;
 mod look;
 mod put;
 mod restore;
+mod security;
 mod words;
 
 pub use any::Op;

@@ -42,7 +42,7 @@ pub fn parse_addresses(text: &str) -> Vec<Address> {
 }
 
 /// The flags with which a load balancer only tests its files.
-fn test_flags(balancer: &Balancer) -> Vec<String> {
+pub(in crate::remote) fn test_flags(balancer: &Balancer) -> Vec<String> {
     let files = balancer.files.iter().map(|file| ["-f".to_owned(), file.seen_as.display().to_string()]);
     let (test, flags) = match balancer.program {
         Program::Haproxy => ("-c", files.flatten().collect()),
@@ -54,7 +54,7 @@ fn test_flags(balancer: &Balancer) -> Vec<String> {
 }
 
 /// The name of its processes. nginx can run under any name.
-fn process_name(balancer: &Balancer) -> &str {
+pub(in crate::remote) fn process_name(balancer: &Balancer) -> &str {
     match balancer.program {
         Program::Nginx => balancer.executable.rsplit('/').next().map_or(balancer.name(), short_name),
         _ => balancer.name(),

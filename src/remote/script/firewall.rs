@@ -90,7 +90,7 @@ pub enum Setting {
 
 impl Setting {
     /// As in `--add-port`.
-    fn word(self) -> &'static str {
+    pub(in crate::remote) fn word(self) -> &'static str {
         match self {
             Self::Port => "port",
             Self::Service => "service",

@@ -131,7 +131,7 @@ pub(super) fn lister(programs: &[Program]) -> Script {
 }
 
 /// The name of a binary as `/proc/PID/comm` has it.
-pub(super) fn short_name(name: &str) -> &str {
+pub(crate) fn short_name(name: &str) -> &str {
     name.get(..15).unwrap_or(name)
 }
 

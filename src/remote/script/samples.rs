@@ -20,25 +20,30 @@ use crate::remote::op::{
     Starter, UnitVerb,
 };
 
-/// Checks the syntax of a rendered script, and saves it for shellcheck.
-pub fn check(name: &str, script: &str) {
+fn check_syntax(name: &str, script: &str) {
     let out = Command::new("sh").args(["-n", "-c", script]).output().unwrap();
     assert!(out.status.success(), "{name}: {}\n{script}", String::from_utf8_lossy(&out.stderr));
+}
+
+/// Checks the syntax of a rendered script, and saves it for shellcheck.
+pub fn check(name: &str, script: &str) {
+    check_syntax(name, script);
     if let Some(dir) = std::env::var_os("BANISTER_RENDERED_SCRIPTS") {
         fs::create_dir_all(&dir).unwrap();
         fs::write(Path::new(&dir).join(format!("{name}.sh")), script).unwrap();
     }
 }
 
-/// Returns the name and the script of each sample. The samples also form a `match`, so a missing variant does not compile.
+/// Returns the name, the script and the short form of each sample. The samples also form a `match`, so
+/// a missing variant does not compile.
 macro_rules! every_variant {
     ($kind:ident: $($variant:ident $({ $($fields:tt)* })? $(($value:expr))?,)+) => {{
         let name = |op: &$kind| match op { $($kind::$variant { .. } => stringify!($variant),)+ };
-        [$($kind::$variant $({ $($fields)* })? $(($value))?,)+].iter().map(|op| (name(op), op.script())).collect()
+        [$($kind::$variant $({ $($fields)* })? $(($value))?,)+].iter().map(|op| (name(op), op.script(), Vec::from_iter(op.short()))).collect()
     }};
 }
 
-type Samples = Vec<(&'static str, String)>;
+type Samples = Vec<(&'static str, String, Vec<String>)>;
 
 /// A word that needs quotes.
 fn word() -> String {
@@ -282,9 +287,10 @@ fn the_script_of_every_operation_is_valid_shell() {
     ];
     let mut seen = std::collections::BTreeSet::new();
     for (index, setup) in setups.iter().enumerate() {
-        for (name, script) in [setup.looks(), setup.changes(), setup.puts(), setup.restores()].concat() {
+        for (name, script, short) in [setup.looks(), setup.changes(), setup.puts(), setup.restores()].concat() {
             if seen.insert((name, script.clone())) {
                 check(&format!("{name}-{index}"), &script);
+                check_syntax(name, &short.join("\n"));
             }
         }
     }

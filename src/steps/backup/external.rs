@@ -36,8 +36,10 @@ impl StepOn<Cluster> for External {
         let Some(of) = cx.observed.database(follower(&cx.membership().await?)?) else {
             return fail(tr!("etcd does not answer"));
         };
-        plan.add(StreamSnapshot { of, file: file(cx) });
-        plan.note(trs!("the snapshot contains every Secret of the cluster: protect the local copy like a private key"));
+        plan.call_etcd(&cx.etcdctl(), StreamSnapshot { of, file: file(cx) });
+        plan.warn(trs!(
+            "The local snapshot is a security risk: it has every Secret, so protect it like a private key."
+        ));
         Ok(())
     }
 }

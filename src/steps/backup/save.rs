@@ -159,8 +159,9 @@ impl StepOn<Cluster> for Save {
         let path = self.new.path.display();
         match state {
             State::Saved(listed) => Probe::Done(tr!(
-                "{path} matches its checksums, and restores to revision {revision}",
+                "{path} ({size}) matches its checksums, and restores to revision {revision}",
                 path,
+                size = bytes(listed.path.metadata().map_or(0, |file| file.len())),
                 revision = listed.summary.revision
             )),
             State::Possible(_) => Probe::Todo(tr!("{path} is not written yet", path)),

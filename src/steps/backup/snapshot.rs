@@ -87,7 +87,7 @@ pub struct SnapshotState {
 }
 
 /// URL of a host's member for etcdctl: with a name, if its certificate lacks the address.
-fn endpoint(cx: &Ctx, node: &Node) -> String {
+pub(in crate::steps) fn endpoint(cx: &Ctx, node: &Node) -> String {
     let etcd = cx.observed.host(&node.name).and_then(|seen| seen.etcd.as_ref());
     let cert = etcd.and_then(|etcd| etcd.certs.get(&EtcdPair::Server)?.cert.as_ref().ok());
     let sans = cert.map_or(&[][..], |cert| &cert.sans);
@@ -155,7 +155,9 @@ impl StepOn<Cluster> for Snapshot {
         let local = snapshot_in(&cx.local_dir, cx, host);
         plan.add(FetchFile { from: host.clone(), path: path.clone(), local });
         plan.undo_run(host, Do::RemoveFiles { paths: vec![path] });
-        plan.note(trs!("the snapshot contains every Secret of the cluster: protect the local copy like a private key"));
+        plan.warn(trs!(
+            "The local snapshot is a security risk: it has every Secret, so protect it like a private key."
+        ));
         Ok(())
     }
 }

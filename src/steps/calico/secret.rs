@@ -13,10 +13,10 @@ use crate::{
     steps::{
         certs::{
             due::{Signing, signing_for_copy},
-            hosts::DueWithin,
-            hosts::stat_renewed,
+            hosts::{DueWithin, stat_renewed},
             renew::{describe, lifetime_days},
         },
+        etcd::members::pair_sans,
         prelude::*,
     },
 };
@@ -133,6 +133,8 @@ pub struct SecretState {
 
 impl StepOn<Cluster> for UpdateSecret {
     const ABOUT: &'static About = &SECRET;
+    /// Its action reads the file when it runs, and accepts only the same subject and key.
+    const HAS_FIXED_PLAN: bool = true;
     type State = SecretState;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
@@ -190,6 +192,16 @@ impl StepOn<Cluster> for UpdateSecret {
         let path = PathBuf::from(place(cx));
         let (held, new, change) = match found {
             Found::Nothing | Found::NotDue(_) | Found::Left(_) => return Ok(()),
+            // An earlier step has yet to re-issue the file.
+            Found::Shared { held, file, source } if held.fingerprint == file.fingerprint => {
+                let sans = match self {
+                    Self::ForNewMasters => pair_sans(&cx.cluster, EtcdPair::Client, &file.sans),
+                    Self::ForRenewal(_) => file.sans,
+                };
+                let notes = vec![trs!("the private key stays the same").into()];
+                let change = Previous::Cert(&held).change_to(&sans, &host, &path, notes);
+                (held, NewCert::File { host, path: source }, change)
+            }
             Found::Shared { held, file, source } => {
                 let serials = tr!(
                     "{subject}: the serial changes from {serial} to {new}",

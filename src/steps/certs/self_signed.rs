@@ -86,15 +86,14 @@ impl DuePair {
     /// Moves the files to the backup, and restarts kubelet before anything changes on the next host.
     pub fn replace(self, cx: &Ctx, kubelet: &Daemon, plan: &mut Plan) {
         let host = &kubelet.host;
-        plan.run(host, Do::MakeDir { path: backup_dir(cx), mode: 0o700, owner: Owner::root() });
+        plan.bookkeeping(|plan| {
+            plan.run(host, Do::MakeDir { path: backup_dir(cx), mode: 0o700, owner: Owner::root() })
+        });
         for file in &self.files {
             let backup = kept(cx, &file.path);
-            plan.add(CopyFile {
-                to_path: backup.clone(),
-                secret: true,
-                backup: None,
-                ..cx.copy(&NODES, host, file, host)
-            });
+            let copy =
+                CopyFile { to_path: backup.clone(), secret: true, backup: None, ..cx.copy(&NODES, host, file, host) };
+            plan.bookkeeping(|plan| plan.add(copy));
             plan.undo_run(host, Do::RestoreFile { path: file.path.clone(), backup });
         }
         plan.run(host, Do::RemoveFiles { paths: self.files.into_iter().map(|file| file.path).collect() });

@@ -1,8 +1,9 @@
 //! Reads etcd's members, and relates them to the masters.
 
 use crate::{
+    actions::Etcdctl,
     remote::etcd::{EtcdError, Member, Membership},
-    steps::prelude::*,
+    steps::{backup::snapshot::endpoint, prelude::*},
 };
 
 impl Ctx {
@@ -20,6 +21,27 @@ impl Ctx {
     pub fn etcd_source(&self) -> &Node {
         let hosts = &self.cluster.etcd().keep;
         self.observed.source_among(&self.cluster, hosts).or(hosts.first()).unwrap_or_else(|| self.source())
+    }
+
+    /// Where an operator would run `etcdctl`: on the host of a member that stays, or else on a master.
+    pub fn etcdctl(&self) -> Etcdctl {
+        let node = self.etcd_source();
+        let mut urls = self
+            .observed
+            .etcd
+            .iter()
+            .flat_map(|seen| &seen.members)
+            .filter(|member| member.in_quorum())
+            .flat_map(|member| &member.client_urls);
+        match urls.next() {
+            Some(url) if !self.cluster.has_etcd(node) => Etcdctl::on(&self.cluster, node, url.clone()),
+            _ => self.etcdctl_on(node),
+        }
+    }
+
+    /// `etcdctl` for the member on this host.
+    pub fn etcdctl_on(&self, node: &Node) -> Etcdctl {
+        Etcdctl::on(&self.cluster, node, endpoint(self, node))
     }
 
     /// [`Self::etcd_source`], under the name that etcd's files use for it.

@@ -80,7 +80,9 @@ impl DerivedFile {
             .as_ref()
             .map_or_else(|| String::from_utf8_lossy(self.source_text.expose()), |now| now.text().into());
         let edit = cx.write_like(step, &new_master.name, self.source.clone(), Content::Secret(self.text.clone()));
-        plan.write(edit.with_whole_diff(Some(before.into_owned()), self.text().to_owned()));
+        plan.write(
+            edit.adapted_from(&cx.source().name).with_whole_diff(Some(before.into_owned()), self.text().to_owned()),
+        );
     }
 
     pub fn absent(&self) -> bool {

@@ -327,7 +327,7 @@ impl StepOn<Node> for Packages {
                 plan.run(host, Do::MakeDir { path: dir.clone(), mode: 0o755, owner: state.owner() });
             }
             let edit = cx.write_like(&ABOUT, host, state, Content::Text(text.clone()));
-            plan.write(edit.with_whole_diff(now, text));
+            plan.write(edit.derived_from(source, path, &text).with_whole_diff(now, text));
             if no_dir {
                 plan.undo_run(host, Do::RemoveEmptyDir { path: dir });
             }

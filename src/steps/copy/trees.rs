@@ -179,7 +179,9 @@ impl StepOn<Node> for Trees {
             // This backup must not be inside the directory's own backup path. If there was no old directory, an undo
             // would take that path for one and restore it.
             let backup = cx.backup_path(KEPT_NODENAME, name);
-            plan.write(Edit::new(host, theirs.clone(), Content::Text(cx.cluster.node_name(node)), backup));
+            plan.write(
+                Edit::new(host, theirs.clone(), Content::Text(cx.cluster.node_name(node)), backup).spelled_out(),
+            );
         }
         for tree in seen.wrong().rev() {
             let kept = cx.backup_path(ABOUT.kind, &tree.root);

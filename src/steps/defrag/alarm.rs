@@ -35,15 +35,15 @@ impl StepOn<Cluster> for ClearAlarm {
         }
     }
 
-    async fn preview(&self, _: &Ctx, _: &Cluster, seen: Membership, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Membership, plan: &mut Plan) -> Result<()> {
         let mut test = self.test.clone();
         if seen.alarms.is_empty() {
             test.watch = Duration::ZERO;
         } else {
-            plan.add(ClearNoSpace);
+            plan.call_etcd(&cx.etcdctl(), ClearNoSpace);
         }
         plan.view.expected += test.watch;
-        plan.add(test);
+        plan.call_etcd(&cx.etcdctl(), test);
         Ok(())
     }
 

@@ -29,7 +29,7 @@ impl StepOn<Cluster> for CompactHistory {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, _: bool, plan: &mut Plan) -> Result<()> {
         self.0.show_usage(cx, plan).await;
-        plan.add(self.0.compact);
+        plan.call_etcd(&cx.etcdctl(), self.0.compact);
         Ok(())
     }
 

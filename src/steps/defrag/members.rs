@@ -38,7 +38,10 @@ impl StepOn<Cluster> for Defragment {
         work.show_usage(cx, plan).await;
         let all = work.candidates.len();
         for done in all - work.open().count()..all {
-            plan.add(DefragmentNext { candidates: work.candidates.clone(), compacted: work.compact, number: done + 1 });
+            plan.call_etcd(
+                &cx.etcdctl(),
+                DefragmentNext { candidates: work.candidates.clone(), compacted: work.compact, number: done + 1 },
+            );
         }
         plan.view.hosts.extend(work.open().filter_map(|open| seen.by_id(open.id)?.host.clone()));
         show_pause(cx, work, seen.voters(), plan);

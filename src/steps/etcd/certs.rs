@@ -159,7 +159,7 @@ impl StepOn<Node> for Reissue {
                 "etcd on {name}, while it restarts (this version reads certificates only at start)",
                 name = host
             ));
-            plan.add(MoveLeaderAway { host: host.clone() });
+            plan.call_etcd(&cx.etcdctl_on(node), MoveLeaderAway { host: host.clone() });
             plan.restart_without_wait(&Daemon::unit(host, Program::Etcd, unit));
             let in_sync = MemberInSync { host: host.clone(), peer_url, voter: true };
             plan.wait(in_sync, Duration::from_mins(2));

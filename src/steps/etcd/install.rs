@@ -46,6 +46,8 @@ struct UnitFile {
     state: FileState,
     text: String,
     now: Option<String>,
+    /// Its path on the source master, if it is an exact copy.
+    copy_of: Option<PathBuf>,
 }
 
 /// Leaves out the file with the flags, which the new master gets when it joins.
@@ -67,7 +69,7 @@ async fn read_unit(cx: &Ctx, node: &Node) -> Result<Vec<UnitFile>> {
         if now.as_deref() != Some(file.text()) {
             let like = cx.on(&source.name).stat(&file.path).await?;
             let state = FileState { path: path.clone(), user: "root".into(), group: "root".into(), ..like };
-            files.push(UnitFile { state, text: file.text().to_owned(), now });
+            files.push(UnitFile { state, text: file.text().to_owned(), now, copy_of: Some(file.path.clone()) });
         }
     }
     if cx.has_own_certs() {
@@ -91,7 +93,7 @@ async fn read_wrapper(cx: &Ctx, node: &Node) -> Result<Option<UnitFile>> {
     let text: String = text.split_inclusive('\n').map(convert).collect();
     let (like, now) = tokio::try_join!(cx.on(&source.name).stat(&path), cx.on(&node.name).text(&path))?;
     let state = FileState { user: "root".into(), group: "root".into(), ..like };
-    Ok((now.as_ref() != Some(&text)).then_some(UnitFile { state, text, now }))
+    Ok((now.as_ref() != Some(&text)).then_some(UnitFile { state, text, now, copy_of: None }))
 }
 
 /// Current and expected state of the new master.
@@ -222,8 +224,12 @@ impl StepOn<Node> for Install {
             }
         }
         let has_files = !seen.files.is_empty();
-        for UnitFile { state, text, now } in seen.files {
+        for UnitFile { state, text, now, copy_of } in seen.files {
             let edit = cx.write_like(&ABOUT, host, state, Content::Text(text.clone()));
+            let edit = match copy_of {
+                Some(path) => edit.derived_from(&cx.etcd_source().name, &path, &text),
+                None => edit.adapted_from(&cx.etcd_source().name),
+            };
             plan.write(edit.with_whole_diff(now, text));
         }
         if has_files {

@@ -2,10 +2,11 @@
 
 use std::{collections::BTreeSet, net::IpAddr};
 
-use super::members::{initial_cluster, joining, learners, verify_served};
+use super::members::{initial_cluster, joined_with, joining, learners, verify_served};
 use crate::{
     actions::restart::Daemon,
     cluster::EtcdLayout,
+    engine::Joining,
     formats::etcd_member::{self, NewMember, Syntax},
     inspect::names::names_in,
     remote::{
@@ -21,21 +22,28 @@ pub const ABOUT: About = About::new("etcd.join", Risk::Quorum, EtcdNeed::AddsMem
 
 pub struct Join;
 
+/// The texts of etcd.conf on the source master and on the new one.
+struct Conf {
+    source: String,
+    new: String,
+}
+
 /// etcd.conf for the new master, made from the source master's file and the current member list.
-async fn make_conf(cx: &Ctx, node: &Node, seen: &Membership) -> Result<String> {
+async fn make_conf(cx: &Ctx, node: &Node, seen: &Membership, joined: Vec<&Node>) -> Result<Conf> {
     let source = cx.etcd_source();
     let theirs = &cx.layout(source).etcd;
     let path = theirs.flags_file();
     let peer_url = cx.peer_url(seen, node);
     let text = cx.on(&source.name).need_text(path).await?;
-    let members = initial_cluster(cx, seen, [node]);
+    let members = initial_cluster(cx, seen, joined);
     let own = members.iter().find(|(_, url)| *url == peer_url);
     let name = own.map_or(node.name.as_str(), |(name, _)| name);
     let files = renamed_files(theirs, &cx.layout(node).etcd);
     let new = NewMember { name, host: &node.name, address: node.address, members: &members, files: &files };
     let syntax = if theirs.config_file.is_some() { Syntax::Yaml } else { Syntax::Words };
-    etcd_member::for_new_master(syntax, &text, &cx.source_in_files().name, source.address, &new)
-        .map_err(cannot_edit(&source.name, path))
+    let new = etcd_member::for_new_master(syntax, &text, &cx.source_in_files().name, source.address, &new)
+        .map_err(cannot_edit(&source.name, path))?;
+    Ok(Conf { source: text, new })
 }
 
 /// The flags whose files are named after their host, with the paths of the new master.
@@ -76,11 +84,11 @@ async fn check_names(cx: &Ctx, node: &Node, seen: &Membership) -> Result<Option<
     }))
 }
 
-fn add_undo(cx: &Ctx, node: &Node, peer_url: String, plan: &mut Plan) {
+fn add_undo(cx: &Ctx, node: &Node, new: &Joining<'_>, plan: &mut Plan) {
     let etcd = &cx.layout(node).etcd;
     let host = &node.name;
     // Remove the member first: a stopped voter that is still listed reduces the failure tolerance.
-    plan.undo(UndoAction::MemberRemove { host: cx.etcd_source().name.to_string(), name: host.to_string(), peer_url });
+    plan.undo_member(new);
     plan.undo_run(host, Daemon::unit(host, Program::Etcd, &etcd.unit).stop_op());
     plan.undo_run(host, cx.move_etcd_data(node));
     plan.undo_run(host, cx.restore(&ABOUT, etcd.flags_file()));
@@ -121,7 +129,7 @@ impl StepOn<Node> for Join {
         if cx.member(members, node).is_some_and(Member::healthy) {
             return Ok(Vec::new());
         }
-        make_conf(cx, node, members).await?;
+        make_conf(cx, node, members, vec![node]).await?;
         Ok(Vec::from_iter(check_names(cx, node, members).await?))
     }
 
@@ -165,7 +173,7 @@ impl StepOn<Node> for Join {
             return Ok(());
         }
         plan.view.risk = self.risk(cx);
-        let conf = make_conf(cx, node, &members).await?;
+        let Conf { source, new: conf } = make_conf(cx, node, &members, joined_with(cx, &members, node, plan)).await?;
         let before = cx.on(host).text(etcd.flags_file()).await?;
         let theirs = cx.on(&cx.etcd_source().name).stat(cx.layout(cx.etcd_source()).etcd.flags_file()).await?;
         if before.as_ref() != Some(&conf) {
@@ -175,6 +183,8 @@ impl StepOn<Node> for Join {
                 FileState { path: etcd.flags_file().into(), ..theirs },
                 Content::Text(conf.clone()),
             );
+            let edit =
+                edit.derived_from(&cx.etcd_source().name, cx.layout(cx.etcd_source()).etcd.flags_file(), &source);
             plan.write_without_undo(edit.with_whole_diff(before, conf));
         }
         if etcd.flags_file() == etcd.unit_file {
@@ -196,7 +206,7 @@ impl StepOn<Node> for Join {
         } else {
             plan.warn(trs!("etcd can lose quorum if another member fails before this one has started"));
         }
-        add_undo(cx, node, new.peer_url, plan);
+        add_undo(cx, node, &new, plan);
         Ok(())
     }
 

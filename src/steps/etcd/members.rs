@@ -25,7 +25,20 @@ pub fn learners(cx: &Ctx) -> bool {
 
 /// A new master or a new etcd host, as it joins these members.
 pub(crate) fn joining<'a>(cx: &Ctx, members: &'a Membership, node: &'a Node) -> Joining<'a> {
-    Joining { members, host: &node.name, peer_url: cx.peer_url(members, node), has_learners: learners(cx) }
+    Joining {
+        members,
+        host: &node.name,
+        peer_url: cx.peer_url(members, node),
+        has_learners: learners(cx),
+        etcdctl: cx.etcdctl(),
+    }
+}
+
+/// The new members that the first configuration of `node` lists. A forecast includes those that join before it.
+pub fn joined_with<'a>(cx: &'a Ctx, seen: &Membership, node: &'a Node, plan: &Plan) -> Vec<&'a Node> {
+    let expects_others = plan.is_forecast && cx.member(seen, node).is_none();
+    let earlier = cx.cluster.etcd().add.iter().take_while(|other| expects_others && other.name != node.name);
+    earlier.chain([node]).collect()
 }
 
 /// SANs that a certificate must have: its current ones and the address of every master. If it contains host names of
@@ -44,7 +57,7 @@ pub fn required_sans(cluster: &Cluster, old: &[San]) -> Vec<San> {
 
 /// [`required_sans`] for one of etcd's certificates. A client certificate without SANs needs none, because no connection
 /// is made to a client.
-pub(super) fn pair_sans(cluster: &Cluster, pair: EtcdPair, old: &[San]) -> Vec<San> {
+pub(in crate::steps) fn pair_sans(cluster: &Cluster, pair: EtcdPair, old: &[San]) -> Vec<San> {
     if pair == EtcdPair::Client && old.is_empty() { Vec::new() } else { required_sans(cluster, old) }
 }
 

@@ -70,7 +70,7 @@ impl StepOn<Node> for UpdatePod {
         let Some(Stale { edit, goal }) = stale else { return Ok(()) };
         let host = &node.name;
         if let Some(edit) = edit {
-            plan.add(MoveLeaderAway { host: host.clone() });
+            plan.call_etcd(&cx.etcdctl_on(node), MoveLeaderAway { host: host.clone() });
             plan.restarts_etcd(host);
             let etcd = Daemon::static_pod(host, Program::Etcd, edit.file.path.clone(), SETTLES);
             // An undo would restart all members without a wait, for a list that is wrong.

@@ -171,11 +171,10 @@ impl Remains {
         rest.members.retain(|other| other.id != member.id);
         plan.view.quorum =
             Some(QuorumChange { before: self.members.voters(), during: rest.voters(), after: rest.voters() });
-        plan.add(RemoveMember {
-            id: Some(member.id),
-            name: member.name.clone(),
-            peer_url: member.peer_urls.join(", "),
-        });
+        plan.call_etcd(
+            &cx.etcdctl(),
+            RemoveMember { id: Some(member.id), name: member.name.clone(), peer_url: member.peer_urls.join(", ") },
+        );
         if cx.observed.owner(&cx.cluster, member).is_some_and(|old| cx.cluster.rejoins(old).is_some()) {
             return;
         }

@@ -45,10 +45,12 @@ impl StepOn<Node> for TestTls {
     ) -> Result<()> {
         // Members on hosts outside the cluster file cannot be tested. The preflight check blocks them.
         let others = cx.members_with_new().filter(|n| n.name != node.name);
+        let joined = super::members::joined_with(cx, &members, node, plan);
+        let is_member = |n: &&Node| joined.contains(n) || cx.member(&members, n).is_some_and(Member::started);
         plan.add(RunTlsTest {
             cluster: cx.cluster.clone(),
             new_master: node.clone(),
-            members: others.filter(|n| cx.member(&members, n).is_some_and(Member::started)).cloned().collect(),
+            members: others.filter(is_member).cloned().collect(),
             results: self.results.clone(),
         });
         plan.note(trs!(

@@ -100,6 +100,9 @@ impl FirewallChanges {
         }
         if !self.rules.is_empty() {
             plan.run(host, Do::AddRules { rules: self.rules.clone() });
+            if !self.on.has_firewall() {
+                plan.warn(tr!("Adding the masters' firewall rules weakens security: more ports become reachable."));
+            }
         }
         if !self.on.is_none() {
             plan.run(host, Do::FirewallOn(self.on));

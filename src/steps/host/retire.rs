@@ -88,7 +88,7 @@ impl StepOn<Node> for Retire {
         let Layout { etcd, kube } = cx.layout(node);
         let aside = aside(cx);
         if remains.member.as_ref().is_some_and(Member::healthy) {
-            plan.add(MoveLeaderAway { host: host.clone() });
+            plan.call_etcd(&cx.etcdctl_on(node), MoveLeaderAway { host: host.clone() });
         }
         remains.remove_member(cx, plan);
         if has_files && cx.cluster.is_etcd_host(node) {

@@ -127,10 +127,10 @@ impl Carried {
                 }
                 // An undo keeps logs.
                 Made::Empty => plan.write_without_undo(edit(&SecretBytes::new(Vec::new()))),
-                Made::Secret(text) => plan.write(edit(text)),
+                Made::Secret(text) => plan.write(edit(text).adapted_from(&self.from)),
                 Made::Text(text) => plan.write(match diff(wanted.text()) {
-                    Some((before, after)) => edit(text).with_whole_diff(before, after),
-                    None => edit(text),
+                    Some((before, after)) => edit(text).adapted_from(&self.from).with_whole_diff(before, after),
+                    None => edit(text).adapted_from(&self.from),
                 }),
             }
         }

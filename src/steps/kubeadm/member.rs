@@ -9,7 +9,7 @@ use crate::{
     },
     steps::{
         context::cannot_edit,
-        etcd::members::{initial_cluster, joining},
+        etcd::members::{initial_cluster, joined_with, joining},
         host::inputs,
         prelude::*,
     },
@@ -19,9 +19,9 @@ pub const ABOUT: About = About::new("kubeadm.etcd", Risk::Quorum, EtcdNeed::Adds
 
 pub struct JoinEtcd;
 
-fn new_member(cx: &Ctx, node: &Node, seen: &Membership) -> NewMember {
+fn new_member(cx: &Ctx, node: &Node, seen: &Membership, joined: Vec<&Node>) -> NewMember {
     let peer_url = cx.peer_url(seen, node);
-    let mut members = initial_cluster(cx, seen, [node]);
+    let mut members = initial_cluster(cx, seen, joined);
     // kubeadm names a member after its node. The preflight check has found the name of the host free.
     let usual = cx.cluster.node_name(node);
     let is_free = members.iter().all(|(name, url)| *name != usual || *url == peer_url);
@@ -34,7 +34,7 @@ fn new_member(cx: &Ctx, node: &Node, seen: &Membership) -> NewMember {
 }
 
 /// The manifest, made from that of the source master. `None` if the host has it, or has started as a member with another.
-async fn make_manifest(cx: &Ctx, node: &Node, seen: &Membership) -> Result<Option<Edit>> {
+async fn make_manifest(cx: &Ctx, node: &Node, seen: &Membership, joined: Vec<&Node>) -> Result<Option<Edit>> {
     let host = &node.name;
     let source = cx.etcd_source();
     let theirs = &cx.layout(source).etcd.config;
@@ -44,13 +44,13 @@ async fn make_manifest(cx: &Ctx, node: &Node, seen: &Membership) -> Result<Optio
         cx.on(&source.name).stat(theirs),
         cx.on(host).text(path)
     )?;
-    let after = etcd_pod::for_new_member(&text, source.address, &new_member(cx, node, seen))
+    let after = etcd_pod::for_new_member(&text, source.address, &new_member(cx, node, seen, joined))
         .map_err(cannot_edit(&source.name, theirs))?;
     if before.as_ref().is_some_and(|before| *before == after || cx.member(seen, node).is_some_and(Member::started)) {
         return Ok(None);
     }
     let edit = cx.write_like(&ABOUT, host, FileState { path: path.clone(), ..file }, Content::Text(after.clone()));
-    Ok(Some(edit.with_whole_diff(before, after)))
+    Ok(Some(edit.derived_from(&source.name, theirs, &text).with_whole_diff(before, after)))
 }
 
 impl StepOn<Node> for JoinEtcd {
@@ -83,19 +83,14 @@ impl StepOn<Node> for JoinEtcd {
             // kubelet would create it readable for all, and some versions of etcd refuse that.
             plan.run(host, Do::MakeDir { path: etcd.data.clone(), mode: 0o700, owner: Owner::root() });
         }
-        let manifest = make_manifest(cx, node, &seen).await?;
+        let manifest = make_manifest(cx, node, &seen, joined_with(cx, &seen, node, plan)).await?;
         plan.join_member(&new, |plan| {
             if let Some(manifest) = manifest {
                 plan.write_without_undo(manifest);
             }
         });
         plan.promote_member(&new);
-        let peer_url = new.peer_url;
-        plan.undo(UndoAction::MemberRemove {
-            host: cx.etcd_source().name.to_string(),
-            name: host.to_string(),
-            peer_url,
-        });
+        plan.undo_member(&new);
         plan.undo_run(host, Do::RemoveFiles { paths: vec![etcd.config.clone()] });
         plan.undo_run(host, cx.move_etcd_data(node));
         Ok(())

@@ -52,8 +52,10 @@ impl StepOn<Node> for Begin {
     async fn preview(&self, cx: &Ctx, node: &Node, state: State, plan: &mut Plan) -> Result<()> {
         let path = cas_file(&cx.backup_dir());
         let content = Content::Text(Vec::from_iter(self.0.cas.clone()).join("\n"));
-        plan.run(&node.name, Do::MakeDir { path: cx.backup_dir(), mode: 0o700, owner: Owner::root() });
-        plan.run(&node.name, Put::WriteFile { path, content, mode: 0o600, owner: Owner::root(), backup: None });
+        plan.bookkeeping(|plan| {
+            plan.run(&node.name, Do::MakeDir { path: cx.backup_dir(), mode: 0o700, owner: Owner::root() });
+            plan.run(&node.name, Put::WriteFile { path, content, mode: 0o600, owner: Owner::root(), backup: None });
+        });
         ask_if_off(&self.0, plan);
         PrepareHost.preview(cx, node, state.host, plan).await
     }

@@ -32,6 +32,14 @@ struct AfterApi {
     starts_question: bool,
 }
 
+fn with_limited_undo(mut plan: Plan) -> Plan {
+    if !plan.undo.is_empty() {
+        plan.view.undo.short = tr!("only if this step fails");
+        plan.view.undo.until.clone_from(&plan.view.undo.short);
+    }
+    plan
+}
+
 #[async_trait]
 impl Step for AfterApi {
     fn about(&self) -> &'static About {
@@ -74,12 +82,11 @@ impl Step for AfterApi {
     }
 
     async fn preview(&self) -> Result<Plan> {
-        let mut plan = self.step.preview().await?;
-        if !plan.undo.is_empty() {
-            plan.view.undo.short = tr!("only if this step fails");
-            plan.view.undo.until.clone_from(&plan.view.undo.short);
-        }
-        Ok(plan)
+        self.step.preview().await.map(with_limited_undo)
+    }
+
+    async fn forecast(&self) -> Result<Plan> {
+        self.step.forecast().await.map(with_limited_undo)
     }
 
     async fn verify(&self) -> Result<Vec<String>> {

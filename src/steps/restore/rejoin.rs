@@ -39,6 +39,32 @@ impl Rejoin {
         seen.by_peer_url(&self.peer_url())
     }
 
+    /// The members that the restored etcd will have when this master joins.
+    fn expected_members(&self) -> Membership {
+        let member = |one: &Survivor| Member {
+            id: 0,
+            name: one.member_name().into(),
+            peer_urls: one.peer_urls(),
+            client_urls: Vec::new(),
+            learner: false,
+            host: Some(one.host().clone()),
+            status: Err(String::new()),
+        };
+        Membership {
+            cluster_id: self.recovery.record.cluster,
+            asked: self.recovery.first().host().clone(),
+            members: self
+                .recovery
+                .survivors
+                .iter()
+                .take_while(|one| one.host() != self.master.host())
+                .map(member)
+                .collect(),
+            alarms: Vec::new(),
+            differing: Vec::new(),
+        }
+    }
+
     async fn edit_flags(&self, cx: &Ctx, mut members: Vec<(String, String)>) -> Result<Option<Edit>> {
         members.retain(|(_, url)| *url != self.peer_url());
         members.push((self.master.member_name().into(), self.peer_url()));
@@ -151,10 +177,17 @@ impl StepOn<Node> for Rejoin {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Self::State, plan: &mut Plan) -> Result<()> {
-        let Some(seen) = seen else { return fail(tr!("etcd does not use the restored data yet")) };
         let host = &node.name;
-        let has_learners = seen.lowest_version().is_some_and(Version::has_learners);
-        let new = Joining { members: &seen, host, peer_url: self.peer_url(), has_learners };
+        let is_expected = seen.is_none();
+        let installed = || Version::parse(cx.observed.host(host)?.etcd.as_ref()?.version.as_ref()?);
+        let version = seen.as_ref().map_or_else(installed, Membership::lowest_version);
+        let Some(seen) = seen.or_else(|| (plan.is_forecast && version.is_some()).then(|| self.expected_members()))
+        else {
+            return fail(tr!("etcd does not use the restored data yet"));
+        };
+        let has_learners = version.is_some_and(Version::has_learners);
+        let etcdctl = cx.etcdctl_on(&self.recovery.first().node);
+        let new = Joining { members: &seen, host, peer_url: self.peer_url(), has_learners, etcdctl };
         if new.member().is_none() {
             self.add_reset(cx, &seen, plan).await?;
             if !has_learners && seen.members.len() == 1 {
@@ -164,6 +197,10 @@ impl StepOn<Node> for Rejoin {
         let launch = Launch { host: host.clone(), parts: parts(cx, &self.master, &ETCD) };
         plan.join_member(&new, |plan| add_quoting(cx, node, Program::Etcd, launch, plan));
         plan.promote_member(&new);
+        if is_expected {
+            // The health of those members is not known yet.
+            plan.view.quorum = None;
+        }
         Ok(())
     }
 }

@@ -75,7 +75,7 @@ impl Replace {
             title: title.clone(),
             ops: ops.clone(),
         });
-        plan.in_parallel(all.collect());
+        plan.bookkeeping(|plan| plan.in_parallel(all.collect()));
     }
 
     /// Writes the keys while the apiservers are stopped, because some reload the file, and would use them on the old data.

@@ -104,7 +104,7 @@ impl StepOn<Node> for StartApi {
             plan.warn(trs!("once the API is ready, you cannot roll back the restore"));
         }
         if is_on_trial {
-            plan.run(host, private_dir(Record::unready_mark(&api_mark)));
+            plan.bookkeeping(|plan| plan.run(host, private_dir(Record::unready_mark(&api_mark))));
             let stop = StopUnreadyApi {
                 host: host.to_string(),
                 parts: parts(cx, &self.master, &[Program::Apiserver]),
@@ -113,7 +113,7 @@ impl StepOn<Node> for StartApi {
             };
             plan.undo(UndoAction::StopUnreadyApi { stop: Box::new(stop) });
         }
-        plan.run(host, private_dir(api_mark.clone()));
+        plan.bookkeeping(|plan| plan.run(host, private_dir(api_mark.clone())));
         if !self.recovery.has_kubernetes() {
             return Ok(());
         }
@@ -142,7 +142,7 @@ impl StepOn<Node> for StartApi {
             plan,
         );
         if is_on_trial {
-            plan.run(host, Do::RemoveEmptyDir { path: Record::unready_mark(&api_mark) });
+            plan.bookkeeping(|plan| plan.run(host, Do::RemoveEmptyDir { path: Record::unready_mark(&api_mark) }));
             plan.undo_run(host, Do::RemoveEmptyDir { path: api_mark });
         }
         plan.add(TestWrite(cx.api_at(node)));

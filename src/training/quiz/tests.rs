@@ -20,7 +20,7 @@ fn id(kind: &'static str, host: &str) -> StepId {
 }
 
 fn act(title: &str, commands: &str) -> Shown {
-    Shown { host: Some(HostName::new("m4")), title: title.into(), commands: commands.into() }
+    Shown { host: Some(HostName::new("m4")), title: title.into(), commands: commands.into(), short: Vec::new() }
 }
 
 fn found(ask: Ask, plan: &PlanView) -> Option<Answer> {
@@ -130,7 +130,7 @@ fn members_and_masters_are_counted_in_the_files_as_they_will_be() {
     assert_eq!(found(Ask::ProxyServers, &plan).unwrap().0, "5");
     assert_eq!(found(Ask::EtcdServers, &plan), None);
     assert_eq!(found(Ask::ProxyServers, &PlanView { diffs: vec![other], ..PlanView::default() }), None);
-    let on = |host: &str| Shown { host: Some(HostName::new(host)), ..Shown::default() };
+    let on = |host: &str| Shown { host: Some(HostName::new(host)), ..act("", "") };
     let plan = PlanView { actions: vec![on("n1"), on("n2"), on("n1"), act("here", "")], ..PlanView::default() };
     assert_eq!(found(Ask::HostsTouched, &plan).unwrap().0, "3");
 }

@@ -6,7 +6,7 @@ use std::{
 };
 
 use crate::{
-    cluster::{EtcdPair, HostName},
+    cluster::HostName,
     inspect::{HostObserved, NodesSeen, Ready},
     remote::etcd::Membership,
     ui::comparison::Matrix,
@@ -80,10 +80,4 @@ impl Nodes {
     pub fn ready(&self) -> usize {
         self.last.iter().flat_map(|(seen, _)| &seen.nodes).filter(|node| node.ready == Ready::Yes).count()
     }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(in crate::ui) enum CertKind {
-    Etcd(EtcdPair),
-    Apiserver,
 }

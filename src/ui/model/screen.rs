@@ -2,40 +2,30 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    path::PathBuf,
     sync::Arc,
     time::Duration,
 };
 
-use super::{CertKind, Etcd, Masters, Nodes};
+use super::{Etcd, Focus, Masters, Nodes, Run, SinceCheck, Stopping};
 use crate::ui::{
-    brief::Brief,
+    certificates::Certificates,
     journal::Journal,
     keys::Action,
     menu::List,
-    message::{Ask, ConnectState, Effect, Now, Outline, Start},
-    steps::StepRow,
+    message::{Ask, ConnectState, Effect, Now, Start},
     theme::Theme,
     training::Training,
 };
 use crate::{
     cluster::{Cluster, HostName, Voters},
-    engine::{
-        StepId,
-        confirm::{Choice, ConfirmRequest, Failure},
-        event::Outcome,
-    },
-    inspect::{Finding, Observed, installer::Advice},
-    pki::San,
-    procedures::{
-        history::Summary,
-        offer::{Form, Intent},
-    },
+    engine::{Pace, StepId, confirm::Choice},
+    inspect::Observed,
+    procedures::{history::Summary, offer::Form},
     remote::clean,
 };
 
 /// Smallest usable terminal, in columns and rows.
-pub const SMALLEST: (u16, u16) = (80, 24);
+pub const SMALLEST: (u16, u16) = (80, 20);
 /// Time that a question must be on the screen before an answer counts.
 pub const GUARD: Duration = Duration::from_millis(500);
 /// Age at which etcd data is marked stale. A check waits up to 3 s for a frozen member, and the next one starts 2 s later.
@@ -58,6 +48,8 @@ pub struct Setup {
     pub practice: bool,
     /// Remarks for the cluster view.
     pub notes: Vec<String>,
+    /// `None` unless the command line names one.
+    pub pace: Option<Pace>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -118,45 +110,6 @@ pub enum Field {
     Quit,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Stopping {
-    #[default]
-    No,
-    Asked,
-    Soon,
-    AndQuit,
-}
-
-/// A run, from its plan to its result.
-#[derive(Debug, Clone, Default)]
-pub struct Run {
-    pub intent: Intent,
-    pub planning: (usize, usize),
-    pub outline: Option<Box<Outline>>,
-    /// Whether Enter came before the outline was complete.
-    pub starts_soon: bool,
-    pub steps: Vec<StepRow>,
-    /// Index of the step that the engine is at.
-    pub current: usize,
-    pub began: Duration,
-    pub voters_before: Option<Voters>,
-    pub asking: Option<ConfirmRequest>,
-    /// Of the latest question.
-    pub brief: Brief,
-    /// It stays for the result page.
-    pub failure: Option<Failure>,
-    pub cause: Option<Finding>,
-    /// Whether the engine waits for a choice about the failure.
-    pub choosing: bool,
-    /// A choice that still needs its `y`.
-    pub chosen: Option<Choice>,
-    pub stopping: Stopping,
-    /// With the summary and the time.
-    pub end: Option<(Outcome, String, Duration)>,
-    pub report: Option<PathBuf>,
-    pub inventory: Option<Box<Advice>>,
-}
-
 /// When keys came, to tell typed answers from pasted ones.
 #[derive(Debug, Clone, Default)]
 pub struct Timing {
@@ -185,6 +138,7 @@ pub struct Model {
     pub(in crate::ui) list: Option<List>,
     /// `None` until the operator moves the selection of the menu.
     pub(in crate::ui) selected: Option<usize>,
+    pub(in crate::ui) focus: Focus,
     pub(in crate::ui) field: Option<(Field, String)>,
     /// Words of the search in lower case, and the line of the current match.
     pub(in crate::ui) search: (Vec<String>, Option<usize>),
@@ -194,17 +148,19 @@ pub struct Model {
     pub(in crate::ui) hosts: BTreeMap<HostName, ConnectState>,
     pub(in crate::ui) checking: bool,
     pub(in crate::ui) observed: Option<(Arc<Observed>, Duration)>,
+    pub(in crate::ui) since_check: SinceCheck,
     pub(in crate::ui) history: Summary,
     pub(in crate::ui) notes: Vec<String>,
     pub(in crate::ui) problem: Option<String>,
+    /// The pace of the command line.
+    pub(in crate::ui) pace: Option<Pace>,
     pub(in crate::ui) run: Run,
     pub(in crate::ui) training: Training,
 
     pub(in crate::ui) etcd: Etcd,
     pub(in crate::ui) masters: Masters,
     pub(in crate::ui) nodes: Nodes,
-    /// SANs of each certificate when it was first read.
-    pub(in crate::ui) names_at_start: BTreeMap<(HostName, CertKind), Vec<San>>,
+    pub(in crate::ui) certificates: Certificates,
     pub(in crate::ui) journal: Journal,
 
     pub(in crate::ui) asks: VecDeque<Ask>,
@@ -220,8 +176,8 @@ pub struct Model {
 }
 
 impl Model {
-    pub fn new(Setup { theme, now, size, practice, notes }: Setup) -> Self {
-        Self { theme, practice, now, size, notes, ..Self::default() }
+    pub fn new(Setup { theme, now, size, practice, notes, pace }: Setup) -> Self {
+        Self { theme, practice, now, size, notes, pace, ..Self::default() }
     }
 
     /// Lines for the shell after the terminal is restored: the result of the run or the training.
@@ -310,41 +266,5 @@ impl Model {
     /// Whether an answer counts now.
     pub(in crate::ui) fn settled(&self) -> bool {
         self.age(self.timing.quiet_since) >= GUARD
-    }
-}
-
-impl Run {
-    pub fn index(&self, id: &StepId) -> Option<usize> {
-        self.steps.iter().position(|row| &row.info.id == id)
-    }
-
-    pub fn title(&self, id: &StepId) -> String {
-        self.index(id).map_or_else(|| id.to_string(), |at| self.steps[at].info.title.clone())
-    }
-
-    /// Number of steps that are done.
-    pub fn done(&self) -> usize {
-        self.steps.iter().filter(|step| step.is_done()).count()
-    }
-
-    pub fn is_planned(&self) -> bool {
-        self.outline.as_ref().is_some_and(|outline| outline.is_complete)
-    }
-
-    pub fn questions(&self) -> usize {
-        self.steps.iter().filter_map(|row| row.question).max().unwrap_or(0)
-    }
-
-    /// Indexes of the steps that `y` approves, and of those that only `Y` approves.
-    pub fn asked(&self) -> (Vec<usize>, Vec<usize>) {
-        let Some(request) = &self.asking else { return Default::default() };
-        let with = std::iter::once(&request.step).chain(request.with.iter().map(|later| &later.step));
-        let further = request.further.iter().filter_map(|later| self.index(&later.step));
-        (with.filter_map(|id| self.index(id)).collect(), further.collect())
-    }
-
-    /// The steps, split where the phase changes.
-    pub fn phases(&self) -> impl Iterator<Item = &[StepRow]> {
-        self.steps.chunk_by(|a, b| a.info.phase.title == b.info.phase.title)
     }
 }

@@ -17,6 +17,9 @@ use crate::{
     },
 };
 
+/// If the menu would leave fewer rows than this for the findings and the hosts, it gets two columns.
+const BODY_ROWS: usize = 12;
+
 pub fn fill_connecting(model: &Model, lines: &mut Lines) {
     if model.problem.is_some() {
         return;
@@ -39,7 +42,7 @@ pub fn fill_connecting(model: &Model, lines: &mut Lines) {
 
 pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let Some((observed, _)) = &model.observed else { return };
-    let findings = if model.holds_back() { &[][..] } else { &observed.findings };
+    let findings = &model.findings().collect::<Vec<_>>();
     add_verdict(model, findings, sheet);
     if model.details {
         return fill_details(model, findings, sheet);
@@ -50,7 +53,13 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         None => trs!("Actions"),
     };
     sheet.label = span(question, Tone::Strong);
-    menu::add(model, &mut sheet.foot);
+    let items = menu::items(model);
+    sheet.is_in_menu = menu::selected(model, &items).is_some();
+    if model.list.is_none() && sheet.room() < items.len() + BODY_ROWS {
+        sheet.caption = menu::add_columns(model, &items, &mut sheet.foot);
+    } else {
+        menu::add(model, &mut sheet.foot);
+    }
     for finding in findings {
         sheet.add_quoted(&finding.fix);
     }
@@ -66,18 +75,18 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     if model.holds_back() {
         lines.prose(trs!("Drill: the findings are hidden. Find the fault on the other pages."), Tone::Strong);
     }
-    let problems: Vec<_> = findings.iter().filter(|finding| finding.severity > Severity::Info).collect();
+    let problems: Vec<_> = findings.iter().copied().filter(|finding| finding.severity > Severity::Info).collect();
     add_problems(model, &problems, rows, lines);
     if lines.all.len() < rows {
         lines.separate();
     }
-    lines.all.extend(hosts.all);
+    lines.append(hosts);
     for note in model.notes.iter().chain(model.cluster.notices.iter().map(|notice| &notice.text)) {
         lines.labelled("·", 2, &clean::line(note), Tone::Dim);
     }
 }
 
-fn add_verdict(model: &Model, findings: &[Finding], sheet: &mut Sheet<'_>) {
+fn add_verdict(model: &Model, findings: &[&Finding], sheet: &mut Sheet<'_>) {
     sheet.summary = panels::nodes::summary(model);
     let count = |severity| findings.iter().filter(|finding| finding.severity == severity).count();
     let blockers = tr!("{n} blocker" | "{n} blockers" % count(Severity::Block));
@@ -104,20 +113,22 @@ fn add_problems(model: &Model, problems: &[&Finding], rows: usize, lines: &mut L
             add_part(trs!("causes"), &finding.consequences(), &mut lines);
         }
         add_part(trs!("fix"), &offers::fix(model, finding), &mut lines);
-        lines.all
+        lines.selectable(0, finding.into());
+        lines
     };
-    let whole: Vec<_> = problems.iter().flat_map(|finding| described(finding, true)).take(rows + 1).collect();
-    if whole.len() <= rows {
-        return lines.all.extend(whole);
+    let whole: Vec<_> = problems.iter().take(rows / 2 + 1).map(|finding| described(finding, true)).collect();
+    if whole.len() == problems.len() && whole.iter().map(|one| one.all.len()).sum::<usize>() <= rows {
+        return whole.into_iter().for_each(|one| lines.append(one));
     }
-    let has_room = described(first, true).len() + others.len() < rows;
-    lines.all.extend(described(first, has_room));
+    let has_room = described(first, true).all.len() + others.len() < rows;
+    lines.append(described(first, has_room));
     let room = rows.saturating_sub(lines.all.len());
     let shown = if others.len() <= room { others.len() } else { room.saturating_sub(1) };
     for finding in &others[..shown] {
         let before = lines.all.len();
         add_headline(finding, lines);
         lines.shorten(before + 1);
+        lines.selectable(before, (*finding).into());
     }
     // The title counts them, too.
     if shown < others.len() && room > 0 {
@@ -125,9 +136,11 @@ fn add_problems(model: &Model, problems: &[&Finding], rows: usize, lines: &mut L
     }
 }
 
-fn fill_details(model: &Model, findings: &[Finding], sheet: &mut Sheet<'_>) {
+fn fill_details(model: &Model, findings: &[&Finding], sheet: &mut Sheet<'_>) {
     for finding in findings {
+        let start = sheet.count();
         sheet.add_finding(finding);
+        sheet.body.selectable(start, (*finding).into());
         sheet.body.blank();
     }
     for node in model.cluster.hosts() {

@@ -9,7 +9,7 @@ use crate::{
         brief::grouped,
         draw::{Lines, Tone},
         hosts::ranges,
-        model::Model,
+        model::{Model, Target},
         panels, text,
     },
 };
@@ -36,6 +36,7 @@ impl State {
 }
 
 struct Row {
+    target: Target,
     name: String,
     address: String,
     /// Whether it is not part of the cluster yet, or no longer.
@@ -65,26 +66,24 @@ pub fn add(model: &Model, observed: &Observed, lines: &mut Lines) {
     let mut masters: Vec<_> = model.cluster.masters.all().collect();
     masters.sort_by_key(|node| &node.name);
     let masters = masters.into_iter().chain(model.cluster.etcd_hosts.all()).map(|node| master(model, observed, node));
-    let rows: Vec<_> = masters.chain(workers(model, observed)).map(Row::cells).collect();
-    lines.table(["", trs!("address"), "etcd", "API", trs!("node"), trs!("first expiry")], &rows);
+    let (targets, rows): (Vec<_>, Vec<_>) =
+        masters.chain(workers(model, observed)).map(|row| (row.target.clone(), row.cells())).unzip();
+    lines.selectable_table(["", trs!("address"), "etcd", "API", trs!("node"), trs!("first expiry")], &rows, targets);
 }
 
 fn master(model: &Model, observed: &Observed, node: &Node) -> Row {
     let etcd = model.etcd.last.as_ref().map(|(seen, _)| seen);
-    let seen = observed.host(&node.name);
-    let mut members = etcd.iter().flat_map(|etcd| &etcd.members);
-    let member = members.find(|member| observed.owner(&model.cluster, member) == Some(node));
+    let seen = model.seen(&node.name);
+    let member = model.member_on(node);
     let is_outside = member.is_none() && (node.role == Role::New || (node.role == Role::Removed && etcd.is_some()));
     let role = match (member, etcd) {
         _ if is_outside => State::Well(if node.role == Role::New { trs!("new") } else { trs!("removed") }),
         (_, None) => State::Bad(trs!("unknown")),
         (None, _) => State::Absent,
-        (Some(member), _) if member.status.is_err() => State::Bad(trs!("NO ANSWER")),
-        (Some(member), _) if !member.healthy() && member.in_quorum() => State::Bad(trs!("ALARM")),
-        (Some(member), _) if !member.healthy() => State::Bad(trs!("UNHEALTHY")),
-        (Some(member), _) if member.learner => State::Well(trs!("learner")),
-        (Some(member), Some(etcd)) if etcd.leader() == Some(member.id) => State::Well(trs!("leader")),
-        _ => State::Well(trs!("voter")),
+        (Some(member), Some(etcd)) => match panels::etcd::health(member) {
+            (.., Tone::Good) => State::Well(panels::etcd::role(etcd, member).0),
+            (_, health, _) => State::Bad(health),
+        },
     };
     let api = match seen {
         _ if model.cluster.is_etcd_host(node) || is_outside => State::Absent,
@@ -96,20 +95,21 @@ fn master(model: &Model, observed: &Observed, node: &Node) -> Row {
         Some(_) => State::Well(trs!("ok")),
     };
     Row {
+        target: Target::Host(node.name.clone()),
         name: node.name.to_string(),
         address: node.address.to_string(),
         is_outside,
         etcd: role,
         api,
         node: readiness(panels::nodes::of(model, node)),
-        days: seen.and_then(|seen| seen.days_until_renewal(model.now.epoch)),
+        days: model.days_left(&node.name),
     }
 }
 
 fn readiness(node: Option<&NodeSeen>) -> State {
     match node {
         Some(node) if node.ready == Ready::Yes => State::Well("Ready"),
-        Some(_) => State::Bad("NotReady"),
+        Some(node) => State::Bad(panels::nodes::readiness(node)),
         None => State::Absent,
     }
 }
@@ -126,6 +126,10 @@ fn workers(model: &Model, observed: &Observed) -> Vec<Row> {
         node => readiness(node),
     };
     let row = |((node, _), same): ((State, bool), Vec<&Node>)| Row {
+        target: match same[..] {
+            [only] => Target::Host(only.name.clone()),
+            _ => Target::Workers(same[0].name.clone()),
+        },
         name: ranges(same.iter().map(|host| host.name.as_str())),
         address: match same[..] {
             [only] => only.address.to_string(),

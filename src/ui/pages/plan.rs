@@ -1,16 +1,14 @@
-//! The plan before the first approval, and the list of all steps.
-
-use std::time::Duration;
+//! The plan before the first approval.
 
 use super::{Sheet, sheet::add_headline};
 use crate::{
     cluster::{Node, Role},
-    engine::{Risk, event::StepState},
+    engine::Risk,
     inspect::{Code, Severity},
     procedures::Goal,
     remote::etcd::Member,
     ui::{
-        brief::distinct,
+        brief::{self, distinct},
         details,
         draw::{Lines, Tone, span},
         message::Outline,
@@ -25,9 +23,9 @@ pub fn title(run: &Run) -> String {
     match &run.outline {
         Some(outline) if outline.is_complete => procedure.headline(&outline.cluster, &|node| changes(run, node)),
         // An entry with `remove: true` can be gone already, unless the operator has just chosen it.
-        Some(outline) if outline.cluster.masters.remove.is_empty() || run.intent.edit.remove.is_some() => {
-            let chosen = run.intent.edit.remove.as_ref();
-            procedure.headline(&outline.cluster, &|node| chosen.is_some_and(|name| name.as_str() == node.name.plain()))
+        Some(outline) if outline.cluster.masters.remove.is_empty() || !run.intent.edit.remove.is_empty() => {
+            let chosen = &run.intent.edit.remove;
+            procedure.headline(&outline.cluster, &|node| chosen.iter().any(|name| name.as_str() == node.name.plain()))
         }
         _ => procedure.title().into(),
     }
@@ -63,7 +61,10 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         return;
     }
     if run.questions() > 0 {
+        add_warnings(run, &mut sheet.body);
         add_phases(run, sheet);
+        let pace = tr!("{pace}: {meaning}", pace = run.pace.name(), meaning = run.pace.meaning());
+        sheet.foot.marked(span("p", Tone::Key), 3, &pace, Tone::Plain);
         add_usage(run, &mut sheet.body);
         if !is_restore {
             add_quorum(model, outline, &mut sheet.body);
@@ -109,8 +110,17 @@ fn add_loading(run: &Run, lines: &mut Lines) {
         }
     }
     if run.starts_soon {
-        lines.line(trs!("The first question follows when the plan is complete."), Tone::Active);
+        lines.line(trs!("The first prompt follows when the plan is complete."), Tone::Active);
     }
+}
+
+/// Adds what weakens security or cannot be undone, above everything else.
+fn add_warnings(run: &Run, lines: &mut Lines) {
+    let open: Vec<_> = run.steps.iter().filter(|step| !step.is_done()).collect();
+    for warning in brief::warnings(&open) {
+        lines.marked(span("!", Tone::Warn), 2, &warning, Tone::Warn);
+    }
+    lines.separate();
 }
 
 fn add_phases(run: &Run, sheet: &mut Sheet<'_>) {
@@ -118,8 +128,8 @@ fn add_phases(run: &Run, sheet: &mut Sheet<'_>) {
         0 => tr!("{n} step" | "{n} steps" % run.steps.len()),
         done => tr!("{open} of {all} steps", open = run.steps.len() - done, all = run.steps.len()),
     };
-    let questions = tr!("{n} question" | "{n} questions" % run.questions());
-    let time = time(&run.steps);
+    let questions = tr!("{n} prompt" | "{n} prompts" % run.questions());
+    let time = time(run, &run.steps);
     let title = if run.is_planned() {
         tr!("{steps}, {questions}, about {time}", steps, questions, time)
     } else {
@@ -127,17 +137,17 @@ fn add_phases(run: &Run, sheet: &mut Sheet<'_>) {
     };
     sheet.entitle(&title, Tone::Strong);
     sheet.summary = span(trs!("nothing has changed yet"), Tone::Good);
-    let head = [trs!("phase"), trs!("steps"), trs!("question"), trs!("time"), trs!("unavailable")];
-    sheet.body.table(head, &run.phases().map(phase).collect::<Vec<_>>());
+    let head = [trs!("phase"), trs!("steps"), trs!("prompt"), trs!("time"), trs!("unavailable")];
+    sheet.body.table(head, &run.phases().map(|steps| phase(run, steps)).collect::<Vec<_>>());
 }
 
-pub(super) fn time<'a>(steps: impl IntoIterator<Item = &'a StepRow>) -> String {
-    text::age(steps.into_iter().map(StepRow::expected).sum::<Duration>().as_secs())
+pub(super) fn time<'a>(run: &Run, steps: impl IntoIterator<Item = &'a StepRow>) -> String {
+    text::age(run.estimate(steps).as_secs().max(1))
 }
 
-fn phase(steps: &[StepRow]) -> ([String; 5], Tone) {
+fn phase(run: &Run, steps: &[StepRow]) -> ([String; 5], Tone) {
     let open: Vec<_> = steps.iter().filter(|step| !step.is_done()).collect();
-    let questions = match distinct(open.iter().filter_map(|step| step.question))[..] {
+    let questions = match distinct(open.iter().filter_map(|step| step.question).map(|number| number.at(run.pace)))[..] {
         [] => "-".into(),
         [only] => format!("#{only}"),
         [first, .., last] => format!("#{first}-{last}"),
@@ -152,7 +162,8 @@ fn phase(steps: &[StepRow]) -> ([String; 5], Tone) {
         [] => (tr!("nothing"), Tone::Plain),
         all => (all.join(trs!("; ")), Tone::Warn),
     };
-    ([steps[0].info.phase.title().into(), open.len().to_string(), questions, time(steps), down], tone)
+    let time = if open.is_empty() { "-".into() } else { time(run, steps) };
+    ([steps[0].info.phase.title().into(), open.len().to_string(), questions, time, down], tone)
 }
 
 fn add_usage(run: &Run, lines: &mut Lines) {
@@ -183,41 +194,4 @@ fn add_quorum(model: &Model, outline: &Outline, lines: &mut Lines) {
     }
     lines.blank();
     details::add_voters(states, lines);
-}
-
-pub fn fill_steps<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
-    add_steps(&model.run, sheet);
-    for step in model.run.steps.iter().filter(|step| !matches!(step.state, StepState::AlreadyDone(_))) {
-        sheet.add_step(step);
-    }
-}
-
-/// Adds a line for each step.
-fn add_steps(run: &Run, sheet: &mut Sheet<'_>) {
-    let mut number = 0;
-    for steps in run.phases() {
-        sheet.body.line(steps[0].info.phase.title(), Tone::Heading);
-        for step in steps {
-            let (sign, tone) = step.sign();
-            let state = match &step.state {
-                StepState::Waiting => {
-                    let (risk, tone) = details::describe_risk(step.info.risk, !step.is_lasting());
-                    span(risk, tone)
-                }
-                StepState::Probing => span(trs!("checking"), tone),
-                StepState::AlreadyDone(_) => span(trs!("already done"), tone),
-                StepState::Asking => span(trs!("needs approval"), tone),
-                StepState::Running | StepState::Verifying => span(trs!("running"), tone),
-                StepState::Done(took) => span(text::duration(*took), tone),
-                StepState::Failed(_) => span(trs!("FAILED"), tone),
-                StepState::Undone => span(trs!("undone"), tone),
-                StepState::Skipped => span(trs!("SKIPPED"), tone),
-            };
-            if number == run.current {
-                sheet.selected = 0..sheet.body.all.len() + 6;
-            }
-            number += 1;
-            sheet.body.spread(&format!("{sign} {number:2} {}", step.info.title), Tone::Plain, state);
-        }
-    }
 }

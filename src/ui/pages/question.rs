@@ -1,4 +1,5 @@
-//! The question before one or several steps. It never scrolls: `d` has the commands, the diffs and all that does not fit.
+//! The prompt before one or several steps. Its warnings, its impact and its undo are never cut, so it can scroll on a small
+//! terminal. `d` opens its steps in the plan browser.
 
 use ratatui::text::Span;
 
@@ -7,105 +8,85 @@ use crate::{
     engine::{Risk, confirm::ConfirmRequest, texts},
     ui::{
         brief::{Brief, Change},
-        details,
+        browser, details,
         draw::{Lines, Tone, span},
         model::Model,
+        steps::StepRow,
         text,
     },
 };
 
 /// Notes that a question shows, at most.
 const NOTES: usize = 3;
+/// Commands, files and changes that the prompt for a single step shows, at most.
+const WORK: usize = 40;
 
 pub fn fill<'m>(model: &'m Model, request: &ConfirmRequest, sheet: &mut Sheet<'m>) {
     let run = &model.run;
-    let (with, further) = run.asked();
-    let (Some(&first), Some(&last)) = (with.first(), with.last()) else { return };
-    let condition = run.steps[first].view().and_then(|plan| plan.condition.clone());
-    let title = match condition {
+    let steps: Vec<_> = run.asked().into_iter().map(|at| &run.steps[at]).collect();
+    let Some(&first) = steps.first() else { return };
+    let title = match first.view().and_then(|plan| plan.condition.clone()) {
         Some(condition) => condition,
-        None if first == last => tr!("{title}?", title = request.title),
-        None => tr!("Run these {count} steps?", count = with.len()),
+        None if steps.len() == 1 => tr!("{title}?", title = request.title),
+        None => tr!("Run these {count} steps?", count = steps.len()),
     };
     let (risk, tone) = details::describe_risk(run.brief.risk, run.brief.can_undo);
     sheet.entitle(&title, Tone::Strong);
     sheet.summary = span(risk, tone);
-    sheet.label =
-        span(tr!("takes about {expected}", expected = plan::time(with.iter().map(|at| &run.steps[*at]))), Tone::Dim);
+    let time = tr!("takes about {expected}", expected = plan::time(run, steps));
+    sheet.label = span(format!("{} · {time}", run.pace.name()), Tone::Dim);
     sheet.tone = if run.brief.risk > Risk::Reversible { tone } else { Tone::Active };
+    add_answer(model, request, sheet);
+    sheet.commands.push(run.brief.commands.as_str().into());
+    add_brief(&run.brief, first, sheet.room(), &mut sheet.body);
+}
+
+/// Adds what `y` does.
+pub(super) fn add_answer(model: &Model, request: &ConfirmRequest, sheet: &mut Sheet<'_>) {
     if request.changed {
         sheet.head.prose(trs!("! This step has changed since you approved it. Read it again."), Tone::Warn);
     }
-    add_answers(model, request, first + 1, last + 1, further.last().map(|at| at + 1), sheet);
-
-    for step in with.iter().chain(&further).map(|at| &run.steps[*at]) {
-        if model.details {
-            sheet.add_step(step);
-        } else {
-            sheet.add_commands(step);
-        }
-    }
-    if !model.details {
-        add_brief(model, request, sheet.room(), &mut sheet.body);
-    }
-}
-
-/// The numbers are those of the first step, and of the last ones that `y` and `Y` approve.
-fn add_answers(
-    model: &Model,
-    request: &ConfirmRequest,
-    first: usize,
-    last: usize,
-    end: Option<usize>,
-    sheet: &mut Sheet<'_>,
-) {
     let answer = match &request.type_this {
         Some(word) => tr!("approve: then type {word}", word),
-        None if first == last => tr!("run step {first}", first),
-        None => tr!("run steps {first}-{last}", first, last),
+        None => tr!("run this step" | "run all {n} steps" % request.with.len() + 1),
     };
     sheet.answer(model, "y", &answer);
-    let Some(end) = end else { return };
-    let answer = match model.run.steps[end..].iter().find(|step| step.question.is_some()) {
-        Some(next) => tr!("run steps {first}-{end}; asks again before: {title}", first, end, title = next.info.title),
-        None => tr!("run steps {first}-{last}", first, last = end),
-    };
-    sheet.answer(model, "Y", &answer);
 }
 
 /// Gives the rows to the parts in the order of their importance.
-fn add_brief(model: &Model, request: &ConfirmRequest, rows: usize, lines: &mut Lines) {
-    let brief = &model.run.brief;
+fn add_brief(brief: &Brief, first: &StepRow, rows: usize, lines: &mut Lines) {
     let width = lines.width;
-    let notes = &brief.notes;
-    let mut lead = warnings(&brief.warnings, width, rows / 3);
-    if request.plan.condition.is_some() {
-        lead.all.insert(0, span(&request.title, Tone::Strong).into());
-    }
+    let lead = lead(brief, first, width);
     let mut voters = Lines::new(width);
-    details::add_quorum_change(&request.plan, &mut voters);
-    let mut facts = facts(brief, width);
+    if let Some(plan) = first.view() {
+        details::add_quorum_change(plan, &mut voters);
+    }
+    let mut facts = facts(brief, first, width);
+    let room = rows.saturating_sub(lead.all.len() + voters.all.len() + facts.all.len());
+    let changes = if has_commands(brief) { commands(brief, width) } else { changes(brief, width, room) };
+    // A note is about its own step, so it would mislead beside others.
+    let most = if brief.is_group { 0 } else { NOTES };
 
-    let taken = lead.all.len() + voters.all.len() + facts.all.len();
-    let changes = changes(brief, width, rows.saturating_sub(taken));
-    let mut free = rows.saturating_sub(taken + changes.all.len());
+    let Some(mut free) = room.checked_sub(changes.all.len()) else {
+        // It scrolls, so what decides the answer comes first.
+        let notes = notes(&brief.notes, most, width, usize::MAX);
+        return lines.all.extend([lead, voters, facts, changes, notes].into_iter().flat_map(|part| part.all));
+    };
     let mut take = |wanted: usize| {
         let given = wanted.min(free);
         free -= given;
         given
     };
-    let for_notes = take(usize::from(!notes.is_empty()));
+    let for_notes = take(usize::from(!brief.notes.is_empty()));
     let gaps = take([&lead, &voters, &changes].iter().filter(|part| !part.all.is_empty()).count());
-    if !brief.sans.is_empty() && take(1) > 0 {
+    if brief.is_group && !brief.sans.is_empty() && take(1) > 0 {
         add_fact("SANs", &brief.sans, Tone::Plain, 1, &mut facts);
     }
     if take(1) > 0 {
         lines.blank();
     }
     if for_notes > 0 {
-        // A note is about its own step, so it would mislead beside others.
-        let most = if brief.is_group { 0 } else { NOTES };
-        facts.all.extend(self::notes(notes, most, width, for_notes + free).all);
+        facts.all.extend(notes(&brief.notes, most, width, for_notes + free).all);
     }
 
     for (at, part) in [lead, voters, changes, facts].into_iter().filter(|part| !part.all.is_empty()).enumerate() {
@@ -114,34 +95,52 @@ fn add_brief(model: &Model, request: &ConfirmRequest, rows: usize, lines: &mut L
             lines.blank();
         }
     }
-    if !brief.is_group && !model.run.intent.goal.is_undo() {
-        lines.explain(&texts::text(request.step.kind).why, rows);
+    if !brief.is_group && !first.info.is_undo {
+        lines.explain(&texts::text(first.info.id.kind).why, rows);
     }
 }
 
-/// If they need more than `rows`, a further line says so.
-fn warnings(warnings: &[String], width: usize, rows: usize) -> Lines {
+/// The purpose of a single step, and all warnings.
+fn lead(brief: &Brief, first: &StepRow, width: usize) -> Lines {
     let mut lines = Lines::new(width);
-    for warning in warnings {
-        lines.marked(span("!", Tone::Warn), 2, warning, Tone::Warn);
+    if first.view().is_some_and(|plan| plan.condition.is_some()) {
+        lines.line(&first.info.title, Tone::Strong);
+    } else if !brief.is_group {
+        lines.prose(&browser::purpose(first), Tone::Plain);
     }
-    if lines.all.len() > rows + 1 {
-        lines.shorten(rows);
-        lines.line(trs!("! Press d, and read all warnings before you approve."), Tone::Bad);
+    for warning in &brief.warnings {
+        lines.marked(span("!", Tone::Warn), 2, warning, Tone::Warn);
     }
     lines
 }
 
-fn facts(brief: &Brief, width: usize) -> Lines {
+fn has_commands(brief: &Brief) -> bool {
+    !brief.is_group && !brief.first_work.is_empty()
+}
+
+fn commands(brief: &Brief, width: usize) -> Lines {
     let mut lines = Lines::new(width);
-    if !brief.names_hosts {
+    browser::add_work(&brief.first_work, WORK, &mut lines);
+    if lines.all.len() >= WORK {
+        lines.all.truncate(WORK - 1);
+        lines.line(trs!("… press d for the rest"), Tone::Dim);
+    }
+    lines
+}
+
+fn facts(brief: &Brief, first: &StepRow, width: usize) -> Lines {
+    let mut lines = Lines::new(width);
+    if !brief.names_hosts && !has_commands(brief) {
         add_fact(trs!("hosts"), &brief.hosts, Tone::Plain, 2, &mut lines);
     }
     match &brief.unavailable {
-        Some(what) => add_fact(trs!("unavailable"), what, Tone::Warn, 4, &mut lines),
+        Some(what) => lines.fact(trs!("unavailable"), what, Tone::Warn),
         None => lines.fact(trs!("unavailable"), trs!("nothing"), Tone::Plain),
     }
-    add_fact(trs!("undo"), &brief.undo, Tone::Plain, 3, &mut lines);
+    lines.fact(trs!("undo"), &brief.undo, Tone::Plain);
+    if !brief.is_group {
+        lines.fact(trs!("verify"), first.verification(), Tone::Plain);
+    }
     lines
 }
 
@@ -152,24 +151,16 @@ fn add_fact(label: &str, content: &str, tone: Tone, rows: usize, lines: &mut Lin
     lines.shorten(before + rows);
 }
 
-/// The longest form that fits: whole sentences, one line for each, or two columns.
+/// The longest form that fits: whole sentences, one line for each, or two columns. No change is left out.
 pub(super) fn changes(brief: &Brief, width: usize, rows: usize) -> Lines {
     let all = &brief.changes;
-    if all.len() <= rows {
+    let fits_in_columns = brief.is_group && all.len().div_ceil(2) < rows;
+    if all.len() <= rows || !fits_in_columns {
         let whole = listed(all, width, 3);
         return if whole.all.len() + 2 < rows { whole } else { listed(all, width, 1) };
     }
-    let rows = rows.saturating_sub(usize::from(brief.names_hosts)).max(1);
-    let columns = if brief.is_group { 2 } else { 1 };
-    let count = if all.len() <= columns * rows { all.len() } else { columns * (rows - 1) };
-    let shown = brief.main_changes(count);
-    let mut lines = if brief.is_group { in_two_columns(&shown, width) } else { listed(&shown, width, 1) };
-    if count < all.len() {
-        lines.line(tr!("… and {count} more: press d", count = all.len() - count), Tone::Dim);
-    }
-    if brief.names_hosts {
-        add_fact(trs!("hosts"), &brief.hosts, Tone::Plain, 1, &mut lines);
-    }
+    let mut lines = in_two_columns(all, width);
+    add_fact(trs!("hosts"), &brief.hosts, Tone::Plain, 1, &mut lines);
     lines
 }
 

@@ -1,6 +1,6 @@
 //! The page of a run: a question, a running step, or a failed one.
 
-use super::{Sheet, question, running, training};
+use super::{Sheet, browser, question, running, training};
 use crate::{
     engine::{
         confirm::{Choice, Failure},
@@ -9,6 +9,7 @@ use crate::{
     remote::clean,
     ui::{
         brief::Brief,
+        browser::{Work, add_work},
         details,
         draw::{Lines, Tone, span},
         model::{Model, Run},
@@ -24,6 +25,9 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         && run.choosing
     {
         return fill_failed(model, failure, sheet);
+    }
+    if model.details {
+        return browser::fill(model, sheet);
     }
     add_last_result(run, &mut sheet.head);
     match (&run.asking, model.quiz(), run.steps.get(run.current)) {
@@ -55,6 +59,8 @@ fn fill_failed<'m>(model: &'m Model, failure: &'m Failure, sheet: &mut Sheet<'m>
             sheet.commands.extend(undo.actions.iter().map(|action| as_text(action).into()));
             sheet.answer(model, "y", trs!("undo, then stop; Esc goes back"));
             if model.details {
+                add_work(&Work::of_actions(&undo.actions), usize::MAX, &mut sheet.body);
+                sheet.body.heading(&tr!("Exact script: {title}", title = tr!("Undo: {title}", title)));
                 details::add_actions(&undo.actions, &mut sheet.body);
             } else {
                 sheet.body = question::changes(&Brief::of_undo(&undo.actions), sheet.body.width, sheet.room());

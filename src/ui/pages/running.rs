@@ -24,16 +24,13 @@ const DOING: usize = 3;
 pub fn fill<'m>(model: &'m Model, step: &'m StepRow, sheet: &mut Sheet<'m>) {
     let seconds = model.age(step.since).as_secs();
     let state = match step.state {
-        StepState::Running => tr!("{seconds} s of about {time}", seconds, time = plan::time([step])),
+        StepState::Running => tr!("{seconds} s of about {time}", seconds, time = plan::time(&model.run, [step])),
         StepState::Verifying => format!("{} {seconds} s", trs!("verifying")),
         _ => format!("{} {seconds} s", trs!("checking")),
     };
     sheet.entitle(&format!("▶ {}", step.info.title), Tone::Active);
     sheet.summary = span(state, Tone::Plain);
-    if model.details {
-        return sheet.add_step(step);
-    }
-    sheet.add_commands(step);
+    sheet.commands.push(model.run.brief.commands.as_str().into());
     sheet.label = span(step.approved.as_ref().map(|by| tr!("approved by {by}", by)).unwrap_or_default(), Tone::Dim);
 
     let rows = sheet.room();
@@ -61,6 +58,7 @@ fn add_doing(model: &Model, step: &StepRow, lines: &mut Lines) {
         (_, StepState::Running) => {
             doing.and_then(|doing| Some(step.view()?.actions.get(doing.action?)?.line())).unwrap_or_default()
         }
+        _ if model.run.asks_again => tr!("Preparing the prompt for the {pace}.", pace = model.run.pace.name()),
         (_, StepState::Verifying) => tr!("Checking that the step has had its effect."),
         _ => tr!("Reading the cluster; this changes nothing."),
     };
@@ -89,8 +87,8 @@ fn add_progress(model: &Model, doing: &Doing, lines: &mut Lines) {
 fn add_next(model: &Model, lines: &mut Lines) {
     let run = &model.run;
     let Some(next) = run.steps[run.current + 1..].iter().find(|next| !next.is_done()) else { return };
-    let (risk, tone) = details::describe_risk(next.info.risk, !next.is_lasting());
-    let risk = if next.info.risk > Risk::Reversible { risk } else { "" };
+    let (risk, tone) = details::describe_risk(next.risk(), !next.is_lasting());
+    let risk = if next.risk() > Risk::Reversible { risk } else { "" };
     lines.spread(&tr!("next: {title}", title = next.info.title), Tone::Dim, span(risk, tone));
 }
 

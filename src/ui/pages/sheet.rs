@@ -7,14 +7,12 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{ask, cluster, plan, result, run, start, training};
+use super::{ask, browser, cluster, plan, result, row, run, start, training};
 use crate::ui::{
     draw::{Lines, Tone, span},
     frame, layout, menu,
     model::{Field, Model, Page, Stage, Stopping},
-    panels,
-    steps::StepRow,
-    text,
+    panels, text,
 };
 use crate::{
     inspect::{Finding, Severity},
@@ -29,14 +27,18 @@ pub struct Sheet<'m> {
     pub summary: Span<'static>,
     /// In the line below the body.
     pub label: Span<'static>,
+    /// In the line below the foot.
+    pub caption: Span<'static>,
+    /// Whether the cursor is in the menu, and not on a row of the body.
+    pub is_in_menu: bool,
     /// Of the frame.
     pub tone: Tone,
     /// Rows inside the frame.
     rows: usize,
     pub head: Lines,
     pub body: Lines,
-    /// They follow the body: the summaries of some steps, then the rest of each.
-    pub(super) details: Vec<&'m [Line<'static>]>,
+    /// Lines that the model keeps. They follow the body.
+    pub(super) details: &'m [Line<'static>],
     pub foot: Lines,
     /// Lines of the body that are visible until the operator scrolls.
     pub(super) selected: Range<usize>,
@@ -49,11 +51,11 @@ pub struct Sheet<'m> {
 impl<'m> Sheet<'m> {
     /// The lines that scroll.
     pub fn lines(&self) -> impl Iterator<Item = &Line<'static>> {
-        self.body.all.iter().chain(self.details.iter().copied().flatten())
+        self.body.all.iter().chain(self.details)
     }
 
     pub fn count(&self) -> usize {
-        self.body.all.len() + self.details.iter().map(|lines| lines.len()).sum::<usize>()
+        self.body.all.len() + self.details.len()
     }
 
     /// Number of those lines that fit. A line of the frame is above the foot.
@@ -69,24 +71,21 @@ impl<'m> Sheet<'m> {
         first.min(self.count().saturating_sub(height))
     }
 
+    /// Index of the selectable row that has the cursor.
+    pub fn cursor(&self, model: &Model) -> Option<usize> {
+        let rows = &self.body.selectables;
+        let last = rows.len().checked_sub(1).filter(|_| !self.is_in_menu)?;
+        let Some(cursor) = model.focus.cursors.get(&model.page) else { return Some(0) };
+        let same = (0..=last).filter(|at| rows[*at].target == cursor.target);
+        Some(same.min_by_key(|at| at.abs_diff(cursor.index)).unwrap_or(cursor.index.min(last)))
+    }
+
     /// Sets the title. The head repeats one that is too long for the frame.
     pub(super) fn entitle(&mut self, title: &str, tone: Tone) {
         self.title = span(title, tone);
         if text::width(title) > self.head.width {
             self.head.prose(title, tone);
         }
-    }
-
-    pub(super) fn add_step(&mut self, step: &'m StepRow) {
-        let [summary, rest] = &step.details;
-        self.details.insert(self.details.len() / 2, summary);
-        self.details.push(rest);
-        self.add_commands(step);
-    }
-
-    /// Offers the commands of a step for the clipboard.
-    pub(super) fn add_commands(&mut self, step: &'m StepRow) {
-        self.commands.extend(step.plan.iter().map(|plan| plan.commands.as_str().into()));
     }
 
     /// Adds a key that answers the question. It is dim until it counts.
@@ -140,7 +139,6 @@ impl Page {
             (Self::Main, Stage::Result) => trs!("Result"),
             (Self::Main, _) => trs!("Cluster"),
             (Self::Task, _) => trs!("Task"),
-            (Self::Steps, Stage::Plan) => trs!("Steps and changes"),
             (Self::Steps, _) => trs!("Steps"),
             (Self::Etcd, _) => "etcd",
             (Self::Nodes, _) => trs!("Nodes"),
@@ -165,7 +163,7 @@ pub fn sheet(model: &Model, area: Rect) -> Sheet<'_> {
     };
     let page = &mut sheet;
     if model.is_typing(&Field::Help) {
-        page.entitle(trs!("Keys of this page. Only y and Y approve, at a question."), Tone::Strong);
+        page.entitle(trs!("Keys of this page. Only y approves, and only at a prompt."), Tone::Strong);
         page.selected = menu::add(model, &mut page.body);
         return sheet;
     }
@@ -174,6 +172,10 @@ pub fn sheet(model: &Model, area: Rect) -> Sheet<'_> {
     {
         page.body.blank();
         page.body.marked(span("✗", Tone::Bad), 2, problem, Tone::Bad);
+    }
+    if let Some(target) = model.focus.open.as_ref().filter(|_| model.asks.is_empty()) {
+        row::fill(model, target, page);
+        return sheet;
     }
     match (model.asks.front(), model.page, model.stage) {
         (Some(question), ..) => ask::fill(model, question, page),
@@ -184,14 +186,9 @@ pub fn sheet(model: &Model, area: Rect) -> Sheet<'_> {
         (_, Page::Main, Stage::Plan) => plan::fill(model, page),
         (_, Page::Main, Stage::Run) => run::fill(model, page),
         (_, Page::Main, Stage::Result) => result::fill(model, page),
-        (_, Page::Steps, _) => plan::fill_steps(model, page),
+        (_, Page::Steps, _) => browser::fill(model, page),
         (_, Page::Task, _) => training::fill_drill(model, page),
-        (_, live, _) => {
-            page.has_margin = live != Page::Logs;
-            let panel = panels::whole(model, live, Rect { width: inner.width + u16::from(page.has_margin), ..inner });
-            page.summary = panel.summary;
-            page.body = panel.lines;
-        }
+        _ => panels::fill(model, inner, page),
     }
     sheet
 }

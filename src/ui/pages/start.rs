@@ -4,7 +4,7 @@ use super::Sheet;
 use crate::{
     procedures::history::Stopped,
     ui::{
-        draw::{Tone, span},
+        draw::{Lines, Tone, span},
         menu::{self, Does, Item, List},
         message::{Known, Lesson, Place},
         model::{Field, Model},
@@ -15,10 +15,16 @@ use crate::{
 /// Lines for clusters, at most. With more, an emergency would have no digit.
 const CLUSTERS: usize = 4;
 
+/// Rows of the introduction, with the empty line after it.
+const ABOUT_ROWS: usize = 3;
+
 pub fn fill(model: &Model, sheet: &mut Sheet<'_>) {
     sheet.entitle(trs!("The Kubernetes control plane, one verified step at a time"), Tone::Active);
     sheet.label = span(trs!("Nothing changes until you approve it with y."), Tone::Dim);
-    if model.list.is_none() {
+    let mut choices = Lines::new(sheet.body.width);
+    menu::add(model, &mut choices);
+    // The introduction gives way to the menu on a small terminal.
+    if model.list.is_none() && choices.all.len() + ABOUT_ROWS <= sheet.room() {
         let about = trs!(
             "banister finds what is wrong with a cluster, adds, replaces and removes its masters, and renews its certificates. It needs only SSH."
         );

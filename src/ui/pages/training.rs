@@ -2,7 +2,7 @@
 
 use super::Sheet;
 use crate::ui::{
-    details,
+    browser::add_work,
     draw::{Tone, span},
     menu,
     model::Model,
@@ -11,17 +11,24 @@ use crate::ui::{
     training::{HINT, Quiz, WRONG, Walk},
 };
 
+/// Rows that a long quiz needs.
+const QUIZ_ROWS: usize = 12;
+/// Rows that the story of a drill keeps. If the choices do not fit below them, they scroll.
+const STORY_ROWS: usize = 4;
+
 pub fn fill_quiz<'m>(model: &Model, quiz: &Quiz, step: &'m StepRow, sheet: &mut Sheet<'m>) {
     let points = model.training.walk.as_ref().map_or(0, Walk::points);
     sheet.entitle(&tr!("Quiz: {title}", title = step.info.title), Tone::Active);
     sheet.summary = span(tr!("{points} points", points), Tone::Plain);
-    sheet.head.blank();
+    if sheet.room() > QUIZ_ROWS {
+        sheet.head.blank();
+    }
     let posed = &quiz.posed;
     let lines = &mut sheet.body;
     lines.prose(&posed.ask, Tone::Strong);
     lines.blank();
     let Some(chosen) = quiz.chosen else {
-        menu::add(model, lines);
+        sheet.selected = menu::add(model, lines);
         return;
     };
     if chosen != posed.right {
@@ -29,10 +36,11 @@ pub fn fill_quiz<'m>(model: &Model, quiz: &Quiz, step: &'m StepRow, sheet: &mut 
     }
     lines.prose(&tr!("✓ Right: {answer}", answer = posed.choices[posed.right]), Tone::Good);
     lines.prose(&posed.why, Tone::Plain);
-    if let Some(plan) = &step.plan {
+    let work = &model.run.brief.first_work;
+    if !work.is_empty() {
         lines.heading(trs!("On a real host, type:"));
-        details::add_actions(&plan.view.actions, lines);
-        sheet.commands.push(plan.commands.as_str().into());
+        add_work(work, usize::MAX, lines);
+        sheet.commands.push(work.pasteable().into());
     }
 }
 
@@ -77,5 +85,7 @@ pub fn fill_drill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let question = if task.named { trs!("How do you fix it?") } else { trs!("What is wrong?") };
     sheet.label = span(question, Tone::Strong);
     sheet.summary = span(tr!("wrong answer -{wrong}, hint -{hint}", wrong = WRONG, hint = HINT), Tone::Dim);
-    menu::add(model, &mut sheet.foot);
+    let rows = sheet.room().saturating_sub(STORY_ROWS + 1);
+    let selected = menu::add(model, &mut sheet.foot);
+    sheet.foot.keep_around(selected.start, rows);
 }

@@ -11,7 +11,7 @@ use crate::{
     },
     ui::{
         draw::{Lines, Tone, bar, span},
-        model::{Beat, Etcd, Model, STALE},
+        model::{Beat, Etcd, Model, STALE, Target},
         text,
     },
 };
@@ -79,7 +79,9 @@ pub fn lines(model: &Model, lines: &mut Lines) {
     let head: String = columns.iter().map(|c| c.cell(c.head)).collect();
     lines.line(format!("  {head}"), Tone::Dim);
     for m in &membership.members {
+        let start = lines.all.len();
         lines.push(member_row(etcd, membership, m, &columns));
+        lines.selectable(start, Target::Member(m.id));
     }
     for m in &membership.members {
         add_learner(membership, m, lines);
@@ -198,7 +200,7 @@ fn rate(from: &Beat, to: &Beat) -> u64 {
 }
 
 /// Error message of a member, if there is one.
-fn problem(member: &Member) -> Option<String> {
+pub fn problem(member: &Member) -> Option<String> {
     match &member.status {
         Err(why) => {
             // Most errors start with the host name already.
@@ -210,7 +212,7 @@ fn problem(member: &Member) -> Option<String> {
 }
 
 /// Name of a member. One that has never started has no name, so its host is shown in parentheses.
-fn name(member: &Member) -> String {
+pub fn name(member: &Member) -> String {
     if member.started() {
         return clean::line(&member.name);
     }
@@ -285,7 +287,7 @@ fn member_row(etcd: &Etcd, membership: &Membership, member: &Member, columns: &[
     line
 }
 
-fn role(membership: &Membership, member: &Member) -> (&'static str, Tone) {
+pub fn role(membership: &Membership, member: &Member) -> (&'static str, Tone) {
     match membership.leader() {
         _ if member.learner => (trs!("learner"), Tone::Warn),
         Some(leader) if leader == member.id => (trs!("leader"), Tone::Strong),
@@ -294,7 +296,7 @@ fn role(membership: &Membership, member: &Member) -> (&'static str, Tone) {
 }
 
 /// Sign, word and tone for the health of a member.
-fn health(member: &Member) -> (char, &'static str, Tone) {
+pub fn health(member: &Member) -> (char, &'static str, Tone) {
     match &member.status {
         _ if !member.started() => ('!', trs!("not started"), Tone::Warn),
         Err(_) => ('✗', trs!("no answer"), Tone::Bad),

@@ -1,101 +1,122 @@
-//! Panel with the hosts' journals, newest line last.
+//! The logs of the hosts: one line for each entry, the newest last.
+//!
+//! ```text
+//! 03:15:02 master01 W etcd: ×311 rejected connection: tls: bad certificate …
+//! ```
 
 use ratatui::text::{Line, Span};
 
 use crate::{
+    inspect::outage::Level,
     remote::clean,
     ui::{
         draw::{Lines, Tone, span},
-        journal::{Entry, contains},
-        model::{Model, Page},
+        journal::{Entry, component, guess_level},
+        model::{Model, Page, Target},
         text,
     },
-    watch::{Follow, Origin},
+    watch::Follow,
 };
 
-/// Width of the host column.
-const HOST: usize = 9;
+/// Maximum width of the host column.
+const HOST: usize = 18;
 
 pub fn status(model: &Model) -> Span<'static> {
-    match model.journal.newer() {
-        0 => span(trs!("all hosts, newest last"), Tone::Dim),
-        newer => span(tr!("{newer} newer lines; End follows", newer), Tone::Warn),
+    let filter = model.journal.filter();
+    span(filter.describe(), if filter.is_set() { Tone::Active } else { Tone::Dim })
+}
+
+/// Whether the view follows new lines.
+pub fn position(model: &Model) -> Span<'static> {
+    match model.journal.arrived() {
+        None => span(trs!("following"), Tone::Dim),
+        Some(new) => {
+            span(tr!("paused, {n} new line; End follows" | "paused, {n} new lines; End follows" % new), Tone::Warn)
+        }
     }
 }
 
-/// Adds the failed sources, then the lines that fit.
+/// Adds the failed sources, then the entries that fit.
 pub fn lines(model: &Model, lines: &mut Lines) {
+    add_lost_sources(model, lines);
     let journal = &model.journal;
-    let mut lost: Vec<_> = journal.sources.iter().filter(|(_, state)| matches!(state, Follow::Lost(_))).collect();
-    lost.dedup_by_key(|(source, _)| source.host.clone());
-    for (source, state) in lost.into_iter().take(lines.height / 4) {
-        let Follow::Lost(why) = state else { continue };
-        // Most errors start with the host name already.
-        let why = clean::line(why.strip_prefix(&format!("{}: ", source.host)).unwrap_or(why));
-        lines.line(text::fit(&format!("! {} {}: {why}", source.host, source.unit), lines.width), Tone::Warn);
+    let window = journal.window(lines.height.saturating_sub(lines.all.len()));
+    if window.is_empty() {
+        let words =
+            if journal.filter().is_set() { trs!("No log lines match this filter.") } else { trs!("No log lines yet.") };
+        return lines.line(words, Tone::Dim);
     }
-    let room = lines.height - lines.all.len();
-    let width = lines.width;
-    let older = journal.backwards().flat_map(|entry| entry_lines(model, entry, width).into_iter().rev());
-    let mut shown: Vec<_> = older.take(room).collect();
-    shown.reverse();
-    let newer = journal.below().flat_map(|entry| entry_lines(model, entry, width));
-    lines.all.extend(shown.into_iter().chain(newer).take(room));
+    let widest = window.iter().map(|(_, entry)| text::width(entry.source.host.as_str())).max().unwrap_or(0);
+    let cursor = journal.cursor().filter(|_| model.page == Page::Logs);
+    for (position, entry) in window {
+        let start = lines.all.len();
+        lines.push(row(model, entry, widest.min(HOST), lines.width));
+        if Some(position) == cursor {
+            lines.selectable(start, Target::Log(Box::new(entry.clone())));
+        }
+    }
 }
 
-fn entry_lines(model: &Model, Entry { at, text: message, source }: &Entry, width: usize) -> Vec<Line<'static>> {
-    let seconds = model.now.time_of_day(*at) / 1_000_000;
-    let host = text::pad(source.host.as_str(), text::width(source.host.as_str()).clamp(HOST - 1, 2 * HOST));
-    let margin = format!("{:02}:{:02}:{:02} {host} ", seconds / 3600, seconds / 60 % 60, seconds % 60);
-    // A line of a systemd unit names its program, a line of a container does not.
-    let content = if source.origin == Origin::Pod {
-        format!("{}: {message}", source.unit.trim_start_matches("kube-"))
-    } else {
-        message.to_string()
-    };
-    let indent = text::width(&margin);
-    let tone = match tone(message) {
-        tone if model.page == Page::Logs => tone,
+fn add_lost_sources(model: &Model, lines: &mut Lines) {
+    let mut last_host = None;
+    for (source, state) in &model.journal.sources {
+        if let Follow::Lost(why) = state
+            && lines.all.len() < lines.height / 4
+            && model.journal.filter().covers(source)
+            && last_host.replace(&source.host) != Some(&source.host)
+        {
+            // Most errors start with the host name already.
+            let why = clean::line(why.strip_prefix(&format!("{}: ", source.host)).unwrap_or(why));
+            lines.line(format!("! {} {}: {why}", source.host, source.unit), Tone::Warn);
+        }
+    }
+}
+
+/// The host and the component are left out if the filter names them.
+fn row(model: &Model, entry: &Entry, host_width: usize, width: usize) -> Line<'static> {
+    let filter = model.journal.filter();
+    let (letter, tone) = describe(entry.level);
+    let tone = match tone {
+        _ if model.page == Page::Logs || model.focus.open.is_some() => tone,
         // A healthy cluster logs errors all the time. Beside another page, they must not draw the eye.
-        Tone::Bad | Tone::Warn => Tone::Plain,
-        _ => Tone::Dim,
+        Tone::Plain => Tone::Dim,
+        _ => Tone::Plain,
     };
-    let room = width.saturating_sub(indent);
-    let parts = if model.page == Page::Logs {
-        text::wrap_code(&content, room)
-    } else {
-        vec![text::fit(&shortened(&content), room)]
-    };
-    let margins = std::iter::once(margin).chain(std::iter::repeat_with(|| " ".repeat(indent)));
-    parts
-        .into_iter()
-        .zip(margins)
-        .map(|(part, margin)| vec![span(margin, Tone::Dim), span(part, tone)].into())
-        .collect()
-}
-
-/// Program and message, without the process, and without time and source file of klog or of etcd's JSON.
-fn shortened(line: &str) -> String {
-    let Some((program, rest)) = line.split_once(": ") else { return line.into() };
-    let klog = rest.split_once("] ").filter(|(head, _)| head.contains(".go:"));
-    let message = klog.or_else(|| rest.split_once(r#""msg":"#)).map_or(rest, |(_, message)| message);
-    format!("{}: {message}", program.split('[').next().unwrap_or(program))
-}
-
-/// Finds errors and warnings by the words that etcd, kubelet and systemd use.
-pub fn tone(text: &str) -> Tone {
-    // The last ones are the level letters of etcd and klog.
-    const BAD: [&str; 9] = ["denied", "no space", "panic", "fatal", "error", "failed", " e | ", "]: e0", "]: e1"];
-    const WARN: [&str; 6] = ["warn", "slow", "lost", " w | ", "]: w0", "]: w1"];
-    // A line of a container starts with klog's level letter.
-    let klog = |letter: char| {
-        text.strip_prefix(letter).is_some_and(|rest| rest.bytes().take(4).filter(u8::is_ascii_digit).count() == 4)
-    };
-    if klog('E') || klog('F') || BAD.iter().any(|w| contains(text, w)) {
-        Tone::Bad
-    } else if klog('W') || WARN.iter().any(|w| contains(text, w)) {
-        Tone::Warn
-    } else {
-        Tone::Plain
+    let mut line = Line::from(span(time(model, entry.at), Tone::Dim));
+    if filter.host.is_none() {
+        line.push_span(span(format!(" {}", text::pad(entry.source.host.as_str(), host_width)), Tone::Dim));
     }
+    line.push_span(span(format!(" {letter} "), tone));
+    if filter.component.is_none() {
+        line.push_span(span(format!("{}: ", component(&entry.source.unit)), Tone::Dim));
+    }
+    if entry.count > 1 {
+        line.push_span(span(format!("×{} ", entry.count), Tone::Strong));
+    }
+    if model.journal.shift > 0 {
+        line.push_span(span("…", Tone::Dim));
+    }
+    line.push_span(span(entry.message().chars().skip(model.journal.shift).take(width).collect::<String>(), tone));
+    line
+}
+
+/// The operator's time of day at a time in microseconds since the epoch.
+pub fn time(model: &Model, at: i64) -> String {
+    let seconds = model.now.time_of_day(at) / 1_000_000;
+    format!("{:02}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60)
+}
+
+/// The letter and the tone of a level.
+pub fn describe(level: Level) -> (char, Tone) {
+    match level {
+        Level::Info => (' ', Tone::Plain),
+        Level::Warning => ('W', Tone::Warn),
+        Level::Error => ('E', Tone::Bad),
+        Level::Fatal => ('F', Tone::Bad),
+    }
+}
+
+/// The tone of a line of a command's output.
+pub fn tone(text: &str) -> Tone {
+    describe(guess_level(text)).1
 }

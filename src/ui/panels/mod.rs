@@ -1,11 +1,11 @@
 //! Pages with live data. Each has a short form, which is shown beside other pages.
 
 mod certs;
-mod etcd;
+pub mod etcd;
 pub mod journal;
 pub mod masters;
 pub mod nodes;
 mod panel;
 pub mod steps;
 
-pub use panel::{brief, whole};
+pub use panel::{brief, fill, old};

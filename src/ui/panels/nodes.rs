@@ -1,68 +1,107 @@
 //! Nodes of the cluster as Kubernetes reports them, with the age of the data.
 //!
 //! ```text
-//!    node                    status     roles    version    age    
-//!  ✓ master01.example.com    Ready      master   v1.20.2    412 d
-//!  ! node01.example.com      Ready      -        v1.20.2    3 h    cordoned
-//!  ✗ node02.example.com      NotReady   -        v1.20.2    412 d
-//!      KubeletNotReady: container runtime is down
+//!   node                  status    roles   version  age
+//! ✗ node02.example.com    NotReady  -       v1.20.2  412 d  KubeletNotReady: …
+//! ✓ master01.example.com  Ready     master  v1.20.2  412 d
+//! ! node01.example.com    Ready     -       v1.20.2  3 h    cordoned
 //! ```
 
 use ratatui::text::{Line, Span};
 
 use crate::{
-    cluster::Node,
+    cluster::{HostName, Node},
     inspect::{NodeSeen, Ready},
     ui::{
         brief::grouped,
         draw::{Lines, Tone, span},
         hosts::ranges,
-        model::{Model, NODES_STALE},
+        journal::contains,
+        model::{Model, NODES_STALE, Target},
+        pages::Sheet,
         text,
     },
 };
 
-/// Width of the columns for status, roles and version.
-const COLUMN: usize = 10;
+/// Width of the column for the status.
+const STATUS: usize = 8;
 
 /// Width of the column for the age.
-const AGE: usize = 7;
+const AGE: usize = 6;
+
+/// The widths that depend on the nodes.
+struct Columns {
+    name: usize,
+    roles: usize,
+    version: usize,
+}
+
+impl Columns {
+    fn new(nodes: &[NodeSeen], width: usize) -> Self {
+        // These values are ASCII, and bytes are fast to count.
+        let widest = |length: fn(&NodeSeen) -> usize| nodes.iter().map(length).max().unwrap_or(0);
+        let roles = widest(|node| node.roles.iter().map(|role| role.len() + 1).sum()).clamp(6, 14) - 1;
+        let version = widest(|node| node.version.len()).clamp(7, 12);
+        let room = width.saturating_sub(STATUS + roles + version + AGE + 20);
+        Self { name: widest(|node| node.name.len()).min(room).max(8), roles, version }
+    }
+
+    fn row(&self, cells: [&str; 5]) -> String {
+        let widths = [self.name, STATUS, self.roles, self.version, AGE];
+        cells.into_iter().zip(widths).map(|(cell, width)| text::pad(cell, width) + "  ").collect()
+    }
+}
 
 pub fn status(model: &Model) -> Span<'static> {
     let (asked, at) = model.nodes.last.as_ref().map(|(seen, at)| (&seen.asked, *at)).unzip();
     super::panel::status(model, asked, at, NODES_STALE)
 }
 
-pub fn lines(model: &Model, lines: &mut Lines) {
-    let shown = &model.nodes;
-    for (host, why) in &shown.tried {
-        // Most errors start with the host name already.
-        let label = tr!(" ✗ {host}: ", host);
-        let why = why.strip_prefix(&format!("{host}: ")).unwrap_or(why);
-        lines.labelled(&label, text::width(&label), why, Tone::Bad);
-    }
-    let Some((seen, _)) = &shown.last else { return };
-    if !shown.tried.is_empty() {
-        lines.line(trs!(" last known state:"), Tone::Dim);
-    }
-    let name = name_width(model, seen.nodes.iter().map(|n| n.name.as_str()), lines.width);
-    let head = [
-        (trs!("node"), name),
-        (trs!("status"), COLUMN),
-        (trs!("roles"), COLUMN),
-        (trs!("version"), COLUMN),
-        (trs!("age"), AGE),
-    ];
-    let head: String = head.into_iter().map(|(word, columns)| text::pad(word, columns) + " ").collect();
-    lines.line(format!("   {head}"), Tone::Dim);
-    let (well, others): (Vec<_>, Vec<_>) = seen.nodes.iter().partition(|node| node.ready == Ready::Yes);
-    for node in others.into_iter().chain(well) {
-        add_node(model, node, name, lines);
+/// Each node has one line, but only the visible ones are formatted.
+pub fn fill(model: &Model, width: usize, sheet: &mut Sheet<'_>) {
+    sheet.summary = summary(model);
+    // Most errors start with the host name already.
+    let errors = model
+        .nodes
+        .tried
+        .iter()
+        .map(|(host, why)| format!("✗ {host}: {}", why.strip_prefix(&format!("{host}: ")).unwrap_or(why)));
+    let Some((seen, _)) = &model.nodes.last else {
+        return errors.for_each(|error| sheet.body.prose(&error, Tone::Bad));
+    };
+    errors.for_each(|error| sheet.head.prose(&error, Tone::Bad));
+    sheet.head.shorten(4);
+    let source =
+        if model.nodes.tried.is_empty() { tr!("from {host}", host = seen.asked) } else { tr!("last known state") };
+    sheet.label = span(source, Tone::Dim);
+    let columns = Columns::new(&seen.nodes, width);
+    let head = columns.row([trs!("node"), trs!("status"), trs!("roles"), trs!("version"), trs!("age")]);
+    sheet.head.line(format!("  {head}"), Tone::Dim);
+
+    let lines = &mut sheet.body;
+    for (at, node) in seen.nodes.iter().enumerate() {
+        lines.blank();
+        lines.selectable(at, Target::Node(node.name.clone()));
     }
     for host in without_node(model) {
-        let known = model.cluster.node_name(host);
-        lines.line(format!(" · {} {}", text::pad(&known, name), trs!("not a node yet")), Tone::Dim);
+        let start = lines.all.len();
+        let name = text::pad(&model.cluster.node_name(host), columns.name);
+        lines.line(format!("· {name}  {}", trs!("not a node yet")), Tone::Dim);
+        lines.selectable(start, Target::Host(host.name.clone()));
     }
+    for (at, node) in seen.nodes.iter().enumerate().skip(sheet.first(model)).take(sheet.room()) {
+        sheet.body.all[at] = row(model, node, &columns);
+    }
+}
+
+/// The lines of the nodes that contain all words.
+pub fn matches(model: &Model, words: &[String]) -> Vec<usize> {
+    let has = |node: &NodeSeen, word: &str| {
+        let own = [node.name.as_str(), &node.version, readiness(node), &remarks(node)].map(|text| contains(text, word));
+        own.contains(&true) || node.roles.iter().chain(&node.taints).any(|text| contains(text, word))
+    };
+    let nodes = model.nodes.last.iter().flat_map(|(seen, _)| &seen.nodes).enumerate();
+    nodes.filter(|(_, node)| words.iter().all(|word| has(node, word))).map(|(at, _)| at).collect()
 }
 
 /// Masters in the cluster file that are not Kubernetes nodes yet.
@@ -107,52 +146,47 @@ fn without_domain(name: &str) -> &str {
 }
 
 /// Sign, word and tone for the state of a node. Many clusters keep their masters cordoned.
-fn describe(node: &NodeSeen) -> (char, &str, Tone) {
-    let is_master = node.roles.iter().any(|role| role == "master" || role == "control-plane");
+pub fn describe(node: &NodeSeen) -> (char, &str, Tone) {
     match (&node.ready, node.problems.first()) {
-        (Ready::No(_), _) => ('✗', trs!("NotReady"), Tone::Bad),
-        (Ready::Unknown(_), _) => ('✗', trs!("Unknown"), Tone::Bad),
+        (Ready::No(_) | Ready::Unknown(_), _) => ('✗', readiness(node), Tone::Bad),
         (_, Some((problem, _))) => ('!', problem, Tone::Warn),
-        _ if node.unschedulable && !is_master => ('!', trs!("cordoned"), Tone::Warn),
+        _ if node.unschedulable && !node.is_control_plane() => ('!', trs!("cordoned"), Tone::Warn),
         _ => ('✓', "Ready", Tone::Good),
     }
 }
 
-/// Width of the name column: as wide as the longest name, if there is room.
-fn name_width<'a>(model: &Model, names: impl Iterator<Item = &'a str>, width: usize) -> usize {
-    let masters = model.cluster.masters.target().map(|n| text::width(&model.cluster.node_name(n)));
-    let needed = names.map(text::width).chain(masters).max().unwrap_or(0);
-    let room = width.saturating_sub(3 * COLUMN + AGE + 16);
-    needed.clamp(8, room.max(8))
+pub fn readiness(node: &NodeSeen) -> &'static str {
+    match node.ready {
+        Ready::Yes => "Ready",
+        Ready::No(_) => trs!("NotReady"),
+        Ready::Unknown(_) => trs!("Unknown"),
+    }
 }
 
-fn add_node(model: &Model, node: &NodeSeen, name: usize, lines: &mut Lines) {
-    let (sign, state, tone) = describe(node);
-    let (status, why) = match &node.ready {
-        Ready::Yes => ("Ready", ""),
-        Ready::No(why) | Ready::Unknown(why) => (state, why.as_str()),
-    };
+/// Whether the node is cordoned, and the conditions that report a problem.
+pub fn remarks(node: &NodeSeen) -> String {
+    let mut remarks = Vec::new();
+    if let Ready::No(why) | Ready::Unknown(why) = &node.ready {
+        remarks.push(why.clone());
+    }
+    remarks.extend(node.problems.iter().map(|(kind, why)| format!("{kind}: {why}")));
+    remarks.extend(node.unschedulable.then(|| tr!("cordoned")));
+    remarks.join(" · ")
+}
+
+fn row(model: &Model, node: &NodeSeen, columns: &Columns) -> Line<'static> {
+    let (sign, _, tone) = describe(node);
     let roles = if node.roles.is_empty() { "-".to_owned() } else { node.roles.join(",") };
-    let mut row = Line::from(vec![
-        span(format!(" {sign} "), tone),
-        span(format!("{} ", text::pad(&node.name, name)), Tone::Plain),
-        span(format!("{} ", text::pad(status, COLUMN)), tone),
-        span(format!("{} ", text::pad(&roles, COLUMN)), Tone::Plain),
-        span(format!("{} ", text::pad(&node.version, COLUMN)), Tone::Plain),
-        span(
-            text::pad(&node.created.map(|at| text::age(model.now.epoch.abs_diff(at))).unwrap_or_default(), AGE),
-            Tone::Plain,
-        ),
-    ]);
-    if node.unschedulable {
-        row.push_span(span(format!(" {}", trs!("cordoned")), if tone == Tone::Good { Tone::Dim } else { Tone::Warn }));
-    }
-    lines.push(row);
-    lines.labelled("", 5, why, Tone::Warn);
-    for (kind, why) in &node.problems {
-        lines.labelled("", 5, &format!("{kind}: {why}"), Tone::Warn);
-    }
-    lines.labelled(trs!("     taints"), 13, &node.taints.join("  "), Tone::Dim);
+    let age = node.created.map(|at| text::age(model.now.epoch.abs_diff(at))).unwrap_or_default();
+    let cells = columns.row([node.name.as_str(), readiness(node), &roles, &node.version, &age]);
+    let rest = span(format!(" {cells}{}", remarks(node)), if tone == Tone::Good { Tone::Plain } else { tone });
+    Line::from(vec![span(sign, tone), rest])
+}
+
+/// The host in the cluster file that a node runs on.
+pub fn host_of<'m>(model: &'m Model, node: &NodeSeen) -> Option<&'m Node> {
+    let by_name = || model.cluster.node(&HostName::new(without_domain(&node.name)));
+    model.cluster.hosts().find(|host| node.has_address(host.address)).or_else(by_name)
 }
 
 pub fn of<'m>(model: &'m Model, host: &Node) -> Option<&'m NodeSeen> {

@@ -16,6 +16,7 @@ use ratatui::text::{Line, Span};
 use crate::{
     engine::event::StepState,
     ui::{
+        browser,
         draw::{Lines, Tone, span},
         model::{Model, Run},
         steps::StepRow,
@@ -88,7 +89,11 @@ pub fn phases(run: &Run, width: usize) -> Line<'static> {
     (0..all.len()).rev().map(line).find(|line| line.width() <= width).unwrap_or_else(|| line(0))
 }
 
-pub fn summary(run: &Run) -> Span<'static> {
+pub fn summary(model: &Model) -> Span<'static> {
+    if browser::has_list(model) {
+        return browser::list::summary(model);
+    }
+    let run = &model.run;
     span(
         tr!(
             "{done}/{all} done",
@@ -100,10 +105,13 @@ pub fn summary(run: &Run) -> Span<'static> {
 }
 
 pub fn brief(model: &Model, lines: &mut Lines) {
+    if browser::has_list(model) {
+        return browser::list::add(model, lines);
+    }
     let run = &model.run;
     let all = Progress::all(run);
     let rows = lines.height.saturating_sub(all.len());
-    let (asked, _) = run.asked();
+    let asked = run.asked();
     let mut number = 0;
     for phase in all {
         let (sign, tone) = phase.sign(run);

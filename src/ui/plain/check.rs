@@ -42,12 +42,24 @@ pub fn preflight(observed: &Observed, detail: Detail) -> Vec<String> {
             lines.push(tr!("[etcd] {now}; if 1 more fails: {then}", now, then));
         }
     }
-    lines.extend(observed.findings.iter().flat_map(|f| finding("[finding]", f)));
+    let (shown, hidden): (Vec<_>, Vec<_>) =
+        observed.findings.iter().partition(|f| detail == Detail::Full || concerns_a_run(f));
+    lines.extend(shown.into_iter().flat_map(|f| finding("[finding]", f)));
+    if !hidden.is_empty() {
+        lines
+            .push(tr!("[check] {n} note is hidden; -v prints it"
+                | "[check] {n} notes are hidden; -v prints them" % hidden.len()));
+    }
     lines.push(match observed.blocking().len() {
         0 => trs!("[check] no blockers").to_owned(),
         n => tr!("[check] {blocking}", blocking = tr!("{n} blocker" | "{n} blockers" % n)),
     });
     lines
+}
+
+/// Notes describe the cluster in general, except those that say which data a restore uses.
+fn concerns_a_run(finding: &Finding) -> bool {
+    finding.severity > Severity::Info || finding.code.word().starts_with("restore.")
 }
 
 fn describe_host(host: &HostObserved) -> String {

@@ -5,7 +5,7 @@ use crate::{
     actions::Shown,
     engine::{
         StepId,
-        plan::{CertChange, PlanView},
+        plan::{CertChange, FileDiff, PlanView},
     },
     inspect::show,
     remote::clean,
@@ -31,7 +31,7 @@ pub fn plan(id: &StepId, title: &str, plan: &PlanView) -> Vec<String> {
     }
     lines.extend(action_lines("---", &view.actions));
     lines.extend(view.certs.iter().flat_map(certificate));
-    lines.extend(ready.diffs.iter().flat_map(diff));
+    lines.extend(view.diffs.iter().flat_map(file_diff));
     lines.push(trs!("--- undo").to_owned());
     lines.extend(prefixed(trs!("until:"), &view.undo.until));
     lines.extend(prefixed(trs!("impact:"), &view.undo.cost));
@@ -54,11 +54,13 @@ fn action_lines(prefix: &str, actions: &[Shown]) -> Vec<String> {
     lines
 }
 
-fn diff(diff: &Diff) -> Vec<String> {
+pub fn file_diff(file: &FileDiff) -> Vec<String> {
+    let diff = Diff::new(file);
     let new = if diff.new { trs!(" (new file)") } else { "" };
     let mut lines = vec![tr!(
         "--- file {file}{new}: +{added} -{removed}",
-        file = diff.file,
+        // A file on this machine has no host.
+        file = diff.file.trim_start_matches(':'),
         new,
         added = diff.counts.0,
         removed = diff.counts.1

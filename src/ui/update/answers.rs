@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::dispatch::show_details;
+use super::{dispatch::show_details, pace};
 use crate::{
     engine::confirm::Choice,
     ui::{
@@ -29,7 +29,7 @@ pub fn is_pasted(model: &mut Model, action: Option<Action>) -> bool {
         (Some((Field::Name(_) | Field::Quit, _)), ..) => within(before, BURST),
         (Some(_), ..) => false,
         _ if model.question().is_none() && !model.run.choosing => false,
-        (.., Some(Action::Yes | Action::YesToMore)) => within(last, ALONE),
+        (.., Some(Action::Yes | Action::Pace)) => within(last, ALONE),
         // A mouse wheel sends several arrow keys at once.
         (.., Some(action)) if action.lines(1).is_some() => false,
         _ => within(last, BURST),
@@ -48,12 +48,12 @@ pub fn reject_paste(model: &mut Model) {
     model.say(trs!("Pasted text approves nothing: type your answer."));
 }
 
-/// Handles `y` and `Y`.
-pub fn press(model: &mut Model, action: Action) {
+/// Handles `y`.
+pub fn press(model: &mut Model) {
     match model.question() {
         None => model.say(trs!("There is no question on this page.")),
         Some(_) if model.settled() => {
-            model.timing.answer = Some((action, model.now.at));
+            model.timing.answer = Some((Action::Yes, model.now.at));
         }
         Some(_) => {
             model.timing.quiet_since = model.now.at;
@@ -66,18 +66,19 @@ pub fn press(model: &mut Model, action: Action) {
 pub fn tick(model: &mut Model) {
     let Some((action, _)) = model.timing.answer.take_if(|(_, at)| *at + ALONE <= model.now.at) else { return };
     match model.question() {
+        _ if action == Action::Pace => pace::change(model),
         Some(Question::Ask(_)) => reply(model, true),
         Some(Question::Choice(choice)) => choose(model, choice),
         Some(Question::Step(_)) => match model.run.asking.as_ref().and_then(|request| request.type_this.clone()) {
             Some(word) => model.field = Some((Field::Name(word), String::new())),
-            None => approve(model, String::new(), action == Action::YesToMore),
+            None => approve(model, String::new()),
         },
         Some(Question::Stop) | None => {}
     }
 }
 
-pub fn approve(model: &mut Model, typed: String, further: bool) {
-    model.effects.extend(model.run.asking.take().map(|request| Effect::Approve { step: request.step, typed, further }));
+pub fn approve(model: &mut Model, typed: String) {
+    model.effects.extend(model.run.asking.take().map(|request| Effect::Approve { step: request.step, typed }));
     show_details(model, false);
 }
 

@@ -2,11 +2,12 @@
 
 use std::{sync::Arc, time::Duration};
 
-use super::{answers, engine, keyboard, live};
+use super::{answers, browser, engine, keyboard, live, pace, rows};
 use crate::ui::{
+    certificates,
     message::{ConnectState, Effect, Msg},
-    model::{Model, Page, Run, Stage, Stopping},
-    pages, training,
+    model::{Model, Page, Run, SinceCheck, Stage, Stopping},
+    pages, panels, training,
 };
 use crate::{
     cluster::{HostName, Role},
@@ -24,10 +25,7 @@ pub fn update(model: &mut Model, msg: Msg) -> Vec<Effect> {
     match msg {
         Msg::Key(event) => keyboard::key(model, &event),
         Msg::Paste(text) => keyboard::paste(model, &text),
-        Msg::Resize(columns, rows) => {
-            model.size = (columns, rows);
-            engine::describe_all(model);
-        }
+        Msg::Resize(columns, rows) => model.size = (columns, rows),
         Msg::Tick(now) => {
             model.now = now;
             answers::tick(model);
@@ -35,7 +33,7 @@ pub fn update(model: &mut Model, msg: Msg) -> Vec<Effect> {
         Msg::Engine(event) => engine::event(model, event),
         Msg::Etcd(result, at) => follow(model, |model| live::etcd(&mut model.etcd, result, at)),
         Msg::Masters(hosts, at) => live::masters(model, hosts, at),
-        Msg::Served(port) => drop(model.masters.served.insert((port.host.clone(), port.port), port)),
+        Msg::Served(port) => live::served(model, port),
         Msg::Nodes(result, at) => follow(model, |model| live::nodes(model, result, at)),
         Msg::Sources(sources) => model.journal.set_sources(sources),
         Msg::Journal(msg) => model.journal.add(msg),
@@ -50,6 +48,10 @@ pub fn update(model: &mut Model, msg: Msg) -> Vec<Effect> {
         Msg::Checked(cluster, observed, history) => {
             (model.cluster, model.history, model.checking) = (cluster, history, false);
             checked(model, observed);
+        }
+        Msg::StepBlockers(blockers) => {
+            model.since_check.step_blockers = blockers;
+            model.since_check.awaits_steps = false;
         }
         Msg::Intend(intent) => plan(model, intent),
         Msg::Planning(done, all) => model.run.planning = (done, all),
@@ -74,12 +76,14 @@ pub fn update(model: &mut Model, msg: Msg) -> Vec<Effect> {
         Msg::Terminate => answers::stop(model, Stopping::AndQuit),
         Msg::Fatal(what) => {
             answers::stop(model, Stopping::Soon);
+            rows::close_all(model);
             (model.fatal, model.page) = (Some(clean::text(&what)), Page::Main);
         }
     }
     if model.question() != before {
         (model.timing.quiet_since, model.timing.answer) = (model.now.at, None);
     }
+    browser::refresh(model);
     call_operator(model);
     std::mem::take(&mut model.effects)
 }
@@ -108,18 +112,31 @@ fn call_operator(model: &mut Model) {
 /// Opens the first page of a stage, at its top.
 pub(super) fn enter(model: &mut Model, stage: Stage) {
     (model.stage, model.problem, model.field, model.said) = (stage, None, None, None);
-    model.scroll.clear();
     turn(model, Page::Main);
+    model.scroll.clear();
+    model.focus.cursors.clear();
+}
+
+/// Opens the cluster view again. If its findings are incomplete or out of date, a new check starts.
+pub(super) fn return_to_cluster(model: &mut Model) {
+    // Planning cancels the search for the steps' blockers.
+    let is_incomplete = model.stage == Stage::Plan && model.since_check.awaits_steps;
+    if (is_incomplete || model.since_check.has_changed) && !model.checking {
+        model.effects.push(Effect::Check);
+    }
+    enter(model, Stage::Cluster);
 }
 
 pub(super) fn turn(model: &mut Model, page: Page) {
+    rows::close_all(model);
     (model.page, model.list, model.selected, model.search.1) = (page, None, None, None);
     model.details = false;
-    model.journal.scroll(isize::MAX);
+    model.journal.follow();
 }
 
 pub(super) fn show_details(model: &mut Model, details: bool) {
     model.details = details;
+    model.focus.cursors.remove(&Page::Main);
     model.scroll.remove(&Page::Main);
 }
 
@@ -127,27 +144,34 @@ pub(super) fn show_details(model: &mut Model, details: bool) {
 pub(super) fn start(model: &mut Model) {
     model.run.starts_soon = !model.run.is_planned() && !model.run.steps.is_empty();
     if pages::plan::can_start(model) {
+        model.since_check = SinceCheck::default();
         model.run.began = model.now.at;
         model.run.steps.iter_mut().for_each(|step| step.since = model.now.at);
         model.run.voters_before = model.voters();
         enter(model, Stage::Run);
-        model.effects.push(Effect::Start);
+        model.effects.push(Effect::Start(model.run.pace));
     }
 }
 
 /// Applies live data. If the cluster has changed, the findings of the cluster view are out of date.
 fn follow(model: &mut Model, apply: impl FnOnce(&mut Model)) {
-    let state = |model: &Model| (model.voters(), model.nodes.ready());
+    let state = |model: &Model| {
+        let members: Vec<_> =
+            model.members().map(|member| (member.id, member.learner, panels::etcd::health(member))).collect();
+        (members, model.nodes.ready())
+    };
     let before = state(model);
     apply(model);
-    if state(model) != before && model.stage == Stage::Cluster && !model.checking {
+    let has_changed = state(model) != before;
+    model.since_check.has_changed |= has_changed;
+    if has_changed && model.stage == Stage::Cluster && !model.checking {
         model.effects.push(Effect::Check);
     }
 }
 
 pub(super) fn plan(model: &mut Model, intent: Intent) {
     model.effects.push(Effect::Plan(intent.clone()));
-    (model.run, model.checking) = (Run { intent, ..Run::default() }, false);
+    (model.run, model.checking) = (Run { intent, pace: pace::initial(model), ..Run::default() }, false);
     enter(model, Stage::Plan);
 }
 
@@ -176,6 +200,9 @@ fn checked(model: &mut Model, observed: Arc<Observed>) {
         now,
     );
     model.observed = Some((observed, now));
+    certificates::refresh_others(model);
+    model.since_check.has_changed = false;
+    model.since_check.awaits_steps = model.cluster.changes_hosts();
     if model.stage == Stage::Connecting {
         enter(model, Stage::Cluster);
         model.page = model.pages()[0];

@@ -8,13 +8,14 @@ use super::{
 };
 use crate::{
     actions::ActionProgress,
-    cluster::Installed,
-    engine::{Event, PlanView, StepId, confirm::Choice, event::StepState},
+    engine::{
+        Event, PlanView, StepId,
+        confirm::{Choice, ConfirmRequest},
+        event::StepState,
+    },
     inspect::{Finding, Severity},
     ui::{
         brief::Brief,
-        details::{self, Reasons},
-        layout,
         message::{Effect, Outline},
         model::{Model, Stage, Stopping},
         steps::{Doing, Prepared, StepRow, clean_actions},
@@ -31,7 +32,7 @@ pub fn outline(model: &mut Model, mut outline: Box<Outline>) {
     let has_news = outline.findings.iter().any(|finding| finding.severity > Severity::Info && !was_shown(finding));
     model.run.steps = outline.steps.drain(..).map(StepRow::new).collect();
     model.run.outline = Some(outline);
-    describe_all(model);
+    model.run.browser.drawn = None;
     if std::mem::take(&mut model.run.starts_soon) {
         if has_news {
             model.say(trs!("Not started: the check has a new finding. Read it first."));
@@ -41,27 +42,37 @@ pub fn outline(model: &mut Model, mut outline: Box<Outline>) {
     }
 }
 
-pub fn describe_all(model: &mut Model) {
-    (0..model.run.steps.len()).for_each(|at| describe(model, at));
-}
-
-fn describe(model: &mut Model, at: usize) {
-    let run = &mut model.run;
-    let width = layout::text_width(model.size.0);
-    let cluster = run.outline.as_ref().map_or(&model.cluster, |outline| &outline.cluster);
-    let reasons = match cluster.installed() {
-        _ if run.intent.goal.is_undo() => Reasons::None,
-        Installed::Copies if model.practice => Reasons::WithRunbook,
-        _ => Reasons::Own,
-    };
-    run.steps[at].details = details::of_step(cluster, at + 1, &run.steps[at], reasons, width);
-}
-
 fn planned(model: &mut Model, id: &StepId, plan: &PlanView) {
     let Some(at) = model.run.index(id) else { return };
     let step = &mut model.run.steps[at];
     (step.plan, step.info.risk) = (Some(Arc::new(Prepared::new(plan))), plan.risk);
-    describe(model, at);
+    model.run.browser.drawn = None;
+}
+
+fn ask(model: &mut Model, request: ConfirmRequest) {
+    if request.pace != model.run.pace {
+        // The pace has changed while the engine prepared this prompt.
+        model.run.asks_again = true;
+        return model.effects.push(Effect::Pace(model.run.pace));
+    }
+    planned(model, &request.step, &request.plan);
+    for later in &request.with {
+        planned(model, &later.step, &later.plan);
+    }
+    (model.run.asking, model.selected) = (Some(request), None);
+    model.run.brief = Brief::of(&model.run.asked().iter().map(|at| &model.run.steps[*at]).collect::<Vec<_>>());
+    show_details(model, false);
+    let was_pausing = std::mem::take(&mut model.run.pausing);
+    let is_repeated = std::mem::take(&mut model.run.asks_again);
+    if was_pausing || is_repeated {
+        model.effects.push(Effect::Pause(false));
+    }
+    if was_pausing {
+        model.say(trs!("Paused. Nothing changes until you approve the next step."));
+    }
+    if !is_repeated {
+        training::pose(model);
+    }
 }
 
 pub fn event(model: &mut Model, event: Event) {
@@ -69,17 +80,7 @@ pub fn event(model: &mut Model, event: Event) {
     match event {
         Event::Preview(id, plan) => planned(model, &id, &plan),
         Event::Asking(_) if stops => model.effects.push(Effect::Decline),
-        Event::Asking(request) => {
-            planned(model, &request.step, &request.plan);
-            for later in request.with.iter().chain(&request.further) {
-                planned(model, &later.step, &later.plan);
-            }
-            (model.run.asking, model.selected) = (Some(request), None);
-            let (asked, _) = model.run.asked();
-            model.run.brief = Brief::of(&asked.iter().map(|at| &model.run.steps[*at]).collect::<Vec<_>>());
-            show_details(model, false);
-            training::pose(model);
-        }
+        Event::Asking(request) => ask(model, request),
         Event::Failed(mut failure) => {
             clean_actions(failure.undo.iter_mut().flat_map(|undo| &mut undo.actions));
             model.journal.note(
@@ -136,6 +137,7 @@ fn progress(model: &mut Model, event: Event) -> Option<()> {
             step.state = state;
             step.since = model.now.at;
             step.doing = None;
+            model.run.browser.drawn = None;
         }
         Event::Confirmed(_, by) => {
             log(&tr!("{id}: approved by {by}", id = step.info.title, by));

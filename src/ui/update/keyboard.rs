@@ -3,15 +3,17 @@
 use crossterm::event::{KeyCode, KeyEvent};
 
 use super::{
-    answers,
-    dispatch::{enter, plan, show_details, start, turn},
+    answers, browser,
+    dispatch::{plan, return_to_cluster, show_details, start, turn},
+    logs, pace,
+    rows::{self, scroll},
+    search::search,
 };
 use crate::{
     engine::confirm::Choice,
     procedures::offer::Next,
     remote::clean,
     ui::{
-        journal::contains,
         keys::{self, Action},
         menu::{self, Does, Item},
         message::{Ask, Effect, Place, Secret},
@@ -81,6 +83,9 @@ pub fn paste(model: &mut Model, text: &str) {
 }
 
 fn run_action(model: &mut Model, action: Action) {
+    if browser::key(model, action) {
+        return;
+    }
     if action.lines(1).is_some() {
         return scroll(model, action);
     }
@@ -90,7 +95,7 @@ fn run_action(model: &mut Model, action: Action) {
         Action::Back if model.run.stopping == Stopping::Asked => model.run.stopping = Stopping::No,
         // No other key closes the stop prompt, because a `y` that follows would approve the step behind it.
         _ if model.run.stopping == Stopping::Asked => model.say(trs!("Press q again to stop, or Esc to continue.")),
-        Action::Yes | Action::YesToMore => answers::press(model, action),
+        Action::Yes => answers::press(model),
         Action::Back => back(model),
         Action::Search => model.field = Some((Field::Search, String::new())),
         Action::Help => {
@@ -122,17 +127,30 @@ fn on_page(model: &mut Model, action: Action) {
             let by = if action == Action::NextPage { 1 } else { pages.len() - 1 };
             turn(model, pages[(pages.iter().position(|page| *page == model.page).unwrap_or(0) + by) % pages.len()]);
         }
+        Action::Filter(key) if action.applies(model) => logs::filter(&mut model.journal, key),
+        Action::Left if model.shows_logs() => logs::shift_left(&mut model.journal),
+        Action::Right if model.shows_logs() => {
+            let rows = view::open(model).room();
+            logs::shift_right(&mut model.journal, rows);
+        }
+        Action::Left | Action::Right if model.has_rows() => rows::switch_column(model, action),
         Action::Left => model.masters_from = model.masters_from.saturating_sub(1),
         Action::Right => {
             model.masters_from =
                 panels::masters::furthest(model, view::open(model).body.width).min(model.masters_from + 1);
         }
+        Action::Pace if action.applies(model) => pace::press(model),
+        Action::Pause if action.applies(model) => pace::toggle_pause(model),
+        Action::Script if action.applies(model) => browser::open_script(model),
         Action::Details if model.stage == Stage::Plan => on_page(model, Action::NextPage),
         Action::Details if action.applies(model) => show_details(model, !model.details),
         Action::Enter if model.stage == Stage::Plan => start(model),
         Action::Enter if model.quiz().is_some_and(|quiz| quiz.chosen.is_some()) => close_quiz(model),
-        Action::Enter => choose(model, selected(model)),
-        Action::Choose(at) => choose(model, menu::items(model).into_iter().nth(at)),
+        Action::Enter => match selected(model) {
+            None => rows::open(model),
+            item => choose(model, item),
+        },
+        Action::Choose(at) => choose(model, menu::items(model).into_iter().find(|item| item.place == at)),
         Action::Again if model.run.choosing => answers::choose(model, Choice::Retry),
         Action::Again if model.stage == Stage::Plan => plan(model, model.run.intent.clone()),
         Action::Again if model.stage != Stage::Run => model.effects.push(Effect::Check),
@@ -149,12 +167,14 @@ fn on_page(model: &mut Model, action: Action) {
 
 fn selected(model: &Model) -> Option<Item> {
     let items = menu::items(model);
-    items.get(menu::selected(model, &items)).cloned()
+    items.get(menu::selected(model, &items)?).cloned()
 }
 
 fn choose(model: &mut Model, item: Option<Item>) {
     let Some(item) = item else { return };
-    (model.selected, model.list) = (None, None);
+    if item.does != Does::Nothing {
+        (model.selected, model.list) = (None, None);
+    }
     model.scroll.remove(&model.page);
     match item.does {
         Does::Open(place) => model.effects.push(Effect::Open(place)),
@@ -177,6 +197,7 @@ fn back(model: &mut Model) {
     match model.stage {
         _ if !model.search.0.is_empty() => model.search = Default::default(),
         _ if !model.asks.is_empty() => answers::reply(model, false),
+        _ if !model.focus.trail.is_empty() => rows::close(model),
         _ if model.details => show_details(model, false),
         _ if model.list.is_some() => turn(model, model.page),
         Stage::Cluster if model.page == model.pages()[0] => {
@@ -187,7 +208,7 @@ fn back(model: &mut Model) {
         Stage::Cluster => turn(model, model.pages()[0]),
         _ if model.page != Page::Main => turn(model, Page::Main),
         Stage::Connecting => model.effects.push(Effect::Open(Place::Start)),
-        Stage::Plan | Stage::Result => enter(model, Stage::Cluster),
+        Stage::Plan | Stage::Result => return_to_cluster(model),
         Stage::Run => {
             model.run.chosen = None;
             close_quiz(model);
@@ -228,81 +249,11 @@ fn submit(model: &mut Model) {
             Ok(_) => return,
             Err(advice) => advice,
         },
-        Field::Name(word) if typed == *word => return answers::approve(model, typed, false),
+        Field::Name(word) if typed == *word => return answers::approve(model, typed),
         Field::Name(word) => tr!("“{typed}” is not {wanted}: the step was not started", typed, wanted = word),
         Field::Quit if typed == LEAVE => return model.effects.push(Effect::Quit),
         Field::Quit => tr!("type {word} to quit during an action", word = LEAVE),
     };
     model.say(&wrong);
     model.field = Some((field, typed));
-}
-
-/// The arrow keys move in a menu if there is one. The other keys always scroll.
-fn scroll(model: &mut Model, action: Action) {
-    let sheet = view::open(model);
-    let items = menu::items(model);
-    let Some(by) = action.lines(sheet.room()) else { return };
-    if !items.is_empty() && (matches!(action, Action::Up | Action::Down) || model.stage == Stage::Start) {
-        model.selected = Some(menu::selected(model, &items).saturating_add_signed(by).min(items.len() - 1));
-        model.scroll.remove(&model.page);
-    } else if model.page == Page::Logs && model.asks.is_empty() {
-        model.journal.scroll(by);
-    } else {
-        let first = sheet.first(model).saturating_add_signed(by);
-        model.scroll.insert(model.page, first);
-    }
-}
-
-/// Goes to the next or the previous match. After the last one comes the first.
-fn search(model: &mut Model, forward: bool) {
-    let (words, current) = model.search.clone();
-    let has = |text: &str| words.iter().all(|word| contains(text, word));
-    let is_list = model.stage == Stage::Start;
-    let found: Vec<usize> = match model.page {
-        _ if words.is_empty() => return,
-        Page::Logs => model.journal.matches(&words),
-        // The few lines of a running step change all the time.
-        Page::Main if model.busy() && !model.details => Vec::new(),
-        _ if is_list => menu::items(model)
-            .iter()
-            .enumerate()
-            .filter(|(_, item)| has(&format!("{} {}", item.label, item.note)))
-            .map(|(at, _)| at)
-            .collect(),
-        _ => {
-            view::open(model).lines().enumerate().filter(|(_, line)| has(&line.to_string())).map(|(at, _)| at).collect()
-        }
-    };
-    if found.is_empty() {
-        if model.run.asking.is_some() && !model.details && Action::Details.applies(model) {
-            show_details(model, true);
-            return search(model, forward);
-        }
-        if model.page == Page::Logs || !model.pages().contains(&Page::Logs) || model.journal.matches(&words).is_empty()
-        {
-            return model.say(trs!("not found"));
-        }
-        turn(model, Page::Logs);
-        return search(model, forward);
-    }
-    // The lines of the logs move. A search starts with the newest one.
-    let current = current.map(|at| if model.page == Page::Logs { model.journal.end() - 1 } else { at });
-    let number = match current {
-        None if model.page == Page::Logs => found.len() - 1,
-        None => 0,
-        Some(at) if forward => found.iter().position(|other| *other > at).unwrap_or(0),
-        Some(at) => found.iter().rposition(|other| *other < at).unwrap_or(found.len() - 1),
-    };
-    let at = found[number];
-    match model.page {
-        Page::Logs => model.journal.show(at),
-        _ if is_list => model.selected = Some(at),
-        page => drop(model.scroll.insert(page, at)),
-    }
-    model.search.1 = Some(at);
-    model.say(&tr!(
-        "match {number} of {all}; n next, N previous, Esc ends the search",
-        number = number + 1,
-        all = found.len()
-    ));
 }

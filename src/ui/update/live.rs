@@ -3,17 +3,18 @@
 use std::time::Duration;
 
 use crate::{
-    cluster::{Cluster, EtcdPair, HostName},
-    inspect::{HostObserved, HostSeen, NodesLook},
-    pki::San,
+    cluster::{Cluster, HostName},
+    inspect::{HostObserved, NodesLook, Ready},
     remote::{
         clean,
         etcd::{Member, Membership},
     },
     ui::{
+        certificates,
         comparison::Matrix,
-        model::{Answered, BEATS, Beat, CertKind, Etcd, Model, Nodes},
+        model::{Answered, BEATS, Beat, Etcd, Model, Nodes},
     },
+    watch::PortSeen,
 };
 
 /// Applies a check of etcd, unless a newer one is known.
@@ -52,9 +53,6 @@ pub fn masters(model: &mut Model, hosts: Vec<HostObserved>, at: Duration) {
     for mut host in hosts {
         if let Ok(seen) = &host.seen {
             model.journal.set_clock(&host.name, seen.facts.clock_offset_ms);
-            for (kind, names) in names(seen) {
-                model.names_at_start.entry((host.name.clone(), kind)).or_insert_with(|| names.to_vec());
-            }
         }
         let known = model.masters.hosts.iter_mut().find(|(h, _)| h.name == host.name);
         match known {
@@ -73,6 +71,14 @@ pub fn masters(model: &mut Model, hosts: Vec<HostObserved>, at: Duration) {
     let place = |name: &HostName, cluster: &Cluster| cluster.hosts().position(|n| &n.name == name);
     model.masters.hosts.sort_by_key(|(h, _)| place(&h.name, &model.cluster));
     compare(model);
+    certificates::refresh_masters(model);
+}
+
+pub fn served(model: &mut Model, port: PortSeen) {
+    if model.masters.port(&port.host, port.port) != Some(&port) {
+        model.masters.served.insert((port.host.clone(), port.port), port);
+        certificates::refresh_masters(model);
+    }
 }
 
 /// Updates the master comparison.
@@ -82,18 +88,10 @@ fn compare(model: &mut Model) {
     model.masters.matrix = Matrix::new(&model.cluster, &hosts, nodes);
 }
 
-/// SANs of each certificate of a host.
-fn names(seen: &HostSeen) -> impl Iterator<Item = (CertKind, &[San])> {
-    let etcd = EtcdPair::ALL
-        .into_iter()
-        .filter_map(|pair| Some((CertKind::Etcd(pair), seen.etcd.as_ref()?.certs.get(&pair)?)));
-    let apiserver = seen.kube.as_ref().and_then(|k| k.apiserver.as_ref()).map(|c| (CertKind::Apiserver, c));
-    etcd.chain(apiserver).filter_map(|(kind, disk)| Some((kind, disk.cert.as_ref().ok()?.sans.as_slice())))
-}
-
 pub fn nodes(model: &mut Model, result: NodesLook, at: Duration) {
     match result {
-        Ok(seen) => {
+        Ok(mut seen) => {
+            seen.nodes.sort_by_key(|node| (node.ready == Ready::Yes, node.problems.is_empty()));
             model.nodes = Nodes { last: Some((seen, at)), tried: Vec::new() };
             compare(model);
         }

@@ -27,7 +27,8 @@ fn answer_all(terminal: &Terminal) -> (usize, usize) {
     let mut last = None;
     let question = |screen: &str| {
         let answer = screen.lines().find_map(|line| line.strip_prefix("│ y  "))?.trim_end_matches(['│', ' ']);
-        Some((answer.to_owned(), screen.contains("has changed since")))
+        let step = screen.lines().next()?.split_once(" step ")?.1.split_once(' ')?.0;
+        Some((format!("{step}: {answer}"), screen.contains("has changed since")))
     };
     loop {
         // The limit is for one group of steps, not for the whole run: a busy machine takes twice as long.
@@ -47,7 +48,10 @@ fn answer_all(terminal: &Terminal) -> (usize, usize) {
         }
         let Some((answer, changed)) = question(&screen).filter(|now| Some(now) != last.as_ref()) else { continue };
         say(&screen);
-        assert!(!screen.contains("PgDn"), "the question does not fit:\n{screen}");
+        assert!(
+            screen.contains("│ unavailable ") && screen.contains("│ undo "),
+            "its impact is not visible:\n{screen}"
+        );
         // A live cluster can change a plan, for example with an election. That is rare.
         *if changed { &mut again } else { &mut all } += 1;
         assert!(again <= 2, "{screen}");
@@ -114,7 +118,7 @@ fn by_keys(desk: &Desk, file: &Path) -> Duration {
     let stty = |name: &str| std::fs::read_to_string(scratch.path().join(name)).expect("stty -a");
     assert_eq!(stty("before"), stty("after"), "the terminal's settings");
     assert_eq!(modes, terminal.modes(), "the terminal's modes");
-    assert!(yes <= 12 && plan.contains(&format!(", {yes} questions")), "{yes} questions after this plan:\n{plan}");
+    assert!(plan.contains(&format!(", {yes} prompts")), "{yes} questions after this plan:\n{plan}");
     assert_eq!(names, 2, "a name for each promotion, which has no way back");
     took
 }

@@ -71,7 +71,7 @@ impl PerHost for Change {
     }
 
     fn shown(_: &[Self]) -> Shown {
-        Shown::default()
+        Shown { host: None, title: String::new(), commands: String::new(), short: Vec::new() }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

@@ -4,7 +4,7 @@ use std::{path::Path, sync::Arc};
 
 use banister::{
     cluster::HostName,
-    engine::{Risk, event::Outcome, questions::Style},
+    engine::{Pace, Risk, event::Outcome, questions::Style},
     practice::{Practice, files::Entry},
     procedures::Masters,
     procedures::Renew,
@@ -124,7 +124,7 @@ fn a_later_edit_is_shown_and_only_a_person_can_approve_its_loss() {
         touch(&practice, "node01", "/opt/nginx/nginx.conf", 1);
         jump_host.assert_undo_is_blocked(&practice, "run `banister undo` without --no-tui").await;
 
-        let person = Arc::new(Approver { style: Style::EachStep, ..Approver::flags(Risk::Quorum) });
+        let person = Arc::new(Approver { style: Style::Prompts(Pace::Step), ..Approver::flags(Risk::Quorum) });
         let ran = jump_host.run_with(&practice, Undo, person.clone()).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         let shown = person.shown.lock().unwrap()[0].clone();

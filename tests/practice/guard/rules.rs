@@ -186,7 +186,7 @@ struct Silent;
 
 impl Action for Silent {
     fn shown(&self) -> Shown {
-        Shown::default()
+        Shown { host: None, title: String::new(), commands: String::new(), short: Vec::new() }
     }
 
     fn impacts(&self) -> Vec<Impact> {
@@ -305,7 +305,7 @@ struct Pauses(u64);
 
 impl Action for Pauses {
     fn shown(&self) -> Shown {
-        Shown::default()
+        Shown { host: None, title: String::new(), commands: String::new(), short: Vec::new() }
     }
 
     fn impacts(&self) -> Vec<Impact> {

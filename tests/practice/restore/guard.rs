@@ -24,7 +24,7 @@ impl Action for Declares {
     }
 
     fn shown(&self) -> Shown {
-        Shown { host: None, title: "replace etcd".into(), commands: String::new() }
+        Shown { host: None, title: "replace etcd".into(), commands: String::new(), short: Vec::new() }
     }
 
     async fn run(&self, _: &ActionContext) -> Result<(), ActionError> {

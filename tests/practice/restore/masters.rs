@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
 use banister::{
     cluster::{ApiEndpoint, Node, Role},
-    engine::{Outcome, questions::Style},
+    engine::{Outcome, Pace, questions::Style},
     practice::{Fault, Scenario},
     procedures::{BackUp, Masters, Rebuild, Task},
 };
@@ -120,7 +120,7 @@ async fn a_replacement_survives_the_restore_of_an_earlier_backup() {
         story.replace_first().await;
         story.tidy_file();
         let current = story.mentions();
-        story.outage.style = Style::Groups;
+        story.outage.style = Style::Prompts(Pace::Quick);
         story.restore().await;
         story.assert_masters(&CURRENT);
         assert_eq!(story.mentions(), current);

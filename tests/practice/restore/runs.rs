@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use banister::{
     cluster::{Node, Role},
-    engine::{Outcome, questions::Style},
+    engine::{Outcome, Pace, questions::Style},
     inspect::Code,
     practice::Fault,
     procedures::Restore,
@@ -109,7 +109,7 @@ async fn a_second_restore_raises_the_revision_although_the_data_of_the_first_is_
 async fn each_question_fits_the_smallest_terminal() {
     for layout in ["kubeadm", "etcd-3.3"] {
         let mut outage = Outage::new(layout);
-        outage.style = Style::Groups;
+        outage.style = Style::Prompts(Pace::Quick);
         outage.lose_two();
         outage
             .finish(Restore::default())

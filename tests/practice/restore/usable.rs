@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use banister::{
     backups,
-    engine::{Outcome, questions::Style},
+    engine::{Outcome, Pace, questions::Style},
     inspect::restore::{Flaw, Request},
     practice::{Fault, kube::encryption::rotate_key},
     procedures::{BackUp, Restore, Task, Undo},
@@ -64,7 +64,7 @@ async fn a_backup_from_before_a_rotation_brings_its_key_even_if_the_name_was_reu
         let [old, ..] = configs(&outage);
         rotate(&outage, name);
         let [new, ..] = configs(&outage);
-        outage.style = Style::Groups;
+        outage.style = Style::Prompts(Pace::Quick);
         let told = outage.finish(overwriting(from(backup))).await;
         told.says("needs the encryption provider aescbc/key1");
         let order = if name == "key1" { [&old, &new] } else { [&new, &old] };

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, num::NonZero};
 
 use banister::{
-    engine::{Phase, confirm::Choice, questions::Style},
+    engine::{Pace, Phase, confirm::Choice, questions::Style},
     inspect::restore::Overwrite,
 };
 
@@ -401,7 +401,7 @@ impl Author {
         }
         // `banister undo` never undoes its own steps.
         let on_failure = if verb != Verb::Undo && self.dice.percent(75) { Choice::Undo } else { Choice::Stop };
-        let style = self.dice.weighted(&[(9, Style::Flags), (1, Style::Groups)]);
+        let style = self.dice.weighted(&[(9, Style::Flags), (1, Style::Prompts(Pace::Quick))]);
         Event::Command(which, Command { verb, from, end, on_failure, style })
     }
 

@@ -27,13 +27,7 @@ use crate::{
 /// Number of hosts between two progress lines of a check.
 const PROGRESS_HOSTS: usize = 20;
 
-/// Runs the preflight check for a task, and prints its result.
-pub async fn start(hosts: &Hosts, task: &Task, console: &Console) -> (Session, Start) {
-    let (session, checked) = check(hosts, console).await;
-    let start = start_from(&session, task, checked, console).await;
-    (session, start)
-}
-
+/// Judges the preflight check for a task, and prints the result.
 pub async fn start_from(session: &Session, task: &Task, checked: Checked, console: &Console) -> Start {
     let start = session.start(task, checked).await;
     let Checked { cluster, observed, .. } = &start.checked;
@@ -43,7 +37,9 @@ pub async fn start_from(session: &Session, task: &Task, checked: Checked, consol
 
 /// Connects to the hosts, runs the preflight check and prints the progress.
 pub async fn check(hosts: &Hosts, console: &Console) -> (Session, Checked) {
-    console.say(hosts.cluster().notices.iter().map(|notice| format!("[file] {}", notice.text)));
+    for notice in &hosts.cluster().notices {
+        console.mention(format!("[file] {}", notice.text));
+    }
     let shows_logins = console.printing.detail == Detail::Full && matches!(console.printing.stdout, Stdout::Events(_));
     let session = Session::new(hosts, asker(), shows_logins.then(|| print_logins(console.clone())));
     let all = hosts.cluster().hosts().count();
@@ -52,7 +48,7 @@ pub async fn check(hosts: &Hosts, console: &Console) -> (Session, Checked) {
         let read = read.fetch_add(1, Ordering::Relaxed) + 1;
         // A small cluster takes no time.
         if read.is_multiple_of(PROGRESS_HOSTS) {
-            console.say([tr!("[check] {read} of {all} hosts read", read, all)]);
+            console.mention(tr!("[check] {read} of {all} hosts read", read, all));
         }
     };
     let checked = session.check_with(&progress).await;

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::UnboundedReceiver;
 
-use super::Console;
+use super::{Console, recap::Recap};
 use crate::{
     actions::ActionProgress,
     engine::{Event, Risk, confirm::ConfirmRequest},
@@ -16,7 +16,12 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 
 /// Prints events as they arrive, but not every progress event of waits and transfers. `approved` is the risk that
 /// `--auto-approve` covers.
-pub(super) async fn print(mut events: UnboundedReceiver<Event>, approved: Risk, console: Console) {
+pub(super) async fn print(
+    mut events: UnboundedReceiver<Event>,
+    approved: Risk,
+    mut recap: Recap,
+    console: Console,
+) -> Recap {
     let mut plain = Plain::new(console.printing.detail);
     let mut action_began = Instant::now();
     let mut last_progress = action_began;
@@ -34,7 +39,11 @@ pub(super) async fn print(mut events: UnboundedReceiver<Event>, approved: Risk, 
             }
             _ => {}
         }
+        recap.observe(&event);
         if !console.has_records() {
+            if let Event::Finished(outcome, _) = &event {
+                console.say(recap.lines(*outcome));
+            }
             console.say(lines(&mut plain, &event, action_began));
         } else if let Some(record) = Record::of(&event) {
             console.record(&record);
@@ -46,6 +55,7 @@ pub(super) async fn print(mut events: UnboundedReceiver<Event>, approved: Risk, 
             print_not_approved(request, &console);
         }
     }
+    recap
 }
 
 fn lines(plain: &mut Plain, event: &Event, action_began: Instant) -> Vec<String> {

@@ -3,10 +3,11 @@
 mod connect;
 mod console;
 mod events;
+mod recap;
 mod run;
 mod signals;
 
-pub use connect::{asker, check, start, start_from};
+pub use connect::{asker, check, start_from};
 pub use console::{Console, print_lines, print_messages};
-pub use run::{ByFlags, run, run_one};
+pub use run::{ByFlags, admit, execute, run, run_one};
 pub use signals::until_signal;

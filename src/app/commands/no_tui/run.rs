@@ -9,6 +9,7 @@ use super::{
     Console,
     connect::{check, start_from},
     events,
+    recap::Recap,
 };
 use crate::{
     app::{
@@ -33,7 +34,7 @@ pub async fn run(hosts: &Hosts, task: &Task, flags: Flags, powered_off: &[String
     loop {
         let start = start_from(&session, &task, checked, console).await;
         let then = start.prepared.iter().flatten().find_map(|prepared| prepared.then.clone());
-        let ending = run_one(hosts, start, flags, powered_off, console).await;
+        let ending = run_one(hosts, &task, start, flags, powered_off, console).await;
         let Some(next) = then.filter(|_| ending.outcome == Outcome::Done) else { return ending };
         console.say([tr!("[run] next: {title}", title = next.title())]);
         task = Task::whole(next);
@@ -41,7 +42,22 @@ pub async fn run(hosts: &Hosts, task: &Task, flags: Flags, powered_off: &[String
     }
 }
 
-pub async fn run_one(hosts: &Hosts, start: Start, flags: Flags, powered_off: &[String], console: &Console) -> Ending {
+pub async fn run_one(
+    hosts: &Hosts,
+    task: &Task,
+    start: Start,
+    flags: Flags,
+    powered_off: &[String],
+    console: &Console,
+) -> Ending {
+    match admit(hosts, start, powered_off, console) {
+        Ok(prepared) => execute(hosts, task, &prepared, flags, console).await.ending,
+        Err(ending) => ending,
+    }
+}
+
+/// Returns the steps if they may run. Otherwise, it prints the reason.
+pub fn admit(hosts: &Hosts, start: Start, powered_off: &[String], console: &Console) -> Result<Prepared, Ending> {
     let Start { checked, prepared, .. } = start;
     let Some(prepared) = prepared else {
         let why = match checked.observed.blocking().len() {
@@ -53,7 +69,7 @@ pub async fn run_one(hosts: &Hosts, start: Start, flags: Flags, powered_off: &[S
             }
         };
         console.say([format!("[run] {why}")]);
-        return Outcome::Refused.because(why);
+        return Err(Outcome::Refused.because(why));
     };
     let must_be_off = prepared.iter().filter(|_| !hosts.practice()).flat_map(|prepared| &prepared.must_be_off);
     let unconfirmed: Vec<_> =
@@ -67,34 +83,40 @@ pub async fn run_one(hosts: &Hosts, start: Start, flags: Flags, powered_off: &[S
             flags = format!("--powered-off {}", unconfirmed.join(" --powered-off "))
         );
         console.say([why.clone()]);
-        return Outcome::Refused.because(why);
+        return Err(Outcome::Refused.because(why));
     }
-    let operator = ByFlags { flags, two_person_approval: hosts.cluster().two_person_approval };
-    run_prepared(prepared, operator, console).await.unwrap_or_else(|e| {
-        console.say([tr!("[run] failed: {e}", e)]);
-        Outcome::Failed.because(e)
-    })
+    prepared.map_err(|e| cannot_start(e, console))
 }
 
-/// Runs a task that nothing blocks. Fails if the run cannot start.
-async fn run_prepared(
-    prepared: Result<Prepared, String>,
-    operator: ByFlags,
-    console: &Console,
-) -> Result<Ending, String> {
-    let prepared = prepared?;
-    let approved = operator.flags.approve;
+fn cannot_start(e: String, console: &Console) -> Ending {
+    console.say([tr!("[run] failed: {e}", e)]);
+    Outcome::Failed.because(e)
+}
+
+pub struct Ran {
+    pub ending: Ending,
+    /// Whether any step began to change a host.
+    pub has_started: bool,
+}
+
+/// Runs a task that nothing blocks.
+pub async fn execute(hosts: &Hosts, task: &Task, prepared: &Prepared, flags: Flags, console: &Console) -> Ran {
+    let operator = ByFlags { flags, two_person_approval: hosts.cluster().two_person_approval };
     let (events, arriving) = mpsc::unbounded_channel();
     let stop = console.stop.get_or_init(Arc::default).clone();
-    let mut engine = prepared.engine(Arc::new(operator), events, stop)?;
+    let mut engine = match prepared.engine(Arc::new(operator), events, stop) {
+        Ok(engine) => engine,
+        Err(e) => return Ran { ending: cannot_start(e, console), has_started: false },
+    };
     let path = engine.run_log.path().display().to_string();
     console.tell(&Record::Start { run_log: &path }, [tr!("[run] run log: {path}", path)]);
-    let printer = tokio::spawn(events::print(arriving, approved, console.clone()));
+    let recap = Recap::new(task.clone(), prepared.cx.cluster.clone(), hosts.practice());
+    let printer = tokio::spawn(events::print(arriving, flags.approve, recap, console.clone()));
     let ending = engine.run(&prepared.steps).await;
     // The printer ends when nothing can send events any more.
     drop(engine);
-    let _ = printer.await;
-    Ok(ending)
+    let has_started = printer.await.ok().is_none_or(|recap| recap.has_started());
+    Ran { ending, has_started }
 }
 
 /// Answers the engine's questions from the flags.

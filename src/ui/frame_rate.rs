@@ -8,12 +8,12 @@ pub const FRAME: Duration = Duration::from_millis(25);
 
 /// Time of the last frame, and whether there are changes since then. Works with any monotonic time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Pace {
+pub struct FrameRate {
     drawn: Duration,
     stale: bool,
 }
 
-impl Pace {
+impl FrameRate {
     /// State right after a frame was drawn.
     pub const fn new(now: Duration) -> Self {
         Self { drawn: now, stale: false }
@@ -43,14 +43,14 @@ mod tests {
     #[test]
     fn a_key_is_drawn_at_once_and_lines_wait_for_their_frame() {
         let at = Duration::from_millis;
-        let mut pace = Pace::new(at(0));
-        assert!(!pace.changed(false, at(5)));
-        assert_eq!(pace.due(), Some(at(25)));
-        assert!(pace.changed(true, at(6)));
-        pace.drew(at(7));
-        assert_eq!(pace.due(), None, "nothing is left to draw");
-        assert!(!pace.changed(false, at(20)));
-        assert_eq!(pace.due(), Some(at(32)));
-        assert!(pace.changed(false, at(32)), "the frame is due");
+        let mut rate = FrameRate::new(at(0));
+        assert!(!rate.changed(false, at(5)));
+        assert_eq!(rate.due(), Some(at(25)));
+        assert!(rate.changed(true, at(6)));
+        rate.drew(at(7));
+        assert_eq!(rate.due(), None, "nothing is left to draw");
+        assert!(!rate.changed(false, at(20)));
+        assert_eq!(rate.due(), Some(at(32)));
+        assert!(rate.changed(false, at(32)), "the frame is due");
     }
 }

@@ -1,9 +1,10 @@
-//! Reads the cluster file again, and changes it for an action of the cluster view.
+//! Reads the cluster file again, and changes it for an action of the cluster view or for `add`, `remove` and `replace`.
 
 use std::{
     fs,
     io::{self, Write as _},
     os::unix::fs::{MetadataExt as _, fchown},
+    path::Path,
     sync::Arc,
 };
 
@@ -19,7 +20,8 @@ use crate::{
 pub fn read_again(hosts: &Hosts) -> Result<Hosts, String> {
     match hosts {
         Hosts::Real(cluster) if cluster.path.is_file() => {
-            Ok(Hosts::Real(Arc::new(file::load(&cluster.path).map_err(|e| e.to_string())?)))
+            Ok(Hosts::Real(Arc::new(file::load(&cluster.path).map_err(|e| e.to_string())?))
+                .limited(cluster.max_unavailable))
         }
         _ => Ok(hosts.clone()),
     }
@@ -30,17 +32,27 @@ pub fn preview(hosts: &Hosts, edit: &Edit) -> Result<(Hosts, Option<FileDiff>), 
     if *edit == Edit::default() {
         return Ok((read_again(hosts)?, None));
     }
-    let path = hosts.cluster().path.clone();
-    let fail = || {
-        tr!("banister cannot edit {file}: change `masters:` in a cluster file, then apply it", file = path.display())
+    let cluster = hosts.cluster();
+    let before = if hosts.practice() {
+        file::write(cluster)
+    } else {
+        fs::read_to_string(&cluster.path).map_err(|_| cannot_edit(&cluster.path))?
     };
-    let before =
-        if hosts.practice() { file::write(hosts.cluster()) } else { fs::read_to_string(&path).map_err(|_| fail())? };
-    let after = edit.apply(&before).ok_or_else(fail)?;
+    preview_of(before, hosts, edit)
+}
+
+fn cannot_edit(path: &Path) -> String {
+    tr!("banister cannot edit {file}: change `masters:` in a cluster file, then apply it", file = path.display())
+}
+
+/// Like [`preview`], for a file with this text.
+pub fn preview_of(before: String, hosts: &Hosts, edit: &Edit) -> Result<(Hosts, Option<FileDiff>), String> {
+    let path = hosts.cluster().path.clone();
+    let after = edit.apply(&before).ok_or_else(|| cannot_edit(&path))?;
     let edited = file::parse(&after, &path, std::env::home_dir().as_deref()).map_err(|e| e.to_string())?;
     Ok(match hosts.clone() {
         Hosts::Real(_) => (
-            Hosts::Real(Arc::new(edited)),
+            Hosts::Real(Arc::new(edited)).limited(hosts.cluster().max_unavailable),
             Some(FileDiff { host: HostName::new(""), path, before: Some(before), after, whole: None }),
         ),
         Hosts::Practice(mut practice) => {
@@ -71,6 +83,12 @@ pub fn save(change: &FileDiff) -> Result<(), String> {
     replace().map_err(|why| tr!("{path}: {why}; check free space and permissions", path = file, why))
 }
 
+/// Reverses [`save`].
+pub fn revert(change: &FileDiff) -> Result<(), String> {
+    let original = change.before.clone().unwrap_or_default();
+    save(&FileDiff { before: Some(change.after.clone()), after: original, ..change.clone() })
+}
+
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::PermissionsExt as _;
@@ -94,5 +112,7 @@ mod tests {
         save(&change).unwrap();
         assert_eq!(read_again(&hosts).unwrap().cluster().masters.keep.len(), 2);
         assert_eq!(path.metadata().unwrap().mode() & 0o777, 0o640);
+        revert(&change).unwrap();
+        assert_eq!(fs::read_to_string(&path).unwrap(), text);
     }
 }

@@ -1,0 +1,110 @@
+//! A plan as a Markdown runbook for a change request. It shows what the plan browser shows.
+
+use std::time::Duration;
+
+use super::{
+    brief,
+    browser::{Audience, Entry, Work, entries, purpose},
+    details,
+    steps::StepRow,
+};
+use crate::{
+    cluster::{Cluster, Node},
+    engine::{
+        event::StepState,
+        markdown::{block, diff_block, text},
+        questions::Foreseen,
+    },
+    inspect::{Finding, Severity},
+    lang,
+};
+
+/// Every text that can come from a host passes through [`text`] or a fenced block.
+pub fn markdown(title: &str, cluster: &Cluster, findings: &[Finding], steps: &[Foreseen]) -> String {
+    let rows: Vec<_> = steps.iter().cloned().map(StepRow::new).collect();
+    let open: Vec<_> = rows.iter().filter(|step| !step.is_done()).collect();
+    let mut parts = vec![format!("# {}: {}", text(&cluster.name), text(title)), overview(cluster, &open)];
+    let described = |severity| findings.iter().filter(move |finding| finding.severity == severity).map(describe);
+    add_list(trs!("Blockers: this plan cannot run yet"), described(Severity::Block), &mut parts);
+    let warnings = brief::warnings(&open).into_iter().chain(described(Severity::Warn));
+    add_list(trs!("Read before you approve"), warnings, &mut parts);
+    let all = entries(&rows, 0..rows.len());
+    for phase in all.chunk_by(|a, b| a.first().info.phase.title == b.first().info.phase.title) {
+        parts.push(format!("## {}", phase[0].first().info.phase.title()));
+        parts.extend(phase.iter().map(section));
+    }
+    parts.join("\n\n") + "\n"
+}
+
+fn overview(cluster: &Cluster, open: &[&StepRow]) -> String {
+    if open.is_empty() {
+        return trs!("The plan has no steps.").into();
+    }
+    let mut lines = vec![
+        tr!(
+            "banister {version} made this plan from the live cluster, and changed nothing. It has {steps}, and takes about {time}.",
+            version = env!("CARGO_PKG_VERSION"),
+            steps = tr!("{n} step" | "{n} steps" % open.len()),
+            time = lang::age(open.iter().map(|step| step.usual()).sum::<Duration>().as_secs())
+        ),
+        tr!(
+            "The commands are those that an expert would type. banister also keeps rollback copies, and waits for each effect."
+        ),
+        tr!(
+            "Diffs show only the values that change. `banister undo` rolls back the steps that have an undo, in reverse order."
+        ),
+        String::new(),
+    ];
+    let (masters, etcd) = (&cluster.masters, &cluster.etcd_hosts);
+    for (label, nodes) in [
+        (trs!("Existing hosts"), [&masters.keep, &etcd.keep]),
+        (trs!("Hosts to add"), [&masters.add, &etcd.add]),
+        (trs!("Hosts to remove"), [&masters.remove, &etcd.remove]),
+    ] {
+        let name = |node: &Node| format!("{} ({})", node.name, node.address);
+        let names: Vec<_> = nodes.into_iter().flatten().map(name).collect();
+        lines.extend(fact(label, &names.join(", ")));
+    }
+    lines.join("\n")
+}
+
+fn describe(finding: &Finding) -> String {
+    format!("{} — {}", finding.headline(), finding.fix)
+}
+
+fn add_list(heading: &str, items: impl Iterator<Item = String>, parts: &mut Vec<String>) {
+    let items: Vec<_> = items.map(|item| format!("- {}", text(&item))).collect();
+    if !items.is_empty() {
+        parts.push(format!("## {heading}\n\n{}", items.join("\n")));
+    }
+}
+
+/// A list item with a label. `None` if there is nothing to say.
+fn fact(label: &str, content: &str) -> Option<String> {
+    (!content.is_empty()).then(|| format!("- **{label}:** {}", text(content)))
+}
+
+fn section(entry: &Entry<'_>) -> String {
+    let step = entry.first();
+    let mut lines = vec![format!("### {}. {}", entry.numbers(), text(&entry.title()))];
+    if let StepState::AlreadyDone(seen) = &step.state {
+        lines.extend(fact(trs!("Already done"), seen));
+        return lines.join("\n");
+    }
+    let (risk, _) = details::describe_risk(step.risk(), !step.is_lasting());
+    let about = format!("{} {}", purpose(step), entry.remark().unwrap_or_default());
+    lines.push(format!("**{risk}** · {}", text(&about)));
+    let work = Work::of(&entry.steps, Audience::Reviewers);
+    if !work.commands.is_empty() {
+        lines.push(block("console", &work.console()));
+    }
+    if !work.changes.is_empty() {
+        lines.push(diff_block(&work.diff()));
+    }
+    lines.extend(brief::warnings(&entry.steps).iter().filter_map(|warning| fact(trs!("Warning"), warning)));
+    let unavailable = brief::unavailable(&entry.steps);
+    lines.extend(fact(trs!("Unavailable"), unavailable.as_deref().or(step.can_interrupt()).unwrap_or_default()));
+    lines.extend(fact(trs!("Verification"), step.verification()));
+    lines.extend(fact(trs!("Rollback"), &entry.undo()));
+    lines.join("\n")
+}

@@ -1,0 +1,48 @@
+//! Chooses and changes the pace of a run, and pauses it.
+
+use crate::{
+    engine::Pace,
+    ui::{
+        keys::Action,
+        message::Effect,
+        model::{Model, Stage},
+    },
+};
+
+/// The pace that a new plan starts with.
+pub fn initial(model: &Model) -> Pace {
+    let is_api_down = model.observed.as_ref().is_some_and(|(observed, _)| observed.nodes.is_err());
+    match model.pace {
+        Some(chosen) => chosen,
+        None if model.training.walk.is_some() => Pace::Step,
+        None if is_api_down => Pace::Quick,
+        None => Pace::Phase,
+    }
+}
+
+/// Handles the key. In a run, it only counts if no other key follows at once, so that pasted text cannot widen a prompt.
+pub fn press(model: &mut Model) {
+    if model.stage == Stage::Run {
+        model.timing.answer = Some((Action::Pace, model.now.at));
+    } else {
+        change(model);
+    }
+}
+
+pub fn change(model: &mut Model) {
+    let run = &mut model.run;
+    run.pace = run.pace.next();
+    if model.stage == Stage::Run {
+        run.asks_again |= run.asking.take().is_some();
+        run.pausing = !run.asks_again;
+        model.effects.push(Effect::Pace(run.pace));
+    }
+}
+
+pub fn toggle_pause(model: &mut Model) {
+    let run = &mut model.run;
+    if !run.asks_again {
+        run.pausing = !run.pausing;
+        model.effects.push(Effect::Pause(run.pausing));
+    }
+}

@@ -1,0 +1,56 @@
+//! Dry runs, runbooks, and the results of non-interactive runs.
+
+use super::shell::{Home, assert_has, exits};
+
+#[test]
+fn a_dry_run_prints_the_plan_and_writes_nothing_even_if_all_is_approved() {
+    let home = Home::new();
+    for (command, step) in [
+        ("apply practice:kubeadm --stop-after backup", "=== backup.snapshot"),
+        ("backup practice:no-backup", "=== backup.save"),
+        ("renew practice:all-expired", "=== certs.renew"),
+        ("defrag practice:full-etcd", "=== defrag."),
+        ("restore practice:lost-quorum", "=== restore.prepare"),
+    ] {
+        let plan = exits(&home, &format!("{command} --dry-run --auto-approve all"), 0).out;
+        assert_has(&plan, &[step, "steps to run"]);
+        assert!(!plan.contains("[run]") && !home.path(".local").exists(), "{plan}");
+    }
+}
+
+#[test]
+fn an_undo_has_a_dry_run() {
+    let plan = exits(&Home::new(), "undo practice:kubeadm --dry-run", 0).out;
+    assert!(plan.contains("Undo: Join master04 to etcd") && !plan.contains("[run]"), "{plan}");
+}
+
+#[test]
+fn a_runbook_is_alone_on_standard_output() {
+    for command in ["plan practice:kubeadm --stop-after backup", "backup practice:no-backup --dry-run"] {
+        let printed = exits(&Home::new(), &format!("{command} -o markdown"), 0);
+        assert!(printed.out.starts_with("# practice") && !printed.out.contains("[plan]"), "{}", printed.out);
+        assert_has(&printed.out, &["snapshot save"]);
+        assert_has(&printed.err, &["[check] no blockers"]);
+    }
+}
+
+#[test]
+fn a_backup_ends_with_its_path_size_revision_and_next_step() {
+    let out = exits(&Home::new(), "backup practice:no-backup", 0).out;
+    let end = out.lines().rev().take(4).collect::<Vec<_>>().join("\n");
+    assert_has(&end, &["[result] /", ".tar (", "B) ", "revision ", "[next] Copy the backup"]);
+    assert!(!out.contains("No action needed"), "{out}");
+}
+
+#[test]
+fn a_restore_names_its_source_and_ends_with_the_revision() {
+    let out = exits(&Home::new(), "practice lost-quorum --fast --no-tui --auto-approve all", 0).out;
+    assert_has(&out, &["restore.source"]);
+    assert_has(out.split_once("[result]").unwrap().1, &["revision ", "[next] Add masters"]);
+}
+
+#[test]
+fn a_missing_report_is_a_message_and_not_data() {
+    let printed = exits(&Home::new(), "report practice:kubeadm -o json", 1);
+    assert!(printed.out.is_empty() && printed.err.contains("no run logs"), "{}", printed.out);
+}
