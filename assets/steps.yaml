@@ -5390,3 +5390,173 @@ leave.calico-controllers:
           - 立即
         why: >-
           进程的环境变量不会改变。只有挂载的文件会更新。
+
+repair.files:
+  expected_seconds: 5
+  en:
+    title: Repair the files of {host}
+    what: >-
+      Replaces missing and faulty files. Each one is issued from the CA, copied from a healthy master, or taken from a
+      backup. The old files are kept as rollback copies.
+    why: >-
+      A component that is running can still have the right content in memory, but it would fail at its next start.
+    runbook: The runbook has no such step.
+    verify: Each file has the planned checksum, owner and mode.
+    undo:
+      short: "restores the replaced files"
+      until: one of the files changes again
+      cost: the faulty files return; files that were missing stay
+  zh:
+    title: 修复 {host} 的文件
+    what: >-
+      替换缺失或有问题的文件：用 CA 重新签发、从正常的 master 复制，或从备份中取回。旧文件会保留为回滚副本。
+    why: >-
+      正在运行的组件在内存中可能还有正确的内容，但下次启动会失败。
+    runbook: 手册中没有这一步。
+    verify: 每个文件的校验和、属主和权限都与计划一致。
+    undo:
+      short: "恢复被替换的文件"
+      until: 这些文件再次变更之前
+      cost: 恢复有问题的文件；原先缺失的文件会保留
+
+repair.services:
+  expected_seconds: 20
+  en:
+    title: Start the components of {host}
+    what: >-
+      Starts the components that are down, and restarts those that have loaded a faulty file or do not respond.
+    why: >-
+      After repeated failures, systemd gives up and kubelet waits for up to five minutes. Most components read their
+      files only at their start.
+    runbook: The runbook has no such step.
+    interrupts: the components that restart
+    verify: The step lists the running processes, and the next check tests them.
+    undo:
+      short: "not needed: it only starts components"
+      until: nothing to undo
+      cost: none
+  zh:
+    title: 启动 {host} 的组件
+    what: >-
+      启动已停止的组件，并重启已加载错误文件或没有响应的组件。
+    why: >-
+      多次失败后，systemd 会放弃，kubelet 最长会等待五分钟。多数组件只在启动时读取文件。
+    runbook: 手册中没有这一步。
+    interrupts: 被重启的组件
+    verify: 本步骤列出正在运行的进程，随后的检查会验证它们。
+    undo:
+      short: "不需要：只启动组件"
+      until: 无需回滚
+      cost: 无
+
+repair.remove-member:
+  expected_seconds: 10
+  en:
+    title: Remove the member of {host}
+    what: >-
+      Stops etcd on this host and removes its member. Its data stays on the disk, and the next step adds the host again.
+    why: >-
+      A member that has lost its data must get a new ID, or it could forget writes that it has acknowledged. The other
+      members have all the data.
+    runbook: The runbook has no such step.
+    interrupts: the API on this host
+    verify: etcd no longer lists the old member.
+    undo:
+      short: "none: the next step adds it again"
+      until: never
+      cost: the host can only join as a new member
+  zh:
+    title: 移除 {host} 的成员
+    what: >-
+      停止该主机上的 etcd 并移除其成员。数据仍留在磁盘上，下一步会重新加入该主机。
+    why: >-
+      丢失数据的成员必须使用新的 ID，否则可能遗忘已确认的写入。其他成员拥有全部数据。
+    runbook: 手册中没有这一步。
+    interrupts: 该主机上的 API
+    verify: etcd 的成员列表中不再有旧成员。
+    undo:
+      short: "无：下一步会重新加入"
+      until: 不能回滚
+      cost: 该主机只能作为新成员加入
+
+repair.rejoin:
+  expected_seconds: 30
+  en:
+    title: Rejoin {host} to etcd
+    what: >-
+      Moves the old data aside, adds the host as a new member, and starts etcd there. It gets the data from the leader.
+    why: >-
+      The other members have quorum and all the data, so nothing is lost and no restore is needed.
+    runbook: The runbook has no such step.
+    verify: The member catches up with the leader and is a healthy voter.
+    undo:
+      short: "none: the old data stays on the host"
+      until: never
+      cost: etcd refuses the removed member and its data
+  zh:
+    title: 将 {host} 重新加入 etcd
+    what: >-
+      把旧数据移到一旁，将该主机作为新成员加入并启动 etcd。它会从 leader 获取数据。
+    why: >-
+      其他成员具备 quorum 和全部数据，因此不会丢失数据，也无需恢复。
+    runbook: 手册中没有这一步。
+    verify: 该成员已追上 leader，并且是正常的 voter。
+    undo:
+      short: "无：旧数据保留在主机上"
+      until: 不能回滚
+      cost: etcd 会拒绝已移除的成员及其数据
+
+repair.verify:
+  expected_seconds: 20
+  en:
+    title: Check the cluster again
+    what: >-
+      Repeats the check while components are still starting.
+    why: >-
+      One fault can hide another, so the repair ends only when a fresh check finds that the cluster works.
+    runbook: The runbook has no such step.
+    verify: The check finds no component that is still starting.
+    undo:
+      short: "not needed: it only reads"
+      until: nothing to undo
+      cost: none
+  zh:
+    title: 重新检查集群
+    what: >-
+      在组件启动期间反复检查。
+    why: >-
+      一个故障可能掩盖另一个故障，因此只有重新检查确认集群正常后，修复才结束。
+    runbook: 手册中没有这一步。
+    verify: 检查未发现仍在启动的组件。
+    undo:
+      short: "不需要：只读取"
+      until: 无需回滚
+      cost: 无
+
+restore.masters:
+  expected_seconds: 60
+  en:
+    title: Start the masters
+    what: >-
+      Starts the apiservers on the restored external etcd, waits for the kubelets, and then starts the controllers. Lost
+      etcd hosts are removed from --etcd-servers.
+    why: >-
+      An apiserver that kept running would mix its cache with the restored data.
+    runbook: The runbook has no such step.
+    verify: Every apiserver is ready, and the controllers run.
+    undo:
+      short: "none: the restored data is in use"
+      until: the restored data is in use
+      cost: clients may have written to the restored data
+  zh:
+    title: 启动 master
+    what: >-
+      基于恢复后的外部 etcd 启动 apiserver，等待 kubelet 上报，再启动控制器。已丢失的 etcd 主机会从 --etcd-servers 中移除。
+    why: >-
+      如果 apiserver 一直运行，其缓存会与恢复的数据混在一起。
+    runbook: 手册中没有这一步。
+    verify: 每个 apiserver 均已就绪，控制器正在运行。
+    undo:
+      short: "无：恢复的数据已投入使用"
+      until: 恢复的数据投入使用之前
+      cost: 客户端可能已写入恢复后的数据

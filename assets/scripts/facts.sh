@@ -73,6 +73,7 @@ print_space() {
   usage=${usage% *}
   while [ "$usage" != "${usage% }" ]; do usage=${usage% }; done
   printf 'free=%s %s\n' "${usage##* }" "$1"
+  case $(briefly stat -f -c %c:%d -- "$dir" 2>/dev/null) in [1-9]*:0) printf 'noinodes=%s\n' "$1" ;; esac
   [ -d "$1" ] && printf 'entries=%s %s\n' "$(briefly ls -A "$1" 2>/dev/null | wc -l)" "$1"
 }
 

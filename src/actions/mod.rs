@@ -27,6 +27,7 @@ pub mod kubelet_cert;
 pub mod lock;
 pub mod proxy;
 pub mod reach;
+pub mod recovery;
 pub mod renew;
 pub mod restart;
 pub mod restart_in_pod;

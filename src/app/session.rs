@@ -16,6 +16,13 @@ use crate::{
         ssh::{ConnectState, Connected, Environment, SshRemote},
     },
 };
+use crate::{
+    inspect::{
+        Subject,
+        repair::{Agenda, Tried},
+    },
+    procedures::Repair,
+};
 
 #[derive(Clone)]
 pub(super) enum Hosts {
@@ -140,6 +147,7 @@ impl Session {
         let dir = self.home.backups(&self.cluster);
         Box::pin(checked.read_history(&dir, &self.reader())).await;
         checked.read_backups(&dir, Limits::default(), now);
+        Box::pin(Agenda::read(&checked, &self.reader(), &dir, None, &Tried::new())).await.recommend(&mut checked);
         checked
     }
 
@@ -162,6 +170,27 @@ impl Session {
         }
         let prepared = checked.observed.blocking().is_empty().then_some(prepared);
         Start { checked, examination, prepared }
+    }
+
+    /// If the repair that the findings recommend would be blocked, they get the way forward of its blocker instead.
+    pub async fn with_blockers_of_repair(&self, mut checked: Checked) -> Checked {
+        if !checked
+            .observed
+            .findings
+            .iter()
+            .any(|finding| finding.is_repairable() && !matches!(finding.subject, Some(Subject::File(_))))
+        {
+            return checked;
+        }
+        let start = Box::pin(self.start(&Task::whole(Repair::default()), checked.clone())).await;
+        let Some(blocker) = start.checked.observed.blocking().into_iter().next() else { return checked };
+        for finding in &mut Arc::make_mut(&mut checked.observed).findings {
+            if finding.fix_by_hand.take().is_some() {
+                finding.fix =
+                    tr!("`banister repair` is blocked: {what}. {fix}", what = blocker.headline(), fix = blocker.fix);
+            }
+        }
+        checked
     }
 
     /// Adds the blockers of the steps that would change the masters as the cluster file says.

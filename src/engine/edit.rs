@@ -62,6 +62,12 @@ impl Edit {
         Self { short: Some(format!("printf %s {text} >{}", file(&self.file.path))), ..self }
     }
 
+    /// Says in its short form where the content comes from.
+    #[must_use]
+    pub fn described(self, origin: &str) -> Self {
+        Self { short: Some(format!("# {}: {origin}", file(&self.file.path))), ..self }
+    }
+
     /// Says in its short form that it is an adapted copy of another host's file.
     #[must_use]
     pub fn adapted_from(self, host: &HostName) -> Self {

@@ -116,7 +116,8 @@ fn ranked<'a>(copies: impl Iterator<Item = &'a Authority>, near: &HostName) -> V
     all
 }
 
-fn keys_beside(cert: &Path) -> [PathBuf; 2] {
+/// The usual names of the key of a CA.
+pub(crate) fn keys_beside(cert: &Path) -> [PathBuf; 2] {
     let stem = cert.file_stem().unwrap_or_default().display();
     [".key", "-key.pem"].map(|end| cert.with_file_name(format!("{stem}{end}")))
 }

@@ -128,7 +128,8 @@ pub fn broken_history(cluster: &Cluster, why: Suspicion, earlier: &[Listed]) -> 
         ),
     };
     let what = tr!("the data in etcd is suspect: {why}", why);
-    Finding { code: Code::BackupHistory, ..Finding::block(None, what, impact, clean::line(&fix)) }
+    let remedy = (why == Suspicion::OtherCluster).then_some(super::Remedy::Restore);
+    Finding { code: Code::BackupHistory, remedy, ..Finding::block(None, what, impact, clean::line(&fix)) }
 }
 
 /// The current history has no backup, which is at least as severe as the age of the `earlier` one.

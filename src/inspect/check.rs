@@ -13,6 +13,7 @@ use super::{
     restore::LastRestore,
     roles::{MasterTraces, drop_unconfirmed, with_roles},
 };
+use crate::remote::tls::{Roots, TlsClient};
 use crate::{
     cluster::{Cluster, EtcdPair, HostName, Node},
     remote::{
@@ -32,6 +33,20 @@ pub struct Checked {
 }
 
 impl Checked {
+    /// The guard needs a client for etcd. If no master has a usable certificate, it gets one that trusts no server.
+    pub fn assume_etcd_access(&mut self, remote: &Reader) {
+        let access = EtcdAccess {
+            tls: TlsClient::new(Roots::default()),
+            client_port: self.cluster.ports.etcd_client,
+            existing: self.cluster.members().map(|node| node.name.clone()).collect(),
+            addresses: self.cluster.members().map(|node| (node.name.clone(), node.address)).collect(),
+            from: None,
+            dead: Vec::new(),
+            leaving: Vec::new(),
+        };
+        self.etcd.get_or_insert_with(|| EtcdLook::new(remote, access));
+    }
+
     /// Adds blockers that were found later.
     pub fn block(&mut self, blockers: Vec<Finding>) {
         Arc::make_mut(&mut self.observed).findings.splice(0..0, blockers);
@@ -125,7 +140,10 @@ async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn
     consistency::warn_of_old_learners(&cluster, &mut observed, once).await;
     observed.findings.sort_by_key(|finding| Reverse(finding.severity));
     layouts::read_others(&mut cluster, once, &observed).await;
-    Checked { cluster: Arc::new(cluster), observed: Arc::new(observed), etcd }
+    let mut checked = Checked { cluster: Arc::new(cluster), observed: Arc::new(observed), etcd };
+    Box::pin(super::strays::check(&mut checked, once)).await;
+    Box::pin(super::integrity::check_history(&mut checked, once)).await;
+    checked
 }
 
 /// The access for the steps, and the member list with it. The `first` list counts hosts that are not part of the cluster yet,

@@ -53,6 +53,8 @@ pub struct Finding {
     pub subject: Option<Subject>,
     /// `None` if only the operator can fix it.
     pub remedy: Option<Remedy>,
+    /// The advice without `banister repair`, if that has a plan for it in the current state of the cluster.
+    pub fix_by_hand: Option<String>,
     /// Short description.
     pub what: String,
     /// The description without its evidence, for the list of effects under a cause. `None` if that is all of `what`.
@@ -79,7 +81,23 @@ impl Finding {
         let code = Code::StepUnsafe;
         let severity = Severity::Block;
         let causes = Vec::new();
-        Self { code, severity, host: host.cloned(), subject: None, remedy: None, what, brief: None, why, fix, causes }
+        Self {
+            code,
+            severity,
+            host: host.cloned(),
+            subject: None,
+            remedy: None,
+            fix_by_hand: None,
+            what,
+            brief: None,
+            why,
+            fix,
+            causes,
+        }
+    }
+
+    pub fn is_repairable(&self) -> bool {
+        self.fix_by_hand.is_some()
     }
 
     pub fn is_about_component(&self, name: &str) -> bool {

@@ -1,6 +1,11 @@
 //! Everything that the preflight check has read.
 
 use super::{
+    Code, Subject,
+    needs::HostNeeds,
+    outage::{Outage, State},
+};
+use super::{
     Finding, HostObserved, HostSeen, NodesLook, Severity,
     balancers::Balancers,
     endpoint::Endpoints,
@@ -113,6 +118,35 @@ impl Observed {
         let is_usual =
             cluster.installed() != Installed::Kubeadm || cluster.workers.iter().any(|w| proxy(w) == Some(true));
         cluster.workers.iter().filter(move |worker| proxy(worker).unwrap_or(is_usual))
+    }
+
+    /// The hosts whose needs were read.
+    pub fn needs<'a>(&'a self, cluster: &'a Cluster) -> Vec<HostNeeds<'a>> {
+        let read = self.hosts.iter().filter_map(|host| Some((&host.name, host.seen.as_ref().ok()?.needs.as_deref()?)));
+        read.filter_map(|(name, needs)| Some(HostNeeds { node: cluster.node(name)?, needs })).collect()
+    }
+
+    /// The findings, including those that are listed as effects of others.
+    pub fn all_findings(&self) -> impl Iterator<Item = &Finding> {
+        self.findings.iter().flat_map(Finding::with_causes)
+    }
+
+    /// Whether the components of a master would start again after a reboot. `None` if its files were not read.
+    pub fn survives_reboot(&self, host: &HostName) -> Option<bool> {
+        let seen = self.host(host).filter(|seen| seen.needs.is_some())?;
+        let prevents_start = |finding: &Finding| match finding.code {
+            Code::UnitDisabled | Code::EtcdUnitDisabled | Code::HostReadOnly | Code::EtcdForceNewCluster => true,
+            Code::EtcdDataDamaged | Code::EtcdDataMissing | Code::HostDiskFull | Code::HostAddressChanged => true,
+            Code::NodeNameChanged | Code::ApiNameUnresolved | Code::ApiserverWrongEtcd | Code::EtcdUnitMissing => true,
+            _ => finding.severity == Severity::Block && matches!(finding.subject, Some(Subject::File(_))),
+        };
+        let mut own = self.all_findings().filter(|finding| finding.host.as_ref() == Some(host));
+        let now = jiff::Timestamp::now().as_second();
+        let files = seen.needs.iter().flat_map(|needs| needs.pairs.iter().map(|pair| &needs.files[&pair.cert]));
+        let mut certs = files.filter(|file| !file.readers.is_empty()).filter_map(|file| file.parsed.certs.first());
+        let is_stopped = |outage: &Outage| outage.state == State::Unit("inactive".into());
+        let keeps_failing = seen.outages.iter().any(|outage| outage.has_own_cause() && !is_stopped(outage));
+        Some(!keeps_failing && !own.any(prevents_start) && certs.all(|cert| cert.valid_at(now)))
     }
 
     pub fn blocking(&self) -> Vec<Finding> {

@@ -20,6 +20,7 @@ use super::{
     parity::{self, Parity},
     pending_requests, prerequisites, side_by_side,
 };
+use super::{function, integrity, needs};
 use crate::{
     cluster::{Cluster, HostName, Role},
     remote::{
@@ -99,7 +100,13 @@ pub async fn preflight(
     // Thousands of hosts take longer than a Lease lasts. So each keeps the age that it had when it was read.
     let renewed = renewed.into_iter().map(|(program, at)| (program, at + now - asked)).collect();
     Box::pin(outage::add_to(&mut observed, cluster, remote, &ApiState { unready, renewed }, now)).await;
+    Box::pin(integrity::add_damage(&mut observed, cluster, remote)).await;
+    let api = last.as_ref().filter(|_| observed.nodes.is_ok());
+    let tests = OptionFuture::from(api.map(|api| Box::pin(function::check(cluster, remote, &observed, api))));
+    let (tested, needs) = tokio::join!(tests, Box::pin(needs::read_all(&observed, cluster, remote)));
+    needs::add_to(&mut observed, needs);
     observed.findings = findings(cluster, &observed, now);
+    function::add_findings(&mut observed.findings, tested.unwrap_or_default());
     let at = observed.findings.partition_point(|finding| finding.severity > Severity::Info);
 
     observed.findings.splice(at..at, pending);

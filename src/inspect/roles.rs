@@ -25,7 +25,7 @@ pub(super) struct MasterTraces {
     /// Whether it has the apiserver's manifest or unit, or kubelet starts at boot. `true` if that is unknown.
     kubernetes: bool,
     /// Whether it is known to have both. Its processes do not tell, because expired certificates can stop them.
-    is_started: bool,
+    pub is_started: bool,
     etcd_data: bool,
     /// Whether it has an apiserver, or its certificate. `true` if that is unknown.
     has_control_plane: bool,
@@ -50,7 +50,7 @@ pub(super) async fn with_roles(
     let misplaced = members.is_some_and(|seen| seen.members.iter().any(|m| m.started() && owner(&file, m).is_none()));
     let is_part = |(node, p): &(&Node, &MasterTraces)| {
         let votes = |seen| member_of(&file, seen, node).is_some_and(|m| m.started() && !m.learner);
-        let member = members.map_or(!p.reached || p.etcd_data, votes);
+        let member = members.map_or(!p.reached || p.etcd_data || (p.is_started && !adding(&p.name)), votes);
         let member = if file.has_external_etcd() {
             p.has_control_plane
         } else {

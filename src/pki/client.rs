@@ -8,6 +8,7 @@ use super::{PkiError, PrivateKey, Reissue, Result, San, issue::issue_like};
 #[derive(Debug)]
 pub struct NewClient<'a> {
     pub user: &'a str,
+    /// Empty for a user without a group.
     pub group: &'a str,
     /// With SANs, the certificate is also one for a server.
     pub sans: &'a [San],
@@ -31,7 +32,9 @@ pub fn issue_client(request: &NewClient<'_>) -> Result<Client> {
     let key = KeyPair::generate().map_err(cannot)?;
     let mut params = CertificateParams::default();
     params.distinguished_name = DistinguishedName::new();
-    params.distinguished_name.push(DnType::OrganizationName, request.group);
+    if !request.group.is_empty() {
+        params.distinguished_name.push(DnType::OrganizationName, request.group);
+    }
     params.distinguished_name.push(DnType::CommonName, request.user);
     params.is_ca = IsCa::ExplicitNoCa;
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];

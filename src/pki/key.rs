@@ -84,6 +84,10 @@ impl PrivateKey {
         &self.spki
     }
 
+    pub fn public_key_pem(&self) -> Vec<u8> {
+        armored("PUBLIC KEY", &self.spki).to_vec()
+    }
+
     pub fn matches(&self, cert: &CertInfo) -> bool {
         self.public_key_fingerprint() == cert.key_fingerprint
     }

@@ -10,7 +10,7 @@ use crate::{
     old_names,
     steps::{
         backup, balancers, calico, certs, clients, control_plane, copy, defrag, etcd, host, kubeadm, node, rebuild,
-        restore, verify,
+        repair, restore, verify,
     },
 };
 
@@ -126,6 +126,12 @@ const KINDS: &[Kind] = &[
     reversed(&rebuild::files::FILES, REBUILD),
     reversed(&rebuild::files::MANIFESTS, REBUILD),
     reversed(&rebuild::host::ABOUT, REBUILD),
+    reversed(&repair::files::ABOUT, super::repair::FILES),
+    kept(&repair::member::REJOIN),
+    kept(&repair::member::REMOVE),
+    kept(&repair::services::ABOUT),
+    kept(&repair::verify::ABOUT),
+    reversed(&restore::external::ABOUT, MASTERS),
     reversed(&restore::fence::ABOUT, ETCD),
     reversed(&restore::kubeadm::ENDPOINT, MASTERS),
     reversed(&restore::nodes::ABOUT, MASTERS),

@@ -21,6 +21,8 @@ pub struct Examination {
     pub(super) must_be_off: Vec<HostName>,
     /// The procedure that follows a successful run, after a new preflight check.
     pub(super) then: Option<Goal>,
+    /// The procedure that runs on behalf of the examined one, with its own run log and undo.
+    pub(super) delegate: Option<Goal>,
 }
 
 /// A procedure's own type for what it has decided, from which its steps follow.

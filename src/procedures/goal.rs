@@ -46,6 +46,7 @@ procedures! {
     Defrag,
     Restore,
     BackUp,
+    Repair,
     Rebuild,
     VerifyBackup,
 }

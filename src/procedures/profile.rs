@@ -48,4 +48,6 @@ pub enum Urgency {
     Usual,
     /// etcd refuses writes, or soon will.
     Emergency,
+    /// It includes the other remedies, in the right order.
+    Repair,
 }

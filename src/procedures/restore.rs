@@ -27,6 +27,7 @@ use crate::{
         kubeadm::{self, endpoint::proxy::RestartProxy},
         restore::{
             after_api,
+            external::StartMasters,
             fence::Fence,
             kubeadm::{UpdateEndpoint, UpdateLists},
             nodes::UpdateNodes,
@@ -84,7 +85,11 @@ impl Decision for Recovery {
         }
 
         let cx = &Arc::new(cx.clone());
-        steps.phase(CLIENTS).extend(after_api(cx, &self, forget_lost_masters(cx, &self), self.others().is_empty()));
+        if self.served.is_empty() {
+            steps.phase(CLIENTS).extend(after_api(cx, &self, forget_lost_masters(cx, &self), self.others().is_empty()));
+        } else {
+            steps.phase(MASTERS).on_cluster(StartMasters(self.clone()));
+        }
         steps.phase(VERIFY).on_cluster(verify::Verify(self.clone()));
     }
 }
@@ -242,11 +247,12 @@ impl Procedure for Restore {
             };
             let of_backup = rebuild::read_cas(&checked.cluster, &remote, recovery.first().host()).await;
             Examination {
-                mandate: mandate(&recovery, Cas::Also(of_backup.unwrap_or_default())),
+                mandate: mandate(&recovery, Cas::Also(of_backup.into_iter().flatten().chain(ca).collect())),
                 backup_name: Some(recovery.name.clone()),
                 must_be_off: recovery.lost.iter().map(|lost| lost.name.clone()).collect(),
                 then: needs_apply(&checked.cluster, &recovery).then(|| Masters.into()),
                 decision: Some(Arc::new(recovery)),
+                delegate: None,
             }
         })
     }
@@ -265,24 +271,26 @@ impl Procedure for Restore {
             |code| now.observed.findings.iter().flat_map(Finding::with_causes).any(|finding| finding.code == code);
         let recommended = |note| Verdict::Recommended { note, next: Next::plan(Self::default()) };
         let has_data = |node: &&Node| {
-            let etcd = now.observed.host(&node.name).and_then(|seen| seen.etcd.as_ref());
+            let etcd = now
+                .observed
+                .host(&node.name)
+                .filter(|seen| seen.data_damage.is_none())
+                .and_then(|seen| seen.etcd.as_ref());
             etcd.is_some_and(|etcd| etcd.data_entries.unwrap_or(0) > 0)
         };
         let voters = now.observed.etcd.as_ref().map(crate::remote::etcd::Membership::voters);
-        let total = voters.map_or(now.cluster.masters.target().count(), |voters| voters.total);
+        let total = voters.map_or(now.cluster.etcd().target().count(), |voters| voters.total);
         let verdict = if has(Code::RestoreUnfinished) {
             recommended(tr!("continue the stopped run"))
         } else if has(Code::RestoreOldMember) {
             recommended(tr!("an old member has returned"))
-        } else if has_started_empty(now.observed) {
+        } else if has(Code::EtcdStartedEmpty) || has_started_empty(now.observed) {
             recommended(tr!("etcd has lost its data"))
         } else if voters.is_ok_and(|voters| voters.margin() >= 0) {
             Verdict::No(tr!("not needed: etcd has quorum"))
-        } else if now.cluster.has_external_etcd() {
-            Verdict::No(tr!("not possible here: use your cluster's installer"))
         } else if now.cluster.masters.all().all(|node| now.observed.host(&node.name).is_none()) {
             Verdict::No(tr!("blocked: fix the first finding above"))
-        } else if now.cluster.masters.all().filter(has_data).count() > total / 2 {
+        } else if now.cluster.etcd().all().filter(has_data).count() > total / 2 {
             Verdict::No(tr!("not needed: most members have their data"))
         } else {
             recommended(tr!("if the lost masters cannot start"))

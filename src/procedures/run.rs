@@ -81,7 +81,7 @@ pub async fn prepare(
     examination: &Examination,
     workplace: Workplace,
 ) -> Result<Prepared, String> {
-    let procedure = &task.goal;
+    let procedure = examination.delegate.as_ref().unwrap_or(&task.goal);
     let cluster = Arc::new(procedure.cluster(&checked.cluster));
     let etcd = checked.etcd.clone().ok_or_else(|| checked.observed.etcd.clone().err().unwrap_or_default())?;
     if cluster.masters.keep.is_empty() {
@@ -144,7 +144,7 @@ fn list_steps(
     let mut steps = Steps::new(cx, earlier.to_vec());
     match examination.decision.clone() {
         Some(decision) => decision.steps(cx, &mut steps),
-        None => task.goal.steps(cx, &mut steps),
+        None => examination.delegate.as_ref().unwrap_or(&task.goal).steps(cx, &mut steps),
     }
     // An undo would silently skip such a step.
     if let Some(step) = steps.list.iter().find(|step| catalog::about(step.about().kind).is_none()) {

@@ -26,6 +26,7 @@ pub use access::{Asked, BoxStream, Io, Output, Remote, Route, SharedRemote, Stdi
 pub use asker::{Asker, Attended, NoOperator, UnknownKey, timeout};
 pub use error::{FileError, RemoteError};
 pub use reader::{HostReader, Reader};
+pub use script::processes::Program;
 pub use script::{
     container::ContainerState,
     facts::Facts,

@@ -15,6 +15,7 @@ pub mod kubeadm;
 pub mod node;
 mod prelude;
 pub mod rebuild;
+pub mod repair;
 pub mod restore;
 mod safety;
 pub mod step;

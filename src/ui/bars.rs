@@ -99,7 +99,8 @@ fn outlook(model: &Model, room: usize) -> String {
     };
     let number = run.asking.as_ref().and_then(|_| run.steps.get(run.current)?.question).map(|all| all.at(run.pace));
     let question = number.map(|number| tr!("prompt {number} of {all}", number, all = run.questions()));
-    question.map(|question| format!("{question} · {left}")).filter(|both| text::width(both) < room).unwrap_or(left)
+    let forms = question.into_iter().flat_map(|question| [format!("{question} · {left}"), question]);
+    forms.into_iter().find(|form| text::width(form) < room).unwrap_or(left)
 }
 
 fn layout(model: &Model) -> String {

@@ -97,6 +97,7 @@ impl Action {
             (KeyCode::BackTab, _) => Self::PreviousPage,
             (KeyCode::Char('c'), None) | (_, Some('q')) => Self::Quit,
             (KeyCode::Char('z'), None) => Self::Suspend,
+            (_, Some('0')) => Self::Choose(9),
             (_, Some(digit @ '1'..='9')) => Self::Choose(digit as usize - '1' as usize),
             (_, Some('y' | 'Y')) => Self::Yes,
             (_, Some('p')) => Self::Pace,

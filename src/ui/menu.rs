@@ -18,7 +18,12 @@ use crate::{
 };
 
 /// How many items can have a digit.
-const DIGITS: usize = 9;
+const DIGITS: usize = 10;
+
+/// The key of the item at a place. As on the keyboard, 0 follows 9.
+pub(super) fn digit(place: usize) -> String {
+    ((place + 1) % DIGITS).to_string()
+}
 
 /// A menu that another one opens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -73,7 +78,7 @@ impl Item {
     /// The cursor and the digit before the label, and the tone of both.
     fn lead(&self, model: &Model, is_selected: bool) -> (String, Tone) {
         let has_digit = self.place < DIGITS && !model.is_typing(&Field::Help);
-        let digit = if has_digit { (self.place + 1).to_string() } else { " ".into() };
+        let digit = if has_digit { digit(self.place) } else { " ".into() };
         match self.does {
             _ if is_selected => (format!("▶ {digit} "), Tone::Active),
             Does::Nothing => (format!("  {digit} "), Tone::Dim),
@@ -104,7 +109,7 @@ pub fn items(model: &Model) -> Vec<Item> {
     let keys = HELP.into_iter().filter(|(action, ..)| action.applies(model));
     let keys = keys.map(|(action, name, does)| Item::new(name, lang::words(does), Does::Key(action)));
     let own = of_page(model).into_iter().filter(|item| item.does != Does::Nothing && item.place < DIGITS);
-    let own = own.map(|item| Item::new((item.place + 1).to_string(), item.label, item.does));
+    let own = own.map(|item| Item::new(digit(item.place), item.label, item.does));
     let typed = typed.to_lowercase();
     keys.chain(own).filter(|item| format!("{} {}", item.label, item.note).to_lowercase().contains(&typed)).collect()
 }
@@ -193,5 +198,5 @@ pub fn add_columns(model: &Model, items: &[Item], lines: &mut Lines) -> Span<'st
     }
     lines.all.extend(rows);
     let explained = chosen.map(|at| &items[at]).filter(|item| !item.note.is_empty());
-    explained.map(|item| span(format!("{} {}", item.place + 1, item.note), Tone::Strong)).unwrap_or_default()
+    explained.map(|item| span(format!("{} {}", digit(item.place), item.note), Tone::Strong)).unwrap_or_default()
 }

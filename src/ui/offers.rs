@@ -6,6 +6,7 @@ use super::{
     menu::{Does, Item, List},
     model::{Field, Model},
 };
+use crate::procedures::{Procedure as _, Repair};
 use crate::{
     inspect::{Code, Finding, Remedy},
     procedures::{
@@ -29,6 +30,11 @@ fn offers(model: &Model) -> Vec<Offer> {
 
 /// The fix of a finding. If that is a line of the menu, it names the line instead of a command.
 pub fn fix(model: &Model, finding: &Finding) -> String {
+    if finding.is_repairable() && finding.remedy != Some(Remedy::Restore) && model.list.is_none() {
+        let title = Repair::default().profile().title;
+        let at = offers(model).iter().position(|offer| offer.title == title).unwrap_or_default();
+        return tr!("Choose {line} below.", line = format!("{} “{title}”", super::menu::digit(at)));
+    }
     let Some(remedy) = finding.remedy.filter(|_| model.list.is_none()) else { return finding.fix.clone() };
     let offers = offers(model);
     let line = |at: usize| format!("{} “{}”", at + 1, offers[at].title);

@@ -44,6 +44,7 @@ mod renew_faults;
 mod renew_files;
 mod renew_limits;
 mod renew_users;
+mod repair;
 pub mod restore;
 mod round_trips;
 mod scale_out;

@@ -91,6 +91,8 @@ pub enum Command {
     Practice(PracticeArgs),
     /// Check every host and etcd; changes nothing
     Check(CheckArgs),
+    /// Fix what `check` finds, with the remedies that lose least
+    Repair(super::RepairArgs),
     /// Show the commands, diffs and undo of `apply`; changes nothing
     Plan(PlanArgs),
     /// Add, replace and remove masters, so that the cluster matches its file

@@ -42,6 +42,10 @@ pub(super) fn of(command: &str) -> String {
             example(trs!("Renew the certificates that expire within 90 days"), "renew prod --within 90d"),
             example(trs!("Preview the change"), "renew root@10.0.0.11 --all --dry-run"),
         ],
+        "repair" => vec![
+            example(trs!("Find the cause of an outage, and fix it step by step"), "repair root@10.0.0.11"),
+            example(trs!("Preview the change"), "repair prod --dry-run"),
+        ],
         "defrag" => vec![
             example(trs!("Defragment the members that need it"), "defrag prod"),
             example(trs!("Preview the change"), "defrag prod --all --dry-run"),

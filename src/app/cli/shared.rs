@@ -25,6 +25,7 @@ impl Command {
             Self::Apply(ApplyArgs { run, .. })
             | Self::Renew(RenewArgs { run, .. })
             | Self::Defrag(DefragArgs { run, .. })
+            | Self::Repair(super::RepairArgs { run, .. })
             | Self::Restore(RestoreArgs { run, .. })
             | Self::Practice(PracticeArgs { run, .. }) => Some(run),
             _ => self.change_args().map(|args| &args.apply.run),

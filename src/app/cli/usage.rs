@@ -20,6 +20,7 @@ const COMMAND_HABITS: &[(&str, &[&str])] = &[
     ("remove", &["delete", "del", "rm", "del-master", "remove-master", "remove-node"]),
     ("renew", &["certs", "rotate"]),
     ("defrag", &["compact", "defragment"]),
+    ("repair", &["fix", "heal"]),
     ("restore", &["recover"]),
     ("undo", &["rollback", "roll-back", "revert"]),
     ("backup", &["snapshot", "save", "dump"]),

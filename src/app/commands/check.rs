@@ -30,7 +30,7 @@ use crate::{
 /// Runs the preflight check and prints the result.
 pub async fn run(hosts: &Hosts, args: &CheckArgs, console: &Console) -> Code {
     let (session, checked) = check(hosts, console).await;
-    let mut checked = session.with_blockers_of_steps(checked).await;
+    let mut checked = session.with_blockers_of_steps(session.with_blockers_of_repair(checked).await).await;
     let now = jiff::Timestamp::now().as_second();
     checked.read_backups(&hosts.home().backups(hosts.cluster()), args.backup_ages.into(), now);
     let Checked { cluster, observed, .. } = &checked;

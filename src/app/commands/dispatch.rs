@@ -67,6 +67,7 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
         Command::Remove(args) => &args.common.apply.file,
         Command::Replace(args) => &args.common.apply.file,
         Command::Defrag(args) => &args.file,
+        Command::Repair(args) => &args.file,
         Command::Restore(args) => &args.file,
         Command::Apply(ApplyArgs { file, .. })
         | Command::Undo(UndoArgs { file, .. })
@@ -167,6 +168,11 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: 
             run_steps(hosts, Task::whole(Undo), flags, args.pace.extras(theme), console).await
         }
         Command::Restore(args) => {
+            let extras = Extras { powered_off: args.powered_off.clone(), ..args.run.extras(theme) };
+            let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
+            run_steps(hosts, args.task(), flags, extras, console).await
+        }
+        Command::Repair(args) => {
             let extras = Extras { powered_off: args.powered_off.clone(), ..args.run.extras(theme) };
             let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
             run_steps(hosts, args.task(), flags, extras, console).await

@@ -105,7 +105,9 @@ impl Review<'_> {
     }
 
     async fn is_anywhere(&self, cluster: u64) -> Result<bool, GuardError> {
-        for master in self.site.masters() {
+        let etcd_hosts =
+            self.site.cluster.etcd_hosts.keep.iter().filter(|node| self.site.observed.host(&node.name).is_some());
+        for master in self.site.masters().chain(etcd_hosts) {
             if self.stored_cluster(&master.name).await? == Some(cluster) {
                 return Ok(true);
             }

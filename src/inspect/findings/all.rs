@@ -6,6 +6,7 @@ use super::{
     Code, View, balancers, causes, certs, clients, database, endpoint, etcd, exposure, hosts, identity, joining,
     layout, members, mistakes, moved, nodes, outages, parity, unreachable,
 };
+use super::{effects::put_causes_first, files, surroundings};
 use crate::{
     cluster::{Cluster, Role},
     inspect::{Finding, Observed},
@@ -64,11 +65,13 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     outages::check(&view);
     moved::check(&view);
     unreachable::check(&view);
+    let mut unmet = surroundings::check(&view);
+    unmet.extend(files::check(&view, &observed.needs(cluster)));
     let mut found = view.found.into_inner();
     let places: HashMap<_, _> = cluster.hosts().enumerate().map(|(place, node)| (&node.name, place)).collect();
     let position = |f: &Finding| f.host.as_ref().map(|name| places.get(name).copied());
     found.sort_by_key(|f| (Reverse(f.severity), causes::rank(f.code), position(f)));
-    causes::sort_out(found)
+    put_causes_first(causes::sort_out(found), unmet, observed)
 }
 
 #[cfg(test)]

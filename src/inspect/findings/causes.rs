@@ -11,7 +11,6 @@ const EXPLAINS: &[(Code, &[Code])] = &[
     (
         Code::HostAddressChanged,
         &[
-            Code::CertAddressMissing,
             Code::EtcdMemberDown,
             Code::EtcdPodDown,
             Code::EtcdUnitDown,
@@ -23,6 +22,7 @@ const EXPLAINS: &[(Code, &[Code])] = &[
     // Its rule chooses the nodes that it explains.
     (Code::ApiEndpointLost, &[]),
     (Code::HostNoAnswer, &[Code::EtcdMemberDown, Code::EtcdMemberUnhealthy, Code::NodeNotReady]),
+    (Code::EtcdDataMissing, &[Code::EtcdPodDown, Code::EtcdUnitDown, Code::EtcdMemberDown, Code::EtcdMemberUnhealthy]),
     (Code::CertExpired, &[Code::EtcdNoAnswer, Code::EtcdMemberDown, Code::ApiNoAnswer, Code::NodeNotReady]),
     (Code::CertUnsupported, &[Code::EtcdNoAnswer, Code::ApiNoAnswer]),
     (Code::CertOfKubeletLost, &[Code::NodeNotReady]),
@@ -34,9 +34,7 @@ const EXPLAINS: &[(Code, &[Code])] = &[
     (Code::CaDiffers, &[Code::CertOtherCa, Code::EtcdMemberDown]),
     (Code::CertOtherCa, &[Code::EtcdMemberDown]),
     (Code::CertKeyMismatch, &[Code::EtcdMemberDown]),
-    (Code::CertAddressMissing, &[Code::EtcdMemberDown, Code::EtcdMemberUnhealthy]),
     (Code::EtcdListenPort, &[Code::EtcdMemberDown, Code::EtcdMemberUnhealthy]),
-    (Code::EtcdKeyOwner, &[Code::EtcdMemberDown]),
     (Code::ApiserverOneEtcd, &[]),
     (Code::VirtualIpLost, &[Code::NodeNotReady]),
     (Code::ProxyStale, &[Code::NodeNotReady]),

@@ -1,4 +1,4 @@
-//! Findings about etcd's certificates and its CA.
+//! Findings about etcd's certificates on new masters, and about the one that only etcdctl uses. `files` verifies the others.
 
 use super::{Code, View, expiry::check_dates, names};
 use crate::{
@@ -11,6 +11,7 @@ pub(super) fn check_host<'a>(view: &View<'a>, node: &'a Node, etcd: &'a EtcdOnHo
     for pair in EtcdPair::ALL {
         match etcd.certs.get(&pair) {
             Some(on_disk) => check_leaf(view, node, etcd, on_disk),
+            None if view.verifies(node, &etcd.layout.cert(pair)) => {}
             // The clients of an etcd host are on the masters.
             None if node.role == Role::Existing || (node.role == Role::Etcd && pair != EtcdPair::Client) => view.on(node).about_file(&etcd.layout.cert(pair)).block(
                 Code::CertMissing,
@@ -30,6 +31,9 @@ fn check_ca<'a>(view: &View<'a>, node: &'a Node, etcd: &'a EtcdOnHost) {
     let path = etcd.layout.ca();
     let path = path.display();
     let cert = etcd.ca.as_ref().and_then(|on_disk| check_dates(view, node, on_disk, view.where_it_serves(node)));
+    if view.verifies(node, &etcd.layout.ca()) {
+        return;
+    }
     if etcd.ca.is_none() && node.role != Role::New {
         host.about_file(&etcd.layout.ca()).block(
             Code::CertMissing,
@@ -53,6 +57,9 @@ fn check_leaf<'a>(view: &View<'a>, node: &'a Node, etcd: &'a EtcdOnHost, on_disk
     let severity = view.where_it_serves(node);
     let path = on_disk.path.display();
     let Some(cert) = check_dates(view, node, on_disk, severity) else { return };
+    if view.verifies(node, &on_disk.path) && !cert.sans.is_empty() {
+        return;
+    }
     let cas: Vec<_> = etcd.ca.iter().flat_map(CertOnDisk::cas).chain(&on_disk.rest).collect();
     let has_other_name = || !cas.is_empty() && cas.iter().all(|ca| ca.subject != cert.issuer);
     if on_disk.issued_by_ca.map_or_else(has_other_name, |is_issued| !is_issued) {
@@ -107,7 +114,9 @@ pub(super) fn compare_cas(view: &View<'_>) {
         let mut cas = own.filter_map(|(_, seen)| seen.etcd.as_ref()?.ca.as_ref()).flat_map(CertOnDisk::cas);
         cas.any(|ca| ca.fingerprint == *reference)
     };
-    for (node, fingerprint) in all.iter().filter(|(node, f)| f != reference && !trusts(node)) {
+    for (node, fingerprint) in all.iter().filter(|(node, f)| {
+        f != reference && !trusts(node) && !view.verifies(node, &view.cluster.layout(*node).etcd.ca())
+    }) {
         view.on(*node).add(
             Code::CaDiffers,
             view.where_it_serves(node),

@@ -95,6 +95,7 @@ pub(super) fn check_dates<'a>(
     let path = on_disk.path.display();
     let cert = match &on_disk.cert {
         Ok(cert) => cert,
+        Err(_) if view.verifies(node, &on_disk.path) => return None,
         Err(why) => {
             host.about_file(&on_disk.path).add(
                 Code::CertUnreadable,

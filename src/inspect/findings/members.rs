@@ -104,6 +104,7 @@ pub(super) fn check_order(view: &View<'_>, observed: &Observed) {
 /// Findings for masters whose member list differs from that of the others.
 pub fn differing_lists(etcd: &Membership) -> Vec<Finding> {
     let finding = |d: &Differing| Finding {
+        fix_by_hand: None,
         code: Code::EtcdListsDiffer,
         severity: Severity::Block,
         host: Some(d.host.clone()),

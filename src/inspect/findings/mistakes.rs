@@ -1,12 +1,9 @@
 //! Mistakes in the files of a master that show only through their consequences.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use super::{Code, View, names};
+use super::{Code, View};
 use crate::{
-    cluster::{EtcdPair, HostName, Node, Role},
-    inspect::{EtcdOnHost, HostSeen, KubeOnHost, Manifests, POD_PROGRAMS, Remedy, Severity, Shared, owner::dns_urls},
-    pki::San,
+    cluster::{Node, Role},
+    inspect::{EtcdOnHost, HostSeen, KubeOnHost, Manifests, POD_PROGRAMS, Remedy, Severity},
     remote::script::processes::Program,
 };
 
@@ -40,7 +37,6 @@ pub(super) fn check(view: &View<'_>) {
             );
         }
     }
-    check_shared(view);
     for (node, _) in view.of(Role::Worker).filter(|(_, seen)| seen.proxy_is_stale) {
         view.on(node).warn(
             Code::ProxyStale,
@@ -88,34 +84,6 @@ fn explain_member(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
             tr!("Correct --listen-peer-urls in {file}, then restart etcd.", file = layout.flags_file().display()),
         );
     }
-    let user = etcd.unit_text.iter().flat_map(|text| text.lines()).find_map(|line| line.strip_prefix("User="));
-    for pair in [EtcdPair::Server, EtcdPair::Peer] {
-        let key = etcd.files.iter().find(|file| file.path == layout.key(pair));
-        if let Some((key, user)) =
-            key.zip(user).filter(|(key, user)| *user != "root" && key.user != *user && key.mode & 0o044 == 0)
-        {
-            place.about_file(&key.path).block(
-                Code::EtcdKeyOwner,
-                tr!("the user {user} cannot read {key}", user, key = key.path.display()),
-                trs!("etcd does not start without its key."),
-                tr!("Run `chown {user}: {key}`, then restart etcd.", user, key = key.path.display()),
-            );
-        }
-        let by_address = view.member(node).is_some_and(|member| !dns_urls(member));
-        let cert = etcd
-            .certs
-            .get(&pair)
-            .and_then(|disk| disk.cert.as_ref().ok())
-            .filter(|cert| by_address && !cert.sans.is_empty());
-        if cert.is_some_and(|cert| !cert.sans.contains(&San::Ip(node.address))) {
-            place.block(
-                Code::CertAddressMissing,
-                tr!("{cert} lacks SANs: {names}", cert = layout.cert(pair).display(), names = node.address),
-                trs!("Clients and other members reject a certificate without the address that they connect to."),
-                trs!("Issue it again with this address and the same CA."),
-            );
-        }
-    }
 }
 
 /// Reports files that define the same pod, and which of them counts.
@@ -157,58 +125,5 @@ fn check_etcd_servers(view: &View<'_>, node: &Node, kube: &KubeOnHost) {
             trs!("It fails with that member, even if etcd has quorum."),
             trs!("List all members in --etcd-servers of its manifest."),
         );
-    }
-}
-
-/// Reports the masters whose keys differ from those of most others.
-fn check_shared(view: &View<'_>) {
-    let kinds = [
-        (Shared::ClusterCa, "--client-ca-file"),
-        (Shared::FrontProxyCa, "--requestheader-client-ca-file"),
-        (Shared::AccountCheck, "--service-account-key-file"),
-    ];
-    for (kind, flag) in kinds {
-        let Some(keys) = Differing::find(view, kind) else { continue };
-        for host in &keys.few {
-            view.on(view.cluster.node(host)).warn(
-                Code::KeysDiffer,
-                tr!("the key in {flag} of its apiserver differs from that on {hosts}", flag, hosts = keys.most),
-                trs!("One apiserver rejects clients or tokens that the others accept."),
-                trs!("Copy this file and its private key from a master that works, then restart the control plane on this host."),
-            );
-        }
-    }
-    let Some(keys) = Differing::find(view, Shared::RootCa) else { return };
-    // Most often, it is the same file as the cluster's CA.
-    let reported = Differing::find(view, Shared::ClusterCa).map(|keys| keys.few).unwrap_or_default();
-    for host in keys.few.iter().filter(|host| !reported.contains(host)) {
-        view.on(view.cluster.node(host)).warn(
-            Code::KeysDiffer,
-            tr!("the CA in --root-ca-file of its controller-manager differs from that on {hosts}", hosts = keys.most),
-            trs!("While this controller-manager leads, pods get that CA, and can reject the API."),
-            trs!("Copy this file from a master that works, then restart the controller-manager on this host."),
-        );
-    }
-}
-
-/// The masters by one of the files that they must share.
-struct Differing<'a> {
-    /// Names of those with the most common file.
-    most: String,
-    few: Vec<&'a HostName>,
-}
-
-impl<'a> Differing<'a> {
-    /// `None` if no master has such a file.
-    fn find(view: &View<'a>, kind: Shared) -> Option<Self> {
-        let mut groups: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-        for (node, seen) in view.of(Role::Existing) {
-            if let Some(Ok(print)) = seen.kube.as_ref().and_then(|kube| kube.shared.get(&kind)) {
-                groups.entry(print).or_default().insert(&node.name);
-            }
-        }
-        let most = groups.values().max_by_key(|hosts| hosts.len())?;
-        let few = groups.values().flatten().copied().filter(|host| !most.contains(*host)).collect();
-        Some(Self { most: names(most.iter().copied()), few })
     }
 }

@@ -9,11 +9,13 @@ mod certs;
 mod clients;
 mod codes;
 mod database;
+mod effects;
 mod endpoint;
 mod etcd;
 mod etcd_certs;
 mod expiry;
 mod exposure;
+mod files;
 mod firewall;
 #[cfg(test)]
 pub(crate) mod fixture;
@@ -30,6 +32,7 @@ mod nodes;
 pub(crate) mod outage_texts;
 mod outages;
 mod parity;
+mod surroundings;
 mod unreachable;
 mod view;
 

@@ -149,7 +149,7 @@ impl Down<'_, '_> {
                 let is_likely = is_dependent && other.severity == Severity::Block;
                 (outage.cause() == Some(&Cause::Expired) || (is_near && is_likely)) && self.code() != Code::RuntimeDown
             }
-            Code::CertKeyMismatch | Code::EtcdKeyOwner => is_here && outage.is(Program::Etcd),
+
             _ if !is_dependent => false,
             Code::EtcdNoAnswer | Code::EtcdNoQuorum | Code::EtcdNoLeader => is_client || outage.is(Program::Apiserver),
             Code::ApiserverOneEtcd => is_here && outage.is(Program::Apiserver),

@@ -137,6 +137,11 @@ impl<'a> View<'a> {
         }
     }
 
+    /// See [`HostSeen::verifies`].
+    pub fn verifies(&self, node: &Node, path: &Path) -> bool {
+        self.seen.iter().any(|(other, seen)| other.name == node.name && seen.verifies(path))
+    }
+
     /// Whether a certificate belongs to etcd on a host.
     pub fn etcd_uses(&self, node: &Node, path: &Path) -> bool {
         let etcd = self.seen.iter().find(|(n, _)| n.name == node.name).and_then(|(_, seen)| seen.etcd.as_ref());

@@ -156,7 +156,7 @@ impl Component {
         Self { program, runs, flags, source: None, unit: None, process: None, mounts: None }
     }
 
-    pub(super) fn stopped_pod(program: Program, manifest: PathBuf, pod: &StaticPod) -> Self {
+    pub(in crate::inspect) fn stopped_pod(program: Program, manifest: PathBuf, pod: &StaticPod) -> Self {
         let mut component = Self::new(program, Runs::StaticPod(manifest.clone()), pod.flags.clone());
         component.set_manifest(manifest, pod);
         component

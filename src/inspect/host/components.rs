@@ -113,7 +113,7 @@ async fn read_config_files(remote: &Reader, host: &HostName, components: &mut [C
 }
 
 /// Adds the flags in etcd's `--config-file`, if it has one. Returns whether all of its flags are known now.
-pub(super) async fn read_config_file(
+pub(in crate::inspect) async fn read_config_file(
     remote: &Reader,
     host: &HostName,
     component: &mut Component,

@@ -21,7 +21,9 @@ pub(in crate::inspect) fn facts_op(cluster: &Cluster, node: &Node) -> Look {
     let mut programs = needed_programs(cluster, node);
     let space = match node.role {
         Role::Worker => return Look::Facts { ports: Vec::new(), space: Vec::new(), programs },
-        Role::Existing | Role::Removed | Role::Etcd => vec![cluster.backup_dir.clone(), etcd.data.clone()],
+        Role::Existing | Role::Removed | Role::Etcd => {
+            vec![cluster.backup_dir.clone(), etcd.data.clone(), "/var/lib/kubelet".into(), "/var/log".into()]
+        }
         Role::New => vec![etcd.data.clone(), etcd.bin.clone()],
     };
     // These are optional.

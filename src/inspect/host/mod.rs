@@ -24,6 +24,7 @@ mod units;
 pub use certificates::{certificates_of, is_rotated};
 pub use collect::inspect_host;
 pub use component::{Component, FlagSource, Running, UnitSettings};
+pub(super) use components::read_config_file;
 pub use components::{Components, POD_PROGRAMS, read_running};
 pub(super) use control_plane::Presence;
 pub use control_plane::{CONTROL_PLANE, ControlPlane, read_unit, unit_of};

@@ -6,6 +6,7 @@ use std::{
 };
 
 use super::{Components, EtcdOnHost, KubeOnHost, certificates::is_rotated, kubelet::ApiOfNode};
+use crate::inspect::needs::Format;
 use crate::{
     cluster::{HostName, Role},
     inspect::outage::{LogLine, Outage},
@@ -129,9 +130,34 @@ pub struct HostSeen {
     pub proxy_is_stale: bool,
     /// Whether it has etcd's data or files of an apiserver. Only read on removed masters, which can be workers by now.
     pub has_master_files: bool,
+    /// What its components need for their next start. It is not read on new and removed masters, or on healthy workers.
+    pub needs: Option<Box<crate::inspect::needs::Needs>>,
+    /// Why etcd cannot start with its data, if that is damaged.
+    pub data_damage: Option<String>,
 }
 
 impl HostSeen {
+    /// Whether the [`Self::needs`] include a file, so that no other rule has to report its faults.
+    pub fn verifies(&self, path: &Path) -> bool {
+        self.needs.as_ref().is_some_and(|needs| needs.files.contains_key(path))
+    }
+
+    /// A file that a running program reads only at its start, and that was written after that.
+    pub fn file_not_loaded(&self, program: Program) -> Option<&PathBuf> {
+        // kubelet writes its own kubeconfig, and the start time of a process is not exact.
+        let started = self.components.get(program).filter(|_| program != Program::Kubelet)?.started(&self.facts)? + 2;
+        let needs = self.needs.as_ref()?;
+        let mut own = needs.files.iter().filter(|(_, file)| file.readers.contains(&program) && file.damage.is_none());
+        let found = own.find(|(path, file)| {
+            let is_read_once = file.is(Format::Kubeconfig)
+                || needs.token_signers.contains(*path)
+                || needs.token_verifiers.contains(*path)
+                || (program == Program::Etcd && needs.is_anchor(path));
+            is_read_once && file.existing().is_some_and(|state| state.changed > started)
+        });
+        found.map(|(path, _)| path)
+    }
+
     /// Whether a running component uses the certificate in this file.
     pub fn uses(&self, path: &Path) -> bool {
         self.certificates.iter().any(|used| used.path == path)

@@ -6,6 +6,7 @@ use futures::StreamExt as _;
 use tokio::sync::OnceCell;
 
 use super::{ApiState, LogLine, Outage, State};
+use crate::cluster::Installed;
 use crate::{
     cluster::{Cluster, Node, Role},
     inspect::{Component, HostSeen, Observed, Ready, Runs, side_by_side},
@@ -92,7 +93,9 @@ impl Search<'_> {
             .any(|(at, program)| *at == port && (program.is_empty() || program == Program::Etcd.name()));
         let manifests = self.seen.kube.as_ref().map(|kube| &kube.manifests);
         // If no master has a valid manifest, the layout does not know that etcd is a pod.
-        let was_pod = etcd.unit.load == "not-found" && manifests.is_some_and(|all| all.broken(Program::Etcd).is_some());
+        let was_pod = etcd.unit.load == "not-found"
+            && (manifests.is_some_and(|all| all.broken(Program::Etcd).is_some())
+                || (!listens && self.cluster.installed() == Installed::Kubeadm));
         if !etcd.layout.is_pod() && !was_pod {
             // A unit that does not exist is a fault of the cluster file.
             return if etcd.unit.load == "not-found" {

@@ -55,6 +55,7 @@ fn host(cluster: &Cluster, observed: &Observed, host: &HostObserved) -> Value {
         "address": node.map(|node| node.address),
         "role": role_word(host.role),
         "answers": seen.is_some(),
+        "survives_reboot": observed.survives_reboot(&host.name),
         // `null` if the API did not tell.
         "ready": in_kubernetes.map(|node| node.ready == Ready::Yes),
         "kubelet": in_kubernetes.map(|node| &node.version),
@@ -136,6 +137,7 @@ pub struct FindingJson<'a> {
     why: &'a str,
     causes: Vec<&'static str>,
     fix: &'a str,
+    repairable: bool,
 }
 
 impl<'a> FindingJson<'a> {
@@ -155,6 +157,7 @@ impl<'a> FindingJson<'a> {
             why: &finding.why,
             causes,
             fix: &finding.fix,
+            repairable: finding.is_repairable(),
         }
     }
 }

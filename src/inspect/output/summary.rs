@@ -26,6 +26,7 @@ pub(super) fn paragraph(cluster: &Cluster, observed: &Observed, now: i64, width:
         line("etcd", observed.etcd.as_ref().map_or_else(|_| tr!("NO ANSWER"), etcd)),
         line(trs!("First expiry"), first_expiry(observed, now).unwrap_or_else(|| tr!("unknown"))),
     ];
+    lines.extend(reboot(cluster, observed).map(|text| line(trs!("Reboot"), text)));
     if let Some(newest) = &observed.backup {
         lines.push(line(
             trs!("Backup"),
@@ -53,6 +54,20 @@ fn hosts(cluster: &Cluster, observed: &Observed) -> String {
         parts.push(format!("Kubernetes {}", Vec::from_iter(versions).join(" / ")));
     }
     parts.join(", ")
+}
+
+/// `None` if the files of no master were read.
+fn reboot(cluster: &Cluster, observed: &Observed) -> Option<String> {
+    let with = |result| {
+        let hosts = cluster.masters.keep.iter().chain(&cluster.etcd_hosts.keep).map(|node| &node.name);
+        let hosts: Vec<_> = hosts.filter(|host| observed.survives_reboot(host) == result).collect();
+        (!hosts.is_empty()).then(|| crate::lang::listed(hosts))
+    };
+    let failing = with(Some(false)).map(|hosts| tr!("{hosts} would NOT survive a reboot", hosts));
+    let surviving = with(Some(true)).map(|hosts| tr!("{hosts} would survive a reboot", hosts));
+    failing.as_ref().or(surviving.as_ref())?;
+    let unknown = with(None).map(|hosts| tr!("unknown for {hosts}", hosts));
+    Some([failing, surviving, unknown].into_iter().flatten().collect::<Vec<_>>().join(trs!("; ")))
 }
 
 fn etcd(membership: &Membership) -> String {

@@ -134,6 +134,12 @@ impl Database {
         self.meta.pages * self.meta.page_size
     }
 
+    /// Fails if the file is shorter than its header says.
+    pub async fn read_last_page(&mut self) -> Result<(), String> {
+        let end = self.size();
+        self.file.read(std::iter::once(end.saturating_sub(1)..end).collect()).await.map(drop)
+    }
+
     pub fn has(&self, bucket: &str) -> bool {
         self.buckets.iter().any(|entry| entry.key == bucket.as_bytes())
     }

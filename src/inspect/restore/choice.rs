@@ -160,7 +160,7 @@ impl Search<'_> {
     }
 
     fn of_backup(&self, listed: &Listed) -> Candidate {
-        let has_master = self.request.backup_search(self.checked, self.local_dir).has_listed_master(listed);
+        let has_master = self.request.backup_search(self.whole, self.local_dir).has_listed_master(listed);
         // A test in an isolated network can use the addresses of the masters, but it leaves no record on them.
         let known = self.checked.observed.last_restore.as_ref().map(|last| last.record.revision);
         let is_restored_elsewhere = listed.summary.lineage.as_ref().is_some_and(|lineage| lineage.restored > known)

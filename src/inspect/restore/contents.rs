@@ -54,7 +54,7 @@ pub struct OldMember {
 
 /// The cluster of Kubernetes in a database.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct Origin {
+pub struct Origin {
     /// Fingerprints of the public keys of its CAs. Empty if they were not found, or are encrypted.
     pub ca: BTreeSet<String>,
     pub kube_system: KubeSystem,

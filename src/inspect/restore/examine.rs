@@ -60,8 +60,10 @@ pub async fn examine(
     ca: &BTreeSet<String>,
     name: BackupName,
 ) -> Option<Recovery> {
+    let whole = checked.clone();
+    let masters = super::external::swap_roles(checked, remote).await;
     let file = checked.clone();
-    let mut findings = limits::of_preflight(&file);
+    let mut findings = [limits::of_preflight(&file), masters.blockers].concat();
     let of_preflight = findings.len();
     let decide = async {
         let survivors = find_survivors(checked, remote).await.map_err(|e| texts::unread(&e))?;
@@ -69,15 +71,21 @@ pub async fn examine(
         if survivors.is_empty() && request.snapshot.is_none() {
             choose_backup(&file, request, local_dir)?;
         }
-        let etcd =
-            checked.etcd.as_ref().filter(|_| !survivors.is_empty()).ok_or_else(|| texts::no_survivor(&file.cluster))?;
+        let etcd = checked
+            .etcd
+            .as_ref()
+            .filter(|_| !survivors.is_empty())
+            .ok_or_else(|| texts::no_survivor(&whole.cluster))?;
         let now = jiff::Timestamp::now().as_second();
         let backups = &request.backup_search(checked, local_dir).with_ca(ca);
-        let search = Search { checked, remote, etcd, survivors: &survivors, request, local_dir, backups, now };
+        let search =
+            Search { checked, whole: &whole, remote, etcd, survivors: &survivors, request, local_dir, backups, now };
         let mut recovery = match search.continued()? {
             Some(last) => search.resume(&file, last, &mut findings)?,
             None => search.begin(&file, ca, name, &mut findings).await?,
         };
+        recovery.served = masters.served;
+        recovery.lost.extend(masters.lost);
         findings.extend(limits::check(checked, remote, &recovery).await.map_err(|e| texts::unread(&e))?);
         recovery.adjustments = search.check_usable(&recovery, &mut findings).await?;
         Ok::<_, Finding>(recovery)
@@ -264,6 +272,7 @@ impl Search<'_> {
             name,
             record,
             survivors,
+            served: Vec::new(),
             lost: Vec::new(),
             empty,
             chosen: None,

@@ -166,7 +166,7 @@ async fn check_host(
     if let Some(file) = needed.find(|file| file.cert.as_ref().is_ok_and(|cert| !cert.valid_at(recovery.began))) {
         block(
             tr!("the certificate in {path} is not valid now", path = file.path.display()),
-            trs!("Give each lost master `remove: true` in the cluster file, and run `banister renew` first."),
+            trs!("Run `banister repair`: it renews the certificates, and then restores etcd."),
         );
     }
     let written = recovery.chosen.as_ref().and_then(|chosen| chosen.source.contents.as_ref().ok()?.version);

@@ -88,7 +88,10 @@ pub(super) async fn find_survivors(checked: &mut Checked, remote: &Reader) -> Re
         if is_half_installed(once, &node.name, &etcd, &components).await? {
             components.forget(&CONTROL_PLANE);
         }
-        cluster.layouts.set(&node.name, layout);
+        // That of an etcd host was read with the knowledge that it has no apiserver.
+        if checked.observed.hosts.named(&node.name).is_none_or(|host| host.role != Role::Etcd) {
+            cluster.layouts.set(&node.name, layout);
+        }
         let stored = data.and_then(|data| Some(data.member?.cluster));
         survivors.push(Survivor {
             node: Node { role: Role::Existing, ..node.clone() },

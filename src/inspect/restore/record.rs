@@ -76,7 +76,7 @@ pub struct LastRestore {
 impl LastRestore {
     /// The latest one that any master knows, as far as it has come.
     pub(in crate::inspect) async fn read(cluster: &Cluster, remote: &Reader) -> Option<Self> {
-        let all = join_all(cluster.masters.target().map(|node| Self::read_on(cluster, remote, node))).await;
+        let all = join_all(cluster.etcd().target().map(|node| Self::read_on(cluster, remote, node))).await;
         all.into_iter().flatten().max_by_key(|last| (last.name.at, last.is_complete, last.has_api))
     }
 
@@ -140,7 +140,7 @@ impl LastRestore {
     pub(in crate::inspect) async fn add_findings(&self, cluster: &Cluster, remote: &Reader, observed: &mut Observed) {
         let mut findings = Vec::new();
         let mut all_serve = true;
-        for node in cluster.masters.target() {
+        for node in cluster.etcd().target() {
             let Some(seen) = observed.host(&node.name) else { continue };
             all_serve &= !self.record.stopped.contains(&node.address) || seen.components.runs(Program::Apiserver);
             if self.record.lost.contains(&node.address)

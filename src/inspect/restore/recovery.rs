@@ -15,6 +15,8 @@ pub struct Recovery {
     pub record: Record,
     /// Never empty. The first one gets the restored data, and the others join it.
     pub survivors: Vec<Survivor>,
+    /// With an external etcd, the survivors are etcd hosts, and these are the masters.
+    pub served: Vec<super::Served>,
     pub lost: Vec<Lost>,
     /// Masters of the cluster file that answer, and have no etcd yet.
     pub empty: Vec<HostName>,
@@ -62,11 +64,12 @@ impl Recovery {
         self.survivors.iter().filter_map(|one| crate::inspect::database::quota_of(&one.etcd.flags)).min()
     }
 
-    /// `false` for masters that have only etcd so far.
+    /// `false` for etcd hosts, and for masters that have only etcd so far.
     pub fn has_kubernetes(&self) -> bool {
-        self.survivors.iter().any(|one| {
-            [Program::Apiserver, Program::Kubelet].into_iter().any(|program| one.components.get(program).is_some())
-        })
+        self.served.is_empty()
+            && self.survivors.iter().any(|one| {
+                [Program::Apiserver, Program::Kubelet].into_iter().any(|program| one.components.get(program).is_some())
+            })
     }
 
     /// Whether clients use this master afterwards. One that is half added or half removed gets only its etcd back.

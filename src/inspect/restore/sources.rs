@@ -107,6 +107,8 @@ impl Source {
 /// All that is needed to find and read sources.
 pub(super) struct Search<'a> {
     pub checked: &'a Checked,
+    /// The cluster as the check found it, in which the hosts of an external etcd are not masters.
+    pub whole: &'a Checked,
     pub remote: &'a Reader,
     pub etcd: &'a EtcdLook,
     pub survivors: &'a [Survivor],
@@ -302,6 +304,15 @@ impl Search<'_> {
     }
 
     async fn read(&self, source: &mut Source) {
+        if let Place::Data { host, dir } = &source.place {
+            let known = self.checked.observed.host(host).and_then(|seen| seen.data_damage.clone());
+            let damage =
+                if source.is_current { known } else { Box::pin(super::find_damage(self.remote, host, dir)).await };
+            if let Some(why) = damage {
+                source.contents = Err(why);
+                return;
+            }
+        }
         let is_snapshot = !matches!(source.place, Place::Data { .. });
         source.contents = match self.open(&source.place).await {
             Ok(Opened::Member(_)) => return,

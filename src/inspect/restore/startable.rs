@@ -122,6 +122,8 @@ pub(super) async fn check(
     let files: Vec<_> = missing.iter().map(|path| path.display().to_string()).collect();
     Ok(block(
         tr!("the control plane cannot start without {files}", files = listed(&files)),
-        trs!("Copy the missing files from a backup, or power off this master to restore without it."),
+        trs!(
+            "Run `banister check` to see how to get these files back, or power off this master to restore without it."
+        ),
     ))
 }

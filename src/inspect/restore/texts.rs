@@ -144,7 +144,9 @@ pub(super) fn has_quorum(working: &[&Survivor], has_other_data: bool) -> Finding
     let fix = if has_other_data {
         trs!("To replace its data, add --overwrite-etcd, or run without --no-tui.")
     } else {
-        trs!("Start or replace the masters that are down. To return to older data, name it with --snapshot.")
+        trs!(
+            "Run `banister repair` for members that are down or damaged, and replace dead masters. To return to older data, name it with --snapshot."
+        )
     };
     let what = tr!("etcd has quorum on {hosts}", hosts = hosts(working));
     finding(
@@ -255,13 +257,13 @@ pub(super) fn no_source() -> Finding {
 
 pub(super) fn no_survivor(cluster: &Cluster) -> Finding {
     if cluster.has_external_etcd() {
-        let what = trs!("banister cannot restore an etcd on hosts of its own");
+        let what = trs!("no reachable etcd host has the settings and certificates of etcd");
         return finding(
             Code::RestoreNoMaster,
             Severity::Block,
             what,
             "",
-            trs!("Restore this cluster with its installer."),
+            trs!("Start an etcd host, or install etcd on one with your installer. Then run again."),
         );
     }
     finding(

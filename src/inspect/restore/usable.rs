@@ -33,9 +33,10 @@ pub struct Adjustments {
 impl Search<'_> {
     pub async fn check_usable(&self, recovery: &Recovery, findings: &mut Vec<Finding>) -> Result<Adjustments, Finding> {
         let mut masters = Vec::new();
-        for one in &recovery.survivors {
-            if let Some(apiserver) = one.components.get(Program::Apiserver).filter(|one| one.is_managed()) {
-                masters.push(MasterKeys::read(self.remote, one.host(), apiserver).await?);
+        let stacked = recovery.survivors.iter().map(|one| (one.host(), &one.components));
+        for (host, components) in stacked.chain(recovery.served.iter().map(|one| (&one.node.name, &one.components))) {
+            if let Some(apiserver) = components.get(Program::Apiserver).filter(|one| one.is_managed()) {
+                masters.push(MasterKeys::read(self.remote, host, apiserver).await?);
             }
         }
         let Some(source) = recovery.chosen.as_ref().map(|chosen| &chosen.source) else {

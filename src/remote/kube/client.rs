@@ -35,8 +35,8 @@ pub struct ApiAt {
 /// Content type and content of a request.
 pub type Body<'a> = Option<(&'static str, &'a SecretBytes)>;
 
-/// Client for one apiserver, with one credential, that can't change anything. Steps have only this. The only request
-/// besides GET is [`Self::fresh_token`], which leaves nothing behind. Cheap to clone.
+/// Client for one apiserver, with one credential, that can't change anything. Steps have only this. The only requests
+/// besides GET are [`Self::fresh_token`] and [`Self::dry_run_write`], which leave nothing behind. Cheap to clone.
 #[derive(Clone)]
 pub struct KubeLook {
     remote: Reader,
@@ -127,6 +127,13 @@ impl KubeLook {
     /// Returns an object unparsed, for a backup; `None` if it does not exist.
     pub async fn raw(&self, path: &str) -> Result<Option<SecretBytes>, KubeError> {
         absent(self.answer(Method::GET, path, None).await)
+    }
+
+    /// Sends a new ConfigMap through admission without storing it. Only for Kubernetes 1.13 and later, which know dry runs.
+    pub async fn dry_run_write(&self) -> Result<(), KubeError> {
+        let map = br#"{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"banister-dry-run"}}"#;
+        let path = "/api/v1/namespaces/default/configmaps?dryRun=All&timeout=6s";
+        self.answer(Method::POST, path, Some((JSON, &SecretBytes::new(map.into())))).await.map(drop)
     }
 
     /// Checks that the apiserver is ready for requests, which includes etcd. See [`Health::ask`].

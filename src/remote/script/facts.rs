@@ -15,6 +15,7 @@
 //! | `addr6` | the same, 32 hex digits | `/proc/net/if_inet6`, if there is no `ip` |
 //! | `free` | free KiB, a space, the requested path | `df -Pk` of the nearest directory that exists |
 //! | `readonly` | a requested path that cannot be written | `test -w` of the same directory |
+//! | `noinodes` | a requested path whose file system has no free inodes | `stat -f` of the same directory |
 //! | `entries` | number of entries, a space, the requested path | `ls -A`, if the path is a directory |
 //! | `firewalld`, `ufw` | `active`, `inactive`, `absent` | the unit; `ufw.conf` |
 //! | `selinux` | `Enforcing`, `Permissive`, `Disabled`, `absent` | selinuxfs, `getenforce`; like the firewalls, only with ports |
@@ -58,6 +59,8 @@ pub struct Facts {
     pub free: BTreeMap<PathBuf, u64>,
     /// Requested directories that cannot be written.
     pub read_only: Vec<PathBuf>,
+    /// The requested paths whose file system has no free inodes.
+    pub no_inodes: Vec<PathBuf>,
     /// Number of entries, by requested directory that exists.
     pub entries: BTreeMap<PathBuf, usize>,
     /// `active`, `inactive` or `absent`.
@@ -123,6 +126,7 @@ pub fn parse(stdout: &str, asked_at: SystemTime, answered_at: SystemTime) -> Res
             "addr" | "addr6" => {
                 facts.addresses.extend(address(&value).filter(|a| !a.is_loopback() && addresses.insert(*a)));
             }
+            "noinodes" => facts.no_inodes.push(value.into()),
             "readonly" => facts.read_only.push(value.into()),
             "free" => facts.free.extend(counted(&value).map(|(path, kib): (_, u64)| (path, kib.saturating_mul(1024)))),
             "entries" => facts.entries.extend(counted(&value)),

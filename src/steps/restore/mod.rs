@@ -1,10 +1,11 @@
 //! Restores etcd on one master, and starts the cluster from there.
 
+pub mod external;
 pub mod fence;
 pub mod kubeadm;
 mod later;
 pub mod nodes;
-mod parts;
+pub(super) mod parts;
 pub mod prepare;
 pub mod rejoin;
 pub mod replace;

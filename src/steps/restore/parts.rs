@@ -16,17 +16,17 @@ use crate::{
     steps::{context::cannot_edit, prelude::*},
 };
 
-pub(super) const ETCD: [Program; 1] = [Program::Etcd];
+pub(in crate::steps) const ETCD: [Program; 1] = [Program::Etcd];
 
 /// Those of these programs that a master has.
-pub(super) fn parts(cx: &Ctx, one: &Survivor, programs: &[Program]) -> Vec<Part> {
+pub(in crate::steps) fn parts(cx: &Ctx, one: &Survivor, programs: &[Program]) -> Vec<Part> {
     let component =
         |program: &Program| if *program == Program::Etcd { Some(&one.etcd) } else { one.components.get(*program) };
     let kubelet = cx.layout(one.host()).kube.kubelet_unit();
     programs.iter().filter_map(|program| Part::of(component(program)?, kubelet.clone())).collect()
 }
 
-pub(super) fn halt(cx: &Ctx, recovery: &Recovery, one: &Survivor, programs: &[Program]) -> Halt {
+pub(in crate::steps) fn halt(cx: &Ctx, recovery: &Recovery, one: &Survivor, programs: &[Program]) -> Halt {
     let replacement = Replacement::Restore { restored: recovery.record.cluster, ends_quorum: recovery.ends_quorum };
     Halt { host: one.host().clone(), parts: parts(cx, one, programs), replacement }
 }

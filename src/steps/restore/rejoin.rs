@@ -181,10 +181,14 @@ impl StepOn<Node> for Rejoin {
         let is_expected = seen.is_none();
         let installed = || Version::parse(cx.observed.host(host)?.etcd.as_ref()?.version.as_ref()?);
         let version = seen.as_ref().map_or_else(installed, Membership::lowest_version);
-        let Some(seen) = seen.or_else(|| (plan.is_forecast && version.is_some()).then(|| self.expected_members()))
+        let Some(mut seen) = seen.or_else(|| (plan.is_forecast && version.is_some()).then(|| self.expected_members()))
         else {
             return fail(tr!("etcd does not use the restored data yet"));
         };
+        // In a repair, an earlier step removes the old member.
+        seen.members.retain(|one| {
+            !plan.is_forecast || one.learner || !one.started() || one.peer_urls != self.master.peer_urls()
+        });
         let has_learners = version.is_some_and(Version::has_learners);
         let etcdctl = cx.etcdctl_on(&self.recovery.first().node);
         let new = Joining { members: &seen, host, peer_url: self.peer_url(), has_learners, etcdctl };

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
+use super::external;
 use super::parts::{ETCD, count_file, has_api, is_placed, kept, parts, private_dir, stop_all};
+use crate::{actions::restore::Part, inspect::CONTROL_PLANE};
 use crate::{
     actions::{
         Observer,
@@ -13,7 +15,7 @@ use crate::{
     },
     inspect::{
         POD_PROGRAMS,
-        restore::{Chosen, KeyEdit, Place, Record, Recovery, Survivor, check_lost, read_revision},
+        restore::{Chosen, KeyEdit, Place, Record, Recovery, check_lost, read_revision},
     },
     remote::{
         Put,
@@ -35,10 +37,9 @@ pub enum Progress {
 }
 
 /// Lets a master run as it does now. A unit that is down stays so: without its data, etcd can start empty.
-async fn add_restart(cx: &Ctx, one: &Survivor, plan: &mut Plan) -> Result<()> {
-    let host = one.host();
+async fn add_restart(cx: &Ctx, host: &HostName, parts: Vec<Part>, plan: &mut Plan) -> Result<()> {
     let mut starts = Vec::new();
-    for part in parts(cx, one, &POD_PROGRAMS) {
+    for part in parts {
         let unit = cx.on(host).unit(part.unit()).await?;
         let is_enabled = match &part.starter {
             Starter::Unit(_) => unit.boots(),
@@ -122,8 +123,11 @@ impl Replace {
         }
         plan.undo_run(host, RestoreOp::DropStaged { data: data.clone() }.into());
         for one in &self.0.survivors {
-            add_restart(cx, one, plan).await?;
+            add_restart(cx, one.host(), parts(cx, one, &POD_PROGRAMS), plan).await?;
             plan.undo_run(one.host(), Do::RemoveFiles { paths: vec![Record::path(&cx.backup_dir())] });
+        }
+        for one in &self.0.served {
+            add_restart(cx, &one.node.name, external::parts(cx, one, &CONTROL_PLANE), plan).await?;
         }
         for one in
             self.0.survivors.iter().filter(|one| cx.observed.nodes.is_ok() && one.components.runs(Program::Apiserver))
@@ -179,6 +183,7 @@ impl StepOn<Cluster> for Replace {
         let host = first.host();
         if let (Progress::OldData, Some(chosen)) = (progress, &self.0.chosen) {
             self.add_records(cx, plan);
+            external::stop_masters(cx, &self.0, plan);
             stop_all(cx, &self.0, &self.0.survivors, plan);
             self.add_keys(cx, plan).await?;
             plan.run(

@@ -42,6 +42,12 @@ pub fn add_summary(entry: &Entry<'_>, work: &Work, lines: &mut Lines) {
 pub fn add_work(work: &Work, limit: usize, lines: &mut Lines) {
     for command in work.commands.iter().take(limit) {
         let prompt = format!("{}$ ", command.hosts);
+        // Five rows of paths would push the command itself off the screen. The clipboard and the runbook have them.
+        if command.text.starts_with("export ETCDCTL_API") {
+            let start: Vec<_> = command.text.split(' ').take(3).collect();
+            lines.line(format!("{prompt}{} …", start.join(" ")), Tone::Dim);
+            continue;
+        }
         let tone = if command.text.starts_with('#') { Tone::Plain } else { Tone::Strong };
         for row in text::wrap_command(&format!("{prompt}{}", command.text), lines.width) {
             match row.strip_prefix(&prompt) {

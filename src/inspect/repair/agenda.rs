@@ -1,0 +1,246 @@
+//! Orders the remedies by their dependencies. A repair runs the first stage, checks the cluster, and makes a new agenda.
+
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use super::{Kick, NewFile, Service, files, library::Library, manifests, may_pass, members, problems, services};
+use crate::{
+    cluster::{HostName, Node},
+    inspect::{
+        Checked, Code, Finding, Remedy, Severity, Subject,
+        history::BackupSearch,
+        needs::{Fault, find_faults},
+    },
+    lang::listed,
+    remote::{Program, Reader},
+};
+
+#[derive(Debug, Clone)]
+pub enum Stage {
+    /// Replaces files, and starts what is known to need that.
+    Mend {
+        files: Vec<NewFile>,
+        services: Vec<Service>,
+    },
+    Renew,
+    Restore,
+    Rejoin(Vec<Node>),
+    Defrag,
+    /// Installs a master again that was reset.
+    Reinstall,
+    /// Restarts components that do not work, although no cause is known.
+    Restart(Vec<Service>),
+}
+
+/// Something that a repair does only once, so that it always ends.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Attempt {
+    File(HostName, PathBuf),
+    Service(HostName, Program, Kick),
+    Restart(HostName, Program),
+    Rejoin(HostName),
+    Renew,
+    Restore,
+    Defrag,
+    Reinstall,
+}
+
+pub type Tried = BTreeSet<Attempt>;
+
+#[derive(Debug, Clone, Default)]
+pub struct Agenda(pub Vec<Stage>);
+
+impl Agenda {
+    /// `dir` has the backups on this machine, and `identity` is the key of encrypted ones.
+    pub async fn read(checked: &Checked, remote: &Reader, dir: &Path, identity: Option<&Path>, tried: &Tried) -> Self {
+        let Checked { cluster, observed, .. } = checked;
+        let problems = problems(checked);
+        if problems.is_empty() || problems.iter().any(|one| one.is_about_no_connection()) {
+            return Self::default();
+        }
+        let files =
+            Box::pin(new_files(checked, &remote.cached(), &BackupSearch { cluster, observed, dir, identity }, tried))
+                .await;
+        let mut services = services::known(checked, &files);
+        services.retain(|one| !tried.contains(&Attempt::Service(one.host.clone(), one.program, one.kick)));
+        let mut stuck = services::stuck(checked);
+        stuck.retain(|one| !tried.contains(&Attempt::Restart(one.host.clone(), one.program)));
+        let wants = |remedy| problems.iter().flat_map(|one| one.with_causes()).any(|one| one.remedy == Some(remedy));
+        let mut stages = vec![Stage::Mend { files, services }];
+        stages.extend(wants(Remedy::Renew).then_some(Stage::Renew));
+        stages.push(if members::needs_restore(checked) {
+            Stage::Restore
+        } else {
+            Stage::Rejoin(members::to_rejoin(checked))
+        });
+        stages.extend(wants(Remedy::Defrag).then_some(Stage::Defrag));
+        // Any other change in the cluster file is not a repair.
+        let only_rejoins = cluster.removed_hosts().map(|old| cluster.rejoins(old)).eq(cluster.new_hosts().map(Some));
+        stages.extend((wants(Remedy::Rejoin) && only_rejoins).then_some(Stage::Reinstall));
+        stages.retain(|stage| !stage.attempts().is_subset(tried));
+        if stages.is_empty() && !stuck.is_empty() {
+            stages.push(Stage::Restart(stuck));
+        }
+        Self(stages)
+    }
+
+    /// The restarts that an interrupted repair can have left.
+    pub fn unfinished_restarts(checked: &Checked) -> Vec<Service> {
+        services::outdated(checked)
+    }
+
+    /// All stages in one sentence.
+    pub fn outline(&self) -> String {
+        self.0.iter().map(Stage::title).collect::<Vec<_>>().join(trs!("; then "))
+    }
+
+    /// Makes `banister repair` the fix of each finding that it has a stage for.
+    pub fn recommend(&self, checked: &mut Checked) {
+        let command = format!("banister repair {}", checked.cluster.argument());
+        let outages = checked.observed.hosts.iter().flat_map(|host| &host.seen).flat_map(|seen| &seen.outages);
+        let explained = outages.filter(|outage| outage.has_own_cause() && outage.cause().is_some());
+        let explained: Vec<_> = explained.map(|outage| outage.part.name().to_owned()).collect();
+        for finding in &mut Arc::make_mut(&mut checked.observed).findings {
+            let Some(stage) = self.0.iter().find(|stage| finding.severity > Severity::Info && stage.handles(finding))
+            else {
+                continue;
+            };
+            finding.fix_by_hand = Some(finding.fix.clone());
+            finding.fix = match stage {
+                Stage::Restart(_) if explained.iter().any(|name| finding.is_about_component(name)) => {
+                    tr!("{fix} Afterwards, `{command}` starts the component at once.", fix = finding.fix, command)
+                }
+                Stage::Restart(_) => tr!(
+                    "banister has found no cause. Run `{command}` to try a restart. If that does not help: {fix}",
+                    command,
+                    fix = finding.fix
+                ),
+                // These procedures have commands of their own, which the fix names.
+                Stage::Renew | Stage::Defrag | Stage::Reinstall if self.0.len() == 1 => continue,
+                // Starting the lost masters loses less.
+                Stage::Restore if !is_about_data(finding) => continue,
+                _ => tr!("Run `{command}`. It will {plan}.", command, plan = self.outline()),
+            };
+        }
+    }
+}
+
+async fn new_files(checked: &Checked, remote: &Reader, search: &BackupSearch<'_>, tried: &Tried) -> Vec<NewFile> {
+    let Checked { cluster, observed, .. } = checked;
+    let is_open = |host: &HostName, path: &PathBuf| {
+        let has_moved =
+            observed.findings.iter().any(|one| one.code == Code::HostAddressChanged && one.host.as_ref() == Some(host));
+        !has_moved && !tried.contains(&Attempt::File(host.clone(), path.clone()))
+    };
+    let faults = find_faults(cluster, &observed.needs(cluster));
+    let mut library = Library::read(checked, remote, search, &faults).await;
+    let mut manifests = manifests::plan(checked, remote, &library).await;
+    manifests.retain(|file| is_open(&file.host, &file.path));
+    let is_wanted = |fault: &Fault| {
+        let Some(seen) = observed.host(&fault.host) else { return false };
+        let readers = seen.needs.iter().filter_map(|needs| needs.files.get(&fault.path)).flat_map(|file| &file.readers);
+        // A new manifest can name different files.
+        let gets_manifest =
+            |program: &Program| manifests.iter().any(|new| new.host == fault.host && new.manifest_of == Some(*program));
+        is_open(&fault.host, &fault.path)
+            && seen.lost_kubelet_cert.as_ref() != Some(&fault.path)
+            && !readers.into_iter().any(gets_manifest)
+    };
+    [files::plan(checked, &mut library, is_wanted), manifests].concat()
+}
+
+fn is_about_data(finding: &Finding) -> bool {
+    let codes = [Code::EtcdDataDamaged, Code::EtcdDataMissing, Code::EtcdStartedEmpty];
+    finding.with_causes().any(|one| codes.contains(&one.code))
+}
+
+impl Stage {
+    pub fn attempts(&self) -> Tried {
+        match self {
+            Self::Mend { files, services } => {
+                let files = files.iter().map(|file| Attempt::File(file.host.clone(), file.path.clone()));
+                files
+                    .chain(services.iter().map(|one| Attempt::Service(one.host.clone(), one.program, one.kick)))
+                    .collect()
+            }
+            Self::Restart(services) => {
+                services.iter().map(|one| Attempt::Restart(one.host.clone(), one.program)).collect()
+            }
+            Self::Rejoin(nodes) => nodes.iter().map(|node| Attempt::Rejoin(node.name.clone())).collect(),
+            Self::Renew => [Attempt::Renew].into(),
+            Self::Restore => [Attempt::Restore].into(),
+            Self::Defrag => [Attempt::Defrag].into(),
+            Self::Reinstall => [Attempt::Reinstall].into(),
+        }
+    }
+
+    fn title(&self) -> String {
+        match self {
+            Self::Mend { files, services } => {
+                let written = match files.as_slice() {
+                    [] => None,
+                    [one] => Some(tr!("write {path} ({origin})", path = one.path.display(), origin = one.origin)),
+                    all => Some(tr!("write {count} files", count = all.len())),
+                };
+                written.into_iter().chain(kicks(services)).collect::<Vec<_>>().join(trs!("; then "))
+            }
+            Self::Restart(services) => kicks(services).join(trs!("; then ")),
+            Self::Renew => tr!("renew the certificates"),
+            Self::Restore => tr!("restore etcd from the best intact source"),
+            Self::Rejoin(nodes) => tr!(
+                "move the etcd data of {hosts} aside, and rejoin it",
+                hosts = listed(nodes.iter().map(|node| &node.name))
+            ),
+            Self::Defrag => tr!("free up space in etcd"),
+            Self::Reinstall => tr!("install the empty master again"),
+        }
+    }
+
+    pub fn handles(&self, finding: &Finding) -> bool {
+        let is_on = |host: &HostName| finding.host.as_ref().is_none_or(|own| own == host);
+        let is_kicked = |one: &Service| {
+            is_on(&one.host)
+                && match one.kick {
+                    Kick::Enable => matches!(finding.code, Code::UnitDisabled | Code::EtcdUnitDisabled),
+                    _ => {
+                        may_pass(finding)
+                            && (finding.subject.is_none() || finding.is_about_component(one.program.name()))
+                    }
+                }
+        };
+        let is_written = |file: &NewFile| {
+            let defines =
+                |one: &Finding| file.manifest_of.is_some_and(|program| one.is_about_component(program.name()));
+            is_on(&file.host)
+                && (finding.subject == Some(Subject::File(file.path.clone())) || finding.with_causes().any(defines))
+        };
+        match self {
+            Self::Mend { files, services } => files.iter().any(is_written) || services.iter().any(is_kicked),
+            Self::Restart(services) => services.iter().any(is_kicked),
+            Self::Rejoin(nodes) => {
+                finding.code.word().starts_with("etcd.")
+                    && nodes.iter().any(|node| finding.host.as_ref() == Some(&node.name))
+            }
+            Self::Restore => finding.remedy == Some(Remedy::Restore) || is_about_data(finding),
+            Self::Renew => finding.remedy == Some(Remedy::Renew),
+            Self::Defrag => finding.remedy == Some(Remedy::Defrag),
+            Self::Reinstall => finding.remedy == Some(Remedy::Rejoin),
+        }
+    }
+}
+
+fn kicks(services: &[Service]) -> Vec<String> {
+    let describe = |kick| {
+        let names: BTreeSet<_> = services.iter().filter(|one| one.kick == kick).map(|one| one.program.name()).collect();
+        let name = listed(Some(names).filter(|names| !names.is_empty())?);
+        Some(match kick {
+            Kick::Enable => tr!("enable {name}", name),
+            Kick::Start => tr!("start {name}", name),
+            Kick::Restart => tr!("restart {name}", name),
+        })
+    };
+    [Kick::Enable, Kick::Start, Kick::Restart].into_iter().filter_map(describe).collect()
+}

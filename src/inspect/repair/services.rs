@@ -1,0 +1,193 @@
+//! Decides which components to start or restart.
+
+use super::{NewFile, members::has_bad_data};
+use crate::{
+    cluster::{HostName, Node, Role},
+    inspect::{
+        Checked, Code, Finding, HostSeen, Runs,
+        outage::{Cause, Outage, Part, State},
+    },
+    remote::{Program, etcd::Member},
+};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Kick {
+    /// It only has to start at boot.
+    Enable,
+    /// It has no process, or one that ends by itself.
+    Start,
+    Restart,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Service {
+    pub host: HostName,
+    pub program: Program,
+    pub runs: Runs,
+    pub kick: Kick,
+}
+
+struct Host<'a> {
+    checked: &'a Checked,
+    node: &'a Node,
+    seen: &'a HostSeen,
+}
+
+/// The hosts on which a start can do no harm.
+fn hosts(checked: &Checked) -> impl Iterator<Item = Host<'_>> {
+    let Checked { cluster, observed, .. } = checked;
+    let dangers =
+        [Code::EtcdForceNewCluster, Code::HostAddressChanged, Code::RestoreUnfinished, Code::RestoreOldMember];
+    let dangers: Vec<_> = observed.all_findings().filter(|one| dangers.contains(&one.code)).collect();
+    let settled = cluster.hosts().filter(move |node| {
+        !matches!(node.role, Role::New | Role::Removed)
+            && !cluster.unfinished.contains(&node.name)
+            && dangers.iter().all(|one| one.host.as_ref().is_some_and(|host| *host != node.name))
+    });
+    settled.filter_map(|node| Some(Host { checked, node, seen: observed.host(&node.name)? }))
+}
+
+/// What is known to need a start: stopped units, and the readers of `files` that are down or have loaded the faulty file.
+pub(super) fn known(checked: &Checked, files: &[NewFile]) -> Vec<Service> {
+    let mut all = Vec::new();
+    for host in hosts(checked) {
+        for (program, outage) in host.outages() {
+            let is_stopped = outage.state == State::Parked || outage.state == State::Unit("inactive".into());
+            if is_stopped
+                || (host.kick_for(outage) == Kick::Start && files.iter().any(|file| host.reads(program, file)))
+            {
+                all.extend(host.service(program, &outage.runs, Kick::Start, files));
+            }
+        }
+        for component in host.seen.needs.iter().flat_map(|needs| &needs.components) {
+            let program = component.program;
+            let is_disabled = matches!(&component.runs, Runs::Unit(unit) if host.seen.needs.iter().any(|needs| needs.disabled.contains(unit)));
+            // Until the files are right, banister may be unable to ask etcd whether it can spare this member.
+            let must_reload = program != Program::Etcd && files.iter().any(|file| host.has_loaded(program, file));
+            let is_started = all.iter().any(|one| one.host == host.node.name && one.program == program);
+            let lacks_node = program == Program::Kubelet && host.roots().any(|one| one.code == Code::NodeMissing);
+            if (must_reload || lacks_node) && !is_started {
+                all.extend(host.service(program, &component.runs, Kick::Restart, files));
+            }
+            if is_disabled {
+                all.extend(host.service(program, &component.runs, Kick::Enable, files));
+            }
+        }
+    }
+    all
+}
+
+/// The components that do not work although no cause is known, or no longer. A restart is the remedy that loses least.
+pub(super) fn stuck(checked: &Checked) -> Vec<Service> {
+    let mut all = Vec::new();
+    for host in hosts(checked) {
+        for (program, outage) in host.outages() {
+            let is_root =
+                host.roots().any(|one| Code::OUTAGES.contains(&one.code) && one.is_about_component(program.name()));
+            if is_root && !outage.lacks_manifest() {
+                all.extend(host.service(program, &outage.runs, host.kick_for(outage), &[]));
+            }
+        }
+        for finding in host.roots() {
+            let program = match finding.code {
+                Code::EtcdMemberDown | Code::EtcdMemberUnhealthy | Code::EtcdNoAnswer => Program::Etcd,
+                Code::ApiNoAnswer => Program::Apiserver,
+                Code::ApiSecretsUnreadable if host.seen.file_not_loaded(Program::Apiserver).is_some() => {
+                    Program::Apiserver
+                }
+                Code::NodeNotReady => Program::Kubelet,
+                _ => continue,
+            };
+            let is_serving = checked.observed.member(&checked.cluster, host.node).is_some_and(Member::in_quorum)
+                || (checked.observed.etcd.is_err() && checked.observed.nodes.is_ok());
+            // If no master responds, the fault can be in banister's own access.
+            let has_evidence = finding.host.is_some()
+                || host.seen.file_not_loaded(program).is_some()
+                || host.outages().next().is_some();
+            if let Some(running) = host.seen.components.get(program).filter(|one| one.is_running())
+                && has_evidence
+                && !(program == Program::Etcd && is_serving)
+            {
+                all.extend(host.service(program, &running.runs, Kick::Restart, &[]));
+            }
+        }
+    }
+    all.sort_by_key(|one| (one.host.clone(), one.program));
+    all.dedup_by_key(|one| (one.host.clone(), one.program));
+    all
+}
+
+/// The restarts that an interrupted repair can have left: the file is right, but the process predates it.
+pub(super) fn outdated(checked: &Checked) -> Vec<Service> {
+    let of = |host: Host<'_>| -> Vec<Service> {
+        let running = host.seen.components.running().filter(|one| one.program != Program::Etcd);
+        let outdated = running.filter(|one| host.seen.file_not_loaded(one.program).is_some());
+        outdated.filter_map(|one| host.service(one.program, &one.runs, Kick::Restart, &[])).collect()
+    };
+    hosts(checked).flat_map(of).collect()
+}
+
+impl Host<'_> {
+    /// The runtime comes first, because kubelet needs it.
+    fn outages(&self) -> impl Iterator<Item = (Program, &Outage)> {
+        let all = self.seen.outages.iter().rev();
+        all.filter_map(|outage| if let Part::Program(program) = outage.part { Some((program, outage)) } else { None })
+    }
+
+    /// The findings about this host or the whole cluster that no other finding explains.
+    fn roots(&self) -> impl Iterator<Item = &Finding> {
+        self.checked.observed.findings.iter().filter(|one| one.host.as_ref().is_none_or(|host| *host == self.node.name))
+    }
+
+    fn kick_for(&self, outage: &Outage) -> Kick {
+        let runs = matches!(outage.part, Part::Program(program) if self.seen.components.runs(program));
+        if runs && matches!(outage.state, State::NotReady | State::NoLeader) { Kick::Restart } else { Kick::Start }
+    }
+
+    fn needed(&self, program: Program, file: &NewFile) -> Option<&crate::inspect::needs::NeededFile> {
+        let needed = self.seen.needs.as_ref().filter(|_| file.host == self.node.name)?.files.get(&file.path)?;
+        needed.readers.contains(&program).then_some(needed)
+    }
+
+    fn reads(&self, program: Program, file: &NewFile) -> bool {
+        self.needed(program, file).is_some()
+    }
+
+    /// Whether a process started after its file became faulty. An older one still has the right content in memory.
+    fn has_loaded(&self, program: Program, file: &NewFile) -> bool {
+        let started = self.seen.components.get(program).and_then(|one| one.started(&self.seen.facts));
+        let changed =
+            self.needed(program, file).filter(|old| old.damage.is_none()).and_then(|old| Some(old.existing()?.changed));
+        started.zip(changed).is_some_and(|(started, changed)| changed <= started + 1)
+    }
+
+    /// `None` if the component could not start, even with the new `files`, or if its start would do harm.
+    fn service(&self, program: Program, runs: &Runs, kick: Kick, files: &[NewFile]) -> Option<Service> {
+        let has_etcd_pod = self.seen.etcd.as_ref().is_some_and(|etcd| etcd.layout.is_pod());
+        let starts_etcd = program == Program::Etcd
+            || (has_etcd_pod && (program == Program::Kubelet || matches!(runs, Runs::StaticPod(_))));
+        let needs = self.seen.needs.iter().flat_map(|needs| &needs.files);
+        let mut faulty = needs.filter(|(path, file)| {
+            let subject = Some(crate::inspect::Subject::File((*path).clone()));
+            let is_it = |one: &Finding| one.subject == subject && one.host.as_ref() == Some(&self.node.name);
+            file.readers.contains(&program) && self.checked.observed.all_findings().any(is_it)
+        });
+        let stays_faulty =
+            faulty.any(|(path, _)| files.iter().all(|new| new.host != self.node.name || new.path != *path));
+        let is_hopeless = self.seen.outages.iter().filter(|one| one.is(program)).any(|one| {
+            matches!(&one.state, State::Unit(state) if state == "masked" || state == "not-found")
+                || matches!(
+                    one.cause(),
+                    Some(Cause::Flag | Cause::Image | Cause::Swap | Cause::CgroupDriver | Cause::Expired)
+                )
+        });
+        let is_managed = matches!(runs, Runs::Unit(_) | Runs::StaticPod(_));
+        let is_harmful = starts_etcd && has_bad_data(self.checked, self.node);
+        (is_managed && !is_harmful && !stays_faulty && !is_hopeless).then(|| Service {
+            host: self.node.name.clone(),
+            program,
+            runs: runs.clone(),
+            kick,
+        })
+    }
+}

@@ -1,0 +1,56 @@
+//! Which findings mean that the cluster does not work.
+
+use crate::{
+    cluster::Role,
+    inspect::{Checked, Code, Finding, Remedy, Severity, Subject},
+};
+
+/// The symptoms that can pass by themselves once their cause is gone.
+const SYMPTOMS: [Code; 12] = [
+    Code::EtcdNoAnswer,
+    Code::EtcdNoQuorum,
+    Code::EtcdNoLeader,
+    Code::EtcdMemberDown,
+    Code::EtcdMemberUnhealthy,
+    Code::ApiNoAnswer,
+    Code::ApiWritesFail,
+    Code::ApiSecretsUnreadable,
+    Code::KubeadmSettings,
+    Code::NodeNotReady,
+    Code::NodeMissing,
+    Code::VirtualIpLost,
+];
+
+/// The other warnings that describe a fault, and not a risk.
+const FAULTS: [Code; 9] = [
+    Code::HostNoAnswer,
+    Code::HostReadOnly,
+    Code::EtcdMemberLost,
+    Code::EtcdUnitDisabled,
+    Code::UnitDisabled,
+    Code::ApiWebhookDown,
+    Code::ApiNameUnresolved,
+    Code::NodeNameChanged,
+    Code::RestoreUnfinished,
+];
+
+pub fn may_pass(finding: &Finding) -> bool {
+    SYMPTOMS.contains(&finding.code) || Code::OUTAGES.contains(&finding.code)
+}
+
+/// The findings that keep a repair from succeeding. Hosts that the cluster file adds or removes do not count.
+pub fn problems(Checked { cluster, observed, .. }: &Checked) -> Vec<&Finding> {
+    let is_problem = |finding: &&Finding| {
+        let role = finding.host.as_ref().and_then(|host| Some(cluster.node(host)?.role));
+        let seen = finding.host.as_ref().and_then(|host| observed.host(host));
+        let is_needed =
+            matches!((&finding.subject, seen), (Some(Subject::File(path)), Some(seen)) if seen.verifies(path));
+        match finding.code {
+            Code::EtcdMemberLost | Code::MasterEmpty | Code::RestoreOldMember | Code::EtcdDeadVoter => true,
+            _ if matches!(role, Some(Role::New | Role::Removed)) || finding.severity == Severity::Info => false,
+            code if code.is_of_backup() => finding.remedy == Some(Remedy::Restore),
+            code => finding.severity == Severity::Block || is_needed || may_pass(finding) || FAULTS.contains(&code),
+        }
+    };
+    observed.findings.iter().filter(is_problem).collect()
+}

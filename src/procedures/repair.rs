@@ -1,0 +1,303 @@
+//! Leads from a broken cluster to a working one. Each round runs the first stage of the agenda, and the next round begins
+//! with a new check. So the repair succeeds only if a fresh check finds no problem.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use futures::future::BoxFuture;
+
+use super::{
+    Defrag, Examination, Goal, Masters, Procedure, Profile, Renew, Restore, Steps, Urgency, Workplace,
+    examination::Decision,
+    history::{History, Runs},
+    offer::{Next, Offer, Situation, Verdict},
+};
+use crate::{
+    actions::recovery::Outcome,
+    cluster::{BackupName, Cluster, HostName},
+    engine::{About, Phase},
+    guard::{Cas, Mandate},
+    inspect::{
+        Checked, Code, Finding, Severity,
+        repair::{Agenda, Attempt, NewFile, Service, Stage, Tried, may_pass, problems},
+        restore::{Overwrite, Recovery, Request},
+    },
+    pki::CertInfo,
+    remote::Reader,
+    steps::{
+        Ctx, certs,
+        repair::{files, member, services, verify},
+        restore::{rejoin::Rejoin, replace},
+    },
+};
+
+pub(super) const FILES: Phase = Phase::ETCD.titled(mark!("Files"));
+const START: Phase = Phase::START.titled(mark!("Start"));
+const VERIFY: Phase = Phase::START.titled(mark!("Verify"));
+
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Repair {
+    /// The options for a restore, if one is needed.
+    request: Request,
+    tried: Tried,
+    /// Whether the previous round has changed something, so that components may still be starting.
+    may_settle: bool,
+    /// The procedure that the one of the previous round has asked for.
+    pending: Option<Box<Goal>>,
+}
+
+/// The steps of one round.
+enum Round {
+    Mend {
+        files: Vec<NewFile>,
+        services: Vec<Service>,
+    },
+    Rejoin(Arc<Recovery>),
+    /// A renewal that leaves the verdict to the next round, because other faults can keep the cluster down.
+    Renew,
+    Wait,
+    /// The check has found no problem. Holds the restarts that are due if the last repair was interrupted.
+    Done(Vec<Service>),
+}
+
+impl Decision for Round {
+    fn steps(self: Arc<Self>, cx: &Ctx, steps: &mut Steps) {
+        match &*self {
+            Self::Mend { files, services } => {
+                for node in cx.cluster.hosts() {
+                    let own: Vec<_> = files.iter().filter(|file| file.host == node.name).cloned().collect();
+                    if !own.is_empty() {
+                        steps.phase(FILES).on_host(node, files::WriteFiles(own));
+                    }
+                }
+                kick(cx, services, steps);
+            }
+            Self::Rejoin(recovery) => {
+                for one in recovery.others() {
+                    steps
+                        .phase(Phase::ETCD)
+                        .on_host(&one.node, member::RemoveBroken { recovery: recovery.clone(), master: one.clone() });
+                }
+                for one in recovery.others() {
+                    steps.on_host_as(
+                        &member::REJOIN,
+                        &one.node,
+                        Rejoin { recovery: recovery.clone(), master: one.clone() },
+                    );
+                }
+            }
+            Self::Renew => {
+                Renew::default().steps(cx, steps);
+                steps.list.retain(|step| *step.about() != certs::verify::ABOUT);
+            }
+            Self::Wait => {
+                steps.phase(VERIFY).on_cluster(verify::Verify(Outcome::default()));
+            }
+            Self::Done(restarts) => {
+                if !steps.earlier.is_empty() {
+                    kick(cx, restarts, steps);
+                }
+                steps
+                    .phase(VERIFY)
+                    .on_cluster(verify::Verify(Arc::new(tr!("the check found that the cluster works").into())));
+            }
+        }
+    }
+}
+
+fn kick(cx: &Ctx, all: &[Service], steps: &mut Steps) {
+    for node in cx.cluster.hosts() {
+        let services: Vec<_> = all.iter().filter(|one| one.host == node.name).cloned().collect();
+        if !services.is_empty() {
+            steps.phase(START).on_host(node, services::KickServices { services, outcome: Outcome::default() });
+        }
+    }
+}
+
+impl From<Round> for Examination {
+    fn from(round: Round) -> Self {
+        Self { decision: Some(Arc::new(round)), ..Self::default() }
+    }
+}
+
+/// Makes exactly these findings the blockers.
+fn block_on(checked: &mut Checked, blockers: &[Finding]) {
+    for finding in &mut Arc::make_mut(&mut checked.observed).findings {
+        // New certificates get their dates from this machine's clock.
+        let blocks = blockers.contains(finding) || matches!(finding.code, Code::OwnClock | Code::HostClock);
+        finding.severity = if blocks { Severity::Block } else { finding.severity.min(Severity::Warn) };
+    }
+}
+
+/// The guard refuses a host with a foreign CA. It has to know the CAs in the files that the repair replaces, and the new ones.
+fn mandate(checked: &Checked, files: &[NewFile]) -> Mandate {
+    let mut cas = BTreeSet::new();
+    for file in files {
+        let Some(new) = CertInfo::from_pem(file.content.expose()).ok().filter(|cert| cert.is_ca) else { continue };
+        let needs = checked.observed.host(&file.host).and_then(|seen| seen.needs.as_ref());
+        let old = needs.iter().flat_map(|needs| needs.cas(&file.path));
+        cas.extend(old.chain([&new]).map(|ca| ca.key_fingerprint.clone()));
+    }
+    Mandate { cas: Cas::Also(cas), ..Mandate::default() }
+}
+
+async fn delegate(goal: Goal, checked: &mut Checked, workplace: &Workplace) -> Examination {
+    let goal = goal.instead(checked, &workplace.backups).unwrap_or(goal);
+    let examination = goal.examine(checked, workplace).await;
+    *checked = goal.judge(checked.clone());
+    Examination { delegate: Some(goal), ..examination }
+}
+
+impl Repair {
+    pub fn with(request: Request) -> Self {
+        Self { request, ..Self::default() }
+    }
+
+    async fn round(&self, checked: &mut Checked, workplace: &Workplace) -> Examination {
+        let remote = Reader::new(workplace.remote.clone());
+        let mut next = Self { may_settle: true, pending: None, ..self.clone() };
+        let agenda =
+            Agenda::read(checked, &remote, &workplace.backups, self.request.identity.as_deref(), &self.tried).await;
+        let left: Vec<_> = problems(checked).into_iter().cloned().collect();
+        checked.assume_etcd_access(&remote);
+        let mut examination = match (&self.pending, agenda.0.first()) {
+            (Some(goal), _) => delegate((**goal).clone(), checked, workplace).await,
+            (_, None | Some(Stage::Restart(_))) if self.may_settle && left.iter().any(may_pass) => {
+                block_on(checked, &[]);
+                next.may_settle = false;
+                Round::Wait.into()
+            }
+            (_, Some(stage)) => {
+                next.tried.extend(stage.attempts());
+                // A renewal without etcd leaves restarts for a second one.
+                next.tried.retain(|attempt| !matches!((stage, attempt), (Stage::Restore, Attempt::Renew)));
+                let examination = self.begin(stage.clone(), checked, workplace).await;
+                announce(&agenda, checked);
+                examination
+            }
+            (_, None) if left.is_empty() => {
+                block_on(checked, &[]);
+                return Round::Done(Agenda::unfinished_restarts(checked)).into();
+            }
+            (_, None) => {
+                block_on(checked, &left);
+                withdraw_advice(checked);
+                return Examination::default();
+            }
+        };
+        next.pending = examination.then.take().map(Box::new);
+        Examination { then: Some(next.into()), ..examination }
+    }
+
+    async fn begin(&self, stage: Stage, checked: &mut Checked, workplace: &Workplace) -> Examination {
+        let examination = match stage {
+            Stage::Mend { files, services } => {
+                Examination { mandate: mandate(checked, &files), ..Round::Mend { files, services }.into() }
+            }
+            Stage::Restart(services) => Round::Mend { files: Vec::new(), services }.into(),
+            Stage::Rejoin(nodes) => {
+                let name = self.backup_name(&checked.cluster, workplace.now());
+                let Some(recovery) =
+                    Recovery::of_live(checked, &Reader::new(workplace.remote.clone()), &nodes, name).await
+                else {
+                    let what = trs!("the etcd settings of a member cannot be read");
+                    checked.block(vec![Finding::block(
+                        None,
+                        what,
+                        "",
+                        trs!("Restore its unit or manifest, then run again."),
+                    )]);
+                    return Examination::default();
+                };
+                Round::Rejoin(Arc::new(recovery)).into()
+            }
+            Stage::Renew => {
+                let examination = delegate(Renew::default().into(), checked, workplace).await;
+                return Examination { decision: Some(Arc::new(Round::Renew)), ..examination };
+            }
+            Stage::Restore => return delegate(self.restore(checked).into(), checked, workplace).await,
+            Stage::Defrag => return delegate(Defrag::default().into(), checked, workplace).await,
+            Stage::Reinstall => return delegate(Masters.into(), checked, workplace).await,
+        };
+        block_on(checked, &[]);
+        examination
+    }
+
+    /// An etcd whose directory was deleted keeps running for a while, and is then the best source for its own restore.
+    fn restore(&self, checked: &Checked) -> Restore {
+        let is_deleted = checked.observed.all_findings().any(|one| one.code == Code::EtcdDataMissing);
+        let still_runs = checked.observed.etcd.as_ref().is_ok_and(|etcd| etcd.leader().is_some());
+        Restore(Request {
+            overwrite: if is_deleted && still_runs { Overwrite::Always } else { Overwrite::IfAsked },
+            ..self.request.clone()
+        })
+    }
+}
+
+fn announce(agenda: &Agenda, checked: &mut Checked) {
+    let what = tr!("the repair will {plan}", plan = agenda.outline());
+    let note = Finding::block(
+        None,
+        what,
+        trs!("banister checks the cluster again after each stage, and plans the next one from the result."),
+        "",
+    );
+    Arc::make_mut(&mut checked.observed)
+        .findings
+        .insert(0, Finding { code: Code::RepairPlan, severity: Severity::Warn, ..note });
+}
+
+/// Keeps the blockers of a repair from recommending that same repair.
+fn withdraw_advice(checked: &mut Checked) {
+    for finding in Arc::make_mut(&mut checked.observed).findings.iter_mut() {
+        if let Some(by_hand) = finding.fix_by_hand.take() {
+            finding.fix = tr!("The repair did not resolve this. {by_hand}", by_hand);
+        }
+    }
+}
+
+impl Procedure for Repair {
+    fn profile(&self) -> Profile {
+        Profile { urgency: Urgency::Repair, ..Profile::new("repair", trs!("Repair the cluster")) }
+    }
+
+    fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {
+        Box::pin(self.round(checked, workplace))
+    }
+
+    /// [`Self::examine`] has decided what blocks.
+    fn severity(&self, finding: &Finding) -> Severity {
+        finding.severity
+    }
+
+    fn offer(&self, now: &Situation) -> Offer {
+        let findings = &now.observed.findings;
+        let verdict = match findings.iter().filter(|finding| finding.is_repairable()).count() {
+            0 if findings.iter().any(|one| one.severity == Severity::Block) => {
+                Verdict::No(tr!("blocked: fix the first finding above"))
+            }
+            0 => Verdict::No(tr!("not needed: nothing to repair")),
+            count => Verdict::Recommended {
+                note: tr!("fixes {n} finding" | "fixes {n} findings" % count),
+                next: Next::plan(Self::default()),
+            },
+        };
+        Offer { title: self.profile().title, verdict: now.stopped(self).unwrap_or(verdict) }
+    }
+
+    fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs> {
+        history.just_stopped(new)
+    }
+
+    fn cluster(&self, checked: &Cluster) -> Cluster {
+        checked.as_it_is()
+    }
+
+    /// The files of the last master may need a repair before a restore can begin.
+    fn lock_hosts(&self, cx: &Ctx) -> Vec<HostName> {
+        cx.cluster.by_address().map(|node| node.name.clone()).filter(|host| cx.observed.host(host).is_some()).collect()
+    }
+
+    fn result_steps(&self) -> &'static [About] {
+        &[files::ABOUT, services::ABOUT, replace::ABOUT, verify::ABOUT]
+    }
+}

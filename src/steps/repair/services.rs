@@ -1,0 +1,101 @@
+//! Starts, restarts or enables components of one host.
+
+use crate::{
+    actions::recovery::{AwaitProcesses, Outcome},
+    inspect::{
+        Runs,
+        repair::{Kick, Service},
+    },
+    remote::{
+        Program,
+        op::{RestoreOp, UnitVerb},
+    },
+    steps::prelude::*,
+};
+
+pub const ABOUT: About = About::new("repair.services", Risk::Disruptive, EtcdNeed::NotNeeded);
+
+pub struct KickServices {
+    pub services: Vec<Service>,
+    /// A component can depend on one that a later stage repairs. So this step reports what has started, and the next check
+    /// decides what to do about the rest.
+    pub outcome: Outcome,
+}
+
+impl KickServices {
+    fn with(&self, kick: Kick) -> impl Iterator<Item = &Service> {
+        self.services.iter().filter(move |one| one.kick == kick)
+    }
+}
+
+/// Returns whether kubelet has to start the component's pod again.
+fn add_restart(cx: &Ctx, node: &Node, program: Program, plan: &mut Plan) -> bool {
+    let Some(seen) = cx.observed.host(&node.name) else { return false };
+    let Some(component) = seen.components.get(program) else { return false };
+    let Some((daemon, process)) = cx.daemon(node, component).zip(component.process.as_ref()) else { return false };
+    if program != Program::Etcd && cx.observed.nodes.is_ok() && seen.outages.is_empty() {
+        plan.restart(&daemon);
+    } else if daemon.is_unit() || program == Program::Etcd {
+        plan.restart_without_wait(&daemon);
+    } else {
+        // Without the API, kubelet takes minutes to stop a pod.
+        plan.run(&node.name, RestoreOp::EndProcess { program, pid: process.pid, start: process.start });
+        return true;
+    }
+    false
+}
+
+impl StepOn<Node> for KickServices {
+    const ABOUT: &'static About = &ABOUT;
+    type State = ();
+
+    async fn read(&self, _: &Ctx, _: &Node) -> Result<()> {
+        Ok(())
+    }
+
+    fn probe(&self, _: &Ctx, _: &Node, (): &()) -> Probe {
+        let names =
+            listed(self.services.iter().map(|one| one.program.name()).collect::<std::collections::BTreeSet<_>>());
+        self.outcome
+            .get()
+            .cloned()
+            .map_or_else(|| Probe::Todo(tr!("not running as configured: {names}", names)), Probe::Done)
+    }
+
+    async fn preview(&self, cx: &Ctx, node: &Node, (): (), plan: &mut Plan) -> Result<()> {
+        let host = &node.name;
+        let mut has_pod = false;
+        for one in self.with(Kick::Enable).chain(self.with(Kick::Start)) {
+            match (&one.runs, one.kick) {
+                (Runs::Unit(unit), Kick::Enable) => {
+                    plan.run(host, Do::Systemctl { verb: UnitVerb::Enable, unit: unit.clone() })
+                }
+                (Runs::Unit(unit), _) => plan.run(host, RestoreOp::LaunchUnit { unit: unit.clone() }),
+                (Runs::StaticPod(manifest), _) => {
+                    has_pod = true;
+                    if cx.on(host).stat_any_mode(vec![manifest.clone()]).await?[0].kind == FileKind::Absent {
+                        plan.run(host, Do::UnparkManifest { manifest: manifest.clone() });
+                    }
+                }
+                _ => {}
+            }
+        }
+        for one in self.with(Kick::Restart) {
+            has_pod |= add_restart(cx, node, one.program, plan);
+        }
+        let kubelet_is_sound = cx.observed.host(host).and_then(|seen| seen.needs.as_ref()).is_some_and(|needs| {
+            needs.files.values().all(|file| file.damage.is_none() || !file.readers.contains(&Program::Kubelet))
+        });
+        if has_pod && kubelet_is_sound {
+            plan.note(trs!("restarting kubelet ends the back-off of failed pods; running pods are not affected"));
+            plan.restart_without_wait(&cx.kubelet(host));
+        }
+        let restarted: Vec<_> = self.with(Kick::Restart).map(|one| one.program.name()).collect();
+        if !restarted.is_empty() {
+            plan.view.unavailable = Some(tr!("{names} on {host}, during the restart", names = listed(restarted), host));
+        }
+        let programs = self.services.iter().map(|one| one.program).collect();
+        plan.add(AwaitProcesses { host: host.clone(), programs, outcome: self.outcome.clone() });
+        Ok(())
+    }
+}

@@ -1,0 +1,173 @@
+//! `banister repair`, and the findings that lead to it. `tests/lab/outages` does the same on real hosts.
+
+use banister::{
+    engine::event::Outcome,
+    inspect::{Code, Finding, Severity},
+    practice::Fault,
+    procedures::{BackUp, Goal, Repair, Task, Undo},
+    remote::op::Owner,
+};
+
+use super::restore::outage::{Kill, Outage, Told, from, overwriting};
+
+const PKI: &str = "/etc/kubernetes/pki";
+
+fn cluster(layout: &str) -> Outage {
+    let mut outage = Outage::new(layout);
+    outage.has_referee = false;
+    outage
+}
+
+async fn first_finding(outage: &mut Outage) -> Finding {
+    Box::pin(outage.session().check()).await.observed.findings[0].clone()
+}
+
+/// Runs all rounds, and returns the last one with the operations of all.
+async fn repair(outage: &mut Outage) -> Told {
+    let mut goal: Goal = Repair::default().into();
+    let mut operations = Vec::new();
+    loop {
+        let mut told = Box::pin(outage.run(Task::whole(goal))).await;
+        operations.append(&mut told.operations);
+        match told.then.clone().filter(|_| told.outcome == Some(Outcome::Done)) {
+            Some(next) => goal = next,
+            None => return Told { operations, ..told },
+        }
+    }
+}
+
+fn delete(outage: &Outage, host: &str, path: &str) {
+    outage.desk.host(host, |host| host.files.remove(path.as_ref()).unwrap());
+}
+
+fn read(outage: &Outage, host: &str, path: &str) -> Option<String> {
+    outage.desk.host(host, |host| host.files.text(path))
+}
+
+fn write(outage: &Outage, host: &str, path: &str, text: String) {
+    outage.desk.host(host, |host| host.files.put(path.as_ref(), text.into(), 0o600, Owner::root()).unwrap());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_healthy_cluster_is_not_changed() {
+    for layout in ["kubeadm", "etcd-3.4", "kubeasz"] {
+        let mut outage = cluster(layout);
+        let before = outage.desk.state();
+        repair(&mut outage).await.ends(Outcome::Done);
+        assert!(outage.desk.state() == before, "{layout}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deleted_file_is_named_first_and_replaced_without_a_restart() {
+    let mut outage = cluster("kubeadm");
+    let processes = outage.processes();
+    for name in ["pki/apiserver.key", "pki/apiserver.crt", "pki/sa.key", "pki/ca.crt", "admin.conf", "kubelet.conf"] {
+        let path = format!("/etc/kubernetes/{name}");
+        delete(&outage, "master02", &path);
+        let observed = Box::pin(outage.session().check()).await.observed;
+        let finding = &observed.findings[0];
+        assert_eq!(finding.headline(), format!("master02: {path} is missing"));
+        assert!(finding.fix.starts_with("Run `banister repair"), "{finding:?}");
+        assert_eq!(observed.survives_reboot(finding.host.as_ref().unwrap()), Some(finding.severity < Severity::Block));
+        repair(&mut outage).await.ends(Outcome::Done);
+        assert!(read(&outage, "master02", &path).is_some());
+    }
+    assert_eq!(outage.processes(), processes);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_without_a_source_blocks_and_does_not_recommend_the_repair() {
+    let mut outage = cluster("kubeadm");
+    for host in ["master01", "master02", "master03"] {
+        delete(&outage, host, &format!("{PKI}/sa.key"));
+    }
+    assert!(!first_finding(&mut outage).await.is_repairable());
+    let told = repair(&mut outage).await;
+    told.ends(Outcome::Refused).says("invalidates every service account token");
+    assert_eq!(told.operations, [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn all_keys_come_from_the_backup_even_if_the_repair_is_killed() {
+    let mut outage = cluster("kubeadm");
+    Box::pin(outage.run(Task::whole(BackUp::default()))).await.ends(Outcome::Done);
+    outage.write_map("after-the-backup");
+    let keys = |outage: &Outage| ["ca.key", "sa.key", "etcd/ca.key"].map(|name| read(outage, "master03", &format!("{PKI}/{name}")));
+    let before = keys(&outage);
+    for host in ["master01", "master02", "master03"] {
+        delete(&outage, host, PKI);
+    }
+    assert!(first_finding(&mut outage).await.what.contains(PKI));
+    outage.kill = Some(Kill::Before(8));
+    assert_eq!(repair(&mut outage).await.outcome, None);
+    repair(&mut outage).await.ends(Outcome::Done);
+    assert!(keys(&outage) == before);
+    assert!(outage.maps().iter().any(|name| name.ends_with("after-the-backup")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_master_with_its_own_token_key_gets_that_of_the_others_and_an_undo_returns_it() {
+    let mut outage = cluster("kubeadm");
+    let path = format!("{PKI}/sa.key");
+    let own = rcgen::KeyPair::generate().unwrap().serialize_pem();
+    write(&outage, "master01", &path, own.clone());
+    assert_eq!(first_finding(&mut outage).await.code, Code::KeysDiffer);
+    let told = repair(&mut outage).await;
+    assert!(!told.ends(Outcome::Done).text.contains("PRIVATE KEY"));
+    assert_eq!(read(&outage, "master01", &path), read(&outage, "master02", &path));
+    Box::pin(outage.run(Task::whole(Undo))).await.ends(Outcome::Done);
+    assert_eq!(read(&outage, "master01", &path), Some(own));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_master_of_another_cluster_gets_no_keys() {
+    let mut outage = cluster("kubeadm");
+    let other = cluster("kubeadm");
+    let files: Vec<_> = other.desk.host("master03", |host| {
+        let all = ["/etc/kubernetes", "/var/lib/kubelet/pki"].into_iter().flat_map(|dir| host.files.below(dir.as_ref()));
+        all.map(|(path, entry)| (path.clone(), entry.clone())).collect()
+    });
+    outage.desk.host("master03", |host| files.into_iter().for_each(|(path, entry)| host.files.lay(&path, entry)));
+    repair(&mut outage).await.ends(Outcome::Refused);
+    let key = format!("{PKI}/ca.key");
+    assert_eq!(read(&outage, "master03", &key), read(&other, "master03", &key));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_without_data_rejoins_and_nothing_is_restored() {
+    for layout in ["kubeadm", "etcd-3.4"] {
+        let mut outage = cluster(layout);
+        let id = outage.desk.members().await.cluster_id;
+        outage.strike(&["master02"], |host| Fault::DataLost { host });
+        outage.desk.rest().await;
+        let finding = first_finding(&mut outage).await;
+        assert!(finding.fix.contains("rejoin"), "{finding:?}");
+        repair(&mut outage).await.ends(Outcome::Done);
+        let members = outage.desk.members().await;
+        assert_eq!((members.cluster_id, members.voters().healthy), (id, 3));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn etcd_is_restored_only_if_most_members_have_lost_their_data() {
+    let mut outage = cluster("etcd-3.4");
+    outage.write_map("saved");
+    outage.save_on("master01", outage.snapshot());
+    outage.lose_all_data();
+    repair(&mut outage).await.ends(Outcome::Done);
+    assert_eq!(outage.voters(), 3);
+    assert!(outage.maps().iter().any(|name| name.ends_with("saved")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_external_etcd_is_restored_while_the_masters_are_stopped() {
+    let mut outage = Outage::of(&crate::support::harness::unchanged("external-etcd"));
+    outage.has_referee = false;
+    let snapshot = outage.save_here(&outage.snapshot());
+    let before = outage.maps();
+    outage.write_map("later");
+    Box::pin(outage.run(Task::whole(overwriting(from(snapshot))))).await.ends(Outcome::Done);
+    assert_eq!((outage.maps(), outage.voters()), (before, 3));
+    assert_eq!(repair(&mut outage).await.ends(Outcome::Done).operations, [""; 0]);
+}
