@@ -17,6 +17,9 @@ const WEBHOOKS: [&str; 2] = ["validatingwebhookconfigurations", "mutatingwebhook
 /// The limit for the webhooks and the aggregated APIs that are tested.
 const MOST: usize = 40;
 
+/// The first minor version of Kubernetes that is certain to honor a dry run. No kubelet is newer than its apiserver.
+const FIRST_WITH_DRY_RUN: u32 = 13;
+
 struct Webhook {
     kind: &'static str,
     configuration: String,
@@ -40,10 +43,16 @@ fn failure<T>(answer: Result<T, KubeError>) -> Option<String> {
 
 pub(super) async fn check(cluster: &Cluster, remote: &Reader, observed: &Observed, api: &KubeLook) -> Vec<Finding> {
     let kubectl = format!("kubectl --kubeconfig {}", qp(&cluster.layout(&api.route().via).kube.admin_conf));
-    let (webhooks, mut findings) = tokio::join!(read_webhooks(api), check_services(api, &kubectl));
-    let tests = cluster.masters.keep.iter().map(|node| through(cluster, remote, observed, node, webhooks.is_some()));
+    let is_recent = |node: &super::NodeSeen| {
+        node.version.split('.').nth(1).and_then(|minor| minor.parse().ok()) >= Some(FIRST_WITH_DRY_RUN)
+    };
+    let has_dry_run =
+        observed.nodes.as_ref().is_ok_and(|seen| !seen.nodes.is_empty() && seen.nodes.iter().all(is_recent));
+    let tests = cluster.masters.keep.iter().map(|node| through(cluster, remote, observed, node, has_dry_run));
+    let (webhooks, mut findings, tested) =
+        tokio::join!(read_webhooks(api), check_services(api, &kubectl), join_all(tests));
     let backends = webhooks.iter().flatten().map(|hook| lacks_backend(api, hook));
-    let (tested, backends) = tokio::join!(join_all(tests), join_all(backends));
+    let backends = join_all(backends).await;
     findings.extend(tested.into_iter().flatten());
     for (hook, lacks_backend) in webhooks.iter().flatten().zip(backends) {
         let quoted = format!("\"{}\"", hook.name);
@@ -81,7 +90,7 @@ pub(super) fn add_findings(findings: &mut Vec<Finding>, tested: Vec<Finding>) {
     }
 }
 
-/// The webhooks that reject a request if they fail. `None` before Kubernetes 1.16, which may not know dry runs either.
+/// The webhooks that reject a request if they fail. `None` before Kubernetes 1.16.
 async fn read_webhooks(api: &KubeLook) -> Option<Vec<Webhook>> {
     let paths = WEBHOOKS.map(|kind| format!("/apis/admissionregistration.k8s.io/v1/{kind}"));
     let lists = join_all(paths.iter().map(|path| api.get(path))).await;

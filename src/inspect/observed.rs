@@ -136,7 +136,7 @@ impl Observed {
         let seen = self.host(host).filter(|seen| seen.needs.is_some())?;
         let prevents_start = |finding: &Finding| match finding.code {
             Code::UnitDisabled | Code::EtcdUnitDisabled | Code::HostReadOnly | Code::EtcdForceNewCluster => true,
-            Code::EtcdDataDamaged | Code::EtcdDataMissing | Code::HostDiskFull | Code::HostAddressChanged => true,
+            Code::EtcdDataDamaged | Code::EtcdDataMissing | Code::HostAddressChanged => true,
             Code::NodeNameChanged | Code::ApiNameUnresolved | Code::ApiserverWrongEtcd | Code::EtcdUnitMissing => true,
             _ => finding.severity == Severity::Block && matches!(finding.subject, Some(Subject::File(_))),
         };

@@ -100,6 +100,12 @@ impl Procedure for Renew {
             Code::OwnClock | Code::HostClock => Severity::Block,
             // Its restarts would start or end what the restore has stopped halfway.
             Code::RestoreUnfinished => finding.severity,
+            // A component that still runs would not come back from its restart.
+            Code::FileMissing | Code::FileInvalid | Code::CertMissing | Code::CertKeyUnreadable
+                if finding.subject.is_some() && finding.with_causes().all(|one| !Code::OUTAGES.contains(&one.code)) =>
+            {
+                finding.severity
+            }
             _ => finding.severity.min(Severity::Warn),
         }
     }

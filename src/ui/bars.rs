@@ -98,8 +98,11 @@ fn outlook(model: &Model, room: usize) -> String {
         seconds => tr!("{minutes} min left", minutes = (seconds + 30) / 60),
     };
     let number = run.asking.as_ref().and_then(|_| run.steps.get(run.current)?.question).map(|all| all.at(run.pace));
-    let question = number.map(|number| tr!("prompt {number} of {all}", number, all = run.questions()));
-    let forms = question.into_iter().flat_map(|question| [format!("{question} · {left}"), question]);
+    let all = run.questions();
+    let counts = number
+        .into_iter()
+        .flat_map(|number| [tr!("prompt {number} of {all}", number, all), format!("#{number}/{all}")]);
+    let forms = counts.map(|count| format!("{count} · {left}"));
     forms.into_iter().find(|form| text::width(form) < room).unwrap_or(left)
 }
 

@@ -25,6 +25,7 @@ mod large;
 mod masters;
 mod matrix;
 mod new_host;
+mod outages;
 mod parts;
 mod reader;
 mod renew;

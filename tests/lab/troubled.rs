@@ -51,11 +51,11 @@ fn without_admin_conf(lab: &Lab, operator: &Operator) {
     succeeds(lab, &format!("{KUBECTL} get nodes"));
 }
 
-/// The controller-manager needs this file only when it starts, and a newer kubeconfig makes the renewal restart it.
+/// The controller-manager needs this file only when it starts, and a newer kubeconfig would make the renewal restart it.
 fn with_a_component_that_cannot_start_again(lab: &Lab, operator: &Operator) {
     lab.on(MASTER, "cd /etc/kubernetes; mv pki/front-proxy-ca.crt /root; touch controller-manager.conf");
     let ran = run(operator, &["renew", "--no-tui", "--auto-approve", "all"]);
-    ran.saying("kube-controller-manager does not start on master01").saying("front-proxy-ca.crt: no such file");
+    ran.with_code(4).saying("front-proxy-ca.crt is missing").saying("nothing was changed");
     lab.on(MASTER, "mv /root/front-proxy-ca.crt /etc/kubernetes/pki");
 }
 

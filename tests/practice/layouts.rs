@@ -173,7 +173,7 @@ fn the_check_compares_the_same_shared_files_as_the_steps() {
         let observed = desk.look().await.observed;
         let found: Vec<_> = observed.findings.iter().filter(|finding| finding.code == Code::KeysDiffer).collect();
         assert!(
-            matches!(found[..], [only] if only.headline().starts_with("master03: the CA in --root-ca-file")),
+            matches!(found[..], [only] if only.headline().starts_with("master03: the CA in /etc/kubernetes/other-ca.crt differs")),
             "{found:#?}"
         );
     });

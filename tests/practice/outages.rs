@@ -63,12 +63,14 @@ fn a_bad_edit_of_all_apiservers_is_one_blocker_with_its_log_line() {
         assert_finds(&desk, &[]).await;
         let fault = |host| edit(&desk, &manifest(host, "kube-apiserver"), "pki/sa.pub", "pki/typo.pub");
         fault("master02");
-        assert_finds(&desk, &[("Warn apiserver.down", "master02: kube-apiserver keeps failing")]).await;
+        assert_finds(&desk, &[("Block file.missing", "master02: /etc/kubernetes/pki/typo.pub is missing")]).await;
         fault("master01");
         fault("master03");
-        let says = "master01, master02, master03: kube-apiserver keeps failing";
-        let found = assert_finds(&desk, &[("Block apiserver.down", says)]).await;
-        assert!(found[0].what.contains("typo.pub: no such file") && found[0].fix.contains("volumeMounts"));
+        let says = "master01, master02, master03: /etc/kubernetes/pki/typo.pub is missing";
+        let found = assert_finds(&desk, &[("Block file.missing", says)]).await;
+        assert!(
+            found[0].consequences().contains("typo.pub: no such file") && found[0].fix.contains("Correct the path")
+        );
 
         let checked = desk.look().await;
         let blocks = |goal: Goal| !goal.judge(checked.clone()).observed.blocking().is_empty();

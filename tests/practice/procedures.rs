@@ -41,6 +41,7 @@ async fn json_calls_add_possible_if_apply_would_run() {
             json!({ "id": "backup", "possible": true, "why": null }),
             json!({ "id": "defrag", "possible": false, "why": "not needed: etcd has enough space" }),
             json!({ "id": "renew", "possible": true, "why": null }),
+            json!({ "id": "repair", "possible": false, "why": "blocked: fix the first finding above" }),
             json!({ "id": "restore", "possible": false, "why": "not needed: etcd has quorum" }),
             json!({ "id": "undo", "possible": false, "why": "nothing to undo" }),
             json!({ "id": "add-masters", "possible": true, "why": null }),

@@ -93,13 +93,15 @@ async fn all_keys_come_from_the_backup_even_if_the_repair_is_killed() {
     let mut outage = cluster("kubeadm");
     Box::pin(outage.run(Task::whole(BackUp::default()))).await.ends(Outcome::Done);
     outage.write_map("after-the-backup");
-    let keys = |outage: &Outage| ["ca.key", "sa.key", "etcd/ca.key"].map(|name| read(outage, "master03", &format!("{PKI}/{name}")));
+    let keys = |outage: &Outage| {
+        ["ca.key", "sa.key", "etcd/ca.key"].map(|name| read(outage, "master03", &format!("{PKI}/{name}")))
+    };
     let before = keys(&outage);
     for host in ["master01", "master02", "master03"] {
         delete(&outage, host, PKI);
     }
     assert!(first_finding(&mut outage).await.what.contains(PKI));
-    outage.kill = Some(Kill::Before(8));
+    outage.kill = Some(Kill::AfterNumber(8));
     assert_eq!(repair(&mut outage).await.outcome, None);
     repair(&mut outage).await.ends(Outcome::Done);
     assert!(keys(&outage) == before);
@@ -125,7 +127,8 @@ async fn a_master_of_another_cluster_gets_no_keys() {
     let mut outage = cluster("kubeadm");
     let other = cluster("kubeadm");
     let files: Vec<_> = other.desk.host("master03", |host| {
-        let all = ["/etc/kubernetes", "/var/lib/kubelet/pki"].into_iter().flat_map(|dir| host.files.below(dir.as_ref()));
+        let all =
+            ["/etc/kubernetes", "/var/lib/kubelet/pki"].into_iter().flat_map(|dir| host.files.below(dir.as_ref()));
         all.map(|(path, entry)| (path.clone(), entry.clone())).collect()
     });
     outage.desk.host("master03", |host| files.into_iter().for_each(|(path, entry)| host.files.lay(&path, entry)));

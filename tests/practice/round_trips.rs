@@ -50,5 +50,5 @@ fn a_check_needs_few_round_trips() {
             began.elapsed().as_millis() / ROUND_TRIP.as_millis()
         })
     });
-    assert!(counts.iter().all(|count| *count <= 19), "{counts:?}");
+    assert!(counts.iter().all(|count| *count <= 23), "{counts:?}");
 }

@@ -51,6 +51,7 @@ const PROOFS: &[Proof] = &[
         actions: "replace remove",
         test: "units::masters_change_with_containerd_units_and_dns_names",
     },
+    Proof { row: "external etcd", actions: "restore", test: "installers::stories::external_etcd_is_restored" },
     Proof { row: "as units", actions: "check restore", test: "restore::stories::hand_built_with_etcd_3_6" },
     Proof { row: "etcd 3.2", actions: "check add", test: "kubernetes::three_masters_become_five_with_etcd_3_2" },
     Proof { row: "hand-built, etcd 3.5", actions: "check restore", test: "restore::stories::hand_built_with_etcd_3_5" },

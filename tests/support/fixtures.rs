@@ -326,7 +326,19 @@ fn finding(code: Code, severity: Severity, on: &str, what: &str, why: &str, fix:
     let what = what.into();
     let why = why.into();
     let fix = fix.into();
-    Finding { code, severity, host, subject: None, remedy: None, what, brief: None, why, fix, causes: vec![] }
+    Finding {
+        fix_by_hand: None,
+        code,
+        severity,
+        host,
+        subject: None,
+        remedy: None,
+        what,
+        brief: None,
+        why,
+        fix,
+        causes: vec![],
+    }
 }
 
 /// Result of a preflight check, with or without a blocker.

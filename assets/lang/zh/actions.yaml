@@ -267,3 +267,8 @@
 "# pipe the snapshot in {path} into: {command}": "# 把 {path} 中的快照通过管道传给：{command}"
 "# create a Node for each master that the restored data lacks": "# 为恢复的数据中缺少的每台 master 创建 Node"
 "# move {name} to {path} on the machine that runs banister": "# 把 {name} 移到运行 banister 的机器上的 {path}"
+"wait up to {seconds} s for the processes": "等待进程启动，最多 {seconds} 秒"
+"running: {names}": "正在运行：{names}"
+"repeat the check for up to {seconds} s": "反复检查，最多 {seconds} 秒"
+"no component is still starting": "没有仍在启动的组件"
+"not recovered: {left}": "尚未恢复：{left}"

@@ -168,3 +168,5 @@
 "To see what can be rolled back: banister undo {cluster} --dry-run": "查看可回滚的内容：banister undo {cluster} --dry-run"
 "blocked: etcd is unreachable": "已阻止：无法连接 etcd"
 "[check] {n} notes are hidden; -v prints them": "[check] 已隐藏 {n} 条提示，可用 -v 显示"
+"`banister repair` is blocked: {what}. {fix}": "`banister repair` 被阻止：{what}。{fix}"
+"Find the cause of an outage, and fix it step by step": "查找故障原因并逐步修复"

@@ -120,3 +120,5 @@
 "Confirm each step": "每一步确认一次"
 "Confirm each phase, and each disruptive step": "每个阶段确认一次，会中断服务的步骤另行确认"
 "Confirm everything up to the next quorum change at once": "一次确认到下一次 quorum 变更之前的所有步骤"
+"Fix what `check` finds, with the remedies that lose least": "用损失最小的办法修复 `check` 发现的问题"
+"Source to use if etcd has to be restored [default: the newest intact data]": "需要恢复 etcd 时使用的数据源 [默认：最新的完好数据]"

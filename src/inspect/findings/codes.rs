@@ -211,7 +211,6 @@ codes! {
     CertUsage = "cert.usage-missing",
     KubeconfigServer = "kubeconfig.wrong-server",
     UnitDisabled = "unit.disabled",
-    HostDiskFull = "host.disk-full",
     NodeNameChanged = "node.name-changed",
     NodeMissing = "node.missing",
     NodeRoleMissing = "node.role-missing",

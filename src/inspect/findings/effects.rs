@@ -34,8 +34,28 @@ pub(super) fn put_causes_first(
             None => all.push(cause.with_effects(&mut others, observed)),
         }
     }
+    let mut all = merged(all);
     all.append(&mut others);
     all.sort_by_key(|finding| Reverse(finding.severity));
+    all
+}
+
+/// Makes one finding of the same faulty file on several hosts.
+fn merged(mut causes: Vec<Finding>) -> Vec<Finding> {
+    let mut all = Vec::new();
+    while !causes.is_empty() {
+        let first = causes.remove(0);
+        let same: Vec<_> = causes.extract_if(.., |other| first.subject.is_some() && other.what == first.what).collect();
+        if same.is_empty() {
+            all.push(first);
+            continue;
+        }
+        let hosts = super::view::names([&first].into_iter().chain(&same).filter_map(|one| one.host.as_ref()));
+        let mut root =
+            Finding { host: None, what: format!("{hosts}: {}", first.what), causes: Vec::new(), ..first.clone() };
+        [first].into_iter().chain(same).for_each(|one| root.explain(one));
+        all.push(root);
+    }
     all
 }
 
@@ -80,6 +100,7 @@ impl RootCause {
             }
             Code::EtcdConfigUnreadable | Code::EtcdRestarts | Code::EtcdVersionUnknown => stops(Program::Etcd),
             Code::CertOtherCa | Code::CaKeyMismatch => self.finding.code == Code::CaDiffers,
+            Code::HostSpace => self.finding.code == Code::HostSpace,
             Code::EtcdNoAnswer => stops_api && all_respond(),
             Code::EtcdNoQuorum | Code::EtcdNoLeader => stops(Program::Etcd) && all_respond(),
             Code::ApiserverDown => stops_api,

@@ -70,6 +70,7 @@ fn describe(fault: &Fault, file: &NeededFile) -> (Code, String) {
     let by_format = |of_certificate, of_others| match file {
         _ if file.is(Format::Certificate) => of_certificate,
         _ if file.is(Format::Key) => Code::CertKeyUnreadable,
+        _ if is_of_etcd && file.is(Format::UnitFlags) => Code::EtcdConfigUnreadable,
         _ => of_others,
     };
     match &fault.problem {
@@ -137,7 +138,7 @@ fn by_hand(host: HostNeeds<'_>, fault: &Fault, file: &NeededFile) -> String {
             public = qp(public)
         ),
         _ => tr!(
-            "Restore this file from your own backup, and do not restart its component before that. For an encrypted backup of banister, run `banister repair` with --identity."
+            "Correct the path, or restore this file from your own backup. Do not restart its component before that. For an encrypted backup of banister, run `banister repair` with --identity."
         ),
     }
 }

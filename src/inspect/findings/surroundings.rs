@@ -4,7 +4,7 @@ use super::{Code, effects::RootCause, view::View};
 use crate::{
     cluster::{Installed, Node, Role},
     inspect::{
-        Finding, HostSeen, POD_PROGRAMS, Ready, Severity,
+        Finding, HostSeen, POD_PROGRAMS, Ready, Severity, Subject,
         kubelet::host_in,
         needs::{Channel, Needs},
     },
@@ -71,7 +71,9 @@ impl Host<'_, '_> {
             flag,
             dir = qp(dir)
         );
-        Some(self.cause(Code::HostDiskFull, &stops, what, trs!("Components that write there fail."), fix))
+        let mut cause = self.cause(Code::HostSpace, &stops, what, trs!("Components that write there fail."), fix);
+        cause.finding.subject = Some(Subject::File(dir.clone()));
+        Some(cause)
     }
 
     fn is_down(&self, program: Program) -> bool {

@@ -28,7 +28,8 @@ pub fn required_names(cluster: &Cluster, hosts: &[HostNeeds<'_>], host: HostNeed
     let in_flag = |program, flag| -> Vec<San> {
         let urls = host.needs.component(program).and_then(|one| one.flag(flag)).unwrap_or_default().split(',');
         let urls = urls.map(str::trim).filter(|url| url.starts_with("https://") && !url.contains(['$', '%']));
-        urls.map(|url| san(&host_in(url))).collect()
+        // A member can advertise a DNS name that no client uses.
+        urls.map(|url| san(&host_in(url))).filter(|name| matches!(name, San::Ip(_)) || flag == "etcd-servers").collect()
     };
     let is_loopback = |name: &San| *name == san("localhost") || matches!(name, San::Ip(ip) if ip.is_loopback());
     let mut names = Vec::new();

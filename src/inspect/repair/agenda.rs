@@ -15,7 +15,7 @@ use crate::{
         needs::{Fault, find_faults},
     },
     lang::listed,
-    remote::{Program, Reader},
+    remote::{FileKind, Program, Reader},
 };
 
 #[derive(Debug, Clone)]
@@ -149,7 +149,12 @@ async fn new_files(checked: &Checked, remote: &Reader, search: &BackupSearch<'_>
             && seen.lost_kubelet_cert.as_ref() != Some(&fault.path)
             && !readers.into_iter().any(gets_manifest)
     };
-    [files::plan(checked, &mut library, is_wanted), manifests].concat()
+    let mut files = files::plan(checked, &mut library, is_wanted);
+    for file in files.iter_mut().filter(|file| file.replaces.is_none()) {
+        let dir = remote.on(&file.host).stat(file.path.parent().unwrap_or(&file.path)).await;
+        file.lacks_dir = dir.is_ok_and(|dir| dir.kind == FileKind::Absent);
+    }
+    [files, manifests].concat()
 }
 
 fn is_about_data(finding: &Finding) -> bool {

@@ -31,6 +31,8 @@ pub struct NewFile {
     pub replaces: Option<String>,
     /// The component that it defines, if it is a manifest.
     pub manifest_of: Option<Program>,
+    /// Whether its directory is missing. A running container that has mounted the deleted one will not see the new file.
+    pub lacks_dir: bool,
 }
 
 /// Files that are written together, such as a key and its certificate.
@@ -171,7 +173,17 @@ impl Planner<'_> {
         let mode = if candidate.text().contains("client-key-data") { mode & !0o007 } else { mode };
         let Candidate { content, origin } = candidate;
         let replaces = file.existing().and_then(|state| state.sha256.clone());
-        NewFile { host: node.name.clone(), path, content, mode, owner, origin, replaces, manifest_of: None }
+        NewFile {
+            host: node.name.clone(),
+            path,
+            content,
+            mode,
+            owner,
+            origin,
+            replaces,
+            manifest_of: None,
+            lacks_dir: false,
+        }
     }
 }
 

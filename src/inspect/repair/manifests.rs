@@ -80,6 +80,7 @@ impl Pod<'_> {
             origin,
             replaces,
             manifest_of: Some(self.program),
+            lacks_dir: false,
         })
     }
 

@@ -66,7 +66,10 @@ pub(super) fn known(checked: &Checked, files: &[NewFile]) -> Vec<Service> {
             let must_reload = program != Program::Etcd && files.iter().any(|file| host.has_loaded(program, file));
             let is_started = all.iter().any(|one| one.host == host.node.name && one.program == program);
             let lacks_node = program == Program::Kubelet && host.roots().any(|one| one.code == Code::NodeMissing);
-            if (must_reload || lacks_node) && !is_started {
+            let has_stale_mount = matches!(component.runs, Runs::StaticPod(_))
+                && host.seen.components.runs(program)
+                && files.iter().any(|file| file.lacks_dir && host.reads(program, file));
+            if (must_reload || has_stale_mount || lacks_node) && !is_started {
                 all.extend(host.service(program, &component.runs, Kick::Restart, files));
             }
             if is_disabled {
@@ -99,7 +102,9 @@ pub(super) fn stuck(checked: &Checked) -> Vec<Service> {
                 _ => continue,
             };
             let is_serving = checked.observed.member(&checked.cluster, host.node).is_some_and(Member::in_quorum)
-                || (checked.observed.etcd.is_err() && checked.observed.nodes.is_ok());
+                || (checked.observed.etcd.is_err()
+                    && checked.observed.nodes.is_ok()
+                    && host.seen.file_not_loaded(Program::Etcd).is_none());
             // If no master responds, the fault can be in banister's own access.
             let has_evidence = finding.host.is_some()
                 || host.seen.file_not_loaded(program).is_some()

@@ -39,7 +39,11 @@ pub struct Asked<'a> {
 impl Asked<'_> {
     /// Whether the request changes something. A request for a token does not.
     pub fn changes(&self) -> bool {
-        self.method != "GET" && !self.path.trim_end_matches('/').ends_with("/token")
+        self.method != "GET" && !self.is_dry_run() && !self.path.trim_end_matches('/').ends_with("/token")
+    }
+
+    fn is_dry_run(&self) -> bool {
+        self.query.contains("dryRun=All")
     }
 }
 
@@ -124,6 +128,8 @@ fn try_answer(world: &mut World, host: &HostName, pid: u32, asked: &Asked<'_>) -
     let (user, is_master) = user(api, asked, now).ok_or_else(|| Reply::no(401, "Unauthorized", "Unauthorized"))?;
     let path = asked.path.trim_end_matches('/');
     match path {
+        // The simulator has no admission plugins.
+        _ if asked.is_dry_run() && is_master => return Ok(Reply::success()),
         "/healthz" | "/livez" | "/readyz" => {
             let mut checks = vec![("etcd", etcd.is_some())];
             if path == "/readyz" {

@@ -26,7 +26,11 @@ const EMAIL: [u64; 7] = [1, 2, 840, 113_549, 1, 9, 1];
 
 /// Creates the files for masters with these addresses, by name. Certificates have the fields of the written runbook.
 /// `lasts` is another lifetime for all certificates but the CAs.
-pub fn make(masters: &[IpAddr], has_endpoint: bool, lasts: Option<i64>) -> Result<BTreeMap<String, Bytes>, rcgen::Error> {
+pub fn make(
+    masters: &[IpAddr],
+    has_endpoint: bool,
+    lasts: Option<i64>,
+) -> Result<BTreeMap<String, Bytes>, rcgen::Error> {
     let subject = [
         (DnType::CountryName, "CN"),
         (DnType::StateOrProvinceName, "JiangSu"),
@@ -42,7 +46,8 @@ pub fn make(masters: &[IpAddr], has_endpoint: bool, lasts: Option<i64>) -> Resul
         apiserver.subject_alt_names.push(SanType::DnsName(name.try_into()?));
     }
     // After loopback come the first addresses of the service networks of the runbook and of kubeadm.
-    let own = [[127, 0, 0, 1], [100, 64, 0, 1]].into_iter().chain(has_endpoint.then_some([10, 96, 0, 1])).map(IpAddr::from);
+    let own =
+        [[127, 0, 0, 1], [100, 64, 0, 1]].into_iter().chain(has_endpoint.then_some([10, 96, 0, 1])).map(IpAddr::from);
     apiserver.subject_alt_names.extend(own.chain(masters.iter().copied()).map(SanType::IpAddress));
     let admin = params(&[(DnType::OrganizationName, "system:masters"), (DnType::CommonName, "admin")], ISSUED, lasts);
     let proxy = params(&[(DnType::CommonName, "front-proxy-client")], ISSUED, lasts);

@@ -33,7 +33,10 @@ fn add_restart(cx: &Ctx, node: &Node, program: Program, plan: &mut Plan) -> bool
     let Some(seen) = cx.observed.host(&node.name) else { return false };
     let Some(component) = seen.components.get(program) else { return false };
     let Some((daemon, process)) = cx.daemon(node, component).zip(component.process.as_ref()) else { return false };
-    if program != Program::Etcd && cx.observed.nodes.is_ok() && seen.outages.is_empty() {
+    if cx.observed.nodes.is_ok()
+        && seen.outages.is_empty()
+        && (program == Program::Etcd || cx.observed.works(&cx.cluster, node))
+    {
         plan.restart(&daemon);
     } else if daemon.is_unit() || program == Program::Etcd {
         plan.restart_without_wait(&daemon);

@@ -57,6 +57,12 @@ fn external_etcd_of_kubeadm() {
 
 #[test]
 #[ignore = "another cluster; tests/lab/run --all-faults"]
+fn external_etcd_is_restored() {
+    story(&["--kubeadm", "--external-etcd", "--masters", "2", "--bare", "0"], &[RESTORE]);
+}
+
+#[test]
+#[ignore = "another cluster; tests/lab/run --all-faults"]
 fn external_etcd_of_kubespray() {
     story(&["--kubespray", "--external-etcd", "--bare", "1"], &[CHECK, REPLACE, MEMBER, BACKUP]);
 }

@@ -177,7 +177,11 @@ impl Attendant {
         };
         let stop_after = if let End::AfterPhase(phase) = self.command.end { Some(phase) } else { None };
         let task = Task { goal, stop_after };
-        let start = session.start(&task, session.check().await).await;
+        let checked = session.check().await;
+        let start = session.start(&task, checked.clone()).await;
+        if let Some(details) = super::advice::dead_end(session, &checked, &start.checked.observed.blocking()).await {
+            self.blame(Broken::DeadEnd, details);
+        }
         let Some(prepared) = start.prepared else {
             let blocker = start.checked.observed.blocking().first().map(banister::inspect::Finding::headline);
             return Ended { ending: Ending::Blocked, why: blocker.unwrap_or_else(|| "no client for etcd".into()) };

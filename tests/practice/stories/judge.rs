@@ -34,6 +34,7 @@ pub enum Broken {
     BackupLost,
     BadBackup,
     ValidCommandRefused,
+    DeadEnd,
     NoEnd,
     Panic,
 }
@@ -59,6 +60,7 @@ impl fmt::Display for Broken {
             Self::BackupLost => "the last restorable backup was deleted",
             Self::BadBackup => "a backup went wrong",
             Self::ValidCommandRefused => "a valid command on a healthy cluster was blocked or failed",
+            Self::DeadEnd => "a recommended command was blocked",
             Self::NoEnd => "a command did not end",
             Self::Panic => "a panic",
         })

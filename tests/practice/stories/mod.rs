@@ -9,6 +9,7 @@
 //! `cargo test --release --test main -- --ignored --nocapture many_stories`.
 //! `docs/testing.md` lists the environment variables that select other stories.
 
+mod advice;
 mod backups;
 mod command;
 mod encryption;

@@ -1,0 +1,152 @@
+//! One cluster, and the trial of one outage on it.
+
+use std::{
+    path::Path,
+    process::Command,
+    time::{Duration, Instant},
+};
+
+use regex::Regex;
+use serde_json::Value;
+
+use super::score::Trial;
+use crate::{
+    banister::{BINARY, Desk},
+    hosts::{Lab, say, text},
+};
+
+/// How often the operator runs `check` and follows its advice.
+const ROUNDS: usize = 4;
+
+pub struct Bench {
+    pub lab: Lab,
+    pub desk: Desk,
+}
+
+impl Bench {
+    pub fn new(lab: Lab) -> Self {
+        let bench = Self { lab, desk: Desk::new() };
+        for master in &bench.lab.masters {
+            bench.call(&master.name, &format!("[ -e $STATE/files ] || survey {}", master.address));
+        }
+        bench
+    }
+
+    /// Runs a function of the scripts beside this file.
+    pub fn call(&self, host: &str, line: &str) -> String {
+        let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/lab/outages");
+        let scripts =
+            ["survey.sh", "faults.sh", "judge.sh"].map(|name| std::fs::read_to_string(dir.join(name)).expect(name));
+        let out = self.lab.try_on(host, &format!("{}\n{line}", scripts.concat()));
+        assert!(out.status.success(), "{host}: {line}: {}", text(&out.stderr));
+        text(&out.stdout)
+    }
+
+    pub fn back_up(&self) {
+        self.desk.run(&["backup"], &self.lab.cluster_file()).with_code(0);
+    }
+
+    /// The blockers and warnings of a build of banister, apart from those about the age of backups.
+    pub fn check_with(&self, binary: &str) -> Vec<Value> {
+        let mut command = Command::new(binary);
+        let out =
+            command.args(["check", "-o", "json"]).arg(self.lab.cluster_file()).envs(self.desk.environment()).output();
+        let report: Value = serde_json::from_slice(&out.expect(binary).stdout).expect("the JSON of check");
+        let all = report["findings"].as_array().expect("findings").iter();
+        all.filter(|one| one["severity"] != "info" && one["code"] != "backup.outdated").cloned().collect()
+    }
+
+    /// What is wrong on a master, after it has had some time to recover.
+    pub fn judge(&self, host: &str, patience: Duration) -> String {
+        let began = Instant::now();
+        loop {
+            let wrong = self.call(host, &format!("judge {}", self.lab.nodes().len()));
+            if wrong.is_empty() || began.elapsed() >= patience {
+                return wrong;
+            }
+            std::thread::sleep(Duration::from_secs(2));
+        }
+    }
+
+    /// Returns the patterns of the findings that would name the causes.
+    fn cause(&self, host: &str, outage: &str) -> Vec<Regex> {
+        let mut patterns = Vec::new();
+        for fault in outage.split('+') {
+            if fault == "reboot" {
+                self.lab.lab(["reboot", host]);
+                // The operator arrives when the API is back, or when it has clearly failed to start.
+                self.call(host, "until ((SECONDS > 25)) || { k get ns default 2>&1 | grep -qE 'Active|Forbidden'; }; do sleep 2; done");
+            } else if fault == "expire-all" {
+                self.lab.lab(["expire"]);
+                patterns.push("expired".to_owned());
+            } else {
+                patterns.push(self.call(host, &format!("cause {}", fault.replacen(':', " ", 1))));
+            }
+        }
+        patterns.iter().map(|pattern| Regex::new(pattern.trim()).expect("a pattern")).collect()
+    }
+
+    /// Runs the first command that a finding tells the operator to run. Returns whether banister has declared success.
+    fn follow(&self, finding: &Value) -> Option<bool> {
+        let command = Regex::new("[Rr]un `([^`]+)`|`(banister repair)[^`]*` starts").expect("a pattern");
+        let command = command.captures(finding["fix"].as_str()?)?.iter().skip(1).flatten().next()?.as_str();
+        let Some(verb) = command.strip_prefix("banister ").and_then(|rest| rest.split(' ').next()) else {
+            self.lab.try_on(
+                finding["host"].as_str().unwrap_or(&self.lab.masters[0].name),
+                &format!("PATH=$PATH:/opt/kubernetes/bin; {command}"),
+            );
+            return Some(false);
+        };
+        let ran = self.desk.run(&[verb, "--no-tui", "--auto-approve", "all"], &self.lab.cluster_file());
+        if ran.code != Some(0) {
+            say(ran.last());
+        }
+        (ran.code == Some(0) || ran.said.contains("[run] next")).then_some(ran.code == Some(0))
+    }
+
+    /// `outage` has faults as `WAY:TARGET`, joined with `+`. `usual` are the findings of the healthy cluster.
+    pub fn try_outage(&self, host: &str, outage: &str, usual: &[Value]) -> Trial {
+        let began = Instant::now();
+        let patterns = self.cause(host, outage);
+        let first_of = |binary: &str| {
+            self.check_with(binary).into_iter().find(|one| usual.iter().all(|known| known["code"] != one["code"]))
+        };
+        let names_cause = |first: &Option<Value>| {
+            first
+                .iter()
+                .filter_map(|one| one["what"].as_str())
+                .any(|what| patterns.iter().any(|one| one.is_match(what)))
+        };
+        let (mut first, baseline) = std::thread::scope(|scope| {
+            let file = self.lab.cluster_file();
+            let old = std::env::var("BANISTER_AT_36ba000f")
+                .ok()
+                .map(|old| scope.spawn(move || first_of_release(&old, &file, usual)));
+            (first_of(BINARY), old.map(|thread| names_cause(&thread.join().expect("a result"))))
+        });
+        let is_named = names_cause(&first);
+        for _ in 0..ROUNDS {
+            let Some(finding) = &first else { break };
+            say(format!("{} {}: {} | {}", finding["code"], finding["host"], finding["what"], finding["fix"]));
+            if self.follow(finding) != Some(false) {
+                break;
+            }
+            first = first_of(BINARY);
+        }
+        // The judge's own credential can have expired with the others.
+        if outage.contains("expire-all") {
+            self.call(host, "cp /etc/kubernetes/admin.conf $STATE");
+        }
+        let wrong = self.judge(host, Duration::from_secs(12));
+        let trial = Trial { outage: format!("{host} {outage}"), is_named, baseline, wrong, took: began.elapsed() };
+        say(trial.to_string());
+        trial
+    }
+}
+
+fn first_of_release(binary: &str, file: &Path, usual: &[Value]) -> Option<Value> {
+    let desk = Desk::new();
+    let out = Command::new(binary).args(["check", "-o", "json"]).arg(file).envs(desk.environment()).output().ok()?;
+    let report: Value = serde_json::from_slice(&out.stdout).ok()?;
+    report["findings"].as_array()?.iter().find(|one| usual.iter().all(|known| known["code"] != one["code"])).cloned()
+}
