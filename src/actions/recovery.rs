@@ -11,7 +11,8 @@ use crate::{
     cluster::{Cluster, HostName},
     guard::Impact,
     inspect::{
-        check,
+        Finding, check,
+        outage::State,
         repair::{may_pass, problems},
     },
     lang::listed,
@@ -64,6 +65,8 @@ impl Action for AwaitProcesses {
 #[derive(Debug)]
 pub struct AwaitRecovery {
     pub cluster: Arc<Cluster>,
+    /// Whether it gives up early on a component that keeps failing, because a restart can still end its back-off.
+    pub is_impatient: bool,
     pub outcome: Outcome,
 }
 
@@ -85,10 +88,13 @@ impl Action for AwaitRecovery {
             // A check is expensive for hosts that are busy starting.
             tokio::time::sleep(Duration::from_secs(2)).await;
             let checked = Box::pin(check(&self.cluster, &cx.reader())).await;
-            let Some(left) = problems(&checked).into_iter().find(|one| may_pass(one)).map(|one| one.headline()) else {
+            let Some(left) = problems(&checked).into_iter().find(|one| may_pass(one)).map(Finding::headline) else {
                 break tr!("no component is still starting");
             };
-            if timer.pause(cx, &left).await.is_err() {
+            let mut outages = checked.observed.hosts.iter().flat_map(|host| &host.seen).flat_map(|seen| &seen.outages);
+            let backs_off =
+                timer.elapsed() > STARTS && outages.any(|one| matches!(one.state, State::Crashing | State::Unit(_)));
+            if (self.is_impatient && backs_off) || timer.pause(cx, &left).await.is_err() {
                 break tr!("not recovered: {left}", left);
             }
         };

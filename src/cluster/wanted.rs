@@ -74,6 +74,12 @@ pub struct Cluster {
 impl Cluster {
     /// The quoted argument that selects this cluster in a command: its file, or the address from which it was read.
     pub fn argument(&self) -> String {
+        // A built-in scenario has a path, but no file.
+        if let Some(name) = self.path.to_str().and_then(|path| path.strip_prefix("practice/")?.strip_suffix(".yaml"))
+            && !self.path.exists()
+        {
+            return format!("practice:{name}");
+        }
         if !self.path.as_os_str().is_empty() {
             return shell_words::quote(&self.path.to_string_lossy()).into_owned();
         }

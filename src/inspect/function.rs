@@ -123,7 +123,7 @@ async fn lacks_backend(api: &KubeLook, hook: &Webhook) -> bool {
 }
 
 fn webhook_down(Webhook { kind, configuration, name, .. }: &Webhook, kubectl: &str) -> Finding {
-    let object = q(&format!("{kind}/{configuration}")).to_string();
+    let object = q(&format!("{kind}/{configuration}"));
     let finding = Finding::block(
         None,
         tr!("the webhook {name} in {kind}/{configuration} has no working backend", name, kind, configuration),

@@ -14,7 +14,8 @@ use crate::{
 };
 
 /// What etcd logs before it exits because of its data, in lower case. The database file does not show these faults.
-const FATAL: [&str; 12] = [
+const FATAL: [&str; 13] = [
+    "snapshot file doesn't exist",
     "crc mismatch",
     "wal: file not found",
     "wal: snapshot not found",

@@ -135,9 +135,17 @@ impl Observed {
     pub fn survives_reboot(&self, host: &HostName) -> Option<bool> {
         let seen = self.host(host).filter(|seen| seen.needs.is_some())?;
         let prevents_start = |finding: &Finding| match finding.code {
-            Code::UnitDisabled | Code::EtcdUnitDisabled | Code::HostReadOnly | Code::EtcdForceNewCluster => true,
-            Code::EtcdDataDamaged | Code::EtcdDataMissing | Code::HostAddressChanged => true,
-            Code::NodeNameChanged | Code::ApiNameUnresolved | Code::ApiserverWrongEtcd | Code::EtcdUnitMissing => true,
+            Code::UnitDisabled
+            | Code::EtcdUnitDisabled
+            | Code::HostReadOnly
+            | Code::EtcdForceNewCluster
+            | Code::EtcdDataDamaged
+            | Code::EtcdDataMissing
+            | Code::HostAddressChanged
+            | Code::NodeNameChanged
+            | Code::ApiNameUnresolved
+            | Code::ApiserverWrongEtcd
+            | Code::EtcdUnitMissing => true,
             _ => finding.severity == Severity::Block && matches!(finding.subject, Some(Subject::File(_))),
         };
         let mut own = self.all_findings().filter(|finding| finding.host.as_ref() == Some(host));

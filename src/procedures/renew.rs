@@ -102,7 +102,9 @@ impl Procedure for Renew {
             Code::RestoreUnfinished => finding.severity,
             // A component that still runs would not come back from its restart.
             Code::FileMissing | Code::FileInvalid | Code::CertMissing | Code::CertKeyUnreadable
-                if finding.subject.is_some() && finding.with_causes().all(|one| !Code::OUTAGES.contains(&one.code)) =>
+                if (finding.code != Code::CertMissing || finding.is_repairable())
+                    && finding.subject.is_some()
+                    && finding.with_causes().all(|one| !Code::OUTAGES.contains(&one.code)) =>
             {
                 finding.severity
             }

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     actions::recovery::Outcome,
-    cluster::{BackupName, Cluster, HostName},
+    cluster::{BackupName, Cluster, HostName, Node},
     engine::{About, Phase},
     guard::{Cas, Mandate},
     inspect::{
@@ -39,6 +39,9 @@ pub struct Repair {
     /// The options for a restore, if one is needed.
     request: Request,
     tried: Tried,
+    /// The titles of the completed stages, and what the operator has to do after them.
+    completed: Vec<String>,
+    follow_up: Vec<String>,
     /// Whether the previous round has changed something, so that components may still be starting.
     may_settle: bool,
     /// The procedure that the one of the previous round has asked for.
@@ -54,7 +57,9 @@ enum Round {
     Rejoin(Arc<Recovery>),
     /// A renewal that leaves the verdict to the next round, because other faults can keep the cluster down.
     Renew,
-    Wait,
+    Wait {
+        is_impatient: bool,
+    },
     /// The check has found no problem. Holds the restarts that are due if the last repair was interrupted.
     Done(Vec<Service>),
 }
@@ -89,16 +94,17 @@ impl Decision for Round {
                 Renew::default().steps(cx, steps);
                 steps.list.retain(|step| *step.about() != certs::verify::ABOUT);
             }
-            Self::Wait => {
-                steps.phase(VERIFY).on_cluster(verify::Verify(Outcome::default()));
+            &Self::Wait { is_impatient } => {
+                steps.phase(VERIFY).on_cluster(verify::Verify { outcome: Outcome::default(), is_impatient });
             }
             Self::Done(restarts) => {
                 if !steps.earlier.is_empty() {
                     kick(cx, restarts, steps);
                 }
-                steps
-                    .phase(VERIFY)
-                    .on_cluster(verify::Verify(Arc::new(tr!("the check found that the cluster works").into())));
+                steps.phase(VERIFY).on_cluster(verify::Verify {
+                    outcome: Arc::new(tr!("the check found that the cluster works").into()),
+                    is_impatient: false,
+                });
             }
         }
     }
@@ -152,6 +158,10 @@ impl Repair {
         Self { request, ..Self::default() }
     }
 
+    fn progress(&self) -> String {
+        tr!("completed stages of this repair: {stages}", stages = self.completed.join(trs!("; ")))
+    }
+
     async fn round(&self, checked: &mut Checked, workplace: &Workplace) -> Examination {
         let remote = Reader::new(workplace.remote.clone());
         let mut next = Self { may_settle: true, pending: None, ..self.clone() };
@@ -164,14 +174,19 @@ impl Repair {
             (_, None | Some(Stage::Restart(_))) if self.may_settle && left.iter().any(may_pass) => {
                 block_on(checked, &[]);
                 next.may_settle = false;
-                Round::Wait.into()
+                Round::Wait { is_impatient: !self.tried.iter().any(|one| matches!(one, Attempt::Restart(..))) }.into()
             }
             (_, Some(stage)) => {
                 next.tried.extend(stage.attempts());
                 // A renewal without etcd leaves restarts for a second one.
                 next.tried.retain(|attempt| !matches!((stage, attempt), (Stage::Restore, Attempt::Renew)));
                 let examination = self.begin(stage.clone(), checked, workplace).await;
-                announce(&agenda, checked);
+                next.completed.push(stage.title());
+                next.follow_up
+                    .extend(examination.delegate.iter().flat_map(|goal| goal.afterwards(&checked.cluster, &|_| false)));
+                let why =
+                    trs!("banister checks the cluster again after each stage, and plans the next one from the result.");
+                announce(checked, tr!("the repair will {plan}", plan = agenda.outline()), why, "");
                 examination
             }
             (_, None) if left.is_empty() => {
@@ -184,6 +199,14 @@ impl Repair {
                 return Examination::default();
             }
         };
+        // The repair that they recommend is this one.
+        for finding in Arc::make_mut(&mut checked.observed)
+            .findings
+            .iter_mut()
+            .filter(|one| one.is_repairable() && one.severity < Severity::Block)
+        {
+            finding.fix.clear();
+        }
         next.pending = examination.then.take().map(Box::new);
         Examination { then: Some(next.into()), ..examination }
     }
@@ -233,22 +256,14 @@ impl Repair {
     }
 }
 
-fn announce(agenda: &Agenda, checked: &mut Checked) {
-    let what = tr!("the repair will {plan}", plan = agenda.outline());
-    let note = Finding::block(
-        None,
-        what,
-        trs!("banister checks the cluster again after each stage, and plans the next one from the result."),
-        "",
-    );
-    Arc::make_mut(&mut checked.observed)
-        .findings
-        .insert(0, Finding { code: Code::RepairPlan, severity: Severity::Warn, ..note });
+fn announce(checked: &mut Checked, what: String, why: &str, fix: &str) {
+    let note = Finding { code: Code::RepairPlan, severity: Severity::Warn, ..Finding::block(None, what, why, fix) };
+    Arc::make_mut(&mut checked.observed).findings.insert(0, note);
 }
 
 /// Keeps the blockers of a repair from recommending that same repair.
 fn withdraw_advice(checked: &mut Checked) {
-    for finding in Arc::make_mut(&mut checked.observed).findings.iter_mut() {
+    for finding in &mut Arc::make_mut(&mut checked.observed).findings {
         if let Some(by_hand) = finding.fix_by_hand.take() {
             finding.fix = tr!("The repair did not resolve this. {by_hand}", by_hand);
         }
@@ -261,7 +276,13 @@ impl Procedure for Repair {
     }
 
     fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {
-        Box::pin(self.round(checked, workplace))
+        Box::pin(async move {
+            let examination = self.round(checked, workplace).await;
+            if !self.completed.is_empty() {
+                announce(checked, self.progress(), "", &self.follow_up.join(" "));
+            }
+            examination
+        })
     }
 
     /// [`Self::examine`] has decided what blocks.
@@ -295,6 +316,10 @@ impl Procedure for Repair {
     /// The files of the last master may need a repair before a restore can begin.
     fn lock_hosts(&self, cx: &Ctx) -> Vec<HostName> {
         cx.cluster.by_address().map(|node| node.name.clone()).filter(|host| cx.observed.host(host).is_some()).collect()
+    }
+
+    fn afterwards(&self, _: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
+        (!self.completed.is_empty()).then(|| self.progress()).into_iter().chain(self.follow_up.clone()).collect()
     }
 
     fn result_steps(&self) -> &'static [About] {

@@ -91,7 +91,7 @@ fn text_from_hosts_cannot_break_out_of_the_runbook() {
             Some(open) => fence = (ticks < open).then_some(open),
             None if ticks >= 3 => fence = Some(ticks),
             None => {
-                assert!(!line.starts_with("# Evil") && !line.contains("<script>") && !line.contains("![a]"), "{text}")
+                assert!(!line.starts_with("# Evil") && !line.contains("<script>") && !line.contains("![a]"), "{text}");
             }
         }
     }

@@ -170,3 +170,4 @@
 "[check] {n} notes are hidden; -v prints them": "[check] 已隐藏 {n} 条提示，可用 -v 显示"
 "`banister repair` is blocked: {what}. {fix}": "`banister repair` 被阻止：{what}。{fix}"
 "Find the cause of an outage, and fix it step by step": "查找故障原因并逐步修复"
+"[plan] the run would be blocked: {blocker}": "[plan] 该任务会被阻止：{blocker}"

@@ -653,3 +653,5 @@
 "Repair the cluster": "修复集群"
 "not needed: nothing to repair": "不需要：没有可修复的问题"
 "fixes {n} findings": "可修复 {n} 个问题"
+"kubelet registers the Node without its earlier labels and taints, so add those again afterwards": "kubelet 重新注册的 Node 没有之前的标签和污点，之后需要重新添加"
+"completed stages of this repair: {stages}": "本次修复已完成的阶段：{stages}"

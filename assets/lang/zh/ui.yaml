@@ -547,3 +547,5 @@
 "{count} times from {first} to {last}": "{first} 至 {last} 共 {count} 次"
 "{name} (unused)": "{name}（未使用）"
 "{size} in use": "已使用 {size}"
+"Some components are still starting. Press Enter to wait for them.": "部分组件仍在启动。按 Enter 等待它们。"
+"✓ The check found that the cluster works.": "✓ 检查确认集群正常。"

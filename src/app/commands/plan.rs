@@ -52,7 +52,11 @@ pub async fn print(session: &Session, task: &Task, start: Start, console: &Conso
     print_runbook(task, &checked, &prepared.steps, console).await;
     print_notes(&prepared, console);
     console.say([format!("[plan] {}", ending.why)]);
-    checked.observed.blocking().first().map_or(ending, |blocker| Outcome::Refused.because(blocker.headline()))
+    let Some(blocker) = checked.observed.blocking().first().map(crate::inspect::Finding::headline) else {
+        return ending;
+    };
+    console.say([tr!("[plan] the run would be blocked: {blocker}", blocker)]);
+    Outcome::Refused.because(blocker)
 }
 
 fn is_markdown(console: &Console) -> bool {

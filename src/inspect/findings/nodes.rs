@@ -18,6 +18,9 @@ pub(super) fn check(view: &View<'_>) {
         // Without a kubelet, there is only etcd.
         Err(tried) if view.of(Role::Existing).any(|(_, seen)| seen.kubelet.is_some()) => {
             let why = tried.first().map_or("", |(_, why)| why);
+            if why.contains("nodes is forbidden") && report_lost_binding(view).is_some() {
+                return;
+            }
             view.on(None).in_brief(tr!("the Kubernetes API does not answer")).warn(
                 Code::ApiNoAnswer,
                 tr!("the Kubernetes API does not answer: {why}", why),
@@ -27,6 +30,15 @@ pub(super) fn check(view: &View<'_>) {
         }
         Err(_) => {}
     }
+}
+
+/// Since kubeadm 1.29, the rights of `admin.conf` come from a binding, and only `super-admin.conf` works without it.
+fn report_lost_binding(view: &View<'_>) -> Option<()> {
+    let (node, file) = view.of(Role::Existing).find_map(|(node, seen)| {
+        Some((node, seen.all_certificates().find(|file| file.path.ends_with("super-admin.conf"))?))
+    })?;
+    view.on(node).warn(Code::KubeadmAdmins, trs!("admin.conf has no permissions, because the ClusterRoleBinding kubeadm:cluster-admins is missing or was changed"), trs!("The cluster can be healthy, but kubectl and banister cannot read or change it with this file."), tr!("Run `kubectl --kubeconfig {path} create clusterrolebinding kubeadm:cluster-admins --clusterrole cluster-admin --group kubeadm:cluster-admins` on this host. This gives every copy of admin.conf full access again.", path = crate::remote::script::shell::qp(&file.path)));
+    Some(())
 }
 
 fn check_nodes(view: &View<'_>, seen: &NodesSeen) {

@@ -133,6 +133,13 @@ fn for_cause(cause: &Cause, outage: &Outage) -> Option<String> {
             "Correct this file, or compare it with that on another host. Then run `systemctl restart {unit}`.",
             unit = place
         ),
+        Cause::Checkpoint => tr!(
+            "Run `rm -f /var/lib/kubelet/cpu_manager_state /var/lib/kubelet/memory_manager_state && systemctl restart {unit}` on this host. Pods with exclusive CPUs or memory must then be restarted.",
+            unit = place
+        ),
+        Cause::CriDisabled => tr!(
+            "Remove the CRI plugin from `disabled_plugins` in /etc/containerd/config.toml, then restart containerd. If it is not listed there, `journalctl -u containerd` says why it failed to load."
+        ),
         Cause::Manifest | Cause::NoRuntime | Cause::NoAnswer => return None,
     })
 }

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::{
     formats::{
-        kubeconfig::{Kubeconfig, Pem, decode},
+        kubeconfig::{Kubeconfig, Pem, User, decode},
         yaml,
     },
     pki::{CertInfo, PkiError, PrivateKey, sha256_hex},
@@ -130,7 +130,7 @@ impl Parsed {
         }
         let cas = embedded(cluster.ca()).map(|pem| certificates(pem.expose()));
         let certs = embedded(config.client_cert()).map(|pem| certificates(pem.expose()));
-        let key = embedded(user.and_then(|user| user.key())).map(|pem| key_id(pem.expose()));
+        let key = embedded(user.and_then(User::key)).map(|pem| key_id(pem.expose()));
         if cas.iter().chain(&certs).any(Vec::is_empty) || key == Some(None) {
             return Err(tr!("an embedded certificate or key is damaged"));
         }

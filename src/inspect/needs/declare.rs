@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{Anchor, Channel, Damage, Format, NeededFile, Needs, Pair, content};
 use crate::{
-    formats::kubeconfig::{Kubeconfig, Pem},
+    formats::kubeconfig::{Cluster, Kubeconfig, Pem, User},
     inspect::Component,
     remote::{Program, clean},
 };
@@ -158,9 +158,9 @@ impl Needs {
                 Some(file)
             }
         };
-        let ca = place(config.current_cluster().and_then(|cluster| cluster.ca()), Format::Certificate);
+        let ca = place(config.current_cluster().and_then(Cluster::ca), Format::Certificate);
         let cert = place(config.client_cert(), Format::Certificate);
-        let key = place(config.current_user().and_then(|user| user.key()), Format::Key);
+        let key = place(config.current_user().and_then(User::key), Format::Key);
         // A client with a token can use a proxy that has a certificate of its own.
         self.anchors.extend(ca.filter(|_| cert.is_some()).map(|path| Anchor { channel: Channel::ApiServer, path }));
         self.add_pair(Channel::ApiClient, cert, key);

@@ -138,7 +138,7 @@ impl Search<'_> {
             let has_proxy = needs.files[path].readers.contains(&Program::Kubelet)
                 && server.api.addresses.iter().any(std::net::IpAddr::is_loopback);
             let is_unresolved = server.api.addresses.is_empty();
-            if is_unique && !has_proxy && !is_unresolved && !needs.files[path].readers.is_empty() {
+            if is_unique && !has_proxy && !is_unresolved {
                 self.add(path, Problem::WrongServer(server.api.url.clone()));
             }
         }

@@ -14,7 +14,9 @@ use crate::{
     cluster::{Cluster, Installed, Node, Role},
     inspect::{
         ApiOfNode, Component, Components, HostSeen, Manifests, Observed, POD_PROGRAMS, Ready, Runs, api_in,
-        authorities::keys_beside, host::read_config_file, read_unit, side_by_side,
+        authorities::keys_beside,
+        host::{UnitFiles, read_config_file},
+        read_unit, side_by_side,
     },
     remote::{FileKind, FileState, Look, Program, Reader, RemoteError, Target, script::stat::LARGEST_FILE},
 };
@@ -42,7 +44,7 @@ pub(in crate::inspect) async fn read_all(observed: &Observed, cluster: &Cluster,
             Role::Existing | Role::Etcd => {}
             Role::Worker if workers == MOST_WORKERS => continue,
             Role::Worker if !seen.outages.is_empty() || lost.iter().any(|one| one.has_address(node.address)) => {
-                workers += 1
+                workers += 1;
             }
             _ => continue,
         }
@@ -89,10 +91,12 @@ impl Reading<'_> {
             }
         }
         self.add_administrators_files(&mut needs);
-        let units: Vec<_> = needs.components.iter().filter_map(unit_name).collect();
+        let mut units: Vec<_> = needs.components.iter().filter_map(unit_name).collect();
+        units.extend(self.runtime_unit(components).await);
         for _ in 0..DEPTH {
             self.read_files(&mut needs, &units).await?;
         }
+        check_static_pod_path(&mut needs, components);
         for unit in units {
             if self.remote.on(&self.node.name).unit(&unit).await?.enabled == "disabled" {
                 needs.disabled.push(unit);
@@ -127,6 +131,20 @@ impl Reading<'_> {
         }
         needs.add_component(if has_files(&next) { &next } else { component });
         Ok(())
+    }
+
+    /// The unit of the container runtime, unless kubelet's unit starts it anyway. Docker starts its own containerd.
+    async fn runtime_unit(&self, components: &Components) -> Option<String> {
+        let runtime =
+            [Program::Dockerd, Program::Containerd, Program::Crio].into_iter().find_map(|one| components.get(one));
+        let unit = unit_name(runtime?)?;
+        let kubelet = UnitFiles::find(self.remote, &self.node.name, &unit_name(components.get(Program::Kubelet)?)?)
+            .await
+            .ok()??;
+        let starts_it =
+            |line: &str| (line.starts_with("Wants=") || line.starts_with("Requires=")) && line.contains(&unit);
+        let is_started = kubelet.texts().flat_map(|text| text.lines()).any(starts_it);
+        (!is_started).then_some(unit)
     }
 
     /// No component needs these, but every change of the cluster does.
@@ -200,6 +218,18 @@ impl Reading<'_> {
             }
         }
         true
+    }
+}
+
+/// A configuration that was cut off can still be valid, but kubelet would then start no control plane.
+fn check_static_pod_path(needs: &mut Needs, components: &Components) {
+    let has_pods = needs.components.iter().any(|one| matches!(one.runs, Runs::StaticPod(_)));
+    let kubelet = needs.component(Program::Kubelet).filter(|one| one.flag("config-dir").is_none());
+    if let Some(file) = kubelet.and_then(|one| one.file("config")).and_then(|path| needs.files.get_mut(&path))
+        && has_pods
+        && components.static_pods.is_none()
+    {
+        file.damage.get_or_insert_with(|| Damage::Invalid(tr!("it has no staticPodPath")));
     }
 }
 

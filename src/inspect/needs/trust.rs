@@ -73,7 +73,11 @@ impl<'a> Trust<'a> {
                 votes.push(is_own(fingerprint));
             }
         }
-        votes.iter().filter(|agrees| **agrees).count() * 2 < votes.len()
+        let changed = |path: &Path| Some(host.needs.files.get(path)?.existing()?.changed);
+        let mut pairs = host.needs.pairs.iter().filter(|pair| channels.contains(&pair.channel));
+        let in_favor = votes.iter().filter(|agrees| **agrees).count() * 2;
+        // In a tie, the file that has changed last is the wrong one.
+        in_favor < votes.len() || (in_favor == votes.len() && pairs.all(|pair| changed(&pair.cert) < changed(path)))
     }
 
     /// A correct CA file that rejects the certificate of a pair.

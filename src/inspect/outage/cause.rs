@@ -19,6 +19,10 @@ pub enum Cause {
     /// kubelet cannot parse a manifest.
     Manifest,
     NoRuntime,
+    /// The runtime responds, but has no CRI service.
+    CriDisabled,
+    /// kubelet rejects the state that its CPU or memory manager has saved.
+    Checkpoint,
     /// etcd or the API does not answer it.
     NoAnswer,
 }
@@ -47,6 +51,8 @@ const WORDS: &[(Cause, &[&str])] = &[
     (Cause::PortInUse, &["address already in use"]),
     (Cause::CgroupDriver, &["cgroup driver", "expected cgroupspath to be of format"]),
     (Cause::Expired, &["certificate has expired", " is expired", "expired certificate"]),
+    (Cause::Checkpoint, &["restore state from checkpoint"]),
+    (Cause::CriDisabled, &["unknown service runtime"]),
     (Cause::NoRuntime, &["containerd.sock", "docker.sock", "dockerd.sock", "crio.sock", "validate service connection"]),
     (Cause::MissingFile(None), &["no such file or directory", "hostpath type check failed"]),
     (Cause::Denied(None), &["permission denied"]),

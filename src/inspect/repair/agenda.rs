@@ -182,7 +182,7 @@ impl Stage {
         }
     }
 
-    fn title(&self) -> String {
+    pub fn title(&self) -> String {
         match self {
             Self::Mend { files, services } => {
                 let written = match files.as_slice() {

@@ -84,6 +84,9 @@ impl Case<'_> {
         let mut templates = self.templates(pair);
         templates.retain(|one| one.cert.is_from(ca));
         let mut sans = required_names(cluster, &self.planner.hosts(), self.host, &pair.cert);
+        if let Some(first) = templates.first() {
+            sans = with_added(&first.sans, &sans);
+        }
         if self.is_server(pair) {
             sans = templates
                 .iter()
@@ -184,8 +187,12 @@ impl Case<'_> {
         let checked = self.planner.checked;
         let node = node_name(checked, self.host.node);
         let readers: Vec<_> = self.host.needs.files[&pair.cert].readers.iter().copied().collect();
-        let mut files =
-            checked.observed.hosts.iter().flat_map(|host| &host.seen).flat_map(|seen| seen.all_certificates());
+        let mut files = checked
+            .observed
+            .hosts
+            .iter()
+            .flat_map(|host| &host.seen)
+            .flat_map(crate::inspect::HostSeen::all_certificates);
         let has_admin_group = files.any(|file| file.path.ends_with("super-admin.conf"));
         match (pair.channel, readers.as_slice()) {
             (Channel::ApiClient, [Program::Kubelet]) => (format!("system:node:{node}"), "system:nodes"),

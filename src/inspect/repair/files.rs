@@ -145,6 +145,9 @@ impl Planner<'_> {
         self.faults = faults;
         let node = self.hosts[at].0;
         for (path, candidate) in proposal {
+            if path != fault.path && self.library.on_host(&node.name, &path) == Some(&candidate.content) {
+                continue;
+            }
             self.library.on_hosts.entry(node.name.clone()).or_default().insert(path.clone(), candidate.content.clone());
             self.planned.retain(|earlier| earlier.host != node.name || earlier.path != path);
             let file = before.files.get(&path).cloned().unwrap_or_default();

@@ -1,10 +1,12 @@
 //! Decides which components to start or restart.
 
+use std::path::Path;
+
 use super::{NewFile, members::has_bad_data};
 use crate::{
     cluster::{HostName, Node, Role},
     inspect::{
-        Checked, Code, Finding, HostSeen, Runs,
+        Checked, Code, Finding, HostSeen, Runs, Subject,
         outage::{Cause, Outage, Part, State},
     },
     remote::{Program, etcd::Member},
@@ -59,7 +61,10 @@ pub(super) fn known(checked: &Checked, files: &[NewFile]) -> Vec<Service> {
                 all.extend(host.service(program, &outage.runs, Kick::Start, files));
             }
         }
-        for component in host.seen.needs.iter().flat_map(|needs| &needs.components) {
+        let runtimes = [Program::Dockerd, Program::Containerd, Program::Crio]
+            .into_iter()
+            .filter_map(|one| host.seen.components.get(one));
+        for component in host.seen.needs.iter().flat_map(|needs| &needs.components).chain(runtimes) {
             let program = component.program;
             let is_disabled = matches!(&component.runs, Runs::Unit(unit) if host.seen.needs.iter().any(|needs| needs.disabled.contains(unit)));
             // Until the files are right, banister may be unable to ask etcd whether it can spare this member.
@@ -154,6 +159,14 @@ impl Host<'_> {
         needed.readers.contains(&program).then_some(needed)
     }
 
+    fn is_faulty(&self, path: &Path) -> bool {
+        let subject = Some(Subject::File(path.to_owned()));
+        self.checked
+            .observed
+            .all_findings()
+            .any(|one| one.subject == subject && one.host.as_ref() == Some(&self.node.name))
+    }
+
     fn reads(&self, program: Program, file: &NewFile) -> bool {
         self.needed(program, file).is_some()
     }
@@ -161,8 +174,10 @@ impl Host<'_> {
     /// Whether a process started after its file became faulty. An older one still has the right content in memory.
     fn has_loaded(&self, program: Program, file: &NewFile) -> bool {
         let started = self.seen.components.get(program).and_then(|one| one.started(&self.seen.facts));
-        let changed =
-            self.needed(program, file).filter(|old| old.damage.is_none()).and_then(|old| Some(old.existing()?.changed));
+        let changed = self
+            .needed(program, file)
+            .filter(|old| old.damage.is_none() && self.is_faulty(&file.path))
+            .and_then(|old| Some(old.existing()?.changed));
         started.zip(changed).is_some_and(|(started, changed)| changed <= started + 1)
     }
 
@@ -172,18 +187,22 @@ impl Host<'_> {
         let starts_etcd = program == Program::Etcd
             || (has_etcd_pod && (program == Program::Kubelet || matches!(runs, Runs::StaticPod(_))));
         let needs = self.seen.needs.iter().flat_map(|needs| &needs.files);
-        let mut faulty = needs.filter(|(path, file)| {
-            let subject = Some(crate::inspect::Subject::File((*path).clone()));
-            let is_it = |one: &Finding| one.subject == subject && one.host.as_ref() == Some(&self.node.name);
-            file.readers.contains(&program) && self.checked.observed.all_findings().any(is_it)
-        });
+        let mut faulty = needs.filter(|(path, file)| file.readers.contains(&program) && self.is_faulty(path));
         let stays_faulty =
             faulty.any(|(path, _)| files.iter().all(|new| new.host != self.node.name || new.path != *path));
         let is_hopeless = self.seen.outages.iter().filter(|one| one.is(program)).any(|one| {
             matches!(&one.state, State::Unit(state) if state == "masked" || state == "not-found")
                 || matches!(
                     one.cause(),
-                    Some(Cause::Flag | Cause::Image | Cause::Swap | Cause::CgroupDriver | Cause::Expired)
+                    Some(
+                        Cause::Flag
+                            | Cause::Image
+                            | Cause::Swap
+                            | Cause::CgroupDriver
+                            | Cause::Expired
+                            | Cause::Checkpoint
+                            | Cause::CriDisabled
+                    )
                 )
         });
         let is_managed = matches!(runs, Runs::Unit(_) | Runs::StaticPod(_));

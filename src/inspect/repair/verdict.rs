@@ -22,7 +22,9 @@ const SYMPTOMS: [Code; 12] = [
 ];
 
 /// The other warnings that describe a fault, and not a risk.
-const FAULTS: [Code; 9] = [
+const FAULTS: [Code; 11] = [
+    Code::NodeRoleMissing,
+    Code::KubeadmAdmins,
     Code::HostNoAnswer,
     Code::HostReadOnly,
     Code::EtcdMemberLost,

@@ -145,7 +145,7 @@ pub(super) fn has_quorum(working: &[&Survivor], has_other_data: bool) -> Finding
         trs!("To replace its data, add --overwrite-etcd, or run without --no-tui.")
     } else {
         trs!(
-            "Run `banister repair` for members that are down or damaged, and replace dead masters. To return to older data, name it with --snapshot."
+            "If a member is down or damaged, `banister check` shows how to repair or replace it. To return to older data, name it with --snapshot."
         )
     };
     let what = tr!("etcd has quorum on {hosts}", hosts = hosts(working));

@@ -87,7 +87,7 @@ impl DuePair {
     pub fn replace(self, cx: &Ctx, kubelet: &Daemon, plan: &mut Plan) {
         let host = &kubelet.host;
         plan.bookkeeping(|plan| {
-            plan.run(host, Do::MakeDir { path: backup_dir(cx), mode: 0o700, owner: Owner::root() })
+            plan.run(host, Do::MakeDir { path: backup_dir(cx), mode: 0o700, owner: Owner::root() });
         });
         for file in &self.files {
             let backup = kept(cx, &file.path);

@@ -3,7 +3,7 @@
 use crate::{
     actions::recovery::{AwaitProcesses, Outcome},
     inspect::{
-        Runs,
+        Code, Runs,
         repair::{Kick, Service},
     },
     remote::{
@@ -71,7 +71,7 @@ impl StepOn<Node> for KickServices {
         for one in self.with(Kick::Enable).chain(self.with(Kick::Start)) {
             match (&one.runs, one.kick) {
                 (Runs::Unit(unit), Kick::Enable) => {
-                    plan.run(host, Do::Systemctl { verb: UnitVerb::Enable, unit: unit.clone() })
+                    plan.run(host, Do::Systemctl { verb: UnitVerb::Enable, unit: unit.clone() });
                 }
                 (Runs::Unit(unit), _) => plan.run(host, RestoreOp::LaunchUnit { unit: unit.clone() }),
                 (Runs::StaticPod(manifest), _) => {
@@ -92,6 +92,11 @@ impl StepOn<Node> for KickServices {
         if has_pod && kubelet_is_sound {
             plan.note(trs!("restarting kubelet ends the back-off of failed pods; running pods are not affected"));
             plan.restart_without_wait(&cx.kubelet(host));
+        }
+        if cx.observed.findings.iter().any(|one| one.code == Code::NodeMissing && one.host.as_ref() == Some(host)) {
+            plan.warn(tr!(
+                "kubelet registers the Node without its earlier labels and taints, so add those again afterwards"
+            ));
         }
         let restarted: Vec<_> = self.with(Kick::Restart).map(|one| one.program.name()).collect();
         if !restarted.is_empty() {

@@ -8,7 +8,11 @@ use crate::{
 pub const ABOUT: About = About::new("repair.verify", Risk::ReadOnly, EtcdNeed::NotNeeded);
 
 /// Its outcome is set from the start if the check before this run has found no problem.
-pub struct Verify(pub Outcome);
+pub struct Verify {
+    pub outcome: Outcome,
+    /// See [`AwaitRecovery::is_impatient`].
+    pub is_impatient: bool,
+}
 
 impl StepOn<Cluster> for Verify {
     const ABOUT: &'static About = &ABOUT;
@@ -19,11 +23,18 @@ impl StepOn<Cluster> for Verify {
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, (): &()) -> Probe {
-        self.0.get().cloned().map_or_else(|| Probe::Todo(tr!("some components have not recovered yet")), Probe::Done)
+        self.outcome
+            .get()
+            .cloned()
+            .map_or_else(|| Probe::Todo(tr!("some components have not recovered yet")), Probe::Done)
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, (): (), plan: &mut Plan) -> Result<()> {
-        plan.add(AwaitRecovery { cluster: cx.cluster.clone(), outcome: self.0.clone() });
+        plan.add(AwaitRecovery {
+            cluster: cx.cluster.clone(),
+            is_impatient: self.is_impatient,
+            outcome: self.outcome.clone(),
+        });
         Ok(())
     }
 }

@@ -28,6 +28,7 @@ pub enum Stopping {
 
 /// A run, from its plan to its result.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Run {
     pub intent: Intent,
     pub planning: (usize, usize),

@@ -51,6 +51,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let Some(outline) = &run.outline else { return };
     let of = |severity| outline.findings.iter().filter(move |finding| finding.severity == severity);
     let is_restore = matches!(run.intent.goal, Goal::Restore(_));
+    let is_repair = matches!(run.intent.goal, Goal::Repair(_));
     if of(Severity::Block).next().is_some() {
         sheet.entitle(trs!("✗ BLOCKED: nothing was changed. Fix this, then press r."), Tone::Bad);
         for finding in of(Severity::Block) {
@@ -61,14 +62,21 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         return;
     }
     if run.questions() > 0 {
+        for stage in outline.findings.iter().filter(|finding| finding.code == Code::RepairPlan) {
+            sheet.body.prose(&stage.what, Tone::Strong);
+        }
         add_warnings(run, &mut sheet.body);
         add_phases(run, sheet);
         let pace = tr!("{pace}: {meaning}", pace = run.pace.name(), meaning = run.pace.meaning());
         sheet.foot.marked(span("p", Tone::Key), 3, &pace, Tone::Plain);
         add_usage(run, &mut sheet.body);
-        if !is_restore {
+        if !is_restore && !is_repair {
             add_quorum(model, outline, &mut sheet.body);
         }
+    } else if is_repair && can_start(model) {
+        sheet.body.prose(trs!("Some components are still starting. Press Enter to wait for them."), Tone::Strong);
+    } else if is_repair && run.is_planned() {
+        sheet.body.prose(trs!("✓ The check found that the cluster works."), Tone::Good);
     } else if run.is_planned() {
         sheet.body.prose(trs!("✓ There is nothing to do."), Tone::Good);
     }
@@ -81,7 +89,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         }
     }
     let warnings = if model.holds_back() && !is_restore { Vec::new() } else { of(Severity::Warn).collect() };
-    for finding in warnings {
+    for finding in warnings.into_iter().filter(|finding| finding.code != Code::RepairPlan || run.questions() == 0) {
         sheet.body.blank();
         if finding.remedy.is_some() && finding.remedy == run.intent.goal.profile().remedy {
             add_headline(finding, &mut sheet.body);

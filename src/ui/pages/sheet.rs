@@ -48,7 +48,7 @@ pub struct Sheet<'m> {
     pub commands: Vec<std::borrow::Cow<'m, str>>,
 }
 
-impl<'m> Sheet<'m> {
+impl Sheet<'_> {
     /// The lines that scroll.
     pub fn lines(&self) -> impl Iterator<Item = &Line<'static>> {
         self.body.all.iter().chain(self.details)

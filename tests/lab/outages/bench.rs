@@ -131,7 +131,7 @@ impl Bench {
             if self.follow(finding) != Some(false) {
                 break;
             }
-            first = first_of(BINARY);
+            first = first_of(BINARY).filter(|next| next["fix"] != finding["fix"]);
         }
         // The judge's own credential can have expired with the others.
         if outage.contains("expire-all") {

@@ -109,7 +109,10 @@ cause() {
     wrong-image) damage_manifest "$@" && echo '(?i)image' ;;
     wrong-etcd) damage_manifest "$@" && echo 2378 ;;
     stop) systemctl stop "$2" && echo "$2.service is (inactive|failed)" ;;
-    mask) systemctl mask --now "$2" && echo "$2.service is (masked|inactive|failed)" ;;
+    mask)
+      [[ ! -f /etc/systemd/system/$2.service ]] || mv "/etc/systemd/system/$2.service" /usr/lib/systemd/system
+      systemctl mask --now "$2" && echo "$2.service is (masked|inactive|failed)"
+      ;;
     disable) systemctl disable "$2" && echo "$2.service" ;;
     chmod) chmod -x "$(readlink "/proc/$(pidof -s "$2")/exe" | tee "$STATE/binary")" && echo "$2 is not executable" ;;
     zero-page) behind_etcd zero_page "$data/member/snap/db" && echo 'data.* is damaged' ;;

@@ -360,7 +360,7 @@ impl Operator for Attendant {
         };
         let confirmed = match self.command.style {
             Style::Flags => Confirmed::by_flag(Risk::Quorum, &request.step, request.risk),
-            _ => Confirmed::by_operator(&request, request.type_this.as_deref().unwrap_or_default()),
+            Style::Prompts(_) => Confirmed::by_operator(&request, request.type_this.as_deref().unwrap_or_default()),
         };
         confirmed.filter(|_| !stops)
     }
