@@ -5399,11 +5399,13 @@ repair.files:
       Replaces missing and faulty files. Each one is issued from the CA, copied from a healthy master, or taken from a
       backup. The old files are kept as rollback copies.
     why: >-
-      A component that is running can still have the right content in memory, but it would fail at its next start.
+      A component that is running can still have the right content in memory, but it would fail at its next start. So
+      the files come before any restart.
     runbook: The runbook has no such step.
+    interrupts: a static pod that gets a new manifest
     verify: Each file has the planned checksum, owner and mode.
     undo:
-      short: "restores the replaced files"
+      short: restores the replaced files
       until: one of the files changes again
       cost: the faulty files return; files that were missing stay
   zh:
@@ -5411,26 +5413,45 @@ repair.files:
     what: >-
       替换缺失或有问题的文件：用 CA 重新签发、从正常的 master 复制，或从备份中取回。旧文件会保留为回滚副本。
     why: >-
-      正在运行的组件在内存中可能还有正确的内容，但下次启动会失败。
+      正在运行的组件在内存中可能还有正确的内容，但下次启动会失败。因此要先修复文件，再重启。
     runbook: 手册中没有这一步。
+    interrupts: 获得新清单的静态 Pod
     verify: 每个文件的校验和、属主和权限都与计划一致。
     undo:
-      short: "恢复被替换的文件"
+      short: 恢复被替换的文件
       until: 这些文件再次变更之前
       cost: 恢复有问题的文件；原先缺失的文件会保留
+  questions:
+    repair-latent:
+      answer: fixed
+      en:
+        ask: The apiserver's key was deleted, but the API still works. Why?
+        choices:
+          - The process has the key in memory
+          - etcd keeps a copy of the key for it
+          - kubelet writes the key again when needed
+        why: It read the key at its start. Its next start would fail.
+      zh:
+        ask: apiserver 的私钥已被删除，但 API 仍然可用。为什么？
+        choices:
+          - 进程的内存中还有私钥
+          - etcd 为它保存了私钥的副本
+          - kubelet 会在需要时重新写入私钥
+        why: 它在启动时读取了私钥，下次启动就会失败。
 
 repair.services:
   expected_seconds: 20
   en:
     title: Start the components of {host}
     what: >-
-      Starts the components that are down, and restarts those that have loaded a faulty file or do not respond.
+      Starts the components that are down, and restarts those that have loaded a faulty file or do not respond. It also
+      enables the units that would not start at boot.
     why: >-
       After repeated failures, systemd gives up and kubelet waits for up to five minutes. Most components read their
       files only at their start.
     runbook: The runbook has no such step.
     interrupts: the components that restart
-    verify: The step lists the running processes, and the next check tests them.
+    verify: It lists the running processes, and the next check tests them.
     undo:
       short: "not needed: it only starts components"
       until: nothing to undo
@@ -5438,19 +5459,37 @@ repair.services:
   zh:
     title: 启动 {host} 的组件
     what: >-
-      启动已停止的组件，并重启已加载错误文件或没有响应的组件。
+      启动已停止的组件，并重启已加载错误文件或没有响应的组件。同时启用不会开机启动的 unit。
     why: >-
       多次失败后，systemd 会放弃，kubelet 最长会等待五分钟。多数组件只在启动时读取文件。
     runbook: 手册中没有这一步。
     interrupts: 被重启的组件
     verify: 本步骤列出正在运行的进程，随后的检查会验证它们。
     undo:
-      short: "不需要：只启动组件"
+      short: 不需要：只启动组件
       until: 无需回滚
       cost: 无
+  questions:
+    repair-back-off:
+      answer: fixed
+      en:
+        ask: What happens to running pods when kubelet restarts?
+        choices:
+          - They keep running
+          - They restart with it
+          - They move to other nodes
+        why: The container runtime keeps them running.
+      zh:
+        ask: kubelet 重启时，正在运行的 Pod 会怎样？
+        choices:
+          - 继续运行
+          - 随之重启
+          - 迁移到其他节点
+        why: 容器运行时会让它们继续运行。
 
 repair.remove-member:
   expected_seconds: 10
+  permanent: true
   en:
     title: Remove the member of {host}
     what: >-
@@ -5475,9 +5514,26 @@ repair.remove-member:
     interrupts: 该主机上的 API
     verify: etcd 的成员列表中不再有旧成员。
     undo:
-      short: "无：下一步会重新加入"
+      short: 无：下一步会重新加入
       until: 不能回滚
       cost: 该主机只能作为新成员加入
+  questions:
+    repair-new-id:
+      answer: fixed
+      en:
+        ask: Why is a member without data removed before it starts again?
+        choices:
+          - It needs a new member ID
+          - Its certificates have to be replaced
+          - The leader has to be elected again
+        why: The leader expects the old member to have the writes that it has acknowledged.
+      zh:
+        ask: 为什么要先移除没有数据的成员，再启动它？
+        choices:
+          - 它需要新的成员 ID
+          - 需要替换它的证书
+          - 需要重新选举 leader
+        why: leader 认为旧成员拥有它已确认的写入。
 
 repair.rejoin:
   expected_seconds: 30
@@ -5486,7 +5542,8 @@ repair.rejoin:
     what: >-
       Moves the old data aside, adds the host as a new member, and starts etcd there. It gets the data from the leader.
     why: >-
-      The other members have quorum and all the data, so nothing is lost and no restore is needed.
+      The other members have quorum and all the data, so nothing is lost and no restore is needed. The API stays
+      available on the other masters.
     runbook: The runbook has no such step.
     verify: The member catches up with the leader and is a healthy voter.
     undo:
@@ -5498,22 +5555,40 @@ repair.rejoin:
     what: >-
       把旧数据移到一旁，将该主机作为新成员加入并启动 etcd。它会从 leader 获取数据。
     why: >-
-      其他成员具备 quorum 和全部数据，因此不会丢失数据，也无需恢复。
+      其他成员具备 quorum 和全部数据，因此不会丢失数据，也无需恢复。其他 master 上的 API 保持可用。
     runbook: 手册中没有这一步。
     verify: 该成员已追上 leader，并且是正常的 voter。
     undo:
-      short: "无：旧数据保留在主机上"
+      short: 无：旧数据保留在主机上
       until: 不能回滚
       cost: etcd 会拒绝已移除的成员及其数据
+  questions:
+    repair-no-loss:
+      answer: fixed
+      en:
+        ask: Which writes are lost when one damaged member rejoins?
+        choices:
+          - None
+          - Those since the last backup
+          - Those that arrived through this master
+        why: The healthy members have every committed write.
+      zh:
+        ask: 一个损坏的成员重新加入时，会丢失哪些写入？
+        choices:
+          - 不会丢失
+          - 上次备份之后的写入
+          - 经由该 master 的写入
+        why: 正常的成员拥有所有已提交的写入。
 
 repair.verify:
   expected_seconds: 20
   en:
     title: Check the cluster again
     what: >-
-      Repeats the check while components are still starting.
+      Repeats the check while components are still starting. It changes nothing.
     why: >-
-      One fault can hide another, so the repair ends only when a fresh check finds that the cluster works.
+      One fault can hide another, so the repair ends only when a fresh check finds that the cluster works. A running
+      process alone does not prove that.
     runbook: The runbook has no such step.
     verify: The check finds no component that is still starting.
     undo:
@@ -5523,13 +5598,13 @@ repair.verify:
   zh:
     title: 重新检查集群
     what: >-
-      在组件启动期间反复检查。
+      在组件启动期间反复检查。不做任何变更。
     why: >-
-      一个故障可能掩盖另一个故障，因此只有重新检查确认集群正常后，修复才结束。
+      一个故障可能掩盖另一个故障，因此只有重新检查确认集群正常后，修复才结束。仅凭进程在运行并不能证明这一点。
     runbook: 手册中没有这一步。
     verify: 检查未发现仍在启动的组件。
     undo:
-      short: "不需要：只读取"
+      short: 不需要：只读取
       until: 无需回滚
       cost: 无
 
@@ -5541,8 +5616,10 @@ restore.masters:
       Starts the apiservers on the restored external etcd, waits for the kubelets, and then starts the controllers. Lost
       etcd hosts are removed from --etcd-servers.
     why: >-
-      An apiserver that kept running would mix its cache with the restored data.
+      An apiserver that kept running would mix its cache with the restored data. So all of them were stopped before the
+      restore.
     runbook: The runbook has no such step.
+    interrupts: pods that the restored data lacks
     verify: Every apiserver is ready, and the controllers run.
     undo:
       short: "none: the restored data is in use"
@@ -5553,10 +5630,28 @@ restore.masters:
     what: >-
       基于恢复后的外部 etcd 启动 apiserver，等待 kubelet 上报，再启动控制器。已丢失的 etcd 主机会从 --etcd-servers 中移除。
     why: >-
-      如果 apiserver 一直运行，其缓存会与恢复的数据混在一起。
+      如果 apiserver 一直运行，其缓存会与恢复的数据混在一起。因此恢复之前已将它们全部停止。
     runbook: 手册中没有这一步。
+    interrupts: 恢复的数据中不存在的 Pod
     verify: 每个 apiserver 均已就绪，控制器正在运行。
     undo:
-      short: "无：恢复的数据已投入使用"
+      short: 无：恢复的数据已投入使用
       until: 恢复的数据投入使用之前
       cost: 客户端可能已写入恢复后的数据
+  questions:
+    external-cache:
+      answer: fixed
+      en:
+        ask: Why do the masters stop while an external etcd is restored?
+        choices:
+          - Their caches have the old data
+          - Their certificates become invalid
+          - They take part in the quorum of etcd
+        why: A running apiserver would mix its cache with the restored data.
+      zh:
+        ask: 恢复外部 etcd 时，为什么要停止 master？
+        choices:
+          - 其缓存中是旧数据
+          - 其证书会失效
+          - 它们参与 etcd 的 quorum
+        why: 运行中的 apiserver 会把缓存与恢复的数据混在一起。

@@ -14,7 +14,8 @@ use crate::{
 };
 
 /// What etcd logs before it exits because of its data, in lower case. The database file does not show these faults.
-const FATAL: [&str; 13] = [
+const FATAL: [&str; 14] = [
+    "failed to update; member unknown",
     "snapshot file doesn't exist",
     "crc mismatch",
     "wal: file not found",
@@ -48,6 +49,13 @@ async fn damage_on(remote: &Reader, host: &HostName, seen: &HostSeen) -> Option<
     let etcd = seen.etcd.as_ref().filter(|etcd| etcd.data_entries > Some(0))?;
     if let Some(why) = Box::pin(find_damage(remote, host, &etcd.layout.data.join("member"))).await {
         return Some(format!("member/snap/db: {why}"));
+    }
+    let wal = etcd.layout.wal.clone().unwrap_or_else(|| etcd.layout.data.join("member/wal"));
+    if etcd.stored.is_none()
+        && !seen.components.runs(Program::Etcd)
+        && remote.on(host).names(&wal).await.ok()?.is_empty()
+    {
+        return Some(tr!("{data} is empty or missing", data = wal.display()));
     }
     let line = outage.line.as_ref().filter(|_| outage.state != super::outage::State::NotReady)?;
     let text = line.text.to_lowercase();

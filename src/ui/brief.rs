@@ -172,7 +172,7 @@ fn undo(steps: &[&StepRow], lasting: &[&StepRow]) -> String {
     let only_backups = steps.iter().all(|step| step.is_backup());
     let changing: Vec<_> = steps.iter().filter(|step| only_backups || !step.is_backup()).collect();
     let texts = distinct(changing.iter().filter_map(|step| Some(step.view()?.undo.short.as_str())));
-    let is_permanent = steps.iter().any(|step| crate::engine::texts::entry(step.info.id.kind).permanent);
+    let is_permanent = steps.iter().any(|step| step.is_permanent());
     if texts.len() == 1 || only_backups || is_permanent || lasting.len() == changing.len() {
         return texts.join(trs!("; "));
     }

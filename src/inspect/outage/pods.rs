@@ -134,11 +134,13 @@ impl Search<'_> {
         Outage { part: Part::Program(program), runs: Runs::StaticPod(manifest), state, line: None }
     }
 
-    /// The file name on other masters, or else that of kubeadm.
+    /// The file name on other masters, or else the name of the program with the extension of the other manifests.
     fn manifest_name(&self, program: Program) -> PathBuf {
         let mut others = self.observed.hosts.iter().filter_map(|host| host.seen.as_ref().ok()?.kube.as_ref());
         let known = others.find_map(|kube| kube.manifests.of(program)?.0.file_name().map(PathBuf::from));
-        known.unwrap_or_else(|| format!("{}.yaml", program.name()).into())
+        let sibling = POD_PROGRAMS.into_iter().find_map(|other| Some(self.manifests()?.of(other)?.0));
+        let is_json = sibling.is_some_and(|path| path.extension().is_some_and(|extension| extension == "json"));
+        known.unwrap_or_else(|| Path::new(program.name()).with_extension(if is_json { "json" } else { "yaml" }))
     }
 
     async fn pod_log(&self, container: &StaticContainer, also_running: bool) -> Option<PodLog> {

@@ -121,7 +121,11 @@ impl Search<'_> {
         match components.get(program) {
             Some(component) if component.is_running() => self.check_running(component).await,
             // For example, from a Deployment.
-            None if components.runs(program) || self.leads_elsewhere(program) => None,
+            None if components.runs(program) => None,
+            // A Lease outlasts its holder, so a manifest that was moved aside is the better evidence.
+            None if self.leads_elsewhere(program) => {
+                Some(self.stopped_pod(program).await).filter(|outage| outage.state != State::NoManifest(None))
+            }
             Some(Component { runs: Runs::Unit(name), .. }) => self.unit(program, name).await,
             None if self.has_units() => self.unit(program, program.name()).await,
             _ => Some(self.stopped_pod(program).await),
