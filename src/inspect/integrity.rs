@@ -32,8 +32,8 @@ const FATAL: [&str; 14] = [
 ];
 /// The seconds for which a new cluster beside the data of an older one is taken for an accident.
 const YOUNG: i64 = 24 * 3600;
-/// The number of other databases on a host that are compared with the live data.
-const COMPARED: usize = 4;
+/// The number of databases on a host that are compared with the live data.
+const COMPARED: usize = 5;
 
 /// Reads the database of each member that is down. That of a running member changes while it is read; hashes compare those.
 pub(super) async fn add_damage(observed: &mut Observed, cluster: &Cluster, remote: &Reader) {
@@ -125,7 +125,7 @@ async fn older_data(checked: &Checked, remote: &Reader, node: &Node, before: i64
     let found = remote.on(&node.name).databases(data, &cluster.backup_dir, Vec::new()).await.ok()?;
     let files = observed.hosts.iter().flat_map(|host| &host.seen).flat_map(HostSeen::all_certificates);
     let cas: Vec<_> = files.flat_map(super::CertOnDisk::cas).map(|ca| &ca.key_fingerprint).collect();
-    for file in found.files.iter().filter(|file| file.path != data.join("member/snap/db")).take(COMPARED) {
+    for file in found.files.iter().take(COMPARED) {
         let Ok(origin) = read_origin(remote, &node.name, &file.path, &kube_system_key(observed)).await else {
             continue;
         };

@@ -10,7 +10,9 @@ use crate::{
 pub(super) fn lacks_data(seen: &HostSeen) -> bool {
     let Some(etcd) = &seen.etcd else { return false };
     let used = seen.components.get(Program::Etcd).and_then(crate::inspect::Component::data_dir);
-    etcd.data_entries.unwrap_or(0) == 0 && used.is_none_or(|dir| dir == etcd.layout.data)
+    // A running etcd whose directory is unknown has its data somewhere else.
+    let is_its_directory = used.map_or(!seen.components.runs(Program::Etcd), |dir| dir == etcd.layout.data);
+    seen.facts.uid == 0 && seen.unread.is_none() && is_its_directory && etcd.data_entries.unwrap_or(0) == 0
 }
 
 /// Whether this host's etcd must not start with what it has.
