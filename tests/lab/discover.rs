@@ -124,7 +124,7 @@ pub fn finds_the_cluster_from_a_master_without_etcd(lab: &Lab, operator: &Operat
     let address = format!("ops@{}:2222", master.address);
     wait_for("etcd's end", Duration::from_mins(2), || {
         let (code, found) = operator.check(&address, &[]);
-        let is_down = found.contains(&format!("blocker etcd.member-down {}", master.name));
+        let is_down = found.contains(&format!("blocker etcd.pod-down {}", master.name));
         if code == Some(4) && is_down && !found.iter().any(|f| f.contains("cluster.layout")) {
             Ok(())
         } else {
