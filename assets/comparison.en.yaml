@@ -8,16 +8,16 @@ system:
   symptom: Defaults for TLS, systemd and firewalls differ between systems, so a step that works on one master can fail on another.
 clock:
   label: clock offset
-  symptom: New certificates can count as not yet valid, leases can expire early, and log times of different hosts do not match.
+  symptom: New certificates can be rejected as not yet valid, leases can expire early, and log timestamps differ between hosts.
 etcd-version:
   label: etcd binary
   symptom: etcd runs this version after its next restart. Members more than one minor version apart do not work together, and learners need 3.4 on all members.
 etcd-unit:
   label: etcd unit
-  symptom: If the unit is stopped, etcd has one vote less. If it is disabled, etcd does not start after a reboot.
+  symptom: If the unit is stopped, etcd has one voter down. If it is disabled, etcd does not start after a reboot.
 etcd-restarts:
   label: etcd restarts
-  symptom: While a member restarts, etcd has one vote less. Check the member's journal.
+  symptom: While a member restarts, etcd has one voter down. Check the member's journal.
 ca:
   label: etcd CA
   symptom: Members reject each other's certificates, and some of them reject a new member; the log says "bad certificate".
@@ -35,7 +35,7 @@ client:
   symptom: Clients on this master use a different certificate. If one of the certificates expires, clients fail on some masters only.
 signed:
   label: signed by etcd CA
-  symptom: After their next restart, the members reject a certificate that another CA signed.
+  symptom: After their next restart, the members reject a certificate signed by a different CA.
 data:
   label: data directory
   symptom: If the directory is empty on a running master, etcd stores its data elsewhere. If it is not empty on a new master, the cluster rejects the old data.
@@ -47,13 +47,13 @@ kubelet:
   symptom: A kubelet must not be newer than its apiserver; after a restart, pods may not start on that master.
 apiserver:
   label: apiserver
-  symptom: Apiservers more than one minor version apart read and write objects differently; fields can appear and disappear, depending on the master that answers.
+  symptom: Apiservers more than one minor version apart read and write objects differently; fields can appear and disappear, depending on which master responds.
 controller-manager:
   label: controller-manager
-  symptom: The leader's version reconciles all objects, so the behavior can change with the leader.
+  symptom: Only the leader reconciles objects, so behavior can change when a different version becomes leader.
 scheduler:
   label: scheduler
-  symptom: The leader's version places all pods, so the placement can change with the leader.
+  symptom: Only the leader schedules pods, so placement can change when a different version becomes leader.
 kube-ca:
   label: cluster CA
   symptom: A kubelet or kubectl that works through one master gets 401 or "certificate signed by unknown authority" from another.
@@ -68,7 +68,7 @@ front-proxy:
   symptom: Aggregated APIs, such as metrics, fail with 401 or 403 through some masters only; kubectl top fails intermittently.
 signing-key:
   label: cluster CA key
-  symptom: While this master is the leader, it signs certificates with another CA; kubelets that renew theirs are then rejected.
+  symptom: While this master is the leader, it signs certificates with a different CA; kubelets that renew theirs are then rejected.
 encryption:
   label: encryption config
   symptom: Secrets written through one master cannot be read through another. The error is "unable to transform key from storage", and pods do not start.

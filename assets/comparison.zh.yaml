@@ -1,4 +1,4 @@
-# master 对比表的各行。键与 xray.en.yaml 相同。
+# master 对比表的各行。键与 comparison.en.yaml 相同。
 #
 # label    最多 20 列（汉字占两列）
 # symptom  值不同的后果，一两句话；留空则不比较该行
@@ -8,16 +8,16 @@ system:
   symptom: 不同系统的 TLS、systemd 和防火墙默认值不同；在一台 master 上可行的步骤，在另一台上可能失败。
 clock:
   label: 时钟偏差
-  symptom: 新证书可能被视为尚未生效，租约可能提前过期，各主机的日志时间也对不上。
+  symptom: 新证书可能被视为尚未生效，租约可能提前过期，各主机的日志时间也不一致。
 etcd-version:
   label: etcd 程序
   symptom: 下次重启后，etcd 会运行这个版本。成员之间相差超过一个次版本就无法协同工作；learner 要求所有成员不低于 3.4。
 etcd-unit:
   label: etcd unit
-  symptom: unit 停止时，etcd 少一票；unit 未启用时，主机重启后 etcd 不会启动。
+  symptom: unit 停止时，etcd 会少一个可用的 voter；unit 未启用时，主机重启后 etcd 不会启动。
 etcd-restarts:
   label: etcd 重启次数
-  symptom: 成员重启期间，etcd 少一票。检查该成员的 journal。
+  symptom: 成员重启期间，etcd 会少一个可用的 voter。检查该成员的 journal。
 ca:
   label: etcd CA
   symptom: 成员互相拒绝对方的证书，部分成员会拒绝新成员；日志中出现 "bad certificate"。
@@ -50,10 +50,10 @@ apiserver:
   symptom: apiserver 之间相差超过一个次版本时，读写对象的方式不同；字段可能随应答的 master 时有时无。
 controller-manager:
   label: controller-manager
-  symptom: 所有对象都由 leader 的版本协调；leader 变更后，行为可能改变。
+  symptom: 只有 leader 负责调谐对象；其他版本的实例成为 leader 后，行为可能改变。
 scheduler:
   label: scheduler
-  symptom: 所有 Pod 都由 leader 的版本调度；leader 变更后，调度结果可能改变。
+  symptom: 只有 leader 负责调度 Pod；其他版本的实例成为 leader 后，调度结果可能改变。
 kube-ca:
   label: 集群 CA
   symptom: kubelet 或 kubectl 通过一台 master 正常，换一台就得到 401 或 "certificate signed by unknown authority"。
@@ -77,7 +77,7 @@ manifests:
   symptom: kubelet 会运行这里所有不以点开头的文件；多一个文件就多一个 Pod，少一个就缺一个组件。
 manifest-file:
   label: ""
-  symptom: 只有部分 master 的 kubelet 运行此文件。留在这里的备份会成为第二个 Pod，并可能取代正确的那个。
+  symptom: 只有部分 master 的 kubelet 运行此文件。留在这里的备份会成为第二个 Pod，并可能取代正确的 Pod。
 manifest-twice:
   label: 重复定义
   symptom: 两个文件定义了同一个 Pod。第二个 Pod 可能带着旧参数取代第一个。把多余的文件移出该目录。

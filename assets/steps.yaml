@@ -16,7 +16,7 @@
 # answer   type of the answer; all but `fixed` are computed from the current cluster and plan
 # again    whether to ask it again on another host, where numbers or names differ
 # choices  for `fixed`: the right one first; for `restarts`: the word for nothing; for `joins-as`: learner, voter
-#          Placeholders do not work here.
+#          Placeholders do not work here. Wrong choices are plausible mistakes, about as long as the right one.
 # ask, why can contain `{host}`, `{address}`, `{voters}`, `{quorum}`, `{margin}`, `{voters_after}`, `{quorum_after}`,
 #          `{margin_after}`, `{right}`, `{act}`, `{file}` and `{leader}`; numbers of voters are always computed
 
@@ -32,12 +32,12 @@ backup.files:
       Its checksums show that it is complete. Each master has different files, so each one needs its own backup.
     runbook: >-
       Chapter 1 copies /etc/etcd and /etc/kubernetes to /root/backup, but checks neither the free space nor the result.
-      A second run there mixes old and new files. banister uses a new directory for each scale-out.
+      Running those commands again mixes old and new files. banister uses a new directory for each scale-out.
     verify: Each copy has the same checksum as its source.
     undo:
       short: "not needed: it only adds a backup"
       until: any time
-      cost: deletes the backup; later steps can then no longer be undone
+      cost: deletes the backup, so later steps can no longer be rolled back
   zh:
     title: 备份配置和密钥
     what: >-
@@ -57,17 +57,17 @@ backup.files:
       en:
         ask: Why do you need a backup of every existing master?
         choices:
-          - Each one has its own files, such as certificates and etcd.conf
-          - One backup would be too small to compress
-          - etcd does not start on a host without a backup
+          - Each one has its own certificates and etcd.conf
+          - Each one stores a different part of the etcd data
+          - A restore needs a quorum of backups
         why: >-
           With the backup of one master, you can restore only that master.
       zh:
         ask: 为什么每台现有 master 都要备份？
         choices:
-          - 每台都有自己的文件，例如证书和 etcd.conf
-          - 只有一份备份太小，无法压缩
-          - 没有备份的主机上，etcd 无法启动
+          - 每台都有自己的证书和 etcd.conf
+          - 每台只保存 etcd 数据的一个分片
+          - 恢复时需要半数以上 master 的备份
         why: >-
           一台 master 的备份只能用来恢复这一台。
     backup-restarts:
@@ -100,9 +100,9 @@ backup.clean:
   en:
     title: "Delete temporary snapshots"
     what: >-
-      Deletes the temporary snapshots that an interrupted backup has left on the hosts. The backups of changes stay.
+      Deletes the temporary snapshots that an interrupted backup left on the hosts. Rollback copies are kept.
     why: >-
-      Such a file has all Secrets. It also takes space that etcd can need.
+      A snapshot contains every Secret in the cluster. It also uses disk space that etcd may need.
     runbook: >-
       The runbook has no such step.
     verify: No host has a temporary snapshot.
@@ -113,7 +113,7 @@ backup.clean:
   zh:
     title: "删除临时快照"
     what: >-
-      删除中断的备份留在主机上的临时快照。各次变更的备份会保留。
+      删除备份中断后遗留在主机上的临时快照。回滚副本会保留。
     why: >-
       这类文件包含所有 Secret，还会占用 etcd 可能需要的空间。
     runbook: >-
@@ -127,19 +127,19 @@ backup.clean:
     stale-snapshot:
       answer: fixed
       en:
-        ask: Why must a temporary snapshot not stay on a host?
+        ask: Why should you not leave a temporary snapshot on a host?
         choices:
-          - It has all Secrets, and takes space that etcd can need
-          - etcd would load it at its next start
-          - It blocks the compaction
+          - It exposes Secrets and uses disk space
+          - etcd would load it the next time it starts
+          - It blocks compaction of older revisions
         why: >-
           Anyone who reads the file can read each Secret that the apiserver does not encrypt.
       zh:
         ask: 为什么临时快照不能留在主机上？
         choices:
-          - 它包含所有 Secret，还占用 etcd 可能需要的空间
-          - etcd 下次启动时会加载它
-          - 它会阻止压缩
+          - 它可能泄露 Secret，还占用磁盘
+          - etcd 下次启动时会自动加载这个快照
+          - 它会阻止 etcd 压缩更早的 revision
         why: >-
           能读取该文件的人，就能读取 apiserver 未加密的所有 Secret。
 
@@ -149,13 +149,13 @@ backup.save:
     title: "Save and verify the backup"
     what: >-
       Saves an etcd snapshot and the keys and settings of all masters in one file on this machine. One member takes the
-      snapshot, and restores it into a temporary directory. The file gets its name only after it was read again and
-      matches its checksums.
+      snapshot and test-restores it into a temporary directory. The file is given its final name only after it has been
+      read back and its checksums verified.
     why: >-
-      A snapshot alone does not restore a cluster whose masters are gone. The workers trust only the old CA, and
-      encrypted Secrets need the old key.
+      A snapshot alone is not enough to restore a cluster that has lost all its masters. The workers trust only the
+      original CA, and encrypted Secrets need the original key.
     runbook: >-
-      Chapter 1 leaves the copies of the files on the masters, where they are lost with them.
+      Chapter 1 leaves the copies on the masters, so losing a master also loses its backup.
     verify: The backup matches its checksums, and its snapshot can be restored.
     undo:
       short: "not needed: it only adds a backup"
@@ -180,32 +180,32 @@ backup.save:
       en:
         ask: "All masters are gone, and you have only an etcd snapshot. What is missing?"
         choices:
-          - "The keys of the CAs, of service accounts and of encrypted Secrets"
-          - "Deployments and ConfigMaps"
-          - "Nothing: etcd has the whole cluster"
-        why: "These keys are files on the masters. With new ones, no worker connects, and no encrypted Secret can be read."
+          - The CA, service account and encryption keys
+          - The Deployments, ConfigMaps and custom resources
+          - Nothing, because etcd stores everything
+        why: These keys are files on the masters. With new keys, workers cannot connect and encrypted Secrets cannot be read.
       zh:
         ask: "所有 master 都已丢失，你只有一个 etcd 快照。还缺什么？"
         choices:
-          - "CA、ServiceAccount 和 Secret 加密所用的密钥"
-          - "Deployment 和 ConfigMap"
-          - "不缺：etcd 包含整个集群"
+          - CA、令牌签名和 Secret 加密的密钥
+          - Deployment、ConfigMap 和自定义资源
+          - 什么都不缺，etcd 包含整个集群
         why: "这些密钥是 master 上的文件。换成新密钥后，worker 无法连接，加密的 Secret 也无法读取。"
     backup-key:
       answer: fixed
       en:
-        ask: "Where does the private age key of an encrypted backup belong?"
+        ask: Where should you keep the age private key for an encrypted backup?
         choices:
-          - "Outside the cluster, and apart from the backups"
-          - "In a Secret of the cluster"
-          - "Beside the backups, for the cron job"
-        why: "A backup needs only the public key. You need the private one when the cluster is gone."
+          - Away from both the cluster and the backups
+          - In a Secret in the cluster's kube-system namespace
+          - Next to the backups, where the cron job can read it
+        why: Taking a backup requires only the public key. The private key must still be available after the cluster is lost.
       zh:
         ask: "加密备份的 age 私钥应放在哪里？"
         choices:
           - "集群之外，且与备份分开"
-          - "集群的 Secret 中"
-          - "备份旁边，供 cron 使用"
+          - 集群 kube-system 下的 Secret 中
+          - 备份目录中，供 cron 任务读取
         why: "备份只需要公钥。私钥在集群丢失后才会用到。"
 
 backup.trial:
@@ -222,7 +222,7 @@ backup.trial:
     verify: A temporary etcd serves the keys of the backup.
     undo:
       short: "deletes the temporary directory"
-      until: "at any time"
+      until: any time
       cost: "none"
   zh:
     title: "在 {host} 上试恢复"
@@ -244,15 +244,15 @@ backup.trial:
         ask: "etcd starts on a snapshot. What else does the apiserver need to read its encrypted Secrets?"
         choices:
           - The key that encrypted them
-          - The current encryption key, whichever it is
-          - The private key of the CA that etcd uses
+          - The most recent encryption key
+          - The etcd CA's private key
         why: >-
           etcd stores the encrypted values as they are. After a key rotation, an older snapshot still needs the old key.
       zh:
         ask: "etcd 能用某个快照启动。apiserver 要读取其中加密的 Secret，还需要什么？"
         choices:
           - 加密它们时所用的密钥
-          - 当前的加密密钥，无论是哪一个
+          - 最新的加密密钥
           - etcd 所用 CA 的私钥
         why: >-
           etcd 原样保存加密后的值。轮换密钥后，较早的快照仍然需要旧密钥。
@@ -263,16 +263,17 @@ backup.prune:
   en:
     title: "Delete the oldest backups"
     what: >-
-      Deletes the oldest backups of this cluster in the directory of the new one. Backups of a different history stay, and so do all other files.
+      Deletes this cluster's oldest backups from the directory that contains the new backup. Backups from a different
+      etcd history and all other files are kept.
     why: >-
-      Daily backups would fill the disk. This step comes last, so a failed backup never costs a good one.
+      Daily backups would otherwise fill the disk. This step runs last, so nothing is deleted if the new backup fails.
     runbook: >-
       The runbook has no such step.
-    verify: No backup remains that is due for deletion.
+    verify: All backups that were due for deletion have been deleted.
     undo:
       short: "none: the old backups are deleted"
       until: "not possible"
-      cost: "the newer backups stay"
+      cost: the newer backups are kept
   zh:
     title: "删除最旧的备份"
     what: >-
@@ -294,7 +295,7 @@ backup.prune:
         choices:
           - After a new one is verified
           - Before the new one, to free up space
-          - When its snapshot is a day old
+          - Once etcd has compacted its revision
         why: >-
           If the new backup fails, the old ones are all that you have.
       zh:
@@ -302,7 +303,7 @@ backup.prune:
         choices:
           - 新备份通过验证之后
           - 在新备份之前，以便腾出空间
-          - 快照满一天时
+          - 其 revision 被 etcd 压缩之后
         why: >-
           如果新备份失败，你就只剩下旧备份。
 
@@ -311,17 +312,17 @@ rebuild.host:
   en:
     title: "Prepare {host}"
     what: >-
-      Sets the hostname and the firewall as the cluster file says. It also records on the host which cluster it will
-      serve.
+      Configures the hostname and firewall according to the cluster file. Also records on the host which cluster it will
+      belong to.
     why: >-
-      The host takes the place of all old masters. One of them that still runs would serve other data with the same
-      keys.
+      This host replaces all the old masters. An old master that is still running would serve different data with the
+      same keys.
     runbook: >-
       The runbook has no such step.
     verify: The hostname, the firewall and SELinux have the planned settings.
     undo:
       short: "restores hostname and firewall"
-      until: "until the restore has placed the data"
+      until: the restored data is in place
       cost: "none"
   zh:
     title: "准备 {host}"
@@ -340,19 +341,19 @@ rebuild.host:
     old-masters-off:
       answer: fixed
       en:
-        ask: Why must all old masters be off?
+        ask: Why must all old masters be powered off?
         choices:
-          - They have the same keys, so clients accept their other data
-          - Their certificates would be revoked
-          - The new host needs their machine ID
+          - Clients would trust them and read different data
+          - Their certificates are about to be revoked
+          - The new host has to reuse their machine ID
         why: >-
           A kubelet cannot tell two apiservers with the same CA apart.
       zh:
         ask: 为什么所有旧 master 都必须关机？
         choices:
-          - 它们的密钥相同，客户端会接受它们不同的数据
-          - 它们的证书会被吊销
-          - 新主机需要它们的 machine ID
+          - 客户端仍信任它们，会读到不同的数据
+          - 它们的证书即将被吊销
+          - 新主机需要沿用它们的 machine ID
         why: >-
           kubelet 无法区分使用同一 CA 的两个 apiserver。
 
@@ -361,17 +362,17 @@ rebuild.files:
   en:
     title: "Restore files on {host}"
     what: >-
-      Writes the keys and settings of an old master, with the name and address of this host. Certificates that are due
-      or lack this host are issued again, and kubelet gets a new one.
+      Restores an old master's keys and settings, using this host's name and address. Certificates that are due for
+      renewal or do not cover this host are reissued, and kubelet gets a new one.
     why: >-
-      With the old CA and the old keys, the workers and their pods connect as before. Encrypted Secrets need the old key
-      too.
+      Keeping the original CA and keys lets the workers and their pods connect as before. Encrypted Secrets also need
+      the original key.
     runbook: >-
       The runbook has no such step.
     verify: All files match their checksums.
     undo:
       short: "removes the files, and restores replaced ones"
-      until: "until the restore has placed the data"
+      until: the restored data is in place
       cost: "none: the backup has the keys"
   zh:
     title: "在 {host} 上恢复文件"
@@ -393,13 +394,15 @@ rebuild.files:
         ask: "Why not run `kubeadm init` on the empty host, and then restore the snapshot?"
         choices:
           - "It creates new keys, which no worker trusts"
-          - "It cannot create a single master"
-        why: "Each worker would have to join again, and all tokens of pods would be invalid."
+          - It requires at least three control plane nodes
+          - It encrypts etcd, which prevents a restore
+        why: Every worker would have to rejoin, and all service account tokens would be invalid.
       zh:
         ask: "为什么不在空主机上运行 `kubeadm init`，再恢复快照？"
         choices:
           - "它会生成新密钥，worker 都不信任"
-          - "它不能创建单个 master"
+          - 它要求集群至少有三个控制平面节点
+          - 它会加密 etcd，导致无法恢复
         why: "每台 worker 都得重新加入，Pod 的所有令牌也会失效。"
 
 rebuild.balancers:
@@ -407,27 +410,28 @@ rebuild.balancers:
   en:
     title: "Serve the endpoint on {host}"
     what: >-
-      Starts haproxy and keepalived, as the old masters had them. The host takes the virtual IP.
+      Starts haproxy and keepalived with the old masters' configuration. The host takes over the virtual IP.
     why: >-
-      The workers know only the old endpoint. If it leads here, they need no change.
+      The workers are configured with the original endpoint. Once it points to this host, they reconnect without any
+      changes.
     runbook: >-
       The runbook has no such step.
     verify: The load balancers are set up, and start after a reboot.
     undo:
-      short: "stops them"
-      until: "until the restore has placed the data"
+      short: stops the load balancers
+      until: the restored data is in place
       cost: "no host has the virtual IP"
   zh:
     title: "在 {host} 上提供 endpoint"
     what: >-
       按旧 master 的方式启动 haproxy 和 keepalived。该主机将接管虚拟 IP。
     why: >-
-      worker 只知道原来的 endpoint。只要它指向本主机，worker 就无需改动。
+      worker 只知道原来的端点。只要它指向本主机，worker 就无需改动。
     runbook: >-
       手册中没有这一步。
     verify: 负载均衡器已配置好，且会开机启动。
     undo:
-      short: "停止它们"
+      short: 停止负载均衡器
       until: "恢复的数据就位之前"
       cost: "没有主机持有虚拟 IP"
   questions:
@@ -436,11 +440,11 @@ rebuild.balancers:
       en:
         ask: How do the workers find the new master?
         choices:
-          - The old endpoint leads to it
-          - The apiserver calls each kubelet
+          - The old endpoint points to it
+          - The apiserver notifies each kubelet
           - They read its address from etcd
         why: >-
-          Each kubeconfig has the endpoint, and no worker reads another one by itself.
+          The endpoint is set in each kubeconfig, and workers never switch to a different one on their own.
       zh:
         ask: worker 如何找到新 master？
         choices:
@@ -448,24 +452,24 @@ rebuild.balancers:
           - apiserver 逐个通知 kubelet
           - 从 etcd 读取它的地址
         why: >-
-          每个 kubeconfig 都写有 endpoint，worker 不会自己改用其他地址。
+          每个 kubeconfig 都写有端点，worker 不会自己改用其他地址。
 
 rebuild.manifests:
   expected_seconds: 3
   en:
-    title: "Park manifests on {host}"
+    title: Stage manifests on {host}
     what: >-
-      Writes the manifests of the control plane and of etcd, under names that kubelet ignores. It enables kubelet, but
-      starts nothing.
+      Writes the control plane and etcd manifests under names that kubelet ignores. Enables kubelet without starting
+      anything.
     why: >-
-      An apiserver on an empty etcd would tell the workers to stop all pods. So the restore starts them, after it has
-      placed the data.
+      An apiserver connected to an empty etcd would tell the workers to stop all pods. The control plane therefore
+      starts only after the restored data is in place.
     runbook: >-
       The runbook has no such step.
     verify: All files match their checksums.
     undo:
       short: "stops kubelet, and removes the manifests"
-      until: "until the restore has placed the data"
+      until: the restored data is in place
       cost: "none"
   zh:
     title: "在 {host} 上暂存清单"
@@ -487,7 +491,7 @@ rebuild.manifests:
         ask: What would an apiserver on an empty etcd do?
         choices:
           - Tell the kubelets that they have no pods
-          - Refuse to start
+          - Refuse to start until the data is restored
           - Collect the objects from the workers
         why: >-
           A kubelet stops each pod that the API does not list.
@@ -495,8 +499,8 @@ rebuild.manifests:
         ask: apiserver 连接空的 etcd 会怎样？
         choices:
           - 告诉 kubelet 它们没有任何 Pod
-          - 拒绝启动
-          - 从 worker 收集对象
+          - 拒绝启动，直到 etcd 中的数据恢复为止
+          - 从各 worker 重新收集对象
         why: >-
           API 中没有的 Pod 都会被 kubelet 停止。
 
@@ -506,8 +510,8 @@ restore.nodes:
   en:
     title: "Update the masters' Nodes"
     what: >-
-      Deletes the Nodes of masters that have left since the restored data was written. Each current master gets a Node
-      with the labels and taints of the others.
+      Deletes the Nodes of masters that were removed after the restore point. Ensures that every current master has a
+      Node with the same labels and taints as the others.
     why: >-
       The restored data describes the masters at the time of the backup. A master without its taint receives workloads,
       and the Node of a removed master blocks every DaemonSet rollout.
@@ -540,16 +544,16 @@ restore.nodes:
         ask: What does a running kubelet do when its Node disappears?
         choices:
           - It logs errors until it is restarted
-          - It registers again at once
-          - It shuts down its host
+          - It immediately registers the Node again
+          - It requests a new client certificate
         why: >-
           A kubelet registers its Node only once, when it starts.
       zh:
         ask: Node 消失后，正在运行的 kubelet 会怎样？
         choices:
           - 持续报错，直到被重启
-          - 立即重新注册
-          - 关闭所在主机
+          - 立即重新注册该 Node
+          - 重新申请客户端证书
         why: >-
           kubelet 只在启动时注册一次 Node。
 
@@ -558,8 +562,8 @@ restore.endpoint:
   en:
     title: "Update the endpoint"
     what: >-
-      Writes the endpoint that the nodes use now to kubeadm-config, cluster-info and kube-proxy's ConfigMap. If every node
-      has its own proxy, a current master takes the place of a removed one.
+      Writes the endpoint that the nodes currently use to the kubeadm-config, cluster-info and kube-proxy ConfigMaps. If
+      every node has its own proxy, the address of a removed master is replaced with that of a current one.
     why: >-
       The restored ConfigMaps have the endpoint from the time of the backup. kube-proxy and joining nodes would connect to a
       master that no longer exists.
@@ -573,9 +577,9 @@ restore.endpoint:
   zh:
     title: "更新 endpoint"
     what: >-
-      把节点当前使用的 endpoint 写入 kubeadm-config、cluster-info 和 kube-proxy 的 ConfigMap。如果每个节点都有自己的代理，则用现有 master 替换已移除的 master。
+      把节点当前使用的端点写入 kubeadm-config、cluster-info 和 kube-proxy 的 ConfigMap。如果每个节点都有自己的代理，则用现有 master 替换已移除的 master。
     why: >-
-      恢复的 ConfigMap 中是备份时的 endpoint。kube-proxy 和新加入的节点会连接已不存在的 master。
+      恢复的 ConfigMap 中是备份时的端点。kube-proxy 和新加入的节点会连接已不存在的 master。
     runbook: >-
       手册中没有这一步。
     verify: kubeadm 的 ConfigMap 中的端点与节点所用的一致。
@@ -590,16 +594,16 @@ restore.endpoint:
         ask: Which of these does a restore of etcd revert?
         choices:
           - The endpoint in kube-proxy's ConfigMap
-          - The endpoint in kubelet.conf
-          - The certificates of the apiservers
+          - The endpoint in each worker's kubelet.conf
+          - The SANs in the apiserver certificates
         why: >-
-          etcd stores the objects of the API, but no files of the hosts.
+          etcd stores API objects, not the files on the hosts.
       zh:
         ask: 恢复 etcd 会还原下列哪一项？
         choices:
-          - kube-proxy 的 ConfigMap 中的 endpoint
-          - kubelet.conf 中的 endpoint
-          - apiserver 的证书
+          - kube-proxy ConfigMap 中的端点
+          - 各 worker 的 kubelet.conf 中的端点
+          - apiserver 证书中的 SAN
         why: >-
           etcd 保存 API 对象，不保存主机上的文件。
 
@@ -608,9 +612,11 @@ rebuild.role:
   en:
     title: "Mark {host} as a master"
     what: >-
-      Gives the node the role label and the taint of the old masters. A node with an old name has them already.
+      Applies the old masters' role label and taint to the node. A node that reuses an old master's name already has
+      them.
     why: >-
-      Without the taint, applications run beside etcd. Upgrades with kubeadm find the masters by the label.
+      Without the taint, workloads are scheduled on the same host as etcd. kubeadm uses the label to find the masters
+      during an upgrade.
     runbook: >-
       The runbook has no such step.
     verify: The Nodes match the current masters.
@@ -621,7 +627,7 @@ rebuild.role:
   zh:
     title: "把 {host} 标记为 master"
     what: >-
-      为节点加上旧 master 的角色标签和污点。沿用旧名称的节点已经有了。
+      为节点添加旧 master 的角色标签和污点。沿用旧名称的节点已带有这些标签和污点。
     why: >-
       没有污点，应用就会与 etcd 运行在一起。kubeadm 升级时通过标签查找 master。
     runbook: >-
@@ -638,16 +644,16 @@ rebuild.role:
         ask: Why does a node with a new name lack the taint?
         choices:
           - The restored data has only the old nodes
-          - A backup has no taints
-          - A restore deletes all taints
+          - Taints are not stored in etcd snapshots
+          - A restore clears the taints of all nodes
         why: >-
           kubelet registers a plain node. kubeadm would add the role, but it does not run here.
       zh:
         ask: 为什么使用新名字的节点没有污点？
         choices:
           - 恢复的数据中只有旧节点
-          - 备份不包含污点
-          - 恢复会删除所有污点
+          - etcd 快照不包含节点的污点
+          - 恢复会清除所有节点的污点
         why: >-
           kubelet 注册的是普通节点。角色本应由 kubeadm 添加，但这里不运行它。
 
@@ -664,7 +670,8 @@ backup.snapshot:
       restore checks its built-in checksum. The copy on this machine helps if the masters themselves fail.
     runbook: >-
       Chapter 1 has no closing quote after the key's path, so the shell waits for more input. The endpoint has no
-      https://, so TLS is not used as intended. Use exactly one endpoint, with https://. The text never checks the file.
+      https://, so TLS is not used as intended. Use exactly one endpoint, with https://. The runbook never checks the
+      file.
     verify: The snapshot can be restored, and the local copy has its checksum.
     undo:
       short: "not needed: it only adds a backup"
@@ -673,11 +680,11 @@ backup.snapshot:
   zh:
     title: 创建并验证 etcd 快照
     what: >-
-      在一个健康的 etcd 成员（尽量不选 leader）上创建数据库快照。用集群自己的程序把快照恢复到临时目录，比对哈希和 revision。然后把快照复制到本机（权限 0600），并比对 SHA-256。
+      在一个健康的 etcd 成员（尽量不选 leader）上创建数据库快照。用集群自己的二进制文件把快照恢复到临时目录，比对哈希和 revision。然后把快照复制到本机（权限 0600），并比对 SHA-256。
     why: >-
       其他办法都失败时，可以用这个文件恢复集群。没有验证过的快照可能无法使用：只有恢复时才会检查内置的校验和。即使各台 master 本身出故障，本机仍有一份副本。
     runbook: >-
-      第 1 章的命令在密钥路径后缺少右引号，shell 会一直等待输入。endpoint 前没有 https://，TLS 未按预期使用。正确做法是只写一个带 https:// 的 endpoint。手册没有检查生成的文件。
+      第 1 章的命令在密钥路径后缺少右引号，shell 会一直等待输入。端点前没有 https://，TLS 未按预期使用。正确做法是只写一个带 https:// 的端点。手册没有检查生成的文件。
     verify: 快照可以恢复，且本机副本的校验和与之一致。
     undo:
       short: 不需要：只新增备份
@@ -695,20 +702,20 @@ backup.snapshot:
         why: >-
           A snapshot is a copy of one member's database. With more than one endpoint, etcdctl returns an error.
       zh:
-        ask: "`etcdctl snapshot save` 可以指定几个 endpoint？"
+        ask: "`etcdctl snapshot save` 可以指定几个端点？"
         choices:
           - 只能一个
           - 全部成员，这样副本才一致
           - 达到 quorum 的成员数
         why: >-
-          快照是一个成员的数据库副本。指定多个 endpoint 时，etcdctl 会报错。
+          快照是一个成员的数据库副本。指定多个端点时，etcdctl 会报错。
     snapshot-check:
       answer: fixed
       en:
         ask: How can you be sure that a snapshot is complete?
         choices:
-          - Restore it, because only a restore checks its built-in checksum
-          - Check that the command ended with exit code 0
+          - Restore it into a temporary directory
+          - Check that the command exited with code 0
           - Check that the file is as large as the database
         why: >-
           The checksum is at the end of the file, and only a restore checks it. So this step restores the snapshot into
@@ -716,7 +723,7 @@ backup.snapshot:
       zh:
         ask: 怎样确认快照完整？
         choices:
-          - 恢复一次，因为只有恢复时才检查内置的校验和
+          - 把它恢复到临时目录
           - 检查命令的退出码是否为 0
           - 检查文件是否与数据库一样大
         why: >-
@@ -724,12 +731,12 @@ backup.snapshot:
     snapshot-leader:
       answer: leader
       en:
-        ask: Which member is the leader, so that another one should save the snapshot?
+        ask: A snapshot is best taken on a follower. Which member is the leader?
         why: >-
           {right} is the leader. A snapshot reads the whole database, which can slow the leader down. Every other
           healthy member has the same data.
       zh:
-        ask: 哪个成员是 leader，因而应由其他成员保存快照？
+        ask: 快照最好在 follower 上创建。哪个成员是 leader？
         why: >-
           {right} 是 leader。创建快照要读取整个数据库，可能拖慢 leader。其他健康成员的数据都相同。
 
@@ -738,13 +745,13 @@ etcd.host:
   en:
     title: Prepare {host}
     what: >-
-      Sets firewall, SELinux and hostname on the new master. Firewall and SELinux become as on the existing masters, unless
-      `firewall` in the cluster file says otherwise. The hostname becomes the name in the cluster file, unless
-      `set_hostname` is false.
+      Configures the firewall, SELinux and hostname on the new master. The firewall and SELinux are set to match the
+      existing masters, unless `firewall` in the cluster file says otherwise. The hostname is set to the name in the
+      cluster file, unless `set_hostname` is false.
     why: >-
       etcd members connect to each other in both directions. Without this step, you would notice a closed port only
-      after the host has joined etcd, when it can cost quorum. The etcd member, the host and the Kubernetes node use the
-      same name.
+      after the host has joined etcd, when quorum may be at risk. The etcd member, the host and the Kubernetes node use
+      the same name.
     runbook: >-
       Chapter 2 chains three commands with &&. The second one says system instead of systemctl, and setenforce fails if
       SELinux is already off, which ends the chain. setenforce also lasts only until the next reboot, so the
@@ -761,7 +768,7 @@ etcd.host:
     why: >-
       etcd 成员之间双向连接。不做这一步，端口不通的问题要到主机加入 etcd 之后才会暴露，那时可能失去 quorum。etcd 成员、主机和 Kubernetes 节点使用同一个名称。
     runbook: >-
-      第 2 章用 && 连接三条命令。第二条把 systemctl 误写成 system；SELinux 已关闭时 setenforce 会失败，后面的命令不再执行。setenforce 重启后失效，还需要修改配置文件。如果不允许关闭防火墙，使用 `firewall: open-ports`。
+      第 2 章用 && 连接三条命令。第二条把 systemctl 误写成 system；SELinux 已关闭时 setenforce 会失败，后面的命令不再执行。setenforce 重启后失效，还需要修改配置文件。只有现有 master 已关闭这两项时，banister 才会关闭它们。如果不允许关闭防火墙，使用 `firewall: open-ports`。
     verify: 主机名、防火墙和 SELinux 的设置与计划一致。
     undo:
       short: 恢复防火墙、SELinux 和主机名
@@ -787,18 +794,18 @@ etcd.host:
       en:
         ask: The new host's peer port is closed. When do you notice it without this step?
         choices:
-          - After the host has joined etcd, when it can cost quorum
+          - Only after the host has been added to etcd
           - At once, because `member add` tests the port
-          - Never, because learners need no port
+          - Never, because peers use the client port
         why: >-
           `member add` only changes the member list. You notice the closed port when the new member starts and the
           others cannot reach it.
       zh:
         ask: 新主机的 peer 端口不通。不做这一步，什么时候才会发现？
         choices:
-          - 主机加入 etcd 之后，那时可能失去 quorum
+          - 主机加入 etcd 之后才会发现
           - 立即发现，因为 `member add` 会测试端口
-          - 永远不会，因为 learner 不需要端口
+          - 不会发现，成员之间使用客户端端口
         why: >-
           `member add` 只修改成员列表。新成员启动后，其他成员连接不上它，才会发现端口不通。
 
@@ -817,7 +824,7 @@ etcd.install:
     runbook: >-
       Chapter 2 unpacks version 3.2.20 without a checksum, and writes the unit and etcd.conf by hand. In its etcd.conf,
       the line with --data-dir has no backslash at the end, so systemd before version 239 ignores all options. banister
-      copies the files that run on the existing masters.
+      copies the files in use on the existing masters.
     verify: The files are in place, and etcd reports the cluster's version.
     undo:
       short: removes the new files
@@ -826,7 +833,7 @@ etcd.install:
   zh:
     title: 在 {host} 上安装 etcd
     what: >-
-      创建与现有 master 相同的用户、目录和 unit 文件，并安装相同的 etcd 程序。程序从现有 master 经本机复制，或取自集群文件指定的发行包，并比对 SHA-256。此时不启动 etcd。
+      创建与现有 master 相同的用户、目录和 unit 文件，并安装相同的 etcd 二进制文件。二进制文件从现有 master 经本机复制，或取自集群文件指定的发行包，并比对 SHA-256。此时不启动 etcd。
     why: >-
       新成员必须与其他成员版本相同，较新的版本可能写入其他成员无法读取的数据。从现有 master 复制最稳妥，而且 master 之间不需要 SSH 密钥。属主和权限也一并复制：数据目录不可写时，etcd 无法启动。
     runbook: >-
@@ -844,7 +851,7 @@ etcd.install:
         choices:
           - Exactly the version of the other members
           - The newest one, to upgrade the cluster at the same time
-          - Any version, because the API has its own
+          - Any version that supports the v3 API
         why: >-
           A newer member could write data that the others cannot read. Upgrade etcd separately, when nothing else
           changes.
@@ -853,7 +860,7 @@ etcd.install:
         choices:
           - 与其他成员完全相同的版本
           - 最新版本，顺便升级集群
-          - 任何版本，因为 API 有自己的版本
+          - 支持 v3 API 的任意版本
         why: >-
           较新的成员可能写入其他成员无法读取的数据。升级 etcd 应单独进行，期间不做其他变更。
     install-host:
@@ -874,16 +881,16 @@ etcd.certs:
     interrupts: one etcd member at a time
     title: Re-issue {host}'s certificates
     what: >-
-      Re-issues this master's etcd certificates with the new masters' addresses. The CA, the keys and the other contents
-      stay the same, and the old files are kept. Then tests both ports: etcd must serve the new certificates.
+      Reissues this master's etcd certificates with the new masters' addresses. The CA, the keys and all other fields
+      stay the same, and the old files are kept. Then verifies that etcd serves the new certificates on both ports.
     why: >-
-      Old apiservers check every etcd member against the same name, so each certificate needs the addresses of all
-      members. At this point a mistake does no harm yet, and it affects only one member. etcd reads its certificates
-      again at each TLS handshake, so it keeps running; versions that cannot do this restart one at a time, after the
-      leader has moved away. The CA key is only read into memory, never copied.
+      Older apiservers verify every etcd member against the same name, so each certificate needs the addresses of all
+      members. At this point a mistake is still harmless and affects only one member. etcd reloads its certificates at
+      each TLS handshake, so it keeps running; on versions that cannot do this, members restart one at a time after
+      handing over leadership. The CA key is only read into memory, never copied.
     runbook: >-
       Chapter 2 creates a new CA and copies it over the old one. This locks out all clients of the old CA within
-      seconds, and the API is down until each apiserver has restarted. The text also restarts etcd on the existing
+      seconds, and the API is down until each apiserver has restarted. The runbook also restarts etcd on the existing
       masters, which interrupts writes and is not needed. Its lists of SANs contain 127.0.0.1 twice, and also ::.
       banister keeps the current SANs and removes duplicates.
     verify: Both etcd ports serve the new certificates.
@@ -910,10 +917,10 @@ etcd.certs:
       answer: added-san
       again: true
       en:
-        ask: Which SAN does {file} on {host} lack?
+        ask: Which SAN is missing from {file} on {host}?
         why: >-
-          {right} is the address of a new master. Old apiservers check every etcd member against the same name, so each
-          certificate needs all addresses.
+          {right} is the address of a new master. Older apiservers verify every etcd member against the same name, so
+          each certificate needs all addresses.
       zh:
         ask: "{host} 上的 {file} 缺少哪个 SAN？"
         why: >-
@@ -925,8 +932,8 @@ etcd.certs:
         choices:
           - nothing
         why: >-
-          The answer is {right}. This version of etcd reads certificate and key again at each TLS handshake, but CA
-          files only at start.
+          The answer is {right}. This version of etcd reloads its certificate and key at each TLS handshake, but CA
+          files only at startup.
       zh:
         ask: "{host} 将使用新证书。需要重启什么？"
         choices:
@@ -938,18 +945,18 @@ etcd.certs:
       en:
         ask: Which CA signs the new certificates?
         choices:
-          - The current one
-          - A new one for all masters
-          - The Kubernetes CA, so that there is only one
+          - The CA that etcd already uses
+          - A new CA for all masters
+          - The front-proxy CA
         why: >-
           With a new CA, all clients of the old one are locked out within seconds. Only the SANs of the certificates
           change.
       zh:
         ask: 新证书由哪个 CA 签发？
         choices:
-          - 当前使用的 CA
-          - 为所有 master 新建的 CA
-          - Kubernetes 的 CA，这样只有一个
+          - etcd 当前正在使用的 CA
+          - 统一新建的 CA
+          - front-proxy CA
         why: >-
           如果更换 CA，旧 CA 的所有客户端几秒内都会断开。证书中只有 SAN 改变。
     certs-next:
@@ -978,8 +985,8 @@ etcd.new-master-certs:
       leaked key gives access to every Secret in the cluster, so no other user may read it.
     runbook: >-
       Chapter 2 copies the CA's private key to every node. etcd never needs it there, and each copy can leak, so
-      banister does not copy it. The text names signing profiles, but does not show them. banister reads the usages from
-      the current certificates.
+      banister does not copy it. The runbook names signing profiles, but does not show them. banister reads the usages
+      from the current certificates.
     verify: The CA, certificates and keys are correct, and the keys are private.
     undo:
       short: removes the new files
@@ -990,7 +997,7 @@ etcd.new-master-certs:
     what: >-
       在新 master 上安装 etcd 的 CA 证书，以及 server、peer、client 证书和密钥。现有 master 共用证书时，复制同一份；否则生成新密钥，由同一个 CA 签发。只有 etcd 的用户能读取密钥。
     why: >-
-      etcd 成员只接受由集群 CA 签发且包含对方地址的证书。新 master 的证书与现有 master 类型相同，以后可以用同样的方法更新。密钥一旦泄露，集群中的所有 Secret 都可能被读取，因此其他用户不得读取密钥。
+      etcd 成员只接受由集群 CA 签发且包含对方地址的证书。新 master 的证书与现有 master 类型相同，以后可以用同样的方法续期。密钥一旦泄露，集群中的所有 Secret 都可能被读取，因此其他用户不得读取密钥。
     runbook: >-
       第 2 章把 CA 私钥复制到每个节点。etcd 不需要它，每多一份副本就多一分泄露的风险，因此 banister 不复制。手册提到签发 profile，却没有给出内容。banister 从现有证书中读取用途。
     verify: CA、证书和密钥均正确，且密钥仅属主可读。
@@ -1045,8 +1052,8 @@ etcd.test-tls:
       the same fault leaves a member that never starts. etcd also checks the caller's source address, so only a
       connection from the host itself finds a wrong network interface.
     runbook: >-
-      The text has no such test. It also gives the new member's peer URL port 2378 instead of 2380, and you notice this
-      only after `member add`.
+      The runbook has no such test. It also gives the new member's peer URL port 2378 instead of 2380, and you notice
+      this only after `member add`.
     verify: TLS connections to and from every member succeed.
     undo:
       short: "not needed: it only tests"
@@ -1069,11 +1076,11 @@ etcd.test-tls:
     tls-test-why:
       answer: fixed
       en:
-        ask: What can only the TLS test find, and not a check of the files?
+        ask: Which problem does the TLS test find that checking the files cannot?
         choices:
-          - A closed port, or an address that NAT changes
-          - A typing error in etcd.conf
-          - Too little free disk space
+          - A closed port, or an address changed by NAT
+          - A certificate that does not match its key
+          - A certificate signed by a different CA
         why: >-
           etcd compares the caller's source address with its certificate. Only a connection from {host} itself finds NAT
           or a wrong network interface.
@@ -1081,8 +1088,8 @@ etcd.test-tls:
         ask: 哪种问题只有 TLS 测试能发现，检查文件发现不了？
         choices:
           - 端口不通，或地址被 NAT 改变
-          - etcd.conf 中的笔误
-          - 磁盘可用空间不足
+          - 证书与私钥不匹配
+          - 证书由其他 CA 签发
         why: >-
           etcd 会比对来源地址与对方的证书。只有从 {host} 发起连接，才能发现 NAT 或网卡选错的问题。
     tls-test-members:
@@ -1109,16 +1116,17 @@ etcd.join:
       step ends when the new member has caught up with the leader.
     why: >-
       Members join one at a time: the next one waits until this one is a healthy voter. A learner has no vote, so quorum
-      stays the same while it copies the database. A voter counts as soon as it is added, even before it runs; with
-      three members, no other one may fail until then. The member list must be exact, or the new member does not start.
+      stays the same while it copies the database. A voter counts toward quorum as soon as it is added, so a
+      three-member cluster cannot tolerate any failure until the new voter starts. The member list must be exact, or the
+      new member does not start.
     runbook: >-
-      Chapter 2 adds both new members in one pass. Then etcd has five voters, but only three run, and the next failure
-      loses quorum. The text also changes the lists on the existing masters and restarts etcd there first, which is not
-      needed.
+      Chapter 2 adds both new members in one pass. Then etcd has five voters, but only three are running, so one more
+      failure causes a loss of quorum. The runbook also changes the lists on the existing masters and restarts etcd
+      there first, which is not needed.
     verify: The member catches up with the leader, and serves its certificates.
     undo:
-      short: removes the member again
-      until: the member becomes a voter; after that, the undo changes quorum
+      short: removes the new member
+      until: the member becomes a voter; after that, rolling back changes quorum
       cost: removes the member, stops etcd on the host and deletes its copy of the data
   zh:
     title: 将 {host} 加入 etcd
@@ -1130,7 +1138,7 @@ etcd.join:
       第 2 章一次加入两个新成员。此时 etcd 有五个 voter，只有三个在运行，再有一个故障就会失去 quorum。手册还先修改现有 master 上的成员列表并重启 etcd，这没有必要。
     verify: 该成员已追上 leader，并使用正确的证书。
     undo:
-      short: 重新移除该成员
+      short: 移除新成员
       until: 该成员成为 voter 之前；之后回滚会变更 quorum
       cost: 移除该成员，停止该主机上的 etcd，并删除其数据副本
   questions:
@@ -1141,7 +1149,7 @@ etcd.join:
         choices:
           - As a learner, without a vote
           - As a voter, as soon as it is added
-          - As a proxy
+          - As a proxy that forwards to the leader
         why: >-
           {right}. This depends on the oldest version among the members: learners need etcd 3.4.
       zh:
@@ -1149,7 +1157,7 @@ etcd.join:
         choices:
           - learner，没有投票权
           - voter，一加入就有投票权
-          - proxy
+          - proxy，只向 leader 转发请求
         why: >-
           {right}。这取决于成员中最旧的版本：etcd 3.4 才支持 learner。
     join-margin:
@@ -1158,7 +1166,8 @@ etcd.join:
       en:
         ask: "{host} was added but has not started. How many voters can fail now without losing quorum?"
         why: >-
-          {right}. A learner does not count for quorum. A voter counts as soon as it is added, even if it does not run.
+          {right}. A learner does not count toward quorum. A voter counts as soon as it is added, even if it does not
+          run.
       zh:
         ask: "{host} 已加入但尚未启动。现在可以有几个 voter 出故障而不失去 quorum？"
         why: >-
@@ -1171,8 +1180,8 @@ etcd.join:
           Suppose {host} was added as a voter but has not started. How many running members can fail without losing
           quorum?
         why: >-
-          {right}. With one voter more than the current {voters}, quorum can be higher, but the new voter does not help
-          yet.
+          {right}. Adding a voter to the current {voters} can raise quorum, but the new voter cannot vote until it
+          starts.
       zh:
         ask: 假设 {host} 以 voter 身份加入但尚未启动。运行中的成员可以有几个出故障而不失去 quorum？
         why: >-
@@ -1196,7 +1205,7 @@ etcd.join:
         why: >-
           {right}, and {voters} are running. Until the new ones start, at least {right} of these must stay up.
       zh:
-        ask: 假设一次加入了两个 voter，而且都没有启动。quorum 是几个？
+        ask: 假设一次加入了两个 voter，而且都没有启动。quorum 是多少？
         why: >-
           {right} 个，而运行中的成员有 {voters} 个。在新成员启动之前，其中至少 {right} 个必须保持运行。
     join-next-act:
@@ -1217,18 +1226,19 @@ etcd.join:
       en:
         ask: Which peer URL does {host} get in `member add`?
         why: >-
-          {right}. The written runbook has one wrong digit here. A member with a wrong URL never starts, and a voter
-          counts for quorum all the same.
+          {right}. The runbook has one wrong digit here. A member with a wrong URL never starts, and a voter still
+          counts toward quorum.
       zh:
         ask: "`member add` 为 {host} 指定哪个 peer URL？"
         why: >-
-          {right}。书面手册在这里写错了一个数字。URL 错误的成员无法启动，但如果是 voter，仍计入 quorum。
+          {right}。手册在这里写错了一个数字。URL 错误的成员无法启动，但如果是 voter，仍计入 quorum。
     join-undo:
       answer: first-undo
       en:
-        ask: If you undo this step, which action comes first?
+        ask: If you roll back this step, which action comes first?
         why: >-
-          "{right}". The member leaves the list before it stops: a stopped voter that is still listed counts for quorum.
+          "{right}". The member is removed before it is stopped, because a stopped voter that is still listed counts
+          toward quorum.
       zh:
         ask: 回滚这一步时，第一个操作是什么？
         why: >-
@@ -1239,11 +1249,11 @@ defrag.snapshot:
   en:
     title: Snapshot the external etcd
     what: >-
-      Saves a snapshot through etcd's API to this machine, with mode 0600. Compares it with the SHA-256 that etcd
-      sends at its end.
+      Saves a snapshot to this machine through the etcd API, with mode 0600. Verifies it against the SHA-256 checksum
+      that etcd sends at the end of the stream.
     why: >-
-      The next steps rewrite the database of every member. The API needs neither a login nor tools on etcd's hosts.
-    runbook: It has no such step.
+      The next steps rewrite every member's database. Using the API requires no login or tools on the etcd hosts.
+    runbook: The runbook has no such step.
     verify: The snapshot matches the checksum that etcd sends with it.
     undo:
       short: "not needed: it only adds a backup"
@@ -1265,10 +1275,11 @@ defrag.snapshot:
     snapshot-in-alarm:
       answer: fixed
       en:
-        ask: "Can etcd give a snapshot during a NOSPACE alarm?"
+        ask: Can you take a snapshot while a NOSPACE alarm is active?
         choices:
-          - Yes, because a snapshot only reads
+          - Yes, because a snapshot only reads data
           - No, the alarm blocks all requests
+          - Only after raising the quota
         why: >-
           The alarm blocks only requests that add data.
       zh:
@@ -1276,6 +1287,7 @@ defrag.snapshot:
         choices:
           - 能，快照只读取数据
           - 不能，告警会阻止所有请求
+          - 提高配额后才能创建
         why: >-
           告警只阻止新增数据的请求。
 
@@ -1285,11 +1297,12 @@ defrag.compact:
   en:
     title: Compact etcd's history
     what: >-
-      Drops the old revisions of all keys, and waits until each member has deleted them. Every current object stays.
+      Discards the old revisions of all keys, and waits until each member has deleted them. Current objects are not
+      affected.
     why: >-
-      Old revisions count for the quota. The apiserver compacts them every 5 minutes, but starts with a write, so it
-      cannot during the alarm. A client that watches from an older revision lists its objects again.
-    runbook: It has no such step.
+      Old revisions count toward the quota. The apiserver normally compacts them every 5 minutes, but that requires a
+      write, which the alarm blocks. Clients that watch from a compacted revision relist their objects.
+    runbook: The runbook has no such step.
     interrupts: old watches
     verify: etcd has no history before the chosen revision.
     undo:
@@ -1315,18 +1328,18 @@ defrag.compact:
       en:
         ask: "How large is the database file after a compaction?"
         choices:
-          - As large as before
-          - As large as the current objects
-          - Half as large
+          - The same size as before
+          - The size of the current objects
+          - The size of the free pages
         why: >-
-          A compaction turns old revisions into free pages. The quota counts the whole file, so only a defragmentation
-          helps.
+          Compaction turns old revisions into free pages. The quota applies to the whole file, which shrinks only when
+          you defragment it.
       zh:
         ask: "压缩之后，数据库文件有多大？"
         choices:
-          - 和之前一样大
-          - 和现有对象一样大
-          - 缩小一半
+          - 与压缩之前的大小相同
+          - 等于现有对象的总大小
+          - 等于空闲页的大小
         why: >-
           压缩把旧 revision 变成空闲页。配额按整个文件计算，所以还必须整理碎片。
 
@@ -1335,12 +1348,12 @@ defrag.members:
   en:
     title: Defragment one member at a time
     what: >-
-      Rewrites the database file of each member without its free pages. All members must serve before the next one
-      starts. The leader is last, and first hands its role to another member.
+      Rewrites each member's database file to release its free pages. Waits until all members are serving requests
+      before moving on to the next one. The leader goes last, after transferring leadership to another member.
     why: >-
-      A member answers no request while it rewrites its file. If it is the leader, all writes wait. Each member has
-      its own file, and any full one raises the alarm again.
-    runbook: It has no such step.
+      A member does not respond while it rewrites its file. If it is the leader, all writes are blocked. Each member has
+      its own file, and the alarm returns if any of them exceeds the quota.
+    runbook: The runbook has no such step.
     interrupts: each member in turn
     verify: All members serve reads again after each defragmentation.
     undo:
@@ -1364,13 +1377,14 @@ defrag.members:
     defrag-which:
       answer: fixed
       en:
-        ask: "The alarm names one member. Which members need a defragmentation?"
+        ask: The alarm names one member. Which members must you defragment?
         choices:
           - All of them, one at a time
           - Only that member
           - All of them at once
         why: >-
-          All members store the same writes, so all are full. If they pause at once, the API does not answer.
+          All members store the same writes, so all of them are full. Defragmenting them at the same time makes the API
+          unavailable.
       zh:
         ask: "告警只提到一个成员。哪些成员需要整理碎片？"
         choices:
@@ -1384,9 +1398,9 @@ defrag.members:
       en:
         ask: "`etcdctl defrag` times out. What do you do?"
         choices:
-          - Wait until the member answers again
-          - Repeat the command
-          - Restart the member
+          - Wait until the member responds again
+          - Run it again with a longer timeout
+          - Restart the member to cancel it
         why: >-
           Only etcdctl has stopped waiting. The defragmentation continues, and a second one would pause the member
           again.
@@ -1394,8 +1408,8 @@ defrag.members:
         ask: "`etcdctl defrag` 超时了，该怎么办？"
         choices:
           - 等待成员恢复响应
-          - 重复执行命令
-          - 重启该成员
+          - 加大超时时间后立即重试
+          - 重启该成员以取消整理
         why: >-
           只是 etcdctl 不再等待，碎片整理仍在继续。再执行一次会让成员再次暂停。
 
@@ -1407,9 +1421,9 @@ defrag.alarm:
       Clears each NOSPACE alarm by its member ID, and writes a test key through each member. Then watches whether the
       alarm returns, and compares the hashes of all members.
     why: >-
-      The alarm stays on until it is cleared, also after a restart. A member checks its quota only at a write, so only
-      a write shows that it has space.
-    runbook: It has no such step.
+      The alarm stays active until it is cleared, even across restarts. A member checks its quota only on writes, so a
+      test write is needed to show that it has space.
+    runbook: The runbook has no such step.
     verify: Each member accepts writes, and no alarm is active.
     undo:
       short: "none: only old revisions and free pages are lost"
@@ -1433,16 +1447,17 @@ defrag.alarm:
       en:
         ask: "Which alarms does `etcdctl alarm disarm` clear?"
         choices:
-          - All, also CORRUPT
-          - Only NOSPACE
-          - Only those of one member
+          - All alarms, including CORRUPT
+          - Only NOSPACE alarms
+          - Only one member's alarms
         why: >-
-          Without its CORRUPT alarm, a member serves wrong data. So this step names the type and the member.
+          If a CORRUPT alarm is cleared, the member serves incorrect data. This step therefore specifies the alarm type
+          and the member.
       zh:
         ask: "`etcdctl alarm disarm` 会解除哪些告警？"
         choices:
-          - 全部，包括 CORRUPT
-          - 只有 NOSPACE
+          - 全部告警，包括 CORRUPT
+          - 只有 NOSPACE 告警
           - 只有一个成员的告警
         why: >-
           CORRUPT 告警解除后，成员会返回错误的数据。因此这一步指定告警类型和成员。
@@ -1456,15 +1471,15 @@ etcd.promote:
       it because it is too far behind, banister retries until the deadline. After any error, banister reads the member
       list before it retries.
     why: >-
-      Only voters make the cluster tolerate more failures. From now on the new member counts for quorum, so its failure
-      matters. With 4 voters quorum is 3, so etcd can lose 1, as with 3 voters; with 5 voters it can lose 2. Some
-      versions promote a learner that has never started, so banister checks this first.
+      Only voters make the cluster tolerate more failures. From now on the new member counts toward quorum, so its
+      failure matters. With 4 voters quorum is 3, so etcd can lose 1, as with 3 voters; with 5 voters it can lose 2.
+      Some versions promote a learner that has never started, so banister checks this first.
     runbook: >-
-      The text is for a version without learners, where new members vote from the start. So it has no such step. From
-      etcd 3.4 on, learners make the join safe.
+      The runbook was written for an etcd version without learners, where new members vote from the start, so it has no
+      such step. Since etcd 3.4, learners make joining safe.
     verify: The member is a healthy voter that is in sync with the leader.
     undo:
-      short: removes the voter again
+      short: removes the new voter
       until: any time while the other voters keep quorum and no apiserver uses this member
       cost: removes the voter; to join again, it needs an empty data directory
   zh:
@@ -1477,7 +1492,7 @@ etcd.promote:
       手册针对没有 learner 的版本，新成员一加入就有投票权，因此没有这一步。从 etcd 3.4 起，learner 使加入过程更安全。
     verify: 该成员是正常的 voter，且已与 leader 同步。
     undo:
-      short: 重新移除该 voter
+      short: 移除新 voter
       until: 只要其余 voter 保有 quorum，且没有 apiserver 使用该成员，随时可以
       cost: 移除该 voter；再次加入时需要空的数据目录
   questions:
@@ -1500,7 +1515,7 @@ etcd.promote:
         why: >-
           More than half of {voters_after}: {right}.
       zh:
-        ask: 提升 {host} 之后，quorum 是几个？
+        ask: 提升 {host} 之后，quorum 是多少？
         why: >-
           超过 {voters_after} 个的一半，即 {right} 个。
     promote-margin:
@@ -1509,8 +1524,8 @@ etcd.promote:
       en:
         ask: How many voters can fail after the promotion of {host} without losing quorum?
         why: >-
-          {right} of {voters_after}. An even number of voters tolerates no more failures than one voter fewer, so add
-          masters until the number is odd.
+          {right} of {voters_after}. An even number of voters tolerates no more failures than the odd number below it,
+          so add masters until the number is odd.
       zh:
         ask: 提升 {host} 之后，可以有几个 voter 出故障而不失去 quorum？
         why: >-
@@ -1520,7 +1535,7 @@ etcd.promote:
       en:
         ask: What kind of step is a promotion?
         why: >-
-          {right}. A voter cannot become a learner again: the undo removes the member.
+          {right}. A voter cannot become a learner again: rolling back removes the member.
       zh:
         ask: 提升（promote）属于哪一类步骤？
         why: >-
@@ -1530,18 +1545,18 @@ etcd.promote:
       en:
         ask: When does etcd accept the promotion of a learner?
         choices:
-          - When it has at least 90 % of the leader's log
-          - As soon as it is added
-          - When most clients are connected to it
+          - When it has at least 90% of the leader's log
+          - When it has been a member for one election timeout
+          - When an apiserver has connected to it
         why: >-
           Before that, it would vote without having the data. Old versions promote a learner that has never started, so
           this step checks that first.
       zh:
         ask: etcd 什么时候接受提升 learner？
         choices:
-          - 它至少拥有 leader 日志的 90 % 时
-          - 一加入就可以
-          - 多数客户端连接到它时
+          - 日志达到 leader 的 90% 时
+          - 加入时间超过一个选举超时周期后
+          - 有 apiserver 连接它之后
         why: >-
           在此之前提升，它会在没有数据的情况下投票。旧版本会提升从未启动过的 learner，因此这一步先检查这一点。
 
@@ -1558,7 +1573,7 @@ etcd.conf:
     runbook: >-
       Chapter 2 makes this change before the join, and restarts etcd on the existing masters for it. The change is
       right, but the restart is not needed: etcd reads the option only when it creates its data directory. One peer URL
-      in the text's list has port 2378 instead of 2380, and would get into every file.
+      in the runbook's list has port 2378 instead of 2380, and would get into every file.
     verify: Each file lists the current members, and all of them are healthy.
     undo:
       short: restores the old files
@@ -1610,26 +1625,26 @@ kube.packages:
   en: &packages-en
     title: Install packages on {host}
     what: >-
-      Installs the container runtime, kubelet and kubectl in exactly the versions of the existing masters. They come from
-      yum, dnf or apt, or are copied if they belong to no package on the existing masters. Programs that already have the
-      right version stay. Starts nothing.
+      Installs the same versions of the container runtime, kubelet and kubectl as on the existing masters. Uses yum, dnf
+      or apt, or copies the binaries if they were not installed from a package there. Binaries that already have the
+      right version are kept. Nothing is started.
     why: >-
-      kubelet must not be newer than the apiserver, and the same versions on all masters are safest. If you name no
-      version, a package manager installs the newest one. With `packages` in the cluster file, you choose one method for
-      all programs.
+      kubelet must not be newer than the apiserver, and it is safest to run the same versions on all masters. A package
+      manager installs the latest version unless one is specified. Set `packages` in the cluster file to use one
+      installation method for all binaries.
     runbook: >-
-      Chapter 3 names no versions. When it was written, this installed the right ones; today it does not.
+      Chapter 3 does not pin versions. Its commands installed the right ones when it was written, but no longer do.
     verify: The binaries have the same versions as on the existing hosts.
     undo:
       short: removes the new packages
       until: kubelet starts on this host
-      cost: removes new packages and copied files; packages that had another version keep the new one
+      cost: removes new packages and copied files; packages whose version changed keep the new version
   zh: &packages-zh
     title: 在 {host} 上安装软件包
     what: >-
-      安装容器运行时、kubelet 和 kubectl，版本与现有 master 完全相同。用 yum、dnf 或 apt 安装；在现有 master 上不属于任何软件包的程序，直接复制。版本已经正确的程序不变。不启动任何服务。
+      安装容器运行时、kubelet 和 kubectl，版本与现有 master 完全相同。用 yum、dnf 或 apt 安装；在现有 master 上不属于任何软件包的二进制文件，直接复制。版本已经正确的二进制文件不变。不启动任何服务。
     why: >-
-      kubelet 的版本不得高于 apiserver，所有 master 版本相同最稳妥。不指定版本时，包管理器会安装最新版本。集群文件中的 `packages` 可以为所有程序指定同一种安装方式。
+      kubelet 的版本不得高于 apiserver，所有 master 版本相同最稳妥。不指定版本时，包管理器会安装最新版本。集群文件中的 `packages` 可以为所有二进制文件指定同一种安装方式。
     runbook: >-
       第 3 章安装时不指定版本。编写手册时装上的版本正确，现在则不然。
     verify: 二进制文件的版本与现有主机一致。
@@ -1647,8 +1662,8 @@ kube.packages:
           - The newest one in the package repository
           - One minor version newer, to prepare the next upgrade
         why: >-
-          kubelet must not be newer than the apiserver. If you name no version, a package manager installs the newest
-          one.
+          kubelet must not be newer than the apiserver. Unless you specify a version, a package manager installs the
+          newest one.
       zh:
         ask: "{host} 上安装哪个版本的 kubelet？"
         choices:
@@ -1673,7 +1688,7 @@ kube.trees:
     runbook: >-
       Chapter 3 copies all of /var/lib/kubelet with scp, which nests the directory if the target exists. Then it deletes
       parts of the copy, once with a wrong path: device-plugins is in /var/lib/kubelet. It leaves Calico's node name
-      empty, because an editor would add a newline. As in the text, the certificates follow before the start.
+      empty, because an editor would add a newline. As in the runbook, the certificates follow before the start.
     verify: Each file has the owner, mode and checksum of its source.
     undo:
       short: removes the new files
@@ -1684,9 +1699,9 @@ kube.trees:
     what: >-
       把 Kubernetes、Calico 和 CNI 目录从现有 master 经本机复制到新 master。不复制只属于某个节点或提到现有 master 的文件，这些文件由后续步骤创建。每个目录先与源目录比对，再替换旧目录，旧目录保留。写入 Calico 的节点名时不带换行符。
     why: >-
-      不复制比复制后再删除更安全：使用其他节点的客户端证书时，kubelet 会冒用该节点的身份；它还会启动目录中的所有 manifest。连接中断时，不会装上只复制了一半的目录。所有数据都经过本机，因此 master 之间不需要 SSH 密钥。
+      不复制比复制后再删除更安全：使用其他节点的客户端证书时，kubelet 会冒用该节点的身份；它还会启动目录中的所有清单。连接中断时，不会装上只复制了一半的目录。所有数据都经过本机，因此 master 之间不需要 SSH 密钥。
     runbook: >-
-      第 3 章用 scp 复制整个 /var/lib/kubelet，目标已存在时会多出一层目录。随后又删除其中一部分，有一处路径写错：device-plugins 在 /var/lib/kubelet 中。Calico 的节点名留空，因为编辑器会加上换行符。证书与手册一样，在第 5 阶段处理。
+      第 3 章用 scp 复制整个 /var/lib/kubelet，目标已存在时会多出一层目录。随后又删除其中一部分，有一处路径写错：device-plugins 在 /var/lib/kubelet 中。Calico 的节点名留空，因为编辑器会加上换行符。证书与手册一样，在启动之前复制。
     verify: 每个文件的属主、权限和校验和都与源文件一致。
     undo:
       short: 删除新文件
@@ -1698,8 +1713,8 @@ kube.trees:
       en:
         ask: Which of these must not be copied from an existing master to {host}?
         choices:
-          - kubelet's client certificate in /var/lib/kubelet/pki
-          - kubelet's config.yaml
+          - kubelet's client certificate
+          - The cluster's CA certificate
           - Calico's CNI configuration
         why: >-
           With another node's certificate, kubelet acts as that node. It is safer to leave such files out than to delete
@@ -1707,8 +1722,8 @@ kube.trees:
       zh:
         ask: 下面哪一项不能从现有 master 复制到 {host}？
         choices:
-          - /var/lib/kubelet/pki 中 kubelet 的客户端证书
-          - kubelet 的 config.yaml
+          - kubelet 的客户端证书
+          - 集群的 CA 证书
           - Calico 的 CNI 配置
         why: >-
           使用其他节点的证书时，kubelet 会冒用该节点的身份。不复制这类文件，比复制后再删除更安全。
@@ -1718,16 +1733,16 @@ kube.trees:
         ask: This step writes Calico's node name for {host} to a file. What must not be in it?
         choices:
           - A newline after the name
-          - The domain of the node name
-          - Lowercase letters
+          - A hyphen within the name
+          - A digit at the end of the name
         why: >-
           Calico uses the whole file as the name. Editors add a newline at the end, and no node has such a name.
       zh:
         ask: 这一步为 {host} 写入 Calico 的节点名文件。其中不能有什么？
         choices:
           - 名称后的换行符
-          - 节点名的域名部分
-          - 小写字母
+          - 名称中间的连字符
+          - 名称末尾的数字
         why: >-
           Calico 把整个文件内容当作节点名。编辑器会在末尾加上换行符，而没有节点叫这样的名称。
 
@@ -1750,11 +1765,11 @@ kube.units:
   en:
     title: Set up the units on {host}
     what: >-
-      Creates the units of the control plane and of kube-proxy as on the existing masters, with this node's name and
-      address. Copies their programs, and creates the directories of their logs. Starts nothing.
+      Creates the control plane and kube-proxy units from those on the existing masters, using this node's name and
+      address. Copies their binaries and creates their log directories. Nothing is started.
     why: >-
-      On this cluster, systemd starts these programs, not kubelet. All masters must run the same programs with the same
-      flags, because a client can reach any of them.
+      In this cluster, these components are started by systemd rather than kubelet. All masters must run the same
+      binaries with the same flags, because a client can reach any of them.
     runbook: >-
       The runbook has no such step: its control plane runs in static pods.
     verify: The binaries and units match those of the source master.
@@ -1765,9 +1780,9 @@ kube.units:
   zh:
     title: 在 {host} 上配置 unit
     what: >-
-      按现有 master 创建控制平面和 kube-proxy 的 unit，使用本节点的名称和地址。复制它们的程序，并创建日志目录。不启动任何服务。
+      按现有 master 创建控制平面和 kube-proxy 的 unit，使用本节点的名称和地址。复制它们的二进制文件，并创建日志目录。不启动任何服务。
     why: >-
-      在这个集群中，这些程序由 systemd 而不是 kubelet 启动。客户端可能连接到任意一台 master，因此所有 master 必须以相同的参数运行相同的程序。
+      在这个集群中，这些组件由 systemd 而不是 kubelet 启动。客户端可能连接到任意一台 master，因此所有 master 必须以相同的参数运行相同的二进制文件。
     runbook: >-
       手册中没有这一步：它的控制平面以静态 Pod 运行。
     verify: 二进制文件和 unit 与源 master 一致。
@@ -1800,17 +1815,17 @@ kube.addresses:
   en:
     title: Set addresses on {host}
     what: >-
-      Creates manifests, kubeconfigs and Calico's settings with the new master's own address. Each list of etcd members
-      gets all members. The diff hides keys and tokens. Then searches the copied files for the existing master's address
-      and name, and stops if it finds one that it cannot explain.
+      Creates manifests, kubeconfigs and Calico's settings with the new master's own address. Every etcd member list is
+      updated to include all members. The diff hides keys and tokens. Then searches the copied files for the existing
+      master's address and name, and stops if either appears in an unexpected place.
     why: >-
-      Only single values change, because the existing master's address must stay in the lists of etcd members. A
-      forgotten address causes no error now: the new master fails later, when the other one is down.
+      Values are changed individually, because the existing master's address must stay in the etcd member lists. A
+      missed address causes no immediate error, but makes the new master fail when the existing one goes down.
     runbook: >-
       Chapter 3 searches for the address, but leaves the edits to you. Its kubeconfig has a server without a scheme;
-      banister keeps the form of each file. The text changes the etcd members only for the new master's apiserver, and
-      skips Calico. banister also lists all members in Calico's files on the new master, and a later step updates the running
-      Calico.
+      banister keeps the form of each file. The runbook changes the etcd members only for the new master's apiserver,
+      and skips Calico. banister also lists all members in Calico's files on the new master, and a later step updates
+      the running Calico.
     verify: The files are as planned, with no stray mention of the source master.
     undo:
       short: removes the new files
@@ -1819,11 +1834,11 @@ kube.addresses:
   zh:
     title: 设置 {host} 上的地址
     what: >-
-      创建 manifest、kubeconfig 和 Calico 设置，使用新 master 自己的地址。各处的 etcd 成员列表都写入全部成员。diff 中隐藏密钥和 token。然后在复制的文件中查找现有 master 的地址和名称，如有无法解释的残留，步骤停止。
+      创建清单、kubeconfig 和 Calico 设置，使用新 master 自己的地址。各处的 etcd 成员列表都写入全部成员。diff 中隐藏密钥和 token。然后在复制的文件中查找现有 master 的地址和名称，如有无法解释的残留，步骤停止。
     why: >-
       只逐个修改相关的值，因为 etcd 成员列表中必须保留现有 master 的地址。遗漏的地址现在不会报错，要到那台 master 停机时，新 master 才会出故障。
     runbook: >-
-      第 3 章只查找地址，修改由你完成。手册中 kubeconfig 的 server 没有协议前缀；banister 保持每个文件原有的写法。手册只修改新 master 上 apiserver 的 etcd 成员列表，并跳过 Calico。banister 还在新 master 的 Calico 文件中列出全部成员，并在第 5 阶段更新运行中的 Calico。
+      第 3 章只查找地址，修改由你完成。手册中 kubeconfig 的 server 没有协议前缀；banister 保持每个文件原有的写法。手册只修改新 master 上 apiserver 的 etcd 成员列表，并跳过 Calico。banister 还在新 master 的 Calico 文件中列出全部成员，并在后续步骤中更新运行中的 Calico。
     verify: 文件与计划一致，且没有误留源 master 的名称或地址。
     undo:
       short: 删除新文件
@@ -1833,11 +1848,11 @@ kube.addresses:
     addresses-servers:
       answer: etcd-servers
       en:
-        ask: How many etcd members will the apiserver on {host} know?
+        ask: How many etcd members will the apiserver on {host} be configured with?
         why: >-
           {right}. An apiserver uses only the members in its --etcd-servers flag, so the flag must list them all.
       zh:
-        ask: "{host} 上的 apiserver 将知道几个 etcd 成员？"
+        ask: "{host} 上的 apiserver 将配置几个 etcd 成员？"
         why: >-
           {right} 个。apiserver 只使用 --etcd-servers 参数中的成员，因此必须全部列出。
     addresses-keep:
@@ -1865,8 +1880,8 @@ kube.kubelet:
   en:
     title: Set up kubelet on {host}
     what: >-
-      Creates kubelet's unit, drop-ins and environment file as on the existing masters, with this node's name and
-      address. Where each kubelet has its own certificate, issues one. Reloads systemd, but does not start kubelet yet.
+      Creates kubelet's unit, drop-ins and environment file from those on the existing masters, using this node's name
+      and address. Issues a certificate if each kubelet has its own. Reloads systemd, but does not start kubelet yet.
     why: >-
       kubelet must register with the name of its own node, which must match the host and its certificates. If two
       kubelets use the same name, each one overwrites the other's node.
@@ -1912,8 +1927,8 @@ kube.kubelet:
       en:
         ask: What happens if kubelet on {host} registers with the name of another node?
         choices:
-          - Both change the same node and overwrite each other
-          - The API rejects the second one
+          - The two kubelets overwrite the same Node
+          - The API rejects the second kubelet's updates
           - The API adds a number to the second name
         why: >-
           The last one to write wins. The API accepts both, as long as their credentials are valid for that name.
@@ -1921,7 +1936,7 @@ kube.kubelet:
         ask: 如果 {host} 上的 kubelet 用其他节点的名称注册，会怎样？
         choices:
           - 两者修改同一个节点，互相覆盖
-          - API 拒绝后注册的一个
+          - API 拒绝后一个 kubelet 的更新
           - API 在后一个名称后加上编号
         why: >-
           以最后写入的为准。只要双方的凭据对该名称有效，API 都会接受。
@@ -1964,19 +1979,18 @@ apiserver.openssl:
         ask: The new addresses get the next free numbers. Why do the old ones keep theirs?
         choices:
           - So that the diff shows only additions
-          - Because openssl reads only the first ten numbers
+          - Because clients look up SANs by number
           - Because the numbers are part of the certificate
         why: >-
-          For openssl, the numbers only have to be unique. A diff with nothing but additions is easy to check, even at 3
-          a.m.
+          openssl only requires the numbers to be unique. A diff that contains only additions is easy to review.
       zh:
         ask: 新地址依次使用空闲的编号。为什么现有地址的编号不变？
         choices:
           - 这样 diff 中只有新增的行
-          - 因为 openssl 只读取前十个编号
+          - 因为客户端按编号查找 SAN
           - 因为编号会写入证书
         why: >-
-          对 openssl 来说，编号只要不重复即可。只有新增行的 diff 很容易检查，凌晨三点也一样。
+          openssl 只要求编号不重复。只有新增行的 diff 便于审核。
 
 apiserver.cert:
   expected_seconds: 3
@@ -2015,7 +2029,7 @@ apiserver.cert:
     cert-added:
       answer: added-san
       en:
-        ask: Which of these SANs does {file} lack?
+        ask: Which of these SANs is missing from {file}?
         why: >-
           {right}. Clients that connect to a new master look for its address in this certificate.
       zh:
@@ -2027,18 +2041,18 @@ apiserver.cert:
       en:
         ask: What changes in the apiserver's certificate?
         choices:
-          - Its SANs; the key, subject and CA stay the same
-          - Its SANs and its key
-          - Its SANs and its CA
+          - Its SANs, but not its key or CA
+          - Its SANs and its private key
+          - Its SANs and its issuing CA
         why: >-
           A new key would have to reach every master at the same time. With a new CA, existing and new masters would
           reject each other's certificates.
       zh:
         ask: apiserver 的证书中，哪些内容会改变？
         choices:
-          - 只有 SAN；密钥、主体和 CA 不变
-          - SAN 和密钥
-          - SAN 和 CA
+          - SAN 改变，密钥和 CA 不变
+          - SAN 和密钥改变，CA 不变
+          - SAN 和 CA 改变，密钥不变
         why: >-
           如果更换密钥，必须同时送到每台 master。如果更换 CA，现有 master 和新 master 会互相拒绝对方的证书。
 
@@ -2048,13 +2062,13 @@ apiserver.rollout:
     interrupts: one apiserver at a time
     title: Update apiserver on {host}
     what: >-
-      Installs the new certificate and a manifest with all etcd members, then waits for the apiserver's restart. Both
-      files change together, so it restarts only once. The next master follows when this apiserver runs with the new
-      flags, answers /readyz and serves a certificate with every master's address.
+      Installs the new certificate and a manifest that lists all etcd members, then waits for the apiserver to restart.
+      Both files change together, so it restarts only once. The next master is updated only after this apiserver runs
+      with the new flags, passes /readyz and serves a certificate with every master's address.
     why: >-
-      An apiserver reads the list of etcd members only at start, and before version 1.17 its certificate, too. The other
-      apiservers keep serving, so clients have to retry a request at most. banister checks the new process, because a
-      copied file does not show that the apiserver uses it.
+      An apiserver reads its etcd member list only at startup; before version 1.17, the same applies to its certificate.
+      The other apiservers keep serving, so at worst a client has to retry a request. banister checks the new process,
+      because copying a file does not prove that the apiserver uses it.
     runbook: >-
       Chapter 4 replaces the certificate on one master and restarts nothing, and the existing apiservers never get the
       new etcd members. Do not leave a backup in the manifests directory: kubelet would start it as a second pod.
@@ -2067,7 +2081,7 @@ apiserver.rollout:
     interrupts: 每次一个 apiserver
     title: 更新 {host} 上的 apiserver
     what: >-
-      安装新证书和包含全部 etcd 成员的 manifest，然后等待 apiserver 重启。两个文件一起更换，因此只重启一次。apiserver 以新参数运行、/readyz 正常、证书包含每台 master 的地址后，才处理下一台 master。
+      安装新证书和包含全部 etcd 成员的清单，然后等待 apiserver 重启。两个文件一起更换，因此只重启一次。apiserver 以新参数运行、/readyz 正常、证书包含每台 master 的地址后，才处理下一台 master。
     why: >-
       apiserver 只在启动时读取 etcd 成员列表，1.17 之前的版本也只在启动时读取证书。其他 apiserver 继续服务，客户端最多需要重试一次请求。banister 检查新进程，因为文件复制成功并不表示 apiserver 已经使用它。
     runbook: >-
@@ -2085,7 +2099,7 @@ apiserver.rollout:
         choices:
           - At most, they have to retry a request
           - Reads work, but writes fail until it is back
-          - Nothing works until it is back
+          - All requests fail until it is back
         why: >-
           The other apiservers keep serving, each with access to all data. That is why only one may restart at a time.
       zh:
@@ -2100,12 +2114,12 @@ apiserver.rollout:
       answer: etcd-servers
       again: true
       en:
-        ask: How many etcd members does the apiserver on {host} know after this step?
+        ask: How many etcd members is the apiserver on {host} configured with after this step?
         why: >-
-          {right}. Existing apiservers need the new members, too. If one is missing in the list, you notice it only when
-          all the listed ones are down.
+          {right}. Existing apiservers need the new members, too. If one is missing from the list, you notice it only
+          when all the listed ones are down.
       zh:
-        ask: 这一步之后，{host} 上的 apiserver 知道几个 etcd 成员？
+        ask: 这一步之后，{host} 上的 apiserver 配置了几个 etcd 成员？
         why: >-
           {right} 个。现有 apiserver 也需要新成员。如果列表中漏掉一个，要到列出的成员全部停机时才会发现。
     rollout-backup:
@@ -2113,18 +2127,18 @@ apiserver.rollout:
       en:
         ask: Where must you not keep the old manifest?
         choices:
-          - Next to the new one, as kube-apiserver.json.bak
-          - In /root/backup
-          - On your own machine
+          - Next to the new one, as a .bak file
+          - In /root/backup, under its original name
+          - On your own machine, in a Git repository
         why: >-
           kubelet reads every file in the manifests directory whose name does not start with a dot. The copy would be a
           second pod, and could replace the new one.
       zh:
-        ask: 旧 manifest 不能放在哪里？
+        ask: 旧清单不能放在哪里？
         choices:
-          - 与新文件同一目录，命名为 kube-apiserver.json.bak
-          - /root/backup 中
-          - 你自己的机器上
+          - 原目录中，加上 .bak 后缀
+          - /root/backup 中，保留原文件名
+          - 你自己机器上的 Git 仓库中
         why: >-
           kubelet 会读取 manifests 目录中所有不以点开头的文件。这份副本会成为第二个 Pod，还可能取代新的。
     rollout-next:
@@ -2150,7 +2164,7 @@ kube.pki:
       keys, the front-proxy CA and, if there is one, the encryption config.
     why: >-
       All masters must sign and verify with the same keys. If the service account keys differ, only some clients get 401
-      errors, and only from some masters, which can take days to find.
+      errors, and only from some masters, which can take days to diagnose.
     runbook: >-
       Chapter 5 copies the directory with scp and compares nothing. The FAQ at its end describes the result of a new CA:
       two clusters on one database.
@@ -2164,7 +2178,7 @@ kube.pki:
     what: >-
       把集群的证书和密钥复制到新 master，包括新的 apiserver 证书。只有属主能读取密钥。然后在所有 master 上比对必须相同的文件：CA、service account 密钥、front-proxy CA，以及加密配置（如有）。
     why: >-
-      所有 master 必须用相同的密钥签名和校验。service account 密钥不同时，只有部分客户端在访问部分 master 时收到 401，可能要查好几天。
+      所有 master 必须用相同的密钥签名和校验。service account 密钥不同时，只有部分客户端在访问部分 master 时收到 401，排查可能耗时数天。
     runbook: >-
       第 5 章用 scp 复制目录，不作任何比对。手册末尾的 FAQ 说明了更换 CA 的后果：两个集群共用一个数据库。
     verify: 文件与源文件一致，且所有 master 的共用密钥相同。
@@ -2178,8 +2192,8 @@ kube.pki:
       en:
         ask: What happens if {host} has different service account keys?
         choices:
-          - Pods get intermittent 401 errors, but kubectl does not
-          - The new apiserver does not start
+          - Pods get intermittent 401 errors
+          - The new apiserver refuses to start
           - etcd rejects the new apiserver
         why: >-
           This master rejects the tokens that another one has signed. If clients use several masters, only some requests
@@ -2187,7 +2201,7 @@ kube.pki:
       zh:
         ask: 如果 {host} 的 service account 密钥不同，会怎样？
         choices:
-          - Pod 间歇性收到 401，kubectl 则不会
+          - Pod 间歇性收到 401 错误
           - 新的 apiserver 无法启动
           - etcd 拒绝新的 apiserver
         why: >-
@@ -2208,7 +2222,7 @@ kube.start:
       before the node has its taints.
     runbook: >-
       Chapter 5 ends a line with systemctl kubelet; the word enable is missing, so kubelet does not start after a
-      reboot. The text starts one master after the other, and only checks the list of nodes.
+      reboot. The runbook starts one master after the other, and only checks the list of nodes.
     verify: Each new apiserver is ready, and so is its node if it has one.
     undo:
       short: stops the new masters, and deletes their nodes
@@ -2220,7 +2234,7 @@ kube.start:
     what: >-
       在所有新 master 上并行启用并启动容器运行时和 kubelet。节点一注册就设为不可调度（cordon）。然后等待每台的控制平面监听与现有 master 相同的端口、apiserver 健康、节点 Ready。
     why: >-
-      learner 会拒绝 apiserver 的读取请求，因此 etcd 成员必须先成为 voter。此时还没有客户端使用新 master，可以并行启动。如果不设为不可调度，节点打上 taint 之前可能会有普通 Pod 调度上去。
+      learner 会拒绝 apiserver 的读取请求，因此 etcd 成员必须先成为 voter。此时还没有客户端使用新 master，可以并行启动。如果不设为不可调度，节点打上污点之前可能会有普通 Pod 调度上去。
     runbook: >-
       第 5 章有一行以 systemctl kubelet 结尾，漏写了 enable，因此主机重启后 kubelet 不会启动。手册逐台启动 master，并且只检查节点列表。
     verify: 每个新的 apiserver 及其节点（如有）均已就绪。
@@ -2235,16 +2249,16 @@ kube.start:
         ask: Why do the new masters start only after their etcd members have become voters?
         choices:
           - A learner rejects an apiserver's reads
-          - kubelet needs an odd number of members
-          - Their certificates were not valid before
+          - An apiserver needs an odd number of voters
+          - etcd issues their certificates on promotion
         why: >-
-          With a learner, an apiserver waits for etcd, gives up and starts again.
+          An apiserver connected to a learner waits for etcd, times out and restarts.
       zh:
         ask: 为什么 etcd 成员成为 voter 之后，才启动新 master？
         choices:
           - learner 会拒绝 apiserver 的读取请求
-          - kubelet 需要奇数个成员
-          - 它们的证书此前尚未生效
+          - apiserver 要求 voter 数为奇数
+          - etcd 在提升时才签发证书
         why: >-
           如果只有 learner，apiserver 会等待 etcd，超时后退出，然后再次启动。
     start-cordon:
@@ -2252,19 +2266,19 @@ kube.start:
       en:
         ask: Each new node is cordoned as soon as it registers. Why?
         choices:
-          - Ordinary pods could start there before the node has its taints
-          - kubelet could not pull images
-          - etcd would count the node as a voter
+          - To keep workloads off it until it is tainted
+          - To keep its static pods from starting too early
+          - To keep API requests away from its apiserver
         why: >-
           Without taints, the scheduler treats the node as a free worker, and pods that have started there stay.
       zh:
         ask: 新节点一注册就设为不可调度（cordon）。为什么？
         choices:
-          - 节点打上 taint 之前，普通 Pod 可能在上面启动
-          - 否则 kubelet 无法拉取镜像
-          - 否则 etcd 会把该节点算作 voter
+          - 防止设置污点前有业务 Pod 调度上来
+          - 防止它的静态 Pod 过早启动
+          - 防止 API 请求被转发到它的 apiserver
         why: >-
-          没有 taint 时，调度器会把它当作空闲的 worker，而已经启动的 Pod 不会离开。
+          没有污点时，调度器会把它当作空闲的 worker，而已经启动的 Pod 不会离开。
 
 kube.node:
   expected_seconds: 2
@@ -2286,16 +2300,16 @@ kube.node:
   zh:
     title: 为 {host} 设置 label 和 taint
     what: >-
-      为新节点设置所有现有 master 共有的 label 和 taint，是否可调度也与它们一致。主机名等只属于单个节点的 label 不变。
+      为新节点设置所有现有 master 共有的标签和污点，是否可调度也与它们一致。主机名等只属于单个节点的标签不变。
     why: >-
-      没有 taint 时，普通 Pod 也会在新 master 上运行，与 etcd 争用磁盘。label 和 taint 相同，各台 master 的行为才一致。
+      没有污点时，普通 Pod 也会在新 master 上运行，与 etcd 争用磁盘。标签和污点相同，各台 master 的行为才一致。
     runbook: >-
       第 5 章中新 master 已设为不可调度并带有 master 角色，但没有给出相应的命令。
     verify: 该节点的标签和污点与现有 master 一致。
     undo:
       short: 删除新增的标签和污点
       until: 随时可以
-      cost: 无；删除添加的 label 和 taint，恢复原来的可调度状态
+      cost: 无；删除添加的标签和污点，恢复原来的可调度状态
   questions:
     node-risk:
       answer: risk
@@ -2304,9 +2318,9 @@ kube.node:
         why: >-
           {right}. You can remove labels and taints again, and no running pod moves because of them.
       zh:
-        ask: "{host} 将获得现有 master 的 label 和 taint。这属于哪一类步骤？"
+        ask: "{host} 将获得现有 master 的标签和污点。这属于哪一类步骤？"
         why: >-
-          {right}。label 和 taint 可以再删除，运行中的 Pod 也不会因此迁移。
+          {right}。标签和污点可以再删除，运行中的 Pod 也不会因此迁移。
 
 kube.token:
   expected_seconds: 3
@@ -2315,7 +2329,7 @@ kube.token:
     what: >-
       Sends service account tokens to every apiserver, old and new, and checks that each one accepts them. Uses one or
       two tokens from Secrets and, if the cluster can issue them, a new one from each master. Verifies every connection
-      with the cluster's CA, and sends no other credentials. Changes nothing.
+      with the cluster's CA, and sends no other credentials. Nothing is changed.
     why: >-
       Every master must accept the tokens that another one has signed. If keys or CAs differ, this test fails at once.
       Without it, you would see intermittent 401 errors later, which are hard to trace.
@@ -2344,16 +2358,16 @@ kube.token:
 calico.secret:
   expected_seconds: 2
   en:
-    interrupts: network of new pods
+    interrupts: new pod networking
     title: Update Calico's etcd certificates
     what: >-
-      Renews the client certificate in Calico's Secret when it is due, for the same subject and key. If Calico shares
-      them with etcd's client certificate on the masters, copies that one. First saves the Secret to a file on an
-      existing master that only root can read.
+      Renews the client certificate in Calico's Secret if it is due, keeping the subject and key. If the etcd client
+      certificate on the masters has the same subject and key, that certificate is copied instead. The Secret is first
+      saved on an existing master, in a file that only root can read.
     why: >-
-      Calico connects to etcd with the certificate in this Secret. Each of its pods can read the key, so the key of
-      another client must never get there. This step comes before new masters start, so their Calico pods need no
-      restart.
+      Calico connects to etcd with the certificate in this Secret. Every Calico pod can read the key, so the Secret must
+      never contain another client's key. This step runs before the new masters start, so their Calico pods do not need
+      a restart.
     runbook: >-
       Chapter 5 saves the Secret to one directory, and continues with a copy from another. One backup and one change are
       enough. If a manifest file also contains this Secret, update it, too: kubectl apply would restore the old
@@ -2364,26 +2378,26 @@ calico.secret:
       until: any time
       cost: restores the old Secret, and restarts pods whose etcd endpoints differ from the ConfigMap
   zh:
-    interrupts: 新 pod 的网络
+    interrupts: 新 Pod 的网络
     title: 更新 Calico 的 etcd 证书
     what: >-
-      Calico 的 Secret 中的客户端证书即将到期时更新它，主体和密钥不变。如果 Calico 与 master 上的 etcd client 证书共用主体和密钥，则复制那张证书。先把 Secret 保存到一台现有 master 上只有 root 能读取的文件。
+      为 Calico Secret 中即将到期的客户端证书续期，主体和密钥不变。如果 Calico 与 master 上的 etcd client 证书共用主体和密钥，则复制那张证书。先把 Secret 保存到一台现有 master 上只有 root 能读取的文件。
     why: >-
       Calico 用这个 Secret 中的证书连接 etcd。它的每个 Pod 都能读取密钥，所以其他客户端的密钥绝不能写入其中。这一步在启动新 master 之前完成，它们的 Calico Pod 就无需重启。
     runbook: >-
-      第 5 章把 Secret 保存到一个目录，却用另一个目录中的副本继续操作。一次备份、一次修改就够了。如果某个 manifest 文件也包含这个 Secret，一并更新：否则 kubectl apply 会恢复旧证书。
+      第 5 章把 Secret 保存到一个目录，却用另一个目录中的副本继续操作。一次备份、一次修改就够了。如果某个清单文件也包含这个 Secret，一并更新：否则 kubectl apply 会恢复旧证书。
     verify: 重新读取 Secret，确认其中是新证书。
     undo:
       short: 恢复旧 Secret
       until: 随时可以
-      cost: 恢复旧 Secret，并重启 etcd endpoint 与 ConfigMap 不一致的 Pod
+      cost: 恢复旧 Secret，并重启 etcd 端点与 ConfigMap 不一致的 Pod
   questions:
     secret-first:
       answer: first-action
       en:
         ask: Which action comes first in this step?
         why: >-
-          "{right}". Without a copy of the old Secret, you could not undo the change.
+          "{right}". Without a copy of the old Secret, you could not roll back the change.
       zh:
         ask: 这一步的第一个操作是什么？
         why: >-
@@ -2392,17 +2406,17 @@ calico.secret:
 calico.endpoints:
   expected_seconds: 3
   en: &endpoints-en
-    interrupts: network of new pods
+    interrupts: new pod networking
     title: List all etcd members in Calico
     what: >-
       Adds the new members to Calico's list of etcd endpoints. Changes the ConfigMap, its manifest on each master, and
       the settings of calicoctl and the CNI plugin there, and saves the old versions first. Running pods use the old
       list until they restart.
     why: >-
-      With the old list, Calico loses etcd if none of the existing masters answers, for example after you have replaced
-      them. If a manifest kept the old list, the next kubectl apply would restore it.
+      With the old list, Calico cannot reach etcd when all the existing masters are down, for example after you have
+      replaced them. If a manifest kept the old list, the next kubectl apply would restore it.
     runbook: >-
-      The text says that you can skip this. That is true only while the existing masters run.
+      The runbook says that you can skip this. That is true only while the existing masters run.
     verify: Calico's ConfigMap and files list the planned etcd members.
     undo:
       short: restores Calico's old list of members
@@ -2412,9 +2426,9 @@ calico.endpoints:
     interrupts: 新 Pod 的网络
     title: 在 Calico 中列出全部 etcd 成员
     what: >-
-      在 Calico 的 etcd endpoint 列表中添加新成员。修改 ConfigMap、每台 master 上对应的 manifest，以及 calicoctl 和 CNI 插件的设置，并先保存旧版本。运行中的 Pod 在重启前继续使用旧列表。
+      在 Calico 的 etcd 端点列表中添加新成员。修改 ConfigMap、每台 master 上对应的清单，以及 calicoctl 和 CNI 插件的设置，并先保存旧版本。运行中的 Pod 在重启前继续使用旧列表。
     why: >-
-      使用旧列表时，如果现有 master 都没有响应（例如以后全部更换），Calico 就无法连接 etcd。如果 manifest 仍是旧列表，下一次 kubectl apply 会把它恢复。
+      使用旧列表时，如果现有 master 都没有响应（例如以后全部更换），Calico 就无法连接 etcd。如果清单仍是旧列表，下一次 kubectl apply 会把它恢复。
     runbook: >-
       手册说可以跳过。这只在现有 master 仍在运行时成立。
     verify: Calico 的 ConfigMap 和文件列出了计划中的 etcd 成员。
@@ -2432,7 +2446,7 @@ calico.endpoints:
           - The new one, within a minute
           - Both, the old one first
         why: >-
-          Calico's pods read the Secret and the ConfigMap only at start. A later step restarts them.
+          Calico's pods read the Secret and the ConfigMap only at startup. A later step restarts them.
       zh:
         ask: Calico 的 ConfigMap 中添加了新的 etcd 成员。运行中的 Pod 使用哪个列表？
         choices:
@@ -2445,13 +2459,13 @@ calico.endpoints:
 calico.pods:
   expected_seconds: 20
   en: &agents-en
-    interrupts: network of new pods
+    interrupts: new pod networking
     title: Restart Calico's pods
     what: >-
       Restarts the Calico pods that still use the old list of etcd members or the old Secret. Deletes one pod first,
       then larger batches up to --max-unavailable, and waits until the new ones are Ready. Stops at the first failure.
     why: >-
-      A Calico pod reads the Secret and the ConfigMap only at start. During its restart, existing connections on that
+      A Calico pod reads the Secret and the ConfigMap only at startup. During its restart, existing connections on that
       node keep working, and new pods wait a few seconds longer for their network. banister checks on each node which
       list the pod really uses.
     runbook: >-
@@ -2459,11 +2473,11 @@ calico.pods:
       expect it.
     verify: Calico's pods are Ready, and use the endpoints in the ConfigMap.
     undo:
-      short: the undo of Calico's settings restarts the pods again
+      short: rolling back Calico's settings restarts the pods
       until: any time
-      cost: none by itself; the pods restart once more when you undo the changes of the Secret and the ConfigMap
+      cost: none by itself; the pods restart again when you roll back the Secret and the ConfigMap
   zh: &agents-zh
-    interrupts: 新 pod 的网络
+    interrupts: 新 Pod 的网络
     title: 重启 Calico 的 Pod
     what: >-
       重启仍在使用旧 etcd 成员列表或旧 Secret 的 Calico Pod。先删除一个，之后逐批增加，上限为 --max-unavailable，并等新 Pod Ready 后再继续。出现第一个失败就停止。
@@ -2482,20 +2496,20 @@ calico.pods:
       en:
         ask: What would happen if all of Calico's pods restarted at once?
         choices:
-          - New pods would get no network on any node until Calico is back
-          - All pods would lose their connections
-          - etcd would lose quorum
+          - New pods on all nodes would wait for networking
+          - Running pods would lose all their connections
+          - Running pods would be given new IP addresses
         why: >-
-          Existing connections keep working during the restart, but new pods on that node have to wait. So only one node
-          at a time is affected.
+          Existing connections keep working during the restart, but new pods on that node have to wait. Restarting in
+          batches limits how many nodes are affected.
       zh:
         ask: 如果同时重启 Calico 的所有 Pod，会怎样？
         choices:
-          - 在 Calico 恢复之前，所有节点上的新 Pod 都没有网络
-          - 所有 Pod 的连接都会断开
-          - etcd 会失去 quorum
+          - 所有节点上的新 Pod 都暂时没有网络
+          - 所有运行中 Pod 的已有连接都会立即断开
+          - 运行中的 Pod 会重新分配 IP
         why: >-
-          重启期间已有连接正常，但该节点上的新 Pod 必须等待。因此一次只影响一个节点。
+          重启期间已有连接正常，但该节点上的新 Pod 必须等待。分批重启可以限制受影响的节点数。
 
 workers.nginx:
   expected_seconds: 30
@@ -2503,19 +2517,19 @@ workers.nginx:
     interrupts: API from some workers
     title: Add masters to workers' proxies
     what: >-
-      Adds the new masters to the file of nginx or haproxy on every worker. nginx tests the file before the proxy's container
-      restarts. banister changes a few workers at a time, and continues only if the API answers through each proxy. At
-      the first failure, it restores that worker and stops.
+      Adds the new masters to the nginx or haproxy configuration on every worker. nginx validates the file before the
+      proxy container restarts. banister updates a few workers at a time, and continues only if the API responds through
+      each proxy. At the first failure, it rolls back that worker and stops.
     why: >-
-      Workers reach the API only through this proxy, and it does not know the new masters yet. The container must
-      restart, because it keeps the old file: a reload would read that one again. With an untested file on every worker,
-      you could lose all nodes at once.
+      Workers reach the API only through this proxy, which does not list the new masters yet. The container must restart
+      because it still has the old file mounted, so a reload would have no effect. Deploying an untested file to every
+      worker could disconnect all nodes at once.
     runbook: >-
       Chapter 6 edits the file and restarts the proxy on every worker, without a test and without waiting. It is the
-      only step of the text that changes all nodes.
+      only step of the runbook that changes all nodes.
     verify: Each proxy uses the new file, and the API responds through it.
     undo:
-      short: gives each proxy its old list again
+      short: restores each proxy's old list
       until: any time
       cost: restarts the proxies once more, a few at a time
   zh:
@@ -2524,7 +2538,7 @@ workers.nginx:
     what: >-
       在每台 worker 上，把新 master 添加到 nginx 或 haproxy 的配置文件。先由 nginx 检查文件，再重启代理的容器。每批处理几台 worker，API 经每个代理都有响应后才继续。出现第一个失败时，恢复那台 worker 并停止。
     why: >-
-      worker 只通过这个代理访问 API，而代理还没有新 master 的地址。容器必须重启，因为容器中仍是旧文件，reload 读到的还是它。如果在所有 worker 上同时使用未经检查的文件，可能一次失去所有节点。
+      worker 只通过这个代理访问 API，而代理还没有新 master 的地址。容器必须重启，因为容器中仍是旧文件，reload 读到的还是它。如果在所有 worker 上同时使用未经检查的文件，可能导致所有节点同时失联。
     runbook: >-
       第 6 章在每台 worker 上修改文件并重启代理，不检查也不等待。这是手册中唯一改动所有节点的步骤。
     verify: 每个代理都已使用新文件，且可通过它访问 API。
@@ -2552,17 +2566,17 @@ workers.nginx:
       en:
         ask: Why is `nginx -s reload` in the container not enough?
         choices:
-          - It reads the old file, because the container still has that one
-          - It reads the file only once an hour
-          - It would close all connections of the worker
+          - The container still sees the old file
+          - A reload ignores changes to upstream servers
+          - A reload closes all the worker's connections
         why: >-
           The container has mounted the file itself, not its directory. A replaced file on the host is a new inode, and
           the container sees it only after a restart.
       zh:
         ask: 为什么在容器中执行 `nginx -s reload` 还不够？
         choices:
-          - 它读取的是旧文件，因为容器中仍是旧文件
-          - 它每小时只读取一次文件
+          - 容器中看到的仍是旧文件
+          - reload 不会应用 upstream 的变更
           - 它会断开该 worker 的所有连接
         why: >-
           容器挂载的是文件本身，而不是目录。在主机上替换文件会产生新的 inode，容器重启后才能看到。
@@ -2593,14 +2607,14 @@ verify.final:
   en:
     title: Verify the whole cluster
     what: >-
-      Checks every etcd member, apiserver and worker once more. This includes the number of voters that can fail, each
-      apiserver's health and certificate, and the API through each worker's proxy. Changes and stops nothing.
+      Checks every etcd member, apiserver and worker once more. This covers etcd's failure tolerance, each apiserver's
+      health and certificate, and API access through each worker's proxy. Nothing is changed or stopped.
     why: >-
       Each step has verified only its own result. This one checks the whole cluster, and the report shows the results to
       the next person on call.
     runbook: >-
-      The text ends with the list of nodes. Ready nodes say little about etcd, certificates or the connections between
-      hosts.
+      The runbook ends with the list of nodes. Ready nodes say little about etcd, certificates or the connections
+      between hosts.
     verify: etcd, the apiservers and the nodes pass all checks of this step.
     undo:
       short: "not needed: it only checks"
@@ -2626,13 +2640,15 @@ certs.renew:
     interrupts: one control plane process at a time
     title: Renew certificates in place
     what: >-
-      Signs each certificate that is due with its own CA, and replaces it on its host. Each one keeps its key, subject and
-      names; only the dates change. This works without etcd and without the API.
+      Renews each certificate that is due, using the CA that issued it, and replaces it on its host. The key, subject
+      and SANs stay the same; only the validity period changes. This works even if etcd and the API are down.
     why: >-
-      With the same key, only one file changes, so certificate and key match at any time. Old and new certificates accept
-      each other, so the order of the hosts does not matter. etcd and the apiserver read the new files by themselves.
+      Keeping the key means that only one file changes, so the certificate and key always match. Components accept both
+      old and new certificates, so hosts can be updated in any order. etcd and the apiserver reload the files
+      automatically.
     runbook: >-
-      The runbook renews nothing. `kubeadm certs renew` leaves out kubelets and workers, and restarts nothing.
+      The runbook does not cover certificate renewal. `kubeadm certs renew` leaves out kubelets and workers, and does
+      not restart any component.
     verify: The certificates are read again, and are valid for long enough.
     undo:
       short: restores the old certificates that are still valid
@@ -2640,13 +2656,13 @@ certs.renew:
       cost: the old certificates are in use again
   zh:
     interrupts: 每次一个控制平面进程
-    title: 原地更新证书
+    title: 原地续期证书
     what: >-
-      用各自的 CA 为每个到期的证书重新签名，并在所在主机上替换。密钥、主体和名称不变，只有日期改变。没有 etcd 和 API 也能执行。
+      用原 CA 为每张需要续期的证书重新签名，并在所在主机上替换。密钥、主体和 SAN 不变，只更新有效期。etcd 和 API 不可用时也能执行。
     why: >-
       密钥不变，就只替换一个文件，证书和密钥始终匹配。新旧证书互相信任，所以主机的先后顺序无关紧要。etcd 和 apiserver 会自行读取新文件。
     runbook: >-
-      手册没有更新证书的步骤。`kubeadm certs renew` 不处理 kubelet 和 worker，也不重启任何组件。
+      手册没有证书续期的步骤。`kubeadm certs renew` 不处理 kubelet 和 worker，也不重启任何组件。
     verify: 重新读取证书，确认剩余有效期足够。
     undo:
       short: 恢复仍然有效的旧证书
@@ -2658,9 +2674,9 @@ certs.renew:
       en:
         ask: Why does each certificate keep its key?
         choices:
-          - Then certificate and key match at any time
-          - A new key would need a new CA
-          - etcd refuses certificates with new keys
+          - So that the certificate and key always match
+          - Because a new key would require a new CA
+          - Because etcd derives member IDs from the keys
         why: >-
           With a new key, two files change. A component that reads them between the two changes cannot start.
       zh:
@@ -2668,7 +2684,7 @@ certs.renew:
         choices:
           - 这样证书和密钥始终匹配
           - 换新密钥需要新的 CA
-          - etcd 拒绝使用新密钥的证书
+          - etcd 的成员 ID 由密钥生成
         why: >-
           换新密钥要改两个文件。如果组件在两次修改之间读取，就无法启动。
 
@@ -2678,14 +2694,14 @@ certs.nodes:
     interrupts: kubectl logs and exec
     title: Restart kubelets, wait for nodes
     what: >-
-      Restarts the kubelets that are older than their certificates: one at a time, or in parallel while the API is down.
-      Restarts an apiserver only if it cannot read the new files by itself, and each other static pod that mounts them,
-      such as kube-vip. Then waits until the API answers and each node reports again.
+      Restarts the kubelets that started before their certificates were renewed: one at a time, or in parallel if the
+      API is down. Also restarts any apiserver that cannot reload the new files, and other static pods that mount them,
+      such as kube-vip. Then waits until the API responds and each node reports its status again.
     why: >-
-      A kubelet reads its certificate only at its start, and ends if it has expired. Without a kubelet, no static pod
-      starts. Pods keep running while it restarts.
+      A kubelet reads its certificate only at startup, and exits if it has expired. Static pods cannot start without a
+      kubelet. Pods keep running while kubelet restarts.
     runbook: >-
-      The runbook renews nothing. `kubeadm certs renew` leaves out the kubelets.
+      The runbook does not cover certificate renewal. `kubeadm certs renew` leaves out the kubelets.
     verify: No kubelet still needs a restart, and the nodes are Ready.
     undo:
       short: restores self-signed certificates, and restarts kubelets
@@ -2695,11 +2711,11 @@ certs.nodes:
     interrupts: kubectl logs 和 exec
     title: 重启 kubelet 并等待节点
     what: >-
-      重启比证书更早启动的 kubelet：逐个重启，API 不可用时则并行重启。只有 apiserver 无法自行读取新文件时才重启它；挂载这些文件的其他静态 Pod（如 kube-vip）也会重启。然后等待 API 响应、各节点重新上报。
+      重启在证书续期前启动的 kubelet：逐个重启，API 不可用时则并行重启。只有 apiserver 无法自行读取新文件时才重启它；挂载这些文件的其他静态 Pod（如 kube-vip）也会重启。然后等待 API 响应、各节点重新上报。
     why: >-
       kubelet 只在启动时读取证书，证书过期则退出。没有 kubelet，静态 Pod 就无法启动。重启期间 Pod 继续运行。
     runbook: >-
-      手册没有更新证书的步骤。`kubeadm certs renew` 不处理 kubelet。
+      手册没有证书续期的步骤。`kubeadm certs renew` 不处理 kubelet。
     verify: 没有仍需重启的 kubelet，且节点均已就绪。
     undo:
       short: 恢复自签名证书并重启 kubelet
@@ -2728,13 +2744,15 @@ certs.nodes:
 certs.verify:
   expected_seconds: 2
   en:
-    title: Check that nothing is left out
+    title: Check for missed certificates
     what: >-
-      Reads all certificates again, and compares the hosts with the nodes of the API. Changes nothing.
+      Reads all certificates again, and compares the hosts with the nodes that the API lists. Nothing is changed.
     why: >-
-      A host that was off, or a certificate without its CA key, fails later. So the run names them, and ends with exit code 4.
+      Certificates that were skipped because their host was down or their CA key was missing cause failures later.
+      banister lists them and exits with code 4.
     runbook: >-
-      The runbook renews nothing. `kubeadm certs renew` reports success even if it has skipped certificates.
+      The runbook does not cover certificate renewal. `kubeadm certs renew` reports success even if it has skipped
+      certificates.
     verify: A new check finds no certificate that the renewal has missed.
     undo:
       short: "not needed: it only checks"
@@ -2745,9 +2763,9 @@ certs.verify:
     what: >-
       重新读取所有证书，并把主机与 API 中的节点对比。不作改动。
     why: >-
-      关机的主机或缺少 CA 私钥的证书，以后会出故障。所以任务会列出它们，并以退出码 4 结束。
+      因主机关机或缺少 CA 私钥而未续期的证书，日后会引发故障。banister 会列出这些证书，并返回退出码 4。
     runbook: >-
-      手册没有更新证书的步骤。`kubeadm certs renew` 即使跳过了证书也报告成功。
+      手册没有证书续期的步骤。`kubeadm certs renew` 即使跳过了证书也报告成功。
     verify: 重新检查，确认续期没有遗漏证书。
     undo:
       short: 不需要：只做检查
@@ -2760,14 +2778,15 @@ certs.restart:
     interrupts: one control plane process at a time
     title: Restart controllers, check ports
     what: >-
-      Restarts the controller-managers and schedulers that are older than their certificates, one at a time, and apiservers
-      that have run for 11 months. Then checks which certificate each port of etcd and the API serves,
-      and reads the log of a pod on each node through each apiserver.
+      Restarts, one at a time, the controller-managers and schedulers that started before the renewal, and apiservers
+      that have run for 11 months. Then checks the certificate served on each etcd and API port, and reads a pod log
+      from each node through each apiserver.
     why: >-
-      These components read their certificates only at their start. The
-      controller-managers come last, because they would evict the pods of nodes that are not Ready.
+      These components read their certificates only at startup. The controller-managers come last, because they would
+      evict the pods of nodes that are not Ready.
     runbook: >-
-      The runbook renews nothing. Often, the files are new but the processes are old, and the failure comes weeks later.
+      The runbook does not cover certificate renewal. A common mistake is to renew the files without restarting the
+      processes, which then fail weeks later.
     verify: The components have restarted, and serve their new certificates.
     undo:
       short: "not needed: it only restarts"
@@ -2777,11 +2796,11 @@ certs.restart:
     interrupts: 每次一个控制平面进程
     title: 重启控制器并检查端口
     what: >-
-      逐个重启比证书更早启动的 controller-manager 和 scheduler，以及已运行 11 个月的 apiserver。然后检查 etcd 和 API 的每个端口提供的证书，并通过每个 apiserver 读取各节点上一个 Pod 的日志。
+      逐个重启在证书续期前启动的 controller-manager 和 scheduler，以及已运行 11 个月的 apiserver。然后检查 etcd 和 API 的每个端口提供的证书，并通过每个 apiserver 读取各节点上一个 Pod 的日志。
     why: >-
       这些组件只在启动时读取证书。controller-manager 放在最后，否则它会驱逐未 Ready 节点上的 Pod。
     runbook: >-
-      手册没有更新证书的步骤。常见的情况是文件已更新，进程却还是旧的，几周后才出现故障。
+      手册没有证书续期的步骤。常见的情况是文件已更新，进程却还是旧的，几周后才出现故障。
     verify: 各组件已重启，并使用新证书。
     undo:
       short: 不需要：只做重启
@@ -2793,17 +2812,18 @@ certs.restart:
       en:
         ask: Why do the controller-managers start last?
         choices:
-          - They evict the pods of nodes that are not Ready
-          - They sign the certificates of etcd
-          - They need more memory than the others
+          - They evict pods from nodes that are not Ready
+          - They must first sign etcd's new certificates
+          - They would overwrite the renewed certificates
         why: >-
-          First the kubelets must report again. Otherwise, the pods of their nodes are moved after some minutes.
+          The kubelets must report their status first. Otherwise, the pods on their nodes are evicted after a few
+          minutes.
       zh:
         ask: 为什么最后才启动 controller-manager？
         choices:
           - 它会驱逐未 Ready 节点上的 Pod
-          - 它负责签发 etcd 的证书
-          - 它比其他组件需要更多内存
+          - 它要先为 etcd 签发新证书
+          - 它会覆盖刚续期的证书
         why: >-
           kubelet 必须先恢复上报。否则几分钟后，这些节点上的 Pod 会被迁走。
 
@@ -2812,15 +2832,15 @@ kubeadm.files:
   en:
     title: Create the files of {host}
     what: >-
-      Copies the CA certificates and keys and the service-account key from an existing master, and all files that its pods and
-      its kubelet read, but no logs. kubeadm creates the certificates and kubeconfigs. The manifests are those of the existing
-      master, with the new name and address. Nothing starts yet.
+      Copies the CA certificates and keys, the service account key, and all files that the static pods and kubelet read
+      (except logs) from an existing master. kubeadm creates the certificates and kubeconfigs. The manifests are copied
+      from the existing master, with the new name and address. Nothing starts yet.
     why: >-
       All masters sign with the same CA keys. If one of these files is missing, kubeadm creates a new CA without a warning,
       and the new master can't join. The copy goes through this machine's memory, so no Secret in the cluster holds the keys.
     runbook: >-
-      The runbook knows only masters without kubeadm. `kubeadm join --control-plane` leaves out files such as an audit policy,
-      and all changes by hand to the manifests.
+      The runbook does not cover kubeadm clusters. `kubeadm join --control-plane` leaves out files such as an audit
+      policy, and any manual changes to the manifests.
     verify: The files match their sources, and the manifests are in place.
     undo:
       short: removes the new files
@@ -2843,20 +2863,20 @@ kubeadm.files:
     kubeadm-ca:
       answer: fixed
       en:
-        ask: What happens if the CA key is missing on the new master?
+        ask: What happens if the CA certificate and key are missing on the new master?
         choices:
-          - kubeadm creates a new CA without a warning
-          - kubeadm copies it from another master
-          - kubeadm stops with an error
+          - kubeadm silently creates a new CA
+          - kubeadm copies them from another master
+          - kubeadm restores them from cluster-info
         why: >-
-          Then the certificates of the new master are from another CA, and no other master accepts them. So banister checks
-          all shared files first.
+          The new master's certificates would come from a different CA, and no other master would accept them. That is
+          why banister checks all shared files first.
       zh:
-        ask: 如果新 master 上缺少 CA 密钥，会发生什么？
+        ask: 如果新 master 上缺少 CA 证书和密钥，会发生什么？
         choices:
-          - kubeadm 不加提示地创建新的 CA
+          - kubeadm 直接创建新的 CA
           - kubeadm 从另一台 master 复制
-          - kubeadm 报错并停止
+          - kubeadm 从 cluster-info 中恢复
         why: >-
           这样新 master 的证书来自另一个 CA，其他 master 都不接受。所以 banister 先检查所有共用文件。
 
@@ -2870,11 +2890,11 @@ host.accounts:
       The same ID can belong to a different account on each host. Files therefore get their owners by name, and these
       accounts must exist first.
     runbook: >-
-      The runbook creates only the user of etcd.
+      The runbook creates only the etcd user.
     verify: The owners of all files to be copied exist on the host.
     undo:
       short: removes these users and groups
-      until: as long as the host is not a master
+      until: the host becomes a master
       cost: removes these users and groups
   zh:
     title: 在 {host} 上创建账号
@@ -2893,21 +2913,22 @@ host.accounts:
     host-accounts:
       answer: fixed
       en:
-        ask: Why does a copied file get its owner by name?
+        ask: Why is the owner of a copied file set by name rather than by ID?
         choices:
-          - The same ID can belong to a different user on the new host
-          - kubelet rejects numeric owners
-          - SSH cannot transfer IDs
+          - User IDs can differ between hosts
+          - kubelet rejects files with numeric owners
+          - chown accepts only user names
         why: >-
-          A user who owns the directory of the manifests can start any static pod.
+          The same ID can belong to a different user on the new host, and whoever owns the manifests directory can start
+          any static pod.
       zh:
         ask: 为什么按名称设置所复制文件的属主？
         choices:
-          - 同一个 ID 在新主机上可能属于另一个用户
-          - kubelet 不接受数字属主
-          - SSH 无法传输 ID
+          - 各主机的用户 ID 可能不同
+          - kubelet 不接受属主为数字的文件
+          - chown 只接受用户名
         why: >-
-          拥有清单目录的用户可以启动任意静态 Pod。
+          同一个 ID 在新主机上可能属于其他用户，而清单目录的属主可以启动任意静态 Pod。
 
 host.lookups:
   expected_seconds: 3
@@ -2923,7 +2944,7 @@ host.lookups:
     verify: Each added name resolves on the host.
     undo:
       short: restores /etc/hosts
-      until: as long as the host is not a master
+      until: the host becomes a master
       cost: restores /etc/hosts
   zh:
     title: 在 {host} 上添加域名解析
@@ -2944,16 +2965,16 @@ host.lookups:
       en:
         ask: Which names are copied from /etc/hosts?
         choices:
-          - Those that the settings use
-          - All of them
+          - Those used in the configuration
+          - All the names in the file
           - Only those of the workers
         why: >-
-          The other lines can describe the existing master itself.
+          The other entries may apply only to the existing master.
       zh:
         ask: 会从 /etc/hosts 复制哪些域名？
         choices:
           - 配置中用到的域名
-          - 全部域名
+          - 文件中的全部域名
           - 只有 worker 的域名
         why: >-
           其他记录可能只适用于现有 master 自身。
@@ -2973,7 +2994,7 @@ host.inputs:
     verify: The files match those of the source master.
     undo:
       short: removes or restores these files
-      until: as long as the host is not a master
+      until: the host becomes a master
       cost: removes or restores these files
   zh:
     title: 向 {host} 复制额外文件
@@ -2995,8 +3016,8 @@ host.inputs:
         ask: What is copied if the audit policy and the audit log share a directory?
         choices:
           - Only the policy
-          - Both files
-          - Neither file
+          - The policy and the log
+          - Only the empty directory
         why: >-
           The apiserver reads the policy, and each master writes its own log.
       zh:
@@ -3004,7 +3025,7 @@ host.inputs:
         choices:
           - 只复制策略
           - 两个文件都复制
-          - 都不复制
+          - 只创建空目录
         why: >-
           apiserver 读取策略，而每个 master 各自写日志。
 
@@ -3015,21 +3036,21 @@ kubeadm.images:
     what: >-
       Pulls the missing images of the static pods, kube-proxy and the sandbox. They are the same as on the existing masters.
     why: >-
-      Without its images, a new master cannot start. This step comes first, so that such a host gets no keys, and no member
-      is added or removed for it.
+      A new master cannot start without its images. This step runs first, so that a failed pull stops the change before
+      any keys are copied or any member is added or removed.
     runbook: >-
       The runbook lets kubelet pull them at its first start.
     verify: The container runtime has all images.
     undo:
       short: removes these images
-      until: as long as the host is not a master
+      until: the host becomes a master
       cost: removes these images
   zh:
     title: 在 {host} 上拉取镜像
     what: >-
       拉取静态 Pod、kube-proxy 和 sandbox 缺少的镜像。它们与现有 master 上的相同。
     why: >-
-      没有镜像，新 master 无法启动。这一步最先执行，这样此类主机不会得到密钥，也不会为它添加或移除成员。
+      缺少镜像时，新 master 无法启动。这一步最先执行，因此即使拉取失败，也还没有复制密钥或增删成员。
     runbook: >-
       手册让 kubelet 在首次启动时拉取镜像。
     verify: 容器运行时已有全部镜像。
@@ -3043,17 +3064,17 @@ kubeadm.images:
       en:
         ask: Why are the images pulled before all other changes?
         choices:
-          - If the pull fails, the cluster is still as it was
-          - kubelet cannot pull images
-          - The registry needs the cluster's CA
+          - A failed pull then leaves the cluster unchanged
+          - kubelet cannot pull the images of static pods
+          - A node cannot pull images once it has been cordoned
         why: >-
           A failure after the removal of a member would leave etcd with fewer voters.
       zh:
         ask: 为什么先拉取镜像，再做其他更改？
         choices:
           - 即使拉取失败，集群也保持原样
-          - kubelet 不能拉取镜像
-          - 镜像仓库需要集群的 CA
+          - kubelet 不能为静态 Pod 拉取镜像
+          - 节点禁止调度后无法拉取镜像
         why: >-
           如果在移除成员之后才失败，etcd 的 voter 就会变少。
 
@@ -3063,11 +3084,12 @@ kubeadm.settings:
     interrupts: API on the new masters
     title: Complete the setup of {host}
     what: >-
-      Writes the kubelet configuration of the existing masters over the one from kubeadm, and restarts kubelet. Adds the SANs
-      that all masters have to the certificate of the apiserver. Waits for the
-      sockets of static pods that the apiserver needs, such as a KMS plugin.
+      Replaces the kubelet configuration that kubeadm generated with that of the existing masters, and restarts kubelet.
+      Adds the SANs shared by all masters to the apiserver certificate. Waits for the sockets of static pods that the
+      apiserver depends on, such as a KMS plugin.
     why: >-
-      kubeadm knows only its ConfigMaps, not changes by hand. A failure is still harmless here, because etcd has not changed.
+      kubeadm reads only its ConfigMaps, so it misses manual changes. A failure is still harmless at this point, because
+      etcd has not changed.
     runbook: >-
       The runbook copies kubelet's files from an existing master.
     verify: kubelet has the settings of the source master.
@@ -3081,7 +3103,7 @@ kubeadm.settings:
     what: >-
       用现有 master 的 kubelet 配置覆盖 kubeadm 写入的配置，并重启 kubelet。把所有 master 都有的 SAN 加入 apiserver 证书。等待 apiserver 所需的静态 Pod（例如 KMS 插件）创建套接字。
     why: >-
-      kubeadm 只知道自己的 ConfigMap，不知道手动修改。此时 etcd 尚未改变，失败不会造成损害。
+      kubeadm 只读取自己的 ConfigMap，不会带上手动修改的内容。此时 etcd 尚未变更，失败不会影响集群。
     runbook: >-
       手册从现有 master 复制 kubelet 的文件。
     verify: kubelet 的配置与源 master 一致。
@@ -3093,19 +3115,19 @@ kubeadm.settings:
     kubeadm-by-hand:
       answer: fixed
       en:
-        ask: You have edited config.yaml of kubelet on all masters. What does `kubeadm join` give to a new one?
+        ask: You have edited kubelet's config.yaml on all masters. Which settings does `kubeadm join` give a new master?
         choices:
-          - The settings in the ConfigMap, without your edit
-          - The file of the first master
-          - The file that most masters have
+          - Those in the ConfigMap, without your edit
+          - Those on the first master, including your edit
+          - Those in the ConfigMap, merged with your edit
         why: >-
           kubeadm never reads the files of other hosts. `kubeadm upgrade` also replaces the edited file.
       zh:
         ask: 你在所有 master 上修改了 kubelet 的 config.yaml。`kubeadm join` 会给新 master 什么配置？
         choices:
           - ConfigMap 中的配置，不含你的修改
-          - 第一台 master 的文件
-          - 多数 master 使用的文件
+          - 第一台 master 的配置，包含你的修改
+          - ConfigMap 与你的修改合并后的配置
         why: >-
           kubeadm 从不读取其他主机的文件。`kubeadm upgrade` 也会替换修改过的文件。
 
@@ -3115,12 +3137,12 @@ kubeadm.pods:
     interrupts: static pods on the new master
     title: Add static pods to {host}
     what: >-
-      Writes the manifests of the further static pods that all masters have, such as kube-vip, with the name and address of the
-      new master. Their files are there already.
+      Writes the manifests of additional static pods that run on all masters, such as kube-vip, using the new master's
+      name and address. The files they need have already been copied.
     why: >-
-      Such a pod can take the virtual IP. So it starts only when the new apiserver is ready.
+      These pods can take over the virtual IP. They therefore start only after the new apiserver is ready.
     runbook: >-
-      The runbook has no further static pods, and `kubeadm join` does not copy them.
+      The runbook has no additional static pods, and `kubeadm join` does not copy them.
     verify: The host has the same static pods as the existing masters.
     undo:
       short: stops these pods
@@ -3146,17 +3168,17 @@ kubeadm.pods:
       en:
         ask: Why does kube-vip start last on a new master?
         choices:
-          - It could take the virtual IP before the apiserver is ready
-          - It needs the labels of the node
-          - kubelet starts only one pod at a time
+          - It could claim the virtual IP too early
+          - It cannot be scheduled until the node is labeled
+          - kubelet starts only one static pod at a time
         why: >-
           All clients connect to the master with the virtual IP. Without an apiserver there, they lose the API.
       zh:
         ask: 为什么 kube-vip 在新 master 上最后启动？
         choices:
-          - 它可能在 apiserver 就绪前接管虚拟 IP
-          - 它需要节点的标签
-          - kubelet 一次只启动一个 Pod
+          - 它可能过早接管虚拟 IP
+          - 节点有标签后它才能被调度
+          - kubelet 一次只能启动一个静态 Pod
         why: >-
           所有客户端都连接持有虚拟 IP 的 master。那里没有 apiserver 时，客户端就无法访问 API。
 
@@ -3197,17 +3219,17 @@ kubeadm.kubelet:
       en:
         ask: Why does kubelet start before etcd here?
         choices:
-          - Only kubelet starts static pods, and etcd is one
-          - kubelet creates the certificates of etcd
-          - etcd stores its data in kubelet's directory
+          - kubelet runs etcd as a static pod
+          - kubelet issues etcd's certificates
+          - etcd admits only Ready nodes
         why: >-
           Without a running kubelet, there is no etcd and no apiserver on such a master.
       zh:
         ask: 这里为什么先启动 kubelet，再启动 etcd？
         choices:
-          - 只有 kubelet 能启动静态 Pod，而 etcd 就是静态 Pod
-          - kubelet 创建 etcd 的证书
-          - etcd 把数据存放在 kubelet 的目录中
+          - etcd 是 kubelet 运行的静态 Pod
+          - etcd 的证书由 kubelet 签发
+          - etcd 只允许已就绪的节点加入集群
         why: >-
           没有运行中的 kubelet，这样的 master 上就没有 etcd 和 apiserver。
 
@@ -3216,8 +3238,8 @@ kubeadm.etcd:
   en:
     title: Join {host} to etcd
     what: >-
-      Adds the new master to etcd as a learner, and promotes it to voter when it has caught up. Its manifest is that of an
-      existing master, with its own name and addresses. Then waits until the new voter is healthy.
+      Adds the new master to etcd as a learner, and promotes it to voter when it has caught up. Its manifest is copied
+      from an existing master, with its own name and addresses. Then waits until the new voter is healthy.
     why: >-
       A learner has no vote, so quorum stays the same while it copies the database. Members join one at a time. No other
       master changes: each apiserver uses only the etcd on its own host.
@@ -3225,7 +3247,7 @@ kubeadm.etcd:
       The runbook adds the member by hand and restarts etcd on the existing masters, which is not needed.
     verify: The member is a healthy voter that is in sync with the leader.
     undo:
-      short: removes the member again
+      short: removes the new member
       until: any time while the remaining voters keep quorum
       cost: removes the member; its copy of the data moves to the backup
   zh:
@@ -3235,10 +3257,10 @@ kubeadm.etcd:
     why: >-
       learner 没有投票权，复制数据库期间 quorum 不变。一次只加入一个成员。其他 master 不变：每个 apiserver 只使用本机的 etcd。
     runbook: >-
-      手册手动添加成员，还重启现有 master 上的 etcd，这没有必要。
+      手册要求手动添加成员，还重启现有 master 上的 etcd，这没有必要。
     verify: 该成员是正常的 voter，且已与 leader 同步。
     undo:
-      short: 重新移除该成员
+      short: 移除新成员
       until: 只要其余 voter 保持 quorum，随时可以
       cost: 移除该成员，其数据副本移到备份目录
   questions:
@@ -3258,19 +3280,20 @@ kubeadm.ready:
   expected_seconds: 20
   en:
     interrupts: API on the new masters
-    title: Wait until {host} serves
+    title: Wait until {host} is ready
     what: >-
-      Waits until the apiserver is healthy, the control plane listens on its ports and the node is Ready. Gives the node the
-      role of the other masters, and deletes the credentials with which kubelet has started.
+      Waits until the apiserver is healthy, the control plane listens on its ports and the node is Ready. Gives the node
+      the same role as the other masters, and deletes kubelet's bootstrap credentials.
     why: >-
-      The apiserver answers only some time after its etcd. A load balancer must not send clients there earlier.
+      The apiserver takes some time to become ready after its etcd starts. A load balancer must not send it any traffic
+      until then.
     runbook: >-
-      The runbook sets label and taint by hand, and checks only the node.
+      The runbook sets the label and taint manually, and checks only the node.
     verify: The apiserver passes /readyz, and the node is Ready.
     undo:
-      short: the undo of the earlier steps deletes the node
+      short: rolling back earlier steps deletes the node
       until: any time
-      cost: none; the node is deleted with the previous steps
+      cost: none; the node is deleted when the earlier steps are rolled back
   zh:
     interrupts: 新 master 上的 API
     title: 等待 {host} 提供服务
@@ -3279,7 +3302,7 @@ kubeadm.ready:
     why: >-
       etcd 启动后，apiserver 还要过一段时间才响应。在此之前，负载均衡器不能把客户端转发到这里。
     runbook: >-
-      手册手动设置标签和污点，并且只检查节点。
+      手册要求手动设置标签和污点，并且只检查节点。
     verify: apiserver 通过 /readyz 检查，且节点已就绪。
     undo:
       short: 回滚之前的步骤时会删除该节点
@@ -3310,13 +3333,13 @@ restore.prepare:
   en:
     title: Restore and test a copy
     what: >-
-      Restores the source beside etcd's data, with a new token and a raised revision. A temporary etcd starts on the
-      result and counts its keys. The source does not change.
+      Restores the source next to etcd's data, with a new cluster token and a higher revision. Starts a temporary etcd
+      on the restored copy and counts its keys. The source is not modified.
     why: >-
-      A damaged snapshot or a full disk shows now, before anything stops. The new token gives a new cluster ID, so an old
-      member cannot join. The raised revision makes all clients read their objects again.
+      This detects a damaged snapshot or a full disk before anything is stopped. The new token produces a new cluster
+      ID, so old members cannot join. The higher revision makes all clients relist their objects.
     runbook: >-
-      The runbook saves a snapshot, but has no restore.
+      The runbook saves a snapshot, but does not explain how to restore it.
     verify: A temporary etcd starts on the restored copy, at the new revision.
     undo:
       short: removes the restored copy
@@ -3325,7 +3348,7 @@ restore.prepare:
   zh:
     title: 恢复并测试一份副本
     what: >-
-      在 etcd 数据旁恢复数据源，使用新的 token 并提高 revision。临时 etcd 用结果启动并统计 key 的数量。数据源不会改变。
+      将数据源恢复到 etcd 现有数据旁的目录，使用新的集群 token 并提高 revision。用恢复出的副本启动临时 etcd，统计键的数量。数据源不会被修改。
     why: >-
       快照损坏或磁盘已满会在任何组件停止之前暴露。新的 token 产生新的集群 ID，旧成员无法加入。提高 revision 后，所有客户端都会重新读取对象。
     runbook: >-
@@ -3339,19 +3362,20 @@ restore.prepare:
     restore-source:
       answer: fixed
       en:
-        ask: "One member of three is left. Which data do you restore?"
+        ask: Only one of three members has survived. Which data do you restore?
         choices:
           - A copy of that member's data
           - Last night's snapshot
-          - None, the kubelets send it again
+          - The apiserver's watch cache
         why: >-
-          The member has all writes that reached it. A snapshot lacks all changes since it was saved.
+          The surviving member has every write that reached it. A snapshot is missing all changes made after it was
+          taken.
       zh:
         ask: "三个成员只剩一个。用哪份数据恢复？"
         choices:
           - 该成员数据的副本
-          - 昨晚的快照
-          - 不用恢复，kubelet 会重新上报
+          - 昨晚创建的快照
+          - apiserver 的 watch 缓存
         why: >-
           该成员保存了它收到的所有写入。快照不含创建之后的任何变更。
 
@@ -3360,19 +3384,19 @@ restore.etcd:
   en:
     title: Replace etcd's data
     what: >-
-      Stops all apiservers, then each etcd, and starts one etcd on the restored data. The old data stays beside it. The
-      other masters stay stopped, also after a reboot.
+      Stops all apiservers, then all etcd members, and starts one member on the restored data. The old data is kept next
+      to it. The other masters stay stopped, even after a reboot.
     why: >-
-      A running apiserver has newer data in its cache, and mixes it with the restored data. Old members that run can form
-      a second cluster. So nothing else may run when the restored etcd starts.
+      A running apiserver would mix the newer data in its cache with the restored data. Old members that are still
+      running could form a second cluster. All of them must therefore be stopped before the restored etcd starts.
     runbook: >-
-      The runbook saves a snapshot, but has no restore.
+      The runbook saves a snapshot, but does not explain how to restore it.
     interrupts: the API
     verify: etcd has the new cluster ID and revision, and the snapshot's keys.
     undo:
-      short: uses the old data again, until the API starts
-      until: until the first apiserver starts
-      cost: the cluster is as before, also without quorum
+      short: restores the old data, until the API starts
+      until: the first apiserver starts
+      cost: the cluster returns to its previous state, even if it had no quorum
   zh:
     title: 替换 etcd 的数据
     what: >-
@@ -3415,16 +3439,16 @@ restore.fence:
     what: >-
       Stops the control plane and etcd on masters that have data from before the restore. Their data stays on their disks.
     why: >-
-      The restored etcd refuses an old member. But several old members can have a quorum of their own, and their
-      apiservers then serve the old data.
+      The restored etcd rejects old members. However, several old members can form their own quorum, and their
+      apiservers would then serve the old data.
     runbook: >-
-      The runbook saves a snapshot, but has no restore.
+      The runbook saves a snapshot, but does not explain how to restore it.
     interrupts: the API on the old masters
     verify: No reachable master can start with the old data.
     undo:
       short: "not possible: the restored data is in use"
-      until: not possible after the first start of the API
-      cost: restore again, from another source
+      until: not possible once the API has started
+      cost: you must restore again from a different source
   zh:
     title: 停止旧成员
     what: >-
@@ -3443,19 +3467,19 @@ restore.fence:
     two-return:
       answer: fixed
       en:
-        ask: Two of three old members return. What can happen?
+        ask: Two of the three old members come back online. What can happen?
         choices:
-          - They have a quorum of their own, with the old data
-          - They copy the restored data
-          - They overwrite the restored data
+          - They form a quorum with the old data
+          - They sync the restored data from the leader
+          - They outvote and overwrite the restored member
         why: >-
-          The new cluster ID keeps them out of the restored etcd, but they still know each other.
+          The new cluster ID keeps them out of the restored etcd, but they can still communicate with each other.
       zh:
         ask: 三个旧成员中有两个重新上线，可能发生什么？
         choices:
           - 它们用旧数据自己形成 quorum
-          - 它们复制恢复的数据
-          - 它们覆盖恢复的数据
+          - 它们从 leader 同步恢复后的数据
+          - 它们凭多数票覆盖恢复后的数据
         why: >-
           新的集群 ID 使它们无法加入恢复的 etcd，但它们彼此仍能通信。
 
@@ -3465,23 +3489,24 @@ restore.api:
   en:
     title: Start the API on {host}
     what: >-
-      Starts the first apiserver, with only the restored member in its list. Then writes and reads an object through it.
+      Starts the first apiserver, connected only to the restored etcd member. Then writes and reads an object through
+      it.
     why: >-
-      An apiserver with the old list would also use an old member that returns. Once it is ready, clients write to the restored
-      data, so an undo would lose their work.
+      With the old member list, the apiserver would also use any old member that came back online. Once the apiserver is
+      ready, clients write to the restored data, so a rollback would lose their changes.
     runbook: >-
-      The runbook saves a snapshot, but has no restore.
-    interrupts: pods that the restored data lacks
-    after_failure: No apiserver has been ready on the restored data, so `banister undo` can still return to the previous data.
+      The runbook saves a snapshot, but does not explain how to restore it.
+    interrupts: pods not in the restored data
+    after_failure: No apiserver has become ready on the restored data, so `banister undo` can still return to the previous data.
     verify: The API responds on this host.
     undo:
       short: only if the apiserver never becomes ready
-      until: until the apiserver has been ready once
+      until: the apiserver first becomes ready
       cost: stops the apiserver; `banister undo` then returns to the previous data
   zh:
     title: 在 {host} 上启动 API
     what: >-
-      启动第一个 apiserver，其列表中只有恢复的成员。然后通过它写入并读取一个对象。
+      启动第一个 apiserver，使其只连接恢复后的 etcd 成员。然后通过它写入并读取一个对象。
     why: >-
       使用旧列表的 apiserver 也会连接重新上线的旧成员。它就绪后，客户端会写入恢复的数据，回滚会丢失这些写入。
     runbook: >-
@@ -3497,18 +3522,19 @@ restore.api:
     restore-returns:
       answer: fixed
       en:
-        ask: "Both lost masters start again with their disks. What happens?"
+        ask: Both lost masters boot again with their data intact. What happens?
         choices:
           - They form a second cluster with the old data
-          - They copy the restored data
-          - They overwrite the restored data
+          - They rejoin and copy the restored data
+          - They overwrite the restored data with their own
         why: >-
-          The restored etcd has another cluster ID, and refuses them. But two old voters of three have a quorum.
+          The restored etcd has a different cluster ID and rejects them. However, two of the three old voters are enough
+          for quorum.
       zh:
-        ask: "两台失效的 master 带着原磁盘重新启动，会怎样？"
+        ask: 两台失效的 master 重新启动且磁盘数据完好，会怎样？
         choices:
           - 它们用旧数据组成第二个集群
-          - 它们会复制恢复的数据
+          - 它们自动加入并同步恢复后的数据
           - 它们会覆盖恢复的数据
         why: >-
           恢复的 etcd 使用另一个集群 ID，会拒绝它们。但三个旧 voter 中的两个就能形成 quorum。
@@ -3521,16 +3547,16 @@ restore.controllers:
     what: >-
       Starts controller-manager and scheduler. On the first master, it waits for the kubelets to report first.
     why: >-
-      The controller-manager evicts the pods of silent nodes after 5 min. In the restored data, all nodes have been silent
-      for long.
+      The controller-manager evicts pods from nodes that have not reported for 5 minutes. In the restored data, every
+      node's last heartbeat is long out of date.
     runbook: >-
-      The runbook saves a snapshot, but has no restore.
-    interrupts: pods on silent nodes
+      The runbook saves a snapshot, but does not explain how to restore it.
+    interrupts: pods on offline nodes
     verify: The controller-manager and the scheduler are running.
     undo:
       short: "not possible: the restored data is in use"
-      until: not possible after the first start of the API
-      cost: restore again, from another source
+      until: not possible once the API has started
+      cost: you must restore again from a different source
   zh:
     title: 在 {host} 上启动控制器
     what: >-
@@ -3571,17 +3597,18 @@ restore.rejoin:
   en:
     title: Rejoin {host} to etcd
     what: >-
-      Moves the master's old data aside, and adds it to the restored etcd as a learner. Promotes it when it has caught up.
+      Moves the master's old data aside, and adds the master to the restored etcd as a learner. Promotes it to voter
+      once it has caught up.
     why: >-
-      Each member gets its data from the leader, so all have the same. A learner has no vote, so a failed start does not
-      end quorum.
+      Each member copies its data from the leader, so all members are consistent. A learner has no vote, so quorum is
+      not at risk if it fails to start.
     runbook: >-
-      The runbook saves a snapshot, but has no restore.
+      The runbook saves a snapshot, but does not explain how to restore it.
     verify: The member is a healthy voter that is in sync with the leader.
     undo:
       short: "not possible: the restored data is in use"
-      until: not possible after the first start of the API
-      cost: restore again, from another source
+      until: not possible once the API has started
+      cost: you must restore again from a different source
   zh:
     title: 让 {host} 重新加入 etcd
     what: >-
@@ -3601,17 +3628,17 @@ restore.rejoin:
       en:
         ask: Where does this member get its data?
         choices:
-          - From the leader of the restored cluster
-          - From its old data directory
-          - From its apiserver's cache
+          - From the restored cluster's leader
+          - From its own previous data directory
+          - From a local copy of the snapshot file
         why: >-
           Its old directory has the old cluster ID, so it starts with an empty one.
       zh:
         ask: 该成员从哪里获得数据？
         choices:
           - 恢复后集群的 leader
-          - 它的旧数据目录
-          - 它的 apiserver 缓存
+          - 它自己原来的数据目录
+          - 复制到该主机的快照文件
         why: >-
           旧目录中是旧的集群 ID，所以它从空目录启动。
 
@@ -3621,17 +3648,17 @@ restore.further-api:
   en:
     title: Start the API on {host}
     what: >-
-      Starts the apiserver of a master that has joined again. Then writes and reads an object through it.
+      Starts the apiserver on a master that has rejoined etcd. Then writes and reads an object through it.
     why: >-
-      A learner refuses the reads of an apiserver. So the apiserver starts when its member is a voter.
+      A learner rejects an apiserver's reads. The apiserver therefore starts only after its member has become a voter.
     runbook: >-
-      The runbook saves a snapshot, but has no restore.
+      The runbook saves a snapshot, but does not explain how to restore it.
     interrupts: the first requests to this apiserver
     verify: The API responds on this host.
     undo:
       short: "not possible: the restored data is in use"
-      until: not possible after the first start of the API
-      cost: restore again, from another source
+      until: not possible once the API has started
+      cost: you must restore again from a different source
   zh:
     title: 在 {host} 上启动 API
     what: >-
@@ -3652,17 +3679,17 @@ restore.further-api:
       en:
         ask: Why does this apiserver start only now?
         choices:
-          - A learner refuses its requests
-          - Its certificate was not valid before
-          - Only one apiserver can start in a minute
+          - A learner would reject its requests
+          - Its certificate was not yet valid
+          - It had to wait for the leader's Lease
         why: >-
           Only a voter serves writes and consistent reads.
       zh:
         ask: 为什么该 apiserver 现在才启动？
         choices:
           - learner 会拒绝它的请求
-          - 它的证书之前无效
-          - 每分钟只能启动一个 apiserver
+          - 它的证书此前尚未生效
+          - 它要等 leader 的 Lease 过期
         why: >-
           只有 voter 才处理写入和一致性读取。
 
@@ -3674,9 +3701,10 @@ restore.verify:
       Compares the hashes of all members, and reads Secrets through each apiserver. Waits until controllers and kubelets
       renew their Leases.
     why: >-
-      A restored node is Ready even if its kubelet cannot reach the API. Only a new Lease shows that it does.
+      A restored node appears Ready even if its kubelet cannot reach the API. Only a renewed Lease proves that the
+      kubelet is connected.
     runbook: >-
-      The runbook saves a snapshot, but has no restore.
+      The runbook saves a snapshot, but does not explain how to restore it.
     verify: etcd, the apiservers and the nodes pass all checks of this step.
     undo:
       short: "not needed: it only reads"
@@ -3687,7 +3715,7 @@ restore.verify:
     what: >-
       比较所有成员的哈希，并通过每个 apiserver 读取 Secret。等待控制器和 kubelet 续约 Lease。
     why: >-
-      即使 kubelet 连不上 API，恢复出的节点也显示为 Ready。只有新的 Lease 才能说明它已连上。
+      即使 kubelet 无法连接 API，恢复出的节点也显示为 Ready。只有新的 Lease 才能说明它已连上。
     runbook: >-
       手册只保存快照，没有恢复步骤。
     verify: etcd、apiserver 和节点均通过本步骤的各项检查。
@@ -3705,14 +3733,14 @@ master.remove:
       Removes the etcd member of the dead master, and then its node. Nothing changes on the other masters.
       Kubernetes starts the node's pods elsewhere.
     why: >-
-      A voter that is down still counts for quorum. A new master that fails to start could then end it. So the dead member
-      leaves first, and new masters join after that.
+      A voter that is down still counts toward quorum, so etcd could lose quorum if a new master failed to start. The
+      dead member is therefore removed before any new master joins.
     runbook: >-
-      The runbook removes no master. Deleting the node alone leaves the etcd member.
+      The runbook does not cover removing a master. Deleting the node alone leaves the etcd member behind.
     verify: Its member and Node are gone, and the remaining members are healthy.
     undo:
       short: "not possible: the host can only join as a new master"
-      until: not possible, because the member's identity is gone
+      until: not possible, because the member ID is removed permanently
       cost: add the host again as a new master
   zh:
     title: 移除已失效的 master {host}
@@ -3725,49 +3753,50 @@ master.remove:
     verify: 其成员和 Node 已移除，其余成员均正常。
     undo:
       short: 无法回滚：该主机只能作为新 master 加入
-      until: 无法回滚，因为该成员的身份已不存在
+      until: 无法回滚，因为成员 ID 已被永久移除
       cost: 把该主机重新作为新 master 加入
   questions:
     remove-first:
       answer: fixed
       en:
-        ask: Why does the dead member leave before the new master joins?
+        ask: Why is the dead member removed before the new master joins?
         choices:
-          - It still counts for quorum, so a failed join could end quorum
-          - Two members cannot have the same certificate
-          - etcd deletes the data of the oldest member
+          - Otherwise a failed join could break quorum
+          - The new member must reuse the old member ID
+          - etcd does not allow an even number of members
         why: >-
-          With three voters, one of them dead, a fourth one that does not start leaves two of four. That is no majority.
+          If one of three voters is dead and a fourth is added but fails to start, only two of four are running. That is
+          not a majority.
       zh:
         ask: 为什么先移除失效成员，再加入新 master？
         choices:
-          - 它仍计入 quorum，加入失败就可能失去 quorum
-          - 两个成员不能使用相同的证书
-          - etcd 会删除最早成员的数据
+          - 否则加入失败时可能失去 quorum
+          - 新成员必须沿用失效成员的成员 ID
+          - etcd 不允许成员数为偶数
         why: >-
-          三个 voter 中有一个失效时，如果第四个没有启动，就只剩四个中的两个，不到半数以上。
+          三个 voter 中有一个失效时，如果第四个没有启动，就只剩四个中的两个，未超过半数。
 
 balancer.lists:
   expected_seconds: 10
   en:
     title: Add the masters to the balancers
     what: >-
-      Adds the new masters to haproxy's servers and keepalived's peers, one host at a time. Each program tests its new
-      file, and reloads it without closing a connection.
+      Adds the new masters to haproxy's servers and keepalived's peers, one host at a time. Each service validates its
+      new configuration and reloads it without closing connections.
     why: >-
-      A new master gets no requests until haproxy lists it. Its keepalived must be a peer of the others before it starts,
-      or it takes the virtual IP, too.
+      A new master receives no requests until haproxy lists it. The other hosts must list it as a keepalived peer before
+      it starts, or it will claim the virtual IP as well.
     runbook: >-
-      The runbook has no virtual IP, but a proxy on each worker.
+      The runbook uses a proxy on each worker instead of a virtual IP.
     verify: The lists are correct, and each virtual IP still works.
     undo:
-      short: gives the balancers their old lists again
+      short: restores the load balancers' old lists
       until: any time
       cost: the new masters get no requests
   zh:
     title: 把新 master 加入负载均衡
     what: >-
-      逐台把新 master 加入 haproxy 的 server 和 keepalived 的 peer。每个程序先测试新文件，再重新加载，不会关闭连接。
+      逐台把新 master 加入 haproxy 的 server 和 keepalived 的 peer。各服务先校验新配置，再重新加载，不会关闭连接。
     why: >-
       haproxy 列出新 master 之前，它收不到请求。它的 keepalived 启动前必须已是其他 master 的 peer，否则它也会抢占虚拟 IP。
     runbook: >-
@@ -3781,19 +3810,19 @@ balancer.lists:
     balancer-peers-first:
       answer: fixed
       en:
-        ask: What happens if a keepalived starts before the others have it as a peer?
+        ask: What happens if keepalived starts on a host that the others do not yet list as a peer?
         choices:
-          - It hears no other one, and takes the virtual IP, too
-          - It waits until it is listed
-          - The others give up the virtual IP
+          - It claims the virtual IP as well
+          - It stays on standby until it is listed
+          - The others add it as a peer automatically
         why: >-
           With `unicast_peer`, the holder sends its advertisements only to the hosts in its list.
       zh:
         ask: 如果 keepalived 在成为其他主机的 peer 之前启动，会发生什么？
         choices:
-          - 它收不到通告，于是也抢占虚拟 IP
-          - 它会等到自己被列入
-          - 其他主机会放弃虚拟 IP
+          - 它也会抢占虚拟 IP
+          - 它保持备用状态，直到被列入
+          - 其他主机会自动把它加为 peer
         why: >-
           使用 `unicast_peer` 时，持有者只向列表中的主机发送通告。
 
@@ -3803,13 +3832,13 @@ balancer.start:
     interrupts: connections to the virtual IP
     title: Start the balancers on {host}
     what: >-
-      Gives the new master the files and scripts of haproxy and keepalived, with its own address, and starts both. If two
-      hosts hold the virtual IP afterwards, stops the new keepalived again.
+      Copies the haproxy and keepalived files and scripts to the new master, using its own address, and starts both. If
+      two hosts then hold the virtual IP, stops the new keepalived.
     why: >-
       The new master must be able to serve the virtual IP when the others fail or leave. It gets the lowest priority, so
       the address does not move now.
     runbook: >-
-      The runbook has no virtual IP, but a proxy on each worker.
+      The runbook uses a proxy on each worker instead of a virtual IP.
     verify: The load balancers are running, and the API responds through them.
     undo:
       short: stops the balancers on the new master
@@ -3819,7 +3848,7 @@ balancer.start:
     interrupts: 到虚拟 IP 的连接
     title: 在 {host} 上启动负载均衡
     what: >-
-      把 haproxy 和 keepalived 的文件及脚本写到新 master，换成它自己的地址，然后启动两者。如果之后有两台主机持有虚拟 IP，则再次停止新的 keepalived。
+      把 haproxy 和 keepalived 的文件及脚本写到新 master，换成它自己的地址，然后启动两者。如果之后有两台主机持有虚拟 IP，则停止新的 keepalived。
     why: >-
       其他 master 故障或移除时，新 master 必须能承载虚拟 IP。它的优先级最低，因此地址现在不会漂移。
     runbook: >-
@@ -3835,40 +3864,40 @@ balancer.start:
       en:
         ask: Why does the new keepalived get the lowest priority?
         choices:
-          - A move of the virtual IP breaks open connections
-          - keepalived refuses a higher one
-          - The newest master has the least data
+          - Moving the virtual IP breaks open connections
+          - The etcd leader must have the highest priority
+          - The lowest priority wins the VRRP election
         why: >-
           A keepalived with a higher priority takes the address as soon as it starts.
       zh:
         ask: 为什么新的 keepalived 优先级最低？
         choices:
           - 虚拟 IP 漂移会中断已有连接
-          - keepalived 不接受更高的优先级
-          - 最新的 master 数据最少
+          - etcd leader 的优先级必须最高
+          - VRRP 选举中优先级低者胜出
         why: >-
           优先级更高的 keepalived 一启动就会抢占地址。
 
 leave.dead-balancers:
   expected_seconds: 10
   en:
-    title: Unlist dead masters in balancers
+    title: Remove dead masters from balancers
     what: >-
-      Takes the masters that do not serve out of haproxy's servers and keepalived's peers, one host at a time. Each
-      program tests its new file, and reloads it without closing a connection.
+      Removes the dead masters from haproxy's servers and keepalived's peers, one host at a time. Each service validates
+      its new configuration and reloads it without closing connections.
     why: >-
-      A new master can have the address of a dead one. It must get no requests before its apiserver is ready.
+      A new master may reuse the address of a dead one. It must not receive requests before its apiserver is ready.
     runbook: >-
-      The runbook has no virtual IP, but a proxy on each worker.
+      The runbook uses a proxy on each worker instead of a virtual IP.
     verify: The lists are correct, and each virtual IP still works.
     undo:
-      short: gives the balancers their old lists again
+      short: restores the load balancers' old lists
       until: a member is removed
       cost: haproxy tries the dead masters again
   zh:
     title: 从负载均衡摘除故障 master
     what: >-
-      逐台把不再服务的 master 从 haproxy 的 server 和 keepalived 的 peer 中摘除。每个程序先测试新文件，再重新加载，不会关闭连接。
+      逐台把不再服务的 master 从 haproxy 的 server 和 keepalived 的 peer 中摘除。各服务先校验新配置，再重新加载，不会关闭连接。
     why: >-
       新 master 可能沿用故障 master 的地址。它的 apiserver 就绪之前不能收到请求。
     runbook: >-
@@ -3882,36 +3911,37 @@ leave.dead-balancers:
     balancer-dead:
       answer: fixed
       en:
-        ask: Why does a dead master leave haproxy's list, although its check fails anyway?
+        ask: Why remove a dead master from haproxy if its health check fails anyway?
         choices:
-          - Another host can get its address
-          - haproxy stops while a server is down
-          - etcd reads this list
+          - Another host may reuse its address
+          - haproxy cannot reload while a server is down
+          - etcd counts the listed servers toward quorum
         why: >-
-          After a reload, haproxy also sends requests to each server until its first check has failed.
+          A new master may reuse the address. Also, after a reload, haproxy sends requests to every server until its
+          first health check fails.
       zh:
-        ask: 故障 master 的健康检查反正会失败，为什么还要从 haproxy 列表中摘除？
+        ask: 故障 master 的健康检查本来就会失败，为什么还要从 haproxy 列表中摘除？
         choices:
           - 它的地址可能被其他主机使用
-          - 有 server 故障时 haproxy 会停止
-          - etcd 会读取这个列表
+          - 有 server 故障时 haproxy 无法重新加载
+          - etcd 按这个列表计算 quorum
         why: >-
-          另外，重新加载后，haproxy 在首次检查失败之前会向每个 server 发送请求。
+          新 master 可能沿用该地址。另外，haproxy 重新加载后，在首次健康检查失败之前会向每个 server 发送请求。
 
 leave.balancers:
   expected_seconds: 10
   en:
-    title: Unlist old masters in haproxy
+    title: Remove old masters from haproxy
     what: >-
-      Takes the masters that leave out of haproxy's servers, one host at a time. haproxy tests its new file, and reloads
-      it without closing a connection.
+      Removes the old masters from haproxy's servers, one host at a time. haproxy validates its new configuration and
+      reloads it without closing connections.
     why: >-
-      haproxy notices a stopped apiserver only after some seconds. Until then, requests to it fail.
+      haproxy takes a few seconds to detect a stopped apiserver. Until then, requests sent to that apiserver fail.
     runbook: >-
-      The runbook has no virtual IP, but a proxy on each worker.
+      The runbook uses a proxy on each worker instead of a virtual IP.
     verify: The lists are correct, and each virtual IP still works.
     undo:
-      short: gives the balancers their old lists again
+      short: restores the load balancers' old lists
       until: the master is removed
       cost: the old masters get requests again
   zh:
@@ -3933,17 +3963,17 @@ leave.balancers:
       en:
         ask: What happens to open connections when haproxy reloads?
         choices:
-          - The old process serves them until they end
-          - They are closed
-          - They move to the new process
+          - The old process keeps serving them
+          - They are closed, and clients reconnect
+          - They are handed over to the new process
         why: >-
           Only new connections use the new list.
       zh:
         ask: haproxy 重新加载时，已有连接会怎样？
         choices:
           - 旧进程继续处理，直到连接结束
-          - 它们会被关闭
-          - 它们会转到新进程
+          - 立即关闭，由客户端重连
+          - 全部转交给新进程处理
         why: >-
           只有新连接使用新列表。
 
@@ -3953,23 +3983,24 @@ leave.virtual-ip:
     interrupts: connections to the virtual IP
     title: Stop the balancers on {host}
     what: >-
-      Stops keepalived or kube-vip, and verifies that the API answers through the virtual IP on another master. If it does
-      not, starts the program again. Then stops haproxy, and takes this master out of the peers of the others.
+      Stops keepalived or kube-vip, and verifies that the API responds through the virtual IP on another master. If it
+      does not, starts the stopped service again. Then stops haproxy, and removes this master from the other masters'
+      peer lists.
     why: >-
-      A master that holds the virtual IP without serving it takes the API from all clients. New connections wait while the
-      address moves, so that no request is cut off.
+      If a master holds the virtual IP without serving requests, no client can reach the API. New connections wait while
+      the address moves, so no request is cut off.
     runbook: >-
-      The runbook has no virtual IP, but a proxy on each worker.
+      The runbook uses a proxy on each worker instead of a virtual IP.
     verify: The host runs no load balancer, and each virtual IP still works.
     undo:
       short: starts the balancers again
       until: the master is removed
-      cost: the virtual IP can move to it again
+      cost: the virtual IP can move back to this master
   zh:
     interrupts: 到虚拟 IP 的连接
     title: 停止 {host} 上的负载均衡
     what: >-
-      停止 keepalived 或 kube-vip，并验证 API 能通过另一台 master 上的虚拟 IP 响应。如果不能，则重新启动该程序。然后停止 haproxy，并把这台 master 从其他 master 的 peer 中摘除。
+      停止 keepalived 或 kube-vip，并验证 API 能通过另一台 master 上的虚拟 IP 响应。如果不能，则重新启动该服务。然后停止 haproxy，并把这台 master 从其他 master 的 peer 中摘除。
     why: >-
       持有虚拟 IP 却不提供服务的 master 会使所有客户端无法访问 API。地址漂移期间新连接会等待，因此请求不会被中途切断。
     runbook: >-
@@ -3978,16 +4009,16 @@ leave.virtual-ip:
     undo:
       short: 重新启动负载均衡器
       until: master 被移除之前
-      cost: 虚拟 IP 可能再次漂移到它
+      cost: 虚拟 IP 可能漂移回这台 master
   questions:
     balancer-peers-last:
       answer: fixed
       en:
-        ask: When does an old master leave the lists of peers?
+        ask: When is an old master removed from the keepalived peer lists?
         choices:
           - After its keepalived has stopped
           - Before its keepalived stops
-          - When its node is deleted
+          - Before its node is drained
         why: >-
           A keepalived that gets no advertisements takes the virtual IP.
       zh:
@@ -3995,57 +4026,57 @@ leave.virtual-ip:
         choices:
           - 它的 keepalived 停止之后
           - 它的 keepalived 停止之前
-          - 删除它的节点时
+          - 腾空它的节点之前
         why: >-
           收不到通告的 keepalived 会抢占虚拟 IP。
 
 balancer.update:
   expected_seconds: 60
   en:
-    title: Your load balancer and {host}
+    title: Update load balancer for {host}
     what: >-
-      You change the load balancer, because banister cannot. banister connects through it, and continues when the right
-      masters answer.
+      You must update the load balancer yourself, because banister cannot. banister connects through it, and continues
+      once the expected masters respond.
     why: >-
-      Clients know only the endpoint of the API. A new master gets no requests until it is listed there, and an old one
-      gets requests until it is taken out.
+      Clients connect only to the API endpoint. A new master receives no requests until you add it to the load balancer,
+      and an old one keeps receiving them until you remove it.
     runbook: >-
       The runbook has a proxy on each worker instead.
     verify: Test connections show which masters are behind the API endpoint.
     undo:
-      short: "by hand: change your load balancer again"
-      until: any time, by hand
-      cost: change the load balancer again
+      short: revert your load balancer manually
+      until: any time, manually
+      cost: you must revert the load balancer change
   zh:
-    title: 负载均衡器与 {host}
+    title: 为 {host} 更新负载均衡器
     what: >-
       banister 无法修改负载均衡器，需要你来修改。banister 经由它建立连接，确认响应的 master 正确后继续。
     why: >-
-      客户端只知道 API 入口。新 master 列入之前收不到请求，旧 master 摘除之前仍会收到请求。
+      客户端只知道 API 端点。新 master 列入之前收不到请求，旧 master 摘除之前仍会收到请求。
     runbook: >-
-      手册改用每台 worker 上的代理。
+      手册使用的是每台 worker 上的代理。
     verify: 通过测试连接确认 API 端点后面有哪些 master。
     undo:
-      short: 手动：再次修改你的负载均衡器
+      short: 手动还原负载均衡器的配置
       until: 随时可以，需手动操作
       cost: 再次修改负载均衡器
   questions:
     balancer-which:
       answer: fixed
       en:
-        ask: How does banister know which master answers behind the endpoint?
+        ask: How does banister know which master is responding behind the endpoint?
         choices:
-          - Each master serves a certificate with its own address
-          - It logs in to the load balancer
-          - etcd lists the load balancer's servers
+          - From the certificate that the master serves
+          - From the load balancer's statistics page
+          - From the source IP address of the response
         why: >-
           `openssl s_client -connect ENDPOINT` shows the certificate of the master that got the connection.
       zh:
-        ask: banister 如何知道入口后面是哪台 master 在响应？
+        ask: banister 如何知道端点后面是哪台 master 在响应？
         choices:
-          - 每台 master 的证书含有它自己的地址
-          - 它会登录负载均衡器
-          - etcd 记录了负载均衡器的后端
+          - 根据 master 出示的证书
+          - 根据负载均衡器的统计页面
+          - 根据响应报文的源 IP 地址
         why: >-
           `openssl s_client -connect ENDPOINT` 会显示接到该连接的 master 的证书。
 
@@ -4055,18 +4086,20 @@ master.drain:
     interrupts: pods on this master
     title: Drain {host}
     what: >-
-      Cordons the node and evicts its pods, within their disruption budgets. Static pods and those of DaemonSets stay.
+      Cordons the node and evicts its pods, respecting their disruption budgets. Static pods and DaemonSet pods are not
+      evicted.
     why: >-
-      The kubelet of a master uses the apiserver and etcd on its own host. After they have stopped, no eviction can end.
+      A master's kubelet uses the apiserver and etcd on the same host. Evictions cannot complete once those have
+      stopped.
     runbook: >-
-      The runbook removes no master.
-    verify: No pod that has to move is left on the node.
+      The runbook does not cover removing a master.
+    verify: No pods are left to evict from the node.
     undo:
       short: uncordons the node; evicted pods do not return
       until: the master is removed
-      cost: the node gets pods again; evicted ones do not return
+      cost: the node becomes schedulable again; evicted pods do not return
   zh:
-    interrupts: 这台 master 上的 pod
+    interrupts: 这台 master 上的 Pod
     title: 腾空 {host}
     what: >-
       禁止调度到该节点，并在干扰预算允许的范围内驱逐其上的 Pod。静态 Pod 和 DaemonSet 的 Pod 保留。
@@ -4085,9 +4118,9 @@ master.drain:
       en:
         ask: Which pods stay on a drained node?
         choices:
-          - Static pods and those of DaemonSets
-          - All pods in kube-system
-          - None
+          - Static pods and DaemonSet pods
+          - All pods in the kube-system namespace
+          - Pods that belong to StatefulSets
         why: >-
           They belong to this node. `kubectl drain --ignore-daemonsets` leaves them, too.
       zh:
@@ -4095,7 +4128,7 @@ master.drain:
         choices:
           - 静态 Pod 和 DaemonSet 的 Pod
           - kube-system 中的所有 Pod
-          - 没有
+          - StatefulSet 的 Pod
         why: >-
           它们属于该节点。`kubectl drain --ignore-daemonsets` 同样会保留它们。
 
@@ -4105,17 +4138,18 @@ master.retire:
   en:
     title: Remove and clean {host}
     what: >-
-      Moves etcd's leader away and removes the member. Then stops etcd and kubelet,
-      deletes the CA keys, moves the other files to the backup directory and deletes the node.
+      Moves etcd leadership off this host and removes its member. Then stops etcd and kubelet, deletes the CA keys,
+      moves the other files to the backup directory and deletes the node.
     why: >-
-      A kubelet that still runs would add the node again. The member leaves while it still
-      runs, because etcd can need its vote for that.
+      A kubelet that is left running would register the node again. The member is removed while it is still running,
+      because etcd may need its vote to commit the removal.
     runbook: >-
-      The runbook removes no master. `kubeadm reset` deletes the data even if the member could not be removed.
+      The runbook does not cover removing a master. `kubeadm reset` deletes the data even if the member could not be
+      removed.
     verify: It runs no etcd or apiserver, and the remaining members are healthy.
     undo:
       short: "not possible: the host can only join as a new master"
-      until: not possible, because the member's identity is gone
+      until: not possible, because the member ID is removed permanently
       cost: add the host again as a new master
   zh:
     title: 移除并清理 {host}
@@ -4128,17 +4162,17 @@ master.retire:
     verify: 该主机不再运行 etcd 和 apiserver，其余成员均正常。
     undo:
       short: 无法回滚：该主机只能作为新 master 加入
-      until: 无法回滚，因为该成员的身份已不存在
+      until: 无法回滚，因为成员 ID 已被永久移除
       cost: 把该主机重新作为新 master 加入
   questions:
     retire-running:
       answer: fixed
       en:
-        ask: Why is the member removed while it still runs?
+        ask: Why is the member removed while it is still running?
         choices:
-          - etcd can need its vote for this change
+          - etcd may need its vote for the removal
           - It must copy its data to the others
-          - Only the member can remove itself
+          - A member can only be removed by itself
         why: >-
           With two voters, quorum is two. If one stops first, `etcdctl member remove` fails.
       zh:
@@ -4146,9 +4180,9 @@ master.retire:
         choices:
           - etcd 完成这次变更可能需要它的投票
           - 它必须把数据复制给其他成员
-          - 成员只能自己移除自己
+          - 移除请求只能由该成员自己发起
         why: >-
-          两个 voter 的 quorum 是二。先停掉一个，`etcdctl member remove` 就会失败。
+          两个 voter 的 quorum 为 2。如果先停止一个，`etcdctl member remove` 就会失败。
 
 kubeadm.endpoint:
   expected_seconds: 30
@@ -4156,44 +4190,44 @@ kubeadm.endpoint:
     interrupts: kubectl logs and exec
     title: Set controlPlaneEndpoint
     what: >-
-      Gives all nodes the new endpoint. It goes into the certificate of each apiserver first. Then the kubeconfigs get it,
-      and their kubelets restart in batches. The ConfigMaps cluster-info, kube-proxy and kubeadm-config come last.
+      Points all nodes to the new endpoint. The endpoint is first added to each apiserver's certificate. Then the
+      kubeconfigs are updated, and the kubelets restart in batches. The cluster-info, kube-proxy and kubeadm-config
+      ConfigMaps are updated last.
     why: >-
-      An endpoint that leads to one master ends with it, and without an endpoint kubeadm refuses further masters. The
-      certificates come first, or clients would reject the new name.
+      An endpoint that points to a single master fails when that master does, and kubeadm cannot add masters without an
+      endpoint. The certificates are updated first, because clients would otherwise reject the new name.
     runbook: >-
       The runbook has a proxy on each worker instead. kubeadm has no command for this.
     verify: The ConfigMaps and the kubeconfigs have the new endpoint.
     undo:
       short: restores the old address; kubelets and kube-proxy restart
-      until: while the old address leads to a master
+      until: the old address no longer points to a master
       cost: kubelets and kube-proxy restart; the SAN stays
   zh:
     interrupts: kubectl logs 和 exec
     title: 设置 controlPlaneEndpoint
     what: >-
-      为所有节点设置新的入口地址。先把它加入每个 apiserver 的证书。然后写入 kubeconfig，并分批重启对应的 kubelet。最后修改 ConfigMap
-      cluster-info、kube-proxy 和 kubeadm-config。
+      为所有节点设置新的端点。先把它加入每个 apiserver 的证书。然后写入 kubeconfig，并分批重启对应的 kubelet。最后修改 ConfigMap cluster-info、kube-proxy 和 kubeadm-config。
     why: >-
-      只通向一台 master 的入口会随它一起失效；没有入口地址时，kubeadm 也拒绝加入更多 master。必须先改证书，否则客户端会拒绝新名称。
+      只指向一台 master 的端点会随它一起失效；没有端点时，kubeadm 也拒绝加入更多 master。必须先改证书，否则客户端会拒绝新名称。
     runbook: >-
-      手册改用每台 worker 上的代理。kubeadm 没有对应的命令。
+      手册使用的是每台 worker 上的代理。kubeadm 没有对应的命令。
     verify: ConfigMap 和 kubeconfig 均已使用新端点。
     undo:
       short: 恢复旧地址；kubelet 和 kube-proxy 会重启
-      until: 只要旧地址仍通向 master
+      until: 只要旧地址仍指向 master
       cost: kubelet 和 kube-proxy 会重启；SAN 保留
   questions:
     endpoint-first:
       answer: fixed
       en:
-        ask: Where must the new name be entered first?
+        ask: Where must you add the new endpoint name first?
         choices:
           - In the certificate of each apiserver
           - In the kubeconfigs of the workers
           - In the member list of etcd
         why: >-
-          A client rejects a certificate without the name that it has connected to.
+          A client rejects a certificate that does not contain the name it connected to.
       zh:
         ask: 新名称必须最先写在哪里？
         choices:
@@ -4206,53 +4240,53 @@ kubeadm.endpoint:
 kubeadm.kube-proxy:
   expected_seconds: 20
   en:
-    interrupts: updates of Services
+    interrupts: Service updates
     title: Restart kube-proxy
     what: >-
-      Replaces the pods of kube-proxy that have an old address of the API. The first one goes alone, then larger batches up to
-      --max-unavailable. Where banister can log in, it waits until the new process reports an answer from the endpoint.
+      Replaces the kube-proxy pods that still use an old API address. Starts with one pod, then continues in larger
+      batches up to --max-unavailable. On nodes where banister can log in, it waits until the new process reports a
+      response from the endpoint.
     why: >-
-      kube-proxy reads its ConfigMap and /etc/hosts only at its start. Without the API, its pod stays Ready, but Services on
-      its node lead to pods that no longer exist. `kubectl rollout restart` would wait for the pod on a dead node.
+      kube-proxy reads its ConfigMap and /etc/hosts only at startup. If it cannot reach the API, its pod stays Ready,
+      but Services on that node route to pods that no longer exist. `kubectl rollout restart` would hang on a dead node.
     runbook: >-
       The runbook has a proxy on each worker instead.
     verify: Each replaced kube-proxy pod is Ready.
     undo:
       short: "not needed: it only restarts"
       until: not needed
-      cost: none; the undo of the endpoint restarts the pods again
+      cost: none; rolling back the endpoint restarts the pods again
   zh:
     interrupts: Service 的更新
     title: 重启 kube-proxy
     what: >-
-      替换仍使用旧 API 地址的 kube-proxy Pod。先单独替换第一个，之后逐批增加，上限为 --max-unavailable。在能登录的节点上，banister 会等到新进程报告收到入口的响应。
+      替换仍使用旧 API 地址的 kube-proxy Pod。先单独替换第一个，之后逐批增加，上限为 --max-unavailable。在能登录的节点上，banister 会等到新进程报告收到端点的响应。
     why: >-
-      kube-proxy 只在启动时读取 ConfigMap 和 /etc/hosts。失去 API 后，它的 Pod 仍是 Ready，但该节点上的 Service 会指向已不存在的 Pod。`kubectl
-      rollout restart` 会一直等待失效节点上的 Pod。
+      kube-proxy 只在启动时读取 ConfigMap 和 /etc/hosts。无法连接 API 时，它的 Pod 仍是 Ready，但该节点上的 Service 会指向已不存在的 Pod。`kubectl rollout restart` 会一直等待失效节点上的 Pod。
     runbook: >-
-      手册改用每台 worker 上的代理。
+      手册使用的是每台 worker 上的代理。
     verify: 替换后的每个 kube-proxy Pod 均已就绪。
     undo:
       short: 不需要：只做重启
       until: 不需要
-      cost: 无；回滚入口地址时会再次重启这些 Pod
+      cost: 无；回滚端点时会再次重启这些 Pod
   questions:
     kube-proxy-without-api:
       answer: fixed
       en:
-        ask: kube-proxy has lost the API. What happens to the Services on its node?
+        ask: kube-proxy cannot reach the API. What happens to the Services on its node?
         choices:
           - They keep their old rules
-          - They stop at once
-          - kubelet updates them
+          - They stop forwarding traffic
+          - kubelet takes over updating them
         why: >-
-          The rules are in the kernel and stay. So the fault shows only when pods move.
+          The rules remain in the kernel, so the problem becomes visible only when pods move.
       zh:
-        ask: kube-proxy 失去了 API。该节点上的 Service 会怎样？
+        ask: kube-proxy 无法连接 API。该节点上的 Service 会怎样？
         choices:
-          - 保留旧的规则
-          - 立即停止
-          - 由 kubelet 更新
+          - 继续按旧规则转发
+          - 立即停止转发流量
+          - 改由 kubelet 更新规则
         why: >-
           规则在内核中，会一直保留。因此只有 Pod 迁移后故障才会显现。
 
@@ -4261,10 +4295,10 @@ kubeadm.bypass:
   en:
     title: Join through an existing master
     what: >-
-      Enters the address of an existing master in the ConfigMap cluster-info. A later step restores the endpoint there.
+      Points the cluster-info ConfigMap to an existing master. A later step changes it back to the endpoint.
     why: >-
-      The endpoint is the address of the new master, so it answers only after the join. But kubeadm connects to the server
-      in cluster-info, whatever address it was given.
+      The endpoint is the new master's address, so it does not respond until that master has joined. However, kubeadm
+      always connects to the server in cluster-info, regardless of the address it is given.
     runbook: >-
       The runbook does not use kubeadm.
     verify: cluster-info points to an existing master.
@@ -4275,14 +4309,14 @@ kubeadm.bypass:
   zh:
     title: 通过现有 master 加入
     what: >-
-      把一台现有 master 的地址写入 ConfigMap cluster-info。之后的步骤会在其中恢复入口地址。
+      把一台现有 master 的地址写入 ConfigMap cluster-info。之后的步骤会在其中恢复端点。
     why: >-
-      入口就是新 master 的地址，加入完成后才会响应。但无论给 kubeadm 什么地址，它都会连接 cluster-info 中的服务器。
+      端点就是新 master 的地址，加入完成后才会响应。但无论给 kubeadm 什么地址，它都会连接 cluster-info 中的服务器。
     runbook: >-
       手册不使用 kubeadm。
     verify: cluster-info 指向一台现有 master。
     undo:
-      short: 恢复原来的 endpoint
+      short: 恢复原来的端点
       until: 随时
       cost: 节点无法加入
   questions:
@@ -4291,11 +4325,11 @@ kubeadm.bypass:
       en:
         ask: Where does `kubeadm join` find the address that kubelet will use?
         choices:
-          - In the ConfigMap cluster-info
-          - In the member list of etcd
-          - In the Service kubernetes
+          - In the cluster-info ConfigMap
+          - In the etcd member list
+          - In the kubernetes Service
         why: >-
-          The address on its command line only leads it to this ConfigMap.
+          kubeadm uses the address on its command line only to fetch this ConfigMap.
       zh:
         ask: "`kubeadm join` 从哪里得到 kubelet 要使用的地址？"
         choices:
@@ -4311,13 +4345,13 @@ kubeadm.endpoint-back:
     interrupts: kubectl logs and exec on new masters
     title: Use the old endpoint again
     what: >-
-      Restores the endpoint in cluster-info, and enters it in the kubeconfigs of the new masters. Then waits until the nodes
-      that had lost the API renew their Leases and are Ready. It changes nothing on these nodes.
+      Restores the endpoint in cluster-info, and writes it to the new masters' kubeconfigs. Then waits until the
+      disconnected nodes renew their Leases and are Ready. Nothing is changed on those nodes.
     why: >-
-      The new master has the old address and a certificate from the same CA. So kubelets and kube-proxy accept it, and
-      connect again by themselves.
+      The new master has the old address and a certificate from the same CA. Kubelets and kube-proxy therefore trust it
+      and reconnect automatically.
     runbook: >-
-      The runbook replaces no master.
+      The runbook does not cover replacing a master.
     verify: The original endpoint responds, and is in use again.
     undo:
       short: uses the address of an existing master again
@@ -4325,9 +4359,9 @@ kubeadm.endpoint-back:
       cost: kubelet on a new master can restart
   zh:
     interrupts: 新 master 上的 kubectl logs 和 exec
-    title: 恢复使用原入口
+    title: 恢复使用原端点
     what: >-
-      在 cluster-info 中恢复入口地址，并写入新 master 的 kubeconfig。然后等待曾失去 API 的节点续约 Lease 并变为 Ready。不会修改这些节点。
+      在 cluster-info 中恢复端点，并写入新 master 的 kubeconfig。然后等待此前无法连接 API 的节点续约 Lease 并变为 Ready。不会修改这些节点。
     why: >-
       新 master 使用原地址，证书也来自同一个 CA。因此 kubelet 和 kube-proxy 会接受它，并自行重新连接。
     runbook: >-
@@ -4347,9 +4381,9 @@ kubeadm.endpoint-back:
           - The CA in their kubeconfigs
           - Their client certificates
         why: >-
-          They trust the CA and the address, not one machine.
+          They trust the CA and the address, not a particular machine.
       zh:
-        ask: 新 master 使用了失效入口的地址。需要在 worker 上修改什么？
+        ask: 新 master 使用了失效端点的地址。需要在 worker 上修改什么？
         choices:
           - 什么都不用改
           - kubeconfig 中的 CA
@@ -4363,48 +4397,49 @@ master.stop:
     interrupts: its apiserver
     title: Stop control plane on {host}
     what: >-
-      Moves the manifests of apiserver, controller-manager and scheduler to the backup directory. Then waits until the
-      apiserver has ended.
+      Moves the apiserver, controller-manager and scheduler manifests to the backup directory. Then waits until the
+      apiserver has exited.
     why: >-
-      An apiserver without etcd accepts requests and fails them. So it stops before its member leaves.
+      An apiserver that has lost its etcd still accepts requests, but returns errors. It is therefore stopped before its
+      etcd member is removed.
     runbook: >-
-      The runbook removes no master.
+      The runbook does not cover removing a master.
     verify: No control plane runs on the host.
     undo:
       short: starts its control plane again
       until: the member is removed
       cost: its control plane starts again
   zh:
-    interrupts: 它的 apiserver
+    interrupts: 该 apiserver
     title: 停止 {host} 的控制平面
     what: >-
-      把 apiserver、controller-manager 和 scheduler 的 manifest 移到备份目录。然后等待 apiserver 退出。
+      把 apiserver、controller-manager 和 scheduler 的清单移到备份目录。然后等待 apiserver 退出。
     why: >-
-      失去 etcd 的 apiserver 会接受请求然后报错。所以在移除成员之前先停止它。
+      apiserver 无法连接 etcd 时仍会接受请求，但只能返回错误。所以在移除成员之前先停止它。
     runbook: >-
       手册没有移除 master 的步骤。
     verify: 该主机不再运行控制平面。
     undo:
       short: 重新启动其控制平面
       until: 移除成员之前
-      cost: 它的控制平面重新启动
+      cost: 该主机的控制平面重新启动
   questions:
     master-stop:
       answer: fixed
       en:
-        ask: Why does the apiserver stop before its etcd member leaves?
+        ask: Why is the apiserver stopped before its etcd member is removed?
         choices:
-          - Without etcd, it accepts requests and fails them
+          - It would accept requests but return errors
           - etcd cannot remove a member that has clients
-          - It would add the member again
+          - It would add the member back automatically
         why: >-
-          A load balancer skips a closed port, but not an apiserver that answers with errors.
+          A load balancer skips a closed port, but not an apiserver that returns errors.
       zh:
         ask: 为什么先停止 apiserver，再移除它的 etcd 成员？
         choices:
-          - 失去 etcd 后，它会接受请求然后报错
+          - 否则它仍接受请求，但只返回错误
           - etcd 无法移除仍有客户端的成员
-          - 它会重新添加该成员
+          - 否则它会自动重新添加该成员
         why: >-
           负载均衡器会跳过关闭的端口，但不会跳过返回错误的 apiserver。
 
@@ -4413,12 +4448,13 @@ leave.kubeconfigs:
   en:
     title: Update kubeconfigs
     what: >-
-      Changes the kubeconfigs that lead to a removed master. A master gets its own address, and a worker its proxy.
-      If no node depends on kubeadm's endpoint, that moves to another master.
+      Updates the kubeconfigs that point to a removed master. Masters are pointed to their own address, and workers to
+      their local proxy. If no node depends on kubeadm's endpoint, the endpoint is moved to another master.
     why: >-
-      A copy of the first master's kubeconfig often has its address. Without that master, kubectl stops working there.
+      Kubeconfigs copied from the first master often still contain its address. They stop working when that master is
+      removed.
     runbook: >-
-      The runbook removes no master.
+      The runbook does not cover removing a master.
     verify: No kubeconfig on the masters points to a removed master.
     undo:
       short: restores the old files
@@ -4427,9 +4463,9 @@ leave.kubeconfigs:
   zh:
     title: 更新 kubeconfig
     what: >-
-      修改指向被移除 master 的 kubeconfig。master 改用自己的地址，worker 改用自己的代理。如果没有节点依赖 kubeadm 的 endpoint，它会移到另一台 master。
+      修改指向被移除 master 的 kubeconfig。master 改用自己的地址，worker 改用自己的代理。如果没有节点依赖 kubeadm 的端点，它会移到另一台 master。
     why: >-
-      从第一台 master 复制的 kubeconfig 常带有它的地址。没有了那台 master，kubectl 就无法使用。
+      从第一台 master 复制的 kubeconfig 常带有它的地址。该 master 移除后，kubectl 就无法使用。
     runbook: >-
       手册没有移除 master 的步骤。
     verify: master 上没有 kubeconfig 指向已移除的 master。
@@ -4444,16 +4480,16 @@ leave.kubeconfigs:
         ask: The kubeconfig on your laptop has the address of the removed master. What happens?
         choices:
           - kubectl fails until you change the address
-          - kubectl finds another master by itself
-          - banister changes it for you
+          - kubectl fails over to one of the other masters
+          - banister updates the address for you
         why: >-
           A kubeconfig has one address for a cluster, and banister changes only those on its hosts.
       zh:
         ask: 你电脑上的 kubeconfig 用的是被移除 master 的地址。会发生什么？
         choices:
-          - 在你修改地址之前 kubectl 无法使用
-          - kubectl 会自己找到另一台 master
-          - banister 会替你修改
+          - 修改地址前 kubectl 无法使用
+          - kubectl 会自动切换到其他 master
+          - banister 会自动修改该地址
         why: >-
           kubeconfig 中每个集群只有一个地址，banister 只修改集群主机上的文件。
 
@@ -4463,15 +4499,16 @@ leave.proxies:
     interrupts: API from some workers
     title: Take old masters out of proxies
     what: >-
-      Deletes the removed masters from nginx.conf on every worker, a few workers at a time. nginx tests each file first.
-      For a living master, it reloads the file. For a dead one, it restarts, which ends the connections that hang.
+      Removes the old masters from nginx.conf on every worker, a few workers at a time. nginx validates each file first.
+      If the old master is still running, nginx is reloaded. If it is dead, nginx is restarted to close hung
+      connections.
     why: >-
-      nginx tries a dead master again and again. Each time, a client waits.
+      nginx keeps retrying a dead master. Each attempt delays a client.
     runbook: >-
-      The runbook removes no master.
+      The runbook does not cover removing a master.
     verify: Each proxy uses the new file, and the API responds through it.
     undo:
-      short: gives each proxy its old list again
+      short: restores each proxy's old list
       until: the member is removed
       cost: each proxy restarts again
   zh: &proxies-zh
@@ -4494,15 +4531,15 @@ leave.proxies:
       en:
         ask: What happens if a dead master stays in the proxy?
         choices:
-          - Some connections wait before they reach another master
-          - All requests of the worker fail
+          - Some connections are delayed
+          - All requests from the worker fail
           - nginx deletes it from the file
         why: >-
-          nginx skips a dead server only for some seconds, then tries it again.
+          nginx skips a dead server only for a few seconds, then tries it again.
       zh:
         ask: 已失效的 master 留在代理中会怎样？
         choices:
-          - 一些连接要先等待，才能到达其他 master
+          - 部分连接会出现延迟
           - 该 worker 的所有请求都失败
           - nginx 会把它从文件中删除
         why: >-
@@ -4514,12 +4551,13 @@ leave.apiserver:
     interrupts: one apiserver at a time
     title: New etcd list on {host}
     what: >-
-      Deletes the removed masters from --etcd-servers, then waits for the apiserver's restart. Its certificate stays.
+      Deletes the removed masters from --etcd-servers, then waits for the apiserver to restart. Its certificate is not
+      changed.
     why: >-
-      Up to version 1.15, an apiserver does not start while the first etcd in its list is dead. Later versions keep
-      trying the old address.
+      Up to version 1.15, an apiserver cannot start if the first etcd member in its list is down. Later versions keep
+      retrying the old address.
     runbook: >-
-      The runbook removes no master.
+      The runbook does not cover removing a master.
     verify: The apiserver runs with the new etcd list, and passes /readyz.
     undo:
       short: restores the old files, and restarts the apiserver
@@ -4545,32 +4583,32 @@ leave.apiserver:
       en:
         ask: How does an apiserver learn that an etcd member is gone?
         choices:
-          - Only from its flags, at its next start
-          - etcd sends it the new list
-          - From the list of nodes
+          - From its flags, when it restarts
+          - From an update that etcd pushes to it
+          - From the cluster's Node objects
         why: >-
-          An apiserver reads its list of etcd members only at start.
+          An apiserver reads its list of etcd members only at startup.
       zh:
         ask: apiserver 如何得知某个 etcd 成员已不存在？
         choices:
-          - 只能在下次启动时从参数得知
-          - etcd 会把新列表发给它
-          - 从节点列表得知
+          - 重启时从启动参数读取
+          - 由 etcd 推送新的成员列表
+          - 从集群的 Node 列表读取
         why: >-
           apiserver 只在启动时读取 etcd 成员列表。
 
 leave.calico:
   expected_seconds: 3
   en: &calico-en
-    interrupts: network of new pods
+    interrupts: new pod networking
     title: Take old members out of Calico
     what: >-
       Deletes the removed masters from Calico's ConfigMap, and from its files on each node. Running pods use the old
       list until they restart.
     why: >-
-      Calico connects to etcd by itself. It keeps trying each address in its list.
+      Calico connects directly to etcd. It keeps retrying every address in its list.
     runbook: >-
-      The runbook removes no master.
+      The runbook does not cover removing a master.
     verify: Calico's ConfigMap and files list the planned etcd members.
     undo:
       short: restores Calico's old list of members
@@ -4596,34 +4634,34 @@ leave.calico:
       en:
         ask: Why does Calico's manifest change, too?
         choices:
-          - The next kubectl apply would restore the old list
-          - kubelet reads it at each start
-          - etcd compares it with its members
+          - Reapplying it would restore the old list
+          - kubelet reads it every time a Calico pod starts
+          - Calico's controllers watch the file for changes
         why: >-
           The manifest contains the ConfigMap.
       zh:
-        ask: 为什么还要修改 Calico 的 manifest？
+        ask: 为什么还要修改 Calico 的清单？
         choices:
           - 下次 kubectl apply 会恢复旧列表
           - kubelet 每次启动都会读取它
-          - etcd 会把它与成员列表比较
+          - Calico 控制器会监视该文件的变化
         why: >-
-          manifest 中包含该 ConfigMap。
+          清单中包含该 ConfigMap。
 
 leave.calico-pods:
   expected_seconds: 30
   en: &calico-pods-en
-    interrupts: network of new pods
+    interrupts: new pod networking
     title: Restart Calico with the new list
     what: >-
-      Restarts Calico's pods in batches that double. Each one must be Ready before the next ones restart.
+      Restarts Calico's pods in batches that double in size. Each batch must be Ready before the next one restarts.
     why: >-
-      A pod reads the list of etcd members only at start. Until then, it keeps trying the removed masters.
+      A pod reads the etcd member list only at startup. Until it restarts, it keeps trying to reach the removed masters.
     runbook: >-
-      The runbook removes no master.
+      The runbook does not cover removing a master.
     verify: Calico's pods are Ready, and use the endpoints in the ConfigMap.
     undo:
-      short: the undo of Calico's settings restarts the pods again
+      short: rolling back Calico's settings restarts the pods
       until: the member is removed
       cost: Calico's pods restart again
   zh: &calico-pods-zh
@@ -4644,19 +4682,19 @@ leave.calico-pods:
     leave-calico-pods: &calico-pods-question
       answer: fixed
       en:
-        ask: What waits while Calico's pod on a node restarts?
+        ask: What is delayed while the Calico pod on a node restarts?
         choices:
-          - New pods on that node
-          - All traffic of that node
-          - Writes to etcd
+          - Networking for new pods on that node
+          - Traffic of running pods on that node
+          - Heartbeats from that node's kubelet
         why: >-
           The routes of running pods stay in the kernel.
       zh:
-        ask: 某节点上 Calico 的 Pod 重启期间，什么需要等待？
+        ask: 某节点上的 Calico Pod 重启期间，哪一项会受到影响？
         choices:
-          - 该节点上的新 Pod
-          - 该节点的所有流量
-          - 对 etcd 的写入
+          - 该节点上新 Pod 的网络
+          - 该节点上已有 Pod 的流量
+          - 该节点 kubelet 的心跳上报
         why: >-
           运行中的 Pod 的路由保留在内核中。
 
@@ -4667,9 +4705,9 @@ leave.etcd-conf:
     what: >-
       Deletes the removed masters from --initial-cluster on each master. etcd does not restart.
     why: >-
-      etcd ignores this list while it has data. But you need the right one when you rebuild a member.
+      etcd ignores this list once it has data. However, the list must be correct when you rebuild a member.
     runbook: >-
-      The runbook removes no master.
+      The runbook does not cover removing a master.
     verify: Each file lists the current members, and all of them are healthy.
     undo:
       short: restores the old files
@@ -4694,17 +4732,17 @@ leave.etcd-conf:
       en:
         ask: Does an old name in --initial-cluster bring a removed member back?
         choices:
-          - No, etcd has its members in its data
-          - Yes, at the next restart
-          - Yes, at the next election
+          - No, membership is stored in etcd's data
+          - Yes, the next time that etcd restarts
+          - Yes, at the next leader election
         why: >-
           etcd reads this list only if its data directory is empty.
       zh:
-        ask: --initial-cluster 中的旧名称会让已移除的成员回来吗？
+        ask: --initial-cluster 中的旧名称会使已移除的成员重新加入吗？
         choices:
-          - 不会，etcd 的成员保存在数据中
-          - 会，在下次重启时
-          - 会，在下次选举时
+          - 不会，成员信息保存在数据中
+          - 会，在 etcd 下次重启时
+          - 会，在下次选举 leader 时
         why: >-
           etcd 只在数据目录为空时读取该列表。
 
@@ -4745,9 +4783,10 @@ leave.etcd-pod:
       Writes the current members to --initial-cluster in etcd's manifest. Then waits until kubelet has restarted etcd,
       and the apiserver is healthy again.
     why: >-
-      etcd ignores this flag while it has data. But an old list misleads the person who has to rebuild a member.
+      etcd ignores this flag once it has data. However, an outdated list would mislead anyone who has to rebuild a
+      member.
     runbook: >-
-      The runbook removes no master.
+      The runbook does not cover removing a master.
     verify: etcd runs with the new member list, and is healthy.
     undo:
       short: "not needed: the members stay the same"
@@ -4773,17 +4812,17 @@ leave.etcd-pod:
       en:
         ask: Why does etcd restart, although it ignores this flag?
         choices:
-          - kubelet replaces a static pod when its manifest changes
-          - etcd must join the cluster again
-          - The apiserver asks for it
+          - kubelet recreates a pod whose manifest changes
+          - etcd must rejoin after every membership change
+          - A removal takes effect only after members restart
         why: >-
-          kubelet does not know what a flag means. Any change makes a new pod.
+          kubelet does not interpret the flags. It recreates the pod whenever the manifest changes.
       zh:
         ask: etcd 会忽略这个参数，为什么还要重启？
         choices:
-          - 清单变化时，kubelet 会替换静态 Pod
-          - etcd 必须重新加入集群
-          - apiserver 要求重启
+          - 清单变化时 kubelet 会重建 Pod
+          - 每次成员变更后 etcd 都要重新加入
+          - 移除成员要重启后才生效
         why: >-
           kubelet 不知道参数的含义。任何改动都会产生新的 Pod。
 
@@ -4792,11 +4831,11 @@ backup.external:
   en:
     title: Snapshot the external etcd
     what: >-
-      Saves a snapshot through etcd's API to this machine, with mode 0600. Compares it with the SHA-256 that etcd
-      sends at its end.
+      Saves a snapshot to this machine through the etcd API, with mode 0600. Verifies it against the SHA-256 checksum
+      that etcd sends at the end of the stream.
     why: >-
-      The next steps change the cluster. The API needs neither a login nor tools on etcd's hosts.
-    runbook: It has no such step.
+      The next steps change the cluster. Using the API requires no login or tools on the etcd hosts.
+    runbook: The runbook has no such step.
     verify: The snapshot matches the checksum that etcd sends with it.
     undo:
       short: "not needed: it only adds a backup"
@@ -4808,7 +4847,7 @@ backup.external:
       通过 etcd 的 API 把快照保存到本机，权限为 0600。与 etcd 在末尾发送的 SHA-256 比对。
     why: >-
       后续步骤会变更集群。使用 API 无需登录 etcd 主机，也不需要其上的工具。
-    runbook: 手册没有这一步。
+    runbook: 手册中没有这一步。
     verify: 快照与 etcd 随附的校验和一致。
     undo:
       short: 不需要：只新增备份
@@ -4818,47 +4857,48 @@ backup.external:
     backup-external:
       answer: fixed
       en:
-        ask: etcd runs on hosts of its own. Where is the data of the cluster?
+        ask: etcd runs on dedicated hosts. Where is the cluster's data stored?
         choices:
-          - only on the hosts of etcd
-          - on each master
-          - on each node
+          - Only on the etcd hosts
+          - Only on the masters
+          - On both the etcd hosts and the masters
         why: >-
-          An apiserver stores nothing. Such a master has only keys and settings.
+          The apiserver is stateless. With external etcd, a master holds only keys and configuration.
       zh:
         ask: etcd 运行在独立的主机上。集群的数据在哪里？
         choices:
           - 只在 etcd 主机上
-          - 在每台 master 上
-          - 在每个节点上
+          - 只在 master 上
+          - etcd 主机和 master 上各有一份
         why: >-
           apiserver 不存储数据。这样的 master 只有密钥和配置。
 
 kubeadm.programs:
   expected_seconds: 15
   en:
-    title: "Copy programs to {host}"
+    title: Copy binaries to {host}
     what: >-
       Copies kubeadm, kubelet with its unit, kubectl and crictl from an existing master. A host without CNI
       plugins gets those, too. Creates the users that own the directories.
     why: >-
-      No package has brought these programs to the masters. Copies have the same versions and paths.
-    runbook: It has no such step.
+      These binaries were not installed from packages on the existing masters. Copying them keeps the versions and paths
+      the same.
+    runbook: The runbook has no such step.
     verify: The binaries and units match those of the source master.
     undo:
-      short: removes the programs and the users
+      short: removes the binaries and the users
       until: kubelet runs on this host
       cost: none
   zh:
-    title: "向 {host} 复制程序"
+    title: 向 {host} 复制二进制文件
     what: >-
-      从现有 master 复制 kubeadm、kubelet 及其单元、kubectl 和 crictl。没有 CNI 插件的主机也会得到插件。创建拥有这些目录的用户。
+      从现有 master 复制 kubeadm、kubelet 及其 unit、kubectl 和 crictl。主机缺少 CNI 插件时一并复制，并创建相关目录的属主用户。
     why: >-
-      master 上的这些程序不是由软件包安装的。副本的版本和路径都相同。
-    runbook: 手册没有这一步。
+      master 上的这些二进制文件不是由软件包安装的。副本的版本和路径都相同。
+    runbook: 手册中没有这一步。
     verify: 二进制文件和 unit 与源 master 一致。
     undo:
-      short: 删除程序和用户
+      short: 删除二进制文件和用户
       until: kubelet 在这台主机上运行之前
       cost: 无
   questions:
@@ -4868,16 +4908,16 @@ kubeadm.programs:
         ask: Why not install the newest kubelet instead?
         choices:
           - kubelet must not be newer than the apiserver
-          - it would need another CA
-          - it would restart etcd
+          - kubelet must match the minor version of etcd
+          - A newer kubelet would upgrade the control plane
         why: >-
-          Kubernetes supports kubelets that are older than the apiserver, but no newer ones.
+          Kubernetes supports kubelets that are older than the apiserver, but not newer ones.
       zh:
         ask: 为什么不直接安装最新的 kubelet？
         choices:
           - kubelet 不能比 apiserver 新
-          - 它需要另一个 CA
-          - 它会重启 etcd
+          - kubelet 的次版本必须与 etcd 一致
+          - 新版 kubelet 会自动升级控制平面
         why: >-
           Kubernetes 支持比 apiserver 旧的 kubelet，不支持更新的。
 
@@ -4886,15 +4926,15 @@ etcd.kubelet:
   en:
     title: "Start kubelet on {host}"
     what: >-
-      Copies the settings of kubelet from another host of etcd, and starts it. It connects to no API, so the host
-      does not become a node.
+      Copies the kubelet configuration from another etcd host, and starts kubelet. It does not connect to an apiserver,
+      so the host does not become a node.
     why: >-
-      etcd is a static pod on the other hosts. Only kubelet can start that.
-    runbook: It has no such step.
+      etcd runs as a static pod on the other hosts. Static pods require kubelet.
+    runbook: The runbook has no such step.
     verify: kubelet is running.
     undo:
       short: stops kubelet, and restores its files
-      until: the host is a member
+      until: the host joins etcd
       cost: none
   zh:
     title: "启动 {host} 的 kubelet"
@@ -4902,7 +4942,7 @@ etcd.kubelet:
       从另一台 etcd 主机复制 kubelet 的配置并启动它。它不连接 API，所以这台主机不会成为节点。
     why: >-
       其他主机上的 etcd 是静态 Pod。只有 kubelet 能启动它。
-    runbook: 手册没有这一步。
+    runbook: 手册中没有这一步。
     verify: kubelet 正在运行。
     undo:
       short: 停止 kubelet 并恢复其文件
@@ -4914,17 +4954,17 @@ etcd.kubelet:
       en:
         ask: "Does this host appear in `kubectl get nodes`?"
         choices:
-          - no, its kubelet has no kubeconfig
-          - yes, as a master
-          - yes, as a worker
+          - No, its kubelet has no kubeconfig
+          - Yes, every kubelet registers a Node
+          - Yes, but it stays NotReady
         why: >-
           A kubelet without a kubeconfig only runs the manifests on its own host.
       zh:
         ask: "这台主机会出现在 `kubectl get nodes` 中吗？"
         choices:
           - 不会，它的 kubelet 没有 kubeconfig
-          - 会，作为 master
-          - 会，作为 worker
+          - 会，每个 kubelet 都会注册 Node
+          - 会，但状态一直是 NotReady
         why: >-
           没有 kubeconfig 的 kubelet 只运行本机的清单。
 
@@ -4933,24 +4973,23 @@ etcd.own-certs:
   en:
     title: "Certificates for {host}"
     what: >-
-      Issues the certificates of which each member has its own, with new keys and the name of this host. Copies
-      the files that all members have.
+      Issues this host's own etcd certificates, with new keys. Copies the files that all members share.
     why: >-
-      A certificate needs only the address of its own host. So the other members keep theirs, and do not restart.
-      All apiservers can use a file with the name of the first master, so that is copied, too.
-    runbook: It has no such step.
+      Each certificate needs only the address of its own host, so the other members keep their certificates and do not
+      restart. A file named after the first master may be in use by all apiservers, so it is copied as well.
+    runbook: The runbook has no such step.
     verify: The host has its own certificates, and the files that members share.
     undo:
       short: removes the certificates and keys
-      until: the host is a member
+      until: the host joins etcd
       cost: none
   zh:
     title: "为 {host} 签发证书"
     what: >-
-      签发每个成员各自拥有的证书，使用新密钥和这台主机的名称。复制所有成员都有的文件。
+      使用新密钥和该主机的名称，签发其专用的 etcd 证书。复制所有成员共用的文件。
     why: >-
       证书只需要包含所在主机的地址。所以其他成员保留原证书，也不重启。所有 apiserver 可能都在使用以第一台 master 命名的文件，所以也会复制它。
-    runbook: 手册没有这一步。
+    runbook: 手册中没有这一步。
     verify: 该主机已有自己的证书以及各成员共用的文件。
     undo:
       short: 删除证书和密钥
@@ -4960,19 +4999,19 @@ etcd.own-certs:
     etcd-own-certs:
       answer: fixed
       en:
-        ask: Must the certificates of the other members get the new address?
+        ask: Do the other members' certificates need the new address?
         choices:
-          - no, each needs only its own address
-          - yes, or they reject the new member
-          - only that of the leader
+          - No, each needs only its own address
+          - Yes, or they reject the new member
+          - Only the leader's certificate does
         why: >-
-          A member checks the CA of the other side, and that its certificate has the address of that side.
+          A member checks only that its peer's certificate is signed by the CA and contains that peer's address.
       zh:
         ask: 其他成员的证书必须加上新地址吗？
         choices:
           - 不必，各自只需要自己的地址
           - 必须，否则会拒绝新成员
-          - 只有 leader 的需要
+          - 只有 leader 的证书需要
         why: >-
           成员检查对方的 CA，以及对方的证书是否包含对方的地址。
 
@@ -4983,9 +5022,9 @@ etcd.share-certs:
     what: >-
       Copies the certificates and keys of the new members to all others. Nothing restarts.
     why: >-
-      In this cluster, each member has the files of all. An installer that misses some issues all certificates
-      again, and restarts etcd.
-    runbook: It has no such step.
+      In this cluster, every member stores the certificates of all members. If the installer finds any missing, it
+      reissues all certificates and restarts etcd.
+    runbook: The runbook has no such step.
     verify: Each member has the certificates of all members.
     undo:
       short: removes the copies
@@ -4994,32 +5033,32 @@ etcd.share-certs:
   zh:
     title: 向成员复制新证书
     what: >-
-      把新成员的证书和密钥复制到其他所有成员。不重启任何程序。
+      把新成员的证书和密钥复制到其他所有成员。不重启任何组件。
     why: >-
       在这个集群中，每个成员都有全部成员的文件。安装工具发现缺少文件时会重新签发所有证书，并重启 etcd。
-    runbook: 手册没有这一步。
+    runbook: 手册中没有这一步。
     verify: 每个成员都有全部成员的证书。
     undo:
       short: 删除副本
-      until: 任何时候
+      until: 随时可以
       cost: 无
   questions:
     etcd-share-certs:
       answer: fixed
       en:
-        ask: Who needs these copies?
+        ask: What are these copies needed for?
         choices:
-          - the next run of the installer
-          - etcd, to accept the new member
-          - kubelet
+          - The next run of the installer
+          - Authenticating the new member
+          - Electing a new etcd leader
         why: >-
           etcd needs only the CA to accept a member.
       zh:
-        ask: 谁需要这些副本？
+        ask: 这些副本有什么用途？
         choices:
-          - 安装工具的下一次执行
-          - etcd，用来接受新成员
-          - kubelet
+          - 供安装工具下次运行时使用
+          - 供 etcd 认证新成员
+          - 供 etcd 选举 leader
         why: >-
           etcd 只需要 CA 就能接受成员。
 
@@ -5028,12 +5067,12 @@ hosts.names:
   en: &names-en
     title: Update /etc/hosts
     what: >-
-      Enters new hosts in the marked block of /etc/hosts on all hosts, and deletes removed ones. A new host gets
-      the whole block. All other lines stay.
+      Updates the marked block in /etc/hosts on all hosts, adding new hosts and deleting removed ones. New hosts receive
+      the whole block. Other lines are not changed.
     why: >-
-      The hosts of this cluster know each other through this block. An apiserver can need it to find the kubelet
-      of a node.
-    runbook: It has no such step.
+      The hosts in this cluster resolve each other's names through this block. An apiserver may need it to reach a
+      node's kubelet.
+    runbook: The runbook has no such step.
     verify: /etc/hosts is up to date on all reachable hosts.
     undo:
       short: restores the old files
@@ -5042,14 +5081,14 @@ hosts.names:
   zh: &names-zh
     title: 更新 /etc/hosts
     what: >-
-      在所有主机的 /etc/hosts 标记块中加入新主机，并删除被移除的主机。新主机得到整个块。其他行保持不变。
+      在所有主机的 /etc/hosts 标记块中加入新主机，并删除被移除的主机。新主机上会写入完整的标记块。其他行保持不变。
     why: >-
       这个集群的主机通过该块互相解析。apiserver 可能需要它来找到节点的 kubelet。
-    runbook: 手册没有这一步。
+    runbook: 手册中没有这一步。
     verify: 所有可连接主机的 /etc/hosts 均已更新。
     undo:
       short: 恢复旧文件
-      until: 任何时候
+      until: 随时可以
       cost: 无
   questions:
     hosts-names: &names-question
@@ -5058,16 +5097,16 @@ hosts.names:
         ask: An apiserver cannot resolve the name of a node. What can fail?
         choices:
           - kubectl logs for pods on that node
-          - the election in etcd
-          - kubectl get nodes
+          - Scheduling new pods onto that node
+          - Heartbeats from that node's kubelet
         why: >-
           For logs, the apiserver connects to kubelet. By default, it uses the name of the node.
       zh:
         ask: apiserver 无法解析某个节点的名称。什么可能失败？
         choices:
-          - 对该节点上 Pod 的 kubectl logs
-          - etcd 的选举
-          - kubectl get nodes
+          - 查看该节点上 Pod 的日志
+          - 向该节点调度新的 Pod
+          - 该节点 kubelet 的心跳上报
         why: >-
           获取日志时 apiserver 会连接 kubelet。默认使用节点的名称。
 
@@ -5083,12 +5122,12 @@ kubeadm.lists:
   en:
     title: Update kubeadm's settings
     what: >-
-      Writes the current members of etcd and the masters to the ConfigMap kubeadm-config. Does the same in
-      kubeadm's files on the hosts. Nothing restarts.
+      Writes the current etcd members and masters to the kubeadm-config ConfigMap. Also updates kubeadm's files on the
+      hosts. Nothing restarts.
     why: >-
-      kubeadm does not run this etcd, and knows its members only from these settings. The next upgrade writes them
-      to each apiserver.
-    runbook: It has no such step.
+      kubeadm does not manage this etcd, and reads its members only from these settings. The next upgrade writes that
+      list to each apiserver's manifest.
+    runbook: The runbook has no such step.
     verify: kubeadm's settings list the current members and masters.
     undo:
       short: restores the ConfigMap and the files
@@ -5097,32 +5136,32 @@ kubeadm.lists:
   zh:
     title: 更新 kubeadm 的配置
     what: >-
-      把当前的 etcd 成员和 master 写入 ConfigMap kubeadm-config。主机上 kubeadm 的文件也同样更新。不重启任何程序。
+      把当前的 etcd 成员和 master 写入 ConfigMap kubeadm-config。主机上 kubeadm 的文件也同样更新。不重启任何组件。
     why: >-
       这个 etcd 不由 kubeadm 运行，kubeadm 只从这些配置得知其成员。下次升级会把它们写入每个 apiserver。
-    runbook: 手册没有这一步。
+    runbook: 手册中没有这一步。
     verify: kubeadm 的配置列出了当前的成员和 master。
     undo:
       short: 恢复 ConfigMap 和文件
-      until: 任何时候
+      until: 随时可以
       cost: 无
   questions:
     kubeadm-lists:
       answer: fixed
       en:
-        ask: When would an old list in kubeadm-config do harm?
+        ask: When would an outdated list in kubeadm-config cause problems?
         choices:
-          - at the next upgrade or join
-          - at once
-          - when etcd restarts
+          - At the next upgrade or join
+          - At the next apiserver restart
+          - At the next etcd restart
         why: >-
-          No running component reads these settings. kubeadm makes the manifests from them.
+          No running component reads these settings. kubeadm generates the manifests from them.
       zh:
         ask: kubeadm-config 中的旧列表什么时候会造成问题？
         choices:
           - 下次升级或加入节点时
-          - 立即
-          - etcd 重启时
+          - apiserver 下次重启时
+          - etcd 下次重启时
         why: >-
           运行中的组件不读取这些配置。kubeadm 根据它们生成清单。
 
@@ -5131,12 +5170,12 @@ kube.proxy:
   en:
     title: "Start the proxy on {host}"
     what: >-
-      Copies the nginx of an existing master with its unit and the list of all masters, and starts it. It listens
-      only on the host itself.
+      Copies nginx and its unit from an existing master, configures it with all masters, and starts it. It accepts only
+      local connections.
     why: >-
       kubelet, the scheduler and the controller-manager of each master reach the API through this proxy. It must
       run before they start.
-    runbook: It has no such step.
+    runbook: The runbook has no such step.
     verify: The proxy is running, and lists the masters.
     undo:
       short: stops the proxy, and removes its files
@@ -5145,10 +5184,10 @@ kube.proxy:
   zh:
     title: "启动 {host} 的代理"
     what: >-
-      复制现有 master 的 nginx 及其单元和全部 master 的列表，并启动它。它只在本机监听。
+      从现有 master 复制 nginx 及其 unit，配置全部 master 的地址后启动。代理只接受本机连接。
     why: >-
       每台 master 的 kubelet、scheduler 和 controller-manager 都通过这个代理访问 API。它必须先于它们运行。
-    runbook: 手册没有这一步。
+    runbook: 手册中没有这一步。
     verify: 代理正在运行，并列出了各台 master。
     undo:
       short: 停止代理并删除其文件
@@ -5158,47 +5197,47 @@ kube.proxy:
     kube-proxy:
       answer: fixed
       en:
-        ask: The API answers through this proxy. Does the apiserver on this host work?
+        ask: The API responds through this proxy. Is the apiserver on this host healthy?
         choices:
-          - that is unknown
-          - yes
-          - no
+          - You cannot tell from this test
+          - Yes, or the request would have failed
+          - No, the proxy is only a fallback
         why: >-
-          The proxy can choose any master. Test an apiserver at the address of its host.
+          The proxy can forward to any master. To test an apiserver, connect directly to its host's address.
       zh:
         ask: API 通过这个代理有响应。这台主机上的 apiserver 正常吗？
         choices:
-          - 无法确定
-          - 正常
-          - 不正常
+          - 仅凭这一点无法确定
+          - 正常，否则请求会失败
+          - 不正常，故障时才会用到代理
         why: >-
           代理可以选择任何一台 master。要在主机自己的地址上测试 apiserver。
 
 leave.calico-reach:
   expected_seconds: 30
   en:
-    interrupts: network of new pods
-    title: Give Calico another master
+    interrupts: new pod networking
+    title: Update Calico's can-reach address
     what: >-
-      Replaces a removed master in `can-reach` of Calico's DaemonSet with one that stays. Kubernetes then replaces
-      its pods in turn.
+      Changes `can-reach` in Calico's DaemonSet from a removed master to a remaining one. Kubernetes then performs a
+      rolling update of the pods.
     why: >-
-      Calico takes the address of the interface that leads to this master. The old address can move to another
-      network later.
-    runbook: It has no such step.
+      Calico detects a node's address from the interface that routes to this master. The old address could later be
+      reassigned to a different network.
+    runbook: The runbook has no such step.
     verify: Calico's DaemonSet no longer names a removed master.
     undo:
-      short: "not needed: the new value stays right"
+      short: "not needed: the new value stays valid"
       until: nothing to undo
       cost: none
   zh:
     interrupts: 新 Pod 的网络
-    title: 为 Calico 换一台 master
+    title: 更新 Calico 的 can-reach 地址
     what: >-
       把 Calico DaemonSet 的 `can-reach` 中被移除的 master 换成保留的 master。随后 Kubernetes 依次替换其 Pod。
     why: >-
       Calico 使用通向这台 master 的网卡的地址。旧地址以后可能被移到其他网络。
-    runbook: 手册没有这一步。
+    runbook: 手册中没有这一步。
     verify: Calico 的 DaemonSet 不再引用已移除的 master。
     undo:
       short: 不需要：新值仍然正确
@@ -5210,17 +5249,17 @@ leave.calico-reach:
       en:
         ask: "What does Calico do with the address in `can-reach`?"
         choices:
-          - it looks up the route to it
-          - it stores its data there
-          - it sends all traffic through it
+          - It looks up the route to that address
+          - It stores its data at that address
+          - It uses that address as a gateway
         why: >-
-          The route tells which interface of the node belongs to the network of the cluster.
+          The route shows which of the node's interfaces is on the cluster network.
       zh:
         ask: "Calico 如何使用 `can-reach` 中的地址？"
         choices:
-          - 查找通向它的路由
-          - 把数据存到那里
-          - 让所有流量经过它
+          - 查找到该地址的路由
+          - 把数据存储到该地址
+          - 把该地址用作网关
         why: >-
           路由表明节点的哪块网卡属于集群的网络。
 
@@ -5230,11 +5269,12 @@ members.apiserver:
     interrupts: one apiserver
     title: "Update apiserver on {host}"
     what: >-
-      Writes the current members to --etcd-servers of one apiserver, which restarts. Waits until it is healthy.
-      Its certificate stays.
+      Writes the current members to --etcd-servers of one apiserver, which restarts. Waits until it is healthy. Its
+      certificate is not changed.
     why: >-
-      An apiserver uses only the members in this flag. With an old list, it can lose etcd while etcd has quorum.
-    runbook: It has no such step.
+      An apiserver uses only the members in this flag. With an outdated list, it may be unable to reach etcd even though
+      etcd has quorum.
+    runbook: The runbook has no such step.
     verify: The apiserver runs with the new etcd list, and passes /readyz.
     undo:
       short: restores the old list
@@ -5246,28 +5286,28 @@ members.apiserver:
     what: >-
       把当前成员写入一个 apiserver 的 --etcd-servers，它会重启。等待它恢复健康。证书保持不变。
     why: >-
-      apiserver 只使用该参数中的成员。列表过时的话，即使 etcd 有 quorum，它也可能连不上。
-    runbook: 手册没有这一步。
+      apiserver 只使用该参数中的成员。列表过时后，即使 etcd 有 quorum，它也可能无法连接。
+    runbook: 手册中没有这一步。
     verify: apiserver 已使用新的 etcd 列表，并通过 /readyz 检查。
     undo:
       short: 恢复旧列表
-      until: 任何时候
+      until: 随时可以
       cost: apiserver 再次重启
   questions:
     members-apiserver:
       answer: fixed
       en:
-        ask: Does an apiserver learn of a new member by itself?
+        ask: Does an apiserver discover a new etcd member automatically?
         choices:
-          - no, it uses only its flag
-          - yes, from the leader
-          - yes, from kubeadm-config
+          - No, it uses only --etcd-servers
+          - Yes, it asks the etcd leader
+          - Yes, it watches kubeadm-config
         why: >-
-          It reads --etcd-servers at its start, and never asks etcd for the members.
+          It reads --etcd-servers at startup, and never asks etcd for the members.
       zh:
-        ask: apiserver 会自己得知新成员吗？
+        ask: apiserver 会自动发现新的 etcd 成员吗？
         choices:
-          - 不会，它只使用参数
+          - 不会，它只使用启动参数
           - 会，从 leader 得知
           - 会，从 kubeadm-config 得知
         why: >-
@@ -5297,14 +5337,14 @@ members.calico-pods:
 kubeadm.own-api:
   expected_seconds: 3
   en:
-    title: "Own API for {host}"
+    title: Point {host} to its own API
     what: >-
-      Writes the address of the new master to its kubeconfigs. Restarts those of its components that have used
-      another master.
+      Points the new master's kubeconfigs to its own address. Restarts any of its components that were using a different
+      master.
     why: >-
-      kubeadm writes its endpoint there, which is a single master in this cluster. The new master must work
-      without that one.
-    runbook: It has no such step.
+      kubeadm writes its endpoint to these files, and in this cluster the endpoint is a single master. The new master
+      must keep working if that master fails.
+    runbook: The runbook has no such step.
     verify: The host's kubeconfigs depend on no other master.
     undo:
       short: restores the old files
@@ -5315,12 +5355,12 @@ kubeadm.own-api:
     what: >-
       把新 master 的地址写入它的 kubeconfig。重启其中使用了其他 master 的组件。
     why: >-
-      kubeadm 会写入它的 endpoint，在这个集群中那只是一台 master。新 master 不能依赖那一台。
-    runbook: 手册没有这一步。
+      kubeadm 会把端点写入这些文件，而本集群的端点只指向一台 master。那台 master 故障时，新 master 必须仍能工作。
+    runbook: 手册中没有这一步。
     verify: 该主机的 kubeconfig 不依赖其他 master。
     undo:
       short: 恢复旧文件
-      until: 任何时候
+      until: 随时可以
       cost: 相同的组件会重启
   questions:
     kubeadm-own-api:
@@ -5328,31 +5368,32 @@ kubeadm.own-api:
       en:
         ask: The kubelet of a master uses the API of another master. What happens when that one fails?
         choices:
-          - both nodes become NotReady
-          - kubelet chooses a third one
-          - nothing
+          - Both nodes become NotReady
+          - kubelet fails over to a third master
+          - Only the failed node becomes NotReady
         why: >-
           A kubeconfig has one address, and kubelet tries no other.
       zh:
         ask: 一台 master 的 kubelet 使用另一台 master 的 API。那台故障时会怎样？
         choices:
           - 两个节点都变为 NotReady
-          - kubelet 会选择第三台
-          - 没有影响
+          - kubelet 会切换到第三台 master
+          - 只有故障节点变为 NotReady
         why: >-
           kubeconfig 只有一个地址，kubelet 不会尝试其他地址。
 
 leave.calico-controllers:
   expected_seconds: 10
   en:
-    interrupts: changes of network policies
+    interrupts: network policy updates
     title: Restart Calico's controllers
     what: >-
       Restarts the Deployment calico-kube-controllers, as `kubectl rollout restart` does. Waits until its new pod
       is Ready.
     why: >-
-      It reads the members of etcd only at its start. After a few replacements, it would know none of them.
-    runbook: It has no such step.
+      The controller reads the etcd member list only at startup. After a few masters have been replaced, none of the
+      members in its list would exist.
+    runbook: The runbook has no such step.
     verify: No Calico controller runs with the old member list.
     undo:
       short: "not needed: it only restarts a pod"
@@ -5364,8 +5405,8 @@ leave.calico-controllers:
     what: >-
       像 `kubectl rollout restart` 一样重启 Deployment calico-kube-controllers。等待新 Pod 就绪。
     why: >-
-      它只在启动时读取 etcd 的成员。经过几次替换后，它知道的成员就都不存在了。
-    runbook: 手册没有这一步。
+      控制器只在启动时读取 etcd 成员列表。多次替换 master 后，列表中的成员可能都已不存在。
+    runbook: 手册中没有这一步。
     verify: 没有 Calico 控制器仍在使用旧的成员列表。
     undo:
       short: 不需要：只重启一个 Pod
@@ -5375,19 +5416,19 @@ leave.calico-controllers:
     leave-calico-controllers:
       answer: fixed
       en:
-        ask: A pod gets a variable from a ConfigMap. When does it see a new value?
+        ask: A pod reads an environment variable from a ConfigMap. When does it see a new value?
         choices:
-          - at its next start
-          - within a minute
-          - at once
+          - The next time it starts
+          - Within about a minute
+          - As soon as the ConfigMap is saved
         why: >-
           The environment of a process never changes. Only mounted files do.
       zh:
         ask: Pod 的环境变量来自 ConfigMap。它什么时候看到新值？
         choices:
           - 下次启动时
-          - 一分钟之内
-          - 立即
+          - 大约一分钟之内
+          - ConfigMap 保存后立即生效
         why: >-
           进程的环境变量不会改变。只有挂载的文件会更新。
 
@@ -5399,15 +5440,15 @@ repair.files:
       Replaces missing and faulty files. Each one is issued from the CA, copied from a healthy master, or taken from a
       backup. The old files are kept as rollback copies.
     why: >-
-      A component that is running can still have the right content in memory, but it would fail at its next start. So
-      the files come before any restart.
+      A running component may still have the correct contents in memory, but would fail the next time it starts. The
+      files are therefore repaired before anything is restarted.
     runbook: The runbook has no such step.
     interrupts: a static pod that gets a new manifest
     verify: Each file has the planned checksum, owner and mode.
     undo:
       short: restores the replaced files
       until: one of the files changes again
-      cost: the faulty files return; files that were missing stay
+      cost: restores the faulty files; files that had been missing are kept
   zh:
     title: 修复 {host} 的文件
     what: >-
@@ -5415,7 +5456,7 @@ repair.files:
     why: >-
       正在运行的组件在内存中可能还有正确的内容，但下次启动会失败。因此要先修复文件，再重启。
     runbook: 手册中没有这一步。
-    interrupts: 获得新清单的静态 Pod
+    interrupts: 清单被替换的静态 Pod
     verify: 每个文件的校验和、属主和权限都与计划一致。
     undo:
       short: 恢复被替换的文件
@@ -5430,7 +5471,7 @@ repair.files:
           - The process has the key in memory
           - etcd keeps a copy of the key for it
           - kubelet writes the key again when needed
-        why: It read the key at its start. Its next start would fail.
+        why: It read the key at startup. Its next start would fail.
       zh:
         ask: apiserver 的私钥已被删除，但 API 仍然可用。为什么？
         choices:
@@ -5448,10 +5489,10 @@ repair.services:
       enables the units that would not start at boot.
     why: >-
       After repeated failures, systemd gives up and kubelet waits for up to five minutes. Most components read their
-      files only at their start.
+      files only at startup.
     runbook: The runbook has no such step.
     interrupts: the components that restart
-    verify: It lists the running processes, and the next check tests them.
+    verify: Running processes are listed, and the next check tests them.
     undo:
       short: "not needed: it only starts components"
       until: nothing to undo
@@ -5491,7 +5532,7 @@ repair.remove-member:
   expected_seconds: 10
   permanent: true
   en:
-    title: Remove the member of {host}
+    title: Remove {host} from etcd
     what: >-
       Stops etcd on this host and removes its member. Its data stays on the disk, and the next step adds the host again.
     why: >-
@@ -5505,7 +5546,7 @@ repair.remove-member:
       until: never
       cost: the host can only join as a new member
   zh:
-    title: 移除 {host} 的成员
+    title: 将 {host} 移出 etcd
     what: >-
       停止该主机上的 etcd 并移除其成员。数据仍留在磁盘上，下一步会重新加入该主机。
     why: >-
@@ -5521,7 +5562,7 @@ repair.remove-member:
     repair-new-id:
       answer: fixed
       en:
-        ask: Why is a member without data removed before it starts again?
+        ask: Why must a member that has lost its data be removed before it rejoins?
         choices:
           - It needs a new member ID
           - Its certificates have to be replaced
@@ -5549,11 +5590,11 @@ repair.rejoin:
     undo:
       short: "none: the old data stays on the host"
       until: never
-      cost: etcd refuses the removed member and its data
+      cost: etcd rejects the removed member and its data
   zh:
     title: 将 {host} 重新加入 etcd
     what: >-
-      把旧数据移到一旁，将该主机作为新成员加入并启动 etcd。它会从 leader 获取数据。
+      移走并保留旧数据，将该主机作为新成员加入并启动 etcd。它会从 leader 获取数据。
     why: >-
       其他成员具备 quorum 和全部数据，因此不会丢失数据，也无需恢复。其他 master 上的 API 保持可用。
     runbook: 手册中没有这一步。
@@ -5568,14 +5609,14 @@ repair.rejoin:
       en:
         ask: Which writes are lost when one damaged member rejoins?
         choices:
-          - None
+          - None of the committed writes
           - Those since the last backup
           - Those that arrived through this master
         why: The healthy members have every committed write.
       zh:
         ask: 一个损坏的成员重新加入时，会丢失哪些写入？
         choices:
-          - 不会丢失
+          - 已提交的写入都不会丢失
           - 上次备份之后的写入
           - 经由该 master 的写入
         why: 正常的成员拥有所有已提交的写入。
@@ -5616,10 +5657,10 @@ restore.masters:
       Starts the apiservers on the restored external etcd, waits for the kubelets, and then starts the controllers. Lost
       etcd hosts are removed from --etcd-servers.
     why: >-
-      An apiserver that kept running would mix its cache with the restored data. So all of them were stopped before the
-      restore.
+      An apiserver that kept running would mix its cache with the restored data. That is why all apiservers were stopped
+      before the restore.
     runbook: The runbook has no such step.
-    interrupts: pods that the restored data lacks
+    interrupts: pods not in the restored data
     verify: Every apiserver is ready, and the controllers run.
     undo:
       short: "none: the restored data is in use"
@@ -5644,14 +5685,14 @@ restore.masters:
       en:
         ask: Why do the masters stop while an external etcd is restored?
         choices:
-          - Their caches have the old data
+          - Their caches contain the old data
           - Their certificates become invalid
-          - They take part in the quorum of etcd
+          - They count toward etcd's quorum
         why: A running apiserver would mix its cache with the restored data.
       zh:
         ask: 恢复外部 etcd 时，为什么要停止 master？
         choices:
-          - 其缓存中是旧数据
-          - 其证书会失效
+          - 其缓存中仍是恢复前的数据
+          - 其证书会在恢复后失效
           - 它们参与 etcd 的 quorum
         why: 运行中的 apiserver 会把缓存与恢复的数据混在一起。

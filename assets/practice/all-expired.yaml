@@ -1,4 +1,4 @@
-about: { en: "a kubeadm cluster whose certificates have all expired: nothing answers", zh: "kubeadm 集群，所有证书都已过期：没有任何响应" }
+about: { en: "a kubeadm cluster whose certificates have all expired, so the API is down", zh: "kubeadm 集群，所有证书都已过期，API 不可用" }
 layout: static-pods
 etcd: 3.6.15
 keys: 400

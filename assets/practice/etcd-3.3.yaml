@@ -1,4 +1,4 @@
-about: { en: "three masters become five; etcd 3.3, without learners", zh: "从三台 master 扩展到五台；etcd 3.3，没有 learner" }
+about: { en: "scale out from three masters to five; etcd 3.3, without learners", zh: "从三台 master 扩容到五台；etcd 3.3，不支持 learner" }
 etcd: 3.3.25
 keys: 400
 new: [master04, master05]

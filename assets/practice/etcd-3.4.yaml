@@ -1,4 +1,4 @@
-about: { en: "three masters become five; etcd 3.4, with learners", zh: "从三台 master 扩展到五台；etcd 3.4，有 learner" }
+about: { en: "scale out from three masters to five; etcd 3.4, with learners", zh: "从三台 master 扩容到五台；etcd 3.4，支持 learner" }
 etcd: 3.4.23
 keys: 400
 new: [master04, master05]

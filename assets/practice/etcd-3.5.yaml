@@ -1,4 +1,4 @@
-about: { en: "three masters become five; etcd 3.5, journal in JSON", zh: "从三台 master 扩展到五台；etcd 3.5，journal 为 JSON 格式" }
+about: { en: "scale out from three masters to five; etcd 3.5, with JSON logs", zh: "从三台 master 扩容到五台；etcd 3.5，日志为 JSON 格式" }
 etcd: 3.5.16
 keys: 400
 new: [master04, master05]

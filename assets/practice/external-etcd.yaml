@@ -1,4 +1,4 @@
-about: { en: "etcd runs on hosts of its own; a new host replaces a dead one", zh: "etcd 运行在独立主机上，其中一台已失效，由新主机替换" }
+about: { en: "replace a dead host in an external etcd cluster", zh: "外部 etcd 集群，替换一台已失效的主机" }
 layout: static-pods-etcd-unit
 etcd: 3.6.15
 keys: 400

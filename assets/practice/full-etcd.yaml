@@ -1,4 +1,4 @@
-about: { en: "a kubeadm cluster whose etcd has used up its quota: writes fail", zh: "kubeadm 集群，etcd 的配额已用完：写入失败" }
+about: { en: "a kubeadm cluster whose etcd has exceeded its quota, so writes fail", zh: "kubeadm 集群，etcd 的配额已用完：写入失败" }
 layout: static-pods
 etcd: 3.6.15
 keys: 400

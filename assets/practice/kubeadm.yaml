@@ -1,4 +1,4 @@
-about: { en: "three masters as kubeadm makes them: everything in static pods; Kubernetes 1.36, etcd 3.6", zh: "kubeadm 创建的三台 master：全部是静态 Pod；Kubernetes 1.36，etcd 3.6" }
+about: { en: "a kubeadm cluster with three masters and stacked etcd; Kubernetes 1.36, etcd 3.6", zh: "kubeadm 创建的三台 master：组件均以静态 Pod 运行；Kubernetes 1.36，etcd 3.6" }
 layout: static-pods
 etcd: 3.6.15
 keys: 400

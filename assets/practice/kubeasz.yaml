@@ -1,4 +1,4 @@
-about: { en: "a kubeasz cluster whose first master still runs; a new one replaces it", zh: "kubeasz 集群，第一台 master 仍在运行，由新的 master 替换" }
+about: { en: "replace the running first master of a kubeasz cluster", zh: "kubeasz 集群，替换仍在运行的第一台 master" }
 layout: units
 etcd: 3.6.15
 keys: 400

@@ -1,4 +1,4 @@
-about: { en: "a KubeKey 4 cluster: three masters become five", zh: "KubeKey 4 集群：从三台 master 扩展到五台" }
+about: { en: "a KubeKey 4 cluster: scale out from three masters to five", zh: "KubeKey 4 集群：从三台 master 扩容到五台" }
 layout: static-pods-etcd-shared
 etcd: 3.6.15
 keys: 400

@@ -1,4 +1,4 @@
-about: { en: "a kubespray cluster whose first master is dead; a new one replaces it", zh: "kubespray 集群，第一台 master 已失效，由新的 master 替换" }
+about: { en: "replace the dead first master of a kubespray cluster", zh: "kubespray 集群，替换已失效的第一台 master" }
 layout: static-pods-etcd-unit
 etcd: 3.6.15
 keys: 400

@@ -1,4 +1,4 @@
-about: { en: "a kubeadm cluster with production settings and a dead master, which a new one replaces", zh: "带生产配置的 kubeadm 集群，一台 master 已失效，由新的 master 替换" }
+about: { en: "replace a dead master in a kubeadm cluster with production settings", zh: "带生产配置的 kubeadm 集群，替换一台已失效的 master" }
 layout: static-pods-edited
 etcd: 3.6.15
 keys: 400

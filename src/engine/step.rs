@@ -24,7 +24,7 @@ pub enum Risk {
     #[value(help = "Also steps that restart a component")]
     Disruptive,
     /// Changes etcd's quorum. The operator must type the host name.
-    #[value(name = "all", help = "Also quorum changes")]
+    #[value(name = "all", help = "All steps, including quorum changes")]
     #[serde(alias = "irreversible")]
     Quorum,
 }

@@ -40,17 +40,25 @@ use crate::{
     },
 };
 
-const PREPARE: Phase =
-    Phase { number: 1, name: "prepare", title: mark!("Prepare"), help: "1: restore and test a copy; nothing stops" };
+const PREPARE: Phase = Phase {
+    number: 1,
+    name: "prepare",
+    title: mark!("Prepare"),
+    help: "1: restore and test a copy without stopping anything",
+};
 pub(super) const ETCD: Phase =
     Phase { number: 2, name: "etcd", title: "etcd", help: "2: stop all masters, and start the restored etcd" };
-pub(super) const API: Phase =
-    Phase { number: 3, name: "api", title: "API", help: "3: start the API on one master; this ends the undo" };
+pub(super) const API: Phase = Phase {
+    number: 3,
+    name: "api",
+    title: "API",
+    help: "3: start the API on one master; you cannot roll back after this",
+};
 pub(super) const MASTERS: Phase = Phase {
     number: 4,
     name: "masters",
     title: mark!("Masters"),
-    help: "4: the other masters join, and clients get the new lists",
+    help: "4: rejoin the other masters, and update the lists that clients use",
 };
 
 const CLIENTS: Phase = MASTERS.titled(mark!("Clients"));
@@ -293,7 +301,7 @@ impl Procedure for Restore {
         } else if now.cluster.etcd().all().filter(has_data).count() > total / 2 {
             Verdict::No(tr!("not needed: most members have their data"))
         } else {
-            recommended(tr!("if the lost masters cannot start"))
+            recommended(tr!("if the lost masters cannot boot"))
         };
         Offer { title: self.profile().title, verdict }
     }
@@ -308,9 +316,12 @@ impl Procedure for Restore {
     }
 
     fn afterwards(&self, cluster: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
-        let mut next = vec![tr!("Make a new backup: the older ones lack all that follows.")];
+        let mut next = vec![tr!("Take a new backup now: existing backups predate this restore.")];
         if cluster.masters.keep.len() < 3 && !cluster.masters.remove.is_empty() {
-            next.insert(0, tr!("Add masters: etcd cannot lose a voter now. Wipe the lost ones before they start."));
+            next.insert(
+                0,
+                tr!("Add masters: etcd cannot tolerate a failure now. Wipe the lost masters before they boot again."),
+            );
         }
         next
     }

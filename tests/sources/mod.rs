@@ -7,6 +7,7 @@ mod descriptors;
 mod docs;
 mod layout;
 mod modules;
+mod quiz;
 mod snapshots;
 mod texts;
 mod translations;

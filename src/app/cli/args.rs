@@ -41,7 +41,7 @@ pub struct Cli {
     /// Language [default: cluster file, then locale]
     #[arg(long, global = true, value_name = "LANG")]
     pub lang: Option<Lang>,
-    #[arg(long, global = true, help = "Write a log of what banister does (levels: BANISTER_LOG)")]
+    #[arg(long, global = true, help = "Write a debug log (set the level with BANISTER_LOG)")]
     pub debug: bool,
 }
 
@@ -89,13 +89,13 @@ const EXIT_CODES: &str = "Exit codes: 0 done; 1 a step failed; 2 bad input or us
 pub enum Command {
     /// Practice on a simulated cluster, with the same screens and steps
     Practice(PracticeArgs),
-    /// Check every host and etcd; changes nothing
+    /// Check all hosts and etcd without changing anything
     Check(CheckArgs),
-    /// Fix what `check` finds, with the remedies that lose least
+    /// Fix the problems that `check` finds, with the least possible loss
     Repair(super::RepairArgs),
-    /// Show the commands, diffs and undo of `apply`; changes nothing
+    /// Preview the commands, diffs and rollback of `apply` (dry run)
     Plan(PlanArgs),
-    /// Add, replace and remove masters, so that the cluster matches its file
+    /// Add, replace and remove masters to match the cluster file
     Apply(ApplyArgs),
     /// Add masters to a cluster
     Add(super::AddArgs),
@@ -103,17 +103,17 @@ pub enum Command {
     Remove(super::RemoveArgs),
     /// Replace a dead or running master with a new one
     Replace(super::ReplaceArgs),
-    /// Renew certificates on all hosts, also when everything has expired
+    /// Renew certificates on all hosts, even if they have already expired
     Renew(RenewArgs),
     /// Free up space in etcd, and clear its NOSPACE alarm
     Defrag(super::DefragArgs),
-    /// Restore etcd after its quorum is lost: from a surviving member, a snapshot or a backup
+    /// Restore etcd from a surviving member, a snapshot or a backup after quorum is lost
     Restore(super::RestoreArgs),
-    /// Undo the latest change, the last step first; a removed master stays removed
+    /// Roll back the latest change in reverse order; removing a master is permanent
     Undo(UndoArgs),
-    /// Save etcd's data with the keys and settings of all masters, and verify it
+    /// Take and verify a backup of etcd and of all masters' keys and configuration
     Backup(BackupArgs),
-    /// Show who did what, when and where, and what can still be undone
+    /// Show who did what, when and where, and what can be rolled back
     Report(ReportArgs),
     /// Approve another operator's quorum changes (two-person approval)
     Approve(ApproverArgs),
@@ -126,7 +126,7 @@ pub struct CheckArgs {
     /// Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO
     #[arg(required_unless_present = "inventory")]
     pub file: Option<PathBuf>,
-    /// Take hosts and SSH settings from an Ansible inventory: a file or a directory
+    /// Read hosts and SSH settings from an Ansible inventory file or directory
     #[arg(long, short, conflicts_with = "file")]
     pub inventory: Option<PathBuf>,
     #[command(flatten)]
@@ -134,19 +134,19 @@ pub struct CheckArgs {
     /// Output format
     #[arg(long, short, default_value = "text")]
     pub output: CheckFormat,
-    /// Print all findings in full, and the tables
+    /// Print the tables and the full details of every finding
     #[arg(long, short = 'v', alias = "verbose")]
     pub wide: bool,
     /// Print no text unless there is a warning or a blocker
     #[arg(long, short)]
     pub quiet: bool,
-    /// Replace this file with the metrics of -o prometheus
+    /// Write the metrics of -o prometheus to this file, replacing its contents
     #[arg(long, value_name = "FILE")]
     pub textfile: Option<PathBuf>,
-    /// Exit with 4 if a finding is at least this severe
+    /// Exit with code 4 if a finding is at least this severe
     #[arg(long, value_name = "SEVERITY", default_value = "blocker")]
     pub fail_on: FailOn,
-    /// Write a cluster file for an address or an inventory: a new FILE, or a NAME for `banister check NAME`
+    /// Save the cluster discovered from an address or inventory to a new FILE, or under a NAME for `banister check NAME`
     #[arg(long, value_name = "FILE")]
     pub save: Option<PathBuf>,
     #[command(flatten)]
@@ -174,7 +174,7 @@ pub struct PlanArgs {
     /// Output format
     #[arg(long, short, default_value = "text")]
     pub output: Format,
-    /// Also print each login, host and member
+    /// Also print progress for each login, host and etcd member
     #[arg(long, short)]
     pub verbose: bool,
 }
@@ -187,10 +187,10 @@ pub(super) const NO_SCREEN: &str = "no_screen";
 #[command(group(ArgGroup::new(NO_SCREEN).multiple(true)))]
 #[expect(clippy::struct_excessive_bools, reason = "flags of a command line")]
 pub struct NoTui {
-    /// Print the plan and change nothing
+    /// Print the plan without changing anything
     #[arg(long, group = NO_SCREEN)]
     pub dry_run: bool,
-    /// Print plain lines instead of full-screen panels; needs no terminal
+    /// Run non-interactively, with plain text output
     #[arg(long = "no-tui", group = NO_SCREEN)]
     pub plain: bool,
     /// Output format (implies --no-tui); markdown requires --dry-run
@@ -202,7 +202,7 @@ pub struct NoTui {
     /// Print each action and its output (with --no-tui)
     #[arg(long, short, requires = NO_SCREEN)]
     pub verbose: bool,
-    /// Approve steps up to this risk without asking (with --no-tui)
+    /// Approve steps up to this risk level automatically (with --no-tui)
     #[arg(long, value_name = "RISK", requires = NO_SCREEN)]
     pub auto_approve: Option<Risk>,
 }
@@ -219,13 +219,13 @@ pub struct RunArgs {
     pub no_tui: NoTui,
     #[command(flatten)]
     pub pace: PaceArgs,
-    /// Action if a step fails (with --no-tui)
+    /// What to do if a step fails (with --no-tui)
     #[arg(long, value_name = "ACTION", requires = NO_SCREEN, default_value = "undo")]
     pub on_failure: OnFailure,
-    /// Record the screen into this new file (asciicast v2, without your keys)
+    /// Record the screen to a new file (asciicast v2, without keystrokes)
     #[arg(long, value_name = "FILE", conflicts_with = NO_SCREEN)]
     pub record: Option<PathBuf>,
-    /// Ask a second person to approve quorum changes, with `banister approve`
+    /// Require a second person to approve quorum changes with `banister approve`
     #[arg(long, conflicts_with = NO_SCREEN)]
     pub two_person_approval: bool,
 }
@@ -350,7 +350,7 @@ pub struct ApplyArgs {
     pub file: PathBuf,
     #[command(flatten)]
     pub run: RunArgs,
-    /// Confirm that a master to remove is powered off (with --no-tui)
+    /// Confirm that a master being removed is powered off (with --no-tui)
     #[arg(long, value_name = "HOST", requires = NO_SCREEN)]
     pub powered_off: Vec<String>,
     /// Take over an expired cluster lock without asking (with --no-tui)
@@ -366,7 +366,7 @@ pub struct RenewArgs {
     /// Renew certificates that expire within this number of days
     #[arg(long, value_name = "DAYS", default_value = "30d", value_parser = days)]
     pub within: u16,
-    /// Renew regardless of the expiry date; a CA is never renewed
+    /// Renew all certificates except CAs, regardless of when they expire
     #[arg(long, conflicts_with = "within")]
     pub all: bool,
     #[command(flatten)]
@@ -397,7 +397,7 @@ pub struct ReplayArgs {
     /// Playback speed, such as 2 or 0.5
     #[arg(long, value_name = "N", default_value_t = 1.0, value_parser = positive)]
     pub speed: f64,
-    /// Longest pause, in seconds
+    /// Limit pauses to this number of seconds
     #[arg(long, value_name = "SECONDS", value_parser = positive)]
     pub idle_time_limit: Option<f64>,
 }
@@ -411,8 +411,8 @@ pub(super) fn phases(all: &'static [Phase]) -> impl TypedValueParser<Value = Pha
 fn help_in_renewal(phase: Phase) -> Option<&'static str> {
     match phase {
         Phase::BACKUP => Some("1: back up the files and etcd"),
-        Phase::CERTIFICATE => Some("4: replace the certificates, and restart nothing"),
-        Phase::START => Some("5: restart their users, and verify"),
+        Phase::CERTIFICATE => Some("4: replace the certificates without restarting anything"),
+        Phase::START => Some("5: restart the components that use them, and verify"),
         _ => None,
     }
 }
@@ -447,9 +447,9 @@ fn positive(text: &str) -> Result<f64, String> {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub enum OnFailure {
-    /// Undo this step, then stop
+    /// Roll back the failed step, then stop
     #[default]
     Undo,
-    /// Stop and leave it as it is
+    /// Stop without rolling back
     Stop,
 }

@@ -12,23 +12,23 @@ pub struct BackupArgs {
     /// Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO
     #[arg(required_unless_present = "verify")]
     pub file: Option<PathBuf>,
-    /// Directory for the backup, instead of ~/.local/share/banister/CLUSTER
+    /// Directory to save the backup in, instead of ~/.local/share/banister/CLUSTER
     #[arg(long, value_name = "DIR")]
     pub to: Option<PathBuf>,
     /// Number of backups of this cluster to keep in that directory [default: the last number used there, or 7]
     #[arg(long, value_name = "N")]
     pub keep: Option<NonZeroUsize>,
-    /// Trust the data in etcd although it does not continue the earlier backups, which are then kept
+    /// Trust the data in etcd even if its history differs from that of earlier backups; those backups are kept
     #[arg(long)]
     pub accept_new_history: bool,
     // Not parsed here: clap's error would print a private key that was given by mistake.
-    /// Encrypt to this public key of age; repeat it for further keys
+    /// Encrypt the backup with this age public key; can be repeated
     #[arg(long, value_name = "KEY")]
     pub encrypt_to: Vec<String>,
     /// Test an existing backup instead of taking one; name the cluster to include a trial restore
     #[arg(long, value_name = "BACKUP", conflicts_with_all = ["to", "keep", "encrypt_to", "accept_new_history", "dry_run"])]
     pub verify: Option<PathBuf>,
-    /// File with the age key of an encrypted backup
+    /// File containing the age private key for an encrypted backup
     #[arg(long, value_name = "FILE", requires = "verify")]
     pub identity: Option<PathBuf>,
     #[command(flatten)]
@@ -65,10 +65,10 @@ impl BackupArgs {
 
 #[derive(Debug, Clone, Copy, Args)]
 pub struct BackupAges {
-    /// Warn if no backup is this new; without the flag, only about one older than 24h
+    /// Warn if the latest backup is older than AGE or there is none. By default, warn only if it is older than 24h
     #[arg(long, value_name = "AGE", value_parser = hours)]
     backup_warn: Option<u32>,
-    /// The same for a blocker; without the flag, only for one older than 7d
+    /// Like --backup-warn, but report a blocker. By default, do so only if the latest backup is older than 7d
     #[arg(long, value_name = "AGE", value_parser = hours)]
     backup_block: Option<u32>,
 }

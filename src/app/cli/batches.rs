@@ -6,7 +6,7 @@ use crate::cluster::MaxUnavailable;
 
 #[derive(Debug, Clone, Copy, Default, Args)]
 pub struct BatchArgs {
-    /// Most workers or pods to change at a time, such as 20 or 25% [default: 10%]
+    /// Maximum number of workers or pods to change at a time, such as 20 or 25% [default: 10%]
     #[arg(long, value_name = "N", allow_negative_numbers = true)]
     pub max_unavailable: Option<MaxUnavailable>,
 }

@@ -19,7 +19,7 @@ pub struct DefragArgs {
     /// Defragment all members, even if that frees up little space
     #[arg(long)]
     pub all: bool,
-    /// Time for which a cleared alarm must stay off
+    /// How long to watch whether a cleared alarm returns
     #[arg(long, value_name = "SECONDS", default_value_t = Defrag::default().watch_seconds)]
     pub watch: u16,
     #[command(flatten)]

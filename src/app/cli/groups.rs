@@ -6,7 +6,7 @@ use crate::cluster::inventory::RoleGroups;
 
 #[derive(Debug, Clone, Args)]
 pub struct GroupArgs {
-    /// Groups that contain the masters, if their names are unusual
+    /// Groups that contain the masters, if they have nonstandard names
     #[arg(long = "masters-group", value_name = "GROUP", value_delimiter = ',', requires = "inventory")]
     masters: Vec<String>,
     /// Groups that contain the etcd hosts

@@ -9,7 +9,7 @@ pub struct PaceArgs {
     /// Confirm each step; the same as --pace step
     #[arg(long, conflicts_with = "pace")]
     step: bool,
-    /// How much one confirmation covers; normally a phase
+    /// How often to prompt for confirmation; normally once per phase
     #[arg(long)]
     pace: Option<Pace>,
 }

@@ -18,10 +18,10 @@ pub struct RepairArgs {
     /// Source to use if etcd has to be restored [default: the newest intact data]
     #[arg(long, value_name = "FILE")]
     pub snapshot: Option<PathBuf>,
-    /// File with the age key of an encrypted backup
+    /// File containing the age private key for an encrypted backup
     #[arg(long, value_name = "FILE")]
     pub identity: Option<PathBuf>,
-    /// Confirm that a lost master is powered off; the screens ask for that
+    /// Confirm that a lost master is powered off (the terminal UI prompts for this)
     #[arg(long, value_name = "HOST", value_delimiter = ',')]
     pub powered_off: Vec<String>,
     /// Restore the data even though it has this flaw

@@ -18,13 +18,13 @@ pub struct RestoreArgs {
     /// Snapshot or backup on this machine, or HOST:PATH [default: the newest data]
     #[arg(long, value_name = "FILE")]
     pub snapshot: Option<PathBuf>,
-    /// File with the age key of an encrypted backup
+    /// File containing the age private key for an encrypted backup
     #[arg(long, value_name = "FILE")]
     pub identity: Option<PathBuf>,
-    /// Confirm that a lost master is powered off; the screens ask for that
+    /// Confirm that a lost master is powered off (the terminal UI prompts for this)
     #[arg(long, value_name = "HOST", value_delimiter = ',')]
     pub powered_off: Vec<String>,
-    /// Restore even if etcd has quorum, or if most members have their data
+    /// Restore even if etcd has quorum or a majority of members still have their data
     #[arg(long)]
     pub overwrite_etcd: bool,
     /// Restore the data even though it has this flaw

@@ -9,22 +9,22 @@ const LEVELS: &str = "WARN,BLOCK";
 
 #[derive(Debug, Clone, Copy, Args)]
 pub struct ThresholdArgs {
-    /// Days left of a certificate
+    /// Days until a certificate expires
     #[arg(long, value_name = LEVELS, default_value_t = USUAL.cert_days, value_parser = falling)]
     cert_days: Levels,
-    /// Days left of a CA
+    /// Days until a CA expires
     #[arg(long, value_name = LEVELS, default_value_t = USUAL.ca_days, value_parser = falling)]
     ca_days: Levels,
-    /// Size of etcd's database, in percent of its quota
+    /// Size of the etcd database as a percentage of its quota
     #[arg(long, value_name = LEVELS, default_value_t = USUAL.db_percent, value_parser = rising)]
     db_percent: Levels,
-    /// Difference between the clocks
+    /// Clock skew in seconds
     #[arg(long, value_name = LEVELS, default_value_t = USUAL.clock_seconds, value_parser = rising)]
     clock_seconds: Levels,
-    /// Time after which a learner is a warning
+    /// Warn if a member is still a learner after N minutes
     #[arg(long, value_name = "N", default_value_t = USUAL.learner_minutes)]
     learner_minutes: u16,
-    /// Largest database whose hashes are compared
+    /// Compare member hashes only for databases of up to N MiB
     #[arg(long, value_name = "N", default_value_t = USUAL.hash_mib)]
     hash_mib: u16,
 }
@@ -43,10 +43,10 @@ fn levels(text: &str) -> Option<Levels> {
 
 fn rising(text: &str) -> Result<Levels, String> {
     let levels = levels(text).filter(|levels| levels.warning <= levels.blocker);
-    levels.ok_or_else(|| tr!("write two numbers, the lower one first, such as 60,80"))
+    levels.ok_or_else(|| tr!("expected two numbers, the lower one first, such as 60,80"))
 }
 
 fn falling(text: &str) -> Result<Levels, String> {
     let levels = levels(text).filter(|levels| levels.warning >= levels.blocker);
-    levels.ok_or_else(|| tr!("write two numbers, the higher one first, such as 30,7"))
+    levels.ok_or_else(|| tr!("expected two numbers, the higher one first, such as 30,7"))
 }
