@@ -133,7 +133,7 @@ impl Action for RenewCerts {
             host: None,
             title: tr!("renew {n} certificate in place" | "renew {n} certificates in place" % self.0.len()),
             commands: tr!(
-                "# banister does this in memory, then replaces each file (backup in {backup}):\n{list}",
+                "# banister does this in memory, then replaces each file (rollback copies in {backup}):\n{list}",
                 backup = self.0.first().map(|c| c.backup.display().to_string()).unwrap_or_default(),
                 list = self.0.iter().map(line).collect::<Vec<_>>().join("\n")
             ),
@@ -199,7 +199,7 @@ async fn renew_file(
 pub(super) fn sign_again(cert: &[u8], shown: &str, ca: &Signer, lifetime_days: Option<u32>) -> Result<String, String> {
     let old = CertInfo::from_pem(cert).map_err(|e| e.to_string())?;
     if old.fingerprint != shown {
-        return Err(tr!("it is no longer the certificate that the plan has shown; run again"));
+        return Err(tr!("the certificate has changed since the plan was made; run again"));
     }
     let now = jiff::Timestamp::now().as_second();
     let wanted = Reissue { cert, ca: &ca.cert, ca_key: &ca.key, sans: &old.sans, new_key: None, lifetime_days, now };
@@ -229,12 +229,13 @@ pub fn renewed(file: &SecretBytes, sign: impl Fn(&[u8]) -> Result<String, String
         let Some(new) = renewed_pem(old.expose(), &sign)? else { continue };
         let text = String::from_utf8_lossy(edited.as_ref().unwrap_or(file).expose());
         let text = with_certificate(&text, old.expose(), new.expose()).ok_or_else(|| {
-            tr!("its certificate has a form that banister cannot edit; write `client-certificate-data` in one line")
+            tr!("its certificate is in a format that banister cannot edit; put `client-certificate-data` on a \
+                 single line")
         })?;
         edited = Some(SecretBytes::new(text.into_bytes()));
         seen.push(old);
     }
-    edited.ok_or_else(|| tr!("no certificate in it"))
+    edited.ok_or_else(|| tr!("the file contains no certificate"))
 }
 
 #[cfg(test)]
@@ -259,7 +260,7 @@ mod tests {
         let shown = CertInfo::from_pem(&fixture("server.crt")).unwrap().fingerprint;
         sign_again(&fixture("server.crt"), &shown, &ca, None).unwrap();
         let refused = sign_again(&fixture("peer.crt"), &shown, &ca, None).unwrap_err();
-        assert!(refused.contains("no longer the certificate"), "{refused}");
+        assert!(refused.contains("the certificate has changed"), "{refused}");
     }
 
     #[test]

@@ -23,15 +23,15 @@ pub enum Problem {
     Unwritable(String),
     #[error("{}", tr!("the backup is encrypted; add --identity FILE with its age key"))]
     NeedsKey,
-    #[error("{}", tr!("the backup is encrypted to another key; give that one with --identity FILE"))]
+    #[error("{}", tr!("the backup is encrypted with a different key; pass that key with --identity FILE"))]
     WrongKey,
-    #[error("{}", tr!("this is not an age key; give --identity the file that age-keygen wrote"))]
+    #[error("{}", tr!("this is not an age key; set --identity to the file created by age-keygen"))]
     NoKey,
-    #[error("{}", tr!("this is not a backup of banister; use a file that `banister backup` wrote"))]
+    #[error("{}", tr!("this is not a banister backup; use a file created by `banister backup`"))]
     NoBackup,
     #[error("{}", tr!("the backup has format {format}; use a newer banister", format = _0))]
     Newer(u64),
-    #[error("{}", tr!("the backup is cut off or damaged ({why}); copy it again, or use another one", why = _0))]
+    #[error("{}", tr!("the backup is truncated or damaged ({why}); copy it again, or use another one", why = _0))]
     Damaged(String),
 }
 

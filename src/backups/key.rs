@@ -20,10 +20,10 @@ impl PublicKey {
     pub fn parse_all(texts: &[String]) -> Result<Vec<Self>, String> {
         let all: Vec<_> = texts.iter().map(|text| Self(text.trim().to_owned())).collect();
         if all.iter().any(|key| key.recipient().is_none()) {
-            return Err(tr!("--encrypt-to needs a public key of age (age1...); `age-keygen -y FILE` prints it"));
+            return Err(tr!("--encrypt-to needs an age public key (age1...); `age-keygen -y FILE` prints it"));
         }
         if all.iter().any(Self::is_classic) && !all.iter().all(Self::is_classic) {
-            return Err(tr!("age cannot mix post-quantum keys with others; give --encrypt-to only one kind"));
+            return Err(tr!("age cannot mix post-quantum keys with others; pass only one kind to --encrypt-to"));
         }
         Ok(all)
     }

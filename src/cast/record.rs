@@ -124,7 +124,7 @@ impl Tape {
         // One write per line, so that only the last line can be incomplete.
         if let Err(e) = file.write_all(format!("{value}\n").as_bytes()) {
             self.file = Err(tr!(
-                "the recording {path} ends early: {e}; free up space or record to another disk",
+                "the recording {path} is incomplete: {e}; free up space or record to another disk",
                 path = self.path.display(),
                 e
             ));
@@ -177,6 +177,6 @@ mod tests {
         recorder.with(|tape| tape.file = Ok(full));
         recorder.write_all(b"frame").unwrap();
         recorder.flush().unwrap();
-        assert!(recorder.end(24).unwrap_err().contains("ends early"));
+        assert!(recorder.end(24).unwrap_err().contains("is incomplete"));
     }
 }

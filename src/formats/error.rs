@@ -19,11 +19,12 @@ pub enum EditError {
     #[error("{}", tr!("is not valid JSON or YAML: {what}; fix it, then run again", what = _0))]
     Unreadable(String),
     /// The value was parsed, but its position in the text is not certain.
-    #[error("{}", tr!("has {what} in a form that banister cannot edit; change it by hand, then run again", what = _0))]
+    #[error("{}", tr!("has {what} in a form that banister cannot edit; change it manually, then run again", what = _0))]
     Elusive(String),
     /// The new file would still mention the host that it was copied from.
     #[error(
-        "{}", tr!("line {line} contains {needle} for an unknown purpose, so banister does not copy the file; change that line or copy the file by hand, then run again", line, needle))]
+        "{}", tr!("line {line} contains {needle} for an unknown purpose, so banister does not copy the file; \
+             change that line or copy the file manually, then run again", line, needle))]
     Leftover {
         /// Counted from 1.
         line: usize,

@@ -23,7 +23,7 @@ pub fn with_servers(text: &str, existing: &[Spellings], new_masters: &[Spellings
     for block in find(text, existing)?.into_iter().rev() {
         let Some(template) = template(&block, existing) else {
             let why = tr!(
-                "upstream {name} marks every master as down or backup; add the new masters by hand",
+                "upstream {name} marks every master as down or backup; add the new masters manually",
                 name = block.name
             );
             return Err(EditError::unclear(line_of(text, block.at), why));
@@ -88,7 +88,7 @@ fn find(text: &str, existing: &[Spellings]) -> Result<Vec<Block>> {
     if let Some(part) = rest.iter().find(|b| existing.iter().any(|o| b.lists(o))) {
         let absent = existing.iter().filter(|o| !part.lists(o)).filter_map(|o| o.first().cloned()).collect::<Vec<_>>();
         let why = tr!(
-            "upstream {name} lists some masters, but not {absent}; find out why, add them",
+            "upstream {name} lists some masters, but not {absent}; find out why and add them",
             name = part.name,
             absent = absent.join(", ")
         );
@@ -98,7 +98,8 @@ fn find(text: &str, existing: &[Spellings]) -> Result<Vec<Block>> {
         trs!("no upstream lists the masters; set `layout.kubernetes.nginx_conf` to the configuration file of the proxy")
     } else {
         trs!(
-            "no upstream in this file lists the masters; set `layout.kubernetes.nginx_conf` to the included file that does, or add the masters by hand"
+            "no upstream in this file lists the masters; set `layout.kubernetes.nginx_conf` to the \
+             included file that does, or add the masters manually"
         )
     };
     Err(EditError::unclear(line_of(text, includes.first().map_or(0, |(_, place)| place.start)), why))
@@ -168,10 +169,7 @@ fn parse(text: &str) -> Result<(Vec<Block>, Vec<Word>)> {
                 }
             }
             ('{', _) if open.len() == DEEPEST => {
-                return unclear(
-                    at,
-                    &tr!("more than {levels} blocks are inside each other; fix the file", levels = DEEPEST),
-                );
+                return unclear(at, &tr!("more than {levels} blocks are nested; fix the file", levels = DEEPEST));
             }
             ('{', names) => {
                 open.push(at);

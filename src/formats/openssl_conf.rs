@@ -28,7 +28,7 @@ pub fn with_names(text: &str, wanted: &[San]) -> Result<String> {
             San::Ip(ip) => ("IP", ip.to_string()),
             San::Dns(name) => ("DNS", name.clone()),
             San::Other(other) => {
-                let why = tr!("{other} is neither an address nor a DNS name; add it by hand", other);
+                let why = tr!("{other} is neither an address nor a DNS name; add it manually", other);
                 return Err(EditError::unclear(1, why));
             }
         };
@@ -71,11 +71,14 @@ fn find(text: &str) -> Result<Line<'_>> {
             if !is_unclear || one.value.starts_with('@') {
                 return Ok(one.clone());
             }
-            (one.number, trs!("subjectAltName spans several lines or uses a variable; add the addresses by hand"))
+            (one.number, trs!("subjectAltName spans several lines or uses a variable; add the addresses manually"))
         }
         [_, second, ..] => (
             second.number,
-            trs!("subjectAltName is set again here, with another value; add the addresses by hand to the one in use"),
+            trs!(
+                "subjectAltName is set again here, with a different value; add the addresses manually to the \
+                 one in use"
+            ),
         ),
         [] => (
             1,
@@ -150,7 +153,7 @@ fn with_entry(text: &str, section: &str, kind: &str, value: &str, used_at: usize
     let next = same.clone().filter_map(|line| split_key(line.key).1).max().unwrap_or(0) + 1;
     let Some(neighbour) = same.next_back().or(all.last()) else {
         let why = tr!(
-            "subjectAltName points to the section {section}, which has no SANs; add the addresses by hand",
+            "subjectAltName points to the section {section}, which has no SANs; add the addresses manually",
             section = section.trim()
         );
         return Err(EditError::unclear(used_at, why));

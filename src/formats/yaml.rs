@@ -24,7 +24,7 @@ pub enum YamlError {
     /// The text is too large, or its aliases expand too much.
     #[error("{}", tr!("the file is too large, or its aliases (`*name`) expand to too much data"))]
     TooLarge,
-    #[error("{}", tr!("the file has more than {levels} levels", levels = DEEPEST))]
+    #[error("{}", tr!("the file is nested more than {levels} levels deep", levels = DEEPEST))]
     TooDeep,
     /// Number of the line that is neither JSON nor YAML, or that has unexpected content.
     #[error("{}", tr!("line {line} cannot be parsed", line = _0))]

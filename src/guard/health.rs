@@ -66,11 +66,11 @@ impl Site {
     /// A new TLS connection: a server that has read a certificate beside another key still answers on its old ones.
     async fn handshake(&self, node: &Node, port: u16) -> Result<(), String> {
         let dial = self.remote.dial(&node.name, Target { address: node.address, port });
-        let stream = timeout(tls::DEADLINE, dial).await.map_err(|_| trs!("no answer"))?;
+        let stream = timeout(tls::DEADLINE, dial).await.map_err(|_| trs!("no response"))?;
         let client = &self.etcd.access().tls;
         let served = client.probe(stream.map_err(|e| e.to_string())?, node.address).await.map_err(|e| e.to_string())?;
         if !served.cert.valid_at(jiff::Timestamp::now().as_second()) {
-            return Err(trs!("its certificate is not valid now").into());
+            return Err(trs!("its certificate has expired or is not valid yet").into());
         }
         served.failed.map_or(Ok(()), Err)
     }
@@ -155,9 +155,9 @@ impl Health {
             let why = match now.parts.get(place) {
                 Some((_, Ok(()))) => continue,
                 Some((_, Err(why))) => why,
-                None => unread.as_deref().unwrap_or(trs!("it is gone")),
+                None => unread.as_deref().unwrap_or(trs!("it no longer exists")),
             };
-            let found = tr!("{part} does not work any more: {why}", part, why);
+            let found = tr!("{part} no longer works: {why}", part, why);
             let fix = trs!("run `banister check` to find the cause; `banister report` lists the changes");
             findings.push(Rule::TrueEnding.broken(None, &found, fix));
         }

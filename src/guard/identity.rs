@@ -97,16 +97,16 @@ impl Identity {
     /// Why a run log with this identity is not one of the cluster `now`.
     pub fn difference(&self, now: &Self) -> Option<String> {
         if !self.has_same_ca(now) {
-            return Some(trs!("the run log is of a cluster with another CA").into());
+            return Some(trs!("the run log belongs to a cluster with a different CA").into());
         }
         let (then, now) = self.etcd.as_ref().zip(now.etcd.as_ref()).filter(|(then, now)| then != now)?;
-        Some(tr!("the run log is of the etcd cluster {then}, but this one is {now}", then, now))
+        Some(tr!("the run log belongs to the etcd cluster {then}, but this one is {now}", then, now))
     }
 }
 
 /// Refusal of a run log that is of another cluster.
 pub(super) fn foreign_log(found: &str) -> Finding {
-    let fix = trs!("run the undo with the file of that cluster, and give each cluster its own `cluster:` name");
+    let fix = trs!("roll back with that cluster's file, and give each cluster its own `cluster:` name");
     Rule::RightCluster.broken(None, found, fix)
 }
 
@@ -119,7 +119,7 @@ impl Site {
             Some(node) => {
                 tr!("the run log has the address {then} for {host}, not {now}", then, host, now = node.address)
             }
-            None => tr!("the run log changed {host} ({then}), which is not in the cluster file", then, host),
+            None => tr!("the run log records changes to {host} ({then}), which is not in the cluster file", then, host),
         };
         let fix = trs!("use the cluster file of that run, with the same names and addresses");
         Some(Rule::RightCluster.broken(Some(host), &found, fix))

@@ -19,19 +19,19 @@ impl Rule {
     fn name(self) -> &'static str {
         match self {
             Self::RightCluster => trs!("the right cluster"),
-            Self::WholeVoters => trs!("voters stay whole"),
+            Self::WholeVoters => trs!("voters stay intact"),
             Self::OwnChanges => trs!("only our own changes"),
             Self::NothingDestroyed => trs!("nothing is destroyed"),
-            Self::TrueEnding => trs!("a true ending"),
+            Self::TrueEnding => trs!("results are verified"),
         }
     }
 
     fn why(self) -> &'static str {
         match self {
             Self::RightCluster => trs!("the change would damage a host or node that it was not meant for"),
-            Self::WholeVoters => trs!("a member without its data, files or network can end etcd's quorum"),
+            Self::WholeVoters => trs!("etcd may lose quorum if a member loses its data, files or network access"),
             Self::OwnChanges => trs!("banister would overwrite or delete the work of another person or program"),
-            Self::NothingDestroyed => trs!("etcd's data and private keys cannot be made again"),
+            Self::NothingDestroyed => trs!("etcd's data and private keys cannot be recreated"),
             Self::TrueEnding => trs!("it worked before this run, and the plan did not say that it would stop"),
         }
     }

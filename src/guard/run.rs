@@ -103,7 +103,7 @@ fn undecided(doubt: &Doubt) -> Finding {
     Rule::OwnChanges.broken(
         doubt.thing.host().as_ref(),
         &tr!("{thing} was changed after the run, and its run log has no checksums", thing = doubt.thing),
-        trs!("run `banister undo` without --no-tui: it shows the difference, and asks"),
+        trs!("run `banister undo` without --no-tui: it shows the difference, and asks for confirmation"),
     )
 }
 
@@ -230,7 +230,7 @@ impl Guard {
                 impacts.iter().all(|impact| !self.site.matters(impact) || is_allowed(impact))
             };
             let Some(step) = step.as_ref().filter(is_planned) else {
-                let found = trs!("the approved plan does not have this change");
+                let found = trs!("the approved plan does not include this change");
                 let fix = trs!("report this as a bug");
                 return Err(GuardError::Refused(vec![Rule::OwnChanges.broken(impacts[0].host(), found, fix)]));
             };

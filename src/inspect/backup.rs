@@ -147,7 +147,7 @@ impl Code {
 }
 
 fn finding(code: Code, severity: Severity, what: &str, why: &str) -> Finding {
-    let fix = trs!("Run `banister backup`, and let cron or a timer run it every day.");
+    let fix = trs!("Run `banister backup`, and schedule it daily with cron or a systemd timer.");
     Finding { code, severity, remedy: Some(super::Remedy::BackUp), ..Finding::block(None, clean::line(what), why, fix) }
 }
 
@@ -157,7 +157,7 @@ fn missing(limits: Limits) -> Finding {
         Code::BackupNone,
         severity.unwrap_or(Severity::Info),
         trs!("this machine has no backup of the cluster"),
-        trs!("If all masters are lost, only a backup has etcd's data and the keys."),
+        trs!("If all masters are lost, the etcd data and the keys can only be recovered from a backup."),
     )
 }
 
@@ -167,7 +167,7 @@ fn too_old(backup: &Listed, limits: Limits, now: i64) -> Option<Finding> {
     let all = [(limits.block.unwrap_or(BLOCK_HOURS.max(warn)), Severity::Block), (warn, Severity::Warn)];
     let (_, severity) = all.into_iter().find(|(limit, _)| hours > i64::from(*limit))?;
     let what = tr!("the newest backup is {age}", age = age(backup, now));
-    Some(finding(Code::BackupOld, severity, &what, trs!("A restore from it loses all later changes.")))
+    Some(finding(Code::BackupOld, severity, &what, trs!("Restoring it would lose all changes made since then.")))
 }
 
 fn outdated(Listed { summary, .. }: &Listed, observed: &Observed, now: i64) -> Option<Finding> {
@@ -183,8 +183,8 @@ fn outdated(Listed { summary, .. }: &Listed, observed: &Observed, now: i64) -> O
     } else {
         let old = Version::parse(&summary.etcd_version)?;
         let new = observed.etcd.as_ref().ok()?.lowest_version().filter(|new| (new.0, new.1) != (old.0, old.1))?;
-        tr!("the newest backup is of etcd {old}, but the cluster runs {new}", old, new)
+        tr!("the newest backup is from etcd {old}, but the cluster runs {new}", old, new)
     };
-    let why = trs!("A restore onto an empty host starts from the old certificates and versions.");
+    let why = trs!("Restoring it onto an empty host would bring back the old certificates and versions.");
     Some(finding(Code::BackupOutdated, Severity::Warn, &what, why))
 }

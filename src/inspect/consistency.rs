@@ -21,7 +21,7 @@ pub fn differing_hashes(hashes: &Hashes) -> Option<Finding> {
     if hashes.agree() {
         return None;
     }
-    let why = trs!("Clients get different answers from different members.");
+    let why = trs!("Clients get different results from different members.");
     let fix = trs!(
         "Back up the data directories. Then remove the master whose hash differs from the others, and add it again."
     );
@@ -47,7 +47,7 @@ pub(super) async fn compare_hashes(cluster: &Cluster, seen: &Membership, etcd: &
         .map(|status| status.db_in_use.unwrap_or(status.db_size.unsigned_abs()))
         .max()?;
     if size > u64::from(cluster.thresholds.hash_mib) << 20 {
-        return Some(not_compared(&tr!("{size} in use is more than --hash-mib", size = bytes(size))));
+        return Some(not_compared(&tr!("{size} is in use, which exceeds --hash-mib", size = bytes(size))));
     }
     let compare = async {
         match etcd.hashes_of(seen).await? {
@@ -58,14 +58,14 @@ pub(super) async fn compare_hashes(cluster: &Cluster, seen: &Membership, etcd: &
     match timeout(HASH_WITHIN + Duration::from_secs(size / BYTES_PER_SECOND), compare).await {
         Ok(Ok(hashes)) => differing_hashes(&hashes),
         Ok(Err(error)) => Some(not_compared(&error.to_string())),
-        Err(_) => Some(not_compared(trs!("no answer"))),
+        Err(_) => Some(not_compared(trs!("no response"))),
     }
 }
 
 fn not_compared(why: &str) -> Finding {
     let what = tr!("the members' data was not compared: {why}", why);
-    let why = trs!("For a hash, each member reads its whole database.");
-    let fix = trs!("At a quiet time, run `banister check --hash-mib 8192`.");
+    let why = trs!("To compute its hash, each member has to read its entire database.");
+    let fix = trs!("When the load is low, run `banister check --hash-mib 8192`.");
     Finding { code: Code::EtcdHashesUnknown, severity: Severity::Info, ..Finding::block(None, what, why, fix) }
 }
 
@@ -83,8 +83,8 @@ pub(super) async fn warn_of_old_learners(cluster: &Cluster, observed: &mut Obser
         let minutes = jiff::Timestamp::now().duration_since(begun.at).as_mins();
         if minutes >= cluster.thresholds.learner_minutes.into() {
             finding.severity = Severity::Warn;
-            finding.what = tr!("is still a learner, {minutes} min after its run began", minutes);
-            finding.fix = tr!("Finish the run with `banister apply`, or undo it.");
+            finding.what = tr!("is still a learner {minutes} min after the run started", minutes);
+            finding.fix = tr!("Finish the run with `banister apply`, or roll it back.");
         }
     }
 }

@@ -51,8 +51,8 @@ impl fmt::Display for Database {
         let name = &self.name;
         let size = bytes(self.size);
         f.write_str(&match self.percent() {
-            Some(percent) => tr!("the database of {name} has {size}, {percent} % of its quota", name, size, percent),
-            None => tr!("the database of {name} has {size}", name, size),
+            Some(percent) => tr!("the database of {name} is {size}, {percent} % of its quota", name, size, percent),
+            None => tr!("the database of {name} is {size}", name, size),
         })
     }
 }

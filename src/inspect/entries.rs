@@ -15,7 +15,7 @@ use crate::{
 
 /// The answer for a removed master whose address leads to its replacement.
 pub(super) fn gone(old: &Node) -> (HostName, RemoteError) {
-    let why = tr!("another machine has its address");
+    let why = tr!("another machine now uses its address");
     let address = old.address.to_string();
     let host = old.name.clone();
     (host.clone(), RemoteError::Unreachable { host, address, why })
@@ -51,9 +51,12 @@ pub(super) async fn emptied(
 pub(super) fn in_use(old: &Node, new: &Node) -> Finding {
     let finding = Finding::block(
         Some(&new.name),
-        tr!("the entry of {old} with `remove: true` is ignored", old = old.name.plain()),
+        tr!("the entry for {old} with `remove: true` is ignored", old = old.name.plain()),
         trs!("The machine at its address has the files of a master, and the cluster file keeps that master."),
-        trs!("After a replacement, delete this entry. Before it, give the address to an empty machine."),
+        trs!(
+            "If the master has already been replaced, delete this entry. If not, assign the address to an \
+             empty machine first."
+        ),
     );
     Finding { code: Code::ClusterOldEntry, severity: Severity::Warn, ..finding }
 }
@@ -85,8 +88,8 @@ pub(super) fn unfinished(node: &Node) -> Finding {
     let finding = Finding::block(
         Some(&node.name),
         trs!("is a master, but its scale-out is not complete"),
-        trs!("It can still lack labels and taints, or be missing in load balancers and proxies."),
-        trs!("Apply the cluster file: it runs the remaining steps."),
+        trs!("It may still lack labels and taints, or be missing from load balancers and proxies."),
+        trs!("Apply the cluster file to run the remaining steps."),
     );
     Finding { code: Code::MasterUnfinished, severity: Severity::Info, ..finding }
 }
@@ -95,12 +98,13 @@ pub(super) fn unconfirmed(node: &Node) -> Finding {
     let finding = Finding::block(
         None,
         tr!(
-            "{host} ({address}) is left out: it is not confirmed as a master",
+            "{host} ({address}) was skipped: it could not be confirmed as a master",
             host = node.name,
             address = node.address
         ),
         trs!(
-            "Only data that tenants or workers can write names it. It does not answer, or lacks this cluster's files."
+            "This host appears only in data that tenants or workers can modify, and it is either \
+             unreachable or does not have this cluster's files."
         ),
         trs!("If it is a master, start it and check again, or list it in a cluster file."),
     );
@@ -110,7 +114,7 @@ pub(super) fn unconfirmed(node: &Node) -> Finding {
 pub(super) fn stays(node: &Node) -> Finding {
     let finding = Finding::block(
         Some(&node.name),
-        trs!("is a master, but not in the cluster file: it stays"),
+        trs!("is a master, but not in the cluster file; it will be kept"),
         trs!("banister checks and updates it like the other masters."),
         tr!(
             "Add it to `masters` with the address {address}. To remove it, also add `remove: true`.",

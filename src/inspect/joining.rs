@@ -98,7 +98,7 @@ pub(super) async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed
     let settings = match (cluster.installed(), api) {
         (Installed::Copies, _) => None,
         (Installed::Kubeadm, Some(api)) => Some(Settings::read(api).await.map_err(|e| e.to_string())),
-        (Installed::Kubeadm, None) => Some(Err(trs!("no apiserver answers").into())),
+        (Installed::Kubeadm, None) => Some(Err(trs!("no apiserver responds").into())),
     };
     let known = settings.as_ref().and_then(|read| read.as_ref().ok()?.as_ref());
     let reader = JoinReader { cluster, remote, observed, api, existing, settings: known };

@@ -77,9 +77,9 @@ pub async fn check_keys(
     let finding = |path: &PathBuf| {
         let finding = Finding::block(
             Some(&node.name),
-            tr!("no master that stays has the same {path}", path = path.display()),
-            trs!("the removal deletes the key, and it can be the only copy"),
-            trs!("check that this host belongs to the cluster, copy the key to a master that stays, then run again"),
+            tr!("no remaining master has the same {path}", path = path.display()),
+            trs!("removing this master deletes the key, which may be the only copy"),
+            trs!("check that this host belongs to the cluster, copy the key to a remaining master, then run again"),
         );
         Finding { code: Code::MasterOnlyKey, ..finding }
     };
@@ -92,7 +92,7 @@ pub fn check_pods(host: &HostName, pods: &[Evictable]) -> Option<Finding> {
     let finding = Finding::block(
         Some(host),
         tr!("pods without a controller: {pods}", pods = lost.join(", ")),
-        trs!("they would not start again on another node"),
+        trs!("they would not be recreated on another node"),
         trs!("create them elsewhere, delete them with `kubectl delete pod`, then run again"),
     );
     (!lost.is_empty()).then_some(Finding { code: Code::NodeBarePods, ..finding })
@@ -102,8 +102,8 @@ pub fn check_pods(host: &HostName, pods: &[Evictable]) -> Option<Finding> {
 pub fn check_restart(cluster: &Cluster, host: Option<&HostName>) -> Option<Finding> {
     let finding = Finding::block(
         host,
-        trs!("a restart of etcd needs at least three masters"),
-        trs!("with fewer, etcd has no quorum during the restart"),
+        trs!("restarting etcd requires at least three masters"),
+        trs!("with fewer masters, etcd loses quorum during the restart"),
         trs!("remove `restart_etcd` from the cluster file, or add a master"),
     );
     (cluster.etcd().target().count() < 3).then_some(Finding { code: Code::EtcdTooFew, ..finding })

@@ -142,7 +142,7 @@ where
     F: Future<Output = Result<T, KubeError>>,
 {
     let api = api_in(remote, host, kubeconfig).await.map_err(|e| e.to_string())?;
-    let api = api.ok_or_else(|| tr!("{path} has no URL of the API", path = kubeconfig.display()))?;
+    let api = api.ok_or_else(|| tr!("{path} contains no API server URL", path = kubeconfig.display()))?;
     let (tls, bearer) = read_kubeconfig(remote, host, kubeconfig).await.map_err(|e| e.to_string())?;
     let tls = tls.with_name(&host_in(&api.url));
     let mut reasons = Vec::new();
@@ -187,8 +187,12 @@ async fn ask<'d>(
         let listing = client.begin_list(NODES, node).await.map_err(|e| e.to_string())?;
         Ok((client, listing))
     };
-    let silence =
-        || Err(tr!("no answer within {deadline} s; check the kube-apiserver log there", deadline = PATIENCE.as_secs()));
+    let silence = || {
+        Err(tr!(
+            "no response within {deadline} s; check the kube-apiserver log on that host",
+            deadline = PATIENCE.as_secs()
+        ))
+    };
     (api, timeout(PATIENCE, answer).await.unwrap_or_else(|_| silence()))
 }
 

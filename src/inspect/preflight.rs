@@ -62,7 +62,7 @@ pub async fn preflight(
     let etcd = etcd.boxed().shared();
     let give_up = give_up(etcd.clone()).boxed().shared();
     let nodes = async {
-        let silent = |api: &ApiAt| (HostName::new(&api.host), tr!("no answer"));
+        let silent = |api: &ApiAt| (HostName::new(&api.host), tr!("no response"));
         let nodes = tokio::select! {
             biased;
             nodes = read_nodes(remote, &apiservers, &mut last) => nodes,

@@ -33,11 +33,11 @@ pub async fn pending_requests(api: &KubeLook) -> Option<Finding> {
     let finding = Finding::block(
         None,
         tr!(
-            "{n} kubelet waits for the approval of its serving certificate: {nodes}"
-                | "{n} kubelets wait for the approval of their serving certificates: {nodes}" % latest.len(),
+            "{n} kubelet is waiting for approval of its serving certificate: {nodes}"
+                | "{n} kubelets are waiting for approval of their serving certificates: {nodes}" % latest.len(),
             nodes
         ),
-        trs!("Without a valid one, `kubectl logs`, `exec` and metrics fail on these nodes."),
+        trs!("Without a valid certificate, `kubectl logs`, `exec` and metrics fail on these nodes."),
         tr!(
             "Check the names and addresses with `kubectl describe csr`, then run `kubectl certificate approve {names}`.",
             names

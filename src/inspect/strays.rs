@@ -16,11 +16,12 @@ pub(super) async fn check(checked: &mut Checked, remote: &Reader) {
         }
         let finding = Finding::block(
             Some(&node.name),
-            trs!("has the control plane of this cluster, but is not a voter of its etcd"),
+            trs!("has the control plane of this cluster, but is not an etcd voter"),
             trs!(
-                "Its member was removed, or it lost its data. etcd can lose fewer members, and this apiserver can serve wrong data."
+                "Its member was removed, or it lost its data. etcd tolerates fewer failures, and this \
+                 apiserver may serve incorrect data."
             ),
-            trs!("Make the other etcd members healthy, then run `banister check` again."),
+            trs!("Make sure that the other etcd members are healthy, then run `banister check` again."),
         );
         let mut finding = Finding { code: Code::EtcdMemberLost, severity: Severity::Warn, ..finding };
         let findings = &mut Arc::make_mut(&mut checked.observed).findings;

@@ -34,7 +34,8 @@ pub enum PkiError {
     #[error("{}", tr!("`{san}` is not a valid SAN; use an IP address or a DNS name", san))]
     BadSan { san: String },
     #[error(
-        "{}", tr!("the certificate in use has the critical extension {oid}, which banister cannot copy; re-issue the certificate by hand", oid))]
+        "{}", tr!("the certificate in use has the critical extension {oid}, which banister cannot copy; re-issue \
+             the certificate manually", oid))]
     CriticalExtension { oid: String },
     #[error("{}", tr!("the new certificate would not be valid: {why}; change `lifetime_days`", why))]
     NoLifetime { why: &'static str },

@@ -205,7 +205,8 @@ fn dates(request: &Reissue<'_>, old: &CertInfo, ca: &Validity, notes: &mut Vec<S
     let days = (not_after - not_before) / DAY;
     if days > LONG_DAYS {
         notes.push(tr!(
-            "valid for {days} days, and a stolen key works just as long; consider `lifetime_days` of {most} or less",
+            "valid for {days} days, and a stolen key would work just as long; consider `lifetime_days` of \
+             {most} or less",
             days,
             most = LONG_DAYS
         ));

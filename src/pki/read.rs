@@ -59,7 +59,7 @@ pub(super) fn is_ca(cert: &X509Certificate<'_>) -> Result<bool> {
 /// All certificates of a PEM file as DER, in its order. Returns at least one.
 pub fn pem_to_der(pem: &[u8]) -> Result<Vec<Vec<u8>>> {
     let chain = CertificateDer::pem_slice_iter(pem).map(|item| item.map(|der| der.to_vec()));
-    let chain = chain.collect::<Result<Vec<_>, _>>().map_err(|_| bad(trs!("its PEM text is cut off or damaged")))?;
+    let chain = chain.collect::<Result<Vec<_>, _>>().map_err(|_| bad(trs!("its PEM text is truncated or damaged")))?;
     if chain.is_empty() { Err(PkiError::NoCertificate) } else { Ok(chain) }
 }
 

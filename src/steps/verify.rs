@@ -41,7 +41,7 @@ async fn ask_etcd(cx: &Ctx, answers: &mut Answers) -> Result<()> {
         ));
         answers.wrong.extend(seen.members.iter().filter(|m| !m.healthy()).map(unhealthy));
     }
-    answers.wrong.extend(seen.alarms.iter().map(|alarm| tr!("etcd alarm {kind} is on", kind = alarm.kind)));
+    answers.wrong.extend(seen.alarms.iter().map(|alarm| tr!("etcd alarm {kind} is active", kind = alarm.kind)));
     Ok(())
 }
 
@@ -107,13 +107,13 @@ fn unlisted(cx: &Ctx) -> Option<MastersUnlisted> {
 fn through_proxies(names: &[String], all: usize, servers: usize) -> Vec<String> {
     if all > NAMED {
         return vec![tr!(
-            "{count} of {all} workers: the API answers through their proxies ({servers} masters)",
+            "{count} of {all} workers: the API responds through their proxies ({servers} masters)",
             count = names.len(),
             all,
             servers
         )];
     }
-    let one = |name| tr!("{name}: the API answers through its proxy ({servers} masters)", name, servers);
+    let one = |name| tr!("{name}: the API responds through its proxy ({servers} masters)", name, servers);
     names.iter().map(one).collect()
 }
 
@@ -171,8 +171,8 @@ mod tests {
     fn a_few_workers_are_named_and_many_are_counted() {
         let names = |n: usize| (1..=n).map(|i| format!("node{i:02}")).collect::<Vec<_>>();
         let few = through_proxies(&names(8), 8, 5);
-        assert_eq!((few.len(), &*few[7]), (8, "node08: the API answers through its proxy (5 masters)"));
+        assert_eq!((few.len(), &*few[7]), (8, "node08: the API responds through its proxy (5 masters)"));
         let many = through_proxies(&names(900), 1000, 5);
-        assert_eq!(many, ["900 of 1000 workers: the API answers through their proxies (5 masters)"]);
+        assert_eq!(many, ["900 of 1000 workers: the API responds through their proxies (5 masters)"]);
     }
 }

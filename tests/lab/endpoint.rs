@@ -85,14 +85,14 @@ fn with_a_new_endpoint(lab: &Lab, operator: &Operator) {
     let line = format!("`endpoint: {}:6443`", living.address);
     operator.desk.run(&REPLACE, "prod".as_ref()).with_code(4).saying(&line).saying("Same address");
     operator.edit("prod", |text| text + "endpoint: k8s.example.com:6443\n");
-    operator.desk.run(&REPLACE, "prod".as_ref()).with_code(4).saying("leads to no apiserver of this cluster");
+    operator.desk.run(&REPLACE, "prod".as_ref()).with_code(4).saying("does not reach any apiserver of this cluster");
     let hosts = ["master02", "master03", "master05", "node01"];
     for host in hosts {
         lab.on(host, &format!("echo {} k8s.example.com >>/etc/hosts", living.address));
     }
     let killed = operator.desk.until(&REPLACE, "prod".as_ref(), |line| line.contains("kubeadm.endpoint: action 7/"));
     assert_eq!(killed.code, None, "{}", killed.said);
-    operator.desk.run(&REPLACE, "prod".as_ref()).with_code(0).saying("3 of 3 pods of kube-proxy report answers");
+    operator.desk.run(&REPLACE, "prod".as_ref()).with_code(0).saying("3 of 3 kube-proxy pods report responses");
     for host in hosts {
         let all = servers(lab, host);
         assert!(!all.contains(&dead.address.to_string()), "{host}: {all}");
@@ -105,7 +105,7 @@ fn with_an_undo(lab: &Lab, operator: &Operator) {
     let before = servers(lab, "node01");
     let other = format!("{}:6443", lab.masters[2].address);
     operator.edit("prod", |text| text.replace("k8s.example.com:6443", &other));
-    operator.desk.run(&APPLY, "prod".as_ref()).with_code(0).saying("4 of 4 pods of kube-proxy report answers");
+    operator.desk.run(&APPLY, "prod".as_ref()).with_code(0).saying("4 of 4 kube-proxy pods report responses");
     assert!(servers(lab, "node01").lines().all(|line| line.ends_with(&other)));
     operator.desk.run(&UNDO, "prod".as_ref()).with_code(0);
     operator.edit("prod", |text| text.replace(&other, "k8s.example.com:6443"));
@@ -165,6 +165,6 @@ fn each_master_can_have_its_own_port_and_ssh_another_network() {
     assert_eq!(operator.check("prod", &[]), (Some(0), warnings.map(str::to_owned).into()));
 
     operator.edit("prod", |text| format!("{text}endpoint: {}:7443\n", other.address));
-    operator.desk.run(&APPLY, "prod".as_ref()).with_code(0).saying("4 of 4 pods of kube-proxy report answers");
+    operator.desk.run(&APPLY, "prod".as_ref()).with_code(0).saying("4 of 4 kube-proxy pods report responses");
     assert!(servers(&lab, "node01").lines().all(|line| line.ends_with(":7443")));
 }

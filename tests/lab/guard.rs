@@ -20,7 +20,7 @@ fn files(lab: &Lab) -> Vec<String> {
 
 fn assert_undo_is_blocked(lab: &Lab, operator: &Operator, reason: &str) {
     let before = (files(lab), lab.members());
-    operator.desk.run(&UNDO, "prod".as_ref()).with_code(4).saying(reason).saying("nothing was undone");
+    operator.desk.run(&UNDO, "prod".as_ref()).with_code(4).saying(reason).saying("nothing was rolled back");
     assert_eq!((files(lab), lab.members()), before);
 }
 
@@ -42,7 +42,7 @@ pub fn a_renewal_keeps_the_pair_that_kubelet_needs(lab: &Lab, renew: impl FnOnce
 pub fn no_old_certificate_returns_to_a_new_key(lab: &Lab, operator: &Operator) {
     lab.on("master01", "cp -p /etc/kubernetes/pki/etcd/server.{crt,key} /root && kubeadm certs renew etcd-server");
     // The reason is its key or its checksum: that depends on the time since the crash of the renewal.
-    assert_undo_is_blocked(lab, operator, "nothing was undone: /etc/kubernetes/pki/etcd/server.crt on master01");
+    assert_undo_is_blocked(lab, operator, "nothing was rolled back: /etc/kubernetes/pki/etcd/server.crt on master01");
     lab.on("master01", "mv /root/server.{crt,key} /etc/kubernetes/pki/etcd");
 }
 
@@ -54,7 +54,7 @@ pub fn an_add_that_another_machine_has_finished_is_not_undone(lab: &Lab, first: 
     let reversible = ["apply", "--no-tui", "--auto-approve", "reversible"];
     first.desk.run(&reversible, "prod".as_ref()).with_code(3).saying("stopped at kubeadm.etcd@master04");
     apply_alone(second, &[]);
-    assert_undo_is_blocked(lab, first, "master04 is a member of etcd, and would lose /var/lib/etcd/member (rule 2");
+    assert_undo_is_blocked(lab, first, "master04 is an etcd member, and would lose /var/lib/etcd/member (rule 2");
     assert_eq!(lab.members().0, ["master01", LONG_NAME, "master03", "master04"]);
 }
 

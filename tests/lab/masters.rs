@@ -235,7 +235,11 @@ fn one_run_replaces_a_dead_master_at_its_address_and_a_living_one() {
     });
     ran.with_code(0).saying("balancer.update@master02: done").saying("default/moved-");
     operator.edit("prod", |text| text.split_inclusive('\n').filter(|line| !line.contains(&staying.name)).collect());
-    operator.desk.run(&APPLY, "prod".as_ref()).saying("not in the cluster file: it stays").saying("nothing to do");
+    operator
+        .desk
+        .run(&APPLY, "prod".as_ref())
+        .saying("not in the cluster file; it will be kept")
+        .saying("nothing to do");
     assert_eq!(lab.members().0, ["master03", "master04", "master05"]);
     assert_eq!(lab.on(&living.name, LEFT), "");
     client.assert_written(&new.name);
@@ -357,7 +361,7 @@ fn one_master_without_an_endpoint_becomes_three_despite_crashes_and_one_again() 
     for host in lab.all() {
         lab.on(&host.name, &format!("echo {} api.example.com >>/etc/hosts", lab.masters[0].address));
     }
-    apply().with_code(4).saying("leads to no apiserver of this cluster");
+    apply().with_code(4).saying("does not reach any apiserver of this cluster");
     operator.edit("prod", |text| text.replace("com:6444", "com:6443"));
     for moment in [
         "kubeadm.endpoint: action 4/",

@@ -155,7 +155,7 @@ fn kubeasz_gets_the_name_of_its_registry_and_lists_kernel_settings() {
 
     operator.desk.run(&["plan"], file).saying("net.core.somaxconn=32768").saying("registry.test");
     let findings = site.findings();
-    let only_that = "lacks kernel settings of master01: net.core.somaxconn=32768";
+    let only_that = "lacks kernel settings that master01 has: net.core.somaxconn=32768";
     assert!(findings.iter().any(|finding| finding["what"] == only_that), "{findings:#?}");
     site.follow_advice("host.kernel-differs");
     site.add();

@@ -90,7 +90,7 @@ fn with_a_new_address(lab: &Lab) {
     let ran = Operator::of(lab).desk.run(&["check"], format!("ops@{new}:2222").as_ref());
     say(&ran.said);
     let ran = ran.with_code(4).saying(&format!("its address has changed from {old} to {new}"));
-    assert!(!ran.said.contains("away") && !ran.said.contains("gone for good"));
+    assert!(!ran.said.contains("away") && !ran.said.contains("permanently lost"));
 
     change(&new, &old);
     lab.on(MASTER, "xargs -r -L1 ip route replace </root/routes");

@@ -70,7 +70,7 @@ fn a_host_without_kubeadm_and_its_runtime_blocks(lab: &Lab, operator: &Operator,
     let path = lab.on(host, "command -v kubeadm");
     lab.on(host, &format!("systemctl stop containerd; mv {} /root", path.trim()));
     let ran = operator.desk.run(&APPLY, "prod".as_ref()).with_code(4).saying("blocked by 1 finding");
-    ran.saying("kubeadm is not installed").saying("containerd does not answer").saying(&format!("/v{version}"));
+    ran.saying("kubeadm is not installed").saying("containerd does not respond").saying(&format!("/v{version}"));
     lab.on(host, &format!("systemctl start containerd; mv /root/kubeadm {}", path.trim()));
 }
 

@@ -75,7 +75,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         && etcd_hosts.iter().all(|host| host.role == Role::Removed)
     {
         let fix = trs!("keep one of them: banister does not remove a whole cluster");
-        reader.report(first.line, trs!("all hosts of `etcd` have `remove: true`"), fix);
+        reader.report(first.line, trs!("all hosts in `etcd` have `remove: true`"), fix);
     }
     let nodes = |hosts: Vec<Host>| hosts.into_iter().map(Host::into_node).collect::<Option<Vec<Node>>>();
     Some(Cluster {

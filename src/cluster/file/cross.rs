@@ -159,12 +159,12 @@ pub(super) fn paths(reader: &Reader<'_>, layout: &Layout, backup_dir: &Path) {
         ("layout.kubernetes.issue_dir", &kube.issue_dir),
     ];
     if let Some(place) = places.into_iter().find(|(_, path)| path.starts_with(data.1)) {
-        let fix = trs!("use separate directories: an undo deletes everything in the data directory");
+        let fix = trs!("use separate directories: a rollback deletes everything in the data directory");
         clash(place, data, trs!("is in"), fix);
     }
     let [etcd_dir, config, pki, _, unit_file, kube_dir, ..] = places;
     if let Some(around) = [etcd_dir, pki, data, kube_dir].into_iter().find(|(_, dir)| backup_dir.starts_with(dir)) {
-        let fix = trs!("use another directory: otherwise each backup contains all earlier ones");
+        let fix = trs!("use another directory: otherwise each rollback copy contains all earlier ones");
         clash(("layout.backup_dir", backup_dir), around, trs!("is in"), fix);
     }
     if etcd.config == etcd.unit_file {
@@ -189,7 +189,8 @@ pub(super) fn notices(all: &[&Host], ssh: &SshSettings, lifetime_days: Option<&S
     match lifetime_days {
         Some(Spot { line, value: days @ 826.. }) => {
             let text = tr!(
-                "The certificate lifetime is {days} days. Some clients reject more than 825, and a stolen key works as long.",
+                "The certificate lifetime is {days} days. Some clients reject more than 825, and a stolen key \
+                 would work just as long.",
                 days
             );
             add(Some(*line), text);

@@ -92,12 +92,7 @@ impl<'r> Fields<'r> {
             let what = if label == other {
                 tr!("{key} is already set on line {line}", key = label, line = first.line)
             } else {
-                tr!(
-                    "{key} is another name of {other}, which is set on line {line}",
-                    key = label,
-                    other,
-                    line = first.line
-                )
+                tr!("{key} is an alias for {other}, which is set on line {line}", key = label, other, line = first.line)
             };
             self.reader.report(line, what, trs!("remove one of the two"));
             return;
@@ -259,7 +254,7 @@ fn is_secret(key: &str) -> bool {
 /// Most likely known key, if there is one, and the fix.
 fn unknown_key<'k>(key: &str, known: &'k str) -> (Option<&'k str>, String) {
     if is_secret(key) {
-        let fix = trs!("remove it: secrets do not belong in this file; banister uses the SSH agent or asks");
+        let fix = trs!("remove it: secrets do not belong in this file; banister uses the SSH agent or prompts you");
         return (None, fix.into());
     }
     if let Some((head, tail)) = key.split_once(':')

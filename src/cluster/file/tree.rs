@@ -141,7 +141,7 @@ impl Builder<'_> {
     fn start(&mut self, tag: Option<&Tag>, line: usize, kind: Kind) -> Option<()> {
         if self.open.len() >= MAX_DEPTH {
             let fix = trs!("compare it with the sample in docs/masters.md");
-            self.reader.report(line, trs!("the values are nested too deep here"), fix);
+            self.reader.report(line, trs!("the values are nested too deeply here"), fix);
             return None;
         }
         let kind = self.refuse_tag(tag, line, kind);

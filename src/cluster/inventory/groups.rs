@@ -224,5 +224,8 @@ impl Inventory {
 }
 
 pub(super) fn too_large(place: &Place) -> Remark {
-    place.remark(trs!("the inventory is too large or nested too deep"), trs!("give one that has only this cluster"))
+    place.remark(
+        trs!("the inventory is too large or nested too deeply"),
+        trs!("use an inventory that contains only this cluster"),
+    )
 }

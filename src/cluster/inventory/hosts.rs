@@ -87,7 +87,7 @@ impl Inventory {
             let what = tr!("no host is in one of the groups {groups}", groups = MASTERS.join(", "));
             return Err(self.place.remark(
                 what,
-                trs!("name the masters' group with --masters-group, or use `banister check USER@MASTER`"),
+                trs!("specify the masters' group with --masters-group, or use `banister check USER@MASTER`"),
             ));
         }
         let has = |group: &[&Entry], entry: &Entry| group.iter().any(|other| other.host == entry.host);

@@ -44,7 +44,7 @@ impl Inventory {
             return Err(dynamic(&file.at(1)));
         }
         if text.starts_with(VAULT) {
-            let fix = trs!("give a copy from `ansible-vault view`, or use `banister check USER@MASTER`");
+            let fix = trs!("pass a decrypted copy from `ansible-vault view`, or use `banister check USER@MASTER`");
             return Err(file.at(1).remark(trs!("the file is encrypted with Ansible Vault"), fix));
         }
         if !is_yaml(&text, path) {
@@ -52,7 +52,7 @@ impl Inventory {
         }
         let root = Tree::read(&text, &file)?;
         if file != self.place && yaml::has_settings(&root) {
-            let fix = trs!("if it is the inventory, give this file instead of its directory");
+            let fix = trs!("if it is the inventory, pass this file instead of its directory");
             self.notes.push(file.remark(trs!("skipped: it has settings instead of groups"), fix));
             return Ok(());
         }
@@ -63,7 +63,7 @@ impl Inventory {
 pub(super) fn dynamic(place: &Place) -> Remark {
     place.remark(
         trs!("this is a dynamic inventory, and banister runs no scripts or plugins"),
-        trs!("give the output of `ansible-inventory -i INVENTORY --list --yaml` as a file"),
+        trs!("pass the output of `ansible-inventory -i INVENTORY --list --yaml` as a file"),
     )
 }
 

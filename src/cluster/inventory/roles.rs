@@ -93,7 +93,7 @@ impl Inventory {
                     group,
                     hosts
                 ),
-                trs!("to include a group, name it with --workers-group, --masters-group or --etcd-group"),
+                trs!("to include a group, specify it with --workers-group, --masters-group or --etcd-group"),
             )
         };
         by_group.into_iter().map(note).collect()

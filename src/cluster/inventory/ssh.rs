@@ -117,7 +117,7 @@ impl<'a> Logins<'a> {
     pub fn finish(mut self) -> Result<BTreeSet<Remark>, BTreeSet<Remark>> {
         self.notes.extend(self.first_password.map(|variable| {
             let fix = trs!("enter it when banister asks, or use a key");
-            variable.place.remark(trs!("banister takes no password from an inventory"), fix)
+            variable.place.remark(trs!("banister does not read passwords from an inventory"), fix)
         }));
         if self.problems.is_empty() { Ok(self.notes) } else { Err(self.problems) }
     }
@@ -209,7 +209,10 @@ impl<'a> Logins<'a> {
         }
         let jump = self.keep(arguments.as_jump().ok_or_else(|| {
             variable.place.remark(
-                trs!("this ProxyCommand is not `ssh -W %h:%p BASTION`, and banister runs no command of an inventory"),
+                trs!(
+                    "this ProxyCommand is not `ssh -W %h:%p BASTION`, and banister does not run commands from an \
+                     inventory"
+                ),
                 trs!("move it to ~/.ssh/config"),
             )
         }))?;
@@ -230,7 +233,7 @@ impl<'a> Logins<'a> {
     pub fn checked<T>(&mut self, variable: &Variable, text: &str, check: impl Fn(&str) -> Checked<T>) -> Option<T> {
         // The fix of a check can repeat the value.
         self.keep(check(text).map_err(|wrong| {
-            let what = tr!("`{name}` has a wrong value, {why}", name = variable.name, why = wrong.why);
+            let what = tr!("`{name}` has an invalid value, {why}", name = variable.name, why = wrong.why);
             variable.place.remark(what, trs!("correct it"))
         }))
     }

@@ -90,7 +90,7 @@ impl Server {
         if !self.is_conditional {
             return Ok(());
         }
-        Err(EditError::unclear(self.line.number, trs!("this server is inside .if; change the list by hand")))
+        Err(EditError::unclear(self.line.number, trs!("this server is inside .if; change the list manually")))
     }
 }
 
@@ -168,7 +168,7 @@ impl Haproxy {
         match self.lines.iter().find(uses) {
             Some(line) => Err(EditError::unclear(
                 line.number,
-                trs!("this line needs the server of a master that leaves; change it by hand"),
+                trs!("this line refers to the server of a master that is being removed; change it manually"),
             )),
             None => Ok(()),
         }
@@ -218,7 +218,7 @@ pub fn with_change(text: &str, change: &ListChange, port: u16) -> Result<String>
         let (gone, left): (Vec<_>, Vec<_>) = pool.servers.iter().partition(|server| is_among(server, &change.remove));
         let is_changed = !missing.is_empty() || !gone.is_empty();
         if is_changed && (like.is_none() || (missing.is_empty() && left.iter().all(|server| server.is_disabled()))) {
-            let why = trs!("this list would have no enabled server; add the masters that stay by hand");
+            let why = trs!("this list would have no enabled server; add the remaining masters manually");
             return Err(EditError::unclear(last.line.number, why));
         }
         for (new, like) in missing.into_iter().filter_map(|new| Some((new, like?))) {

@@ -68,7 +68,8 @@ impl Setting {
     /// The address that a setting starts with, without the length of its prefix.
     fn address(&self) -> Result<IpAddr> {
         let address = self.word(0).split('/').next().and_then(|address| address.parse().ok());
-        address.ok_or_else(|| EditError::unclear(self.line.number, trs!("this is not an IP address; write one")))
+        address
+            .ok_or_else(|| EditError::unclear(self.line.number, trs!("this is not an IP address; replace it with one")))
     }
 
     fn need_own_line(&self) -> Result<()> {
@@ -212,7 +213,7 @@ impl Keepalived {
             let lists =
                 |master: &Master| list.block.iter().any(|one| one.word(0) == "real_server" && master.is(one.word(1)));
             if change.remove.iter().any(lists) || (change.known.iter().any(lists) && !change.add.iter().all(lists)) {
-                let why = trs!("banister does not edit a virtual_server; change its list of masters by hand");
+                let why = trs!("banister does not edit a virtual_server; change its list of masters manually");
                 return Err(EditError::unclear(list.line.number, why));
             }
         }

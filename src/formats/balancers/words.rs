@@ -36,7 +36,7 @@ pub(super) fn lines(text: &str, syntax: Syntax) -> Result<Vec<Line>> {
     let mut all = Vec::new();
     let mut start = 0;
     for (number, line) in (1..).zip(text.split_inclusive('\n')) {
-        let unclosed = || EditError::unclear(number, trs!("a quote is not closed; close it"));
+        let unclosed = || EditError::unclear(number, trs!("a quote is not closed; add the closing quote"));
         let words = words(line, start, syntax).ok_or_else(unclosed)?;
         if !words.is_empty() {
             all.push(Line { number, span: start..start + line.len(), words });

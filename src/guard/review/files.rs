@@ -73,7 +73,7 @@ impl Review<'_> {
         if verdict != Verdict::Changed && self.separates_pair(host, path, current.as_ref(), restored.as_ref()).await? {
             self.refuse(Rule::OwnChanges.broken(
                 Some(host),
-                &tr!("{thing} has another key now, which the old certificate does not match", thing),
+                &tr!("{thing} now has a different key, which the old certificate does not match", thing),
                 trs!("keep the current certificates: another program has renewed them with new keys"),
             ));
             return Ok(());
@@ -116,14 +116,15 @@ impl Review<'_> {
             Verdict::Ours => return,
             Verdict::Doubtful => return self.judged.doubts.push(Doubt { thing, texts }),
             Verdict::Changed => (
-                tr!("{thing} is not as banister left it", thing),
+                tr!("{thing} was modified after banister last changed it", thing),
                 trs!(
-                    "keep the later change, or reverse it first; `banister report` lists the backups for an undo by hand"
+                    "keep the later change, or revert it first; `banister report` lists the rollback copies for a \
+                     manual rollback"
                 ),
             ),
             Verdict::Existed => (
-                tr!("the undo would delete {thing}, which existed before", thing),
-                trs!("keep it, and undo the rest by hand; `banister report` lists the actions"),
+                tr!("the rollback would delete {thing}, which existed before the run", thing),
+                trs!("keep it, and roll back the rest manually; `banister report` lists the actions"),
             ),
         };
         self.refuse(Rule::OwnChanges.broken(thing.host().as_ref(), &found, fix));

@@ -70,7 +70,7 @@ impl Review<'_> {
         if overlap(&etcd.data.join("member"), path) && self.remote.on(host).etcd_data(etcd).await?.is_some() {
             self.refuse(Rule::NothingDestroyed.broken(
                 Some(host),
-                &tr!("{thing} has etcd's data, and would be deleted", thing = Thing::file(host, path)),
+                &tr!("{thing} contains etcd data and would be deleted", thing = Thing::file(host, path)),
                 trs!("move the data to another directory, then run again"),
             ));
         }
@@ -151,8 +151,11 @@ impl Review<'_> {
         }
         self.refuse(Rule::NothingDestroyed.broken(
             Some(host),
-            &tr!("{thing} has a private key without a copy, and would be lost", thing = Thing::file(host, key)),
-            trs!("copy it to a master that stays, or move it to a safe place; then run again"),
+            &tr!(
+                "{thing} contains the only copy of a private key, which would be lost",
+                thing = Thing::file(host, key)
+            ),
+            trs!("copy it to a remaining master, or move it to a safe place; then run again"),
         ));
         Ok(())
     }

@@ -38,7 +38,7 @@ impl Review<'_> {
         if !is_its_own && !node.addresses.is_empty() {
             self.refuse(Rule::RightCluster.broken(
                 None,
-                &tr!("node {name} is another machine, at {addresses}", name, addresses = node.addresses.join(", ")),
+                &tr!("node {name} is a different machine, at {addresses}", name, addresses = node.addresses.join(", ")),
                 trs!("compare `kubectl get nodes -o wide` with the names and addresses in the cluster file"),
             ));
         }

@@ -26,8 +26,8 @@ impl Review<'_> {
         if is_in_use {
             self.refuse(Rule::NothingDestroyed.broken(
                 Some(host),
-                trs!("the API has started on the restored data, so an undo would lose its writes"),
-                trs!("continue with `banister restore`; to use other data, name it with --snapshot"),
+                trs!("the API has started on the restored data, so a rollback would lose its writes"),
+                trs!("continue with `banister restore`; to use other data, specify it with --snapshot"),
             ));
         }
         Ok(())
@@ -66,14 +66,14 @@ impl Review<'_> {
         let moves_data = self.is_now
             && effect.path().is_some_and(|path| path.starts_with(&self.site.cluster.layout(host).etcd.data));
         let found = if runs && !ends_quorum && self.sees_leader(host).await {
-            tr!("etcd on {host} has quorum, and the question did not say that it stops", host)
+            tr!("etcd on {host} has quorum, and the confirmation did not say that it would be stopped", host)
         } else if moves_data && runs {
-            tr!("{host}: {name} still runs", host, name = "etcd")
+            tr!("{host}: {name} is still running", host, name = "etcd")
         } else if moves_data
             && !self.is_anywhere(restored).await?
             && let Some(host) = self.find_apiserver().await?
         {
-            tr!("{host}: {name} still runs", host, name = Program::Apiserver.name())
+            tr!("{host}: {name} is still running", host, name = Program::Apiserver.name())
         } else {
             return Ok(true);
         };

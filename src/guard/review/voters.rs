@@ -57,7 +57,7 @@ fn other_healthy_voters(seen: &Membership, member: &Member, removed: &[u64]) -> 
 fn fix_unhealthy(seen: &Membership) -> String {
     let down: Vec<_> = seen.members.iter().filter(|m| !m.learner && !m.in_quorum()).map(|m| m.name.as_str()).collect();
     if down.is_empty() {
-        return trs!("add a master first: one or two voters cannot lose one").into();
+        return trs!("add a master first: with one or two voters, etcd cannot tolerate a failure").into();
     }
     tr!("fix {member} first (check its journal), then run again", member = down.join(", "))
 }
@@ -146,7 +146,7 @@ impl Review<'_> {
         };
         let id = format!("{:x}", member.id);
         let found = match harm {
-            Harm::Loses(what) => tr!("{host} is a member of etcd, and would lose {what}", host, what),
+            Harm::Loses(what) => tr!("{host} is an etcd member, and would lose {what}", host, what),
             Harm::Stops | Harm::Restarts if member.learner => return Ok(()),
             Harm::Restarts if !member.in_quorum() => return Ok(()),
             Harm::Stops | Harm::Restarts if self.terms.stops_etcd.contains(host) => {
@@ -171,7 +171,8 @@ impl Review<'_> {
         let removed: Vec<_> = self.judged.removed.iter().copied().collect();
         let voters = seen.members.iter().filter(|m| !m.learner && !removed.contains(&m.id)).count();
         if other_healthy_voters(&seen, member, &removed) < quorum(voters) {
-            let found = tr!("etcd has no quorum while {host} stops: {now}", host, now = seen.voters().sentence());
+            let found =
+                tr!("etcd would have no quorum while {host} is stopped: {now}", host, now = seen.voters().sentence());
             self.refuse(Rule::WholeVoters.broken(Some(host), &found, fix_unhealthy(&seen)));
         }
     }
@@ -188,7 +189,8 @@ impl Review<'_> {
         let voters = seen.voters();
         let is_approved = self.terms.announces_pause && voters.healthy == voters.total;
         if !is_approved && other_healthy_voters(&seen, member, &[]) < quorum(voters.total) {
-            let found = tr!("etcd has no quorum without {name}: {now}", name = member.name, now = voters.sentence());
+            let found =
+                tr!("etcd would have no quorum without {name}: {now}", name = member.name, now = voters.sentence());
             self.refuse(Rule::WholeVoters.broken(None, &found, fix_unhealthy(&seen)));
         }
     }
@@ -201,8 +203,11 @@ impl Review<'_> {
         let left = seen.members.iter().filter(|m| !m.learner && m.id != member.id && !removed.contains(&m.id)).count();
         // During an election, no member counts as healthy. The action waits for its end, and counts again.
         if !member.learner && seen.leader().is_some() && other_healthy_voters(&seen, member, &removed) < quorum(left) {
-            let found =
-                tr!("etcd has no quorum without {name}: {now}", name = member.name, now = seen.voters().sentence());
+            let found = tr!(
+                "etcd would have no quorum without {name}: {now}",
+                name = member.name,
+                now = seen.voters().sentence()
+            );
             self.refuse(Rule::WholeVoters.broken(None, &found, fix_unhealthy(&seen)));
         }
         self.judged.removed.insert(member.id);
@@ -258,7 +263,7 @@ impl Review<'_> {
             return Ok(());
         }
         if let Ok(Some(member)) = self.member_on(host).await? {
-            let found = tr!("{host} is a master that serves, and would lose {what}", host, what);
+            let found = tr!("{host} is an active master, and would lose {what}", host, what);
             self.refuse(Rule::WholeVoters.broken(
                 Some(host),
                 &found,

@@ -147,8 +147,8 @@ impl<'a> Comparison<'a> {
             && self.host().facts(&[port], Vec::new()).await?.listeners.is_empty()
         {
             self.lacks(
-                tr!("no program listens on port {port}, which clients use on the virtual IP", port),
-                trs!("Set up the load balancer of the other masters on this host, then run again."),
+                tr!("nothing is listening on port {port}, which clients use on the virtual IP", port),
+                trs!("Set up the same load balancer on this host as on the other masters, then run again."),
             );
         }
         Ok(installs)
@@ -172,8 +172,8 @@ impl<'a> Comparison<'a> {
         let listens = setup.processes.as_ref().is_some_and(|processes| !processes.ports.is_empty());
         if listens || !setup.instances.is_empty() {
             self.lacks(
-                tr!("its {name} has another purpose than the API", name = model.balancer.name()),
-                tr!("Stop it, or add the settings of {source} to it by hand. Then run again.", source = model.host),
+                tr!("its {name} is used for something other than the API", name = model.balancer.name()),
+                tr!("Stop it, or add the settings of {source} to it manually. Then run again.", source = model.host),
             );
         }
         true
@@ -247,7 +247,7 @@ impl<'a> Comparison<'a> {
                 Some(own) => found.push((name.to_owned(), own.interface.clone())),
                 None => self.lacks(
                     tr!(
-                        "no interface is in the network of {name} ({theirs}) on {source}",
+                        "no interface is on the same network as {name} ({theirs}) on {source}",
                         name,
                         theirs,
                         source = model.host
@@ -295,8 +295,8 @@ impl<'a> Comparison<'a> {
             }
             if like.size > LARGEST {
                 self.lacks(
-                    tr!("{path} is missing, and too large for a script", path = shown(&like.path)),
-                    tr!("Install it as on {source}, then run again.", source = model.host),
+                    tr!("{path} is missing, and is too large to be copied as a script", path = shown(&like.path)),
+                    tr!("Install it the same way as on {source}, then run again.", source = model.host),
                 );
                 continue;
             }
@@ -340,7 +340,7 @@ impl<'a> Comparison<'a> {
         if command.as_ref().is_none_or(differs) {
             self.lacks(
                 tr!("it has no {unit}.service that reads {path}", unit, path = shown(&first(&model.roots))),
-                tr!("Install it as on {source}, then run again.", source = model.host),
+                tr!("Install it the same way as on {source}, then run again.", source = model.host),
             );
         }
         Ok(())
@@ -360,9 +360,9 @@ impl<'a> Comparison<'a> {
                 Some(other) => {
                     tr!("Run `{command}` on this host.", command = format!("{} install -y {packages}", other.word()))
                 }
-                None => tr!("Install them as on the other masters, then run again."),
+                None => tr!("Install them the same way as on the other masters, then run again."),
             };
-            self.lacks(tr!("programs for the virtual IP are missing: {programs}", programs), fix);
+            self.lacks(tr!("binaries for the virtual IP are missing: {programs}", programs), fix);
             return Ok(());
         }
         for user in std::mem::take(&mut self.users) {

@@ -204,7 +204,7 @@ impl Setup {
         let name = pattern.file_name().unwrap_or_default().to_string_lossy();
         let dir = pattern.parent().unwrap_or(pattern);
         if pattern.to_string_lossy().replacen('*', "", usize::from(name.contains('*'))).contains(['*', '?', '[', '{']) {
-            return Err(Unread::Because(tr!("banister cannot follow the pattern {path}", path = shown(pattern))));
+            return Err(Unread::Because(tr!("banister cannot expand the pattern {path}", path = shown(pattern))));
         }
         if !name.contains('*') {
             return Ok(vec![pattern.to_owned()]);
@@ -252,7 +252,8 @@ impl Setup {
             }
             let path = self.path_of(&seen_as).ok_or(Unread::Unmanaged)?;
             let Some(bytes) = host.secret(&path).await? else { continue };
-            let not_text = |_| Unread::Because(tr!("{path} is not in UTF-8; convert it", path = shown(&path)));
+            let not_text =
+                |_| Unread::Because(tr!("{path} is not UTF-8 text; convert it to UTF-8", path = shown(&path)));
             let text = std::str::from_utf8(bytes.expose()).map_err(not_text)?;
             let unclear = |error: EditError| Unread::Because(in_file(&path, &error));
             if self.program() == Program::Haproxy {

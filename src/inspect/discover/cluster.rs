@@ -45,10 +45,10 @@ pub enum NotDiscovered {
     /// For example, the user has no sudo rights.
     #[error(transparent)]
     Remote(#[from] RemoteError),
-    #[error("{}", tr!("{host}: no kubelet, apiserver or etcd runs there; give the address of a master", host))]
+    #[error("{}", tr!("{host}: no kubelet, apiserver or etcd is running there; specify the address of a master", host))]
     NoKubernetes { host: HostName },
     /// The host is a worker. `api` is the URL that its kubelet uses. `masters` is empty if the API did not tell them.
-    #[error("{}", tr!("{host} is a worker, not a master; its kubelet uses the API at {api}: give the address of a master", host, api))]
+    #[error("{}", tr!("{host} is a worker, not a master; its kubelet uses the API at {api}: specify the address of a master", host, api))]
     Worker { host: HostName, api: String, masters: Vec<IpAddr> },
 }
 
@@ -134,8 +134,10 @@ impl Found {
                     patience = WITHOUT_LEADER;
                 }
                 if !lost.is_empty() {
-                    let what =
-                        tr!("etcd members whose URLs lead to no IP address are left out: {members}", members = lost);
+                    let what = tr!(
+                        "skipped etcd members whose URLs do not resolve to an IP address: {members}",
+                        members = lost
+                    );
                     found.warnings.push(what);
                 }
                 found.members = Some(seen);
@@ -158,7 +160,7 @@ impl Found {
                 Ok(nodes) = through_endpoint, if is_etcd_down => Ok(nodes),
             }
         };
-        let nodes = timeout(patience, nodes).await.unwrap_or_else(|_| Err(tr!("no answer")));
+        let nodes = timeout(patience, nodes).await.unwrap_or_else(|_| Err(tr!("no response")));
         match nodes {
             Ok(nodes) => found.nodes = nodes,
             Err(why) => {
@@ -176,14 +178,14 @@ impl Found {
         match &self.etcd_error {
             Some(_) if own.iter().any(|address| stored.members.contains_key(address)) => self.masters = stored.members,
             Some(why) => {
-                self.warnings.push(tr!("etcd does not answer, so the list of masters may be incomplete: {why}", why));
+                self.warnings.push(tr!("etcd does not respond, so the list of masters may be incomplete: {why}", why));
             }
             None => {}
         }
         self.warnings.push(if stored.nodes.is_empty() {
-            tr!("the API does not answer, so the workers are unknown: {why}", why)
+            tr!("the API does not respond, so the workers are unknown: {why}", why)
         } else {
-            tr!("the API does not answer, so the hosts come from etcd's files, which can include removed ones")
+            tr!("the API does not respond, so the host list comes from etcd's files and may include removed hosts")
         });
         let node = |(address, name)| NodeSeen { name, address: Some(address), ..NodeSeen::default() };
         self.nodes = stored.nodes.into_iter().map(node).collect();
@@ -244,7 +246,7 @@ impl Found {
         }
         let nodes = list(control_plane.iter().filter(|address| !self.masters.contains_key(*address)));
         if !nodes.is_empty() {
-            self.warnings.push(tr!("control-plane nodes without an etcd member are left out: {nodes}", nodes));
+            self.warnings.push(tr!("skipped control plane nodes that have no etcd member: {nodes}", nodes));
         }
     }
 
@@ -291,7 +293,7 @@ fn unknown_starts(host: &HostName, model: &HostModel) -> Vec<Finding> {
     let unknown = model.etcd.iter().chain(model.apiserver()).filter(|component| !component.is_managed());
     let what = |c: &Component| {
         tr!(
-            "banister does not support yet how {component} is started: {how}",
+            "banister does not yet support the way {component} is started: {how}",
             component = c.program.name(),
             how = c.runs
         )
@@ -301,8 +303,8 @@ fn unknown_starts(host: &HostName, model: &HostModel) -> Vec<Finding> {
 
 /// Warns that the cluster is not described completely.
 fn warning(host: Option<&HostName>, what: &str) -> Finding {
-    let why = trs!("Other findings about this cluster can be wrong, because the check assumes something else.");
-    let fix = trs!("Compare them with the hosts before you change anything.");
+    let why = trs!("Other findings about this cluster may be wrong, because the check assumes a different setup.");
+    let fix = trs!("Verify the findings on the hosts before you change anything.");
     Finding { code: Code::ClusterLayout, severity: Severity::Warn, ..Finding::block(host, clean::line(what), why, fix) }
 }
 

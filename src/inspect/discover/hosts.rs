@@ -83,7 +83,7 @@ async fn read_client(
     flags: [&str; 3],
 ) -> Result<TlsClient, String> {
     let [Some(ca), Some(cert), Some(key)] = flags.map(|flag| component.file(flag)) else {
-        return Err(tr!("the flags {flags} do not name a client certificate", flags = flags.join(", ")));
+        return Err(tr!("the flags {flags} do not specify a client certificate", flags = flags.join(", ")));
     };
     let ca = remote.on(host).need_bytes(&ca).await.map_err(|e| e.to_string())?;
     let cert = remote.on(host).need_bytes(&cert).await.map_err(|e| e.to_string())?;

@@ -77,12 +77,14 @@ pub async fn identify(start: &Cluster, hosts: &[Listed], remote: &Reader) -> Res
             unresolved.push(name.clone());
             continue;
         }
-        let fix = trs!("give each host its own address in the cluster as `ip`");
+        let fix = trs!("set `ip` for each host to its own address in the cluster network");
         let connect = trs!("check this machine's DNS, VPN and bastion, or set the host's `ip`");
-        let unknown = || host.place.remark(tr!("{name} does not answer, and its IP address is unknown", name), connect);
+        let unknown = || host.place.remark(tr!("{name} is unreachable, and its IP address is unknown", name), connect);
         let address = address.ok_or_else(unknown)?;
         if let Some(other) = nodes.iter().find(|other| other.address == address) {
-            return Err(host.place.remark(tr!("{name} has the address of {other}", name, other = other.name), fix));
+            return Err(host
+                .place
+                .remark(tr!("{name} has the same address as {other}", name, other = other.name), fix));
         }
         // Discovery knows a host without a node only by the name of its member.
         let known = live.hosts().find(|known| known.address == address && registered.contains_key(&address));

@@ -55,20 +55,22 @@ impl Discovered {
         let hosts = indirect.iter().map(HostName::as_str).collect::<Vec<_>>().join(", ");
         let why = match login.as_jump {
             Some(_) => tr!(
-                "banister logs in there through {master}, which fails when that master is down.",
+                "banister connects to these hosts through {master}, so it cannot log in while that master is down.",
                 master = self.first
             ),
-            None => tr!("banister cannot log in there."),
+            None => tr!("banister cannot log in to these hosts."),
         };
         let finding = Finding::block(
             None,
             tr!(
-                "SSH uses another network than the cluster, and these hosts have no known address in it: {hosts}",
+                "SSH uses a different network than the cluster, and the SSH addresses of these hosts are \
+                 unknown: {hosts}",
                 hosts
             ),
             why,
             trs!(
-                "Save the cluster with `--save`. In that file, give each of them `ssh: { host: ADDRESS }`, without `proxy_jump`."
+                "Save the cluster with `--save`. In that file, give each of these hosts `ssh: { host: ADDRESS \
+                 }`, without `proxy_jump`."
             ),
         );
         self.findings.push(Finding { code: Code::ClusterLayout, severity: Severity::Warn, ..finding });

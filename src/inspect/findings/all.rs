@@ -40,7 +40,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
         let why = if none_reached { trs!("no existing master could be checked.") } else { why };
         view.on(None).block(
             Code::EtcdNoAnswer,
-            trs!("etcd does not answer"),
+            trs!("etcd does not respond"),
             tr!("It is unknown whether the cluster has quorum: {why}", why),
             view.etcd_advice(trs!("On the existing masters, check `systemctl status etcd` and `journalctl -u etcd`. In the cluster file, check the addresses, ports and certificate paths.")),
         );
@@ -100,7 +100,7 @@ mod tests {
         let order: Vec<_> = found.iter().map(|f| (f.severity, f.host.as_ref().map_or("", HostName::as_str))).collect();
         assert!(order.is_sorted_by_key(|(severity, _)| Reverse(*severity)), "{order:?}");
         let blocked: Vec<_> = order.iter().filter(|(s, _)| *s == Severity::Block).map(|(_, h)| *h).collect();
-        assert_eq!(blocked, ["master02", "master05", ""], "dead hosts can be why etcd does not answer");
+        assert_eq!(blocked, ["master02", "master05", ""], "dead hosts can be why etcd does not respond");
         let warned: Vec<_> = order.iter().filter(|(s, _)| *s == Severity::Warn).map(|(_, h)| *h).collect();
         assert_eq!(warned, ["node01"]);
     }
@@ -109,7 +109,7 @@ mod tests {
     fn silence_of_etcd_blocks_with_its_reason() {
         let mut base = Base::healthy();
         base.etcd = Err("10.10.33.37:2379: connection refused".into());
-        let found = base.only(Severity::Block, "etcd does not answer");
+        let found = base.only(Severity::Block, "etcd does not respond");
         assert!(found.why.contains("connection refused") && found.fix.contains("systemctl status etcd"));
     }
 }

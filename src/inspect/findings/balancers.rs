@@ -63,14 +63,14 @@ impl Rules<'_, '_> {
                 Code::BalancerUnknown,
                 if self.changes { Severity::Block } else { Severity::Warn },
                 tr!("cannot read {name}: {why}", name, why),
-                trs!("It is unknown whether it has the right masters, and banister cannot change them."),
+                trs!("banister can neither verify nor update its list of masters."),
                 trs!("Fix this error, then run again."),
             ),
             None if self.changes => place.warn(
                 Code::BalancerUnknown,
                 tr!("{name} is neither a unit nor a static pod with files on the host", name),
-                trs!("banister does not change it, and does not copy it to a new master."),
-                trs!("If it serves the API, change it by hand. Stop it on a master before you remove that master."),
+                trs!("banister will not modify it or copy it to a new master."),
+                trs!("If it serves the API, update it manually. Stop it on a master before you remove that master."),
             ),
             None => {}
         }
@@ -82,7 +82,7 @@ impl Rules<'_, '_> {
             self.view.on(node).block(
                 Code::VirtualIpOfHost,
                 tr!("its address {address} is a virtual IP", address),
-                trs!("It moves between the masters, so banister could change the wrong host."),
+                trs!("This address moves between the masters, so banister could change the wrong host."),
                 trs!("Set its `address` in the cluster file to the host's own address."),
             );
         }
@@ -92,7 +92,10 @@ impl Rules<'_, '_> {
                 if ip.is_endpoint { Severity::Block } else { Severity::Warn },
                 tr!("no master holds the virtual IP {address}", address),
                 trs!("Clients that use it cannot reach the API."),
-                trs!("On the masters, check that keepalived or kube-vip runs, and read its log. A failing check script also makes keepalived give up the address."),
+                trs!(
+                    "On the masters, check that keepalived or kube-vip is running, and read its log. A failing \
+                     check script also makes keepalived release the address."
+                ),
             );
         }
         if ip.holders.len() > 1 {
@@ -102,7 +105,8 @@ impl Rules<'_, '_> {
                 Code::VirtualIpTwice,
                 if self.changes && stay > 1 { Severity::Block } else { Severity::Warn },
                 tr!("several hosts hold the virtual IP {address}: {hosts}", address, hosts = names(&ip.holders)),
-                trs!("They do not hear each other. Connections to this address break intermittently."),
+                trs!("These hosts do not receive each other's advertisements, so connections to this address fail \
+                     intermittently."),
                 trs!("Compare `unicast_peer`, `virtual_router_id` and `auth_pass` on these hosts, and allow VRRP (IP protocol 112) in their firewalls."),
             );
         }
@@ -117,9 +121,9 @@ impl Rules<'_, '_> {
             let name = last.balancer.name();
             self.view.on(self.node(&last.host)).block(
                 Code::VirtualIpLastHolder,
-                tr!("no master that stays can hold the virtual IP {address}", address = ip.address),
+                tr!("no remaining master can hold the virtual IP {address}", address = ip.address),
                 trs!("Clients that use it cannot reach the API."),
-                tr!("Start {name} with this address on a master that stays, then run again.", name),
+                tr!("Start {name} with this address on a remaining master, then run again.", name),
             );
         }
     }
@@ -137,7 +141,7 @@ impl Rules<'_, '_> {
             let is_trap = moves && self.balancers.runs_on(&node.name, Program::Keepalived);
             let fix = match &model.balancer.starter {
                 Starter::Unit(unit) => tr!(
-                    "Run `systemctl enable --now {unit}` on this host; `journalctl -u {unit}` tells why it has stopped.",
+                    "Run `systemctl enable --now {unit}` on this host; `journalctl -u {unit}` shows why it stopped.",
                     unit
                 ),
                 Starter::Container => continue,
@@ -148,7 +152,7 @@ impl Rules<'_, '_> {
             self.view.on(node).about(Subject::Components(vec![name.into()])).add(
                 Code::BalancerDown,
                 if is_trap { Severity::Block } else { Severity::Warn },
-                tr!("{name} does not serve the API here, but on {other}", name, other = model.host),
+                tr!("{name} serves the API on {other}, but not on this host", name, other = model.host),
                 trs!("This master cannot take over when the one with the virtual IP fails."),
                 fix,
             );
@@ -199,9 +203,12 @@ impl Rules<'_, '_> {
         let fix = tr!("Correct the list in {paths}, then reload {name}.", paths = clean::line(&paths), name);
         if !missing.is_empty() {
             let why = if is_haproxy {
-                trs!("They get no requests, so the API stops when the listed masters do.")
+                trs!("These masters receive no requests, so the API becomes unavailable if the listed masters fail.")
             } else {
-                trs!("They do not hear this host, so two hosts can hold the virtual IP.")
+                trs!(
+                    "These masters do not receive this host's advertisements, so two hosts may hold the virtual IP \
+                     at once."
+                )
             };
             let what = tr!("{name} does not list these masters: {masters}", name, masters = names(missing));
             place.warn(Code::BalancerMasterMissing, what, why, &fix);
@@ -211,7 +218,10 @@ impl Rules<'_, '_> {
             place.warn(
                 Code::BalancerFormerMaster,
                 tr!("{name} lists hosts that are not masters: {hosts}", name, hosts),
-                trs!("They can be former masters. banister does not change their files, and their addresses can get other owners."),
+                trs!(
+                    "They may be former masters. banister does not change their files, and their addresses may be \
+                     reassigned to other machines."
+                ),
                 fix,
             );
         }
@@ -228,15 +238,15 @@ impl Rules<'_, '_> {
             [self.balancers.change(&new, &[], &[]), self.balancers.change(&[], &masters.remove, &masters.keep)];
         let is_single = setup.processes.as_ref().is_some_and(|processes| processes.count == 1);
         let why = if setup.program() == Program::Haproxy && setup.balancer.unit().is_none() && is_single {
-            Some(tr!("it cannot reload in its pod; start it with -W, then run again"))
+            Some(tr!("it cannot be reloaded inside its pod; start it with -W, then run again"))
         } else {
             changes.iter().find_map(|change| self.balancers.changed(setup, change).err())
         };
         if let Some(why) = why {
             self.view.on(self.node(&setup.host)).block(
                 Code::BalancerNotEditable,
-                tr!("cannot change the masters of {name}: {why}", name = setup.balancer.name(), why),
-                trs!("Its list must follow the masters, or requests to the API fail."),
+                tr!("cannot update the list of masters in {name}: {why}", name = setup.balancer.name(), why),
+                trs!("The list must match the current masters, or API requests will fail."),
                 trs!("Fix this error, then run again."),
             );
         }
@@ -260,7 +270,11 @@ impl Rules<'_, '_> {
             self.view.on(node).warn(
                 Code::BalancerNewHost,
                 trs!("its firewall must allow VRRP"),
-                tr!("If its keepalived does not hear that on {other}, it takes the virtual IP, too. Then banister stops it.", other = model.host),
+                tr!(
+                    "If its keepalived receives no advertisements from {other}, it will also claim the virtual IP. \
+                     In that case, banister stops it.",
+                    other = model.host
+                ),
                 tr!("Run `{command}` on this host.", command),
             );
         }

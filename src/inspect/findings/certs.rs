@@ -49,7 +49,7 @@ fn check_ca_keys(view: &View<'_>) {
             tr!("no existing master has {path}", path),
             trs!("banister needs the CA key to sign certificates for new members."),
             if is_needed {
-                tr!("Copy the CA key to {path} on each master (mode 0600): Kubernetes reads it, too.", path)
+                tr!("Copy the CA key to {path} on each master (mode 0600), because Kubernetes also reads it.", path)
             } else {
                 tr!("Copy the CA key to {path} on one existing master (mode 0600). Remove it after you have added the masters.", path)
             },
@@ -82,11 +82,12 @@ fn check_ca_keys(view: &View<'_>) {
             if view.cluster.has_external_etcd() { tr!("the etcd CA key is on several hosts: {name}", name) } else { tr!("the etcd CA key is on several masters: {name}", name) },
             trs!("Anyone who can read it on one of them can issue certificates for the whole cluster. etcd does not need it."),
             if is_needed {
-                tr!("No action needed: components of Kubernetes do not start without {path}.", path)
+                tr!("No action needed: Kubernetes components cannot start without {path}.", path)
             } else if everywhere && (view.cluster.has_external_etcd() || (view.cluster.installed() == Installed::Kubeadm && view.cluster.etcd_runs() == EtcdRuns::Unit)) {
 tr!("No action needed if an installer keeps a copy on each member. Otherwise, keep one in a safe place, and remove the others.")
 } else if everywhere {
-                trs!("No action needed for kubeadm: it needs a copy on each master. Otherwise, keep one in a safe place, and remove the others.").into()
+                trs!("No action needed with kubeadm, which needs a copy on each master. Otherwise, keep one in a \
+                     safe place, and remove the others.").into()
             } else {
                 tr!("After you have added the masters, keep one copy in a safe place and remove {path} from the other hosts.", path)
             },
@@ -121,7 +122,7 @@ fn check_lost_keys(view: &View<'_>) {
             Code::CaKeyLost,
             // New masters need certificates from this CA.
             if hosts.add.is_empty() { Severity::Warn } else { Severity::Block },
-            tr!("no master that answers has {path}: the only copy may be on {silent}",
+            tr!("no reachable master has {path}: the only copy may be on {silent}",
                 path = path.display(),
                 silent
             ),
@@ -139,7 +140,7 @@ fn check_key_modes(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
     if etcd.files.is_empty() && !etcd.certs.is_empty() && view.serves(node) {
         view.on(node).warn(
             Code::KeysModesUnknown,
-            trs!("who can read the private keys is unknown"),
+            trs!("the permissions of the private keys are unknown"),
             trs!("The list of etcd's files could not be read, so other users may have access to the keys."),
             tr!("Check the permissions with `ls -l {dir}`.", dir = etcd.layout.pki.display()),
         );

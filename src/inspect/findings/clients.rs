@@ -26,18 +26,23 @@ pub(super) fn check(view: &View<'_>, endpoints: &Endpoints) {
         let mut fix = Vec::new();
         if !clients.is_empty() {
             why.push(tr!(
-                "Without {master}, kubectl and other clients with this address fail, although other masters run.",
+                "If {master} goes down, kubectl and other clients that use its address fail, even if other \
+                 masters are running.",
                 master
             ));
-            fix.push(trs!("Enter a load balancer or the host's own proxy as `server`. With kubeadm, `endpoint` in the cluster file does that. In an outage, use `kubectl --server https://OTHER_MASTER:PORT`."));
+            fix.push(trs!(
+                "Set `server` to a load balancer or to the host's local proxy. In a kubeadm cluster, you can \
+                 do this with `endpoint` in the cluster file. During an outage, use `kubectl --server \
+                 https://OTHER_MASTER:PORT`."
+            ));
         }
         if endpoints.calico_reaches == Some(node.address) {
             clients.push("Calico (can-reach)".into());
-            why.push(tr!("Calico needs a route to this address to choose that of each node."));
+            why.push(tr!("Calico needs a route to this address to detect each node's IP address."));
             fix.push(trs!("For Calico, set IP_AUTODETECTION_METHOD to `cidr=NETWORK`."));
         }
         if !clients.is_empty() {
-            let what = tr!("clients that know only {master}: {clients}", master, clients = clients.join(", "));
+            let what = tr!("clients that point only to {master}: {clients}", master, clients = clients.join(", "));
             view.on(None).add(Code::ApiClientsOneMaster, severity, clean::line(&what), why.join(" "), fix.join(" "));
         }
     }

@@ -30,7 +30,7 @@ fn check_size(view: &View<'_>, databases: &[Database]) {
         Code::EtcdDatabaseFull,
         if fullest.reaches(percent.blocker) { Severity::Block } else { Severity::Warn },
         fullest.to_string(),
-        trs!("At 100 %, etcd refuses writes. Old revisions and free pages count, too."),
+        trs!("At 100 %, etcd refuses writes. Old revisions and free pages also count toward the quota."),
         trs!("Run `banister defrag`: it shows which resources fill the database, and frees up space."),
     );
 }

@@ -34,17 +34,17 @@ fn check_maps(view: &View<'_>, observed: &Observed) {
     }
     match &observed.endpoints.maps {
         Some(Err(why)) if cluster.endpoint.is_some() || !cluster.masters.remove.is_empty() => {
-            view.on(None).in_brief(tr!("the ConfigMaps with the API's endpoint cannot be read")).block(
+            view.on(None).in_brief(tr!("the ConfigMaps with the API endpoint cannot be read")).block(
                 Code::KubeadmSettings,
-                tr!("the ConfigMaps with the API's endpoint cannot be read: {why}", why),
-                trs!("It is unknown how kube-proxy and new nodes find the API."),
+                tr!("the ConfigMaps with the API endpoint cannot be read: {why}", why),
+                trs!("It is unknown how kube-proxy and new nodes reach the API."),
                 trs!("Fix the API first, then run again."),
             );
         }
         Some(Ok(maps)) if cluster.endpoint.is_some() && ApiMap::SETTINGS.among(maps).is_none() => view.on(None).block(
             Code::KubeadmSettings,
-            trs!("this cluster has no ConfigMap kubeadm-config"),
-            trs!("banister sets an endpoint only in a cluster of kubeadm."),
+            trs!("this cluster has no kubeadm-config ConfigMap"),
+            trs!("banister can only set an endpoint in a kubeadm cluster."),
             trs!("Remove `endpoint` from the cluster file."),
         ),
         _ => {}
@@ -60,17 +60,20 @@ fn check_wanted(view: &View<'_>, endpoint: &ApiEndpoint, reached: &[Reached]) {
     let what = match (&nowhere[..], &leaving[..]) {
         ([], []) => return check_logins(view, endpoint, reached),
         ([], hosts) => {
-            tr!("from {host}, {endpoint} leads only to a master that is removed", host = from(hosts), endpoint)
+            tr!("on {host}, {endpoint} points only to a master that is being removed", host = from(hosts), endpoint)
         }
         (hosts, _) => {
-            tr!("from {host}, {endpoint} leads to no apiserver of this cluster", host = from(hosts), endpoint)
+            tr!("from {host}, {endpoint} does not reach any apiserver of this cluster", host = from(hosts), endpoint)
         }
     };
     view.on(None).block(
         Code::ApiEndpointUnreachable,
         what,
-        trs!("With this `endpoint` of the cluster file, these nodes would lose the API."),
-        trs!("Let it lead to a master that works and stays: set up the DNS name, /etc/hosts, virtual IP or load balancer first. Or write the address and port of such a master."),
+        trs!("These nodes would lose access to the API with the `endpoint` that the cluster file sets."),
+        trs!(
+            "Point it to a healthy master that will remain, by setting up the DNS name, /etc/hosts, \
+             virtual IP or load balancer first. Alternatively, use the address and port of such a master."
+        ),
     );
 }
 
@@ -86,11 +89,8 @@ fn check_logins(view: &View<'_>, endpoint: &ApiEndpoint, reached: &[Reached]) {
         view.on(None).warn(
             Code::ApiEndpointByHand,
             tr!("banister cannot set the new endpoint on these nodes: {nodes}", nodes),
-            trs!("It has no login there, so their kubelets keep the old one."),
-            tr!(
-                "When the run has set the endpoint, run this on each of them: `{command}`",
-                command = by_hand(endpoint)
-            ),
+            trs!("banister cannot log in to these nodes, so their kubelets keep using the old endpoint."),
+            tr!("Once the endpoint is set, run this on each of these nodes: `{command}`", command = by_hand(endpoint)),
         );
     }
 }
@@ -119,9 +119,18 @@ fn check_single_master(view: &View<'_>, except: Option<IpAddr>) {
     for ((api, master), nodes) in users {
         view.on(None).warn(
             Code::ApiOneMaster,
-            tr!("nodes that use the API only through {master}: {nodes}", master, nodes = names(nodes)),
-            tr!("Their kubelets connect to {url}. If {master} fails, they lose the API although other masters run.", url = api.url, master),
-            trs!("Put a load balancer or a virtual IP address in front of all masters, and let this name lead to it. With kubeadm, `endpoint` in the cluster file sets another name."),
+            tr!("nodes that reach the API only through {master}: {nodes}", master, nodes = names(nodes)),
+            tr!(
+                "Their kubelets connect to {url}. If {master} fails, they lose access to the API, even if \
+                 other masters are running.",
+                url = api.url,
+                master
+            ),
+            trs!(
+                "Put a load balancer or a virtual IP address in front of all masters, and point this name to \
+                 it. In a kubeadm cluster, you can switch to a different name with `endpoint` in the cluster \
+                 file."
+            ),
         );
     }
 }
@@ -132,19 +141,24 @@ fn report_lost(view: &View<'_>, observed: &Observed, lost: &SingleEndpoint<'_>) 
     let endpoint = &lost.endpoint;
     let what = match lost.master.map(|master| master.name.plain()) {
         Some(master) if lost.answers => {
-            tr!("the API's endpoint {endpoint} leads only to {master}, which is removed", endpoint, master)
+            tr!("the API endpoint {endpoint} points only to {master}, which is being removed", endpoint, master)
         }
-        Some(master) => tr!("the API's endpoint {endpoint} leads only to {master}, which is down", endpoint, master),
-        None => tr!("the API's endpoint {endpoint} leads to no master that works", endpoint),
+        Some(master) => tr!("the API endpoint {endpoint} points only to {master}, which is down", endpoint, master),
+        None => tr!("the API endpoint {endpoint} does not point to a healthy master", endpoint),
     };
     let kubelets = lost.nodes.iter().map(|node| format!("kubelet ({node})"));
     let users = lost.maps.iter().map(|map| format!("ConfigMap {map}")).chain(kubelets).collect::<Vec<_>>();
     let users = shortened(&users);
     let why = if lost.moves_by_itself {
-        tr!("The nodes do not need it, but kubeadm cannot join or upgrade one without it. Its users: {users}.", users)
+        tr!(
+            "The nodes do not need it, but kubeadm cannot join or upgrade a node without it. It is used \
+             by: {users}.",
+            users
+        )
     } else {
         tr!(
-            "Without it, nodes are NotReady, Services are not updated, and no node can join. Its users: {users}.",
+            "Without it, nodes become NotReady, Services are not updated, and no node can join. It is used \
+             by: {users}.",
             users
         )
     };
@@ -152,14 +166,15 @@ fn report_lost(view: &View<'_>, observed: &Observed, lost: &SingleEndpoint<'_>) 
     let lacks_setting = view.found.borrow().iter().any(|finding| finding.code == Code::KubeadmEndpoint);
     let chosen = match (lost.successor, &cluster.endpoint) {
         (Some(new), _) if lost.returns(cluster) && !lacks_setting => {
-            Some(tr!("Apply the cluster file: {host} takes this address.", host = new.name))
+            Some(tr!("Apply the cluster file: {host} will take over this address.", host = new.name))
         }
         (_, Some(wanted)) if lost.is_replaced(cluster) && is_leaving => {
             Some(tr!("Apply the cluster file: it sets the endpoint {endpoint} first.", endpoint = wanted))
         }
-        _ if lost.moves_by_itself => Some(tr!(
-            "When banister removes this master, it sets the address of another one. For a load balancer, add `endpoint` to the cluster file."
-        )),
+        _ if lost.moves_by_itself => {
+            Some(tr!("When banister removes this master, it switches the endpoint to another master. To use a load \
+             balancer, add `endpoint` to the cluster file."))
+        }
         _ => None,
     };
     let severity = if chosen.is_some() { Severity::Warn } else { Severity::Block };
@@ -200,14 +215,14 @@ fn ways_out(view: &View<'_>, observed: &Observed, lost: &SingleEndpoint<'_>) -> 
     let entry = format!("name: {name}, address: \"{}\"", lost.address);
     let mut ways = vec![match lost.master {
         Some(master) if master.role == Role::Existing => tr!(
-            "Start {master} again. Or mark it in the cluster file with `{line}`, choose one of these ways, and apply the file.",
+            "Start {master} again. Or mark it in the cluster file with `{line}`, choose one of these \
+             options, and apply the file.",
             master = name,
             line = format_args!("- {{ {entry}, remove: true }}")
         ),
-        Some(_) => tr!("Choose one of these ways, then apply the cluster file."),
-        None => tr!(
-            "If it is a load balancer or virtual IP, fix that. Or choose one of these ways, then apply the cluster file."
-        ),
+        Some(_) => tr!("Choose one of these options, then apply the cluster file."),
+        None => tr!("If it is a load balancer or virtual IP, fix that. Or choose one of these options, then apply \
+             the cluster file."),
     }];
     if lost.can_return(cluster) {
         let mut lines = vec![format!("`- {{ {entry} }}`")];
@@ -215,7 +230,7 @@ fn ways_out(view: &View<'_>, observed: &Observed, lost: &SingleEndpoint<'_>) -> 
             lines.push(format!("`endpoint: {}`", lost.endpoint));
         }
         ways.push(tr!(
-            "Same address: give {address} to an empty machine, and add {lines}. The workers stay as they are.",
+            "Same address: assign {address} to an empty machine, and add {lines}. The workers need no changes.",
             address = lost.address,
             lines = lines.join(", ")
         ));
@@ -223,15 +238,18 @@ fn ways_out(view: &View<'_>, observed: &Observed, lost: &SingleEndpoint<'_>) -> 
     if is_kubeadm {
         let other = lost.other(cluster, observed).map_or_else(|| "NAME:6443".to_owned(), |other| other.to_string());
         ways.push(tr!(
-            "New endpoint: add `endpoint: {other}`, or better a DNS name or virtual IP of the masters. banister sets it on all nodes.",
+            "New endpoint: add `endpoint: {other}`, or preferably a DNS name or virtual IP for the \
+             masters. banister sets it on all nodes.",
             other
         ));
     } else {
-        ways.push(tr!("New endpoint: enter a load balancer or another master in the kubeconfigs of these kubelets, and restart them."));
+        ways.push(tr!("New endpoint: point the kubeconfigs of these kubelets to a load balancer or another master, \
+             and restart the kubelets."));
     }
     if lost.endpoint.address().is_none() {
         ways.push(tr!(
-            "Same name: let {name} lead to a master that stays, in DNS or in /etc/hosts of all nodes. Then this finding is gone.",
+            "Same name: point {name} to a remaining master, in DNS or in /etc/hosts on all nodes. That \
+             resolves this finding.",
             name = lost.endpoint.host
         ));
     }

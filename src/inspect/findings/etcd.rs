@@ -69,7 +69,7 @@ fn check_unit(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
         view.on(node).warn(
             Code::EtcdUnitUnreadable,
             tr!("the unit file {file} cannot be read", file),
-            trs!("It can set dangerous options, such as `--force-new-cluster`, and banister cannot check that."),
+            trs!("It may set dangerous options, such as `--force-new-cluster`, and banister cannot check that."),
             tr!(
                 "Find the file with `systemctl cat {name}`, and set `layout.etcd.unit_file` in the cluster file.",
                 name
@@ -104,7 +104,7 @@ fn check_config(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
         view.on(node).block(
             Code::EtcdForceNewCluster,
             trs!("--force-new-cluster is set"),
-            trs!("On its next restart, this member drops all others and becomes a one-member cluster."),
+            trs!("On its next restart, this member will remove all other members and become a one-member cluster."),
             tr!("Remove it from {file} or from the unit before etcd restarts.", file),
         );
     }
@@ -115,7 +115,10 @@ fn check_config(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
         view.on(node).warn(
             Code::EtcdStrictCheckOff,
             trs!("--strict-reconfig-check is off"),
-            trs!("etcd no longer rejects membership changes that lose quorum. Only banister's safety checks remain."),
+            trs!(
+                "etcd no longer rejects membership changes that would lose quorum. Only banister's safety \
+                 checks remain."
+            ),
             tr!("Remove the option from {file}. It is on by default since etcd 3.1.", file),
         );
     }
@@ -139,7 +142,8 @@ fn check_initial_cluster(view: &View<'_>, node: &Node, etcd: &EtcdOnHost, list: 
                     Code::EtcdInitialCluster,
                     tr!("{file} lists {name}, which is not a member", file, name),
                     trs!("etcd ignores `--initial-cluster` while it has data. With an empty data directory, a member with this list cannot start."),
-                    trs!("Not urgent: apply the cluster file with `restart_etcd: true`. One at a time, each etcd and its apiserver stop for about a minute."),
+                    trs!("Not urgent: apply the cluster file with `restart_etcd: true`. Each etcd member and its \
+                         apiserver will be down for about a minute, one master at a time."),
                 );
             }
             continue;
@@ -188,7 +192,7 @@ fn check_version(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
         view.on(node).warn(
             Code::EtcdVersionUnknown,
             tr!("the version of {program} is unknown", program = program.display()),
-            trs!("The next restart can change this member's version, and new members can get the wrong version."),
+            trs!("The next restart may change this member's version, and new members may get the wrong version."),
             tr!("Check `{program} --version` on this host.", program = program.display()),
         );
         return;
@@ -206,7 +210,7 @@ fn check_version(view: &View<'_>, node: &Node, etcd: &EtcdOnHost) {
             disk,
             running
         ),
-        trs!("The next restart changes this member's version, and new members can get the wrong version."),
+        trs!("The next restart will change this member's version, and new members may get the wrong version."),
         tr!("Restore etcd {running}, or finish the upgrade on all masters first. If etcd runs from another directory, correct `layout.etcd.bin` in the cluster file.",
             running
         ),
@@ -241,7 +245,7 @@ fn check_ports(view: &View<'_>, node: &Node, seen: &HostSeen, etcd: &EtcdOnHost,
         view.on(node).block(
             Code::EtcdOtherCluster,
             trs!("etcd is running, but not as a member of this cluster"),
-            trs!("It belongs to another cluster, or is a leftover of one. Adding this host would overwrite it."),
+            trs!("It belongs to another cluster, or is left over from one. Adding this host would overwrite it."),
             tr!("Find out which cluster it belongs to. If it is not needed, run `systemctl disable --now {unit}` and move {data} away.",
                 unit,
                 data = layout.data.display()
@@ -252,10 +256,10 @@ fn check_ports(view: &View<'_>, node: &Node, seen: &HostSeen, etcd: &EtcdOnHost,
     for (port, program) in &seen.facts.listeners {
         let is_ours = !stranger && (program.is_empty() || program == "etcd");
         if [ports.etcd_client, ports.etcd_peer].contains(port) && !is_ours {
-            let who = if program.is_empty() { trs!("another program") } else { program };
+            let who = if program.is_empty() { trs!("another process") } else { program };
             view.on(node).block(
                 Code::HostPortTaken,
-                tr!("port {port} is taken by {who}", port, who),
+                tr!("port {port} is in use by {who}", port, who),
                 trs!("etcd needs this port. Without it, the new member cannot start."),
                 trs!("Find the process with `ss -ltnp`. Stop it, or move it to another port."),
             );

@@ -67,7 +67,8 @@ fn check_leaf<'a>(view: &View<'a>, node: &'a Node, etcd: &'a EtcdOnHost, on_disk
             Code::CertOtherCa,
             severity,
             tr!("{path} is not signed by the CA in ca.crt", path),
-            trs!("Another CA signed it, possibly one with the same name. Members and clients that trust ca.crt reject it."),
+            trs!("It was signed by a different CA, possibly one with the same name. Members and clients that \
+                 trust ca.crt reject it."),
             trs!("Check it with `openssl verify -CAfile ca.crt`, and replace it with a certificate from the cluster's CA."),
         );
     }
@@ -76,7 +77,7 @@ fn check_leaf<'a>(view: &View<'a>, node: &'a Node, etcd: &'a EtcdOnHost, on_disk
             Code::CertKeyMismatch,
             severity,
             tr!("{path} does not match its private key", path),
-            trs!("The next TLS handshake or restart of etcd fails."),
+            trs!("The next TLS handshake or restart of etcd will fail."),
             trs!("Restore a matching certificate and key, for example from a backup of this directory."),
         );
     } else if on_disk.key_matches.is_none() && view.serves(node) {
@@ -122,7 +123,8 @@ pub(super) fn compare_cas(view: &View<'_>) {
             view.where_it_serves(node),
             tr!("its etcd CA differs from that of {holders}", holders),
             tr!(
-                "SHA-256 {fingerprint} here, {reference} there. Members with different CAs reject each other's new connections.",
+                "Its SHA-256 fingerprint is {fingerprint} instead of {reference}. Members with different CAs \
+                 reject each other's new connections.",
                 fingerprint = short(fingerprint),
                 reference = short(reference)
             ),
@@ -149,8 +151,19 @@ pub(super) fn check_kinds(view: &View<'_>) {
     view.on(None).add(
         Code::CertUnsupported,
         if view.etcd.is_none() { Severity::Block } else { Severity::Warn },
-        tr!("banister cannot verify this kind of certificate: {kind}, in {path} on {host}", kind, path = file.path.display(), host = node.name),
-        trs!("etcd can be healthy. banister supports RSA from 2048 bits, Ed25519, and ECDSA P-256 and P-384 with SHA-256 or SHA-384."),
-        trs!("Check etcd with `etcdctl endpoint health`. To use banister, re-issue the certificates, or their CA, with a supported kind."),
+        tr!(
+            "banister cannot verify this kind of certificate: {kind}, in {path} on {host}",
+            kind,
+            path = file.path.display(),
+            host = node.name
+        ),
+        trs!(
+            "etcd itself may be healthy. banister supports RSA with at least 2048 bits, Ed25519, and ECDSA \
+             P-256 and P-384 with SHA-256 or SHA-384."
+        ),
+        trs!(
+            "Check etcd with `etcdctl endpoint health`. To use banister, re-issue the certificates, or \
+             their CA, with a supported algorithm."
+        ),
     );
 }

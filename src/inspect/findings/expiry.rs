@@ -62,14 +62,14 @@ fn check_others(view: &View<'_>) {
         view.on(None).info(
             Code::CertFirst,
             tr!(
-                "of {count} certificates, {path} on {name} expires first, in {days} days",
+                "the first of {count} certificates to expire is {path} on {name}, in {days} days",
                 count,
                 path = on_disk.path.display(),
                 name = node.name,
                 days
             ),
-            trs!("After that, new TLS connections with it fail."),
-            trs!("No action needed now. Run `banister renew` before that day."),
+            trs!("Once it expires, new TLS connections that use it will fail."),
+            trs!("No action needed now. Run `banister renew` before it expires."),
         );
     }
 }
@@ -80,7 +80,7 @@ fn report_lost(view: &View<'_>, node: &Node, path: &Path) {
         view.where_it_serves(node),
         tr!("kubelet's certificate {path} is missing or damaged", path = path.display()),
         trs!("kubelet does not start without it, and cannot request a new one."),
-        trs!("Run `banister renew` with the address of a master: it issues a new one."),
+        trs!("Run `banister renew` with the address of a master to issue a new certificate."),
     );
 }
 
@@ -101,7 +101,8 @@ pub(super) fn check_dates<'a>(
                 Code::CertUnreadable,
                 severity,
                 tr!("{path} cannot be read: {why}", path, why),
-                trs!("Programs that use it fail. banister cannot verify or re-issue a certificate that it cannot read."),
+                trs!("Components that use it will fail. banister cannot verify or re-issue a certificate that it \
+                     cannot read."),
                 tr!(
                     "Check {path} with `openssl x509 -text -noout -in`, or a kubeconfig with `kubectl config view --kubeconfig`. Restore it from a backup, or delete it if nothing uses it.",
                     path
@@ -114,8 +115,8 @@ pub(super) fn check_dates<'a>(
         host.add(
             Code::CertNotYetValid,
             severity,
-            tr!("{path} is not valid yet: it starts in {ahead} s", path, ahead = cert.not_before - view.now),
-            trs!("New TLS connections with it fail."),
+            tr!("{path} is not valid yet: it becomes valid in {ahead} s", path, ahead = cert.not_before - view.now),
+            trs!("New TLS connections that use it fail."),
             trs!("Check the clocks of this host and of the machine that issued it. Then wait, or re-issue it."),
         );
     }
@@ -154,10 +155,22 @@ fn report_due(view: &View<'_>) {
             (true, 1) => tr!("{path} expired {time} ago", path, time),
             (false, 1) => tr!("{path} expires in {time}", path, time),
             (true, _) => {
-                tr!("{count} certificates have expired, first {path} on {host}, {time} ago", count, path, host, time)
+                tr!(
+                    "{count} certificates have expired; the first was {path} on {host}, {time} ago",
+                    count,
+                    path,
+                    host,
+                    time
+                )
             }
             (false, _) => {
-                tr!("{count} certificates expire soon, first {path} on {host}, in {time}", count, path, host, time)
+                tr!(
+                    "{count} certificates expire soon; the first is {path} on {host}, in {time}",
+                    count,
+                    path,
+                    host,
+                    time
+                )
             }
         };
         let is_same = due.iter().all(|other| other.node.name == first.node.name);
@@ -166,7 +179,8 @@ fn report_due(view: &View<'_>) {
         let severity = due.iter().map(|due| due.severity).max().unwrap_or(first.severity);
         if is_expired {
             let why = trs!(
-                "Existing connections can continue, but new ones fail. After a restart, a component cannot reconnect."
+                "Existing connections may keep working, but new ones fail. After a restart, a component cannot \
+                 reconnect."
             );
             place.add(Code::CertExpired, severity, what, why, renew);
         } else {
@@ -174,7 +188,7 @@ fn report_due(view: &View<'_>) {
                 Code::CertExpiresSoon,
                 severity,
                 what,
-                trs!("After that, new TLS connections with it fail."),
+                trs!("Once it expires, new TLS connections that use it will fail."),
                 renew,
             );
         }
@@ -187,16 +201,18 @@ fn advice(view: &View<'_>, cert: &CertInfo, is_expired: bool) -> String {
     let silent = names(masters.filter(has_failed).map(|node| &node.name));
     if cert.is_ca {
         trs!(
-            "Replace the CA; banister cannot do that. This needs a bundle of the old and the new CA certificate, and two rolling restarts."
+            "Replace the CA manually, because banister cannot do this. It requires a bundle of the old and \
+             the new CA certificate, and two rolling restarts."
         )
         .into()
     } else if is_expired && !silent.is_empty() {
         tr!(
-            "First run `banister renew` with the address of a master that answers: it does not need {silent}. Only then replace a dead master, because that needs etcd and the API.",
+            "First run `banister renew` with the address of a reachable master; this works without \
+             {silent}. Replace a dead master only afterward, because replacement requires etcd and the API.",
             silent
         )
     } else {
-        trs!("Run `banister renew` with the address of a master. It also works while nothing answers.").into()
+        trs!("Run `banister renew` with the address of a master. This works even if etcd and the API are down.").into()
     }
 }
 
@@ -209,8 +225,11 @@ fn check_loopback(view: &View<'_>) {
         {
             view.on(node).fixed_by(Remedy::Renew).warn(
                 Code::CertLoopback,
-                trs!("its apiserver has run for more than 11 months"),
-                trs!("It has an internal certificate from its start, which many versions create for one year."),
+                trs!("its apiserver has been running for more than 11 months"),
+                trs!(
+                    "The apiserver creates an internal certificate at startup, which in many versions expires \
+                     after one year."
+                ),
                 trs!("Run `banister renew`: it restarts the apiservers one at a time."),
             );
         }

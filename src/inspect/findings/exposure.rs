@@ -38,8 +38,8 @@ fn check_keys(view: &View<'_>) {
         place.warn(
             Code::KeysReadable,
             hosts + &tr!("private keys that other users can read: {open}", open = keys.join(", ")),
-            trs!("Other users there get the rights of these keys in etcd or Kubernetes."),
-            trs!("Run `chmod 0600` on these files. Each must belong to the user of the program that reads it."),
+            trs!("Other users on the host can use these keys to access etcd or Kubernetes."),
+            trs!("Run `chmod 0600` on these files. Each file must be owned by the user whose process reads it."),
         );
     });
 }
@@ -57,11 +57,14 @@ fn check_plain_http(view: &View<'_>) {
             Code::EtcdPlainClients,
             hosts + &tr!("etcd serves clients without TLS at {urls}", urls = urls.join(", ")),
             if urls.iter().all(is_local) {
-                trs!("Each user there, and each pod in the host's network, can read and change all data, also Secrets.")
+                trs!("Any local user and any pod on the host network can read and modify all data, including Secrets.")
             } else {
-                trs!("Everyone who can reach this port can read and change all data, also Secrets.")
+                trs!("Anyone who can reach this port can read and modify all data, including Secrets.")
             },
-            trs!("Give the clients of this URL a certificate. Then change it to https in `--listen-client-urls`, and restart one member at a time."),
+            trs!(
+                "Give the clients of this URL a certificate. Then change the URL to https in \
+                 `--listen-client-urls`, and restart one member at a time."
+            ),
         );
     });
 }

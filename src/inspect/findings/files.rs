@@ -47,7 +47,7 @@ fn cause(host: HostNeeds<'_>, fault: &Fault) -> RootCause {
             tr!("{readers} cannot start without a valid file, so this host would not survive a reboot.", readers)
         }
         Problem::WrongTokenKey => tr!("One apiserver rejects clients or tokens that the others accept."),
-        _ => tr!("New connections of {readers} fail, at the latest after a restart or a reboot.", readers),
+        _ => tr!("New connections of {readers} will fail after the next restart or reboot, if not sooner.", readers),
     };
     // The cluster works without aggregated APIs and `kubectl logs`.
     let of_pairs = host.needs.pairs.iter().filter(|pair| pair.cert == fault.path).map(|pair| pair.channel);
@@ -82,7 +82,7 @@ fn describe(fault: &Fault, file: &NeededFile) -> (Code, String) {
             (by_format(Code::CertUnreadable, other), tr!("{path} cannot be read: {why}", path, why))
         }
         Problem::Damaged(Damage::NotMounted) => {
-            (Code::FileNotMounted, tr!("a flag names {path}, which its static pod does not mount", path))
+            (Code::FileNotMounted, tr!("a flag refers to {path}, which its static pod does not mount", path))
         }
         Problem::Damaged(Damage::Denied) if file.is(Format::Executable) => {
             (Code::FileDenied, tr!("{path} is not executable", path))
@@ -93,7 +93,7 @@ fn describe(fault: &Fault, file: &NeededFile) -> (Code, String) {
         ),
         Problem::WrongCa => (
             if is_of_etcd { Code::CaDiffers } else { Code::KeysDiffer },
-            tr!("the CA in {path} differs from the one that has signed the cluster's certificates", path),
+            tr!("the CA in {path} differs from the one that signed the cluster's certificates", path),
         ),
         Problem::Untrusted(ca) => {
             (Code::CertOtherCa, tr!("{path} is not signed by the CA in {ca}", path, ca = ca.display()))
@@ -112,7 +112,7 @@ fn describe(fault: &Fault, file: &NeededFile) -> (Code, String) {
             (Code::KeysDiffer, tr!("{path} differs from the cluster's service account key", path))
         }
         Problem::WrongServer(url) => {
-            (Code::KubeconfigServer, tr!("{path} points to {url}, which accepts no connection", path, url))
+            (Code::KubeconfigServer, tr!("{path} points to {url}, which does not accept connections", path, url))
         }
     }
 }
@@ -130,16 +130,15 @@ fn by_hand(host: HostNeeds<'_>, fault: &Fault, file: &NeededFile) -> String {
         }
         (Problem::WrongServer(_), _) => tr!("Correct `server:` in this file, then restart the component."),
         _ if file.is(Format::Executable) => {
-            tr!("Reinstall its package in the same version, or copy the binary from another master.")
+            tr!("Reinstall the same version of its package, or copy the binary from another master.")
         }
         (_, Some(public)) if is_only_for_tokens && *public != fault.path => tr!(
             "Restore the key from your own backup. If it is lost, create a new pair with `(umask 077; openssl genrsa -out {path} 2048) && openssl rsa -in {path} -pubout -out {public}`, copy both files to all masters and restart their control plane. This invalidates every service account token, so restart all pods afterwards.",
             path,
             public = qp(public)
         ),
-        _ => tr!(
-            "Correct the path, or restore this file from your own backup. Do not restart its component before that. For an encrypted backup of banister, run `banister repair` with --identity."
-        ),
+        _ => tr!("Correct the path, or restore this file from your own backup. Do not restart its component \
+             until then. To use an encrypted banister backup, run `banister repair` with --identity."),
     }
 }
 
@@ -147,7 +146,7 @@ fn many_missing(host: HostNeeds<'_>, missing: &[&Fault]) -> RootCause {
     let mut root = cause(host, missing[0]);
     let has_all = |dir: &&Path| missing.iter().all(|fault| fault.path.starts_with(dir));
     let dir = missing[0].path.ancestors().find(has_all).map(PathBuf::from).unwrap_or_default();
-    root.finding.what = tr!("{count} files are missing in {dir}", count = missing.len(), dir = dir.display());
+    root.finding.what = tr!("{count} files are missing from {dir}", count = missing.len(), dir = dir.display());
     root.finding.why = tr!("The control plane cannot start without them, so this host would not survive a reboot.");
     for fault in missing {
         let mut one = cause(host, fault);
@@ -164,8 +163,8 @@ fn check_loaded(view: &View<'_>, host: HostNeeds<'_>, seen: &HostSeen) {
         if let Some(path) = seen.file_not_loaded(program) {
             view.on(host.node).info(
                 Code::FileNotLoaded,
-                tr!("{path} was written after {program} started", path = path.display(), program = program.name()),
-                trs!("The process reads this file only at its start, so it still uses the earlier content."),
+                tr!("{path} was modified after {program} started", path = path.display(), program = program.name()),
+                trs!("The process reads this file only at startup, so it still uses the old content."),
                 trs!("If the content has changed, restart the component on one master at a time."),
             );
         }

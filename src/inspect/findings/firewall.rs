@@ -42,8 +42,9 @@ fn check_new(view: &View<'_>, node: &Node, protection: Protection, on: String) {
     if !protection.lacking.is_none() {
         host.warn(
             Code::HostFirewall,
-            tr!("lacks {names}, which all existing masters have on", names = protection.lacking.names()),
-            trs!("It would be less protected than they are. banister cannot install a firewall, or enable a disabled SELinux."),
+            tr!("lacks {names}, which all existing masters have enabled", names = protection.lacking.names()),
+            trs!("This host would be less protected than the existing masters. banister cannot install a \
+                 firewall, or enable a disabled SELinux."),
             trs!("Install or enable it on this host, then run again. To accept the difference, set `firewall: keep` in the cluster file."),
         );
     }
@@ -54,7 +55,7 @@ fn check_new(view: &View<'_>, node: &Node, protection: Protection, on: String) {
             if choice == FirewallChoice::Disable {
                 trs!("The cluster file says `firewall: disable`, so banister turns this off when it prepares the host.")
             } else {
-                trs!("No existing master has this on, so banister turns it off when it prepares the host.")
+                trs!("No existing master has this enabled, so banister turns it off when it prepares the host.")
             },
             trs!("No action needed. To keep it on, set `firewall: open-ports` in the cluster file."),
         );
@@ -63,7 +64,7 @@ fn check_new(view: &View<'_>, node: &Node, protection: Protection, on: String) {
         host.info(
             Code::HostFirewall,
             tr!("{names} off", names = protection.to_turn_on().names()),
-            trs!("All existing masters have this on, so banister turns it on when it prepares the host."),
+            trs!("All existing masters have this enabled, so banister turns it on when it prepares the host."),
             trs!("No action needed. To leave it off, set `firewall: keep` in the cluster file."),
         );
     }
@@ -82,9 +83,9 @@ fn check_new(view: &View<'_>, node: &Node, protection: Protection, on: String) {
                 ),
             );
         }
-        Passage::Ports => trs!("banister leaves this on and opens the control plane's ports."),
+        Passage::Ports => trs!("banister leaves this enabled and opens the control plane's ports."),
         Passage::Rules if protection.now.has_firewall() => {
-            trs!("banister leaves this on and adds the rules of the existing masters.")
+            trs!("banister leaves this enabled and adds the rules of the existing masters.")
         }
         Passage::Untouched | Passage::Rules => return,
     };
@@ -100,12 +101,12 @@ fn check_own_rules(view: &View<'_>, node: &Node, facts: &Facts) {
             Code::HostFirewall,
             tr!("{unit}.service loads firewall rules", unit),
             trs!("banister does not change this. The TLS test checks whether the new members can connect."),
-            trs!("Allow the same ports there as on the existing masters."),
+            trs!("Allow the same ports in these rules as on the existing masters."),
         ),
         (None, Some(unit)) if view.cluster.firewall == FirewallChoice::Match => view.on(node).warn(
             Code::HostFirewall,
-            tr!("lacks {names}, which all existing masters have on", names = format!("{unit}.service")),
-            trs!("It would be less protected than they are. banister does not copy such rules."),
+            tr!("lacks {names}, which all existing masters have enabled", names = format!("{unit}.service")),
+            trs!("This host would be less protected than the existing masters. banister does not copy such rules."),
             trs!("Install or enable it on this host, then run again. To accept the difference, set `firewall: keep` in the cluster file."),
         ),
         (None, _) => {}

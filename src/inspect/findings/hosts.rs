@@ -43,15 +43,18 @@ fn check_connections(view: &View<'_>) {
         if node.role == Role::Removed {
             view.on(node).info(
                 unread(error),
-                trs!("does not answer, and the cluster file removes it"),
-                trs!("A host that does not answer can still run. If it returns, its kubelet adds its node again."),
-                trs!("Power it off before you remove it, and wipe it before it gets a network again."),
+                trs!("is unreachable, and is marked for removal"),
+                trs!(
+                    "An unreachable host may still be running. If it comes back, its kubelet will register the \
+                     node again."
+                ),
+                trs!("Power it off before you remove it, and wipe it before you reconnect it to the network."),
             );
             continue;
         }
         let is_dead = unread(error) == Code::HostNoAnswer && view.member(node).is_some_and(|member| !member.healthy());
         let why = match node.role {
-            Role::Existing | Role::Etcd if is_dead => trs!("etcd lacks a member, so it tolerates fewer failures."),
+            Role::Existing | Role::Etcd if is_dead => trs!("etcd is missing a member, so it tolerates fewer failures."),
             Role::Existing | Role::Etcd => {
                 trs!("banister cannot check its certificates and its etcd member, so adding masters may be unsafe.")
             }
@@ -61,7 +64,8 @@ fn check_connections(view: &View<'_>) {
             Role::New => trs!("banister cannot prepare this host or add it to the cluster."),
             Role::Worker | Role::Removed => {
                 trs!(
-                    "banister cannot renew its certificates, or change the masters in its proxy. Other steps do not need this host."
+                    "banister cannot renew its certificates or update the list of masters in its proxy. Other \
+                     steps do not need this host."
                 )
             }
         };
@@ -83,17 +87,19 @@ fn check_connections(view: &View<'_>) {
             _ => None,
         };
         let fix = if remedy == Some(Remedy::Restore) {
-            tr!(
-                "Start the host: etcd needs it for quorum. If too many masters are gone for good, power them off and use `banister restore`."
-            )
+            tr!("Start the host: etcd needs it for quorum. If too many masters are permanently lost, power \
+                 them off and use `banister restore`.")
         } else if node.role == Role::Etcd && is_dead && !lacks_quorum {
             tr!(
-                "{advice} If it is gone for good, power it off and replace it: give it `remove: true` in the cluster file, list a new host in `etcd` and run `banister apply`.",
+                "{advice} If it is permanently lost, power it off and replace it: give it `remove: true` in \
+                 the cluster file, list a new host in `etcd` and run `banister apply`.",
                 advice = advice(error)
             )
         } else if remedy == Some(Remedy::Replace) {
             tr!(
-                "{advice} If it is gone for good, power it off and replace it: run `banister ADDRESS` and choose \"Replace a dead master\", or give it `remove: true` in the cluster file, list a new master and run `banister apply`.",
+                "{advice} If it is permanently lost, power it off and replace it: run `banister ADDRESS` and \
+                 choose \"Replace a dead master\", or give it `remove: true` in the cluster file, list a new \
+                 master and run `banister apply`.",
                 advice = advice(error)
             )
         } else {
@@ -109,7 +115,10 @@ fn check_components(view: &View<'_>, node: &Node, seen: &HostSeen) {
         Code::HostUnreadable,
         unless_worker(node),
         tr!("its processes cannot be read: {error}", error = error.what()),
-        trs!("Without them, it is unknown which components run there and which certificates they use."),
+        trs!(
+            "Without the process list, banister cannot tell which components are running or which \
+             certificates they use."
+        ),
         advice(error),
     );
 }
@@ -155,7 +164,8 @@ fn advice(error: &RemoteError) -> String {
         }
         RemoteError::ChangedHostKey { known_hosts, .. } => {
             return tr!(
-                "Find out whether the host was reinstalled. Only if so, remove its old key from {known_hosts} and add the new one.",
+                "Find out whether the host was reinstalled. Only if it was, remove its old key from \
+                 {known_hosts} and add the new one.",
                 known_hosts
             );
         }
@@ -205,9 +215,11 @@ fn check_programs(view: &View<'_>, node: &Node, facts: &Facts) {
         let missing = missing.join(", ");
         view.on(node).block(
             Code::HostProgramsMissing,
-            tr!("programs missing: {missing}", missing),
+            tr!("binaries are missing: {missing}", missing),
             trs!("The steps on this host need them."),
-            tr!("Install {missing}. If etcd's programs are in another directory, correct `layout.etcd.bin` in the cluster file.",
+            tr!(
+                "Install {missing}. If the etcd binaries are in another directory, correct `layout.etcd.bin` \
+                 in the cluster file.",
                 missing
             ),
         );
@@ -239,8 +251,8 @@ fn check_clock(view: &View<'_>, node: &Node, facts: &Facts) {
     view.on(node).add(
         code,
         severity,
-        tr!("clock {apart} s {way} the median of all hosts", apart = apart / 1000, way),
-        trs!("The host can reject valid certificates and tokens as expired or not yet valid."),
+        tr!("its clock is {apart} s {way} the median of all hosts", apart = apart / 1000, way),
+        trs!("The host may reject valid certificates and tokens as expired or not yet valid."),
         trs!("Correct the clock and start chronyd, ntpd or systemd-timesyncd. Check the result with `chronyc tracking` or `timedatectl`."),
     );
 }
@@ -253,7 +265,10 @@ fn check_own_clock(view: &View<'_>) {
     view.on(None).warn(
         Code::OwnClock,
         tr!("this machine's clock is {apart} s {way} the hosts' clocks", apart = median.unsigned_abs() / 1000, way),
-        trs!("New certificates start at this machine's time. If its clock is ahead, the hosts reject them at first."),
+        trs!(
+            "New certificates are valid from this machine's current time. If its clock is ahead, the hosts \
+             reject them at first."
+        ),
         trs!("Correct this machine's clock before you continue. Check it with `timedatectl`."),
     );
 }
@@ -274,7 +289,7 @@ fn check_space(view: &View<'_>, node: &Node, facts: &Facts, version: Option<&str
     }
     let lowest = view.etcd.and_then(Membership::lowest_version);
     if is_new && (lowest.is_none() || version.and_then(Version::parse) != lowest) {
-        needs.push((&layout.bin, 100 * MIB, trs!("etcd's programs")));
+        needs.push((&layout.bin, 100 * MIB, trs!("the etcd binaries")));
     }
     for (path, need, what_for) in needs {
         let shown = path.display();
@@ -283,16 +298,18 @@ fn check_space(view: &View<'_>, node: &Node, facts: &Facts, version: Option<&str
             Some(free) => view.on(node).block(
                 Code::HostSpace,
                 tr!("{free} free in {shown}, {need} needed", free = bytes(*free), shown, need = bytes(need)),
-                tr!("Needed for {what_for}. A full disk can stop etcd.", what_for),
-                tr!("Free up space in {shown}. To store backups in another directory, set `layout.backup_dir` in the cluster file.",
+                tr!("The space is needed for {what_for}. A full disk can stop etcd.", what_for),
+                tr!(
+                    "Free up space in {shown}. To store rollback copies in another directory, set \
+                     `layout.backup_dir` in the cluster file.",
                     shown
                 ),
             ),
             None => view.on(node).warn(
                 Code::HostSpaceUnknown,
                 tr!("free space in {shown} is unknown", shown),
-                tr!("Needed for {what_for}.", what_for),
-                tr!("Check with `df -h {shown}` that {need} are free.", shown, need = bytes(need)),
+                tr!("The space is needed for {what_for}.", what_for),
+                tr!("Check with `df -h {shown}` that {need} is free.", shown, need = bytes(need)),
             ),
         }
     }

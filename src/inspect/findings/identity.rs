@@ -32,7 +32,8 @@ fn check_node_names(view: &View<'_>) {
         view.on(node).warn(
             Code::NodeName,
             tr!("kubelet registers as {name}, but the cluster file says {expected}", name, expected),
-            trs!("If a node's name changes, Kubernetes treats it as a new node without labels, taints and pods. New masters are named as the cluster file says."),
+            trs!("If a node's name changes, Kubernetes treats it as a new node without labels, taints and pods. \
+                 New masters are named according to the cluster file."),
             trs!("If all masters differ, set `domain` in the cluster file so that NAME.DOMAIN matches `kubectl get nodes`. If only this one differs, correct its hostname or `--hostname-override` (also in kubelet's drop-ins), then restart kubelet."),
         );
     }

@@ -34,15 +34,15 @@ pub(super) fn check(view: &View<'_>, joining: &Joining) {
     }
     match &joining.settings {
         None => {}
-        Some(Err(why)) => view.on(None).in_brief(tr!("ConfigMap kubeadm-config cannot be read")).block(
+        Some(Err(why)) => view.on(None).in_brief(tr!("the kubeadm-config ConfigMap cannot be read")).block(
             Code::KubeadmSettings,
-            tr!("ConfigMap kubeadm-config cannot be read: {why}", why),
+            tr!("the kubeadm-config ConfigMap cannot be read: {why}", why),
             trs!("kubeadm needs it to add a master."),
             trs!("Fix the API first, then run again."),
         ),
         Some(Ok(None)) => view.on(None).block(
             Code::KubeadmSettings,
-            trs!("this cluster has no ConfigMap kubeadm-config"),
+            trs!("this cluster has no kubeadm-config ConfigMap"),
             trs!("kubeadm needs it to add a master."),
             trs!("Restore it, or add the master with the tool that created the cluster."),
         ),
@@ -77,7 +77,8 @@ fn check_unused(view: &View<'_>, node: &Node, seen: &HostSeen, host: &NewMaster)
             ),
             trs!("Nodes with the same name overwrite each other in Kubernetes."),
             tr!(
-                "Give the new master another name. If that host is gone for good, run `kubectl delete node {name}`.",
+                "Give the new master a different name. If that host is permanently lost, run `kubectl delete \
+                 node {name}`.",
                 name
             ),
         );
@@ -122,10 +123,10 @@ fn check_source(view: &View<'_>, kubeadm: &Kubeadm) {
     if !kubeadm.missing_keys.is_empty() {
         view.on(None).block(
             Code::KubeadmKeys,
-            tr!("no master that answers has all of {files}", files = kubeadm.missing_keys.join(", ")),
+            tr!("no reachable master has all of {files}", files = kubeadm.missing_keys.join(", ")),
             trs!("kubeadm signs the certificates of a new master on that host, so it needs the keys of all CAs."),
             tr!(
-                "Restore the missing files in {dir} on one master. With an external CA, add the master by hand.",
+                "Restore the missing files in {dir} on one master. With an external CA, add the master manually.",
                 dir = view.cluster.usual_layout().kube.pki.display()
             ),
         );
@@ -135,7 +136,7 @@ fn check_source(view: &View<'_>, kubeadm: &Kubeadm) {
             Code::KubeadmEtcd,
             error,
             trs!("A new member gets this manifest, with its own name and addresses."),
-            trs!("Write etcd's settings as flags, one per line. That restarts this member."),
+            trs!("Specify etcd's settings as flags, one per line. This restarts the member."),
         );
     }
 }
@@ -145,8 +146,11 @@ fn check_endpoint(view: &View<'_>, settings: &Settings) {
         view.on(None).block(
             Code::KubeadmEndpoint,
             trs!("this cluster has no controlPlaneEndpoint"),
-            trs!("All nodes use the address of the first master, so kubeadm refuses another one."),
-            trs!("To set one everywhere, add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual IP that leads to the masters."),
+            trs!("All nodes use the address of the first master, so kubeadm refuses to add another master."),
+            trs!(
+                "To set one on all nodes, add `endpoint: NAME:6443` to the cluster file, with a DNS name or \
+                 virtual IP that points to the masters."
+            ),
         );
     }
 }

@@ -31,7 +31,10 @@ pub(super) fn check(view: &View<'_>) {
         view.on(node).block(
             Code::EtcdNotMember,
             trs!("is not a member of this etcd cluster"),
-            trs!("Its address in the cluster file can be wrong. banister would not count its failure."),
+            trs!(
+                "Its address in the cluster file may be wrong, in which case banister would not take its \
+                 failure into account."
+            ),
             trs!("Compare its address in the cluster file with `etcdctl member list`, and correct the file."),
         );
     }
@@ -42,7 +45,10 @@ pub(super) fn check(view: &View<'_>) {
         view.on(None).warn(
             Code::EtcdNoQuorum,
             trs!("etcd has no quorum until it runs on the new masters"),
-            trs!("They were added as voters but do not answer. Until one more of them does, etcd refuses writes and the Kubernetes API is down."),
+            trs!(
+                "They were added as voters but do not respond. Until one more of them does, etcd refuses \
+                 writes and the Kubernetes API is down."
+            ),
             trs!("No action needed: banister starts them next."),
         );
     } else if etcd.leader().is_none() && etcd.voters().margin() < 0 {
@@ -50,7 +56,10 @@ pub(super) fn check(view: &View<'_>) {
             Code::EtcdNoQuorum,
             tr!("etcd has lost quorum: {now}", now = etcd.voters().sentence()),
             trs!("The Kubernetes API is down. Pods keep running, but nothing can be changed."),
-            trs!("Start the masters that are down. If they are lost for good, use `banister restore`. Do not restart etcd on the others."),
+            trs!(
+                "Start the masters that are down. If they are permanently lost, use `banister restore`. Do not \
+                 restart etcd on the others."
+            ),
         );
     } else if etcd.leader().is_none() {
         view.on(None).block(
@@ -77,7 +86,7 @@ pub(super) fn last_to_leave<'a>(view: &View<'a>, observed: &Observed) -> Option<
 pub(super) fn block_last_master(view: &View<'_>, old: &Node) {
     view.on(None).block(
         Code::ClusterOrder,
-        trs!("the cluster file removes all masters that the cluster has"),
+        trs!("the cluster file removes all existing masters"),
         trs!("banister adds masters to a running cluster, and copies files from one of its masters."),
         tr!(
             "Add the new masters first, without `remove: true` for {host}. Then remove it in a second run.",
@@ -93,9 +102,9 @@ pub(super) fn check_order(view: &View<'_>, observed: &Observed) {
         if cluster.takes_name(old).is_some() {
             view.on(old).block(
                 Code::ClusterOrder,
-                trs!("still runs, so no other master can take its name"),
+                trs!("is still running, so no other master can take its name"),
                 trs!("Nodes with the same name overwrite each other in Kubernetes."),
-                trs!("Give the new master another name, or remove this one in a run of its own first."),
+                trs!("Give the new master a different name, or remove this one in a separate run first."),
             );
         }
     }
@@ -109,7 +118,8 @@ pub fn differing_lists(etcd: &Membership) -> Vec<Finding> {
         severity: Severity::Block,
         host: Some(d.host.clone()),
         what: tr!("its etcd member list differs from that of {other}: {what}", other = d.from, what = d.what),
-        why: trs!("A wrong list can hide a member, so it is unknown how many members quorum needs.").into(),
+        why: trs!("An incorrect list may omit a member, so the number of members required for quorum is unknown.")
+            .into(),
         fix: tr!("Compare `etcdctl member list` on all masters, fix etcd on {host}, then run again.", host = d.host),
         subject: None,
         remedy: None,
@@ -185,7 +195,10 @@ fn check_existing(view: &View<'_>, node: &Node, member: &Member) {
         view.on(node).block(
             Code::EtcdMemberNotStarted,
             trs!("its etcd member has never started"),
-            trs!("It counts toward quorum but cannot vote, so etcd can lose one fewer member than it seems."),
+            trs!(
+                "It counts toward quorum but cannot vote, so etcd tolerates one failure fewer than the member \
+                 count suggests."
+            ),
             trs!("Start etcd on this host before you add masters, or remove the member and add it again."),
         );
         return;
@@ -264,7 +277,7 @@ fn check_health(view: &View<'_>, node: &Node, member: &Member) {
             return;
         }
         Err(error) => (Code::EtcdMemberDown, error.clone()),
-        Ok(status) if status.errors.is_empty() => (Code::EtcdMemberUnhealthy, trs!("it sees no leader").into()),
+        Ok(status) if status.errors.is_empty() => (Code::EtcdMemberUnhealthy, trs!("it reports no leader").into()),
         Ok(status) => (Code::EtcdMemberUnhealthy, status.errors.join("; ")),
     };
     view.on(node).in_brief(tr!("its etcd member is not healthy")).block(
@@ -304,7 +317,7 @@ fn check_new_master(view: &View<'_>, etcd: &Membership, node: &Node, member: &Me
         view.on(node).info(
             Code::EtcdAlreadyVoter,
             trs!("is already a healthy voter"),
-            trs!("It was added by an earlier run or by hand."),
+            trs!("It was added by an earlier run or manually."),
             trs!("No action needed: banister skips finished steps."),
         );
     } else if !waits_for_new_masters(view) {
@@ -321,17 +334,21 @@ fn check_alarms(view: &View<'_>, etcd: &Membership) {
                 "Do not add masters. Back up the data directories, find the member whose data differs, and replace it. Then run `etcdctl alarm disarm`."
             ),
             _ => trs!(
-                "Look it up in etcd's documentation and fix the cause. Run `etcdctl alarm disarm` only if `etcdctl alarm list` shows no CORRUPT: it clears all alarms."
+                "Look up the alarm in etcd's documentation and fix the cause. Run `etcdctl alarm disarm` only \
+                 if `etcdctl alarm list` shows no CORRUPT: it clears all alarms."
             ),
         };
-        view.on(member.and_then(|m| owner(view.cluster, m))).fixed_by((alarm.kind == "NOSPACE").then_some(Remedy::Defrag)).block(
-            Code::EtcdAlarm,
-            tr!("alarm {kind} is on", kind = clean::line(&alarm.kind)),
-            trs!(
-                "During an alarm, etcd refuses writes, or its data may be corrupt. A new member would copy this data."
-            ),
-            fix,
-        );
+        view.on(member.and_then(|m| owner(view.cluster, m)))
+            .fixed_by((alarm.kind == "NOSPACE").then_some(Remedy::Defrag))
+            .block(
+                Code::EtcdAlarm,
+                tr!("alarm {kind} is active", kind = clean::line(&alarm.kind)),
+                trs!(
+                    "While an alarm is active, etcd refuses writes, or its data may be corrupt. A new member would \
+                 copy this data."
+                ),
+                fix,
+            );
     }
 }
 
@@ -362,8 +379,8 @@ fn check_learner_support(view: &View<'_>, etcd: &Membership) {
     if let Some(lowest) = etcd.lowest_version().filter(|v| (Version(3, 5, 1)..=Version(3, 5, 19)).contains(v)) {
         view.on(None).warn(
             Code::EtcdForgetsPromotion,
-            tr!("etcd {lowest} stores the promotion of a learner incompletely", lowest),
-            trs!("After an upgrade to 3.6, new masters are learners again, and etcd may not start."),
+            tr!("etcd {lowest} does not fully persist learner promotions", lowest),
+            trs!("After an upgrade to 3.6, new masters revert to learners, and etcd may not start."),
             trs!("No action needed now. Upgrade all members to 3.5.32 or later before you upgrade to 3.6."),
         );
     }
@@ -382,7 +399,7 @@ fn check_learner_support(view: &View<'_>, etcd: &Membership) {
     if lowest < Version(3, 2, 0) {
         view.on(None).warn(
             Code::EtcdCertsReadAtStart,
-            tr!("etcd {lowest} reads its certificates only at start", lowest),
+            tr!("etcd {lowest} reads its certificates only at startup", lowest),
             trs!("New certificates take effect only after each member has restarted."),
             trs!("No action needed: banister restarts the members one at a time. To avoid the restarts, upgrade etcd to 3.2 or later first."),
         );
@@ -403,8 +420,8 @@ fn check_size(view: &View<'_>) {
                 tr!("the cluster will have {total} voters, an even number", total = then)
             },
             tr!(
-                "Quorum is {quorum}, and etcd can lose {margin}: no more than with {n} voter."
-                    | "Quorum is {quorum}, and etcd can lose {margin}: no more than with {n} voters." % then - 1,
+                "Quorum is {quorum}, so etcd can lose {margin}, the same as with {n} voter."
+                    | "Quorum is {quorum}, so etcd can lose {margin}, the same as with {n} voters." % then - 1,
                 quorum = quorum(then),
                 margin = tolerated(then)
             ),
@@ -423,7 +440,7 @@ fn check_size(view: &View<'_>) {
             Code::EtcdVoterCount,
             tr!("etcd has only {n} voter now" | "etcd has only {n} voters now" % now),
             trs!("While there are 2 voters, etcd stops if either of them fails. With 3 voters, 1 can fail."),
-            trs!("No action needed: banister adds one member at a time and checks the others before each."),
+            trs!("No action needed: banister adds one member at a time and checks the others before each addition."),
         );
     }
     if then > 7 {

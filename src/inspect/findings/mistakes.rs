@@ -24,7 +24,7 @@ pub(super) fn check(view: &View<'_>) {
             view.on(node).warn(
                 Code::HostReadOnly,
                 tr!("the file system of {dir} is read-only", dir = dir.display()),
-                trs!("Linux does this after errors of a disk. Nothing can be written there."),
+                trs!("Linux remounts a file system read-only after disk errors. Nothing can be written to it."),
                 trs!("Read `dmesg | tail`, repair the file system, and mount it read-write."),
             );
         }
@@ -32,7 +32,7 @@ pub(super) fn check(view: &View<'_>) {
             view.on(node).warn(
                 Code::CalicoName,
                 trs!("/var/lib/calico/nodename ends with a newline"),
-                trs!("Calico can take it as a part of the node's name, and then fails to start."),
+                trs!("Calico may treat the newline as part of the node name and fail to start."),
                 trs!("Run `truncate -s -1 /var/lib/calico/nodename`, then delete Calico's pod on this node."),
             );
         }
@@ -40,8 +40,8 @@ pub(super) fn check(view: &View<'_>) {
     for (node, _) in view.of(Role::Worker).filter(|(_, seen)| seen.proxy_is_stale) {
         view.on(node).warn(
             Code::ProxyStale,
-            tr!("its proxy still runs with an old {file}", file = view.cluster.layout(node).kube.nginx_conf.display()),
-            trs!("A container does not see a mounted file that was replaced, not even after a reload."),
+            tr!("its proxy is still using an old {file}", file = view.cluster.layout(node).kube.nginx_conf.display()),
+            trs!("When a mounted file is replaced, the container keeps seeing the old file, even after a reload."),
             tr!(
                 "Run `docker restart {container}` on this host.",
                 container = view.cluster.layout(node).kube.nginx_container
@@ -54,17 +54,18 @@ pub(super) fn check(view: &View<'_>) {
         if let Some(empty) = view.cluster.rejoins(node) {
             view.on(empty).fixed_by(Remedy::Rejoin).block(
                 Code::MasterEmpty,
-                trs!("is empty, but still a voter of etcd"),
-                trs!("It has neither etcd's data nor a control plane, as after `kubeadm reset`. etcd can lose one fewer member."),
+                trs!("is empty, but still an etcd voter"),
+                trs!("It has neither etcd's data nor a control plane, as after `kubeadm reset`. etcd tolerates one \
+                     failure fewer."),
                 trs!("Run `banister apply`, or choose \"Rejoin an empty master\": it removes the member and adds the host again. To leave the host out, set `remove: true`."),
             );
             continue;
         }
         view.on(node).warn(
             Code::EtcdDeadVoter,
-            trs!("is down, but still a voter of etcd"),
-            trs!("While this member is down, etcd can lose one fewer member."),
-            trs!("Apply the cluster file: it removes this master."),
+            trs!("is down, but still an etcd voter"),
+            trs!("While this member is down, etcd tolerates one failure fewer."),
+            trs!("Apply the cluster file to remove this master."),
         );
     }
 }
@@ -95,7 +96,7 @@ fn check_copies(view: &View<'_>, node: &Node, seen: &HostSeen, manifests: &Manif
         // Only other flags tell the files apart.
         let with_its_flags = files.iter().filter(|(_, pod)| process.is_some_and(|process| process.flags == pod.flags));
         let which = match with_its_flags.collect::<Vec<_>>()[..] {
-            [(file, _)] => tr!("it runs with the flags of {file}", file),
+            [(file, _)] => tr!("it is running with the flags from {file}", file),
             _ => tr!("kubelet uses the last one, {file}", file = last),
         };
         let files = files.iter().map(|(file, _)| file.as_str()).collect::<Vec<_>>().join(", ");
@@ -103,7 +104,7 @@ fn check_copies(view: &View<'_>, node: &Node, seen: &HostSeen, manifests: &Manif
             Code::ManifestTwice,
             tr!("several manifests define {component}: {files}; {which}", component = pod.name, files, which),
             trs!("kubelet reads each file whose name does not begin with a dot, so a backup copy can override your changes."),
-            tr!("Move the copies out of {dir}. The pod can restart then, so do this on one master at a time.", dir = manifests.dir.display()),
+            tr!("Move the copies out of {dir}. This may restart the pod, so do this on one master at a time.", dir = manifests.dir.display()),
         );
     }
 }
@@ -122,7 +123,7 @@ fn check_etcd_servers(view: &View<'_>, node: &Node, kube: &KubeOnHost) {
             Code::ApiserverOneEtcd,
             if is_down { Severity::Block } else { Severity::Warn },
             tr!("its apiserver uses only the etcd on {host}", host = other.name),
-            trs!("It fails with that member, even if etcd has quorum."),
+            trs!("The apiserver fails if that member does, even if etcd has quorum."),
             trs!("List all members in --etcd-servers of its manifest."),
         );
     }

@@ -59,9 +59,10 @@ fn may_be_voter(view: &View<'_>, etcd: &EtcdOnHost, member: Option<&Member>) -> 
 fn keep_data(view: &View<'_>, node: &Node) {
     for finding in view.found.borrow_mut().iter_mut() {
         if finding.host.as_ref() == Some(&node.name) && CLEARS_HOST.contains(&finding.code) {
-            finding.fix = tr!(
-                "Leave etcd's data on this host in place: it may belong to a voter of this cluster. Start the members that are down, or remove those that are gone for good in a separate run. Then check again."
-            );
+            finding.fix =
+                tr!("Leave etcd's data on this host in place: it may belong to a voter of this cluster. Start the \
+                 members that are down, or remove those that are permanently lost in a separate run. Then check \
+                 again.");
         }
     }
 }

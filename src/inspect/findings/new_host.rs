@@ -87,7 +87,9 @@ impl Gaps<'_> {
             let right: Vec<_> = version(source_programs, program).into_iter().chain(cluster).collect();
             match (programs.get(program).map(|_| version(programs, program)), right.first()) {
                 (None, _) => self.add(true, tr!("{program} is not installed", program), command.clone()),
-                (Some(None), _) => self.add(true, tr!("{program} does not tell its version", program), command.clone()),
+                (Some(None), _) => {
+                    self.add(true, tr!("{program} does not report its version", program), command.clone())
+                }
                 (Some(Some(mine)), Some(theirs)) if !right.contains(&mine) => {
                     let what = tr!(
                         "{program} is {mine}, but {theirs} on {host}",
@@ -114,7 +116,7 @@ impl Gaps<'_> {
     fn check_tools(&mut self) {
         let missing: Vec<_> = TOOLS.into_iter().filter(|tool| self.lacks(tool)).collect();
         if !missing.is_empty() {
-            let what = tr!("programs missing: {missing}", missing = missing.join(", "));
+            let what = tr!("binaries are missing: {missing}", missing = missing.join(", "));
             self.add(missing.contains(&"mount"), what, self.installer.programs(&missing));
         }
     }
@@ -123,7 +125,7 @@ impl Gaps<'_> {
         let Setup { own, kubelet, .. } = self.setup;
         if own.has_swap() && !kubelet.allows_swap {
             let command = "swapoff -a && sed -i.bak '/^[^#].*[[:space:]]swap[[:space:]]/s/^/#/' /etc/fstab";
-            self.add(true, trs!("swap is on, and kubelet refuses that"), command.to_owned());
+            self.add(true, trs!("swap is on, which prevents kubelet from starting"), command.to_owned());
         }
         if own.refuses_cgroups() && !kubelet.allows_cgroup_v1 {
             let what = trs!("kubelet refuses cgroup v1: boot with systemd.unified_cgroup_hierarchy=1");
@@ -135,7 +137,7 @@ impl Gaps<'_> {
                 let module = if name.contains("bridge") { module } else { "" };
                 let command = format!("{module}echo {name}=1 >>/etc/sysctl.d/kubernetes.conf && sysctl -w {name}=1");
                 // Some network plugins set the others by themselves.
-                self.add(name == SYSCTLS[0], tr!("{name} is not 1", name), command);
+                self.add(name == SYSCTLS[0], tr!("{name} is not set to 1", name), command);
             }
         }
     }
@@ -166,7 +168,7 @@ impl Gaps<'_> {
             Some(why) => {
                 let is_off = name == "containerd" && why.contains("unknown service");
                 let turn_on = is_off.then(|| "sed -i '/^disabled_plugins/d' /etc/containerd/config.toml".to_owned());
-                self.add(true, tr!("{runtime} does not answer: {why}", runtime = name, why), start(turn_on));
+                self.add(true, tr!("{runtime} does not respond: {why}", runtime = name, why), start(turn_on));
             }
             None => {
                 if let Some((mine, theirs)) = runtime_version(&self.setup.own_runtime, name).zip(theirs)
@@ -181,7 +183,7 @@ impl Gaps<'_> {
                 if runtime_unit.as_ref().is_some_and(|unit| !unit.boots() || unit.active != "active") {
                     self.add(
                         true,
-                        tr!("{unit}.service does not run, or does not start at boot", unit = name),
+                        tr!("{unit}.service is not running, or is not enabled at boot", unit = name),
                         start(None),
                     );
                 }
@@ -189,7 +191,7 @@ impl Gaps<'_> {
                 let is_other = |own: &&String| **own != kubelet.driver && Some(*own) != source.driver.as_ref();
                 if let Some(own) = own.driver.as_ref().filter(is_other) {
                     let what = tr!(
-                        "{runtime} has the cgroup driver {own}, but kubelet needs {driver}",
+                        "{runtime} uses the cgroup driver {own}, but kubelet needs {driver}",
                         runtime = name,
                         own,
                         driver = kubelet.driver
@@ -239,7 +241,7 @@ impl Gaps<'_> {
                     tr!("images are missing: {images}", images = missing.join(", ")),
                     trs!("banister pulls them before it changes the cluster."),
                     tr!(
-                        "No action needed. If the host cannot reach the registry, run there: `{commands}`",
+                        "No action needed. If the host cannot reach the registry, run this on the host: `{commands}`",
                         commands = self.copy_images(missing)
                     ),
                 );
@@ -254,7 +256,10 @@ impl Gaps<'_> {
             code,
             if self.found.iter().any(|gap| gap.blocks) { Severity::Block } else { Severity::Warn },
             what.join("; "),
-            tr!("A new master needs the programs, settings and images of {host}. kubeadm installs none of them.", host),
+            tr!(
+                "A new master needs the same binaries, settings and images as {host}. kubeadm does not install them.",
+                host
+            ),
             if commands.is_empty() {
                 tr!("Set up this host like {host}, then run again.", host)
             } else {
@@ -269,19 +274,19 @@ fn check_kubeadm(view: &View<'_>, node: &Node, kubeadm: &Kubeadm) {
         view.on(node).block(
             Code::KubeadmPhases,
             tr!(
-                "kubeadm {version} cannot run these phases on their own: {phases}",
+                "kubeadm {version} cannot run these phases separately: {phases}",
                 version = kubeadm.programs.get("kubeadm").map(|found| found.version.as_str()).unwrap_or_default(),
                 phases = kubeadm.missing_phases.iter().map(|phase| phase.words()).collect::<Vec<_>>().join(", ")
             ),
             trs!("banister runs `kubeadm join` phase by phase, so it would stop halfway."),
-            trs!("Run `kubeadm join --control-plane` by hand."),
+            trs!("Run `kubeadm join --control-plane` manually."),
         );
     }
     if kubeadm.lacks_admin_binding {
         view.on(node).warn(
             Code::KubeadmAdmins,
             trs!("its admin.conf needs the ClusterRoleBinding kubeadm:cluster-admins, which does not exist"),
-            trs!("Unless another binding has that group, kubectl and `kubeadm upgrade` fail on this host."),
+            trs!("Unless another binding includes that group, kubectl and `kubeadm upgrade` fail on this host."),
             trs!("Run `kubectl create clusterrolebinding kubeadm:cluster-admins --clusterrole cluster-admin --group kubeadm:cluster-admins`."),
         );
     }
@@ -290,25 +295,25 @@ fn check_kubeadm(view: &View<'_>, node: &Node, kubeadm: &Kubeadm) {
 fn check_ports(view: &View<'_>, node: &Node, setup: &Setup) {
     let one = |(port, program): &(u16, String)| {
         tr!(
-            "port {port} is taken by {who}",
+            "port {port} is in use by {who}",
             port,
-            who = if program.is_empty() { trs!("another program") } else { program }
+            who = if program.is_empty() { trs!("another process") } else { program }
         )
     };
     if !setup.taken_ports.is_empty() {
         view.on(node).block(
             Code::HostPortTaken,
             setup.taken_ports.iter().map(one).collect::<Vec<_>>().join("; "),
-            trs!("The control plane cannot start without its ports."),
+            trs!("The control plane cannot start while its ports are in use."),
             trs!("Find the process with `ss -ltnp`. Stop it, or move it to another port."),
         );
     }
 }
 
 fn check_connection(view: &View<'_>, node: &Node, Unreachable { target, addresses }: &Unreachable) {
-    let why = trs!("A new master must reach the endpoint of the API and each member of etcd before it can join.");
+    let why = trs!("A new master must be able to reach the API endpoint and every etcd member before it can join.");
     if addresses.is_empty() {
-        let fix = trs!("Enter the name in DNS, or in /etc/hosts on this host, as on the existing masters.");
+        let fix = trs!("Add the name to DNS or to /etc/hosts on this host, as on the existing masters.");
         return view.on(node).block(Code::HostNoRoute, tr!("the name in {target} does not resolve", target), why, fix);
     }
     // Other findings are about the address of a master that leaves.

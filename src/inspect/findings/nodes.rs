@@ -21,11 +21,15 @@ pub(super) fn check(view: &View<'_>) {
             if why.contains("nodes is forbidden") && report_lost_binding(view).is_some() {
                 return;
             }
-            view.on(None).in_brief(tr!("the Kubernetes API does not answer")).warn(
+            view.on(None).in_brief(tr!("the Kubernetes API does not respond")).warn(
                 Code::ApiNoAnswer,
-                tr!("the Kubernetes API does not answer: {why}", why),
-                trs!("The state of the nodes is unknown. Running pods continue, but nothing in the cluster can be changed."),
-                trs!("On a master, read the log of kube-apiserver in /var/log/pods, and `journalctl -u kubelet -n 50`."),
+                tr!("the Kubernetes API does not respond: {why}", why),
+                trs!(
+                    "The state of the nodes is unknown. Pods keep running, but nothing in the cluster can be changed."
+                ),
+                trs!(
+                    "On a master, read the log of kube-apiserver in /var/log/pods, and `journalctl -u kubelet -n 50`."
+                ),
             );
         }
         Err(_) => {}
@@ -37,7 +41,7 @@ fn report_lost_binding(view: &View<'_>) -> Option<()> {
     let (node, file) = view.of(Role::Existing).find_map(|(node, seen)| {
         Some((node, seen.all_certificates().find(|file| file.path.ends_with("super-admin.conf"))?))
     })?;
-    view.on(node).warn(Code::KubeadmAdmins, trs!("admin.conf has no permissions, because the ClusterRoleBinding kubeadm:cluster-admins is missing or was changed"), trs!("The cluster can be healthy, but kubectl and banister cannot read or change it with this file."), tr!("Run `kubectl --kubeconfig {path} create clusterrolebinding kubeadm:cluster-admins --clusterrole cluster-admin --group kubeadm:cluster-admins` on this host. This gives every copy of admin.conf full access again.", path = crate::remote::script::shell::qp(&file.path)));
+    view.on(node).warn(Code::KubeadmAdmins, trs!("admin.conf has no permissions, because the ClusterRoleBinding kubeadm:cluster-admins is missing or was changed"), trs!("The cluster may be healthy, but kubectl and banister cannot read or change it with this file."), tr!("Run `kubectl --kubeconfig {path} create clusterrolebinding kubeadm:cluster-admins --clusterrole cluster-admin --group kubeadm:cluster-admins` on this host. This gives every copy of admin.conf full access again.", path = crate::remote::script::shell::qp(&file.path)));
     Some(())
 }
 
@@ -62,7 +66,7 @@ fn check_nodes(view: &View<'_>, seen: &NodesSeen) {
             view.on(host).in_brief(tr!("its node is not Ready")).warn(
                 Code::NodeNotReady,
                 view.with_complaint(host, Program::Kubelet, tr!("its node is not Ready: {why}", why)),
-                trs!("It gets no new pods. After some minutes, Kubernetes starts its pods on other nodes."),
+                trs!("No new pods are scheduled on it. After a few minutes, Kubernetes recreates its pods on other nodes."),
                 trs!("Find the cause with `systemctl status kubelet` and `journalctl -u kubelet -n 50` on this host."),
             );
         }
@@ -101,9 +105,13 @@ pub fn unclear_nodes(host: &Node, nodes: &[&NodeSeen]) -> Finding {
     let finding = Finding::block(
         Some(&host.name),
         tr!("nodes with its name or address may not be this master: {nodes}", nodes),
-        trs!("A removal drains and deletes the node. It can be a worker by now, or another machine."),
         trs!(
-            "If this master is gone already, delete its entry from the cluster file. If not, correct the entry, or drain and delete its nodes with kubectl."
+            "Removing a master drains and deletes its node, but this node may now be a worker or a \
+             different machine."
+        ),
+        trs!(
+            "If this master has already been removed, delete its entry from the cluster file. If not, \
+             correct the entry, or drain and delete its nodes with kubectl."
         ),
     );
     Finding { code: Code::NodeUnclear, ..finding }
@@ -134,6 +142,6 @@ mod tests {
         let mut base = Base::with(|b| b.nodes = Err(vec![(HostName::new("master01"), "connection refused".into())]));
         base.assert_quiet();
         base.seen("master01").kubelet = Some("master01.example.com".into());
-        base.assert_found(Warn, "the Kubernetes API does not answer: connection refused", "kube-apiserver");
+        base.assert_found(Warn, "the Kubernetes API does not respond: connection refused", "kube-apiserver");
     }
 }

@@ -18,11 +18,13 @@ pub(super) fn brief(outage: &Outage) -> String {
         }
         State::Crashing => tr!("{name} keeps failing", name),
         State::NotStarted => tr!("{name} does not start", name),
-        State::NotReady => tr!("{name} runs, but is not ready", name),
-        State::NoLeader => tr!("{name} runs, but none is the leader", name),
-        State::BadManifest => tr!("{name} does not run, because {manifest} is not a valid pod", name, manifest = place),
+        State::NotReady => tr!("{name} is running, but is not ready", name),
+        State::NoLeader => tr!("{name} is running, but no instance is the leader", name),
+        State::BadManifest => {
+            tr!("{name} is not running, because {manifest} is not a valid pod", name, manifest = place)
+        }
         State::NoManifest(_) | State::Parked => {
-            tr!("{name} does not run, because {manifest} is missing", name, manifest = place)
+            tr!("{name} is not running, because {manifest} is missing", name, manifest = place)
         }
     }
 }
@@ -38,10 +40,10 @@ pub fn what(outage: &Outage) -> String {
 /// `is_gone` says that it works on no master.
 pub(super) fn why(code: Code, is_gone: bool) -> &'static str {
     match code {
-        Code::RuntimeDown => trs!("No container can start on this host, also none of the control plane."),
-        Code::KubeletDown => trs!("No pod starts or restarts on this host, also no static pod."),
+        Code::RuntimeDown => trs!("No container can start on this host, including those of the control plane."),
+        Code::KubeletDown => trs!("No pod can start or restart on this host, including static pods."),
         Code::EtcdPodDown | Code::EtcdUnitDown if !is_gone => {
-            trs!("While this member is down, etcd can lose one fewer member.")
+            trs!("While this member is down, etcd tolerates one failure fewer.")
         }
         Code::ApiserverDown if !is_gone => trs!("Clients and nodes that use this master cannot reach the API."),
         Code::EtcdPodDown | Code::EtcdUnitDown | Code::ApiserverDown => {
@@ -52,9 +54,9 @@ pub(super) fn why(code: Code, is_gone: bool) -> &'static str {
             trs!("No master has a working controller-manager, so failed pods are not replaced, and no node can join.")
         }
         Code::SchedulerDown | Code::ControllerManagerDown => {
-            trs!("Another master does its work, but this one cannot take over.")
+            trs!("The instance on another master is active, but this one cannot take over if it fails.")
         }
-        _ => trs!("The control plane can depend on this static pod, for example for its virtual IP address."),
+        _ => trs!("The control plane may depend on this static pod, for example for its virtual IP address."),
     }
 }
 
@@ -64,7 +66,7 @@ pub fn fix(outage: &Outage) -> String {
         State::Parked => {
             let Runs::StaticPod(manifest) = place else { return search(outage) };
             tr!(
-                "A run of banister has stopped during a restart. Run it again, or run `mv {parked} {manifest}`.",
+                "A banister run was interrupted during a restart. Run it again, or run `mv {parked} {manifest}`.",
                 parked = parked(manifest).display(),
                 manifest = place
             )
@@ -78,7 +80,8 @@ pub fn fix(outage: &Outage) -> String {
         ),
         State::BadManifest => tr!("Correct {manifest}. kubelet then starts the pod.", manifest = place),
         State::Unit(state) if state == "inactive" || state == "masked" => tr!(
-            "Unless it was stopped on purpose, run `{command}`. If it ends again, read `journalctl -u {unit} -n 50`.",
+            "Unless it was stopped on purpose, run `{command}`. If it exits again, read `journalctl -u \
+             {unit} -n 50`.",
             command = if state == "masked" {
                 format!("systemctl unmask {place}; systemctl start {place}")
             } else {
@@ -94,32 +97,34 @@ fn for_cause(cause: &Cause, outage: &Outage) -> Option<String> {
     let place = &outage.runs;
     let is_pod = outage.is_pod();
     Some(match cause {
-        Cause::Swap => tr!(
-            "Run `swapoff -a`, and remove the swap from /etc/fstab. To keep it, set `failSwapOn: false` for kubelet."
-        ),
+        Cause::Swap => tr!("Run `swapoff -a`, and remove the swap entry from /etc/fstab. To keep swap on, set \
+             `failSwapOn: false` for kubelet."),
         Cause::Flag if is_pod => {
             tr!("Correct or remove this flag in {manifest}. kubelet then starts the pod.", manifest = place)
         }
         Cause::Flag => tr!(
-            "Correct or remove this flag: `systemctl cat {unit}` names the files. Then run `systemctl daemon-reload` and restart it.",
+            "Correct or remove this flag: `systemctl cat {unit}` shows the files. Then run `systemctl \
+             daemon-reload` and restart the unit.",
             unit = place
         ),
         Cause::MissingFile(_) if is_pod => tr!(
-            "Restore the file, or correct its path in {manifest}. If the host has it, add it to `volumes` and `volumeMounts` there.",
+            "Restore the file, or correct its path in {manifest}. If the file exists on the host, add it \
+             to `volumes` and `volumeMounts` in the manifest.",
             manifest = place
         ),
         Cause::MissingFile(_) => {
-            tr!("Restore the file, or correct its path: `systemctl cat {unit}` names the settings.", unit = place)
+            tr!("Restore the file, or correct its path: `systemctl cat {unit}` shows the settings.", unit = place)
         }
         Cause::Denied(_) => {
-            tr!("Compare owner, mode and SELinux label of the file with those on another host: `ls -lZ`.")
+            tr!("Compare the owner, mode and SELinux label of the file with those on another host: `ls -lZ`.")
         }
         Cause::Image => tr!(
-            "Check the image name in {manifest}, and the access to its registry with `crictl pull`. Without a registry, import the image.",
+            "Check the image name in {manifest}, and test access to its registry with `crictl pull`. If \
+             there is no registry, import the image.",
             manifest = place
         ),
         Cause::DiskFull => {
-            tr!("Find the full disk with `df -h` and `df -i`, and free up space. Do not delete files of etcd.")
+            tr!("Find the full disk with `df -h` and `df -i`, and free up space. Do not delete etcd's files.")
         }
         Cause::OutOfMemory => tr!("Give the host more memory, or raise the memory limit in {place}.", place),
         Cause::PortInUse => tr!("Find the process with `ss -ltnp`. Stop it, or move it to another port."),
@@ -127,10 +132,10 @@ fn for_cause(cause: &Cause, outage: &Outage) -> Option<String> {
             "Set the same cgroup driver for kubelet (`cgroupDriver`) and for the runtime (`SystemdCgroup` in containerd), then restart both."
         ),
         Cause::Expired => {
-            tr!("Run `banister renew` with the address of a master. It also works while nothing answers.")
+            tr!("Run `banister renew` with the address of a master. This works even if etcd and the API are down.")
         }
         Cause::Config => tr!(
-            "Correct this file, or compare it with that on another host. Then run `systemctl restart {unit}`.",
+            "Correct this file, or compare it with the one on another host. Then run `systemctl restart {unit}`.",
             unit = place
         ),
         Cause::Checkpoint => tr!(

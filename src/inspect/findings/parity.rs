@@ -30,10 +30,11 @@ pub(super) fn check(view: &View<'_>, parity: &Parity) {
         };
         let why = if difference.is_vital {
             trs!(
-                "Clients get another result from each master. With other encryption, one cannot read the Secrets that another writes. A new master can be like only one of them."
+                "Clients get different results depending on the master. If the encryption settings differ, one \
+                 master cannot read the Secrets that another writes. A new master can match only one of them."
             )
         } else {
-            trs!("The cluster behaves differently when another master answers or leads.")
+            trs!("The cluster behaves differently depending on which master handles a request or is the leader.")
         };
         let fix = trs!(
             "Compare these manifests and files on the masters, and give all of them the right settings, one master at a time."
@@ -54,7 +55,7 @@ pub(super) fn check(view: &View<'_>, parity: &Parity) {
         view.on(view.cluster.node(model)).block(
             Code::KubeadmPodUnknown,
             tr!(
-                "has no readable manifest of {component}, and no other healthy master has all",
+                "has no readable manifest for {component}, and no other healthy master has a complete set",
                 component = program.name()
             ),
             trs!("A new master gets the manifests of an existing one."),
@@ -65,9 +66,18 @@ pub(super) fn check(view: &View<'_>, parity: &Parity) {
         let settings = parity.by_hand.iter().map(|(component, names)| format!("{component} ({})", names.join(", ")));
         view.on(None).warn(
             Code::KubeadmPodDiffers,
-            tr!("`kubeadm upgrade` would undo these settings: {settings}", settings = settings.collect::<Vec<_>>().join(", ")),
-            trs!("The masters have them from changes by hand or from patches, and a new master gets them, too. But an upgrade writes the files again from kubeadm's ConfigMaps."),
-            trs!("Before the next upgrade, enter them in the ConfigMaps kubeadm-config (`extraArgs`, `extraVolumes`) and kubelet-config, or give the upgrade your `--patches`."),
+            tr!(
+                "`kubeadm upgrade` would revert these settings: {settings}",
+                settings = settings.collect::<Vec<_>>().join(", ")
+            ),
+            trs!(
+                "These settings come from manual edits or patches, and new masters inherit them. However, an \
+                 upgrade regenerates the files from kubeadm's ConfigMaps."
+            ),
+            trs!(
+                "Before the next upgrade, add them to the ConfigMaps kubeadm-config (`extraArgs`, \
+                 `extraVolumes`) and kubelet-config, or pass your `--patches` to the upgrade."
+            ),
         );
     }
 }
@@ -77,42 +87,50 @@ pub fn need_blocker(node: &Node, model: &HostName, need: &Need) -> Finding {
     let path = clean::line(&need.path.display().to_string());
     let program = &need.readers;
     let lacks = tr!("lacks {path}, which {program} needs", path, program);
-    let by_hand = tr!("Write {path} on this host like that on {model}, with its own values.", path, model);
+    let by_hand = tr!("Create {path} based on the file on {model}, using this host's own values.", path, model);
     let (what, why, fix) = match &need.why {
         Why::Socket => (
             lacks,
-            tr!("On {model}, a service of the host listens on this socket. banister copies only static pods.", model),
-            tr!("Install and start that service here. `ss -xlp` on {model} shows its program.", model),
+            tr!("On {model}, a host service listens on this socket. banister copies only static pods.", model),
+            tr!("Install and start that service on this host. `ss -xlp` on {model} shows which process it is.", model),
         ),
         Why::OfHost => (
             lacks,
-            trs!("banister does not copy programs, devices or files of the system.").into(),
-            tr!("Install or create it here, as on {model}.", model),
+            trs!("banister does not copy binaries, devices or system files.").into(),
+            tr!("Install or create it on this host, as on {model}.", model),
         ),
         Why::Credentials => (
             lacks,
             trs!("Each master has its own certificate or key in this file, and kubeadm does not issue it.").into(),
-            tr!("Issue one for this host like that on {model}, and save it at this path.", model),
+            tr!("Issue one for this host, modeled on the one on {model}, and save it at this path.", model),
         ),
         Why::TooLarge => (
             lacks,
             trs!("banister copies files up to 1 MiB, and directories with up to 200 entries.").into(),
-            tr!("Copy it from {model} with its mode and owner.", model),
+            tr!("Copy it from {model}, preserving its mode and owner.", model),
         ),
         Why::Interface(interface) => (
             tr!("has no network interface {interface}, which {program} needs", interface, program),
-            trs!("This master could not hold the virtual IP.").into(),
-            trs!("Give the interface this name, or remove `vip_interface` from the manifests of the masters: kube-vip then uses that of the default route.").into(),
+            trs!("This master would be unable to hold the virtual IP.").into(),
+            trs!(
+                "Give the interface this name, or remove `vip_interface` from the manifests of the masters: \
+                 kube-vip then uses the interface of the default route."
+            )
+            .into(),
         ),
         Why::Address(address) => (
             lacks,
-            tr!("On {model}, it has the address {address}, and this host has none in that network.", model, address),
+            tr!(
+                "On {model}, the file contains the address {address}, but this host has no address in that network.",
+                model,
+                address
+            ),
             by_hand,
         ),
         Why::OwnFlag(flag) => (
             tr!("its kubelet has no --{flag}", flag),
             trs!("Each master has its own value, so a copy would describe another machine.").into(),
-            tr!("Write {path} on this host with this flag. Take the other settings from {model}.", path, model),
+            tr!("Create {path} on this host with this flag. Take the other settings from {model}.", path, model),
         ),
         Why::NotConverted(why) => (lacks, tr!("The file of {model} cannot be converted: {why}", model, why), by_hand),
     };

@@ -54,7 +54,7 @@ impl Host<'_, '_> {
                 Code::HostReadOnly,
                 &[Program::Etcd],
                 tr!("the file system of {dir} is read-only", dir = data.display()),
-                trs!("Linux does this after errors of a disk. Nothing can be written there."),
+                trs!("Linux remounts a file system read-only after disk errors. Nothing can be written to it."),
                 tr!("Read `dmesg | tail`, and repair the file system if it has errors. Then run `mount -o remount,rw $(findmnt -no TARGET -T {dir})`.", dir = qp(data)),
             ));
         }
@@ -67,11 +67,13 @@ impl Host<'_, '_> {
         };
         let stops = if dir == data { vec![Program::Etcd] } else { [&POD_PROGRAMS[..], &[Program::Kubelet]].concat() };
         let fix = tr!(
-            "Delete what you do not need, but nothing in etcd's directory `member`. `du -xa {flag} $(findmnt -no TARGET -T {dir}) | sort -n | tail` lists the largest entries.",
+            "Delete what you do not need, but nothing in etcd's `member` directory. `du -xa {flag} \
+             $(findmnt -no TARGET -T {dir}) | sort -n | tail` lists the largest entries.",
             flag,
             dir = qp(dir)
         );
-        let mut cause = self.cause(Code::HostSpace, &stops, what, trs!("Components that write there fail."), fix);
+        let mut cause =
+            self.cause(Code::HostSpace, &stops, what, trs!("Components that write to this disk will fail."), fix);
         cause.finding.subject = Some(Subject::File(dir.clone()));
         Some(cause)
     }
@@ -86,8 +88,12 @@ impl Host<'_, '_> {
             Code::EtcdDataDamaged,
             &[Program::Etcd],
             tr!("etcd's data in {dir} is damaged: {why}", dir, why = self.seen.data_damage.as_ref()?),
-            trs!("This member cannot start with it. It needs the data of the other members, or else a snapshot."),
-            tr!("Keep the directory. Make the other etcd members reachable and healthy, then run `banister check` again."),
+            trs!(
+                "This member cannot start with damaged data. It must be recovered from the other members or \
+                 from a snapshot."
+            ),
+            tr!("Keep the directory. Make sure that the other etcd members are reachable and healthy, then run \
+                 `banister check` again."),
         ))
     }
 
@@ -111,7 +117,12 @@ impl Host<'_, '_> {
                 &[program],
                 tr!("{holder} uses port {port}, which {program} needs", holder, port, program = program.name()),
                 trs!("The component cannot start while another process listens on its port."),
-                tr!("Move {holder} to a different port. To end it now, run `kill $(ss -Hltnp sport = :{port} | grep -oP 'pid=\\K[0-9]+')`; its clients then lose their connections.", holder, port),
+                tr!(
+                    "Move {holder} to a different port. To stop it now, run `kill $(ss -Hltnp sport = :{port} | \
+                     grep -oP 'pid=\\K[0-9]+')`; its clients then lose their connections.",
+                    holder,
+                    port
+                ),
             ))
         };
         wanted.into_iter().filter_map(taken).collect()
@@ -148,7 +159,7 @@ impl Host<'_, '_> {
             Code::NodeNameChanged,
             &[Program::Kubelet],
             tr!("kubelet would register as {name}, but its certificate is for the Node {known}", name, known),
-            trs!("The API rejects this kubelet after its next start, and the Node becomes NotReady."),
+            trs!("The API will reject this kubelet after its next restart, and the Node will become NotReady."),
             fix,
         ))
     }
@@ -224,7 +235,7 @@ impl Host<'_, '_> {
             None if kubelet.flag("kubeconfig").is_some() && kubelet.flag("register-node") != Some("false") => self.view.on(self.node).warn(
                 Code::NodeMissing,
                 trs!("its Node does not exist"),
-                trs!("kubelet registers its Node only at its start. Until then, no DaemonSet pod runs on this master."),
+                trs!("kubelet registers its Node only at startup. Until it restarts, no DaemonSet pod runs on this master."),
                 tr!("Run `systemctl restart {unit}` on this host.", unit = q(&kubelet.runs.to_string())),
             ),
             Some(own) if cluster.installed() == Installed::Kubeadm && !own.is_control_plane() => self.view.on(self.node).warn(

@@ -7,7 +7,7 @@ pub(super) fn check(view: &View<'_>) {
     for host in &view.cluster.unresolved {
         view.on(None).warn(
             Code::HostUnresolved,
-            tr!("the worker {host} is left out: it is unreachable, and its IP address is unknown", host),
+            tr!("the worker {host} was skipped: it is unreachable, and its IP address is unknown", host),
             trs!("banister cannot check or update this worker, and does not write it to a cluster file."),
             trs!("Check that its name resolves on this machine, or set its `ip` in the inventory."),
         );

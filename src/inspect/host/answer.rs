@@ -29,7 +29,7 @@ pub(super) async fn ask(remote: &Reader, host: &HostName, path: &Path) -> Result
     match remote.on(host).bytes(path).await {
         Ok(bytes) => Ok(bytes.map_or(Answer::Absent, Answer::There)),
         Err(RemoteError::Failed { status, stderr, .. }) => {
-            Ok(Answer::Refused(tr!("exit status {status}: {stderr}", status, stderr)))
+            Ok(Answer::Refused(tr!("exit code {status}: {stderr}", status, stderr)))
         }
         Err(error) => Err(error),
     }

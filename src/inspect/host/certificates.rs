@@ -229,7 +229,7 @@ async fn content(
 ) -> Result<Option<Result<SecretBytes, String>>, RemoteError> {
     match remote.on(host).secret(path).await {
         Err(RemoteError::Failed { status, stderr, .. }) => {
-            Ok(Some(Err(tr!("exit status {status}: {stderr}", status, stderr))))
+            Ok(Some(Err(tr!("exit code {status}: {stderr}", status, stderr))))
         }
         read => Ok(read?.map(Ok)),
     }

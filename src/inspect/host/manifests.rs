@@ -179,7 +179,7 @@ impl StaticPod {
         let containers = list(&manifest["spec"]["containers"]);
         let has_flags = |c: &&&Value| container_words(c).iter().any(|w| w.starts_with("--"));
         let container = containers.iter().find(has_flags).or(containers.first());
-        let container = container.ok_or_else(|| trs!("no container in it").to_owned())?;
+        let container = container.ok_or_else(|| trs!("it defines no container").to_owned())?;
         let words = container_words(container);
         let image = clean::line(container["image"].as_str().unwrap_or_default());
         // A colon before the last slash belongs to the registry's port.

@@ -52,17 +52,19 @@ impl Advice {
         }
         let mut notes = notes(&editor, &edits);
         match &loaded {
-            Some(Err(why)) => notes.push(tr!("No line numbers: {why}", why)),
+            Some(Err(why)) => notes.push(tr!("Line numbers are unavailable: {why}", why)),
             Some(Ok(_)) if editor.inventory.is_none() => {
-                notes.push(tr!("No line numbers: `inventory` in the cluster file lists none of these masters."));
+                notes.push(tr!(
+                    "Line numbers are unavailable: `inventory` in the cluster file lists none of these masters."
+                ));
             }
             _ => {}
         }
         let installer = installer.name().to_owned();
         let why = if roster.is_undo {
-            tr!("Revert {installer}'s inventory, or its next run repeats the undone change.", installer)
+            tr!("Revert {installer}'s inventory, or its next run will reapply the rolled-back change.", installer)
         } else {
-            tr!("Edit {installer}'s inventory, or its next run restores the old host lists.", installer)
+            tr!("Edit {installer}'s inventory, or its next run will restore the old host lists.", installer)
         };
         Some(Self { installer, why, edits, notes })
     }
@@ -110,10 +112,10 @@ fn notes(editor: &Editor<'_>, edits: &[InventoryEdit]) -> Vec<String> {
     let removed: Vec<_> = editor.roster.with(Fate::Removed).collect();
     let mut notes = Vec::new();
     if has(Verb::Append) && editor.installer != Installer::Kubeasz {
-        notes.push(tr!("Keep an old, living host first in each group: the others copy from it."));
+        notes.push(tr!("Keep a running existing host first in each group: the others copy from it."));
     }
     if has(Verb::Set) {
-        notes.push(tr!("Without etcd_member_name, a member is named after its position."));
+        notes.push(tr!("Without etcd_member_name, a member is named after its position in the group."));
     }
     if editor.inventory.is_none() && !removed.is_empty() {
         let hosts = listed(removed.iter().map(|host| editor.name_of(host)));

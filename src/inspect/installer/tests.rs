@@ -45,7 +45,7 @@ fn without_the_file_each_group_gets_its_lines_and_gaps_pin_the_names() {
   for m2, set etcd_member_name=etcd2
   for m3, set etcd_member_name=etcd3
   append m4 etcd_member_name=etcd4
-Keep an old, living host first";
+Keep a running existing host first";
     let found = advice(Kubespray, &replacement(), None);
     assert!(found.starts_with(expected), "{found}");
     assert!(!advice(Kubespray, &roster(&[Stays, Stays, Added]), None).contains("set "));
@@ -134,7 +134,7 @@ fn a_host_of_etcd_that_takes_an_old_name_changes_only_that_group() {
 fn a_wrong_inventory_costs_only_the_line_numbers() {
     for file in ["[", "[kube_control_plane]\nm1 ip=10.9.9.1\n"] {
         let found = advice(Kubespray, &replacement(), Some(file));
-        assert!(found.contains("\n  delete m1\n") && found.contains("No line numbers"), "{found}");
+        assert!(found.contains("\n  delete m1\n") && found.contains("Line numbers are unavailable"), "{found}");
     }
 }
 

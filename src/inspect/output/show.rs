@@ -34,7 +34,7 @@ pub fn show(cluster: &Cluster, observed: &Observed, now: i64, width: usize, deta
     paragraphs.extend(findings(&observed.findings, text_width, detail));
     paragraphs.push(summary::paragraph(cluster, observed, now, text_width));
     match detail {
-        Detail::Brief => paragraphs.push(tr!("Add --wide for all findings in full, and for the tables.")),
+        Detail::Brief => paragraphs.push(tr!("Add --wide to see all findings in full, and the tables.")),
         Detail::Full => paragraphs.extend(tables::all(cluster, observed, now, width)),
     }
     paragraphs.retain(|paragraph| !paragraph.is_empty());
@@ -74,10 +74,10 @@ fn headline(finding: &Finding, width: usize) -> String {
 fn in_full(finding: &Finding, width: usize) -> String {
     let mut parts = vec![headline(finding, width)];
     if !finding.causes.is_empty() {
-        parts.push(labeled(trs!("       then "), &finding.consequences(), width));
+        parts.push(labeled(trs!("    effects "), &finding.consequences(), width));
     }
-    parts.push(labeled(trs!("       why  "), &finding.why, width));
-    parts.push(labeled(trs!("       fix  "), &finding.fix, width));
+    parts.push(labeled(trs!("    impact  "), &finding.why, width));
+    parts.push(labeled(trs!("    fix     "), &finding.fix, width));
     parts.join("\n")
 }
 
@@ -182,7 +182,7 @@ mod tests {
         let base = Base::with(|base| base.etcd = Err("\u{1b}[2Jno route\nprod: 0 blockers".into()));
         let text = text(&base, 80, Detail::Full);
         assert!(text.starts_with("prod: 1 blocker, 0 warnings\n"), "{text}");
-        assert!(text.contains("no route") && text.contains("etcd          NO ANSWER"), "{text}");
+        assert!(text.contains("no route") && text.contains("etcd          NO REPLY"), "{text}");
         assert!(!text.contains('\u{1b}') && !text.contains("\nprod"), "{text}");
     }
 

@@ -23,7 +23,7 @@ pub(super) fn paragraph(cluster: &Cluster, observed: &Observed, now: i64, width:
     };
     let mut lines = vec![
         line(trs!("Hosts"), hosts(cluster, observed)),
-        line("etcd", observed.etcd.as_ref().map_or_else(|_| tr!("NO ANSWER"), etcd)),
+        line("etcd", observed.etcd.as_ref().map_or_else(|_| tr!("NO REPLY"), etcd)),
         line(trs!("First expiry"), first_expiry(observed, now).unwrap_or_else(|| tr!("unknown"))),
     ];
     lines.extend(reboot(cluster, observed).map(|text| line(trs!("Reboot"), text)));

@@ -164,7 +164,7 @@ fn api(cluster: &Cluster, observed: &Observed) -> Rows {
         let url = if api.is_on(node.address) { "" } else { &api.url };
         ways.entry((url, way)).or_default().push(&host.name);
     }
-    let mut rows = table([trs!("API OF THE NODES"), trs!("LEADS TO"), trs!("NODES")]);
+    let mut rows = table([trs!("API ENDPOINT"), trs!("TARGET"), trs!("NODES")]);
     rows.extend(ways.into_iter().map(|((url, way), nodes)| vec![or_dash(url), way, several(&nodes)]));
     rows
 }
@@ -288,7 +288,7 @@ fn health(member: &Member) -> String {
     } else if !member.started() {
         trs!("NOT STARTED")
     } else if member.status.is_err() {
-        trs!("NO ANSWER")
+        trs!("NO REPLY")
     } else {
         trs!("UNHEALTHY")
     }

@@ -175,7 +175,7 @@ fn too_much(node: &Node) -> RemoteError {
         host: node.name.clone(),
         what: tr!("read the settings of etcd and Kubernetes"),
         why: tr!(
-            "they have more than {files} files or {size} MiB; move other data out of their directories",
+            "the settings exceed {files} files or {size} MiB; move other data out of their directories",
             files = MOST_FILES,
             size = MOST_BYTES >> 20
         ),

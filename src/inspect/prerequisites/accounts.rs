@@ -178,7 +178,7 @@ fn nameless(pair: &Pair<'_>, owner: &HostAccount) -> Finding {
             "This ID has no name on the existing host. On the new host, it could give another account access to the copy."
         ),
         tr!(
-            "On {source}, create an account with this ID, or give its files to root: `{command}`",
+            "On {source}, create an account with this ID, or make root the owner of its files: `{command}`",
             source = pair.source.name,
             command
         ),

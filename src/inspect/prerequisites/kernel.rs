@@ -162,7 +162,7 @@ pub(super) async fn compare(pair: &Pair<'_>) -> Result<Option<Finding>, RemoteEr
     }
     let stops_kubelet = required.iter().any(|(key, value)| mine.sysctls.get(*key).is_some_and(|now| now != value));
     let why = if stops_kubelet {
-        tr!("kubelet has protectKernelDefaults, so it does not start with the current values.")
+        tr!("kubelet has protectKernelDefaults enabled, so it does not start with the current values.")
     } else {
         tr!("They are not in effect on this host, or are not applied at boot. banister does not change them.")
     };
@@ -170,7 +170,7 @@ pub(super) async fn compare(pair: &Pair<'_>) -> Result<Option<Finding>, RemoteEr
         Code::HostKernel,
         if stops_kubelet { Severity::Block } else { Severity::Warn },
         tr!(
-            "lacks kernel settings of {source}: {settings}",
+            "lacks kernel settings that {source} has: {settings}",
             source = pair.source.name,
             settings = differences.join(", ")
         ),

@@ -82,7 +82,7 @@ async fn decide(
     findings: &mut Vec<Finding>,
 ) -> Result<NewMaster, Finding> {
     let Some(node) = find_empty_host(checked) else {
-        let what = trs!("no host has to be rebuilt any more");
+        let what = trs!("no host needs to be rebuilt anymore");
         return Err(blocker(None, what, trs!("Continue it with `banister restore`.")));
     };
     let conversion = Conversion::read(checked, remote, backup, node).await?;

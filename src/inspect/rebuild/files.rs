@@ -113,8 +113,10 @@ impl<'a> Conversion<'a> {
         let old = usable.min_by_key(|old| (old.address != node.address, !has_name(old))).ok_or_else(|| {
             blocker(
                 None,
-                trs!("the backup has no master of kubeadm with etcd as a static pod"),
-                trs!("Install a master by hand, with the files that `tar x` finds in the backup. Then run again."),
+                trs!("the backup contains no kubeadm master with etcd as a static pod"),
+                trs!(
+                    "Install a master manually, using the files that `tar x` extracts from the backup. Then run again."
+                ),
             )
         })?;
         let name = backup
@@ -248,7 +250,7 @@ impl<'a> Conversion<'a> {
         let is_id =
             |line: &str| line.contains("--provider-id") || (line.starts_with("providerID:") && line.contains("://"));
         file.text().lines().any(is_id).then(|| {
-            let what = tr!("{path} has the provider ID of the old machine", path = file.path.display());
+            let what = tr!("{path} contains the provider ID of the old machine", path = file.path.display());
             let fix = trs!("Run with `--stop-after prepare`, correct this file on the host, then run again.");
             Finding { severity: Severity::Warn, ..blocker(Some(&self.node.name), what, fix) }
         })

@@ -66,8 +66,12 @@ impl Limits<'_> {
             !own.is_empty() && own.is_disjoint(ca)
         };
         if let Some(worker) = cluster.workers.iter().find(is_foreign) {
-            let what = trs!("it trusts another CA than that in the backup");
-            self.found.push(blocker(Some(&worker.name), what, trs!("Name a backup of this cluster with --snapshot.")));
+            let what = trs!("it trusts a different CA than the one in the backup");
+            self.found.push(blocker(
+                Some(&worker.name),
+                what,
+                trs!("Specify a backup of this cluster with --snapshot."),
+            ));
         }
         let path = KubeLayout::default().pki.join("ca.crt");
         if self.host.need_cert(&path).await.is_ok_and(|own| !ca.contains(&own.key_fingerprint)) {
@@ -120,7 +124,7 @@ impl Limits<'_> {
         let runtime = kubelet.runtime.socket();
         let setup = self.host.node_setup(&kubelet.runtime, &[]).await?;
         if let Some(why) = &setup.runtime_error {
-            self.lacks(tr!("{runtime} does not answer: {why}", runtime, why));
+            self.lacks(tr!("{runtime} does not respond: {why}", runtime, why));
         }
         if kubelet.runtime != Runtime::Dockershim && !setup.has("crictl") {
             self.lacks(tr!("{program} is not installed", program = "crictl"));
@@ -129,14 +133,14 @@ impl Limits<'_> {
             self.lacks(tr!("kubelet.service is missing, or lacks 10-kubeadm.conf"));
         }
         if setup.has_swap() && !kubelet.allows_swap {
-            self.lacks(tr!("swap is on, and kubelet refuses that"));
+            self.lacks(tr!("swap is on, which prevents kubelet from starting"));
         }
         if setup.refuses_cgroups() && !kubelet.allows_cgroup_v1 {
             self.lacks(tr!("kubelet refuses cgroup v1: boot with systemd.unified_cgroup_hierarchy=1"));
         }
         if let Some(own) = setup.driver.filter(|own| *own != kubelet.driver) {
             self.lacks(tr!(
-                "{runtime} has the cgroup driver {own}, but kubelet needs {driver}",
+                "{runtime} uses the cgroup driver {own}, but kubelet needs {driver}",
                 runtime,
                 own,
                 driver = kubelet.driver
@@ -153,7 +157,7 @@ impl Limits<'_> {
         // haproxy can have the API's port on the virtual IP.
         for (port, who) in facts.listeners.iter().filter(|(_, who)| who != "haproxy") {
             let fix = trs!("Find the process with `ss -ltnp`. Stop it, or move it to another port.");
-            self.found.push(blocker(host, tr!("port {port} is taken by {who}", port, who), fix));
+            self.found.push(blocker(host, tr!("port {port} is in use by {who}", port, who), fix));
         }
         let needed = self.backup.database.size.saturating_mul(2).saturating_add(RESERVE);
         for (dir, free) in facts.free.iter().filter(|(_, free)| **free < needed) {
@@ -205,21 +209,21 @@ impl Limits<'_> {
         if let Some(&address) = api.addresses.iter().find(|address| old.virtual_ips.contains(address)) {
             let dial = timeout(ACCEPTS, self.remote.dial(&node.name, Target { address, port: api.port() })).await;
             let what = tr!("another host still serves the virtual IP {address}", address);
-            let fix = trs!("List it in the cluster file and fix its SSH, or power it off. Then run again.");
+            let fix = trs!("List it in the cluster file and fix its SSH access, or power it off. Then run again.");
             return Ok(matches!(dial, Ok(Ok(_))).then(|| blocker(None, what, fix)));
         }
         let what = if api.addresses.is_empty() {
             tr!("the name in {target} does not resolve", target = url)
         } else {
             tr!(
-                "the endpoint {url} leads to {addresses}, not to {host}",
+                "the endpoint {url} points to {addresses}, not to {host}",
                 url,
                 addresses = listed(&api.addresses),
                 host = node.name
             )
         };
         let fix = tr!(
-            "Let its name or its load balancer lead to {address}, or give {host} the old address.",
+            "Point its DNS name or load balancer to {address}, or assign the old address to {host}.",
             address = node.address,
             host = node.name
         );

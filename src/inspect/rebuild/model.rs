@@ -83,7 +83,7 @@ pub async fn read_cas(cluster: &Cluster, remote: &Reader, host: &HostName) -> Op
 }
 
 pub(super) fn blocker(host: Option<&HostName>, what: impl AsRef<str>, fix: impl Into<String>) -> Finding {
-    let why = trs!("An empty host takes the place of a master in the backup.");
+    let why = trs!("An empty host will replace one of the masters in the backup.");
     Finding { code: Code::RestoreRebuild, ..Finding::block(host, clean::line(what.as_ref()), why, fix) }
 }
 
@@ -92,8 +92,8 @@ pub(super) fn unfit<E: std::fmt::Display>(path: &Path) -> impl Fn(E) -> Finding 
     move |why| {
         blocker(
             None,
-            tr!("{path} in the backup does not fit the new master: {why}", path = path.display(), why),
-            trs!("Give the host the name and address of an old master, or unpack the backup there by hand."),
+            tr!("{path} in the backup cannot be adapted to the new master: {why}", path = path.display(), why),
+            trs!("Give the host the name and address of an old master, or unpack the backup there manually."),
         )
     }
 }

@@ -111,10 +111,10 @@ impl Agenda {
             finding.fix_by_hand = Some(finding.fix.clone());
             finding.fix = match stage {
                 Stage::Restart(_) if explained.iter().any(|name| finding.is_about_component(name)) => {
-                    tr!("{fix} Afterwards, `{command}` starts the component at once.", fix = finding.fix, command)
+                    tr!("{fix} Afterwards, `{command}` starts the component immediately.", fix = finding.fix, command)
                 }
                 Stage::Restart(_) => tr!(
-                    "banister has found no cause. Run `{command}` to try a restart. If that does not help: {fix}",
+                    "banister could not find the cause. Run `{command}` to try a restart. If that does not help: {fix}",
                     command,
                     fix = finding.fix
                 ),
@@ -200,7 +200,7 @@ impl Stage {
                 hosts = listed(nodes.iter().map(|node| &node.name))
             ),
             Self::Defrag => tr!("free up space in etcd"),
-            Self::Reinstall => tr!("install the empty master again"),
+            Self::Reinstall => tr!("reinstall the empty master"),
         }
     }
 

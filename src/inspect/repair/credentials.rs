@@ -227,7 +227,7 @@ impl Case<'_> {
             Some(Candidate::new(replace_url(&file.text(), config.server()?, &server), file.origin.clone()))
         };
         if matches!(problem, Problem::WrongServer(_)) {
-            let origin = tr!("unchanged, with the server {server}", server);
+            let origin = tr!("unchanged, except that the server is now {server}", server);
             return Vec::from_iter(self.current(self.path).and_then(|content| pointed(Candidate { content, origin })));
         }
         // A file that only names its certificate and key is the same for every identity.

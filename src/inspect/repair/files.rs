@@ -223,7 +223,7 @@ impl Case<'_> {
             _ if self.file.is(Format::Executable) => Vec::new(),
             (Problem::Damaged(Damage::Denied), _) => self.alone(
                 self.current(self.path)
-                    .map(|content| Candidate { content, origin: tr!("unchanged, with a different owner and mode") }),
+                    .map(|content| Candidate { content, origin: tr!("unchanged, except for its owner and mode") }),
             ),
             _ if self.file.is(Format::Kubeconfig) => self.alone(self.kubeconfigs(problem)),
             _ if needs.is_anchor(self.path) => self.authorities(),

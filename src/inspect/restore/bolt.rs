@@ -118,7 +118,7 @@ impl Database {
         let first = Meta::parse(&file.read(Meta::place(0)).await?);
         let second = file.read(Meta::place(first.as_ref().map_or(4096, |meta| meta.page_size))).await;
         let both = first.into_iter().chain(second.ok().and_then(|page| Meta::parse(&page)));
-        let meta = both.max_by_key(|meta| meta.transaction).ok_or_else(|| tr!("it is not a snapshot of etcd"))?;
+        let meta = both.max_by_key(|meta| meta.transaction).ok_or_else(|| tr!("it is not an etcd snapshot"))?;
         let mut database = Self { file, meta, buckets: Vec::new() };
         let mut buckets = Vec::new();
         let keep = |entry| {

@@ -84,7 +84,7 @@ impl Search<'_> {
     async fn choose_named(&self, entries: &mut [Entry<'_>], name: &str) -> Result<Chosen, Finding> {
         let found = entries.iter().find(|entry| entry.is(name));
         let found =
-            found.ok_or_else(|| texts::unusable(name, trs!("it does not exist, or its host does not answer")))?;
+            found.ok_or_else(|| texts::unusable(name, trs!("it does not exist, or its host is unreachable")))?;
         let chosen = verified(found.source).await.map_err(|why| texts::unusable(name, &why))?;
         let Some(wanted) = found.candidate.clone() else { return Ok(chosen) };
         self.reject_unwanted(entries, Some(name));
@@ -98,7 +98,7 @@ impl Search<'_> {
         };
         for entry in entries.iter_mut().filter(|entry| entry.is_eligible && !entry.source.is_current) {
             if entry.candidate.as_ref().is_some_and(conflicts) {
-                entry.reject(tr!("it belongs to a different history than the source that you named"));
+                entry.reject(tr!("it belongs to a different history than the source that you specified"));
             }
         }
         Ok(chosen)
@@ -218,9 +218,9 @@ impl Search<'_> {
         }
         match (origin.ca.is_empty(), origin.ca.is_disjoint(ca)) {
             _ if source.is_current => Ok(origin),
-            (false, true) => Err(tr!("it is of another cluster: it has another CA")),
+            (false, true) => Err(tr!("it belongs to another cluster: its CA is different")),
             (true, _) if !self.has_own_member(source) => {
-                Err(tr!("it is of another cluster: it has none of these masters"))
+                Err(tr!("it belongs to another cluster: it contains none of these masters"))
             }
             _ => Ok(origin),
         }

@@ -168,7 +168,7 @@ impl Database {
 
     pub async fn contents(&mut self) -> Result<Contents, String> {
         if !self.has(WRITES) {
-            return Err(tr!("it is not a snapshot of etcd"));
+            return Err(tr!("it is not an etcd snapshot"));
         }
         let mut renewed = None;
         let mut left = RECENT;

@@ -47,6 +47,6 @@ pub async fn find_damage(remote: &Reader, host: &HostName, member: &Path) -> Opt
         Ok::<_, String>(())
     };
     let why = scan().await.err()?;
-    let is_of_file = [damaged(), tr!("it is cut off"), tr!("it is not a snapshot of etcd")].contains(&why);
+    let is_of_file = [damaged(), tr!("it is truncated"), tr!("it is not an etcd snapshot")].contains(&why);
     (is_of_file && scan().await == Err(why.clone())).then_some(why)
 }

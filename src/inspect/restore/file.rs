@@ -77,7 +77,7 @@ impl File {
                 remote.on(host).parts(path, parts).await.map_err(|e| e.to_string())?.into()
             }
         };
-        if bytes.len() as u64 == wanted { Ok(bytes) } else { Err(tr!("it is cut off")) }
+        if bytes.len() as u64 == wanted { Ok(bytes) } else { Err(tr!("it is truncated")) }
     }
 }
 

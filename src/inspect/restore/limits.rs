@@ -46,8 +46,8 @@ pub(super) async fn check(
             Code::RestoreEndpoint,
             Severity::Warn,
             tr!("the kubelets reach the API only through {host}, which is lost", host),
-            trs!("The API returns, but nodes stay NotReady until the endpoint leads to a master."),
-            trs!("Let its name lead to a master that stays, or set `endpoint:` in the cluster file."),
+            trs!("The API will come back, but nodes stay NotReady until the endpoint points to a master."),
+            trs!("Point its DNS name to a remaining master, or set `endpoint:` in the cluster file."),
         ));
     }
     Ok(findings)
@@ -76,8 +76,8 @@ fn check_apiserver(checked: &Checked, node: &Node) -> Option<Finding> {
     let finding = finding(
         Code::RestoreNotOff,
         Severity::Block,
-        tr!("{host}: {name} still runs", host = node.name, name = Program::Apiserver.name()),
-        trs!("banister cannot stop it, so it would serve its old data beside the restored cluster."),
+        tr!("{host}: {name} is still running", host = node.name, name = Program::Apiserver.name()),
+        trs!("banister cannot stop it, so it would keep serving its old data alongside the restored cluster."),
         trs!("This master has no etcd. Stop its apiserver, then run again."),
     );
     (!apiserver.flag("etcd-servers")?.split(',').all(is_own)).then_some(finding)
@@ -110,9 +110,9 @@ pub async fn check_off(
         Some(finding(
             Code::RestoreNotOff,
             Severity::Block,
-            tr!("{host} is not off: port {port} of {address} is open", host = lost.name, port, address),
-            trs!("banister cannot stop it, so it would serve its old data beside the restored cluster."),
-            trs!("List it in the cluster file and fix its SSH, or power it off. Then run again."),
+            tr!("{host} is not powered off: port {port} of {address} is open", host = lost.name, port, address),
+            trs!("banister cannot stop it, so it would keep serving its old data alongside the restored cluster."),
+            trs!("List it in the cluster file and fix its SSH access, or power it off. Then run again."),
         ))
     });
     join_all(checks).await.into_iter().flatten().collect()
@@ -154,7 +154,7 @@ async fn check_host(
         .is_some_and(|wal| wal.starts_with(layout.etcd.data.join("member")) || layout.etcd.data.starts_with(wal))
     {
         block(
-            tr!("its --wal-dir overlaps with its data"),
+            tr!("its --wal-dir overlaps with its data directory"),
             trs!("Stop etcd, move that directory to member/wal in its data directory, and remove the flag."),
         );
     }
@@ -165,7 +165,7 @@ async fn check_host(
     let mut needed = in_use.filter(|file| !file.path.ends_with("kubelet.crt"));
     if let Some(file) = needed.find(|file| file.cert.as_ref().is_ok_and(|cert| !cert.valid_at(recovery.began))) {
         block(
-            tr!("the certificate in {path} is not valid now", path = file.path.display()),
+            tr!("the certificate in {path} has expired or is not valid yet", path = file.path.display()),
             trs!("Run `banister repair`: it renews the certificates, and then restores etcd."),
         );
     }
@@ -185,7 +185,7 @@ pub fn check_version(
     (!(minor..=minor.saturating_add(1)).contains(&installed.1)).then(|| {
         Finding::block(
             Some(host),
-            tr!("the data is of etcd {major}.{minor}, but this host has {installed}", major, minor, installed),
+            tr!("the data is from etcd {major}.{minor}, but this host has {installed}", major, minor, installed),
             trs!("The restore would stop halfway."),
             trs!("Install that version of etcd, or choose another source with --snapshot."),
         )
@@ -221,9 +221,10 @@ async fn check_space(
             free = lang::bytes(free),
             needed = lang::bytes(needed[at])
         );
-        let why = trs!("The old data stays beside the restored data.");
+        let why = trs!("The old data is kept alongside the restored data.");
         let fix = trs!(
-            "Free up space there, and make it writable. `layout.backup_dir` can name another disk for the snapshot."
+            "Free up space there, and make it writable. To store the snapshot on another disk, set \
+             `layout.backup_dir`."
         );
         Some(Finding { code: Code::HostSpace, ..Finding::block(Some(one.host()), what, why, fix) })
     };

@@ -153,8 +153,8 @@ impl LastRestore {
         if !self.is_complete {
             let finding = Finding::block(
                 None,
-                trs!("a restore of etcd is not complete"),
-                trs!("Masters that it has stopped must not start with their old data."),
+                trs!("an etcd restore is not complete"),
+                trs!("The masters that the restore stopped must not start with their old data."),
                 trs!("Continue it with `banister restore`."),
             );
             // With expired certificates, only a renewal can help a restore that has no undo any more.
@@ -186,8 +186,8 @@ impl LastRestore {
 fn left_out(node: &Node) -> Finding {
     let finding = Finding::block(
         Some(&node.name),
-        trs!("is not a master since the restore"),
-        trs!("It was off. banister treats it like an entry with `remove: true`."),
+        trs!("is no longer a master after the restore"),
+        trs!("It was powered off during the restore. banister treats it like an entry with `remove: true`."),
         trs!("Add new masters, or apply the cluster file to delete its node. Then delete its entry."),
     );
     Finding { code: Code::RestoreLostMaster, remedy: Some(Remedy::Apply), severity: Severity::Warn, ..finding }
@@ -196,9 +196,12 @@ fn left_out(node: &Node) -> Finding {
 fn returned(node: &Node) -> Finding {
     let finding = Finding::block(
         Some(&node.name),
-        trs!("has returned with its data from before the restore"),
-        trs!("The restored etcd refuses it. But with other old members, its apiserver can serve the old data."),
-        trs!("Power it off, or let it join again with `banister restore`."),
+        trs!("is back online with its data from before the restore"),
+        trs!(
+            "The restored etcd cluster rejects it. But if other old members are running, its apiserver may \
+             serve the old data."
+        ),
+        trs!("Power it off, or rejoin it with `banister restore`."),
     );
     Finding { code: Code::RestoreOldMember, remedy: Some(Remedy::Restore), ..finding }
 }

@@ -316,9 +316,9 @@ impl Search<'_> {
         let is_snapshot = !matches!(source.place, Place::Data { .. });
         source.contents = match self.open(&source.place).await {
             Ok(Opened::Member(_)) => return,
-            Ok(Opened::File(database)) if source.size < database.size() => Err(tr!("it is cut off")),
+            Ok(Opened::File(database)) if source.size < database.size() => Err(tr!("it is truncated")),
             Ok(Opened::File(_)) if is_snapshot && !has_sum(source.size) => {
-                Err(tr!("it has no checksum at its end: it is cut off, or a copy of member/snap/db"))
+                Err(tr!("it has no trailing checksum: it is truncated, or is a copy of member/snap/db"))
             }
             Ok(Opened::File(mut database)) => database.contents().await,
             Err(why) => Err(why),

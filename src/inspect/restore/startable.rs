@@ -101,15 +101,16 @@ pub(super) async fn check(
         let what = tr!("the control plane of {host} is not completely installed", host);
         if one == recovery.first() {
             let fix = if recovery.survivors.iter().any(Survivor::has_apiserver) {
-                trs!("Use --snapshot to choose a source on a complete master, or a file on this machine.")
+                trs!("Use --snapshot to choose a source on a fully installed master, or a file on this machine.")
             } else {
                 trs!(
-                    "Start a complete master. If none is left, power off this host, list an empty host in the cluster file, and restore a backup there."
+                    "Start a fully installed master. If none is left, power off this host, list an empty host in \
+                     the cluster file, and restore a backup there."
                 )
             };
             return Ok(block(what, fix));
         }
-        let why = trs!("The restore starts no apiserver on this master.");
+        let why = trs!("The restore will not start an apiserver on this master.");
         let fix = trs!("After the restore, run `banister apply` to finish adding or removing it.");
         return Ok(Some(finding(Code::MasterUnfinished, Severity::Warn, what, why, fix)));
     }

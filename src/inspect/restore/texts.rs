@@ -59,10 +59,10 @@ pub(super) fn loss(source: &Source, newer: Option<&Source>, now: i64) -> String 
     let time = date(source.time());
     match newer {
         Some(newer) => {
-            tr!("lost: all changes of the {age} after {time}", time, age = between(source.time(), newer.time()))
+            tr!("lost: all changes made in the {age} after {time}", time, age = between(source.time(), newer.time()))
         }
         None if source.is_current => tr!(
-            "lost: only what this member has not received; its last write was {age} ago",
+            "lost: only writes that this member has not received; its last write was {age} ago",
             age = between(source.time(), now)
         ),
         None => tr!("lost: all changes after {time}, at most {age}", time, age = between(source.time(), now)),
@@ -85,7 +85,8 @@ pub(super) fn chosen(chosen: &Chosen, is_newest: bool, all: usize) -> Finding {
         ""
     } else {
         trs!(
-            "Later pods stop, deleted objects return, and Secrets are old again. With Calico, two pods can get one IP address."
+            "Newer pods are terminated, deleted objects reappear, and Secrets revert to their old values. \
+             With Calico, two pods may get the same IP address."
         )
     };
     finding(Code::RestoreLoss, Severity::Warn, what, why, "")
@@ -97,12 +98,14 @@ pub(super) fn lost_objects(newer: &Source, loss: &Loss) -> Finding {
     let what = if loss.is_whole {
         tr!("objects that are newer in {place}: {count}", place, count)
     } else {
-        tr!("objects that are newer in {place}: at least {count}; it was not read to its end", place, count)
+        tr!("objects that are newer in {place}: at least {count}; it was only partly read", place, count)
     };
     let mut lists = Vec::new();
-    for (fate, label) in
-        [(Fate::Created, trs!("gone")), (Fate::Changed, trs!("old again")), (Fate::Deleted, trs!("there again"))]
-    {
+    for (fate, label) in [
+        (Fate::Created, trs!("will be lost")),
+        (Fate::Changed, trs!("will revert")),
+        (Fate::Deleted, trs!("will reappear")),
+    ] {
         let names: Vec<_> =
             loss.objects.iter().filter(|(_, own)| **own == fate).map(|(name, _)| name.as_str()).collect();
         if !names.is_empty() {
@@ -121,7 +124,7 @@ pub(super) fn lost_objects(newer: &Source, loss: &Loss) -> Finding {
 
 pub(super) fn continues(last: &LastRestore) -> Finding {
     let what = tr!(
-        "continues the restore of {time} from {place}",
+        "continues the restore started at {time} from {place}",
         time = date(last.name.at.as_second()),
         place = last.record.source
     );
@@ -134,7 +137,7 @@ pub(super) fn other_source(last: &LastRestore) -> Finding {
         Code::RestoreUnfinished,
         Severity::Block,
         tr!("a restore from {place} is not complete", place),
-        trs!("This run would use another source."),
+        trs!("This run would use a different source."),
         tr!("Continue it with `--snapshot {place}`, or run `banister undo` first.", place),
     )
 }
@@ -145,7 +148,8 @@ pub(super) fn has_quorum(working: &[&Survivor], has_other_data: bool) -> Finding
         trs!("To replace its data, add --overwrite-etcd, or run without --no-tui.")
     } else {
         trs!(
-            "If a member is down or damaged, `banister check` shows how to repair or replace it. To return to older data, name it with --snapshot."
+            "If a member is down or damaged, `banister check` shows how to repair or replace it. To return \
+             to older data, specify it with --snapshot."
         )
     };
     let what = tr!("etcd has quorum on {hosts}", hosts = hosts(working));
@@ -174,7 +178,7 @@ pub(super) fn can_start(whole: &[&Survivor], voters: usize) -> Finding {
             voters,
             hosts = hosts(whole)
         ),
-        trs!("When they run, quorum returns, and nothing is lost."),
+        trs!("Once they are running, etcd regains quorum without losing data."),
         tr!("{first}; `banister check` shows the cause. If their data is damaged, add --overwrite-etcd.", first),
     )
 }
@@ -227,7 +231,8 @@ pub(super) fn ambiguous(
     };
     Some(blocker(
         trs!(
-            "two sources may belong to different histories, so the higher revision need not be the data that you want"
+            "two sources may belong to different histories, so the higher revision may not be the data \
+             that you want"
         ),
         format!("{} {}", describe(best), describe(rival)),
         tr!("Choose one: run `{first}` or `{second}`.", first, second = command(cluster, request, rival)),
@@ -240,7 +245,7 @@ pub(super) fn not_searched(host: &HostName, dir: &str) -> Finding {
         Severity::Warn,
         tr!("{dir} was not searched fully, because it is too large, too slow or unreadable", dir),
         trs!("It may contain a newer snapshot than the sources that are listed."),
-        tr!("If it does, name that file with `--snapshot {host}:PATH`.", host),
+        tr!("If it does, specify that file with `--snapshot {host}:PATH`.", host),
     );
     Finding { host: Some(host.clone()), ..warning }
 }
@@ -251,13 +256,13 @@ pub(super) fn no_source() -> Finding {
         Severity::Block,
         trs!("no usable data directory, snapshot or backup of this cluster was found"),
         trs!("banister searches the usual directories of the masters, and its own backups on this machine."),
-        trs!("Name one with --snapshot FILE, or with --snapshot HOST:PATH."),
+        trs!("Specify one with --snapshot FILE, or with --snapshot HOST:PATH."),
     )
 }
 
 pub(super) fn no_survivor(cluster: &Cluster) -> Finding {
     if cluster.has_external_etcd() {
-        let what = trs!("no reachable etcd host has the settings and certificates of etcd");
+        let what = trs!("no reachable etcd host has the etcd configuration and certificates");
         return finding(
             Code::RestoreNoMaster,
             Severity::Block,
@@ -269,15 +274,16 @@ pub(super) fn no_survivor(cluster: &Cluster) -> Finding {
     finding(
         Code::RestoreNoMaster,
         Severity::Block,
-        trs!("no master that answers has the settings and certificates of etcd"),
-        trs!("A snapshot alone has no keys and no settings."),
+        trs!("no reachable master has the etcd configuration and certificates"),
+        trs!("A snapshot alone contains no private keys or configuration files."),
         trs!(
-            "Start a master. Or list an empty host in the cluster file, and name a file of `banister backup` with --snapshot."
+            "Start a master. Or list an empty host in the cluster file, and specify a file created by \
+             `banister backup` with --snapshot."
         ),
     )
 }
 
 pub fn unread(error: &RemoteError) -> Finding {
-    let why = trs!("This host can have the newest data.");
+    let why = trs!("This host may have the newest data.");
     finding(Code::HostUnreadable, Severity::Block, error.to_string(), why, trs!("Fix this, then run again."))
 }

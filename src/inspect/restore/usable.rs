@@ -133,7 +133,7 @@ fn check_returned(recovery: &Recovery, masters: &[MasterKeys]) -> Option<Finding
         tr!("{host} lacks encryption keys that {first} has", host = one.host(), first = first.host),
         trs!("Its apiserver may not be able to read the restored data."),
         tr!(
-            "Copy {path} from {first} to each master that has returned, then run again.",
+            "Copy {path} from {first} to each master that is back online, then run again.",
             path = first.file.as_ref()?.path.display(),
             first = first.host
         ),
@@ -175,7 +175,10 @@ fn adds_keys(edits: &[KeyEdit]) -> Option<Finding> {
             path = first.file.path.display(),
             hosts = listed(edits.iter().map(|edit| &edit.host))
         ),
-        trs!("The current keys stay. New writes use the added key only if it has the same name as the current one."),
+        trs!(
+            "The current keys are kept. New writes use the added key only if it has the same name as the \
+             current one."
+        ),
         trs!("After the restore, rewrite the objects with a current key, then remove the added provider."),
     ))
 }

@@ -203,7 +203,8 @@ fn judge(part: Part, decryption: &Decryption) -> Tested {
     } else {
         part.is(
             Verdict::Passed,
-            tr!("they fit the one encrypted object" | "they fit all {n} encrypted objects" % decryption.decrypted),
+            tr!("they decrypt the one encrypted object"
+                | "they decrypt all {n} encrypted objects" % decryption.decrypted),
         )
     }
 }

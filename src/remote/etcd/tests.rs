@@ -82,7 +82,7 @@ async fn a_member_that_accepts_and_says_nothing_is_waited_for_once() {
     let seen = api(&fake).look().await.unwrap();
     assert!(started.elapsed() < SHORT * 2, "{:?}", started.elapsed());
     assert_eq!(seen.voters(), voters(3, 2));
-    assert!(seen.members[1].status.as_ref().unwrap_err().contains("does not answer"), "{:?}", seen.members[1].status);
+    assert!(seen.members[1].status.as_ref().unwrap_err().contains("does not respond"), "{:?}", seen.members[1].status);
 }
 
 #[tokio::test]

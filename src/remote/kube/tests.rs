@@ -165,7 +165,7 @@ async fn a_refusal_is_told_in_the_apis_own_words_made_harmless() {
     let refused = api.nodes().await.unwrap_err();
     assert_eq!(
         refused.to_string(),
-        "the API on m1 answers GET /api/v1/nodes?limit=250 with 403: nodes is forbidden: User \"x\" | cannot list; use the kubeconfig of a cluster administrator"
+        "the API on m1 responded to GET /api/v1/nodes?limit=250 with 403: nodes is forbidden: User \"x\" | cannot list; use the kubeconfig of a cluster administrator"
     );
     assert!(!refused.outcome_unknown() && !refused.is_conflict());
 }

@@ -139,7 +139,7 @@ async fn a_silent_peer_and_one_without_tls_do_not_hold_anyone_up() {
     let (ours, mut theirs) = tokio::io::duplex(64 << 10);
     theirs.write_all(b"HTTP/1.0 400 Bad Request\r\n\r\n").await.unwrap();
     let plain = client.probe(Box::new(ours), ADDRESS).await.unwrap_err();
-    assert_eq!(plain, TlsError::Handshake { why: "the answer is not TLS".into() });
+    assert_eq!(plain, TlsError::Handshake { why: "the response is not TLS".into() });
     let (ours, theirs) = tokio::io::duplex(64 << 10);
     drop(theirs);
     assert!(matches!(client.probe(Box::new(ours), ADDRESS).await, Err(TlsError::Closed { .. })));

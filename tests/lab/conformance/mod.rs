@@ -1,7 +1,7 @@
 //! Compares a practice cluster with a lab in the same state: every operation, and every call of etcd's and Kubernetes'
 //! APIs that the steps make. Results and errors must be identical.
 //!
-//! Parts that always differ are removed first ([`norm::Norm`]). `docs/simulation.md` lists each of them with
+//! Parts that always differ are removed first ([`norm::Norm`]). `tests/simulation.md` lists each of them with
 //! its reason. A new operation without a case does not compile, or fails here ([`twin::word`]).
 
 mod balancers;

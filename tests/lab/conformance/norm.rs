@@ -62,7 +62,7 @@ impl Norm {
         Self::Setup,
     ];
 
-    /// The first cell of its line in `docs/simulation.md`.
+    /// The first cell of its line in `tests/simulation.md`.
     const fn line(self) -> &'static str {
         match self {
             Self::Stat | Self::Listing => "times of files, sizes of directories",
@@ -250,7 +250,7 @@ fn made(word: &str) -> Option<String> {
 
 #[test]
 fn whatever_is_taken_out_has_its_line_with_a_reason() {
-    let text = include_str!("../../../docs/simulation.md");
+    let text = include_str!("../../simulation.md");
     for norm in Norm::ALL {
         let line = text.lines().find(|l| l.starts_with(&format!("| {} |", norm.line())));
         let line = line.unwrap_or_else(|| panic!("{norm:?}: simulation.md has no line `{}`", norm.line()));

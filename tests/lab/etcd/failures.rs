@@ -201,7 +201,7 @@ fn failed_start(scene: &Scene) {
     let dir = "/etc/systemd/system/etcd.service.d";
     let broken = "[Service]\\nExecStart=\\nExecStart=/bin/false\\nRestartSec=1\\n";
     lab.on("master04", &format!("mkdir -p {dir} && printf '{broken}' >{dir}/broken.conf && systemctl daemon-reload"));
-    scene.run("all").with_code(1).saying("etcd.join@master04").saying("was undone");
+    scene.run("all").with_code(1).saying("etcd.join@master04").saying("was rolled back");
     scene.members_are(&EXISTING, 0);
     let left = lab.on("master04", "find /var/lib/etcd -mindepth 1; systemctl is-active etcd; true");
     assert_eq!(left, "inactive\n", "left behind on master04");

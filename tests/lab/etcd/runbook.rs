@@ -33,7 +33,7 @@ fn prepare_master04(lab: &Lab, desk: &Desk) {
     let dir = "/etc/systemd/system/etcd.service.d";
     let broken = r"[Service]\nExecStart=\nExecStart=/bin/false\nRestartSec=1\n";
     lab.on("master04", &format!("mkdir -p {dir} && printf '{broken}' >{dir}/broken.conf"));
-    desk.add(&lab.cluster_file(), "all").with_code(1).saying("etcd.join@master04").saying("was undone");
+    desk.add(&lab.cluster_file(), "all").with_code(1).saying("etcd.join@master04").saying("was rolled back");
     lab.on("master04", &format!("rm -r {dir} && systemctl daemon-reload && test ! -e /etc/etcd/etcd.conf"));
     assert_eq!(lab.members().0.len(), 3);
 }

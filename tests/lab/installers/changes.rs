@@ -29,7 +29,7 @@ fn replace(cluster: &Cluster<'_>, dead: &Host, new: &Host) {
             cluster.lab.on(&dead.name, "systemctl stop ssh");
             let command = [&APPLY[..], &["--powered-off", &dead.name]].concat();
             let ran = cluster.operator.desk.run(&command, &cluster.with(new).file(Some(dead)));
-            ran.with_code(4).saying("its apiserver answers, so it is not dead");
+            ran.with_code(4).saying("its apiserver still responds, so the host is not dead");
         }
         cluster.lab.lab(["kill", &dead.name]);
     }

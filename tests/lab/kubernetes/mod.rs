@@ -114,7 +114,7 @@ fn is_undone(lab: &Lab, desk: &Desk, writer: Writer, pristine: &BTreeMap<String,
     acknowledged.assert_on_each(lab, &existing);
     assert_eq!(differences(pristine, &settings(lab)), Vec::<String>::new(), "not as before");
     desk.run(&undo, &file).with_code(0).saying("nothing to do");
-    desk.run(&["report"], &file).with_code(0).saying("None: no step was started, or all were undone");
+    desk.run(&["report"], &file).with_code(0).saying("None: no step was started, or all were rolled back");
     say("undone: three masters with their old settings");
 }
 

@@ -16,9 +16,10 @@ pub fn names_all_and_no_secret(lab: &Lab, desk: &Desk) {
     }
     let manifest = "master03:/etc/kubernetes/manifests/kube-apiserver.json";
     let new = format!("https://{}:2379", lab.new_masters[1].address);
-    let markdown = ["approved by operator", "```diff", manifest, "- verified: ", "## Steps that you can still undo"]
-        .into_iter()
-        .fold(markdown, Ran::saying);
+    let markdown =
+        ["approved by operator", "```diff", manifest, "- verified: ", "## Steps that you can still roll back"]
+            .into_iter()
+            .fold(markdown, Ran::saying);
     let (_, diff) = markdown.said.split_once(manifest).expect("the diff");
     let (diff, _) = diff.split_once("\n```\n").expect("its end");
     let added: Vec<_> = diff.lines().filter(|l| l.starts_with('+')).collect();

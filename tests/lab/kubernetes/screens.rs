@@ -35,7 +35,7 @@ fn answer_all(terminal: &Terminal) -> (usize, usize) {
         wait_for("the next question or the end of the run", Duration::from_mins(8), || {
             let screen = terminal.screen();
             let is_stuck =
-                ["✗ FAILED", "✗ BLOCKED", "Pasted text", "too early"].iter().any(|word| screen.contains(word));
+                ["✗ FAILED", "✗ BLOCKED", "Pasted text", "too soon"].iter().any(|word| screen.contains(word));
             assert!(!is_stuck, "it does not continue:\n{screen}");
             let is_new = question(&screen).is_some() && question(&screen) != last;
             if is_new || screen.contains("✓ DONE") { Ok(()) } else { Err(screen) }

@@ -12,7 +12,7 @@ fn bad_snapshots_stop_nothing(lab: &Lab, desk: &Desk) {
     damaged[good.len() - 40] ^= 1;
     let path = desk.path().join("bad.db").display().to_string();
     for (bytes, why) in
-        [(&good[..good.len() / 2], "cut off"), (&damaged, "checksum is wrong"), (&[7; 9000], "not a snapshot")]
+        [(&good[..good.len() / 2], "truncated"), (&damaged, "checksum is wrong"), (&[7; 9000], "not an etcd snapshot")]
     {
         std::fs::write(&path, bytes).expect("a file");
         restore(lab, desk, &["--overwrite-etcd", "--snapshot", &path]).with_code(4).saying(why);
@@ -45,7 +45,7 @@ fn story(version: &str) {
     restore(&lab, &desk, &[]).with_code(4).saying("no restore is needed");
     let older = desk.path().join("by-hand.db").display().to_string();
     let plan = desk.run(&["restore", "--no-tui", "--overwrite-etcd", "--snapshot", &older], &lab.cluster_file());
-    plan.with_code(3).saying("NOT the newest").saying("gone (1): /later");
+    plan.with_code(3).saying("NOT the newest").saying("will be lost (1): /later");
 
     let only_copy = lab.on("master01", &format!("cd /var/lib/etcd/member; {SUMS}"));
     for lost in &lab.masters[1..] {

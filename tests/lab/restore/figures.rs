@@ -41,8 +41,8 @@ fn a_restore_beside_a_script() {
     };
     let lab = without_two_masters();
     let ran = Desk::new()
-        .until(&[&RESTORE[..], &BOTH_OFF].concat(), &lab.cluster_file(), |line| line.contains("the API answers on"));
-    let took = ran.saying("the API answers on").took;
+        .until(&[&RESTORE[..], &BOTH_OFF].concat(), &lab.cluster_file(), |line| line.contains("the API responds on"));
+    let took = ran.saying("the API responds on").took;
     say(format!("until the API answers: banister {took:.1?}, the script {by_hand:.1?}"));
 }
 

@@ -89,7 +89,7 @@ fn story(cluster: &[&str]) {
 
     say("=== an old member returns");
     lab.lab(["start", "master02"]);
-    desk.run(&["check"], &lab.cluster_file()).with_code(4).saying("has returned");
+    desk.run(&["check"], &lab.cluster_file()).with_code(4).saying("is back online");
     data.assert_restored_on(&lab, &lab.masters[..1]);
     restore(&lab, &desk, &[]).with_code(0);
     assert_works(&lab, &data, &lab.masters[..2]);

@@ -39,7 +39,7 @@ fn what_steers_a_terminal_is_never_echoed() {
     cluster.yaml:9: the line contains an invisible character: \u{0}; type the line again instead of pasting it
     cluster.yaml:10: `firewall` is `maybe`, which is not a valid value; write `match` (as on the existing masters), `disable` (disables firewall and SELinux), `open-ports` (keeps both, opens the ports) or `keep` (changes neither)
     cluster.yaml:9: `ssh.user` contains an invisible character: \u{9b}; use only visible characters, on one line
-    cluster.yaml:9: unknown key `password` in `ssh`; remove it: secrets do not belong in this file; banister uses the SSH agent or asks
+    cluster.yaml:9: unknown key `password` in `ssh`; remove it: secrets do not belong in this file; banister uses the SSH agent or prompts you
     cluster.yaml:9: the line contains a special space (U+00A0); type a normal space instead
     ");
 }

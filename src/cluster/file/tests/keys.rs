@@ -129,7 +129,7 @@ set_hostname: true
     insta::assert_snapshot!(report, @"
     cluster.yaml:1: unknown key `clutser`; did you mean `cluster`?
     cluster.yaml:2: `domain` is `.Example.com`, which has upper-case letters or a dot at one end; write `example.com`
-    cluster.yaml:3: unknown key `password` in `ssh`; remove it: secrets do not belong in this file; banister uses the SSH agent or asks
+    cluster.yaml:3: unknown key `password` in `ssh`; remove it: secrets do not belong in this file; banister uses the SSH agent or prompts you
     cluster.yaml:3: `ssh.port` is `70000`, which is not a port; write a number from 1 to 65535
     cluster.yaml:3: `ssh.identity_file` is `keys/id`, which is not an absolute path; write the full path, starting with `/` or `~/`
     cluster.yaml:6: `masters.name` is `Master02`, but Kubernetes node names are lower case; write `master02`; if the host's own name is `Master02`, rename the host first
@@ -297,12 +297,12 @@ fn logins_that_make_no_sense() {
 #[test]
 fn paths_and_ports_that_contradict_each_other() {
     insta::assert_snapshot!(refusal("layout:\n  etcd:\n    data: /etc/etcd\n    client_port: 6443\n  backup_dir: /etc/kubernetes/old\n"), @"
-    cluster.yaml:11: `layout.etcd.dir` (/etc/etcd) is in `layout.etcd.data` (/etc/etcd); use separate directories: an undo deletes everything in the data directory
+    cluster.yaml:11: `layout.etcd.dir` (/etc/etcd) is in `layout.etcd.data` (/etc/etcd); use separate directories: a rollback deletes everything in the data directory
     cluster.yaml:12: `layout.kubernetes.api_port` and `layout.etcd.client_port` are both 6443; write the ports that the running cluster uses
-    cluster.yaml:13: `layout.backup_dir` (/etc/kubernetes/old) is in `layout.kubernetes.dir` (/etc/kubernetes); use another directory: otherwise each backup contains all earlier ones
+    cluster.yaml:13: `layout.backup_dir` (/etc/kubernetes/old) is in `layout.kubernetes.dir` (/etc/kubernetes); use another directory: otherwise each rollback copy contains all earlier ones
     ");
     insta::assert_snapshot!(refusal("layout:\n  etcd:\n    dir: /var/lib/etcd/conf\n    config: /x\n    unit_file: /x\n"), @"
-    cluster.yaml:11: `layout.etcd.dir` (/var/lib/etcd/conf) is in `layout.etcd.data` (/var/lib/etcd); use separate directories: an undo deletes everything in the data directory
+    cluster.yaml:11: `layout.etcd.dir` (/var/lib/etcd/conf) is in `layout.etcd.data` (/var/lib/etcd); use separate directories: a rollback deletes everything in the data directory
     cluster.yaml:13: `layout.etcd.config` (/x) is the same file as `layout.etcd.unit_file` (/x); set `config` to the environment file and `unit_file` to the unit file
     ");
     insta::assert_snapshot!(refusal("layout: { etcd: { data: /var/lib/, dir: /etc/../root, pki: '/etc/my certs', bin: ~/bin, config: '/etc/$HOME', unit: a/b, user: Etcd } }\n"), @"
@@ -346,7 +346,7 @@ fn choices_list_what_can_be_chosen() {
 fn other_remarks() {
     let said = |more: &str| lines(&with(more).notices, |n| format!("{:?} {}", n.line, n.text));
     insta::assert_snapshot!(said("workers:\n- {name: w, address: fd00::1}\n"), @"Some(10) IPv4 and IPv6 addresses are mixed: all hosts must reach each other over both. The TLS test checks this.");
-    insta::assert_snapshot!(said("certificates: { lifetime_days: 36135 }\n"), @"Some(9) The certificate lifetime is 36135 days. Some clients reject more than 825, and a stolen key works as long.");
+    insta::assert_snapshot!(said("certificates: { lifetime_days: 36135 }\n"), @"Some(9) The certificate lifetime is 36135 days. Some clients reject more than 825, and a stolen key would work just as long.");
     insta::assert_snapshot!(said("certificates: { lifetime_days: 7 }\n"), @"Some(9) The certificate lifetime is only 7 days. Renew in time: etcd rejects expired certificates.");
     insta::assert_snapshot!(said("ssh: { user: ops }\n"), @"None The login user is `ops`, but banister needs root. Set `ssh.sudo` to `true`.");
     assert_eq!(said("ssh: { user: ops, sudo: true }\n"), "");
@@ -374,7 +374,7 @@ fn the_sample_in_the_docs_is_a_cluster_file() {
 
 #[test]
 fn every_key_is_documented() {
-    let reference = include_str!("../../../../docs/cluster-file.md");
+    let reference = include_str!("../../../../reference/cluster-file.md");
     let groups = [
         ("", build::TOP),
         ("", hosts::HOST),

@@ -34,8 +34,8 @@ fn they_give_the_same_cluster_as_those_of_today() {
 #[test]
 fn both_spellings_of_a_key_are_an_error() {
     insta::assert_snapshot!(refusal("two_key: true\nssh: { proxy_jump: a,\n  jump: b }\ntwo_person_approval: false\n"), @"
-    cluster.yaml:11: `ssh.jump` is another name of `ssh.proxy_jump`, which is set on line 10; remove one of the two
-    cluster.yaml:12: `two_person_approval` is another name of `two_key`, which is set on line 9; remove one of the two
+    cluster.yaml:11: `ssh.jump` is an alias for `ssh.proxy_jump`, which is set on line 10; remove one of the two
+    cluster.yaml:12: `two_person_approval` is an alias for `two_key`, which is set on line 9; remove one of the two
     ");
 }
 

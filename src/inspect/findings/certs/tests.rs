@@ -61,7 +61,7 @@ fn dates_are_judged_to_the_day() {
         })
     };
     at(-DAY, -3 * DAY).assert_found(Block, "server.crt expired 3 days ago", "banister renew");
-    at(90, DAY).assert_found(Block, "not valid yet: it starts in 90 s", "clocks");
+    at(90, DAY).assert_found(Block, "not valid yet: it becomes valid in 90 s", "clocks");
     at(-DAY, 29 * DAY).only(Warn, "server.crt expires in 29 days");
     at(-DAY, 30 * DAY).assert_quiet();
     at(-DAY, 5 * 3600).only(Block, "server.crt expires in 5 hours");
@@ -74,7 +74,7 @@ fn dates_are_judged_to_the_day() {
             info_of(b, host).not_after = NOW - days * DAY;
         }
     });
-    several.only(Block, "2 certificates have expired, first /etc/etcd/ssl/server.crt on master01, 3 days ago");
+    several.only(Block, "2 certificates have expired; the first was /etc/etcd/ssl/server.crt on master01, 3 days ago");
     Base::with(|b| ca_of(b, "master01").not_after = NOW - 5 * DAY).assert_found(
         Block,
         "ca.crt expired 5 days ago",
@@ -116,7 +116,7 @@ fn the_cas_key_has_to_lie_on_an_existing_master_and_on_no_more_than_one() {
     let mut base = Base::with(|b| b.on("master01").ca_key = None);
     base.assert_found(Block, "no existing master has /etc/etcd/ssl/ca.key", "0600");
     base.down("master03");
-    let what = "no master that answers has /etc/etcd/ssl/ca.key: the only copy may be on master03";
+    let what = "no reachable master has /etc/etcd/ssl/ca.key: the only copy may be on master03";
     base.assert_found(Block, what, "copy the key from a backup");
     assert!(!base.findings().iter().any(|f| f.what.contains("no existing master has")));
     base.cluster.masters.add.clear();
@@ -127,7 +127,7 @@ fn the_cas_key_has_to_lie_on_an_existing_master_and_on_no_more_than_one() {
     for host in ["master02", "master03"] {
         base.seen(host).ca_keys.clear();
     }
-    base.only(Block, "no master that answers has /opt/kubernetes/pki/ca-key.pem: the only copy may be on master01");
+    base.only(Block, "no reachable master has /opt/kubernetes/pki/ca-key.pem: the only copy may be on master01");
 
     let mut base = Base::healthy();
     base.on("master02").ca_key = Some(true);

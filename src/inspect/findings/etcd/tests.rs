@@ -19,7 +19,7 @@ fn what_could_not_be_read_on_an_existing_master_is_a_warning() {
     let base = Base::with(|b| b.on("master02").version = None);
     base.assert_found(Warn, "the version of /usr/local/bin/etcd is unknown", "--version");
     let base = Base::with(|b| b.on("master02").files.clear());
-    base.assert_found(Warn, "who can read the private keys is unknown", "ls -l");
+    base.assert_found(Warn, "the permissions of the private keys are unknown", "ls -l");
 }
 
 #[test]
@@ -97,9 +97,9 @@ fn an_etcd_on_a_new_master_that_is_no_member_blocks() {
 #[test]
 fn a_port_taken_on_a_new_master_blocks_with_who_has_it() {
     let mut base = Base::with(|b| b.facts("master04").listeners = vec![(2380, "nginx".into()), (22, "sshd".into())]);
-    base.assert_found(Block, "port 2380 is taken by nginx", "ss -ltnp");
+    base.assert_found(Block, "port 2380 is in use by nginx", "ss -ltnp");
     base.facts("master04").listeners = vec![(2380, String::new())];
-    base.only(Block, "port 2380 is taken by another program");
+    base.only(Block, "port 2380 is in use by another process");
     base.joined("master04");
     base.facts("master04").listeners = vec![(2379, String::new())];
     base.assert_quiet();

@@ -55,9 +55,9 @@ fn missing_programs_are_named_in_one_finding() {
     let without = |host: &str, programs: &[&str]| {
         Base::with(|b| b.facts(host).programs.retain(|name, _| !programs.contains(&name.as_str())))
     };
-    let found = without("master04", &["useradd", "sha256sum"]).only(Block, "programs missing");
+    let found = without("master04", &["useradd", "sha256sum"]).only(Block, "binaries are missing");
     assert!(found.what.contains("sha256sum, useradd") && found.fix.contains("sha256sum, useradd"), "{found:?}");
-    without("master02", &["/usr/local/bin/etcdctl"]).assert_found(Block, "programs missing", "etcd.bin");
+    without("master02", &["/usr/local/bin/etcdctl"]).assert_found(Block, "binaries are missing", "etcd.bin");
     without("master02", &["journalctl"]).only(Warn, "journalctl");
 
     // etcdutl is needed from etcd 3.6 on.
@@ -66,7 +66,7 @@ fn missing_programs_are_named_in_one_finding() {
     for member in ["master01", "master02", "master03"] {
         base.status(member).version = "3.6.1".into();
     }
-    assert!(base.only(Block, "programs missing").what.contains("etcdutl"));
+    assert!(base.only(Block, "binaries are missing").what.contains("etcdutl"));
 }
 
 #[test]
@@ -137,7 +137,7 @@ fn a_new_master_without_the_protection_of_the_others_is_a_warning() {
     }
     base.facts("master05").ufw = "active".into();
     base.facts("master04").packet_filter = Some("nftables".into());
-    base.assert_found(Warn, "lacks ufw, which all existing masters have on", "firewall: keep");
+    base.assert_found(Warn, "lacks ufw, which all existing masters have enabled", "firewall: keep");
     base.assert_found(Warn, "lacks nftables.service", "firewall: keep");
     base.cluster.firewall = FirewallChoice::Disable;
     base.assert_quiet();

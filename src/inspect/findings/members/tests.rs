@@ -15,7 +15,7 @@ fn an_existing_master_that_is_not_healthy_blocks_with_what_it_says() {
     assert!(found.fix.contains("systemctl status etcd"));
     let base = Base::with(|b| b.status("master02").errors = vec!["etcdserver: no leader\u{1b}[2J".into()]);
     assert!(base.only(Block, "not healthy").what.ends_with("no leader"));
-    Base::with(|b| b.status("master02").leader = 0).only(Block, "it sees no leader");
+    Base::with(|b| b.status("master02").leader = 0).only(Block, "it reports no leader");
 }
 
 #[test]
@@ -127,7 +127,7 @@ fn a_member_without_tls_or_on_a_worker_blocks() {
 fn every_alarm_blocks_with_its_own_fix() {
     for (kind, fix) in [("NOSPACE", "defrag"), ("CORRUPT", "Do not add masters"), ("NEW", "documentation")] {
         let base = Base::with(|b| b.membership().alarms.push(Alarm { member: 2, kind: kind.into() }));
-        let found = base.only(Block, &format!("alarm {kind} is on"));
+        let found = base.only(Block, &format!("alarm {kind} is active"));
         assert_eq!(found.host, Some(HostName::new("master02")));
         assert!(found.fix.contains(fix));
         let disarms_by_hand = found.fix.contains("alarm disarm");
@@ -164,7 +164,7 @@ fn versions_that_differ_warn_by_patch_and_block_by_minor() {
 #[test]
 fn versions_that_forget_a_promotion_are_named() {
     let with = |version| Base::with(|b| set_version(b, &["master01", "master02", "master03"], version));
-    with("3.5.19").assert_found(Warn, "promotion of a learner", "3.5.32");
+    with("3.5.19").assert_found(Warn, "learner promotions", "3.5.32");
     with("3.5.20").assert_quiet();
 }
 
@@ -190,7 +190,7 @@ fn an_even_result_is_explained() {
     base.cluster.masters.add.pop();
     base.hosts.retain(|h| h.name.as_str() != "master05");
     let found = base.only(Warn, "4 voters, an even number");
-    assert!(found.why.contains("Quorum is 3, and etcd can lose 1"), "{}", found.why);
+    assert!(found.why.contains("Quorum is 3, so etcd can lose 1"), "{}", found.why);
     base.assert_unblocked();
     let node = base.cluster.masters.add.remove(0);
     base.cluster.masters.keep.push(node);

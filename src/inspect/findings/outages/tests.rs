@@ -66,7 +66,7 @@ fn the_same_cause_on_all_masters_is_one_blocker() {
     assert!(found.fix.contains("ss -ltnp"), "{found:#?}");
     assert_eq!(
         found.consequences(),
-        "the Kubernetes API does not answer; master01, master02, master03: kube-controller-manager keeps failing"
+        "the Kubernetes API does not respond; master01, master02, master03: kube-controller-manager keeps failing"
     );
     assert_eq!(lines(&base).len(), 2, "the scheduler has its own cause: {:#?}", lines(&base));
 }
